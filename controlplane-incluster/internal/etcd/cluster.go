@@ -151,8 +151,12 @@ func (c *Cluster) goOn() (Step, bool) {
 		}, true
 	}
 	for i := range c.Seats {
-		if s := &c.Seats[i]; i != at && s.Exists && !s.Stopped {
+		switch s := &c.Seats[i]; {
+		case i == at, s.Stopped:
+		case s.Exists:
 			return step(Stop, s, fmt.Sprintf("is given up and stopped, so that etcd goes on from member %d", c.Seats[at].Number))
+		case s.ID != 0 && !s.Started: // This very pass makes its StatefulSet.
+			return step(Wait, s, "has just been added, and is stopped as soon as it exists")
 		}
 	}
 	if survivor := &c.Seats[at]; !survivor.Alone || survivor.Stopped {
