@@ -23,6 +23,9 @@ var source []byte
 // script is without its comments: clouds leave little room for user data.
 var script = regexp.MustCompile(`(?m)^ *#( .*)?\n`).ReplaceAll(source, nil) //nolint:gochecknoglobals // Made once.
 
+// ScriptContent is what every machine has at Script. It must not be changed.
+func ScriptContent() []byte { return script }
+
 //go:embed machine/k0smotron-bootstrap.service
 var unit []byte
 

@@ -4,10 +4,12 @@ package userdata
 
 import (
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"strconv"
 	"strings"
 
+	goyaml "go.yaml.in/yaml/v2"
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
@@ -61,27 +63,25 @@ type user struct {
 	SSHAuthorizedKeys []string `json:"ssh_authorized_keys,omitempty"`
 }
 
-type writeFiles struct {
-	WriteFiles []writeFile `json:"write_files"`
+// installation is most of the data, so it is encoded directly, not by way of JSON.
+type installation struct {
+	WriteFiles []writeFile `yaml:"write_files"`
+	RunCmd     [][]string  `yaml:"runcmd"`
 }
 
 type writeFile struct {
-	Path        string `json:"path"`
-	Permissions string `json:"permissions"`
-	Owner       string `json:"owner,omitempty"`
+	Append  bool   `yaml:"append,omitempty"`
+	Content string `yaml:"content"`
 	// Defer waits until users exist: a file whose owner does not, would end the list.
-	Defer    bool   `json:"defer,omitempty"`
-	Append   bool   `json:"append,omitempty"`
-	Encoding string `json:"encoding,omitempty"`
-	Content  string `json:"content"`
-}
-
-type runCommands struct {
-	RunCmd [][]string `json:"runcmd"`
+	Defer       bool   `yaml:"defer,omitempty"`
+	Encoding    string `yaml:"encoding,omitempty"`
+	Owner       string `yaml:"owner,omitempty"`
+	Path        string `yaml:"path"`
+	Permissions string `yaml:"permissions"`
 }
 
 func encodeCloudConfig(data bootstrapdata.Data) ([]byte, error) {
-	files := writeFiles{WriteFiles: make([]writeFile, 0, len(data.Files))}
+	files := installation{RunCmd: [][]string{{"sh", "-c", startCommand(data.Unit)}}}
 	for _, file := range data.Files {
 		encoded, err := encodeFile(file)
 		if err != nil {
@@ -89,17 +89,12 @@ func encodeCloudConfig(data bootstrapdata.Data) ([]byte, error) {
 		}
 		files.WriteFiles = append(files.WriteFiles, encoded)
 	}
-	text := header
-	for _, section := range []any{
-		systemOf(data.System), files, runCommands{RunCmd: [][]string{{"sh", "-c", startCommand(data.Unit)}}},
-	} {
-		encoded, err := yaml.Marshal(section)
-		if err != nil {
-			return nil, fmt.Errorf("encoding user data: %w", err)
-		}
-		text += strings.TrimPrefix(string(encoded), "{}\n")
+	system, systemErr := yaml.Marshal(systemOf(data.System))
+	rest, err := goyaml.Marshal(files)
+	if err := errors.Join(systemErr, err); err != nil {
+		return nil, fmt.Errorf("encoding user data: %w", err)
 	}
-	text = fillIn(text)
+	text := fillIn(header + strings.TrimPrefix(string(system), "{}\n") + string(rest))
 	if len(data.UserData) == 0 {
 		return []byte(text), nil
 	}

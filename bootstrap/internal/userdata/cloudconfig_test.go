@@ -207,7 +207,7 @@ func TestCloudInitTakesWhatPeopleHave(t *testing.T) {
 		"Script":       "#!/bin/sh\necho für\n",
 		"CloudConfig":  "#cloud-config\nntp: {servers: [mine]}\nhostname: a\n",
 		"Template":     "## template: jinja\n#cloud-config\nhostname: {{ v1.availability_zone }}\n",
-		"InstanceData": "hostname: {{ v1.availability_zone }}\n",
+		"InstanceData": "hostname: {{ v1.availability_zone }}\nbootcmd: ['echo {{ .Name }} ${#a}']\n",
 	} {
 		data := bootstrapdata.Data{
 			Unit: "a.service", UserData: []byte(text), Files: []bootstrapdata.File{{Path: "/a", Permissions: "0644"}},
@@ -221,14 +221,16 @@ func TestCloudInitTakesWhatPeopleHave(t *testing.T) {
 	assert.Equal(t, "a", merged["CloudConfig"]["hostname"])
 	assert.Equal(t, "zone-a", merged["Template"]["hostname"])
 	assert.Equal(t, "zone-a", merged["InstanceData"]["hostname"])
+	assert.Equal(t, []any{"echo {{ .Name }} ${#a}"}, merged["InstanceData"]["bootcmd"], "other braces stay as they are")
 }
 
 func TestUserDataThatCannotBeAdded(t *testing.T) {
 	t.Parallel()
 	for text, problem := range map[string]string{
 		"MIME-Version: 1.0\nContent-Type: multipart/mixed\n": "a MIME message cannot be added to ours: give one of its parts",
-		"a: b: c": "this is no cloud-config, nor anything else that cloud-init knows",
-		"hello":   "this is no cloud-config",
+		"a: b: c":               "this is no cloud-config, nor anything else that cloud-init knows",
+		"a: {{ v1.region }}: c": "this is no cloud-config",
+		"hello":                 "this is no cloud-config",
 	} {
 		_, err := userdata.Encode(bootstrapdata.Data{Unit: "a.service", UserData: []byte(text)})
 		require.ErrorContains(t, err, "spec.provisioner.customUserDataRef: "+problem)

@@ -56,7 +56,8 @@ type input struct {
 	Spec    json.RawMessage              `json:"spec"`
 }
 
-// TestGolden renders testdata/<case>/in.yaml into testdata/<case>/user-data.yaml, or user-data.ign for Ignition.
+// TestGolden renders testdata/<case>/in.yaml into testdata/<case>/user-data.yaml, or user-data.ign for Ignition. What is written
+// for cloud-init is rendered for Ignition, too, into as-ignition.txt, so that every field is seen in every format, or its refusal.
 func TestGolden(t *testing.T) {
 	t.Parallel()
 	for _, name := range cases(t) {
@@ -65,20 +66,31 @@ func TestGolden(t *testing.T) {
 			data := build(t, name)
 			encoded, err := userdata.Encode(data)
 			require.NoError(t, err)
-
-			golden := filepath.Join("testdata", name, "user-data.yaml")
 			if userdata.FormatOf(data.System.Provisioner) == userdata.Ignition {
-				encoded, golden = indented(t, encoded), filepath.Join("testdata", name, "user-data.ign")
+				golden(t, name, "user-data.ign", readable(t, data, indented(t, encoded)))
+				return
 			}
-			got := readable(t, data, encoded)
-			if *update {
-				require.NoError(t, os.WriteFile(golden, []byte(got), 0o600))
+			golden(t, name, "user-data.yaml", readable(t, data, encoded))
+
+			data.System.Provisioner.Type = string(userdata.Ignition)
+			if encoded, err = userdata.Encode(data); err != nil {
+				golden(t, name, "as-ignition.txt", "refused: "+err.Error()+"\n")
+				return
 			}
-			want, err := os.ReadFile(golden)
-			require.NoError(t, err)
-			assert.Empty(t, cmp.Diff(string(want), got), "run the test with -update and look at the difference")
+			golden(t, name, "as-ignition.txt", readable(t, data, indented(t, encoded)))
 		})
 	}
+}
+
+func golden(t *testing.T, name, file, got string) {
+	t.Helper()
+	path := filepath.Join("testdata", name, file)
+	if *update {
+		require.NoError(t, os.WriteFile(path, []byte(got), 0o600))
+	}
+	want, err := os.ReadFile(path)
+	require.NoError(t, err)
+	assert.Empty(t, cmp.Diff(string(want), got), "run the test with -update and look at the difference")
 }
 
 // readable shows what is compressed: the script by its name, everything else as it is.
@@ -133,11 +145,12 @@ func TestUserDataIsSmall(t *testing.T) {
 func BenchmarkEncode(b *testing.B) {
 	for _, name := range []string{"minimal", "controller-joining", "ignition"} {
 		b.Run(name, func(b *testing.B) {
-			data := build(b, name)
+			build := builder(b, name)
 			for b.Loop() {
-				if _, err := userdata.Encode(data); err != nil {
-					b.Fatal(err)
-				}
+				data, err := build()
+				require.NoError(b, err)
+				_, err = userdata.Encode(data)
+				require.NoError(b, err)
 			}
 		})
 	}
@@ -159,30 +172,37 @@ func cases(t testing.TB) []string {
 
 func build(t testing.TB, name string) bootstrapdata.Data {
 	t.Helper()
+	data, err := builder(t, name)()
+	require.NoError(t, err)
+	return data
+}
+
+// builder reads a case, and returns what makes its data.
+func builder(t testing.TB, name string) func() (bootstrapdata.Data, error) {
+	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", name, "in.yaml"))
 	require.NoError(t, err)
 	var in input
 	require.NoError(t, yaml.UnmarshalStrict(text, &in))
 	if in.Kind == "K0sControllerConfig" {
-		return buildController(t, in)
+		return controllerBuilder(t, in)
 	}
 	var spec bootstrapv1.K0sWorkerConfigSpec
 	in.read(t, &spec)
 	version, err := bootstrapdata.ResolveVersion(spec.Version, in.Machine.Version, spec.InstallSpec)
 	require.NoError(t, err)
-	data, err := bootstrapdata.BuildWorker(bootstrapdata.Worker{
+	worker := bootstrapdata.Worker{
 		MachineName: in.Machine.Name,
 		Version:     version,
 		Spec:        spec,
 		Inputs:      in.resolve(t, spec.InstallSpec),
 		Join:        contract.JoinInfo{WorkerURL: in.Join.URL, Files: in.Join.Files, Commands: in.Join.Commands},
 		JoinToken:   token(t, jointoken.Worker, in.Join.URL),
-	})
-	require.NoError(t, err)
-	return data
+	}
+	return func() (bootstrapdata.Data, error) { return bootstrapdata.BuildWorker(worker) }
 }
 
-func buildController(t testing.TB, in input) bootstrapdata.Data {
+func controllerBuilder(t testing.TB, in input) func() (bootstrapdata.Data, error) {
 	t.Helper()
 	var spec bootstrapv1.K0sControllerConfigSpec
 	in.read(t, &spec)
@@ -194,7 +214,7 @@ func buildController(t testing.TB, in input) bootstrapdata.Data {
 	if bootstrapdata.NeedsToken(spec.Role, document) {
 		joinToken = token(t, jointoken.Controller, in.Join.URL)
 	}
-	data, err := bootstrapdata.BuildController(bootstrapdata.Controller{
+	controller := bootstrapdata.Controller{
 		MachineName: in.Machine.Name,
 		Version:     version,
 		Spec:        spec,
@@ -203,9 +223,8 @@ func buildController(t testing.TB, in input) bootstrapdata.Data {
 		Pairs:       examplePairs(),
 		APIServer:   "10.0.0.10:6443",
 		JoinToken:   joinToken,
-	})
-	require.NoError(t, err)
-	return data
+	}
+	return func() (bootstrapdata.Data, error) { return bootstrapdata.BuildController(controller) }
 }
 
 // examplePairs are PEM, and nothing else that is true of certificates.

@@ -29,7 +29,7 @@ func encodeIgnition(data bootstrapdata.Data) ([]byte, error) {
 	for _, file := range data.Files {
 		if hasInstanceData(string(file.Content)) {
 			return nil, fmt.Errorf("instance data ({{ ds.… }}) is filled in by cloud-init alone, and %s has some: "+
-				"let a command find the value", file.Path)
+				"take it out of spec.args, spec.files and commands, and let a command find the value", file.Path)
 		}
 		encoded, err := ignitionFile(file)
 		if err != nil {
@@ -70,7 +70,7 @@ func mergeIgnition(users []byte, ours types.Config) (types.Config, error) {
 	if err != nil {
 		return types.Config{}, errors.Join(
 			fmt.Errorf(
-				"this is no Ignition config up to version %s, which Butane makes of version 1.0.0 for flatcar, and 1.4.0 "+
+				"this is no Ignition config up to version %s, which butane --strict makes of version 1.0.0 for flatcar, and 1.4.0 "+
 					"for fcos: %w",
 				types.MaxVersion.String(),
 				err,

@@ -36,3 +36,13 @@ func fillIn(text string) string {
 		return "{{'" + found + "'}}"
 	})
 }
+
+// asFilledIn is a text as cloud-init reads it on some machine.
+func asFilledIn(text string) string {
+	return delimiters.ReplaceAllStringFunc(text, func(found string) string {
+		if len(found) > 2 {
+			return "value"
+		}
+		return found
+	})
+}

@@ -71,12 +71,14 @@ func partOf(users []byte) (kind, content string, err error) {
 	case strings.HasPrefix(strings.ToLower(text), "content-type:"),
 		strings.HasPrefix(strings.ToLower(text), "mime-version:"):
 		return "", "", errors.New("a MIME message cannot be added to ours: give one of its parts")
-	case hasInstanceData(text):
-		return "text/plain", templateMarker + header + strings.TrimPrefix(text, header), nil
 	}
+	// What cloud-init cannot read it leaves out, and the machine joins without it.
 	var parsed map[string]any
-	if err := yaml.Unmarshal(users, &parsed); err != nil {
+	if err := yaml.Unmarshal([]byte(asFilledIn(text)), &parsed); err != nil {
 		return "", "", fmt.Errorf("this is no cloud-config, nor anything else that cloud-init knows: %w", err)
+	}
+	if hasInstanceData(text) {
+		return "text/plain", fillIn(header + strings.TrimPrefix(text, header)), nil
 	}
 	return "text/cloud-config", text, nil
 }

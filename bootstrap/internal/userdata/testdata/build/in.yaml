@@ -1,0 +1,5 @@
+# As in a ClusterClass: the release comes from the Machine, its build from the template.
+machine: {name: workers-x7k2p, version: v1.36.3+k0s}
+join:
+  url: https://10.0.0.10:6443
+spec: {k0sBuild: 2}

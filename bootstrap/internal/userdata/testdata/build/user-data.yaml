@@ -1,0 +1,65 @@
+#cloud-config
+write_files:
+- content: <bootstrap.sh>
+  encoding: gz+b64
+  path: /etc/k0smotron/bootstrap.sh
+  permissions: "0700"
+- content: |
+    # SPDX-License-Identifier: Apache-2.0
+
+    [Unit]
+    Description=Turn this machine into a k0s node
+    Wants=network-online.target
+    After=network-online.target
+    StartLimitIntervalSec=0
+
+    [Service]
+    # Not oneshot: systemd before 244 refuses Restart= there, and a boot would wait for it.
+    Type=simple
+    RemainAfterExit=yes
+    Environment=HOME=/root
+    ExecStart=/bin/sh /etc/k0smotron/bootstrap.sh
+    Restart=on-failure
+    RestartSec=10
+    # Only the script gets a signal at first: it has to see how the command ends that reboots the machine.
+    KillMode=mixed
+
+    [Install]
+    WantedBy=multi-user.target
+  path: /etc/systemd/system/k0smotron-bootstrap.service
+  permissions: "0644"
+- content: |
+    machine=workers-x7k2p
+    unit=k0sworker.service
+    joined_file=/var/lib/k0s/kubelet.conf
+    kubelet_conf=/var/lib/k0s/kubelet.conf
+    token_file=/etc/k0s/join-token
+    binary=/usr/local/bin/k0s
+    state_dir=/var/lib/k0smotron/bootstrap
+    marker=/var/lib/k0smotron/bootstrap.done
+    sentinel=/run/cluster-api/bootstrap-success.complete
+    log=/var/log/k0smotron-bootstrap.log
+    console=/dev/console
+    download_url=https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.2/k0s-v1.36.3%2Bk0s.2-{arch}
+    checksums_url=https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.2/sha256sums.txt
+    checksums_name=k0s-v1.36.3+k0s.2-{arch}
+  path: /etc/k0smotron/parameters
+  permissions: "0600"
+- content: |
+    install
+    worker
+    --force
+    --token-file=/etc/k0s/join-token
+    --labels=k0smotron.io/machine-name=workers-x7k2p
+    --taints=node.cluster.x-k8s.io/uninitialized:NoSchedule
+  path: /etc/k0smotron/k0s-arguments
+  permissions: "0600"
+- content: |
+    <"apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tClpYaGhiWEJzWlE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==\n    server: https://10.0.0.10:6443\n  name: k0s\ncontexts:\n- context:\n    cluster: k0s\n    user: kubelet-bootstrap\n  name: k0s\ncurrent-context: k0s\nkind: Config\nusers:\n- name: kubelet-bootstrap\n  user:\n    token: abcdef.0123456789abcdef\n">
+  path: /etc/k0s/join-token
+  permissions: "0600"
+runcmd:
+- - sh
+  - -c
+  - command -v systemctl >/dev/null || exec sh /etc/k0smotron/bootstrap.sh; systemctl
+    enable --now k0smotron-bootstrap.service
