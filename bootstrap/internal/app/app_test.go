@@ -207,7 +207,7 @@ func (w *world) exists(object client.Object) {
 	require.NoError(w.T, env.Client.Get(w.Context(), client.ObjectKeyFromObject(object), object))
 }
 
-func joinInfo(t *testing.T, namespace string) *corev1.Secret {
+func joinInfo(t testing.TB, namespace string) *corev1.Secret {
 	t.Helper()
 	pair, err := pki.Issuer{Clock: testenv.Clock(), Random: rand.Reader}.Pair(pki.KubernetesCA)
 	require.NoError(t, err)
@@ -218,7 +218,7 @@ func joinInfo(t *testing.T, namespace string) *corev1.Secret {
 }
 
 // kubeconfig leads to the API server of the test.
-func kubeconfig(t *testing.T, namespace string) *corev1.Secret {
+func kubeconfig(t testing.TB, namespace string) *corev1.Secret {
 	t.Helper()
 	return testenv.Secret(
 		namespace,

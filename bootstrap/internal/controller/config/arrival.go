@@ -101,7 +101,7 @@ func arrives(s *state) []blocker {
 	}
 	return []blocker{{joinableCondition, conditions.Waiting(bootstrapv1.ProviderIDDiffersReason, fmt.Sprintf(
 		"Node %s has the providerID %s, but the infrastructure provider reports %s for the Machine, so Cluster API does not find "+
-			"the Node: let the cloud controller manager write the same form, then delete the Machine to have it made anew",
+			"the Node: let the cloud controller manager write the same form, then delete the Machine and this Node",
 		node.Name,
 		node.Spec.ProviderID,
 		wanted,

@@ -60,8 +60,8 @@ const (
 	joinableCondition     = bootstrapv1.ControlPlaneJoinableCondition
 )
 
-// creates tells whether the step leads to a machine that boots.
-func (d decision) creates() bool { return d.isIntent() || d.step == makeData || d.step == keepToken }
+// createsOrDeletes tells whether the step does so in the management cluster.
+func (d decision) createsOrDeletes() bool { return d.step != stay && d.step != keepToken }
 
 // isIntent tells whether the step only prepares the next pass, which what it writes begins.
 func (d decision) isIntent() bool {

@@ -35,6 +35,9 @@ import (
 // conflictDelay gives the cache time to deliver the version that a write collided with.
 const conflictDelay = time.Second
 
+// ownerDelay is how long a new config says nothing of a missing owner: Cluster API makes every config before its Machine.
+const ownerDelay = 5 * time.Second
+
 // Reconciler serves the configs of one kind.
 type Reconciler struct {
 	// Kind is the kind.
@@ -69,9 +72,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, nil
 	}
 	s, d := r.look(ctx, r.Client, object)
-	if s.controller != nil && d.creates() {
-		// Two first controllers are two clusters under one name, for ever: the cache says when it is worth to look, the API
-		// server what is true.
+	if s.owner.err != nil && s.now.Sub(object.GetCreationTimestamp().Time).Abs() < ownerDelay {
+		return ctrl.Result{RequeueAfter: ownerDelay}, nil
+	}
+	if d.createsOrDeletes() || s.controller != nil && d.step == keepToken {
+		// The cache says when it is worth to look, the API server what is true: two first controllers are two clusters under one
+		// name, for ever, and every other write would be repeated until the cache has it.
 		s, d = r.look(ctx, r.Live, object)
 	}
 	err := r.apply(ctx, s, d)
@@ -107,6 +113,9 @@ func (r *Reconciler) finish(ctx context.Context, s *state, d decision, err error
 	patchErr := r.Applier.PatchStatus(ctx, s.object, after)
 	if apierrors.IsConflict(patchErr) {
 		return ctrl.Result{RequeueAfter: conflictDelay}, nil
+	}
+	if after.GetResourceVersion() != s.object.GetResourceVersion() {
+		r.Applier.Settle(ctx, after)
 	}
 	if err := errors.Join(err, d.failure(), client.IgnoreNotFound(patchErr)); err != nil {
 		return ctrl.Result{}, err

@@ -173,6 +173,20 @@ func TestNoTokenBeforeEverythingElseIsKnown(t *testing.T) {
 	assert.Empty(t, w.tokens())
 }
 
+func TestANewConfigGivesItsMachineTime(t *testing.T) {
+	t.Parallel()
+	w := newWorkers(t)
+	w.create(newWorkerConfig(w.namespace))
+	w.clock.SetTime(w.workerConfig().CreationTimestamp.Time)
+	result, err := w.reconcile(name)
+	require.NoError(t, err)
+	assert.Empty(t, w.workerConfig().Status.Conditions)
+
+	w.clock.Step(result.RequeueAfter)
+	w.settle()
+	assert.Contains(t, w.condition(bootstrapv1.ReadyCondition), "False WaitingForMachine")
+}
+
 func TestPause(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
