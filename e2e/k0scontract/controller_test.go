@@ -230,7 +230,7 @@ func (c *controlPlane) caseFilesAreUsed(t *testing.T) {
 			assert.Contains(t, []string{"600", "640"}, mode, file)
 		case strings.HasSuffix(file, ".crt"), strings.HasSuffix(file, ".pub"):
 			assert.Equal(t, "644", mode, file)
-		case file == "k0s.yaml":
+		case strings.HasSuffix(file, ".yaml"):
 			assert.Equal(t, "600", mode, file)
 		default:
 			assert.Equal(t, "644", mode, file)

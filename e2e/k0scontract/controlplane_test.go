@@ -147,6 +147,9 @@ func (c *controlPlane) collectFiles(t *testing.T, etcdClient pki.Pair) {
 		"pki/etcd-ca.crt":               c.pairs[pki.EtcdCA].Cert,
 		"pki/apiserver-etcd-client.crt": etcdClient.Cert,
 		"pki/apiserver-etcd-client.key": etcdClient.Key,
+		"manifests/k0smotron_endpoint/endpoint.yaml": []byte(
+			"{apiVersion: v1, kind: ConfigMap, metadata: {namespace: kube-system, name: control-plane-endpoint}}\n",
+		),
 		"pki/egress.conf": []byte(
 			"apiVersion: apiserver.k8s.io/v1beta1\nkind: EgressSelectorConfiguration\n" +
 				"egressSelections: [{name: cluster, connection: {proxyProtocol: Direct}}]\n",

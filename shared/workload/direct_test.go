@@ -281,13 +281,14 @@ func TestPoolProbe(t *testing.T) {
 
 	assert.True(t, probe())
 	assert.True(t, probe())
-	assert.EqualValues(t, 1, s.connections.Load(), "a connection that is good is kept")
+	assert.EqualValues(t, 2, s.connections.Load(), "an old connection does not show that the address works")
 	sick.Store(true)
 	assert.False(t, probe())
 	sick.Store(false)
-	assert.True(t, probe())
-	assert.True(t, probe())
-	assert.EqualValues(t, 2, s.connections.Load())
+	next, err := pool.Get(tiger, config)
+	require.NoError(t, err)
+	assert.True(t, next.Probe(t.Context(), "/readyz").OK())
+	assert.EqualValues(t, 4, s.connections.Load(), "nothing else goes to the one that is not ready")
 
 	evidence := pool.Probe(t.Context(), tiger, []byte("x: ["), "/readyz")
 	assert.Contains(t, evidence.Message, "kubeconfig")

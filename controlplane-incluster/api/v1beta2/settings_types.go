@@ -163,9 +163,9 @@ type Mount struct {
 	PersistentVolumeClaim *corev1.PersistentVolumeClaimVolumeSource `json:"persistentVolumeClaim,omitempty"`
 }
 
-// Manifest is a Secret or a ConfigMap whose files, named *.yaml, k0s applies to the workload cluster.
+// Manifest is a Secret, a ConfigMap or a claim whose files, named *.yaml, k0s applies to the workload cluster.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.secret) != has(self.configMap)",message="a manifest has exactly one of secret and configMap"
+// +kubebuilder:validation:XValidation:rule="[has(self.secret), has(self.configMap), has(self.persistentVolumeClaim)].exists_one(x, x)",message="a manifest has exactly one of secret, configMap and persistentVolumeClaim"
 type Manifest struct {
 	// name is the name of the stack of manifests in k0s.
 	// +required
@@ -181,6 +181,10 @@ type Manifest struct {
 	// configMap is a ConfigMap in the same namespace.
 	// +optional
 	ConfigMap *corev1.ConfigMapVolumeSource `json:"configMap,omitempty"`
+
+	// persistentVolumeClaim is a claim in the same namespace. An old and a new pod read it at the same time, also on two nodes.
+	// +optional
+	PersistentVolumeClaim *corev1.PersistentVolumeClaimVolumeSource `json:"persistentVolumeClaim,omitempty"`
 }
 
 // PodSettings say where and how the pods of k0s and etcd run.

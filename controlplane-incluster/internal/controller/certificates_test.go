@@ -233,6 +233,25 @@ func TestRenewalNeedsNoGoodSpec(t *testing.T) {
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
 
+// TestRenewalsTakeTurns: a manager that comes back after months does not restart its whole fleet at once.
+func TestRenewalsTakeTurns(t *testing.T) {
+	t.Parallel()
+	first, second := newWorld(t).available(), newWorld(t).available()
+	second.reconciler = first.reconciler
+	old, waiting := first.revision().Name, second.revision().Name
+	first.step(300 * 24 * time.Hour)
+	first.reconcile()
+	assert.NotEqual(t, old, first.revision().Name)
+	second.reconcile()
+	result := second.reconcile()
+	assert.Equal(t, waiting, second.revision().Name)
+	assert.Contains(t, second.is(controlplanev1.RollingOutCondition, metav1.ConditionFalse).Message, "one after the other")
+
+	first.step(result.RequeueAfter)
+	second.reconcile()
+	assert.NotEqual(t, waiting, second.revision().Name)
+}
+
 // TestKubeconfigIsRenewed: at half of its life, without any restart.
 func TestKubeconfigIsRenewed(t *testing.T) {
 	t.Parallel()

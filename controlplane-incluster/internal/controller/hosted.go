@@ -62,6 +62,8 @@ type Access struct {
 type Answer struct {
 	workload.Evidence
 
+	// Awaited tells that no pod was ready, and none has answered since, or failed to: the endpoint takes a moment to lead to it.
+	Awaited bool
 	// Storage identifies the storage behind the API server.
 	Storage string
 	// Etcd is what there is to tell about its database.
@@ -82,6 +84,9 @@ const (
 	firstPause = 500 * time.Millisecond
 	// doubtPause is the pause before a look whether a component runs that seems not to.
 	doubtPause = 5 * time.Second
+	// watchPause is the pause between two questions after a change of the configuration, for watchTime: k0s restarts components
+	// then, and one that does not come back is told as soon as its lease has ended.
+	watchPause, watchTime = time.Second, leaseLife + 2*doubtPause
 	// doubts is how many questions in a row must fail before an API server that has answered is said not to.
 	doubts = 3
 )
@@ -106,6 +111,8 @@ type asked struct {
 	failures int
 	database database
 	elected  elected
+	// changed is when the configuration of a cluster that had one was changed.
+	changed time.Time
 	// cluster is a client for the connection direct. It learns the kinds of the API server once.
 	cluster clusterconfig.Access
 	direct  *workload.Direct
@@ -160,6 +167,9 @@ func (c *Clusters) Answer(access Access) Answer {
 		c.questions.Add(access.ControlPlane)
 	}
 	known.access = access
+	if len(access.Kubeconfig) == 0 {
+		known.answer.Evidence, known.answer.Awaited = workload.Evidence{}, true
+	}
 	return known.answer
 }
 
@@ -184,30 +194,40 @@ func (c *Clusters) ask(ctx context.Context, key client.ObjectKey) time.Duration 
 		answer.Config = known.answer.Config // As above, or it was applied after that look.
 	}
 	var doubtful bool
+	now := clock.RealClock{}.Now()
 	if renewals != nil {
-		now := clock.RealClock{}.Now()
 		known.elected, doubtful = known.elected.look(now, access.Elected, renewals)
 		answer.Stopped = known.elected.stopped(now)
 	}
-	if answer.OK() {
-		known.failures = 0
-	} else {
-		known.failures++
-	}
-	if !reflect.DeepEqual(answer, known.answer) && (answer.OK() || !known.answer.OK() || known.failures >= doubts) {
-		known.answer = answer
+	if known.believes(answer) {
 		c.control.Add(reconcile.Request{NamespacedName: key})
 	}
-	if doubtful {
+	switch {
+	case answer.OK() && now.Sub(known.changed) < watchTime:
+		return watchPause
+	case doubtful:
 		return doubtPause
-	}
-	if answer.Etcd.Changing() {
+	case answer.Etcd.Changing():
 		return membersPause
-	}
-	if answer.OK() {
+	case answer.OK():
 		return restPeriod
+	default:
+		return min(restPeriod, firstPause<<min(known.failures-1, 6))
 	}
-	return min(restPeriod, firstPause<<min(known.failures-1, 6))
+}
+
+// believes takes an answer, and tells whether it is news. A failure counts when it has been repeated.
+func (a *asked) believes(answer Answer) bool {
+	a.failures++
+	if answer.OK() {
+		a.failures = 0
+	}
+	answer.Awaited = a.answer.Awaited && !answer.OK() && (len(a.access.Kubeconfig) == 0 || a.failures <= doubts)
+	if reflect.DeepEqual(answer, a.answer) || a.answer.OK() && !answer.OK() && a.failures < doubts {
+		return false
+	}
+	a.answer = answer
+	return true
 }
 
 func (c *Clusters) question(ctx context.Context, access Access) (Answer, map[string]string) {
@@ -253,6 +273,10 @@ func (c *Clusters) ApplyConfig(ctx context.Context, access Access, config *unstr
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	if known, found := c.asked[access.ControlPlane]; found && applied != "" {
+		if known.answer.Config != hashOfConfig(nil) {
+			known.changed = clock.RealClock{}.Now()
+			c.questions.Add(access.ControlPlane)
+		}
 		known.answer.Config = applied
 	}
 	return applied != "", nil
@@ -274,8 +298,12 @@ func (c *Clusters) config(ctx context.Context, access Access) string {
 	ours := slices.DeleteFunc(live.ManagedFields, func(entry metav1.ManagedFieldsEntry) bool {
 		return entry.Manager != c.fieldOwner || entry.Operation != metav1.ManagedFieldsOperationApply
 	})
-	hash, _ := k0sconfig.Hash("1", ours)
-	return strings.TrimPrefix(hash, "1-") // What is recorded is as long as kubectl describe shows.
+	return hashOfConfig(ours)
+}
+
+func hashOfConfig(ours []metav1.ManagedFieldsEntry) string {
+	hash, _ := k0sconfig.Hash("1", slices.Concat(ours)) // None is none, whether there is a list or not.
+	return strings.TrimPrefix(hash, "1-")               // What is recorded is as long as kubectl describe shows.
 }
 
 // Opinion implements HostedClusters.

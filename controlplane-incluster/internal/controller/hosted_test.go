@@ -104,3 +104,18 @@ func TestSilenceHoldsUpNobody(t *testing.T) {
 	t.Cleanup(func() { _ = question.Close() })
 	ask()
 }
+
+// TestAnswersEndWithTheirPods: what an API server said before all pods went says nothing about the next one.
+func TestAnswersEndWithTheirPods(t *testing.T) {
+	t.Parallel()
+	clusters, _ := startClusters(t)
+	asleep := controller.Access{ControlPlane: client.ObjectKey{Namespace: "zoo", Name: "bear"}}
+	awake := controller.Access{ControlPlane: asleep.ControlPlane, Kubeconfig: env.Kubeconfig()}
+	answers := func() bool { answer := clusters.Answer(awake); return answer.OK() && !answer.Awaited }
+	require.Eventually(t, answers, soon, 10*time.Millisecond)
+	clusters.Answer(asleep)
+	first := clusters.Answer(awake)
+	assert.True(t, first.Awaited)
+	assert.False(t, first.OK())
+	require.Eventually(t, answers, soon, 10*time.Millisecond)
+}

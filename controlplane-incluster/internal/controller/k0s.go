@@ -4,12 +4,9 @@ package controller
 
 import (
 	"fmt"
-	"hash/fnv"
 	"slices"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
@@ -69,7 +66,7 @@ func (p *plan) run(s *state, issuer pki.Issuer, next *objects.Revision, inputs s
 		client = pki.Pair{Cert: s.external.Data[corev1.TLSCertKey], Key: s.external.Data[corev1.TLSPrivateKeyKey]}
 		p.expires(own.Leaf.NotAfter)
 	}
-	if s.ownsEtcd() {
+	if s.ownsEtcd() && s.turn.IsZero() { // A new certificate is a restart, too.
 		ca, err := pki.ParseCA(p.pairs[pki.EtcdCA])
 		if err != nil {
 			return fmt.Errorf("reading the CA of etcd: %w", err)
@@ -198,28 +195,4 @@ func sameNetwork(running *objects.Revision, wanted k0sconfig.Config) error {
 		return fmt.Errorf("reading the configuration in use: %w", err)
 	}
 	return objects.NetworkChange(before, wanted.NodeLocal)
-}
-
-// renewalDue tells whether the certificates of the revision that runs have to be issued anew, or the user asks for a rollout.
-// k0s issues its own certificates at every start and at no other time, so a renewal is a restart.
-func renewalDue(s *state) bool {
-	if s.revision == nil {
-		return false
-	}
-	return rolloutDue(s) || s.now.After(s.revision.Issued.Add(renewAfter(s.revision.LeafLife(), s.controlPlane.UID)))
-}
-
-// rolloutDue tells whether a moment has passed at which the user wants everything rolled out anew.
-func rolloutDue(s *state) bool {
-	after := s.controlPlane.Spec.Rollout.After.Time
-	return !after.IsZero() && !after.After(s.now) && s.revision != nil && s.revision.Issued.Before(after)
-}
-
-// renewAfter is the age at which certificates are renewed: at the latest when a third of their life is left. Clusters that
-// were made together are spread over a tenth of it, so that they do not restart together.
-func renewAfter(life time.Duration, id types.UID) time.Duration {
-	hash := fnv.New32a()
-	_, _ = hash.Write([]byte(id))
-	spread := time.Duration(hash.Sum32()%1000) * (life / 10) / 1000
-	return life*2/3 - spread
 }

@@ -71,6 +71,20 @@ func (w *world) arrive() *world {
 	return there
 }
 
+// TestArrivalWithoutData: objects that were restored, or moved by force, start no new cluster. The guard of etcd knows from
+// the first pod on that there were data.
+func TestArrivalWithoutData(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).available().arrive()
+	w.change(func(c *controlplanev1.K0smotronControlPlane) {
+		delete(c.Annotations, contract.MoveAnnotation)
+		delete(c.Annotations, contract.MovedDataAnnotation)
+	})
+	w.reconcile()
+	assert.Equal(t, storage, string(w.secret("identity").Data["storage"]))
+	w.is(controlplanev1.AvailableCondition, metav1.ConditionFalse)
+}
+
 // TestMoveBack: where the cluster has been before, its volumes are still there. None of them serves.
 func TestMoveBack(t *testing.T) {
 	t.Parallel()

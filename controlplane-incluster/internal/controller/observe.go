@@ -95,6 +95,8 @@ type state struct {
 	revision *objects.Revision
 	// revisions are the Secrets of all revisions that are kept.
 	revisions []corev1.Secret
+	// turn is when a renewal begins that waits for those of other control planes; zero when none waits.
+	turn time.Time
 
 	// infrastructure is that of the Cluster, while nobody has said that it is provisioned.
 	infrastructure *unstructured.Unstructured
@@ -197,6 +199,7 @@ func (r *Reconciler) observe(
 	if err == nil {
 		r.readInfrastructure(ctx, s)
 		r.readHanging(ctx, s)
+		r.readTurn(s)
 		err = r.askCluster(ctx, s)
 	}
 	return s, err
@@ -337,7 +340,7 @@ func newest(revisions []corev1.Secret) *corev1.Secret {
 func (r *Reconciler) askCluster(ctx context.Context, s *state) error {
 	access := s.access()
 	if len(access.Kubeconfig) == 0 {
-		if len(access.Etcd) > 0 {
+		if len(access.Etcd) > 0 || !s.identity.IsZero() {
 			s.answer.Etcd = r.Hosted.Answer(access).Etcd
 		}
 		return nil

@@ -63,6 +63,8 @@ type Reconciler struct {
 	Provider objects.Provider
 	// WatchFilter limits the controller to objects with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
+
+	turns turns
 }
 
 // NodeWatcher starts watching the nodes of the management cluster when they first matter.

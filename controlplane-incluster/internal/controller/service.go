@@ -32,9 +32,9 @@ func decideService(s *state, p *plan) {
 }
 
 // endpointReady is True unless decideService has found the endpoint awaited or lost. What is left are the answers through it,
-// as long as a pod could give any.
+// as long as a pod could give any. Like every part it is also False while the control plane hibernates or moves.
 func endpointReady(s *state, p *plan) verdict {
-	if !s.identity.IsZero() && len(s.readyPods()) > 0 && s.answer.Message != "" && !s.answer.OK() {
+	if !s.identity.IsZero() && len(s.readyPods()) > 0 && s.answer.Message != "" && !s.answer.OK() && !s.answer.Awaited {
 		return no(controlplanev1.EndpointLostReason, "control plane pods are ready, but the API server does not answer at "+
 			p.endpoint.Endpoint.URL()+": "+s.answer.Message+"; "+
 			cmp.Or(p.endpoint.Hint, "look at what stands between: load balancer, DNS, firewall"))

@@ -306,6 +306,8 @@ func componentsHealthy(s *state, p *plan) verdict {
 		)
 	}
 	switch ready := countReady(s.pods); {
+	case ready > 0 && s.answer.Awaited && !s.identity.IsZero():
+		return no(controlplanev1.WaitingReason, "waiting for the endpoint to lead to the pod that has become ready")
 	case ready >= s.replicas():
 		return yes(controlplanev1.HealthyReason, "")
 	case ready > 0:
@@ -341,6 +343,12 @@ func rollingOut(s *state, p *plan) verdict {
 		return yes(controlplanev1.RollingOutReason, "rolling out what the spec asks for: "+strings.Join(rolling, "; "))
 	}
 	var waiting []string
+	if !s.turn.IsZero() {
+		waiting = append(
+			waiting,
+			"control planes restart one after the other, this one at "+s.turn.UTC().Format(time.RFC3339),
+		)
+	}
 	if len(p.pending) > 0 {
 		waiting = append(waiting, "this release of the provider renders "+strings.Join(p.pending, ", ")+
 			" in another way; what runs stays as it is until the spec changes or spec.rollout.after has passed")

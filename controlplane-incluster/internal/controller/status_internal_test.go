@@ -81,6 +81,13 @@ func TestReport(t *testing.T) {
 			change:    func(s *state, _ *plan) { s.controlPlane.Spec.Replicas = new(int32(3)) },
 			condition: components, status: metav1.ConditionTrue, words: "1 of 3", available: metav1.ConditionTrue,
 		},
+		"JustAwake": {
+			change:    func(s *state, _ *plan) { s.answer = Answer{Awaited: true} },
+			condition: components,
+			status:    metav1.ConditionFalse,
+			words:     "waiting for the endpoint",
+			available: metav1.ConditionFalse,
+		},
 		"NodeOfEtcdLost": {
 			change: func(s *state, p *plan) {
 				pod := runs("tiger-etcd-0", "", corev1.ConditionFalse)
@@ -90,7 +97,7 @@ func TestReport(t *testing.T) {
 				})
 				s.etcdPods, p.etcd[0].Status.ReadyReplicas = []corev1.Pod{pod}, 0
 			},
-			condition: etcdHealth, status: metav1.ConditionFalse, words: "is stopping on node worker-7; if that does not answer",
+			condition: etcdHealth, status: metav1.ConditionFalse, words: "for good: kubectl taint node worker-7",
 			available: metav1.ConditionFalse,
 		},
 		"WriteFails": {

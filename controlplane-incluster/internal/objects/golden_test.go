@@ -5,10 +5,13 @@ package objects_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
+	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
@@ -140,5 +143,32 @@ func TestGolden(t *testing.T) {
 			testenv.Golden(t, filepath.Join(path, "k0s.yaml"), secret.Data["k0s.yaml"])
 			testenv.Golden(t, filepath.Join(path, "cluster-wide.yaml"), clusterWide)
 		})
+	}
+}
+
+// TestLimitsForAQuota: a namespace with a quota takes no pod in which one container does not say what it needs.
+func TestLimitsForAQuota(t *testing.T) {
+	t.Parallel()
+	some := corev1.ResourceList{
+		corev1.ResourceCPU:    resource.MustParse("1"),
+		corev1.ResourceMemory: resource.MustParse("1Gi"),
+	}
+	in := readInput(t, "long-name")
+	spec := &in.ControlPlane.Spec
+	spec.Resources = corev1.ResourceRequirements{Requests: some, Limits: some}
+	spec.Storage.Etcd.Resources = spec.Resources
+	revision, _ := in.revision(t)
+	etcd := objects.Etcd{Names: in.names(), Settings: spec.Storage.Etcd}
+	set, _, err := etcd.StatefulSet(provider, objects.EtcdSeat{})
+	require.NoError(t, err)
+	backup := objects.Backup{Names: in.names(), Settings: spec.Backup, K0s: revision.Template, Etcd: set.Spec.Template}
+	for _, pod := range []corev1.PodTemplateSpec{
+		revision.Template, set.Spec.Template, backup.CronJob().Spec.JobTemplate.Spec.Template,
+		etcd.RestoreJob(provider, objects.Restore{From: spec.RestoreFrom}).Spec.Template,
+	} {
+		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
+			assert.Len(t, container.Resources.Requests, 2, container.Name)
+			assert.Len(t, container.Resources.Limits, 2, container.Name)
+		}
 	}
 }

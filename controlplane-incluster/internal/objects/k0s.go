@@ -49,6 +49,14 @@ egressSelections:
       uds:
         udsName: ` + egressSocket + "\n"
 
+	// endpointManifest tells pods of the cluster where the API server is. A network that replaces kube-proxy needs that before
+	// any Service works. Name and keys are those of k0sproject's k0smotron.
+	endpointManifest = `apiVersion: v1
+kind: ConfigMap
+metadata: {namespace: kube-system, name: control-plane-endpoint}
+data: {apiServerHost: %q, apiServerPort: "%d"}
+`
+
 	// ContainerK0s is the name of the container that runs k0s.
 	ContainerK0s = "k0s"
 	// containerHealth is the name of the one that tells whether it works.
@@ -127,7 +135,10 @@ func (k K0s) Revision(provider Provider, config k0sconfig.Config) (*Revision, er
 	if err != nil {
 		return nil, err
 	}
-	files := map[string][]byte{fileConfig: text, fileEgress: []byte(egressConfig)}
+	files := map[string][]byte{
+		fileConfig: text, fileEgress: []byte(egressConfig),
+		fileEndpoint: fmt.Appendf(nil, endpointManifest, k.Endpoint.Host, k.Endpoint.Port),
+	}
 	for purpose, pair := range k.Pairs {
 		cert, key := pairFiles(purpose)
 		files[cert], files[key] = pair.Cert, pair.Key
@@ -392,7 +403,7 @@ func (k K0s) userVolumes() ([]corev1.Volume, []corev1.VolumeMount) {
 	for _, manifest := range k.Settings.Manifests {
 		name := "manifest-" + shortHash([]byte(manifest.Name))
 		volumes = append(volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{
-			Secret: manifest.Secret, ConfigMap: manifest.ConfigMap,
+			Secret: manifest.Secret, ConfigMap: manifest.ConfigMap, PersistentVolumeClaim: manifest.PersistentVolumeClaim,
 		}})
 		mounts = append(mounts, corev1.VolumeMount{
 			Name: name, MountPath: manifestsDir + "/" + manifest.Name, ReadOnly: true,

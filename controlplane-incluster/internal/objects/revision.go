@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"strings"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
@@ -17,9 +16,10 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Files of a revision. All but the first are below the pki directory of k0s.
+// Files of a revision. All but the first two are below the pki directory of k0s.
 const (
 	fileConfig         = "k0s.yaml"
+	fileEndpoint       = "endpoint.yaml"
 	fileEtcdCA         = "etcd-ca.crt"
 	fileEtcdClientCert = "apiserver-etcd-client.crt"
 	fileEtcdClientKey  = "apiserver-etcd-client.key"
@@ -144,9 +144,11 @@ func pairFiles(purpose pki.Purpose) (cert, key string) {
 func (r *Revision) placed() []corev1.KeyToPath {
 	var items []corev1.KeyToPath
 	for _, name := range slices.Sorted(maps.Keys(r.Files)) {
-		switch {
-		case name == keyEtcdCAKey:
-		case strings.HasSuffix(name, ".yaml"):
+		switch name {
+		case keyEtcdCAKey:
+		case fileEndpoint: // No stack of a user has a name with an underscore.
+			items = append(items, corev1.KeyToPath{Key: name, Path: "manifests/k0smotron_endpoint/" + name})
+		case fileConfig:
 			items = append(items, corev1.KeyToPath{Key: name, Path: name})
 		default:
 			items = append(items, corev1.KeyToPath{Key: name, Path: "pki/" + name})

@@ -38,8 +38,9 @@ const (
 // Places of k0s in the pod.
 const (
 	konnectivitySocket = "/run/k0s/konnectivity-server/konnectivity-server.sock"
+	konnectivityHealth = "localhost:8092"
 	// agentsURL answers 200 while the konnectivity server has an agent.
-	agentsURL = "http://localhost:8092/readyz"
+	agentsURL = "http://" + konnectivityHealth + "/readyz"
 )
 
 // Egress leads connections of the API server into its cluster, to webhooks and kubelets. They go through the agents of a

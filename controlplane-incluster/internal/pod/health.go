@@ -47,6 +47,9 @@ func healthCommand(flags *pflag.FlagSet) func(context.Context) error {
 		}
 		ctx, stop := outlive(ctx, fmt.Sprintf("127.0.0.1:%d", *port))
 		defer stop()
+		// k0s stops the konnectivity server last. Until then its agents go nowhere else, and the other pods need them.
+		ctx, stopLending := outlive(ctx, konnectivityHealth)
+		defer stopLending()
 		egress := Egress{Socket: konnectivitySocket, AgentsURL: agentsURL, Peers: *peers, Port: EgressPort, CA: ca}
 		ended := make(chan error, 3)
 		go func() {
@@ -60,8 +63,8 @@ func healthCommand(flags *pflag.FlagSet) func(context.Context) error {
 	}
 }
 
-// outlive is a context that ends after its parent, when nothing listens at an address any more: until then the API server
-// still finishes what it has begun.
+// outlive is a context that ends after its parent, when nothing listens at an address any more: until then that program
+// still needs this one.
 func outlive(parent context.Context, address string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
 	context.AfterFunc(parent, func() {

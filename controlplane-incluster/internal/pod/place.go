@@ -141,11 +141,14 @@ func write(path string, content []byte, mode fs.FileMode) error {
 	return errors.Join(writeErr, file.Chmod(mode), file.Sync(), file.Close())
 }
 
-// folder makes a folder. One that exists keeps its mode: k0s sets it at every start.
+// folder makes a folder, and those above it. One that exists keeps its mode: k0s sets it at every start.
 func folder(path string, mode fs.FileMode) error {
 	err := os.Mkdir(path, mode)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
+	}
+	if errors.Is(err, fs.ErrNotExist) {
+		err = errors.Join(folder(filepath.Dir(path), modeTop), os.Mkdir(path, mode))
 	}
 	if err != nil {
 		return err

@@ -196,7 +196,9 @@ func TestCreate(t *testing.T) {
 			spec: minimal + "mounts: [{path: /var/lib/k0s/pki, secret: {secretName: a}}]",
 			want: []string{"spec.mounts[0].path", "folder of your own"},
 		},
-		"Manifests": {spec: minimal + "manifests: [{name: cni, configMap: {name: cni}}]"},
+		"Manifests": {
+			spec: minimal + "manifests: [{name: cni, configMap: {name: cni}}, {name: big, persistentVolumeClaim: {claimName: big}}]",
+		},
 		"ManifestOfNothing": {
 			spec: minimal + "manifests: [{name: cni}]",
 			want: []string{"spec.manifests[0]", "exactly one"},

@@ -1210,8 +1210,8 @@ spec:
                 description: manifests are applied to the workload cluster by k0s,
                   and removed from it when they are removed here.
                 items:
-                  description: Manifest is a Secret or a ConfigMap whose files, named
-                    *.yaml, k0s applies to the workload cluster.
+                  description: Manifest is a Secret, a ConfigMap or a claim whose
+                    files, named *.yaml, k0s applies to the workload cluster.
                   properties:
                     configMap:
                       description: configMap is a ConfigMap in the same namespace.
@@ -1288,6 +1288,24 @@ spec:
                       x-kubernetes-validations:
                       - message: name must be lower-case letters, digits and dashes
                         rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
+                    persistentVolumeClaim:
+                      description: persistentVolumeClaim is a claim in the same namespace.
+                        An old and a new pod read it at the same time, also on two
+                        nodes.
+                      properties:
+                        claimName:
+                          description: |-
+                            claimName is the name of a PersistentVolumeClaim in the same namespace as the pod using this volume.
+                            More info: https://kubernetes.io/docs/concepts/storage/persistent-volumes#persistentvolumeclaims
+                          type: string
+                        readOnly:
+                          description: |-
+                            readOnly Will force the ReadOnly setting in VolumeMounts.
+                            Default false.
+                          type: boolean
+                      required:
+                      - claimName
+                      type: object
                     secret:
                       description: secret is a Secret in the same namespace.
                       properties:
@@ -1354,8 +1372,9 @@ spec:
                   - name
                   type: object
                   x-kubernetes-validations:
-                  - message: a manifest has exactly one of secret and configMap
-                    rule: has(self.secret) != has(self.configMap)
+                  - message: a manifest has exactly one of secret, configMap and persistentVolumeClaim
+                    rule: '[has(self.secret), has(self.configMap), has(self.persistentVolumeClaim)].exists_one(x,
+                      x)'
                 maxItems: 32
                 minItems: 1
                 type: array

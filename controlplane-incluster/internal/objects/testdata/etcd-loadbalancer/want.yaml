@@ -65,7 +65,9 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -143,7 +145,9 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -263,6 +267,8 @@ spec:
             path: pki/ca.key
           - key: egress.conf
             path: pki/egress.conf
+          - key: endpoint.yaml
+            path: manifests/k0smotron_endpoint/endpoint.yaml
           - key: etcd-ca.crt
             path: pki/etcd-ca.crt
           - key: front-proxy-ca.crt
@@ -275,7 +281,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-177b500c54
+          secretName: tiger-k0s-2ad98529e2
 status: {}
 ---
 apiVersion: policy/v1
@@ -407,7 +413,9 @@ spec:
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: quay.io/coreos/etcd:v3.6.14
         livenessProbe:
           failureThreshold: 18
@@ -470,7 +478,9 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: maintain
         ports:
@@ -858,7 +868,9 @@ spec:
             - name: ETCD_INITIAL_CLUSTER_STATE
               value: new
             - name: GOGC
-              value: "25"
+              value: "20"
+            - name: GODEBUG
+              value: memprofilerate=0,adaptivestackstart=0
             image: quay.io/coreos/etcd:v3.6.14
             name: etcd
             resources:
@@ -892,7 +904,9 @@ spec:
             - controller
             env:
             - name: GOGC
-              value: "25"
+              value: "20"
+            - name: GODEBUG
+              value: memprofilerate=0,adaptivestackstart=0
             image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
             name: k0s
             resources:
@@ -1010,6 +1024,8 @@ spec:
                 path: pki/ca.key
               - key: egress.conf
                 path: pki/egress.conf
+              - key: endpoint.yaml
+                path: manifests/k0smotron_endpoint/endpoint.yaml
               - key: etcd-ca.crt
                 path: pki/etcd-ca.crt
               - key: front-proxy-ca.crt
@@ -1022,7 +1038,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: tiger-k0s-177b500c54
+              secretName: tiger-k0s-2ad98529e2
           - name: certificates
             secret:
               defaultMode: 288
@@ -1069,7 +1085,9 @@ spec:
         - restored
         env:
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: restored
         resources:

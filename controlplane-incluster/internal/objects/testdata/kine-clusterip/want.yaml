@@ -61,7 +61,9 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -141,7 +143,9 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -257,6 +261,8 @@ spec:
             path: pki/ca.key
           - key: egress.conf
             path: pki/egress.conf
+          - key: endpoint.yaml
+            path: manifests/k0smotron_endpoint/endpoint.yaml
           - key: front-proxy-ca.crt
             path: pki/front-proxy-ca.crt
           - key: front-proxy-ca.key
@@ -267,7 +273,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-0d7a1f2274
+          secretName: tiger-k0s-5b9f0e020a
 status: {}
 ---
 apiVersion: policy/v1

@@ -15,7 +15,7 @@ controlPlane:
     mounts:
     - {path: /var/lib/k0s/audit, configMap: {name: audit, defaultMode: 420}}
     - {path: /srv/data, readOnly: true, persistentVolumeClaim: {claimName: data}}
-    manifests: [{name: cni, configMap: {name: cni}}]
+    manifests: [{name: cni, configMap: {name: cni}}, {name: big, persistentVolumeClaim: {claimName: big}}]
     podMetadata: {labels: {team: cats}, annotations: {example.org/exempt: "true"}}
     nodeSelector: {pool: control-planes}
     tolerations: [{key: control-planes, operator: Exists}]

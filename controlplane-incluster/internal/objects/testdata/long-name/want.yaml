@@ -64,7 +64,9 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
         lifecycle:
           preStop:
@@ -137,6 +139,9 @@ spec:
         - mountPath: /var/lib/k0s/manifests/cni
           name: manifest-df08d57eec
           readOnly: true
+        - mountPath: /var/lib/k0s/manifests/big
+          name: manifest-2a21fe6d59
+          readOnly: true
       - args:
         - --listen=:9444
         - --api-port=6443
@@ -150,7 +155,9 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -273,6 +280,9 @@ spec:
       - configMap:
           name: cni
         name: manifest-df08d57eec
+      - name: manifest-2a21fe6d59
+        persistentVolumeClaim:
+          claimName: big
       - name: files
         secret:
           defaultMode: 256
@@ -287,6 +297,8 @@ spec:
             path: pki/ca.key
           - key: egress.conf
             path: pki/egress.conf
+          - key: endpoint.yaml
+            path: manifests/k0smotron_endpoint/endpoint.yaml
           - key: etcd-ca.crt
             path: pki/etcd-ca.crt
           - key: front-proxy-ca.crt
@@ -299,7 +311,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d366e8e06b
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-ccdd8b8ef4
 status: {}
 ---
 apiVersion: policy/v1
@@ -433,7 +445,9 @@ spec:
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/etcd:v3.6.13
         livenessProbe:
           failureThreshold: 18
@@ -496,7 +510,9 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: maintain
         ports:
@@ -858,7 +874,9 @@ spec:
             - name: ETCD_INITIAL_CLUSTER_STATE
               value: new
             - name: GOGC
-              value: "25"
+              value: "20"
+            - name: GODEBUG
+              value: memprofilerate=0,adaptivestackstart=0
             image: registry.example.org/etcd:v3.6.13
             name: etcd
             resources:
@@ -891,7 +909,9 @@ spec:
             - controller
             env:
             - name: GOGC
-              value: "25"
+              value: "20"
+            - name: GODEBUG
+              value: memprofilerate=0,adaptivestackstart=0
             image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
             name: k0s
             resources:
@@ -929,6 +949,9 @@ spec:
               readOnly: true
             - mountPath: /var/lib/k0s/manifests/cni
               name: manifest-df08d57eec
+              readOnly: true
+            - mountPath: /var/lib/k0s/manifests/big
+              name: manifest-2a21fe6d59
               readOnly: true
           nodeSelector:
             pool: control-planes
@@ -974,6 +997,10 @@ spec:
           - configMap:
               name: cni
             name: manifest-df08d57eec
+          - name: manifest-2a21fe6d59
+            persistentVolumeClaim:
+              claimName: big
+              readOnly: true
           - name: files
             secret:
               defaultMode: 256
@@ -988,6 +1015,8 @@ spec:
                 path: pki/ca.key
               - key: egress.conf
                 path: pki/egress.conf
+              - key: endpoint.yaml
+                path: manifests/k0smotron_endpoint/endpoint.yaml
               - key: etcd-ca.crt
                 path: pki/etcd-ca.crt
               - key: front-proxy-ca.crt
@@ -1000,7 +1029,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d366e8e06b
+              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-ccdd8b8ef4
           - name: certificates
             secret:
               defaultMode: 288
@@ -1046,7 +1075,9 @@ spec:
         - restored
         env:
         - name: GOGC
-          value: "25"
+          value: "20"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: restored
         resources:
