@@ -64,6 +64,10 @@ type K0sControlPlaneTemplateResourceSpec struct {
 	// +optional
 	Rollout RolloutSpec `json:"rollout,omitempty,omitzero"`
 
+	// remediation bounds how Machines that do not work are replaced without a person.
+	// +optional
+	Remediation RemediationSpec `json:"remediation,omitempty,omitzero"`
+
 	// k0sConfigSpec says how k0s is configured and installed on the machines. Cluster-wide values of k0s are applied to
 	// the running cluster; a change of anything else replaces the Machines, one at a time. The type of the storage, the
 	// ranges of pods and services, the service domain, the network provider and etcd's max-learners cannot be changed.

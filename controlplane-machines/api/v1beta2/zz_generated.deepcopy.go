@@ -290,6 +290,7 @@ func (in *K0sControlPlaneTemplateResourceSpec) DeepCopyInto(out *K0sControlPlane
 	*out = *in
 	in.MachineTemplate.DeepCopyInto(&out.MachineTemplate)
 	in.Rollout.DeepCopyInto(&out.Rollout)
+	in.Remediation.DeepCopyInto(&out.Remediation)
 	in.K0sConfigSpec.DeepCopyInto(&out.K0sConfigSpec)
 	out.MachineNaming = in.MachineNaming
 	in.KubeconfigSecretMetadata.DeepCopyInto(&out.KubeconfigSecretMetadata)

@@ -53,6 +53,7 @@ func TestHistories(t *testing.T) {
 		t.Fatalf("history %d fails (HISTORY=%d plays it alone). What matters of it:\n%s", failed, failed,
 			h.script(decide.Checks()))
 	}
+	assert.GreaterOrEqual(t, 2*float64(seen[hardHistory]), float64(count), hardHistory)
 	for _, what := range expected() {
 		assert.NotZero(t, seen[what], "no history contained: %s", what)
 	}
@@ -111,6 +112,7 @@ func playAll(chain decide.Chain, count uint64) (map[string]int, uint64) {
 func expected() []string {
 	list := []string{
 		"crash",
+		"an outage of days",
 		"stale read",
 		"learner",
 		"died while joining",

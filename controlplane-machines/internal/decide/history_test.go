@@ -72,6 +72,9 @@ func newHistory(seed uint64) history {
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
+// hardHistory is what half of all histories must contain.
+const hardHistory = "restarts, silence and people"
+
 // outcome is what a history came to.
 type outcome struct {
 	violation string
@@ -97,6 +100,9 @@ func (h history) play(chain decide.Chain, trace func(string)) outcome {
 	if w.violation == "" {
 		w.standStill()
 		w.judgeRest()
+	}
+	if !slices.ContainsFunc([]string{"restart", "silence", "kubectl delete machine"}, w.seen.lacks) {
+		w.saw(hardHistory)
 	}
 	return outcome{violation: w.violation, seen: w.seen}
 }
@@ -125,6 +131,10 @@ func (w *world) step(s step) {
 		})
 	case "time":
 		w.advance(some([]int{10, 30, 30, 60, 60, 120, 300, 960, 7200}))
+		if !w.reachable() && s.arg>>8%256 == 0 {
+			w.saw("an outage of days")
+			w.advance(2 * 24 * 3600)
+		}
 	case "replicas":
 		replicas := some([]int{1, 3, 3, 5, 5, 3, 1, 5, 3, 1})
 		w.spec("replicas", func(spec *controlplanev1.K0sControlPlaneSpec) { spec.Replicas = new(int32(replicas)) })

@@ -215,7 +215,8 @@ func quorumWithout(p *plan, m *state.Machine) *Action {
 	}
 	others := p.QuorumWithout(m.Name)
 	return hold(m, ReasonWaitingForQuorum, fmt.Sprintf(
-		"of the %d other voting members of etcd %d are known to be healthy, and %d are needed: waiting for them to recover",
+		"of the %d other voting members of etcd %d are known to be healthy, and %d are needed: waiting for them to recover; "+
+			"delete the Machine of one that cannot be repaired, which then goes first",
 		others.Voting, others.Working, others.Needed()))
 }
 

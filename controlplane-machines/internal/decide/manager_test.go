@@ -72,6 +72,7 @@ func (w *world) objects(m management, workload *k0snode.Objects) state.Objects {
 // look reads what k0s has written, if its API answers.
 func (w *world) look(r reading) *k0snode.Objects {
 	if r.silent || !w.balancer || !w.astray && !w.serves() {
+		w.saw("silence")
 		return nil
 	}
 	if w.astray {

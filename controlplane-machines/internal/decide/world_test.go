@@ -258,8 +258,10 @@ func (w *world) violate(format string, args ...any) {
 // sightings are the names of what a history contained.
 type sightings []string
 
+func (s sightings) lacks(what string) bool { return !slices.Contains(s, what) }
+
 func (w *world) saw(what string) {
-	if !slices.Contains(w.seen, what) {
+	if w.seen.lacks(what) {
 		w.seen = append(w.seen, what)
 	}
 }

@@ -92,6 +92,24 @@ func TestInfrastructure(t *testing.T) {
 	}
 }
 
+// TestVirtualAddress: k0s's own address needs no load balancer. With virtual servers k0s cannot run a kubelet beside them.
+func TestVirtualAddress(t *testing.T) {
+	t.Parallel()
+	for servers, isNode := range map[string]bool{`[]`: true, `[{"ipAddress":"192.0.2.10"}]`: false} {
+		f := facts(
+			version,
+			`{"spec":{"network":{"controlPlaneLoadBalancing":{"enabled":true,"type":"Keepalived","keepalived":{
+			"vrrpInstances":[{"virtualIPs":["192.0.2.10/24"],"authPass":"tiger"}],"virtualServers":`+servers+`}}}}}`,
+		)
+		configuration, err := desired.NewConfiguration(f)
+		require.NoError(t, err)
+		config, err := desired.ControllerConfig(f, "tiger-x7k2p", "", configuration)
+		require.NoError(t, err)
+		assert.Contains(t, string(config.Spec.K0s.Raw), "192.0.2.10/24")
+		assert.Equal(t, isNode, config.Spec.RunsWorker(), servers)
+	}
+}
+
 func TestRunsKonnectivity(t *testing.T) {
 	t.Parallel()
 	for argument, want := range map[string]bool{

@@ -7,8 +7,10 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 	"strings"
+	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -21,7 +23,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/pki"
-	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
 // Problem is what is wrong with something that Machines are made from, and what to do about it. The zero value: nothing is.
@@ -55,34 +56,6 @@ type Pass struct {
 	Failure string
 }
 
-// judge computes one condition. A verdict without a status leaves the condition as it is.
-type judge struct {
-	condition string
-	of        func(Pass) verdict
-}
-
-// judges are all conditions of a control plane that is served, each after those that it sums up.
-func judges() []judge {
-	return []judge{
-		{controlplanev1.BootstrapProviderReadyCondition, Pass.bootstrap},
-		{controlplanev1.EndpointReadyCondition, Pass.endpoint},
-		{controlplanev1.CertificatesAvailableCondition, Pass.certificates},
-		{controlplanev1.CertificatesCurrentCondition, Pass.expiry},
-		{controlplanev1.ConfigurationAppliedCondition, Pass.configuration},
-		{controlplanev1.InitializedCondition, Pass.initialized},
-		{controlplanev1.KonnectivityReachableCondition, Pass.konnectivity},
-		{controlplanev1.EtcdClusterHealthyCondition, Pass.etcd},
-		{controlplanev1.ControlPlaneComponentsHealthyCondition, Pass.components},
-		{controlplanev1.MachinesReadyCondition, Pass.ready},
-		{controlplanev1.MachinesUpToDateCondition, Pass.upToDate},
-		{controlplanev1.RollingOutCondition, Pass.rollingOut},
-		{controlplanev1.ScalingUpCondition, Pass.scalingUp},
-		{controlplanev1.ScalingDownCondition, Pass.scalingDown},
-		{controlplanev1.DeletingCondition, Pass.deleting},
-		{controlplanev1.AvailableCondition, Pass.available},
-	}
-}
-
 // Status fills the status of the control plane: counters, versions, selector, and all conditions. Of one that is paused all
 // but Paused stays as it is.
 func (p Pass) Status() {
@@ -110,13 +83,6 @@ func (p Pass) Status() {
 	for _, judge := range judges() {
 		p.tell(judge.condition, judge.of(p))
 	}
-}
-
-func (p Pass) paused() verdict {
-	if len(p.Paused) == 0 {
-		return verdict{status: metav1.ConditionFalse, reason: clusterv1.NotPausedReason}
-	}
-	return yes(clusterv1.PausedReason, strings.Join(p.Paused, ", "))
 }
 
 // machines are those that exist, also those that are being deleted.
@@ -191,81 +157,7 @@ func (p Pass) tell(conditionType string, v verdict) {
 	}
 }
 
-// etcd is about the whole of etcd: its members, and those without a Machine. A database that k0s does not run is judged by
-// the API servers, which answer only while they reach it.
-func (p Pass) etcd() verdict {
-	if !p.State.Etcd.Managed {
-		if p.State.Current || slices.ContainsFunc(p.machines(), p.works) {
-			return verdict{status: metav1.ConditionTrue, reason: controlplanev1.HealthyReason}
-		}
-		return verdict{
-			metav1.ConditionUnknown, controlplanev1.HealthUnknownReason,
-			"no API server works, and only they tell about the database",
-		}
-	}
-	var found findings
-	for _, m := range p.machines() {
-		found.add(m, condition(p.State, m, "EtcdMemberHealthy", memberVerdict(p.State, m)))
-	}
-	for i := range p.State.Strays {
-		found.stray(&p.State.Strays[i])
-	}
-	return found.healthVerdict(p)
-}
-
 func (p Pass) works(m *state.Machine) bool { return works(p.State, m) }
-
-// components is about k0s and the API servers.
-func (p Pass) components() verdict {
-	var found findings
-	for _, m := range p.machines() {
-		found.add(m, healthConditions(p.State, m)[:2]...)
-	}
-	return found.healthVerdict(p)
-}
-
-// noNodeMessage keeps people from waiting for what does not come.
-const noNodeMessage = "no Node is expected of a controller without a kubelet: Cluster API's own Ready of its Machine " +
-	"stays Unknown, and nothing here depends on it"
-
-// ready sums up the health of the Machines, and tells of those that leave how far they have come. Cluster API's own Ready is
-// not asked.
-func (p Pass) ready() verdict {
-	machines := p.machines()
-	if len(machines) == 0 {
-		return verdict{status: metav1.ConditionTrue, reason: controlplanev1.NoReplicasReason}
-	}
-	var found findings
-	for _, m := range machines {
-		found.add(m, healthConditions(p.State, m)...)
-	}
-	v := found.verdict(controlplanev1.ReadyReason, controlplanev1.NotReadyReason, controlplanev1.ReadyUnknownReason)
-	lines := slices.Concat(found.against, found.unknown, p.leaving())
-	if p.Failure != "" {
-		lines = append(lines, failedMessage+p.Failure)
-	}
-	if slices.ContainsFunc(machines, func(m *state.Machine) bool { return !m.Kubelet }) {
-		lines = append(lines, noNodeMessage)
-	}
-	v.message = list(lines)
-	return v
-}
-
-// upToDate sums up which Machines are what the spec asks for.
-func (p Pass) upToDate() verdict {
-	machines := p.machines()
-	if len(machines) == 0 {
-		return verdict{status: metav1.ConditionTrue, reason: controlplanev1.NoReplicasReason}
-	}
-	found := findings{unknown: slices.Clone(p.State.Obstacles), against: outdated(machines)}
-	for _, m := range machines {
-		if m.OutdatedError != nil {
-			found.unknown = append(found.unknown, "Machine "+m.Name+": "+m.OutdatedError.Error())
-		}
-	}
-	return found.verdict(controlplanev1.UpToDateReason, controlplanev1.NotUpToDateReason,
-		controlplanev1.UpToDateUnknownReason)
-}
 
 func outdated(machines []*state.Machine) []string {
 	var lines []string
@@ -275,33 +167,6 @@ func outdated(machines []*state.Machine) []string {
 		}
 	}
 	return lines
-}
-
-// rollingOut, scalingUp and scalingDown tell what is going on and what happens next, where something is.
-func (p Pass) rollingOut() verdict {
-	lines := outdated(p.machines())
-	if len(lines) == 0 {
-		return verdict{status: metav1.ConditionFalse, reason: controlplanev1.NotRollingOutReason}
-	}
-	return yes(controlplanev1.RollingOutReason, p.withNext(
-		fmt.Sprintf("%d of %d Machines are not up to date\n%s", len(lines), len(p.machines()), list(lines))))
-}
-
-func (p Pass) scalingUp() verdict {
-	if exist, wanted := len(p.machines()), p.wanted(); exist < wanted {
-		return yes(controlplanev1.ScalingUpReason, p.withNext(fmt.Sprintf("%d of %d wanted Machines exist", exist, wanted)))
-	}
-	return verdict{status: metav1.ConditionFalse, reason: controlplanev1.NotScalingUpReason}
-}
-
-func (p Pass) scalingDown() verdict {
-	if exist, wanted := len(p.machines()), p.wanted(); exist > wanted {
-		return yes(
-			controlplanev1.ScalingDownReason,
-			p.withNext(fmt.Sprintf("%d Machines exist, %d are wanted", exist, wanted)),
-		)
-	}
-	return verdict{status: metav1.ConditionFalse, reason: controlplanev1.NotScalingDownReason}
 }
 
 func (p Pass) wanted() int {
@@ -317,83 +182,6 @@ func (p Pass) withNext(head string) string {
 		return head
 	}
 	return head + "\nNext:\n" + next
-}
-
-// deleting is True while the control plane is being deleted.
-func (p Pass) deleting() verdict {
-	v := verdict{status: metav1.ConditionTrue, message: p.next()}
-	switch {
-	case !p.State.Deletion.Requested:
-		return verdict{status: metav1.ConditionFalse, reason: controlplanev1.NotDeletingReason}
-	case p.State.Deletion.Workers > 0:
-		v.reason = controlplanev1.WaitingForWorkersDeletionReason
-	case len(p.machines()) > 0:
-		v.reason = controlplanev1.WaitingForMachineDeletionReason
-	default:
-		v.reason = controlplanev1.DeletionCompletedReason
-	}
-	return v
-}
-
-// available sums up whether the control plane works. A part that fails without stopping the whole does not matter.
-func (p Pass) available() verdict {
-	if p.State.Deletion.Requested {
-		return verdict{metav1.ConditionFalse, controlplanev1.NotAvailableReason, "the control plane is being deleted"}
-	}
-	var found findings
-	for _, part := range p.neededParts() {
-		found.part(p.ControlPlane, part)
-	}
-	p.majority(&found)
-	return found.verdict(controlplanev1.AvailableReason, controlplanev1.NotAvailableReason,
-		controlplanev1.HealthUnknownReason)
-}
-
-// neededParts are the conditions that count. What is needed to make Machines matters until the cluster is up: a change
-// that is refused later leaves a control plane that works.
-func (p Pass) neededParts() []string {
-	if p.ControlPlane.Initialized() {
-		parts := []string{controlplanev1.CertificatesAvailableCondition, controlplanev1.InitializedCondition}
-		if p.Endpoint.Reason == controlplanev1.OtherClusterReason {
-			parts = append(parts, controlplanev1.EndpointReadyCondition)
-		}
-		return parts
-	}
-	return []string{
-		controlplanev1.BootstrapProviderReadyCondition, controlplanev1.EndpointReadyCondition,
-		controlplanev1.ConfigurationAppliedCondition, controlplanev1.CertificatesAvailableCondition,
-		controlplanev1.InitializedCondition,
-	}
-}
-
-// majority wants one controller that works, and of etcd more than half of the votes. Where it is not known of enough of
-// them, an API server that has just answered from its database is enough.
-func (p Pass) majority(found *findings) {
-	machines := p.machines()
-	working, sick, votes := 0, 0, 0
-	for _, m := range machines {
-		switch {
-		case p.works(m):
-			working++
-		case m.Shown == state.Unhealthy:
-			sick++
-		}
-		if p.works(m) || m.WasMember || m.Membership == state.Voting {
-			votes++
-		}
-	}
-	needed := 1
-	if p.State.Etcd.Managed {
-		needed = quorum.Votes{Voting: votes}.Needed()
-	}
-	line := fmt.Sprintf("%d of %d controllers are known to work; needed: %d", working, len(machines), needed)
-	switch {
-	case working >= needed:
-	case len(machines)-sick < needed || len(machines) == 0:
-		found.against = append(found.against, line)
-	case !p.State.Current:
-		found.unknown = append(found.unknown, line)
-	}
 }
 
 const failedMessage = "the last attempt has failed, and is repeated: "
@@ -425,4 +213,75 @@ func (p Pass) leaving() []string {
 		}
 	}
 	return steps
+}
+
+// Agents are the konnectivity agents of the workers. The zero value: nobody has looked.
+type Agents struct {
+	// Known tells that somebody has looked.
+	Known bool
+	// Off tells that k0s runs no konnectivity server: controllers reach nodes directly.
+	Off bool
+	// NodeSince is when a Node was created, one of them; zero when there is none.
+	NodeSince time.Time
+	// Connected tells that an agent works.
+	Connected bool
+	// Address is where workers look for the controllers.
+	Address string
+}
+
+// ending is a certificate in use, by what people know it by, and its end.
+type ending struct {
+	name string
+	at   time.Time
+}
+
+// authorities are the CAs.
+func (p Pass) authorities() []ending {
+	var all []ending
+	for _, purpose := range pki.Purposes() {
+		pair, exists := p.Pairs[purpose]
+		if !exists || !purpose.IsCA() {
+			continue
+		}
+		if certificate, err := pki.ParseCertificate(pair.Cert); err == nil { // It was checked when it was read.
+			name := fmt.Sprintf("%s (%s)", purpose.SecretName(p.Cluster.Name), certificate.NotAfter.UTC().Format(time.DateOnly))
+			all = append(all, ending{name, certificate.NotAfter})
+		}
+	}
+	return all
+}
+
+// olderThanTheirCA are the Machines that were made before a CA was renewed with the same key.
+func (p Pass) olderThanTheirCA() []string {
+	var names []string
+	for _, m := range p.machines() {
+		if slices.ContainsFunc(slices.Collect(maps.Values(p.Pairs)), func(pair pki.Pair) bool {
+			ca, err := pki.ParseCertificate(pair.Cert)
+			return err == nil && ca.NotBefore.After(m.Created)
+		}) {
+			names = append(names, m.Name)
+		}
+	}
+	return names
+}
+
+// leaves are the certificates that k0s issues on controllers. It renews them only when it starts, which nobody sees from
+// outside: counted is from the creation of the Machine, so a date may be too early, and never too late.
+func (p Pass) leaves() []ending {
+	var all []ending
+	for _, m := range p.machines() {
+		all = append(all, ending{m.Name, m.Created.Add(p.State.CertificatesLife)})
+	}
+	return all
+}
+
+// firstEnd is when the first certificate in use expires.
+func (p Pass) firstEnd() time.Time {
+	var first time.Time
+	for _, certificate := range append(p.authorities(), p.leaves()...) {
+		if first.IsZero() || certificate.at.Before(first) {
+			first = certificate.at
+		}
+	}
+	return first
 }

@@ -1388,6 +1388,33 @@ spec:
                                 x-kubernetes-list-type: map
                             type: object
                         type: object
+                      remediation:
+                        description: remediation bounds how Machines that do not work
+                          are replaced without a person.
+                        minProperties: 1
+                        properties:
+                          maxRetry:
+                            description: |-
+                              maxRetry is how often in a row a Machine is replaced that was made in place of another one and does not work either.
+                              0: never. Unset: without a limit.
+                            format: int32
+                            minimum: 0
+                            type: integer
+                          minHealthyPeriodSeconds:
+                            description: |-
+                              minHealthyPeriodSeconds is how long a replacement has to work before the next failure counts as a new one instead of
+                              a retry. Unset: 3600.
+                            format: int32
+                            minimum: 0
+                            type: integer
+                          retryPeriodSeconds:
+                            description: 'retryPeriodSeconds is the pause before each
+                              such retry. Unset: 15 minutes, and twice as long each
+                              time, up to a day.'
+                            format: int32
+                            minimum: 0
+                            type: integer
+                        type: object
                       rollout:
                         description: rollout replaces Machines by their age, though
                           nothing that they are made of has changed.
