@@ -13,7 +13,7 @@ concurrency:
 jobs:
   lab:
     runs-on: ubuntu-24.04
-    timeout-minutes: 120
+    timeout-minutes: 300
     env:
       K0S_NEXT: v1.36.3+k0s.1
     steps:
@@ -35,6 +35,6 @@ jobs:
       run: sudo env PATH="$PATH" HOME=/root make demo demo-clean
     - run: >
         sudo env PATH="$PATH" HOME=/root K0S_NEXT_BINARY="$K0S_NEXT_BINARY"
-        make e2e ${{ github.event_name == 'pull_request' && 'CORE=1' || 'FRESH=1' }}
+        make e2e ${{ github.event_name == 'pull_request' && 'CORE=1' || 'FRESH=1 PATIENT=1 K0SMOTRON_JOIN_TIMEOUT=15m' }}
     - if: always()
       run: sudo env PATH="$PATH" HOME=/root make demo-clean

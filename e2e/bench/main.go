@@ -5,11 +5,13 @@
 // Raw: from the exec of k0s, with the flags and the k0s.yaml of the hosted control plane but for its addresses, and an
 // etcd of its own on the same disk, to the first 200 on /readyz. Hosted: from the Cluster accepted by the management
 // cluster to the first 200 on /readyz through the endpoint that machines use. It also counts what the manager asked of
-// the API server, and tells where the time of the hosted control plane goes.
+// the API server, and tells where the time of the hosted control plane goes. Then it measures the memory of an idle one, and
+// its speed under load.
 package main
 
 import (
 	"context"
+	"errors"
 	"flag"
 	"fmt"
 	"io"
@@ -65,7 +67,15 @@ func bench(ctx context.Context, out io.Writer, runs int) error {
 	if err != nil {
 		return err
 	}
-	return report{runs: results, limits: limitsFor(b.binary)}.print(out)
+	exceeded := report{runs: results, limits: limitsFor(b.binary)}.print(out)
+	if b.binary.StandIn {
+		return exceeded
+	}
+	costs, err := b.density(ctx)
+	if err == nil {
+		err = costs.print(out)
+	}
+	return errors.Join(exceeded, err)
 }
 
 type benchmark struct {

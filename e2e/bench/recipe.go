@@ -11,6 +11,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/yaml"
 )
 
@@ -73,6 +74,8 @@ func (r recipe) alone(dir, address string) (recipe, error) {
 		return recipe{}, err
 	}
 	spec["storage"] = map[string]any{"type": "etcd"}
+	// Connections into the cluster go through another container of the pod.
+	unstructured.RemoveNestedField(spec, "api", "extraArgs", "egress-selector-config-file")
 	own := strings.NewReplacer(hostedDir+"/", dir+"/", endpoint, address)
 	content, err := yaml.Marshal(replace(config, own))
 	if err != nil {

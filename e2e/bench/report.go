@@ -13,7 +13,7 @@ import (
 
 // Limits that hold with a real k0s.
 const (
-	mostRatio  = 1.5
+	mostRatio  = 1.25
 	mostWrites = 30
 	mostReads  = 30
 )
@@ -35,12 +35,12 @@ func (r report) print(out io.Writer) error {
 		return fmt.Errorf("writing the report: %w", err)
 	}
 	if r.limits.ratio == 0 {
-		fmt.Fprintf(out, "\nThe ratio is not held against its limit of %.1f: this is the lab's stand-in for k0s, not k0s.\n",
+		fmt.Fprintf(out, "\nThe ratio is not held against its limit of %.2f: this is the lab's stand-in for k0s, not k0s.\n",
 			mostRatio)
 	}
 	exceeded := r.exceeded()
 	if exceeded == nil {
-		fmt.Fprintln(out, "\nAll limits hold.")
+		fmt.Fprintln(out, "\nThese limits hold.")
 	}
 	return exceeded
 }
@@ -55,11 +55,16 @@ func (r report) hosted() time.Duration {
 	return median(r.counted(), func(run result) time.Duration { return run.hosted.took })
 }
 
+// ratio is the median of the pairs: what slows the machine down falls on both of a pair.
+func (r report) ratio() float64 {
+	return median(r.counted(), func(run result) float64 { return run.hosted.took.Seconds() / run.raw.Seconds() })
+}
+
 // exceeded names the limits that do not hold.
 func (r report) exceeded() error {
 	var problems []error
-	if ratio := r.hosted().Seconds() / r.raw().Seconds(); r.limits.ratio > 0 && ratio > r.limits.ratio {
-		problems = append(problems, fmt.Errorf("hosted takes %.2f × raw, at most %.1f × is allowed", ratio, r.limits.ratio))
+	if ratio := r.ratio(); r.limits.ratio > 0 && ratio > r.limits.ratio {
+		problems = append(problems, fmt.Errorf("hosted takes %.2f × raw, at most %.2f × is allowed", ratio, r.limits.ratio))
 	}
 	for _, run := range r.counted() {
 		if run.hosted.writes > r.limits.writes {
@@ -86,7 +91,7 @@ func (r report) printRuns(out io.Writer) error {
 			run.hosted.took.Seconds()/run.raw.Seconds(), run.hosted.writes, run.hosted.reads, note)
 	}
 	raw, hosted := r.raw().Seconds(), r.hosted().Seconds()
-	fmt.Fprintf(table, "median\t%.1f\t%.1f\t%.2f\t\t\t\n", raw, hosted, hosted/raw)
+	fmt.Fprintf(table, "median\t%.1f\t%.1f\t%.2f\t\t\t\n", raw, hosted, r.ratio())
 	fmt.Fprintf(table, "limit\t\t\t%.2f\t%d\t%d\t\n", mostRatio, r.limits.writes, r.limits.reads)
 	return table.Flush()
 }
@@ -118,8 +123,8 @@ func cell(after time.Duration) string {
 }
 
 // median is the middle one of a value of all results, the mean of the two in the middle of an even number.
-func median(results []result, of func(result) time.Duration) time.Duration {
-	all := make([]time.Duration, 0, len(results))
+func median[T time.Duration | float64](results []result, of func(result) T) T {
+	all := make([]T, 0, len(results))
 	for _, r := range results {
 		all = append(all, of(r))
 	}

@@ -44,15 +44,15 @@ func TestReport(t *testing.T) {
 		"run 1 10.0 14.0 1.40 20 9",
 		"run 2 11.0 30.0 2.73 21 7",
 		"run 3 12.0 13.0 1.08 22 8",
-		"median 11.0 14.0 1.27",
-		"limit 1.50 30 30",
+		"median 11.0 14.0 1.40",
+		"limit 1.25 30 30",
 		"",
 		"seconds after the Cluster was accepted run 1 run 2 run 3 median",
 		"first object 1.4 3.0 1.3 1.4",
 		"something else - - - -",
 		"ready 14.0 30.0 13.0 14.0",
 		"",
-		"All limits hold.",
+		"These limits hold.",
 	}, words)
 }
 
@@ -64,7 +64,7 @@ func TestLimits(t *testing.T) {
 		limits limits
 		want   string
 	}{
-		"TooSlow":         {[]result{run("run 1", 10, 16, 20, 9)}, all, "hosted takes 1.60 × raw, at most 1.5 × is allowed"},
+		"TooSlow":         {[]result{run("run 1", 10, 16, 20, 9)}, all, "hosted takes 1.60 × raw, at most 1.50 × is allowed"},
 		"AtTheLimit":      {[]result{run("run 1", 10, 15, 30, 30)}, all, ""},
 		"TooChatty":       {[]result{run("run 1", 10, 12, 30, 9), run("run 2", 10, 12, 31, 9)}, all, "run 2: the manager wrote 31 times"},
 		"TooCurious":      {[]result{run("run 1", 10, 12, 3, 31)}, all, "run 1: the manager read 31 times"},
@@ -82,14 +82,14 @@ func TestLimits(t *testing.T) {
 				return
 			}
 			require.ErrorContains(t, err, test.want)
-			assert.NotContains(t, out.String(), "All limits hold")
+			assert.NotContains(t, out.String(), "These limits hold")
 		})
 	}
 }
 
 func TestOnlyTheStandInHasNoRatio(t *testing.T) {
 	t.Parallel()
-	assert.Equal(t, limits{ratio: 1.5, writes: 30, reads: 30}, limitsFor(k0s.Binary{Path: "/opt/k0s"}))
+	assert.Equal(t, limits{ratio: 1.25, writes: 30, reads: 30}, limitsFor(k0s.Binary{Path: "/opt/k0s"}))
 	assert.Equal(t, limits{writes: 30, reads: 30}, limitsFor(k0s.Binary{Path: "/cache/bin/lab/k0sstandin"}))
 }
 

@@ -60,8 +60,17 @@ func (l *Lab) CreateFromClass(t *testing.T, name string, changes ...Change) Clus
 	})
 }
 
+// CreateOnMachinesFromClass does the same with a class whose control planes run on machines. The cluster has no workers.
+func (l *Lab) CreateOnMachinesFromClass(t *testing.T, name string, changes ...Change) Cluster {
+	t.Helper()
+	return l.create(t, Cluster{
+		lab: l, Name: name, manifests: l.manifests(t, "machines-class", name, changes...), goals: progress.MachineGoals(),
+	})
+}
+
 func (l *Lab) create(t *testing.T, cluster Cluster) Cluster {
 	t.Helper()
+	Inputs(t, l.providers...)
 	// Before the apply: one that fails half-way leaves objects, too.
 	t.Cleanup(func() { cluster.cleanUp(t) })
 	require.NoError(t, mgmt.Apply(t.Context(), l.Paths, cluster.manifests))

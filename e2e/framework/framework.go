@@ -44,13 +44,14 @@ type Lab struct {
 	Client client.Client
 	// Agent makes machines fail.
 	Agent *agent.Client
+
+	providers []string
 }
 
 // Run runs the tests of a package in the lab: it brings up what is not up yet, puts right what a run that was killed has
-// left, and gives the lab to the tests. The result is for os.Exit. A package that names the providers it is about is run
-// again only when one of them has changed.
+// left, and gives the lab to the tests. The result is for os.Exit. A package names the providers that it is about, and
+// is run again when one of them has changed.
 func Run(m *testing.M, lab **Lab, providers ...string) int {
-	Inputs(providers...)
 	log.SetLogger(logr.Discard())
 	ctx := context.Background()
 	started, err := start(ctx)
@@ -61,16 +62,15 @@ func Run(m *testing.M, lab **Lab, providers ...string) int {
 		fmt.Fprintln(os.Stderr, "scenarios:", err)
 		return 1
 	}
+	started.providers = providers
 	*lab = started
 	return m.Run()
 }
 
-// Inputs reads the hashes of what the tests find in the lab (.github/tools/inputs), which makes them part of the key of
-// Go's test cache: of the lab, the k0s and the providers, all of them unless some are named.
-func Inputs(providers ...string) {
-	if len(providers) == 0 {
-		providers = []string{"bootstrap", "controlplane-incluster", "controlplane-machines"}
-	}
+// Inputs makes the hashes of what a test finds in the lab (.github/tools/inputs) part of the key of Go's test cache: those of
+// the lab, the k0s and some providers. It takes a test, because Go records nothing that is read before the first one runs.
+func Inputs(t *testing.T, providers ...string) {
+	t.Helper()
 	for _, module := range append([]string{"shared", "e2e", "k0s"}, providers...) {
 		os.Getenv("INPUTS_" + strings.ReplaceAll(module, "-", "_"))
 	}
@@ -157,6 +157,7 @@ func (l *Lab) resume(ctx context.Context, cluster string) error {
 // webhooks do not answer, it is tried again.
 func (l *Lab) Kubectl(t *testing.T, args ...string) string {
 	t.Helper()
+	Inputs(t, l.providers...)
 	output, err := l.kubectl(context.WithoutCancel(t.Context()), args...)
 	for since := time.Now(); err != nil && time.Since(since) < time.Minute; {
 		if !strings.Contains(err.Error(), "failed calling webhook") {

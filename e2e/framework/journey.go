@@ -2,7 +2,11 @@
 
 package framework
 
-import "testing"
+import (
+	"os"
+	"testing"
+	"time"
+)
 
 // NotCore skips what a change seldom breaks, unless all scenarios are asked for.
 func NotCore(t *testing.T) {
@@ -10,6 +14,17 @@ func NotCore(t *testing.T) {
 	if testing.Short() {
 		t.Skip("skipped: not of the core set")
 	}
+}
+
+// Patient tells that scenarios take as long as things do outside of the lab (PATIENT=1), as they do once a night.
+func Patient() bool { return os.Getenv("PATIENT") != "" }
+
+// Pause lets time pass in which nothing must happen: a short one, or, for the patient, the one that really matters.
+func Pause(short, patient time.Duration) {
+	if Patient() {
+		short = patient
+	}
+	time.Sleep(short)
 }
 
 // Step is one of the things that a cluster lives through in a test, one after the other. When it fails the test ends: the

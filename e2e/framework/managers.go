@@ -55,7 +55,7 @@ func (l *Lab) installed(ctx context.Context) ([]string, error) {
 }
 
 // KillManager ends the processes of a manager the way a machine that fails does, with SIGKILL. The kubelet starts its
-// container again after a second, and its Lease, for which it would wait 15 s, is gone.
+// container again after a second, and its Lease, for which it would wait 15 s, is gone unless the run is patient.
 func (l *Lab) KillManager(t *testing.T, manager string) {
 	t.Helper()
 	Eventually(t, patience, func() error {
@@ -72,7 +72,20 @@ func (l *Lab) KillManager(t *testing.T, manager string) {
 		t.Logf("killed %s", manager)
 		return nil
 	})
-	l.Kubectl(t, "delete", "leases", "--namespace", manager, "--all")
+	if !Patient() {
+		l.Kubectl(t, "delete", "leases", "--namespace", manager, "--all")
+		return
+	}
+	holder := func() string {
+		return l.Kubectl(t, "get", "leases", "--namespace", manager, "-o", "jsonpath={.items[*].spec.holderIdentity}")
+	}
+	killed := holder()
+	Eventually(t, patience, func() error {
+		if holder() == killed {
+			return fmt.Errorf("the lease of %s is still that of the killed process", manager)
+		}
+		return nil
+	})
 }
 
 // StopManager lets no process of a manager run, until the function that it returns is called or the test ends.

@@ -13,6 +13,9 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
+// repository leads to the providers by links inside of this module: Go's test cache looks at nothing outside of it.
+const repository = "../testdata/repository"
+
 func readFile(t *testing.T, path string) []byte {
 	t.Helper()
 	content, err := os.ReadFile(path)
@@ -22,20 +25,20 @@ func readFile(t *testing.T, path string) []byte {
 
 func readRepo(t *testing.T, path string) []byte {
 	t.Helper()
-	return readFile(t, filepath.Join(repoRoot(t), path))
+	return readFile(t, filepath.Join(repository, path))
 }
 
 // goldenHosted are the golden control planes that a k0s of the tested minor runs, by the name of their folder.
 func goldenHosted(t *testing.T) map[string]*Hosted {
 	t.Helper()
-	files, err := GoldenFiles(repoRoot(t))
+	files, err := GoldenFiles(repository)
 	require.NoError(t, err)
 	found := map[string]*Hosted{}
 	for _, file := range files {
 		if filepath.Base(file) != objectsFile {
 			continue
 		}
-		folder := filepath.Dir(filepath.Join(repoRoot(t), file))
+		folder := filepath.Dir(filepath.Join(repository, file))
 		hosted, err := LoadHosted(folder)
 		require.NoError(t, err, folder)
 		if hosted != nil && hosted.Minor() == testedMinor {
@@ -66,7 +69,7 @@ func goldenControllers(t *testing.T) map[string]UserData {
 // goldenUserData are the golden user data of machines of a role, by the name of their folder.
 func goldenUserData(t *testing.T, role string) map[string]UserData {
 	t.Helper()
-	files, err := GoldenFiles(repoRoot(t))
+	files, err := GoldenFiles(repository)
 	require.NoError(t, err)
 	found := map[string]UserData{}
 	for _, file := range files {

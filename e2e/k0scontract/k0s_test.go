@@ -14,6 +14,7 @@ import (
 
 	"github.com/stretchr/testify/require"
 
+	"github.com/k0smotron/k0smotron/e2e/framework"
 	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
@@ -27,6 +28,7 @@ var found struct {
 // testedK0s is the k0s that is held to the contract: the one the lab would take.
 func testedK0s(t *testing.T, paths layout.Paths) k0s.Binary {
 	t.Helper()
+	framework.Inputs(t)
 	found.once.Do(func() {
 		found.binary, found.err = k0s.Find(t.Context(), paths)
 		fmt.Println("held to the contract:", found.binary.Origin)
@@ -45,6 +47,9 @@ var built struct {
 // placer is the manager, whose subcommand places files in the pod.
 func placer(t *testing.T) string {
 	t.Helper()
+	// Go's test cache knows of the subcommand by this.
+	_, err := os.ReadDir(filepath.Join(repository, "controlplane-incluster", "internal", "pod"))
+	require.NoError(t, err)
 	built.once.Do(func() {
 		// Not a directory of this test: others use the program too. Go's own directory of the run goes with it.
 		dir := filepath.Dir(os.Args[0])

@@ -9,15 +9,12 @@ import (
 	"fmt"
 	"os"
 	"testing"
-
-	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
 var casesRun = map[Case]bool{}
 
 // TestMain fails a whole run in which a case was not run.
 func TestMain(m *testing.M) {
-	framework.Inputs() // The golden files are the providers'.
 	code := m.Run()
 	if filter := flag.Lookup("test.run").Value.String(); filter == "" && code == 0 {
 		for _, rule := range rules() {

@@ -5,6 +5,7 @@
 package repository
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"fmt"
@@ -167,7 +168,7 @@ func WriteConfig(p layout.Paths, providers []Provider) error {
 		// A variable of Cluster API's components: its controller also makes Clusters from ClusterClasses.
 		"CLUSTER_TOPOLOGY": "true",
 		// Variables of ours: a machine of the lab that has not joined by then never will.
-		"K0SMOTRON_JOIN_TIMEOUT": "6m",
+		"K0SMOTRON_JOIN_TIMEOUT": cmp.Or(os.Getenv("K0SMOTRON_JOIN_TIMEOUT"), "6m"),
 	})
 	if err != nil {
 		return fmt.Errorf("writing clusterctl configuration: %w", err)

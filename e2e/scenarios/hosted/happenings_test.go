@@ -68,14 +68,16 @@ func (o *ordeal) addressTaken(t *testing.T) happening {
 	return happening{
 		what: "the address taken by another Service",
 		does: func(t *testing.T) {
-			start := lab.StopManager(t, framework.ControlPlaneManager)
+			// The manager runs on, and so do the connections that it has.
+			lab.Kubectl(t, "patch", "cluster", o.Name, "--type=merge", "--patch", `{"spec":{"paused":true}}`)
+			defer o.Resume(t)
+			o.Becomes(t, framework.Condition{Kind: controlPlane, Name: o.Name, Type: "Paused", Status: "True"}, noticed)
 			lab.Kubectl(t, "delete", "service", o.Name+"-api")
 			t.Cleanup(func() { free(t) })
 			require.NoError(t, mgmt.Apply(t.Context(), lab.Paths, fmt.Sprintf(`{apiVersion: v1, kind: Service,
 				metadata: {name: thief, namespace: %s},
 				spec: {type: LoadBalancer, loadBalancerIP: %s, ports: [{port: 80}]}}`, framework.Namespace, address)))
 			lab.Kubectl(t, "wait", "service/thief", "--for=jsonpath={.status.loadBalancer.ingress}", "--timeout=1m")
-			start()
 		},
 		says: "make " + address + " free", mend: "make it free, delete the Service",
 		mends: func(t *testing.T) {

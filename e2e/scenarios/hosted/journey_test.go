@@ -30,9 +30,11 @@ func TestJourney(t *testing.T) {
 	cluster := lab.Create(t, page.Cluster)
 	cluster.Works(t, 6*time.Minute)
 	cluster.Step(t, "WhatYouSee", whatYouSee)
+	cluster.Step(t, "EndpointForPods", endpointForPods)
 	cluster.Step(t, "Idle", idles)
 	cluster.Step(t, "NewRelease", newRelease)
 	cluster.Step(t, "Upgrade", upgrades)
+	cluster.Step(t, "Replicas", replicas)
 	cluster.Step(t, "ControlPlaneGone", controlPlaneGone)
 	t.Parallel() // What follows disturbs no other cluster, and is disturbed by none.
 	cluster.Step(t, "OwnersAndFinalizers", func(t *testing.T, cluster framework.Cluster) {
@@ -69,6 +71,15 @@ func whatYouSee(t *testing.T, cluster framework.Cluster) {
 	)
 }
 
+// endpointForPods: a network that replaces kube-proxy finds the API server.
+func endpointForPods(t *testing.T, cluster framework.Cluster) {
+	lab.NeedsK0s(t)
+	assert.Equal(t,
+		lab.Kubectl(t, "get", "cluster", cluster.Name, "-o", "jsonpath={.spec.controlPlaneEndpoint['host','port']}"),
+		workload(t, cluster.Name, "get", "--namespace=kube-system", "configmap", "control-plane-endpoint", "-o",
+			"jsonpath={.data['apiServerHost','apiServerPort']}"))
+}
+
 // idles: a cluster that is as it should be costs nothing, also when the managers look at every object again.
 func idles(t *testing.T, cluster framework.Cluster) {
 	cluster.Idles(t, framework.BootstrapManager, framework.ControlPlaneManager)
@@ -96,6 +107,36 @@ func upgrades(t *testing.T, cluster framework.Cluster) {
 	cluster.Works(t, 2*time.Minute)
 	assert.LessOrEqual(t, writer.Stop(t), time.Second)
 	assert.LessOrEqual(t, stopReading(), time.Second)
+	assert.Equal(t, system, cluster.System(t))
+}
+
+// replicas: a second pod of k0s comes, the first one is deleted, and there is one again. Neither a client behind a webhook nor
+// one that reads logs notices.
+func replicas(t *testing.T, cluster framework.Cluster) {
+	framework.NotCore(t)
+	lab.NeedsK0s(t)
+	scale := func(count int) {
+		lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch",
+			fmt.Sprintf(`{"spec":{"replicas":%d,"storage":{"etcd":{"replicas":1}}}}`, count))
+		framework.Eventually(t, 3*time.Minute, func() error {
+			ready := lab.Kubectl(t, "get", "pods", "--selector", podsOf(cluster), "-o",
+				`jsonpath={.items[*].status.conditions[?(@.type=="Ready")].status}`)
+			if ready+" " != strings.Repeat("True ", count) {
+				return fmt.Errorf("of %d pods are ready: %s", count, ready)
+			}
+			return nil
+		})
+	}
+	first := strings.TrimSpace(lab.Kubectl(t, "get", "pods", "--selector", podsOf(cluster), "-o", "name"))
+	system := cluster.System(t)
+	cluster.GuardWrites(t)
+	writer, stopReading := cluster.Writes(t), cluster.ReadsLogs(t)
+	scale(2)
+	lab.Kubectl(t, "delete", first)
+	scale(2)
+	scale(1)
+	assert.LessOrEqual(t, writer.Stop(t), blink)
+	assert.LessOrEqual(t, stopReading(), blink)
 	assert.Equal(t, system, cluster.System(t))
 }
 

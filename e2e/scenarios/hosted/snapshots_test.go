@@ -59,7 +59,11 @@ func TestBackup(t *testing.T) {
 		t.Logf("%s: available after %.0f s", another.Name, took.Seconds())
 		assert.LessOrEqual(t, took, restoreTime)
 		hasAll(t, another)
-		assert.Equal(t, authorities(t, cluster.Name)["ca"], authorities(t, another.Name)["ca"])
+		ca := func(of framework.Cluster) string {
+			return lab.Kubectl(t, "get", "secret", of.Name+"-ca", "--allow-missing-template-keys=false", "-o",
+				`jsonpath={.data.tls\.crt}`)
+		}
+		assert.Equal(t, ca(cluster), ca(another))
 	})
 	t.Parallel() // Nothing is measured any more.
 	t.Run("Broken", func(t *testing.T) { breakSnapshots(t, bucket, snapshot) })
@@ -78,7 +82,7 @@ func hibernate(t *testing.T, cluster framework.Cluster) {
 		}
 		return nil
 	})
-	time.Sleep(time.Minute)
+	framework.Pause(time.Minute, 5*time.Minute)
 	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
 	lab.Kubectl(t, "scale", "k0smotroncontrolplane", cluster.Name, "--replicas=1")
 	took := cluster.Becomes(t, available(cluster), 5*time.Minute)

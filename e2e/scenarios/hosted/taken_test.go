@@ -124,11 +124,7 @@ func (o *ordeal) survives(t *testing.T, h happening) {
 		o.seen = nil
 		h.does(t)
 		if h.says != "" {
-			within := noticed
-			if h.says == schedulerStopped {
-				within *= 2
-			}
-			took := framework.Eventually(t, within, func() error { return o.told(t, h.says) })
+			took := framework.Eventually(t, noticed, func() error { return o.told(t, h.says) })
 			t.Logf("after %.0f s a condition says: %s", took.Seconds(), o.saw(h.says))
 		} else if h.mends != nil {
 			framework.Eventually(t, recovery, func() error { return o.asBefore(t, before) })

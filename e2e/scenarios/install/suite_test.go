@@ -15,4 +15,6 @@ import (
 
 var lab *framework.Lab
 
-func TestMain(m *testing.M) { os.Exit(framework.Run(m, &lab)) }
+func TestMain(m *testing.M) {
+	os.Exit(framework.Run(m, &lab, "bootstrap", "controlplane-incluster", "controlplane-machines"))
+}

@@ -34,6 +34,7 @@ func TestOneController(t *testing.T) {
 	cluster.Step(t, "PowerOffInAJoin", powerOffInAJoin)
 	cluster.Step(t, "Deleted", onlyMachineDeleted)
 	cluster.Step(t, "FlagThatKeepsTheAPIServerFromStarting", flagThatKeepsTheAPIServerFromStarting)
+	cluster.Step(t, "CommandThatFails", commandThatFails)
 	cluster.Step(t, "GoneWithADeadAPI", goneWithADeadAPI)
 }
 
@@ -125,6 +126,9 @@ func flagThatKeepsTheAPIServerFromStarting(t *testing.T, cluster framework.Clust
 			}
 			return err
 		})
+		if framework.Patient() { // Nobody notices before it is given up.
+			lab.Kubectl(t, "wait", "machine", newOne(t, cluster, before), "--for=delete", "--timeout=25m")
+		}
 		api("null")
 		cluster.Stable(t, 1, 10*time.Minute)
 	})
@@ -134,6 +138,38 @@ func flagThatKeepsTheAPIServerFromStarting(t *testing.T, cluster framework.Clust
 	require.NoError(t, cluster.Workload(t).Get(t.Context(),
 		client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0smotron-etcd"}, said))
 	assert.Equal(t, 1, strings.Count(said.Data["alive"], ":2380"), "%v", said.Data)
+}
+
+// A new controller says which command fails, and is not replaced without end. Taking the command back is enough.
+func commandThatFails(t *testing.T, cluster framework.Cluster) {
+	before := cluster.ControllerNames(t)
+	whileWriting(t, cluster, func() {
+		cluster.Change(t, `{"spec":{"remediation":{"maxRetry":0},"k0sConfigSpec":{"preK0sCommands":["ls /nowhere"]}}}`)
+		cluster.Says(t, framework.Condition{
+			Kind: "Machine", Name: newOne(t, cluster, before), Type: "BootstrapConfigReady", Status: "False",
+		}, "the machine reports", 4*time.Minute)
+		if framework.Patient() {
+			cluster.Says(t, framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "RollingOut", Status: "True"},
+				"maxRetry allows no other", 40*time.Minute)
+		}
+		cluster.Change(t, `{"spec":{"remediation":null,"k0sConfigSpec":{"preK0sCommands":null}}}`)
+		cluster.Stable(t, 1, 10*time.Minute)
+	})
+	assert.Equal(t, before, cluster.ControllerNames(t))
+}
+
+// newOne waits for a Machine of the control plane that was not there before.
+func newOne(t *testing.T, cluster framework.Cluster, before []string) string {
+	t.Helper()
+	var names []string
+	framework.Eventually(t, 2*time.Minute, func() error {
+		names = slices.DeleteFunc(cluster.ControllerNames(t), func(name string) bool { return slices.Contains(before, name) })
+		if len(names) == 0 {
+			return fmt.Errorf("there is no other Machine than %v", before)
+		}
+		return nil
+	})
+	return names[0]
 }
 
 // A cluster whose only controller has no power is deleted all the same.

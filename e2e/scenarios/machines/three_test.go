@@ -19,19 +19,21 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
 
-// silence is how long nobody can reach a cluster. That longer ones change nothing is held by the histories of the decisions.
-const silence = 2 * time.Minute
+// long is more than any time after which a manager might stop waiting. Days are played by the histories of the decisions.
+const long = 11 * time.Minute
 
 // What is done to a control plane of three machines. Nothing that was acknowledged is lost.
 func TestThreeControllers(t *testing.T) {
-	waits(t)
+	framework.NotCore(t)
 	lab.NeedsK0s(t)
 	cluster := lab.CreateOnMachines(t, "three", framework.Patch("K0sControlPlane", `{spec: {replicas: 3}}`))
-	cluster.Works(t, 2*fromNothing)
-	cluster.Stable(t, 3, fromNothing)
+	assert.LessOrEqual(t, cluster.Stable(t, 3, 2*fromNothing), 150*time.Second, "from nothing to three that vote")
+	t.Parallel() // That is measured alone.
+	cluster.Works(t, fromNothing)
 	cluster.Step(t, "PoweredOff", poweredOff)
 	cluster.Step(t, "Stopped", stopped)
 	cluster.Step(t, "DeletedInSilence", deletedInSilence)
+	cluster.Step(t, "HeldForADeadOne", heldForADeadOne)
 	cluster.Step(t, "PowerOffInALeave", powerOffInALeave)
 }
 
@@ -104,10 +106,10 @@ func deletedInSilence(t *testing.T, cluster framework.Cluster) {
 	whileWriting(t, cluster, func() {
 		severed(t, cluster, func() {
 			lab.Kubectl(t, "delete", "machine", before[0], before[1], "--wait=false")
-			time.Sleep(silence / 2)
+			framework.Pause(time.Minute, long)
 			lab.KillManager(t, framework.MachinesManager)
 			lab.ManagerLeads(t, framework.MachinesManager)
-			time.Sleep(silence / 2)
+			time.Sleep(time.Minute)
 			assert.Equal(t, before, cluster.ControllerNames(t))
 		})
 		cluster.Stable(t, 3, 15*time.Minute)
@@ -127,6 +129,34 @@ func poweredOff(t *testing.T, cluster framework.Cluster) {
 	})
 	assert.LessOrEqual(t, longest, tolerable, "nothing could be written")
 	assert.NotContains(t, cluster.ControllerNames(t), dead)
+}
+
+// A healthy controller is deleted while another one is dead. It is held, also by a new manager that has never had an answer, until
+// the dead one is deleted, too, which goes first.
+func heldForADeadOne(t *testing.T, cluster framework.Cluster) {
+	const advice = "delete the Machine of one that cannot be repaired"
+	before := cluster.ControllerNames(t)
+	dead, held := before[0], before[1]
+	whileWriting(t, cluster, func() {
+		require.NoError(t, lab.Agent.PowerCut(t.Context(), dead))
+		cluster.Becomes(t, framework.Condition{Kind: "Machine", Name: dead, Type: "EtcdMemberHealthy"}.With("False"),
+			requestPatience)
+		lab.Kubectl(t, "delete", "machine", held, "--wait=false")
+		ready := framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "MachinesReady", Status: "False"}
+		cluster.Says(t, ready, advice, 3*time.Minute)
+		framework.Pause(0, long)
+		severed(t, cluster, func() {
+			lab.KillManager(t, framework.MachinesManager)
+			lab.ManagerLeads(t, framework.MachinesManager)
+			framework.Pause(25*time.Second, time.Minute)
+		})
+		cluster.Says(t, ready, advice, 3*time.Minute) // With an answer, too.
+		assert.Contains(t, cluster.Get(t, "Machine", held).GetAnnotations(),
+			"pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave")
+		lab.Kubectl(t, "delete", "machine", dead, "--wait=false")
+		cluster.Stable(t, 3, 10*time.Minute)
+	})
+	assert.Contains(t, cluster.ControllerNames(t), before[2])
 }
 
 // severed does something while the load balancer of a cluster refuses every connection.

@@ -1,0 +1,58 @@
+// SPDX-License-Identifier: Apache-2.0
+
+//go:build e2e
+
+package machines
+
+import (
+	"fmt"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/k0smotron/k0smotron/e2e/framework"
+)
+
+// A Cluster that only names a class is upgraded, rolled and scaled by its topology, under a MachineHealthCheck.
+func TestClusterClass(t *testing.T) {
+	waits(t)
+	lab.NeedsK0s(t)
+	other, _ := lab.Upgrade(t)
+	from, to := min(other, lab.K0s().Version), max(other, lab.K0s().Version)
+	cluster := lab.CreateOnMachinesFromClass(
+		t,
+		"classy",
+		framework.Patch("Cluster", `{spec: {topology: {version: `+from+`}}}`),
+	)
+	lab.Kubectl(t, "wait", "k0scontrolplane", cluster.Name, "--for=create", "--timeout=3m")
+	cluster.Stable(t, 1, fromNothing)
+	wish := func(topology string) []string {
+		before := cluster.ControllerNames(t)
+		lab.Kubectl(t, "patch", "cluster", cluster.Name, "--type=merge", "--patch", `{"spec":{"topology":`+topology+`}}`)
+		return before
+	}
+	whileWriting(t, cluster, func() {
+		if from != to {
+			replaced(t, cluster, wish(fmt.Sprintf(`{"version":%q}`, to)))
+		}
+		replaced(
+			t,
+			cluster,
+			wish(fmt.Sprintf(`{"controlPlane":{"rollout":{"after":%q}}}`, time.Now().UTC().Format(time.RFC3339))),
+		)
+		wish(`{"controlPlane":{"replicas":3}}`)
+		cluster.Stable(t, 3, 2*fromNothing)
+	})
+	assert.Equal(t, to, lab.Kubectl(t, "get", "k0scontrolplane", cluster.Name, "-o", "jsonpath={.status.version}"))
+	lab.Kubectl(t, "wait", "machinehealthcheck", cluster.Name, "--for=jsonpath={.status.currentHealthy}=3", "--timeout=3m")
+	nodes := &corev1.NodeList{}
+	require.NoError(t, cluster.Workload(t).List(t.Context(), nodes))
+	require.Len(t, nodes.Items, 3)
+	for _, node := range nodes.Items {
+		assert.Contains(t, node.Spec.Taints,
+			corev1.Taint{Key: "node-role.kubernetes.io/control-plane", Effect: corev1.TaintEffectNoSchedule}, node.Name)
+	}
+}
