@@ -14,6 +14,7 @@ import (
 	"github.com/coreos/ignition/v2/config/v3_3"
 	"github.com/coreos/ignition/v2/config/v3_3/types"
 	"github.com/coreos/ignition/v2/config/validate"
+	"k8s.io/utils/lru"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
@@ -64,8 +65,14 @@ func encodeIgnition(data bootstrapdata.Data) ([]byte, error) {
 	return text, nil
 }
 
-// mergeIgnition adds a config of the user's to ours, by the rules of the library. What both have would be a mixture.
-func mergeIgnition(users []byte, ours types.Config) (types.Config, error) {
+// parsedConfigs are the last configs of users: all machines of a template bring the same one, and reading it is a third of the work.
+var parsedConfigs = lru.New(16) //nolint:gochecknoglobals // Equal texts give equal configs, which nobody changes.
+
+func parseIgnition(users []byte) (types.Config, error) {
+	cached, _ := parsedConfigs.Get(string(users))
+	if parsed, found := cached.(types.Config); found {
+		return parsed, nil
+	}
 	parsed, report, err := v3_3.ParseCompatibleVersion(users)
 	if err != nil {
 		return types.Config{}, errors.Join(
@@ -77,6 +84,16 @@ func mergeIgnition(users []byte, ours types.Config) (types.Config, error) {
 			),
 			reported(report.String()),
 		)
+	}
+	parsedConfigs.Add(string(users), parsed)
+	return parsed, nil
+}
+
+// mergeIgnition adds a config of the user's to ours, by the rules of the library. What both have would be a mixture.
+func mergeIgnition(users []byte, ours types.Config) (types.Config, error) {
+	parsed, err := parseIgnition(users)
+	if err != nil {
+		return types.Config{}, err
 	}
 	known := map[string]bool{}
 	for _, file := range ours.Storage.Files {

@@ -15,6 +15,9 @@ var delimiters = regexp.MustCompile(`\{\{ *(ds|v1)\.[A-Za-z0-9_.]+ *\}\}|\{[{%#]
 
 // hasInstanceData tells whether there is something that differs from machine to machine.
 func hasInstanceData(text string) bool {
+	if !strings.Contains(text, "{{") {
+		return false
+	}
 	for _, found := range delimiters.FindAllString(text, -1) {
 		if len(found) > 2 {
 			return true
@@ -26,7 +29,7 @@ func hasInstanceData(text string) bool {
 // fillIn has cloud-init fill in instance data, if there is any, and protects all other text that the template engine would
 // take for its own: files and commands reach the machine as they were written.
 func fillIn(text string) string {
-	if !strings.Contains(text, "{{") || !hasInstanceData(text) {
+	if !hasInstanceData(text) {
 		return text
 	}
 	return templateMarker + delimiters.ReplaceAllStringFunc(text, func(found string) string {
