@@ -15,16 +15,10 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 )
 
-// frugal is what lets an idle control plane take three tenths less memory, for less than a tenth of its speed under load: `make
-// lab-bench` holds both. k0s hands it to all that it runs.
-func frugal() []corev1.EnvVar {
-	return []corev1.EnvVar{
-		// Garbage is collected when it is a fifth of what is in use, not as much again.
-		{Name: "GOGC", Value: "20"},
-		// No samples of the heap, which k0s lets nobody read; and thousands of goroutines that only wait begin small.
-		{Name: "GODEBUG", Value: "memprofilerate=0,adaptivestackstart=0"},
-	}
-}
+// garbage is how much of it, in percent of what they use, programs keep before they collect it; Go's own default is 100. An idle
+// control plane takes a quarter less memory with it, and is less than a tenth slower under load. k0s hands it to all that it
+// runs.
+const garbage = "25"
 
 // podTemplate puts what the user says about where and how pods run around the containers of a role. Labels of ours win:
 // they are selectors.
@@ -40,7 +34,7 @@ func podTemplate(
 	}
 	maps.Copy(labels, names.Selector(role))
 	for i := range spec.Containers {
-		spec.Containers[i].Env = slices.Concat(spec.Containers[i].Env, frugal())
+		spec.Containers[i].Env = append(slices.Clone(spec.Containers[i].Env), corev1.EnvVar{Name: "GOGC", Value: garbage})
 	}
 	spec.AutomountServiceAccountToken, spec.EnableServiceLinks = new(false), new(false)
 	spec.NodeSelector, spec.Affinity, spec.Tolerations = settings.NodeSelector, settings.Affinity, settings.Tolerations

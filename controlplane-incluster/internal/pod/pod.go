@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
-	"runtime/debug"
 	"slices"
 
 	"github.com/spf13/pflag"
@@ -55,7 +54,6 @@ func Run(ctx context.Context, args []string) error {
 
 // listenAndServe answers HTTP requests until ctx ends, which is no error.
 func listenAndServe(ctx context.Context, address string, handler http.Handler) error {
-	debug.FreeOSMemory() // What the start of the manager has needed.
 	server := &http.Server{Addr: address, Handler: handler, ReadHeaderTimeout: questionTime}
 	context.AfterFunc(ctx, func() { _ = server.Close() })
 	if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {

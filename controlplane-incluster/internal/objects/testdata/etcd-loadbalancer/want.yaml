@@ -65,9 +65,7 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -145,9 +143,7 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -281,7 +277,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-2ad98529e2
+          secretName: tiger-k0s-0247ee27d4
 status: {}
 ---
 apiVersion: policy/v1
@@ -413,9 +409,7 @@ spec:
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: quay.io/coreos/etcd:v3.6.14
         livenessProbe:
           failureThreshold: 18
@@ -478,9 +472,7 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: registry.example.org/manager:v0.1.0
         name: maintain
         ports:
@@ -868,9 +860,7 @@ spec:
             - name: ETCD_INITIAL_CLUSTER_STATE
               value: new
             - name: GOGC
-              value: "20"
-            - name: GODEBUG
-              value: memprofilerate=0,adaptivestackstart=0
+              value: "25"
             image: quay.io/coreos/etcd:v3.6.14
             name: etcd
             resources:
@@ -904,9 +894,7 @@ spec:
             - controller
             env:
             - name: GOGC
-              value: "20"
-            - name: GODEBUG
-              value: memprofilerate=0,adaptivestackstart=0
+              value: "25"
             image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
             name: k0s
             resources:
@@ -1038,7 +1026,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: tiger-k0s-2ad98529e2
+              secretName: tiger-k0s-0247ee27d4
           - name: certificates
             secret:
               defaultMode: 288
@@ -1085,9 +1073,7 @@ spec:
         - restored
         env:
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: registry.example.org/manager:v0.1.0
         name: restored
         resources:

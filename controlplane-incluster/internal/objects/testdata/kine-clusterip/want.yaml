@@ -61,9 +61,7 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -143,9 +141,7 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -273,7 +269,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-5b9f0e020a
+          secretName: tiger-k0s-938b121efe
 status: {}
 ---
 apiVersion: policy/v1

@@ -64,9 +64,7 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
         lifecycle:
           preStop:
@@ -155,9 +153,7 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -311,7 +307,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-ccdd8b8ef4
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-7fa4daba1f
 status: {}
 ---
 apiVersion: policy/v1
@@ -445,9 +441,7 @@ spec:
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: registry.example.org/etcd:v3.6.13
         livenessProbe:
           failureThreshold: 18
@@ -510,9 +504,7 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: registry.example.org/manager:v0.1.0
         name: maintain
         ports:
@@ -874,9 +866,7 @@ spec:
             - name: ETCD_INITIAL_CLUSTER_STATE
               value: new
             - name: GOGC
-              value: "20"
-            - name: GODEBUG
-              value: memprofilerate=0,adaptivestackstart=0
+              value: "25"
             image: registry.example.org/etcd:v3.6.13
             name: etcd
             resources:
@@ -909,9 +899,7 @@ spec:
             - controller
             env:
             - name: GOGC
-              value: "20"
-            - name: GODEBUG
-              value: memprofilerate=0,adaptivestackstart=0
+              value: "25"
             image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
             name: k0s
             resources:
@@ -1029,7 +1017,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-ccdd8b8ef4
+              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-7fa4daba1f
           - name: certificates
             secret:
               defaultMode: 288
@@ -1075,9 +1063,7 @@ spec:
         - restored
         env:
         - name: GOGC
-          value: "20"
-        - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: "25"
         image: registry.example.org/manager:v0.1.0
         name: restored
         resources:
