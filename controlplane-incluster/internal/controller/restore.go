@@ -168,7 +168,7 @@ func decideRestore(s *state, p *plan, rendering objects.Etcd, provider objects.P
 	case s.restore == nil && s.arrives():
 		p.block(part, controlplanev1.WaitingReason, s.stranded())
 	case s.restore == nil:
-	case replaces && (s.hasRestored() || s.etcdWorks()): // Else an old wish would be fulfilled at the next restart.
+	case replaces && (s.hasRestored() || s.needsNoRestore()): // Else an old wish would be fulfilled at the next restart.
 		p.forget(contract.RestoreAnnotation)
 		if s.arrives() {
 			p.forget(contract.MoveAnnotation) // First this: with the other one gone it would be an announcement.
@@ -247,6 +247,12 @@ func (s *state) hasRestored() bool {
 		return (s.goesOnFrom(one) || s.arrives()) && one.claim != nil && one.lost() == "" &&
 			one.claim.Annotations[contract.RestoredAnnotation] == s.restore.from.Snapshot
 	})
+}
+
+// needsNoRestore tells that etcd works. While a restore stops one member after the other, the last ones are no majority, although
+// their pods may be ready for some more seconds.
+func (s *state) needsNoRestore() bool {
+	return s.etcdWorks() && (s.restore.one == nil || !slices.ContainsFunc(s.seats, (*seat).isHeld))
 }
 
 // etcdWorks tells whether most members do, as far as they vote.

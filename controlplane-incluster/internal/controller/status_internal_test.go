@@ -256,6 +256,19 @@ func TestEtcdWorks(t *testing.T) {
 	}
 }
 
+// TestARestoreGoesOn: the last of three members is no etcd that works only because the restore has stopped the other two.
+func TestARestoreGoesOn(t *testing.T) {
+	t.Parallel()
+	s, _ := working(t)
+	s.restore = &restore{one: &seat{number: 3}}
+	s.seats = []*seat{{number: 2, set: &appsv1.StatefulSet{}, pod: new(runs("", "", corev1.ConditionTrue))}}
+	assert.True(t, s.needsNoRestore(), "the only member is back")
+	stopped := &appsv1.StatefulSet{}
+	stopped.Annotations = map[string]string{contract.EtcdStartAnnotation: contract.EtcdStopped}
+	s.seats = append(s.seats, &seat{number: 0, set: stopped}, &seat{number: 1, set: stopped})
+	assert.False(t, s.needsNoRestore())
+}
+
 // TestEvictedByATaint: on a node that works the pod soon ends, and its member comes back with its data.
 func TestEvictedByATaint(t *testing.T) {
 	t.Parallel()
