@@ -180,6 +180,9 @@ func turn(p *plan, m *state.Machine) *Action {
 	return nil
 }
 
+// deleteTheDead is safe advice in every state: a Machine that is deleted is held as long as etcd needs it.
+const deleteTheDead = "delete the Machine of one that cannot be repaired, which then goes first"
+
 // successor keeps two copies of the data, or one where one replica is wanted. Of a member that does not work it is enough
 // that there is another one that does.
 func successor(p *plan, m *state.Machine) *Action {
@@ -190,12 +193,11 @@ func successor(p *plan, m *state.Machine) *Action {
 	if p.healthyBeside(m) >= needed {
 		return nil
 	}
-	return hold(
-		m,
-		ReasonWaitingForSuccessor,
-		"it is one of the last members of etcd that work: another machine takes over "+
-			"first",
-	)
+	message := "it is one of the last members of etcd that work: another machine takes over first"
+	if slices.ContainsFunc(p.machines, func(other *state.Machine) bool { return other.Health == state.Unhealthy }) {
+		message += ", and none joins while a member is down: repair it, or " + deleteTheDead
+	}
+	return hold(m, ReasonWaitingForSuccessor, message)
 }
 
 // canDoWithout tells that etcd works once a member has left.
@@ -216,7 +218,7 @@ func quorumWithout(p *plan, m *state.Machine) *Action {
 	others := p.QuorumWithout(m.Name)
 	return hold(m, ReasonWaitingForQuorum, fmt.Sprintf(
 		"of the %d other voting members of etcd %d are known to be healthy, and %d are needed: waiting for them to recover; "+
-			"delete the Machine of one that cannot be repaired, which then goes first",
+			deleteTheDead,
 		others.Voting, others.Working, others.Needed()))
 }
 
