@@ -98,7 +98,7 @@ func (c Cluster) cleanUp(t *testing.T) {
 		return
 	}
 	ctx := context.WithoutCancel(t.Context())
-	_, err := c.lab.kubectl(ctx, "delete", "cluster", c.Name, "--ignore-not-found", "--timeout=5m")
+	_, err := c.lab.insist(ctx, "delete", "cluster", c.Name, "--ignore-not-found", "--timeout=5m")
 	err = errors.Join(err, c.lab.feed(ctx, c.manifests, "delete", "--ignore-not-found", "--timeout=2m"))
 	if !assert.NoError(t, err, "cluster %s cannot be deleted", c.Name) {
 		c.lab.diagnose(t, c.Name)

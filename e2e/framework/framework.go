@@ -158,16 +158,22 @@ func (l *Lab) resume(ctx context.Context, cluster string) error {
 func (l *Lab) Kubectl(t *testing.T, args ...string) string {
 	t.Helper()
 	Inputs(t, l.providers...)
-	output, err := l.kubectl(context.WithoutCancel(t.Context()), args...)
+	output, err := l.insist(context.WithoutCancel(t.Context()), args...)
+	require.NoError(t, err)
+	return output
+}
+
+// insist is kubectl that waits for webhooks.
+func (l *Lab) insist(ctx context.Context, args ...string) (string, error) {
+	output, err := l.kubectl(ctx, args...)
 	for since := time.Now(); err != nil && time.Since(since) < time.Minute; {
 		if !strings.Contains(err.Error(), "failed calling webhook") {
 			break
 		}
 		time.Sleep(time.Second)
-		output, err = l.kubectl(context.WithoutCancel(t.Context()), args...)
+		output, err = l.kubectl(ctx, args...)
 	}
-	require.NoError(t, err)
-	return output
+	return output, err
 }
 
 func (l *Lab) kubectl(ctx context.Context, args ...string) (string, error) {
