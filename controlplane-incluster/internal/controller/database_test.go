@@ -39,14 +39,18 @@ func TestDatabaseIsAsked(t *testing.T) {
 		assert.Equal(t, access.ControlPlane, request.NamespacedName)
 	}
 
-	assert.Zero(t, clusters.Answer(access))
+	assert.Equal(t, controller.Answer{Awaited: true}, clusters.Answer(access))
 	woken()
-	assert.Equal(t, controller.Answer{Etcd: etcd.Report{Alarm: etcd.AlarmNoSpace, Full: 90}}, clusters.Answer(access))
+	assert.Equal(
+		t,
+		controller.Answer{Awaited: true, Etcd: etcd.Report{Alarm: etcd.AlarmNoSpace, Full: 90}},
+		clusters.Answer(access),
+	)
 
 	alarm.Store(`no report`)
 	time.Sleep(2 * time.Second)
 	assert.Equal(t, etcd.AlarmNoSpace, clusters.Answer(access).Etcd.Alarm)
 	alarm.Store(`{}`)
 	woken()
-	assert.Zero(t, clusters.Answer(access))
+	assert.Equal(t, controller.Answer{Awaited: true}, clusters.Answer(access))
 }
