@@ -92,6 +92,8 @@ const (
 	EndpointKnownReason = "EndpointKnown"
 	// OtherClusterReason: at the endpoint another cluster answers.
 	OtherClusterReason = "OtherCluster"
+	// NotReachableReason: the cluster works, and the endpoint takes no new connections.
+	NotReachableReason = "NotReachable"
 	// ExpiringReason: a certificate expires soon.
 	ExpiringReason = "Expiring"
 	// NotInstalledReason: the provider that serves a kind is not installed.

@@ -37,6 +37,10 @@ const (
 	agentsEvery = time.Minute
 	// someAgents is how many agents are looked at: one that works proves the way.
 	someAgents = 50
+	// probeEvery is the pause between two new connections to the endpoint, probeAgain that after one has failed.
+	probeEvery, probeAgain = time.Minute, 10 * time.Second
+	// probeDoubts is how many must fail in a row: a load balancer takes a while to notice a controller that has gone.
+	probeDoubts = 3
 )
 
 // look looks at what k0s writes in its own cluster and compares it with the look before. A cluster that does not answer is no
@@ -58,6 +62,10 @@ func (r *Reconciler) look(ctx context.Context, o *observation) {
 	}
 	o.Opinion = o.recall(memory)
 	memory.watched = memory.watched || r.watch(ctx, o)
+	if o.k0s != nil && o.ControlPlane.Initialized() && !o.now.Before(memory.probe.next) {
+		memory.probe = r.probeEndpoint(ctx, o, memory.probe)
+	}
+	o.Unreachable = memory.probe.cause
 	switch {
 	case !desired.RunsKonnectivity(o.ControlPlane.Spec.K0sConfigSpec):
 		o.Agents = report.Agents{Known: true, Off: true}
@@ -67,6 +75,30 @@ func (r *Reconciler) look(ctx context.Context, o *observation) {
 		memory.agents = o.Agents
 	}
 	r.memories.keep(o.ControlPlane, memory)
+}
+
+// probe is how new connections to the endpoint have fared.
+type probe struct {
+	next     time.Time
+	failures int
+	// cause is why they fail, once that is beyond doubt.
+	cause string
+}
+
+// probeEndpoint connects as a client does that comes now. The connections that we look through outlive the name and the rule of
+// a firewall that they were made by.
+func (r *Reconciler) probeEndpoint(ctx context.Context, o *observation, before probe) probe {
+	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
+	defer cancel()
+	evidence := r.Workloads.Ready(ctx, o.access)
+	if evidence.Reached() {
+		return probe{next: o.now.Add(probeEvery)}
+	}
+	failed := probe{next: o.now.Add(probeAgain), failures: before.failures + 1}
+	if failed.failures >= probeDoubts {
+		failed.cause = evidence.Message
+	}
+	return failed
 }
 
 // picture makes the state from what the pass has read so far, and returns what the next look needs.
@@ -278,6 +310,7 @@ type memory struct {
 	// agents is what was seen of konnectivity agents when they were last looked for.
 	agents report.Agents
 	looked time.Time
+	probe  probe
 	// opinion is k0s's on the configuration with a fingerprint, which was asked for at a time.
 	opinion     clusterconfig.Opinion
 	fingerprint string

@@ -23,6 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
+	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
 // TestKonnectivity: without an agent that works, the way that is missing is named, once a Node is there for a while.
@@ -222,4 +223,30 @@ func TestExpiry(t *testing.T) {
 	w.clock.Step(280 * 24 * time.Hour)
 	w.step()
 	assert.Contains(t, w.is(controlplanev1.CertificatesCurrentCondition, metav1.ConditionFalse).Message, w.names()[0])
+}
+
+// closedToNewcomers is a cluster whose endpoint keeps its connections and takes no other.
+type closedToNewcomers struct{ playedWorkloads }
+
+func (closedToNewcomers) Ready(context.Context, contact.Access) workload.Evidence {
+	return workload.Evidence{Message: "no such host"}
+}
+
+func TestEndpointTakesNoNewConnections(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).settled()
+	open := playedWorkloads{w}
+	w.reconciler.Workloads = closedToNewcomers{open}
+	for range 3 {
+		w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+		w.clock.Step(time.Minute)
+		w.step()
+	}
+	assert.Contains(t, w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message, "no such host")
+	w.is(controlplanev1.AvailableCondition, metav1.ConditionFalse)
+
+	w.reconciler.Workloads = open
+	w.clock.Step(time.Minute)
+	w.step()
+	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }

@@ -70,7 +70,17 @@ func (p Pass) input(problem Problem, reason string) verdict {
 
 func (p Pass) bootstrap() verdict { return p.input(p.Bootstrap, controlplanev1.AvailableReason) }
 
-func (p Pass) endpoint() verdict { return p.input(p.Endpoint, controlplanev1.EndpointKnownReason) }
+func (p Pass) endpoint() verdict {
+	problem := p.Endpoint
+	if problem.IsZero() && p.Unreachable != "" {
+		problem = Problem{
+			Reason: controlplanev1.NotReachableReason,
+			Message: "no new connection can be made to " + p.Cluster.Spec.ControlPlaneEndpoint.String() + " (" + p.Unreachable +
+				"), although old ones have lasted: look at the load balancer, at its name in DNS, and at firewalls",
+		}
+	}
+	return p.input(problem, controlplanev1.EndpointKnownReason)
+}
 
 func (p Pass) certificates() verdict {
 	if p.Pairs == nil && p.Certificates.IsZero() {
@@ -325,7 +335,7 @@ func (p Pass) available() verdict {
 func (p Pass) neededParts() []string {
 	if p.ControlPlane.Initialized() {
 		parts := []string{controlplanev1.CertificatesAvailableCondition, controlplanev1.InitializedCondition}
-		if p.Endpoint.Reason == controlplanev1.OtherClusterReason {
+		if p.Endpoint.Reason == controlplanev1.OtherClusterReason || p.Unreachable != "" {
 			parts = append(parts, controlplanev1.EndpointReadyCondition)
 		}
 		return parts

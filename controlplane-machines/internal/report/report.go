@@ -41,6 +41,8 @@ type Pass struct {
 	Paused []string
 	// Bootstrap, Endpoint, Template, Certificates and Configuration are problems with what Machines are made from.
 	Bootstrap, Endpoint, Template, Certificates, Configuration Problem
+	// Unreachable is why no new connection can be made through the endpoint; empty while one can.
+	Unreachable string
 	// Pairs are the certificates that the cluster runs with.
 	Pairs map[pki.Purpose]pki.Pair
 	// State is the picture that the pass was decided from; nil when what exists could not be read.
