@@ -169,7 +169,7 @@ func (c *controlPlane) collectFiles(t *testing.T, etcdClient pki.Pair) {
 // place does what the init container does, under its restrictions.
 func (c *controlPlane) place(t *testing.T) {
 	t.Helper()
-	c.write(t, "bin/manager", string(readFile(t, placer(t))), 0o755)
+	c.write(t, "bin/sidecar", string(readFile(t, placer(t))), 0o755)
 	container := c.hosted.Pod.InitContainers[0]
 	var arguments []string
 	for _, argument := range slices.Concat(container.Command, container.Args)[1:] {
@@ -178,7 +178,7 @@ func (c *controlPlane) place(t *testing.T) {
 		}
 		arguments = append(arguments, argument)
 	}
-	command := append(restrictions(t, container), "manager")
+	command := append(restrictions(t, container), "sidecar")
 	require.NoError(t, c.run(t.Context(), append(command, arguments...)...))
 }
 

@@ -48,7 +48,7 @@ var built struct {
 func placer(t *testing.T) string {
 	t.Helper()
 	// Go's test cache knows of the subcommand by this.
-	_, err := os.ReadDir(filepath.Join(repository, "controlplane-incluster", "internal", "pod"))
+	_, err := os.ReadDir(filepath.Join(repository, "controlplane-incluster", "internal", "sidecar"))
 	require.NoError(t, err)
 	built.once.Do(func() {
 		// Not a directory of this test: others use the program too. Go's own directory of the run goes with it.
@@ -62,7 +62,7 @@ func placer(t *testing.T) string {
 			"-buildvcs=false",
 			"-o",
 			built.path,
-			".",
+			"./cmd/sidecar",
 		)
 		build.Env = append(build.Environ(), "CGO_ENABLED=0", "GOWORK=off")
 		built.output, built.err = build.CombinedOutput()

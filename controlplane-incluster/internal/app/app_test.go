@@ -15,14 +15,11 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/app"
 )
 
-func TestPlace(t *testing.T) {
+func TestSubcommand(t *testing.T) {
 	t.Parallel()
-	from, to := t.TempDir(), filepath.Join(t.TempDir(), "to")
-	require.NoError(t, os.WriteFile(filepath.Join(from, "k0s.yaml"), []byte("spec: {}"), 0o400))
-	require.NoError(t, app.Main(t.Context(), []string{"place", "--from=" + from, "--to=" + to, "--await=coredns"}))
-	content, err := os.ReadFile(filepath.Join(to, "k0s.yaml"))
-	require.NoError(t, err)
-	assert.Equal(t, "spec: {}", string(content))
+	folder := t.TempDir()
+	require.NoError(t, app.Main(t.Context(), []string{"remove", "--folder=" + folder}))
+	assert.NoDirExists(t, folder)
 }
 
 func TestArguments(t *testing.T) {

@@ -77,6 +77,9 @@ func createCluster(
 ) *controlplanev1.K0smotronControlPlane {
 	t.Helper()
 	cluster := testenv.Cluster(namespace)
+	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
+		APIGroup: controlplanev1.GroupVersion.Group, Kind: "K0smotronControlPlane", Name: cluster.Name,
+	}
 	env.Create(t, cluster)
 	controlPlane := &controlplanev1.K0smotronControlPlane{
 		ObjectMeta: metav1.ObjectMeta{

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 	"time"
 
 	batchv1 "k8s.io/api/batch/v1"
@@ -46,6 +47,36 @@ func (r *Reconciler) readBackup(ctx context.Context, s *state) error {
 			continue // It says nothing of the place that is used now.
 		}
 		s.backups = append(s.backups, backupOf(&pods[i]))
+	}
+	return r.readJobsWithoutPod(ctx, s, pods)
+}
+
+// askedJobAnnotation names the Job of a snapshot that was asked for, until that has a pod. Jobs are not watched.
+const askedJobAnnotation = "k0smotron.io/backup-job"
+
+// readJobsWithoutPod finds out why no pod has been made since a Job was: a quota, for example. Pods are sorted, the oldest first.
+func (r *Reconciler) readJobsWithoutPod(ctx context.Context, s *state, pods []corev1.Pod) error {
+	names := strings.Fields(s.controlPlane.Annotations[askedJobAnnotation])
+	if s.backup != nil {
+		for _, active := range s.backup.Status.Active {
+			names = append(names, active.Name)
+		}
+	}
+	for _, name := range names {
+		job, err := found(ctx, s, name, &batchv1.Job{}, r.Live)
+		if err != nil {
+			return err
+		}
+		if job == nil || len(pods) > 0 && !pods[len(pods)-1].CreationTimestamp.Before(&job.CreationTimestamp) {
+			continue
+		}
+		s.awaitsBackupPod = true
+		s.lookAfter(hanging)
+		if why := r.warning(ctx, job.Namespace, job.UID); why != "" {
+			s.backups = append(s.backups, backupResult{
+				job: name, problem: "is refused: " + why + "; mend that, and delete Job " + name,
+			})
+		}
 	}
 	return nil
 }
@@ -118,13 +149,23 @@ func decideBackup(s *state, p *plan, provider objects.Provider) {
 		p.steps = append(p.steps, scheduleBackups(p, schedule))
 	}
 	decideMove(s, p, backup)
+	decideAskedBackup(s, p, backup)
+}
+
+// decideAskedBackup takes the snapshot that somebody asks for.
+func decideAskedBackup(s *state, p *plan, backup objects.Backup) {
+	const part = controlplanev1.BackedUpCondition
 	if _, asked := s.controlPlane.Annotations[contract.BackupAnnotation]; asked {
 		job := backup.Job(string(s.controlPlane.UID) + s.controlPlane.ResourceVersion)
 		p.steps = append(p.steps, step{part, func(ctx context.Context, writer *apply.Applier, owner client.Object) error {
 			if err := writer.Create(ctx, owner, job); err != nil && !errors.Is(err, apply.ErrExists) {
 				return err
 			}
-			return writer.RemoveAnnotation(ctx, owner, contract.BackupAnnotation)
+			return writer.ReplaceAnnotation(ctx, owner, contract.BackupAnnotation, askedJobAnnotation, job.Name)
+		}})
+	} else if s.controlPlane.Annotations[askedJobAnnotation] != "" && !s.awaitsBackupPod {
+		p.steps = append(p.steps, step{part, func(ctx context.Context, writer *apply.Applier, owner client.Object) error {
+			return writer.RemoveAnnotation(ctx, owner, askedJobAnnotation)
 		}})
 	}
 }

@@ -175,7 +175,7 @@ func TestABackupIsWhereItIsKept(t *testing.T) {
 	assert.Contains(t, told.Message, "access denied")
 }
 
-// TestBackupNow: a person asks for a snapshot, and gets one.
+// TestBackupNow: a person asks for a snapshot, and gets one, or reads why its pod is refused.
 func TestBackupNow(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.ClaimName = "snapshots" }).available()
@@ -184,8 +184,17 @@ func TestBackupNow(t *testing.T) {
 	w.reconcile()
 	jobs := &batchv1.JobList{}
 	require.NoError(t, env.Client.List(t.Context(), jobs, inNamespace(w)))
-	assert.Len(t, jobs.Items, 1)
+	require.Len(t, jobs.Items, 1)
 	assert.NotContains(t, w.controlPlane.Annotations, contract.BackupAnnotation)
+
+	job := &jobs.Items[0]
+	w.warn(job.Name, job.UID, "failed quota: tenant", 1)
+	assert.NotZero(t, w.reconcile().RequeueAfter)
+	assert.Contains(t, w.is(controlplanev1.BackedUpCondition, metav1.ConditionFalse).Message, "failed quota: tenant")
+	require.NoError(t, env.Client.Delete(t.Context(), job, client.PropagationPolicy(metav1.DeletePropagationBackground)))
+	w.reconcile()
+	w.is(controlplanev1.BackedUpCondition, metav1.ConditionUnknown)
+	assert.NotContains(t, w.controlPlane.Annotations, "k0smotron.io/backup-job")
 }
 
 // TestWrongSchedule is told, and changes nothing else.

@@ -75,3 +75,19 @@ func TestHibernate(t *testing.T) {
 	assert.Equal(t, before, w.identityOfCluster())
 	assert.Equal(t, revision, w.revision().Name)
 }
+
+// TestRelayComesOnce: k0s is rolled out for the relay when etcd first gets several members, and never for fewer.
+func TestRelayComesOnce(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).available()
+	health := func(replicas int32) []string {
+		w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Replicas = &replicas })
+		w.reconcile()
+		return w.deployment().Spec.Template.Spec.Containers[1].Args
+	}
+	assert.Contains(t, health(1), "--etcd=")
+	relayed := health(3)
+	assert.NotContains(t, relayed, "--etcd=")
+	assert.Equal(t, relayed, health(0))
+	assert.Equal(t, relayed, health(1))
+}

@@ -161,6 +161,10 @@ func (c *Clusters) Answer(access Access) Answer {
 		known = &asked{}
 		c.asked[access.ControlPlane] = known
 	}
+	if len(access.Kubeconfig) == 0 &&
+		len(access.Paths) > 0 { // Its Secret is being made again, and the old one still works.
+		access.Kubeconfig = known.access.Kubeconfig
+	}
 	if !slices.Equal(known.access.Kubeconfig, access.Kubeconfig) || !slices.Equal(known.access.Paths, access.Paths) ||
 		!slices.Equal(known.access.Etcd, access.Etcd) {
 		known.failures, known.elected = 0, nil

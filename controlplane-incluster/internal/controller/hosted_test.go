@@ -113,6 +113,8 @@ func TestAnswersEndWithTheirPods(t *testing.T) {
 	awake := controller.Access{ControlPlane: asleep.ControlPlane, Kubeconfig: env.Kubeconfig()}
 	answers := func() bool { answer := clusters.Answer(awake); return answer.OK() && !answer.Awaited }
 	require.Eventually(t, answers, soon, 10*time.Millisecond)
+	keyless := controller.Access{ControlPlane: asleep.ControlPlane, Paths: []string{"pod"}}
+	assert.True(t, clusters.Answer(keyless).OK(), "the Secret with the kubeconfig is deleted")
 	clusters.Answer(asleep)
 	first := clusters.Answer(awake)
 	assert.True(t, first.Awaited)

@@ -7,6 +7,7 @@ import (
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
@@ -143,6 +144,8 @@ func wantedRevision(s *state, p *plan, provider objects.Provider) (*objects.Revi
 		Names: s.names(), Settings: spec.ControlPlaneSettings, Release: release, Endpoint: p.endpoint.Endpoint,
 		Network: s.cluster.Spec.ClusterNetwork, Pairs: p.pairs, Prefix: s.keyPrefix(),
 	}
+	// Once there it stays: nothing restarts because there are fewer members, or none in hibernation.
+	k0s.Relayed = s.ownsEtcd() && (ptr.Deref(spec.Storage.Etcd.Replicas, s.replicasWished()) > 1 || s.revision.Relayed())
 	if !s.tellPlace(&k0s) {
 		return nil, "", nil // EtcdClusterHealthy tells.
 	}

@@ -80,6 +80,8 @@ type state struct {
 	// backup takes snapshots by a schedule; backups is what has come of the last ones, the newest last.
 	backup  *batchv1.CronJob
 	backups []backupResult
+	// awaitsBackupPod tells that the Job of a snapshot has none yet.
+	awaitsBackupPod bool
 	// restore is under way; nil when there is none.
 	restore *restore
 	// record is what a snapshot holds besides the data, when a new cluster has begun from it.
@@ -112,7 +114,7 @@ type state struct {
 
 // lookAfter asks for another look, besides those that events start.
 func (s *state) lookAfter(after time.Duration) {
-	if s.again == 0 || after < s.again {
+	if after != 0 && (s.again == 0 || after < s.again) {
 		s.again = after
 	}
 }

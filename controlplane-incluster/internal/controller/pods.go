@@ -108,11 +108,11 @@ func podReasons(pods []corev1.Pod) string {
 }
 
 func podReason(pod *corev1.Pod) string {
+	if nodeSilent(pod) || nodeLost(pod) {
+		return "is on node " + pod.Spec.NodeName + "; if that does not answer, bring it back, or, if it is switched off " +
+			"for good: kubectl taint node " + pod.Spec.NodeName + " " + corev1.TaintNodeOutOfService + "=:NoExecute"
+	}
 	if !pod.DeletionTimestamp.IsZero() {
-		if nodeLost(pod) {
-			return "is stopping on node " + pod.Spec.NodeName + "; if that does not answer, bring it back, or, if it is switched off " +
-				"for good: kubectl taint node " + pod.Spec.NodeName + " " + corev1.TaintNodeOutOfService + "=:NoExecute"
-		}
 		return "is stopping"
 	}
 	for _, condition := range pod.Status.Conditions {
@@ -129,6 +129,17 @@ func podReason(pod *corev1.Pod) string {
 		return "does not start: " + pod.Status.Message
 	}
 	return ""
+}
+
+// nodeSilent tells that Kubernetes has taken the readiness of a pod away because its node is not ready, five minutes before
+// nodeLost. A kubelet would give a reason, and would not leave the containers ready.
+func nodeSilent(pod *corev1.Pod) bool {
+	is := func(kind corev1.PodConditionType, status corev1.ConditionStatus) bool {
+		return slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == kind && c.Status == status && c.Reason == ""
+		})
+	}
+	return is(corev1.PodReady, corev1.ConditionFalse) && is(corev1.ContainersReady, corev1.ConditionTrue)
 }
 
 // nodeLost tells whether a pod is to go because its node has gone silent: it stays until the node is back, or is said to be

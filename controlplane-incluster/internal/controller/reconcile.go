@@ -21,7 +21,6 @@
 package controller
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"time"
@@ -94,6 +93,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		wanted := decide(seen, r.Issuer, r.Provider)
 		err = r.apply(ctx, seen, wanted)
 		report(seen, wanted)
-		return cmp.Or(wanted.again, seen.workers.again, seen.again), err
+		seen.lookAfter(wanted.again)
+		seen.lookAfter(seen.workers.again)
+		return seen.again, err
 	})
 }

@@ -100,6 +100,16 @@ func TestReport(t *testing.T) {
 			condition: etcdHealth, status: metav1.ConditionFalse, words: "for good: kubectl taint node worker-7",
 			available: metav1.ConditionFalse,
 		},
+		"NodeOfEtcdSilent": {
+			change: func(s *state, p *plan) {
+				pod := runs("tiger-etcd-0", "", corev1.ConditionFalse)
+				pod.Spec.NodeName = "worker-7"
+				pod.Status.Conditions = append(pod.Status.Conditions,
+					corev1.PodCondition{Type: corev1.ContainersReady, Status: corev1.ConditionTrue})
+				s.etcdPods, p.etcd[0].Status.ReadyReplicas = []corev1.Pod{pod}, 0
+			},
+			condition: etcdHealth, status: metav1.ConditionFalse, words: "is on node worker-7", available: metav1.ConditionFalse,
+		},
 		"WriteFails": {
 			change:    func(_ *state, p *plan) { p.failed[endpoint] = errors.New("quota") },
 			condition: endpoint, status: metav1.ConditionUnknown, words: "quota", available: metav1.ConditionUnknown,

@@ -35,7 +35,7 @@ func (k K0s) Config() (k0sconfig.Config, error) {
 		ServiceDomain: k.Network.ServiceDomain,
 		Storage:       k.storage(),
 
-		APIServerExtraArgs: k.apiServerFlags(),
+		APIServerExtraArgs: k.apiServerFlags(user),
 	})
 	if err != nil {
 		return k0sconfig.Config{}, fmt.Errorf("spec.k0sConfig: %w", err)
@@ -60,21 +60,44 @@ func CheckCharts(release Release, clusterWide map[string]any) error {
 	}}
 }
 
+// uncached are kinds of which a cluster has a handful, which seldom change, and which no node watches. The watch cache of each would
+// take half a MiB.
+const uncached = "podtemplates#0,replicationcontrollers#0,priorityclasses.scheduling.k8s.io#0,ingressclasses.networking.k8s.io#0," +
+	"storageclasses.storage.k8s.io#0,volumeattributesclasses.storage.k8s.io#0," +
+	"deviceclasses.resource.k8s.io#0,resourceclaimtemplates.resource.k8s.io#0," +
+	"flowschemas.flowcontrol.apiserver.k8s.io#0,prioritylevelconfigurations.flowcontrol.apiserver.k8s.io#0," +
+	"mutatingadmissionpolicies" + admission + ",mutatingadmissionpolicybindings" + admission +
+	",validatingadmissionpolicies" + admission + ",validatingadmissionpolicybindings" + admission +
+	",mutatingwebhookconfigurations" + admission + ",validatingwebhookconfigurations" + admission
+
+const admission = ".admissionregistration.k8s.io#0"
+
 // apiServerFlags let connections into the cluster go through the container "health", unless the user has konnectivity
-// switched off.
-func (k K0s) apiServerFlags() map[string]string {
-	if slices.Contains(k.disabled(), "konnectivity-server") {
-		return nil
+// switched off, and spare watch caches in front of an etcd of our own, unless the user has a wish about them.
+func (k K0s) apiServerFlags(user map[string]any) map[string]string {
+	const caches = "watch-cache-sizes"
+	flags := map[string]string{}
+	if !slices.Contains(k.disabled(), "konnectivity-server") {
+		flags["egress-selector-config-file"] = pkiDir + "/" + fileEgress
 	}
-	return map[string]string{"egress-selector-config-file": pkiDir + "/" + fileEgress}
+	api, _, _ := unstructured.NestedFieldNoCopy(user, "spec", "api")
+	if k.place() == "" && !strings.Contains(fmt.Sprint(api), caches) { // In extraArgs or in rawArgs.
+		flags[caches] = uncached
+	}
+	return flags
 }
+
+func relayURL() string { return etcd.URL("127.0.0.1", etcd.ClientPort) }
 
 func (k K0s) storage() k0sconfig.Storage {
 	if k.DataSource != "" {
 		return k0sconfig.Storage{Kine: &k0sconfig.Kine{DataSource: k.DataSource}}
 	}
 	endpoints := k.External.Endpoints
-	if len(endpoints) == 0 {
+	switch {
+	case k.Relayed:
+		endpoints = []string{relayURL()}
+	case len(endpoints) == 0:
 		endpoints = []string{etcd.URL(k.Names.EtcdHost(), etcd.ClientPort)}
 	}
 	return k0sconfig.Storage{ExternalEtcd: &k0sconfig.ExternalEtcd{

@@ -362,7 +362,7 @@ func (e Etcd) environment() []corev1.EnvVar {
 
 // maintainContainer defragments the database, and tells how full it is.
 func maintainContainer(image string) corev1.Container {
-	maintain := helper("maintain", image, "--endpoint="+etcd.URL("127.0.0.1", etcd.ClientPort),
+	maintain := sidecar("maintain", image, "--endpoint="+etcd.URL("127.0.0.1", etcd.ClientPort),
 		"--pki="+etcd.CertificatesPath, fmt.Sprintf("--listen=:%d", etcd.MaintenancePort))
 	maintain.SecurityContext = restricted()
 	maintain.Ports = []corev1.ContainerPort{containerPort("maintenance", etcd.MaintenancePort)}

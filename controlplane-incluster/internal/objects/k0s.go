@@ -92,6 +92,8 @@ type K0s struct {
 	External ExternalEtcd
 	// Prefix is what its keys in etcd begin with. It never changes.
 	Prefix string
+	// Relayed tells that the etcd of this provider has several members to choose from.
+	Relayed bool
 }
 
 // ExternalEtcd is one that runs elsewhere.
@@ -117,7 +119,7 @@ func (k K0s) Inputs() (string, error) {
 	// These reach the pods through the endpoint, or not at all.
 	settings.Service, settings.ExternalAddress, settings.Storage = controlplanev1.ServiceSpec{}, "", controlplanev1.StorageSpec{}
 	settings.KubeconfigSecretMetadata, settings.Backup = clusterv1.ObjectMeta{}, controlplanev1.BackupSpec{}
-	hash, err := k0sconfig.Hash("1", []any{settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.place()})
+	hash, err := k0sconfig.Hash("1", []any{settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.place() + k.relayedTo()})
 	if err != nil {
 		return "", fmt.Errorf("hashing the settings of the control plane: %w", err)
 	}
@@ -127,6 +129,14 @@ func (k K0s) Inputs() (string, error) {
 // place is where the data are, unless that is an etcd of this provider.
 func (k K0s) place() string {
 	return k.DataSource + strings.Join(k.External.Endpoints, ",") + string(k.External.CA)
+}
+
+// relayedTo is where the container "health" leads connections to etcd; empty where they go there directly.
+func (k K0s) relayedTo() string {
+	if !k.Relayed {
+		return ""
+	}
+	return k.Names.EtcdHost()
 }
 
 // Revision renders everything that the pods run with, but for what is issued: see [Revision.Renewed].
@@ -236,7 +246,7 @@ func leavingDeadNodes(settings controlplanev1.PodSettings) controlplanev1.PodSet
 		if !slices.ContainsFunc(settings.Tolerations, func(t corev1.Toleration) bool { return t.Key == taint }) {
 			settings.Tolerations = append(settings.Tolerations, corev1.Toleration{
 				Key: taint, Operator: corev1.TolerationOpExists, Effect: corev1.TaintEffectNoExecute,
-				TolerationSeconds: new(int64(20)),
+				TolerationSeconds: new(int64(10)),
 			})
 		}
 	}
@@ -312,7 +322,7 @@ func Disabled(settings controlplanev1.ControlPlaneSettings) []string {
 // placeContainer copies certificates and configuration to where k0s looks for them: k0s changes owners and modes of its
 // keys, which it could not on a Secret volume.
 func (k K0s) placeContainer(image string, config k0sconfig.Config) corev1.Container {
-	place := helper("place", image, "--from="+filesPath, "--to="+dataDir, "--await="+strings.Join(k.stacks(config), ","))
+	place := sidecar("place", image, "--from="+filesPath, "--to="+dataDir, "--await="+strings.Join(k.stacks(config), ","))
 	place.VolumeMounts = []corev1.VolumeMount{
 		{Name: volumeFiles, MountPath: filesPath, ReadOnly: true},
 		{Name: volumeData, MountPath: dataDir},
@@ -371,12 +381,13 @@ func (k K0s) stacks(config k0sconfig.Config) []string {
 }
 
 // healthContainer tells the kubelet, which has no certificate for the workload cluster, whether the API server is ready
-// and serves the data of this cluster. It also leads the connections of the API server into the cluster, and lets k0s
+// and serves the data of this cluster. It also leads the connections of the API server into the cluster and to etcd, and lets k0s
 // apply its manifests once they are written.
 func (k K0s) healthContainer(image string, ports k0sconfig.Ports) corev1.Container {
-	health := helper(containerHealth, image, "--listen=:"+strconv.Itoa(healthPort), "--api-port="+strconv.Itoa(ports.API),
+	health := sidecar(containerHealth, image, "--listen=:"+strconv.Itoa(healthPort), "--api-port="+strconv.Itoa(ports.API),
 		"--pki="+filesPath+"/pki", "--storage="+identityPath+"/"+KeyStorage,
-		"--egress="+egressSocket, "--peers="+k.Names.host(k.Names.Peers()), "--manifests="+manifestsDir)
+		"--egress="+egressSocket, "--peers="+k.Names.host(k.Names.Peers()), "--manifests="+manifestsDir,
+		"--etcd="+k.relayedTo())
 	health.VolumeMounts = []corev1.VolumeMount{
 		{Name: volumeData, MountPath: manifestsDir, SubPath: filepath.Base(manifestsDir)},
 		{Name: volumeRun, MountPath: runDir},

@@ -84,3 +84,11 @@ func TestPatchesThatDoNotFit(t *testing.T) {
 		})
 	}
 }
+
+func TestTheOperatorsVariablesWin(t *testing.T) {
+	t.Parallel()
+	own := []corev1.EnvVar{{Name: "GOGC", Value: "100"}, {Name: "GODEBUG", Value: "fips140=on"}}
+	revision, err := objects.K0s{Names: tiger}.Revision(objects.Provider{Env: own}, k0sconfig.Config{})
+	require.NoError(t, err)
+	assert.Equal(t, own, revision.Template.Spec.Containers[0].Env)
+}

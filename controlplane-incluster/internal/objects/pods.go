@@ -16,9 +16,13 @@ import (
 )
 
 // garbage is how much of it, in percent of what they use, programs keep before they collect it; Go's own default is 100. An idle
-// control plane takes a quarter less memory with it, and is less than a tenth slower under load. k0s hands it to all that it
+// control plane takes a quarter less memory with it, and is a seventh slower where it is short of CPU. k0s hands it to all that it
 // runs.
 const garbage = "25"
+
+// thrift keeps no samples for heap profiles, which nobody can fetch, and lets each of thousands of goroutines begin with the smallest
+// stack.
+const thrift = "memprofilerate=0,adaptivestackstart=0"
 
 // podTemplate puts what the user says about where and how pods run around the containers of a role. Labels of ours win:
 // they are selectors.
@@ -34,7 +38,7 @@ func podTemplate(
 	}
 	maps.Copy(labels, names.Selector(role))
 	for i := range spec.Containers {
-		spec.Containers[i].Env = append(slices.Clone(spec.Containers[i].Env), corev1.EnvVar{Name: "GOGC", Value: garbage})
+		spec.Containers[i].Env = withDefault(withDefault(spec.Containers[i].Env, "GOGC", garbage), "GODEBUG", thrift)
 	}
 	spec.AutomountServiceAccountToken, spec.EnableServiceLinks = new(false), new(false)
 	spec.NodeSelector, spec.Affinity, spec.Tolerations = settings.NodeSelector, settings.Affinity, settings.Tolerations
@@ -55,6 +59,14 @@ func podTemplate(
 		return template // CheckPatches tells, and then nothing is rolled out.
 	}
 	return patched
+}
+
+// withDefault adds a variable that the operator has not set: one that is there twice cannot be applied.
+func withDefault(env []corev1.EnvVar, name, value string) []corev1.EnvVar {
+	if slices.ContainsFunc(env, func(variable corev1.EnvVar) bool { return variable.Name == name }) {
+		return env
+	}
+	return append(slices.Clone(env), corev1.EnvVar{Name: name, Value: value})
 }
 
 func spreadOver(topology string, selector map[string]string) corev1.TopologySpreadConstraint {
@@ -79,6 +91,13 @@ func helper(command, image string, args ...string) corev1.Container {
 		SecurityContext:          rootWith(),
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 	}
+}
+
+// sidecar is a helper that every control plane has all the time, and that is a small program for that reason.
+func sidecar(command, image string, args ...string) corev1.Container {
+	container := helper(command, image, args...)
+	container.Command = []string{"/sidecar", command}
+	return container
 }
 
 // rootWith lets a container run as root with some capabilities and nothing else.

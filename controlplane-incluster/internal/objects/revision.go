@@ -3,6 +3,7 @@
 package objects
 
 import (
+	"bytes"
 	"encoding/json"
 	"fmt"
 	"maps"
@@ -106,6 +107,11 @@ func (r *Revision) EtcdClient() pki.Pair {
 		return pki.Pair{}
 	}
 	return pki.Pair{Cert: r.Files[fileEtcdClientCert], Key: r.Files[fileEtcdClientKey]}
+}
+
+// Relayed tells that the pods reach etcd through a relay.
+func (r *Revision) Relayed() bool {
+	return r != nil && bytes.Contains(r.Files[fileConfig], []byte(relayURL()))
 }
 
 // Renewed is the same revision with other certificates. The zero Pair takes the one for etcd away.

@@ -14,6 +14,8 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 )
 
 func claimCommand(flags *pflag.FlagSet) func(context.Context) error {
@@ -42,7 +44,7 @@ type Claim struct {
 // Take takes the part if nothing is there. Once the cluster has data, they have to be there: an API server must not even begin to write
 // among those of another one.
 func (c *Claim) Take(ctx context.Context) error {
-	known, err := storageID(c.Storage)
+	known, err := sidecar.StorageID(c.Storage)
 	if err != nil {
 		return err
 	}

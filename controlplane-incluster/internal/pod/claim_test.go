@@ -12,12 +12,13 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/etcds"
 )
 
 // TestClaim: of two clusters that would have their data in one place, the second is not started.
 func TestClaim(t *testing.T) {
 	t.Parallel()
-	member := startMember(t, 32<<20)
+	member := etcds.Alone(t, 32<<20)
 	dir := t.TempDir()
 	storage := filepath.Join(dir, "storage")
 	take := func(owner, prefix string) error {

@@ -3,7 +3,6 @@
 package pod
 
 import (
-	"bytes"
 	"context"
 	"encoding/binary"
 	"encoding/json"
@@ -21,6 +20,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 )
 
@@ -65,7 +65,7 @@ type Guard struct {
 
 // Check tells why etcd must not start. A member that etcd has added and that has never started may.
 func (g *Guard) Check(ctx context.Context) error {
-	known, err := storageID(g.Storage)
+	known, err := sidecar.StorageID(g.Storage)
 	if err != nil || known == "" {
 		return err
 	}
@@ -97,7 +97,7 @@ func (g *Guard) beginAlone(path string) error {
 	if err := checkCluster(path, ""); err != nil {
 		return err
 	}
-	database, err := bbolt.Open(path, modeYAML, &bbolt.Options{Timeout: time.Minute})
+	database, err := bbolt.Open(path, modeFile, &bbolt.Options{Timeout: time.Minute})
 	if err != nil {
 		return fmt.Errorf("opening the database: %w", err)
 	}
@@ -155,7 +155,7 @@ func (g *Guard) learns(members *bbolt.Bucket) bool {
 }
 
 func (g *Guard) isNew(ctx context.Context) (bool, error) {
-	client, err := connectToEtcd(g.Members, g.PKI)
+	client, err := sidecar.ConnectToEtcd(g.Members, g.PKI)
 	if err != nil {
 		return false, err
 	}
@@ -169,16 +169,4 @@ func (g *Guard) isNew(ctx context.Context) (bool, error) {
 	return slices.ContainsFunc(list.Members, func(m *etcdserverpb.Member) bool {
 		return m.Name == "" && slices.Contains(m.PeerURLs, g.PeerURL)
 	}), nil
-}
-
-// storageID is the identity of the cluster's storage; empty while there is none.
-func storageID(file string) (string, error) {
-	content, err := os.ReadFile(file) //nolint:gosec // The pod's template names the file.
-	if errors.Is(err, fs.ErrNotExist) {
-		return "", nil
-	}
-	if err != nil {
-		return "", fmt.Errorf("reading the identity of the cluster: %w", err)
-	}
-	return string(bytes.TrimSpace(content)), nil
 }

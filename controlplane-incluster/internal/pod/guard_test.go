@@ -62,8 +62,8 @@ func TestGuard(t *testing.T) {
 // TestGuardLetsNewMembersStart: one that etcd has added and that has never started has no data to miss. One that had some does.
 func TestGuardLetsNewMembersStart(t *testing.T) {
 	t.Parallel()
-	first := startMember(t, 32<<20)
-	second := etcds.New(t, "second", first.Member)
+	first := etcds.Alone(t, 32<<20)
+	second := etcds.New(t, "second", first)
 	storage := filepath.Join(t.TempDir(), "storage")
 	require.NoError(t, os.WriteFile(storage, []byte("uid"), 0o600))
 	guard := pod.Guard{
@@ -90,8 +90,8 @@ func TestGuardLetsNewMembersStart(t *testing.T) {
 func TestALearnerGoesOnAlone(t *testing.T) {
 	t.Parallel()
 	const quota = 32 << 20
-	first := startMember(t, quota)
-	second := etcds.New(t, "second", first.Member)
+	first := etcds.Alone(t, quota)
+	second := etcds.New(t, "second", first)
 	_, err := first.Client.MemberAddAsLearner(t.Context(), []string{second.PeerURL})
 	require.NoError(t, err)
 	second.Start(quota, "m="+first.PeerURL+",second="+second.PeerURL)

@@ -1,63 +1,58 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package pod holds the subcommands of the manager that run inside of the pods of a control plane. They work beside every
-// k0s and etcd image and need no shell.
+// Package pod holds the subcommands of the manager that guard, save and restore the data of a control plane from inside of its
+// pods. They run once, beside every k0s and etcd image, and need no shell. What runs all the time is in package sidecar.
 package pod
 
 import (
 	"context"
 	"errors"
 	"fmt"
-	"maps"
-	"net/http"
-	"slices"
+	"os"
+	"path/filepath"
+	"time"
 
-	"github.com/spf13/pflag"
-
-	"github.com/k0smotron/k0smotron/shared/manager"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// command is a subcommand: it defines its flags, all of which are needed, and answers what to run with them.
-type command func(flags *pflag.FlagSet) func(ctx context.Context) error
+const (
+	// questionTime bounds one question to etcd.
+	questionTime = 4 * time.Second
+	// partSuffix marks a file that is not whole yet.
+	partSuffix = ".part"
+	modeFolder = 0o755
+	modeFile   = 0o600
+)
 
-func commands() map[string]command {
-	return map[string]command{
-		"place": placeCommand, "guard": guardCommand, "health": healthCommand, "maintain": maintainCommand,
+func commands() sidecar.Commands {
+	return sidecar.Commands{
+		"guard": guardCommand, "claim": claimCommand,
 		"snapshot": snapshotCommand, "prove": proveCommand, "remove": removeCommand, "restored": restoredCommand,
-		"claim": claimCommand,
 	}
 }
 
 // IsCommand tells whether the arguments of the program call a subcommand.
-func IsCommand(args []string) bool {
-	return len(args) > 0 && slices.Contains(slices.Collect(maps.Keys(commands())), args[0])
-}
+func IsCommand(args []string) bool { return commands().Has(args) }
 
 // Run runs a subcommand with its arguments.
-func Run(ctx context.Context, args []string) error {
-	flags := pflag.NewFlagSet(args[0], pflag.ContinueOnError)
-	run := commands()[args[0]](flags)
-	if err := flags.Parse(args[1:]); err != nil {
-		return manager.IgnoreHelp(err)
+func Run(ctx context.Context, args []string) error { return commands().Run(ctx, args) }
+
+func readPair(dir string, purpose pki.Purpose) (pki.Pair, error) {
+	files := purpose.Files()
+	cert, certErr := os.ReadFile(filepath.Join(dir, files.Cert)) //nolint:gosec // The pod's template names the folder.
+	key, keyErr := os.ReadFile(filepath.Join(dir, files.Key))    //nolint:gosec // As above.
+	if err := errors.Join(certErr, keyErr); err != nil {
+		return pki.Pair{}, fmt.Errorf("reading the pair %q of the cluster: %w", purpose, err)
 	}
-	var missing error
-	flags.VisitAll(func(flag *pflag.Flag) {
-		if !flag.Changed {
-			missing = errors.Join(missing, fmt.Errorf("%s needs --%s: %s", args[0], flag.Name, flag.Usage))
-		}
-	})
-	if missing != nil {
-		return missing
-	}
-	return run(ctx)
+	return pki.Pair{Cert: cert, Key: key}, nil
 }
 
-// listenAndServe answers HTTP requests until ctx ends, which is no error.
-func listenAndServe(ctx context.Context, address string, handler http.Handler) error {
-	server := &http.Server{Addr: address, Handler: handler, ReadHeaderTimeout: questionTime}
-	context.AfterFunc(ctx, func() { _ = server.Close() })
-	if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("answering at %s: %w", address, err)
+// sync makes the names in a folder durable.
+func sync(path string) error {
+	dir, err := os.Open(path) //nolint:gosec // The pod's template names the folder.
+	if err != nil {
+		return err
 	}
-	return nil
+	return errors.Join(dir.Sync(), dir.Close())
 }

@@ -4,6 +4,7 @@ package pod
 
 import (
 	"context"
+	"crypto/rand"
 	"errors"
 	"fmt"
 	"path/filepath"
@@ -19,8 +20,12 @@ import (
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/metadata"
 	"k8s.io/client-go/tools/clientcmd"
+	"k8s.io/utils/clock"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/shared/kubeconfig"
+	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 const (
@@ -38,16 +43,16 @@ func proveCommand(flags *pflag.FlagSet) func(context.Context) error {
 	flags.StringVar(&p.Certificates, "certificates", "", "Folder with a certificate for it.")
 	port := flags.Int("api-port", 0, "Port of the API server that was started from the snapshot.")
 	pkiDir := flags.String("pki", "", "Folder with the CA of the cluster.")
-	flags.StringVar(&p.Storage, "storage", "", "File that names the storage of the cluster.")
+	storage := flags.String("storage", "", "File that names the storage of the cluster.")
 	flags.StringVar(&p.Work, "work", "", "Folder that tells which snapshot it is.")
 	flags.StringVar(&p.Volume, "volume", "", "Folder that keeps snapshots.")
 	flags.IntVar(&p.Keep, "keep", 0, "How many of them stay.")
 	return func(ctx context.Context) error {
-		ca, err := readCA(*pkiDir)
-		if err != nil {
+		var err error
+		if p.Health, err = sidecar.NewHealth(*pkiDir, *port, *storage); err != nil {
 			return err
 		}
-		if p.Admin, err = localAdmin(ca, *port); err != nil {
+		if p.Admin, err = localAdmin(*pkiDir, *port); err != nil {
 			return err
 		}
 		ctx, cancel := context.WithTimeout(ctx, proofTime)
@@ -62,8 +67,8 @@ type Proof struct {
 	Endpoint, Certificates string
 	// Admin is a kubeconfig for its API server.
 	Admin []byte
-	// Storage is the file that names the storage of the cluster.
-	Storage string
+	// Health tells whether that serves the data of the cluster.
+	Health *sidecar.Health
 	// Work tells which snapshot it is, Volume keeps all of them.
 	Work, Volume string
 	// Keep is how many stay.
@@ -88,33 +93,35 @@ func (p *Proof) Check(ctx context.Context) error {
 
 // awaitAPI waits until the API server serves the data of the cluster.
 func (p *Proof) awaitAPI(ctx context.Context) error {
-	server, err := connectTo(p.Admin)
-	if err != nil {
-		return err
-	}
-	ctx, stop := context.WithCancelCause(ctx)
-	defer stop(nil)
-	// Other data will not become those of the cluster.
-	health := Health{Server: server, StorageFile: p.Storage, fail: stop}
 	for {
-		evidence := server.Probe(ctx, "/readyz")
-		if evidence.OK() {
-			evidence = health.ownStorage(ctx)
-			if evidence.OK() {
-				return nil
-			}
+		err := p.Health.Ready(context.WithoutCancel(ctx)) // The last answer is what people read.
+		if err == nil {
+			return nil
 		}
-		select {
-		case <-ctx.Done():
-			return errors.New("an API server that was started from the snapshot does not become ready: " + evidence.Message)
-		case <-time.After(proofPause):
+		if ctx.Err() != nil || errors.Is(err, sidecar.ErrOtherStorage) {
+			return fmt.Errorf("an API server that was started from the snapshot does not become ready: %w", err)
 		}
+		<-time.After(proofPause)
 	}
+}
+
+// localAdmin is a kubeconfig for the API server of this pod, with a certificate that is made here and never leaves the process.
+func localAdmin(pkiDir string, port int) ([]byte, error) {
+	pair, err := readPair(pkiDir, pki.KubernetesCA)
+	if err != nil {
+		return nil, err
+	}
+	ca, err := pki.ParseCA(pair)
+	if err != nil {
+		return nil, err
+	}
+	return kubeconfig.Build(pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}, ca,
+		kubeconfig.Admin{Cluster: "local", Server: fmt.Sprintf("https://127.0.0.1:%d", port)})
 }
 
 // compare counts what was there when the snapshot was taken.
 func (p *Proof) compare(ctx context.Context, taken snapshots.Taken) error {
-	client, err := connectToEtcd(p.Endpoint, p.Certificates)
+	client, err := sidecar.ConnectToEtcd(p.Endpoint, p.Certificates)
 	if err != nil {
 		return err
 	}

@@ -33,7 +33,7 @@ func markProven(path string, keep int) error {
 	if _, err := os.Stat(path); err != nil {
 		return fmt.Errorf("the snapshot was deleted while it was proven: %w", err)
 	}
-	if err := os.WriteFile(path+snapshots.ProvenSuffix, nil, modeYAML); err != nil {
+	if err := os.WriteFile(path+snapshots.ProvenSuffix, nil, modeFile); err != nil {
 		return fmt.Errorf("noting that the snapshot is proven: %w", err)
 	}
 	files, err := filepath.Glob(filepath.Join(filepath.Dir(path), "*"))

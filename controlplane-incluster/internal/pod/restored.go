@@ -59,7 +59,7 @@ func (r Restored) Place() error {
 	if err := checkCluster(filepath.Join(r.From, "member", "snap", "db"), r.Storage); err != nil {
 		return err
 	}
-	if err := errors.Join(os.WriteFile(name, []byte(r.Snapshot), modeYAML), os.Rename(r.From, r.To)); err != nil {
+	if err := errors.Join(os.WriteFile(name, []byte(r.Snapshot), modeFile), os.Rename(r.From, r.To)); err != nil {
 		return fmt.Errorf("putting the restored data in their place: %w", err)
 	}
 	return sync(filepath.Dir(r.To))
@@ -73,7 +73,7 @@ var (
 
 // checkCluster looks for the namespace kube-system in a database of etcd: it is among the first things that were written.
 func checkCluster(path, storage string) error {
-	database, err := bbolt.Open(path, modeYAML, &bbolt.Options{ReadOnly: true, Timeout: time.Minute})
+	database, err := bbolt.Open(path, modeFile, &bbolt.Options{ReadOnly: true, Timeout: time.Minute})
 	if err != nil {
 		return fmt.Errorf("opening the database: %w", err)
 	}

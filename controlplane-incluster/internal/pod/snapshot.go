@@ -20,6 +20,7 @@ import (
 	"go.uber.org/zap"
 	"k8s.io/utils/clock"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -68,7 +69,7 @@ type Snapshotter struct {
 
 // Take takes a snapshot that holds all that a restore needs. It appears whole or not at all.
 func (s *Snapshotter) Take(ctx context.Context) (snapshots.Taken, error) {
-	config, err := etcdConfig(s.Endpoint, s.Certificates)
+	config, err := sidecar.EtcdConfig(s.Endpoint, s.Certificates)
 	if err != nil {
 		return snapshots.Taken{}, err
 	}
@@ -77,7 +78,7 @@ func (s *Snapshotter) Take(ctx context.Context) (snapshots.Taken, error) {
 		return snapshots.Taken{}, err
 	}
 	dir := filepath.Join(s.Volume, s.Folder)
-	if err := errors.Join(os.MkdirAll(dir, modeTop), removeUnproven(dir, s.Clock.Now())); err != nil {
+	if err := errors.Join(os.MkdirAll(dir, modeFolder), removeUnproven(dir, s.Clock.Now())); err != nil {
 		return snapshots.Taken{}, fmt.Errorf("making room for a snapshot: %w", err)
 	}
 	taken.Name = filepath.Join(s.Folder, snapshots.Name(s.Clock.Now(), taken.Revision))
@@ -115,7 +116,7 @@ func copyWhole(from, to string) (int64, error) {
 	defer func() { _ = source.Close() }()
 	part := to + partSuffix
 	//nolint:gosec // The pod's template names the folder.
-	file, err := os.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, modeYAML)
+	file, err := os.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, modeFile)
 	if err != nil {
 		return 0, err
 	}
@@ -144,7 +145,7 @@ func (s *Snapshotter) prepare(ctx context.Context, config clientv3.Config) (snap
 func (s *Snapshotter) record(ctx context.Context, client clientv3.KV) error {
 	record := snapshots.Record{Prefix: s.Prefix, Pairs: map[pki.Purpose]pki.Pair{}}
 	var err error
-	if record.Storage, err = storageID(s.Storage); err != nil {
+	if record.Storage, err = sidecar.StorageID(s.Storage); err != nil {
 		return err
 	}
 	for _, purpose := range pki.Purposes() {
@@ -181,7 +182,7 @@ func count(ctx context.Context, client clientv3.KV, revision int64) (snapshots.T
 func writeJSON(path string, content any) error {
 	text, err := json.Marshal(content)
 	if err == nil {
-		err = os.WriteFile(path, text, modeYAML)
+		err = os.WriteFile(path, text, modeFile)
 	}
 	if err != nil {
 		return fmt.Errorf("writing %s: %w", path, err)

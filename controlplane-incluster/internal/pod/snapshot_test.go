@@ -16,13 +16,14 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/etcds"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 // TestSnapshot: it holds the CAs, too, and the proof after it is told what was there.
 func TestSnapshot(t *testing.T) {
 	t.Parallel()
-	member := startMember(t, 32<<20)
+	member := etcds.Alone(t, 32<<20)
 	_, err := member.Client.Put(t.Context(), "/tiger/registry/a", "1")
 	require.NoError(t, err)
 	dir := t.TempDir()
@@ -78,7 +79,7 @@ func TestSnapshot(t *testing.T) {
 // TestRestored: etcd finds the data of its own cluster, and no others.
 func TestRestored(t *testing.T) {
 	t.Parallel()
-	member := startMember(t, 32<<20)
+	member := etcds.Alone(t, 32<<20)
 	dir := t.TempDir()
 	restore := func(storage string) error {
 		from := filepath.Join(dir, "restoring")

@@ -99,6 +99,22 @@ func (m *Member) Start(quota int64, joins string, more ...string) {
 // Stop kills it.
 func (m *Member) Stop() { m.stop() }
 
+// Alone is a new etcd of one member, which answers.
+func Alone(t *testing.T, quota int64) *Member {
+	t.Helper()
+	m := New(t, "m", nil)
+	m.StartAlone(quota)
+	return m
+}
+
+// StartAlone runs the only member on the data that there are, and waits until it answers.
+func (m *Member) StartAlone(quota int64) {
+	m.t.Helper()
+	m.Start(quota, "")
+	require.Eventually(m.t, func() bool { _, err := m.Client.Get(m.t.Context(), "a"); return err == nil },
+		30*time.Second, 50*time.Millisecond)
+}
+
 func (m *Member) connect() {
 	m.t.Helper()
 	certificates := transport.TLSInfo{

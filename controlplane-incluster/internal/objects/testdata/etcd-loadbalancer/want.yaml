@@ -66,6 +66,8 @@ spec:
         env:
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -138,12 +140,15 @@ spec:
         - --egress=/run/egress.sock
         - --peers=tiger-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
+        - --etcd=
         command:
-        - /manager
+        - /sidecar
         - health
         env:
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -182,7 +187,7 @@ spec:
         - --to=/var/lib/k0s
         - --await=kubeproxy
         command:
-        - /manager
+        - /sidecar
         - place
         image: registry.example.org/manager:v0.1.0
         name: place
@@ -217,11 +222,11 @@ spec:
       - effect: NoExecute
         key: node.kubernetes.io/not-ready
         operator: Exists
-        tolerationSeconds: 20
+        tolerationSeconds: 10
       - effect: NoExecute
         key: node.kubernetes.io/unreachable
         operator: Exists
-        tolerationSeconds: 20
+        tolerationSeconds: 10
       topologySpreadConstraints:
       - labelSelector:
           matchLabels:
@@ -277,7 +282,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-0247ee27d4
+          secretName: tiger-k0s-456a3dc605
 status: {}
 ---
 apiVersion: policy/v1
@@ -410,6 +415,8 @@ spec:
           value: new
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: quay.io/coreos/etcd:v3.6.14
         livenessProbe:
           failureThreshold: 18
@@ -468,11 +475,13 @@ spec:
         - --pki=/etc/etcd/pki
         - --listen=:2382
         command:
-        - /manager
+        - /sidecar
         - maintain
         env:
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: maintain
         ports:
@@ -681,7 +690,7 @@ spec:
             - --to=/var/lib/k0s
             - --await=kubeproxy
             command:
-            - /manager
+            - /sidecar
             - place
             image: registry.example.org/manager:v0.1.0
             name: place
@@ -861,6 +870,8 @@ spec:
               value: new
             - name: GOGC
               value: "25"
+            - name: GODEBUG
+              value: memprofilerate=0,adaptivestackstart=0
             image: quay.io/coreos/etcd:v3.6.14
             name: etcd
             resources:
@@ -895,6 +906,8 @@ spec:
             env:
             - name: GOGC
               value: "25"
+            - name: GODEBUG
+              value: memprofilerate=0,adaptivestackstart=0
             image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
             name: k0s
             resources:
@@ -981,11 +994,11 @@ spec:
           - effect: NoExecute
             key: node.kubernetes.io/not-ready
             operator: Exists
-            tolerationSeconds: 20
+            tolerationSeconds: 10
           - effect: NoExecute
             key: node.kubernetes.io/unreachable
             operator: Exists
-            tolerationSeconds: 20
+            tolerationSeconds: 10
           volumes:
           - emptyDir: {}
             name: data
@@ -1026,7 +1039,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: tiger-k0s-0247ee27d4
+              secretName: tiger-k0s-456a3dc605
           - name: certificates
             secret:
               defaultMode: 288
@@ -1074,6 +1087,8 @@ spec:
         env:
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: restored
         resources:

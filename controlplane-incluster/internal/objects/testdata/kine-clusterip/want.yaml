@@ -62,6 +62,8 @@ spec:
         env:
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -136,12 +138,15 @@ spec:
         - --egress=/run/egress.sock
         - --peers=tiger-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
+        - --etcd=
         command:
-        - /manager
+        - /sidecar
         - health
         env:
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -180,7 +185,7 @@ spec:
         - --to=/var/lib/k0s
         - --await=coredns,kubeproxy,kuberouter,metricserver
         command:
-        - /manager
+        - /sidecar
         - place
         image: registry.example.org/manager:v0.1.0
         name: place
@@ -215,11 +220,11 @@ spec:
       - effect: NoExecute
         key: node.kubernetes.io/not-ready
         operator: Exists
-        tolerationSeconds: 20
+        tolerationSeconds: 10
       - effect: NoExecute
         key: node.kubernetes.io/unreachable
         operator: Exists
-        tolerationSeconds: 20
+        tolerationSeconds: 10
       topologySpreadConstraints:
       - labelSelector:
           matchLabels:
@@ -269,7 +274,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-938b121efe
+          secretName: tiger-k0s-19a7621d0a
 status: {}
 ---
 apiVersion: policy/v1

@@ -65,6 +65,8 @@ spec:
         env:
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
         lifecycle:
           preStop:
@@ -148,12 +150,15 @@ spec:
         - --egress=/run/egress.sock
         - --peers=a-name-that-has-exactly-sixty-three-characters-7fdafb7811-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
+        - --etcd=
         command:
-        - /manager
+        - /sidecar
         - health
         env:
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -194,7 +199,7 @@ spec:
         - --to=/var/lib/k0s
         - --await=coredns,kubeproxy,kuberouter,metricserver
         command:
-        - /manager
+        - /sidecar
         - place
         image: registry.example.org/manager:v0.1.0
         name: place
@@ -234,11 +239,11 @@ spec:
       - effect: NoExecute
         key: node.kubernetes.io/not-ready
         operator: Exists
-        tolerationSeconds: 20
+        tolerationSeconds: 10
       - effect: NoExecute
         key: node.kubernetes.io/unreachable
         operator: Exists
-        tolerationSeconds: 20
+        tolerationSeconds: 10
       topologySpreadConstraints:
       - labelSelector:
           matchLabels:
@@ -307,7 +312,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-7fa4daba1f
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-8675294455
 status: {}
 ---
 apiVersion: policy/v1
@@ -442,6 +447,8 @@ spec:
           value: new
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/etcd:v3.6.13
         livenessProbe:
           failureThreshold: 18
@@ -500,11 +507,13 @@ spec:
         - --pki=/etc/etcd/pki
         - --listen=:2382
         command:
-        - /manager
+        - /sidecar
         - maintain
         env:
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: maintain
         ports:
@@ -728,7 +737,7 @@ spec:
             - --to=/var/lib/k0s
             - --await=coredns,kubeproxy,kuberouter,metricserver
             command:
-            - /manager
+            - /sidecar
             - place
             image: registry.example.org/manager:v0.1.0
             name: place
@@ -867,6 +876,8 @@ spec:
               value: new
             - name: GOGC
               value: "25"
+            - name: GODEBUG
+              value: memprofilerate=0,adaptivestackstart=0
             image: registry.example.org/etcd:v3.6.13
             name: etcd
             resources:
@@ -900,6 +911,8 @@ spec:
             env:
             - name: GOGC
               value: "25"
+            - name: GODEBUG
+              value: memprofilerate=0,adaptivestackstart=0
             image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
             name: k0s
             resources:
@@ -957,11 +970,11 @@ spec:
           - effect: NoExecute
             key: node.kubernetes.io/not-ready
             operator: Exists
-            tolerationSeconds: 20
+            tolerationSeconds: 10
           - effect: NoExecute
             key: node.kubernetes.io/unreachable
             operator: Exists
-            tolerationSeconds: 20
+            tolerationSeconds: 10
           volumes:
           - emptyDir: {}
             name: data
@@ -1017,7 +1030,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-7fa4daba1f
+              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-8675294455
           - name: certificates
             secret:
               defaultMode: 288
@@ -1064,6 +1077,8 @@ spec:
         env:
         - name: GOGC
           value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
         name: restored
         resources:

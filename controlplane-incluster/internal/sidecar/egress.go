@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package pod
+package sidecar
 
 import (
 	"context"
-	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
+	"crypto/x509/pkix"
 	"errors"
 	"fmt"
 	"io"
@@ -17,8 +16,6 @@ import (
 	"time"
 
 	"k8s.io/utils/clock"
-
-	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 const (
@@ -57,16 +54,21 @@ type Egress struct {
 	Host string
 	// Port is the port of every pod's Egress for the others.
 	Port int
-	// CA is that of the cluster. Its key signs the certificate that the pods show each other.
-	CA pki.CA
+	// PKI is the folder with the CA of the cluster. Its key signs the certificate that the pods show each other.
+	PKI string
 }
 
 // Serve leads connections from the API server of this pod, which come in at the socket, and those of other pods. It ends
 // with ctx, which is no error.
 func (e Egress) Serve(ctx context.Context, socket string) error {
-	config, err := e.certificates()
+	config, err := certified(e.PKI, pkix.Name{CommonName: egressName})
 	if err != nil {
 		return err
+	}
+	config.ServerName = egressName
+	// Every client of the cluster has a certificate of its CA.
+	config.VerifyConnection = func(state tls.ConnectionState) error {
+		return state.PeerCertificates[0].VerifyHostname(egressName)
 	}
 	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("removing the socket of an earlier process: %w", err)
@@ -101,33 +103,6 @@ func accept(listener net.Listener, handle func(net.Conn)) error {
 		}
 		go handle(conn)
 	}
-}
-
-// certificates are made here and never leave the process.
-func (e Egress) certificates() (*tls.Config, error) {
-	pair, err := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}.Issue(e.CA, pki.Leaf{
-		CommonName: egressName, SANs: []string{egressName},
-		Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
-	})
-	if err != nil {
-		return nil, err
-	}
-	certificate, err := tls.X509KeyPair(pair.Cert, pair.Key)
-	if err != nil {
-		return nil, fmt.Errorf("reading the certificate between pods: %w", err)
-	}
-	authorities := x509.NewCertPool()
-	authorities.AddCert(e.CA.Certificate)
-	return &tls.Config{
-		MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{certificate},
-		RootCAs: authorities, ServerName: egressName,
-		ClientCAs: authorities, ClientAuth: tls.RequireAndVerifyClientCert,
-		VerifyConnection: func(state tls.ConnectionState) error {
-			return state.PeerCertificates[0].VerifyHostname(
-				egressName,
-			) // Every client of the cluster has a certificate of its CA.
-		},
-	}, nil
 }
 
 func (e Egress) fromAPIServer(ctx context.Context, conn net.Conn, config *tls.Config) {
@@ -216,7 +191,8 @@ func (e Egress) another(ctx context.Context, config *tls.Config) net.Conn {
 // join carries bytes both ways until one side ends.
 func join(a, b net.Conn) {
 	carry := func(to, from net.Conn) {
-		_, _ = io.Copy(to, from)
+		// Not spliced: each direction would hold a pipe of 1 MiB, of which the kernel gives a user 64 on the whole node.
+		_, _ = io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, 16<<10))
 		_ = errors.Join(to.Close(), from.Close())
 	}
 	go carry(a, b)

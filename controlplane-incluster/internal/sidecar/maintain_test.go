@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package pod_test
+package sidecar_test
 
 import (
 	"encoding/json"
@@ -16,7 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/etcds"
 )
 
@@ -29,17 +29,7 @@ type member struct {
 
 func startMember(t *testing.T, quota int64) member {
 	t.Helper()
-	m := member{Member: etcds.New(t, "m", nil), t: t}
-	m.start(quota)
-	return m
-}
-
-// start runs etcd on the data that there are.
-func (m member) start(quota int64) {
-	m.t.Helper()
-	m.Start(quota, "")
-	require.Eventually(m.t, func() bool { _, err := m.Client.Get(m.t.Context(), "a"); return err == nil },
-		30*time.Second, 50*time.Millisecond)
+	return member{Member: etcds.Alone(t, quota), t: t}
 }
 
 // write puts a value of 64 KiB.
@@ -78,7 +68,7 @@ func reported(t *testing.T, url string) etcd.Report {
 func TestFullDatabase(t *testing.T) {
 	t.Parallel()
 	m := startMember(t, 32<<20)
-	maintainer, err := pod.NewMaintainer(m.Endpoint, m.PKI)
+	maintainer, err := sidecar.NewMaintainer(m.Endpoint, m.PKI)
 	require.NoError(t, err)
 	written := 0
 	for maintainer.Report().Alarm == "" { // Many small commits leave room that a defragmentation finds.
@@ -98,9 +88,9 @@ func TestFullDatabase(t *testing.T) {
 	// A larger volume helps as well.
 	m.fill(0)
 	m.Stop()
-	m.start(64 << 20)
+	m.StartAlone(64 << 20)
 	require.ErrorIs(t, m.write("more"), rpctypes.ErrNoSpace, "the alarm is kept with the data")
-	maintainer, err = pod.NewMaintainer(m.Endpoint, m.PKI)
+	maintainer, err = sidecar.NewMaintainer(m.Endpoint, m.PKI)
 	require.NoError(t, err)
 	require.NoError(t, maintainer.Look(t.Context()))
 	assert.Equal(t, etcd.Report{}, maintainer.Report())
@@ -111,7 +101,7 @@ func TestFullDatabase(t *testing.T) {
 func TestTidy(t *testing.T) {
 	t.Parallel()
 	m := startMember(t, 32<<20)
-	maintainer, err := pod.NewMaintainer(m.Endpoint, m.PKI)
+	maintainer, err := sidecar.NewMaintainer(m.Endpoint, m.PKI)
 	require.NoError(t, err)
 	size := func() int64 {
 		status, err := m.Client.Status(t.Context(), m.Endpoint)
@@ -144,7 +134,7 @@ func TestMaintainCommand(t *testing.T) {
 	address := "127.0.0.1:" + etcds.FreePorts(t, 1)[0]
 	m.fill(0)
 	go func() {
-		assert.NoError(t, pod.Run(t.Context(), []string{
+		assert.NoError(t, sidecar.Run(t.Context(), []string{
 			"maintain", "--endpoint=" + m.Endpoint, "--pki=" + m.PKI, "--listen=" + address,
 		}))
 	}()

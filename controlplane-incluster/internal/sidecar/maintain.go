@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package pod
+package sidecar
 
 import (
 	"context"
@@ -62,7 +62,7 @@ type Maintainer struct {
 
 // NewMaintainer returns the Maintainer of a member.
 func NewMaintainer(endpoint, pkiDir string) (*Maintainer, error) {
-	client, err := connectToEtcd(endpoint, pkiDir)
+	client, err := ConnectToEtcd(endpoint, pkiDir)
 	if err != nil {
 		return nil, err
 	}
@@ -73,9 +73,9 @@ func NewMaintainer(endpoint, pkiDir string) (*Maintainer, error) {
 	return maintainer, nil
 }
 
-// connectToEtcd shows the certificate of a member, which is made for that, too, and reads it again for each connection.
-func connectToEtcd(endpoint, pkiDir string) (*clientv3.Client, error) {
-	config, err := etcdConfig(endpoint, pkiDir)
+// ConnectToEtcd shows the certificate of a member, which is made for that, too, and reads it again for each connection.
+func ConnectToEtcd(endpoint, pkiDir string) (*clientv3.Client, error) {
+	config, err := EtcdConfig(endpoint, pkiDir)
 	if err != nil {
 		return nil, err
 	}
@@ -86,7 +86,8 @@ func connectToEtcd(endpoint, pkiDir string) (*clientv3.Client, error) {
 	return client, nil
 }
 
-func etcdConfig(endpoint, pkiDir string) (clientv3.Config, error) {
+// EtcdConfig is what ConnectToEtcd connects with.
+func EtcdConfig(endpoint, pkiDir string) (clientv3.Config, error) {
 	certificates := transport.TLSInfo{
 		CertFile:      filepath.Join(pkiDir, etcd.FileServerCert),
 		KeyFile:       filepath.Join(pkiDir, etcd.FileServerKey),

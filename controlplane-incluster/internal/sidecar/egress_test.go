@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package pod_test
+package sidecar_test
 
 import (
-	"crypto/rand"
 	"io"
 	"net"
 	"net/http"
@@ -16,10 +15,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"k8s.io/utils/clock"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
-	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 )
 
 // konnectivity plays the konnectivity server of a pod: it says its name to whoever connects.
@@ -58,15 +55,12 @@ func newKonnectivity(t *testing.T, name string) *konnectivity {
 // are none.
 func TestEgress(t *testing.T) {
 	t.Parallel()
-	pair, err := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}.Pair(pki.KubernetesCA)
-	require.NoError(t, err)
-	ca, err := pki.ParseCA(pair)
-	require.NoError(t, err)
+	_, dir := newCA(t)
 	port := freePort(t, "127.0.0.2")
 	start := func(server *konnectivity, host, peer string) string {
 		socket := filepath.Join(t.TempDir(), "egress.sock")
-		egress := pod.Egress{
-			Socket: server.socket, AgentsURL: server.url, Host: host, Peers: peer, Port: port, CA: ca,
+		egress := sidecar.Egress{
+			Socket: server.socket, AgentsURL: server.url, Host: host, Peers: peer, Port: port, PKI: dir,
 		}
 		go func() { assert.NoError(t, egress.Serve(t.Context(), socket)) }()
 		return socket
@@ -76,6 +70,7 @@ func TestEgress(t *testing.T) {
 	socket := start(newer, "127.0.0.3", "127.0.0.2")
 	reached := func() string {
 		var conn net.Conn
+		var err error
 		require.Eventually(t, func() bool {
 			conn, err = net.Dial("unix", socket)
 			return err == nil

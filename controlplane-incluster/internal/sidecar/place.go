@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package pod
+package sidecar
 
 import (
 	"context"
@@ -124,10 +124,7 @@ func place(path string, content []byte, mode fs.FileMode) error {
 	if err := write(part, content, mode); err != nil {
 		return err
 	}
-	if err := os.Rename(part, path); err != nil {
-		return err
-	}
-	return sync(filepath.Dir(path))
+	return os.Rename(part, path) // Nothing waits for the disk: after a power cut all is placed again.
 }
 
 // write creates a file that nobody could open before it had its mode.
@@ -138,7 +135,7 @@ func write(path string, content []byte, mode fs.FileMode) error {
 		return err
 	}
 	_, writeErr := file.Write(content)
-	return errors.Join(writeErr, file.Chmod(mode), file.Sync(), file.Close())
+	return errors.Join(writeErr, file.Chmod(mode), file.Close())
 }
 
 // folder makes a folder, and those above it. One that exists keeps its mode: k0s sets it at every start.
@@ -154,13 +151,4 @@ func folder(path string, mode fs.FileMode) error {
 		return err
 	}
 	return os.Chmod(path, mode) // whatever the umask says
-}
-
-// sync makes the names in a folder durable.
-func sync(path string) error {
-	dir, err := os.Open(path) //nolint:gosec // As above.
-	if err != nil {
-		return err
-	}
-	return errors.Join(dir.Sync(), dir.Close())
 }

@@ -1,16 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package pod_test
+package sidecar_test
 
 import (
-	"context"
+	"cmp"
 	"crypto/rand"
 	"crypto/tls"
+	"crypto/x509"
 	"net"
 	"net/http"
 	"net/http/httptest"
+	"net/netip"
 	"os"
 	"path/filepath"
+	"strconv"
 	"testing"
 	"time"
 
@@ -18,9 +21,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/utils/clock"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 	"github.com/k0smotron/k0smotron/shared/pki"
-	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
 // apiServer answers as it is told.
@@ -29,15 +31,45 @@ type apiServer struct {
 	id                    string
 }
 
-func (a apiServer) Probe(_ context.Context, path string) workload.Evidence {
-	if path == "/livez?exclude=etcd" {
-		return workload.Evidence{StatusCode: a.alive}
-	}
-	return workload.Evidence{StatusCode: a.ready}
+// newCA makes one, and a folder with it.
+func newCA(t *testing.T) (pki.CA, string) {
+	t.Helper()
+	pair, err := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}.Pair(pki.KubernetesCA)
+	require.NoError(t, err)
+	ca, err := pki.ParseCA(pair)
+	require.NoError(t, err)
+	dir, names := t.TempDir(), pki.KubernetesCA.Files()
+	require.NoError(t, os.WriteFile(filepath.Join(dir, names.Cert), pair.Cert, 0o600))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, names.Key), pair.Key, 0o600))
+	return ca, dir
 }
 
-func (a apiServer) StorageID(context.Context) (string, workload.Evidence) {
-	return a.id, workload.Evidence{StatusCode: a.storage}
+// start serves those who show a certificate of the CA in a folder.
+func (a apiServer) start(t *testing.T) (dir string, port int) {
+	t.Helper()
+	ca, dir := newCA(t)
+	leaf, err := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}.Issue(ca, pki.EtcdServer("127.0.0.1"))
+	require.NoError(t, err)
+	certificate, err := tls.X509KeyPair(leaf.Cert, leaf.Key)
+	require.NoError(t, err)
+	codes := map[string]int{
+		"/livez?exclude=etcd":            a.alive,
+		"/readyz":                        a.ready,
+		"/api/v1/namespaces/kube-system": a.storage,
+	}
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		assert.Equal(t, []string{"system:masters"}, r.TLS.PeerCertificates[0].Subject.Organization)
+		w.WriteHeader(cmp.Or(codes[r.RequestURI], http.StatusInternalServerError))
+		_, _ = w.Write([]byte(`{"metadata":{"uid":"` + a.id + `"}}`))
+	}))
+	server.TLS = &tls.Config{
+		Certificates: []tls.Certificate{certificate}, MinVersion: tls.VersionTLS12,
+		ClientAuth: tls.RequireAndVerifyClientCert, ClientCAs: x509.NewCertPool(),
+	}
+	server.TLS.ClientCAs.AddCert(ca.Certificate)
+	server.StartTLS()
+	t.Cleanup(server.Close)
+	return dir, int(netip.MustParseAddrPort(server.Listener.Addr().String()).Port())
 }
 
 func TestHealth(t *testing.T) {
@@ -77,8 +109,10 @@ func TestHealth(t *testing.T) {
 			file := filepath.Join(t.TempDir(), "storage")
 			require.NoError(t, os.WriteFile(file, []byte(tc.known), 0o600))
 			answer := httptest.NewRecorder()
-			(&pod.Health{Server: tc.server, StorageFile: file}).
-				ServeHTTP(answer, httptest.NewRequest(http.MethodGet, tc.path, http.NoBody))
+			dir, port := tc.server.start(t)
+			health, err := sidecar.NewHealth(dir, port, file)
+			require.NoError(t, err)
+			health.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, tc.path, http.NoBody))
 			assert.Equal(t, tc.want, answer.Code)
 			assert.Contains(t, answer.Body.String(), tc.words)
 		})
@@ -89,40 +123,16 @@ func TestHealth(t *testing.T) {
 // turns out to serve another cluster.
 func TestHealthCommand(t *testing.T) {
 	t.Parallel()
-	issuer := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}
-	pair, err := issuer.Pair(pki.KubernetesCA)
-	require.NoError(t, err)
-	ca, err := pki.ParseCA(pair)
-	require.NoError(t, err)
-	dir := t.TempDir()
-	for name, content := range map[string][]byte{"ca.crt": pair.Cert, "ca.key": pair.Key, "storage": nil} {
-		require.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
-	}
-	leaf, err := issuer.Issue(ca, pki.EtcdServer("127.0.0.1"))
-	require.NoError(t, err)
-	certificate, err := tls.X509KeyPair(leaf.Cert, leaf.Key)
-	require.NoError(t, err)
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		assert.Equal(t, []string{"system:masters"}, r.TLS.PeerCertificates[0].Subject.Organization)
-		_, _ = w.Write([]byte(`{"metadata":{"uid":"theirs"}}`))
-	}))
-	server.TLS = &tls.Config{
-		Certificates: []tls.Certificate{certificate}, ClientAuth: tls.RequireAnyClientCert, MinVersion: tls.VersionTLS12,
-	}
-	server.StartTLS()
-	t.Cleanup(server.Close)
-	_, port, err := net.SplitHostPort(server.Listener.Addr().String())
-	require.NoError(t, err)
-
+	dir, port := apiServer{ready: 200, storage: 200, id: "theirs"}.start(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	address := listener.Addr().String()
 	require.NoError(t, listener.Close())
 	ended := make(chan error, 1)
 	go func() {
-		ended <- pod.Run(t.Context(), []string{
-			"health", "--listen=" + address, "--api-port=" + port, "--pki=" + dir, "--storage=" + filepath.Join(dir, "storage"),
-			"--egress=" + filepath.Join(dir, "egress.sock"), "--peers=127.0.0.1", "--manifests=" + dir,
+		ended <- sidecar.Run(t.Context(), []string{
+			"health", "--listen=" + address, "--api-port=" + strconv.Itoa(port), "--pki=" + dir, "--storage=" + filepath.Join(dir, "storage"),
+			"--egress=" + filepath.Join(dir, "egress.sock"), "--peers=127.0.0.1", "--manifests=" + dir, "--etcd=",
 		})
 	}()
 	ready := func() bool {

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package sidecar holds the subcommands that run beside every k0s and every member of etcd. They need no shell. Each control plane
+// pays for them with memory and with the time that they take to start, so nothing here imports a client of Kubernetes.
+package sidecar
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"maps"
+	"net/http"
+	"slices"
+
+	"github.com/spf13/pflag"
+)
+
+// Commands are subcommands by name. Each defines its flags, all of which are needed, and answers what to run with them.
+type Commands map[string]func(flags *pflag.FlagSet) func(ctx context.Context) error
+
+// Run runs a subcommand of this package with its arguments.
+func Run(ctx context.Context, args []string) error {
+	return Commands{
+		"place": placeCommand, "health": healthCommand, "maintain": maintainCommand,
+	}.Run(ctx, args)
+}
+
+// Has tells whether the arguments of a program call one of the subcommands.
+func (c Commands) Has(args []string) bool { return len(args) > 0 && c[args[0]] != nil }
+
+// Run runs a subcommand with its arguments.
+func (c Commands) Run(ctx context.Context, args []string) error {
+	if !c.Has(args) {
+		return fmt.Errorf("name one of the subcommands %v", slices.Sorted(maps.Keys(c)))
+	}
+	flags := pflag.NewFlagSet(args[0], pflag.ContinueOnError)
+	run := c[args[0]](flags)
+	if err := flags.Parse(args[1:]); errors.Is(err, pflag.ErrHelp) {
+		return nil
+	} else if err != nil {
+		return err
+	}
+	var missing error
+	flags.VisitAll(func(flag *pflag.Flag) {
+		if !flag.Changed {
+			missing = errors.Join(missing, fmt.Errorf("%s needs --%s: %s", args[0], flag.Name, flag.Usage))
+		}
+	})
+	if missing != nil {
+		return missing
+	}
+	return run(ctx)
+}
+
+// listenAndServe answers HTTP requests until ctx ends, which is no error.
+func listenAndServe(ctx context.Context, address string, handler http.Handler) error {
+	server := &http.Server{Addr: address, Handler: handler, ReadHeaderTimeout: questionTime}
+	context.AfterFunc(ctx, func() { _ = server.Close() })
+	if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+		return fmt.Errorf("answering at %s: %w", address, err)
+	}
+	return nil
+}
