@@ -62,9 +62,7 @@ func (r *Reconciler) look(ctx context.Context, o *observation) {
 	}
 	o.Opinion = o.recall(memory)
 	memory.watched = memory.watched || r.watch(ctx, o)
-	if o.k0s != nil && o.ControlPlane.Initialized() && !o.now.Before(memory.probe.next) {
-		memory.probe = r.probeEndpoint(ctx, o, memory.probe)
-	}
+	memory.probe = r.probeEndpoint(ctx, o, memory.probe)
 	o.Unreachable = memory.probe.cause
 	switch {
 	case !desired.RunsKonnectivity(o.ControlPlane.Spec.K0sConfigSpec):
@@ -81,6 +79,8 @@ func (r *Reconciler) look(ctx context.Context, o *observation) {
 type probe struct {
 	next     time.Time
 	failures int
+	// silent tells that the old connections had no answer either.
+	silent bool
 	// cause is why they fail, once that is beyond doubt.
 	cause string
 }
@@ -88,15 +88,24 @@ type probe struct {
 // probeEndpoint connects as a client does that comes now. The connections that we look through outlive the name and the rule of
 // a firewall that they were made by.
 func (r *Reconciler) probeEndpoint(ctx context.Context, o *observation, before probe) probe {
+	silent := o.k0s == nil
+	if before.silent && !silent {
+		before = probe{}
+	}
+	if !o.worthALook() || !o.ControlPlane.Initialized() || o.now.Before(before.next) && silent == before.silent {
+		return before
+	}
 	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
 	defer cancel()
 	evidence := r.Workloads.Ready(ctx, o.access)
-	if evidence.Reached() {
-		return probe{next: o.now.Add(probeEvery)}
+	if evidence.OK() || evidence.Reached() && !silent {
+		return probe{silent: silent, next: o.now.Add(probeEvery)}
 	}
-	failed := probe{next: o.now.Add(probeAgain), failures: before.failures + 1}
+	failed := probe{silent: silent, next: o.now.Add(probeAgain), failures: before.failures + 1}
 	if failed.failures >= probeDoubts {
 		failed.cause = evidence.Message
+	} else {
+		o.lookAfter(probeAgain)
 	}
 	return failed
 }
@@ -118,7 +127,23 @@ func (o *observation) picture(joinTimeout time.Duration) state.Memory {
 		Workload:       o.k0s,
 	}, o.before)
 	o.State = &picture
+	o.CertificatesLives = o.certificatesLives()
 	return next
+}
+
+// certificatesLives are those of the Machines that were made with other settings than the spec has now.
+func (o *observation) certificatesLives() map[string]time.Duration {
+	lives := map[string]time.Duration{}
+	for _, config := range o.configs {
+		outdated := func(m state.Machine) bool { return m.Name == config.Name && len(m.Outdated) > 0 }
+		if !slices.ContainsFunc(o.State.Machines, outdated) {
+			continue
+		}
+		if document, err := k0sconfig.Parse(config.Spec.K0s.Raw); err == nil {
+			lives[config.Name] = k0sconfig.CertificatesLife(document)
+		}
+	}
+	return lives
 }
 
 // obstacles are why no Machine can be made, or replaced.

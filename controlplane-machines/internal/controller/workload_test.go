@@ -250,3 +250,36 @@ func TestEndpointTakesNoNewConnections(t *testing.T) {
 	w.step()
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
+
+// mute is a cluster that answers nobody.
+type mute struct{ closedToNewcomers }
+
+func (mute) Reach(context.Context, contact.Access, contact.Look) error {
+	return context.DeadlineExceeded
+}
+
+func TestSilenceIsNotGreenForLong(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).settled()
+	w.reconciler.Workloads = mute{closedToNewcomers{playedWorkloads{w}}}
+	for range 3 {
+		w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+		w.clock.Step(10 * time.Second)
+		w.step()
+	}
+	assert.Contains(t, w.is(controlplanev1.AvailableCondition, metav1.ConditionUnknown).Message, "quorum")
+	w.reconciler.Workloads = playedWorkloads{w}
+	w.step()
+	w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionTrue)
+}
+
+func TestCertificatesLiveAsTheirMachineWasMade(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).settled()
+	w.change(func(c *controlplanev1.K0sControlPlane) {
+		c.Spec.K0sConfigSpec.K0s.Raw = []byte(`{"spec":{"api":{"ca":{"certificatesExpireAfter":"1h"}}}}`)
+	})
+	w.clock.Step(time.Hour)
+	w.step()
+	w.is(controlplanev1.CertificatesCurrentCondition, metav1.ConditionTrue)
+}

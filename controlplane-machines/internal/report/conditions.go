@@ -72,15 +72,25 @@ func (p Pass) bootstrap() verdict { return p.input(p.Bootstrap, controlplanev1.A
 
 func (p Pass) endpoint() verdict {
 	problem := p.Endpoint
-	if problem.IsZero() && p.Unreachable != "" {
+	if problem.IsZero() && p.Unreachable != "" && p.State.Current {
 		problem = Problem{
-			Reason: controlplanev1.NotReachableReason,
-			Message: "no new connection can be made to " + p.Cluster.Spec.ControlPlaneEndpoint.String() + " (" + p.Unreachable +
-				"), although old ones have lasted: look at the load balancer, at its name in DNS, and at firewalls",
+			Reason:  controlplanev1.NotReachableReason,
+			Message: p.unreachable("look at the load balancer, at its name in DNS, and at firewalls"),
 		}
 	}
 	return p.input(problem, controlplanev1.EndpointKnownReason)
 }
+
+// unreachable tells why new clients get nothing, and what to do.
+func (p Pass) unreachable(advice string) string {
+	if strings.Contains(p.Unreachable, "has expired") {
+		advice = restartK0s
+	}
+	return "new connections to " + p.Cluster.Spec.ControlPlaneEndpoint.String() + " fail (" + p.Unreachable + "): " + advice
+}
+
+// restartK0s is the way out where no other machine can join any more.
+const restartK0s = "run systemctl restart k0scontroller on one controller after the other, which renews its certificates"
 
 func (p Pass) certificates() verdict {
 	if p.Pairs == nil && p.Certificates.IsZero() {
@@ -138,7 +148,7 @@ func (p Pass) konnectivity() verdict {
 	case p.Agents.Off:
 		return yes(controlplanev1.NotUsedReason, "")
 	case p.Agents.NodeSince.IsZero():
-		return unsure(controlplanev1.WaitingReason, "there is no Node yet")
+		return unsure(controlplanev1.WaitingReason, "there is no Node of a worker yet")
 	case p.Agents.Connected:
 		return yes(controlplanev1.ConnectedReason, "")
 	case p.State.Now.Sub(p.Agents.NodeSince) > agentsPatience && p.State.Now.Sub(p.State.Since) > agentsReturn:
@@ -180,7 +190,7 @@ func (p Pass) expiry() verdict {
 				"expire within %d days: ",
 				int(notice.Hours()/24),
 			)+"set spec.rollout.before.certificatesExpiryDays, which replaces Machines in time, or replace "+
-			"these one at a time with kubectl delete machine: "+strings.Join(names, ", "))
+			"these one at a time with kubectl delete machine: "+strings.Join(names, ", ")+"; once they have expired, "+restartK0s)
 	}
 	switch {
 	case len(messages) > 0:
@@ -326,6 +336,9 @@ func (p Pass) available() verdict {
 		found.part(p.ControlPlane, part)
 	}
 	p.majority(&found)
+	if p.Unreachable != "" && !p.State.Current { // The last verdicts about the controllers are shown for longer.
+		found.unknown = append(found.unknown, p.unreachable("look at the load balancer, and whether etcd has its quorum"))
+	}
 	return found.verdict(controlplanev1.AvailableReason, controlplanev1.NotAvailableReason,
 		controlplanev1.HealthUnknownReason)
 }

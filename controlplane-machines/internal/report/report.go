@@ -41,8 +41,10 @@ type Pass struct {
 	Paused []string
 	// Bootstrap, Endpoint, Template, Certificates and Configuration are problems with what Machines are made from.
 	Bootstrap, Endpoint, Template, Certificates, Configuration Problem
-	// Unreachable is why no new connection can be made through the endpoint; empty while one can.
+	// Unreachable is why a client that comes now gets nothing through the endpoint; empty while it does.
 	Unreachable string
+	// CertificatesLives is how long the certificates of k0s live on Machines where that may not be what the spec says.
+	CertificatesLives map[string]time.Duration
 	// Pairs are the certificates that the cluster runs with.
 	Pairs map[pki.Purpose]pki.Pair
 	// State is the picture that the pass was decided from; nil when what exists could not be read.
@@ -272,7 +274,7 @@ func (p Pass) olderThanTheirCA() []string {
 func (p Pass) leaves() []ending {
 	var all []ending
 	for _, m := range p.machines() {
-		all = append(all, ending{m.Name, m.Created.Add(p.State.CertificatesLife)})
+		all = append(all, ending{m.Name, m.Created.Add(cmp.Or(p.CertificatesLives[m.Name], p.State.CertificatesLife))})
 	}
 	return all
 }
