@@ -144,7 +144,7 @@ func (l *Lab) DeleteLeftovers(ctx context.Context) error {
 	}
 	_, err = mgmt.Kubectl(ctx, l.Paths, "--namespace", Namespace, "delete", "clusters.cluster.x-k8s.io",
 		"--selector", ScenarioLabel, "--ignore-not-found", "--timeout=5m")
-	return err
+	return errors.Join(err, l.deleteElsewhere(ctx))
 }
 
 // resume ends the pause of a cluster, which is named as kubectl names it.

@@ -15,8 +15,9 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/demo/progress"
 )
 
-// polling is how often a wait looks.
-const polling = 200 * time.Millisecond
+// polling is the pause between two looks of a wait. It grows with what a look takes, up to slowPolling: who asks all the time
+// leaves little of two cores to what is awaited.
+const polling, slowPolling = 250 * time.Millisecond, 2 * time.Second
 
 // Kind is the kind of that name among those that clusters are made of.
 func Kind(t *testing.T, name string) schema.GroupVersionKind {
@@ -87,6 +88,7 @@ func every(t *testing.T, pause, within time.Duration, try func() error) time.Dur
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), within)
 	defer cancel()
 	for {
+		asked := time.Now()
 		err := try()
 		if err == nil {
 			return time.Since(start)
@@ -94,7 +96,7 @@ func every(t *testing.T, pause, within time.Duration, try func() error) time.Dur
 		select {
 		case <-ctx.Done():
 			require.NoError(t, err, "still so after %s", within)
-		case <-time.After(pause):
+		case <-time.After(max(pause, min(10*time.Since(asked), slowPolling))):
 		}
 	}
 }

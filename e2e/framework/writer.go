@@ -18,11 +18,20 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/rand"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
 // writtenLabel is on all that a Writer writes.
 const writtenLabel = "lab.k0smotron.io/written"
+
+const (
+	// writePause is that between two writes.
+	writePause = 100 * time.Millisecond
+	// writeTimeout is when a write is tried again. etcd never answers what a leader took along, so an outage cannot be measured
+	// more finely than this.
+	writeTimeout = 2 * time.Second
+)
 
 // Writer writes to a cluster all the time, one object after the other, and remembers what was acknowledged.
 type Writer struct {
@@ -31,6 +40,8 @@ type Writer struct {
 	stop         context.CancelFunc
 	done         chan struct{}
 	acknowledged map[string]bool
+	// prefix is its own: what an earlier writer has left would pass for written.
+	prefix string
 
 	mutex   sync.Mutex
 	outages outages
@@ -39,7 +50,7 @@ type Writer struct {
 // Writes begins to write to the cluster. It ends with Stop, or with the test.
 func (c Cluster) Writes(t *testing.T) *Writer {
 	t.Helper()
-	w := newWriter(c.Workload(t), 50*time.Millisecond)
+	w := newWriter(c.Workload(t), writePause)
 	ctx, stop := context.WithCancel(t.Context())
 	w.stop = stop
 	go w.run(ctx)
@@ -48,7 +59,13 @@ func (c Cluster) Writes(t *testing.T) *Writer {
 }
 
 func newWriter(c client.Client, pause time.Duration) *Writer {
-	return &Writer{client: c, pause: pause, done: make(chan struct{}), acknowledged: map[string]bool{}}
+	return &Writer{
+		client:       c,
+		pause:        pause,
+		done:         make(chan struct{}),
+		acknowledged: map[string]bool{},
+		prefix:       "written-" + rand.String(5),
+	}
 }
 
 // run writes until ctx ends. What was not acknowledged is written again under its name: it may be there all the same.
@@ -56,7 +73,7 @@ func (w *Writer) run(ctx context.Context) {
 	defer close(w.done)
 	w.note(func(o *outages) { o.begin(time.Now()) })
 	for number := 0; ctx.Err() == nil; {
-		name := fmt.Sprintf("written-%06d", number)
+		name := fmt.Sprintf("%s-%06d", w.prefix, number)
 		err := w.write(ctx, name)
 		if ctx.Err() != nil {
 			return
@@ -99,6 +116,8 @@ func (w *Writer) Gap(t *testing.T, within time.Duration) time.Duration {
 }
 
 func (w *Writer) write(ctx context.Context, name string) error {
+	ctx, cancel := context.WithTimeout(ctx, writeTimeout)
+	defer cancel()
 	err := w.client.Create(ctx, &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{
 		Namespace: metav1.NamespaceDefault, Name: name, Labels: map[string]string{writtenLabel: ""},
 	}})

@@ -84,11 +84,11 @@ func TestAWriterKnowsWhatIsLost(t *testing.T) {
 	assert.Equal(t, 2, w.outages.failures)
 
 	require.NoError(t, c.Delete(t.Context(), &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "written-000002"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: w.prefix + "-000002"},
 	}))
 	lost, err := w.lost(t.Context())
 	require.NoError(t, err)
-	assert.Equal(t, []string{"written-000002"}, lost)
+	assert.Equal(t, []string{w.prefix + "-000002"}, lost)
 }
 
 func TestWhatIsThereAlreadyWasWritten(t *testing.T) {

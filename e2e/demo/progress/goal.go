@@ -123,7 +123,7 @@ func (p *Printer) Follow(ctx context.Context, c client.Reader, namespace string,
 				open = append(open, err.Error())
 			}
 			return nil, fmt.Errorf("%w; still awaited: %s", context.Cause(ctx), strings.Join(open, "; "))
-		case <-time.After(500 * time.Millisecond):
+		case <-time.After(time.Second):
 		}
 	}
 }

@@ -9,11 +9,13 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
 	"strings"
+	"syscall"
 
 	"github.com/k0smotron/k0smotron/e2e/image"
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
@@ -98,7 +100,7 @@ func Import(ctx context.Context, p layout.Paths, archive string) error {
 	return nil
 }
 
-// Key changes when the image would: with its description or the content of a source, which is a file.
+// Key changes when the image would: with its description or the content of a source. A folder counts by its name alone.
 func Key(img image.Image) (string, error) {
 	h := sha256.New()
 	if err := json.NewEncoder(h).Encode(img); err != nil {
@@ -114,7 +116,7 @@ func Key(img image.Image) (string, error) {
 		}
 		_, err = io.Copy(h, source)
 		_ = source.Close()
-		if err != nil {
+		if err != nil && !errors.Is(err, syscall.EISDIR) {
 			return "", fmt.Errorf("reading source of image %s: %w", img.Name, err)
 		}
 	}

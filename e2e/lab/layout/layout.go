@@ -5,6 +5,7 @@
 package layout
 
 import (
+	"cmp"
 	"fmt"
 	"os"
 	"path/filepath"
@@ -72,6 +73,8 @@ type Paths struct {
 	Cache string
 	// Repo is the root of the source tree.
 	Repo string
+	// Other is the kubeconfig of another management cluster than the lab's first, where that is meant.
+	Other string
 }
 
 // Default gives the paths every lab uses; repo is the root of the source tree.
@@ -89,7 +92,7 @@ func Default(repo string) (Paths, error) {
 }
 
 // Kubeconfig is the administrator's, usable from the host.
-func (p Paths) Kubeconfig() string { return filepath.Join(p.State, "kubeconfig") }
+func (p Paths) Kubeconfig() string { return cmp.Or(p.Other, filepath.Join(p.State, "kubeconfig")) }
 
 // Logs holds one file per process.
 func (p Paths) Logs() string { return filepath.Join(p.State, "logs") }
@@ -126,9 +129,12 @@ func (p Paths) Repository() string { return filepath.Join(p.State, "repository")
 // Images holds built image archives.
 func (p Paths) Images() string { return filepath.Join(p.Cache, "images") }
 
+// Programs holds all that are built.
+func (p Paths) Programs() string { return filepath.Join(p.Cache, "bin") }
+
 // Bin is a built program: family is the folder's name without its version.
 func (p Paths) Bin(family, version, program string) string {
-	return filepath.Join(p.Cache, "bin", family+"-"+version, program)
+	return filepath.Join(p.Programs(), family+"-"+version, program)
 }
 
 // Kubernetes is one program of the management cluster's Kubernetes.

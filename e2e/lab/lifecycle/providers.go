@@ -148,7 +148,7 @@ func (l *Lab) installProviders(ctx context.Context) (string, error) {
 		return "all there", nil
 	}
 	run := laterRun
-	if len(inventory) == 0 {
+	if missing[0].Type == "CoreProvider" {
 		run = firstRun
 	}
 	if _, err := l.Clusterctl(ctx, initArguments(missing, run)...); err != nil {
@@ -162,7 +162,7 @@ func (l *Lab) installProviders(ctx context.Context) (string, error) {
 	return labels(missing), nil
 }
 
-// initRun says whether clusterctl has installed anything before.
+// initRun says whether the core is installed already: that is what clusterctl goes by.
 type initRun string
 
 const (

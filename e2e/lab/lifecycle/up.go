@@ -11,6 +11,7 @@ import (
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"k8s.io/utils/clock"
@@ -195,7 +196,9 @@ func (l *Lab) controllerManager() process.Spec {
 }
 
 func (l *Lab) addons() []addons.Addon {
-	return addons.All(l.Paths, l.ownProgram("lab-controller"))
+	return slices.DeleteFunc(addons.All(l.Paths, l.ownProgram("lab-controller")), func(addon addons.Addon) bool {
+		return l.Paths.Other != "" && addon.Name == "coredns" // k0s brings its own.
+	})
 }
 
 func (l *Lab) applyAddons(ctx context.Context) (string, error) {

@@ -8,8 +8,10 @@ import (
 	"errors"
 	"fmt"
 	"io/fs"
+	"maps"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
@@ -27,10 +29,13 @@ const netnsPrefix = "k0slab-"
 // etcdDir is the directory of a control plane's machine that is in memory.
 const etcdDir = "etcd"
 
+// Netns is the name of a machine's network namespace.
+func Netns(name string) string { return netnsPrefix + name }
+
 // segment is the machine's place on the lab's bridge. The name of a network device is too short for a machine's name.
 func segment(r record) network.Segment {
 	return network.Segment{
-		Netns:   netnsPrefix + r.Name,
+		Netns:   Netns(r.Name),
 		Veth:    fmt.Sprintf("%sm%d", netnsPrefix, lastNumber(r.Address)),
 		Address: r.Address.String(),
 	}
@@ -110,6 +115,9 @@ func nspawnArguments(config Config, r record) []string {
 	}
 	for _, program := range config.Programs {
 		arguments = append(arguments, "--bind-ro="+program.Source+":"+program.Path)
+	}
+	for _, path := range slices.Sorted(maps.Keys(config.Folders)) {
+		arguments = append(arguments, "--bind-ro="+config.Folders[path]+":"+path)
 	}
 	return arguments
 }

@@ -77,6 +77,8 @@ func compose(p layout.Paths, binary k0s.Binary, root, images string) AgentConfig
 	config.Rootfs = root
 	config.Images = []string{images}
 	config.Programs = programs(p)
+	// The agent is for the infrastructure provider of a management cluster that runs on machines.
+	config.Folders = map[string]string{workerimages.Shared: p.Programs(), filepath.Dir(Socket(p)): filepath.Dir(Socket(p))}
 	return AgentConfig{
 		Machine: config, Balancers: p.Balancers(), Socket: Socket(p), Address: DownloadAddress,
 		Downloads: map[string]string{download.FileName(k0s.Version, layout.Arch()): binary.Path},

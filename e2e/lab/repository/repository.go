@@ -88,11 +88,14 @@ func Core(ctx context.Context, p layout.Paths, module string) (Provider, error) 
 			"name":    "gcr.io/k8s-staging-cluster-api/cluster-api-controller",
 			"newName": CoreImage, "newTag": layout.ClusterAPIVersion,
 		}},
+		// Without a request it gets so little of a busy host that it loses its lease.
 		"patches": []map[string]any{{
 			"target": map[string]string{"kind": "Deployment"},
 			"patch": `[
 				{"op": "replace", "path": "/spec/template/spec/containers/0/imagePullPolicy", "value": "IfNotPresent"},
-				{"op": "add", "path": "/spec/template/spec/containers/0/readinessProbe/periodSeconds", "value": 1}]`,
+				{"op": "add", "path": "/spec/template/spec/containers/0/readinessProbe/periodSeconds", "value": 1},
+				{"op": "add", "path": "/spec/template/spec/containers/0/readinessProbe/timeoutSeconds", "value": 5},
+				{"op": "add", "path": "/spec/template/spec/containers/0/resources", "value": {"requests": {"cpu": "100m"}}}]`,
 		}},
 	}
 	source := kustomization{base: filepath.Join(module, "core", "config", "default"), overlay: overlay}

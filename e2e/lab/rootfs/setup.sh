@@ -13,8 +13,17 @@ systemctl mask console-getty.service getty@tty1.service
 for program in /usr/bin/ctr /usr/bin/containerd /usr/bin/containerd-shim-runc-v2 /usr/sbin/runc; do
     ln -s "$program" /usr/local/bin/
 done
-mkdir -p /opt/cni/bin /etc/k0s/containerd.d /lib/modules
+mkdir -p /opt/cni/bin /etc/k0s/containerd.d /lib/modules /opt/lab
 ln -s /usr/lib/cni/* /opt/cni/bin/
+
+# Containers see the lab's programs where their machine does: package workerimages says why.
+ctr oci spec | python3 -c '
+import json, sys
+spec = json.load(sys.stdin)
+del spec["process"]["rlimits"]
+spec["mounts"].append({"destination": "/opt/lab", "source": "/opt/lab", "type": "bind", "options": ["rbind", "ro"]})
+json.dump(spec, sys.stdout)
+' > /etc/k0s/container.json
 
 # Every machine gets its own.
 rm -f /etc/hostname /etc/resolv.conf /etc/machine-id

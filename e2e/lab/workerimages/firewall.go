@@ -8,6 +8,7 @@ import (
 	"path"
 	"path/filepath"
 	"regexp"
+	"slices"
 	"strings"
 
 	"github.com/k0smotron/k0smotron/e2e/image"
@@ -32,11 +33,12 @@ func firewallFiles(ctx context.Context, rootfs string) ([]image.File, error) {
 	if err != nil {
 		return nil, err
 	}
-	listing, err := inRoot(ctx, rootfs, "ldd", multicall)
+	// The extension that chooses between the pods of a Service needs a library more.
+	listing, err := inRoot(ctx, rootfs, "ldd", multicall, strings.TrimSpace(extensions)+"/libxt_statistic.so")
 	if err != nil {
 		return nil, err
 	}
-	libraries := parseLibraries(listing)
+	libraries := slices.Compact(slices.Sorted(slices.Values(parseLibraries(listing))))
 	if len(libraries) == 0 {
 		return nil, errors.New("iptables needs no libraries, which cannot be")
 	}

@@ -10,15 +10,15 @@ import (
 	"context"
 	"crypto/sha256"
 	"encoding/hex"
-	"encoding/json"
-	"errors"
 	"fmt"
 	"io/fs"
 	"os"
 	"path/filepath"
-	"time"
+	"slices"
+	"strings"
 
 	"github.com/k0smotron/k0smotron/e2e/image"
+	"github.com/k0smotron/k0smotron/e2e/lab/images"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
@@ -39,11 +39,14 @@ const nobody = "65532:65532"
 // Programs are the binaries the images are made from.
 type Programs struct {
 	Pause, Agent, CoreDNS, KubeProxy, Hello string
+	// Folder has all of them.
+	Folder string
 }
 
 // DefaultPrograms finds the programs where the lab's builds put them. kube-proxy is of the Kubernetes that k0s is.
 func DefaultPrograms(paths layout.Paths) Programs {
 	return Programs{
+		Folder:    paths.Programs(),
 		Pause:     filepath.Join(paths.Cache, "bin", "lab", "pause"),
 		Agent:     paths.Bin("konnectivity", "v0.36.0", "proxy-agent"),
 		CoreDNS:   paths.Bin("coredns", layout.CoreDNSVersion, "coredns"),
@@ -59,8 +62,8 @@ func Ensure(ctx context.Context, dir, rootfs string, programs Programs) (string,
 	if err != nil {
 		return "", fmt.Errorf("collecting iptables for kube-proxy: %w", err)
 	}
-	images := describe(programs, firewall)
-	name, err := archiveName(images)
+	all := describe(programs, firewall)
+	name, err := archiveName(all)
 	if err != nil {
 		return "", fmt.Errorf("building worker images: %w", err)
 	}
@@ -71,23 +74,38 @@ func Ensure(ctx context.Context, dir, rootfs string, programs Programs) (string,
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return "", fmt.Errorf("making room for worker images: %w", err)
 	}
-	return archive, image.Write(archive, images...)
+	return archive, image.Write(archive, all...)
 }
 
 // describe says what is in each image.
 func describe(programs Programs, firewall []image.File) []image.Image {
 	return []image.Image{
 		program(Pause, "/pause", programs.Pause),
-		program(Agent, "/proxy-agent", programs.Agent),
-		program(CoreDNS, "/coredns", programs.CoreDNS),
+		Linked(programs.Folder, program(Agent, "/proxy-agent", programs.Agent)),
+		Linked(programs.Folder, program(CoreDNS, "/coredns", programs.CoreDNS)),
 		program(Hello, "/hello", programs.Hello),
-		{
+		Linked(programs.Folder, image.Image{
 			Name:  KubeProxy,
 			Files: append(firewall, image.File{Path: "/usr/local/bin/kube-proxy", Source: programs.KubeProxy, Mode: 0o755}),
 			Env:   []string{"PATH=/usr/local/bin:/usr/sbin"},
 			Dirs:  []image.Dir{{Path: "/run"}, {Path: "/tmp", Mode: 0o1777 | fs.ModeSticky}},
-		},
+		}),
 	}
+}
+
+// Shared is where machines, and all containers in them, see the folder with the lab's programs.
+const Shared = "/opt/lab"
+
+// Linked is an image for machines that has links in place of the programs from that folder. A machine writes every image three
+// times before it runs it, which would be a third of all that it costs.
+func Linked(folder string, img image.Image) image.Image {
+	img.Files = slices.Clone(img.Files)
+	for i, file := range img.Files {
+		if below, shared := strings.CutPrefix(file.Source, folder+"/"); shared {
+			img.Files[i] = image.File{Path: file.Path, Link: filepath.Join(Shared, below)}
+		}
+	}
+	return img
 }
 
 func program(name, path, source string) image.Image {
@@ -97,34 +115,15 @@ func program(name, path, source string) image.Image {
 	}
 }
 
-// archiveName changes when the images would: with their description, and with size or time of a source.
-func archiveName(images []image.Image) (string, error) {
+// archiveName changes when the images would.
+func archiveName(all []image.Image) (string, error) {
 	hash := sha256.New()
-	if err := json.NewEncoder(hash).Encode(images); err != nil {
-		return "", err
-	}
-	for _, img := range images {
-		for _, file := range img.Files {
-			size, changed, err := stat(file.Source)
-			if err != nil {
-				return "", err
-			}
-			fmt.Fprintln(hash, size, changed.UnixNano())
+	for _, img := range all {
+		key, err := images.Key(img)
+		if err != nil {
+			return "", err
 		}
+		fmt.Fprintln(hash, key)
 	}
 	return "worker-" + hex.EncodeToString(hash.Sum(nil))[:12] + ".tar", nil
-}
-
-func stat(source string) (int64, time.Time, error) {
-	if source == "" {
-		return 0, time.Time{}, nil
-	}
-	info, err := os.Stat(source)
-	if errors.Is(err, fs.ErrNotExist) {
-		return 0, time.Time{}, fmt.Errorf("program %s has not been built: %w", source, err)
-	}
-	if err != nil {
-		return 0, time.Time{}, err
-	}
-	return info.Size(), info.ModTime(), nil
 }

@@ -65,12 +65,13 @@ func TestArchiveNameFollowsThePrograms(t *testing.T) {
 	programs := built(t)
 	first, err := archiveName(describe(programs, nil))
 	require.NoError(t, err)
+	later := time.Now().Add(time.Hour) // Every build touches it.
+	require.NoError(t, os.Chtimes(programs.Hello, later, later))
 	again, err := archiveName(describe(programs, nil))
 	require.NoError(t, err)
 	assert.Equal(t, first, again)
 
-	later := time.Now().Add(time.Hour)
-	require.NoError(t, os.Chtimes(programs.CoreDNS, later, later))
+	require.NoError(t, os.WriteFile(programs.Hello, []byte("another"), 0o600))
 	changed, err := archiveName(describe(programs, nil))
 	require.NoError(t, err)
 	assert.NotEqual(t, first, changed)
@@ -80,7 +81,7 @@ func TestAProgramThatIsMissingIsNamed(t *testing.T) {
 	programs := built(t)
 	programs.Agent = filepath.Join(t.TempDir(), "proxy-agent")
 	_, err := archiveName(describe(programs, nil))
-	require.ErrorContains(t, err, "proxy-agent has not been built")
+	require.ErrorContains(t, err, "proxy-agent: no such file")
 }
 
 func TestMachinesUseTheSamePauseImage(t *testing.T) {
@@ -98,6 +99,7 @@ func built(t *testing.T) Programs {
 		return file
 	}
 	return Programs{
+		Folder: dir,
 		Pause: path(
 			"pause",
 		),

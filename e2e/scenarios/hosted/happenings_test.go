@@ -93,11 +93,6 @@ func (o *ordeal) imageGone(t *testing.T) happening {
 	const kept = "lab.k0smotron.io/kept:v1"
 	image := lab.Kubectl(t, "get", "pods", "--selector="+podsOf(o.Cluster), "-o",
 		`jsonpath={.items[0].spec.containers[?(@.name=="k0s")].image}`)
-	images := func(t *testing.T, args ...string) {
-		t.Helper()
-		args = append([]string{"--address", lab.Paths.ContainerdSocket(), "--namespace", "k8s.io", "images"}, args...)
-		require.NoError(t, command.Run(t.Context(), "ctr", args...))
-	}
 	back := func(t *testing.T) { images(t, "tag", "--force", kept, image) }
 	return happening{
 		what: "the image gone, and the pod deleted",
@@ -108,6 +103,13 @@ func (o *ordeal) imageGone(t *testing.T) happening {
 		},
 		says: "ImagePullBackOff", mend: "the image in the registry", mends: back,
 	}
+}
+
+// images does something to those of the management cluster's node.
+func images(t *testing.T, args ...string) {
+	t.Helper()
+	args = append([]string{"--address", lab.Paths.ContainerdSocket(), "--namespace", "k8s.io", "images"}, args...)
+	require.NoError(t, command.Run(t.Context(), "ctr", args...))
 }
 
 // claimDeleted: the claim of etcd goes as soon as its pod does.
@@ -191,5 +193,6 @@ func (o *ordeal) losesData(t *testing.T) {
 	)
 	o.row("the volume of etcd lost", o.saw("the volume of etcd is empty"), "a new start as documented, new machines",
 		fmt.Sprintf("%.0f s", took.Seconds()), "-")
+	lab.Kubectl(t, "wait", "machine", o.machine, "--for=delete", "--timeout=5m")
 	o.Works(t, 5*time.Minute)
 }

@@ -14,11 +14,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/k0smotron/k0smotron/e2e/framework"
+	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
+	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// memberGone is how long nothing can be written when one of three members of etcd goes: kube-apiserver gives up a connection into
-// nothing after 10 s.
-const memberGone = 10 * time.Second
+// memberGone is how long nothing can be written when one of three members of etcd goes.
+const memberGone = 5 * time.Second
 
 // etcd grows and shrinks while a client writes all the time. Of three members each may go, with its volume, and nobody has to do
 // anything.
@@ -37,6 +38,7 @@ func TestMembersOfEtcd(t *testing.T) {
 		assert.LessOrEqual(t, longest, memberGone, "%s", what)
 	}
 	during("1 to 3", func() { etcdHas(t, cluster, 3) })
+	during("upgrade of k0s and etcd", func() { upgradeBoth(t, cluster) })
 	for _, pod := range etcdObjects(t, cluster, "pods") {
 		during(pod+" killed", func() {
 			lab.Kubectl(t, "delete", pod, "--grace-period=0", "--force")
@@ -63,6 +65,36 @@ func TestMembersOfEtcd(t *testing.T) {
 	for _, count := range []int{5, 3, 1} {
 		during(fmt.Sprintf("to %d", count), func() { etcdHas(t, cluster, count) })
 	}
+}
+
+// upgradeBoth asks for other images. The lab has one release of etcd, which stands for the next patch under its name.
+func upgradeBoth(t *testing.T, cluster framework.Cluster) {
+	t.Helper()
+	const next = k0s.EtcdImageName + ":v3.6.99"
+	images(t, "tag", "--force", k0s.EtcdImageName+":"+layout.EtcdVersion, next)
+	version, _ := lab.Upgrade(t)
+	lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch", fmt.Sprintf(
+		`{"spec":{"image":"%s:%s","storage":{"etcd":{"image":%q}}}}`,
+		k0s.ImageName,
+		strings.ReplaceAll(version, "+", "-"),
+		next,
+	))
+	framework.Eventually(t, 5*time.Minute, func() error {
+		running := lab.Kubectl(
+			t,
+			"get",
+			"pods",
+			"--selector",
+			etcdOf(cluster),
+			"-o",
+			"jsonpath={.items[*].spec.containers[0].image}",
+		)
+		if strings.Count(running, next) != 3 {
+			return fmt.Errorf("members run %s", running)
+		}
+		return cluster.Is(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "RollingOut", Status: "False"})
+	})
+	etcdHas(t, cluster, 3)
 }
 
 // mostMembersLost: two of three lose their volumes for good, and a person has etcd go on from the third.
@@ -112,10 +144,10 @@ func etcdHealthy(cluster framework.Cluster) framework.Condition {
 // etcdHas wishes for that many members and waits until they work and nothing is left of others.
 func etcdHas(t *testing.T, cluster framework.Cluster, count int) {
 	t.Helper()
-	lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch",
+	cluster.Lab().Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch",
 		fmt.Sprintf(`{"spec":{"storage":{"etcd":{"replicas":%d}}}}`, count))
 	framework.Eventually(t, 8*time.Minute, func() error {
-		ready := lab.Kubectl(
+		ready := cluster.Lab().Kubectl(
 			t,
 			"get",
 			"statefulsets",
@@ -137,7 +169,7 @@ func etcdHas(t *testing.T, cluster framework.Cluster, count int) {
 
 func etcdObjects(t *testing.T, cluster framework.Cluster, kind string) []string {
 	t.Helper()
-	return strings.Fields(lab.Kubectl(t, "get", kind, "--selector", etcdOf(cluster), "-o", "name"))
+	return strings.Fields(cluster.Lab().Kubectl(t, "get", kind, "--selector", etcdOf(cluster), "-o", "name"))
 }
 
 func etcdOf(cluster framework.Cluster) string {

@@ -82,7 +82,7 @@ func hibernate(t *testing.T, cluster framework.Cluster) {
 		}
 		return nil
 	})
-	framework.Pause(time.Minute, 5*time.Minute)
+	framework.Pause(5*time.Second, 5*time.Minute)
 	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
 	lab.Kubectl(t, "scale", "k0smotroncontrolplane", cluster.Name, "--replicas=1")
 	took := cluster.Becomes(t, available(cluster), 5*time.Minute)

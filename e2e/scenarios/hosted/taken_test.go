@@ -98,9 +98,9 @@ type ordeal struct {
 }
 
 // newOrdeal makes a cluster, runs a Deployment in it and begins to write to it. The log ends with a table of what happened.
-func newOrdeal(t *testing.T, name string) *ordeal {
+func newOrdeal(t *testing.T, name string, changes ...framework.Change) *ordeal {
 	t.Helper()
-	cluster := lab.Create(t, name)
+	cluster := lab.Create(t, name, changes...)
 	cluster.Works(t, 6*time.Minute)
 	o := &ordeal{Cluster: cluster, kubeconfig: kubeconfig(t, cluster.Name), machine: cluster.Machine(t)}
 	workload(t, cluster.Name, "apply", "--filename=testdata/workload.yaml")
@@ -180,7 +180,7 @@ func (o *ordeal) table() string {
 func (o *ordeal) parts(t *testing.T) map[string][]unstructured.Unstructured {
 	t.Helper()
 	parts := map[string][]unstructured.Unstructured{}
-	for key, object := range lab.Objects(t).Of(o.Name) {
+	for key, object := range o.Lab().Objects(t).Of(o.Name) {
 		kind, part, _ := strings.Cut(key, "/")
 		owner := metav1.GetControllerOf(&object)
 		if strings.HasSuffix(kind, ".cluster.x-k8s.io") || kind == "controllerrevisions.apps" ||

@@ -29,9 +29,6 @@ func TestJourney(t *testing.T) {
 	cluster := lab.CreateOnMachines(t, "life")
 	cluster.Works(t, fromNothing)
 	cluster.Stable(t, 1, requestPatience)
-	cluster.Step(t, "Idle", func(t *testing.T, cluster framework.Cluster) {
-		cluster.Idles(t, framework.BootstrapManager, framework.MachinesManager)
-	})
 	cluster.Step(t, "Endpoint", assertEndpoint)
 	cluster.Step(t, "OwnersAndFinalizers", func(t *testing.T, cluster framework.Cluster) {
 		capichecks.Run(t, lab, cluster, "K0sControlPlane")
@@ -41,8 +38,14 @@ func TestJourney(t *testing.T) {
 		scales(t, cluster, 3)
 		assert.ElementsMatch(t, []string{"a", "b", "c"}, failureDomains(t, cluster), "each in a domain of its own")
 		framework.Eventually(t, fromNothing, func() error { return nothingOpen(t, cluster) })
+		described, err := lab.Clusterctl(t.Context(), "describe", "cluster", cluster.Name, "--namespace="+framework.Namespace)
+		require.NoError(t, err)
+		t.Log("\n" + described)
 	})
 	cluster.Step(t, "Moved", moved)
+	cluster.Step(t, "Idle", func(t *testing.T, cluster framework.Cluster) {
+		cluster.Idles(t, framework.BootstrapManager, framework.MachinesManager)
+	})
 	t.Parallel() // What follows disturbs no other cluster.
 	cluster.Step(t, "OldMachines", oldMachines)
 	cluster.Step(t, "Upgrade", upgrades)

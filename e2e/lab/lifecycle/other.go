@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lifecycle
+
+import (
+	"context"
+
+	"github.com/k0smotron/k0smotron/e2e/image"
+	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
+	"github.com/k0smotron/k0smotron/e2e/lab/step"
+	"github.com/k0smotron/k0smotron/e2e/lab/workerimages"
+)
+
+// Archives are those with the images that machines need to be the nodes of a management cluster. One of them is written to a file.
+func (l *Lab) Archives(file string) ([]string, error) {
+	all := []image.Image{k0s.Image(l.Paths, l.k0s), k0s.EtcdImage(l.Paths)}
+	for _, addon := range l.addons() {
+		if addon.Image.Name != all[len(all)-1].Name {
+			all = append(all, addon.Image)
+		}
+	}
+	for i := range all {
+		all[i] = workerimages.Linked(l.Paths.Programs(), all[i])
+	}
+	archives := []string{file}
+	for _, provider := range l.providers {
+		archives = append(archives, provider.Archive)
+	}
+	return archives, image.Write(file, all...)
+}
+
+// Other makes a second management cluster of a cluster whose nodes have the Archives, with the addons and providers of the first.
+func (l *Lab) Other(ctx context.Context, kubeconfig string) (*Lab, error) {
+	other := *l
+	other.Paths.Other = kubeconfig
+	return &other, l.Printer.Run(ctx,
+		step.Step{Name: "applying addons", Run: other.applyAddons},
+		step.Step{Name: "waiting for addons", Run: other.waitAddons},
+		step.Step{Name: "installing providers", Run: other.installProviders},
+	)
+}
