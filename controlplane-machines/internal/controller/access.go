@@ -32,7 +32,7 @@ const failureDelay = 15 * time.Second
 // of the template of the machines, as Cluster API's own providers do: so it is moved and deleted with the Cluster; with several
 // that share it, with the last of them. A cluster that is up goes on when this fails.
 func (r *Reconciler) keepAccess(ctx context.Context, o *observation) error {
-	if o.deleting() {
+	if o.deleting() || o.inOrder {
 		return nil
 	}
 	err := r.certificatesKept(ctx, o)

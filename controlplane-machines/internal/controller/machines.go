@@ -72,7 +72,7 @@ func (r *Reconciler) memberRecorded(ctx context.Context, o *observation, m *stat
 // and no Machine is made with it.
 func (r *Reconciler) machineSynced(ctx context.Context, o *observation, m *state.Machine) error {
 	err := r.Applier.ApplyConditions(ctx, m.Object, report.MachineConditions(o.State, m)...)
-	if err != nil || o.deleting() {
+	if err != nil || o.deleting() || o.inOrder {
 		return err
 	}
 	err = r.updatedInPlace(ctx, o, m.Object)

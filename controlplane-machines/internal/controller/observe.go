@@ -56,6 +56,9 @@ type observation struct {
 	fingerprint string
 	// refusals are what API servers have said to wishes for the Machines that exist.
 	refusals []string
+	// versions are those of what upkeep goes by; inOrder tells that it has just been done with the same.
+	versions []string
+	inOrder  bool
 
 	// access leads to the workload cluster, connection into it; each is empty when there is no way.
 	access     contact.Access
@@ -135,7 +138,7 @@ func (r *Reconciler) observe(ctx context.Context, o *observation) error {
 		return err
 	}
 	r.look(ctx, o)
-	return nil
+	return r.readUpkeep(ctx, o)
 }
 
 // findCluster waits for the owner. Without its Cluster a control plane can only be deleted.

@@ -5,7 +5,7 @@
 // Every pass has four movements:
 //
 //	observe  all reads, also in the workload cluster      observe.go inputs.go workload.go
-//	upkeep   what runs is looked after, whatever a wish   access.go machines.go workload.go
+//	upkeep   what runs is looked after, whatever a wish   access.go machines.go workload.go upkeep.go
 //	         has wrong with it
 //	change   one thing happens to the Machines            change.go leave.go
 //	report   all conditions and counters                  package report
@@ -148,5 +148,6 @@ func (r *Reconciler) serve(ctx context.Context, o *observation) error {
 		}
 	}
 	r.configureCluster(ctx, o)
+	r.rememberUpkeep(o)
 	return nil
 }

@@ -336,6 +336,7 @@ type memory struct {
 	agents report.Agents
 	looked time.Time
 	probe  probe
+	upkeep upkeep
 	// opinion is k0s's on the configuration with a fingerprint, which was asked for at a time.
 	opinion     clusterconfig.Opinion
 	fingerprint string

@@ -360,7 +360,8 @@ func (w *world) mend() {
 	w.publish(true)
 	w.still, w.balancer, w.astray, w.certificates, w.obstacle, w.workers = true, true, false, true, false, 0
 	if w.wish.broken || w.wish.flawed {
-		w.want("mends the spec", generation{version: w.wish.version, template: (w.wish.template + 1) % 8})
+		const unused = 8 // Under the name of a template that was broken, a machine made from that would pass for a good one.
+		w.want("mends the spec", generation{version: w.wish.version, template: unused})
 	}
 	for _, n := range w.nodes {
 		if !n.on && !n.lost && !n.gone && n.consumed != never {
