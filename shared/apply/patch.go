@@ -46,6 +46,36 @@ func (a *Applier) PatchSpec(ctx context.Context, before, after client.Object) er
 	return nil
 }
 
+// Edit writes what change does to the finalizers, the annotations and the spec of object, all or nothing. No difference: no
+// request. The patch is bound to the object's resourceVersion. After an error object is as it was.
+func (a *Applier) Edit(ctx context.Context, object client.Object, change func()) (err error) {
+	before, ok := object.DeepCopyObject().(client.Object)
+	if !ok {
+		return fmt.Errorf("copying %s: the copy is no client object", a.name(object))
+	}
+	if change(); reflect.DeepEqual(before, object) {
+		return nil
+	}
+	defer func() {
+		if err != nil {
+			reflect.ValueOf(object).Elem().Set(reflect.ValueOf(before).Elem())
+		}
+	}()
+	from, to, err := a.sections(before, object, "spec")
+	if err != nil {
+		return err
+	}
+	from.SetFinalizers(before.GetFinalizers())
+	from.SetAnnotations(before.GetAnnotations())
+	to.SetFinalizers(object.GetFinalizers())
+	to.SetAnnotations(object.GetAnnotations())
+	if err := a.client.Patch(ctx, to, lockedMerge(from), client.FieldOwner(a.fieldOwner)); err != nil {
+		return fmt.Errorf("patching %s: %w", a.name(object), err)
+	}
+	follow(object, to)
+	return nil
+}
+
 // EnsureFinalizer adds a finalizer. It costs a request only when it is missing; object then gets the new
 // resourceVersion. An object that is being deleted gets no new finalizer.
 func (a *Applier) EnsureFinalizer(ctx context.Context, object client.Object, finalizer string) error {

@@ -154,3 +154,25 @@ func TestFinalizers(t *testing.T) {
 	require.False(t, exists(t, cluster))
 	require.NoError(t, applier.RemoveFinalizer(t.Context(), stale, "example.com/theirs"), "gone is fine")
 }
+
+func TestEditIsAllOrNothing(t *testing.T) {
+	applier, writes := counted()
+	cluster := newCluster(t)
+	stale := cluster.DeepCopy()
+	edit := func(c *clusterv1.Cluster) error {
+		return applier.Edit(t.Context(), c, func() {
+			c.Finalizers, c.Annotations, c.Spec.Paused = []string{"k0smotron.io/test"}, map[string]string{"a": "b"}, new(true)
+		})
+	}
+	require.NoError(t, edit(cluster))
+	require.NoError(t, edit(cluster))
+	assert.EqualValues(t, 1, writes.Load())
+	live := stale.DeepCopy()
+	env.Get(t, live)
+	live.ManagedFields = cluster.ManagedFields
+	assert.Equal(t, cluster, live)
+
+	before := stale.DeepCopy()
+	require.ErrorContains(t, edit(stale), "has been modified")
+	assert.Equal(t, before, stale)
+}
