@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -15,7 +14,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 const (
@@ -31,7 +29,7 @@ func (r *Reconciler) initialise(ctx context.Context, o *observation) (bool, erro
 	if o.ControlPlane.Initialized() || o.deleting() {
 		return false, nil
 	}
-	if !o.wasInitialized() {
+	if !o.State.WasInitialized() {
 		awaited, err := r.awaited(ctx, o)
 		if o.Awaited = awaited; awaited != "" || err != nil {
 			return false, err
@@ -39,15 +37,6 @@ func (r *Reconciler) initialise(ctx context.Context, o *observation) (bool, erro
 	}
 	o.ControlPlane.Status.Initialization.ControlPlaneInitialized = new(true)
 	return true, nil
-}
-
-// wasInitialized tells from what survives the loss of the status, by a move or a restore, that it once said so.
-func (o *observation) wasInitialized() bool {
-	return contract.ControlPlaneInitialized(o.Cluster) ||
-		len(o.machines) > 1 && slices.ContainsFunc(o.machines, func(machine *clusterv1.Machine) bool {
-			_, was := machine.Annotations[contract.WasMemberAnnotation]
-			return was
-		})
 }
 
 // awaited says what the cluster still waits for; nothing when it is up.

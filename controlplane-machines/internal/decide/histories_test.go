@@ -59,6 +59,14 @@ func TestHistories(t *testing.T) {
 	}
 }
 
+// TestRareHistories plays those that have failed once, and that only a run of a million reaches.
+func TestRareHistories(t *testing.T) {
+	t.Parallel()
+	for _, seed := range []uint64{492_135, 959_444} {
+		assert.Empty(t, newHistory(seed).play(decide.Checks(), nil).violation, "HISTORY=%d", seed)
+	}
+}
+
 // TestHistoriesFindDefects: some history fails without each check of the chain, and with each mistake that was made before.
 func TestHistoriesFindDefects(t *testing.T) {
 	t.Parallel()

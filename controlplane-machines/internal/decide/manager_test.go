@@ -195,9 +195,9 @@ func (w *world) recorded(s *state.State, workload *k0snode.Objects, writes *writ
 			w.record(contract.ClusterUIDAnnotation, state.Record(w.cluster, string(workload.Cluster)))
 		}, "knows the cluster")
 	}
-	if news || s.Initialized || !slices.ContainsFunc(s.Machines, func(m state.Machine) bool {
+	if news || s.Initialized || !s.WasInitialized() && !slices.ContainsFunc(s.Machines, func(m state.Machine) bool {
 		n := w.node(m.Name)
-		return m.WasMember && len(s.Machines) > 1 || m.IsHealthy() && !m.IsDeleting() && n != nil && n.stays()
+		return m.IsHealthy() && !m.IsDeleting() && n != nil && n.stays()
 	}) {
 		return news
 	}

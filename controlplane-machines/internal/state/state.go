@@ -213,6 +213,13 @@ func (s *State) HasBegun() bool {
 	return false
 }
 
+// WasInitialized tells from what survives the loss of the status, by a move or a restore, that it once said so. Machines alone do not
+// prove it: they may go, and nothing would tell then that users were given a cluster.
+func (s *State) WasInitialized() bool {
+	return s.Initialized ||
+		s.Known && len(s.Machines) > 1 && slices.ContainsFunc(s.Machines, func(m Machine) bool { return m.WasMember })
+}
+
 // IsRecognized tells that a Machine of ours works in the cluster that answers: so it is ours.
 func (s *State) IsRecognized() bool {
 	return s.Current && slices.ContainsFunc(s.Machines, func(m Machine) bool { return m.IsHealthy() })
