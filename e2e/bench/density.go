@@ -25,14 +25,14 @@ import (
 const (
 	// mostMemory is the anonymous memory of an idle control plane in MiB, which is what the next one on a node costs.
 	mostMemory = 250
-	// leastSpeed is how fast it is under load, beside one that saves no memory.
+	// leastSpeed is how fast it is under load, beside one that is not tuned.
 	leastSpeed = 0.9
 	// idle is how long it is left alone. Go collects garbage every two minutes at least.
 	idle = 130 * time.Second
 	// The load is rounds times that many writers, who make that many objects each.
-	rounds, writers, objects = 7, 4, 200
+	rounds, writers, objects = 15, 4, 200
 
-	// lavish gives k0s and etcd the defaults of Go back.
+	// lavish gives k0s and etcd the defaults of Go back, and etcd its own: one port for gRPC and HTTP.
 	lavish = `  patches:
   - target: {kind: Deployment, component: cluster}
     patch: {type: json, content: '[{"op": "remove", "path": "/spec/template/spec/containers/0/env"}]'}
@@ -41,6 +41,12 @@ const (
       type: strategic
       content: |
         spec: {template: {spec: {containers: [{name: etcd, env: [{name: GOGC, value: ""}, {name: GODEBUG, value: ""}]}]}}}
+  - target: {kind: StatefulSet, component: etcd}
+    patch:
+      type: json
+      content: |
+        [{"op": "test", "path": "/spec/template/spec/containers/0/args/2", "value": "--listen-client-http-urls=https://127.0.0.1:2383"},
+         {"op": "remove", "path": "/spec/template/spec/containers/0/args/2"}]
 `
 )
 
@@ -148,7 +154,7 @@ func (d density) print(out io.Writer) error {
 		fmt.Fprintf(out, "%5.0f  %s\n", d.memory[program], program)
 		sum += d.memory[program]
 	}
-	fmt.Fprintf(out, "%5.0f  in all; under load %.2f × as fast as with the defaults of Go\n", sum, d.speed)
+	fmt.Fprintf(out, "%5.0f  in all; under load %.2f × as fast as with the defaults of Go and etcd\n", sum, d.speed)
 	var problems []error
 	if sum > mostMemory {
 		problems = append(

@@ -9,6 +9,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"time"
 
 	"github.com/spf13/pflag"
 	batchv1 "k8s.io/api/batch/v1"
@@ -130,6 +131,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Clock:       realClock,
 		Provider:    objects.Provider{Image: image, Env: o.env()},
 		WatchFilter: o.Manager.WatchFilter,
+		StartTime:   10 * time.Second,
 	}
 	return reconciler.SetupWithManager(mgr, clusters, o.Manager.Concurrency(controller.Kind))
 }

@@ -3,6 +3,7 @@
 package app_test
 
 import (
+	"context"
 	"fmt"
 	"net"
 	"net/netip"
@@ -14,7 +15,9 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/app"
@@ -77,6 +80,7 @@ func (f *fleet) Create(b *testing.B) {
 	b.Helper()
 	for range silentSites {
 		f.silent = append(f.silent, f.add(b, silence))
+		time.Sleep(arrival)
 	}
 	for range f.size {
 		f.up = append(f.up, f.add(b, f.answer))
@@ -102,11 +106,25 @@ func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.Objec
 // answer is the API server of a hosted cluster.
 func (f *fleet) answer(b *testing.B, cluster client.ObjectKey) int32 {
 	b.Helper()
-	front := k0scluster.Serve(b, k0scluster.Options{
-		Management: f.outside, Cluster: cluster, Workload: k0scluster.InMemory(),
-	})
+	workload := interceptor.NewClient(k0scluster.InMemory(), interceptor.Funcs{List: withLeases})
+	front := k0scluster.Serve(b, k0scluster.Options{Management: f.outside, Cluster: cluster, Workload: workload})
 	front.Open(true)
 	return front.Endpoint().Port
+}
+
+// withLeases lets the components beside the API server have renewed theirs just now.
+func withLeases(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+	leases, ok := list.(*unstructured.UnstructuredList)
+	if !ok || leases.GetKind() != "LeaseList" {
+		return c.List(ctx, list, options...)
+	}
+	for _, name := range []string{"kube-controller-manager", "kube-scheduler"} {
+		leases.Items = append(leases.Items, unstructured.Unstructured{Object: map[string]any{
+			"metadata": map[string]any{"name": name},
+			"spec":     map[string]any{"renewTime": time.Now().Format(metav1.RFC3339Micro)},
+		}})
+	}
+	return nil
 }
 
 // silence takes connections and never says anything.

@@ -74,7 +74,7 @@ func decideInitialisation(s *state, p *plan) {
 	if !s.identity.IsZero() {
 		recorded := s.controlPlane.Annotations[contract.IdentityAnnotation] != ""
 		if !recorded || !s.controlPlane.Spec.ControlPlaneEndpoint.IsValid() {
-			p.initialise = &s.identity // Somebody has removed it, or the pass that wrote it was cut off.
+			p.initialise = &s.identity // Somebody has removed it.
 		}
 		return
 	}

@@ -42,6 +42,7 @@ func (r *Reconciler) readBackup(ctx context.Context, s *state) error {
 		return err
 	}
 	slices.SortFunc(pods, func(a, b corev1.Pod) int { return a.CreationTimestamp.Compare(b.CreationTimestamp.Time) })
+	s.backupPods = pods
 	for i := range pods {
 		if pods[i].Annotations[contract.SnapshotsAnnotation] != s.controlPlane.Spec.Backup.Name() {
 			continue // It says nothing of the place that is used now.
@@ -150,6 +151,32 @@ func decideBackup(s *state, p *plan, provider objects.Provider) {
 	}
 	decideMove(s, p, backup)
 	decideAskedBackup(s, p, backup)
+}
+
+// decideCutOff deletes the pods of snapshots and restores whose node lost its power between two of their containers, so that their
+// Jobs make others. None of the containers has failed, and the kubelet gives such a pod no second sandbox: it stays Pending.
+func decideCutOff(s *state, p *plan) {
+	for _, pod := range slices.Concat(s.backupPods, s.restorePods) {
+		noSandbox := slices.ContainsFunc(pod.Status.Conditions, func(c corev1.PodCondition) bool {
+			return c.Type == corev1.PodReadyToStartContainers && c.Status == corev1.ConditionFalse
+		})
+		if pod.Status.Phase == corev1.PodPending && wentWell(&pod) && noSandbox {
+			p.remove(controlplanev1.BackedUpCondition, &pod)
+		}
+	}
+}
+
+// wentWell tells that the last init container that has ended has succeeded. Those that run beside others end in any way.
+func wentWell(pod *corev1.Pod) bool {
+	for _, status := range slices.Backward(pod.Status.InitContainerStatuses) {
+		beside := slices.ContainsFunc(pod.Spec.InitContainers, func(c corev1.Container) bool {
+			return c.Name == status.Name && c.RestartPolicy != nil
+		})
+		if ended := status.State.Terminated; ended != nil && !beside {
+			return ended.ExitCode == 0
+		}
+	}
+	return false
 }
 
 // decideAskedBackup takes the snapshot that somebody asks for.

@@ -208,3 +208,30 @@ func TestWrongSchedule(t *testing.T) {
 	assert.Contains(t, w.is(controlplanev1.BackedUpCondition, metav1.ConditionFalse).Message, "spec.backup.schedule")
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
+
+// TestBackupCutOff: only a pod that will never go on makes room for another. One that has failed tells why.
+func TestBackupCutOff(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, daily).available()
+	w.reconcile()
+	for name, tc := range map[string]struct {
+		phase   corev1.PodPhase
+		sandbox corev1.ConditionStatus
+		ended   *corev1.ContainerStateTerminated
+	}{
+		"new":     {corev1.PodPending, corev1.ConditionFalse, nil},
+		"working": {corev1.PodPending, corev1.ConditionTrue, &corev1.ContainerStateTerminated{}},
+		"failed":  {corev1.PodFailed, corev1.ConditionFalse, &corev1.ContainerStateTerminated{ExitCode: 1}},
+		"failing": {corev1.PodPending, corev1.ConditionFalse, &corev1.ContainerStateTerminated{ExitCode: 1}},
+		"cut-off": {corev1.PodPending, corev1.ConditionFalse, &corev1.ContainerStateTerminated{}},
+	} {
+		w.backupPod(name, tc.ended, nil)
+		pod := get(w, name, &corev1.Pod{})
+		env.ChangeStatus(t, pod, func() {
+			pod.Status.Phase = tc.phase
+			pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReadyToStartContainers, Status: tc.sandbox}}
+		})
+		w.reconcile()
+		assert.Equal(t, name == "cut-off", env.Client.Get(t.Context(), client.ObjectKeyFromObject(pod), pod) != nil, name)
+	}
+}

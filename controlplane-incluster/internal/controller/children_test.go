@@ -20,8 +20,8 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 )
 
-// children is how many objects there are: Secrets, Services, what runs pods, budgets.
-const children = 9 + 4 + 2 + 2
+// children is how many objects there are: Secrets, Services, what runs pods.
+const children = 9 + 4 + 2
 
 // children are all objects that were made for a control plane.
 func (w *world) children() []client.Object {

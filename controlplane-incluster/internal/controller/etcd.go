@@ -64,7 +64,9 @@ func decideEtcd(s *state, p *plan, issuer pki.Issuer, provider objects.Provider)
 		p.failed[part] = err
 		return
 	}
-	p.apply(part, objects.Budget(s.names(), objects.RoleEtcd, s.names().Etcd()))
+	if max(rendering.Members, len(p.etcd)) > 1 {
+		p.apply(part, objects.Budget(s.names(), objects.RoleEtcd, s.names().Etcd()))
+	}
 }
 
 // decideMembers decides what each member of etcd runs, and the one thing that changes next about who they are.

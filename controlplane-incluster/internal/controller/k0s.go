@@ -86,8 +86,10 @@ func (p *plan) run(s *state, issuer pki.Issuer, next *objects.Revision, inputs s
 		return err
 	}
 	p.deployment.Annotations = map[string]string{contract.InputsHashAnnotation: inputs}
-	p.apply(part, secret, objects.Peers(s.names()), p.deployment,
-		objects.Budget(s.names(), objects.RoleControlPlane, p.deployment.Name))
+	p.apply(part, secret, objects.Peers(s.names()), p.deployment)
+	if s.replicas() > 1 {
+		p.apply(part, objects.Budget(s.names(), objects.RoleControlPlane, p.deployment.Name))
+	}
 	pruneRevisions(s, p)
 	expireServing(s, p)
 	return nil

@@ -10,7 +10,6 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -42,7 +41,6 @@ func TestComesUp(t *testing.T) {
 	w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionTrue)
 	w.is(controlplanev1.InitializedCondition, metav1.ConditionFalse)
 	assert.NotNil(t, w.deployment())
-	assert.NotNil(t, get(w, w.names().Deployment(), &policyv1.PodDisruptionBudget{}))
 	assert.True(t, w.controlPlane.Spec.ControlPlaneEndpoint.IsZero(), "nothing is published before it is final")
 	assert.Zero(t, w.hosted.asked, "nobody is asked while no pod is ready")
 
@@ -295,4 +293,26 @@ func TestPaused(t *testing.T) {
 			assert.Empty(t, w.controlPlane.Finalizers)
 		})
 	}
+}
+
+// TestQuickStartIsToldTwice: steps between are told only when the start takes long, and its end at once.
+func TestQuickStartIsToldTwice(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.reconciler.StartTime = time.Minute
+	w.clock.SetTime(w.controlPlane.CreationTimestamp.Time)
+	w.reconcile()
+	w.giveAddress()
+	assert.NotZero(t, w.reconcile(), "it is looked at when that time is over")
+	w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)
+	w.step(time.Minute)
+	w.reconcile()
+	w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionTrue)
+
+	w.reconciler.StartTime = time.Hour
+	w.runEtcd(1)
+	w.runK0s(1)
+	w.hosted.up()
+	w.reconcile()
+	w.is(controlplanev1.InitializedCondition, metav1.ConditionTrue)
 }

@@ -11,6 +11,7 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
@@ -111,19 +112,19 @@ func (s *state) letGoWith(snapshot string) func(context.Context, *apply.Applier,
 // hold keeps the control plane from vanishing under its Machines: it is deleted after them, and clusterctl does not move it without its
 // data.
 func (r *Reconciler) hold(ctx context.Context, s *state) error {
-	if err := r.Applier.EnsureFinalizer(ctx, s.controlPlane, controlplanev1.ControlPlaneFinalizer); err != nil {
-		return err
-	}
-	const blocks = "hosted-control-plane"
-	switch {
-	case s.movedData() == "" || s.arrives():
-		return r.Applier.Annotate(ctx, s.controlPlane, contract.BlockMoveAnnotation, blocks)
-	case s.leaves():
-		return nil
-	default: // It stays. Before anything is written again: the next move would go with the old data.
-		return r.Applier.ReplaceAnnotation(
-			ctx, s.controlPlane, contract.MovedDataAnnotation, contract.BlockMoveAnnotation, blocks)
-	}
+	return r.Applier.Edit(ctx, s.controlPlane, func() {
+		if s.controlPlane.DeletionTimestamp.IsZero() {
+			controllerutil.AddFinalizer(s.controlPlane, controlplanev1.ControlPlaneFinalizer)
+		}
+		if s.movedData() != "" && !s.arrives() {
+			if s.leaves() {
+				return
+			}
+			// It stays. Before anything is written again: the next move would go with the old data.
+			delete(s.controlPlane.Annotations, contract.MovedDataAnnotation)
+		}
+		metav1.SetMetaDataAnnotation(&s.controlPlane.ObjectMeta, contract.BlockMoveAnnotation, "hosted-control-plane")
+	})
 }
 
 // moving tells how far that is.

@@ -78,8 +78,9 @@ type state struct {
 	canaryPods []corev1.Pod
 
 	// backup takes snapshots by a schedule; backups is what has come of the last ones, the newest last.
-	backup  *batchv1.CronJob
-	backups []backupResult
+	backup     *batchv1.CronJob
+	backups    []backupResult
+	backupPods []corev1.Pod
 	// awaitsBackupPod tells that the Job of a snapshot has none yet.
 	awaitsBackupPod bool
 	// restore is under way; nil when there is none.

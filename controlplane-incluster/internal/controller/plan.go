@@ -8,6 +8,7 @@ import (
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -112,6 +113,7 @@ func decide(s *state, issuer pki.Issuer, provider objects.Provider) *plan {
 	decideInitialisation(s, p)
 	decideInfrastructure(s, p)
 	decideBackup(s, p, provider)
+	decideCutOff(s, p)
 	return p
 }
 
@@ -155,17 +157,14 @@ func (r *Reconciler) initialise(ctx context.Context, s *state, p *plan) {
 		p.initialise = nil
 		return
 	}
-	err := r.Applier.Annotate(ctx, s.controlPlane, contract.IdentityAnnotation, p.initialise.String())
-	if err == nil && !s.controlPlane.Spec.ControlPlaneEndpoint.IsValid() {
-		before := s.controlPlane.DeepCopy()
-		s.controlPlane.Spec.ControlPlaneEndpoint.Host = p.initialise.Endpoint.Host
-		s.controlPlane.Spec.ControlPlaneEndpoint.Port = p.initialise.Endpoint.Port
-		err = r.Applier.PatchSpec(ctx, before, s.controlPlane)
-	}
-	if err == nil {
+	err := r.Applier.Edit(ctx, s.controlPlane, func() {
+		metav1.SetMetaDataAnnotation(&s.controlPlane.ObjectMeta, contract.IdentityAnnotation, p.initialise.String())
+		if endpoint := &s.controlPlane.Spec.ControlPlaneEndpoint; !endpoint.IsValid() {
+			endpoint.Host, endpoint.Port = p.initialise.Endpoint.Host, p.initialise.Endpoint.Port
+		}
 		// The cluster has begun anew, or the data that were given up are back: from now on nothing may start without data again.
-		err = r.Applier.RemoveAnnotation(ctx, s.controlPlane, contract.NewStartAnnotation)
-	}
+		delete(s.controlPlane.Annotations, contract.NewStartAnnotation)
+	})
 	if err != nil {
 		p.failed[part], p.initialise = err, nil
 	}

@@ -62,6 +62,9 @@ type Reconciler struct {
 	Provider objects.Provider
 	// WatchFilter limits the controller to objects with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
+	// StartTime is how long the status of a new control plane tells its first and its last step, and none between: each would
+	// be true for a second, and have Cluster API write the Cluster and its Machines again.
+	StartTime time.Duration
 
 	turns turns
 }
@@ -92,7 +95,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		}
 		wanted := decide(seen, r.Issuer, r.Provider)
 		err = r.apply(ctx, seen, wanted)
-		report(seen, wanted)
+		if left := r.StartTime - seen.now.Sub(controlPlane.CreationTimestamp.Time); err == nil && left > 0 &&
+			left <= r.StartTime && isStarting(seen, wanted) {
+			seen.lookAfter(left)
+		} else {
+			report(seen, wanted)
+		}
 		seen.lookAfter(wanted.again)
 		seen.lookAfter(seen.workers.again)
 		return seen.again, err

@@ -88,6 +88,13 @@ func report(s *state, p *plan) {
 	summarise(s)
 }
 
+// isStarting tells that the status has said that this spec is on its way up, and that it still is.
+func isStarting(s *state, p *plan) bool {
+	status := s.controlPlane.Status
+	_, awaited := p.blocked[controlplanev1.InitializedCondition]
+	return awaited && status.Replicas != nil && status.ObservedGeneration == s.controlPlane.Generation
+}
+
 func verdictOf(judge judge, s *state, p *plan) verdict {
 	if err := p.failed[judge.condition]; err != nil {
 		return unsure(controlplanev1.InternalErrorReason, conditions.Stable(err.Error()))

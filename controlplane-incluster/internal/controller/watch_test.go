@@ -61,6 +61,9 @@ func TestDriftIsRepaired(t *testing.T) {
 	w := newWorld(t)
 	w.start()
 	w.comeUp()
+	w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Replicas = new(int32(3)) })
+	w.exists(w.names().Deployment(), &policyv1.PodDisruptionBudget{})
+	w.exists(w.names().Etcd(), &policyv1.PodDisruptionBudget{})
 	cases := map[string]struct {
 		object client.Object
 		spoil  func(client.Object)
@@ -69,7 +72,7 @@ func TestDriftIsRepaired(t *testing.T) {
 		"Replicas": {
 			object: &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Name: w.names().Deployment()}},
 			spoil:  func(o client.Object) { o.(*appsv1.Deployment).Spec.Replicas = new(int32(0)) },
-			whole:  func(o client.Object) bool { return *o.(*appsv1.Deployment).Spec.Replicas == 1 },
+			whole:  func(o client.Object) bool { return *o.(*appsv1.Deployment).Spec.Replicas == 3 },
 		},
 		"Selector": {
 			object: &corev1.Service{ObjectMeta: metav1.ObjectMeta{Name: w.names().Service()}},

@@ -54,8 +54,8 @@ import (
 // +kubebuilder:rbac:groups=batch,resources=jobs,verbs=get;create;delete
 // Where the volume of etcd can be reached: a change is tried there.
 // +kubebuilder:rbac:groups="",resources=persistentvolumes,verbs=get
-// Which release runs, and why a pod does not start:
-// +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch
+// Which release runs, and why a pod does not start; one of a Job that a power cut has left hanging is deleted:
+// +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch;delete
 // +kubebuilder:rbac:groups="",resources=pods/log,verbs=get
 // +kubebuilder:rbac:groups="",resources=events,verbs=list
 // Addresses for control planes of type NodePort:

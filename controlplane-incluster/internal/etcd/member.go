@@ -23,6 +23,9 @@ const (
 	MetricsPort = 2381
 	// MaintenancePort is where the helper beside the member tells how its database is.
 	MaintenancePort = 2382
+	// HTTPPort takes what is not gRPC off the client port, and nobody uses it. On a port for both, etcd serves gRPC through its
+	// HTTP server, where writes of Kubernetes are a sixth slower, and large lists hold up watches.
+	HTTPPort = 2383
 )
 
 // Places in the pod.
@@ -113,6 +116,7 @@ func (s Start) Flags() []string {
 	return []string{
 		"--data-dir=" + DataDir,
 		fmt.Sprintf("--listen-client-urls=https://0.0.0.0:%d", ClientPort),
+		"--listen-client-http-urls=" + URL("127.0.0.1", HTTPPort),
 		fmt.Sprintf("--listen-peer-urls=https://0.0.0.0:%d", PeerPort),
 		"--initial-cluster-token=" + s.Token,
 		fmt.Sprintf("--listen-metrics-urls=http://0.0.0.0:%d", MetricsPort),

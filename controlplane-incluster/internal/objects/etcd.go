@@ -395,6 +395,8 @@ func (e Etcd) container(quota int64) corev1.Container {
 		ReadinessProbe:           probe("/readyz", etcd.MetricsPort, 2, 3),
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 		SecurityContext:          restricted(),
+		// Meanwhile the container "maintain" lets another member lead, and the Service stops to send clients here.
+		Lifecycle: &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: 1}}},
 		VolumeMounts: []corev1.VolumeMount{
 			{Name: volumeData, MountPath: etcd.VolumePath},
 			certificatesMount(),

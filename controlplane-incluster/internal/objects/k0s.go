@@ -200,7 +200,7 @@ func RevisionName(spec corev1.PodSpec) string {
 }
 
 // Budget lets one pod of a role at a time go, and any pod that does not work anyway: neither must keep its node from being
-// drained.
+// drained. For a single pod it says nothing, so none is made for that, and one that is left does no harm.
 func Budget(names Names, role Role, name string) *policyv1.PodDisruptionBudget {
 	return &policyv1.PodDisruptionBudget{
 		ObjectMeta: names.meta(role, name),

@@ -16,9 +16,9 @@ import (
 )
 
 // garbage is how much of it, in percent of what they use, programs keep before they collect it; Go's own default is 100. An idle
-// control plane takes a quarter less memory with it, and is a seventh slower where it is short of CPU. k0s hands it to all that it
+// control plane takes a third less memory with it, and is a sixth slower where it is short of CPU. k0s hands it to all that it
 // runs.
-const garbage = "25"
+const garbage = "18"
 
 // thrift keeps no samples for heap profiles, which nobody can fetch, and lets each of thousands of goroutines begin with the smallest
 // stack.

@@ -4,10 +4,12 @@ package sidecar
 
 import (
 	"context"
+	"crypto/tls"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"math/rand/v2"
+	"net"
 	"net/http"
 	"path/filepath"
 	"slices"
@@ -48,7 +50,13 @@ func maintainCommand(flags *pflag.FlagSet) func(context.Context) error {
 		}
 		defer maintainer.close()
 		go maintainer.work(ctx)
-		return listenAndServe(ctx, *listen, maintainer)
+		return together(nil, func() error { return listenAndServe(ctx, *listen, maintainer) }, func() error {
+			<-ctx.Done()
+			if err := maintainer.Resign(context.WithoutCancel(ctx)); err != nil {
+				klog.FromContext(ctx).Info("The other members will elect a leader", "problem", err.Error())
+			}
+			return nil
+		})
 	}
 }
 
@@ -57,18 +65,25 @@ func maintainCommand(flags *pflag.FlagSet) func(context.Context) error {
 type Maintainer struct {
 	client *clientv3.Client
 	member clientv3.Maintenance
+	tls    *tls.Config
 	report atomic.Pointer[etcd.Report]
 }
 
 // NewMaintainer returns the Maintainer of a member.
 func NewMaintainer(endpoint, pkiDir string) (*Maintainer, error) {
-	client, err := ConnectToEtcd(endpoint, pkiDir)
+	config, err := EtcdConfig(endpoint, pkiDir)
 	if err != nil {
 		return nil, err
 	}
+	client, err := clientv3.New(config)
+	if err != nil {
+		return nil, fmt.Errorf("connecting to etcd: %w", err)
+	}
 	// Its own client would make a new connection for each question.
 	remote := etcdserverpb.NewMaintenanceClient(client.ActiveConnection())
-	maintainer := &Maintainer{client: client, member: clientv3.NewMaintenanceFromMaintenanceClient(remote, client)}
+	maintainer := &Maintainer{
+		client: client, member: clientv3.NewMaintenanceFromMaintenanceClient(remote, client), tls: config.TLS,
+	}
 	maintainer.report.Store(&etcd.Report{})
 	return maintainer, nil
 }
@@ -122,6 +137,33 @@ func (m *Maintainer) work(ctx context.Context) {
 		case <-ticker.C:
 		}
 	}
+}
+
+// Resign lets another member lead, if this one does, so that nobody waits for an election when its pod ends. etcd itself gets to
+// that only after the last watch of an API server has ended. A member that is down would hold up all writes for as long as an
+// election takes, so only one is asked that answers a handshake: one that is starting takes connections, too.
+func (m *Maintainer) Resign(ctx context.Context) error {
+	ctx, cancel := context.WithTimeout(ctx, listTime)
+	defer cancel()
+	status, err := m.status(ctx)
+	if err != nil || status.Leader != status.Header.MemberId {
+		return err
+	}
+	list, err := m.client.MemberList(ctx, clientv3.WithSerializable())
+	if err != nil {
+		return err
+	}
+	for _, other := range etcd.MembersOf(list.Members, status.Leader) {
+		if other.Leads || other.Learner {
+			continue
+		}
+		dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: listTime / 3}, Config: m.tls}
+		if conn, err := dialer.DialContext(ctx, "tcp", strings.TrimPrefix(other.PeerURL, "https://")); err == nil {
+			_, err = m.member.MoveLeader(ctx, other.ID)
+			return errors.Join(err, conn.Close())
+		}
+	}
+	return nil
 }
 
 // Tidy defragments the database if that pays.

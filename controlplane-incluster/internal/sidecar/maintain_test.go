@@ -144,3 +144,26 @@ func TestMaintainCommand(t *testing.T) {
 		return known && (report.Alarm == etcd.AlarmNoSpace || report.Full > 0) // A defragmentation may have made some room.
 	}, 30*time.Second, 50*time.Millisecond)
 }
+
+func TestResign(t *testing.T) {
+	t.Parallel()
+	first := startMember(t, 32<<20)
+	maintainer, err := sidecar.NewMaintainer(first.Endpoint, first.PKI)
+	require.NoError(t, err)
+	second := etcds.New(t, "n", first.Member)
+	added, err := first.Client.MemberAddAsLearner(t.Context(), []string{second.PeerURL})
+	require.NoError(t, err)
+	second.Start(32<<20, "m="+first.PeerURL+",n="+second.PeerURL)
+	require.NoError(t, maintainer.Resign(t.Context()), "a learner is not asked to lead")
+	require.Eventually(t, func() bool {
+		_, err := first.Client.MemberPromote(t.Context(), added.Member.ID)
+		return err == nil
+	}, time.Minute, 100*time.Millisecond)
+
+	// It gives up soon, which a busy machine may bring about.
+	require.Eventually(t, func() bool {
+		resigned := maintainer.Resign(t.Context())
+		status, err := first.Client.Status(t.Context(), first.Endpoint)
+		return resigned == nil && err == nil && status.Leader == added.Member.ID
+	}, 20*time.Second, 100*time.Millisecond)
+}

@@ -48,7 +48,7 @@ type Member struct {
 // New is a member that has not started yet. It has the certificates of another one, or new ones.
 func New(t *testing.T, name string, like *Member) *Member {
 	t.Helper()
-	m := &Member{Name: name, t: t, Data: t.TempDir(), ports: FreePorts(t, 3), stop: func() {}}
+	m := &Member{Name: name, t: t, Data: t.TempDir(), ports: FreePorts(t, 4), stop: func() {}}
 	m.Endpoint, m.PeerURL = "https://127.0.0.1:"+m.ports[0], "https://"+host+":"+m.ports[1]
 	if like != nil {
 		m.PKI, m.CA = like.PKI, like.CA
@@ -68,7 +68,7 @@ func (m *Member) Start(quota int64, joins string, more ...string) {
 	replace := strings.NewReplacer(
 		etcd.DataDir, m.Data, etcd.CertificatesPath, m.PKI, "0.0.0.0", "127.0.0.1",
 		strconv.Itoa(etcd.ClientPort), m.ports[0], strconv.Itoa(etcd.PeerPort), m.ports[1],
-		strconv.Itoa(etcd.MetricsPort), m.ports[2],
+		strconv.Itoa(etcd.MetricsPort), m.ports[2], strconv.Itoa(etcd.HTTPPort), m.ports[3],
 	)
 	flags := etcd.Start{Token: "test", Quota: quota}.Flags()
 	for i := range flags {

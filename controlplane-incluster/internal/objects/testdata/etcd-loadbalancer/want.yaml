@@ -65,7 +65,7 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
@@ -146,7 +146,7 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
@@ -282,7 +282,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-456a3dc605
+          secretName: tiger-k0s-bfe907e839
 status: {}
 ---
 apiVersion: policy/v1
@@ -380,6 +380,7 @@ spec:
       - args:
         - --data-dir=/var/lib/etcd/data
         - --listen-client-urls=https://0.0.0.0:2379
+        - --listen-client-http-urls=https://127.0.0.1:2383
         - --listen-peer-urls=https://0.0.0.0:2380
         - --initial-cluster-token=zoo-tiger
         - --listen-metrics-urls=http://0.0.0.0:2381
@@ -414,10 +415,14 @@ spec:
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: quay.io/coreos/etcd:v3.6.14
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 1
         livenessProbe:
           failureThreshold: 18
           httpGet:
@@ -479,7 +484,7 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
@@ -835,6 +840,7 @@ spec:
           - args:
             - --data-dir=/var/lib/etcd/data
             - --listen-client-urls=https://0.0.0.0:2379
+            - --listen-client-http-urls=https://127.0.0.1:2383
             - --listen-peer-urls=https://0.0.0.0:2380
             - --initial-cluster-token=zoo-tiger
             - --listen-metrics-urls=http://0.0.0.0:2381
@@ -869,7 +875,7 @@ spec:
             - name: ETCD_INITIAL_CLUSTER_STATE
               value: new
             - name: GOGC
-              value: "25"
+              value: "18"
             - name: GODEBUG
               value: memprofilerate=0,adaptivestackstart=0
             image: quay.io/coreos/etcd:v3.6.14
@@ -905,7 +911,7 @@ spec:
             - controller
             env:
             - name: GOGC
-              value: "25"
+              value: "18"
             - name: GODEBUG
               value: memprofilerate=0,adaptivestackstart=0
             image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
@@ -1039,7 +1045,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: tiger-k0s-456a3dc605
+              secretName: tiger-k0s-bfe907e839
           - name: certificates
             secret:
               defaultMode: 288
@@ -1086,7 +1092,7 @@ spec:
         - restored
         env:
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0

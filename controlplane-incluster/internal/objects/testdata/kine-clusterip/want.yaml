@@ -61,7 +61,7 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
@@ -144,7 +144,7 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
@@ -274,7 +274,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-19a7621d0a
+          secretName: tiger-k0s-0b5d5b9383
 status: {}
 ---
 apiVersion: policy/v1

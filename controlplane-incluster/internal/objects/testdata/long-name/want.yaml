@@ -64,7 +64,7 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
@@ -156,7 +156,7 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
@@ -312,7 +312,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-8675294455
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-0203930a15
 status: {}
 ---
 apiVersion: policy/v1
@@ -412,6 +412,7 @@ spec:
       - args:
         - --data-dir=/var/lib/etcd/data
         - --listen-client-urls=https://0.0.0.0:2379
+        - --listen-client-http-urls=https://127.0.0.1:2383
         - --listen-peer-urls=https://0.0.0.0:2380
         - --initial-cluster-token=zoo-a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         - --listen-metrics-urls=http://0.0.0.0:2381
@@ -446,10 +447,14 @@ spec:
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/etcd:v3.6.13
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 1
         livenessProbe:
           failureThreshold: 18
           httpGet:
@@ -511,7 +516,7 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
@@ -841,6 +846,7 @@ spec:
           - args:
             - --data-dir=/var/lib/etcd/data
             - --listen-client-urls=https://0.0.0.0:2379
+            - --listen-client-http-urls=https://127.0.0.1:2383
             - --listen-peer-urls=https://0.0.0.0:2380
             - --initial-cluster-token=zoo-a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
             - --listen-metrics-urls=http://0.0.0.0:2381
@@ -875,7 +881,7 @@ spec:
             - name: ETCD_INITIAL_CLUSTER_STATE
               value: new
             - name: GOGC
-              value: "25"
+              value: "18"
             - name: GODEBUG
               value: memprofilerate=0,adaptivestackstart=0
             image: registry.example.org/etcd:v3.6.13
@@ -910,7 +916,7 @@ spec:
             - controller
             env:
             - name: GOGC
-              value: "25"
+              value: "18"
             - name: GODEBUG
               value: memprofilerate=0,adaptivestackstart=0
             image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
@@ -1030,7 +1036,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-8675294455
+              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-0203930a15
           - name: certificates
             secret:
               defaultMode: 288
@@ -1076,7 +1082,7 @@ spec:
         - restored
         env:
         - name: GOGC
-          value: "25"
+          value: "18"
         - name: GODEBUG
           value: memprofilerate=0,adaptivestackstart=0
         image: registry.example.org/manager:v0.1.0
