@@ -53,6 +53,9 @@ func powerOffInAJoin(t *testing.T, cluster framework.Cluster) {
 	cluster.Becomes(t, agents.With("True"), 2*time.Minute)
 	whatYouSee(t, cluster, first[0], victim)
 
+	if !framework.Patient() { // Else nobody notices, and it is given up.
+		lab.Kubectl(t, "delete", "machine", victim, "--wait=false")
+	}
 	cluster.Stable(t, 1, 40*time.Minute)
 	controllers := cluster.ControllerNames(t)
 	assert.NotContains(t, controllers, victim)
