@@ -146,12 +146,14 @@ func changePassword(t *testing.T, cluster framework.Cluster, database *framework
 // writeOne answers whether something was there already.
 func writeOne(t *testing.T, cluster framework.Cluster, name string) (existed bool) {
 	t.Helper()
+	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name}}
 	framework.Eventually(t, time.Minute, func() error { // The condition is as old as the last look.
-		err := cluster.Workload(t).Create(t.Context(), &corev1.ConfigMap{
-			ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name},
-		})
-		existed = apierrors.IsAlreadyExists(err)
-		return client.IgnoreAlreadyExists(err)
+		err := cluster.Workload(t).Get(t.Context(), client.ObjectKeyFromObject(object), &corev1.ConfigMap{})
+		existed = !apierrors.IsNotFound(err)
+		return client.IgnoreNotFound(err)
+	})
+	framework.Eventually(t, time.Minute, func() error { // A write that has timed out may have been made.
+		return client.IgnoreAlreadyExists(cluster.Workload(t).Create(t.Context(), object))
 	})
 	return existed
 }
