@@ -36,11 +36,11 @@ import (
 
 // Options say what an environment needs beyond Kubernetes and Cluster API.
 type Options struct {
-	// CRDPaths are folders or files with CRDs of ours.
+	// CRDPaths are files with CRDs of ours.
 	CRDPaths []string
 	// AddToScheme adds our kinds to the scheme.
 	AddToScheme []func(*runtime.Scheme) error
-	// Webhooks are folders or files with webhook configurations. The test serves them (Environment.Webhooks), unless
+	// Webhooks are files with webhook configurations. The test serves them (Environment.Webhooks), unless
 	// ServeWebhooks does.
 	Webhooks []string
 	// ServeWebhooks registers them in a manager, which runs as long as the environment.
@@ -124,9 +124,15 @@ func Start(options Options) (*Environment, error) {
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("creating client: %w", err), server.Stop())
 	}
-	return &Environment{
+	environment := &Environment{
 		Config: config, Scheme: scheme, Client: c, Webhooks: server.WebhookInstallOptions, server: server,
-	}, nil
+	}
+	for _, manifests := range options.Webhooks {
+		if err := environment.patchWebhooks(context.Background(), manifests); err != nil {
+			return nil, errors.Join(err, server.Stop())
+		}
+	}
+	return environment, nil
 }
 
 // Stop stops the API server.

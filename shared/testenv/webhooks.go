@@ -6,11 +6,48 @@ import (
 	"context"
 	"fmt"
 	"os"
+	"path/filepath"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
+	"sigs.k8s.io/yaml"
 )
+
+// patchWebhooks applies the patches of the kustomization.yaml beside a file of webhook configurations, so that the API server asks
+// about no more than it does in an installation.
+func (e *Environment) patchWebhooks(ctx context.Context, manifests string) error {
+	text, err := os.ReadFile(filepath.Join(filepath.Dir(manifests), "kustomization.yaml"))
+	if err != nil {
+		return err
+	}
+	var kustomization struct {
+		Patches []struct {
+			Target metav1.TypeMeta `json:"target"`
+			Patch  string          `json:"patch"`
+		} `json:"patches"`
+	}
+	if err := yaml.Unmarshal(text, &kustomization); err != nil {
+		return err
+	}
+	for _, one := range kustomization.Patches {
+		var target client.Object = e.Webhooks.ValidatingWebhooks[0]
+		if one.Target.Kind == "MutatingWebhookConfiguration" {
+			target = e.Webhooks.MutatingWebhooks[0]
+		}
+		patch, err := yaml.YAMLToJSON([]byte(one.Patch))
+		if err != nil {
+			return err
+		}
+		if err := e.Client.Patch(ctx, target, client.RawPatch(types.JSONPatchType, patch)); err != nil {
+			return fmt.Errorf("patching the %s: %w", one.Target.Kind, err)
+		}
+	}
+	return nil
+}
 
 // serveWebhooks runs a manager with webhooks where the API server expects them, and returns when they answer.
 func (e *Environment) serveWebhooks(ctx context.Context, register func(ctrl.Manager) error) error {

@@ -13,11 +13,14 @@ patches:
       path: /webhooks/0/matchConditions
       value:
       - name: version-lacks-its-leading-v
-        expression: has(object.spec.version) && !object.spec.version.startsWith('v')
+        expression: has(object.spec) && !object.spec.?version.orValue('').startsWith('v')
 - target: {kind: ValidatingWebhookConfiguration}
   patch: |-
     - op: add
       path: /webhooks/0/matchConditions
       value:
-      - name: spec-is-new
-        expression: request.operation == 'CREATE' || object.spec != oldObject.spec
+      - name: spec-or-wish-is-new
+        expression: >-
+          request.operation == 'CREATE' || object.spec != oldObject.spec ||
+          ['k0smotron.io/move', 'k0smotron.io/restore'].exists(wish, object.metadata.?annotations[?wish].hasValue() &&
+          object.metadata.?annotations[?wish] != oldObject.metadata.?annotations[?wish])

@@ -112,6 +112,17 @@ func TestRestoreOverData(t *testing.T) {
 	require.NoError(t, wish())
 }
 
+// TestMoveWithoutBucket: the control plane would stop, and its data could not go anywhere.
+func TestMoveWithoutBucket(t *testing.T) {
+	t.Parallel()
+	object := apply(t, applied(env.Namespace(t)))
+	object.SetAnnotations(map[string]string{contract.MoveAnnotation: ""})
+	require.ErrorContains(t, env.Client.Update(t.Context(), object), "spec.backup.bucket")
+	born := applied(env.Namespace(t))
+	born.SetAnnotations(object.GetAnnotations())
+	require.ErrorContains(t, env.Client.Create(t.Context(), born), "spec.backup.bucket")
+}
+
 // TestColumns: what kubectl prints before anything has happened.
 func TestColumns(t *testing.T) {
 	t.Parallel()

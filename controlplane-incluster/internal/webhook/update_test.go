@@ -26,6 +26,11 @@ func TestUpdate(t *testing.T) {
 		"PatchBack":   {before: "version: v1.36.3+k0s.2", after: "version: v1.36.2+k0s.0"},
 		"MinorUp":     {before: "version: v1.35.7+k0s.0", after: "version: v1.36.3+k0s.2"},
 		"EndpointSet": {before: minimal, after: minimal + endpoint},
+		"ImageOfAnotherBuild": {
+			before: "version: v1.36.3+k0s.2",
+			after:  "version: v1.36.3+k0s.2\nimage: example.org/k0s:v1.36.3-k0s.0",
+			want:   []string{"spec.version"},
+		},
 		"EndpointChanged": {
 			before: minimal + endpoint,
 			after:  minimal + "controlPlaneEndpoint: {host: b.example.org, port: 443}",

@@ -70,7 +70,8 @@ func (ControlPlane) ValidateCreate(
 	_ context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
 ) (admission.Warnings, error) {
 	_, problems := effective(controlPlane)
-	problems = slices.Concat(problems, versionChange(&controlplanev1.K0smotronControlPlane{}, controlPlane.Spec.Version),
+	none := &controlplanev1.K0smotronControlPlane{}
+	problems = slices.Concat(problems, versionChange(none, controlPlane.Spec.Version), moveProblems(none, controlPlane),
 		etcdProblems(controlPlane), patchProblems(controlPlane))
 	return nil, invalid(controlPlane, problems)
 }
@@ -100,7 +101,9 @@ func (ControlPlane) ValidateUpdate(
 ) (admission.Warnings, error) {
 	var problems field.ErrorList
 	same := string(before.Spec.K0sConfig.Raw) == string(after.Spec.K0sConfig.Raw) &&
-		before.Spec.Version == after.Spec.Version && reflect.DeepEqual(before.Spec.Mounts, after.Spec.Mounts)
+		before.Spec.Version == after.Spec.Version && before.Spec.Image == after.Spec.Image &&
+		reflect.DeepEqual(before.Spec.K0sBuild, after.Spec.K0sBuild) &&
+		reflect.DeepEqual(before.Spec.Mounts, after.Spec.Mounts)
 	if !same {
 		var wanted k0sconfig.Config
 		if wanted, problems = effective(after); len(problems) == 0 {
@@ -120,13 +123,18 @@ func (ControlPlane) ValidateUpdate(
 
 // moveProblems refuses to stop a control plane whose data could not go along.
 func moveProblems(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
-	_, announced := before.Annotations[contract.MoveAnnotation]
-	if _, wanted := after.Annotations[contract.MoveAnnotation]; !wanted || announced ||
-		after.Spec.Backup.Bucket.URL != "" {
+	stranded := func(controlPlane *controlplanev1.K0smotronControlPlane) bool {
+		_, announced := controlPlane.Annotations[contract.MoveAnnotation]
+		return announced && controlPlane.Spec.Backup.Bucket.URL == ""
+	}
+	if stranded(before) || !stranded(after) {
 		return nil
 	}
-	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation),
-		"its data are moved through a bucket that both management clusters reach: name that in spec.backup.bucket first")}
+	why := "its data are moved through a bucket that both management clusters reach: name that in spec.backup.bucket"
+	if kind := after.Spec.Storage.Type; kind != "" && kind != controlplanev1.StorageTypeEtcd {
+		why = "a control plane with spec.storage.type " + string(kind) + " cannot be moved"
+	}
+	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation), why)}
 }
 
 // restoreProblems refuses to restore a snapshot over data that are there.
@@ -142,8 +150,9 @@ func restoreProblems(before, after *controlplanev1.K0smotronControlPlane) field.
 		return field.ErrorList{field.Invalid(path, wanted, "say in spec.backup where the snapshots are")}
 	case conditions.IsTrue(before, controlplanev1.EtcdClusterHealthyCondition):
 		return field.ErrorList{
-			field.Forbidden(path, "etcd works, and nothing is restored over its data; to have an older state, begin a "+
-				"new Cluster from the snapshot with spec.restoreFrom"),
+			field.Forbidden(path, "etcd works, says EtcdClusterHealthy, and nothing is restored over its data; if it has just "+
+				"been lost, wait until that says so, which it does not while the Cluster is paused; to have an older state, begin "+
+				"a new Cluster from the snapshot with spec.restoreFrom"),
 		}
 	}
 	return nil

@@ -12,8 +12,8 @@ patches:
     - op: add
       path: /webhooks/0/matchConditions
       value:
-      - name: version-lacks-its-leading-v
-        expression: has(object.spec.version) && !object.spec.version.startsWith('v')
+      - name: spec-is-new
+        expression: request.operation == 'CREATE' || !has(object.spec) || object.spec != oldObject.spec
 - target: {kind: ValidatingWebhookConfiguration}
   patch: |-
     - op: test

@@ -19,7 +19,7 @@ webhooks:
       path: /mutate-controlplane-cluster-x-k8s-io-v1beta2-k0smotroncontrolplane
   failurePolicy: Fail
   matchConditions:
-  - expression: has(object.spec.version) && !object.spec.version.startsWith('v')
+  - expression: has(object.spec) && !object.spec.?version.orValue('').startsWith('v')
     name: version-lacks-its-leading-v
   name: default.k0smotroncontrolplane.controlplane.cluster.x-k8s.io
   rules:

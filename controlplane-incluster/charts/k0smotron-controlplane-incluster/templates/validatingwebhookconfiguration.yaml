@@ -19,8 +19,10 @@ webhooks:
       path: /validate-controlplane-cluster-x-k8s-io-v1beta2-k0smotroncontrolplane
   failurePolicy: Fail
   matchConditions:
-  - expression: request.operation == 'CREATE' || object.spec != oldObject.spec
-    name: spec-is-new
+  - expression: request.operation == 'CREATE' || object.spec != oldObject.spec ||
+      ['k0smotron.io/move', 'k0smotron.io/restore'].exists(wish, object.metadata.?annotations[?wish].hasValue()
+      && object.metadata.?annotations[?wish] != oldObject.metadata.?annotations[?wish])
+    name: spec-or-wish-is-new
   name: validate.k0smotroncontrolplane.controlplane.cluster.x-k8s.io
   rules:
   - apiGroups:

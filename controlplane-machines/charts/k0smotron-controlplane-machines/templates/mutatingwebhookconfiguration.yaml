@@ -19,8 +19,9 @@ webhooks:
       path: /mutate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolplane
   failurePolicy: Fail
   matchConditions:
-  - expression: has(object.spec.version) && !object.spec.version.startsWith('v')
-    name: version-lacks-its-leading-v
+  - expression: request.operation == 'CREATE' || !has(object.spec) || object.spec
+      != oldObject.spec
+    name: spec-is-new
   name: default.k0scontrolplane.controlplane.cluster.x-k8s.io
   rules:
   - apiGroups:
