@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
@@ -49,20 +50,29 @@ func (l *Lab) objects(ctx context.Context) (Objects, error) {
 	if err != nil {
 		return nil, fmt.Errorf("discovering kinds: %w", err)
 	}
+	listed := discovery.SupportsAllVerbs{Verbs: []string{"list"}}
+	kinds, err := discovery.GroupVersionResources(discovery.FilteredBy(listed, lists))
+	if err != nil {
+		return nil, fmt.Errorf("discovering kinds: %w", err)
+	}
+	// All at once: for each the API server waits up to a tenth of a second until it knows that its cache is up to date.
+	var (
+		reading errgroup.Group
+		parts   []Objects
+	)
+	for kind := range kinds {
+		if kind.Resource != "leases" && kind.Resource != "events" {
+			part := Objects{}
+			parts = append(parts, part)
+			reading.Go(func() error { return part.read(ctx, reader, kind) })
+		}
+	}
+	if err := reading.Wait(); err != nil {
+		return nil, err
+	}
 	objects := Objects{}
-	for _, list := range lists {
-		group, err := schema.ParseGroupVersion(list.GroupVersion)
-		if err != nil {
-			return nil, fmt.Errorf("discovering kinds: %w", err)
-		}
-		for _, resource := range list.APIResources {
-			if !slices.Contains(resource.Verbs, "list") || resource.Name == "leases" || resource.Name == "events" {
-				continue
-			}
-			if err := objects.read(ctx, reader, group.WithResource(resource.Name)); err != nil {
-				return nil, err
-			}
-		}
+	for _, part := range parts {
+		maps.Copy(objects, part)
 	}
 	return objects, nil
 }
