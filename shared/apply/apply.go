@@ -22,10 +22,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 )
 
-// Applier writes objects of one API server as one field owner. It keeps no state.
+// Applier writes objects of one API server as one field owner. It keeps no state, unless it is Limited.
 type Applier struct {
 	client     client.Client
 	fieldOwner string
+	limit      *limit
 }
 
 // New returns the Applier of a field owner. The client's reads should come from a cache: Apply reads every object it is
@@ -92,16 +93,18 @@ func (a *Applier) applyOne(ctx context.Context, want *unstructured.Unstructured,
 		case err != nil:
 			return err
 		case same:
-			return assign(live, object)
+			reflect.ValueOf(object).Elem().Set(reflect.ValueOf(live).Elem())
+			return nil
 		}
 	}
-	written := want.DeepCopy()
-	err = a.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(written),
-		client.FieldOwner(a.fieldOwner), client.ForceOwnership)
+	err = a.write(ctx, object, func() error {
+		return a.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(want),
+			client.FieldOwner(a.fieldOwner), client.ForceOwnership)
+	})
 	if err != nil {
 		return fmt.Errorf("applying %s: %w", describe(want), err)
 	}
-	return assign(written, object)
+	return assign(want, object)
 }
 
 // empty is an object to read into, of the same Go type as like.
@@ -133,21 +136,13 @@ func (a *Applier) own(owner, object client.Object) error {
 	return nil
 }
 
-// assign copies the state of one object into another that may be of another Go type.
-func assign(from runtime.Object, to client.Object) error {
-	content, err := content(from)
-	if err != nil {
-		return err
-	}
+// assign hands the answer of the API server over to an object of any Go type.
+func assign(from *unstructured.Unstructured, to client.Object) error {
 	if target, ok := to.(*unstructured.Unstructured); ok {
-		gvk := target.GroupVersionKind()
-		target.Object = runtime.DeepCopyJSON(content)
-		if target.GroupVersionKind().Empty() {
-			target.SetGroupVersionKind(gvk)
-		}
+		target.Object = from.Object
 		return nil
 	}
-	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(content, to); err != nil {
+	if err := runtime.DefaultUnstructuredConverter.FromUnstructured(from.Object, to); err != nil {
 		return fmt.Errorf("reading back %s: %w", to.GetName(), err)
 	}
 	return nil

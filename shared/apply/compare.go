@@ -3,12 +3,12 @@
 package apply
 
 import (
+	"maps"
 	"reflect"
 	"slices"
 
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
@@ -19,7 +19,7 @@ func unchanged(want *unstructured.Unstructured, live client.Object) (bool, error
 	if err != nil {
 		return false, err
 	}
-	desired := runtime.DeepCopyJSON(want.Object)
+	desired := maps.Clone(want.Object)
 	delete(desired, "apiVersion") // The cache leaves both out of typed objects.
 	delete(desired, "kind")
 	return contains(fields, desired, ""), nil

@@ -9,6 +9,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -79,4 +80,25 @@ func TestSettleGivesUp(t *testing.T) {
 	*reads = 0
 	apply.New(cache, "test").Settle(stopped, written)
 	assert.LessOrEqual(t, *reads, 1, "the manager stops")
+}
+
+// TestLimited: each pass goes on where the last one has ended, and does not end before a cache shows what it has made.
+func TestLimited(t *testing.T) {
+	t.Parallel()
+	namespace := env.Namespace(t)
+	named := func(name string) client.Object {
+		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
+	}
+	applier, writes := counted()
+	pass := func() error { return applier.Limited(2).Apply(t.Context(), nil, named("a"), named("b"), named("c")) }
+	require.ErrorIs(t, pass(), apply.ErrLimit)
+	assert.EqualValues(t, 2, writes.Load())
+	require.NoError(t, pass())
+	assert.EqualValues(t, 3, writes.Load())
+
+	cache, reads := lagging("gone", "gone", "1")
+	one := apply.New(cache, fieldOwner).Limited(1)
+	require.NoError(t, one.Create(t.Context(), nil, named("a")))
+	require.ErrorIs(t, one.Create(t.Context(), nil, named("b")), apply.ErrLimit)
+	assert.Equal(t, 3, *reads)
 }

@@ -50,6 +50,9 @@ type Provider struct {
 	Webhooks bool
 	// Cache restricts kinds further; Secrets and ConfigMaps are restricted already.
 	Cache map[client.Object]cache.ByObject
+	// Packed are kinds that the cache keeps in little memory. Reads give whole objects; handlers of events and indexes see name,
+	// namespace, labels and owners alone.
+	Packed []Packable
 	// BootstrapData says that the provider reads the bootstrap data of machines. For others the cache does not keep them: they
 	// are most of what the Secrets of a Cluster hold.
 	BootstrapData bool
@@ -107,9 +110,10 @@ func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manage
 		RenewDeadline:                 &options.RenewDeadline,
 		RetryPeriod:                   &options.RetryPeriod,
 		HealthProbeBindAddress:        options.HealthAddress,
-		PprofBindAddress:              "0",
+		PprofBindAddress:              options.ProfilerAddress,
 		Metrics:                       options.metrics(),
 		Cache:                         options.cache(provider),
+		NewCache:                      newUnpacking,
 		Client:                        client.Options{Cache: &client.CacheOptions{Unstructured: true}},
 		Controller:                    provider.Controllers,
 	}
@@ -158,7 +162,7 @@ func (o *Options) cache(provider Provider) cache.Options {
 	ofClusters := cache.ByObject{Label: HasLabel(clusterv1.ClusterNameLabel)}
 	secrets := ofClusters
 	if !provider.BootstrapData {
-		secrets.Transform = withoutBootstrapData
+		secrets.Transform = packing(provider.Packed, withoutBootstrapData)
 	}
 	byObject := map[client.Object]cache.ByObject{
 		&corev1.Secret{}:    secrets,
@@ -168,7 +172,7 @@ func (o *Options) cache(provider Provider) cache.Options {
 	settings := cache.Options{
 		SyncPeriod:       &o.SyncPeriod,
 		ByObject:         byObject,
-		DefaultTransform: cache.TransformStripManagedFields(),
+		DefaultTransform: packing(provider.Packed, cache.TransformStripManagedFields()),
 	}
 	if o.Namespace != metav1.NamespaceAll {
 		settings.DefaultNamespaces = map[string]cache.Config{o.Namespace: {}}

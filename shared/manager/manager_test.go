@@ -19,6 +19,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/fields"
+	toolscache "k8s.io/client-go/tools/cache"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
@@ -268,4 +269,35 @@ func TestBootstrapDataAreNotCached(t *testing.T) {
 func TestUserAgent(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, "k0smotron-bootstrap/"+manager.Version(), manager.UserAgent("k0smotron-bootstrap"))
+}
+
+// TestPacked: readers get what the API server has, again and again; handlers what leads to the owner.
+func TestPacked(t *testing.T) {
+	installed(t, label)
+	secret := testenv.Secret(env.Namespace(t), "packed", map[string]string{"a": "b"})
+	secret.Annotations = map[string]string{"c": "d"}
+	secret.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: "owner", UID: "1"}}
+	env.Create(t, secret)
+	secret.ManagedFields, secret.APIVersion, secret.Kind = nil, "v1", "Secret"
+	packs, options, started := provider(), localOptions(t), make(chan cache.Cache, 1)
+	packs.Packed, options.Namespace = []manager.Packable{&corev1.Secret{}}, secret.Namespace
+	run(t, packs, options, func(_ context.Context, m ctrl.Manager) error { started <- m.GetCache(); return nil })
+	cached := <-started
+	require.True(t, cached.WaitForCacheSync(t.Context()))
+
+	list, read := &corev1.SecretList{}, &corev1.Secret{}
+	require.NoError(t, cached.List(t.Context(), list, client.MatchingLabels(secret.Labels), client.UnsafeDisableDeepCopy))
+	require.Len(t, list.Items, 1)
+	assert.Equal(t, secret.Data, list.Items[0].Data)
+	require.NoError(t, cached.Get(t.Context(), client.ObjectKeyFromObject(secret), read))
+	assert.Equal(t, secret, read)
+
+	informer, err := cached.GetInformer(t.Context(), secret)
+	require.NoError(t, err)
+	events := make(chan any, 1)
+	_, err = informer.AddEventHandler(toolscache.ResourceEventHandlerFuncs{AddFunc: func(object any) { events <- object }})
+	require.NoError(t, err)
+	kept, _ := (<-events).(*corev1.Secret)
+	assert.Equal(t, secret.OwnerReferences, kept.OwnerReferences)
+	assert.Empty(t, kept.Data)
 }

@@ -22,6 +22,8 @@ type Options struct {
 	DiagnosticsAddress string
 	// InsecureDiagnostics serves metrics over HTTP without authentication.
 	InsecureDiagnostics bool
+	// ProfilerAddress is where pprof is served, to anybody; empty means nowhere.
+	ProfilerAddress string
 	// HealthAddress is where /healthz and /readyz are served.
 	HealthAddress string
 	// WebhookPort is where webhooks are served, if the provider has any.
@@ -125,6 +127,8 @@ func (o *Options) addServerFlags(fs *pflag.FlagSet) {
 		"Address of the metrics endpoint: HTTPS with authentication and authorization, unless --insecure-diagnostics.")
 	fs.BoolVar(&o.InsecureDiagnostics, "insecure-diagnostics", o.InsecureDiagnostics,
 		"Serve metrics over HTTP without authentication and authorization.")
+	fs.StringVar(&o.ProfilerAddress, "profiler-address", o.ProfilerAddress,
+		"Address at which pprof is served without authentication, such as localhost:6060. If unspecified, it is off.")
 	fs.StringVar(&o.HealthAddress, "health-addr", o.HealthAddress, "Address of /healthz and /readyz.")
 	fs.IntVar(&o.WebhookPort, "webhook-port", o.WebhookPort, "Port of the webhook server.")
 	fs.StringVar(&o.WebhookCertDir, "webhook-cert-dir", o.WebhookCertDir,

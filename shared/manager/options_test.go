@@ -51,6 +51,7 @@ func TestFlags(t *testing.T) {
 		"kube-api-burst":              "200",
 		"clustercache-client-qps":     "20",
 		"clustercache-client-burst":   "30",
+		"profiler-address":            "",
 		"sync-period":                 "10m0s",
 		"v":                           "2",
 		"logging-format":              "json",

@@ -6,6 +6,8 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"os"
+	"runtime/debug"
 
 	"github.com/spf13/pflag"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
@@ -53,8 +55,15 @@ func (p Program) Main(ctx context.Context, args []string) error {
 	if err != nil {
 		return fmt.Errorf("finding the management cluster: %w", err)
 	}
+	if os.Getenv("GOGC") == "" {
+		debug.SetGCPercent(gcPercent)
+	}
 	return Run(ctx, config, p.Provider, p.Options, p.Setup)
 }
+
+// gcPercent is GOGC unless the environment has one. The heap of a manager is its caches, and it rests most of the time: Go's
+// default would keep as much again for garbage.
+const gcPercent = 50
 
 // IgnoreHelp returns the error of parsing flags, unless help was asked for and given.
 func IgnoreHelp(err error) error {

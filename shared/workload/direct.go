@@ -15,6 +15,7 @@ import (
 	"time"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
@@ -29,6 +30,8 @@ const DefaultTimeout = 10 * time.Second
 type DirectOptions struct {
 	// Scheme knows the kinds that Client reads and writes.
 	Scheme *runtime.Scheme
+	// Mapper knows their resources; without one, each Client asks the API server and keeps the answer.
+	Mapper meta.RESTMapper
 	// Timeout bounds every request; 0 means DefaultTimeout.
 	Timeout time.Duration
 	// UserAgent names the manager to the API server.
@@ -41,6 +44,7 @@ type Direct struct {
 	config    *rest.Config
 	base      *url.URL
 	scheme    *runtime.Scheme
+	mapper    meta.RESTMapper
 	transport *http.Transport
 	http      *http.Client
 }
@@ -74,14 +78,14 @@ func NewDirect(kubeconfig []byte, options DirectOptions) (*Direct, error) {
 		IdleConnTimeout:     90 * time.Second,
 	}
 	return &Direct{
-		config: config, base: base, scheme: options.Scheme, transport: transport,
+		config: config, base: base, scheme: options.Scheme, mapper: options.Mapper, transport: transport,
 		http: &http.Client{Transport: transport, Timeout: options.Timeout},
 	}, nil
 }
 
-// Client returns a client without a cache. Kinds are discovered when they are first used.
+// Client returns a client without a cache.
 func (d *Direct) Client() (client.Client, error) {
-	c, err := client.New(d.config, client.Options{Scheme: d.scheme, HTTPClient: d.http})
+	c, err := client.New(d.config, client.Options{Scheme: d.scheme, Mapper: d.mapper, HTTPClient: d.http})
 	if err != nil {
 		return nil, fmt.Errorf("creating client: %w", err)
 	}

@@ -4,6 +4,7 @@ package program
 
 import (
 	"os"
+	"runtime/debug"
 	"strconv"
 	"testing"
 	"time"
@@ -52,6 +53,7 @@ const enough = 20 * time.Minute
 //     for information. They tell a slow program from a slow machine.
 func (p *Program) Measure(b *testing.B, fleet Fleet, limits Limits) {
 	b.Helper()
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // What is played takes its time from the same cores.
 	before, server, host := p.Metrics(b), p.serverMetrics(b), processorsNow(b)
 	fleet.Create(b)
 	took := p.arrives(b, fleet, limits.Round)

@@ -50,6 +50,7 @@ func New(
 			"--insecure-diagnostics", "--diagnostics-address=" + metrics, "--health-addr=" + health,
 			"--webhook-cert-dir=" + environment.Webhooks.LocalServingCertDir,
 			"--webhook-port=" + strconv.Itoa(environment.Webhooks.LocalServingPort), "--v=0",
+			"--profiler-address=" + os.Getenv("PROFILER"),
 		}, arguments...),
 	}
 }
@@ -88,7 +89,7 @@ func (p *Program) Start(t testing.TB, folder string) {
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
 	command := exec.CommandContext(context.WithoutCancel(t.Context()), binary, p.arguments...)
-	command.Env = append(os.Environ(), "KUBECONFIG="+p.access)
+	command.Env = append(os.Environ(), "KUBECONFIG="+p.access, "GOGC=")
 	command.Stdout, command.Stderr = log, log
 	require.NoError(t, command.Start())
 	p.process = command.Process.Pid

@@ -1,0 +1,108 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package manager
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	"github.com/klauspost/compress/s2"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"k8s.io/client-go/rest"
+	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// Packable is a kind of Kubernetes itself. As compressed protobuf, one with a pod in it takes a fifth of the memory of its Go
+// values, and the garbage collector has nothing to follow.
+type Packable interface {
+	client.Object
+	Marshal() ([]byte, error)
+	Unmarshal(data []byte) error
+	Reset()
+}
+
+// packedType marks the entry of managedFields that holds a packed object. Our caches keep no other.
+const packedType = "Packed"
+
+// packing is a transform that packs objects of some kinds after another one. What selects an object, and what leads from it to
+// its owner, stays readable.
+func packing(kinds []Packable, first toolscache.TransformFunc) toolscache.TransformFunc {
+	return func(in any) (any, error) {
+		if !slices.ContainsFunc(kinds, func(kind Packable) bool { return reflect.TypeOf(kind) == reflect.TypeOf(in) }) {
+			return first(in)
+		}
+		object, _ := in.(Packable)
+		if packOf(object) != "" {
+			return object, nil
+		}
+		if _, err := first(object); err != nil { // Ours change it in place.
+			return nil, err
+		}
+		data, err := object.Marshal()
+		if err != nil {
+			return nil, fmt.Errorf("packing %T %s: %w", object, object.GetName(), err)
+		}
+		kept := meta.AsPartialObjectMetadata(object)
+		object.Reset()
+		object.SetNamespace(kept.Namespace)
+		object.SetName(kept.Name)
+		object.SetResourceVersion(kept.ResourceVersion)
+		object.SetLabels(kept.Labels)
+		object.SetOwnerReferences(kept.OwnerReferences)
+		object.SetManagedFields([]metav1.ManagedFieldsEntry{{FieldsType: packedType, Manager: string(s2.Encode(nil, data))}})
+		return object, nil
+	}
+}
+
+// packOf is empty unless the object is packed.
+func packOf(object Packable) string {
+	if entries := object.GetManagedFields(); len(entries) == 1 && entries[0].FieldsType == packedType {
+		return entries[0].Manager
+	}
+	return ""
+}
+
+func unpack(read runtime.Object) error {
+	object, ok := read.(Packable)
+	if !ok || packOf(object) == "" {
+		return nil
+	}
+	data, err := s2.Decode(nil, []byte(packOf(object)))
+	if err != nil {
+		return fmt.Errorf("unpacking %T %s: %w", object, object.GetName(), err)
+	}
+	kind := object.GetObjectKind().GroupVersionKind()
+	object.Reset()
+	object.GetObjectKind().SetGroupVersionKind(kind)
+	return object.Unmarshal(data)
+}
+
+// unpacking is a cache whose readers get whole objects.
+type unpacking struct{ cache.Cache }
+
+func newUnpacking(config *rest.Config, options cache.Options) (cache.Cache, error) {
+	packed, err := cache.New(config, options)
+	return unpacking{packed}, err
+}
+
+// Get implements client.Reader.
+func (u unpacking) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+	if err := u.Cache.Get(ctx, key, into, opts...); err != nil {
+		return err
+	}
+	return unpack(into)
+}
+
+// List implements client.Reader.
+func (u unpacking) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+	if err := u.Cache.List(ctx, list, options...); err != nil {
+		return err
+	}
+	return meta.EachListItem(list, unpack)
+}
