@@ -12,6 +12,7 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
@@ -91,6 +92,10 @@ func Provider() (manager.Provider, error) {
 			"k0smotroncontrolplanetemplates",
 		),
 		Webhooks: true,
+		Packed: []manager.Packable{
+			&appsv1.Deployment{}, &appsv1.StatefulSet{}, &batchv1.CronJob{}, &corev1.Pod{},
+			&corev1.PersistentVolumeClaim{}, &corev1.Secret{}, &corev1.Service{},
+		},
 		Cache: map[client.Object]cache.ByObject{
 			&corev1.Pod{}:                   {Label: manager.HasLabel(contract.RoleLabel)},
 			&corev1.PersistentVolumeClaim{}: {Label: manager.HasLabel(contract.RoleLabel)},
@@ -112,10 +117,9 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
 	realClock := clock.RealClock{}
-	pool := workload.NewPool(workload.DirectOptions{
+	clusters := controller.NewClusters(workload.DirectOptions{
 		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(providerName),
-	})
-	clusters := controller.NewClusters(pool, providerName)
+	}, providerName)
 	pods, err := corev1client.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
 	if err != nil {
 		return fmt.Errorf("connecting to the management cluster: %w", err)

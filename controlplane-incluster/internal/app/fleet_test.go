@@ -16,6 +16,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
@@ -38,7 +39,8 @@ const (
 	arrival = time.Second
 	// round is longer than the pause between two questions to a hosted cluster.
 	round = 30 * time.Second
-	// turn is how often those who run pods look at their objects.
+	// turn is how often those who run pods look at their objects. Each takes up to half as long again, or all would
+	// act in the moment in which the next Cluster arrives.
 	turn = 2 * time.Second
 )
 
@@ -99,7 +101,7 @@ func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.Objec
 	pods := host.Host{
 		Client: f.outside, Names: objects.Names{Namespace: key.Namespace, Cluster: key.Name}, Address: "127.0.0.1",
 	}
-	testenv.Play(b, turn, pods.Turn)
+	testenv.Play(b, wait.Jitter(turn, 0.5), pods.Turn)
 	return key
 }
 

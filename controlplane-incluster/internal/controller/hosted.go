@@ -12,6 +12,7 @@ import (
 	"sync"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -113,15 +114,16 @@ type asked struct {
 	elected  elected
 	// changed is when the configuration of a cluster that had one was changed.
 	changed time.Time
-	// cluster is a client for the connection direct. It learns the kinds of the API server once.
-	cluster clusterconfig.Access
-	direct  *workload.Direct
 }
 
 // NewClusters returns access to hosted clusters. Objects in them are written as fieldOwner.
-func NewClusters(pool *workload.Pool, fieldOwner string) *Clusters {
+func NewClusters(options workload.DirectOptions, fieldOwner string) *Clusters {
+	kinds := meta.NewDefaultRESTMapper(nil)
+	kinds.Add(configVersion().WithKind("ClusterConfig"), meta.RESTScopeNamespace)
+	kinds.Add(corev1.SchemeGroupVersion.WithKind("Event"), meta.RESTScopeNamespace)
+	options.Mapper = kinds
 	return &Clusters{
-		pool: pool, fieldOwner: fieldOwner, asked: map[client.ObjectKey]*asked{},
+		pool: workload.NewPool(options), fieldOwner: fieldOwner, asked: map[client.ObjectKey]*asked{},
 		pods:      &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
 		questions: workqueue.NewTypedDelayingQueue[client.ObjectKey](),
 	}
@@ -240,6 +242,7 @@ func (c *Clusters) question(ctx context.Context, access Access) (Answer, map[str
 	}
 	ctx, cancel := context.WithTimeout(ctx, questionTime)
 	defer cancel()
+	defer c.pool.Forget(access.ControlPlane) // The next question makes a new connection anyway.
 	evidence := c.pool.Probe(ctx, access.ControlPlane, access.Kubeconfig, "/readyz")
 	if !evidence.OK() {
 		return Answer{Evidence: evidence}, nil
@@ -295,7 +298,7 @@ func (c *Clusters) config(ctx context.Context, access Access) string {
 	live := &metav1.PartialObjectMetadata{}
 	live.SetGroupVersionKind(configVersion().WithKind("ClusterConfig"))
 	err = cluster.Client.Get(ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0s"}, live)
-	if err != nil && !apierrors.IsNotFound(err) && !meta.IsNoMatchError(err) {
+	if err != nil && !apierrors.IsNotFound(err) {
 		return ""
 	}
 	// A field that somebody else changes is not ours any more, and the time is that of our last change.
@@ -324,18 +327,8 @@ func (c *Clusters) cluster(access Access) (clusterconfig.Access, error) {
 	if err != nil {
 		return clusterconfig.Access{}, fmt.Errorf("connecting to the hosted cluster: %w", err)
 	}
-	c.mutex.Lock()
-	defer c.mutex.Unlock()
-	known, found := c.asked[access.ControlPlane]
-	if found && known.direct == direct {
-		return known.cluster, nil
-	}
 	reader, err := direct.Client()
-	cluster := clusterconfig.Access{Client: reader, FieldOwner: c.fieldOwner}
-	if found && err == nil {
-		known.direct, known.cluster = direct, cluster
-	}
-	return cluster, err
+	return clusterconfig.Access{Client: reader, FieldOwner: c.fieldOwner}, err
 }
 
 // configVersion is where k0s serves its cluster-wide configuration.

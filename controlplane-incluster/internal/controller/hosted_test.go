@@ -28,7 +28,7 @@ func startClusters(t *testing.T) (*controller.Clusters, workqueue.TypedRateLimit
 	t.Helper()
 	queue := workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedControllerRateLimiter[reconcile.Request]())
 	t.Cleanup(queue.ShutDown)
-	clusters := controller.NewClusters(workload.NewPool(workload.DirectOptions{}), fieldOwner)
+	clusters := controller.NewClusters(workload.DirectOptions{}, fieldOwner)
 	require.NoError(t, clusters.Start(t.Context(), queue))
 	return clusters, queue
 }

@@ -301,8 +301,9 @@ func TestQuickStartIsToldTwice(t *testing.T) {
 	w := newWorld(t)
 	w.reconciler.StartTime = time.Minute
 	w.clock.SetTime(w.controlPlane.CreationTimestamp.Time)
-	w.reconcile()
+	assert.Greater(t, w.makeChildren(), 1, "others have their turn in between")
 	w.giveAddress()
+	w.makeChildren()
 	assert.NotZero(t, w.reconcile(), "it is looked at when that time is over")
 	w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)
 	w.step(time.Minute)
@@ -315,4 +316,14 @@ func TestQuickStartIsToldTwice(t *testing.T) {
 	w.hosted.up()
 	w.reconcile()
 	w.is(controlplanev1.InitializedCondition, metav1.ConditionTrue)
+}
+
+// makeChildren runs passes of a young control plane until one has made the rest, and counts them.
+func (w *world) makeChildren() int {
+	w.t.Helper()
+	passes := 1
+	for ; w.reconcile().RequeueAfter < time.Second; passes++ {
+		require.Less(w.t, passes, 20)
+	}
+	return passes
 }

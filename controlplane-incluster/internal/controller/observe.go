@@ -42,6 +42,9 @@ type state struct {
 	// workers names the Machines that still need the API server of a control plane that is being deleted.
 	workers workers
 
+	// young is what is left of the Reconciler's StartTime; 0 when that is over, or the cluster is initialised.
+	young time.Duration
+
 	// hibernates tells that no pod shall run.
 	hibernates bool
 
@@ -252,6 +255,10 @@ func (r *Reconciler) readEtcd(ctx context.Context, s *state) error {
 	}
 	if s.identity, err = objects.RecordedIdentity(s.mark(), s.controlPlane, copied); err != nil {
 		return err
+	}
+	if age := s.now.Sub(s.controlPlane.CreationTimestamp.Time); age.Abs() < r.StartTime && s.identity.IsZero() {
+		s.young = r.StartTime - age // Our clock may be behind that of the API server.
+		s.lookAfter(s.young)
 	}
 	switch s.controlPlane.Spec.Storage.Type {
 	case controlplanev1.StorageTypeKine:

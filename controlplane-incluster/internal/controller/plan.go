@@ -117,6 +117,10 @@ func decide(s *state, issuer pki.Issuer, provider objects.Provider) *plan {
 	return p
 }
 
+// youngWrites is how many children a pass makes for a new control plane. Between its passes others have their turn: many new ones
+// at once do not keep those waiting that serve.
+const youngWrites = 2
+
 // apply writes what the plan asks for. After a failure the rest of that part waits for the next pass; other parts do not.
 func (r *Reconciler) apply(ctx context.Context, s *state, p *plan) error {
 	switch {
@@ -128,13 +132,17 @@ func (r *Reconciler) apply(ctx context.Context, s *state, p *plan) error {
 	if err := r.hold(ctx, s); err != nil {
 		return err
 	}
+	writer := r.Applier
+	if s.young > 0 {
+		writer = writer.Limited(youngWrites)
+	}
 	for _, step := range p.steps {
 		if p.failed[step.part] != nil {
 			continue
 		}
-		err := step.write(ctx, r.Applier, s.controlPlane)
-		if errors.Is(err, apply.ErrExists) {
-			return err // What this pass is built on is not what exists.
+		err := step.write(ctx, writer, s.controlPlane)
+		if errors.Is(err, apply.ErrExists) || errors.Is(err, apply.ErrLimit) {
+			return err // What the rest of the plan is built on is not what exists.
 		}
 		if err != nil {
 			p.failed[step.part] = err

@@ -22,6 +22,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"time"
 
@@ -63,7 +64,8 @@ type Reconciler struct {
 	// WatchFilter limits the controller to objects with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
 	// StartTime is how long the status of a new control plane tells its first and its last step, and none between: each would
-	// be true for a second, and have Cluster API write the Cluster and its Machines again.
+	// be true for a second, and have Cluster API write the Cluster and its Machines again. For that long its children are
+	// made a few in each pass.
 	StartTime time.Duration
 
 	turns turns
@@ -87,7 +89,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	if r.WatchFilter != "" && !capilabels.HasWatchLabel(controlPlane, r.WatchFilter) {
 		return ctrl.Result{}, nil // An event of a child has led here.
 	}
-	return pass.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
+	result, err := pass.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
 		seen, err := r.observe(ctx, controlPlane)
 		if err != nil {
 			reportUnread(controlPlane, err)
@@ -95,14 +97,15 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		}
 		wanted := decide(seen, r.Issuer, r.Provider)
 		err = r.apply(ctx, seen, wanted)
-		if left := r.StartTime - seen.now.Sub(controlPlane.CreationTimestamp.Time); err == nil && left > 0 &&
-			left <= r.StartTime && isStarting(seen, wanted) {
-			seen.lookAfter(left)
-		} else {
+		if !isStarting(seen, wanted, err) {
 			report(seen, wanted)
 		}
 		seen.lookAfter(wanted.again)
 		seen.lookAfter(seen.workers.again)
 		return seen.again, err
 	})
+	if errors.Is(err, apply.ErrLimit) {
+		return ctrl.Result{RequeueAfter: time.Millisecond}, nil
+	}
+	return result, err
 }

@@ -46,11 +46,6 @@ func (r *Reconciler) readSeats(ctx context.Context, s *state) error {
 	if err := r.Client.List(ctx, sets, here, ours); err != nil {
 		return fmt.Errorf("listing StatefulSets: %w", err)
 	}
-	if len(sets.Items) == 0 { // The cache may lack what was just made, and a second one would begin a cluster, too.
-		if err := r.Live.List(ctx, sets, here, ours); err != nil {
-			return fmt.Errorf("listing StatefulSets: %w", err)
-		}
-	}
 	if err := r.Client.List(ctx, claims, here, ours); err != nil {
 		return fmt.Errorf("listing PersistentVolumeClaims: %w", err)
 	}
@@ -59,6 +54,11 @@ func (r *Reconciler) readSeats(ctx context.Context, s *state) error {
 		return err
 	}
 	s.gatherSeats(sets.Items, claims.Items)
+	if len(sets.Items) == 0 {
+		if err := r.readLiveSets(ctx, s); err != nil {
+			return err
+		}
+	}
 	for _, seat := range s.seats {
 		if seat.claim != nil || seat.set == nil {
 			continue
@@ -70,6 +70,24 @@ func (r *Reconciler) readSeats(ctx context.Context, s *state) error {
 		}
 	}
 	slices.SortFunc(s.seats, func(a, b *seat) int { return a.number - b.number })
+	return nil
+}
+
+// readLiveSets finds what was just made, and the cache lacks: a second member would begin a cluster, too. An API server takes a
+// tenth of a second for a list that is up to date, so the one is asked for by name that a young control plane can have.
+func (r *Reconciler) readLiveSets(ctx context.Context, s *state) error {
+	if s.young > 0 && len(s.seats) == 0 {
+		first, err := found(ctx, s, s.names().EtcdSeat(0), &appsv1.StatefulSet{}, r.Live)
+		if first == nil {
+			return err
+		}
+	}
+	sets := &appsv1.StatefulSetList{}
+	if err := r.Live.List(ctx, sets, client.InNamespace(s.controlPlane.Namespace),
+		client.MatchingLabels(s.names().Selector(objects.RoleEtcd))); err != nil {
+		return fmt.Errorf("listing StatefulSets: %w", err)
+	}
+	s.gatherSeats(sets.Items, nil)
 	return nil
 }
 
@@ -283,7 +301,7 @@ func (s *state) membersToRun() []*seat {
 		return one.set == nil && s.member(one) == nil && !one.isFor(s.restore) &&
 			(len(s.answer.Etcd.Members) > 0 || !s.mayStartOn(one))
 	})
-	if len(run) == 0 {
+	if len(run) == 0 && (s.young == 0 || s.freeSeat() == 0) { // See readLiveSets.
 		return []*seat{s.seat(s.names().EtcdSeat(s.freeSeat()))}
 	}
 	return run

@@ -412,3 +412,29 @@ func TestMembersThatCannotBeChanged(t *testing.T) {
 	assert.Contains(t, told.Message, "another one is added; no route to etcd")
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
+
+// TestOnlyOneMemberBegins: the volume of an older cluster goes away while the cache lacks the member that was made beside it.
+func TestOnlyOneMemberBegins(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t)
+	w.reconciler.StartTime = time.Minute
+	w.clock.SetTime(w.controlPlane.CreationTimestamp.Time)
+	w.reconciler.Client = interceptor.NewClient(env.Client, interceptor.Funcs{
+		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+			if _, lags := list.(*appsv1.StatefulSetList); lags {
+				return nil
+			}
+			return c.List(ctx, list, options...)
+		},
+	})
+	old := newClaim(w.names(), w.names().EtcdClaim(0))
+	old.Annotations = map[string]string{contract.EtcdStartAnnotation: contract.EtcdGivenUp}
+	env.Create(t, old)
+	w.makeChildren()
+	env.Change(t, old, func() { old.Finalizers = nil })
+	require.NoError(t, env.Client.Delete(t.Context(), old))
+	w.makeChildren()
+	w.step(time.Minute)
+	w.reconcile()
+	assert.Len(t, w.etcdSets(), 1)
+}

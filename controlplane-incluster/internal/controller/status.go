@@ -4,6 +4,7 @@ package controller
 
 import (
 	"cmp"
+	"errors"
 	"fmt"
 	"net"
 	"slices"
@@ -20,6 +21,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -89,10 +91,13 @@ func report(s *state, p *plan) {
 }
 
 // isStarting tells that the status has said that this spec is on its way up, and that it still is.
-func isStarting(s *state, p *plan) bool {
+func isStarting(s *state, p *plan, err error) bool {
+	if err != nil {
+		return errors.Is(err, apply.ErrLimit)
+	}
 	status := s.controlPlane.Status
 	_, awaited := p.blocked[controlplanev1.InitializedCondition]
-	return awaited && status.Replicas != nil && status.ObservedGeneration == s.controlPlane.Generation
+	return s.young > 0 && awaited && status.Replicas != nil && status.ObservedGeneration == s.controlPlane.Generation
 }
 
 func verdictOf(judge judge, s *state, p *plan) verdict {
@@ -218,7 +223,7 @@ func etcdHealthy(s *state, p *plan) verdict {
 			"the database is full, and etcd takes nothing but deletions: "+wayToRoom(s)+
 				"; it takes writes again some seconds later",
 		)
-	case s.deletedClaim() != "":
+	case s.deletedClaim() != "" && s.young == 0:
 		return no(
 			controlplanev1.NotHealthyReason,
 			"PersistentVolumeClaim "+s.deletedClaim()+" is being deleted: its data are kept, but etcd cannot start again; see "+

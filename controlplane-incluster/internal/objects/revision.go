@@ -85,11 +85,11 @@ func (r *Revision) Secret(names Names) (*corev1.Secret, error) {
 
 // contentHash names a revision.
 func contentHash(data map[string][]byte) string {
-	var content []byte
+	parts := make([][]byte, 0, 2*len(data))
 	for _, key := range slices.Sorted(maps.Keys(data)) {
-		content = fmt.Appendf(content, "%s %d %s", key, len(data[key]), data[key])
+		parts = append(parts, fmt.Appendf(nil, "%s %d ", key, len(data[key])), data[key])
 	}
-	return shortHash(content)
+	return shortHash(slices.Concat(parts...))
 }
 
 // Pair is a pair that the revision runs with; zero when it has none.
@@ -131,6 +131,9 @@ func (r *Revision) Config() (map[string]any, error) { return k0sconfig.Parse(r.F
 
 // LeafLife is how long the certificates live that k0s issues itself: a year, unless its configuration says otherwise.
 func (r *Revision) LeafLife() time.Duration {
+	if !bytes.Contains(r.Files[fileConfig], []byte("certificatesExpireAfter")) {
+		return pki.LeafLife // Every pass asks several times.
+	}
 	config, err := r.Config()
 	if err != nil {
 		return pki.LeafLife // k0s does not run with it.
