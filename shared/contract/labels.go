@@ -25,6 +25,10 @@ const (
 	// KeysAnnotation is on a control plane on machines: the fingerprints of the keys of its CAs and ServiceAccounts, as
 	// "<purpose>=<fingerprint>" with spaces between them.
 	KeysAnnotation = "k0smotron.io/keys"
+	// EndpointAnnotation is on a control plane on machines once its cluster is up: the host and port that its machines use.
+	EndpointAnnotation = "k0smotron.io/endpoint"
+	// DatabaseAnnotation is on a control plane on machines that run no etcd: a fingerprint of where its data are.
+	DatabaseAnnotation = "k0smotron.io/database"
 	// NewStartAnnotation is put on a hosted control plane by a person who wants a new, empty cluster in the place of one
 	// whose data are lost. Its value names that storage, so it cannot be meant for another.
 	NewStartAnnotation = "k0smotron.io/new-start"

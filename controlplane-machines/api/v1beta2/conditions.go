@@ -92,6 +92,8 @@ const (
 	EndpointKnownReason = "EndpointKnown"
 	// OtherClusterReason: at the endpoint another cluster answers.
 	OtherClusterReason = "OtherCluster"
+	// EndpointChangedReason: the Cluster names another endpoint than the one that its machines use.
+	EndpointChangedReason = "EndpointChanged"
 	// NotReachableReason: the cluster works, and the endpoint takes no new connections.
 	NotReachableReason = "NotReachable"
 	// ExpiringReason: a certificate expires soon.

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/clock"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -25,8 +26,9 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/program"
 )
 
-// turn is how often everybody outside does what is to be done: k0s renews its leases at least that often.
-const turn = 5 * time.Second
+// turn is how often everybody outside does what is to be done. Each takes up to a quarter longer, or many would act in
+// the same moment for ever: k0s renews its leases every 5 s.
+const turn = 4 * time.Second
 
 // fleet is the world around the manager.
 type fleet struct {
@@ -74,7 +76,7 @@ func (f *fleet) Create(b *testing.B) {
 		}).Serve(b)
 		createCluster(b, key.Namespace, s.Endpoint(), fleetReplicas)
 		f.sites = append(f.sites, s)
-		testenv.Play(b, turn, s.turn)
+		testenv.Play(b, wait.Jitter(turn, 0.25), s.turn)
 		time.Sleep(arrival)
 	}
 }

@@ -12,6 +12,7 @@ import (
 	"fmt"
 	"time"
 
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -53,9 +54,22 @@ func New(cached workload.Clusters, pool *workload.Pool) *Clusters {
 	return &Clusters{cached: cached, pool: pool}
 }
 
-// Ready asks the API server, through the endpoint of the Cluster, whether it is ready.
-func (c *Clusters) Ready(ctx context.Context, access Access) workload.Evidence {
-	return c.pool.Probe(ctx, access.Cluster, access.Kubeconfig, "/readyz")
+// Answer is what a new connection gets.
+type Answer struct {
+	workload.Evidence
+
+	// Cluster is the UID of the namespace kube-system where it has led; empty when that is not known.
+	Cluster types.UID
+}
+
+// Ready asks the API server, through the endpoint of the Cluster, whether it is ready, and of which cluster it is.
+func (c *Clusters) Ready(ctx context.Context, access Access) Answer {
+	answer := Answer{Evidence: c.pool.Probe(ctx, access.Cluster, access.Kubeconfig, "/readyz")}
+	if direct, err := c.pool.Get(access.Cluster, access.Kubeconfig); err == nil && answer.OK() {
+		uid, _ := direct.StorageID(ctx)
+		answer.Cluster = types.UID(uid)
+	}
+	return answer
 }
 
 // Reach lets look use a way into a cluster, and another one if it fails, each for Timeout. Behind a load balancer, a

@@ -30,25 +30,34 @@ const failureDelay = 15 * time.Second
 
 // keepAccess keeps the CAs, the admin kubeconfig and the Secret that tells machines how to join, and makes the Cluster an owner
 // of the template of the machines, as Cluster API's own providers do: so it is moved and deleted with the Cluster; with several
-// that share it, with the last of them. A cluster that is up goes on when this fails.
-func (r *Reconciler) keepAccess(ctx context.Context, o *observation) error {
+// that share it, with the last of them. A cluster that is up goes on when this fails. It tells whether keys or the kubeconfig are
+// new: before a Machine is made, the next pass looks with them whether a cluster answers.
+func (r *Reconciler) keepAccess(ctx context.Context, o *observation) (bool, error) {
 	if o.deleting() || o.inOrder {
-		return nil
+		return false, nil
 	}
+	keys, blind := o.ControlPlane.Annotations[contract.KeysAnnotation], len(o.access.Kubeconfig) == 0
 	err := r.certificatesKept(ctx, o)
+	o.State.Certificates = o.Pairs != nil
+	if keys != o.ControlPlane.Annotations[contract.KeysAnnotation] {
+		return true, err
+	}
 	if err == nil && o.Pairs != nil {
 		err = r.secretsKept(ctx, o)
 	}
 	if err == nil && o.template != nil {
 		err = r.Applier.AddOwner(ctx, o.Cluster, o.template)
 	}
-	o.State.Certificates = o.Pairs != nil
+	news := blind && len(o.access.Kubeconfig) > 0
+	if news {
+		o.lookAfter(cacheDelay)
+	}
 	if err == nil || apierrors.IsConflict(err) || ctx.Err() != nil || !o.everInitialized() {
-		return err
+		return news, err
 	}
 	o.failed(ctx, err)
 	o.lookAfter(failureDelay)
-	return nil
+	return news, nil
 }
 
 // certificatesKept makes the pairs of a new cluster, and checks what is there. A pair that is missing from a cluster that was

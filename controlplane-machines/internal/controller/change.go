@@ -13,6 +13,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
@@ -68,7 +69,7 @@ func (o *observation) hasHealthy() bool {
 	})
 }
 
-// live is the same pass with the Machines as they are now.
+// live is the same pass with the Machines as they are now, and, before one is made to leave, the members: another may be leaving.
 func (r *Reconciler) live(ctx context.Context, o *observation) (*observation, error) {
 	machines, _, err := machinesOf(ctx, r.Live, o)
 	if err != nil {
@@ -76,6 +77,14 @@ func (r *Reconciler) live(ctx context.Context, o *observation) (*observation, er
 	}
 	live := *o
 	live.machines = machines
+	if o.Action.Kind == decide.RequestLeave || o.Action.Kind == decide.Evict {
+		ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
+		defer cancel()
+		live.k0s = new(*o.k0s)
+		if live.k0s.Members, err = k0snode.Members(ctx, o.connection.Live); err != nil {
+			return nil, err
+		}
+	}
 	live.picture(r.JoinTimeout)
 	return &live, nil
 }

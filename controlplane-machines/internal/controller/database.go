@@ -14,13 +14,15 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-// readDatabase makes sure, before the first machine knows it, that a storage outside of the controllers is no other cluster's,
-// as after a manifest was copied.
+// readDatabase makes sure that a storage outside of the controllers is the one that the cluster has its data in. A controller with
+// another one would serve an empty cluster behind the same endpoint.
 func (r *Reconciler) readDatabase(ctx context.Context, o *observation) error {
-	if o.managesEtcd() || o.everInitialized() || len(o.machines) > 0 || !o.isConfigured() {
+	if o.managesEtcd() || !o.isConfigured() {
 		return nil
 	}
 	own, err := r.databaseOf(ctx, o.ControlPlane)
@@ -33,6 +35,28 @@ func (r *Reconciler) readDatabase(ctx context.Context, o *observation) error {
 			", which spec.k0sConfigSpec.kineDataSourceSecret names")
 		return nil
 	}
+	fingerprint, err := k0sconfig.Hash("1", own)
+	if err != nil {
+		return err
+	}
+	recorded := state.Recorded(o.ControlPlane, o.Cluster, contract.DatabaseAnnotation)
+	known := state.KnownCluster(o.ControlPlane, o.Cluster) != ""
+	switch {
+	case recorded == "" || !known && len(o.machines) == 0:
+		o.database = fingerprint
+	case recorded != fingerprint && known:
+		o.waitForDatabase("the data source of kine, or the endpoints or the prefix of etcd, are not those that the cluster " +
+			"has its data in: set them back. If the same data are at a new address, see the page what-to-do")
+	}
+	if o.everInitialized() || len(o.machines) > 0 {
+		return nil
+	}
+	return r.readOtherUsers(ctx, o, own)
+}
+
+// readOtherUsers makes sure, before the first machine knows it, that the storage is no other cluster's, as after a manifest was
+// copied.
+func (r *Reconciler) readOtherUsers(ctx context.Context, o *observation, own string) error {
 	all := &controlplanev1.K0sControlPlaneList{}
 	if err := r.Client.List(ctx, all, client.UnsafeDisableDeepCopy); err != nil {
 		return fmt.Errorf("listing K0sControlPlanes: %w", err)

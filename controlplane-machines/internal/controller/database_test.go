@@ -13,6 +13,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // TestDatabaseOfAnother: two clusters in one database destroy each other, so a copied manifest makes no machine.
@@ -65,4 +66,38 @@ func TestDatabaseOfAnother(t *testing.T) {
 			copied.until("a Machine", func() bool { return len(copied.names()) == 1 })
 		})
 	}
+}
+
+// TestDatabaseStays: a controller with another database would serve an empty cluster behind the same endpoint.
+func TestDatabaseStays(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, func(c *controlplanev1.K0sControlPlane) {
+		c.Spec.K0sConfigSpec.K0s.Raw = []byte(`{"spec":{"storage":{"type":"kine"}}}`)
+		c.Spec.K0sConfigSpec.KineDataSourceSecret = bootstrapv1.KeyReference{Name: "source", Key: "url"}
+	})
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "source"}}
+	env.Create(t, secret)
+	source := func(url string) {
+		env.Change(t, secret, func() { secret.Data = map[string][]byte{"url": []byte("postgres://" + url)} })
+	}
+	source("tiger:first@10.0.0.9/stays")
+	w.settled()
+
+	source("tiger:first@10.0.0.10/stays")
+	w.change(replicas(2))
+	for range 5 {
+		w.step()
+	}
+	assert.Len(t, w.names(), 1)
+	assert.Contains(t, w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message, "set them back")
+	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+
+	source("tiger:second@10.0.0.9/stays")
+	assert.Len(t, w.settled().names(), 2, "another password is no other database")
+
+	source("tiger:second@10.0.0.10/stays")
+	w.change(func(c *controlplanev1.K0sControlPlane) { delete(c.Annotations, contract.DatabaseAnnotation) })
+	w.change(replicas(3))
+	assert.Len(t, w.settled().names(), 3, "a person has said that the data have moved")
+	assert.Contains(t, w.controlPlane.Annotations, contract.DatabaseAnnotation)
 }

@@ -123,11 +123,11 @@ func (drawing) Read(bytes []byte) (int, error) {
 // playedFor is the way into the workload cluster of a run.
 type playedFor struct{ *double.Double }
 
-func (p playedFor) Ready(context.Context, contact.Access) workload.Evidence {
+func (p playedFor) Ready(context.Context, contact.Access) contact.Answer {
 	if !p.Answers() {
-		return workload.Evidence{Message: "the API server cannot be reached: connection refused"}
+		return contact.Answer{Evidence: workload.Evidence{Message: "the API server cannot be reached"}}
 	}
-	return workload.Evidence{StatusCode: http.StatusOK}
+	return contact.Answer{Evidence: workload.Evidence{StatusCode: http.StatusOK}}
 }
 
 func (p playedFor) Reach(ctx context.Context, access contact.Access, look contact.Look) error {

@@ -7,7 +7,9 @@ import (
 	"context"
 	"fmt"
 	"maps"
+	"net"
 	"slices"
+	"strconv"
 	"strings"
 	"time"
 
@@ -63,12 +65,31 @@ func (o *observation) readEndpoint() {
 	waits := func(message string) {
 		o.Endpoint = report.Problem{Reason: controlplanev1.WaitingReason, Message: message}
 	}
+	o.keepEndpoint()
 	switch {
 	case !contract.InfrastructureProvisioned(o.Cluster) && !o.everInitialized(): // Later it may be mended, and moved.
 		waits("waiting for the infrastructure of Cluster " + o.Cluster.Name + " to be provisioned")
 	case !o.Cluster.Spec.ControlPlaneEndpoint.IsValid():
 		waits("waiting for spec.controlPlaneEndpoint of Cluster " + o.Cluster.Name +
 			": the infrastructure provider sets it, or you do")
+	}
+}
+
+// keepEndpoint lets the pass go by the endpoint that the machines use, whatever the Cluster names now: controllers that were made
+// for another one would lack the old name in their certificates.
+func (o *observation) keepEndpoint() {
+	recorded := state.Recorded(o.ControlPlane, o.Cluster, contract.EndpointAnnotation)
+	named := o.Cluster.Spec.ControlPlaneEndpoint
+	host, port, _ := net.SplitHostPort(recorded)
+	number, err := strconv.ParseUint(port, 10, 16)
+	if err != nil || recorded == named.String() || !named.IsValid() {
+		return
+	}
+	o.Cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: host, Port: int32(number)}
+	o.OtherEndpoint = report.Problem{
+		Reason: controlplanev1.EndpointChangedReason,
+		Message: "the machines use " + recorded + ", but spec.controlPlaneEndpoint of Cluster " + o.Cluster.Name + " is " +
+			named.String() + ": set it back. No Machine is made or replaced until then",
 	}
 }
 

@@ -3,6 +3,7 @@
 package controller_test
 
 import (
+	"context"
 	"slices"
 	"testing"
 	"time"
@@ -12,9 +13,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -368,4 +372,52 @@ func TestSomebodyElsesConfig(t *testing.T) {
 	require.NoError(t, env.Client.Delete(t.Context(), foreign))
 	w.settled()
 	assert.Equal(t, []string{name}, w.names())
+}
+
+// unawareOfLeaving is a cache that does not show that a member was asked to leave.
+type unawareOfLeaving struct {
+	playedWorkloads
+	client.Reader
+}
+
+func (u unawareOfLeaving) Reach(ctx context.Context, access contact.Access, look contact.Look) error {
+	return u.playedWorkloads.Reach(ctx, access, func(ctx context.Context, connection contact.Connection) error {
+		connection.Objects = u
+		return look(ctx, connection)
+	})
+}
+
+func (u unawareOfLeaving) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+	err := u.Reader.List(ctx, list, options...)
+	if objects, ok := list.(*unstructured.UnstructuredList); ok {
+		for _, object := range objects.Items {
+			unstructured.RemoveNestedField(object.Object, "spec", "leave")
+		}
+	}
+	return err
+}
+
+// TestOneLeavesAtATime: also when the cache lacks that another one is leaving.
+func TestOneLeavesAtATime(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, replicas(3)).settled()
+	w.reconciler.Workloads = unawareOfLeaving{playedWorkloads{w}, w.workload}
+	member := func(name string) *unstructured.Unstructured {
+		object := k0snode.EtcdMemberObject(name)
+		require.NoError(t, w.workload.Get(t.Context(), client.ObjectKey{Name: name}, object))
+		return object
+	}
+	second := w.names()[0]
+	w.remove(second)
+	for range 3 {
+		w.between() // It is drained.
+	}
+	first := member(w.names()[1])
+	first.Object["spec"] = map[string]any{"leave": true}
+	require.NoError(t, w.workload.Update(t.Context(), first))
+	for range 3 {
+		w.reconcile()
+	}
+	asked, _, _ := unstructured.NestedBool(member(second).Object, "spec", "leave")
+	assert.False(t, asked)
 }

@@ -54,6 +54,8 @@ type observation struct {
 	configuration desired.Configuration
 	// fingerprint is that of its part that is applied to the running cluster, and of which cluster that is.
 	fingerprint string
+	// database is a fingerprint of the storage outside of the controllers, if that is to be recorded.
+	database string
 	// refusals are what API servers have said to wishes for the Machines that exist.
 	refusals []string
 	// versions are those of what upkeep goes by; inOrder tells that it has just been done with the same.
@@ -65,6 +67,8 @@ type observation struct {
 	connection contact.Connection
 	// k0s is what k0s has written; nil when the workload cluster did not answer.
 	k0s *k0snode.Objects
+	// asked is the kubeconfig that it was asked with.
+	asked []byte
 	// before is what the last look has left.
 	before state.Memory
 }

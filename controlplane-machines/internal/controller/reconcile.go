@@ -36,13 +36,12 @@ import (
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/pass"
 	"github.com/k0smotron/k0smotron/shared/pki"
-	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
 // Workloads reaches the workload clusters of control planes.
 type Workloads interface {
-	// Ready asks the API server, through the endpoint of the Cluster, whether it is ready.
-	Ready(ctx context.Context, access contact.Access) workload.Evidence
+	// Ready asks the API server, through the endpoint of the Cluster, whether it is ready, and of which cluster it is.
+	Ready(ctx context.Context, access contact.Access) contact.Answer
 	// Reach lets look use a way into the cluster, and another one if it fails.
 	Reach(ctx context.Context, access contact.Access, look contact.Look) error
 	// Forget closes the connections to a cluster that is gone.
@@ -129,19 +128,8 @@ func (r *Reconciler) serve(ctx context.Context, o *observation) error {
 	case !o.deleting() && !o.Endpoint.IsZero():
 		return nil
 	}
-	blind := len(o.access.Kubeconfig) == 0 && o.ControlPlane.Annotations[contract.NextMachineAnnotation] != ""
-	if err := r.keepAccess(ctx, o); err != nil {
-		return err
-	}
-	if blind && len(o.access.Kubeconfig) > 0 { // Before a Machine is made, we look whether a cluster answers.
-		o.lookAfter(cacheDelay)
-		return nil
-	}
-	if err := r.knowCluster(ctx, o); err != nil {
-		return err
-	}
 	for _, record := range []func(context.Context, *observation) (bool, error){
-		r.syncMachines, r.clearName, r.initialise, r.change,
+		r.keepAccess, r.knowCluster, r.syncMachines, r.clearName, r.initialise, r.change,
 	} {
 		if news, err := record(ctx, o); news || err != nil {
 			return err

@@ -5,6 +5,7 @@ package controller_test
 import (
 	"context"
 	"crypto/rand"
+	"fmt"
 	"net/http"
 	"os"
 	"testing"
@@ -30,6 +31,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -164,11 +166,11 @@ func (noEvents) WatchWorkload(context.Context, client.ObjectKey, *unstructured.U
 // playedWorkloads is the way into the workload cluster that is played.
 type playedWorkloads struct{ *world }
 
-func (p playedWorkloads) Ready(context.Context, contact.Access) workload.Evidence {
+func (p playedWorkloads) Ready(context.Context, contact.Access) contact.Answer {
 	if !p.double.Answers() {
-		return workload.Evidence{Message: "the API server cannot be reached: connection refused"}
+		return contact.Answer{Evidence: workload.Evidence{Message: "the API server cannot be reached"}}
 	}
-	return workload.Evidence{StatusCode: http.StatusOK}
+	return contact.Answer{Evidence: workload.Evidence{StatusCode: http.StatusOK}}
 }
 
 func (p playedWorkloads) Reach(ctx context.Context, access contact.Access, look contact.Look) error {
@@ -208,10 +210,16 @@ func (w *world) reconcile() ctrl.Result {
 	return result
 }
 
-// tryReconcile also runs the pass that the finalizer starts once it is set.
+// tryReconcile also runs the passes that the finalizer, the keys and the kubeconfig start once they are there.
 func (w *world) tryReconcile() (ctrl.Result, error) {
 	w.t.Helper()
-	finalizers := len(w.controlPlane.Finalizers)
+	prepared := func() string {
+		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
+			Namespace: w.namespace, Name: contract.KubeconfigName(w.cluster.Name),
+		}}
+		return fmt.Sprint(w.controlPlane.Finalizers, w.controlPlane.Annotations[contract.KeysAnnotation], w.gone(secret))
+	}
+	before := prepared()
 	key := client.ObjectKeyFromObject(w.controlPlane)
 	result, err := w.reconciler.Reconcile(w.t.Context(), ctrl.Request{NamespacedName: key})
 	read := &controlplanev1.K0sControlPlane{}
@@ -219,7 +227,7 @@ func (w *world) tryReconcile() (ctrl.Result, error) {
 		require.NoError(w.t, getErr)
 		w.controlPlane = read
 	}
-	if err == nil && len(w.controlPlane.Finalizers) > finalizers {
+	if err == nil && prepared() != before {
 		return w.tryReconcile()
 	}
 	return result, err

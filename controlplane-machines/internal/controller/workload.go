@@ -3,9 +3,11 @@
 package controller
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
+	"maps"
 	"net"
 	"slices"
 	"strconv"
@@ -41,6 +43,8 @@ const (
 	probeEvery, probeAgain = time.Minute, 10 * time.Second
 	// probeDoubts is how many must fail in a row: a load balancer takes a while to notice a controller that has gone.
 	probeDoubts = 3
+	// probeProofs is how many in a row must not lead to another cluster after one has: a load balancer takes turns.
+	probeProofs = 10
 )
 
 // look looks at what k0s writes in its own cluster and compares it with the look before. A cluster that does not answer is no
@@ -54,7 +58,7 @@ func (r *Reconciler) look(ctx context.Context, o *observation) {
 		if err != nil {
 			ctrl.LoggerFrom(ctx).V(2).Info("The workload cluster does not answer", "error", err.Error())
 		}
-		o.k0s = objects
+		o.k0s, o.asked = objects, o.access.Kubeconfig
 	}
 	memory.seen = o.picture(r.JoinTimeout)
 	if looks {
@@ -62,8 +66,12 @@ func (r *Reconciler) look(ctx context.Context, o *observation) {
 	}
 	o.Opinion = o.recall(memory)
 	memory.watched = memory.watched || r.watch(ctx, o)
-	memory.probe = r.probeEndpoint(ctx, o, memory.probe)
+	memory.probe = r.probeEndpoint(ctx, o, memory.probe, &memory.stray)
 	o.Unreachable = memory.probe.cause
+	if looks && memory.stray.left > 0 {
+		o.answersInstead(memory.stray.cluster)
+		o.lookAfter(probeAgain)
+	}
 	switch {
 	case !desired.RunsKonnectivity(o.ControlPlane.Spec.K0sConfigSpec):
 		o.Agents = report.Agents{Known: true, Off: true}
@@ -85,9 +93,22 @@ type probe struct {
 	cause string
 }
 
+// stray is another cluster to which a new connection has led, and how many more must not until it counts as gone.
+type stray struct {
+	cluster types.UID
+	left    int
+}
+
+func (s *stray) note(answered, known types.UID) {
+	s.left = max(0, s.left-1)
+	if answered != "" && known != "" && answered != known {
+		*s = stray{cluster: answered, left: probeProofs}
+	}
+}
+
 // probeEndpoint connects as a client does that comes now. The connections that we look through outlive the name and the rule of
 // a firewall that they were made by.
-func (r *Reconciler) probeEndpoint(ctx context.Context, o *observation, before probe) probe {
+func (r *Reconciler) probeEndpoint(ctx context.Context, o *observation, before probe, other *stray) probe {
 	silent := o.k0s == nil
 	if before.silent && !silent {
 		before = probe{}
@@ -98,6 +119,9 @@ func (r *Reconciler) probeEndpoint(ctx context.Context, o *observation, before p
 	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
 	defer cancel()
 	evidence := r.Workloads.Ready(ctx, o.access)
+	if other.note(evidence.Cluster, state.KnownCluster(o.ControlPlane, o.Cluster)); other.left > 0 {
+		return probe{silent: silent, next: o.now.Add(probeAgain)}
+	}
 	if evidence.OK() || evidence.Reached() && !silent {
 		return probe{silent: silent, next: o.now.Add(probeEvery)}
 	}
@@ -149,7 +173,7 @@ func (o *observation) certificatesLives() map[string]time.Duration {
 // obstacles are why no Machine can be made, or replaced.
 func (o *observation) obstacles() []string {
 	var obstacles []string
-	for _, problem := range []report.Problem{o.Bootstrap, o.Template, o.Configuration} {
+	for _, problem := range []report.Problem{o.Bootstrap, o.Template, o.Configuration, o.OtherEndpoint} {
 		if !problem.IsZero() {
 			obstacles = append(obstacles, problem.Message)
 		}
@@ -214,22 +238,41 @@ func (o *observation) checkCluster(uid types.UID) error {
 	if uid == "" {
 		return errors.New("a cluster answers that is just being started")
 	}
+	o.answersInstead(uid)
+	return errors.New(o.Endpoint.Message)
+}
+
+func (o *observation) answersInstead(uid types.UID) {
 	o.Endpoint = report.Problem{
 		Reason: controlplanev1.OtherClusterReason,
 		Message: "another cluster than this one answers: mostly, a controller has lost its data and started an empty " +
 			"one. If the cluster whose namespace kube-system has the UID " + string(uid) + " is empty, stop k0s on its " +
 			"machine, and delete the Machine. No machine is made or removed until then",
 	}
-	return errors.New(o.Endpoint.Message)
 }
 
-// knowCluster records which cluster this is, before it counts as initialised: a Machine of ours is seen to work in it.
-func (r *Reconciler) knowCluster(ctx context.Context, o *observation) error {
-	if o.State.Known || !o.State.IsRecognized() || o.k0s.Cluster == "" {
-		return nil
+// knowCluster records where the data of the cluster are, before a controller is made for them; and which cluster this is and
+// where it answers, before it counts as initialised: a Machine of ours is seen to work in it.
+func (r *Reconciler) knowCluster(ctx context.Context, o *observation) (bool, error) {
+	records := map[string]string{contract.DatabaseAnnotation: o.database}
+	if o.k0s != nil && (o.State.Known || o.State.IsRecognized()) {
+		records[contract.ClusterUIDAnnotation] = string(o.k0s.Cluster)
+		// The answer has come through the kubeconfig, which follows another endpoint one pass later.
+		if bytes.Contains(o.asked, []byte(o.server()+"\n")) {
+			records[contract.EndpointAnnotation] = o.Cluster.Spec.ControlPlaneEndpoint.String()
+		}
 	}
-	record := state.Record(o.Cluster, string(o.k0s.Cluster))
-	return r.Applier.Annotate(ctx, o.ControlPlane, contract.ClusterUIDAnnotation, record)
+	maps.DeleteFunc(records, func(annotation, value string) bool {
+		return value == "" || value == state.Recorded(o.ControlPlane, o.Cluster, annotation)
+	})
+	if len(records) == 0 {
+		return false, nil
+	}
+	return true, r.Applier.Edit(ctx, o.ControlPlane, func() {
+		for annotation, value := range records {
+			metav1.SetMetaDataAnnotation(&o.ControlPlane.ObjectMeta, annotation, state.Record(o.Cluster, value))
+		}
+	})
 }
 
 // watch makes events arrive of the kinds that k0s writes here, and tells whether they do. A kind that has no objects may not
@@ -336,6 +379,7 @@ type memory struct {
 	agents report.Agents
 	looked time.Time
 	probe  probe
+	stray  stray
 	upkeep upkeep
 	// opinion is k0s's on the configuration with a fingerprint, which was asked for at a time.
 	opinion     clusterconfig.Opinion

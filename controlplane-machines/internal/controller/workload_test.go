@@ -228,8 +228,8 @@ func TestExpiry(t *testing.T) {
 // closedToNewcomers is a cluster whose endpoint keeps its connections and takes no other.
 type closedToNewcomers struct{ playedWorkloads }
 
-func (closedToNewcomers) Ready(context.Context, contact.Access) workload.Evidence {
-	return workload.Evidence{Message: "no such host"}
+func (closedToNewcomers) Ready(context.Context, contact.Access) contact.Answer {
+	return contact.Answer{Evidence: workload.Evidence{Message: "no such host"}}
 }
 
 func TestEndpointTakesNoNewConnections(t *testing.T) {
@@ -282,4 +282,58 @@ func TestCertificatesLiveAsTheirMachineWasMade(t *testing.T) {
 	w.clock.Step(time.Hour)
 	w.step()
 	w.is(controlplanev1.CertificatesCurrentCondition, metav1.ConditionTrue)
+}
+
+// TestEndpointStays: controllers that were made for another endpoint would cut off all machines that use the old one.
+func TestEndpointStays(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).settled()
+	name := func(host string) {
+		env.Change(t, w.cluster, func() { w.cluster.Spec.ControlPlaneEndpoint.Host = host })
+	}
+	server := func() string { return string(get(w, "tiger-kubeconfig", &corev1.Secret{}).Data["value"]) }
+	name("tiger.example.org")
+	w.change(replicas(3))
+	for range 5 {
+		w.step()
+	}
+	assert.Len(t, w.names(), 1)
+	assert.Contains(t, server(), "https://10.0.0.1:6443")
+	assert.Contains(t, w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message, "use 10.0.0.1:6443")
+	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+
+	name("10.0.0.1")
+	w.settled().is(controlplanev1.EndpointReadyCondition, metav1.ConditionTrue)
+
+	name("tiger.example.org")
+	w.change(func(c *controlplanev1.K0sControlPlane) { delete(c.Annotations, contract.EndpointAnnotation) })
+	w.settled()
+	assert.Contains(t, server(), "https://tiger.example.org:6443")
+	assert.Equal(t, "tiger.example.org:6443", state.Recorded(w.controlPlane, w.cluster, contract.EndpointAnnotation))
+}
+
+// leadingTo is an endpoint whose new connections lead to the cluster with that UID, while the old ones stay where they are.
+type leadingTo struct {
+	playedWorkloads
+
+	cluster types.UID
+}
+
+func (l leadingTo) Ready(ctx context.Context, access contact.Access) contact.Answer {
+	return contact.Answer{Evidence: l.playedWorkloads.Ready(ctx, access).Evidence, Cluster: l.cluster}
+}
+
+func TestNewConnectionsLeadToAnotherCluster(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).settled()
+	ours := leadingTo{playedWorkloads{w}, state.KnownCluster(w.controlPlane, w.cluster)}
+	w.reconciler.Workloads = leadingTo{playedWorkloads{w}, "another"}
+	w.clock.Step(time.Minute)
+	for range 4 { // The load balancer takes turns.
+		w.step()
+		assert.Contains(t, w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message, "UID another")
+		w.is(controlplanev1.AvailableCondition, metav1.ConditionFalse)
+		w.reconciler.Workloads = ours
+	}
+	w.until("its end", func() bool { return w.condition(controlplanev1.AvailableCondition).Status == metav1.ConditionTrue })
 }

@@ -50,7 +50,7 @@ type Reader struct {
 // Read reads everything. A kind that is not served is not there: k0s runs no etcd, or autopilot is disabled, or neither
 // has been started yet.
 func (r Reader) Read(ctx context.Context) (Objects, error) {
-	members, err := list(ctx, r.Objects, etcdMemberKind(), etcdMemberOf)
+	members, err := Members(ctx, r.Objects)
 	if err != nil {
 		return Objects{}, err
 	}
@@ -69,6 +69,11 @@ func (r Reader) Read(ctx context.Context) (Objects, error) {
 		return Objects{}, fmt.Errorf("getting the namespace %s: %w", metav1.NamespaceSystem, err)
 	}
 	return Objects{Cluster: system.UID, Members: members, ControlNodes: nodes, Leases: leases}, nil
+}
+
+// Members reads the EtcdMembers alone.
+func Members(ctx context.Context, reader client.Reader) ([]EtcdMember, error) {
+	return list(ctx, reader, etcdMemberKind(), etcdMemberOf)
 }
 
 func list[T any](

@@ -78,7 +78,7 @@ func (p Pass) endpoint() verdict {
 			Message: p.unreachable("look at the load balancer, at its name in DNS, and at firewalls"),
 		}
 	}
-	return p.input(problem, controlplanev1.EndpointKnownReason)
+	return p.input(cmp.Or(problem, p.OtherEndpoint), controlplanev1.EndpointKnownReason)
 }
 
 // unreachable tells why new clients get nothing, and what to do.

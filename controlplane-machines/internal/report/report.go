@@ -41,6 +41,8 @@ type Pass struct {
 	Paused []string
 	// Bootstrap, Endpoint, Template, Certificates and Configuration are problems with what Machines are made from.
 	Bootstrap, Endpoint, Template, Certificates, Configuration Problem
+	// OtherEndpoint tells that the Cluster names another one than it was initialised with. All goes on with the old one.
+	OtherEndpoint Problem
 	// Unreachable is why a client that comes now gets nothing through the endpoint; empty while it does.
 	Unreachable string
 	// CertificatesLives is how long the certificates of k0s live on Machines where that may not be what the spec says.

@@ -31,6 +31,7 @@ var unstable = []struct {
 	{regexp.MustCompile(`\b[0-9a-f]{8}(/|","storage)`), "00000000${1}"}, // The mark of a Cluster, in records about it.
 	{regexp.MustCompile(`(?m)\b[0-9a-f]+\.\.\.$`), `0...`},              // kubectl cuts long annotations.
 	{regexp.MustCompile(`\b10\.211\.0\.2\d\d\b`), "10.211.0.200"},
+	{regexp.MustCompile(`\b10\.211\.0\.1[56]\d\b`), "10.211.0.150"},
 	{regexp.MustCompile(`\b10\.211\.0\.[2-9]\d\b`), "10.211.0.20"},
 	{regexp.MustCompile(`(?m)^( *Arch(?:itecture)?: +)(?:amd64|arm64)$`), "${1}amd64"},
 	{regexp.MustCompile(`(Resource Version: +)\d+`), "${1}1000"},
