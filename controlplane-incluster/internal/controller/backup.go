@@ -137,7 +137,7 @@ func decideBackup(s *state, p *plan, provider objects.Provider) {
 	if since := s.unprovenSince(); !since.IsZero() && s.now.Before(since.Add(objects.BackupTime)) {
 		s.lookAfter(since.Add(objects.BackupTime).Sub(s.now))
 	}
-	if settings.Name() == "" || s.identity.IsZero() || len(p.etcd) == 0 || !p.rolledOut(s) {
+	if settings.Name() == "" || s.identity.IsZero() || len(p.etcd) == 0 || !p.runsAlone(s) {
 		return
 	}
 	backup := objects.Backup{
@@ -151,6 +151,12 @@ func decideBackup(s *state, p *plan, provider objects.Provider) {
 	}
 	decideMove(s, p, backup)
 	decideAskedBackup(s, p, backup)
+}
+
+// runsAlone tells that what is wanted has started, and nothing else runs. A pod that finds no room holds up no snapshot.
+func (p *plan) runsAlone(s *state) bool {
+	fresh, stale := s.byRevision(p.deployment)
+	return p.deployment != nil && len(stale) == 0 && countReady(fresh) >= min(1, s.replicas())
 }
 
 // decideCutOff deletes the pods of snapshots and restores whose node lost its power between two of their containers, so that their
@@ -252,9 +258,13 @@ func reportBackup(s *state) {
 	status.UnprovenSince = metav1.NewTime(s.unprovenSince())
 }
 
-func backedUp(s *state, _ *plan) verdict {
-	if s.controlPlane.Spec.Backup.Name() == "" {
+func backedUp(s *state, p *plan) verdict {
+	settings := s.controlPlane.Spec.Backup
+	if settings.Name() == "" {
 		return verdict{}
+	}
+	if settings.Schedule != "" && s.backup == nil && !p.runsAlone(s) {
+		return unsure(controlplanev1.WaitingReason, "the schedule begins when a pod is ready and none is being replaced")
 	}
 	if since := s.unprovenSince(); !since.IsZero() {
 		if late := since.Add(objects.BackupTime); !s.now.Before(late) {
@@ -262,6 +272,11 @@ func backedUp(s *state, _ *plan) verdict {
 				", when one was due"+lastProblem(s.backups)+"; the events of CronJob "+s.backup.Name+" and of its Jobs tell more")
 		}
 	}
+	return lastProof(s)
+}
+
+// lastProof judges by what has come of the last snapshot.
+func lastProof(s *state) verdict {
 	last := s.controlPlane.Status.Backup
 	for _, one := range slices.Backward(s.backups) {
 		switch {

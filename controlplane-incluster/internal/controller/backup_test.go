@@ -235,3 +235,33 @@ func TestBackupCutOff(t *testing.T) {
 		assert.Equal(t, name == "cut-off", env.Client.Get(t.Context(), client.ObjectKeyFromObject(pod), pod) != nil, name)
 	}
 }
+
+// TestScheduleGoesOnWithoutAllPods: a pod that finds no room after hibernation holds up no snapshot.
+func TestScheduleGoesOnWithoutAllPods(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, daily).available()
+	scale := func(wished, running int32) {
+		w.change(func(c *controlplanev1.K0smotronControlPlane) {
+			c.Spec.Replicas, c.Spec.Storage.Etcd.Replicas = &wished, new(int32(1))
+		})
+		w.reconcile()
+		w.runDeployment(running)
+		w.reconcile()
+	}
+	scale(0, 0)
+	assert.True(t, *w.schedule().Spec.Suspend)
+	scale(3, 2)
+	assert.False(t, *w.schedule().Spec.Suspend)
+}
+
+// TestScheduleWaitsForARollout: and says so, because none is kept until then.
+func TestScheduleWaitsForARollout(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t).available()
+	w.change(func(c *controlplanev1.K0smotronControlPlane) {
+		daily(c)
+		c.Spec.ControlPlaneFlags = []string{"--debug"}
+	})
+	w.reconcile()
+	assert.Contains(t, w.is(controlplanev1.BackedUpCondition, metav1.ConditionUnknown).Message, "the schedule begins")
+}

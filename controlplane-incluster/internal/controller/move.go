@@ -3,6 +3,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -37,8 +38,9 @@ func (s *state) arrives() bool {
 // otherData are volumes with data of the cluster where it arrives. Nobody has moved those away, so they may be newer.
 func (s *state) otherData() []string {
 	var names []string
+	wished := []string{s.movedData(), cmp.Or(s.controlPlane.Annotations[contract.RestoreAnnotation], s.movedData())}
 	for _, one := range s.seats {
-		if s.arrives() && one.hasData() && one.claim.Annotations[contract.RestoredAnnotation] != s.movedData() &&
+		if s.arrives() && one.hasData() && !slices.Contains(wished, one.claim.Annotations[contract.RestoredAnnotation]) &&
 			controllerutil.ContainsFinalizer(one.claim, contract.DataFinalizer) {
 			names = append(names, one.claim.Name)
 		}

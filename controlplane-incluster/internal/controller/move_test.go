@@ -233,3 +233,39 @@ func TestMoveAfterTheDeploymentWasMadeAgain(t *testing.T) {
 		w.reconcile()
 	}
 }
+
+// TestArrivalThatFails: what the messages advise, where the snapshot cannot be restored, lets etcd begin.
+func TestArrivalThatFails(t *testing.T) {
+	t.Parallel()
+	for name, advice := range map[string]func(*world){
+		"ClaimDeleted": func(w *world) { require.NoError(w.t, env.Client.Delete(w.t.Context(), w.etcdClaim(0))) },
+		"AnotherSnapshot": func(w *world) {
+			w.change(func(c *controlplanev1.K0smotronControlPlane) {
+				c.Annotations[contract.RestoreAnnotation] = "tiger-elsewhere/older.db"
+			})
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			elsewhere := newWorld(t, inBucket).available()
+			elsewhere.controlPlane.Annotations[contract.MovedDataAnnotation] = "tiger-elsewhere/last.db"
+			w := elsewhere.arrive()
+			passes := func() {
+				for range 4 {
+					w.reconcile()
+				}
+			}
+			passes()
+			require.NoError(t, env.Client.Delete(t.Context(), &w.jobs()[0],
+				client.PropagationPolicy(metav1.DeletePropagationBackground)))
+			advice(w)
+			passes()
+			w.restoreJob()
+			passes()
+			sets := w.etcdSets()
+			require.Len(t, sets, 1)
+			assert.EqualValues(t, 1, *sets[0].Spec.Replicas)
+			assert.NotContains(t, w.controlPlane.Annotations, contract.MovedDataAnnotation)
+		})
+	}
+}

@@ -169,11 +169,11 @@ func decideRestore(s *state, p *plan, rendering objects.Etcd, provider objects.P
 		p.block(part, controlplanev1.WaitingReason, s.stranded())
 	case s.restore == nil:
 	case replaces && (s.hasRestored() || s.needsNoRestore()): // Else an old wish would be fulfilled at the next restart.
-		p.forget(contract.RestoreAnnotation)
 		if s.arrives() {
 			p.forget(contract.MoveAnnotation) // First this: with the other one gone it would be an announcement.
 			p.forget(contract.MovedDataAnnotation)
 		}
+		p.forget(contract.RestoreAnnotation)
 		s.restore = nil
 	case replaces && one == nil && !s.etcdIsLost():
 		s.restore = nil
@@ -205,7 +205,8 @@ func decideRestore(s *state, p *plan, rendering objects.Etcd, provider objects.P
 	p.dropUnfilled(s)
 }
 
-// dropUnfilled removes a volume that was made for a snapshot which nobody wishes for any more.
+// dropUnfilled removes a volume that was made for a snapshot which nobody wishes for any more, or that somebody has deleted to
+// begin again.
 func (p *plan) dropUnfilled(s *state) {
 	const part = controlplanev1.EtcdClusterHealthyCondition
 	for _, one := range s.seats {
@@ -217,9 +218,6 @@ func (p *plan) dropUnfilled(s *state) {
 				Namespace: pod.Namespace, Name: pod.Labels[batchv1.JobNameLabel],
 			}})
 		}
-		if !one.claim.DeletionTimestamp.IsZero() {
-			continue
-		}
 		if s.controlPlane.Annotations[contract.GoOnFromAnnotation] == s.names().EtcdMember(one.number) {
 			p.forget(contract.GoOnFromAnnotation)
 		}
@@ -229,7 +227,9 @@ func (p *plan) dropUnfilled(s *state) {
 		p.steps = append(p.steps, step{part, func(ctx context.Context, writer *apply.Applier, _ client.Object) error {
 			return writer.RemoveFinalizer(ctx, one.claim, contract.DataFinalizer)
 		}})
-		p.remove(part, one.claim)
+		if one.claim.DeletionTimestamp.IsZero() {
+			p.remove(part, one.claim)
+		}
 	}
 }
 

@@ -123,6 +123,56 @@ func TestMoveWithoutBucket(t *testing.T) {
 	require.ErrorContains(t, env.Client.Create(t.Context(), born), "spec.backup.bucket")
 }
 
+// TestWishesAtTheWrongTime: each would be fulfilled at the cost of what serves, or of the data.
+func TestWishesAtTheWrongTime(t *testing.T) {
+	t.Parallel()
+	type plane = *controlplanev1.K0smotronControlPlane
+	annotated := func(key, value string) func(plane) {
+		return func(c plane) { metav1.SetMetaDataAnnotation(&c.ObjectMeta, key, value) }
+	}
+	stopped := func(reason string) metav1.Condition {
+		return metav1.Condition{Type: controlplanev1.AvailableCondition, Status: metav1.ConditionFalse, Reason: reason}
+	}
+	for name, test := range map[string]struct {
+		state       metav1.Condition
+		annotations map[string]string
+		wish        func(plane)
+		refusal     string
+	}{
+		"MoveInARollout": {
+			state: metav1.Condition{Type: controlplanev1.RollingOutCondition, Status: metav1.ConditionTrue, Reason: "Test"},
+			wish:  annotated(contract.MoveAnnotation, ""), refusal: "RollingOut is True",
+		},
+		"AnotherBucketInAMove": {
+			state:       stopped(controlplanev1.MovingReason),
+			annotations: map[string]string{contract.MoveAnnotation: "", contract.MovedDataAnnotation: "tiger/last.db"},
+			wish:        func(c plane) { c.Spec.Backup.Bucket.URL = "s3://other" }, refusal: "announce the move again",
+		},
+		"RestoreInHibernation": {
+			state: stopped(controlplanev1.HibernatedReason),
+			wish:  annotated(contract.RestoreAnnotation, "tiger/1.db"), refusal: "let it run again",
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			object := &controlplanev1.K0smotronControlPlane{}
+			key := client.ObjectKeyFromObject(apply(t, applied(env.Namespace(t))))
+			require.NoError(t, env.Client.Get(t.Context(), key, object))
+			env.Change(t, object, func() {
+				object.Annotations = test.annotations
+				object.Spec.Backup.Bucket = controlplanev1.BucketSpec{URL: "s3://backups", SecretName: "backups"}
+			})
+			test.state.LastTransitionTime = metav1.NewTime(testenv.Now)
+			env.ChangeStatus(t, object, func() { object.Status.Conditions = []metav1.Condition{test.state} })
+			wished := object.DeepCopy()
+			test.wish(wished)
+			require.ErrorContains(t, env.Client.Update(t.Context(), wished), test.refusal)
+			env.ChangeStatus(t, object, func() { object.Status.Conditions[0].Type = "Other" })
+			env.Change(t, object, func() { test.wish(object) })
+		})
+	}
+}
+
 // TestColumns: what kubectl prints before anything has happened.
 func TestColumns(t *testing.T) {
 	t.Parallel()

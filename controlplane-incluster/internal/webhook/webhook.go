@@ -116,8 +116,8 @@ func (ControlPlane) ValidateUpdate(
 	if !reflect.DeepEqual(before.Spec.Patches, after.Spec.Patches) {
 		problems = append(problems, patchProblems(after)...)
 	}
-	problems = append(problems, restoreProblems(before, after)...)
-	problems = append(problems, moveProblems(before, after)...)
+	problems = slices.Concat(problems, restoreProblems(before, after), moveProblems(before, after),
+		movingProblems(before, after))
 	return endpointWarning(before, after), invalid(after, problems)
 }
 
@@ -137,6 +137,29 @@ func moveProblems(before, after *controlplanev1.K0smotronControlPlane) field.Err
 	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation), why)}
 }
 
+// movingProblems refuses what would leave a control plane that has stopped for a move with no way on, or back.
+func movingProblems(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
+	_, was := before.Annotations[contract.MoveAnnotation]
+	_, is := after.Annotations[contract.MoveAnnotation]
+	switch {
+	case is && !was && conditions.IsTrue(before, controlplanev1.RollingOutCondition):
+		return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation),
+			"RollingOut is True, and the pods that serve would not come back: wait for its end, or take the change back")}
+	case is && before.Annotations[contract.MovedDataAnnotation] != "" &&
+		says(before, controlplanev1.AvailableCondition, controlplanev1.MovingReason) &&
+		before.Spec.Backup.Name() != after.Spec.Backup.Name():
+		return field.ErrorList{field.Forbidden(field.NewPath("spec", "backup"), "the data that are moved are in "+
+			before.Spec.Backup.Name()+": take the annotation "+contract.MoveAnnotation+" away first, and announce the move again")}
+	}
+	return nil
+}
+
+// says tells whether a condition has one of some reasons.
+func says(controlPlane *controlplanev1.K0smotronControlPlane, conditionType string, reasons ...string) bool {
+	condition := conditions.Get(controlPlane, conditionType)
+	return condition != nil && slices.Contains(reasons, condition.Reason)
+}
+
 // restoreProblems refuses to restore a snapshot over data that are there.
 func restoreProblems(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
 	const annotation = contract.RestoreAnnotation
@@ -148,6 +171,9 @@ func restoreProblems(before, after *controlplanev1.K0smotronControlPlane) field.
 	switch {
 	case after.Spec.Backup.Name() == "":
 		return field.ErrorList{field.Invalid(path, wanted, "say in spec.backup where the snapshots are")}
+	case says(before, controlplanev1.AvailableCondition, controlplanev1.HibernatedReason, controlplanev1.MovingReason):
+		return field.ErrorList{field.Forbidden(path, "the control plane is stopped, and its data may be well: let it run "+
+			"again, and ask when EtcdClusterHealthy says that they are lost")}
 	case conditions.IsTrue(before, controlplanev1.EtcdClusterHealthyCondition):
 		return field.ErrorList{
 			field.Forbidden(path, "etcd works, says EtcdClusterHealthy, and nothing is restored over its data; if it has just "+
