@@ -37,10 +37,10 @@ func (w *world) jobs() []batchv1.Job {
 	return jobs.Items
 }
 
-// etcdClaim is the volume of a member of etcd.
-func (w *world) etcdClaim(seat int) *corev1.PersistentVolumeClaim {
+// etcdClaim is the volume of the first member of etcd.
+func (w *world) etcdClaim() *corev1.PersistentVolumeClaim {
 	w.t.Helper()
-	return get(w, w.names().EtcdClaim(seat), &corev1.PersistentVolumeClaim{})
+	return get(w, w.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{})
 }
 
 // arrive is clusterctl: it makes a control plane anew in another management cluster.
@@ -120,7 +120,7 @@ func TestMoveBack(t *testing.T) {
 		assert.Empty(t, w.etcdSets())
 		told := w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse).Message
 		assert.Contains(t, told, w.names().EtcdClaim(0))
-		require.NoError(t, env.Client.Delete(t.Context(), w.etcdClaim(0)))
+		require.NoError(t, env.Client.Delete(t.Context(), w.etcdClaim()))
 		for range 4 {
 			w.reconcile()
 		}
@@ -161,7 +161,7 @@ func TestMove(t *testing.T) {
 	assert.Equal(t, last, w.controlPlane.Annotations[contract.MovedDataAnnotation])
 	assert.False(t, w.isHeld())
 	assert.Zero(t, *w.etcdSet().Spec.Replicas)
-	assert.NotContains(t, w.etcdClaim(0).Finalizers, contract.DataFinalizer, "what is left behind can be deleted")
+	assert.NotContains(t, w.etcdClaim().Finalizers, contract.DataFinalizer, "what is left behind can be deleted")
 
 	there := w.arrive()
 	for range 3 {
@@ -184,7 +184,7 @@ func TestMove(t *testing.T) {
 	w.reconcile()
 	assert.NotContains(t, w.controlPlane.Annotations, contract.MovedDataAnnotation, "another move takes newer data")
 	assert.True(t, w.isHeld())
-	assert.Contains(t, w.etcdClaim(0).Finalizers, contract.DataFinalizer)
+	assert.Contains(t, w.etcdClaim().Finalizers, contract.DataFinalizer)
 	w.runDeployment(1)
 	w.reconcile()
 	assert.EqualValues(t, 1, *w.etcdSet().Spec.Replicas)
@@ -238,7 +238,7 @@ func TestMoveAfterTheDeploymentWasMadeAgain(t *testing.T) {
 func TestArrivalThatFails(t *testing.T) {
 	t.Parallel()
 	for name, advice := range map[string]func(*world){
-		"ClaimDeleted": func(w *world) { require.NoError(w.t, env.Client.Delete(w.t.Context(), w.etcdClaim(0))) },
+		"ClaimDeleted": func(w *world) { require.NoError(w.t, env.Client.Delete(w.t.Context(), w.etcdClaim())) },
 		"AnotherSnapshot": func(w *world) {
 			w.change(func(c *controlplanev1.K0smotronControlPlane) {
 				c.Annotations[contract.RestoreAnnotation] = "tiger-elsewhere/older.db"

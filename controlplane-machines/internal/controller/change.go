@@ -78,10 +78,10 @@ func (r *Reconciler) live(ctx context.Context, o *observation) (*observation, er
 	live := *o
 	live.machines = machines
 	if o.Action.Kind == decide.RequestLeave || o.Action.Kind == decide.Evict {
-		ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
+		bounded, cancel := context.WithTimeout(ctx, contact.Timeout)
 		defer cancel()
 		live.k0s = new(*o.k0s)
-		if live.k0s.Members, err = k0snode.Members(ctx, o.connection.Live); err != nil {
+		if live.k0s.Members, err = k0snode.Members(bounded, o.connection.Live); err != nil {
 			return nil, err
 		}
 	}

@@ -335,5 +335,7 @@ func TestNewConnectionsLeadToAnotherCluster(t *testing.T) {
 		w.is(controlplanev1.AvailableCondition, metav1.ConditionFalse)
 		w.reconciler.Workloads = ours
 	}
-	w.until("its end", func() bool { return w.condition(controlplanev1.AvailableCondition).Status == metav1.ConditionTrue })
+	w.until("its end", func() bool {
+		return w.condition(controlplanev1.AvailableCondition).Status == metav1.ConditionTrue
+	})
 }
