@@ -18,7 +18,6 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -374,24 +373,33 @@ func TestSomebodyElsesConfig(t *testing.T) {
 	assert.Equal(t, []string{name}, w.names())
 }
 
-// unawareOfLeaving is a cache that does not show that a member was asked to leave.
-type unawareOfLeaving struct {
+// alreadyLeaving is a cluster in which a member was asked to leave, and the cache does not show that yet.
+type alreadyLeaving struct {
 	playedWorkloads
-	client.Reader
+
+	member string
 }
 
-func (u unawareOfLeaving) Reach(ctx context.Context, access contact.Access, look contact.Look) error {
-	return u.playedWorkloads.Reach(ctx, access, func(ctx context.Context, connection contact.Connection) error {
-		connection.Objects = u
+func (a alreadyLeaving) Reach(ctx context.Context, access contact.Access, look contact.Look) error {
+	return a.playedWorkloads.Reach(ctx, access, func(ctx context.Context, connection contact.Connection) error {
+		connection.Live = showsLeave{Client: connection.Live, member: a.member}
 		return look(ctx, connection)
 	})
 }
 
-func (u unawareOfLeaving) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
-	err := u.Reader.List(ctx, list, options...)
+type showsLeave struct {
+	client.Client
+
+	member string
+}
+
+func (s showsLeave) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+	err := s.Client.List(ctx, list, options...)
 	if objects, ok := list.(*unstructured.UnstructuredList); ok {
 		for _, object := range objects.Items {
-			unstructured.RemoveNestedField(object.Object, "spec", "leave")
+			if object.GetKind() == "EtcdMember" && object.GetName() == s.member {
+				object.Object["spec"] = map[string]any{"leave": true}
+			}
 		}
 	}
 	return err
@@ -401,23 +409,14 @@ func (u unawareOfLeaving) List(ctx context.Context, list client.ObjectList, opti
 func TestOneLeavesAtATime(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, replicas(3)).settled()
-	w.reconciler.Workloads = unawareOfLeaving{playedWorkloads{w}, w.workload}
-	member := func(name string) *unstructured.Unstructured {
-		object := k0snode.EtcdMemberObject(name)
-		require.NoError(t, w.workload.Get(t.Context(), client.ObjectKey{Name: name}, object))
-		return object
+	names := w.names()
+	w.reconciler.Workloads = alreadyLeaving{playedWorkloads{w}, names[1]}
+	w.remove(names[0])
+	for range 25 {
+		w.step()
 	}
-	second := w.names()[0]
-	w.remove(second)
-	for range 3 {
-		w.between() // It is drained.
-	}
-	first := member(w.names()[1])
-	first.Object["spec"] = map[string]any{"leave": true}
-	require.NoError(t, w.workload.Update(t.Context(), first))
-	for range 3 {
-		w.reconcile()
-	}
-	asked, _, _ := unstructured.NestedBool(member(second).Object, "spec", "leave")
-	assert.False(t, asked)
+	require.Contains(t, w.double.Voters(), names[0])
+
+	w.reconciler.Workloads = playedWorkloads{w}
+	w.until("its end", func() bool { return !slices.Contains(w.names(), names[0]) })
 }
