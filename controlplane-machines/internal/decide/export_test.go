@@ -23,6 +23,12 @@ func Defects() map[string]Chain {
 			}
 			return release(m, ReasonNoMembers, "the API has not answered for 10 minutes")
 		}),
+		"SilenceLetsGoWithoutEtcd": mistaken("NothingToLeave", func(p *plan, m *state.Machine) *Action {
+			if p.Current || p.Etcd.Managed {
+				return nothingToLeave(p, m)
+			}
+			return release(m, ReasonNoMembers, "the data are not on it")
+		}),
 		"TheOnlyOneGoes": mistaken("Successor", func(p *plan, m *state.Machine) *Action {
 			if p.healthyBeside(m) == 0 {
 				return release(m, ReasonNoMembers, "there is no other member that it could leave")

@@ -127,6 +127,7 @@ func expected() []string {
 		"lost machine",
 		"etcd's own list",
 		"follows a message",
+		"lets a machine go",
 		"replicas",
 		"version",
 		"template",

@@ -371,13 +371,18 @@ func (w *world) mend() {
 	w.remember()
 }
 
-// heed does what people are told: a machine that does not work is replaced, and a controller that has lost its EtcdMember is
-// restarted.
+// heed does what people are told: a machine that does not work is replaced or let go, and a controller that has lost its
+// EtcdMember is restarted.
 func (w *world) heed(action decide.Action) {
 	_, name, told := strings.Cut(action.Message, "kubectl delete machine ")
 	name, _, _ = strings.Cut(name, ";")
 	for _, n := range w.nodes {
 		switch {
+		case n.lost && n.deleting() && n.hooked() && strings.Contains(n.heldFor, "kubectl annotate machine "+n.name):
+			w.saw("lets a machine go")
+			w.changed("user: lets %s go", n.name)
+			w.unhook(n)
+			return
 		case !n.stays():
 		case told && n.name == name, n.lost && w.reachable():
 			w.saw("follows a message")

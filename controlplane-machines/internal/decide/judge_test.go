@@ -3,6 +3,8 @@
 package decide_test
 
 import (
+	"time"
+
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
@@ -115,6 +117,19 @@ func (w *world) judgeLoss(n *node) {
 	}
 }
 
+// judgeRelease observes which machine the manager lets end. What that does to etcd, etcd observes by itself.
+func (w *world) judgeRelease(n *node) {
+	drained := n.machine.DeletionTimestamp.Add(time.Duration(n.fate.drain) * time.Second)
+	switch {
+	case !w.cp.DeletionTimestamp.IsZero():
+	case at(w.now).Before(drained):
+		w.violate("%s is let go before it is drained", n.name)
+	case w.elsewhere && n.works() && n.machine.Annotations[contract.WasMemberAnnotation] != "" &&
+		!w.some(func(o *node) bool { return o != n && o.machine != nil && o.votedSince != never }):
+		w.violate("%s is let go before another controller has served", n.name)
+	}
+}
+
 func isMarked(n *node) bool {
 	_, marked := n.machine.Annotations["cluster.x-k8s.io/delete-machine"]
 	return marked
@@ -130,6 +145,8 @@ func (w *world) judgeRest() {
 	}
 	deleted := !w.cp.DeletionTimestamp.IsZero()
 	switch {
+	case w.elsewhere && w.some((*node).deleting):
+		w.violate("stuck: a machine is held that has no data")
 	case !deleted && !w.reachable() && (w.begun || w.some(func(n *node) bool {
 		return n.machine != nil && n.machine.Annotations[contract.WasMemberAnnotation] != ""
 	})):

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 const (
@@ -82,14 +83,8 @@ func hook(p *plan, m *state.Machine) *Action {
 // from here.
 func nothingToLeave(p *plan, m *state.Machine) *Action {
 	switch {
-	case !p.Etcd.Managed && p.Current && !p.othersServe(m):
-		return hold(
-			m,
-			ReasonWaitingForSuccessor,
-			"it may be the only controller that works: another machine takes over first",
-		)
 	case !p.Etcd.Managed:
-		return release(m, ReasonNoMembers, "k0s runs no etcd here: there is nothing to leave")
+		return withoutEtcd(p, m)
 	case !m.Data.Written && !m.MayVote() && m.Membership != state.Left:
 		return release(m, ReasonNeverJoined, "the machine was never told how to join etcd")
 	case !p.HasBegun() && !p.Current:
@@ -99,6 +94,24 @@ func nothingToLeave(p *plan, m *state.Machine) *Action {
 			"whether etcd can do without this member")
 	default:
 		return nil
+	}
+}
+
+// withoutEtcd keeps a controller for the API that it serves: the data are elsewhere.
+func withoutEtcd(p *plan, m *state.Machine) *Action {
+	switch {
+	case !p.Current && m.WasMember:
+		return hold(m, ReasonWaitingForAPI, "waiting for the API of the workload cluster to answer: until then nobody knows "+
+			"whether this is the only controller that works. The data are not on it: if it is lost for good, let it go with "+
+			"kubectl annotate machine "+m.Name+" "+contract.LeaveHookAnnotation+"-")
+	case p.Current && !p.othersServe(m):
+		return hold(
+			m,
+			ReasonWaitingForSuccessor,
+			"it may be the only controller that works: another machine takes over first",
+		)
+	default:
+		return release(m, ReasonNoMembers, "k0s runs no etcd here: there is nothing to leave")
 	}
 }
 

@@ -237,7 +237,11 @@ func TestLeave(t *testing.T) {
 			"somebody has to answer", atRest(1, cp1(), elsewhereStored), decide.Wait, decide.ReasonWaitingForSuccessor,
 		},
 		"ElsewhereSilent": {
-			"the data are not on it", atRest(1, cp1(healthUnknown), elsewhereStored, noContact),
+			"it may be the only one that works", atRest(1, cp1(healthUnknown), elsewhereStored, noContact),
+			decide.Wait, decide.ReasonWaitingForAPI,
+		},
+		"ElsewhereNeverSeen": {
+			"nobody has been served by it", atRest(1, cp1(notSeen(0)), elsewhereStored, noContact),
 			decide.Release, decide.ReasonNoMembers,
 		},
 	}

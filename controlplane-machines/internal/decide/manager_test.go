@@ -140,6 +140,9 @@ func (w *world) pass(r reading) decide.Action {
 			step := decide.Leave(&s, m)
 			w.saw(string(step.Kind) + " " + step.Reason)
 			w.log("%s: %s", m.Name, step.Message)
+			if n := w.node(m.Name); n != nil { // A cache may still have one that is gone.
+				n.heldFor = step.Message
+			}
 		}
 	}
 	w.execute(action, writes)
@@ -250,14 +253,8 @@ func (w *world) execute(action decide.Action, writes *writer) {
 	case decide.Wait, decide.Nothing:
 		return
 	case decide.Release:
-		if since := n.machine.DeletionTimestamp.Add(time.Duration(n.fate.drain) * time.Second); at(w.now).Before(since) &&
-			w.cp.DeletionTimestamp.IsZero() {
-			w.violate("%s is let go before it is drained", n.name)
-		}
-		writes.write(func() {
-			n.released = w.now
-			n.change(func(m *clusterv1.Machine) { delete(m.Annotations, contract.LeaveHookAnnotation) })
-		}, "releases %s", n.name)
+		w.judgeRelease(n)
+		writes.write(func() { w.unhook(n) }, "releases %s", n.name)
 		return
 	default:
 	}
@@ -325,4 +322,10 @@ func (w *world) deleteMachine(n *node) {
 	if !n.deleting() {
 		n.change(func(m *clusterv1.Machine) { m.DeletionTimestamp = new(metav1.NewTime(at(w.now))) })
 	}
+}
+
+// unhook lets Cluster API end a machine.
+func (w *world) unhook(n *node) {
+	n.released = w.now
+	n.change(func(m *clusterv1.Machine) { delete(m.Annotations, contract.LeaveHookAnnotation) })
 }

@@ -55,8 +55,9 @@ type node struct {
 	asked, renewed int
 	// stopping is when k0s stopped in good order to leave etcd.
 	stopping int
-	// released is when its hook was removed.
+	// released is when its hook was removed, heldFor what people last read about it before.
 	released int
+	heldFor  string
 }
 
 // fate is what will become of a machine.
