@@ -59,8 +59,11 @@ func serve(t *testing.T, status int32) *api {
 	t.Helper()
 	a := &api{}
 	a.status.Store(status)
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
+	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(int(a.status.Load()))
+		if r.URL.Path == "/api/v1/namespaces/kube-system" {
+			_, _ = w.Write([]byte(`{"metadata":{"uid":"stripes"}}`))
+		}
 	}))
 	server.Config.ConnState = func(_ net.Conn, state http.ConnState) {
 		if state == http.StateNew {
@@ -84,7 +87,9 @@ func TestReady(t *testing.T) {
 	t.Parallel()
 	c := clusters(connections{})
 	server := serve(t, http.StatusOK)
-	assert.True(t, c.Ready(t.Context(), server.access).OK())
+	answer := c.Ready(t.Context(), server.access)
+	assert.True(t, answer.OK())
+	assert.EqualValues(t, "stripes", answer.Cluster)
 	server.status.Store(http.StatusInternalServerError)
 	assert.False(t, c.Ready(t.Context(), server.access).OK())
 	c.Forget(cluster)
