@@ -30,8 +30,10 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/pass"
@@ -112,9 +114,35 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 			err = r.serve(ctx, o)
 		}
 		o.failed(ctx, err)
-		o.Status()
+		if !r.leavesReport(o) {
+			o.Status()
+		}
 		return o.again, err
 	})
+}
+
+// mostUnreported is how many passes in a row may leave the report to the next one.
+const mostUnreported = 3
+
+// leavesReport tells that the next pass reports in place of this one. What a pass records starts that one at once, so its own
+// report would be true for a moment, and have Cluster API write the Cluster again. A new spec, the end of a pause, the
+// initialisation and a failure are never left.
+func (r *Reconciler) leavesReport(o *observation) bool {
+	memory := r.memories.of(o.ControlPlane)
+	leaves := o.followed && o.Failure == "" && memory.unreported < mostUnreported &&
+		o.ControlPlane.Status.ObservedGeneration == o.ControlPlane.Generation &&
+		!conditions.IsTrue(o.ControlPlane, controlplanev1.PausedCondition)
+	switch {
+	case leaves:
+		memory.unreported++
+		o.lookAfter(cacheDelay)
+	case memory.unreported == 0:
+		return false
+	default:
+		memory.unreported = 0
+	}
+	r.memories.keep(o.ControlPlane, memory)
+	return leaves
 }
 
 // serve does what there is to do for a control plane that belongs to a Cluster and is not paused. Whatever is recorded ends
@@ -129,11 +157,19 @@ func (r *Reconciler) serve(ctx context.Context, o *observation) error {
 		return nil
 	}
 	for _, record := range []func(context.Context, *observation) (bool, error){
-		r.keepAccess, r.knowCluster, r.syncMachines, r.clearName, r.initialise, r.change,
+		r.keepAccess, r.knowCluster, r.syncMachines, r.clearName,
 	} {
 		if news, err := record(ctx, o); news || err != nil {
+			o.followed = err == nil
 			return err
 		}
+	}
+	if news, err := r.initialise(ctx, o); news || err != nil {
+		return err
+	}
+	if acted, err := r.change(ctx, o); acted || err != nil {
+		o.followed = err == nil && o.Action.Kind == decide.Create
+		return err
 	}
 	r.configureCluster(ctx, o)
 	r.rememberUpkeep(o)
