@@ -7,9 +7,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"slices"
 	"strings"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -71,7 +73,11 @@ func (r *Reconciler) memberRecorded(ctx context.Context, o *observation, m *stat
 // machineSynced leaves the objects behind a Machine to themselves while they go. A wish that an API server refuses is told,
 // and no Machine is made with it.
 func (r *Reconciler) machineSynced(ctx context.Context, o *observation, m *state.Machine) error {
-	err := r.Applier.ApplyConditions(ctx, m.Object, report.MachineConditions(o.State, m)...)
+	told, before := report.MachineConditions(o.State, m), slices.Clone(m.Object.Status.Conditions)
+	for _, condition := range told {
+		o.followed = meta.SetStatusCondition(&before, condition) || o.followed
+	}
+	err := r.Applier.ApplyConditions(ctx, m.Object, told...)
 	if err != nil || o.deleting() || o.inOrder {
 		return err
 	}

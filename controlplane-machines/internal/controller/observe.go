@@ -41,7 +41,7 @@ type observation struct {
 	now time.Time
 	// again is when to look again at the latest; zero when only events matter.
 	again time.Duration
-	// followed tells that the pass has ended early, and the next one goes on at once.
+	// followed tells that the pass has ended early or has written a Machine: the next one follows at once.
 	followed bool
 
 	// machines are ours, oldest first; infrastructure and configs are what bears their names or is half-made.

@@ -124,9 +124,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 // mostUnreported is how many passes in a row may leave the report to the next one.
 const mostUnreported = 3
 
-// leavesReport tells that the next pass reports in place of this one. What a pass records starts that one at once, so its own
-// report would be true for a moment, and have Cluster API write the Cluster again. A new spec, the end of a pause, the
-// initialisation and a failure are never left.
+// leavesReport tells that the next pass reports in place of this one. What a pass records, or tells on a Machine, starts that one
+// at once, so its own report would be true for a moment, and have Cluster API write the Cluster again. A new spec, the end of a
+// pause, the initialisation and a failure are never left.
 func (r *Reconciler) leavesReport(o *observation) bool {
 	memory := r.memories.of(o.ControlPlane)
 	leaves := o.followed && o.Failure == "" && memory.unreported < mostUnreported &&
@@ -165,6 +165,7 @@ func (r *Reconciler) serve(ctx context.Context, o *observation) error {
 		}
 	}
 	if news, err := r.initialise(ctx, o); news || err != nil {
+		o.followed = false
 		return err
 	}
 	if acted, err := r.change(ctx, o); acted || err != nil {

@@ -221,7 +221,7 @@ func TestExpiry(t *testing.T) {
 	end := w.controlPlane.Status.CertificatesExpiryDate
 	assert.WithinDuration(t, w.clock.Now().Add(365*24*time.Hour), end.Time, time.Hour)
 	w.clock.Step(280 * 24 * time.Hour)
-	w.step()
+	w.settled()
 	assert.Contains(t, w.is(controlplanev1.CertificatesCurrentCondition, metav1.ConditionFalse).Message, w.names()[0])
 }
 
