@@ -6,12 +6,18 @@ package machines
 
 import (
 	"fmt"
+	"regexp"
+	"strings"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/k0smotron/k0smotron/e2e/demo/progress"
 	"github.com/k0smotron/k0smotron/e2e/framework"
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
@@ -41,7 +47,36 @@ func TestExternalEtcd(t *testing.T) {
 		_, err := lab.Agent.Signal(t.Context(), controller, machine.Signal{Name: "CONT", Process: "etcd"})
 		assert.ErrorIs(t, err, machine.ErrNotFound, "etcd on %s", controller)
 	}
+	allAreLost(t, cluster)
 	goesAway(t, cluster)
+}
+
+// allAreLost cuts the power of every controller. Their Machines are held until somebody does what the condition says; then a
+// new controller takes up the data.
+func allAreLost(t *testing.T, cluster framework.Cluster) {
+	t.Helper()
+	kept := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kept"}}
+	require.NoError(t, cluster.Workload(t).Create(t.Context(), kept))
+	lost := cluster.ControllerNames(t)
+	for _, name := range lost {
+		require.NoError(t, lab.Agent.PowerCut(t.Context(), name))
+	}
+	cluster.Scale(t, 1)
+	lab.Kubectl(t, append([]string{"delete", "machine", "--wait=false"}, lost...)...)
+	for _, name := range lost {
+		var command []string
+		advice := regexp.MustCompile(`kubectl (annotate machine ` + name + ` \S+)`)
+		framework.Eventually(t, 3*time.Minute, func() error {
+			ready, _ := progress.Condition(cluster.Get(t, "K0sControlPlane", cluster.Name), "MachinesReady")
+			if command = advice.FindStringSubmatch(ready.Message); command == nil {
+				return fmt.Errorf("MachinesReady does not say how to let %s go: %s", name, ready.Message)
+			}
+			return nil
+		})
+		lab.Kubectl(t, strings.Fields(command[1])...)
+	}
+	cluster.StableElsewhere(t, 1, fromNothing)
+	assert.NoError(t, cluster.Workload(t).Get(t.Context(), client.ObjectKeyFromObject(kept), kept))
 }
 
 // storedIn is a Change that keeps the data of the cluster in an etcd that k0s does not run.
