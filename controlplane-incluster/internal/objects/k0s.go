@@ -263,7 +263,7 @@ func (k K0s) container(provider Provider, ports k0sconfig.Ports) corev1.Containe
 			containerPort(PortAPI, ports.API),
 			containerPort(PortKonnectivity, ports.Konnectivity),
 		},
-		Env:       provider.Env,
+		Env:       k0sEnv(provider.Env),
 		Resources: resourcesOr(k.Settings.Resources, "200m", "512Mi"),
 		// Five minutes to start, asked every second so that a quick start is seen at once.
 		StartupProbe:             probe("/livez", healthPort, 1, 300),

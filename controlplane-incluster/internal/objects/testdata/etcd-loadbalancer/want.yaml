@@ -65,9 +65,11 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "18"
+          value: "12"
+        - name: KUBE-APISERVER_GOGC
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -146,9 +148,9 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "18"
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -282,7 +284,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-bfe907e839
+          secretName: tiger-k0s-9b7520d353
 status: {}
 ---
 apiVersion: policy/v1
@@ -415,9 +417,9 @@ spec:
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
         - name: GOGC
-          value: "18"
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: quay.io/coreos/etcd:v3.6.14
         lifecycle:
           preStop:
@@ -484,9 +486,9 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "18"
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
         name: maintain
         ports:
@@ -875,9 +877,9 @@ spec:
             - name: ETCD_INITIAL_CLUSTER_STATE
               value: new
             - name: GOGC
-              value: "18"
+              value: "21"
             - name: GODEBUG
-              value: memprofilerate=0,adaptivestackstart=0
+              value: memprofilerate=0
             image: quay.io/coreos/etcd:v3.6.14
             name: etcd
             resources:
@@ -911,9 +913,11 @@ spec:
             - controller
             env:
             - name: GOGC
-              value: "18"
+              value: "12"
+            - name: KUBE-APISERVER_GOGC
+              value: "21"
             - name: GODEBUG
-              value: memprofilerate=0,adaptivestackstart=0
+              value: memprofilerate=0
             image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
             name: k0s
             resources:
@@ -1045,7 +1049,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: tiger-k0s-bfe907e839
+              secretName: tiger-k0s-9b7520d353
           - name: certificates
             secret:
               defaultMode: 288
@@ -1092,9 +1096,9 @@ spec:
         - restored
         env:
         - name: GOGC
-          value: "18"
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
         name: restored
         resources:

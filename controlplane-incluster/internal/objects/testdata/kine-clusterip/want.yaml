@@ -61,9 +61,11 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "18"
+          value: "12"
+        - name: KUBE-APISERVER_GOGC
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -144,9 +146,9 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "18"
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -274,7 +276,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-0b5d5b9383
+          secretName: tiger-k0s-491f5c8417
 status: {}
 ---
 apiVersion: policy/v1

@@ -64,9 +64,11 @@ spec:
         - controller
         env:
         - name: GOGC
-          value: "18"
+          value: "12"
+        - name: KUBE-APISERVER_GOGC
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
         lifecycle:
           preStop:
@@ -156,9 +158,9 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "18"
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
         name: health
         resources:
@@ -312,7 +314,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-0203930a15
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d62396e1f8
 status: {}
 ---
 apiVersion: policy/v1
@@ -447,9 +449,9 @@ spec:
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
         - name: GOGC
-          value: "18"
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: registry.example.org/etcd:v3.6.13
         lifecycle:
           preStop:
@@ -516,9 +518,9 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "18"
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
         name: maintain
         ports:
@@ -881,9 +883,9 @@ spec:
             - name: ETCD_INITIAL_CLUSTER_STATE
               value: new
             - name: GOGC
-              value: "18"
+              value: "21"
             - name: GODEBUG
-              value: memprofilerate=0,adaptivestackstart=0
+              value: memprofilerate=0
             image: registry.example.org/etcd:v3.6.13
             name: etcd
             resources:
@@ -916,9 +918,11 @@ spec:
             - controller
             env:
             - name: GOGC
-              value: "18"
+              value: "12"
+            - name: KUBE-APISERVER_GOGC
+              value: "21"
             - name: GODEBUG
-              value: memprofilerate=0,adaptivestackstart=0
+              value: memprofilerate=0
             image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
             name: k0s
             resources:
@@ -1036,7 +1040,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-0203930a15
+              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d62396e1f8
           - name: certificates
             secret:
               defaultMode: 288
@@ -1082,9 +1086,9 @@ spec:
         - restored
         env:
         - name: GOGC
-          value: "18"
+          value: "21"
         - name: GODEBUG
-          value: memprofilerate=0,adaptivestackstart=0
+          value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
         name: restored
         resources:
