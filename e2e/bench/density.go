@@ -29,8 +29,8 @@ const (
 	leastSpeed = 0.9
 	// idle is how long it is left alone. Go collects garbage every two minutes at least.
 	idle = 130 * time.Second
-	// The load is rounds times that many writers, who make that many objects each.
-	rounds, writers, objects = 15, 4, 200
+	// The load is rounds times that many writers, who make that many objects each. One round differs from the next by a tenth.
+	rounds, writers, objects = 31, 4, 200
 
 	// lavish gives k0s and etcd the defaults of Go back, and etcd its own: one port for gRPC and HTTP.
 	lavish = `  patches:
@@ -60,7 +60,7 @@ type density struct {
 // density measures a control plane as it comes, and a lavish one beside it. Under load they take turns.
 func (b *benchmark) density(ctx context.Context) (d density, err error) {
 	const usual, other = "bench-usual", "bench-lavish"
-	ctx, cancel := context.WithTimeout(ctx, idle+patience)
+	ctx, cancel := context.WithTimeout(ctx, idle+2*patience)
 	defer cancel()
 	remove := func(ctx context.Context) error { return errors.Join(b.remove(ctx, usual), b.remove(ctx, other)) }
 	defer func() { err = errors.Join(err, remove(context.WithoutCancel(ctx))) }()
