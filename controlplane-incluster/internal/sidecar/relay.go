@@ -4,17 +4,21 @@ package sidecar
 
 import (
 	"context"
+	"encoding/binary"
 	"errors"
 	"fmt"
+	"io"
 	"net"
 	"net/netip"
 	"runtime"
+	"slices"
 	"sync"
 	"sync/atomic"
 	"syscall"
 	"time"
 
 	"k8s.io/klog/v2"
+	"k8s.io/utils/clock"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 )
@@ -25,7 +29,9 @@ const (
 	memberSilence = 2 * time.Second
 	// firstAttempt is how long the first attempt to reach a member may take. Each further one gets as much more.
 	firstAttempt = 100 * time.Millisecond
-	// lastAttempt ends 12 s after the first. The API server waits 20 s.
+	// greetings is how many times as long the answer of etcd may take as that of its kernel.
+	greetings = 5
+	// lastAttempt ends 12 s after the first where no member takes connections. The API server waits 20 s.
 	lastAttempt = 15 * firstAttempt
 )
 
@@ -74,9 +80,17 @@ func (r *Relay) Serve(ctx context.Context, listener net.Listener) error {
 }
 
 func (r *Relay) lead(ctx context.Context, conn net.Conn) {
+	hello, err := firstRecord(conn)
+	if err != nil {
+		_ = conn.Close() // The API server has changed its mind.
+		return
+	}
 	for patience := firstAttempt; ; patience += firstAttempt {
 		next := time.After(patience)
 		member, err := r.reach(ctx, patience)
+		if err == nil {
+			err = greet(conn, member, hello, greetings*patience)
+		}
 		if err == nil {
 			join(conn, member)
 			return
@@ -87,6 +101,36 @@ func (r *Relay) lead(ctx context.Context, conn net.Conn) {
 		}
 		<-next
 	}
+}
+
+// firstRecord reads the record with which a client of TLS begins: RFC 8446, section 5.1.
+func firstRecord(conn io.Reader) ([]byte, error) {
+	header := make([]byte, 5)
+	if _, err := io.ReadFull(conn, header); err != nil {
+		return nil, err
+	}
+	body := make([]byte, binary.BigEndian.Uint16(header[3:]))
+	_, err := io.ReadFull(conn, body)
+	return slices.Concat(header, body), err
+}
+
+// greet hands that record to a member, and the beginning of its answer back. Without one the member is given up: etcd takes
+// connections before it serves them. A new member does so for up to 7 s after it is ready, if the entry in which it has told its
+// name has reached it in a snapshot: it waits for that entry all the same. An API server would wait with it.
+func greet(conn, member net.Conn, hello []byte, patience time.Duration) error {
+	answer := make([]byte, 1)
+	err := member.SetReadDeadline(clock.RealClock{}.Now().Add(patience))
+	if err == nil {
+		_, err = member.Write(hello)
+	}
+	if err == nil {
+		_, err = io.ReadFull(member, answer)
+	}
+	if err != nil {
+		return errors.Join(err, member.Close())
+	}
+	_, _ = conn.Write(answer) // If the API server has gone, so does the connection in a moment.
+	return member.SetReadDeadline(time.Time{})
 }
 
 // reach connects to a member. DNS gets all the time that it needs only until it has answered once.

@@ -9,6 +9,7 @@ import (
 	"net/netip"
 	"sync/atomic"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -16,8 +17,8 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 )
 
-// The first attempt leads to a member that is gone, and later DNS does not answer. What a silent node does to a connection that
-// exists, only the lab can show.
+// The first attempt leads to a member that is gone, the second to one that does not serve yet, the third to one that ends, and by then
+// DNS does not answer. What a silent node does to a connection that exists, only the lab can show.
 func TestRelay(t *testing.T) {
 	t.Parallel()
 	listen := func() net.Listener {
@@ -27,9 +28,20 @@ func TestRelay(t *testing.T) {
 		return listener
 	}
 	member, front := listen(), listen()
+	const hello = "\x16\x03\x01\x00\x05hello"
 	go func() {
-		for conn, err := member.Accept(); err == nil; conn, err = member.Accept() {
-			_, _ = io.WriteString(conn, "etcd")
+		for attempt := 2; ; attempt++ {
+			conn, err := member.Accept()
+			if err != nil {
+				return
+			}
+			switch attempt {
+			case 2:
+				_, _ = io.Copy(io.Discard, conn)
+			case 3:
+			default:
+				_, _ = io.CopyN(conn, conn, int64(len(hello)))
+			}
 			_ = conn.Close()
 		}
 	}()
@@ -50,9 +62,12 @@ func TestRelay(t *testing.T) {
 	for range 2 {
 		conn, err := (&net.Dialer{}).DialContext(t.Context(), "tcp", front.Addr().String())
 		require.NoError(t, err)
+		require.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
+		_, err = io.WriteString(conn, hello)
+		require.NoError(t, err)
 		said, err := io.ReadAll(conn)
 		require.NoError(t, err)
-		assert.Equal(t, "etcd", string(said))
+		assert.Equal(t, hello, string(said))
 		require.NoError(t, conn.Close())
 	}
 }
