@@ -40,7 +40,9 @@ func TestRelay(t *testing.T) {
 				_, _ = io.Copy(io.Discard, conn)
 			case 3:
 			default:
-				_, _ = io.CopyN(conn, conn, int64(len(hello)))
+				_, _ = io.CopyN(conn, conn, 1)
+				time.Sleep(time.Second) // Once it has begun to answer, it may be silent for longer than a first attempt takes.
+				_, _ = io.CopyN(conn, conn, int64(len(hello)-1))
 			}
 			_ = conn.Close()
 		}
