@@ -18,22 +18,27 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/lru"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 )
 
-// Applier writes objects of one API server as one field owner. It keeps no state, unless it is Limited.
+// Applier writes objects of one API server as one field owner. What it remembers only saves time, unless it is Limited.
 type Applier struct {
 	client     client.Client
 	fieldOwner string
 	limit      *limit
+	// same holds the comparisons that have lately found nothing to write.
+	same *lru.Cache
 }
 
 // New returns the Applier of a field owner. The client's reads should come from a cache: Apply reads every object it is
 // given. The cache must hold the objects that are applied (restricted caches hold Secrets and ConfigMaps only with the
 // label cluster.x-k8s.io/cluster-name).
 func New(c client.Client, fieldOwner string) *Applier {
-	return &Applier{client: c, fieldOwner: fieldOwner}
+	return &Applier{client: c, fieldOwner: fieldOwner, same: lru.New(remembered)}
 }
 
 // Apply makes the objects as wanted, in the given order, and makes owner their controller; owner may be nil. nil objects
@@ -44,11 +49,7 @@ func (a *Applier) Apply(ctx context.Context, owner client.Object, objects ...cli
 		if isNil(object) {
 			continue
 		}
-		want, err := a.intent(owner, object)
-		if err != nil {
-			return err
-		}
-		if err := a.applyOne(ctx, want, object); err != nil {
+		if err := a.applyOne(ctx, owner, object, ""); err != nil {
 			return err
 		}
 	}
@@ -64,12 +65,7 @@ func (a *Applier) ApplyTo(ctx context.Context, live, object client.Object) error
 // ApplyAgain is ApplyTo for an object that has an owner. What somebody deletes on purpose stays deleted, also while the cache still
 // shows it.
 func (a *Applier) ApplyAgain(ctx context.Context, owner, live, object client.Object) error {
-	want, err := a.intent(owner, object)
-	if err != nil {
-		return err
-	}
-	want.SetUID(live.GetUID()) // After the hash, which is about wishes.
-	return a.applyOne(ctx, want, object)
+	return a.applyOne(ctx, owner, object, live.GetUID())
 }
 
 // HasApplied tells whether this field owner has ever applied the object.
@@ -78,33 +74,49 @@ func (a *Applier) HasApplied(live client.Object) bool {
 	return has
 }
 
-func (a *Applier) applyOne(ctx context.Context, want *unstructured.Unstructured, object client.Object) error {
-	live, err := a.empty(object, want.GroupVersionKind())
+// applyOne writes to no other object than the one with a UID, unless that is empty.
+func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid types.UID) error {
+	live, err := a.read(ctx, object)
 	if err != nil {
 		return err
 	}
-	err = a.client.Get(ctx, client.ObjectKeyFromObject(want), live)
-	if client.IgnoreNotFound(err) != nil {
-		return fmt.Errorf("reading %s: %w", describe(want), err)
+	want, err := a.difference(owner, object, live, uid)
+	if err != nil {
+		return err
 	}
-	if err == nil {
-		same, err := unchanged(want, live)
-		switch {
-		case err != nil:
-			return err
-		case same:
-			reflect.ValueOf(object).Elem().Set(reflect.ValueOf(live).Elem())
-			return nil
-		}
+	if want == nil {
+		reflect.ValueOf(object).Elem().Set(reflect.ValueOf(live).Elem())
+		return nil
 	}
-	err = a.write(ctx, object, func() error {
-		return a.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(want),
+	err = a.write(ctx, object, func() (bool, error) {
+		err := a.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(want),
 			client.FieldOwner(a.fieldOwner), client.ForceOwnership)
+		// Where admission rewrites a field of ours, every pass applies, and nothing changes.
+		return live == nil || live.GetResourceVersion() != want.GetResourceVersion(), err
 	})
 	if err != nil {
 		return fmt.Errorf("applying %s: %w", describe(want), err)
 	}
 	return assign(want, object)
+}
+
+// read is the live state of an object; nil when there is none.
+func (a *Applier) read(ctx context.Context, object client.Object) (client.Object, error) {
+	gvk, err := apiutil.GVKForObject(object, a.client.Scheme())
+	if err != nil {
+		return nil, fmt.Errorf("applying %T: %w", object, err)
+	}
+	live, err := a.empty(object, gvk)
+	if err != nil {
+		return nil, err
+	}
+	if err = a.client.Get(ctx, client.ObjectKeyFromObject(object), live); err == nil {
+		return live, nil
+	}
+	if err = client.IgnoreNotFound(err); err != nil {
+		err = fmt.Errorf("reading %s: %w", a.name(object), err)
+	}
+	return nil, err
 }
 
 // empty is an object to read into, of the same Go type as like.

@@ -3,14 +3,69 @@
 package apply
 
 import (
+	"crypto/sha256"
+	"fmt"
 	"maps"
 	"reflect"
 	"slices"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
+
+// remembered is how many comparisons an Applier keeps: those of the clusters that are looked at again and again just now.
+const remembered = 1024
+
+// difference is what has to be sent for live, which may be nil, to become as object is; nil when it is so already.
+func (a *Applier) difference(owner, object, live client.Object, uid types.UID) (*unstructured.Unstructured, error) {
+	var none *unstructured.Unstructured
+	key := comparison(owner, object, live, uid)
+	if _, known := a.same.Get(key); known {
+		return none, nil
+	}
+	want, err := a.intent(owner, object)
+	if err != nil {
+		return nil, err
+	}
+	if uid != "" {
+		want.SetUID(uid) // After the hash, which is about wishes.
+	}
+	if live == nil {
+		return want, nil
+	}
+	if same, err := unchanged(want, live); err != nil || !same {
+		return want, err
+	}
+	if key != "" {
+		a.same.Add(key, nil)
+	}
+	return none, nil
+}
+
+// comparison names all that decides whether an object is written, in much less time than it takes to find that out. It is
+// empty for other kinds than those of Kubernetes itself, and when no API server has made live.
+func comparison(owner, object, live client.Object, uid types.UID) string {
+	// Other kinds have this method, too, but it is that of their metadata.
+	builtIn, ok := object.(interface{ Marshal() ([]byte, error) })
+	ok = ok && strings.HasPrefix(reflect.TypeOf(object).Elem().PkgPath(), "k8s.io/api/")
+	if !ok || live == nil || live.GetUID() == "" {
+		return ""
+	}
+	wish, err := builtIn.Marshal()
+	if err != nil {
+		return ""
+	}
+	hash := sha256.New()
+	_, _ = fmt.Fprintln(hash, live.GetUID(), live.GetResourceVersion(), uid)
+	if !isNil(owner) {
+		_, _ = fmt.Fprintln(hash, owner.GetName(), owner.GetUID())
+	}
+	_, _ = hash.Write(wish)
+	return string(hash.Sum(nil))
+}
 
 // unchanged says whether live is what applying want again would leave: it has every field of want, among them the
 // annotation with the hash of want. Fields that only live has are the server's defaults or somebody else's.

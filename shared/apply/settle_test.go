@@ -101,4 +101,28 @@ func TestLimited(t *testing.T) {
 	require.NoError(t, one.Create(t.Context(), nil, named("a")))
 	require.ErrorIs(t, one.Create(t.Context(), nil, named("b")), apply.ErrLimit)
 	assert.Equal(t, 3, *reads)
+
+	other := applier.Limited(2)
+	require.NoError(t, other.Apply(t.Context(), nil, named("a")))
+	require.NoError(t, other.Yield(t.Context()), "nothing was written")
+	require.NoError(t, other.Apply(t.Context(), nil, named("d")))
+	require.ErrorIs(t, other.Yield(t.Context()), apply.ErrLimit)
+}
+
+// TestLimitedGetsPastAdmission: an object that never comes back as it was sent does not use up the limit of every pass.
+func TestLimitedGetsPastAdmission(t *testing.T) {
+	t.Parallel()
+	wanted := &corev1.ConfigMap{ObjectMeta: meta(env.Namespace(t), "a"), Data: map[string]string{"image": "ours"}}
+	rewritten := interceptor.NewClient(env.Client, interceptor.Funcs{
+		Get: func(ctx context.Context, c client.WithWatch, k client.ObjectKey, o client.Object, _ ...client.GetOption) error {
+			err := c.Get(ctx, k, o)
+			o.(*corev1.ConfigMap).Data = map[string]string{"image": "of a mirror"}
+			return err
+		},
+	})
+	for _, want := range []error{apply.ErrLimit, nil} {
+		pass := apply.New(rewritten, fieldOwner).Limited(1)
+		require.NoError(t, pass.Apply(t.Context(), nil, wanted.DeepCopy()))
+		require.ErrorIs(t, pass.Yield(t.Context()), want)
+	}
 }
