@@ -18,9 +18,9 @@ import (
 // How much garbage, in percent of what they use, programs keep before they collect it; Go's own default is 100. An idle
 // control plane takes a third less memory with these, and is a tenth slower where it is short of CPU.
 const (
-	// garbage is for what clients wait for, above all the API server and etcd.
+	// garbage is for what clients wait for: the API server, etcd or kine, and konnectivity.
 	garbage = "21"
-	// backgroundGarbage is for k0s and the rest of what it runs, which work at a limited rate.
+	// backgroundGarbage is for k0s, the scheduler and the controller manager, which work at a limited rate.
 	backgroundGarbage = "12"
 )
 
@@ -70,7 +70,11 @@ func k0sEnv(env []corev1.EnvVar) []corev1.EnvVar {
 	if isSet(env, "GOGC") {
 		return env
 	}
-	return withDefault(withDefault(env, "GOGC", backgroundGarbage), "KUBE-APISERVER_GOGC", garbage)
+	env = withDefault(env, "GOGC", backgroundGarbage)
+	for _, component := range []string{"KUBE-APISERVER", "KINE", "KONNECTIVITY"} {
+		env = withDefault(env, component+"_GOGC", garbage)
+	}
+	return env
 }
 
 func isSet(env []corev1.EnvVar, name string) bool {

@@ -68,6 +68,10 @@ spec:
           value: "12"
         - name: KUBE-APISERVER_GOGC
           value: "21"
+        - name: KINE_GOGC
+          value: "21"
+        - name: KONNECTIVITY_GOGC
+          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
@@ -284,7 +288,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-9b7520d353
+          secretName: tiger-k0s-3595f062a0
 status: {}
 ---
 apiVersion: policy/v1
@@ -916,6 +920,10 @@ spec:
               value: "12"
             - name: KUBE-APISERVER_GOGC
               value: "21"
+            - name: KINE_GOGC
+              value: "21"
+            - name: KONNECTIVITY_GOGC
+              value: "21"
             - name: GODEBUG
               value: memprofilerate=0
             image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
@@ -1049,7 +1057,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: tiger-k0s-9b7520d353
+              secretName: tiger-k0s-3595f062a0
           - name: certificates
             secret:
               defaultMode: 288

@@ -64,6 +64,10 @@ spec:
           value: "12"
         - name: KUBE-APISERVER_GOGC
           value: "21"
+        - name: KINE_GOGC
+          value: "21"
+        - name: KONNECTIVITY_GOGC
+          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
@@ -276,7 +280,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-491f5c8417
+          secretName: tiger-k0s-70db384ca2
 status: {}
 ---
 apiVersion: policy/v1

@@ -67,6 +67,10 @@ spec:
           value: "12"
         - name: KUBE-APISERVER_GOGC
           value: "21"
+        - name: KINE_GOGC
+          value: "21"
+        - name: KONNECTIVITY_GOGC
+          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
         image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
@@ -314,7 +318,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d62396e1f8
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-2cb9bf383e
 status: {}
 ---
 apiVersion: policy/v1
@@ -921,6 +925,10 @@ spec:
               value: "12"
             - name: KUBE-APISERVER_GOGC
               value: "21"
+            - name: KINE_GOGC
+              value: "21"
+            - name: KONNECTIVITY_GOGC
+              value: "21"
             - name: GODEBUG
               value: memprofilerate=0
             image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
@@ -1040,7 +1048,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d62396e1f8
+              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-2cb9bf383e
           - name: certificates
             secret:
               defaultMode: 288
