@@ -19,9 +19,9 @@ import (
 
 // BenchmarkIdle is one pass over a control plane at rest: what a manager spends on each at every resync.
 func BenchmarkIdle(b *testing.B) {
-	cluster := testenv.Cluster("bench")
+	cluster := testenv.Cluster(theControlPlane.Namespace)
 	cluster.UID = "cluster"
-	controlPlane := newControlPlane("bench", cluster.Name)
+	controlPlane := newControlPlane(cluster.Namespace, cluster.Name)
 	controlPlane.UID = "control-plane"
 	testenv.OwnedBy(controlPlane, cluster, clusterv1.GroupVersion.WithKind("Cluster"))
 	management := fake.NewClientBuilder().WithScheme(env.Scheme).WithObjects(cluster, controlPlane).
@@ -31,12 +31,14 @@ func BenchmarkIdle(b *testing.B) {
 	up.up()
 	reconciler := newReconciler(management, testenv.Clock(), up)
 	request := ctrl.Request{NamespacedName: client.ObjectKeyFromObject(controlPlane)}
-	outside := &play{pairs: map[string]string{}}
-	for range 8 {
+	outside := &play{pairs: map[string]string{}, data: newLedger()}
+	for range 12 {
 		_, err := reconciler.Reconcile(b.Context(), request)
 		require.NoError(b, err)
-		require.NoError(b, outside.advance(b.Context(), faults.World{Management: management, Namespace: "bench"}))
+		require.NoError(b, outside.advance(b.Context(), faults.World{Management: management}))
 	}
+	require.NoError(b, management.Get(b.Context(), theControlPlane, controlPlane))
+	require.True(b, isUp(controlPlane))
 	b.ReportAllocs()
 	for b.Loop() {
 		if _, err := reconciler.Reconcile(b.Context(), request); err != nil {

@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
@@ -31,7 +32,9 @@ const (
 // somebody has changed, deleted or restored it there.
 func (r *Reconciler) configureCluster(ctx context.Context, s *state, p *plan) {
 	const part = controlplanev1.ConfigurationAppliedCondition
-	if p.config == nil || !s.answer.OK() || s.identity.IsZero() {
+	// Machines wait until the status tells that it is initialised, and that waits for no request to the cluster.
+	told := ptr.Deref(s.controlPlane.Status.Initialization.ControlPlaneInitialized, false)
+	if p.config == nil || !s.answer.OK() || s.identity.IsZero() || !told {
 		return
 	}
 	fingerprint, err := p.fingerprint(s)
@@ -46,7 +49,8 @@ func (r *Reconciler) configureCluster(ctx context.Context, s *state, p *plan) {
 		switch {
 		case s.opinion.Verdict == clusterconfig.VerdictReconciled:
 			p.record(ctx, r, s, clusterconfig.Taken(fingerprint))
-		case s.opinion.Verdict == clusterconfig.VerdictUnknown && s.now.Sub(s.opinion.Applied) < opinionPatience:
+		case s.opinion == clusterconfig.Opinion{}, // The question has failed, and no event would repeat it.
+			s.opinion.Verdict == clusterconfig.VerdictUnknown && s.now.Sub(s.opinion.Applied) < opinionPatience:
 			p.again = opinionDelay
 		}
 		return

@@ -14,6 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -60,12 +61,10 @@ func TestComesUp(t *testing.T) {
 	assert.Equal(t, clusterv1.APIEndpoint{Host: "10.211.0.200", Port: 6443}, w.controlPlane.Spec.ControlPlaneEndpoint)
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	assert.Empty(t, w.hosted.applied)
-
-	w.reconcile()
-	assert.Len(t, w.hosted.applied, 1)
 	w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
 
 	w.reconcile()
+	assert.Len(t, w.hosted.applied, 1)
 	w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionTrue)
 	assert.Equal(t, "v1.36.3+k0s.2", w.controlPlane.Status.Version)
 	assert.Equal(t, []clusterv1.StatusVersion{{Version: "v1.36.3+k0s.2", Replicas: 1}}, w.controlPlane.Status.Versions)
@@ -301,9 +300,14 @@ func TestQuickStartIsToldTwice(t *testing.T) {
 	w := newWorld(t)
 	w.reconciler.StartTime = time.Minute
 	w.clock.SetTime(w.controlPlane.CreationTimestamp.Time)
-	assert.Greater(t, w.makeChildren(), 1, "others have their turn in between")
+	_, err := w.onePass()
+	require.NoError(t, err)
+	secrets := &corev1.SecretList{}
+	require.NoError(t, env.Client.List(t.Context(), secrets, inNamespace(w)))
+	assert.Len(t, secrets.Items, 2, "others have their turn in between")
+	w.reconcile()
 	w.giveAddress()
-	w.makeChildren()
+	w.reconcile()
 	assert.NotZero(t, w.reconcile(), "it is looked at when that time is over")
 	w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)
 	w.step(time.Minute)
@@ -318,12 +322,30 @@ func TestQuickStartIsToldTwice(t *testing.T) {
 	w.is(controlplanev1.InitializedCondition, metav1.ConditionTrue)
 }
 
-// makeChildren runs passes of a young control plane until one has made the rest, and counts them.
-func (w *world) makeChildren() int {
-	w.t.Helper()
-	passes := 1
-	for ; w.reconcile().RequeueAfter < time.Second; passes++ {
-		require.Less(w.t, passes, 20)
-	}
-	return passes
+// TestInitializedIsToldFirst: machines do not wait for a request to the cluster, which may take seconds.
+func TestInitializedIsToldFirst(t *testing.T) {
+	t.Parallel()
+	w := starting(t)
+	w.runEtcd(1)
+	w.runK0s(1)
+	w.hosted.up()
+	w.reconcile()
+	w.is(controlplanev1.InitializedCondition, metav1.ConditionTrue)
+	assert.Empty(t, w.hosted.applied)
+	assert.EqualValues(t, storage, w.secret("identity").Data[objects.KeyStorage], "pods know their data by then")
+}
+
+// TestInitializedIsNotToldEarly: the API server answers, but machines could not join.
+func TestInitializedIsNotToldEarly(t *testing.T) {
+	t.Parallel()
+	w := starting(t)
+	join := w.secret("k0s-join")
+	env.Change(t, join, func() { join.Data, join.Immutable = nil, new(true) })
+	w.runEtcd(1)
+	w.runK0s(1)
+	w.hosted.up()
+	_, err := w.tryReconcile()
+	require.ErrorContains(t, err, join.Name)
+	w.is(controlplanev1.InitializedCondition, metav1.ConditionFalse)
+	assert.Nil(t, w.controlPlane.Status.Initialization.ControlPlaneInitialized)
 }

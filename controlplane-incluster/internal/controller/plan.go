@@ -5,6 +5,8 @@ package controller
 import (
 	"context"
 	"errors"
+	"maps"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -149,20 +151,22 @@ func (r *Reconciler) apply(ctx context.Context, s *state, p *plan) error {
 		}
 	}
 	r.changeMembers(ctx, s, p)
+	version := s.controlPlane.ResourceVersion
 	r.initialise(ctx, s, p)
 	r.configureCluster(ctx, s, p)
-	errs := make([]error, 0, len(p.failed))
-	for _, err := range p.failed {
-		errs = append(errs, err)
+	switch {
+	case len(p.failed) > 0:
+		return errors.Join(slices.Collect(maps.Values(p.failed))...)
+	case s.controlPlane.ResourceVersion != version:
+		return apply.ErrLimit // What was recorded ends the pass: the next one acts on it, and tells.
 	}
-	return errors.Join(errs...)
+	return writer.Yield(ctx)
 }
 
 // initialise records the identity of a cluster that is up, and publishes its endpoint, once: from now on both are fixed.
 func (r *Reconciler) initialise(ctx context.Context, s *state, p *plan) {
 	const part = controlplanev1.InitializedCondition
 	if p.initialise == nil || len(p.failed) > 0 {
-		p.initialise = nil
 		return
 	}
 	err := r.Applier.Edit(ctx, s.controlPlane, func() {
@@ -174,6 +178,6 @@ func (r *Reconciler) initialise(ctx context.Context, s *state, p *plan) {
 		delete(s.controlPlane.Annotations, contract.NewStartAnnotation)
 	})
 	if err != nil {
-		p.failed[part], p.initialise = err, nil
+		p.failed[part] = err
 	}
 }

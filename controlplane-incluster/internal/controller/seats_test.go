@@ -430,10 +430,10 @@ func TestOnlyOneMemberBegins(t *testing.T) {
 	old := newClaim(w.names(), w.names().EtcdClaim(0))
 	old.Annotations = map[string]string{contract.EtcdStartAnnotation: contract.EtcdGivenUp}
 	env.Create(t, old)
-	w.makeChildren()
+	w.reconcile()
 	env.Change(t, old, func() { old.Finalizers = nil })
 	require.NoError(t, env.Client.Delete(t.Context(), old))
-	w.makeChildren()
+	w.reconcile()
 	w.step(time.Minute)
 	w.reconcile()
 	assert.Len(t, w.etcdSets(), 1)

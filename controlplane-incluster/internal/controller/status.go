@@ -81,7 +81,7 @@ func report(s *state, p *plan) {
 	}
 	reportCounters(s, p)
 	reportBackup(s)
-	if p.initialise != nil || !s.identity.IsZero() {
+	if !s.identity.IsZero() {
 		target.Status.Initialization.ControlPlaneInitialized = new(true)
 	}
 	for _, judge := range judges() {
@@ -330,7 +330,15 @@ func componentsHealthy(s *state, p *plan) verdict {
 		"waiting for a control plane pod to become ready"+podReasons(slices.Concat(s.pods, s.ended))+refusal(p.deployment))
 }
 
-func initialized(*state, *plan) verdict { return yes(controlplanev1.InitializedReason, "") }
+func initialized(s *state, p *plan) verdict {
+	switch {
+	case !s.identity.IsZero():
+		return yes(controlplanev1.InitializedReason, "")
+	case len(p.failed) > 0:
+		return no(controlplanev1.NotInitializedReason, "waiting for a write that has failed: another condition names it")
+	}
+	return no(controlplanev1.NotInitializedReason, "it is deleted before its API server has answered")
+}
 
 // rollingOut also tells why a new pod does not take over: until then the old one serves.
 func rollingOut(s *state, p *plan) verdict {

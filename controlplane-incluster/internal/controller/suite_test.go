@@ -252,7 +252,7 @@ func (f *fakeClusters) says(status int, message string) {
 	}
 }
 
-// reconcile runs one pass that must not fail, and reads the control plane again.
+// reconcile runs a pass, and those that it leaves the rest to. None may fail. It reads the control plane again.
 func (w *world) reconcile() ctrl.Result {
 	w.t.Helper()
 	result, err := w.tryReconcile()
@@ -261,6 +261,16 @@ func (w *world) reconcile() ctrl.Result {
 }
 
 func (w *world) tryReconcile() (ctrl.Result, error) {
+	w.t.Helper()
+	for passes := 1; ; passes++ {
+		require.Less(w.t, passes, 20, "the status is never written")
+		if result, err := w.onePass(); result.RequeueAfter != time.Millisecond {
+			return result, err
+		}
+	}
+}
+
+func (w *world) onePass() (ctrl.Result, error) {
 	w.t.Helper()
 	key := client.ObjectKeyFromObject(w.controlPlane)
 	result, err := w.reconciler.Reconcile(w.t.Context(), ctrl.Request{NamespacedName: key})
@@ -357,8 +367,7 @@ func (w *world) available() *world {
 	w.runK0s(1)
 	w.hosted.up()
 	w.reconcile() // is initialised
-	w.reconcile() // applies the cluster-wide configuration
-	w.reconcile() // takes the verdict
+	w.reconcile() // applies the cluster-wide configuration, and takes the verdict
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	return w
 }
