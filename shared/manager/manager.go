@@ -50,6 +50,8 @@ type Provider struct {
 	Webhooks bool
 	// Cache restricts kinds further; Secrets and ConfigMaps are restricted already.
 	Cache map[client.Object]cache.ByObject
+	// Uncached are kinds that the provider writes and may not watch. A read from the cache would wait for them for ever.
+	Uncached []client.Object
 	// Packed are kinds that the cache keeps in little memory. Reads give whole objects; handlers of events and indexes see name,
 	// namespace, labels and owners alone.
 	Packed []Packable
@@ -114,8 +116,10 @@ func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manage
 		Metrics:                       options.metrics(),
 		Cache:                         options.cache(provider),
 		NewCache:                      newUnpacking,
-		Client:                        client.Options{Cache: &client.CacheOptions{Unstructured: true}},
 		Controller:                    provider.Controllers,
+		Client: client.Options{
+			Cache: &client.CacheOptions{Unstructured: true, DisableFor: provider.Uncached},
+		},
 	}
 	if provider.Webhooks {
 		settings.WebhookServer = webhook.NewServer(webhook.Options{

@@ -92,6 +92,7 @@ func Provider() (manager.Provider, error) {
 			"k0smotroncontrolplanetemplates",
 		),
 		Webhooks: true,
+		Uncached: []client.Object{&batchv1.Job{}},
 		Packed: []manager.Packable{
 			&appsv1.Deployment{}, &appsv1.StatefulSet{}, &batchv1.CronJob{}, &corev1.Pod{},
 			&corev1.PersistentVolumeClaim{}, &corev1.Secret{}, &corev1.Service{},

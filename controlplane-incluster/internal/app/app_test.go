@@ -5,6 +5,8 @@ package app_test
 import (
 	"os"
 	"path/filepath"
+	"slices"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -13,6 +15,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/app"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 func TestSubcommand(t *testing.T) {
@@ -103,4 +106,24 @@ func read(t *testing.T, path string, into any) {
 	text, err := os.ReadFile(filepath.Join("../..", path))
 	require.NoError(t, err)
 	require.NoError(t, yaml.Unmarshal(text, into))
+}
+
+// TestNoCacheWithoutWatch: a pass reads what it has made, and would wait for ever for a cache that is refused.
+func TestNoCacheWithoutWatch(t *testing.T) {
+	t.Parallel()
+	provider, err := app.Provider()
+	require.NoError(t, err)
+	var unwatched, uncached []string
+	for _, rule := range testenv.Role(t, "../../config/rbac/role.yaml").Rules {
+		if slices.Contains(rule.Verbs, "create") && slices.Contains(rule.Verbs, "get") &&
+			!slices.Contains(rule.Verbs, "watch") {
+			unwatched = append(unwatched, rule.Resources...)
+		}
+	}
+	for _, object := range provider.Uncached {
+		kind, err := env.Client.GroupVersionKindFor(object)
+		require.NoError(t, err)
+		uncached = append(uncached, strings.ToLower(kind.Kind)+"s")
+	}
+	assert.ElementsMatch(t, unwatched, uncached)
 }
