@@ -10,7 +10,6 @@ import (
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
@@ -33,8 +32,7 @@ const (
 func (r *Reconciler) configureCluster(ctx context.Context, s *state, p *plan) {
 	const part = controlplanev1.ConfigurationAppliedCondition
 	// Machines wait until the status tells that it is initialised, and that waits for no request to the cluster.
-	told := ptr.Deref(s.controlPlane.Status.Initialization.ControlPlaneInitialized, false)
-	if p.config == nil || !s.answer.OK() || s.identity.IsZero() || !told {
+	if p.config == nil || !s.answer.OK() || s.identity.IsZero() || !s.controlPlane.Initialized() {
 		return
 	}
 	fingerprint, err := p.fingerprint(s)

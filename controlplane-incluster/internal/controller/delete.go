@@ -130,6 +130,7 @@ func (r *Reconciler) delete(ctx context.Context, s *state) error {
 		return err
 	}
 	r.Hosted.Forget(client.ObjectKeyFromObject(s.controlPlane))
+	r.foreign.Delete(s.controlPlane.UID)
 	return r.Applier.RemoveFinalizer(ctx, s.controlPlane, controlplanev1.ControlPlaneFinalizer)
 }
 

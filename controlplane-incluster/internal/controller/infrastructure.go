@@ -25,6 +25,16 @@ const managedByUs = "k0smotron"
 // what is wrong with it.
 const infrastructureDelay = time.Minute
 
+// infrastructureRest is how long it counts that infrastructure is not ours to look after, while its Cluster stays the same. The
+// passes of a start follow each other at once, and each would ask the API server twice.
+const infrastructureRest = 5 * time.Second
+
+// notOurs is when that was seen, and with which resourceVersion of the Cluster.
+type notOurs struct {
+	at      time.Time
+	version string
+}
+
 // readInfrastructure reads the infrastructure of the Cluster as long as nobody has said that it is provisioned. Core tells
 // in the Cluster when it appears, and that wakes the control plane, which does not wait for it.
 func (r *Reconciler) readInfrastructure(ctx context.Context, s *state) {
@@ -33,12 +43,20 @@ func (r *Reconciler) readInfrastructure(ctx context.Context, s *state) {
 		ptr.Deref(s.cluster.Status.Initialization.InfrastructureProvisioned, false) {
 		return
 	}
-	infrastructure, err := external.GetObjectFromContractVersionedRef(ctx, r.Live, ref, s.cluster.Namespace)
-	if err != nil {
-		s.infrastructureUnread = !apierrors.IsNotFound(err)
+	known, _ := r.foreign.Load(s.controlPlane.UID)
+	if last, ok := known.(notOurs); ok && last.version == s.cluster.ResourceVersion &&
+		s.now.Sub(last.at) < infrastructureRest {
 		return
 	}
-	s.infrastructure = infrastructure
+	infrastructure, err := external.GetObjectFromContractVersionedRef(ctx, r.Live, ref, s.cluster.Namespace)
+	switch {
+	case err != nil && !apierrors.IsNotFound(err):
+		s.infrastructureUnread = true
+	case err == nil && infrastructure.GetAnnotations()[clusterv1.ManagedByAnnotation] == managedByUs:
+		s.infrastructure = infrastructure
+	default:
+		r.foreign.Store(s.controlPlane.UID, notOurs{at: s.now, version: s.cluster.ResourceVersion})
+	}
 }
 
 // decideInfrastructure reports infrastructure that the user has handed to us as provisioned, with the endpoint of the
@@ -47,7 +65,7 @@ func decideInfrastructure(s *state, p *plan) {
 	if s.infrastructureUnread && p.again == 0 {
 		p.again = infrastructureDelay
 	}
-	if s.infrastructure == nil || s.infrastructure.GetAnnotations()[clusterv1.ManagedByAnnotation] != managedByUs {
+	if s.infrastructure == nil {
 		return
 	}
 	endpoint := map[string]any{"host": s.identity.Endpoint.Host, "port": int64(s.identity.Endpoint.Port)}

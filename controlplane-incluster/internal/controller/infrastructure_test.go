@@ -4,10 +4,12 @@ package controller_test
 
 import (
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -44,5 +46,21 @@ func TestInfrastructureHandedToUs(t *testing.T) {
 		assert.Equal(t, []bool{ours, ours}, []bool{ready, provisioned}, manager)
 		assert.Equal(t, ours, host == address, manager)
 		assert.Equal(t, "eu-north-1", region)
+	}
+}
+
+// TestInfrastructureHandedToUsLater: what was not ours is looked at again when its Cluster changes, and after some time.
+func TestInfrastructureHandedToUsLater(t *testing.T) {
+	t.Parallel()
+	for name, happens := range map[string]func(*world){
+		"ClusterChanges": func(w *world) { testenv.Touch(t, env.Client, client.ObjectKeyFromObject(w.cluster)) },
+		"TimePasses":     func(w *world) { w.step(time.Minute) },
+	} {
+		w := newWorld(t).available()
+		infrastructure := w.infrastructure("k0smotron")
+		happens(w)
+		w.reconcile()
+		env.Get(t, infrastructure)
+		assert.Contains(t, infrastructure.Object, "status", name)
 	}
 }

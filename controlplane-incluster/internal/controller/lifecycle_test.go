@@ -304,7 +304,7 @@ func TestQuickStartIsToldTwice(t *testing.T) {
 	require.NoError(t, err)
 	secrets := &corev1.SecretList{}
 	require.NoError(t, env.Client.List(t.Context(), secrets, inNamespace(w)))
-	assert.Len(t, secrets.Items, 2, "others have their turn in between")
+	assert.Len(t, secrets.Items, 1, "others have their turn in between")
 	w.reconcile()
 	w.giveAddress()
 	w.reconcile()

@@ -104,7 +104,7 @@ type state struct {
 	// turn is when a renewal begins that waits for those of other control planes; zero when none waits.
 	turn time.Time
 
-	// infrastructure is that of the Cluster, while nobody has said that it is provisioned.
+	// infrastructure is that of the Cluster if it was handed to us, while nobody has said that it is provisioned.
 	infrastructure *unstructured.Unstructured
 	// infrastructureUnread means that it may be there, but could not be read.
 	infrastructureUnread bool
@@ -302,13 +302,16 @@ func (r *Reconciler) readEtcdVolume(ctx context.Context, s *state) error {
 	return nil
 }
 
-// readK0s asks the API server itself for what the cache does not have yet: a revision made twice is a restart too many. Before a move
-// it asks that alone: an old Deployment that stood still would send an old snapshot along.
+// readK0s asks the API server itself for what the cache does not have yet: a revision made twice is a restart too many. A young
+// control plane has nothing to interrupt, and its passes wait for the cache. Before a move it asks the API server alone: an old
+// Deployment that stood still would send an old snapshot along.
 func (r *Reconciler) readK0s(ctx context.Context, s *state) error {
 	var err error
 	readers := []client.Reader{r.Client, r.Live}
 	if s.leaves() {
 		readers = readers[1:]
+	} else if s.young > 0 {
+		readers = readers[:1]
 	}
 	if s.deployment, err = found(ctx, s, s.names().Deployment(), &appsv1.Deployment{}, readers...); err != nil {
 		return err

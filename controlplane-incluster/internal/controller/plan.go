@@ -119,10 +119,6 @@ func decide(s *state, issuer pki.Issuer, provider objects.Provider) *plan {
 	return p
 }
 
-// youngWrites is how many children a pass makes for a new control plane. Between its passes others have their turn: many new ones
-// at once do not keep those waiting that serve.
-const youngWrites = 2
-
 // apply writes what the plan asks for. After a failure the rest of that part waits for the next pass; other parts do not.
 func (r *Reconciler) apply(ctx context.Context, s *state, p *plan) error {
 	switch {
@@ -135,8 +131,9 @@ func (r *Reconciler) apply(ctx context.Context, s *state, p *plan) error {
 		return err
 	}
 	writer := r.Applier
-	if s.young > 0 {
-		writer = writer.Limited(youngWrites)
+	if s.young > 0 || !s.identity.IsZero() && !s.controlPlane.Initialized() {
+		// One child in each pass, and others have their turn between: many new ones do not keep those waiting that serve.
+		writer = writer.Limited(1)
 	}
 	for _, step := range p.steps {
 		if p.failed[step.part] != nil {

@@ -24,6 +24,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"sync"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -65,10 +66,12 @@ type Reconciler struct {
 	WatchFilter string
 	// StartTime is how long the status of a new control plane tells its first and its last step, and none between: each would
 	// be true for a second, and have Cluster API write the Cluster and its Machines again. For that long its children are
-	// made a few in each pass.
+	// made one in each pass.
 	StartTime time.Duration
 
 	turns turns
+	// foreign holds a notOurs by the UID of a control plane.
+	foreign sync.Map
 }
 
 // NodeWatcher starts watching the nodes of the management cluster when they first matter.
