@@ -4,6 +4,7 @@ package app_test
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"net/netip"
@@ -36,7 +37,7 @@ const (
 	// silentSites are more Clusters, whose address takes connections and never answers.
 	silentSites = 20
 	// arrival is the time between two Clusters.
-	arrival = time.Second
+	arrival = 2 * time.Second
 	// round is longer than the pause between two questions to a hosted cluster.
 	round = 30 * time.Second
 	// turn is how often those who run pods look at their objects. Each takes up to half as long again, or all would
@@ -51,6 +52,9 @@ const (
 // What is ours is the program as it is shipped, with all defaults and its webhooks; only leader election is off. It has the
 // real API server of envtest as management cluster. Package host plays what runs pods, and a k0s cluster in memory is
 // behind the address of each control plane.
+//
+// As in the benchmark of control planes on Machines, the Clusters come so that two cores have half of their time left. With one
+// a second they have less than a third by the end, and a pass mostly waits for a core.
 //
 // What is measured is told at [program.Program.Measure].
 func BenchmarkFleet(b *testing.B) {
@@ -101,7 +105,14 @@ func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.Objec
 	pods := host.Host{
 		Client: f.outside, Names: objects.Names{Namespace: key.Namespace, Cluster: key.Name}, Address: "127.0.0.1",
 	}
-	testenv.Play(b, wait.Jitter(turn, 0.5), pods.Turn)
+	// Real ones wait for events. Looking at all pods that are up would take time from the same cores.
+	seen := &controlplanev1.K0smotronControlPlane{}
+	testenv.Play(b, wait.Jitter(turn, 0.5), func(ctx context.Context) error {
+		if meta.IsStatusConditionTrue(seen.Status.Conditions, controlplanev1.ConfigurationAppliedCondition) {
+			return nil
+		}
+		return errors.Join(f.outside.Get(ctx, key, seen), pods.Turn(ctx))
+	})
 	return key
 }
 
