@@ -10,6 +10,7 @@ import (
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
@@ -77,7 +78,14 @@ func unchanged(want *unstructured.Unstructured, live client.Object) (bool, error
 	desired := maps.Clone(want.Object)
 	delete(desired, "apiVersion") // The cache leaves both out of typed objects.
 	delete(desired, "kind")
-	return contains(fields, desired, ""), nil
+	return contains(fields, desired, "") && !selectsMore(want, live), nil
+}
+
+// selectsMore tells that somebody has added a label to the selector of a Service, which then leads nowhere.
+func selectsMore(want *unstructured.Unstructured, live client.Object) bool {
+	service, ok := live.(*corev1.Service)
+	wanted, set, _ := unstructured.NestedStringMap(want.Object, "spec", "selector")
+	return ok && set && len(service.Spec.Selector) > len(wanted)
 }
 
 // contains says whether live has everything that want has. field is the name of the field both values are in.

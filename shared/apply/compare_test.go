@@ -42,3 +42,16 @@ func TestNothingIsMissedAtRest(t *testing.T) {
 	env.Get(t, cluster)
 	writtenOnce("an owner", cluster, wanted)
 }
+
+// TestSelectorIsOursAlone: others may add fields, but one more label here takes all endpoints away.
+func TestSelectorIsOursAlone(t *testing.T) {
+	t.Parallel()
+	namespace := env.Namespace(t)
+	applier, _ := counted()
+	live := service(namespace)
+	require.NoError(t, applier.Apply(t.Context(), nil, live))
+	env.Change(t, live, func() { live.Spec.Selector["another"] = "label" })
+	after := service(namespace)
+	require.NoError(t, applier.Apply(t.Context(), nil, after))
+	assert.Equal(t, service(namespace).Spec.Selector, after.Spec.Selector)
+}
