@@ -137,7 +137,7 @@ func (w *world) comeUp() {
 	w.reconcile()
 	w.runEtcd(names.Etcd())
 	w.runK0s(names.Deployment())
-	for range 5 {
+	for range 10 {
 		w.reconcile()
 	}
 }
