@@ -122,7 +122,7 @@ func lastFailure(log string) string {
 		case strings.HasPrefix(stream, "stream="):
 			said[component] = message
 		case strings.Contains(message, "terminated unexpectedly"):
-			failure = component + " ends: " + said[component]
+			failure = component + " ends: " + cmp.Or(said[component], "why stands in the log of the container k0s")
 		}
 	}
 	return conditions.Stable(failure[:min(len(failure), mostWords)])

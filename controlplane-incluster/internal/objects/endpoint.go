@@ -92,6 +92,12 @@ func DecideEndpoint(facts EndpointFacts) EndpointDecision {
 	decision := facts.host()
 	decision.Endpoint.Port = cmp.Or(decision.Endpoint.Port, api)
 	decision.Endpoint.KonnectivityPort = konnectivity
+	if published.Source == SourceUser && published.KonnectivityPort != konnectivity {
+		decision.Endpoint.KonnectivityPort = published.KonnectivityPort
+		decision.Note = fmt.Sprintf("konnectivity agents use port %d of %s, and Service %s listens on %d: something of "+
+			"yours has to lead from the one to the other, or logs, exec and webhooks fail",
+			published.KonnectivityPort, published.Host, facts.Service.Name, konnectivity)
+	}
 	return decision
 }
 

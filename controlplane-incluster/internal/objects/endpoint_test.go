@@ -153,6 +153,14 @@ func TestDecideEndpoint(t *testing.T) {
 			want:    published("10.96.0.7", 443, objects.SourceService),
 			problem: "set service.apiPort back to 443",
 		},
+		"PublishedPortsOfTheUserStay": {
+			facts: objects.EndpointFacts{
+				Published: published("a.example.org", 6443, objects.SourceUser), Service: nodePort,
+				Fixed: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6443}, ExternalAddress: "a.example.org",
+			},
+			want: published("a.example.org", 6443, objects.SourceUser),
+			note: "agents use port 8132 of a.example.org, and Service tiger-api listens on 31567",
+		},
 		"PublishedServiceIsGone": {facts: objects.EndpointFacts{Published: balancer}, want: balancer},
 		"PublishedNodeIsMissed": {
 			facts: objects.EndpointFacts{
