@@ -26,16 +26,21 @@ type brokenSnapshot struct {
 	proof, restore string
 }
 
-// breakSnapshots: a snapshot that is cut short, encrypted with another key, or another cluster's is found by the proof, and refused
-// where etcd has lost most of its three members for good. The last proven one brings the cluster back, as docs/backup.md says.
-func breakSnapshots(t *testing.T, bucket, foreign string) {
+// threeMembers is a cluster whose etcd has that many, with something written to it.
+func threeMembers(t *testing.T, bucket string) framework.Cluster {
 	t.Helper()
 	cluster := lab.Create(t, "quorum", framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`),
 		framework.Patch("K0smotronControlPlane", `{spec: {backup: {bucket: `+bucket+`}, storage: {etcd: {replicas: 3}}}}`))
 	cluster.Becomes(t, available(cluster), 5*time.Minute)
 	etcdHas(t, cluster, 3)
 	writeOne(t, cluster, "before")
-	good := backUp(t, cluster)
+	return cluster
+}
+
+// breakSnapshots: a snapshot that is cut short, encrypted with another key, or another cluster's is found by the proof, and refused
+// where etcd has lost most of its three members for good. The last proven one brings the cluster back, as docs/backup.md says.
+func breakSnapshots(t *testing.T, cluster framework.Cluster, bucket, good, foreign string) {
+	t.Helper()
 	broken := brokenSnapshots(t, good, foreign)
 
 	door, gives := framework.StartFalseDoor(t, bucket)

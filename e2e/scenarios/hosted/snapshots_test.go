@@ -65,8 +65,10 @@ func TestBackup(t *testing.T) {
 		}
 		assert.Equal(t, ca(cluster), ca(another))
 	})
+	quorum := threeMembers(t, bucket)
+	good := backUp(t, quorum)
 	t.Parallel() // Nothing is measured any more.
-	t.Run("Broken", func(t *testing.T) { breakSnapshots(t, bucket, snapshot) })
+	t.Run("Broken", func(t *testing.T) { breakSnapshots(t, quorum, bucket, good, snapshot) })
 }
 
 // hibernate lets the control plane sleep while its workload runs on.
