@@ -137,6 +137,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Provider:    objects.Provider{Image: image, Env: o.env()},
 		WatchFilter: o.Manager.WatchFilter,
 		StartTime:   10 * time.Second,
+		SyncPeriod:  o.Manager.SyncPeriod,
 	}
 	return reconciler.SetupWithManager(mgr, clusters, o.Manager.Concurrency(controller.Kind))
 }

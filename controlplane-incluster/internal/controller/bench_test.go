@@ -17,7 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
 )
 
-// BenchmarkIdle is one pass over a control plane at rest: what a manager spends on each at every resync.
+// BenchmarkIdle is one pass over a control plane at rest: what a manager spends on each in every sync period.
 func BenchmarkIdle(b *testing.B) {
 	cluster := testenv.Cluster(theControlPlane.Namespace)
 	cluster.UID = "cluster"

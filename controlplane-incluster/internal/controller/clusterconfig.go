@@ -22,7 +22,7 @@ const (
 	questionTime = 3 * time.Second
 	// opinionDelay is the pause between two looks for k0s's verdict.
 	opinionDelay = 2 * time.Second
-	// opinionPatience is how long we look that often. k0s answers within seconds; later the regular resync is enough.
+	// opinionPatience is how long we look that often. k0s answers within seconds; later the sync period is enough.
 	opinionPatience = 2 * time.Minute
 )
 

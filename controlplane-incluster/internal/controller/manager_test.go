@@ -6,6 +6,7 @@ import (
 	"net/http"
 	"strings"
 	"sync"
+	"sync/atomic"
 	"testing"
 	"time"
 
@@ -25,6 +26,7 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -69,8 +71,9 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(request *http.Request) (*http.Response, error) { return f(request) }
 
-// start runs the controller as the manager does: with a cache, watches and a work queue, in one namespace.
-func (w *world) start() *requests {
+// start runs the controller as the manager does: with a cache, watches and a work queue, in one namespace. The cache
+// resyncs as often as it can.
+func (w *world) start(changes ...func(*controller.Reconciler)) *requests {
 	w.t.Helper()
 	counter := &requests{}
 	config := rest.CopyConfig(env.Config)
@@ -88,6 +91,7 @@ func (w *world) start() *requests {
 				&corev1.Secret{}: {Label: ofCluster},
 			},
 			DefaultTransform: cache.TransformStripManagedFields(),
+			SyncPeriod:       new(time.Second),
 		},
 		Client: client.Options{Cache: &client.CacheOptions{Unstructured: true}},
 	})
@@ -96,6 +100,9 @@ func (w *world) start() *requests {
 	reconciler.Live, reconciler.Clock = mgr.GetAPIReader(), clock.RealClock{}
 	reconciler.Issuer.Clock = clock.RealClock{}
 	reconciler.Applier = apply.New(mgr.GetClient(), fieldOwner)
+	for _, change := range changes {
+		change(reconciler)
+	}
 	require.NoError(w.t, reconciler.SetupWithManager(mgr, w.hosted, ctrlcontroller.Options{SkipNameValidation: new(true)}))
 	go func() { assert.NoError(w.t, mgr.Start(w.t.Context())) }()
 	return counter
@@ -159,6 +166,33 @@ func TestRequests(t *testing.T) {
 	assert.Empty(t, reads, "a control plane at rest reads nothing")
 	assert.Empty(t, writes, "and writes nothing")
 	assert.Equal(t, before, w.versions())
+}
+
+// passCounter is a clock that counts passes: each asks it once.
+type passCounter struct {
+	clock.RealClock
+
+	passes atomic.Int64
+}
+
+func (c *passCounter) Now() time.Time {
+	c.passes.Add(1)
+	return c.RealClock.Now()
+}
+
+// TestPassesAtRest: a control plane is looked at once in each sync period, not once for each kind that it is made of.
+func TestPassesAtRest(t *testing.T) {
+	t.Parallel()
+	const period = 4 * time.Second
+	w, counter := newWorld(t), &passCounter{}
+	w.start(func(r *controller.Reconciler) { r.Clock, r.SyncPeriod = counter, period })
+	w.comeUp()
+	time.Sleep(period) // what is still under way
+
+	counter.passes.Store(0)
+	began := time.Now()
+	require.Eventually(t, func() bool { return counter.passes.Load() >= 4 }, time.Minute, 20*time.Millisecond)
+	assert.Greater(t, time.Since(began), period, "four passes have three pauses of half a period at least")
 }
 
 // TestEventsArrive: everything a control plane waits for wakes it at once.

@@ -28,6 +28,7 @@ import (
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/clock"
 	capilabels "sigs.k8s.io/cluster-api/util/labels"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -68,6 +69,9 @@ type Reconciler struct {
 	// be true for a second, and have Cluster API write the Cluster and its Machines again. For that long its children are
 	// made one in each pass.
 	StartTime time.Duration
+	// SyncPeriod is the longest time between two passes over a control plane; zero for no limit. Each comes at a moment of its own
+	// in the second half of that time.
+	SyncPeriod time.Duration
 
 	turns turns
 	// foreign holds a notOurs by the UID of a control plane.
@@ -105,6 +109,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		}
 		seen.lookAfter(wanted.again)
 		seen.lookAfter(seen.workers.again)
+		seen.lookAfter(wait.Jitter(r.SyncPeriod/2, 1))
 		return seen.again, err
 	})
 	if errors.Is(err, apply.ErrLimit) {

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"strings"
 	"sync"
+	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -15,6 +16,7 @@ import (
 	policyv1 "k8s.io/api/policy/v1"
 	apiequality "k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/workqueue"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/predicates"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -74,16 +76,21 @@ const Kind = "k0smotroncontrolplane"
 // kindName is the kind as objects and references name it.
 const kindName = "K0smotronControlPlane"
 
+// firstRetry is the pause after a pass that has failed. It doubles up to longestRetry: what mends a quota sends no event.
+const firstRetry, longestRetry = 5 * time.Millisecond, time.Minute
+
 // SetupWithManager registers the controller and its watches. Everything it waits for wakes it: nothing is polled while
-// a control plane is at rest.
+// a control plane is at rest. The resyncs of the cache wake nobody: each kind would put the whole fleet into the queue at once.
 //
 // answers is what wakes a control plane when its API server answers in another way than before.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, answers source.Source, options controller.Options) error {
 	log := mgr.GetLogger().WithValues("controller", Kind)
 	machine := &metav1.PartialObjectMetadata{}
 	machine.SetGroupVersionKind(clusterv1.GroupVersion.WithKind("Machine"))
+	options.RateLimiter = workqueue.NewTypedItemExponentialFailureRateLimiter[reconcile.Request](firstRetry, longestRetry)
 	built, err := ctrl.NewControllerManagedBy(mgr).
 		Named(Kind).
+		WithEventFilter(predicate.ResourceVersionChangedPredicate{}).
 		For(&controlplanev1.K0smotronControlPlane{},
 			builder.WithPredicates(predicates.ResourceHasFilterLabel(mgr.GetScheme(), log, r.WatchFilter))).
 		Owns(&appsv1.Deployment{}).
