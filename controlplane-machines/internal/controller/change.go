@@ -90,13 +90,17 @@ func (r *Reconciler) live(ctx context.Context, o *observation) (*observation, er
 }
 
 // change does the one thing that is decided, and tells whether there was one. Whoever decides from a cache may decide from
-// yesterday: before anything is done, everything is read from the API server, and decided again.
+// yesterday: before anything is done, everything is read from the API server, and decided again. Only a name is recorded without
+// that: it makes nothing, and the write fails when the control plane is not the one that was read.
 func (r *Reconciler) change(ctx context.Context, o *observation) (bool, error) {
 	o.Action = decide.Decide(o.State)
 	o.lookAfter(o.Action.After)
 	if !o.Action.Acts() {
 		ctrl.LoggerFrom(ctx).V(4).Info("Changing nothing", "reason", o.Action.Reason, "message", o.Action.Message)
 		return o.deleting(), r.end(ctx, o)
+	}
+	if o.Action.RecordsName() {
+		return true, r.recordName(ctx, o)
 	}
 	current, err := r.isCurrent(ctx, o)
 	if err != nil {
@@ -122,12 +126,10 @@ func (r *Reconciler) change(ctx context.Context, o *observation) (bool, error) {
 }
 
 func (r *Reconciler) act(ctx context.Context, o *observation) error {
-	switch {
-	case o.Action.RecordsName():
-		return r.recordName(ctx, o)
-	case o.Action.Kind == decide.Create:
+	switch o.Action.Kind {
+	case decide.Create:
 		return r.create(ctx, o)
-	case o.Action.Kind == decide.Delete:
+	case decide.Delete:
 		return r.remove(ctx, o)
 	default:
 		return r.leave(ctx, o)

@@ -106,14 +106,15 @@ func (w *world) look(r reading) *k0snode.Objects {
 }
 
 // pass is one pass of the manager: it reads, from a cache that may be old, records what must not be forgotten, and decides.
-// Before it does anything, it reads live and decides again.
+// Before it does anything but record a name, it reads live and decides again.
 func (w *world) pass(r reading) decide.Action {
 	if r.age > 0 {
 		w.saw("stale read")
 	}
 	workload := w.look(r)
 	before := w.memory
-	s, next := state.Build(w.objects(w.cache[(w.newest-r.age+remembered)%remembered], workload), before)
+	cached := w.cache[(w.newest-r.age+remembered)%remembered]
+	s, next := state.Build(w.objects(cached, workload), before)
 	w.memory = next
 	writes := &writer{world: w, left: r.crash}
 	defer w.remember()
@@ -121,7 +122,10 @@ func (w *world) pass(r reading) decide.Action {
 		return decide.Action{}
 	}
 	action := w.chain.Decide(&s)
-	if action.Acts() {
+	if action.RecordsName() && cached.cp != w.cp {
+		return decide.Action{} // The API server answers with a conflict.
+	}
+	if action.Acts() && !action.RecordsName() {
 		live := management{cp: w.cp}
 		for _, n := range w.nodes {
 			live.nodes = append(live.nodes, *n)
