@@ -30,28 +30,28 @@ func TestFullDatabase(t *testing.T) {
 	workload := cluster.Workload(t)
 	write := func(name string) error {
 		return workload.Create(t.Context(), &corev1.ConfigMap{
-			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name, Labels: map[string]string{"ballast": ""}},
+			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name},
 			Data:       map[string]string{"ballast": strings.Repeat("x", 1<<19)},
 		})
 	}
 	// A defragmentation gives some room back, and that has to fill up, too.
 	var err error
+	var ballast []string
 	for i := 0; i < 1000 && cluster.Is(t, healthy.With("False")) != nil; i++ {
-		if err = write(fmt.Sprintf("ballast-%d", i)); err != nil {
+		ballast = append(ballast, fmt.Sprintf("ballast-%d", i))
+		if err = write(ballast[i]); err != nil {
 			time.Sleep(time.Second)
 		}
 	}
 	require.ErrorContains(t, err, "database space exceeded")
 	cluster.Says(t, healthy.With("False"), "the database is full", 40*time.Second)
 
-	framework.Eventually(t, time.Minute, func() error { // One request need not be enough for all of them.
-		return workload.DeleteAllOf(
-			t.Context(),
-			&corev1.ConfigMap{},
-			client.InNamespace("default"),
-			client.HasLabels{"ballast"},
-		)
-	})
+	for _, name := range ballast { // A request for all would read them all first, which takes longer than the client waits.
+		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
+		framework.Eventually(t, time.Minute, func() error {
+			return client.IgnoreNotFound(workload.Delete(t.Context(), object))
+		})
+	}
 	cluster.Becomes(t, healthy.With("True"), time.Minute)
 	require.NoError(t, write("more"))
 	cluster.Becomes(t, available, time.Minute)
