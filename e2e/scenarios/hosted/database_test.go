@@ -46,9 +46,10 @@ func TestFullDatabase(t *testing.T) {
 	require.ErrorContains(t, err, "database space exceeded")
 	cluster.Says(t, healthy.With("False"), "the database is full", 40*time.Second)
 
+	deadline := time.Now().Add(time.Minute)
 	for _, name := range ballast { // A request for all would read them all first, which takes longer than the client waits.
 		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
-		framework.Eventually(t, time.Minute, func() error {
+		framework.Eventually(t, time.Until(deadline), func() error {
 			return client.IgnoreNotFound(workload.Delete(t.Context(), object))
 		})
 	}
