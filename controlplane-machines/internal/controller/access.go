@@ -6,9 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -104,23 +102,13 @@ func (r *Reconciler) keysKept(ctx context.Context, o *observation) error {
 		}
 		keys = append(keys, key)
 	}
-	return r.Applier.Annotate(
-		ctx,
-		o.ControlPlane,
-		contract.KeysAnnotation,
-		state.Record(o.Cluster, strings.Join(keys, " ")),
-	)
+	record := state.Record(o.Cluster, strings.Join(keys, " "))
+	return r.Applier.Annotate(ctx, o.ControlPlane, contract.KeysAnnotation, record)
 }
 
 // purposes are the pairs that a control plane needs. A database behind kine needs no etcd CA.
 func (o *observation) purposes() []pki.Purpose {
-	purposes := make([]pki.Purpose, 0, len(pki.Purposes()))
-	for _, purpose := range pki.Purposes() {
-		if purpose != pki.EtcdCA || o.managesEtcd() {
-			purposes = append(purposes, purpose)
-		}
-	}
-	return purposes
+	return slices.DeleteFunc(pki.Purposes(), func(p pki.Purpose) bool { return p == pki.EtcdCA && !o.managesEtcd() })
 }
 
 func (r *Reconciler) secretsKept(ctx context.Context, o *observation) error {
@@ -162,6 +150,5 @@ func (r *Reconciler) joinApplied(ctx context.Context, o *observation, ca []byte)
 
 // server is the URL of the API server at the endpoint of the Cluster.
 func (o *observation) server() string {
-	endpoint := o.Cluster.Spec.ControlPlaneEndpoint
-	return "https://" + net.JoinHostPort(endpoint.Host, strconv.Itoa(int(endpoint.Port)))
+	return "https://" + o.Cluster.Spec.ControlPlaneEndpoint.String()
 }

@@ -52,6 +52,10 @@ const (
 	olderContractLabel = "cluster.x-k8s.io/v1beta1"
 )
 
+func configKind() schema.GroupVersionKind {
+	return bootstrapv1.GroupVersion.WithKind("K0sControllerConfig")
+}
+
 // ownLabels are on everything that was made for a Machine.
 func (o *observation) ownLabels() map[string]string {
 	labels := contract.ClusterLabels(o.Cluster.Name)
@@ -123,20 +127,11 @@ func (o *observation) isConfigured() bool { return o.configuration.Document != n
 // oldestConfig is the config of the oldest Machine that has one; nil when none has.
 func (o *observation) oldestConfig() *bootstrapv1.K0sControllerConfig {
 	for _, machine := range o.machines {
-		if config := o.config(machine.Name); config != nil {
+		if config := byName(o.configs, machine.Name); config != nil {
 			return config
 		}
 	}
 	return nil
-}
-
-// config is the config of that name; nil when there is none.
-func (o *observation) config(name string) *bootstrapv1.K0sControllerConfig {
-	i := slices.IndexFunc(o.configs, func(c *bootstrapv1.K0sControllerConfig) bool { return c.Name == name })
-	if i < 0 {
-		return nil
-	}
-	return o.configs[i]
 }
 
 // readBootstrap reads the configs of controllers, and whether they can be written. Their CRD wakes all control planes when it
@@ -264,15 +259,6 @@ func definition(name string) *metav1.PartialObjectMetadata {
 	})
 	crd.SetName(name)
 	return crd
-}
-
-// infrastructureOf is the infrastructure of that name; nil when there is none.
-func (o *observation) infrastructureOf(name string) *unstructured.Unstructured {
-	i := slices.IndexFunc(o.infrastructure, func(i *unstructured.Unstructured) bool { return i.GetName() == name })
-	if i < 0 {
-		return nil
-	}
-	return o.infrastructure[i]
 }
 
 // readTemplate reads the template of the machines. One that is missing is told before a Machine is decided upon.

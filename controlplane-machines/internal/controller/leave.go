@@ -14,7 +14,6 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
@@ -33,18 +32,16 @@ func (r *Reconciler) leave(ctx context.Context, o *observation) error {
 	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
 	defer cancel()
 	switch o.Action.Kind {
-	case decide.RequestLeave:
+	case decide.RequestLeave, decide.Evict:
 		return r.leaveRequested(ctx, o, name)
-	case decide.Evict:
-		return r.evicted(ctx, o, name)
 	case decide.RevokeToken:
-		return r.tokenRevoked(ctx, o, o.machine(name))
+		return r.tokenRevoked(ctx, o, byName(o.machines, name))
 	case decide.AskEtcd:
 		return r.workload(o).Apply(ctx, nil, k0snode.Question(o.now, o.Action.Address))
 	case decide.RemoveObjects:
 		return r.objectsRemoved(ctx, o, name)
 	case decide.Release:
-		return r.released(ctx, o, o.machine(name))
+		return r.released(ctx, o, byName(o.machines, name))
 	default:
 		return fmt.Errorf("nobody knows how to do %s", o.Action.Kind)
 	}
@@ -55,43 +52,33 @@ func (r *Reconciler) workload(o *observation) *apply.Applier {
 	return apply.New(o.connection.Live, r.FieldOwner)
 }
 
-// leaveRequested asks k0s to let a member leave etcd. A member that is gone meanwhile is not made again.
+// leaveRequested asks k0s to let a member leave etcd; or to evict one that is down, without giving it time to leave by itself. A
+// member that is gone meanwhile is not made again.
 func (r *Reconciler) leaveRequested(ctx context.Context, o *observation, name string) error {
 	live := k0snode.EtcdMemberObject(name)
 	exists, err := lookup(ctx, o.connection.Live, client.ObjectKey{Name: name}, live)
 	if err != nil || !exists {
 		return err
 	}
+	if o.Action.Kind == decide.Evict {
+		return r.workload(o).ApplyTo(ctx, live, k0snode.Unguarded(name))
+	}
 	asked := live.DeepCopy()
 	asked.Object["spec"] = map[string]any{"leave": true}
 	return r.workload(o).PatchSpec(ctx, live, asked)
 }
 
-// evicted has k0s remove a member that is down without giving it time to leave by itself.
-func (r *Reconciler) evicted(ctx context.Context, o *observation, name string) error {
-	live := k0snode.EtcdMemberObject(name)
-	exists, err := lookup(ctx, o.connection.Live, client.ObjectKey{Name: name}, live)
-	if err != nil || !exists {
-		return err
-	}
-	return r.workload(o).ApplyTo(ctx, live, k0snode.Unguarded(name))
-}
-
 // tokenRevoked takes the join token of a machine that never joined, so that it cannot join any more, and then writes down
 // when that was. A machine without a token has none to be taken. The record of the token stays: it is bootstrap's.
 func (r *Reconciler) tokenRevoked(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
-	if err := r.tokenTaken(ctx, o, machine); err != nil {
+	record, found, err := r.tokenOf(ctx, o, machine)
+	if found && err == nil {
+		err = r.Tokens.Invalidate(ctx, o.connection.Live, record)
+	}
+	if err != nil {
 		return err
 	}
 	return r.Applier.Annotate(ctx, machine, contract.JoinRevokedAnnotation, o.now.UTC().Format(time.RFC3339))
-}
-
-func (r *Reconciler) tokenTaken(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
-	record, found, err := r.tokenOf(ctx, o, machine)
-	if err != nil || !found {
-		return err
-	}
-	return r.Tokens.Invalidate(ctx, o.connection.Live, record)
 }
 
 // released lets Cluster API terminate the machine. The token of one that never joined is looked at a last time: a
@@ -124,7 +111,7 @@ func (r *Reconciler) tokenOf(
 	ctx context.Context, o *observation, machine *clusterv1.Machine,
 ) (jointoken.Record, bool, error) {
 	config := &metav1.PartialObjectMetadata{}
-	config.SetGroupVersionKind(bootstrapv1.GroupVersion.WithKind("K0sControllerConfig"))
+	config.SetGroupVersionKind(configKind())
 	err := r.Live.Get(ctx, o.object(machine.Name), config)
 	if apierrors.IsNotFound(err) || meta.IsNoMatchError(err) {
 		return jointoken.Record{}, false, nil

@@ -13,7 +13,6 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/runtime/schema"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -94,39 +93,28 @@ func (r *Reconciler) updatedInPlace(ctx context.Context, o *observation, machine
 	if err := r.Applier.ApplyTo(ctx, machine, desired.MachineInPlace(o.Facts, machine)); err != nil {
 		return err
 	}
-	if config := o.config(machine.Name); config != nil && config.DeletionTimestamp.IsZero() {
-		if err := r.configLabelled(ctx, o, config); err != nil {
+	if config := byName(o.configs, machine.Name); config != nil && config.DeletionTimestamp.IsZero() {
+		if err := r.labelled(ctx, o, config); err != nil {
 			return err
 		}
 	}
-	if infra := o.infrastructureOf(machine.Name); infra != nil && infra.GetDeletionTimestamp().IsZero() {
-		return r.infrastructureLabelled(ctx, o, infra)
+	if infra := byName(o.infrastructure, machine.Name); infra != nil && infra.GetDeletionTimestamp().IsZero() {
+		return r.labelled(ctx, o, infra)
 	}
 	return nil
 }
 
-func (r *Reconciler) configLabelled(
-	ctx context.Context, o *observation, config *bootstrapv1.K0sControllerConfig,
-) error {
-	return r.labelled(ctx, o, bootstrapv1.GroupVersion.WithKind("K0sControllerConfig"), config)
-}
-
-func (r *Reconciler) infrastructureLabelled(
-	ctx context.Context, o *observation, object *unstructured.Unstructured,
-) error {
-	return r.labelled(ctx, o, object.GroupVersionKind(), object)
-}
-
 // labelled gives an object behind a Machine the labels and annotations that the spec says today. It was made with ours, so
 // while the user wishes for none, and has not before, there is nothing to do.
-func (r *Reconciler) labelled(
-	ctx context.Context, o *observation, kind schema.GroupVersionKind, live client.Object,
-) error {
+func (r *Reconciler) labelled(ctx context.Context, o *observation, live client.Object) error {
 	wishes := o.ControlPlane.Spec.MachineTemplate.ObjectMeta
 	if len(wishes.Labels)+len(wishes.Annotations) == 0 && !r.Metadata.HasApplied(live) {
 		return nil
 	}
-	child := desired.Child{Kind: kind, Name: live.GetName()}
+	child := desired.Child{Kind: configKind(), Name: live.GetName()}
+	if infrastructure, ok := live.(*unstructured.Unstructured); ok {
+		child.Kind = infrastructure.GroupVersionKind()
+	}
 	if err := r.Metadata.ApplyTo(ctx, live, desired.Metadata(o.Facts, child)); err != nil {
 		return fmt.Errorf("labelling what belongs to Machine %s: %w", child.Name, err)
 	}
@@ -168,7 +156,7 @@ func randomText(random io.Reader) (string, error) {
 // second time.
 func (r *Reconciler) clearName(ctx context.Context, o *observation) (bool, error) {
 	recorded := o.ControlPlane.Annotations[contract.NextMachineAnnotation]
-	if recorded == "" || o.machine(recorded) == nil {
+	if recorded == "" || byName(o.machines, recorded) == nil {
 		return false, nil
 	}
 	return true, r.Applier.RemoveAnnotation(ctx, o.ControlPlane, contract.NextMachineAnnotation)
@@ -195,8 +183,8 @@ func (r *Reconciler) create(ctx context.Context, o *observation) error {
 
 func (r *Reconciler) infrastructureMade(ctx context.Context, o *observation) error {
 	name := o.Action.Machine
-	if existing := o.infrastructureOf(name); existing != nil {
-		return r.infrastructureLabelled(ctx, o, existing)
+	if existing := byName(o.infrastructure, name); existing != nil {
+		return r.labelled(ctx, o, existing)
 	}
 	machine, err := desired.InfraMachine(o.Facts, name, o.template)
 	if err != nil {
@@ -209,7 +197,7 @@ func (r *Reconciler) infrastructureMade(ctx context.Context, o *observation) err
 	if err != nil {
 		return err
 	}
-	return r.infrastructureLabelled(ctx, o, machine)
+	return r.labelled(ctx, o, machine)
 }
 
 // isOursLive tells an object of an earlier pass, which the cache does not hold yet, from somebody else's, and reads it.
@@ -247,7 +235,7 @@ func (r *Reconciler) configMade(ctx context.Context, o *observation) error {
 	if err != nil {
 		return err
 	}
-	return r.configLabelled(ctx, o, config)
+	return r.labelled(ctx, o, config)
 }
 
 func (r *Reconciler) configApplied(
@@ -262,10 +250,8 @@ func (r *Reconciler) configApplied(
 	if undeclared || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
 		o.Bootstrap = report.Problem{
 			Reason: controlplanev1.InvalidConfigurationReason,
-			Message: "the bootstrap provider refuses the config of a controller; if it is older than this provider, upgrade it: " +
-				conditions.Stable(
-					err.Error(),
-				),
+			Message: "the bootstrap provider refuses the config of a controller; if it is older than this provider, " +
+				"upgrade it: " + conditions.Stable(err.Error()),
 		}
 	}
 	return config, err
@@ -282,15 +268,15 @@ func (r *Reconciler) remove(ctx context.Context, o *observation) error {
 			return err
 		}
 	}
-	if machine := o.machine(name); machine != nil {
+	if machine := byName(o.machines, name); machine != nil {
 		return r.Applier.Delete(ctx, machine)
 	}
-	if config := o.config(name); config != nil {
+	if config := byName(o.configs, name); config != nil {
 		if err := r.Applier.Delete(ctx, config); err != nil {
 			return err
 		}
 	}
-	if infrastructure := o.infrastructureOf(name); infrastructure != nil {
+	if infrastructure := byName(o.infrastructure, name); infrastructure != nil {
 		return r.Applier.Delete(ctx, infrastructure)
 	}
 	return nil

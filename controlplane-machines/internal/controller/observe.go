@@ -75,10 +75,6 @@ type observation struct {
 	before state.Memory
 }
 
-func factsOf(controlPlane *controlplanev1.K0sControlPlane) desired.Facts {
-	return desired.Facts{ControlPlane: controlPlane}
-}
-
 // isServed tells that the control plane belongs to a Cluster, to nobody else's, and is not paused.
 func (o *observation) isServed() bool {
 	return o.Cluster != nil && o.Unserved.IsZero() && len(o.Paused) == 0
@@ -216,13 +212,12 @@ func older(a, b *clusterv1.Machine) int {
 	return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), strings.Compare(a.Name, b.Name))
 }
 
-// machine is the Machine of that name; nil when there is none.
-func (o *observation) machine(name string) *clusterv1.Machine {
-	i := slices.IndexFunc(o.machines, func(m *clusterv1.Machine) bool { return m.Name == name })
-	if i < 0 {
-		return nil
+// byName is the object of that name; nil when there is none.
+func byName[T client.Object](objects []T, name string) (found T) {
+	if i := slices.IndexFunc(objects, func(object T) bool { return object.GetName() == name }); i >= 0 {
+		return objects[i]
 	}
-	return o.machines[i]
+	return found
 }
 
 // readWorkers counts who still needs a control plane that is being deleted: nodes are drained and deleted through its API

@@ -31,9 +31,9 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/shared/apply"
-	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/pass"
@@ -108,7 +108,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, nil // An event of a child has led here.
 	}
 	return pass.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
-		o := &observation{Pass: report.Pass{Facts: factsOf(controlPlane)}, now: r.Clock.Now()}
+		o := &observation{Pass: report.Pass{Facts: desired.Facts{ControlPlane: controlPlane}}, now: r.Clock.Now()}
 		err := r.observe(ctx, o)
 		if err == nil && o.isServed() {
 			err = r.serve(ctx, o)
@@ -129,17 +129,16 @@ const mostUnreported = 3
 // pause, the initialisation and a failure are never left.
 func (r *Reconciler) leavesReport(o *observation) bool {
 	memory := r.memories.of(o.ControlPlane)
-	leaves := o.followed && o.Failure == "" && memory.unreported < mostUnreported &&
-		o.ControlPlane.Status.ObservedGeneration == o.ControlPlane.Generation &&
-		!conditions.IsTrue(o.ControlPlane, controlplanev1.PausedCondition)
+	leaves := o.followed && o.Failure == "" && memory.mayLeave > 0 &&
+		o.ControlPlane.Status.ObservedGeneration == o.ControlPlane.Generation
 	switch {
 	case leaves:
-		memory.unreported++
+		memory.mayLeave--
 		o.lookAfter(cacheDelay)
-	case memory.unreported == 0:
-		return false
+	case o.isServed():
+		memory.mayLeave = mostUnreported
 	default:
-		memory.unreported = 0
+		memory.mayLeave = 0
 	}
 	r.memories.keep(o.ControlPlane, memory)
 	return leaves

@@ -44,10 +44,8 @@ func (r *Reconciler) readUpkeep(ctx context.Context, o *observation) error {
 		versions = append(versions, secret.ResourceVersion)
 	}
 	o.versions = slices.Concat(versions, versionsOf(o.machines), versionsOf(o.configs), versionsOf(o.infrastructure))
-	if last := r.memories.of(
-		o.ControlPlane,
-	).upkeep; slices.Equal(last.versions, o.versions) &&
-		o.now.Sub(last.at) < upkeepEvery {
+	last := r.memories.of(o.ControlPlane).upkeep
+	if slices.Equal(last.versions, o.versions) && o.now.Sub(last.at) < upkeepEvery {
 		o.inOrder, o.Pairs, o.State.Certificates = true, last.pairs, true
 	}
 	return nil

@@ -204,17 +204,13 @@ func (w *watcher) WatchConfigs() error {
 	if w.configs {
 		return nil
 	}
-	err := w.controller.Watch(source.Kind(w.cache, &bootstrapv1.K0sControllerConfig{},
-		handler.TypedEnqueueRequestsFromMapFunc(w.forConfig)))
+	err := w.controller.Watch(source.Kind[client.Object](w.cache, &bootstrapv1.K0sControllerConfig{},
+		handler.EnqueueRequestsFromMapFunc(w.reconciler.forOwned)))
 	if err != nil {
 		return fmt.Errorf("watching: %w", err)
 	}
 	w.configs = true
 	return nil
-}
-
-func (w *watcher) forConfig(ctx context.Context, config *bootstrapv1.K0sControllerConfig) []reconcile.Request {
-	return w.reconciler.forOwned(ctx, config)
 }
 
 // WatchInfrastructure implements Watcher.

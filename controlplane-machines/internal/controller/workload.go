@@ -381,8 +381,8 @@ type memory struct {
 	probe  probe
 	stray  stray
 	upkeep upkeep
-	// unreported is how many passes in a row have left the report to the next one.
-	unreported int
+	// mayLeave is how many more passes may leave the report to the next one: none before one that was served has reported.
+	mayLeave int
 	// opinion is k0s's on the configuration with a fingerprint, which was asked for at a time.
 	opinion     clusterconfig.Opinion
 	fingerprint string

@@ -134,10 +134,8 @@ func endpoint(p *plan) *Action {
 	if p.Endpoint {
 		return nil
 	}
-	return p.wait(
-		ReasonWaitingForEndpoint,
-		"no machine is created or removed until the Cluster has a control plane endpoint",
-	)
+	return p.wait(ReasonWaitingForEndpoint,
+		"no machine is created or removed until the Cluster has a control plane endpoint")
 }
 
 // halfMade removes what is not going to be finished. It never ran, so nothing depends on it.
@@ -261,11 +259,8 @@ func health(p *plan) *Action {
 		return nil
 	}
 	if m, found = p.other(func(m *state.Machine) bool { return !m.HasArrived() }); found {
-		return p.wait(
-			ReasonMemberUnhealthy,
-			"machine "+p.target().Name+" stays until the Node of machine "+m.Name+" is there: "+
-				"NodeReady of that Machine says what is awaited",
-		)
+		return p.wait(ReasonMemberUnhealthy, "machine "+p.target().Name+" stays until the Node of machine "+m.Name+
+			" is there: NodeReady of that Machine says what is awaited")
 	}
 	return nil
 }
@@ -302,11 +297,9 @@ func (p *plan) startingMessage(m *state.Machine) string {
 	if !p.isOverdue(m) {
 		return "machine " + m.Name + " starts the cluster, which all others join"
 	}
-	return "no API server has answered within " + minutes(
-		p.JoinTimeout,
-	) + " since machine " + m.Name + " took its bootstrap " +
-		"data. Look at the load balancer and at the log on the machine, and correct the spec, which replaces it, or have it " +
-		"replaced: kubectl delete machine " + m.Name
+	return "no API server has answered within " + minutes(p.JoinTimeout) + " since machine " + m.Name +
+		" took its bootstrap data. Look at the load balancer and at the log on the machine, and correct the spec, " +
+		"which replaces it, or have it replaced: kubectl delete machine " + m.Name
 }
 
 func (p *plan) joiningMessage(m *state.Machine) string {

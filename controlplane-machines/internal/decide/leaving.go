@@ -105,11 +105,8 @@ func withoutEtcd(p *plan, m *state.Machine) *Action {
 			"whether this is the only controller that works. The data are not on it: if it is lost for good, let it go with "+
 			"kubectl annotate machine "+m.Name+" "+contract.LeaveHookAnnotation+"-")
 	case p.Current && !p.othersServe(m):
-		return hold(
-			m,
-			ReasonWaitingForSuccessor,
-			"it may be the only controller that works: another machine takes over first",
-		)
+		return hold(m, ReasonWaitingForSuccessor,
+			"it may be the only controller that works: another machine takes over first")
 	default:
 		return release(m, ReasonNoMembers, "k0s runs no etcd here: there is nothing to leave")
 	}
@@ -151,12 +148,8 @@ func notSeen(p *plan, m *state.Machine) *Action {
 		if list.Asked.Before(since) {
 			return act(AskEtcd, m, ReasonWaitingForEtcd, "asking etcd for its members")
 		}
-		return hold(
-			m,
-			ReasonWaitingForEtcd,
-			"waiting for a controller to say whether etcd has this machine as a member: the "+
-				"service k0smotron-etcd on the others does",
-		)
+		return hold(m, ReasonWaitingForEtcd, "waiting for a controller to say whether etcd has this machine as a "+
+			"member: the service k0smotron-etcd on the others does")
 	}
 	if _, listed := p.Listed(m); !listed {
 		return release(m, ReasonNeverJoined, "etcd says that the machine is no member")

@@ -60,9 +60,6 @@ func Made(machine *clusterv1.Machine) time.Time {
 func Machine(f Facts, placement Placement, inputsHash string) *clusterv1.Machine {
 	ref := f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
 	machine := &clusterv1.Machine{ObjectMeta: f.meta(placement.Name)}
-	machine.OwnerReferences = []metav1.OwnerReference{
-		*metav1.NewControllerRef(f.ControlPlane, controlplanev1.GroupVersion.WithKind("K0sControlPlane")),
-	}
 	machine.Spec = clusterv1.MachineSpec{
 		ClusterName: f.Cluster.Name,
 		Version:     f.ControlPlane.Spec.Version,
@@ -83,9 +80,6 @@ func Machine(f Facts, placement Placement, inputsHash string) *clusterv1.Machine
 // it is. A hook that was released is not put back.
 func MachineInPlace(f Facts, live *clusterv1.Machine) *clusterv1.Machine {
 	machine := &clusterv1.Machine{ObjectMeta: f.meta(live.Name)}
-	machine.OwnerReferences = []metav1.OwnerReference{
-		*metav1.NewControllerRef(f.ControlPlane, controlplanev1.GroupVersion.WithKind("K0sControlPlane")),
-	}
 	machine.Spec = clusterv1.MachineSpec{
 		ClusterName:       live.Spec.ClusterName,
 		Version:           live.Spec.Version,
@@ -108,8 +102,11 @@ func MachineInPlace(f Facts, live *clusterv1.Machine) *clusterv1.Machine {
 	return machine
 }
 
-// settle fills in what may change in place.
+// settle fills in the owner, and what may change in place.
 func (f Facts) settle(machine *clusterv1.Machine, ours map[string]string) {
+	machine.OwnerReferences = []metav1.OwnerReference{
+		*metav1.NewControllerRef(f.ControlPlane, controlplanev1.GroupVersion.WithKind("K0sControlPlane")),
+	}
 	machine.Labels = f.allLabels()
 	machine.Annotations = united(f.annotations(), ours)
 	settings := f.ControlPlane.Spec.MachineTemplate.Spec.DeepCopy()

@@ -177,19 +177,14 @@ func (p Pass) expiry() verdict {
 		messages = append(messages, "authorities expire within 90 days: Secrets "+strings.Join(names, ", "))
 	}
 	if names := p.olderThanTheirCA(); len(names) > 0 {
-		messages = append(
-			messages,
-			"a CA was renewed, and machines have it as it was before: they are cut off when that ends, so have "+
-				"them replaced with spec.rollout.after: "+strings.Join(names, ", "),
-		)
+		messages = append(messages, "a CA was renewed, and machines have it as it was before: they are cut off when "+
+			"that ends, so have them replaced with spec.rollout.after: "+strings.Join(names, ", "))
 	}
 	notice := min(expiryNotice, p.State.CertificatesLife/4)
 	if names := soon(p.leaves(), notice); len(names) > 0 {
 		messages = append(messages, "certificates that k0s issues when it starts, as far as it has not been started since, "+
-			fmt.Sprintf(
-				"expire within %d days: ",
-				int(notice.Hours()/24),
-			)+"set spec.rollout.before.certificatesExpiryDays, which replaces Machines in time, or replace "+
+			fmt.Sprintf("expire within %d days: ", int(notice.Hours()/24))+
+			"set spec.rollout.before.certificatesExpiryDays, which replaces Machines in time, or replace "+
 			"these one at a time with kubectl delete machine: "+strings.Join(names, ", ")+"; once they have expired, "+restartK0s)
 	}
 	switch {
@@ -302,10 +297,8 @@ func (p Pass) scalingUp() verdict {
 
 func (p Pass) scalingDown() verdict {
 	if exist, wanted := len(p.machines()), p.wanted(); exist > wanted {
-		return yes(
-			controlplanev1.ScalingDownReason,
-			p.withNext(fmt.Sprintf("%d Machines exist, %d are wanted", exist, wanted)),
-		)
+		counts := fmt.Sprintf("%d Machines exist, %d are wanted", exist, wanted)
+		return yes(controlplanev1.ScalingDownReason, p.withNext(counts))
 	}
 	return verdict{status: metav1.ConditionFalse, reason: controlplanev1.NotScalingDownReason}
 }
