@@ -138,11 +138,16 @@ func (c Cluster) stable(
 		if err := settled(c.Get(t, controlPlaneKind, c.Name), int64(replicas)); err != nil {
 			return err
 		}
-		controllers := c.ControllerNames(t)
+		controllers := c.Controllers(t)
 		if len(controllers) != replicas {
 			return fmt.Errorf("there are %d Machines of the control plane, not %d", len(controllers), replicas)
 		}
-		return also(controllers)
+		for i := range controllers {
+			if controllers[i].GetDeletionTimestamp() != nil { // The status tells of it a moment later.
+				return fmt.Errorf("machine %s is being deleted", controllers[i].GetName())
+			}
+		}
+		return also(names(controllers))
 	})
 	t.Logf("%s has %d controllers after %.0f s", c.Name, replicas, took.Seconds())
 	return took

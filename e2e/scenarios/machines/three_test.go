@@ -28,9 +28,9 @@ func TestThreeControllers(t *testing.T) {
 	lab.NeedsK0s(t)
 	cluster := lab.CreateOnMachines(t, "three", framework.Patch("K0sControlPlane", `{spec: {replicas: 3}}`))
 	assert.LessOrEqual(t, cluster.Stable(t, 3, 2*fromNothing), 150*time.Second, "from nothing to three that vote")
-	t.Parallel() // That is measured alone.
 	cluster.Works(t, fromNothing)
 	cluster.Step(t, "PoweredOff", poweredOff)
+	t.Parallel() // So far times were measured.
 	cluster.Step(t, "Stopped", stopped)
 	cluster.Step(t, "DeletedInSilence", deletedInSilence)
 	cluster.Step(t, "HeldForADeadOne", heldForADeadOne)
