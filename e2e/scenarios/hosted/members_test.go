@@ -22,9 +22,8 @@ import (
 const memberGone = 5 * time.Second
 
 // etcd grows and shrinks while a client writes all the time. Of three members each may go, with its volume, and nobody has to do
-// anything.
+// anything. It runs alone: beside others, what it measures is how long a pod waits for a processor.
 func TestMembersOfEtcd(t *testing.T) {
-	t.Parallel()
 	cluster := lab.Create(t, "members", framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`))
 	cluster.Becomes(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
 		5*time.Minute)
