@@ -13,9 +13,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/e2e/demo/progress"
 	"github.com/k0smotron/k0smotron/e2e/framework"
@@ -55,8 +52,7 @@ func TestExternalEtcd(t *testing.T) {
 // new controller takes up the data.
 func allAreLost(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
-	kept := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kept"}}
-	require.NoError(t, cluster.Workload(t).Create(t.Context(), kept))
+	isKept := keep(t, cluster)
 	lost := cluster.ControllerNames(t)
 	for _, name := range lost {
 		require.NoError(t, lab.Agent.PowerCut(t.Context(), name))
@@ -76,7 +72,7 @@ func allAreLost(t *testing.T, cluster framework.Cluster) {
 		lab.Kubectl(t, strings.Fields(command[1])...)
 	}
 	cluster.StableElsewhere(t, 1, fromNothing)
-	assert.NoError(t, cluster.Workload(t).Get(t.Context(), client.ObjectKeyFromObject(kept), kept))
+	isKept()
 }
 
 // storedIn is a Change that keeps the data of the cluster in an etcd that k0s does not run.
