@@ -162,7 +162,7 @@ func writeOne(t *testing.T, cluster framework.Cluster, name string) (existed boo
 func costs(t *testing.T, cluster framework.Cluster, storage string) string {
 	t.Helper()
 	const writes = 200
-	writeOne(t, cluster, "first") // In its first seconds k0s keeps the API server busy with its manifests.
+	writeOne(t, cluster, "first") // On a busy host the first request can time out; this one is repeated.
 	workload, began := cluster.Workload(t), time.Now()
 	for i := range writes {
 		require.NoError(t, workload.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{

@@ -30,7 +30,7 @@ func TestThreeControllers(t *testing.T) {
 	assert.LessOrEqual(t, cluster.Stable(t, 3, 2*fromNothing), 150*time.Second, "from nothing to three that vote")
 	cluster.Works(t, fromNothing)
 	cluster.Step(t, "PoweredOff", poweredOff)
-	t.Parallel() // So far times were measured.
+	t.Parallel() // What has a bound on its time has run alone.
 	cluster.Step(t, "Stopped", stopped)
 	cluster.Step(t, "DeletedInSilence", deletedInSilence)
 	cluster.Step(t, "HeldForADeadOne", heldForADeadOne)
