@@ -252,6 +252,11 @@ func (p Pass) ready() verdict {
 	}
 	v := found.verdict(controlplanev1.ReadyReason, controlplanev1.NotReadyReason, controlplanev1.ReadyUnknownReason)
 	lines := slices.Concat(found.against, found.unknown, p.leaving())
+	for _, m := range machines { // Cluster API sums Machines up for the Cluster again only when the control plane changes.
+		if m.Kubelet && m.NodeAmiss && works(p.State, m) {
+			lines = append(lines, "Machine "+m.Name+": k0s works, but it has no healthy Node: see its NodeHealthy")
+		}
+	}
 	if p.Failure != "" {
 		lines = append(lines, failedMessage+p.Failure)
 	}

@@ -84,8 +84,8 @@ type Machine struct {
 	Data Data
 	// Address is where it is, or may become, a member of etcd; empty when it has reported none.
 	Address string
-	// Kubelet tells that it has a Node, or gets one; Node that it has one.
-	Kubelet, Node bool
+	// Kubelet tells that it has a Node, or gets one; Node that it has one; NodeAmiss that Cluster API finds no healthy one.
+	Kubelet, Node, NodeAmiss bool
 
 	// Membership is what it is in etcd.
 	Membership Membership
