@@ -138,7 +138,8 @@ func newManagement(tb testing.TB, begins ...client.Object) client.WithWatch {
 		&controlplanev1.K0smotronControlPlane{}, &appsv1.Deployment{}, &appsv1.StatefulSet{},
 		&batchv1.Job{}, &corev1.Service{}, &corev1.Pod{},
 	}
-	return fake.NewClientBuilder().WithScheme(scheme).WithObjects(begins...).WithStatusSubresource(played...).Build()
+	return faults.Remembering(
+		fake.NewClientBuilder().WithScheme(scheme).WithObjects(begins...).WithStatusSubresource(played...).Build())
 }
 
 // bringUp plays without faults until they begin.

@@ -15,6 +15,7 @@ import (
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime"
 	clocktesting "k8s.io/utils/clock/testing"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
@@ -72,7 +73,11 @@ func (p *play) newWorld(tb testing.TB) faults.World {
 	testenv.OwnedBy(controlPlane, cluster, clusterv1.GroupVersion.WithKind("Cluster"))
 	infra := &unstructured.Unstructured{}
 	infra.SetGroupVersionKind(testenv.InfraGroupVersion.WithKind(testenv.InfraMachineKind))
-	management := fake.NewClientBuilder().WithScheme(env.Scheme).WithReturnManagedFields().
+	scheme := runtime.NewScheme() // The fake client goes through all kinds at every write.
+	few := runtime.NewSchemeBuilder(corev1.AddToScheme, apiextensionsv1.AddToScheme, clusterv1.AddToScheme,
+		controlplanev1.AddToScheme, bootstrapv1.AddToScheme)
+	require.NoError(tb, few.AddToScheme(scheme))
+	management := fake.NewClientBuilder().WithScheme(scheme).WithReturnManagedFields().
 		WithObjects(cluster, controlPlane, testenv.InfraMachineTemplate(namespace, template, map[string]any{"size": "m"})).
 		WithObjects(definitions(tb)...).
 		WithStatusSubresource(controlPlane, cluster, &clusterv1.Machine{}, &bootstrapv1.K0sControllerConfig{}, infra).
