@@ -43,7 +43,7 @@ func (l *Lab) StartBucket(t *testing.T) string {
 	t.Helper()
 	const name = s3Bucket
 	ctx := context.WithoutCancel(t.Context())
-	if !kept() {
+	if !Kept() {
 		require.NoError(t, l.removeProgram(ctx, s3Program))
 		t.Cleanup(func() { require.NoError(t, l.removeProgram(ctx, s3Program)) })
 	}

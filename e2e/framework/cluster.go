@@ -93,7 +93,7 @@ func (c Cluster) cleanUp(t *testing.T) {
 	if t.Failed() {
 		c.lab.diagnose(t, c.Name)
 	}
-	if kept() {
+	if Kept() {
 		c.tellKept(t)
 		return
 	}
@@ -149,7 +149,7 @@ func (c Cluster) Copy(t *testing.T, kind, from, to, patch string) {
 
 // Has says whether an object belongs to the cluster. Cluster API's checks look at what it says yes to.
 func (c Cluster) Has(object unstructured.Unstructured) bool {
-	return object.GetNamespace() == Namespace && isOf(object, c.Name)
+	return object.GetNamespace() == Namespace && isOf(&object, c.Name)
 }
 
 // Resume ends a pause of the cluster.

@@ -134,7 +134,7 @@ func (c Cluster) stable(
 	t *testing.T, replicas int, within time.Duration, also func(controllers []string) error,
 ) time.Duration {
 	t.Helper()
-	took := every(t, 2*time.Second, within, func() error {
+	took := every(t, pauses{2 * time.Second, slowPolling}, within, func() error {
 		if err := settled(c.Get(t, controlPlaneKind, c.Name), int64(replicas)); err != nil {
 			return err
 		}

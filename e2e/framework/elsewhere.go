@@ -38,7 +38,7 @@ type Elsewhere struct {
 func (l *Lab) Elsewhere(t *testing.T) Elsewhere {
 	t.Helper()
 	manifests := l.manifests(t, "demo", elsewhere, Patch("MachineDeployment", `{spec: {replicas: 4}}`))
-	if !kept() {
+	if !Kept() {
 		t.Cleanup(func() { assert.NoError(t, l.deleteElsewhere(context.WithoutCancel(t.Context()))) })
 	}
 	l.Apply(t, `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "`+elsewhere+`"}}`)
@@ -63,7 +63,7 @@ func (l *Lab) Elsewhere(t *testing.T) Elsewhere {
 	require.NoError(t, err)
 	other, err := attach(installed)
 	require.NoError(t, err)
-	if kept() { // It may run an older image.
+	if Kept() { // It may run an older image.
 		other.Kubectl(t, "delete", "pods", "--namespace", ControlPlaneManager, "--all")
 		other.ManagerLeads(t, ControlPlaneManager)
 	}

@@ -41,7 +41,7 @@ type Etcd struct {
 func (l *Lab) StartEtcd(t *testing.T) *Etcd {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context())
-	if !kept() {
+	if !Kept() {
 		require.NoError(t, l.removeProgram(ctx, etcdProgram))
 		t.Cleanup(func() { require.NoError(t, l.removeProgram(ctx, etcdProgram)) })
 	}

@@ -46,6 +46,7 @@ type Lab struct {
 	Agent *agent.Client
 
 	providers []string
+	lanes     lanes
 }
 
 // Run runs the tests of a package in the lab: it brings up what is not up yet, puts right what a run that was killed has
@@ -57,6 +58,9 @@ func Run(m *testing.M, lab **Lab, providers ...string) int {
 	started, err := start(ctx)
 	if err == nil {
 		err = started.putRight(ctx)
+	}
+	if err == nil {
+		started.lanes.free, err = takeOverParallel()
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "scenarios:", err)
@@ -120,7 +124,7 @@ func (l *Lab) putRight(ctx context.Context) error {
 			return err
 		}
 	}
-	if kept() {
+	if Kept() {
 		return nil
 	}
 	if err := l.DeleteLeftovers(ctx); err != nil {

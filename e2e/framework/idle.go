@@ -24,9 +24,11 @@ const (
 // of it is written, and the managers only watch and keep their leases. No other cluster may need them meanwhile.
 func (c Cluster) Idles(t *testing.T, managers ...string) {
 	t.Helper()
+	arguments := map[string][]string{}
 	for _, manager := range managers {
-		c.lab.ChangeManager(t, manager, "--sync-period="+resync)
+		arguments[manager] = []string{"--sync-period=" + resync}
 	}
+	c.lab.ChangeManagers(t, arguments)
 	require.NotEmpty(t, c.Settled(t, idle, 4*time.Minute))
 	now := time.Now()
 	window := audit.Window{From: now.Add(-idle), To: now}

@@ -10,9 +10,9 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// kept says whether clusters stay after their scenarios, failed or not, for a look and for the next run. That is so while
+// Kept says whether clusters stay after their scenarios, failed or not, for a look and for the next run. That is so while
 // KEEP is set; the first run without it removes them.
-func kept() bool { return os.Getenv("KEEP") != "" }
+func Kept() bool { return os.Getenv("KEEP") != "" }
 
 // tellKept logs how to look at a cluster that stays, and how to remove it.
 func (c Cluster) tellKept(t *testing.T) {

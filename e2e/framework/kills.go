@@ -3,7 +3,6 @@
 package framework
 
 import (
-	"context"
 	"fmt"
 	"slices"
 	"testing"
@@ -12,9 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
 // actedOn are the kinds that our managers make and delete.
@@ -37,7 +34,7 @@ func actedOn(t *testing.T) []schema.GroupVersionKind {
 func (c Cluster) KillAtEveryAction(t *testing.T, within time.Duration, done func() error, managers ...string) {
 	t.Helper()
 	seen, kills := c.actions(t), 0
-	Eventually(t, within, func() error {
+	every(t, pauses{polling, 2 * time.Second}, within, func() error {
 		now := c.actions(t)
 		if !slices.Equal(seen, now) {
 			t.Logf("since the last look: %v", difference(seen, now))
@@ -57,14 +54,8 @@ func (c Cluster) actions(t *testing.T) []string {
 	t.Helper()
 	var found []string
 	for _, kind := range actedOn(t) {
-		list := &metav1.PartialObjectMetadataList{}
-		list.SetGroupVersionKind(kind)
-		require.NoError(t, c.lab.Client.List(context.WithoutCancel(t.Context()), list, client.InNamespace(Namespace)))
-		for i := range list.Items {
-			object := &list.Items[i]
-			if belongs(object.Name, c.Name) {
-				found = append(found, fmt.Sprint(kind.Kind, " ", object.Name, " ", object.DeletionTimestamp))
-			}
+		for _, object := range c.Metadata(t, kind) {
+			found = append(found, fmt.Sprint(kind.Kind, " ", object.Name, " ", object.DeletionTimestamp))
 		}
 	}
 	slices.Sort(found)

@@ -15,8 +15,8 @@ import (
 	"testing"
 	"time"
 
-	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"golang.org/x/sync/errgroup"
 
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 )
@@ -142,24 +142,39 @@ func (l *Lab) ManagerLeads(t *testing.T, manager string) string {
 	return pod
 }
 
-// ChangeManager starts a manager with more arguments, until the test ends, and waits until it has looked at every object.
-func (l *Lab) ChangeManager(t *testing.T, manager string, arguments ...string) {
+// ChangeManagers starts managers with more arguments, until the test ends, and waits until each has looked at every object.
+func (l *Lab) ChangeManagers(t *testing.T, arguments map[string][]string) {
 	t.Helper()
-	const path = `jsonpath={.spec.template.spec.containers[?(@.name=="manager")].args}`
-	var before []string
-	recorded := l.Kubectl(t, "get", "deployment", "--namespace", manager, deployment(manager), "-o", path)
-	require.NoError(t, json.Unmarshal([]byte(recorded), &before), recorded)
 	t.Cleanup(func() {
 		if t.Failed() { // The log goes with the pod.
 			l.managerLogs(t)
 		}
-		if assert.NoError(t, l.restoreManager(context.WithoutCancel(t.Context()), manager)) {
+		var restoring errgroup.Group
+		for manager := range arguments {
+			restoring.Go(func() error { return l.restoreManager(context.WithoutCancel(t.Context()), manager) })
+		}
+		require.NoError(t, restoring.Wait())
+		for manager := range arguments {
 			l.ManagerLeads(t, manager)
 		}
 	})
-	// Metrics tell what it has looked at; without TLS the API server fetches them for us.
-	after := slices.Concat(before, []string{"--insecure-diagnostics=true"}, arguments)
-	require.NoError(t, l.setArguments(t.Context(), manager, after, recorded))
+	for manager, more := range arguments {
+		const path = `jsonpath={.spec.template.spec.containers[?(@.name=="manager")].args}`
+		var before []string
+		recorded := l.Kubectl(t, "get", "deployment", "--namespace", manager, deployment(manager), "-o", path)
+		require.NoError(t, json.Unmarshal([]byte(recorded), &before), recorded)
+		// Metrics tell what it has looked at; without TLS the API server fetches them for us.
+		after := slices.Concat(before, []string{"--insecure-diagnostics=true"}, more)
+		require.NoError(t, l.setArguments(t.Context(), manager, after, recorded))
+	}
+	for manager := range arguments {
+		l.managerHasLooked(t, manager)
+	}
+}
+
+// managerHasLooked waits until a manager that has just been started has looked at every object.
+func (l *Lab) managerHasLooked(t *testing.T, manager string) {
+	t.Helper()
 	pod := l.ManagerLeads(t, manager)
 	Eventually(t, patience, func() error {
 		metrics, err := l.kubectl(t.Context(), "get", "--raw",

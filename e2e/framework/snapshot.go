@@ -21,6 +21,7 @@ import (
 	"k8s.io/client-go/dynamic"
 	"k8s.io/client-go/rest"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
 // Objects are objects by "<plural>.<group>/<name>".
@@ -91,12 +92,21 @@ func (o Objects) read(ctx context.Context, reader dynamic.Interface, gvr schema.
 // Of are the objects that belong to a cluster: by their label, as volumes do, or by their name.
 func (o Objects) Of(cluster string) Objects {
 	own := maps.Clone(o)
-	maps.DeleteFunc(own, func(_ string, object unstructured.Unstructured) bool { return !isOf(object, cluster) })
+	maps.DeleteFunc(own, func(_ string, object unstructured.Unstructured) bool { return !isOf(&object, cluster) })
 	return own
 }
 
-func isOf(object unstructured.Unstructured, cluster string) bool {
+func isOf(object metav1.Object, cluster string) bool {
 	return object.GetLabels()[clusterv1.ClusterNameLabel] == cluster || belongs(object.GetName(), cluster)
+}
+
+// Metadata are those of the cluster's objects of one kind, which are much cheaper to read than [Lab.Objects].
+func (c Cluster) Metadata(t *testing.T, kind schema.GroupVersionKind) []metav1.PartialObjectMetadata {
+	t.Helper()
+	list := &metav1.PartialObjectMetadataList{}
+	list.SetGroupVersionKind(kind)
+	require.NoError(t, c.lab.Client.List(context.WithoutCancel(t.Context()), list, client.InNamespace(Namespace)))
+	return slices.DeleteFunc(list.Items, func(object metav1.PartialObjectMetadata) bool { return !isOf(&object, c.Name) })
 }
 
 // Kinds are the kinds that occur, as "<plural>.<group>", sorted.
@@ -155,7 +165,7 @@ func (c Cluster) Settled(t *testing.T, quiet, within time.Duration) Objects {
 	t.Helper()
 	var objects Objects
 	since := time.Now()
-	every(t, 2*time.Second, within, func() error {
+	every(t, pauses{max(2*time.Second, quiet/6), slowPolling}, within, func() error {
 		now := c.lab.Objects(t).Of(c.Name)
 		written := Written(objects.Versions(), now.Versions())
 		objects = now

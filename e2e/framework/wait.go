@@ -15,9 +15,12 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/demo/progress"
 )
 
-// polling is the pause between two looks of a wait. It grows with what a look takes, up to slowPolling: who asks all the time
-// leaves little of two cores to what is awaited.
-const polling, slowPolling = 250 * time.Millisecond, 2 * time.Second
+// pauses are the limits of that between two looks of a wait. It grows with what a look takes: who asks all the time leaves little
+// of two cores to what is awaited.
+type pauses struct{ least, most time.Duration }
+
+// polling and slowPolling are the usual limits.
+const polling, slowPolling = 250 * time.Millisecond, 4 * time.Second
 
 // Kind is the kind of that name among those that clusters are made of.
 func Kind(t *testing.T, name string) schema.GroupVersionKind {
@@ -61,7 +64,7 @@ func (c Cluster) Is(t *testing.T, want Condition) error {
 func (c Cluster) Says(t *testing.T, want Condition, text string, within time.Duration) time.Duration {
 	t.Helper()
 	var last progress.Status
-	took := Eventually(t, within, func() error {
+	took := every(t, pauses{2 * polling, slowPolling}, within, func() error {
 		last, _ = progress.Condition(c.Get(t, want.Kind, want.Name), want.Type)
 		if last.Status != want.Status || !strings.Contains(last.Message, text) {
 			return fmt.Errorf("%s/%s %s is %s (%s: %s), not %s %s",
@@ -78,11 +81,11 @@ func (c Cluster) Says(t *testing.T, want Condition, text string, within time.Dur
 // error. It also works while a test is cleaned up.
 func Eventually(t *testing.T, within time.Duration, try func() error) time.Duration {
 	t.Helper()
-	return every(t, polling, within, try)
+	return every(t, pauses{polling, slowPolling}, within, try)
 }
 
-// every is Eventually for what is dear to look at.
-func every(t *testing.T, pause, within time.Duration, try func() error) time.Duration {
+// every is Eventually with other pauses.
+func every(t *testing.T, pause pauses, within time.Duration, try func() error) time.Duration {
 	t.Helper()
 	start := time.Now()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), within)
@@ -96,7 +99,7 @@ func every(t *testing.T, pause, within time.Duration, try func() error) time.Dur
 		select {
 		case <-ctx.Done():
 			require.NoError(t, err, "still so after %s", within)
-		case <-time.After(max(pause, min(10*time.Since(asked), slowPolling))):
+		case <-time.After(max(pause.least, min(10*time.Since(asked), pause.most))):
 		}
 	}
 }

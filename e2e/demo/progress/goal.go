@@ -86,23 +86,18 @@ func kindsOf(goals []Goal) []Kind {
 }
 
 // unmet says what a goal still waits for; empty when it is reached.
-func (g Goal) unmet(ctx context.Context, c client.Reader, namespace string) (string, error) {
-	list := &unstructured.UnstructuredList{}
-	list.SetGroupVersionKind(g.GroupVersionKind)
-	if err := c.List(ctx, list, client.InNamespace(namespace)); err != nil {
-		return "", fmt.Errorf("listing %s: %w", g.Kind, err)
+func (g Goal) unmet(objects []unstructured.Unstructured) string {
+	if len(objects) == 0 {
+		return "there is no " + g.Kind
 	}
-	if len(list.Items) == 0 {
-		return "there is no " + g.Kind, nil
-	}
-	for i := range list.Items {
-		condition, _ := Condition(&list.Items[i], g.Condition)
+	for i := range objects {
+		condition, _ := Condition(&objects[i], g.Condition)
 		if condition.Status != g.Status {
 			return fmt.Sprintf("%s/%s is not %s=%s: %s",
-				g.Kind, list.Items[i].GetName(), g.Condition, g.Status, oneLine(condition.Message)), nil
+				g.Kind, objects[i].GetName(), g.Condition, g.Status, oneLine(condition.Message))
 		}
 	}
-	return "", nil
+	return ""
 }
 
 // Follow prints the progress of the kinds that have a goal until all goals hold at the same time, and says when each was first reached.
@@ -110,9 +105,9 @@ func (p *Printer) Follow(ctx context.Context, c client.Reader, namespace string,
 	first := make(map[string]time.Duration, len(goals))
 	var open []string
 	for {
-		err := p.Look(ctx, c, namespace, kindsOf(goals))
+		objects, err := p.look(ctx, c, namespace, kindsOf(goals))
 		if err == nil {
-			open, err = p.open(ctx, c, namespace, goals, first)
+			open = p.open(objects, goals, first)
 		}
 		if err == nil && len(open) == 0 {
 			return table(goals, first), nil
@@ -128,16 +123,10 @@ func (p *Printer) Follow(ctx context.Context, c client.Reader, namespace string,
 	}
 }
 
-func (p *Printer) open(
-	ctx context.Context, c client.Reader, namespace string, goals []Goal, first map[string]time.Duration,
-) ([]string, error) {
+func (p *Printer) open(objects seen, goals []Goal, first map[string]time.Duration) []string {
 	var open []string
 	for _, goal := range goals {
-		unmet, err := goal.unmet(ctx, c, namespace)
-		if err != nil {
-			return nil, err
-		}
-		if unmet != "" {
+		if unmet := goal.unmet(objects[goal.GroupVersionKind]); unmet != "" {
 			open = append(open, unmet)
 			continue
 		}
@@ -145,7 +134,7 @@ func (p *Printer) open(
 			first[goal.Phase] = p.Since()
 		}
 	}
-	return open, nil
+	return open
 }
 
 func table(goals []Goal, first map[string]time.Duration) []Reached {

@@ -75,19 +75,24 @@ func New(out io.Writer, c clock.PassiveClock) *Printer {
 // Since is the time since New.
 func (p *Printer) Since() time.Duration { return p.clock.Since(p.start) }
 
-// Look reads all objects of the kinds in a namespace and prints the conditions that have changed.
-func (p *Printer) Look(ctx context.Context, c client.Reader, namespace string, kinds []Kind) error {
+// seen are objects by their kind.
+type seen map[schema.GroupVersionKind][]unstructured.Unstructured
+
+// look reads all objects of the kinds in a namespace and prints the conditions that have changed.
+func (p *Printer) look(ctx context.Context, c client.Reader, namespace string, kinds []Kind) (seen, error) {
+	objects := seen{}
 	for _, kind := range kinds {
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(kind.GroupVersionKind)
 		if err := c.List(ctx, list, client.InNamespace(namespace)); err != nil {
-			return fmt.Errorf("listing %s: %w", kind.Kind, err)
+			return nil, fmt.Errorf("listing %s: %w", kind.Kind, err)
 		}
 		for i := range list.Items {
 			p.object(&list.Items[i], kind.Conditions)
 		}
+		objects[kind.GroupVersionKind] = list.Items
 	}
-	return nil
+	return objects, nil
 }
 
 func (p *Printer) object(object *unstructured.Unstructured, wanted []string) {

@@ -44,6 +44,8 @@ func Sum(path string) (string, error) {
 
 // Faults is what goes wrong with downloads.
 type Faults struct {
+	// Query is that of the URLs to which it happens; all others work.
+	Query string `json:"query,omitempty"`
 	// FailNext requests for files are answered with 503.
 	FailNext int `json:"failNext,omitempty"`
 	// BytesPerSecond limits every download; 0 is no limit.
@@ -89,7 +91,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	faults := s.next(name)
+	faults := s.next(name, r.URL.RawQuery)
 	if faults.FailNext > 0 {
 		http.Error(w, "this is a drill", http.StatusServiceUnavailable)
 		return
@@ -98,10 +100,13 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // next returns the faults of this request and counts down for those that follow.
-func (s *Server) next(name string) Faults {
+func (s *Server) next(name, query string) Faults {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.served[name]++
+	if query != s.faults.Query {
+		return Faults{}
+	}
 	now := s.faults
 	s.faults.FailNext = max(0, s.faults.FailNext-1)
 	return now

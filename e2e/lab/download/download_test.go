@@ -76,6 +76,15 @@ func TestUnknownFilesDoNotUseUpFaults(t *testing.T) {
 	assert.Equal(t, http.StatusServiceUnavailable, code)
 }
 
+func TestFaultsHappenToOneQueryAlone(t *testing.T) {
+	server, url := serve(t)
+	server.SetFaults(download.Faults{Query: "drill", FailNext: 1})
+	code, _ := get(t, url+"/k0s-v1.36.3+k0s.2-amd64")
+	assert.Equal(t, http.StatusOK, code)
+	code, _ = get(t, url+"/k0s-v1.36.3+k0s.2-amd64?drill")
+	assert.Equal(t, http.StatusServiceUnavailable, code)
+}
+
 func TestASlowDownloadIsStillComplete(t *testing.T) {
 	server, url := serve(t)
 	server.SetFaults(download.Faults{BytesPerSecond: 40})

@@ -29,7 +29,7 @@ type brokenSnapshot struct {
 // threeMembers is a cluster whose etcd has that many, with something written to it.
 func threeMembers(t *testing.T, bucket string) framework.Cluster {
 	t.Helper()
-	cluster := lab.Create(t, "quorum", framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`),
+	cluster := lab.Create(t, "quorum", quick(), withoutWorkers(),
 		framework.Patch("K0smotronControlPlane", `{spec: {backup: {bucket: `+bucket+`}, storage: {etcd: {replicas: 3}}}}`))
 	cluster.Becomes(t, available(cluster), 5*time.Minute)
 	etcdHas(t, cluster, 3)
@@ -39,8 +39,15 @@ func threeMembers(t *testing.T, bucket string) framework.Cluster {
 
 // breakSnapshots: a snapshot that is cut short, encrypted with another key, or another cluster's is found by the proof, and refused
 // where etcd has lost most of its three members for good. The last proven one brings the cluster back, as docs/backup.md says.
-func breakSnapshots(t *testing.T, cluster framework.Cluster, bucket, good, foreign string) {
+func breakSnapshots(t *testing.T, bucket string, foreign []byte) {
 	t.Helper()
+	cluster := threeMembers(t, bucket)
+	var good string
+	if framework.Patient() {
+		good = backUp(t, cluster)
+	} else { // Others run beside it.
+		good, _ = proven(t, cluster)
+	}
 	broken := brokenSnapshots(t, good, foreign)
 
 	door, gives := framework.StartFalseDoor(t, bucket)
@@ -74,11 +81,9 @@ func breakSnapshots(t *testing.T, cluster framework.Cluster, bucket, good, forei
 	etcdHas(t, cluster, 3)
 }
 
-func brokenSnapshots(t *testing.T, good, foreign string) []brokenSnapshot {
+func brokenSnapshots(t *testing.T, good string, foreign []byte) []brokenSnapshot {
 	t.Helper()
 	sound, err := os.ReadFile(lab.BucketFile(good))
-	require.NoError(t, err)
-	other, err := os.ReadFile(lab.BucketFile(foreign))
 	require.NoError(t, err)
 	key, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
@@ -89,6 +94,6 @@ func brokenSnapshots(t *testing.T, good, foreign string) []brokenSnapshot {
 	return []brokenSnapshot{
 		{"cut", sound[:len(sound)/2], "may be damaged", "may be damaged"},
 		{"key", encrypted.Bytes(), "is encrypted with another key", "is encrypted with another key"},
-		{"foreign", other, "is not that of this cluster", "is that of another cluster"},
+		{"foreign", foreign, "is not that of this cluster", "is that of another cluster"},
 	}
 }

@@ -27,8 +27,8 @@ import (
 // A machine that reaches its control plane and a proxy, and nothing else, becomes a worker: k0s is a blob of a registry, the
 // images of its pods are a bundle of a mirror, and the machine knows the authority of both from the config.
 func TestClosedNetwork(t *testing.T) {
-	t.Parallel()
 	framework.NotCore(t)
+	lab.Beside(t, time.Minute)
 	agent, err := machines.ReadConfig(filepath.Join(lab.Paths.Config(), machines.AgentProgram+".json"))
 	require.NoError(t, err)
 	k0s, images := lab.K0s(), agent.Machine.Images[0]
@@ -39,6 +39,7 @@ func TestClosedNetwork(t *testing.T) {
 	cluster := lab.Create(
 		t,
 		"closed",
+		quick(),
 		with(
 			fmt.Sprintf("{apiVersion: v1, kind: ConfigMap, metadata: {name: closed-mirror, namespace: %s}, data: {ca.crt: %s}}",
 				framework.Namespace, strconv.Quote(mirror.authority)),

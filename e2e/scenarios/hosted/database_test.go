@@ -20,10 +20,9 @@ import (
 
 // A database that is full says so, and takes writes again when somebody has deleted what filled it.
 func TestFullDatabase(t *testing.T) {
-	t.Parallel()
-	cluster := lab.Create(t, "full",
-		framework.Patch("K0smotronControlPlane", `{spec: {storage: {etcd: {persistence: {size: 1Gi}}}}}`),
-		framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`))
+	lab.Beside(t, time.Minute)
+	cluster := lab.Create(t, "full", quick(), withoutWorkers(),
+		framework.Patch("K0smotronControlPlane", `{spec: {storage: {etcd: {persistence: {size: 1Gi}}}}}`))
 	available := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"}
 	cluster.Becomes(t, available, 5*time.Minute)
 	healthy := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "EtcdClusterHealthy"}

@@ -114,21 +114,21 @@ var withoutEffect = map[string]string{
 	"tunneling":                                  "is always refused",
 }
 
-// schema is as much of a schema as names fields.
-type schema struct {
-	Properties map[string]schema
-	Items      *schema
+// shape is as much of a schema as names fields.
+type shape struct {
+	Properties map[string]shape
+	Items      *shape
 }
 
 // specOf is the schema of spec in the CRD of a provider.
-func specOf(t *testing.T, provider, crd string) schema {
+func specOf(t *testing.T, provider, crd string) shape {
 	t.Helper()
 	text, err := os.ReadFile("../../testdata/repository/" + provider + "/config/crd/bases/" + crd + ".yaml")
 	require.NoError(t, err)
 	var parsed struct {
 		Spec struct {
 			Versions []struct {
-				Schema struct{ OpenAPIV3Schema schema }
+				Schema struct{ OpenAPIV3Schema shape }
 			}
 		}
 	}
@@ -137,7 +137,7 @@ func specOf(t *testing.T, provider, crd string) schema {
 }
 
 // leaves are the paths of all fields without fields of their own.
-func (s schema) leaves(path string) []string {
+func (s shape) leaves(path string) []string {
 	if s.Items != nil {
 		return s.Items.leaves(path)
 	}

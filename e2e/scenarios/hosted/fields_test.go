@@ -25,8 +25,8 @@ const everyField = "testdata/every-field.yaml"
 
 // A worker with every field at once joins, and each of them does what it says.
 func TestEveryField(t *testing.T) {
-	t.Parallel()
 	framework.NotCore(t)
+	lab.Beside(t, time.Minute)
 	images, k0s := filepath.Join(t.TempDir(), "images.tar"), lab.K0s()
 	require.NoError(t, image.Write(images, image.Image{
 		Name: "lab.k0smotron.io/every-field:v1", Files: []image.File{{Path: "/note", Content: []byte("a note")}},
@@ -43,7 +43,7 @@ func TestEveryField(t *testing.T) {
 	manifests, err := os.ReadFile(everyField)
 	require.NoError(t, err)
 
-	cluster := lab.Create(t, "fields", with(strings.NewReplacer(values...).Replace(string(manifests))),
+	cluster := lab.Create(t, "fields", quick(), with(strings.NewReplacer(values...).Replace(string(manifests))),
 		framework.Patch("MachineDeployment",
 			`{spec: {template: {spec: {bootstrap: {configRef: {name: fields-every}}}}}}`),
 		framework.Patch("K0smotronControlPlane", `[{op: add, path: /spec/k0sConfig/spec/workerProfiles/-, value: {

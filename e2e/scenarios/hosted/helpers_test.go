@@ -23,6 +23,22 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 )
 
+// quick has a control plane collect garbage seldom, which halves what its start costs. It is for scenarios that are not
+// about its speed or memory. The patient have the provider's own settings.
+func quick() framework.Change {
+	if framework.Patient() {
+		return framework.Patch(controlPlane, `{}`)
+	}
+	return framework.Patch(controlPlane, `{spec: {patches: [{
+		target: {kind: Deployment, component: cluster}, patch: {content:
+		"{spec: {template: {spec: {containers: [{name: k0s, env: [{name: GOGC, value: '300'},
+		{name: KUBE-APISERVER_GOGC, value: '300'}, {name: KINE_GOGC, value: '300'}]}]}}}}"}}]}}`)
+}
+
+func withoutWorkers() framework.Change {
+	return framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`)
+}
+
 // authorities are the hosted cluster's CAs and its key for ServiceAccounts, each with the uid of its Secret.
 func authorities(t *testing.T, cluster string) map[string]string {
 	t.Helper()

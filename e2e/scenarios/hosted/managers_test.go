@@ -19,7 +19,7 @@ import (
 // second CA.
 func TestManagersDie(t *testing.T) {
 	managers := []string{framework.ControlPlaneManager, framework.BootstrapManager}
-	cluster := lab.Create(t, "die")
+	cluster := lab.Create(t, "die", quick())
 	first := map[string]string{}
 	cluster.KillAtEveryAction(t, 15*time.Minute, func() error {
 		for suffix, authority := range authorities(t, cluster.Name) {

@@ -24,7 +24,7 @@ const memberGone = 5 * time.Second
 // etcd grows and shrinks while a client writes all the time. Of three members each may go, with its volume, and nobody has to do
 // anything. It runs alone: beside others, what it measures is how long a pod waits for a processor.
 func TestMembersOfEtcd(t *testing.T) {
-	cluster := lab.Create(t, "members", framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`))
+	cluster := lab.Create(t, "members", withoutWorkers())
 	cluster.Becomes(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
 		5*time.Minute)
 	during := func(what string, do func()) {

@@ -21,12 +21,12 @@ import (
 // A pool of machines grows although the token with which it began has ended. No clock is moved: what knows the time of a token
 // is told another one.
 func TestMachinePool(t *testing.T) {
-	t.Parallel()
 	framework.NotCore(t)
+	lab.Beside(t, 2*time.Minute)
 	const pool = "pool-day"
 	manifests, err := machines.Manifests(lab.Paths, "testdata/pool")
 	require.NoError(t, err)
-	cluster := lab.Create(t, "pool", withoutWorkers(), with(manifests))
+	cluster := lab.Create(t, "pool", quick(), withoutWorkers(), with(manifests))
 	awaitNodes(t, pool, 3)
 	before, data := tokens(t, cluster.Name), dataOf(t, pool)
 	require.Len(t, before, 1, "one token for all machines")

@@ -18,14 +18,17 @@ import (
 
 	"github.com/k0smotron/k0smotron/e2e/framework"
 	"github.com/k0smotron/k0smotron/e2e/lab/download"
+	"github.com/k0smotron/k0smotron/e2e/lab/machines"
 )
 
 // A machine joins although its downloads fail and its power is cut in every step of the bootstrap script.
 func TestPowerCuts(t *testing.T) {
 	framework.NotCore(t)
+	lab.Beside(t, 2*time.Minute)
 	const name = "powercuts"
-	disturb(t, download.Faults{FailNext: 2, BytesPerSecond: 20 << 20})
-	cluster := lab.Create(t, name)
+	disturb(t, download.Faults{Query: name, FailNext: 2, BytesPerSecond: 20 << 20})
+	cluster := lab.Create(t, name, quick(), framework.Patch("K0sWorkerConfigTemplate", fmt.Sprintf(
+		`{spec: {template: {spec: {downloadURL: "http://%s/k0s-{version}-{arch}?%s"}}}}`, machines.DownloadAddress, name)))
 	machine := bootstrapping(t, cluster)
 	before := authorities(t, name)
 	require.Len(t, before, 4)
@@ -41,7 +44,6 @@ func TestPowerCuts(t *testing.T) {
 		require.NoError(t, lab.Agent.Start(t.Context(), machine))
 	}
 
-	t.Parallel() // All downloads are done.
 	cluster.Works(t, 5*time.Minute)
 	assertNoToken(t, name)
 	assert.Equal(
@@ -68,11 +70,11 @@ func bootstrapping(t *testing.T, cluster framework.Cluster) string {
 	t.Helper()
 	var name string
 	framework.Eventually(t, 4*time.Minute, func() error {
-		machines := cluster.List(t, "Machine")
-		if len(machines) != 1 {
-			return fmt.Errorf("there are %d machines", len(machines))
+		made := cluster.List(t, "Machine")
+		if len(made) != 1 {
+			return fmt.Errorf("there are %d machines", len(made))
 		}
-		name = machines[0].GetName()
+		name = made[0].GetName()
 		_, err := os.Stat(logOf(name))
 		return err
 	})

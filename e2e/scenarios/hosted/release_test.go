@@ -37,8 +37,9 @@ func newRelease(t *testing.T, cluster framework.Cluster) {
 	}
 	env := func() string { return ofK0s(`env[?(@.name=="` + variable + `")].value`) }
 
-	lab.ChangeManager(t, framework.ControlPlaneManager, "--pod-env="+variable+"=next")
-	lab.ChangeManager(t, framework.BootstrapManager)
+	lab.ChangeManagers(t, map[string][]string{
+		framework.ControlPlaneManager: {"--pod-env=" + variable + "=next"}, framework.BootstrapManager: nil,
+	})
 	cluster.Says(t, rollingOut, "renders k0s in another way; what runs stays as it is", time.Minute)
 	after := cluster.Settled(t, 10*time.Second, 3*time.Minute)
 	require.Empty(t, cmp.Diff(before.Lasting(), after.Lasting()), "what the new release changed")

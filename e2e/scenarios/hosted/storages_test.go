@@ -29,11 +29,27 @@ import (
 // caFile is where kine finds the CA of PostgreSQL.
 const caFile = "/var/lib/k0s/kine-ca/ca.crt"
 
-// TestStorages: a control plane works with every storage, and keeps its data when its pod is gone. The log has what each costs:
-// run it alone for that.
-func TestStorages(t *testing.T) {
-	t.Parallel()
+// TestDatabases: a control plane works with every database of kine, and keeps its data when its pod is gone.
+func TestDatabases(t *testing.T) {
 	framework.NotCore(t)
+	lab.NeedsK0s(t)
+	lab.Beside(t, 3*time.Minute)
+	withEveryDatabase(t, func(t *testing.T, cluster framework.Cluster, database *framework.Database) {
+		writeOne(t, cluster, "before")
+		if cluster.Name == "postgres" {
+			t.Run("password changed", func(t *testing.T) { changePassword(t, cluster, database) })
+		}
+		lab.Kubectl(t, "delete", "pods", "--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)
+		cluster.Becomes(t, available(cluster), 5*time.Minute)
+		assert.True(t, writeOne(t, cluster, "before"), "what was written is still there")
+	})
+}
+
+// TestCostOfStorages prints the table of docs/storage.md, with the provider's own settings. Run it alone for that.
+func TestCostOfStorages(t *testing.T) {
+	if !framework.Patient() {
+		t.Skip("skipped: it only measures; PATIENT=1 runs it")
+	}
 	lab.NeedsK0s(t)
 	var rows []string
 	t.Cleanup(func() {
@@ -48,43 +64,45 @@ func TestStorages(t *testing.T) {
 			rows = append(rows, costs(t, cluster, fmt.Sprintf("etcd, %d members", members)))
 		})
 	}
+	withEveryDatabase(t, func(t *testing.T, cluster framework.Cluster, _ *framework.Database) {
+		rows = append(rows, costs(t, cluster, "kine, "+cluster.Name))
+	})
+}
+
+// withEveryDatabase does something with a control plane that keeps its data there, and is named after it.
+func withEveryDatabase(t *testing.T, do func(*testing.T, framework.Cluster, *framework.Database)) {
+	t.Helper()
 	if _, err := os.Stat(k0s.Kine(lab.Paths)); err != nil {
 		t.Skip("skipped: databases; `make e2e` builds kine for them")
 	}
-	for name, start := range map[string]func() *framework.Database{
-		"postgres": func() *framework.Database { return lab.StartPostgres(t, caFile) },
-		"mariadb":  func() *framework.Database { return lab.StartMariaDB(t) },
-		"nats":     func() *framework.Database { return lab.StartNATS(t) },
+	for name, start := range map[string]func(*testing.T) *framework.Database{
+		"postgres": func(t *testing.T) *framework.Database { return lab.StartPostgres(t, caFile) },
+		"mariadb":  lab.StartMariaDB,
+		"nats":     lab.StartNATS,
 	} {
 		t.Run(name, func(t *testing.T) {
-			database := start()
+			database := start(t)
 			secret := setSource(t, name, database)
-			cluster := lab.Create(t, name, withoutWorkers(), framework.Patch("K0smotronControlPlane", fmt.Sprintf(
+			cluster := lab.Create(t, name, quick(), withoutWorkers(), framework.Patch("K0smotronControlPlane", fmt.Sprintf(
 				`{spec: {storage: {type: kine, etcd: null, kine: {dataSourceSecretName: %s}}, mounts: [
 					{path: /var/lib/k0s/kine-ca, secret: {secretName: %s, defaultMode: 420, items: [{key: ca.crt, path: ca.crt}]}}]}}`,
 				secret, secret)))
 			cluster.Becomes(t, available(cluster), 5*time.Minute)
-			rows = append(rows, costs(t, cluster, "kine, "+name))
-			if name == "postgres" {
-				t.Run("password changed", func(t *testing.T) { changePassword(t, cluster, database) })
-			}
-			lab.Kubectl(t, "delete", "pods", "--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)
-			cluster.Becomes(t, available(cluster), 5*time.Minute)
-			assert.True(t, writeOne(t, cluster, "write-0"), "what was written is still there")
+			do(t, cluster, database)
 		})
 	}
 }
 
 // TestSharedEtcd: two control planes have their data in one etcd, in which none can read the other's.
 func TestSharedEtcd(t *testing.T) {
-	t.Parallel()
 	framework.NotCore(t)
+	lab.Beside(t, 2*time.Minute)
 	users := []string{"share1", "share2"}
 	etcd := lab.StartSharedEtcd(t, users...)
 	for _, user := range users {
 		secret := user + "-etcd-client"
 		applySecret(t, secret, etcd.Certificate(t, user))
-		cluster := lab.Create(t, user, withoutWorkers(), framework.Patch("K0smotronControlPlane", fmt.Sprintf(
+		cluster := lab.Create(t, user, quick(), withoutWorkers(), framework.Patch("K0smotronControlPlane", fmt.Sprintf(
 			`{spec: {storage: {type: external, etcd: null, external: {endpoints: [%q], secretName: %s}}}}`,
 			etcd.Endpoint, secret)))
 		cluster.Becomes(t, available(cluster), 5*time.Minute)
@@ -94,10 +112,6 @@ func TestSharedEtcd(t *testing.T) {
 		assert.False(t, writeOne(t, cluster, "after"), "no other cluster is seen")
 		assert.True(t, writeOne(t, cluster, "before"), "what was written is still there")
 	}
-}
-
-func withoutWorkers() framework.Change {
-	return framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`)
 }
 
 // setSource keeps the data source in a Secret, whose name it returns.
@@ -162,7 +176,6 @@ func writeOne(t *testing.T, cluster framework.Cluster, name string) (existed boo
 func costs(t *testing.T, cluster framework.Cluster, storage string) string {
 	t.Helper()
 	const writes = 200
-	writeOne(t, cluster, "first") // On a busy host the first request can time out; this one is repeated.
 	workload, began := cluster.Workload(t), time.Now()
 	for i := range writes {
 		require.NoError(t, workload.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{

@@ -18,6 +18,7 @@ import (
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/k0smotron/k0smotron/e2e/demo/progress"
@@ -44,7 +45,7 @@ func TestTaken(t *testing.T) {
 	for _, happening := range o.happenings(t) { // The node, the managers and the image are not this cluster's alone.
 		o.survives(t, happening)
 	}
-	t.Parallel()
+	lab.Beside(t, 7*time.Minute)
 	for _, part := range slices.Sorted(maps.Keys(o.parts(t))) {
 		if part != claims { // It has a happening of its own.
 			o.survives(t, happening{what: part + " deleted", does: func(t *testing.T) { o.delete(t, part) }})
@@ -56,10 +57,11 @@ func TestTaken(t *testing.T) {
 
 // TestWrongValues changes every field of spec to something wrong and back, with the same demands.
 func TestWrongValues(t *testing.T) {
-	t.Parallel()
 	framework.NotCore(t)
 	lab.NeedsK0s(t)
-	o := newOrdeal(t, "wrong")
+	lab.Beside(t, 6*time.Minute)
+	// Its pods come first when they share the processors with those of other scenarios: how soon they fail is measured.
+	o := newOrdeal(t, "wrong", framework.Patch(controlPlane, `{spec: {resources: {requests: {cpu: 300m}}}}`))
 	for _, wrong := range wrongValues {
 		o.getsWrong(t, wrong)
 	}
@@ -90,6 +92,8 @@ type ordeal struct {
 	machine, process string
 	// system is what k0s runs in the cluster.
 	system map[string]types.UID
+	// kinds are those of its parts.
+	kinds map[string]schema.GroupVersionKind
 	// well are all conditions when everything is well.
 	well map[string]progress.Status
 	// seen are the conditions that said something else since the last happening began.
@@ -100,12 +104,12 @@ type ordeal struct {
 // newOrdeal makes a cluster, runs a Deployment in it and begins to write to it. The log ends with a table of what happened.
 func newOrdeal(t *testing.T, name string, changes ...framework.Change) *ordeal {
 	t.Helper()
-	cluster := lab.Create(t, name, changes...)
+	cluster := lab.Create(t, name, append(changes, quick())...)
 	cluster.Works(t, 6*time.Minute)
 	o := &ordeal{Cluster: cluster, kubeconfig: kubeconfig(t, cluster.Name), machine: cluster.Machine(t)}
 	workload(t, cluster.Name, "apply", "--filename=testdata/workload.yaml")
 	workload(t, cluster.Name, "rollout", "status", "deployment/hello", "--timeout=2m", "--request-timeout=0")
-	cluster.Settled(t, 5*time.Second, 3*time.Minute)
+	o.kinds = kindsOfParts(cluster.Settled(t, 5*time.Second, 3*time.Minute))
 	o.well = conditions(o.Get(t, controlPlane, o.Name))
 	o.process = o.hello(t)
 	require.NotEmpty(t, o.process)
@@ -174,26 +178,37 @@ func (o *ordeal) table() string {
 	}, o.rows...), "\n"), " ¦ ", " | ")
 }
 
-// parts are the objects that the control plane is made of, by kind and role: some change their names. Objects of Cluster API
-// are none of them: who deletes a Machine wants it to go. Nor are the records of Kubernetes' own controllers, and what a
-// machine has booted with.
-func (o *ordeal) parts(t *testing.T) map[string][]unstructured.Unstructured {
-	t.Helper()
-	parts := map[string][]unstructured.Unstructured{}
-	for key, object := range o.Lab().Objects(t).Of(o.Name) {
-		kind, part, _ := strings.Cut(key, "/")
-		owner := metav1.GetControllerOf(&object)
-		if strings.HasSuffix(kind, ".cluster.x-k8s.io") || kind == "controllerrevisions.apps" ||
-			owner != nil && owner.Kind == "K0sWorkerConfig" || object.GetDeletionTimestamp() != nil {
-			continue
+// kindsOfParts are those of the objects that the control plane is made of, by the names that kubectl knows. Objects of Cluster API
+// are none of them: who deletes a Machine wants it to go. Nor are the records of Kubernetes' own controllers.
+func kindsOfParts(objects framework.Objects) map[string]schema.GroupVersionKind {
+	kinds := map[string]schema.GroupVersionKind{}
+	for key, object := range objects {
+		kind, _, _ := strings.Cut(key, "/")
+		if !strings.HasSuffix(kind, ".cluster.x-k8s.io") && kind != "controllerrevisions.apps" {
+			kinds[strings.TrimSuffix(kind, ".")] = object.GroupVersionKind()
 		}
-		if role := object.GetLabels()["k0smotron.io/role"]; role != "" {
-			part = role
-		}
-		part = strings.TrimSuffix(kind, ".") + " " + part
-		parts[part] = append(parts[part], object)
 	}
-	return parts
+	return kinds
+}
+
+// parts are the objects of the control plane by kind and role: some change their names.
+type parts map[string][]metav1.PartialObjectMetadata
+
+// parts are those that there are now. What a machine has booted with is none of them.
+func (o *ordeal) parts(t *testing.T) parts {
+	t.Helper()
+	found := parts{}
+	for name, kind := range o.kinds {
+		for _, object := range o.Metadata(t, kind) {
+			owner := metav1.GetControllerOf(&object)
+			if owner != nil && owner.Kind == "K0sWorkerConfig" || object.DeletionTimestamp != nil {
+				continue
+			}
+			part := name + " " + cmp.Or(object.Labels["k0smotron.io/role"], object.Name)
+			found[part] = append(found[part], object)
+		}
+	}
+	return found
 }
 
 // delete deletes all objects of a part, and waits until they are gone.
@@ -203,7 +218,7 @@ func (o *ordeal) delete(t *testing.T, part string) {
 	for _, object := range o.parts(t)[part] {
 		lab.Kubectl(t, "delete", kind, object.GetName(), "--wait=false", "--ignore-not-found")
 		framework.Eventually(t, time.Minute, func() error {
-			if slices.ContainsFunc(o.parts(t)[part], func(now unstructured.Unstructured) bool {
+			if slices.ContainsFunc(o.parts(t)[part], func(now metav1.PartialObjectMetadata) bool {
 				return now.GetUID() == object.GetUID()
 			}) {
 				return errors.New(object.GetName() + " is still there")
@@ -218,7 +233,7 @@ func (o *ordeal) told(t *testing.T, text string) error {
 	t.Helper()
 	now := o.look(t)
 	if o.saw(text) == "nothing" {
-		return fmt.Errorf("no condition says %q, but %q; now: %w", text, o.seen, now)
+		return errors.Join(fmt.Errorf("no condition says %q, but %q", text, o.seen), now)
 	}
 	return nil
 }
@@ -246,7 +261,7 @@ func (o *ordeal) look(t *testing.T) error {
 }
 
 // asBefore says what is not as it was before something happened: conditions, objects, and what a user can do.
-func (o *ordeal) asBefore(t *testing.T, before map[string][]unstructured.Unstructured) error {
+func (o *ordeal) asBefore(t *testing.T, before parts) error {
 	t.Helper()
 	if err := o.look(t); err != nil {
 		return err

@@ -32,7 +32,7 @@ var wrongValues = []wrong{
 	{"service", `{"apiPort": 7443}`, "service.apiPort can only change while externalAddress is set"},
 	{"externalAddress", `"192.0.2.1"`, "differs from controlPlaneEndpoint"},
 	{"storage", `{"type": "kine", "kine": {"dataSourceSecretName": "nowhere"}}`, "storage.type is immutable"},
-	{"storage", `{"etcd": {"image": "quay.io/coreos/etcd:v3.6.99"}}`, "ImagePullBackOff"},
+	{"storage", `{"etcd": {"image": "quay.io/coreos/etcd:v3.6.404"}}`, "ImagePullBackOff"},
 	{"storage", `{"etcd": {"replicas": 2}}`, "spec.storage.etcd.replicas"},
 	{"storage", `{"etcd": {"resources": {"requests": {"memory": "1Ti"}}}}`, "Insufficient memory"},
 	{"backup", `{"claimName": "nowhere", "schedule": "every day"}`, "spec.backup.schedule"},

@@ -74,8 +74,10 @@ func installByHelm(t *testing.T) {
 	moved := providers[len(providers)-1]
 	clusterctlInit(t, moved)
 	remove(t, moved.Label, flagOf(moved, moved.Name))
+	assertGone(t, moved.Label, "namespace")
 	require.NotEmpty(t, objectsOf(t, moved.Label, "crd"), "clusterctl keeps CRDs unless it is told not to")
 
+	t.Cleanup(func() { helmUninstall(t, providers) })
 	for _, provider := range providers {
 		helmInstall(t, provider, provider.Product == moved.Product)
 		assertRuns(t, provider)
@@ -101,7 +103,7 @@ func isNotMoved(t *testing.T, cluster framework.Cluster) {
 	cluster.Works(t, 2*time.Minute)
 }
 
-// helmInstall installs the chart of a provider, and removes it when the test ends.
+// helmInstall installs the chart of a provider.
 func helmInstall(t *testing.T, provider dist.Provider, takesOver bool) {
 	t.Helper()
 	manifests, err := dist.Render(lab.Paths.Repo, provider)
@@ -116,18 +118,24 @@ func helmInstall(t *testing.T, provider dist.Provider, takesOver bool) {
 	if takesOver {
 		arguments = append(arguments, "--take-ownership")
 	}
-	t.Cleanup(func() { helmUninstall(t, provider) })
 	helm(t, arguments...)
 }
 
-// helmUninstall removes a provider, and then the CRDs, which Helm must have left, and its namespace.
-func helmUninstall(t *testing.T, provider dist.Provider) {
+// helmUninstall removes providers, and then the CRDs, which Helm must have left, and their namespaces.
+func helmUninstall(t *testing.T, providers []dist.Provider) {
 	t.Helper()
-	helm(t, "uninstall", provider.Product, "--namespace", provider.Product, "--ignore-not-found", "--wait", "--timeout=2m")
-	assert.NotEmpty(t, objectsOf(t, provider.Label, "crd"), "without its CRDs every cluster would be gone")
-	lab.Kubectl(t, "delete", "crd", "--selector", providerLabel+provider.Label, "--timeout=1m")
-	lab.Kubectl(t, "delete", "namespace", provider.Product, "--ignore-not-found", "--timeout=2m")
-	assert.Empty(t, objectsOf(t, provider.Label, clusterWide), "%s after helm uninstall", provider.Product)
+	var namespaces []string
+	for _, provider := range providers {
+		helm(t, "uninstall", provider.Product, "--namespace", provider.Product, "--ignore-not-found", "--wait",
+			"--timeout=2m")
+		assert.NotEmpty(t, objectsOf(t, provider.Label, "crd"), "without its CRDs every cluster would be gone")
+		lab.Kubectl(t, "delete", "crd", "--selector", providerLabel+provider.Label, "--timeout=1m")
+		namespaces = append(namespaces, provider.Product)
+	}
+	lab.Kubectl(t, append([]string{"delete", "namespace", "--ignore-not-found", "--timeout=2m"}, namespaces...)...)
+	for _, provider := range providers {
+		assert.Empty(t, objectsOf(t, provider.Label, clusterWide), "%s after helm uninstall", provider.Product)
+	}
 }
 
 // helm runs the pinned helm, with files of its own.
@@ -150,19 +158,19 @@ func removeAll(t *testing.T) {
 	t.Helper()
 	for _, provider := range dist.Providers() {
 		remove(t, provider.Label, flagOf(provider, provider.Name), "--include-crd")
+	}
+	remove(t, "infrastructure-lab", "--infrastructure=lab", "--include-crd")
+	remove(t, "cluster-api", "--core=cluster-api", "--include-crd")
+	for _, provider := range dist.Providers() {
 		assertGone(t, provider.Label, clusterWide)
 	}
-	for _, other := range []struct{ label, flag string }{
-		{"infrastructure-lab", "--infrastructure=lab"}, {"cluster-api", "--core=cluster-api"},
-	} {
-		remove(t, other.label, other.flag, "--include-crd")
-		// clusterctl leaves the roles of others, whose names do not begin with their namespace.
-		assertGone(t, other.label, "crd,namespace")
-	}
+	// clusterctl leaves the roles of others, whose names do not begin with their namespace.
+	assertGone(t, "infrastructure-lab", "crd,namespace")
+	assertGone(t, "cluster-api", "crd,namespace")
 	assertInstalled(t)
 }
 
-// remove has clusterctl delete a provider, if it is installed, with its namespace. clusterctl lists every kind that the API
+// remove has clusterctl delete a provider, if it is installed, with its namespace, which takes a while to go. clusterctl lists every kind that the API
 // server has told of, and fails where one vanishes meanwhile; so it gets one provider at a time and is asked again.
 func remove(t *testing.T, label, flag string, arguments ...string) {
 	t.Helper()
@@ -174,7 +182,6 @@ func remove(t *testing.T, label, flag string, arguments ...string) {
 		_, err := lab.Clusterctl(context.WithoutCancel(t.Context()), arguments...)
 		return err
 	})
-	assertGone(t, label, "namespace")
 }
 
 // clusterctlInit installs one of our providers on a management cluster that has none of them.

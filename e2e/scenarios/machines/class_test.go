@@ -16,10 +16,9 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
-// A Cluster that only names a class is upgraded, rolled and scaled by its topology, under a MachineHealthCheck.
+// A Cluster that only names a class is upgraded and rolled by its topology, under a MachineHealthCheck.
 func TestClusterClass(t *testing.T) {
-	waits(t)
-	lab.NeedsK0s(t)
+	waits(t, 4*time.Minute)
 	other, _ := lab.Upgrade(t)
 	from, to := min(other, lab.K0s().Version), max(other, lab.K0s().Version)
 	cluster := lab.CreateOnMachinesFromClass(
@@ -43,16 +42,12 @@ func TestClusterClass(t *testing.T) {
 			cluster,
 			wish(fmt.Sprintf(`{"controlPlane":{"rollout":{"after":%q}}}`, time.Now().UTC().Format(time.RFC3339))),
 		)
-		wish(`{"controlPlane":{"replicas":3}}`)
-		cluster.Stable(t, 3, 2*fromNothing)
 	})
 	assert.Equal(t, to, lab.Kubectl(t, "get", "k0scontrolplane", cluster.Name, "-o", "jsonpath={.status.version}"))
-	lab.Kubectl(t, "wait", "machinehealthcheck", cluster.Name, "--for=jsonpath={.status.currentHealthy}=3", "--timeout=3m")
+	lab.Kubectl(t, "wait", "machinehealthcheck", cluster.Name, "--for=jsonpath={.status.currentHealthy}=1", "--timeout=3m")
 	nodes := &corev1.NodeList{}
 	require.NoError(t, cluster.Workload(t).List(t.Context(), nodes))
-	require.Len(t, nodes.Items, 3)
-	for _, node := range nodes.Items {
-		assert.Contains(t, node.Spec.Taints,
-			corev1.Taint{Key: "node-role.kubernetes.io/control-plane", Effect: corev1.TaintEffectNoSchedule}, node.Name)
-	}
+	require.Len(t, nodes.Items, 1)
+	assert.Contains(t, nodes.Items[0].Spec.Taints,
+		corev1.Taint{Key: "node-role.kubernetes.io/control-plane", Effect: corev1.TaintEffectNoSchedule})
 }

@@ -25,8 +25,7 @@ const etcdPrefix = "/external"
 // A control plane whose data is in an etcd of the user's grows while a client writes all the time. How it is replaced and
 // shrinks is the same as with members of its own, without them. Its controllers are no Nodes.
 func TestExternalEtcd(t *testing.T) {
-	waits(t)
-	lab.NeedsK0s(t)
+	waits(t, 5*time.Minute)
 	etcd := lab.StartEtcd(t)
 	cluster := lab.CreateOnMachines(t, "external", storedIn(etcd), withoutNode())
 	cluster.Works(t, fromNothing)

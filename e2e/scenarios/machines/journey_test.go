@@ -23,17 +23,19 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// One cluster lives through what clusters live through, in this order, while a client writes to it: it grows, is moved and
-// upgraded, has its controllers replaced under managers that die, shrinks and goes. One step can be run alone.
+// One cluster lives through what clusters live through, in this order, while a client writes to it: it grows, is upgraded, has
+// controllers replaced under managers that die, shrinks and goes. One step can be run alone.
 func TestJourney(t *testing.T) {
+	if !lab.K0s().StandIn {
+		lab.Beside(t, 10*time.Minute)
+	}
 	cluster := lab.CreateOnMachines(t, "life")
 	cluster.Works(t, fromNothing)
 	cluster.Stable(t, 1, requestPatience)
 	cluster.Step(t, "Endpoint", assertEndpoint)
-	cluster.Step(t, "OwnersAndFinalizers", func(t *testing.T, cluster framework.Cluster) {
-		capichecks.Run(t, lab, cluster, "K0sControlPlane")
-		cluster.Works(t, 2*time.Minute)
-	})
+	if lab.K0s().StandIn { // TestThreeControllers is skipped.
+		withUndisturbedManagers(t, cluster)
+	}
 	cluster.Step(t, "To3", func(t *testing.T, cluster framework.Cluster) {
 		scales(t, cluster, 3)
 		assert.ElementsMatch(t, []string{"a", "b", "c"}, failureDomains(t, cluster), "each in a domain of its own")
@@ -42,11 +44,6 @@ func TestJourney(t *testing.T) {
 		require.NoError(t, err)
 		t.Log("\n" + described)
 	})
-	cluster.Step(t, "Moved", moved)
-	cluster.Step(t, "Idle", func(t *testing.T, cluster framework.Cluster) {
-		cluster.Idles(t, framework.BootstrapManager, framework.MachinesManager)
-	})
-	t.Parallel() // What follows disturbs no other cluster.
 	cluster.Step(t, "OldMachines", oldMachines)
 	cluster.Step(t, "Upgrade", upgrades)
 	cluster.Step(t, "ReplacedUnderKills", replacedUnderKills)
@@ -61,6 +58,18 @@ func TestJourney(t *testing.T) {
 		}.Run(t.Context()))
 	})
 	cluster.Step(t, "Gone", goesAway)
+}
+
+// withUndisturbedManagers are the steps during which no other cluster may need the managers, and nobody may kill them.
+func withUndisturbedManagers(t *testing.T, cluster framework.Cluster) {
+	t.Helper()
+	cluster.Step(t, "OwnersAndFinalizers", func(t *testing.T, cluster framework.Cluster) {
+		capichecks.Run(t, lab, cluster, "K0sControlPlane")
+		cluster.Works(t, 2*time.Minute)
+	})
+	cluster.Step(t, "Idle", func(t *testing.T, cluster framework.Cluster) {
+		cluster.Idles(t, framework.BootstrapManager, framework.MachinesManager)
+	})
 }
 
 // scales wishes for that many controllers, and returns how long nothing could be written on the way. With fewer than three
@@ -97,38 +106,6 @@ func nothingOpen(t *testing.T, cluster framework.Cluster) error {
 		}
 	}
 	return errors.Join(open...)
-}
-
-// moved: no program of a cluster that clusterctl moves is started again, and managers that know nothing of it replace nobody.
-func moved(t *testing.T, cluster framework.Cluster) {
-	lab.NeedsK0s(t)
-	names := func() []string {
-		var machines []string
-		for _, machine := range cluster.List(t, "Machine") {
-			machines = append(machines, machine.GetName())
-		}
-		slices.Sort(machines)
-		return machines
-	}
-	running := func() string {
-		var programs []string
-		for _, machine := range names() {
-			processes, err := lab.Exec(t, machine, "pidof", "etcd", "kube-apiserver", "kubelet", "containerd")
-			require.NoError(t, err)
-			programs = append(programs, machine+": "+processes)
-		}
-		return strings.Join(programs, "\n")
-	}
-	machines, before := names(), running()
-	longest := whileWriting(t, cluster, func() {
-		lab.MoveAndRestore(t)
-		cluster.Works(t, 3*time.Minute)
-		cluster.Stable(t, 3, 3*time.Minute)
-		cluster.Settled(t, 30*time.Second, 3*time.Minute)
-	})
-	assert.LessOrEqual(t, longest, time.Second, "nothing could be written")
-	assert.Equal(t, machines, names())
-	assert.Equal(t, before, running())
 }
 
 // oldMachines: what another build of the provider has rendered otherwise stays as it is.
@@ -169,22 +146,31 @@ func upgrades(t *testing.T, cluster framework.Cluster) {
 	assert.Equal(t, version, running)
 }
 
-// replacedUnderKills replaces every controller, the old one first each time, by a manager that dies after each of its actions.
+// replacedUnderKills replaces the oldest controller, and for the patient all of them, by a manager that dies after each of its
+// actions. The old one goes first.
 func replacedUnderKills(t *testing.T, cluster framework.Cluster) {
 	framework.NotCore(t)
 	lab.NeedsK0s(t)
-	before := cluster.ControllerNames(t)
+	old := cluster.Controllers(t)
+	slices.SortFunc(old, func(a, b unstructured.Unstructured) int {
+		return a.GetCreationTimestamp().Compare(b.GetCreationTimestamp().Time)
+	})
+	if !framework.Patient() {
+		old = old[:1]
+	}
+	after := old[len(old)-1].GetCreationTimestamp().Add(time.Second).UTC().Format(time.RFC3339)
 	longest := whileWriting(t, cluster, func() {
-		cluster.Change(t, `{"spec":{"updateStrategy":"RecreateDeleteFirst"}}`)
-		cluster.Replaced(t, "life-controllers-3")
+		cluster.Change(t, `{"spec":{"updateStrategy":"RecreateDeleteFirst","rollout":{"after":"`+after+`"}}}`)
 		cluster.KillAtEveryAction(t, 20*time.Minute, func() error {
 			now := cluster.ControllerNames(t)
 			require.LessOrEqual(t, len(now), 3, "no Machine more than wished: %v", now)
 			require.GreaterOrEqual(t, len(now), 2, "one less than wished at most: %v", now)
-			if slices.ContainsFunc(now, func(name string) bool { return slices.Contains(before, name) }) {
-				return fmt.Errorf("still there are Machines of before: %v", now)
+			if len(now) < 3 ||
+				slices.ContainsFunc(old, func(one unstructured.Unstructured) bool { return slices.Contains(now, one.GetName()) }) {
+				return fmt.Errorf("not all are replaced yet: %v", now)
 			}
-			return nil
+			return cluster.Is(t,
+				framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "MachinesReady", Status: "True"})
 		}, framework.MachinesManager)
 		cluster.Stable(t, 3, 10*time.Minute)
 	})

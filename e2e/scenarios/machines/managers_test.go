@@ -17,7 +17,7 @@ import (
 // Managers that die after each of their actions, from the first object to the last, leave no second machine, no orphan and
 // no second CA.
 func TestManagersDie(t *testing.T) {
-	t.Parallel()
+	lab.Beside(t, 2*time.Minute)
 	cluster := lab.CreateOnMachines(t, "die")
 	cluster.KillAtEveryAction(t, 20*time.Minute, func() error {
 		if len(cluster.Controllers(t)) != 1 {

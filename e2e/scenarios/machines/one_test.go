@@ -26,8 +26,7 @@ import (
 // What is done to a control plane of one machine. Nothing that was acknowledged is lost, and the control plane is whole again
 // once people have done what they are told.
 func TestOneController(t *testing.T) {
-	waits(t)
-	lab.NeedsK0s(t)
+	waits(t, 11*time.Minute)
 	cluster := lab.CreateOnMachines(t, page.Cluster)
 	cluster.Works(t, fromNothing)
 	cluster.Stable(t, 1, requestPatience)

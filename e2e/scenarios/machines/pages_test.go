@@ -61,8 +61,7 @@ func followed(t *testing.T, name, patch string) framework.Cluster {
 	if !framework.Patient() {
 		t.Skip("skipped: it takes a quarter of an hour; PATIENT=1 runs it")
 	}
-	waits(t)
-	lab.NeedsK0s(t)
+	waits(t, 15*time.Minute)
 	return lab.CreateOnMachines(t, name,
 		framework.Patch("K0sControlPlane", patch), framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`))
 }

@@ -30,11 +30,12 @@ const (
 	tolerable = 10 * time.Second
 )
 
-// waits marks a scenario that mostly waits, so that others run beside it. The core set is without it.
-func waits(t *testing.T) {
+// waits marks a scenario that mostly waits, for about so long, so that others run beside it. The core set is without it.
+func waits(t *testing.T, takes time.Duration) {
 	t.Helper()
 	framework.NotCore(t)
-	t.Parallel()
+	lab.NeedsK0s(t)
+	lab.Beside(t, takes)
 }
 
 // withoutNode is a Change that keeps the kubelet off the controllers.

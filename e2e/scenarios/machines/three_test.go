@@ -7,6 +7,8 @@ package machines
 import (
 	"errors"
 	"os/exec"
+	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -24,17 +26,53 @@ const long = 11 * time.Minute
 
 // What is done to a control plane of three machines. Nothing that was acknowledged is lost.
 func TestThreeControllers(t *testing.T) {
-	framework.NotCore(t)
 	lab.NeedsK0s(t)
 	cluster := lab.CreateOnMachines(t, "three", framework.Patch("K0sControlPlane", `{spec: {replicas: 3}}`))
 	assert.LessOrEqual(t, cluster.Stable(t, 3, 2*fromNothing), 150*time.Second, "from nothing to three that vote")
 	cluster.Works(t, fromNothing)
+	cluster.Step(t, "Moved", moved)
+	withUndisturbedManagers(t, cluster)
+	if testing.Short() {
+		return // The core set ends here.
+	}
 	cluster.Step(t, "PoweredOff", poweredOff)
-	t.Parallel() // What has a bound on its time has run alone.
+	lab.Beside(t, 13*time.Minute) // What has a bound on its time, or needs the managers for itself, has run alone.
 	cluster.Step(t, "Stopped", stopped)
 	cluster.Step(t, "DeletedInSilence", deletedInSilence)
 	cluster.Step(t, "HeldForADeadOne", heldForADeadOne)
 	cluster.Step(t, "PowerOffInALeave", powerOffInALeave)
+}
+
+// moved: no program of a cluster that clusterctl moves is started again, and managers that know nothing of it replace nobody.
+func moved(t *testing.T, cluster framework.Cluster) {
+	framework.NotCore(t)
+	names := func() []string {
+		var machines []string
+		for _, one := range cluster.List(t, "Machine") {
+			machines = append(machines, one.GetName())
+		}
+		slices.Sort(machines)
+		return machines
+	}
+	running := func() string {
+		var programs []string
+		for _, name := range names() {
+			processes, err := lab.Exec(t, name, "pidof", "etcd", "kube-apiserver", "kubelet", "containerd")
+			require.NoError(t, err)
+			programs = append(programs, name+": "+processes)
+		}
+		return strings.Join(programs, "\n")
+	}
+	machines, before := names(), running()
+	longest := whileWriting(t, cluster, func() {
+		lab.MoveAndRestore(t)
+		cluster.Works(t, 3*time.Minute)
+		cluster.Stable(t, 3, 3*time.Minute)
+		cluster.Settled(t, 30*time.Second, 3*time.Minute)
+	})
+	assert.LessOrEqual(t, longest, time.Second, "nothing could be written")
+	assert.Equal(t, machines, names())
+	assert.Equal(t, before, running())
 }
 
 // A program of one of three controllers stands still: conditions say so, and nobody is deleted for it, although a rollout
@@ -106,10 +144,10 @@ func deletedInSilence(t *testing.T, cluster framework.Cluster) {
 	whileWriting(t, cluster, func() {
 		severed(t, cluster, func() {
 			lab.Kubectl(t, "delete", "machine", before[0], before[1], "--wait=false")
-			framework.Pause(time.Minute, long)
+			framework.Pause(30*time.Second, long)
 			lab.KillManager(t, framework.MachinesManager)
 			lab.ManagerLeads(t, framework.MachinesManager)
-			time.Sleep(time.Minute)
+			time.Sleep(time.Minute) // So long a new manager holds back what it judges.
 			assert.Equal(t, before, cluster.ControllerNames(t))
 		})
 		cluster.Stable(t, 3, 15*time.Minute)

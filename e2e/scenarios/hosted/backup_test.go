@@ -7,6 +7,7 @@ package hosted
 import (
 	"errors"
 	"fmt"
+	"os"
 	"strings"
 	"testing"
 	"time"
@@ -16,6 +17,7 @@ import (
 	"golang.org/x/sync/errgroup"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/e2e/framework"
@@ -31,8 +33,9 @@ const (
 	wakeTime = 20 * time.Second
 )
 
-// TestBackup: a snapshot is taken and proven while clients write, and brings the cluster back twice: where its data were lost, while
-// its workload runs on, and as another cluster.
+// TestBackup: a snapshot is taken and proven while clients write, and brings the cluster back three times: where its data were lost
+// and after a move, both while its workload runs on, and as another cluster. clusterctl takes every cluster of the namespace along, so
+// this is the first test of the package.
 func TestBackup(t *testing.T) {
 	framework.NotCore(t)
 	lab.NeedsK0s(t)
@@ -52,7 +55,7 @@ func TestBackup(t *testing.T) {
 		"--patch", `{"spec":{"backup":{"claimName":null,"bucket":`+bucket+`}}}`)
 	snapshot = backUp(t, cluster)
 	t.Run("Another", func(t *testing.T) {
-		another := lab.Create(t, "reborn", framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`),
+		another := lab.Create(t, "reborn", withoutWorkers(),
 			framework.Patch("K0smotronControlPlane", fmt.Sprintf(
 				`{spec: {restoreFrom: {bucket: %s, snapshot: %s}}}`, bucket, snapshot)))
 		took := another.Becomes(t, available(another), 5*time.Minute)
@@ -64,11 +67,47 @@ func TestBackup(t *testing.T) {
 				`jsonpath={.data.tls\.crt}`)
 		}
 		assert.Equal(t, ca(cluster), ca(another))
+		another.Delete(t) // Also where clusters are kept: it would hold the move back.
 	})
-	quorum := threeMembers(t, bucket)
-	good := backUp(t, quorum)
-	t.Parallel() // Nothing is measured any more.
-	t.Run("Broken", func(t *testing.T) { breakSnapshots(t, quorum, bucket, good, snapshot) })
+	foreign, err := os.ReadFile(lab.BucketFile(snapshot))
+	require.NoError(t, err)
+	cluster.Step(t, "Moved", moved)
+	if !t.Failed() && !framework.Kept() { // Others have the lab for themselves next.
+		lab.Kubectl(t, "delete", "cluster", cluster.Name, "--wait=false")
+	}
+	if !framework.Patient() { // The patient go on measuring, and TestElsewhere needs the bucket.
+		lab.Beside(t, 4*time.Minute)
+	}
+	t.Run("Broken", func(t *testing.T) { breakSnapshots(t, bucket, foreign) })
+}
+
+// moved: a cluster goes to another management cluster with its data, while its workload runs on. This one stands for both: when the
+// objects come back, nothing is left here of the control plane but a volume with old data.
+func moved(t *testing.T, cluster framework.Cluster) {
+	writeOne(t, cluster, "before")
+	o := &ordeal{Cluster: cluster, machine: cluster.Machine(t)}
+	o.process = o.hello(t)
+	began := time.Now()
+	lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/move=")
+	lab.Kubectl(t, "wait", "k0smotroncontrolplane", cluster.Name, "--timeout=5m",
+		`--for=jsonpath={.metadata.annotations.k0smotron\.io/moved-data}`)
+	t.Logf("the data are in the bucket after %.0f s", time.Since(began).Seconds())
+	lab.MoveAndRestore(t, func() {
+		framework.Eventually(t, time.Minute, func() error {
+			left := lab.Kubectl(t, "get", "deployments,statefulsets,pods", "-o", "name",
+				"--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)
+			if strings.TrimSpace(left) != "" {
+				return fmt.Errorf("there is still %s", left)
+			}
+			return nil
+		})
+	})
+	cluster.Becomes(t, available(cluster), 5*time.Minute)
+	t.Logf("available again after %.0f s", time.Since(began).Seconds())
+	assert.True(t, writeOne(t, cluster, "before"), "what was written last is there")
+	hasAll(t, cluster)
+	cluster.Works(t, 5*time.Minute)
+	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
 }
 
 // hibernate lets the control plane sleep while its workload runs on.
@@ -134,15 +173,31 @@ func hasAll(t *testing.T, cluster framework.Cluster) {
 	})
 }
 
-// backUp asks for a snapshot, and waits until it is proven.
+// backUp has a snapshot taken in time, of which a client that writes notices nothing.
 func backUp(t *testing.T, cluster framework.Cluster) string {
 	t.Helper()
+	writer, asked := cluster.Writes(t), time.Now()
+	snapshot, taken := proven(t, cluster)
+	longest := writer.Stop(t)
+	t.Logf("%s: a snapshot after %.0f s, proven after %.0f s; nothing could be written for %.1f s",
+		cluster.Name, taken.Seconds(), time.Since(asked).Seconds(), longest.Seconds())
+	assert.LessOrEqual(t, taken, backupTime)
+	assert.LessOrEqual(t, longest, time.Second)
+	return snapshot
+}
+
+// proven asks for a snapshot and waits until it is proven. taken is how soon it was there.
+func proven(t *testing.T, cluster framework.Cluster) (snapshot string, taken time.Duration) {
+	t.Helper()
 	last := func(which string) string {
-		return lab.Kubectl(t, "get", "k0smotroncontrolplane", cluster.Name, "-o", "jsonpath={.status.backup."+which+".name}")
+		name, _, err := unstructured.NestedString(
+			cluster.Get(t, controlPlane, cluster.Name).Object, "status", "backup", which, "name")
+		require.NoError(t, err)
+		return name
 	}
-	before, writer, asked := last("lastSnapshot"), cluster.Writes(t), time.Now()
+	before := last("lastSnapshot")
 	lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/backup=")
-	taken := framework.Eventually(t, 3*time.Minute, func() error {
+	taken = framework.Eventually(t, 3*time.Minute, func() error {
 		if last("lastSnapshot") == before {
 			return errors.New("no snapshot")
 		}
@@ -154,17 +209,9 @@ func backUp(t *testing.T, cluster framework.Cluster) string {
 		}
 		return nil
 	})
-	cluster.Becomes(
-		t,
-		framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "True"},
-		time.Minute,
-	)
-	longest := writer.Stop(t)
-	t.Logf("%s: a snapshot after %.0f s, proven after %.0f s; nothing could be written for %.1f s",
-		cluster.Name, taken.Seconds(), time.Since(asked).Seconds(), longest.Seconds())
-	assert.LessOrEqual(t, taken, backupTime)
-	assert.LessOrEqual(t, longest, time.Second)
-	return last("lastProven")
+	cluster.Becomes(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "True"},
+		time.Minute)
+	return last("lastProven"), taken
 }
 
 // restoreLostData takes the volume of etcd away.
