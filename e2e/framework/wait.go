@@ -3,7 +3,6 @@
 package framework
 
 import (
-	"context"
 	"fmt"
 	"strings"
 	"testing"
@@ -88,18 +87,17 @@ func Eventually(t *testing.T, within time.Duration, try func() error) time.Durat
 func every(t *testing.T, pause pauses, within time.Duration, try func() error) time.Duration {
 	t.Helper()
 	start := time.Now()
-	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), within)
-	defer cancel()
 	for {
 		asked := time.Now()
 		err := try()
 		if err == nil {
 			return time.Since(start)
 		}
-		select {
-		case <-ctx.Done():
+		left := within - time.Since(start)
+		if left <= 0 {
 			require.NoError(t, err, "still so after %s", within)
-		case <-time.After(max(pause.least, min(10*time.Since(asked), pause.most))):
 		}
+		// The last look is when the time is over.
+		time.Sleep(min(left, max(pause.least, min(10*time.Since(asked), pause.most))))
 	}
 }
