@@ -233,9 +233,9 @@ func (o Objects) machine(machine *clusterv1.Machine, comparison desired.Comparis
 		Leave:         leaveOf(machine),
 	}
 	o.addParts(&made)
+	made.Node = machine.Status.NodeRef.IsDefined()
 	healthy := conditions.Get(machine, clusterv1.MachineNodeHealthyCondition)
-	made.Node, made.NodeAmiss = machine.Status.NodeRef.IsDefined(), healthy != nil &&
-		healthy.Status != metav1.ConditionTrue
+	made.NodeAmiss = healthy != nil && healthy.Status != metav1.ConditionTrue
 	if config := o.config(machine.Name); config != nil {
 		made.Kubelet = made.Node || config.Spec.RunsWorker()
 	} else {
