@@ -14,8 +14,8 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/demo/progress"
 )
 
-// pauses are the limits of that between two looks of a wait. It grows with what a look takes: who asks all the time leaves little
-// of two cores to what is awaited.
+// pauses are the shortest and the longest pause between two looks of a wait. A pause grows with the time that a look takes: who
+// asks all the time leaves little of two cores to what is awaited.
 type pauses struct{ least, most time.Duration }
 
 // polling and slowPolling are the usual limits.

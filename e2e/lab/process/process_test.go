@@ -52,6 +52,21 @@ func TestEnsureStartsOnce(t *testing.T) {
 	}, 5*time.Second, 10*time.Millisecond)
 }
 
+func TestChildrenOfProgramsHaveTimerSlack(t *testing.T) {
+	t.Parallel()
+	const file = "/proc/self/timerslack_ns"
+	if _, err := os.Stat(file); err != nil {
+		t.Skip("skipped: this system has no timer slack")
+	}
+	s := newSet(t)
+	_, err := s.Ensure(t.Context(), Spec{Name: "parent", Args: []string{"sh", "-c", "cat " + file + "; exec sleep 60"}})
+	require.NoError(t, err)
+	assert.Eventually(t, func() bool {
+		log, err := os.ReadFile(s.LogFile("parent"))
+		return err == nil && string(log) == timerSlack+"\n"
+	}, 5*time.Second, 10*time.Millisecond)
+}
+
 func TestEnsureStartsAnewWhatChanged(t *testing.T) {
 	t.Parallel()
 	input := filepath.Join(t.TempDir(), "config")

@@ -18,7 +18,7 @@ import (
 
 // A Cluster that only names a class is upgraded and rolled by its topology, under a MachineHealthCheck.
 func TestClusterClass(t *testing.T) {
-	waits(t, 4*time.Minute)
+	waits(t, 3*time.Minute)
 	other, _ := lab.Upgrade(t)
 	from, to := min(other, lab.K0s().Version), max(other, lab.K0s().Version)
 	cluster := lab.CreateOnMachinesFromClass(
@@ -28,22 +28,14 @@ func TestClusterClass(t *testing.T) {
 	)
 	lab.Kubectl(t, "wait", "k0scontrolplane", cluster.Name, "--for=create", "--timeout=3m")
 	cluster.Stable(t, 1, fromNothing)
-	wish := func(topology string) []string {
-		before := cluster.ControllerNames(t)
-		lab.Kubectl(t, "patch", "cluster", cluster.Name, "--type=merge", "--patch", `{"spec":{"topology":`+topology+`}}`)
-		return before
-	}
+	before, now := cluster.ControllerNames(t), time.Now().UTC().Format(time.RFC3339)
 	whileWriting(t, cluster, func() {
-		if from != to {
-			replaced(t, cluster, wish(fmt.Sprintf(`{"version":%q}`, to)))
-		}
-		replaced(
-			t,
-			cluster,
-			wish(fmt.Sprintf(`{"controlPlane":{"rollout":{"after":%q}}}`, time.Now().UTC().Format(time.RFC3339))),
-		)
+		lab.Kubectl(t, "patch", "cluster", cluster.Name, "--type=merge", "--patch",
+			fmt.Sprintf(`{"spec":{"topology":{"version":%q,"controlPlane":{"rollout":{"after":%q}}}}}`, to, now))
+		replaced(t, cluster, before)
 	})
-	assert.Equal(t, to, lab.Kubectl(t, "get", "k0scontrolplane", cluster.Name, "-o", "jsonpath={.status.version}"))
+	assert.Equal(t, to+" "+now, lab.Kubectl(t, "get", "k0scontrolplane", cluster.Name, "-o",
+		"jsonpath={.status.version} {.spec.rollout.after}"))
 	lab.Kubectl(t, "wait", "machinehealthcheck", cluster.Name, "--for=jsonpath={.status.currentHealthy}=1", "--timeout=3m")
 	nodes := &corev1.NodeList{}
 	require.NoError(t, cluster.Workload(t).List(t.Context(), nodes))

@@ -44,7 +44,8 @@ func TestExternalEtcd(t *testing.T) {
 		assert.ErrorIs(t, err, machine.ErrNotFound, "etcd on %s", controller)
 	}
 	allAreLost(t, cluster)
-	goesAway(t, cluster)
+	cluster.Delete(t)
+	cluster.NothingLeft(t)
 }
 
 // allAreLost cuts the power of every controller. Their Machines are held until somebody does what the condition says; then a

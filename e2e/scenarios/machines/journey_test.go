@@ -24,14 +24,13 @@ import (
 )
 
 // One cluster lives through what clusters live through, in this order, while a client writes to it: it grows, is upgraded, has
-// controllers replaced under managers that die, shrinks and goes. One step can be run alone.
+// controllers replaced, shrinks and goes. Managers die while it comes, is replaced and goes. One step can be run alone.
 func TestJourney(t *testing.T) {
 	if !lab.K0s().StandIn {
-		lab.Beside(t, 10*time.Minute)
+		lab.Beside(t, 14*time.Minute)
 	}
 	cluster := lab.CreateOnMachines(t, "life")
-	cluster.Works(t, fromNothing)
-	cluster.Stable(t, 1, requestPatience)
+	comesUnderKills(t, cluster)
 	cluster.Step(t, "Endpoint", assertEndpoint)
 	if lab.K0s().StandIn { // TestThreeControllers is skipped.
 		withUndisturbedManagers(t, cluster)
@@ -57,7 +56,7 @@ func TestJourney(t *testing.T) {
 			Paths: lab.Paths, Out: os.Stdout, Cluster: cluster.Name, Namespace: framework.Namespace,
 		}.Run(t.Context()))
 	})
-	cluster.Step(t, "Gone", goesAway)
+	cluster.Step(t, "Gone", goesUnderKills)
 }
 
 // withUndisturbedManagers are the steps during which no other cluster may need the managers, and nobody may kill them.

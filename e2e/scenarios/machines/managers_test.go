@@ -14,11 +14,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
-// Managers that die after each of their actions, from the first object to the last, leave no second machine, no orphan and
-// no second CA.
-func TestManagersDie(t *testing.T) {
-	lab.Beside(t, 2*time.Minute)
-	cluster := lab.CreateOnMachines(t, "die")
+// comesUnderKills: managers that die after each of their actions, from the first object on, make no second machine.
+func comesUnderKills(t *testing.T, cluster framework.Cluster) {
+	t.Helper()
+	if framework.Kept() {
+		t.Log("no manager is killed while a cluster comes that may be there from the last run")
+		cluster.Works(t, fromNothing)
+		return
+	}
 	cluster.KillAtEveryAction(t, 20*time.Minute, func() error {
 		if len(cluster.Controllers(t)) != 1 {
 			return errors.New("there is no Machine of the control plane yet")
@@ -31,7 +34,10 @@ func TestManagersDie(t *testing.T) {
 	cluster.Works(t, fromNothing)
 	cluster.Stable(t, 1, fromNothing)
 	assert.Equal(t, first, cluster.ControllerNames(t), "the machine was made once")
+}
 
+// goesUnderKills: managers that die after each of their actions leave no orphan.
+func goesUnderKills(t *testing.T, cluster framework.Cluster) {
 	lab.Kubectl(t, "delete", "cluster", cluster.Name, "--wait=false")
 	cluster.KillAtEveryAction(t, 10*time.Minute, func() error {
 		if left := lab.Kubectl(t, "get", "cluster", cluster.Name, "--ignore-not-found", "-o", "name"); left != "" {

@@ -8,6 +8,7 @@ package machines
 
 import (
 	"os"
+	"runtime"
 	"testing"
 	"time"
 
@@ -18,7 +19,10 @@ import (
 var lab *framework.Lab
 
 func TestMain(m *testing.M) {
-	os.Exit(capichecks.InSuite(func() int { return framework.Run(m, &lab, "bootstrap", "controlplane-machines") }))
+	os.Exit(capichecks.InSuite(func() int {
+		// Controllers keep the processors busy even at rest: more clusters at a time than cores take longer together.
+		return framework.RunInLanes(m, &lab, runtime.NumCPU(), "bootstrap", "controlplane-machines")
+	}))
 }
 
 const (
@@ -53,10 +57,4 @@ func whileWriting(t *testing.T, cluster framework.Cluster, do func()) time.Durat
 	writer := cluster.Writes(t)
 	do()
 	return writer.Stop(t)
-}
-
-func goesAway(t *testing.T, cluster framework.Cluster) {
-	t.Helper()
-	cluster.Delete(t)
-	cluster.NothingLeft(t)
 }
