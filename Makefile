@@ -14,7 +14,7 @@ OUT       ?= $(CURDIR)/dist
 STEP      := .github/tools/step
 SCENARIOS ?= install hosted machines
 # How many scenarios run at a time that measure nothing. A control plane on machines takes a sixth of a core for each of them
-# while it waits, so that package has no more lanes than there are cores.
+# while it waits.
 LANES     ?= 3
 # What passed on the same inputs is not run again, but with FRESH=1, which looks for what fails by chance.
 LAB_TEST  := env $$(../.github/tools/inputs) go test -p 1 -v $(if $(FRESH),-count=1) $(if $(CORE),-short)

@@ -7,7 +7,6 @@ import (
 	"context"
 	"errors"
 	"fmt"
-	"math"
 	"os"
 	"path/filepath"
 	"strings"
@@ -54,11 +53,6 @@ type Lab struct {
 // left, and gives the lab to the tests. The result is for os.Exit. A package names the providers that it is about, and
 // is run again when one of them has changed.
 func Run(m *testing.M, lab **Lab, providers ...string) int {
-	return RunInLanes(m, lab, math.MaxInt, providers...)
-}
-
-// RunInLanes is Run with at most so many tests beside each other, also where -parallel allows more.
-func RunInLanes(m *testing.M, lab **Lab, most int, providers ...string) int {
 	log.SetLogger(logr.Discard())
 	ctx := context.Background()
 	started, err := start(ctx)
@@ -72,7 +66,7 @@ func RunInLanes(m *testing.M, lab **Lab, most int, providers ...string) int {
 		fmt.Fprintln(os.Stderr, "scenarios:", err)
 		return 1
 	}
-	started.providers, started.lanes.free = providers, min(most, started.lanes.free)
+	started.providers = providers
 	*lab = started
 	return m.Run()
 }

@@ -8,7 +8,6 @@ package machines
 
 import (
 	"os"
-	"runtime"
 	"testing"
 	"time"
 
@@ -19,10 +18,7 @@ import (
 var lab *framework.Lab
 
 func TestMain(m *testing.M) {
-	os.Exit(capichecks.InSuite(func() int {
-		// Controllers keep the processors busy even at rest: more clusters at a time than cores take longer together.
-		return framework.RunInLanes(m, &lab, runtime.NumCPU(), "bootstrap", "controlplane-machines")
-	}))
+	os.Exit(capichecks.InSuite(func() int { return framework.Run(m, &lab, "bootstrap", "controlplane-machines") }))
 }
 
 const (

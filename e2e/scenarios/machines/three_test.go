@@ -7,8 +7,6 @@ package machines
 import (
 	"errors"
 	"os/exec"
-	"slices"
-	"strings"
 	"testing"
 	"time"
 
@@ -30,8 +28,10 @@ func TestThreeControllers(t *testing.T) {
 	cluster := lab.CreateOnMachines(t, "three", framework.Patch("K0sControlPlane", `{spec: {replicas: 3}}`))
 	assert.LessOrEqual(t, cluster.Stable(t, 3, 2*fromNothing), 150*time.Second, "from nothing to three that vote")
 	cluster.Works(t, fromNothing)
+	before := programs(t, cluster)
 	cluster.Step(t, "Moved", moved)
-	withUndisturbedManagers(t, cluster)
+	withUndisturbedManagers(t, cluster) // It ends with a minute at rest.
+	assert.Equal(t, before, programs(t, cluster), "no Machine is replaced, and no program started again")
 	if testing.Short() {
 		return // The core set ends here.
 	}
@@ -43,36 +43,27 @@ func TestThreeControllers(t *testing.T) {
 	cluster.Step(t, "PowerOffInALeave", powerOffInALeave)
 }
 
-// moved: no program of a cluster that clusterctl moves is started again, and managers that know nothing of it replace nobody.
+// moved: a client notices nothing when clusterctl moves the cluster to managers that know nothing of it.
 func moved(t *testing.T, cluster framework.Cluster) {
 	framework.NotCore(t)
-	names := func() []string {
-		var machines []string
-		for _, one := range cluster.List(t, "Machine") {
-			machines = append(machines, one.GetName())
-		}
-		slices.Sort(machines)
-		return machines
-	}
-	running := func() string {
-		var programs []string
-		for _, name := range names() {
-			processes, err := lab.Exec(t, name, "pidof", "etcd", "kube-apiserver", "kubelet", "containerd")
-			require.NoError(t, err)
-			programs = append(programs, name+": "+processes)
-		}
-		return strings.Join(programs, "\n")
-	}
-	machines, before := names(), running()
 	longest := whileWriting(t, cluster, func() {
 		lab.MoveAndRestore(t)
 		cluster.Works(t, 3*time.Minute)
 		cluster.Stable(t, 3, 3*time.Minute)
-		cluster.Settled(t, 30*time.Second, 3*time.Minute)
 	})
 	assert.LessOrEqual(t, longest, time.Second, "nothing could be written")
-	assert.Equal(t, machines, names())
-	assert.Equal(t, before, running())
+}
+
+// programs are the ids of the processes of Kubernetes on each machine of the cluster.
+func programs(t *testing.T, cluster framework.Cluster) map[string]string {
+	t.Helper()
+	found := map[string]string{}
+	for _, one := range cluster.List(t, "Machine") {
+		processes, err := lab.Exec(t, one.GetName(), "pidof", "etcd", "kube-apiserver", "kubelet", "containerd")
+		require.NoError(t, err)
+		found[one.GetName()] = processes
+	}
+	return found
 }
 
 // A program of one of three controllers stands still: conditions say so, and nobody is deleted for it, although a rollout
@@ -177,8 +168,9 @@ func heldForADeadOne(t *testing.T, cluster framework.Cluster) {
 	dead, held := before[0], before[1]
 	whileWriting(t, cluster, func() {
 		require.NoError(t, lab.Agent.PowerCut(t.Context(), dead))
+		// Others kill the manager, and each new one has to watch for itself. How soon one tells is held by poweredOff.
 		cluster.Becomes(t, framework.Condition{Kind: "Machine", Name: dead, Type: "EtcdMemberHealthy"}.With("False"),
-			requestPatience)
+			4*time.Minute)
 		lab.Kubectl(t, "delete", "machine", held, "--wait=false")
 		ready := framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "MachinesReady", Status: "False"}
 		cluster.Says(t, ready, advice, 3*time.Minute)
