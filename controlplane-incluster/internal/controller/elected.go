@@ -14,8 +14,15 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-// leaseLife is how long a component leads without renewing its lease, and then some: another pod may have to take over.
-const leaseLife = 25 * time.Second
+const (
+	// leaseLife is how long a component leads without renewing its lease, and then some: another pod may have to take over.
+	leaseLife = 25 * time.Second
+	// restartLife takes its place for the scheduler while k0s restarts components. That one gives its lease back when it is
+	// stopped, so the next has nothing to wait for.
+	restartLife = 15 * time.Second
+
+	scheduler = "kube-scheduler"
+)
 
 // electedComponents are those of k0s that work only while they hold a lease of their name, but for those that are switched off,
 // or told to do without. k0s starts one that ends again and again, and says nothing of it.
@@ -24,7 +31,7 @@ func electedComponents(settings controlplanev1.ControlPlaneSettings) []string {
 	disabled := objects.Disabled(settings)
 	var components []string
 	for _, component := range []struct{ name, section string }{
-		{"kube-controller-manager", "controllerManager"}, {"kube-scheduler", "scheduler"},
+		{"kube-controller-manager", "controllerManager"}, {scheduler, "scheduler"},
 	} {
 		elects, _, _ := unstructured.NestedString(document, "spec", component.section, "extraArgs", "leader-elect")
 		if elects != "false" && !slices.Contains(disabled, component.name) {
@@ -34,26 +41,31 @@ func electedComponents(settings controlplanev1.ControlPlaneSettings) []string {
 	return components
 }
 
-// elected are the components of a cluster: the last renewal of each lease, and since when it is the last. The clocks of the
+// elected are the components of a cluster: the last renewal of each lease, and by when there must be another. The clocks of the
 // cluster do not matter.
 type elected map[string]renewal
 
 type renewal struct {
-	text  string
-	since time.Time
+	text string
+	due  time.Time
 }
 
-// look takes down what the leases say, and whether one was not renewed since the look before.
+// look takes down what the leases say, and whether one was not renewed since the look before. changed is when the
+// configuration was changed last.
 func (e elected) look(
-	now time.Time, components []string, renewals map[string]string,
+	now, changed time.Time, components []string, renewals map[string]string,
 ) (seen elected, doubtful bool) {
 	seen = elected{}
 	for _, component := range components {
 		before, known := e[component]
 		seen[component] = before
 		if !known || before.text != renewals[component] {
-			seen[component] = renewal{renewals[component], now}
-		} else if now.Sub(before.since) < leaseLife {
+			life := leaseLife
+			if component == scheduler && now.Sub(changed) < watchTime {
+				life = restartLife
+			}
+			seen[component] = renewal{renewals[component], now.Add(life)}
+		} else if now.Before(before.due) {
 			doubtful = true
 		}
 	}
@@ -64,7 +76,7 @@ func (e elected) look(
 func (e elected) stopped(now time.Time) string {
 	var stopped []string
 	for component, seen := range e {
-		if now.Sub(seen.since) >= leaseLife {
+		if !now.Before(seen.due) {
 			stopped = append(stopped, component)
 		}
 	}

@@ -202,7 +202,7 @@ func (c *Clusters) ask(ctx context.Context, key client.ObjectKey) time.Duration 
 	var doubtful bool
 	now := clock.RealClock{}.Now()
 	if renewals != nil {
-		known.elected, doubtful = known.elected.look(now, access.Elected, renewals)
+		known.elected, doubtful = known.elected.look(now, known.changed, access.Elected, renewals)
 		answer.Stopped = known.elected.stopped(now)
 	}
 	if known.believes(answer) {
