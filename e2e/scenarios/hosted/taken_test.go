@@ -45,11 +45,6 @@ func TestTaken(t *testing.T) {
 	for _, happening := range o.happenings(t) { // The node, the managers and the image are not this cluster's alone.
 		o.survives(t, happening)
 	}
-	for _, wrong := range wrongValues {
-		if wrong.says == noScheduler {
-			o.getsWrong(t, wrong)
-		}
-	}
 	lab.Beside(t, 7*time.Minute)
 	for _, part := range slices.Sorted(maps.Keys(o.parts(t))) {
 		if part != claims { // It has a happening of its own.
@@ -68,9 +63,7 @@ func TestWrongValues(t *testing.T) {
 	// Its pods come first when they share the processors with those of other scenarios: how soon they fail is measured.
 	o := newOrdeal(t, "wrong", framework.Patch(controlPlane, `{spec: {resources: {requests: {cpu: 300m}}}}`))
 	for _, wrong := range wrongValues {
-		if wrong.says != noScheduler { // TestTaken has that one, while it runs alone.
-			o.getsWrong(t, wrong)
-		}
+		o.getsWrong(t, wrong)
 	}
 	o.writer.Stop(t)
 }

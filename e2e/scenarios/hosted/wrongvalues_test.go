@@ -19,9 +19,6 @@ type wrong struct {
 	says string
 }
 
-// noScheduler is told when a lease has not been renewed for 25 s. A busy host takes more than the rest of the 30 s to get there.
-const noScheduler = "kube-scheduler: not running"
-
 // wrongValues has every field of spec. The image of the demo has a tag, so version takes that away, too.
 var wrongValues = []wrong{
 	{"replicas", `-1`, "spec.replicas"},
@@ -42,7 +39,7 @@ var wrongValues = []wrong{
 	{"restoreFrom", `{"claimName": "nowhere", "snapshot": "nowhere.db"}`, ""}, // The cluster has begun.
 	{"k0sConfig", `{"spec": {"api": {"extraArgs": {"no-such-flag": "1"}}}}`, "no-such-flag"},
 	{"k0sConfig", `{"spec": {"api": {"extraArgs": {"audit-policy-file": "/nowhere"}}}}`, "/nowhere"},
-	{"k0sConfig", `{"spec": {"scheduler": {"extraArgs": {"no-such-flag": "1"}}}}`, noScheduler},
+	{"k0sConfig", `{"spec": {"scheduler": {"extraArgs": {"no-such-flag": "1"}}}}`, "kube-scheduler: not running"},
 	{"k0sConfig", `{"spec": {"network": {"podCIDR": "10.1.0.0/16"}}}`, "podCIDR"},
 	{"resources", `{"requests": {"memory": "1Ti"}}`, "Insufficient memory"},
 	{"controlPlaneFlags", `["--no-such-flag"]`, "no-such-flag"},
