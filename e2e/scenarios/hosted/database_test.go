@@ -20,7 +20,7 @@ import (
 
 // A database that is full says so, and takes writes again when somebody has deleted what filled it.
 func TestFullDatabase(t *testing.T) {
-	lab.Beside(t, 3*time.Minute)
+	lab.Beside(t, time.Minute)
 	cluster := lab.Create(t, "full", quick(), withoutWorkers(),
 		framework.Patch("K0smotronControlPlane", `{spec: {storage: {etcd: {persistence: {size: 1Gi}}}}}`))
 	available := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"}
