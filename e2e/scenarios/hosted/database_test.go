@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/k0smotron/k0smotron/e2e/demo/progress"
 	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
@@ -34,16 +35,21 @@ func TestFullDatabase(t *testing.T) {
 		})
 	}
 	// A defragmentation gives some room back, and that has to fill up, too.
+	const full = "the database is full"
+	saysFull := func() bool { // On a busy host etcd is also not ready for a moment, which is not what is awaited.
+		now, _ := progress.Condition(cluster.Get(t, controlPlane, cluster.Name), healthy.Type)
+		return strings.Contains(now.Message, full)
+	}
 	var err error
 	var ballast []string
-	for i := 0; i < 1000 && cluster.Is(t, healthy.With("False")) != nil; i++ {
+	for i := 0; i < 1000 && !saysFull(); i++ {
 		ballast = append(ballast, fmt.Sprintf("ballast-%d", i))
 		if err = write(ballast[i]); err != nil {
 			time.Sleep(time.Second)
 		}
 	}
 	require.ErrorContains(t, err, "database space exceeded")
-	cluster.Says(t, healthy.With("False"), "the database is full", 40*time.Second)
+	cluster.Says(t, healthy.With("False"), full, 40*time.Second)
 
 	deadline := time.Now().Add(time.Minute)
 	for _, name := range ballast { // A request for all would read them all first, which takes longer than the client waits.
