@@ -172,7 +172,10 @@ func (w *world) want(what string, wish generation) {
 
 // spec is what a user does to the control plane object.
 func (w *world) spec(what string, change func(*controlplanev1.K0sControlPlaneSpec)) {
-	w.edit(func(cp *controlplanev1.K0sControlPlane) { change(&cp.Spec) })
+	w.edit(func(cp *controlplanev1.K0sControlPlane) {
+		change(&cp.Spec)
+		cp.Generation++
+	})
 	w.happened(what, "user: %s; now %d replicas, %s, %+v", what, *w.cp.Spec.Replicas, w.cp.Spec.UpdateStrategy, w.wish)
 }
 

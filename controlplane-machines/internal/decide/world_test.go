@@ -127,7 +127,6 @@ func newWorld(p profile, chain decide.Chain, trace func(string)) *world {
 func (w *world) edit(change func(*controlplanev1.K0sControlPlane)) {
 	w.cp = w.cp.DeepCopy()
 	change(w.cp)
-	w.cp.Generation++
 }
 
 // settle adds a machine that has been a member for long.
@@ -178,6 +177,9 @@ func (w *world) advance(duration int) {
 	for end := w.now + duration; w.now < end; {
 		w.now += tick
 		w.tick()
+		if end-w.now < remembered*tick { // Nobody could read the states before.
+			w.remember()
+		}
 	}
 }
 
@@ -198,7 +200,6 @@ func (w *world) tick() {
 	w.nodes = slices.DeleteFunc(w.nodes, func(n *node) bool {
 		return n.gone && n.member == nil && n.vote == nil && !n.controlNode
 	})
-	w.remember()
 }
 
 // reachable tells whether the API of the workload cluster answers the manager.
