@@ -84,7 +84,7 @@ func TestBackup(t *testing.T) {
 // moved: a cluster goes to another management cluster with its data, while its workload runs on. This one stands for both: when the
 // objects come back, nothing is left here of the control plane but a volume with old data.
 func moved(t *testing.T, cluster framework.Cluster) {
-	writeOne(t, cluster, "before")
+	writeOne(t, cluster)
 	o := &ordeal{Cluster: cluster, machine: cluster.Machine(t)}
 	o.process = o.hello(t)
 	began := time.Now()
@@ -104,7 +104,7 @@ func moved(t *testing.T, cluster framework.Cluster) {
 	})
 	cluster.Becomes(t, available(cluster), 5*time.Minute)
 	t.Logf("available again after %.0f s", time.Since(began).Seconds())
-	assert.True(t, writeOne(t, cluster, "before"), "what was written last is there")
+	assert.True(t, writeOne(t, cluster), "what was written last is there")
 	hasAll(t, cluster)
 	cluster.Works(t, 5*time.Minute)
 	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")

@@ -33,7 +33,7 @@ func threeMembers(t *testing.T, bucket string) framework.Cluster {
 		framework.Patch("K0smotronControlPlane", `{spec: {backup: {bucket: `+bucket+`}, storage: {etcd: {replicas: 3}}}}`))
 	cluster.Becomes(t, available(cluster), 5*time.Minute)
 	etcdHas(t, cluster, 3)
-	writeOne(t, cluster, "before")
+	writeOne(t, cluster)
 	return cluster
 }
 
@@ -76,7 +76,7 @@ func breakSnapshots(t *testing.T, bucket string, foreign []byte) {
 	}
 	restore(good)
 	cluster.Becomes(t, available(cluster), 5*time.Minute)
-	assert.True(t, writeOne(t, cluster, "before"), "what was written is there")
+	assert.True(t, writeOne(t, cluster), "what was written is there")
 	clearGivenUp(t, cluster)
 	etcdHas(t, cluster, 3)
 }

@@ -21,7 +21,7 @@ import (
 
 // A database that is full says so, and takes writes again when somebody has deleted what filled it.
 func TestFullDatabase(t *testing.T) {
-	lab.Beside(t, time.Minute)
+	lab.Beside(t, 90*time.Second)
 	cluster := lab.Create(t, "full", quick(), withoutWorkers(),
 		framework.Patch("K0smotronControlPlane", `{spec: {storage: {etcd: {persistence: {size: 1Gi}}}}}`))
 	available := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"}
@@ -40,15 +40,17 @@ func TestFullDatabase(t *testing.T) {
 		now, _ := progress.Condition(cluster.Get(t, controlPlane, cluster.Name), healthy.Type)
 		return strings.Contains(now.Message, full)
 	}
+	const exceeded = "database space exceeded"
 	var err error
 	var ballast []string
-	for i := 0; i < 1000 && !saysFull(); i++ {
+	refused := func() bool { return err != nil && strings.Contains(err.Error(), exceeded) } // A write can also time out.
+	for i := 0; i < 1000 && (!refused() || !saysFull()); i++ {
 		ballast = append(ballast, fmt.Sprintf("ballast-%d", i))
 		if err = write(ballast[i]); err != nil {
 			time.Sleep(time.Second)
 		}
 	}
-	require.ErrorContains(t, err, "database space exceeded")
+	require.ErrorContains(t, err, exceeded)
 	cluster.Says(t, healthy.With("False"), full, 40*time.Second)
 
 	deadline := time.Now().Add(time.Minute)

@@ -36,7 +36,8 @@ func TestJourney(t *testing.T) {
 	cluster.Step(t, "Upgrade", upgrades)
 	cluster.Step(t, "Replicas", replicas)
 	cluster.Step(t, "ControlPlaneGone", controlPlaneGone)
-	lab.Beside(t, 3*time.Minute) // What follows disturbs no other cluster, and is disturbed by none.
+	// What follows disturbs no other cluster, and is disturbed by none. It begins early: a cluster that waits takes processor time.
+	lab.Beside(t, 5*time.Minute)
 	cluster.Step(t, "OwnersAndFinalizers", func(t *testing.T, cluster framework.Cluster) {
 		capichecks.Run(t, lab, cluster, controlPlane)
 		cluster.Works(t, 2*time.Minute)

@@ -16,10 +16,10 @@ import (
 )
 
 // Managers that die after each of their actions, from the first object to the last, leave no orphan, no second token and no
-// second CA.
+// second CA. The Cluster only names a class and a version, and works with its worker.
 func TestManagersDie(t *testing.T) {
 	managers := []string{framework.ControlPlaneManager, framework.BootstrapManager}
-	cluster := lab.Create(t, "die", quick())
+	cluster := lab.CreateFromClass(t, "die")
 	first := map[string]string{}
 	cluster.KillAtEveryAction(t, 15*time.Minute, func() error {
 		for suffix, authority := range authorities(t, cluster.Name) {
@@ -37,6 +37,7 @@ func TestManagersDie(t *testing.T) {
 	cluster.Works(t, 5*time.Minute)
 	assert.Len(t, first, 4)
 	assert.Equal(t, first, authorities(t, cluster.Name))
+	assert.Len(t, cluster.List(t, controlPlane), 1)
 	assert.Len(t, cluster.List(t, "Machine"), 1)
 	assertNoToken(t, cluster.Name)
 
@@ -47,5 +48,7 @@ func TestManagersDie(t *testing.T) {
 		}
 		return nil
 	}, managers...)
+	// The class has the name of the cluster, and takes its templates along.
+	lab.Kubectl(t, "delete", "clusterclass", cluster.Name)
 	cluster.NothingLeft(t)
 }

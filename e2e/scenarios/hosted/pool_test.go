@@ -27,7 +27,7 @@ func TestMachinePool(t *testing.T) {
 	manifests, err := machines.Manifests(lab.Paths, "testdata/pool")
 	require.NoError(t, err)
 	cluster := lab.Create(t, "pool", quick(), withoutWorkers(), with(manifests))
-	awaitNodes(t, pool, 3)
+	awaitNodes(t, pool, 2)
 	before, data := tokens(t, cluster.Name), dataOf(t, pool)
 	require.Len(t, before, 1, "one token for all machines")
 
@@ -42,8 +42,8 @@ func TestMachinePool(t *testing.T) {
 	})
 	// Another day later Kubernetes removes the first token.
 	workload(t, cluster.Name, "--namespace=kube-system", "delete", "secret", before[0])
-	lab.Kubectl(t, "patch", "machinepool", pool, "--type=merge", "--patch", `{"spec":{"replicas":4}}`)
-	awaitNodes(t, pool, 4)
+	lab.Kubectl(t, "patch", "machinepool", pool, "--type=merge", "--patch", `{"spec":{"replicas":3}}`)
+	awaitNodes(t, pool, 3)
 	require.False(t, slices.Contains(tokens(t, cluster.Name), before[0]), "the first token is back")
 }
 

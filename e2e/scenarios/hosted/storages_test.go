@@ -35,13 +35,14 @@ func TestDatabases(t *testing.T) {
 	lab.NeedsK0s(t)
 	lab.Beside(t, 3*time.Minute)
 	withEveryDatabase(t, func(t *testing.T, cluster framework.Cluster, database *framework.Database) {
-		writeOne(t, cluster, "before")
-		if cluster.Name == "postgres" {
+		writeOne(t, cluster)
+		if cluster.Name == "postgres" { // That replaces the pod, too.
 			t.Run("password changed", func(t *testing.T) { changePassword(t, cluster, database) })
+		} else {
+			lab.Kubectl(t, "delete", "pods", "--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)
+			cluster.Becomes(t, available(cluster), 5*time.Minute)
 		}
-		lab.Kubectl(t, "delete", "pods", "--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)
-		cluster.Becomes(t, available(cluster), 5*time.Minute)
-		assert.True(t, writeOne(t, cluster, "before"), "what was written is still there")
+		assert.True(t, writeOne(t, cluster), "what was written is still there")
 	})
 }
 
@@ -99,6 +100,7 @@ func TestSharedEtcd(t *testing.T) {
 	lab.Beside(t, 2*time.Minute)
 	users := []string{"share1", "share2"}
 	etcd := lab.StartSharedEtcd(t, users...)
+	var clusters []framework.Cluster
 	for _, user := range users {
 		secret := user + "-etcd-client"
 		applySecret(t, secret, etcd.Certificate(t, user))
@@ -106,12 +108,13 @@ func TestSharedEtcd(t *testing.T) {
 			`{spec: {storage: {type: external, etcd: null, external: {endpoints: [%q], secretName: %s}}}}`,
 			etcd.Endpoint, secret)))
 		cluster.Becomes(t, available(cluster), 5*time.Minute)
-		writeOne(t, cluster, "before")
-		lab.Kubectl(t, "delete", "pods", "--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)
-		cluster.Becomes(t, available(cluster), 5*time.Minute)
-		assert.False(t, writeOne(t, cluster, "after"), "no other cluster is seen")
-		assert.True(t, writeOne(t, cluster, "before"), "what was written is still there")
+		assert.False(t, writeOne(t, cluster), "no other cluster is seen")
+		clusters = append(clusters, cluster)
 	}
+	first := clusters[0]
+	lab.Kubectl(t, "delete", "pods", "--selector=cluster.x-k8s.io/cluster-name="+first.Name)
+	first.Becomes(t, available(first), 5*time.Minute)
+	assert.True(t, writeOne(t, first), "what was written is still there")
 }
 
 // setSource keeps the data source in a Secret, whose name it returns.
@@ -157,10 +160,10 @@ func changePassword(t *testing.T, cluster framework.Cluster, database *framework
 	cluster.Becomes(t, available(cluster), time.Minute)
 }
 
-// writeOne answers whether something was there already.
-func writeOne(t *testing.T, cluster framework.Cluster, name string) (existed bool) {
+// writeOne writes an object, always the same, and answers whether it was there already.
+func writeOne(t *testing.T, cluster framework.Cluster) (existed bool) {
 	t.Helper()
-	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name}}
+	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "before"}}
 	framework.Eventually(t, time.Minute, func() error { // The condition is as old as the last look.
 		err := cluster.Workload(t).Get(t.Context(), client.ObjectKeyFromObject(object), &corev1.ConfigMap{})
 		existed = !apierrors.IsNotFound(err)

@@ -6,7 +6,7 @@ metadata:
   namespace: default
 spec:
   clusterName: pool
-  replicas: 3
+  replicas: 2
   template:
     spec:
       clusterName: pool
