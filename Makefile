@@ -32,11 +32,15 @@ export PREFIX MODULES OUT GOFLAGS CGO_ENABLED
 help: ## Show this help.
 	@awk 'BEGIN {FS = ":.*## "} \
 	  /^##@/ {printf "\n%s\n", substr($$0, 5)} \
-	  /^[a-z0-9%-]+:.*## / {printf "  make %-14s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
+	  /^[a-z0-9%-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 	@printf '\nOne module alone: make <verb>-<module>, for test, lint, fuzz, bench and tidy.\nModules: $(MODULES)\n'
 
 .PHONY: test
 test: test-tools $(addprefix test-,$(MODULES)) ## Run all tests that need no root: units, golden files, a real API server.
+
+.PHONY: test-exhaustive
+test-exhaustive: ## Run the same tests with 100,000 simulations per simulator and every injected fault.
+	@EXHAUSTIVE=1 $(MAKE) --no-print-directory test
 
 test-tools:
 	@$(STEP) "test the gates" .github/tools/test-module

@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
 // TestHistories plays random histories of members, volumes, nodes, managers and people. HISTORIES sets their number; HISTORY
@@ -34,7 +35,7 @@ func TestHistories(t *testing.T) {
 		require.Empty(t, w.violation)
 		return
 	}
-	count := number(t, "HISTORIES", 100_000)
+	count := number(t, "HISTORIES", exhaustive.Simulations())
 	if testing.Short() {
 		count = min(count, 1_000)
 	}
@@ -70,6 +71,14 @@ func TestHistories(t *testing.T) {
 		"all claims are deleted", "a quota", "gives no member up", "Stop", "Isolate", "Settle",
 	} {
 		assert.NotZero(t, seen[what], "no history contained: %s", what)
+	}
+}
+
+// TestHistories_RegressionSeeds runs every seed that has ever failed. Add the seed when you fix a failure.
+func TestHistories_RegressionSeeds(t *testing.T) {
+	t.Parallel()
+	for _, seed := range []uint64{34_076} {
+		assert.Empty(t, play(seed, nil).violation, "HISTORY=%d", seed)
 	}
 }
 

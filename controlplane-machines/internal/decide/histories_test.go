@@ -19,6 +19,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
 // number reads a number from the environment.
@@ -42,7 +43,7 @@ func TestHistories(t *testing.T) {
 		require.Empty(t, h.play(decide.Checks(), nil).violation)
 		return
 	}
-	count := number(t, "HISTORIES", 100_000)
+	count := number(t, "HISTORIES", exhaustive.Simulations())
 	if testing.Short() || raceDetector {
 		count = min(count, 1_000)
 	}
@@ -59,8 +60,8 @@ func TestHistories(t *testing.T) {
 	}
 }
 
-// TestRareHistories plays those that have failed once, and that only a run of a million reaches.
-func TestRareHistories(t *testing.T) {
+// TestHistories_RegressionSeeds runs every seed that has ever failed. Add the seed when you fix a failure.
+func TestHistories_RegressionSeeds(t *testing.T) {
 	t.Parallel()
 	for _, seed := range []uint64{492_135, 959_444} {
 		assert.Empty(t, newHistory(seed).play(decide.Checks(), nil).violation, "HISTORY=%d", seed)
@@ -70,8 +71,8 @@ func TestRareHistories(t *testing.T) {
 // TestHistoriesFindDefects: some history fails without each check of the chain, and with each mistake that was made before.
 func TestHistoriesFindDefects(t *testing.T) {
 	t.Parallel()
-	if testing.Short() || raceDetector {
-		t.Skip("plays thousands of histories")
+	if !exhaustive.Enabled() || raceDetector {
+		t.Skip("runs up to 100,000 simulations per defect; set EXHAUSTIVE=1 and disable the race detector")
 	}
 	chains := decide.Defects()
 	for i, check := range decide.Checks() {
@@ -79,7 +80,7 @@ func TestHistoriesFindDefects(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(chains)) {
 		t.Run(name, func(t *testing.T) {
-			_, failed := playAll(chains[name], number(t, "HISTORIES", 100_000))
+			_, failed := playAll(chains[name], number(t, "HISTORIES", exhaustive.Simulations()))
 			require.NotZero(t, failed, "no history fails")
 			t.Logf("history %d fails: %s", failed, newHistory(failed).play(chains[name], nil).violation)
 		})

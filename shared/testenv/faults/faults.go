@@ -20,11 +20,14 @@ import (
 	"errors"
 	"fmt"
 	"regexp"
+	"slices"
 	"testing"
 
 	"github.com/google/go-cmp/cmp"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
 // Pass is one reconcile of every object by a running manager. An error is repeated, as the work queue would.
@@ -93,7 +96,8 @@ const (
 	StaleRead Mode = "StaleRead"
 )
 
-// Run runs the scenario undisturbed and then once with every fault, as subtests named by mode and call.
+// Run runs the scenario undisturbed and then once per fault, as subtests named by mode and call. It injects a
+// fixed sample of the faults unless [exhaustive.Enabled] is true.
 func Run(t *testing.T, scenario Scenario) {
 	t.Helper()
 	calm := scenario.run(t, plan{})
@@ -102,10 +106,13 @@ func Run(t *testing.T, scenario Scenario) {
 	}
 	t.Logf("%d writes, %d reads (%d of them can be stale), %d passes",
 		len(calm.writes), calm.reads, len(calm.stale), calm.passes)
-	for _, p := range calm.plans() {
-		if scenario.Only != nil && !scenario.Only.MatchString(p.name(calm)) {
-			continue
-		}
+	plans := slices.DeleteFunc(calm.plans(), func(p plan) bool {
+		return scenario.Only != nil && !scenario.Only.MatchString(p.name(calm))
+	})
+	if !exhaustive.Enabled() {
+		plans = sample(plans)
+	}
+	for _, p := range plans {
 		t.Run(p.name(calm), func(t *testing.T) {
 			if problem := scenario.compare(t, p, calm); problem != "" {
 				t.Error(problem)
@@ -144,6 +151,23 @@ func (o outcome) plans() []plan {
 		}
 	}
 	return plans
+}
+
+// samplesPerMode is the maximum number of faults of each mode in a sample.
+const samplesPerMode = 4
+
+// sample selects evenly spaced faults of each mode. Each mode starts at a different offset to cover more calls.
+func sample(plans []plan) []plan {
+	var selected []plan
+	modes := []Mode{FailWrite, LoseAnswer, KillBefore, KillAfter, StaleRead}
+	for position, mode := range modes {
+		candidates := slices.DeleteFunc(slices.Clone(plans), func(p plan) bool { return p.mode != mode })
+		stride := (len(candidates) + samplesPerMode - 1) / samplesPerMode
+		for i := stride * position / len(modes); i < len(candidates); i += stride {
+			selected = append(selected, candidates[i])
+		}
+	}
+	return selected
 }
 
 func (p plan) name(calm outcome) string {

@@ -268,3 +268,17 @@ func killedDoesNothingMore(t *testing.T, mode Mode) {
 	}
 	require.NoError(t, create(), "the write was not done")
 }
+
+func TestSample_SpreadsOverModesAndCalls(t *testing.T) {
+	t.Parallel()
+	few := outcome{writes: make([]string, samplesPerMode), reads: 1, stale: map[int]string{1: ""}}.plans()
+	assert.Equal(t, few, sample(few))
+
+	modes, calls := map[Mode]int{}, map[int]bool{}
+	for _, p := range sample(outcome{writes: make([]string, 40)}.plans()) {
+		modes[p.mode]++
+		calls[p.call] = true
+	}
+	assert.Equal(t, map[Mode]int{FailWrite: 4, LoseAnswer: 4, KillBefore: 4, KillAfter: 4}, modes)
+	assert.Len(t, calls, 16)
+}

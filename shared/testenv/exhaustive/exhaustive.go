@@ -1,0 +1,19 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package exhaustive selects between the test volume of `make test` and that of `make test-exhaustive`.
+package exhaustive
+
+import (
+	"os"
+)
+
+// Enabled reports whether the environment contains EXHAUSTIVE=1.
+func Enabled() bool { return os.Getenv("EXHAUSTIVE") == "1" }
+
+// Simulations returns the number of random runs per simulator.
+func Simulations() uint64 {
+	if Enabled() {
+		return 100_000
+	}
+	return 5_000
+}
