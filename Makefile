@@ -105,12 +105,24 @@ verify: ## Check that generated files are up to date and that the rules of the r
 ##@ Release
 
 .PHONY: dist
-dist: ## Build components, images and charts of all providers into dist/.
-	@$(STEP) "dist" .github/tools/dist all
+dist: ## Build the release of every provider into dist/, for linux/amd64 and linux/arm64.
+	@$(STEP) "dist" .github/tools/with-tools syft -- .github/tools/dist all
 
-.PHONY: image
-image: ## Build the image archives alone.
-	@$(STEP) "images" .github/tools/dist image
+.PHONY: dist-local
+dist-local: ## Build installable providers into dist/, for the host's architecture only.
+	@$(STEP) "dist-local" .github/tools/dist local
+
+.PHONY: test-release
+test-release: dist ## Publish dist/ to a local server, verify it, and start the managers of both architectures.
+	@$(STEP) "test the release" .github/tools/test-release
+
+.PHONY: release-check
+release-check: ## Check that this checkout can be released as TAG=<directory>/vX.Y.Z.
+	@$(STEP) "release check" .github/tools/run dist/cmd/release check "$(TAG)" "$(CURDIR)"
+
+.PHONY: publish
+publish: release-check ## Publish and sign TAG from dist/. The release workflow runs this target.
+	@$(STEP) "publish" .github/tools/with-tools helm cosign -- .github/tools/run dist/cmd/release publish "$(TAG)" "$(OUT)"
 
 ##@ A real cluster on this machine (Linux, root, apt)
 

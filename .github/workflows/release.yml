@@ -1,38 +1,50 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# A tag <folder>/vX.Y.Z releases one provider. The version is that of its manifests; the tag has to agree.
+# A tag <directory>/vX.Y.Z releases one provider; see docs/release.md. Scheduled and manual runs only build and test.
+# This workflow has not run on GitHub yet.
 name: release
 on:
   push: {tags: ["bootstrap/v*", "controlplane-incluster/v*", "controlplane-machines/v*"]}
-permissions: {contents: write, packages: write}
+  schedule: [{cron: "43 3 * * *"}]
+  workflow_dispatch:
+permissions: {contents: read}
+concurrency: ${{ github.workflow }}-${{ github.ref }}
 jobs:
-  release:
+  build:
     runs-on: ubuntu-24.04
-    timeout-minutes: 60
-    env:
-      CRANE: github.com/google/go-containerregistry/cmd/crane@v0.22.1
+    timeout-minutes: 120
     steps:
     - uses: actions/checkout@v5
+      with: {fetch-depth: 0, persist-credentials: false} # release-check needs the tags of the sibling modules.
     - uses: actions/setup-go@v6
-      with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
-    - run: sudo apt-get install -y --no-install-recommends shellcheck
-    - run: make verify
-    - run: make dist
-    - name: publish the image, the components and the chart
+      with: {go-version: "1.26", check-latest: true, cache: false}
+    - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends shellcheck qemu-user-static
+    - if: github.event_name == 'push'
+      run: make release-check verify TAG="$GITHUB_REF_NAME"
+    - run: make test-release
+    - if: github.event_name == 'push'
+      uses: actions/upload-artifact@v4
+      with: {name: dist, path: dist, if-no-files-found: error, overwrite: true}
+  publish:
+    if: github.event_name == 'push'
+    needs: build
+    runs-on: ubuntu-24.04
+    timeout-minutes: 60
+    environment: release
+    permissions:
+      contents: read
+      packages: write
+      id-token: write # For keyless signing.
+    steps:
+    - uses: actions/checkout@v5
+      with: {fetch-depth: 0, persist-credentials: false}
+    - uses: actions/setup-go@v6
+      with: {go-version: "1.26", check-latest: true, cache: false}
+    - uses: actions/download-artifact@v5
+      with: {name: dist, path: dist}
+    - run: docker login ghcr.io --username "$GITHUB_ACTOR" --password-stdin <<<"$REGISTRY_TOKEN"
       env:
-        GH_TOKEN: ${{ github.token }}
-      run: |
-        folder=${GITHUB_REF_NAME%/*} version=${GITHUB_REF_NAME##*/}
-        product=k0smotron-$folder
-        image=dist/images/$product-$version.tar
-        [ -f "$image" ] || { echo "the manifests of $folder do not name version $version" >&2; exit 1; }
-        echo "$GH_TOKEN" | go run "$CRANE" auth login ghcr.io --username "$GITHUB_ACTOR" --password-stdin
-        go run "$CRANE" push "$image" "ghcr.io/k0smotron/$product:$version"
-        case $folder in
-          bootstrap) label=bootstrap-k0smotron ;;
-          controlplane-incluster) label=control-plane-k0smotron ;;
-          controlplane-machines) label=control-plane-k0smotron-machines ;;
-        esac
-        tar -C dist -czf "dist/$label-$version.tar.gz" "$label/$version"
-        gh release create "$GITHUB_REF_NAME" --verify-tag --title "$product $version" --generate-notes \
-          "dist/$label/$version"/* "dist/$label-$version.tar.gz" "dist/charts/$product-${version#v}.tgz" "$image"
+        REGISTRY_TOKEN: ${{ github.token }}
+    - run: make publish TAG="$GITHUB_REF_NAME"
+      env:
+        RELEASE_TOKEN: ${{ secrets.RELEASE_TOKEN }}

@@ -27,7 +27,7 @@ import (
 // TestAPIServerAcceptsComponents creates what is released in a real API server that refuses unknown and double fields.
 func TestAPIServerAcceptsComponents(t *testing.T) {
 	t.Parallel()
-	c := startAPIServer(t)
+	c, _ := startAPIServer(t)
 	for _, p := range dist.Providers() {
 		t.Run(p.Folder, func(t *testing.T) {
 			t.Parallel()
@@ -41,7 +41,7 @@ func TestAPIServerAcceptsComponents(t *testing.T) {
 	}
 }
 
-func startAPIServer(t *testing.T) client.Client {
+func startAPIServer(t *testing.T) (client.Client, *envtest.Environment) {
 	t.Helper()
 	if os.Getenv("KUBEBUILDER_ASSETS") == "" {
 		t.Skip("KUBEBUILDER_ASSETS is not set; make test sets it")
@@ -55,7 +55,7 @@ func startAPIServer(t *testing.T) client.Client {
 	t.Cleanup(func() { assert.NoError(t, environment.Stop()) })
 	plain, err := client.New(config, client.Options{})
 	require.NoError(t, err)
-	return client.WithFieldValidation(plain, "Strict")
+	return client.WithFieldValidation(plain, "Strict"), environment
 }
 
 // certManagerCRDs finds the CRDs in the module that the lab runs.
@@ -125,6 +125,9 @@ func assertManagerIsRestricted(t *testing.T, c client.Client, p dist.Provider, o
 	require.NoError(t, runtime.DefaultUnstructuredConverter.FromUnstructured(template, &pod.Spec))
 	pod.Namespace, pod.Name = namespace.Name, "manager"
 	require.NoError(t, c.Create(t.Context(), pod, client.DryRunAll))
+
+	assert.Nil(t, pod.Spec.SecurityContext.RunAsUser, "OpenShift rejects a fixed user")
+	assert.Nil(t, pod.Spec.Containers[0].SecurityContext.RunAsUser, "OpenShift rejects a fixed user")
 
 	pod.Spec.Containers[0].SecurityContext = nil
 	assert.ErrorContains(t, c.Create(t.Context(), pod, client.DryRunAll), "violates PodSecurity", "the check can fail")

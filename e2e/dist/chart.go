@@ -62,14 +62,16 @@ func chartMetadata(p Provider, version string) map[string]any {
 		"name":        p.Product,
 		"description": p.Summary,
 		"type":        "application",
-		"version":     chartVersion(version),
+		"version":     ChartVersion(version),
 		"appVersion":  version,
 		"home":        "https://github.com/k0smotron/k0smotron",
+		// Helm copies the first source to the annotation that links a ghcr.io package to its repository.
+		"sources": []string{"https://github.com/k0smotron/k0smotron"},
 	}
 }
 
-// chartVersion is the version in Helm's form, without the leading v.
-func chartVersion(version string) string { return strings.TrimPrefix(version, "v") }
+// ChartVersion is the version in Helm's form, without the leading v.
+func ChartVersion(version string) string { return strings.TrimPrefix(version, "v") }
 
 // addTemplates adds one template per kind, and one per CRD.
 func (c Chart) addTemplates(p Provider, manifests Manifests) error {

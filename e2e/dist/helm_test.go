@@ -11,6 +11,8 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/yaml"
 
 	"github.com/k0smotron/k0smotron/e2e/dist"
 )
@@ -84,10 +86,44 @@ func TestHelmUsesValues(t *testing.T) {
 	assertSame(t, want, objects)
 }
 
+func TestHelm_AppliesFlagsPullSecretsAndScheduling(t *testing.T) {
+	t.Parallel()
+	const podFields = `
+imagePullSecrets: [{name: registry}]
+nodeSelector: {dedicated: "true"}
+tolerations: [{key: dedicated, operator: Exists}]
+affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [{topologyKey: zone}]}}
+topologySpreadConstraints: [{topologyKey: zone, whenUnsatisfiable: DoNotSchedule}]
+priorityClassName: "100"
+`
+	values := filepath.Join(t.TempDir(), "values.yaml")
+	require.NoError(t, os.WriteFile(values, []byte(podFields+`extraArgs: [--v=2, '--x=a: "b" #c']`), 0o600))
+	eachProvider(t, func(t *testing.T, p dist.Provider, manifests dist.Manifests) {
+		t.Helper()
+		rendered, message, err := helm(t, "template", "release", chartArchive(t, p, manifests), "--values", values)
+		require.NoError(t, err, message)
+		objects, err := dist.Parse(rendered)
+		require.NoError(t, err)
+
+		want := find(t, manifests.Objects, "Deployment")
+		field, _, err := unstructured.NestedFieldNoCopy(want.Object, "spec", "template", "spec")
+		require.NoError(t, err)
+		pod := field.(map[string]any)
+		require.NoError(t, yaml.Unmarshal([]byte(podFields), &pod))
+		containers := pod["containers"].([]any)
+		manager := containers[len(containers)-1].(map[string]any)
+		manager["args"] = append(manager["args"].([]any), "--v=2", `--x=a: "b" #c`)
+		assertSame(t, manifests.Objects, objects)
+	})
+}
+
 func TestHelmRefusesMisspeltValues(t *testing.T) {
 	t.Parallel()
 	archive := chartArchive(t, bootstrap(), render(t, fixture, bootstrap()))
-	for _, setting := range []string{"replica=2", "image.name=x", "replicas=many", "namespace=Not_A_Name", "resources.limit.cpu=1"} {
+	for _, setting := range []string{
+		"replica=2", "image.name=x", "replicas=many", "namespace=Not_A_Name", "resources.limit.cpu=1",
+		"extraArgs=--v=2", "imagePullSecrets={registry}", "nodeSelector.dedicated=true",
+	} {
 		_, message, err := helm(t, "template", "release", archive, "--set", setting)
 		require.Error(t, err, setting)
 		assert.Contains(t, message, "values don't meet the specifications of the schema", setting)

@@ -6,46 +6,40 @@ import (
 	"context"
 	"crypto/sha256"
 	"fmt"
+	"maps"
 	"os"
 	"os/exec"
 	"path/filepath"
+	"slices"
 
 	"github.com/k0smotron/k0smotron/e2e/image"
 )
 
-// nonroot is the user of every manager, as in the Pod Security settings of its Deployment.
+// nonroot is the user of every manager. It is numeric so that the kubelet can enforce runAsNonRoot. The Deployments
+// specify no user, because OpenShift assigns its own.
 const nonroot = "65532:65532"
 
 // versionVariable is where a manager keeps the version it reports.
 const versionVariable = "github.com/k0smotron/k0smotron/shared/manager.version"
 
-// Build compiles a program of a module, "." for the manager: static, without paths of this machine, outside the workspace so that its
-// go.mod is proved on its own.
-func Build(ctx context.Context, module, program, version, output string) error {
-	path, err := filepath.Abs(output)
-	if err != nil {
-		return fmt.Errorf("finding the output: %w", err)
-	}
-	cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false",
-		"-ldflags", "-s -w -X "+versionVariable+"="+version, "-o", path, program)
-	cmd.Dir = module
-	cmd.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0")
-	if message, err := cmd.CombinedOutput(); err != nil {
-		return fmt.Errorf("building %s of %s: %w\n%s", filepath.Base(output), filepath.Base(module), err, message)
-	}
-	return nil
-}
+// Architectures returns the Linux architectures of a release, as GOARCH values.
+func Architectures() []string { return []string{"amd64", "arm64"} }
 
-// ManagerImage is the image of a provider around programs that are compiled already: they and nothing else.
-// A manager talks to API servers whose CAs it is given, so there are no public CAs in it.
-func ManagerImage(p Provider, version string, programs []image.File) image.Image {
+// BuildImage compiles the provider's binaries for linux/arch and returns an image that contains only those binaries.
+// The image has no public CA bundle: a manager is given the CA of every API server that it connects to.
+func BuildImage(ctx context.Context, root string, p Provider, version, arch string) (image.Image, error) {
+	binaries, err := buildBinaries(ctx, filepath.Join(root, p.Folder), version, arch)
+	if err != nil {
+		return image.Image{}, err
+	}
 	return image.Image{
-		Name:        p.image() + ":" + version,
-		Files:       programs,
-		Entrypoint:  []string{"/manager"},
-		User:        nonroot,
-		WorkingDir:  "/",
-		Compression: image.Gzip,
+		Name:         p.ImageRepository() + ":" + version,
+		Architecture: arch,
+		Files:        binaries,
+		Entrypoint:   []string{"/manager"},
+		User:         nonroot,
+		WorkingDir:   "/",
+		Compression:  image.Gzip,
 		Labels: map[string]string{
 			"org.opencontainers.image.title":       p.Product,
 			"org.opencontainers.image.description": p.Summary,
@@ -53,60 +47,50 @@ func ManagerImage(p Provider, version string, programs []image.File) image.Image
 			"org.opencontainers.image.source":      "https://github.com/k0smotron/k0smotron",
 			"org.opencontainers.image.version":     version,
 		},
-	}
+	}, nil
 }
 
-// Programs compiles the manager, and what else the provider has below cmd, into the user's cache, where go links them anew only when
-// something of them has changed. Every clone of the repository has its own. They are what the image holds.
-func Programs(ctx context.Context, root string, p Provider, version string) ([]image.File, error) {
-	cache, err := os.UserCacheDir()
+// buildBinaries compiles the module's manager and every command in its cmd directory.
+func buildBinaries(ctx context.Context, module, version, arch string) ([]image.File, error) {
+	dir, err := binaryCache(module, version, arch)
 	if err != nil {
-		return nil, fmt.Errorf("finding the cache directory: %w", err)
-	}
-	clone, err := filepath.Abs(root)
-	if err != nil {
-		return nil, fmt.Errorf("finding the repository: %w", err)
-	}
-	dir := filepath.Join(
-		cache,
-		"k0smotron",
-		"bin",
-		"programs",
-		fmt.Sprintf("%.4x", sha256.Sum256([]byte(clone))),
-		p.Product,
-	)
-	module := filepath.Join(root, p.Folder)
-	others, err := filepath.Glob(filepath.Join(module, "cmd", "*"))
-	if err != nil {
-		return nil, fmt.Errorf("looking for programs: %w", err)
-	}
-	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return nil, fmt.Errorf("making directory: %w", err)
-	}
-	programs := []image.File{{Path: "/manager", Source: filepath.Join(dir, "manager"), Mode: 0o755}}
-	if err := Build(ctx, module, ".", version, programs[0].Source); err != nil {
 		return nil, err
 	}
-	for _, other := range others {
-		name := filepath.Base(other)
-		program := image.File{Path: "/" + name, Source: filepath.Join(dir, name), Mode: 0o755}
-		if err := Build(ctx, module, "./cmd/"+name, version, program.Source); err != nil {
-			return nil, err
-		}
-		programs = append(programs, program)
+	commands, err := filepath.Glob(filepath.Join(module, "cmd", "*"))
+	if err != nil {
+		return nil, fmt.Errorf("listing commands: %w", err)
 	}
-	return programs, nil
+	packages := map[string]string{"manager": "."}
+	for _, path := range commands {
+		packages[filepath.Base(path)] = "./cmd/" + filepath.Base(path)
+	}
+	var binaries []image.File
+	for _, name := range slices.Sorted(maps.Keys(packages)) {
+		output := filepath.Join(dir, name)
+		cmd := exec.CommandContext(ctx, "go", "build", "-trimpath", "-buildvcs=false",
+			"-ldflags", "-s -w -X "+versionVariable+"="+version, "-o", output, packages[name])
+		cmd.Dir = module
+		// Use only the module's own go.mod, and ignore the platform and CPU level configured on the build host.
+		cmd.Env = append(os.Environ(), "GOWORK=off", "CGO_ENABLED=0",
+			"GOOS=linux", "GOARCH="+arch, "GOAMD64=v1", "GOARM64=v8.0")
+		if message, err := cmd.CombinedOutput(); err != nil {
+			return nil, fmt.Errorf("building %s of %s for linux/%s: %w\n%s", name, module, arch, err, message)
+		}
+		binaries = append(binaries, image.File{Path: "/" + name, Source: output, Mode: 0o755})
+	}
+	return binaries, nil
 }
 
-// WriteImage compiles the programs and writes the provider's image archive.
-func WriteImage(ctx context.Context, root string, layout Layout, p Provider, version string) error {
-	programs, err := Programs(ctx, root, p, version)
+// binaryCache returns a stable output directory per checkout, so that go build skips linking unchanged binaries.
+func binaryCache(module, version, arch string) (string, error) {
+	cache, err := os.UserCacheDir()
 	if err != nil {
-		return err
+		return "", fmt.Errorf("finding the cache directory: %w", err)
 	}
-	archive := layout.Image(p, version)
-	if err := os.MkdirAll(filepath.Dir(archive), 0o755); err != nil {
-		return fmt.Errorf("making directory: %w", err)
+	absolute, err := filepath.Abs(module)
+	if err != nil {
+		return "", fmt.Errorf("resolving %s: %w", module, err)
 	}
-	return image.Write(archive, ManagerImage(p, version, programs))
+	name := fmt.Sprintf("%s-%s-%s-%.4x", filepath.Base(module), version, arch, sha256.Sum256([]byte(absolute)))
+	return filepath.Join(cache, "k0smotron", "bin", "programs", name), nil
 }

@@ -42,7 +42,7 @@ func Render(root string, p Provider) (Manifests, error) {
 	if err != nil {
 		return Manifests{}, fmt.Errorf("reading manifests of %s: %w", p.Product, err)
 	}
-	version, err := imageTag(objects, p.image())
+	version, err := imageTag(objects, p.ImageRepository())
 	if err != nil {
 		return Manifests{}, err
 	}

@@ -4,14 +4,20 @@ package dist
 
 import "path/filepath"
 
+// Organization is the GitHub organization that owns the release repositories and the registry.
+const Organization = "k0smotron"
+
 // registry is where the images of all providers are published.
-const registry = "ghcr.io/k0smotron/"
+const registry = "ghcr.io/" + Organization + "/"
+
+// ChartRegistry is where the charts of all providers are published.
+const ChartRegistry = registry + "charts"
 
 // Provider is one released provider and its names.
 type Provider struct {
 	// Folder is its module in the repository.
 	Folder string
-	// Product names its namespace, the prefix of its objects, its chart and its image.
+	// Product names its namespace, the prefix of its objects, its chart, its image and its release repository.
 	Product string
 	// Name and Type are what clusterctl calls it.
 	Name, Type string
@@ -53,8 +59,8 @@ func Providers() []Provider {
 	}
 }
 
-// image is the reference of the provider's image without its tag.
-func (p Provider) image() string { return registry + p.Product }
+// ImageRepository is the reference of the provider's image without its tag.
+func (p Provider) ImageRepository() string { return registry + p.Product }
 
 // ChartDir is where the provider's chart stands in the repository at root.
 func (p Provider) ChartDir(root string) string {
@@ -77,10 +83,20 @@ func (l Layout) Clusterctl() string { return filepath.Join(l.Out, "clusterctl.ya
 
 // Chart is the archive of a provider's chart.
 func (l Layout) Chart(p Provider, version string) string {
-	return filepath.Join(l.Out, "charts", p.Product+"-"+chartVersion(version)+".tgz")
+	return filepath.Join(l.Out, "charts", p.Product+"-"+ChartVersion(version)+".tgz")
 }
 
-// Image is the archive of a provider's image.
-func (l Layout) Image(p Provider, version string) string {
-	return filepath.Join(l.Out, "images", p.Product+"-"+version+".tar")
+// Image is the archive of a provider's image for one architecture.
+func (l Layout) Image(p Provider, version, arch string) string {
+	return filepath.Join(l.Out, "images", p.Product+"-"+version+"-linux-"+arch+".tar")
+}
+
+// SBOM is the SPDX document of a provider's image for one architecture.
+func (l Layout) SBOM(p Provider, version, arch string) string {
+	return filepath.Join(l.Repository(p, version), "sbom-linux-"+arch+".spdx.json")
+}
+
+// Checksums is the file that lists the SHA-256 of every asset.
+func (l Layout) Checksums(p Provider, version string) string {
+	return filepath.Join(l.Repository(p, version), "checksums.txt")
 }

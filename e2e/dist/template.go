@@ -16,12 +16,14 @@ const (
 	namespaceMark = "k0smotronChartNamespace"
 	imageMark     = "k0smotronChartImage"
 	replicasMark  = "k0smotronChartReplicas"
-	resourcesMark = "k0smotronChartResources"
+	extraArgsMark = "k0smotronChartExtraArgs"
+	// fieldMark stands for the chart value that has the same name as the field. An empty value omits the field.
+	fieldMark = "k0smotronChartField"
 )
 
 // newTemplate writes the object as a document of a template.
 func newTemplate(p Provider, version string, object *unstructured.Unstructured) (string, error) {
-	marked := marker{namespace: p.Product, image: p.image() + ":" + version}.mark(object)
+	marked := marker{namespace: p.Product, image: p.ImageRepository() + ":" + version}.mark(object)
 	text, err := yaml.Marshal(marked.Object)
 	if err != nil {
 		return "", fmt.Errorf("writing YAML: %w", err)
@@ -34,7 +36,7 @@ func newTemplate(p Provider, version string, object *unstructured.Unstructured) 
 	return document, nil
 }
 
-// marker puts markers where an object says its namespace, image, replicas or resources.
+// marker puts markers where an object has a field that a chart value sets.
 type marker struct{ namespace, image string }
 
 func (m marker) mark(object *unstructured.Unstructured) *unstructured.Unstructured {
@@ -62,7 +64,13 @@ func markDeployment(deployment *unstructured.Unstructured) {
 	}
 	// There is a manager: its values have been read.
 	if manager, err := managerOf([]*unstructured.Unstructured{deployment}); err == nil {
-		manager["resources"] = resourcesMark
+		manager["resources"] = fieldMark
+		args, _ := manager["args"].([]any)
+		manager["args"] = append(args, extraArgsMark)
+	}
+	pod := podSpecOf([]*unstructured.Unstructured{deployment})
+	for name := range podValues() {
+		pod[name] = fieldMark
 	}
 }
 
@@ -97,7 +105,10 @@ func (m marker) text(key, text string) string {
 	return strings.ReplaceAll(text, m.image, imageMark)
 }
 
-var resourcesLine = regexp.MustCompile(`(?m)^( *)resources: ` + resourcesMark + `$`)
+var (
+	fieldLine     = regexp.MustCompile(`(?m)^( *)(\w+): ` + fieldMark + `$`)
+	extraArgsLine = regexp.MustCompile(`(?m)^( *)- ` + extraArgsMark + `$`)
+)
 
 // toActions turns markers into template actions, after escaping what would read as one.
 func toActions(text string) string {
@@ -107,8 +118,11 @@ func toActions(text string) string {
 	text = strings.ReplaceAll(text, namespaceMark, "{{ .Values.namespace }}")
 	text = strings.ReplaceAll(text, imageMark, "{{ .Values.image.repository }}:{{ .Values.image.tag }}")
 	text = strings.ReplaceAll(text, replicasMark, "{{ .Values.replicas }}")
-	return resourcesLine.ReplaceAllStringFunc(text, func(line string) string {
-		indent := len(line) - len(strings.TrimLeft(line, " "))
-		return fmt.Sprintf("%sresources: {{- toYaml .Values.resources | nindent %d }}", line[:indent], indent+2)
+	text = extraArgsLine.ReplaceAllString(text, "${1}{{- range .Values.extraArgs }}\n${1}- {{ quote . }}\n${1}{{- end }}")
+	return fieldLine.ReplaceAllStringFunc(text, func(line string) string {
+		match := fieldLine.FindStringSubmatch(line)
+		indent, name := match[1], match[2]
+		return fmt.Sprintf("%[1]s{{- with .Values.%[2]s }}\n%[1]s%[2]s: {{- toYaml . | nindent %[3]d }}\n%[1]s{{- end }}",
+			indent, name, len(indent)+2)
 	})
 }

@@ -6,7 +6,41 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
+
+// podValue is a chart value that replaces the field of the same name in the manager's pod spec.
+type podValue struct {
+	// empty is the default if the manifests do not set the field.
+	empty  any
+	schema map[string]any
+}
+
+func podValues() map[string]podValue {
+	secret := object(map[string]any{"name": ofType("string")})
+	return map[string]podValue{
+		"imagePullSecrets": {[]any{}, described("Secrets for pulling the manager image.", arrayOf(secret))},
+		"nodeSelector": {map[string]any{}, described("Node selector of the manager pods.",
+			map[string]any{"type": "object", "additionalProperties": ofType("string")})},
+		"affinity":    {map[string]any{}, described("Affinity of the manager pods.", ofType("object"))},
+		"tolerations": {[]any{}, described("Tolerations of the manager pods.", arrayOf(ofType("object")))},
+		"topologySpreadConstraints": {[]any{}, described("Topology spread constraints of the manager pods.",
+			arrayOf(ofType("object")))},
+		"priorityClassName": {"", described("PriorityClass of the manager pods.", ofType("string"))},
+	}
+}
+
+// podSpecOf returns the pod spec of the first Deployment, without copying it.
+func podSpecOf(objects []*unstructured.Unstructured) map[string]any {
+	for _, candidate := range objects {
+		field, _, _ := unstructured.NestedFieldNoCopy(candidate.Object, "spec", "template", "spec")
+		if spec, ok := field.(map[string]any); ok && candidate.GetKind() == "Deployment" {
+			return spec
+		}
+	}
+	return map[string]any{}
+}
 
 // newValues takes the defaults of the chart's values from the manifests.
 func newValues(p Provider, manifests Manifests) (map[string]any, error) {
@@ -18,12 +52,21 @@ func newValues(p Provider, manifests Manifests) (map[string]any, error) {
 	if !ok {
 		return nil, errors.New("reading resources: the manager's container has none")
 	}
-	return map[string]any{
+	values := map[string]any{
 		"namespace": p.Product,
-		"image":     map[string]any{"repository": p.image(), "tag": manifests.Version},
+		"image":     map[string]any{"repository": p.ImageRepository(), "tag": manifests.Version},
 		"replicas":  1,
 		"resources": resources,
-	}, nil
+		"extraArgs": []any{},
+	}
+	pod := podSpecOf(manifests.Objects)
+	for name, value := range podValues() {
+		values[name] = value.empty
+		if field, found := pod[name]; found {
+			values[name] = field
+		}
+	}
+	return values, nil
 }
 
 // valuesSchema refuses misspelt values, which Helm would ignore in silence.
@@ -32,7 +75,7 @@ func valuesSchema() ([]byte, error) {
 		"type":                 "object",
 		"additionalProperties": map[string]any{"type": []string{"string", "number"}},
 	}
-	schema := object(map[string]any{
+	properties := map[string]any{
 		"namespace": described("Namespace of the provider. The chart creates it, unless it is the release's own.",
 			map[string]any{"type": "string", "pattern": "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$", "maxLength": 63}),
 		"image": described("Image of the manager.", object(map[string]any{
@@ -50,8 +93,13 @@ func valuesSchema() ([]byte, error) {
 				"claims":   map[string]any{"type": "array"},
 			},
 		}),
-		"global": map[string]any{"type": "object"},
-	})
+		"extraArgs": described("Additional manager flags. They override the default flags.", arrayOf(ofType("string"))),
+		"global":    ofType("object"),
+	}
+	for name, value := range podValues() {
+		properties[name] = value.schema
+	}
+	schema := object(properties)
 	schema["$schema"] = "http://json-schema.org/draft-07/schema#"
 	text, err := json.MarshalIndent(schema, "", "  ")
 	if err != nil {
@@ -62,6 +110,12 @@ func valuesSchema() ([]byte, error) {
 
 func object(properties map[string]any) map[string]any {
 	return map[string]any{"type": "object", "additionalProperties": false, "properties": properties}
+}
+
+func ofType(name string) map[string]any { return map[string]any{"type": name} }
+
+func arrayOf(items map[string]any) map[string]any {
+	return map[string]any{"type": "array", "items": items}
 }
 
 func described(text string, schema map[string]any) map[string]any {

@@ -71,7 +71,7 @@ func WriteRepository(root string, layout Layout, p Provider, manifests Manifests
 	if err := writeFile(filepath.Join(dir, p.Components), manifests.YAML); err != nil {
 		return err
 	}
-	copies, err := filepath.Glob(filepath.Join(root, p.Folder, "cluster-template*.yaml"))
+	copies, err := filepath.Glob(filepath.Join(root, p.Folder, "templates", "*.yaml"))
 	if err != nil {
 		return fmt.Errorf("looking for cluster templates: %w", err)
 	}

@@ -6,15 +6,17 @@ import (
 	"debug/elf"
 	"os"
 	"path/filepath"
+	"runtime"
+	"strings"
 	"testing"
+	"testing/fstest"
 
-	"github.com/google/go-containerregistry/pkg/v1/tarball"
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	"sigs.k8s.io/yaml"
 
 	"github.com/k0smotron/k0smotron/e2e/dist"
-	"github.com/k0smotron/k0smotron/e2e/image"
+	"github.com/k0smotron/k0smotron/e2e/lab/command"
 )
 
 func TestWriteRepository(t *testing.T) {
@@ -29,7 +31,8 @@ func TestWriteRepository(t *testing.T) {
 	files := readDir(t, layout.Out)
 	assert.Equal(t, manifests.YAML, files["bootstrap-k0smotron/v0.1.0/bootstrap-components.yaml"])
 	assert.Equal(t, metadata, files["bootstrap-k0smotron/v0.1.0/metadata.yaml"])
-	assert.Len(t, files, 3)
+	assert.Contains(t, files, "bootstrap-k0smotron/v0.1.0/clusterclass-example.yaml")
+	assert.Len(t, files, 4)
 }
 
 func TestWriteRepositoryNeedsMetadata(t *testing.T) {
@@ -71,45 +74,75 @@ func TestWriteClusterctl(t *testing.T) {
 	)
 }
 
-func TestManagerImage(t *testing.T) {
-	t.Parallel()
-	manager := []image.File{{Path: "/manager", Content: []byte("binary"), Mode: 0o755}}
-	archive := filepath.Join(t.TempDir(), "image.tar")
-	require.NoError(t, image.Write(archive, dist.ManagerImage(bootstrap(), "v0.1.0", manager)))
-
-	img, err := tarball.ImageFromPath(archive, nil)
+func TestBuildImage_IgnoresHostPlatformSettings(t *testing.T) {
+	goCache, err := command.Output(t.Context(), "go", "env", "GOCACHE")
 	require.NoError(t, err)
-	config, err := img.ConfigFile()
-	require.NoError(t, err)
-	assert.Equal(t, []string{"/manager"}, config.Config.Entrypoint)
-	assert.Equal(t, "65532:65532", config.Config.User)
-	assert.Equal(t, "v0.1.0", config.Config.Labels["org.opencontainers.image.version"])
-}
-
-func TestProgramsAreStatic(t *testing.T) {
-	t.Parallel()
+	t.Setenv("GOCACHE", strings.TrimSpace(goCache))
+	t.Setenv("XDG_CACHE_HOME", t.TempDir())
+	t.Setenv("GOOS", "windows")
+	t.Setenv("GOARCH", "386")
 	root := t.TempDir()
-	module := filepath.Join(root, "bootstrap")
-	require.NoError(t, os.MkdirAll(module, 0o750))
-	require.NoError(
-		t,
-		os.WriteFile(filepath.Join(module, "go.mod"), []byte("module example.org/m\n\ngo 1.26.0\n"), 0o600),
-	)
-	source := filepath.Join(module, "main.go")
-	require.NoError(t, os.WriteFile(source, []byte("package main\n\nfunc main() {}\n"), 0o600))
-	output := filepath.Join(root, "manager")
-	require.NoError(t, dist.Build(t.Context(), module, ".", "v0.1.0", output))
-	assertStatic(t, output)
+	program := &fstest.MapFile{Data: []byte("package main\n\nfunc main() {}\n")}
+	require.NoError(t, os.CopyFS(root, fstest.MapFS{
+		"bootstrap/go.mod":              {Data: []byte("module example.org/m\n\ngo 1.26.0\n")},
+		"bootstrap/main.go":             program,
+		"bootstrap/cmd/sidecar/main.go": program,
+	}))
 
-	require.NoError(t, os.WriteFile(source, []byte("package main\n\nfunc main() { x }\n"), 0o600))
-	assert.ErrorContains(t, dist.Build(t.Context(), module, ".", "v0.1.0", output), "undefined: x")
+	img, err := dist.BuildImage(t.Context(), root, bootstrap(), "v0.1.0", runtime.GOARCH)
+	require.NoError(t, err)
+	assert.Equal(t, []string{"/manager"}, img.Entrypoint)
+	assert.Equal(t, "65532:65532", img.User)
+	require.Len(t, img.Files, 2)
+	for _, file := range img.Files {
+		assertStatic(t, file.Source, runtime.GOARCH)
+	}
+
+	broken := []byte("package main\n\nfunc main() { x }\n")
+	require.NoError(t, os.WriteFile(filepath.Join(root, "bootstrap", "main.go"), broken, 0o600))
+	_, err = dist.BuildImage(t.Context(), root, bootstrap(), "v0.1.0", runtime.GOARCH)
+	assert.ErrorContains(t, err, "undefined: x")
 }
 
-func assertStatic(t *testing.T, program string) {
+// placeholderRelease returns a layout with an empty file for every asset of the bootstrap provider.
+func placeholderRelease(t *testing.T) dist.Layout {
+	t.Helper()
+	layout := dist.Layout{Out: t.TempDir()}
+	require.NoError(t, dist.WriteRepository(fixture, layout, bootstrap(), dist.Manifests{Version: "v0.1.0"}))
+	assets, err := layout.Assets(bootstrap(), "v0.1.0")
+	require.NoError(t, err)
+	for _, asset := range assets {
+		require.NoError(t, os.MkdirAll(filepath.Dir(asset), 0o750))
+		require.NoError(t, os.WriteFile(asset, nil, 0o600))
+	}
+	return layout
+}
+
+func TestVerifyChecksums_RejectsIncompleteOrModifiedOutput(t *testing.T) {
+	t.Parallel()
+	layout, p := placeholderRelease(t), bootstrap()
+	assert.ErrorContains(t, dist.VerifyChecksums(layout, p, "v0.1.0"), "run `make dist`")
+	require.NoError(t, dist.WriteChecksums(layout, p, "v0.1.0"))
+	require.NoError(t, dist.VerifyChecksums(layout, p, "v0.1.0"))
+
+	require.NoError(t, os.WriteFile(layout.Image(p, "v0.1.0", "arm64"), []byte("modified"), 0o600))
+	assert.ErrorContains(t, dist.VerifyChecksums(layout, p, "v0.1.0"), "do not match")
+}
+
+func TestClean_KeepsUnrelatedFiles(t *testing.T) {
+	t.Parallel()
+	layout := placeholderRelease(t)
+	require.NoError(t, os.WriteFile(filepath.Join(layout.Out, "images", "other.tar"), []byte("x"), 0o600))
+	require.NoError(t, layout.Clean())
+	assert.Equal(t, map[string][]byte{"images/other.tar": []byte("x")}, readDir(t, layout.Out))
+}
+
+func assertStatic(t *testing.T, program, arch string) {
 	t.Helper()
 	file, err := elf.Open(program)
 	require.NoError(t, err)
 	defer file.Close()
+	assert.Equal(t, map[string]elf.Machine{"amd64": elf.EM_X86_64, "arm64": elf.EM_AARCH64}[arch], file.Machine)
 	libraries, err := file.ImportedLibraries()
 	require.NoError(t, err)
 	assert.Empty(t, libraries)

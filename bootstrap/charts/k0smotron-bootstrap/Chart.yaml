@@ -5,5 +5,7 @@ appVersion: v0.1.0
 description: Cluster API bootstrap provider that turns machines into k0s nodes
 home: https://github.com/k0smotron/k0smotron
 name: k0smotron-bootstrap
+sources:
+- https://github.com/k0smotron/k0smotron
 type: application
 version: 0.1.0

@@ -1,9 +1,14 @@
 # SPDX-License-Identifier: Apache-2.0
 # Generated from config/default by `make chart`; change that.
+affinity: {}
+extraArgs: []
 image:
   repository: ghcr.io/k0smotron/k0smotron-bootstrap
   tag: v0.1.0
+imagePullSecrets: []
 namespace: k0smotron-bootstrap
+nodeSelector: {}
+priorityClassName: ""
 replicas: 1
 resources:
   limits:
@@ -11,3 +16,7 @@ resources:
   requests:
     cpu: 20m
     memory: 64Mi
+tolerations:
+- effect: NoSchedule
+  key: node-role.kubernetes.io/control-plane
+topologySpreadConstraints: []

@@ -61,8 +61,6 @@ spec:
           capabilities:
             drop:
             - ALL
-          runAsUser: 65532
-          runAsGroup: 65532
       tolerations:
       - effect: NoSchedule
         key: node-role.kubernetes.io/control-plane

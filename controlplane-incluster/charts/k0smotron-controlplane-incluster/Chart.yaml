@@ -6,5 +6,7 @@ description: Cluster API control plane provider that runs k0s control planes as 
   in the management cluster
 home: https://github.com/k0smotron/k0smotron
 name: k0smotron-controlplane-incluster
+sources:
+- https://github.com/k0smotron/k0smotron
 type: application
 version: 0.1.0

@@ -5,5 +5,7 @@ appVersion: v0.1.0
 description: Cluster API control plane provider that runs k0s control planes on machines
 home: https://github.com/k0smotron/k0smotron
 name: k0smotron-controlplane-machines
+sources:
+- https://github.com/k0smotron/k0smotron
 type: application
 version: 0.1.0

@@ -69,8 +69,6 @@ spec:
           capabilities:
             drop:
             - ALL
-          runAsUser: 65532
-          runAsGroup: 65532
         volumeMounts:
         - name: cert
           mountPath: /tmp/k8s-webhook-server/serving-certs

@@ -12,6 +12,7 @@ import (
 	"maps"
 	"os"
 	"path/filepath"
+	"runtime"
 	"slices"
 
 	"golang.org/x/sync/errgroup"
@@ -63,11 +64,10 @@ func fromSource(ctx context.Context, p layout.Paths, released dist.Provider) (Pr
 	if err := dist.WriteRepository(p.Repo, dist.Layout{Out: p.Repository()}, released, manifests); err != nil {
 		return Provider{}, err
 	}
-	programs, err := dist.Programs(ctx, p.Repo, released, manifests.Version)
+	img, err := dist.BuildImage(ctx, p.Repo, released, manifests.Version, runtime.GOARCH)
 	if err != nil {
 		return Provider{}, err
 	}
-	img := dist.ManagerImage(released, manifests.Version, programs)
 	img.Compression = image.Uncompressed
 	archive, err := images.Build(p, img)
 	return Provider{

@@ -2,9 +2,9 @@
 
 // Command dist builds what a release publishes.
 //
-//	dist [-root .] [-out dist] all     components, charts, images and clusterctl.yaml into the output directory
-//	dist [-root .] chart               the charts in the folders of the providers
-//	dist [-root .] [-out dist] image   the image archives alone
+//	dist [-root .] [-out dist] all     the complete release; requires syft in PATH
+//	dist [-root .] [-out dist] local   the host's architecture only, without SBOMs and checksums
+//	dist [-root .] chart               the charts in the provider directories
 package main
 
 import (
@@ -15,10 +15,13 @@ import (
 	"io"
 	"os"
 	"os/signal"
+	"path/filepath"
+	"runtime"
 	"syscall"
 	"time"
 
 	"github.com/k0smotron/k0smotron/e2e/dist"
+	"github.com/k0smotron/k0smotron/e2e/image"
 )
 
 func main() {
@@ -49,17 +52,28 @@ func run(ctx context.Context, arguments []string, progress io.Writer) error {
 	j := job{root: *root, layout: dist.Layout{Out: *out}, progress: progress}
 	switch flags.Arg(0) {
 	case "all":
-		if err := j.each(ctx, j.repository, j.chartArchive, j.image); err != nil {
-			return err
+		parts := []part{j.repository, j.chartArchive}
+		for _, arch := range dist.Architectures() {
+			parts = append(parts, j.image(arch), j.sbom(arch))
 		}
-		return dist.WriteClusterctl(j.layout, dist.Providers())
+		return j.replaceOutput(ctx, append(parts, j.checksums)...)
+	case "local":
+		return j.replaceOutput(ctx, j.repository, j.chartArchive, j.image(runtime.GOARCH))
 	case "chart":
 		return j.each(ctx, j.chart)
-	case "image":
-		return j.each(ctx, j.image)
 	default:
-		return errors.New("want one of all, chart, image")
+		return errors.New("want one of all, local, chart")
 	}
+}
+
+func (j job) replaceOutput(ctx context.Context, parts ...part) error {
+	if err := j.layout.Clean(); err != nil {
+		return err
+	}
+	if err := j.each(ctx, parts...); err != nil {
+		return err
+	}
+	return dist.WriteClusterctl(j.layout, dist.Providers())
 }
 
 // part makes one thing of one provider and returns where it is.
@@ -104,6 +118,27 @@ func (j job) chartArchive(_ context.Context, p dist.Provider, manifests dist.Man
 	return path, chart.WriteArchive(path)
 }
 
-func (j job) image(ctx context.Context, p dist.Provider, manifests dist.Manifests) (string, error) {
-	return j.layout.Image(p, manifests.Version), dist.WriteImage(ctx, j.root, j.layout, p, manifests.Version)
+func (j job) image(arch string) part {
+	return func(ctx context.Context, p dist.Provider, manifests dist.Manifests) (string, error) {
+		fmt.Fprintf(j.progress, "    compiling %s for linux/%s\n", p.Folder, arch)
+		img, err := dist.BuildImage(ctx, j.root, p, manifests.Version, arch)
+		if err != nil {
+			return "", err
+		}
+		path := j.layout.Image(p, manifests.Version, arch)
+		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
+			return "", fmt.Errorf("creating the image directory: %w", err)
+		}
+		return path, image.Write(path, img)
+	}
+}
+
+func (j job) sbom(arch string) part {
+	return func(ctx context.Context, p dist.Provider, manifests dist.Manifests) (string, error) {
+		return j.layout.SBOM(p, manifests.Version, arch), dist.WriteSBOM(ctx, j.layout, p, manifests.Version, arch)
+	}
+}
+
+func (j job) checksums(_ context.Context, p dist.Provider, manifests dist.Manifests) (string, error) {
+	return j.layout.Checksums(p, manifests.Version), dist.WriteChecksums(j.layout, p, manifests.Version)
 }

@@ -39,8 +39,8 @@ func TestRunRefuses(t *testing.T) {
 		arguments []string
 		want      string
 	}{
-		"Nothing":       {nil, "want one of all, chart, image"},
-		"Unknown":       {[]string{"publish"}, "want one of all, chart, image"},
+		"Nothing":       {nil, "want one of all, local, chart"},
+		"Unknown":       {[]string{"publish"}, "want one of all, local, chart"},
 		"UnknownFlag":   {[]string{"-no"}, "flag provided but not defined"},
 		"NoRepository":  {[]string{"-root", t.TempDir(), "chart"}, "rendering"},
 		"NothingToShip": {[]string{"-root", t.TempDir(), "-out", t.TempDir(), "all"}, "rendering"},

@@ -1,0 +1,111 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package githubtest serves GitHub releases, ghcr.io and the Go proxy's version lists locally. Unmodified programs
+// reach the server under the real host names through HTTPS_PROXY and SSL_CERT_FILE.
+package githubtest
+
+import (
+	"crypto/tls"
+	"encoding/base64"
+	"fmt"
+	"io"
+	"log"
+	"net"
+	"net/http"
+	"net/http/httptest"
+	"net/url"
+	"os"
+	"path/filepath"
+	"testing"
+
+	"github.com/google/go-containerregistry/pkg/registry"
+	"github.com/google/go-github/v82/github"
+	"github.com/stretchr/testify/require"
+	"k8s.io/client-go/util/cert"
+)
+
+// Token is the GitHub token and registry password that the server accepts.
+const Token = "test"
+
+// Server is a running local server.
+type Server struct {
+	// Env routes all HTTPS requests of a Go program on Linux to the server, and logs the program in to ghcr.io.
+	Env []string
+	// Transport routes all HTTPS requests to the server, without credentials.
+	Transport http.RoundTripper
+}
+
+// Start runs an empty server until the test finishes.
+func Start(t *testing.T) Server {
+	t.Helper()
+	chain, key, err := cert.GenerateSelfSignedCertKey("github.com", nil,
+		[]string{"*.github.com", "ghcr.io", "proxy.golang.org"})
+	require.NoError(t, err)
+	certificate, err := tls.X509KeyPair(chain, key)
+	require.NoError(t, err)
+
+	mux := http.NewServeMux()
+	mux.Handle("/", newReleaseStore())
+	mux.Handle("ghcr.io/", requireLogin(registry.New(registry.Logger(log.New(io.Discard, "", 0)))))
+	backend := httptest.NewUnstartedServer(mux)
+	backend.TLS = &tls.Config{Certificates: []tls.Certificate{certificate}}
+	backend.StartTLS()
+	t.Cleanup(backend.Close)
+	proxy := httptest.NewServer(tunnelTo(backend.Listener.Addr().String()))
+	t.Cleanup(proxy.Close)
+
+	dir := t.TempDir()
+	ca := filepath.Join(dir, "ca.pem")
+	require.NoError(t, os.WriteFile(ca, chain, 0o600))
+	login := fmt.Appendf(nil, `{"auths":{"ghcr.io":{"auth":%q}}}`, base64.StdEncoding.EncodeToString([]byte("ci:"+Token)))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, "config.json"), login, 0o600))
+	roots, err := cert.NewPoolFromBytes(chain)
+	require.NoError(t, err)
+	return Server{
+		Env: []string{"HTTPS_PROXY=" + proxy.URL, "SSL_CERT_FILE=" + ca, "DOCKER_CONFIG=" + dir},
+		Transport: &http.Transport{
+			Proxy:           http.ProxyURL(&url.URL{Scheme: "http", Host: proxy.Listener.Addr().String()}),
+			TLSClientConfig: &tls.Config{RootCAs: roots},
+		},
+	}
+}
+
+// Client returns a GitHub client without credentials.
+func (s Server) Client() *github.Client {
+	return github.NewClient(&http.Client{Transport: s.Transport})
+}
+
+func requireLogin(next http.Handler) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		if _, password, _ := r.BasicAuth(); password != Token {
+			w.Header().Set("WWW-Authenticate", `Basic realm="ghcr.io"`)
+			w.WriteHeader(http.StatusUnauthorized)
+			return
+		}
+		next.ServeHTTP(w, r)
+	}
+}
+
+// tunnelTo returns an HTTP proxy that connects every CONNECT request to address.
+func tunnelTo(address string) http.HandlerFunc {
+	return func(w http.ResponseWriter, r *http.Request) {
+		backend, err := new(net.Dialer).DialContext(r.Context(), "tcp", address)
+		if err != nil {
+			w.WriteHeader(http.StatusBadGateway)
+			return
+		}
+		defer backend.Close()
+		client, _, err := http.NewResponseController(w).Hijack()
+		if err != nil {
+			w.WriteHeader(http.StatusInternalServerError)
+			return
+		}
+		defer client.Close()
+		fmt.Fprint(client, "HTTP/1.1 200 OK\r\n\r\n")
+		go func() {
+			defer backend.Close()
+			_, _ = io.Copy(backend, client)
+		}()
+		_, _ = io.Copy(client, backend)
+	}
+}
