@@ -20,7 +20,6 @@ import (
 
 	"github.com/k0smotron/k0smotron/e2e/demo/progress"
 	"github.com/k0smotron/k0smotron/e2e/demo/tour"
-	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 	"github.com/k0smotron/k0smotron/e2e/lab/lifecycle"
 	"github.com/k0smotron/k0smotron/e2e/lab/machines"
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
@@ -29,8 +28,8 @@ import (
 const (
 	namespace = "default"
 	cluster   = "demo"
-	// patience is how long the cluster may take; with everything built it takes about two minutes.
-	patience = 10 * time.Minute
+	// timeout limits the wait for the cluster, which usually takes less than a minute.
+	timeout = 10 * time.Minute
 )
 
 func main() {
@@ -39,7 +38,7 @@ func main() {
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "\ndemo:", err)
-		fmt.Fprintln(os.Stderr, "What there is stays for a look: `make lab-status`. To remove it: `make demo-clean`.")
+		fmt.Fprintln(os.Stderr, "Run `make lab-status` to inspect the lab, or `make demo-clean` to remove it.")
 		os.Exit(1)
 	}
 }
@@ -49,56 +48,55 @@ func run(ctx context.Context, out io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(out, "A management cluster on this machine, with Cluster API and the providers:")
+	fmt.Fprintln(out, "\n[1/3] Starting a management cluster with Cluster API and k0smotron")
 	if err := lab.Up(ctx); err != nil {
 		return err
 	}
-	reached, err := create(ctx, lab, out)
-	if err != nil {
+	fmt.Fprintln(out, "\n[2/3] Creating a k0s cluster from e2e/testdata/demo (seconds since kubectl apply)")
+	if err := create(ctx, lab, out); err != nil {
 		return err
 	}
+	fmt.Fprintln(out, "\n[3/3] Running a pod on the new cluster")
 	guide := tour.Tour{Paths: lab.Paths, Out: out, Cluster: cluster, Namespace: namespace}
 	if err := guide.Run(ctx); err != nil {
 		return err
 	}
-	summarise(out, lab, guide, reached)
+	printSummary(out, lab, guide)
 	return nil
 }
 
-// create applies the cluster and follows it until all of it is as it should be.
-func create(ctx context.Context, lab *lifecycle.Lab, out io.Writer) ([]progress.Reached, error) {
-	ctx, cancel := context.WithTimeoutCause(ctx, patience, fmt.Errorf("the cluster was not ready within %s", patience))
+// create applies the cluster manifests and prints each milestone until the cluster is available.
+func create(ctx context.Context, lab *lifecycle.Lab, out io.Writer) error {
+	ctx, cancel := context.WithTimeoutCause(ctx, timeout, fmt.Errorf("the cluster was not ready within %s", timeout))
 	defer cancel()
 	manifests, err := machines.Manifests(lab.Paths, filepath.Join(lab.Paths.Repo, "e2e", "testdata", "demo"))
 	if err != nil {
-		return nil, err
+		return err
 	}
 	config, err := clientcmd.BuildConfigFromFlags("", lab.Paths.Kubeconfig())
 	if err != nil {
-		return nil, fmt.Errorf("reading the kubeconfig of the management cluster: %w", err)
+		return fmt.Errorf("reading the kubeconfig of the management cluster: %w", err)
 	}
 	c, err := client.New(config, client.Options{})
 	if err != nil {
-		return nil, fmt.Errorf("connecting to the management cluster: %w", err)
+		return fmt.Errorf("connecting to the management cluster: %w", err)
 	}
-	fmt.Fprintf(out, "\nA k0s cluster, from e2e/testdata/demo: time, object, condition, status, and what is awaited:\n")
 	if err := mgmt.Apply(ctx, lab.Paths, manifests); err != nil {
-		return nil, err
+		return err
 	}
-	return progress.New(out, clock.RealClock{}).Follow(ctx, c, namespace, progress.Goals())
+	printer := progress.New(io.Discard, clock.RealClock{})
+	printer.Milestones = out
+	return printer.Follow(ctx, c, namespace, progress.Goals())
 }
 
-func summarise(out io.Writer, lab *lifecycle.Lab, guide tour.Tour, reached []progress.Reached) {
-	fmt.Fprintf(out, "\nSeconds from `kubectl apply` until\n")
-	for _, phase := range reached {
-		fmt.Fprintf(out, "  %-26s %6.1f\n", phase.Phase, phase.After.Seconds())
-	}
-	fmt.Fprintf(out, "\nk0s:                 %s\n", lab.K0s().Origin)
-	fmt.Fprintf(out, "kubectl, clusterctl: export PATH=%s:%s:$PATH\n",
-		filepath.Dir(guide.Paths.Kubernetes("kubectl")),
-		filepath.Dir(guide.Paths.Bin("capi", layout.ClusterAPIVersion, "clusterctl")))
-	fmt.Fprintf(out, "Management cluster:  export KUBECONFIG=%s\n", guide.Paths.Kubeconfig())
-	fmt.Fprintf(out, "The k0s cluster:     export KUBECONFIG=%s\n", guide.Kubeconfig())
-	fmt.Fprintln(out, "What to look at:     docs/what-you-see.md")
-	fmt.Fprintln(out, "Clean up:            make demo-clean")
+func printSummary(out io.Writer, lab *lifecycle.Lab, guide tour.Tour) {
+	fmt.Fprintf(out, `
+The cluster is ready, with a hosted control plane and one worker.
+
+  k0s:                 %s
+  kubectl, clusterctl: export PATH=%s:$PATH
+  Management cluster:  export KUBECONFIG=%s
+  Workload cluster:    export KUBECONFIG=%s
+  Clean up:            make demo-clean
+`, lab.K0s().Origin, lab.Paths.ClientPath(), lab.Paths.Kubeconfig(), guide.Kubeconfig())
 }

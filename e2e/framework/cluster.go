@@ -112,7 +112,7 @@ func (c Cluster) Works(t *testing.T, within time.Duration) {
 	ctx, cancel := context.WithTimeoutCause(t.Context(), within, cause)
 	defer cancel()
 	reader := named{c.lab.Client, c.Name}
-	_, err := progress.New(os.Stdout, clock.RealClock{}).Follow(ctx, reader, Namespace, c.goals)
+	err := progress.New(os.Stdout, clock.RealClock{}).Follow(ctx, reader, Namespace, c.goals)
 	require.NoError(t, err)
 }
 

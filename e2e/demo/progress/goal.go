@@ -18,24 +18,17 @@ import (
 type Goal struct {
 	schema.GroupVersionKind
 
-	// Phase names the goal in the table of times. Goals without one hold before there is anything: when they were first
-	// reached tells nothing, but they must hold at the end.
+	// Phase names the milestone. It is empty for goals that are already met at the start and must be met again at the end.
 	Phase string
 	// Condition must have Status.
 	Condition, Status string
-}
-
-// Reached is a phase and when it was reached, since the start.
-type Reached struct {
-	Phase string
-	After time.Duration
 }
 
 // Goals are the milestones on the way to a cluster with a hosted control plane that works, in their usual order.
 func Goals() []Goal {
 	kinds := byName()
 	return append([]Goal{
-		{kinds["K0smotronControlPlane"], "control plane answers", "Initialized", "True"},
+		{kinds["K0smotronControlPlane"], "control plane initialized", "Initialized", "True"},
 		{kinds["K0smotronControlPlane"], "control plane available", "Available", "True"},
 		{kinds["K0sWorkerConfig"], "bootstrap data written", "DataSecretAvailable", "True"},
 		{kinds["Machine"], "machine started", "InfrastructureReady", "True"},
@@ -48,7 +41,7 @@ func MachineGoals() []Goal {
 	kinds := byName()
 	return append([]Goal{
 		{kinds["K0sControllerConfig"], "controller data written", "DataSecretAvailable", "True"},
-		{kinds["K0sControlPlane"], "control plane answers", "Initialized", "True"},
+		{kinds["K0sControlPlane"], "control plane initialized", "Initialized", "True"},
 		{kinds["K0sControlPlane"], "control plane available", "Available", "True"},
 		{kinds["K0sWorkerConfig"], "bootstrap data written", "DataSecretAvailable", "True"},
 		{kinds["Machine"], "machines started", "InfrastructureReady", "True"},
@@ -100,50 +93,40 @@ func (g Goal) unmet(objects []unstructured.Unstructured) string {
 	return ""
 }
 
-// Follow prints the progress of the kinds that have a goal until all goals hold at the same time, and says when each was first reached.
-func (p *Printer) Follow(ctx context.Context, c client.Reader, namespace string, goals []Goal) ([]Reached, error) {
-	first := make(map[string]time.Duration, len(goals))
+// Follow prints the progress of the kinds that have a goal until all goals are met at the same time.
+func (p *Printer) Follow(ctx context.Context, c client.Reader, namespace string, goals []Goal) error {
+	reached := map[string]bool{}
 	var open []string
 	for {
 		objects, err := p.look(ctx, c, namespace, kindsOf(goals))
 		if err == nil {
-			open = p.open(objects, goals, first)
+			open = p.open(objects, goals, reached)
 		}
 		if err == nil && len(open) == 0 {
-			return table(goals, first), nil
+			return nil
 		}
 		select {
 		case <-ctx.Done():
 			if err != nil {
 				open = append(open, err.Error())
 			}
-			return nil, fmt.Errorf("%w; still awaited: %s", context.Cause(ctx), strings.Join(open, "; "))
+			return fmt.Errorf("%w; pending: %s", context.Cause(ctx), strings.Join(open, "; "))
 		case <-time.After(time.Second):
 		}
 	}
 }
 
-func (p *Printer) open(objects seen, goals []Goal, first map[string]time.Duration) []string {
+func (p *Printer) open(objects seen, goals []Goal, reached map[string]bool) []string {
 	var open []string
 	for _, goal := range goals {
 		if unmet := goal.unmet(objects[goal.GroupVersionKind]); unmet != "" {
 			open = append(open, unmet)
 			continue
 		}
-		if _, reached := first[goal.Phase]; !reached {
-			first[goal.Phase] = p.Since()
+		if goal.Phase != "" && !reached[goal.Phase] {
+			reached[goal.Phase] = true
+			fmt.Fprintf(p.Milestones, "✓ %-46s %6.1fs\n", goal.Phase, p.Since().Seconds())
 		}
 	}
 	return open
-}
-
-func table(goals []Goal, first map[string]time.Duration) []Reached {
-	reached := make([]Reached, 0, len(goals))
-	for _, goal := range goals {
-		if goal.Phase == "" {
-			continue
-		}
-		reached = append(reached, Reached{Phase: goal.Phase, After: first[goal.Phase]})
-	}
-	return reached
 }

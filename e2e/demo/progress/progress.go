@@ -61,6 +61,9 @@ func Kinds() []Kind {
 
 // Printer prints what is new since the last look. The zero value is not usable; see New.
 type Printer struct {
+	// Milestones receives one line per goal, when the goal is first met. By default the lines are discarded.
+	Milestones io.Writer
+
 	out   io.Writer
 	clock clock.PassiveClock
 	start time.Time
@@ -69,7 +72,7 @@ type Printer struct {
 
 // New prints to out, with the time since now in front of each line.
 func New(out io.Writer, c clock.PassiveClock) *Printer {
-	return &Printer{out: out, clock: c, start: c.Now(), said: map[string]string{}}
+	return &Printer{Milestones: io.Discard, out: out, clock: c, start: c.Now(), said: map[string]string{}}
 }
 
 // Since is the time since New.

@@ -85,15 +85,16 @@ func TestFollow(t *testing.T) {
 			ctx, cancel := context.WithTimeout(t.Context(), time.Second)
 			defer cancel()
 
-			var out bytes.Buffer
-			reached, err := New(&out, clocktesting.NewFakePassiveClock(time.Unix(0, 0))).
-				Follow(ctx, c, "default", []Goal{goal})
+			var out, milestones bytes.Buffer
+			printer := New(&out, clocktesting.NewFakePassiveClock(time.Unix(0, 0)))
+			printer.Milestones = &milestones
+			err := printer.Follow(ctx, c, "default", []Goal{goal})
 			if test.failure != "" {
 				require.ErrorContains(t, err, test.failure)
 				return
 			}
 			require.NoError(t, err)
-			assert.Equal(t, []Reached{{Phase: "node ready"}}, reached)
+			assert.Regexp(t, `^✓ node ready +0.0s\n$`, milestones.String())
 			assert.Contains(t, out.String(), "Machine/m")
 		})
 	}

@@ -7,11 +7,9 @@ import (
 	"context"
 	_ "embed"
 	"encoding/base64"
-	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"time"
@@ -42,7 +40,7 @@ func (t Tour) Kubeconfig() string { return filepath.Join(t.Paths.State, t.Cluste
 // Run shows the cluster, runs a pod on it and checks that no pod is left behind.
 func (t Tour) Run(ctx context.Context) error {
 	for _, stop := range []func(context.Context) error{
-		t.saveKubeconfig, t.describe, t.nodes, t.runPod, t.pods,
+		t.saveKubeconfig, t.nodes, t.runPod, t.pods,
 	} {
 		if err := stop(ctx); err != nil {
 			return err
@@ -64,13 +62,7 @@ func (t Tour) saveKubeconfig(ctx context.Context) error {
 	return os.WriteFile(t.Kubeconfig(), content, 0o600)
 }
 
-func (t Tour) describe(ctx context.Context) error {
-	clusterctl := t.Paths.Bin("capi", layout.ClusterAPIVersion, "clusterctl")
-	return t.show(ctx, clusterctl, "describe", "cluster", t.Cluster, "--kubeconfig", t.Paths.Kubeconfig(),
-		"--namespace", t.Namespace, "--show-conditions", "all")
-}
-
-func (t Tour) nodes(ctx context.Context) error { return t.kubectl(ctx, "get", "nodes", "-o", "wide") }
+func (t Tour) nodes(ctx context.Context) error { return t.kubectl(ctx, "get", "nodes") }
 
 // runPod starts a pod, waits for it and shows its log, which comes through konnectivity.
 func (t Tour) runPod(ctx context.Context) error {
@@ -87,19 +79,14 @@ func (t Tour) runPod(ctx context.Context) error {
 	if err := t.kubectl(ctx, "wait", "pod/hello", "--for=condition=Ready", "--timeout=2m"); err != nil {
 		return err
 	}
-	return retry(ctx, time.Minute, func(ctx context.Context) error {
-		err := t.kubectl(ctx, "logs", "pod/hello")
-		if err != nil {
-			fmt.Fprintln(t.Out, "no log yet: the kubelet may still wait for its serving certificate")
-		}
-		return err
-	})
+	// Logs are unavailable until the kubelet has its serving certificate.
+	return retry(ctx, time.Minute, func(ctx context.Context) error { return t.kubectl(ctx, "logs", "pod/hello") })
 }
 
-// pods shows all pods of the workload cluster and fails while one of them does not run. It does not wait until all are
+// pods waits until all pods of the workload cluster are running. It does not wait until all are
 // ready: k0s has the kubelet look at CoreDNS after 30 s for the first time.
 func (t Tour) pods(ctx context.Context) error {
-	err := retry(ctx, 2*time.Minute, func(ctx context.Context) error {
+	return retry(ctx, 2*time.Minute, func(ctx context.Context) error {
 		all, err := command.Output(ctx, t.Paths.Kubernetes("kubectl"), "--kubeconfig", t.Kubeconfig(), "get", "pods",
 			"--all-namespaces", "-o", `jsonpath={range .items[*]}{.metadata.name}{" "}{.status.phase}`+
 				`{" "}{.status.containerStatuses[*].started}{"\n"}{end}`)
@@ -108,7 +95,6 @@ func (t Tour) pods(ctx context.Context) error {
 		}
 		return notRunning(all)
 	})
-	return errors.Join(t.kubectl(ctx, "get", "pods", "--all-namespaces", "-o", "wide"), err)
 }
 
 // notRunning names the pods of which not all containers have started.
@@ -142,17 +128,11 @@ func retry(ctx context.Context, most time.Duration, try func(context.Context) er
 	}
 }
 
+// kubectl runs a command against the workload cluster. It prints the command and its output only if it succeeds.
 func (t Tour) kubectl(ctx context.Context, args ...string) error {
-	return t.show(ctx, t.Paths.Kubernetes("kubectl"), append([]string{"--kubeconfig", t.Kubeconfig()}, args...)...)
-}
-
-// show prints a command as the person would type it, and its output.
-func (t Tour) show(ctx context.Context, name string, args ...string) error {
-	fmt.Fprintf(t.Out, "\n$ %s %s\n", filepath.Base(name), strings.Join(args, " "))
-	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Stdout, cmd.Stderr = t.Out, t.Out
-	if err := cmd.Run(); err != nil {
-		return fmt.Errorf("running %s: %w", cmd, err)
+	output, err := command.Output(ctx, t.Paths.Kubernetes("kubectl"), append(args, "--kubeconfig", t.Kubeconfig())...)
+	if err == nil {
+		fmt.Fprintf(t.Out, "$ kubectl %s\n%s", strings.Join(args, " "), output)
 	}
-	return nil
+	return err
 }

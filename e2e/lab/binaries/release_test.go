@@ -121,9 +121,9 @@ type build struct{ repository, cache, mirror string }
 func newBuild(t *testing.T, mirror string) build {
 	t.Helper()
 	b := build{repository: t.TempDir(), cache: t.TempDir(), mirror: mirror}
-	content, err := os.ReadFile(filepath.Join("../../testdata/repository", script))
-	require.NoError(t, err)
-	write(t, filepath.Join(b.repository, script), string(content))
+	for _, file := range []string{script, ".github/tools/progress"} {
+		write(t, filepath.Join(b.repository, file), read(t, "../../testdata/repository", file))
+	}
 	families := filepath.Join(b.repository, "e2e/lab/binaries")
 	for _, family := range []string{"kubernetes", "etcd"} {
 		require.NoError(t, os.CopyFS(filepath.Join(families, family), os.DirFS(family)))

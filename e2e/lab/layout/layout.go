@@ -32,6 +32,12 @@ const (
 	DNSServiceIP  = "10.213.0.10"
 	ClusterDomain = "cluster.local"
 
+	// DockerNetns is the network namespace of the Docker engine. It has the address DockerIP on Bridge and routes
+	// DockerSubnet, the network of the containers.
+	DockerNetns  = "k0slab-docker"
+	DockerIP     = "10.211.0.9"
+	DockerSubnet = "10.219.0.0/24"
+
 	// LoadBalancerFirst and LoadBalancerLast bound the addresses that Services of type LoadBalancer get.
 	LoadBalancerFirst = "10.211.0.200"
 	LoadBalancerLast  = "10.211.0.249"
@@ -140,6 +146,11 @@ func (p Paths) Bin(family, version, program string) string {
 // Kubernetes is one program of the management cluster's Kubernetes.
 func (p Paths) Kubernetes(program string) string {
 	return p.Bin("kubernetes", KubernetesVersion, program)
+}
+
+// ClientPath returns the directories of kubectl and clusterctl in the format of PATH.
+func (p Paths) ClientPath() string {
+	return filepath.Dir(p.Kubernetes("kubectl")) + ":" + filepath.Dir(p.Bin("capi", ClusterAPIVersion, "clusterctl"))
 }
 
 // Arch is the Go name of this machine's architecture.

@@ -8,6 +8,7 @@ import (
 	"fmt"
 	"io"
 	"sync"
+	"time"
 
 	"k8s.io/utils/clock"
 )
@@ -44,7 +45,9 @@ func (p *Printer) Run(ctx context.Context, steps ...Step) error {
 
 func (p *Printer) one(ctx context.Context, s Step) error {
 	start := p.clock.Now()
+	stop := p.heartbeat(s.Name)
 	note, err := s.Run(ctx)
+	stop()
 	took := p.clock.Since(start).Seconds()
 	if err != nil {
 		p.printf("✗ %-46s %6.1fs\n", s.Name, took)
@@ -52,6 +55,23 @@ func (p *Printer) one(ctx context.Context, s Step) error {
 	}
 	p.printf("✓ %-46s %6.1fs  %s\n", s.Name, took, note)
 	return nil
+}
+
+// heartbeat reports a slow step at growing intervals until stop is called.
+func (p *Printer) heartbeat(name string) (stop func()) {
+	start, done := p.clock.Now(), make(chan struct{})
+	var running sync.WaitGroup
+	running.Go(func() {
+		for interval := 20 * time.Second; ; interval *= 2 {
+			select {
+			case <-done:
+				return
+			case <-time.After(interval):
+				p.printf("… %-46s %6.1fs\n", name, p.clock.Since(start).Seconds())
+			}
+		}
+	})
+	return func() { close(done); running.Wait() }
 }
 
 func (p *Printer) printf(format string, args ...any) {
