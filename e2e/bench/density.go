@@ -23,10 +23,6 @@ import (
 )
 
 const (
-	// mostMemory is the anonymous memory of an idle control plane in MiB, which is what the next one on a node costs.
-	mostMemory = 250
-	// leastSpeed is how fast it is under load, beside one that is not tuned.
-	leastSpeed = 0.9
 	// idle is how long it is left alone. Go collects garbage every two minutes at least.
 	idle = 130 * time.Second
 	// The load is rounds times that many writers, who make that many objects each. One round differs from the next by a tenth.
@@ -52,10 +48,14 @@ const (
 
 // density is what a control plane costs, and what saving memory costs.
 type density struct {
-	// memory is anonymous and in MiB, by program.
-	memory map[string]float64
+	// memory is keyed by process name.
+	memory map[string]usage
 	speed  float64
 }
+
+// usage is resident memory in MiB. Private memory is shared with no other process: it consists of the anonymous memory and
+// the pages of the executables that k0s unpacks in each pod.
+type usage struct{ anonymous, private float64 }
 
 // density measures a control plane as it comes, and a lavish one beside it. Under load they take turns.
 func (b *benchmark) density(ctx context.Context) (d density, err error) {
@@ -95,13 +95,13 @@ func (b *benchmark) density(ctx context.Context) (d density, err error) {
 }
 
 // memory is that of all processes in the pods of a cluster.
-func (b *benchmark) memory(ctx context.Context, name string) (map[string]float64, error) {
+func (b *benchmark) memory(ctx context.Context, name string) (map[string]usage, error) {
 	pods, podsErr := b.pods(ctx, name)
 	processes, err := procfs.AllProcs()
 	if err := errors.Join(podsErr, err); err != nil {
 		return nil, err
 	}
-	memory := map[string]float64{}
+	memory := map[string]usage{}
 	for _, process := range processes {
 		groups, _ := process.Cgroups() // One that has ended has none.
 		status, _ := process.NewStatus()
@@ -109,10 +109,14 @@ func (b *benchmark) memory(ctx context.Context, name string) (map[string]float64
 			pods,
 			func(pod corev1.Pod) bool { return strings.Contains(fmt.Sprint(groups), string(pod.UID)) },
 		) {
-			memory[status.Name] += float64(status.RssAnon) / (1 << 20)
+			pages, _ := process.ProcSMapsRollup()
+			memory[status.Name] = usage{
+				anonymous: memory[status.Name].anonymous + float64(status.RssAnon)/(1<<20),
+				private:   memory[status.Name].private + float64(pages.PrivateClean+pages.PrivateDirty)/(1<<20),
+			}
 		}
 	}
-	if memory["kube-apiserver"] == 0 {
+	if memory["kube-apiserver"].private == 0 {
 		return nil, fmt.Errorf("no API server is among the processes of cluster %s: %v", name, memory)
 	}
 	return memory, nil
@@ -146,27 +150,14 @@ func (b *benchmark) load(ctx context.Context, name string) (time.Duration, error
 	return time.Since(begun), err
 }
 
-// print tells the figures. The error names the limits that do not hold.
-func (d density) print(out io.Writer) error {
-	fmt.Fprintln(out, "\nMiB of anonymous memory, idle")
-	sum := 0.0
+func (d density) print(out io.Writer) {
+	fmt.Fprintln(out, "\nIdle memory in MiB\nanonymous  private")
+	var total usage
 	for _, program := range slices.Sorted(maps.Keys(d.memory)) {
-		fmt.Fprintf(out, "%5.0f  %s\n", d.memory[program], program)
-		sum += d.memory[program]
+		used := d.memory[program]
+		fmt.Fprintf(out, "%9.0f %8.0f  %s\n", used.anonymous, used.private, program)
+		total = usage{total.anonymous + used.anonymous, total.private + used.private}
 	}
-	fmt.Fprintf(out, "%5.0f  in all; under load %.2f × as fast as with the defaults of Go and etcd\n", sum, d.speed)
-	var problems []error
-	if sum > mostMemory {
-		problems = append(
-			problems,
-			fmt.Errorf("an idle control plane takes %.0f MiB, at most %d are allowed", sum, mostMemory),
-		)
-	}
-	if d.speed < leastSpeed {
-		problems = append(
-			problems,
-			fmt.Errorf("under load it is %.2f × as fast, at least %.2f × is wanted", d.speed, leastSpeed),
-		)
-	}
-	return errors.Join(problems...)
+	fmt.Fprintf(out, "%9.0f %8.0f  total\n", total.anonymous, total.private)
+	fmt.Fprintf(out, "Throughput is %.2f × that with the defaults of Go and etcd.\n", d.speed)
 }

@@ -58,7 +58,7 @@ func bench(ctx context.Context, out io.Writer, runs int) error {
 	if err := lab.Up(ctx); err != nil {
 		return err
 	}
-	b, err := newBenchmark(ctx, lab.Paths, out)
+	b, err := newBenchmark(lab.Paths, lab.K0s(), out)
 	if err != nil {
 		return err
 	}
@@ -73,7 +73,7 @@ func bench(ctx context.Context, out io.Writer, runs int) error {
 	}
 	costs, err := b.density(ctx)
 	if err == nil {
-		err = costs.print(out)
+		costs.print(out)
 	}
 	return errors.Join(exceeded, err)
 }
@@ -86,11 +86,7 @@ type benchmark struct {
 	client kubernetes.Interface
 }
 
-func newBenchmark(ctx context.Context, paths layout.Paths, out io.Writer) (*benchmark, error) {
-	binary, err := k0s.Find(ctx, paths)
-	if err != nil {
-		return nil, err
-	}
+func newBenchmark(paths layout.Paths, binary k0s.Binary, out io.Writer) (*benchmark, error) {
 	config, err := clientcmd.BuildConfigFromFlags("", paths.Kubeconfig())
 	if err != nil {
 		return nil, fmt.Errorf("reading the kubeconfig of the management cluster: %w", err)

@@ -16,6 +16,7 @@ import (
 const usage = `lab runs a real management cluster for k0smotron on this machine. It needs Linux, root and apt.
 
   lab up           bring up what is not up yet, with the providers of this source tree, and update what has changed
+  lab docker       like up, and add a Docker engine and Cluster API's Docker provider
   lab status       tell what runs and where to look
   lab kubeconfig   print where the administrator's kubeconfig is
   lab down         remove everything but the cache and the installed packages
@@ -43,6 +44,11 @@ func run(ctx context.Context, args []string) error {
 	switch args[0] {
 	case "up":
 		return lab.Up(ctx)
+	case "docker":
+		if err := lab.Up(ctx); err != nil {
+			return err
+		}
+		return lab.AddDocker(ctx)
 	case "down":
 		return lab.Down(ctx)
 	case "status":

@@ -40,12 +40,34 @@ func Components(p layout.Paths) map[string]string {
 // Kine is the program for databases. It takes minutes to build, and only the scenarios about databases need it: `make e2e` builds it.
 func Kine(p layout.Paths) string { return p.Bin("kine", "v0.16.3", "kine") }
 
-// Image is what the pods of a hosted control plane run: k0s with its components.
-func Image(p layout.Paths, binary Binary) image.Image {
-	files := []image.File{{Path: programs + "k0s", Source: binary.Path, Mode: 0o755}}
+// MachineComponents returns Components plus etcd and the kubelet, which k0s runs only on machines.
+func MachineComponents(p layout.Paths) map[string]string {
 	components := Components(p)
-	for _, name := range slices.Sorted(maps.Keys(components)) {
-		files = append(files, image.File{Path: programs + name, Source: components[name], Mode: 0o755})
+	components["etcd"] = p.Bin("etcd", layout.EtcdVersion, "etcd")
+	components["kubelet"] = p.Kubernetes("kubelet")
+	return components
+}
+
+// passwd lists the users of the official k0s image. k0s runs a component as root if its user does not exist.
+const passwd = `root:x:0:0:root:/root:/sbin/nologin
+etcd:x:100:65533::/var/lib/k0s:/sbin/nologin
+kube-apiserver:x:101:65533::/var/lib/k0s:/sbin/nologin
+kube-scheduler:x:102:65533::/var/lib/k0s:/sbin/nologin
+konnectivity-server:x:103:65533::/var/lib/k0s:/sbin/nologin
+`
+
+// Image returns the k0s image for hosted control planes. Like the official image, it contains the k0s binary and one user
+// per component. Only the stand-in needs the components as separate files.
+func Image(p layout.Paths, binary Binary) image.Image {
+	files := []image.File{
+		{Path: programs + "k0s", Source: binary.Path, Mode: 0o755},
+		{Path: "/etc/passwd", Content: []byte(passwd)},
+	}
+	if binary.StandIn {
+		components := Components(p)
+		for _, name := range slices.Sorted(maps.Keys(components)) {
+			files = append(files, image.File{Path: programs + name, Source: components[name], Mode: 0o755})
+		}
 	}
 	return image.Image{
 		Name: ImageName + ":" + strings.ReplaceAll(

@@ -101,6 +101,6 @@ func standIn(ctx context.Context, p layout.Paths) (Binary, error) {
 	}
 	return Binary{
 		Path: path, Version: Version, StandIn: true,
-		Origin: "the lab's stand-in for k0s: neither " + Variable + " nor the internet is there",
+		Origin: "a stand-in for k0s (github.com is unreachable and " + Variable + " is not set)",
 	}, nil
 }

@@ -15,6 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machines"
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
+	"github.com/k0smotron/k0smotron/e2e/lab/rootfs"
 )
 
 // prepareMachines finds the k0s that this lab runs and builds what machines are made of.
@@ -23,8 +24,26 @@ func (l *Lab) prepareMachines(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	l.k0s = binary
-	return binary.Origin, machines.Prepare(ctx, l.Paths, binary, l.Out)
+	binaries := []k0s.Binary{binary}
+	next, found, err := k0s.Next(ctx)
+	if err != nil {
+		return "", err
+	}
+	if found {
+		binaries = append(binaries, next)
+	}
+	root, err := rootfs.Ensure(ctx, l.Paths.Cache, l.Out)
+	if err != nil {
+		return "", err
+	}
+	for i := range binaries {
+		binaries[i], err = k0s.Embed(binaries[i], k0s.Payload(l.Paths, root), filepath.Join(l.Paths.Cache, "k0s-packaged"))
+		if err != nil {
+			return "", err
+		}
+	}
+	l.k0s, l.upgrades = binaries[0], binaries[1:]
+	return l.k0s.Origin, machines.Prepare(ctx, l.Paths, root, binaries)
 }
 
 // K0s is the k0s that the lab runs; empty before it is up.
@@ -62,11 +81,7 @@ func (l *Lab) checkOrphan(spec process.Spec) error {
 // importK0s imports what the pods of hosted control planes run, and what they can be upgraded to.
 func (l *Lab) importK0s(ctx context.Context) (string, error) {
 	wanted := []image.Image{k0s.Image(l.Paths, l.k0s), k0s.EtcdImage(l.Paths)}
-	next, found, err := k0s.Next(ctx)
-	if err != nil {
-		return "", err
-	}
-	if found {
+	for _, next := range l.upgrades {
 		wanted = append(wanted, k0s.Image(l.Paths, next))
 	}
 	var names []string

@@ -4,9 +4,11 @@ package lifecycle
 
 import (
 	"context"
+	"slices"
 
 	"github.com/k0smotron/k0smotron/e2e/image"
 	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
+	"github.com/k0smotron/k0smotron/e2e/lab/repository"
 	"github.com/k0smotron/k0smotron/e2e/lab/step"
 	"github.com/k0smotron/k0smotron/e2e/lab/workerimages"
 )
@@ -33,6 +35,10 @@ func (l *Lab) Archives(file string) ([]string, error) {
 func (l *Lab) Other(ctx context.Context, kubeconfig string) (*Lab, error) {
 	other := *l
 	other.Paths.Other = kubeconfig
+	// CAPD needs the Docker socket, which exists only on the first management cluster's node.
+	other.providers = slices.DeleteFunc(slices.Clone(l.providers), func(provider repository.Provider) bool {
+		return provider.Name == repository.DockerProvider().Name
+	})
 	return &other, l.Printer.Run(ctx,
 		step.Step{Name: "applying addons", Run: other.applyAddons},
 		step.Step{Name: "waiting for addons", Run: other.waitAddons},

@@ -25,15 +25,16 @@ import (
 // clusterctl, and builds their images.
 func (l *Lab) buildProviders(ctx context.Context) (string, error) {
 	var core, infrastructure repository.Provider
-	var ours []repository.Provider
+	var ours, capd []repository.Provider
 	work, ctx := errgroup.WithContext(ctx)
 	work.Go(func() (err error) { core, err = l.coreProvider(ctx); return err })
 	work.Go(func() (err error) { ours, err = repository.FromSource(ctx, l.Paths); return err })
 	work.Go(func() (err error) { infrastructure, err = l.infrastructureProvider(ctx); return err })
+	work.Go(func() (err error) { capd, err = l.dockerProvider(ctx); return err })
 	if err := work.Wait(); err != nil {
 		return "", err
 	}
-	l.providers = slices.Concat([]repository.Provider{core}, ours, []repository.Provider{infrastructure})
+	l.providers = slices.Concat([]repository.Provider{core}, ours, []repository.Provider{infrastructure}, capd)
 	return labels(l.providers), repository.WriteConfig(l.Paths, l.providers)
 }
 
@@ -55,10 +56,15 @@ func (l *Lab) coreProvider(ctx context.Context) (repository.Provider, error) {
 		return provider, err
 	}
 	program := l.Paths.Bin("capi", layout.ClusterAPIVersion, "capi-manager")
-	img := images.Program(repository.CoreImage+":"+layout.ClusterAPIVersion, program, "65532:65532")
-	img.Files[0].Path, img.Entrypoint = "/manager", []string{"/manager"}
-	provider.Archive, err = images.Build(l.Paths, img)
+	provider.Archive, err = l.managerImage(repository.CoreImage, program, "65532:65532")
 	return provider, err
+}
+
+// managerImage builds the image of one of Cluster API's managers and returns the path of the archive.
+func (l *Lab) managerImage(name, program, user string) (string, error) {
+	img := images.Program(name+":"+layout.ClusterAPIVersion, program, user)
+	img.Files[0].Path, img.Entrypoint = "/manager", []string{"/manager"}
+	return images.Build(l.Paths, img)
 }
 
 func (l *Lab) infrastructureProvider(ctx context.Context) (repository.Provider, error) {

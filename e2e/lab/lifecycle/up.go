@@ -41,6 +41,8 @@ type Lab struct {
 	// k0s is known once machines are prepared, providers once they are built.
 	k0s       k0s.Binary
 	providers []repository.Provider
+	// upgrades are the other k0s releases that clusters can be upgraded to.
+	upgrades []k0s.Binary
 }
 
 // families are the folders of programs built from modules of their own.
@@ -99,13 +101,21 @@ func (l *Lab) preflight(context.Context) (string, error) {
 }
 
 func (l *Lab) buildPrograms(ctx context.Context) (string, error) {
-	script := filepath.Join(l.Paths.Repo, ".github", "tools", "build")
-	build := exec.CommandContext(ctx, script, append([]string{"binaries"}, families()...)...)
-	build.Stderr = l.Out // The first time this takes half an hour, and it says where it is.
-	if err := build.Run(); err != nil {
-		return "", fmt.Errorf("running %s: %w", build, err)
+	if err := l.buildFamilies(ctx, families()...); err != nil {
+		return "", err
 	}
 	return l.Paths.Cache, l.buildOwn(ctx, "./lab/cmd/...")
+}
+
+// buildFamilies builds the pinned modules of e2e/lab/binaries that are not cached yet.
+func (l *Lab) buildFamilies(ctx context.Context, names ...string) error {
+	script := filepath.Join(l.Paths.Repo, ".github", "tools", "build")
+	build := exec.CommandContext(ctx, script, append([]string{"binaries"}, names...)...)
+	build.Stderr = l.Out // The first build takes up to half an hour, so show its progress.
+	if err := build.Run(); err != nil {
+		return fmt.Errorf("running %s: %w", build, err)
+	}
+	return nil
 }
 
 // buildOwn builds programs of the lab itself; Go's cache makes that quick when nothing changed.

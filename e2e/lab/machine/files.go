@@ -37,6 +37,9 @@ const cniConfig = `{
 }
 `
 
+// CNIConfig returns the CNI configuration of a node with the given pod subnet.
+func CNIConfig(podSubnet string) string { return fmt.Sprintf(cniConfig, podSubnet) }
+
 // ownFiles are what makes one machine different from the others: its name, its network and its user data.
 // The instance id is the name: cloud-init runs once per machine, not once per boot.
 func ownFiles(config Config, r record, userData []byte) []file {
@@ -53,7 +56,7 @@ func ownFiles(config Config, r record, userData []byte) []file {
 		{path: "/etc/resolv.conf", content: resolvConf(config.Nameservers), mode: 0o644},
 		{
 			path:    "/etc/cni/net.d/10-lab.conflist",
-			content: fmt.Sprintf(cniConfig, config.Pool.PodSubnet(r.Address)),
+			content: CNIConfig(config.Pool.PodSubnet(r.Address).String()),
 			mode:    0o644,
 		},
 	}

@@ -8,7 +8,6 @@ import (
 	"context"
 	"encoding/json"
 	"fmt"
-	"io"
 	"maps"
 	"os"
 	"path/filepath"
@@ -21,7 +20,6 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 	"github.com/k0smotron/k0smotron/e2e/lab/machine/agent"
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
-	"github.com/k0smotron/k0smotron/e2e/lab/rootfs"
 	"github.com/k0smotron/k0smotron/e2e/lab/workerimages"
 )
 
@@ -47,26 +45,19 @@ type AgentConfig struct {
 // Socket is where the agent takes orders. It has a directory to itself, which the provider's pod mounts.
 func Socket(p layout.Paths) string { return filepath.Join(p.Run, "agent", "agent.sock") }
 
-func configFile(p layout.Paths) string { return filepath.Join(p.Config(), AgentProgram+".json") }
+// ConfigFile returns the path of the agent's configuration file.
+func ConfigFile(p layout.Paths) string { return filepath.Join(p.Config(), AgentProgram+".json") }
 
-// Prepare builds what machines are made of and writes the agent's configuration. All that takes long is in the cache
-// afterwards. Progress gets a line for each step that does.
-func Prepare(ctx context.Context, p layout.Paths, binary k0s.Binary, progress io.Writer) error {
-	root, err := rootfs.Ensure(ctx, p.Cache, progress)
-	if err != nil {
-		return err
-	}
+// Prepare builds the container images for machines with the given root file system, and writes the agent's
+// configuration. The agent serves all k0s binaries; the first is the default version.
+func Prepare(ctx context.Context, p layout.Paths, root string, binaries []k0s.Binary) error {
 	images, err := workerimages.Ensure(ctx, p.Images(), root, workerimages.DefaultPrograms(p))
 	if err != nil {
 		return err
 	}
-	config := compose(p, binary, root, images)
-	next, found, err := k0s.Next(ctx)
-	if err != nil {
-		return err
-	}
-	if found {
-		config.Downloads[download.FileName(next.Version, layout.Arch())] = next.Path
+	config := compose(p, binaries[0], root, images)
+	for _, binary := range binaries[1:] {
+		config.Downloads[download.FileName(binary.Version, layout.Arch())] = binary.Path
 	}
 	return writeConfig(p, config)
 }
@@ -76,7 +67,7 @@ func compose(p layout.Paths, binary k0s.Binary, root, images string) AgentConfig
 	config := machine.DefaultConfig(p)
 	config.Rootfs = root
 	config.Images = []string{images}
-	config.Programs = programs(p)
+	config.Programs = programs(p, binary)
 	// The agent is for the infrastructure provider of a management cluster that runs on machines.
 	config.Folders = map[string]string{workerimages.Shared: p.Programs(), filepath.Dir(Socket(p)): filepath.Dir(Socket(p))}
 	return AgentConfig{
@@ -85,13 +76,12 @@ func compose(p layout.Paths, binary k0s.Binary, root, images string) AgentConfig
 	}
 }
 
-// programs are what a k0s that embeds none finds on the PATH of its machine: a worker the kubelet, a controller the rest;
-// kubectl is for whoever looks after the machine. All are of the Kubernetes that k0s is.
-func programs(p layout.Paths) []machine.Program {
-	sources := k0s.Components(p)
-	sources["etcd"] = p.Bin("etcd", layout.EtcdVersion, "etcd")
-	for _, name := range []string{"kubelet", "kubectl"} {
-		sources[name] = p.Bin("kubernetes", layout.KubernetesVersion, name)
+// programs returns the executables mounted into every machine: kubectl, and the components that the stand-in looks up in
+// PATH. A real k0s embeds its components.
+func programs(p layout.Paths, binary k0s.Binary) []machine.Program {
+	sources := map[string]string{"kubectl": p.Kubernetes("kubectl")}
+	if binary.StandIn {
+		maps.Copy(sources, k0s.MachineComponents(p))
 	}
 	found := make([]machine.Program, 0, len(sources))
 	for _, name := range slices.Sorted(maps.Keys(sources)) {
@@ -110,7 +100,7 @@ func writeConfig(p layout.Paths, config AgentConfig) error {
 			return fmt.Errorf("making a directory of the machine agent: %w", err)
 		}
 	}
-	if err := os.WriteFile(configFile(p), content, 0o644); err != nil {
+	if err := os.WriteFile(ConfigFile(p), content, 0o644); err != nil {
 		return fmt.Errorf("writing the machine agent's configuration: %w", err)
 	}
 	return nil
@@ -132,11 +122,11 @@ func ReadConfig(path string) (AgentConfig, error) {
 // Agent is the agent as a program of the lab; binary is where it was built. It is started anew when it, its
 // configuration or one of the files it serves has changed, without any harm to the machines.
 func Agent(p layout.Paths, binary string) process.Spec {
-	inputs := []string{binary, configFile(p)}
-	if config, err := ReadConfig(configFile(p)); err == nil {
+	inputs := []string{binary, ConfigFile(p)}
+	if config, err := ReadConfig(ConfigFile(p)); err == nil {
 		inputs = append(inputs, slices.Sorted(maps.Values(config.Downloads))...)
 	}
-	return process.Spec{Name: AgentProgram, Args: []string{binary, "-config", configFile(p)}, Inputs: inputs}
+	return process.Spec{Name: AgentProgram, Args: []string{binary, "-config", ConfigFile(p)}, Inputs: inputs}
 }
 
 // Wait waits until the agent takes orders.

@@ -26,7 +26,7 @@ func TestTheAgentReadsWhatPrepareWrites(t *testing.T) {
 	want := compose(p, k0s.Binary{Path: "/k0s"}, "/rootfs", "/images.tar")
 	require.NoError(t, writeConfig(p, want))
 
-	got, err := ReadConfig(configFile(p))
+	got, err := ReadConfig(ConfigFile(p))
 	require.NoError(t, err)
 	assert.Empty(t, cmp.Diff(want, got, cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})))
 	assert.DirExists(t, filepath.Dir(Socket(p)), "the provider's pod mounts it")
@@ -46,8 +46,8 @@ func TestTheAgentStartsAnewWhenItsFilesChange(t *testing.T) {
 	p := layout.Paths{State: t.TempDir(), Run: t.TempDir()}
 	require.NoError(t, writeConfig(p, AgentConfig{Socket: Socket(p), Downloads: map[string]string{"b": "/b", "a": "/a"}}))
 	spec := Agent(p, "/bin/machine-agent")
-	assert.Equal(t, []string{"/bin/machine-agent", configFile(p), "/a", "/b"}, spec.Inputs)
-	assert.Equal(t, []string{"/bin/machine-agent", "-config", configFile(p)}, spec.Args)
+	assert.Equal(t, []string{"/bin/machine-agent", ConfigFile(p), "/a", "/b"}, spec.Inputs)
+	assert.Equal(t, []string{"/bin/machine-agent", "-config", ConfigFile(p)}, spec.Args)
 }
 
 func TestWaitForTheAgent(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 
 // Other is a k0s that the lab serves beside the one in its manifests, and its checksum; empty if there is none.
 func Other(p layout.Paths) (version, sum string, err error) {
-	config, err := ReadConfig(configFile(p))
+	config, err := ReadConfig(ConfigFile(p))
 	if err != nil {
 		return "", "", err
 	}
@@ -33,7 +33,7 @@ func Other(p layout.Paths) (version, sum string, err error) {
 // Manifests reads the manifests of a directory, in the order of their names, and fills in what only a running lab
 // knows: ${ARCH} and ${K0S_SHA256}, the checksum of the k0s it serves. Another variable is an error.
 func Manifests(p layout.Paths, dir string) (string, error) {
-	config, err := ReadConfig(configFile(p))
+	config, err := ReadConfig(ConfigFile(p))
 	if err != nil {
 		return "", err
 	}

@@ -33,7 +33,7 @@ func Start(ctx context.Context, p layout.Paths, specs ...process.Spec) error {
 
 // WaitAPIServer waits until the API server says it is ready.
 func WaitAPIServer(ctx context.Context, p layout.Paths) error {
-	return wait(ctx, p, "kube-apiserver", func() error {
+	return Wait(ctx, p, "kube-apiserver", func() error {
 		_, err := Kubectl(ctx, p, "get", "--raw", "/readyz")
 		return err
 	})
@@ -41,7 +41,7 @@ func WaitAPIServer(ctx context.Context, p layout.Paths) error {
 
 // WaitContainerd waits until containerd answers.
 func WaitContainerd(ctx context.Context, p layout.Paths) error {
-	return wait(ctx, p, "containerd", func() error {
+	return Wait(ctx, p, "containerd", func() error {
 		if _, err := os.Stat(p.ContainerdSocket()); err != nil {
 			return err
 		}
@@ -51,7 +51,7 @@ func WaitContainerd(ctx context.Context, p layout.Paths) error {
 
 // WaitNode waits until the node is ready for pods: it says so, and default/default exists, without which no pod starts.
 func WaitNode(ctx context.Context, p layout.Paths) error {
-	return wait(ctx, p, "kubelet", func() error {
+	return Wait(ctx, p, "kubelet", func() error {
 		output, err := Kubectl(ctx, p, "get", "node", layout.NodeName,
 			"-o", `jsonpath={.status.conditions[?(@.type=="Ready")].status} {.status.conditions[?(@.type=="Ready")].message}`)
 		if err != nil {
@@ -71,9 +71,9 @@ func WaitDeployment(ctx context.Context, p layout.Paths, namespace, name string)
 	return err
 }
 
-// wait polls until ready stops failing, its program has died or two minutes are over. The error says what was the
-// matter last and where to read on.
-func wait(ctx context.Context, p layout.Paths, program string, ready func() error) error {
+// Wait polls until ready succeeds, the named process exits, or two minutes have passed. The error includes the last
+// failure and the path of the log.
+func Wait(ctx context.Context, p layout.Paths, program string, ready func() error) error {
 	ctx, cancel := context.WithTimeout(ctx, 2*time.Minute)
 	defer cancel()
 	for {

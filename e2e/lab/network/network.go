@@ -114,6 +114,17 @@ func EnsureBalancers(ctx context.Context) error {
 	return addAddresses(ctx, layout.BalancerNetns, BalancerAddresses())
 }
 
+// EnsureDocker creates the network namespace of the Docker engine, and routes to its containers from the host and from the
+// management cluster.
+func EnsureDocker(ctx context.Context) error {
+	segment := Segment{Netns: layout.DockerNetns, Veth: layout.DockerNetns, Address: layout.DockerIP}
+	if err := Ensure(ctx, segment); err != nil {
+		return err
+	}
+	route := "route replace " + layout.DockerSubnet + " via " + layout.DockerIP
+	return errors.Join(batch(ctx, "", route), batch(ctx, layout.MgmtNetns, route))
+}
+
 func addAddresses(ctx context.Context, netns string, addresses []netip.Addr) error {
 	commands := make([]string, 0, len(addresses))
 	for _, address := range addresses {

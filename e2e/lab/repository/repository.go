@@ -28,6 +28,9 @@ import (
 // CoreImage is the name under which the lab builds Cluster API's manager.
 const CoreImage = "registry.k8s.io/cluster-api/cluster-api-controller"
 
+// DockerImage is the name under which the lab builds the manager of Cluster API's Docker provider.
+const DockerImage = "gcr.io/k8s-staging-cluster-api/capd-manager"
+
 // InfrastructureImage is the image of the lab's own infrastructure provider.
 const InfrastructureImage = "lab.k0smotron.io/infrastructure:v0.1.0"
 
@@ -88,18 +91,49 @@ func Core(ctx context.Context, p layout.Paths, module string) (Provider, error) 
 			"name":    "gcr.io/k8s-staging-cluster-api/cluster-api-controller",
 			"newName": CoreImage, "newTag": layout.ClusterAPIVersion,
 		}},
-		// Without a request it gets so little of a busy host that it loses its lease.
-		"patches": []map[string]any{{
-			"target": map[string]string{"kind": "Deployment"},
-			"patch": `[
-				{"op": "replace", "path": "/spec/template/spec/containers/0/imagePullPolicy", "value": "IfNotPresent"},
-				{"op": "add", "path": "/spec/template/spec/containers/0/readinessProbe/periodSeconds", "value": 1},
-				{"op": "add", "path": "/spec/template/spec/containers/0/readinessProbe/timeoutSeconds", "value": 5},
-				{"op": "add", "path": "/spec/template/spec/containers/0/resources", "value": {"requests": {"cpu": "100m"}}}]`,
-		}},
+		"patches": deploymentPatches(managerPatch),
 	}
 	source := kustomization{base: filepath.Join(module, "core", "config", "default"), overlay: overlay}
 	return provider, provider.render(ctx, p, source, filepath.Join(module, "metadata.yaml"))
+}
+
+// managerPatch adapts a Cluster API manager to the lab. Without a CPU request it would lose its lease on a busy host.
+const managerPatch = `[
+	{"op": "replace", "path": "/spec/template/spec/containers/0/imagePullPolicy", "value": "IfNotPresent"},
+	{"op": "add", "path": "/spec/template/spec/containers/0/readinessProbe/periodSeconds", "value": 1},
+	{"op": "add", "path": "/spec/template/spec/containers/0/readinessProbe/timeoutSeconds", "value": 5},
+	{"op": "add", "path": "/spec/template/spec/containers/0/resources", "value": {"requests": {"cpu": "100m"}}}]`
+
+func deploymentPatches(patches ...string) []map[string]any {
+	entries := make([]map[string]any, 0, len(patches))
+	for _, patch := range patches {
+		entries = append(entries, map[string]any{"target": map[string]string{"kind": "Deployment"}, "patch": patch})
+	}
+	return entries
+}
+
+// DockerProvider returns the repository entry of Cluster API's Docker provider (CAPD).
+func DockerProvider() Provider {
+	return Provider{
+		Name: "docker", Type: "InfrastructureProvider", Label: "infrastructure-docker", Version: layout.ClusterAPIVersion,
+		Components: "infrastructure-components.yaml",
+	}
+}
+
+// Docker renders CAPD from the directories of Cluster API's core and test modules. In addition to the changes that Core
+// makes, the manager mounts the given Docker socket.
+func Docker(ctx context.Context, p layout.Paths, coreModule, testModule, socket string) (Provider, error) {
+	provider := DockerProvider()
+	socketPatch := fmt.Sprintf(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: manager},
+		spec: {template: {spec: {volumes: [{name: dockersock, hostPath: {path: %q, type: Socket}}]}}}}`, socket)
+	source := kustomization{
+		base: filepath.Join(testModule, "infrastructure", "docker", "config", "default"),
+		overlay: map[string]any{
+			"images":  []map[string]string{{"name": DockerImage, "newTag": layout.ClusterAPIVersion}},
+			"patches": deploymentPatches(managerPatch, socketPatch),
+		},
+	}
+	return provider, provider.render(ctx, p, source, filepath.Join(coreModule, "metadata.yaml"))
 }
 
 // Infrastructure renders the lab's own infrastructure provider.

@@ -30,7 +30,7 @@ const suite = "bookworm"
 var packages = []string{
 	"systemd", "systemd-sysv", "dbus", "cloud-init", "python3-cffi-backend",
 	"iproute2", "iptables", "conntrack", "kmod", "mount", "netbase", "procps", "ca-certificates", "curl",
-	"containerd", "runc", "containernetworking-plugins",
+	"containerd", "runc", "containernetworking-plugins", "haproxy", "keepalived",
 }
 
 var (

@@ -5,7 +5,7 @@
 set -eu
 
 # k0s runs a containerd of its own. The timers would wake up a machine that has nothing to do.
-systemctl disable containerd.service e2scrub_reap.service systemd-pstore.service \
+systemctl disable containerd.service haproxy.service keepalived.service e2scrub_reap.service systemd-pstore.service \
     apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer
 systemctl mask console-getty.service getty@tty1.service
 

@@ -17,10 +17,9 @@ cgroupDriver: cgroupfs
 cgroupRoot: {{.CgroupRoot}}
 cgroupsPerQOS: true
 enforceNodeAllocatable: []
-# Hosts of either cgroup version, with swap, any file system and little disk left are all fine for a lab.
+# Hosts of either cgroup version, with swap and with little disk left are all fine for a lab.
 failCgroupV1: false
 failSwapOn: false
-localStorageCapacityIsolation: false
 evictionHard: {}
 imageGCHighThresholdPercent: 100
 oomScoreAdj: 0

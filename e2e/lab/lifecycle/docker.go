@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package lifecycle
+
+import (
+	"context"
+	"errors"
+
+	"github.com/k0smotron/k0smotron/e2e/lab/docker"
+	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
+	"github.com/k0smotron/k0smotron/e2e/lab/layout"
+	"github.com/k0smotron/k0smotron/e2e/lab/machines"
+	"github.com/k0smotron/k0smotron/e2e/lab/repository"
+	"github.com/k0smotron/k0smotron/e2e/lab/step"
+)
+
+// AddDocker adds a Docker engine and Cluster API's Docker provider (CAPD) to the lab. Call it after Up. It is idempotent.
+func (l *Lab) AddDocker(ctx context.Context) error {
+	if l.k0s.StandIn {
+		return errors.New("the Docker provider requires a real k0s: set " + k0s.Variable + " or allow access to github.com")
+	}
+	return l.exclusively(ctx, func(ctx context.Context) error {
+		return l.Printer.Run(ctx,
+			step.Step{Name: "starting Docker", Run: l.startDocker},
+			step.Step{Name: "building node and load balancer images", Run: l.buildDockerImages},
+			step.Step{Name: "building providers", Run: l.buildProviders},
+			step.Step{Name: "importing providers", Run: l.importProviders},
+			step.Step{Name: "installing the Docker provider", Run: l.installProviders},
+		)
+	})
+}
+
+func (l *Lab) startDocker(ctx context.Context) (string, error) {
+	if _, err := l.InstallPackages(ctx, []string{docker.Package}); err != nil {
+		return "", err
+	}
+	if err := l.buildFamilies(ctx, "capd"); err != nil {
+		return "", err
+	}
+	return "DOCKER_HOST=unix://" + docker.Socket(l.Paths), docker.Start(ctx, l.Paths)
+}
+
+func (l *Lab) buildDockerImages(ctx context.Context) (string, error) {
+	config, err := machines.ReadConfig(machines.ConfigFile(l.Paths))
+	if err != nil {
+		return "", err
+	}
+	return docker.NodeImage + " " + docker.LoadBalancerImage, docker.BuildImages(ctx, l.Paths, config.Machine)
+}
+
+// dockerProvider renders CAPD and builds its image. It returns no provider if the lab has no Docker engine.
+func (l *Lab) dockerProvider(ctx context.Context) ([]repository.Provider, error) {
+	if !docker.Enabled(l.Paths) {
+		return nil, nil
+	}
+	core, coreErr := ModuleDir(ctx, l.Paths, "capd", "sigs.k8s.io/cluster-api")
+	test, testErr := ModuleDir(ctx, l.Paths, "capd", "sigs.k8s.io/cluster-api/test")
+	if err := errors.Join(coreErr, testErr); err != nil {
+		return nil, err
+	}
+	provider, err := repository.Docker(ctx, l.Paths, core, test, docker.Socket(l.Paths))
+	if err != nil {
+		return nil, err
+	}
+	provider.Archive, err = l.managerImage(repository.DockerImage, l.Paths.Bin("capd", layout.ClusterAPIVersion, "capd-manager"), "")
+	return []repository.Provider{provider}, err
+}
