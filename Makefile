@@ -12,7 +12,7 @@ MODULES   := shared bootstrap controlplane-incluster controlplane-machines e2e
 PROVIDERS := bootstrap controlplane-incluster controlplane-machines
 OUT       ?= $(CURDIR)/dist
 STEP      := .github/tools/step
-SCENARIOS ?= install hosted machines
+SCENARIOS ?= install hosted machines docker
 # How many scenarios run at a time that measure nothing. A control plane on machines takes a sixth of a core for each of them
 # while it waits.
 LANES     ?= 3
@@ -137,6 +137,7 @@ programs: ## Build Kubernetes, etcd and what else the lab runs, where it is not 
 
 .PHONY: demo
 demo: lab-check ## Create a management cluster, the providers and a k0s cluster with a joined node.
+	@echo "Compiling the demo. The first run also downloads or builds Kubernetes, which can take 30 minutes."
 	@$(RUN) demo
 
 .PHONY: demo-clean
@@ -145,6 +146,10 @@ demo-clean: lab-down ## Remove all that the demo made, but packages, which it li
 .PHONY: lab-up
 lab-up: lab-check ## Create the management cluster with the providers alone, or update what has changed.
 	@$(RUN) lab up
+
+.PHONY: lab-docker
+lab-docker: lab-check ## Like lab-up, and add a Docker engine and Cluster API's Docker provider.
+	@$(RUN) lab docker
 
 .PHONY: lab-status
 lab-status: ## Tell what runs in the lab and where to look.
@@ -157,6 +162,11 @@ lab-down: ## Remove the management cluster and all machines.
 .PHONY: lab-bench
 lab-bench: lab-check ## Measure how long a hosted control plane takes, beside k0s alone.
 	@$(RUN) bench
+
+.PHONY: conformance
+conformance: lab-check ## Run Cluster API's e2e specs on its Docker provider; FOCUS=<regexp> selects specs.
+	@$(STEP) "conformance" go test -C e2e -v -count=1 -tags e2e -timeout 3h ./conformance \
+	  -ginkgo.v -ginkgo.no-color -ginkgo.timeout=3h -ginkgo.focus='$(FOCUS)'
 
 .PHONY: k0s-contract
 k0s-contract: lab-check programs ## Hold the k0s that the lab uses to what the golden files rely on.

@@ -1,0 +1,96 @@
+# A k0s cluster in Docker containers with a hosted control plane. For development only.
+# Guide: https://github.com/k0smotron/k0smotron/blob/main/docs/quick-start.md
+#
+# Image: DOCKER_NODE_IMAGE (default kindest/node:v1.36.4); k0s does not use the Kubernetes components in the image
+# CNI: kube-router
+# Cloud controller manager: none; the Docker provider sets the provider IDs
+# Ports: two automatically allocated node ports (API and konnectivity) on the management cluster
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: Cluster
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  clusterNetwork:
+    pods:
+      cidrBlocks:
+      - ${POD_CIDR:=10.244.0.0/16}
+    services:
+      cidrBlocks:
+      - ${SERVICE_CIDR:=10.128.0.0/16}
+  controlPlaneRef:
+    apiGroup: controlplane.cluster.x-k8s.io
+    kind: K0smotronControlPlane
+    name: ${CLUSTER_NAME}
+  infrastructureRef:
+    apiGroup: infrastructure.cluster.x-k8s.io
+    kind: DevCluster
+    name: ${CLUSTER_NAME}
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: DevCluster
+metadata:
+  name: ${CLUSTER_NAME}
+  annotations:
+    # Prevents the Docker provider from creating a load balancer. Requires version 1.13 or later of that provider.
+    cluster.x-k8s.io/managed-by: k0smotron
+spec:
+  backend:
+    docker: {}
+---
+apiVersion: controlplane.cluster.x-k8s.io/v1beta2
+kind: K0smotronControlPlane
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  replicas: ${CONTROL_PLANE_MACHINE_COUNT}
+  version: ${KUBERNETES_VERSION}
+  k0sBuild: ${K0S_BUILD:=0}
+  service:
+    type: NodePort # kind has no load balancer.
+  k0sConfig:
+    apiVersion: k0s.k0sproject.io/v1beta1
+    kind: ClusterConfig
+    spec:
+      network:
+        provider: kuberouter # Docker's bridge network forwards pod addresses, so no overlay is needed.
+---
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: MachineDeployment
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  clusterName: ${CLUSTER_NAME}
+  replicas: ${WORKER_MACHINE_COUNT}
+  template:
+    spec:
+      clusterName: ${CLUSTER_NAME}
+      version: ${KUBERNETES_VERSION}
+      bootstrap:
+        configRef:
+          apiGroup: bootstrap.cluster.x-k8s.io
+          kind: K0sWorkerConfigTemplate
+          name: ${CLUSTER_NAME}-workers
+      infrastructureRef:
+        apiGroup: infrastructure.cluster.x-k8s.io
+        kind: DevMachineTemplate
+        name: ${CLUSTER_NAME}-workers
+---
+apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
+kind: K0sWorkerConfigTemplate
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  template:
+    spec:
+      k0sBuild: ${K0S_BUILD:=0}
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: DevMachineTemplate
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  template:
+    spec:
+      backend:
+        docker:
+          customImage: ${DOCKER_NODE_IMAGE:=kindest/node:v1.36.4}

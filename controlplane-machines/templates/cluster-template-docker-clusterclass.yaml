@@ -1,0 +1,121 @@
+# A k0s cluster in Docker containers with the control plane on Machines, defined by a ClusterClass. For development only.
+# Guide: https://github.com/k0smotron/k0smotron/blob/main/docs/quick-start.md
+#
+# Image: DOCKER_NODE_IMAGE (default kindest/node:v1.36.4); k0s does not use the Kubernetes components in the image
+# CNI: kube-router
+# Cloud controller manager: none; the Docker provider sets the provider IDs
+# Ports: TCP 6443 to the load balancer container; Docker does not filter traffic between the nodes
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: DevClusterTemplate
+metadata:
+  name: k0s-docker-machines
+spec:
+  template:
+    spec:
+      backend:
+        docker: {}
+---
+apiVersion: controlplane.cluster.x-k8s.io/v1beta2
+kind: K0sControlPlaneTemplate
+metadata:
+  name: k0s-docker-machines
+spec:
+  template:
+    spec:
+      k0sConfigSpec:
+        k0sBuild: ${K0S_BUILD:=0}
+        k0s:
+          apiVersion: k0s.k0sproject.io/v1beta1
+          kind: ClusterConfig
+          spec:
+            network:
+              provider: kuberouter # Docker's bridge network forwards pod addresses, so no overlay is needed.
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: DevMachineTemplate
+metadata:
+  name: k0s-docker-machines-control-plane
+spec:
+  template:
+    spec:
+      backend:
+        docker:
+          customImage: ${DOCKER_NODE_IMAGE:=kindest/node:v1.36.4}
+---
+apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
+kind: K0sWorkerConfigTemplate
+metadata:
+  name: k0s-docker-machines-workers
+spec:
+  template:
+    spec:
+      k0sBuild: ${K0S_BUILD:=0}
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: DevMachineTemplate
+metadata:
+  name: k0s-docker-machines-workers
+spec:
+  template:
+    spec:
+      backend:
+        docker:
+          customImage: ${DOCKER_NODE_IMAGE:=kindest/node:v1.36.4}
+---
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: ClusterClass
+metadata:
+  name: k0s-docker-machines
+spec:
+  infrastructure:
+    templateRef:
+      apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+      kind: DevClusterTemplate
+      name: k0s-docker-machines
+  controlPlane:
+    templateRef:
+      apiVersion: controlplane.cluster.x-k8s.io/v1beta2
+      kind: K0sControlPlaneTemplate
+      name: k0s-docker-machines
+    machineInfrastructure:
+      templateRef:
+        apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+        kind: DevMachineTemplate
+        name: k0s-docker-machines-control-plane
+  workers:
+    machineDeployments:
+    - class: worker
+      bootstrap:
+        templateRef:
+          apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
+          kind: K0sWorkerConfigTemplate
+          name: k0s-docker-machines-workers
+      infrastructure:
+        templateRef:
+          apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+          kind: DevMachineTemplate
+          name: k0s-docker-machines-workers
+---
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: Cluster
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  clusterNetwork:
+    pods:
+      cidrBlocks:
+      - ${POD_CIDR:=10.244.0.0/16}
+    services:
+      cidrBlocks:
+      - ${SERVICE_CIDR:=10.128.0.0/16}
+  topology:
+    classRef:
+      name: k0s-docker-machines
+    version: ${KUBERNETES_VERSION}
+    controlPlane:
+      replicas: ${CONTROL_PLANE_MACHINE_COUNT}
+    workers:
+      machineDeployments:
+      - class: worker
+        name: workers
+        replicas: ${WORKER_MACHINE_COUNT}

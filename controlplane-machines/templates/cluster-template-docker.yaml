@@ -1,0 +1,109 @@
+# A k0s cluster in Docker containers with the control plane on Machines. For development only.
+# Guide: https://github.com/k0smotron/k0smotron/blob/main/docs/quick-start.md
+#
+# Image: DOCKER_NODE_IMAGE (default kindest/node:v1.36.4); k0s does not use the Kubernetes components in the image
+# CNI: kube-router
+# Cloud controller manager: none; the Docker provider sets the provider IDs
+# Ports: TCP 6443 to the load balancer container; Docker does not filter traffic between the nodes
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: Cluster
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  clusterNetwork:
+    pods:
+      cidrBlocks:
+      - ${POD_CIDR:=10.244.0.0/16}
+    services:
+      cidrBlocks:
+      - ${SERVICE_CIDR:=10.128.0.0/16}
+  controlPlaneRef:
+    apiGroup: controlplane.cluster.x-k8s.io
+    kind: K0sControlPlane
+    name: ${CLUSTER_NAME}
+  infrastructureRef:
+    apiGroup: infrastructure.cluster.x-k8s.io
+    kind: DevCluster
+    name: ${CLUSTER_NAME}
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: DevCluster
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  backend:
+    docker: {}
+---
+apiVersion: controlplane.cluster.x-k8s.io/v1beta2
+kind: K0sControlPlane
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  replicas: ${CONTROL_PLANE_MACHINE_COUNT}
+  version: ${KUBERNETES_VERSION}
+  machineTemplate:
+    spec:
+      infrastructureRef:
+        apiGroup: infrastructure.cluster.x-k8s.io
+        kind: DevMachineTemplate
+        name: ${CLUSTER_NAME}-control-plane
+  k0sConfigSpec:
+    k0sBuild: ${K0S_BUILD:=0}
+    k0s:
+      apiVersion: k0s.k0sproject.io/v1beta1
+      kind: ClusterConfig
+      spec:
+        network:
+          provider: kuberouter # Docker's bridge network forwards pod addresses, so no overlay is needed.
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: DevMachineTemplate
+metadata:
+  name: ${CLUSTER_NAME}-control-plane
+spec:
+  template:
+    spec:
+      backend:
+        docker:
+          customImage: ${DOCKER_NODE_IMAGE:=kindest/node:v1.36.4}
+---
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: MachineDeployment
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  clusterName: ${CLUSTER_NAME}
+  replicas: ${WORKER_MACHINE_COUNT}
+  template:
+    spec:
+      clusterName: ${CLUSTER_NAME}
+      version: ${KUBERNETES_VERSION}
+      bootstrap:
+        configRef:
+          apiGroup: bootstrap.cluster.x-k8s.io
+          kind: K0sWorkerConfigTemplate
+          name: ${CLUSTER_NAME}-workers
+      infrastructureRef:
+        apiGroup: infrastructure.cluster.x-k8s.io
+        kind: DevMachineTemplate
+        name: ${CLUSTER_NAME}-workers
+---
+apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
+kind: K0sWorkerConfigTemplate
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  template:
+    spec:
+      k0sBuild: ${K0S_BUILD:=0}
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: DevMachineTemplate
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  template:
+    spec:
+      backend:
+        docker:
+          customImage: ${DOCKER_NODE_IMAGE:=kindest/node:v1.36.4}
