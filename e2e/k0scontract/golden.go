@@ -20,7 +20,7 @@ func GoldenFiles(root string) ([]string, error) {
 	for _, provider := range providers() {
 		folder := os.DirFS(filepath.Join(root, provider))
 		err := fs.WalkDir(folder, ".", func(path string, entry fs.DirEntry, err error) error {
-			if err == nil && !entry.IsDir() && slices.Contains(strings.Split(path, "/"), "testdata") {
+			if err == nil && entry.Type().IsRegular() && slices.Contains(strings.Split(path, "/"), "testdata") {
 				files = append(files, filepath.Join(provider, path))
 			}
 			return err

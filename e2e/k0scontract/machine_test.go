@@ -252,8 +252,7 @@ func (c *controlPlane) caseMachineFiles(t *testing.T, user UserData) {
 	}
 }
 
-// TestControllerJoins looks whether k0s asks the member that the token names, with the token, although the certificates
-// are there already.
+// TestControllerJoins looks whether k0s asks the member that the token names, with the token.
 func TestControllerJoins(t *testing.T) {
 	ran(CaseControllerJoins)
 	for name, user := range goldenControllers(t) {

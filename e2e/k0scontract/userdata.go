@@ -12,7 +12,7 @@ import (
 	"strconv"
 	"strings"
 
-	"sigs.k8s.io/yaml"
+	"github.com/k0smotron/k0smotron/shared/testenv/cloudconfig"
 )
 
 // Paths in user data that say what the bootstrap script does with k0s.
@@ -46,19 +46,12 @@ type File struct {
 
 // ParseUserData reads cloud-config.
 func ParseUserData(data []byte) (UserData, error) {
-	var config struct {
-		WriteFiles []struct {
-			Path        string `json:"path"`
-			Content     string `json:"content"`
-			Permissions string `json:"permissions"`
-			Owner       string `json:"owner"`
-		} `json:"write_files"`
-	}
-	if err := yaml.Unmarshal(data, &config); err != nil {
-		return UserData{}, fmt.Errorf("reading cloud-config: %w", err)
+	files, err := cloudconfig.Files(data)
+	if err != nil {
+		return UserData{}, err
 	}
 	parsed := UserData{Files: map[string]File{}, Parameters: map[string]string{}}
-	for _, file := range config.WriteFiles {
+	for _, file := range files {
 		mode, err := strconv.ParseUint(file.Permissions, 8, 32)
 		if err != nil {
 			return UserData{}, fmt.Errorf("reading permissions of %s: %w", file.Path, err)

@@ -3,11 +3,8 @@
 package bootstrapdata
 
 import (
-	"errors"
 	"fmt"
-	"path"
 	"slices"
-	"strings"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -85,8 +82,8 @@ func BuildController(c Controller) (Data, error) {
 		commandFiles("post-k0s", c.Spec.PostK0sCommands),
 		pkiFiles(c),
 	)
-	data := buildData(files, c.Spec.InstallSpec, c.Inputs)
-	return data, errors.Join(checkPaths(data.Files), hidden(c))
+	data := buildData(files, c.Spec.InstallSpec, c.Inputs, dataDir(c.Spec.Args))
+	return data, checkPaths(data.Files)
 }
 
 // effective is the configuration of k0s on this machine.
@@ -139,7 +136,14 @@ func pkiDir(c Controller) string { return dataDir(c.Spec.Args) + "/pki" }
 
 // pkiFiles are the certificates where k0s looks for them before it makes its
 // own.
+//
+// A controller with a token receives none, because pods may be able to read user data. k0s fetches the cluster, etcd and
+// ServiceAccount keys from the join API. It generates its own front-proxy CA, which kube-apiserver adds to the bundle that
+// extension API servers trust. The shared front-proxy key would allow its holder to impersonate any user.
 func pkiFiles(c Controller) []File {
+	if c.JoinToken != "" {
+		return nil
+	}
 	var files []File
 	for _, purpose := range pki.Purposes() {
 		pair, known := c.Pairs[purpose]
@@ -162,21 +166,6 @@ func tokenFiles(c Controller) []File {
 	return []File{{
 		Path: tokenPath(c.Spec.InstallSpec), Content: []byte(c.JoinToken + "\n"), Permissions: secretMode,
 	}}
-}
-
-// hidden refuses a disk that cloud-init would mount over the certificates: it
-// writes files first. Ignition mounts first.
-func hidden(c Controller) error {
-	if c.Spec.Provisioner.Type == "ignition" {
-		return nil
-	}
-	for _, mount := range c.Spec.Mounts {
-		if directory := path.Clean(mount[1]); directory != "/" && strings.HasPrefix(pkiDir(c)+"/", directory+"/") {
-			return fmt.Errorf("spec.mounts: a disk at %s would hide the certificates that are put there: "+
-				"mount it below, at %s/etcd for example", directory, dataDir(c.Spec.Args))
-		}
-	}
-	return nil
 }
 
 // guardFiles keep the unit of k0s from starting without the data that the

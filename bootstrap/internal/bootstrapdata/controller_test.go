@@ -96,7 +96,7 @@ func TestPKIFiles(t *testing.T) {
 		want       []string
 	}{
 		"First":         {firstController(), "/var/lib/k0s/pki/", all},
-		"Joining":       {joiningController(), "/var/lib/k0s/pki/", all},
+		"Joining":       {joiningController(), "/var/lib/k0s/pki/", nil},
 		"DataDir":       {firstController("--data-dir=/data/k0s"), "/data/k0s/pki/", all},
 		"Database":      {database(firstController()), "/var/lib/k0s/pki/", withoutEtcd},
 		"DatabaseJoins": {database(joiningController()), "/var/lib/k0s/pki/", withoutEtcd},

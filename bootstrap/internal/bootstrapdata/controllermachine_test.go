@@ -87,6 +87,9 @@ func (m *machine) assertIsController(t *testing.T) {
 	assert.FileExists(t, m.path(sentinel))
 	assert.FileExists(t, m.path(etcdData))
 	assert.True(t, m.exists("/run/k0s-is-up"), "success was reported before k0s had come up")
+	if strings.Contains(m.read(t, "clusters"), "joined") {
+		return // k0s fetches the certificates itself.
+	}
 	for directory, mode := range map[string]fs.FileMode{"/var/lib/k0s/pki": 0o751, "/var/lib/k0s/pki/etcd": 0o711} {
 		info, err := os.Stat(m.path(directory))
 		require.NoError(t, err)

@@ -216,3 +216,27 @@ func (m *machine) afterTheCut(t *testing.T, then string) {
 	assert.Contains(t, m.log(t), "this one is not resumed")
 	assert.NoFileExists(t, m.path(sentinel))
 }
+
+func TestScript_RejectsEtcdDataOfPreviousMachine(t *testing.T) {
+	t.Parallel()
+	m := newController(t, "sh", joiningController())
+	m.write(t, etcdData, "old")
+	require.Error(t, m.boot(t))
+	assert.Contains(t, m.log(t), "belongs to an earlier k0s installation")
+	assert.False(t, m.runsK0s())
+	assert.Equal(t, "old", m.read(t, etcdData))
+}
+
+func TestScript_RetriesPendingFilesAndRecordsFailure(t *testing.T) {
+	t.Parallel()
+	const problem = "/var/lib/k0smotron/bootstrap/problem"
+	m := newController(t, "sh", firstController())
+	m.write(t, "/etc/k0smotron/pending/1", "")
+	m.write(t, "/etc/k0smotron/install.sh", "echo invalid user; exit 1")
+	require.Error(t, m.boot(t))
+	assert.Contains(t, m.read(t, problem), "files: invalid user")
+
+	m.write(t, "/etc/k0smotron/install.sh", "")
+	require.NoError(t, m.boot(t), m.log(t))
+	assert.NoFileExists(t, m.path(problem))
+}

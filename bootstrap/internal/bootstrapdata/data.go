@@ -21,10 +21,12 @@ const Unit = "k0smotron-bootstrap.service"
 var source []byte
 
 // script is without its comments: clouds leave little room for user data.
-var script = regexp.MustCompile(`(?m)^ *#( .*)?\n`).ReplaceAll(source, nil) //nolint:gochecknoglobals // Made once.
+var script = StripComments(source) //nolint:gochecknoglobals // Computed once.
 
-// ScriptContent is what every machine has at Script. It must not be changed.
-func ScriptContent() []byte { return script }
+var commentLine = regexp.MustCompile(`(?m)^ *#( .*)?\n`)
+
+// StripComments removes the comment lines of an embedded shell script.
+func StripComments(text []byte) []byte { return commentLine.ReplaceAll(text, nil) }
 
 //go:embed machine/k0smotron-bootstrap.service
 var unit []byte
@@ -41,6 +43,10 @@ type File struct {
 	Owner string
 	// Append adds the content to what is there.
 	Append bool
+	// Gzipped specifies that Content is compressed and that the machine decompresses it.
+	Gzipped bool
+	// Generated distinguishes k0smotron's files from the user's. Generated files are removed when a host is reused.
+	Generated bool
 }
 
 // Data is all that a machine needs to become a node: set the system up as System
@@ -48,8 +54,8 @@ type File struct {
 type Data struct {
 	// Files in the order in which they are written.
 	Files []File
-	// Unit is the name of the unit to enable and start.
-	Unit string
+	// DataDir is the k0s data directory.
+	DataDir string
 	// System is what the operating system has tools of its own for: users, time,
 	// disks and commands at every boot. Hashes of passwords are filled in.
 	System bootstrapv1.SystemSpec
@@ -74,10 +80,31 @@ type Inputs struct {
 
 // buildData puts together what the role of a machine needs and what is the same
 // for all.
-func buildData(files []File, install bootstrapv1.InstallSpec, inputs Inputs) Data {
+func buildData(files []File, install bootstrapv1.InstallSpec, inputs Inputs, directory string) Data {
 	system := install.SystemSpec
 	system.Users = inputs.Users
-	return Data{Files: slices.Concat(files, inputs.Files), Unit: Unit, System: system, UserData: inputs.UserData}
+	return Data{Files: slices.Concat(generated(files...), inputs.Files), DataDir: directory, System: system, UserData: inputs.UserData}
+}
+
+func generated(files ...File) []File {
+	marked := slices.Clone(files)
+	for i := range marked {
+		marked[i].Generated = true
+	}
+	return marked
+}
+
+// CustomScriptFiles returns the files that run a script from custom user data once, before preK0sCommands.
+// As in cloud-init, a failure of the script does not stop the machine from joining.
+func CustomScriptFiles(text string) []File {
+	const (
+		name    = configDir + "/custom-user-data"
+		command = name + ` || echo "custom user data exited with status $?"` + "\n"
+	)
+	return generated(
+		File{Path: name, Content: []byte(text), Permissions: executableMode},
+		File{Path: configDir + "/pre-k0s/000.sh", Content: []byte(command), Permissions: executableMode},
+	)
 }
 
 // machineFiles are those that every machine gets, whatever its role.

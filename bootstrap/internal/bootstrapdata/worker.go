@@ -50,7 +50,7 @@ func BuildWorker(w Worker) (Data, error) {
 		commandFiles("post-k0s", w.Spec.PostK0sCommands),
 		joinFiles(w.Join),
 	)
-	data := buildData(files, w.Spec.InstallSpec, w.Inputs)
+	data := buildData(files, w.Spec.InstallSpec, w.Inputs, dataDir(w.Spec.Args))
 	return data, checkPaths(data.Files)
 }
 

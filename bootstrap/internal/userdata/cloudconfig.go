@@ -3,13 +3,13 @@
 package userdata
 
 import (
-	"encoding/base64"
 	"errors"
 	"fmt"
+	"slices"
 	"strconv"
 	"strings"
 
-	goyaml "go.yaml.in/yaml/v2"
+	goyaml "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
@@ -63,47 +63,41 @@ type user struct {
 	SSHAuthorizedKeys []string `json:"ssh_authorized_keys,omitempty"`
 }
 
-// installation is most of the data, so it is encoded directly, not by way of JSON.
-type installation struct {
-	WriteFiles []writeFile `yaml:"write_files"`
-	RunCmd     [][]string  `yaml:"runcmd"`
-}
-
-type writeFile struct {
-	Append  bool   `yaml:"append,omitempty"`
-	Content string `yaml:"content"`
-	// Defer waits until users exist: a file whose owner does not, would end the list.
-	Defer       bool   `yaml:"defer,omitempty"`
-	Encoding    string `yaml:"encoding,omitempty"`
-	Owner       string `yaml:"owner,omitempty"`
-	Path        string `yaml:"path"`
-	Permissions string `yaml:"permissions"`
-}
-
+// encodeCloudConfig returns a single YAML document. Unless the spec requires other cloud-init modules, it contains only
+// plain-text write_files and one runcmd string, the subset that every infrastructure provider implements.
 func encodeCloudConfig(data bootstrapdata.Data) ([]byte, error) {
-	files := installation{RunCmd: [][]string{{"sh", "-c", startCommand(data.Unit)}}}
-	for _, file := range data.Files {
-		encoded, err := encodeFile(file)
-		if err != nil {
-			return nil, err
-		}
-		files.WriteFiles = append(files.WriteFiles, encoded)
+	custom, err := parseCustom(string(data.UserData))
+	if err != nil {
+		return nil, fmt.Errorf("spec.provisioner.customUserDataRef: %w", err)
+	}
+	staged, err := stage(slices.Concat(data.Files, custom.files), data.DataDir)
+	if err != nil {
+		return nil, err
+	}
+	files := sequence()
+	for _, file := range staged {
+		files.Content = append(files.Content, mapping(
+			scalar("path"), scalar(file.Path),
+			scalar("permissions"), scalar(file.Permissions),
+			scalar("content"), block(string(file.Content)),
+		))
 	}
 	system, systemErr := yaml.Marshal(systemOf(data.System))
-	rest, err := goyaml.Marshal(files)
+	document, err := parseMapping(string(system))
 	if err := errors.Join(systemErr, err); err != nil {
 		return nil, fmt.Errorf("encoding user data: %w", err)
 	}
-	text := fillIn(header + strings.TrimPrefix(string(system), "{}\n") + string(rest))
-	if len(data.UserData) == 0 {
-		return []byte(text), nil
-	}
-	return addUserData(text, data.UserData)
-}
+	merge(document, mapping(scalar("write_files"), files, scalar("runcmd"), sequence(scalar("sh "+installerPath))))
+	merge(document, custom.modules)
 
-// startCommand starts the unit. Where there is no systemd the script is run once, and does nothing but to report that.
-func startCommand(unit string) string {
-	return "command -v systemctl >/dev/null || exec sh " + bootstrapdata.Script + "; systemctl enable --now " + unit
+	var text strings.Builder
+	encoder := goyaml.NewEncoder(&text)
+	encoder.SetIndent(2)
+	encoder.CompactSeqIndent()
+	if err := errors.Join(encoder.Encode(document), encoder.Close()); err != nil {
+		return nil, fmt.Errorf("encoding user data: %w", err)
+	}
+	return []byte(custom.expressions.restore(fillIn(header + text.String()))), nil
 }
 
 func systemOf(system bootstrapv1.SystemSpec) cloudConfig {
@@ -142,25 +136,6 @@ func partitionOf(text string) any {
 		return number
 	}
 	return text
-}
-
-func encodeFile(file bootstrapdata.File) (writeFile, error) {
-	encoded := writeFile{
-		Path: file.Path, Permissions: file.Permissions, Append: file.Append, Content: string(file.Content),
-		Owner: file.Owner, Defer: file.Owner != "" && !strings.HasPrefix(file.Owner+":", "root:"),
-	}
-	template, packed := hasInstanceData(encoded.Content), compress(file.Content)
-	switch {
-	case isPlain(file.Content) && (template || packed == nil):
-		return encoded, nil
-	case template:
-		return writeFile{}, fmt.Errorf("spec.files: %s: a file with instance data has to be text in ASCII", file.Path)
-	case packed != nil:
-		encoded.Encoding, encoded.Content = "gz+b64", base64.StdEncoding.EncodeToString(packed)
-	default:
-		encoded.Encoding, encoded.Content = "b64", base64.StdEncoding.EncodeToString(file.Content)
-	}
-	return encoded, nil
 }
 
 // isPlain tells whether every YAML parser reads the content alike when it is

@@ -15,68 +15,19 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	goyaml "go.yaml.in/yaml/v3"
 	"sigs.k8s.io/yaml"
 
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/userdata"
+	"github.com/k0smotron/k0smotron/shared/testenv/cloudconfig"
 )
 
-// decoded is how cloud-init sees the user data.
-type decoded struct {
-	WriteFiles []struct {
-		Path        string `json:"path"`
-		Permissions string `json:"permissions"`
-		Encoding    string `json:"encoding"`
-		Content     string `json:"content"`
-	} `json:"write_files"`
-	RunCmd [][]string `json:"runcmd"`
-}
-
-func decode(t testing.TB, userData []byte) decoded {
+func filesOf(t testing.TB, userData []byte) map[string]cloudconfig.File {
 	t.Helper()
-	require.True(t, strings.HasPrefix(string(userData), "#cloud-config\n"), "cloud-init goes by the first line")
-	var d decoded
-	require.NoError(t, yaml.Unmarshal(userData, &d))
-	return d
-}
-
-func (d decoded) content(t testing.TB, i int) string {
-	t.Helper()
-	file := d.WriteFiles[i]
-	if file.Encoding == "" {
-		return file.Content
-	}
-	if file.Encoding == "gz+b64" {
-		return unpack(t, file.Content)
-	}
-	require.Equal(t, "b64", file.Encoding)
-	content, err := base64.StdEncoding.DecodeString(file.Content)
+	files, err := cloudconfig.Files(userData)
 	require.NoError(t, err)
-	return string(content)
-}
-
-func TestCloudConfigStartsOneUnitAndNothingElse(t *testing.T) {
-	t.Parallel()
-	userData, err := userdata.Encode(build(t, "everything"))
-	require.NoError(t, err)
-	require.Len(t, decode(t, userData).RunCmd, 1)
-	command := decode(t, userData).RunCmd[0]
-
-	shell, err := exec.LookPath("sh")
-	require.NoError(t, err)
-	for _, program := range []string{"systemctl", "sh"} { // Where there is no systemd, the script is left to say so.
-		bin := t.TempDir()
-		text := "#!" + shell + "\necho \"${0##*/} $*\"\n"
-		require.NoError(t, os.WriteFile(filepath.Join(bin, program), []byte(text), 0o700))
-		cmd := exec.CommandContext(t.Context(), shell, command[1:]...)
-		cmd.Env = []string{"PATH=" + bin}
-		out, err := cmd.CombinedOutput()
-		require.NoError(t, err, string(out))
-		assert.Equal(t, map[string]string{
-			"systemctl": "systemctl enable --now " + bootstrapdata.Unit + "\n",
-			"sh":        "sh " + bootstrapdata.Script + "\n",
-		}[program], string(out))
-	}
+	return files
 }
 
 func TestEncodeKeepsSecretsPrivate(t *testing.T) {
@@ -84,7 +35,7 @@ func TestEncodeKeepsSecretsPrivate(t *testing.T) {
 	userData, err := userdata.Encode(build(t, "everything"))
 	require.NoError(t, err)
 	modes := map[string]string{}
-	for _, file := range decode(t, userData).WriteFiles {
+	for _, file := range filesOf(t, userData) {
 		modes[file.Path] = file.Permissions
 	}
 	assert.Equal(t, "0600", modes["/etc/k0s/join-token"])
@@ -101,7 +52,7 @@ func TestEncodeKeepsKeysPrivate(t *testing.T) {
 	userData, err := userdata.Encode(build(t, "controller-first"))
 	require.NoError(t, err)
 	keys := 0
-	for _, file := range decode(t, userData).WriteFiles {
+	for _, file := range filesOf(t, userData) {
 		if strings.HasSuffix(file.Path, ".key") || file.Path == "/etc/k0s/k0s.yaml" {
 			assert.Equal(t, "0600", file.Permissions, file.Path)
 			keys++
@@ -126,17 +77,18 @@ func FuzzEncode(f *testing.F) {
 			t.Skip("refused by the schema")
 		}
 		userData, err := userdata.Encode(bootstrapdata.Data{
-			Files: []bootstrapdata.File{{Path: path, Content: content, Permissions: "0600"}}, Unit: "a.service",
+			Files: []bootstrapdata.File{{Path: path, Content: content, Permissions: "0600"}},
 		})
 		if strings.Contains(string(content)+path, "{{") {
 			return // What is a template is for cloud-init to read: TestCloudInitReadsUserData.
 		}
 		require.NoError(t, err)
-		d := decode(t, userData)
-		require.Len(t, d.WriteFiles, 1)
-		assert.Equal(t, path, d.WriteFiles[0].Path)
-		assert.Equal(t, "0600", d.WriteFiles[0].Permissions)
-		assert.Equal(t, string(content), d.content(t, 0))
+		staged := requirePortable(t, userData).WriteFiles
+		file := filesOf(t, userData)[path]
+		if strings.Contains(staged[len(staged)-1].Content, "\n1 write packed ") {
+			file.Content = unpack(t, file.Content)
+		}
+		assert.Equal(t, cloudconfig.File{Path: path, Permissions: "0600", Content: string(content)}, file)
 	})
 }
 
@@ -147,7 +99,7 @@ func TestPythonReadsTheSame(t *testing.T) {
 	if err != nil || exec.CommandContext(t.Context(), python, "-c", "import yaml").Run() != nil {
 		t.Skip("python3 with PyYAML is not installed")
 	}
-	data := bootstrapdata.Data{Unit: bootstrapdata.Unit}
+	data := bootstrapdata.Data{}
 	for _, content := range []string{"a\n  b\n\tc\n", "trailing \n\n\n", "on", "für", "\x00", "a\t\n", "---\nx: 1\n...\n", "", "\n"} {
 		data.Files = append(data.Files, bootstrapdata.File{Path: "/f", Content: []byte(content), Permissions: "0644"})
 	}
@@ -159,19 +111,19 @@ func TestPythonReadsTheSame(t *testing.T) {
 	const script = `
 import base64, sys, yaml
 for f in yaml.safe_load(open(sys.argv[1]))["write_files"]:
-    content = f["content"].encode()
-    print(base64.b64encode(base64.b64decode(content) if f.get("encoding") == "b64" else content).decode())
+    print(base64.b64encode(f["content"].encode()).decode())
 `
 	out, err := exec.CommandContext(t.Context(), python, "-c", script, file).CombinedOutput()
 	require.NoError(t, err, string(out))
 	lines := strings.Split(strings.TrimSuffix(string(out), "\n"), "\n")
-	require.Len(t, lines, len(data.Files))
+	staged := requirePortable(t, userData).WriteFiles
+	require.Len(t, lines, len(staged))
 	for i, line := range lines {
-		assert.Equal(t, base64.StdEncoding.EncodeToString(data.Files[i].Content), line)
+		assert.Equal(t, base64.StdEncoding.EncodeToString([]byte(staged[i].Content)), line)
 	}
 }
 
-// TestCloudInitReadsUserData lets cloud-init's own code merge the parts, fill in instance data, and check the schema.
+// TestCloudInitReadsUserData lets cloud-init's own code fill in instance data and check the schema.
 func TestCloudInitReadsUserData(t *testing.T) {
 	t.Parallel()
 	all := map[string]bootstrapdata.Data{}
@@ -183,11 +135,9 @@ func TestCloudInitReadsUserData(t *testing.T) {
 	merged := readByCloudInit(t, all)
 
 	own := merged["own-user-data"]
-	assert.Equal(t, []any{
-		"echo mine >/root/mine",
-	}, own["runcmd"].([]any)[1:], "the user's commands add to ours")
 	assert.Equal(t, []any{"nfs-common"}, own["packages"])
 	files := contentsOf(t, own)
+	assert.Equal(t, "#!/bin/sh\necho mine >/root/mine\n", files["/etc/k0smotron/custom-user-data"])
 	assert.Equal(t, "mine\n", files["/etc/mine"])
 	assert.Contains(t, files, "/etc/k0smotron/bootstrap.sh")
 
@@ -199,24 +149,28 @@ func TestCloudInitReadsUserData(t *testing.T) {
 	assert.Equal(t, []any{`echo "{{ .NotOurs }} {% nor this %} {# nor that #}"`}, filled["bootcmd"])
 }
 
-// TestCloudInitTakesWhatPeopleHave: any kind of user data that cloud-init knows by its first line, and some without.
+// TestCloudInitTakesWhatPeopleHave covers scripts, templates, and cloud-configs with and without a header.
 func TestCloudInitTakesWhatPeopleHave(t *testing.T) {
 	t.Parallel()
 	all := map[string]bootstrapdata.Data{}
 	for name, text := range map[string]string{
-		"Script":       "#!/bin/sh\necho für\n",
+		"Script":       "#!/bin/sh\necho für {{ v1.availability_zone }} ${#a}\n",
+		"Expression":   "## template: jinja\n#cloud-config\nhostname: {{ v1[\"availability_zone\"] | replace('-', '') }}\n",
+		"Scalars":      "hostname: y\npackage_update: yes\nbootcmd: &list [a]\npackages: *list\n",
 		"CloudConfig":  "#cloud-config\nntp: {servers: [mine]}\nhostname: a\n",
 		"Template":     "## template: jinja\n#cloud-config\nhostname: {{ v1.availability_zone }}\n",
 		"InstanceData": "hostname: {{ v1.availability_zone }}\nbootcmd: ['echo {{ .Name }} ${#a}']\n",
 	} {
 		data := bootstrapdata.Data{
-			Unit: "a.service", UserData: []byte(text), Files: []bootstrapdata.File{{Path: "/a", Permissions: "0644"}},
+			UserData: []byte(text), Files: []bootstrapdata.File{{Path: "/a", Permissions: "0644"}},
 		}
 		data.System.NTP.Servers = []string{"ours"}
 		all[name] = data
 	}
 	merged := readByCloudInit(t, all)
-	assert.Len(t, merged["Script"]["scripts"], 1)
+	assert.Equal(t, "#!/bin/sh\necho für zone-a ${#a}\n", contentsOf(t, merged["Script"])["/etc/k0smotron/custom-user-data"])
+	assert.Equal(t, "zonea", merged["Expression"]["hostname"])
+	assert.Subset(t, merged["Scalars"], map[string]any{"hostname": "y", "package_update": true, "packages": []any{"a"}})
 	assert.Equal(t, map[string]any{"servers": []any{"ours", "mine"}}, merged["CloudConfig"]["ntp"])
 	assert.Equal(t, "a", merged["CloudConfig"]["hostname"])
 	assert.Equal(t, "zone-a", merged["Template"]["hostname"])
@@ -226,14 +180,27 @@ func TestCloudInitTakesWhatPeopleHave(t *testing.T) {
 
 func TestUserDataThatCannotBeAdded(t *testing.T) {
 	t.Parallel()
+	aliasBomb := "a: &a " + strings.Repeat("x", 100<<10) + "\nb: [" + strings.Repeat("*a,", 10000) + "]"
 	for text, problem := range map[string]string{
-		"MIME-Version: 1.0\nContent-Type: multipart/mixed\n": "a MIME message cannot be added to ours: give one of its parts",
-		"a: b: c":               "this is no cloud-config, nor anything else that cloud-init knows",
-		"a: {{ v1.region }}: c": "this is no cloud-config",
-		"hello":                 "this is no cloud-config",
+		"MIME-Version: 1.0\n":                   `starts with "MIME-Version:" is not supported`,
+		"#include\nhttp://a":                    `starts with "#include" is not supported`,
+		"a: {{ v1.region }}: c":                 "must be a cloud-config or a script",
+		"hello":                                 "not a YAML mapping",
+		"runcmd: [a]\nruncmd: [b]":              "line 2: duplicate keys",
+		"runcmd: a":                             "runcmd must be a list",
+		"runcmd:\n- echo a: b":                  "runcmd[0] must be a string",
+		"write_files: a":                        "must be a list of files",
+		`write_files: [{path: "a\nb"}]`:         "write_files[0].path",
+		"write_files: [{path: a, owner: a b}]":  "write_files[0].owner",
+		"write_files: [{path: a, encoding: x}]": "write_files[0].encoding",
+		"## template: jinja\n{% if a %}":        "only single-line Jinja expressions",
+		"a: &a [*a]":                            "the expanded document exceeds",
+		aliasBomb:                               "the expanded document exceeds",
+		strings.Repeat("a", 300<<10):            "exceeds 256 KiB",
 	} {
-		_, err := userdata.Encode(bootstrapdata.Data{Unit: "a.service", UserData: []byte(text)})
-		require.ErrorContains(t, err, "spec.provisioner.customUserDataRef: "+problem)
+		_, err := userdata.Encode(bootstrapdata.Data{UserData: []byte(text)})
+		require.ErrorContains(t, err, "spec.provisioner.customUserDataRef: ")
+		require.ErrorContains(t, err, problem)
 	}
 }
 
@@ -249,7 +216,13 @@ func readByCloudInit(t *testing.T, all map[string]bootstrapdata.Data) map[string
 		require.NoError(t, err)
 		file := filepath.Join(directory, name)
 		require.NoError(t, os.WriteFile(file, userData, 0o600))
-		arguments = append(arguments, file)
+		// The KubeVirt provider parses and rewrites the document before cloud-init renders it.
+		var document goyaml.Node
+		require.NoError(t, goyaml.Unmarshal(userData, &document), name)
+		rewritten, err := goyaml.Marshal(&document)
+		require.NoError(t, err)
+		require.NoError(t, os.WriteFile(file+".rewritten", rewritten, 0o600))
+		arguments = append(arguments, file, file+".rewritten")
 	}
 	read := exec.CommandContext(t.Context(), python, arguments...)
 	var complaints strings.Builder
@@ -258,10 +231,11 @@ func readByCloudInit(t *testing.T, all map[string]bootstrapdata.Data) map[string
 	require.NoError(t, err, complaints.String())
 	var results []map[string]any
 	require.NoError(t, yaml.Unmarshal(out, &results))
-	require.Len(t, results, len(names))
+	require.Len(t, results, 2*len(names))
 	merged := map[string]map[string]any{}
 	for i, name := range names {
-		merged[name] = results[i]
+		merged[name] = results[2*i]
+		assert.Equal(t, results[2*i], results[2*i+1], name)
 	}
 	return merged
 }
@@ -271,11 +245,9 @@ func contentsOf(t *testing.T, merged map[string]any) map[string]string {
 	t.Helper()
 	text, err := yaml.Marshal(map[string]any{"write_files": merged["write_files"]})
 	require.NoError(t, err)
-	var d decoded
-	require.NoError(t, yaml.Unmarshal(text, &d))
 	contents := map[string]string{}
-	for i, file := range d.WriteFiles {
-		contents[file.Path] = d.content(t, i)
+	for _, file := range filesOf(t, text) {
+		contents[file.Path] = file.Content
 	}
 	return contents
 }

@@ -3,11 +3,13 @@
 package userdata
 
 import (
+	"bytes"
 	"encoding/base64"
 	"encoding/json"
 	"errors"
 	"fmt"
 	"net/url"
+	"regexp"
 	"strconv"
 	"strings"
 
@@ -27,18 +29,9 @@ func encodeIgnition(data bootstrapdata.Data) ([]byte, error) {
 	if err := addSystem(&config, data.System); err != nil {
 		return nil, err
 	}
-	for _, file := range data.Files {
-		if hasInstanceData(string(file.Content)) {
-			return nil, fmt.Errorf("instance data ({{ ds.… }}) is filled in by cloud-init alone, and %s has some: "+
-				"take it out of spec.args, spec.files and commands, and let a command find the value", file.Path)
-		}
-		encoded, err := ignitionFile(file)
-		if err != nil {
-			return nil, err
-		}
-		config.Storage.Files = append(config.Storage.Files, encoded)
+	if err := addFiles(&config, data); err != nil {
+		return nil, err
 	}
-	config.Systemd.Units = append(config.Systemd.Units, types.Unit{Name: data.Unit, Enabled: new(true)})
 	for _, own := range []struct {
 		field string
 		text  []byte
@@ -49,7 +42,7 @@ func encodeIgnition(data bootstrapdata.Data) ([]byte, error) {
 		if len(own.text) == 0 {
 			continue
 		}
-		merged, err := mergeIgnition(own.text, config)
+		merged, err := mergeIgnition(own.text, config, data)
 		if err != nil {
 			return nil, fmt.Errorf("%s: %w", own.field, err)
 		}
@@ -63,6 +56,51 @@ func encodeIgnition(data bootstrapdata.Data) ([]byte, error) {
 		return nil, fmt.Errorf("encoding user data: %w", err)
 	}
 	return text, nil
+}
+
+// installUnit runs the installer. The Docker provider overwrites a unit that has no inline contents with an empty file.
+const installUnit = `[Unit]
+Description=Install the k0smotron bootstrap files
+
+[Service]
+Type=oneshot
+ExecStart=/bin/sh ` + installerPath + ` start
+
+[Install]
+WantedBy=multi-user.target
+`
+
+var shellSafePath = regexp.MustCompile(`^[\w./@:+=,-]+$`)
+
+// needsStaging reports whether the installer has to write a file. Ignition writes the user's other files before systemd
+// starts. The Docker provider implements no appending, owners or compression, and passes paths to a shell unquoted.
+func needsStaging(file bootstrapdata.File) bool {
+	ownedByRoot := file.Owner == "" || file.Owner == "root" || file.Owner == "root:root"
+	return file.Generated || file.Append || !ownedByRoot || len(file.Content) > maxPlainSize ||
+		!shellSafePath.MatchString(file.Path)
+}
+
+func addFiles(config *types.Config, data bootstrapdata.Data) error {
+	var early, late []bootstrapdata.File
+	for _, file := range data.Files {
+		switch {
+		case hasInstanceData(string(file.Content)):
+			return fmt.Errorf("instance data ({{ ds.… }}) is filled in by cloud-init alone, and %s has some: "+
+				"take it out of spec.args, spec.files and commands, and let a command find the value", file.Path)
+		case needsStaging(file):
+			late = append(late, file)
+		default:
+			early = append(early, file)
+		}
+	}
+	staged, err := stage(late, data.DataDir)
+	if err != nil {
+		return err
+	}
+	config.Systemd.Units = append(config.Systemd.Units, types.Unit{
+		Name: "k0smotron-install.service", Enabled: new(true), Contents: new(installUnit),
+	})
+	return writeFiles(config, append(early, staged...))
 }
 
 // parsedConfigs are the last configs of users: all machines of a template bring the same one, and reading it is a third of the work.
@@ -90,12 +128,15 @@ func parseIgnition(users []byte) (types.Config, error) {
 }
 
 // mergeIgnition adds a config of the user's to ours, by the rules of the library. What both have would be a mixture.
-func mergeIgnition(users []byte, ours types.Config) (types.Config, error) {
+func mergeIgnition(users []byte, ours types.Config, data bootstrapdata.Data) (types.Config, error) {
 	parsed, err := parseIgnition(users)
 	if err != nil {
 		return types.Config{}, err
 	}
-	known := map[string]bool{}
+	known := map[string]bool{bootstrapdata.Unit: true}
+	for _, file := range data.Files {
+		known[file.Path] = true
+	}
 	for _, file := range ours.Storage.Files {
 		known[file.Path] = true
 	}
@@ -128,28 +169,14 @@ func ignitionFile(file bootstrapdata.File) (types.File, error) {
 		return types.File{}, fmt.Errorf("permissions of %s: %w", file.Path, err)
 	}
 	encoded := types.File{Node: types.Node{Path: file.Path}, FileEmbedded1: types.FileEmbedded1{Mode: new(int(mode))}}
-	if user, group, _ := strings.Cut(file.Owner, ":"); user != "" {
-		encoded.User.Name = &user
-		if group != "" {
-			encoded.Group.Name = &group
-		}
-	}
-	if file.Append {
-		encoded.Append = []types.Resource{resourceOf(file.Content)}
-		return encoded, nil
-	}
 	encoded.Overwrite, encoded.Contents = new(true), resourceOf(file.Content)
 	return encoded, nil
 }
 
 // resourceOf is the content as a URL.
 func resourceOf(content []byte) types.Resource {
-	if packed := compress(content); packed != nil {
-		return types.Resource{
-			Source: new("data:;base64," + base64.StdEncoding.EncodeToString(packed)), Compression: new("gzip"),
-		}
-	}
-	if isPlain(content) {
+	// Percent-encoding is readable, but larger than base64 for scripts.
+	if isPlain(content) && !bytes.Equal(content, installer) {
 		return types.Resource{Source: new("data:," + url.PathEscape(string(content)))}
 	}
 	return types.Resource{Source: new("data:;base64," + base64.StdEncoding.EncodeToString(content))}
@@ -168,7 +195,10 @@ func addSystem(config *types.Config, system bootstrapv1.SystemSpec) error {
 	if len(system.NTP.Servers) > 0 && (system.NTP.Enabled == nil || *system.NTP.Enabled) {
 		files = append(files, timeFile(system))
 	}
-	files = append(files, addBootCommands(config, system.BootCommands)...)
+	return writeFiles(config, append(files, addBootCommands(config, system.BootCommands)...))
+}
+
+func writeFiles(config *types.Config, files []bootstrapdata.File) error {
 	for _, file := range files {
 		encoded, err := ignitionFile(file)
 		if err != nil {

@@ -3,7 +3,6 @@
 package userdata_test
 
 import (
-	"fmt"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -65,7 +64,9 @@ func TestIgnitionApplies(t *testing.T) {
 		t.Skip("NOT CHECKED: only root can apply a config")
 	}
 	data := ignitionCases(t)["ignition"]
-	root := t.TempDir()
+	data = withFiles(data, unusualFiles()...)
+	h := newHost(t)
+	root := h.root
 	config := filepath.Join(t.TempDir(), "config.ign")
 	userData, err := userdata.Encode(data)
 	require.NoError(t, err)
@@ -76,18 +77,12 @@ func TestIgnitionApplies(t *testing.T) {
 	out, err := exec.CommandContext(t.Context(), apply, "--root", root, config).CombinedOutput()
 	require.NoError(t, err, string(out))
 
-	for _, file := range data.Files {
-		written := filepath.Join(root, file.Path)
-		content, err := os.ReadFile(written)
-		require.NoError(t, err)
-		assert.Equal(t, string(file.Content), string(content), file.Path)
-		info, err := os.Stat(written)
-		require.NoError(t, err)
-		assert.Equal(t, file.Permissions, fmt.Sprintf("%04o", info.Mode().Perm()), file.Path)
-	}
+	assert.FileExists(t, root+"/srv/yaml", "Ignition writes ordinary files itself")
+	h.start()
+	h.assertInstalled(data.Files)
 	preset, err := os.ReadFile(filepath.Join(root, "etc/systemd/system-preset/20-ignition.preset"))
 	require.NoError(t, err)
-	assert.Contains(t, string(preset), "enable "+bootstrapdata.Unit, "the unit runs at every boot")
+	assert.Contains(t, string(preset), "enable k0smotron-install.service")
 	mine, err := os.ReadFile(filepath.Join(root, "etc/mine"))
 	require.NoError(t, err)
 	assert.Equal(t, "mine", string(mine), "the user's own config is a part of it")
@@ -113,8 +108,8 @@ func TestIgnitionRefuses(t *testing.T) {
 			data.UserData = []byte(`{"ignition":{"version":"3.3.0"},"storage":{"files":[{"path":"/a"}]}}`)
 		}, "/a is written by k0smotron already"},
 		"OurUnit": {func(data *bootstrapdata.Data) {
-			data.UserData = []byte(`{"ignition":{"version":"3.3.0"},"systemd":{"units":[{"name":"a.service","mask":true}]}}`)
-		}, "unit a.service is one of k0smotron"},
+			data.UserData = []byte(`{"ignition":{"version":"3.3.0"},"systemd":{"units":[{"name":"k0smotron-bootstrap.service","mask":true}]}}`)
+		}, "unit k0smotron-bootstrap.service is one of k0smotron"},
 		"SomePartition": {func(data *bootstrapdata.Data) {
 			data.System.DiskSetup.Filesystems = []bootstrapv1.Filesystem{{Device: "/dev/sdb", Filesystem: "ext4", Partition: "auto"}}
 		}, "spec.diskSetup.filesystems[/dev/sdb].partition: auto is for cloud-init alone"},
@@ -124,7 +119,7 @@ func TestIgnitionRefuses(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			data := bootstrapdata.Data{Unit: "a.service"}
+			data := bootstrapdata.Data{}
 			data.System.Provisioner.Type = "ignition"
 			test.change(&data)
 			_, err := userdata.Encode(data)
@@ -135,12 +130,12 @@ func TestIgnitionRefuses(t *testing.T) {
 
 // FuzzIgnition proves that every content reaches the machine byte by byte.
 func FuzzIgnition(f *testing.F) {
-	for _, seed := range []string{"", "a+b c%20\n", "\x00\xff", "für", strings.Repeat("long ", 1000)} {
+	for _, seed := range []string{"", "a+b c%20\n", "\x00\xff", "für", strings.Repeat("long ", 2000)} {
 		f.Add([]byte(seed))
 	}
 	f.Fuzz(func(t *testing.T, content []byte) {
 		data := bootstrapdata.Data{
-			Unit: "a.service", Files: []bootstrapdata.File{{Path: "/a", Permissions: "0644", Content: content}},
+			Files: []bootstrapdata.File{{Path: "/a", Permissions: "0644", Content: content}},
 		}
 		data.System.Provisioner.Type = "ignition"
 		userData, err := userdata.Encode(data)
@@ -150,13 +145,15 @@ func FuzzIgnition(f *testing.F) {
 		require.NoError(t, err)
 		config, _, err := v3_3.Parse(userData)
 		require.NoError(t, err)
-		require.Len(t, config.Storage.Files, 1)
-		resource := config.Storage.Files[0].Contents
+		resource, staged := config.Storage.Files[0].Contents, config.Storage.Files[0].Path == installer
+		if staged {
+			resource = config.Storage.Files[1].Contents
+		}
 		source, err := dataurl.DecodeString(*resource.Source)
 		require.NoError(t, err)
 		got := string(source.Data)
-		if resource.Compression != nil {
-			got = unzip(t, source.Data)
+		if staged {
+			got = unpack(t, got)
 		}
 		assert.Equal(t, string(content), got)
 	})

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package userdata encodes bootstrap data for what reads it on the machine. Every format does the same: it sets the system
-// up, writes the files and starts one unit. All other work and all retries are the unit's, because user data is run once,
-// and goes on after a failure.
+// Package userdata encodes bootstrap data for what reads it on the machine. Every format sets up the system,
+// writes files to a staging directory and runs install.sh, which installs them once and starts the bootstrap unit.
+// Staging keeps the output portable and prevents a repeated run from overwriting files that are in use.
 //
 // A new format is a file of its own here, and a case in Encode.
 package userdata

@@ -92,6 +92,7 @@ read_parameters() {
 tell() {
   problem="$step: $(tail -n 1 "$log" | sed 's/^[0-9T:-]*Z //' | tr -c '\040-\176' ' ' | tr -d '\042\047\134' | cut -c 1-600)"
   echo "k0smotron: $problem" >"$console" || :
+  echo "$problem" >"$state_dir/problem" || :
   if [ -e "$state_dir/join" ]; then
     [ -z "$kubelet_conf" ] || tell_node || :
     return
@@ -168,6 +169,7 @@ once() {
   [ ! -e "$state_dir/$step" ] || return 0
   say "$step: begins"
   "$@"
+  [ ! -e "$state_dir/problem" ] || rm -f "$state_dir/problem"
   remember "$state_dir/$step"
   say "$step: done"
 }
@@ -335,7 +337,11 @@ protect_pki() {
 
 install_k0s() {
   [ -x "$binary" ] || fail "$binary does not exist or is not executable"
-  [ -z "$pki_dir" ] || protect_pki
+  [ -z "$pki_dir" ] || [ -n "$token_file" ] || protect_pki
+  # A command may have mounted a disk of a previous Machine. k0s would use its data and ignore the token.
+  if [ -n "$permit" ] && [ -n "$token_file" ] && [ -e "$joined_file" ]; then
+    fail "$joined_file belongs to an earlier k0s installation: use an empty disk"
+  fi
   set --
   while IFS= read -r argument; do
     set -- "$@" "$argument"
@@ -405,6 +411,7 @@ wait_until_joined() {
 
 bootstrap() {
   command -v systemctl >/dev/null 2>&1 || fail "this machine image has no systemd, which k0s is started by here: use another one"
+  [ ! -d "$here/pending" ] || once files sh "$here/install.sh" files
   [ ! -e "$here/ca-bundle.crt" ] || once trust trust_ca
   run_commands pre-k0s
   [ -z "$download_url" ] || once download fetch_k0s

@@ -41,7 +41,7 @@ func TestAJoiningControllerGetsItsData(t *testing.T) {
 	require.Len(t, tokens, 1)
 	assert.Equal(t, join.Token.SecretName(), tokens[0].Name)
 	assert.Equal(t, "true", string(tokens[0].Data["usage-bootstrap-controller-join"]))
-	assert.Contains(t, w.files(), "/var/lib/k0s/pki/ca.key", "this release goes by etcd's data")
+	assert.NotContains(t, string(w.secret(name).Data["value"]), "PRIVATE KEY")
 
 	before := w.versions()
 	for range 3 {

@@ -4,7 +4,6 @@ package config_test
 
 import (
 	"context"
-	"encoding/base64"
 	"strings"
 	"testing"
 
@@ -16,10 +15,10 @@ import (
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
-	"sigs.k8s.io/yaml"
 
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
+	"github.com/k0smotron/k0smotron/shared/testenv/cloudconfig"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
@@ -76,18 +75,11 @@ func conditionOf(object conditions.Getter, conditionType string) string {
 // filesIn are the files in user data, by path.
 func filesIn(t testing.TB, userData string) map[string]string {
 	t.Helper()
-	var parsed struct {
-		WriteFiles []struct{ Path, Content, Encoding string } `json:"write_files"`
-	}
-	require.NoError(t, yaml.Unmarshal([]byte(userData), &parsed))
+	parsed, err := cloudconfig.Files([]byte(userData))
+	require.NoError(t, err)
 	files := map[string]string{}
-	for _, file := range parsed.WriteFiles {
-		files[file.Path] = file.Content
-		if file.Encoding != "" {
-			content, err := base64.StdEncoding.DecodeString(file.Content)
-			require.NoError(t, err)
-			files[file.Path] = string(content)
-		}
+	for path, file := range parsed {
+		files[path] = file.Content
 	}
 	return files
 }

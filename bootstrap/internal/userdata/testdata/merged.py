@@ -50,7 +50,6 @@ def merged(name, root):
         if isinstance(filesystem.get("partition"), int):
             del filesystem["partition"]
     validate_cloudconfig_schema(checked, schema=get_schema(), strict=True)
-    result["scripts"] = os.listdir(os.path.join(root, "scripts"))
     return result
 
 

@@ -1,10 +1,16 @@
 #cloud-config
 write_files:
-- content: <bootstrap.sh>
-  encoding: gz+b64
-  path: /etc/k0smotron/bootstrap.sh
+- path: /etc/k0smotron/install.sh
   permissions: "0700"
-- content: |
+  content: |
+    <install.sh>
+- path: /etc/k0smotron/staging/1
+  permissions: "0600"
+  content: |
+    <bootstrap.sh>
+- path: /etc/k0smotron/staging/2
+  permissions: "0600"
+  content: |
     # SPDX-License-Identifier: Apache-2.0
 
     [Unit]
@@ -26,9 +32,9 @@ write_files:
 
     [Install]
     WantedBy=multi-user.target
-  path: /etc/systemd/system/k0smotron-bootstrap.service
-  permissions: "0644"
-- content: |
+- path: /etc/k0smotron/staging/3
+  permissions: "0600"
+  content: |
     machine=workers-x7k2p
     unit=k0sworker.service
     joined_file=/var/lib/k0s/kubelet.conf
@@ -42,23 +48,27 @@ write_files:
     console=/dev/console
     sha256_amd64=1111111111111111111111111111111111111111111111111111111111111111
     download_url=https://github.com/k0sproject/k0s/releases/download/v1.35.7%2Bk0s.0/k0s-v1.35.7%2Bk0s.0-{arch}
-  path: /etc/k0smotron/parameters
+- path: /etc/k0smotron/staging/4
   permissions: "0600"
-- content: |
+  content: |
     install
     worker
     --force
     --token-file=/etc/k0s/join-token
     --labels=k0smotron.io/machine-name=workers-x7k2p
     --taints=node.cluster.x-k8s.io/uninitialized:NoSchedule
-  path: /etc/k0smotron/k0s-arguments
+- path: /etc/k0smotron/staging/5
   permissions: "0600"
-- content: |
+  content: |
     <"apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tClpYaGhiWEJzWlE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==\n    server: https://10.0.0.10:6443\n  name: k0s\ncontexts:\n- context:\n    cluster: k0s\n    user: kubelet-bootstrap\n  name: k0s\ncurrent-context: k0s\nkind: Config\nusers:\n- name: kubelet-bootstrap\n  user:\n    token: abcdef.0123456789abcdef\n">
-  path: /etc/k0s/join-token
+- path: /etc/k0smotron/staging/manifest
   permissions: "0600"
+  content: |
+    0a7d6c74da93c521 /var/lib/k0s
+    1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
+    2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
+    3 generated plain 0600 - /etc/k0smotron/parameters
+    4 generated plain 0600 - /etc/k0smotron/k0s-arguments
+    5 generated plain 0600 - /etc/k0s/join-token
 runcmd:
-- - sh
-  - -c
-  - command -v systemctl >/dev/null || exec sh /etc/k0smotron/bootstrap.sh; systemctl
-    enable --now k0smotron-bootstrap.service
+- sh /etc/k0smotron/install.sh

@@ -1,10 +1,16 @@
 #cloud-config
 write_files:
-- content: <bootstrap.sh>
-  encoding: gz+b64
-  path: /etc/k0smotron/bootstrap.sh
+- path: /etc/k0smotron/install.sh
   permissions: "0700"
-- content: |
+  content: |
+    <install.sh>
+- path: /etc/k0smotron/staging/1
+  permissions: "0600"
+  content: |
+    <bootstrap.sh>
+- path: /etc/k0smotron/staging/2
+  permissions: "0600"
+  content: |
     # SPDX-License-Identifier: Apache-2.0
 
     [Unit]
@@ -26,9 +32,9 @@ write_files:
 
     [Install]
     WantedBy=multi-user.target
-  path: /etc/systemd/system/k0smotron-bootstrap.service
-  permissions: "0644"
-- content: |
+- path: /etc/k0smotron/staging/3
+  permissions: "0600"
+  content: |
     machine=tiger-9rcq4
     unit=k0scontroller.service
     ask_k0s=yes
@@ -46,9 +52,9 @@ write_files:
     download_url=https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.0/k0s-v1.36.3%2Bk0s.0-{arch}
     checksums_url=https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.0/sha256sums.txt
     checksums_name=k0s-v1.36.3+k0s.0-{arch}
-  path: /etc/k0smotron/parameters
+- path: /etc/k0smotron/staging/4
   permissions: "0600"
-- content: |
+  content: |
     install
     controller
     --force
@@ -56,9 +62,9 @@ write_files:
     --enable-dynamic-config
     --env=AUTOPILOT_HOSTNAME=tiger-9rcq4
     --token-file=/etc/k0s/join-token
-  path: /etc/k0smotron/k0s-arguments
+- path: /etc/k0smotron/staging/5
   permissions: "0600"
-- content: |
+  content: |
     apiVersion: k0s.k0sproject.io/v1beta1
     kind: ClusterConfig
     metadata:
@@ -78,13 +84,13 @@ write_files:
             initial-cluster-state: existing
             max-learners: "5"
             name: tiger-9rcq4
-  path: /etc/k0s/k0s.yaml
+- path: /etc/k0smotron/staging/6
   permissions: "0600"
-- content: |
+  content: |
     <"apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tClpYaGhiWEJzWlE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==\n    server: https://10.0.0.11:9443\n  name: k0s\ncontexts:\n- context:\n    cluster: k0s\n    user: controller-bootstrap\n  name: k0s\ncurrent-context: k0s\nkind: Config\nusers:\n- name: controller-bootstrap\n  user:\n    token: abcdef.0123456789abcdef\n">
-  path: /etc/k0s/join-token
+- path: /etc/k0smotron/staging/7
   permissions: "0600"
-- content: |
+  content: |
     # SPDX-License-Identifier: Apache-2.0
     #
     # Without its data k0s would create an empty cluster, or join a second time. It may
@@ -92,58 +98,16 @@ write_files:
     [Unit]
     AssertPathExists=|/run/k0smotron/first-start
     AssertPathExists=|/var/lib/k0s/etcd/member/snap/db
-  path: /etc/systemd/system/k0scontroller.service.d/k0smotron.conf
-  permissions: "0644"
-- content: |
-    -----BEGIN CERTIFICATE-----
-    ZXhhbXBsZSBvZiBjYQ==
-    -----END CERTIFICATE-----
-  path: /var/lib/k0s/pki/ca.crt
-  permissions: "0644"
-- content: |
-    -----BEGIN EC PRIVATE KEY-----
-    ZXhhbXBsZSBvZiBjYQ==
-    -----END EC PRIVATE KEY-----
-  path: /var/lib/k0s/pki/ca.key
+- path: /etc/k0smotron/staging/manifest
   permissions: "0600"
-- content: |
-    -----BEGIN CERTIFICATE-----
-    ZXhhbXBsZSBvZiBldGNk
-    -----END CERTIFICATE-----
-  path: /var/lib/k0s/pki/etcd/ca.crt
-  permissions: "0644"
-- content: |
-    -----BEGIN EC PRIVATE KEY-----
-    ZXhhbXBsZSBvZiBldGNk
-    -----END EC PRIVATE KEY-----
-  path: /var/lib/k0s/pki/etcd/ca.key
-  permissions: "0600"
-- content: |
-    -----BEGIN CERTIFICATE-----
-    ZXhhbXBsZSBvZiBwcm94eQ==
-    -----END CERTIFICATE-----
-  path: /var/lib/k0s/pki/front-proxy-ca.crt
-  permissions: "0644"
-- content: |
-    -----BEGIN EC PRIVATE KEY-----
-    ZXhhbXBsZSBvZiBwcm94eQ==
-    -----END EC PRIVATE KEY-----
-  path: /var/lib/k0s/pki/front-proxy-ca.key
-  permissions: "0600"
-- content: |
-    -----BEGIN PUBLIC KEY-----
-    ZXhhbXBsZSBvZiBzYQ==
-    -----END PUBLIC KEY-----
-  path: /var/lib/k0s/pki/sa.pub
-  permissions: "0644"
-- content: |
-    -----BEGIN EC PRIVATE KEY-----
-    ZXhhbXBsZSBvZiBzYQ==
-    -----END EC PRIVATE KEY-----
-  path: /var/lib/k0s/pki/sa.key
-  permissions: "0600"
+  content: |
+    4945c45f2f44cd23 /var/lib/k0s
+    1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
+    2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
+    3 generated plain 0600 - /etc/k0smotron/parameters
+    4 generated plain 0600 - /etc/k0smotron/k0s-arguments
+    5 generated plain 0600 - /etc/k0s/k0s.yaml
+    6 generated plain 0600 - /etc/k0s/join-token
+    7 generated plain 0644 - /etc/systemd/system/k0scontroller.service.d/k0smotron.conf
 runcmd:
-- - sh
-  - -c
-  - command -v systemctl >/dev/null || exec sh /etc/k0smotron/bootstrap.sh; systemctl
-    enable --now k0smotron-bootstrap.service
+- sh /etc/k0smotron/install.sh

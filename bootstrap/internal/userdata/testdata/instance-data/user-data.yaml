@@ -1,13 +1,20 @@
 ## template: jinja
 #cloud-config
 bootcmd:
-- 'echo "{{'{{'}} .NotOurs }} {{'{%'}} nor this %} {{'{#'}} nor that #}"'
+- |-
+  echo "{{'{{'}} .NotOurs }} {{'{%'}} nor this %} {{'{#'}} nor that #}"
 write_files:
-- content: <bootstrap.sh>
-  encoding: gz+b64
-  path: /etc/k0smotron/bootstrap.sh
+- path: /etc/k0smotron/install.sh
   permissions: "0700"
-- content: |
+  content: |
+    <install.sh>
+- path: /etc/k0smotron/staging/1
+  permissions: "0600"
+  content: |
+    <bootstrap.sh>
+- path: /etc/k0smotron/staging/2
+  permissions: "0600"
+  content: |
     # SPDX-License-Identifier: Apache-2.0
 
     [Unit]
@@ -29,9 +36,9 @@ write_files:
 
     [Install]
     WantedBy=multi-user.target
-  path: /etc/systemd/system/k0smotron-bootstrap.service
-  permissions: "0644"
-- content: |
+- path: /etc/k0smotron/staging/3
+  permissions: "0600"
+  content: |
     machine=workers-x7k2p
     unit=k0sworker.service
     joined_file=/var/lib/k0s/kubelet.conf
@@ -46,9 +53,9 @@ write_files:
     download_url=https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.0/k0s-v1.36.3%2Bk0s.0-{arch}
     checksums_url=https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.0/sha256sums.txt
     checksums_name=k0s-v1.36.3+k0s.0-{arch}
-  path: /etc/k0smotron/parameters
+- path: /etc/k0smotron/staging/4
   permissions: "0600"
-- content: |
+  content: |
     install
     worker
     --force
@@ -56,22 +63,28 @@ write_files:
     --labels=k0smotron.io/machine-name=workers-x7k2p
     --taints=node.cluster.x-k8s.io/uninitialized:NoSchedule
     --kubelet-extra-args=--node-ip={{ ds.meta_data.local_ipv4 }}
-  path: /etc/k0smotron/k0s-arguments
+- path: /etc/k0smotron/staging/5
   permissions: "0600"
-- content: |
+  content: |
     <"apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tClpYaGhiWEJzWlE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==\n    server: https://10.0.0.10:6443\n  name: k0s\ncontexts:\n- context:\n    cluster: k0s\n    user: kubelet-bootstrap\n  name: k0s\ncurrent-context: k0s\nkind: Config\nusers:\n- name: kubelet-bootstrap\n  user:\n    token: abcdef.0123456789abcdef\n">
-  path: /etc/k0s/join-token
+- path: /etc/k0smotron/staging/6
   permissions: "0600"
-- content: |
+  content: |
     zone={{ v1.availability_zone }}
-  path: /etc/zone
-  permissions: "0644"
-- content: |
+- path: /etc/k0smotron/staging/7
+  permissions: "0600"
+  content: |
     {{'{{'}} .Values.x }}
-  path: /etc/helm
-  permissions: "0644"
+- path: /etc/k0smotron/staging/manifest
+  permissions: "0600"
+  content: |
+    bf8f9534d9b759fb /var/lib/k0s
+    1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
+    2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
+    3 generated plain 0600 - /etc/k0smotron/parameters
+    4 generated plain 0600 - /etc/k0smotron/k0s-arguments
+    5 generated plain 0600 - /etc/k0s/join-token
+    6 write plain 0644 - /etc/zone
+    7 write plain 0644 - /etc/helm
 runcmd:
-- - sh
-  - -c
-  - command -v systemctl >/dev/null || exec sh /etc/k0smotron/bootstrap.sh; systemctl
-    enable --now k0smotron-bootstrap.service
+- sh /etc/k0smotron/install.sh

@@ -1,19 +1,18 @@
-Content-Type: multipart/mixed; boundary="k0smotron-3da8653c3f13f31c"
-MIME-Version: 1.0
-
---k0smotron-3da8653c3f13f31c
-Content-Type: text/plain; charset="utf-8"
-Merge-Type: list(append)+dict(no_replace,recurse_list,recurse_dict)+str()
-
 #cloud-config
 users:
 - name: admin
 write_files:
-- content: <bootstrap.sh>
-  encoding: gz+b64
-  path: /etc/k0smotron/bootstrap.sh
+- path: /etc/k0smotron/install.sh
   permissions: "0700"
-- content: |
+  content: |
+    <install.sh>
+- path: /etc/k0smotron/staging/1
+  permissions: "0600"
+  content: |
+    <bootstrap.sh>
+- path: /etc/k0smotron/staging/2
+  permissions: "0600"
+  content: |
     # SPDX-License-Identifier: Apache-2.0
 
     [Unit]
@@ -35,9 +34,9 @@ write_files:
 
     [Install]
     WantedBy=multi-user.target
-  path: /etc/systemd/system/k0smotron-bootstrap.service
-  permissions: "0644"
-- content: |
+- path: /etc/k0smotron/staging/3
+  permissions: "0600"
+  content: |
     machine=workers-x7k2p
     unit=k0sworker.service
     joined_file=/var/lib/k0s/kubelet.conf
@@ -52,35 +51,43 @@ write_files:
     download_url=https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.0/k0s-v1.36.3%2Bk0s.0-{arch}
     checksums_url=https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.0/sha256sums.txt
     checksums_name=k0s-v1.36.3+k0s.0-{arch}
-  path: /etc/k0smotron/parameters
+- path: /etc/k0smotron/staging/4
   permissions: "0600"
-- content: |
+  content: |
     install
     worker
     --force
     --token-file=/etc/k0s/join-token
     --labels=k0smotron.io/machine-name=workers-x7k2p
     --taints=node.cluster.x-k8s.io/uninitialized:NoSchedule
-  path: /etc/k0smotron/k0s-arguments
+- path: /etc/k0smotron/staging/5
   permissions: "0600"
-- content: |
+  content: |
     <"apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tClpYaGhiWEJzWlE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==\n    server: https://10.0.0.10:6443\n  name: k0s\ncontexts:\n- context:\n    cluster: k0s\n    user: kubelet-bootstrap\n  name: k0s\ncurrent-context: k0s\nkind: Config\nusers:\n- name: kubelet-bootstrap\n  user:\n    token: abcdef.0123456789abcdef\n">
-  path: /etc/k0s/join-token
+- path: /etc/k0smotron/staging/6
   permissions: "0600"
+  content: |
+    #!/bin/sh
+    echo mine >/root/mine
+- path: /etc/k0smotron/staging/7
+  permissions: "0600"
+  content: |
+    /etc/k0smotron/custom-user-data || echo "custom user data exited with status $?"
+- path: /etc/k0smotron/staging/manifest
+  permissions: "0600"
+  content: |
+    2caa05dd51d797a8 /var/lib/k0s
+    1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
+    2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
+    3 generated plain 0600 - /etc/k0smotron/parameters
+    4 generated plain 0600 - /etc/k0smotron/k0s-arguments
+    5 generated plain 0600 - /etc/k0s/join-token
+    6 generated plain 0700 - /etc/k0smotron/custom-user-data
+    7 generated plain 0700 - /etc/k0smotron/pre-k0s/000.sh
+- path: /etc/mine
+  content: |
+    mine
 runcmd:
-- - sh
-  - -c
-  - command -v systemctl >/dev/null || exec sh /etc/k0smotron/bootstrap.sh; systemctl
-    enable --now k0smotron-bootstrap.service
-
---k0smotron-3da8653c3f13f31c
-Content-Type: text/cloud-config; charset="utf-8"
-Merge-Type: list(append)+dict(no_replace,recurse_list,recurse_dict)+str()
-
-packages: [nfs-common]
-runcmd:
-- echo mine >/root/mine
-write_files:
-- {path: /etc/mine, content: "mine\n"}
-
---k0smotron-3da8653c3f13f31c--
+- sh /etc/k0smotron/install.sh
+packages:
+- nfs-common

@@ -1,7 +1,8 @@
 #cloud-config
 bootcmd:
 - modprobe br_netfilter
-- echo "{{ not a template }}" >/dev/console
+- |-
+  echo "{{ not a template }}" >/dev/console
 disk_setup:
   /dev/vdb:
     layout: true
@@ -38,11 +39,17 @@ users:
   sudo: ALL=(ALL) NOPASSWD:ALL
 - name: guest
 write_files:
-- content: <bootstrap.sh>
-  encoding: gz+b64
-  path: /etc/k0smotron/bootstrap.sh
+- path: /etc/k0smotron/install.sh
   permissions: "0700"
-- content: |
+  content: |
+    <install.sh>
+- path: /etc/k0smotron/staging/1
+  permissions: "0600"
+  content: |
+    <bootstrap.sh>
+- path: /etc/k0smotron/staging/2
+  permissions: "0600"
+  content: |
     # SPDX-License-Identifier: Apache-2.0
 
     [Unit]
@@ -64,20 +71,20 @@ write_files:
 
     [Install]
     WantedBy=multi-user.target
-  path: /etc/systemd/system/k0smotron-bootstrap.service
-  permissions: "0644"
-- content: |
+- path: /etc/k0smotron/staging/3
+  permissions: "0600"
+  content: |
     3333333333333333333333333333333333333333333333333333333333333333 https://mirror.example.com/images-v1.36.3%2Bk0s.0-{arch}.tar
     - oci://registry.example.com/bundles/app@sha256:4444444444444444444444444444444444444444444444444444444444444444
-  path: /etc/k0smotron/image-bundles
+- path: /etc/k0smotron/staging/4
   permissions: "0600"
-- content: |
+  content: |
     -----BEGIN CERTIFICATE-----
     ZXhhbXBsZQ==
     -----END CERTIFICATE-----
-  path: /etc/k0smotron/ca-bundle.crt
-  permissions: "0644"
-- content: |
+- path: /etc/k0smotron/staging/5
+  permissions: "0600"
+  content: |
     machine=workers-x7k2p
     unit=k0sworker.service
     joined_file=/var/lib/k0s/kubelet.conf
@@ -100,9 +107,9 @@ write_files:
     download_url=https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.0/k0s-v1.36.3%2Bk0s.0-{arch}
     checksums_url=https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.0/sha256sums.txt
     checksums_name=k0s-v1.36.3+k0s.0-{arch}
-  path: /etc/k0smotron/parameters
+- path: /etc/k0smotron/staging/6
   permissions: "0600"
-- content: |
+  content: |
     install
     worker
     --force
@@ -114,29 +121,35 @@ write_files:
     --env=CONTAINERD_HTTPS_PROXY=http://proxy.example.com:3128
     --env=CONTAINERD_NO_PROXY=10.0.0.0/8,.example.com
     --kubelet-extra-args=--hostname-override=workers-x7k2p
-  path: /etc/k0smotron/k0s-arguments
+- path: /etc/k0smotron/staging/7
   permissions: "0600"
-- content: |
+  content: |
     <"apiVersion: v1\nclusters:\n- cluster:\n    certificate-authority-data: LS0tLS1CRUdJTiBDRVJUSUZJQ0FURS0tLS0tClpYaGhiWEJzWlE9PQotLS0tLUVORCBDRVJUSUZJQ0FURS0tLS0tCg==\n    server: https://10.0.0.10:6443\n  name: k0s\ncontexts:\n- context:\n    cluster: k0s\n    user: kubelet-bootstrap\n  name: k0s\ncurrent-context: k0s\nkind: Config\nusers:\n- name: kubelet-bootstrap\n  user:\n    token: abcdef.0123456789abcdef\n">
-  path: /etc/machine/join-token
+- path: /etc/k0smotron/staging/8
   permissions: "0600"
-- content: |
+  content: |
     export A=b
-  defer: true
-  owner: admin:staff
-  path: /home/ada/.profile
-  permissions: "0644"
-- append: true
+- path: /etc/k0smotron/staging/9
+  permissions: "0600"
   content: |
     10.0.0.5 mirror.example.com
-  path: /etc/hosts
-  permissions: "0644"
-- content: |
+- path: /etc/k0smotron/staging/10
+  permissions: "0600"
+  content: |
     encoded
-  path: /etc/encoded
-  permissions: "0644"
+- path: /etc/k0smotron/staging/manifest
+  permissions: "0600"
+  content: |
+    8852ff45602c57a4 /var/lib/k0s
+    1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
+    2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
+    3 generated plain 0600 - /etc/k0smotron/image-bundles
+    4 generated plain 0644 - /etc/k0smotron/ca-bundle.crt
+    5 generated plain 0600 - /etc/k0smotron/parameters
+    6 generated plain 0600 - /etc/k0smotron/k0s-arguments
+    7 generated plain 0600 - /etc/machine/join-token
+    8 write plain 0644 admin:staff /home/ada/.profile
+    9 append plain 0644 - /etc/hosts
+    10 write plain 0644 - /etc/encoded
 runcmd:
-- - sh
-  - -c
-  - command -v systemctl >/dev/null || exec sh /etc/k0smotron/bootstrap.sh; systemctl
-    enable --now k0smotron-bootstrap.service
+- sh /etc/k0smotron/install.sh

@@ -1,0 +1,166 @@
+#!/bin/sh
+# SPDX-License-Identifier: Apache-2.0
+#
+# Installs the files that user data has staged and starts the bootstrap unit.
+# Infrastructure providers may run it repeatedly, and on a host that belonged to another Machine.
+#
+#   install.sh                 start, then wait unless cloud-init is the caller
+#   install.sh start           install the staged files once and start the unit
+#   install.sh wait [SECONDS]  exit with 0 on success; on timeout with 1 if a step is failing, otherwise 2
+#   install.sh files           retry the files that could not be installed
+#
+# staging.go describes the manifest.
+
+set -eu
+umask 022
+
+here=$(cd "${0%install.sh}." && pwd)
+root=${here%/etc/k0smotron}
+state=$root/var/lib/k0smotron
+sentinel=$root/run/cluster-api/bootstrap-success.complete
+log=/var/log/k0smotron-bootstrap.log
+unit=k0smotron-bootstrap.service
+
+report() {
+  echo "k0smotron: $*" >&2
+  (umask 077 && echo "k0smotron: $*" | tee -a "$root$log" "$root/dev/console") >/dev/null 2>&1 || :
+}
+
+reject_host() {
+  report "this host has an earlier k0s installation ($1). If it is no longer needed, delete it and its data with" \
+    "'k0s stop; k0s reset', then run 'sh $0'"
+  exit 1
+}
+
+require_unused_host() {
+  for service in k0scontroller k0sworker; do
+    if systemctl is-active --quiet "$service.service" 2>/dev/null; then reject_host "$service is running"; fi
+  done
+  for directory in "$data_dir" "${old_data_dir:-$data_dir}"; do
+    for name in etcd/member db/state.db pki/admin.conf kubelet.conf; do
+      [ ! -e "$root$directory/$name" ] || reject_host "$directory/$name exists"
+    done
+  done
+}
+
+# was_reset reports whether `k0s reset` has removed the service that bootstrap installed.
+# The instances of a MachinePool share their user data, so a reused host may see the same ID again.
+was_reset() {
+  [ -e "$state/bootstrap/install" ] && [ ! -e "$root/etc/systemd/system/k0sworker.service" ] &&
+    [ ! -e "$root/etc/systemd/system/k0scontroller.service" ]
+}
+
+# remove_previous removes the generated files and the progress of the previous Machine. It retains the user's files.
+remove_previous() {
+  systemctl disable --now "$unit" 2>/dev/null || :
+  # The unit may have started k0s since the first check.
+  require_unused_host
+  report "removing the bootstrap state of the previous Machine"
+  for service in k0smotron-etcd k0scontroller k0sworker; do
+    systemctl disable --now "$service.service" 2>/dev/null || :
+  done
+  sed -n 's,^[0-9]* generated [^/]*,,p' "$here/manifest" | while IFS= read -r name; do rm -f "$root$name"; done
+  rm -f "$here/manifest"
+}
+
+# append_once skips content that an interrupted run or a previous Machine has appended and that is still present.
+append_once() {
+  record=$state/appended/$({ echo "$path" && cat "$file"; } | sha256sum | cut -c 1-32)
+  if [ -e "$record" ]; then
+    case $(cat "$path") in *"$(cat "$file")"*) return ;; *) ;; esac
+  fi
+  mkdir -p "${record%/*}"
+  : >"$record"
+  cat "$file" >>"$path"
+}
+
+# install_file takes the fields of a manifest line. It writes in place because the path may be a bind mount or a link.
+install_file() {
+  file=$here/pending/$1
+  if [ "$3" = packed ]; then
+    base64 -d <"$file" | gunzip >"$file.decoded"
+    file=$file.decoded
+  fi
+  mkdir -p "${path%/*}/"
+  (umask 077 && : >>"$path")
+  chmod "$4" "$path"
+  if [ "$2" = append ]; then append_once; else cat "$file" >"$path"; fi
+  [ "$5" = - ] || chown "$5" "$path"
+  # chown clears the setuid bit.
+  chmod "$4" "$path"
+}
+
+install_files() {
+  sed 1d "$here/manifest" | while IFS= read -r line; do
+    path=$root/${line#*/}
+    # shellcheck disable=SC2086 # Split the fields before the path.
+    install_file ${line%%/*}
+  done
+  sync
+  mv "$here/pending" "$here/installed"
+  rm -rf "$here/installed"
+  systemctl daemon-reload || :
+}
+
+# accept_staged moves new user data out of the directory that a repeated run overwrites.
+accept_staged() {
+  read -r id data_dir <"$here/staging/manifest"
+  old_id='' old_data_dir=''
+  [ ! -s "$here/manifest" ] || read -r old_id old_data_dir <"$here/manifest"
+  if [ "$id" = "$old_id" ] && ! was_reset; then
+    rm -rf "$here/staging"
+    return
+  fi
+  # The success of the previous Machine must not count for this one.
+  rm -f "$sentinel"
+  require_unused_host
+  [ -z "$old_id" ] || remove_previous
+  rm -rf "$state/bootstrap" "$state/bootstrap.done" "$root/run/k0smotron/first-start" "$here/pending" "$sentinel"
+  chmod 0700 "$here/staging"
+  cp -R "$here/staging" "$here/pending"
+  sync
+  mv "$here/staging/manifest" "$here/manifest"
+  rm -rf "$here/staging"
+}
+
+start() {
+  [ ! -e "$here/staging/manifest" ] || accept_staged
+  if [ -d "$here/pending" ] && [ ! -d "$state/bootstrap" ]; then
+    # Generated files come first, so the unit can retry and report a user's file that fails.
+    sh "$0" files || :
+  fi
+  # Without systemd the script only reports that systemd is required.
+  command -v systemctl >/dev/null || exec sh "$here/bootstrap.sh"
+  systemctl enable "$unit"
+  # After a completed bootstrap the unit only writes the sentinel file.
+  if [ -e "$state/bootstrap.done" ]; then verb=restart; else verb=start; fi
+  systemctl "$verb" --no-block "$unit"
+}
+
+wait_for_result() {
+  deadline=$(($(date +%s) + $1))
+  until [ -s "$sentinel" ]; do
+    if [ "$(date +%s)" -ge "$deadline" ]; then
+      echo "k0smotron: bootstrap has not finished after $1 s and continues in the background; see $log" >&2
+      [ -s "$state/bootstrap/problem" ] || return 2
+      cat "$state/bootstrap/problem" >&2
+      return 1
+    fi
+    sleep 1
+  done
+}
+
+# Every branch exits: a repeated run may be rewriting this file.
+case ${1:-} in
+start) start; exit ;;
+files) install_files; exit ;;
+wait) wait_for_result "${2:-900}"; exit ;;
+*)
+  start
+  # Blocking cloud-init would deadlock commands that wait for it, or for a unit ordered after cloud-final.service.
+  if grep -qs scripts/runcmd "/proc/$PPID/cmdline"; then exit; fi
+  # The Docker provider permanently fails a machine whose commands fail or exceed 5 minutes. Slow progress is no failure.
+  wait_for_result 200 || [ $? -eq 2 ]
+  exit
+  ;;
+esac
