@@ -92,7 +92,8 @@ type ControlPlaneSettings struct {
 	// +kubebuilder:validation:Type=object
 	K0sConfig runtime.RawExtension `json:"k0sConfig,omitempty,omitzero"`
 
-	// resources are the resources of the k0s container.
+	// resources are the resources of the k0s container. Defaults to requests of 200m CPU and 512Mi memory. 512Mi of
+	// ephemeral-storage is also requested unless a request or a limit for it is specified.
 	// +optional
 	Resources corev1.ResourceRequirements `json:"resources,omitempty,omitzero"`
 
@@ -254,14 +255,15 @@ type ServiceSpec struct {
 	Type ServiceType `json:"type,omitempty"`
 
 	// apiPort is the port of the API server: the port of the Service and, for NodePort, the node port you want.
-	// Unset means 6443, and a node port that the management cluster allocates.
+	// Defaults to 30443 for LoadBalancer and to 6443 otherwise; the node port is then allocated.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=65535
 	APIPort int32 `json:"apiPort,omitempty"`
 
 	// konnectivityPort is the port that the konnectivity agents of the machines dial: the port of the Service and, for
-	// NodePort, the node port you want. Unset means 8132, and a node port that the management cluster allocates.
+	// NodePort, the node port you want. Defaults to 30132 for LoadBalancer and to 8132 otherwise; the node port is then
+	// allocated.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=65535

@@ -191,7 +191,7 @@ func (w *world) fitsTheContract() {
 	require.NoError(w.T, err)
 	for path, want := range map[string]any{
 		"spec.controlPlaneEndpoint.host":                address,
-		"spec.controlPlaneEndpoint.port":                int64(6443),
+		"spec.controlPlaneEndpoint.port":                int64(30443),
 		"status.initialization.controlPlaneInitialized": true,
 		"status.externalManagedControlPlane":            true,
 		"status.version":                                "v1.36.3+k0s.2",
@@ -210,7 +210,7 @@ func (w *world) fitsTheContract() {
 	}
 
 	// What core makes of it; the release must take it, and we must not mind.
-	w.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: address, Port: 6443}
+	w.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: address, Port: 30443}
 	require.NoError(w.T, env.Client.Update(w.Context(), w.cluster))
 	w.cluster.Status.Initialization.ControlPlaneInitialized = new(true)
 	require.NoError(w.T, env.Client.Status().Update(w.Context(), w.cluster))

@@ -9,8 +9,10 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 )
@@ -98,7 +100,7 @@ func TestSilentEndpoint(t *testing.T) {
 	w.hosted.says(0, "the API server does not answer in time")
 	w.reconcile()
 	told := w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)
-	assert.Contains(t, told.Message, "https://10.211.0.200:6443: the API server does not answer in time")
+	assert.Contains(t, told.Message, "https://10.211.0.200:30443: the API server does not answer in time")
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionFalse)
 	w.hosted.up()
 	w.reconcile()
@@ -159,4 +161,23 @@ func TestWishedNodePorts(t *testing.T) {
 	assert.Equal(t, int32(30043), ports[0].NodePort)
 	assert.Equal(t, int32(30032), ports[1].NodePort)
 	assert.Contains(t, string(w.secret("kubeconfig").Data["value"]), "https://api.example.org:30043")
+}
+
+func TestReconcile_ProtectsK3sAPIPort(t *testing.T) { // Not parallel: Nodes are cluster-scoped.
+	w := newWorld(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Service.APIPort = 6443 })
+	server := w.node("k3s-server", "10.211.0.12", corev1.ConditionFalse)
+	server.Labels = map[string]string{"node-role.kubernetes.io/control-plane": "true"}
+	server.Annotations = map[string]string{"k3s.io/node-args": `["server"]`}
+	require.NoError(t, env.Client.Update(t.Context(), server))
+	w.reconcile()
+	w.reconcile()
+	assert.Contains(t, w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message, "port 6443")
+	key := client.ObjectKey{Namespace: w.controlPlane.Namespace, Name: w.names().Service()}
+	assert.True(t, apierrors.IsNotFound(env.Client.Get(t.Context(), key, &corev1.Service{})))
+
+	for _, port := range []int32{0, 6443} {
+		w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Service.APIPort = port })
+		w.reconcile()
+		assert.EqualValues(t, 30443, get(w, key.Name, &corev1.Service{}).Spec.Ports[0].Port)
+	}
 }

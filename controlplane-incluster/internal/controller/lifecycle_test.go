@@ -51,14 +51,14 @@ func TestComesUp(t *testing.T) {
 	w.hosted.says(0, "the API server cannot be reached: no route to host")
 	assert.Zero(t, w.reconcile(), "another answer wakes the control plane")
 	told := w.is(controlplanev1.InitializedCondition, metav1.ConditionFalse)
-	assert.Contains(t, told.Message, "https://10.211.0.200:6443: the API server cannot be reached: no route to host")
+	assert.Contains(t, told.Message, "https://10.211.0.200:30443: the API server cannot be reached: no route to host")
 	assert.True(t, w.controlPlane.Spec.ControlPlaneEndpoint.IsZero())
 
 	// It answers: that is told before anything else is asked of it.
 	w.hosted.up()
 	w.reconcile()
 	assert.True(t, w.controlPlane.Initialized())
-	assert.Equal(t, clusterv1.APIEndpoint{Host: "10.211.0.200", Port: 6443}, w.controlPlane.Spec.ControlPlaneEndpoint)
+	assert.Equal(t, clusterv1.APIEndpoint{Host: "10.211.0.200", Port: 30443}, w.controlPlane.Spec.ControlPlaneEndpoint)
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	assert.Empty(t, w.hosted.applied)
 	w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
@@ -94,13 +94,13 @@ func TestAccess(t *testing.T) {
 	assert.Equal(t, "b", w.secret("kubeconfig").Annotations["a"])
 	content, err := kubeconfig.Parse(w.secret("kubeconfig").Data["value"])
 	require.NoError(t, err)
-	assert.Equal(t, "https://10.211.0.200:6443", content.Server)
+	assert.Equal(t, "https://10.211.0.200:30443", content.Server)
 	ca := w.secret("ca").Data["tls.crt"]
 	assert.Equal(t, string(ca), string(content.CA))
 
 	join, err := contract.ParseJoinInfo(w.secret("k0s-join"))
 	require.NoError(t, err)
-	assert.Equal(t, "https://10.211.0.200:6443", join.WorkerURL)
+	assert.Equal(t, "https://10.211.0.200:30443", join.WorkerURL)
 	assert.Equal(t, string(ca), string(join.CA))
 	assert.Empty(t, join.ControllerURL, "no controller joins a hosted control plane")
 	owner := metav1.GetControllerOf(w.secret("k0s-join"))

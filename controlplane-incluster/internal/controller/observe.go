@@ -14,6 +14,7 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -62,6 +63,8 @@ type state struct {
 
 	service *corev1.Service
 	nodes   []corev1.Node
+	// servers are the control plane Nodes of the management cluster; see readServers.
+	servers []metav1.PartialObjectMetadata
 
 	// external is the certificate for an etcd that runs elsewhere.
 	external *corev1.Secret
@@ -231,6 +234,9 @@ func (r *Reconciler) readCertificates(ctx context.Context, s *state) error {
 func (r *Reconciler) readEndpoint(ctx context.Context, s *state) error {
 	var err error
 	if s.service, err = found(ctx, s, s.names().Service(), &corev1.Service{}, r.Client); err != nil {
+		return err
+	}
+	if err := r.readServers(ctx, s); err != nil {
 		return err
 	}
 	spec := s.controlPlane.Spec

@@ -4,18 +4,47 @@ package controller
 
 import (
 	"cmp"
+	"context"
 	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
 )
+
+func (s *state) desiredService() *corev1.Service {
+	return objects.Service(s.names(), s.controlPlane.Spec.ControlPlaneSettings, s.identity.Endpoint, s.service)
+}
+
+// readServers reads the control plane Nodes of the management cluster if the Service is about to get a new load balancer port.
+// That is too rare to justify caching Nodes.
+func (r *Reconciler) readServers(ctx context.Context, s *state) error {
+	if len(objects.AddedLoadBalancerPorts(s.desiredService(), s.service)) == 0 {
+		return nil
+	}
+	nodes := &metav1.PartialObjectMetadataList{}
+	nodes.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
+	if err := r.Live.List(ctx, nodes, client.HasLabels{"node-role.kubernetes.io/control-plane"}); err != nil {
+		return fmt.Errorf("listing control plane nodes: %w", err)
+	}
+	s.servers = nodes.Items
+	return nil
+}
 
 // decideService decides where machines reach the control plane. k0s is not started before that is known, because the
 // address is in its certificate and its configuration.
 func decideService(s *state, p *plan) {
 	const part = controlplanev1.EndpointReadyCondition
 	spec := s.controlPlane.Spec
-	p.apply(part, objects.Service(s.names(), spec.ControlPlaneSettings, s.identity.Endpoint, s.service))
+	service := s.desiredService()
+	if err := objects.CheckServiceLB(objects.AddedLoadBalancerPorts(service, s.service), s.servers); err != nil {
+		p.block(part, controlplanev1.InvalidConfigurationReason, err.Error())
+	} else {
+		p.apply(part, service)
+	}
 	p.endpoint = objects.DecideEndpoint(objects.EndpointFacts{
 		Published:       s.identity.Endpoint,
 		Fixed:           spec.ControlPlaneEndpoint,

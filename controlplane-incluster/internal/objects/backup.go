@@ -108,7 +108,8 @@ func (b Backup) template() corev1.PodTemplateSpec {
 	if pod.SecurityContext == nil {
 		pod.SecurityContext = &corev1.PodSecurityContext{}
 	}
-	pod.SecurityContext.FSGroup = new(int64(nonRoot))
+	// With any other group the API server could not read mounted Secrets. The non-root containers get it as a supplemental group.
+	pod.SecurityContext.FSGroup = new(int64(componentGroup))
 	// The API server asks for etcd where it always does, and finds the copy.
 	pod.HostAliases = append(pod.HostAliases, corev1.HostAlias{IP: "127.0.0.1", Hostnames: []string{b.Names.EtcdHost()}})
 	k0s := b.k0sContainer()
@@ -238,7 +239,14 @@ func (b Backup) etcdContainer() corev1.Container {
 
 // k0sContainer runs an API server and nothing else that could do anything with the data.
 func (b Backup) k0sContainer() corev1.Container {
-	container := beside(containerOf(b.K0s.Spec.Containers, ContainerK0s))
+	serving := containerOf(b.K0s.Spec.Containers, ContainerK0s)
+	container := beside(serving)
+	// It unpacks its own API server and loads the same data, so it needs memory and disk like the serving container.
+	for _, name := range []corev1.ResourceName{corev1.ResourceMemory, corev1.ResourceEphemeralStorage} {
+		if request, set := serving.Resources.Requests[name]; set {
+			container.Resources.Requests[name] = request
+		}
+	}
 	for i, arg := range container.Args {
 		if strings.HasPrefix(arg, flagDisableComponents) {
 			container.Args[i] = flagDisableComponents + strings.Join(allComponents(), ",")

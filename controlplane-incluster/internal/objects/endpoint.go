@@ -115,7 +115,8 @@ func (f EndpointFacts) host() EndpointDecision {
 			return EndpointDecision{Endpoint: Endpoint{Host: hosts[0], Source: SourceService}}
 		}
 		return EndpointDecision{Awaited: "the management cluster to give Service " + f.Service.Name +
-			" of type LoadBalancer an address; it needs a load balancer controller for that"}
+			" of type LoadBalancer an address; it needs a load balancer controller for that. On k3s, each control " +
+			"plane also needs its own service.apiPort and service.konnectivityPort"}
 	case controlplanev1.ServiceTypeNodePort:
 		if host := nodeFor(f.Service, readyHosts(f.Nodes)); host != "" {
 			return EndpointDecision{Endpoint: Endpoint{Host: host, Source: SourceNode}}

@@ -53,7 +53,7 @@ func service(settings controlplanev1.ServiceSpec, nodePorts ...int32) *corev1.Se
 }
 
 func balanced(ingress ...corev1.LoadBalancerIngress) *corev1.Service {
-	s := service(controlplanev1.ServiceSpec{Type: "LoadBalancer", APIPort: 443})
+	s := service(controlplanev1.ServiceSpec{Type: "LoadBalancer", APIPort: 443, KonnectivityPort: 8132})
 	s.Status.LoadBalancer.Ingress = ingress
 	return s
 }

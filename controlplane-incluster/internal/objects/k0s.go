@@ -225,7 +225,10 @@ func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemp
 		// kube-apiserver takes up to 20 s to stop, every other process up to 5 s.
 		TerminationGracePeriodSeconds: new(int64(45)),
 		SecurityContext: &corev1.PodSecurityContext{
-			SeccompProfile: &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
+			// The API server does not run as root. It must be able to write to claims and to read Secrets with mode 0400.
+			FSGroup:             new(int64(componentGroup)),
+			FSGroupChangePolicy: new(corev1.FSGroupChangeOnRootMismatch),
+			SeccompProfile:      &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 		},
 		InitContainers: first,
 		Containers:     []corev1.Container{k0s, k.healthContainer(provider.Image, config.Ports)},
@@ -264,7 +267,7 @@ func (k K0s) container(provider Provider, ports k0sconfig.Ports) corev1.Containe
 			containerPort(PortKonnectivity, ports.Konnectivity),
 		},
 		Env:       k0sEnv(provider.Env),
-		Resources: resourcesOr(k.Settings.Resources, "200m", "512Mi"),
+		Resources: withEphemeralStorage(resourcesOr(k.Settings.Resources, "200m", "512Mi")),
 		// Five minutes to start, asked every second so that a quick start is seen at once.
 		StartupProbe:             probe("/livez", healthPort, 1, 300),
 		LivenessProbe:            probe("/livez", healthPort, 10, 6),
@@ -403,6 +406,9 @@ func (k K0s) userVolumes() ([]corev1.Volume, []corev1.VolumeMount) {
 	var mounts []corev1.VolumeMount
 	for i, mount := range k.Settings.Mounts {
 		name := fmt.Sprintf("mount-%d", i)
+		if ptr.Deref(mount.ReadOnly, false) {
+			mount.PersistentVolumeClaim = readOnlyClaim(mount.PersistentVolumeClaim)
+		}
 		volumes = append(volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{
 			Secret: mount.Secret, ConfigMap: mount.ConfigMap, PersistentVolumeClaim: mount.PersistentVolumeClaim,
 		}})
@@ -414,11 +420,20 @@ func (k K0s) userVolumes() ([]corev1.Volume, []corev1.VolumeMount) {
 	for _, manifest := range k.Settings.Manifests {
 		name := "manifest-" + shortHash([]byte(manifest.Name))
 		volumes = append(volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{
-			Secret: manifest.Secret, ConfigMap: manifest.ConfigMap, PersistentVolumeClaim: manifest.PersistentVolumeClaim,
+			Secret: manifest.Secret, ConfigMap: manifest.ConfigMap,
+			PersistentVolumeClaim: readOnlyClaim(manifest.PersistentVolumeClaim),
 		}})
 		mounts = append(mounts, corev1.VolumeMount{
 			Name: name, MountPath: manifestsDir + "/" + manifest.Name, ReadOnly: true,
 		})
 	}
 	return volumes, mounts
+}
+
+// readOnlyClaim returns a read-only copy of claim, so that the kubelet does not apply the pod's fsGroup to its files.
+func readOnlyClaim(claim *corev1.PersistentVolumeClaimVolumeSource) *corev1.PersistentVolumeClaimVolumeSource {
+	if claim == nil {
+		return nil
+	}
+	return &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.ClaimName, ReadOnly: true}
 }

@@ -24,6 +24,10 @@ const (
 	backgroundGarbage = "12"
 )
 
+// componentGroup is the only group of the components that k0s starts. In the official image each component has its own user,
+// so keys, sockets and volumes are shared through this group.
+const componentGroup = 0
+
 // thrift keeps no samples for heap profiles, which nobody can fetch.
 const thrift = "memprofilerate=0"
 
@@ -124,6 +128,7 @@ func sidecar(command, image string, args ...string) corev1.Container {
 func rootWith(capabilities ...corev1.Capability) *corev1.SecurityContext {
 	security := restricted()
 	security.RunAsUser, security.RunAsNonRoot = new(int64(0)), new(false)
+	security.RunAsGroup = new(int64(componentGroup))
 	security.Capabilities.Add = capabilities
 	return security
 }
@@ -171,6 +176,19 @@ func resourcesOr(wanted corev1.ResourceRequirements, cpu, memory string) corev1.
 		return wanted
 	}
 	return corev1.ResourceRequirements{Requests: resources(cpu, memory)}
+}
+
+// withEphemeralStorage requests disk space for the components that k0s unpacks into every pod (about 300 MB) and for its logs,
+// unless the user specifies a request or a limit.
+func withEphemeralStorage(requirements corev1.ResourceRequirements) corev1.ResourceRequirements {
+	const name = corev1.ResourceEphemeralStorage
+	if _, limited := requirements.Limits[name]; limited {
+		return requirements
+	}
+	requests := corev1.ResourceList{name: resource.MustParse("512Mi")}
+	maps.Copy(requests, requirements.Requests)
+	requirements.Requests = requests
+	return requirements
 }
 
 func resources(cpu, memory string) corev1.ResourceList {

@@ -20,12 +20,23 @@ const (
 	PortKonnectivity = "konnectivity"
 )
 
+// Default ports of a LoadBalancer Service. Some load balancers, such as ServiceLB in k3s, bind the ports of a Service on every
+// node, where the standard ports belong to the management cluster's own control plane.
+const (
+	loadBalancerAPIPort          = 30443
+	loadBalancerKonnectivityPort = 30132
+)
+
 // Service is the Service in front of the API servers. Once an endpoint is published, a Service that is lost is made again
 // with the address and the node ports that machines know. live is what exists; nil when nothing does.
 func Service(
 	names Names, spec controlplanev1.ControlPlaneSettings, published Endpoint, live *corev1.Service,
 ) *corev1.Service {
 	settings := spec.Service
+	if settings.Type == controlplanev1.ServiceTypeLoadBalancer {
+		settings.APIPort = cmp.Or(settings.APIPort, loadBalancerAPIPort)
+		settings.KonnectivityPort = cmp.Or(settings.KonnectivityPort, loadBalancerKonnectivityPort)
+	}
 	service := &corev1.Service{
 		ObjectMeta: names.meta(RoleAPI, names.Service()),
 		Spec: corev1.ServiceSpec{

@@ -58,6 +58,15 @@ func TestUpdate(t *testing.T) {
 			after:  minimal + "controlPlaneEndpoint: {host: 10.0.0.1, port: 6443}\nservice: {apiPort: 7443}",
 			want:   []string{"service.apiPort", "externalAddress"},
 		},
+		"LoadBalancerDefaultsMadeExplicit": {
+			before: minimal + endpoint + "\nservice: {type: LoadBalancer}",
+			after:  minimal + endpoint + "\nservice: {type: LoadBalancer, apiPort: 30443, konnectivityPort: 30132}",
+		},
+		"LoadBalancerPortsRemoved": {
+			before: minimal + endpoint + "\nservice: {type: LoadBalancer, apiPort: 6443, konnectivityPort: 8132}",
+			after:  minimal + endpoint + "\nservice: {type: LoadBalancer}",
+			want:   []string{"service.apiPort", "service.konnectivityPort"},
+		},
 		"PortBack": {
 			before: minimal + "controlPlaneEndpoint: {host: 10.0.0.1, port: 443}\nservice: {apiPort: 7443}",
 			after:  minimal + "controlPlaneEndpoint: {host: 10.0.0.1, port: 443}\nservice: {apiPort: 443}",

@@ -6,7 +6,7 @@ metadata:
 spec:
   konnectivity:
     agentPort: 8132
-    externalAddress: 10.211.0.200:8132
+    externalAddress: 10.211.0.200:30132
   network:
     kubeProxy:
       disabled: true

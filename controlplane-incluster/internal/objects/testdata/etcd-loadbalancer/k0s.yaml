@@ -4,7 +4,7 @@ metadata:
   name: k0s
 spec:
   api:
-    externalAddress: 10.211.0.200
+    externalAddress: 10.211.0.200:30443
     extraArgs:
       audit-log-path: '-'
       egress-selector-config-file: /var/lib/k0s/pki/egress.conf
@@ -16,7 +16,7 @@ spec:
     - tiger-api.zoo.svc
   konnectivity:
     agentPort: 8132
-    externalAddress: 10.211.0.200:8132
+    externalAddress: 10.211.0.200:30132
   network:
     clusterDomain: jungle.local
     podCIDR: 10.240.0.0/16

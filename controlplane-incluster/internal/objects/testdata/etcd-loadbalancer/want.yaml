@@ -13,11 +13,11 @@ spec:
   loadBalancerClass: example.org/balancer
   ports:
   - name: api
-    port: 6443
+    port: 30443
     protocol: TCP
     targetPort: api
   - name: konnectivity
-    port: 8132
+    port: 30132
     protocol: TCP
     targetPort: konnectivity
   selector:
@@ -106,6 +106,7 @@ spec:
         resources:
           requests:
             cpu: 200m
+            ephemeral-storage: 512Mi
             memory: 512Mi
         securityContext:
           allowPrivilegeEscalation: false
@@ -120,6 +121,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+          runAsGroup: 0
           runAsNonRoot: false
           runAsUser: 0
         startupProbe:
@@ -170,6 +172,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+          runAsGroup: 0
           runAsNonRoot: false
           runAsUser: 0
         terminationMessagePolicy: FallbackToLogsOnError
@@ -210,6 +213,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+          runAsGroup: 0
           runAsNonRoot: false
           runAsUser: 0
         terminationMessagePolicy: FallbackToLogsOnError
@@ -220,6 +224,8 @@ spec:
         - mountPath: /var/lib/k0s
           name: data
       securityContext:
+        fsGroup: 0
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: default
@@ -288,7 +294,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-3595f062a0
+          secretName: tiger-k0s-b641ee172f
 status: {}
 ---
 apiVersion: policy/v1
@@ -718,6 +724,7 @@ spec:
                 drop:
                 - ALL
               readOnlyRootFilesystem: true
+              runAsGroup: 0
               runAsNonRoot: false
               runAsUser: 0
             terminationMessagePolicy: FallbackToLogsOnError
@@ -931,7 +938,8 @@ spec:
             resources:
               requests:
                 cpu: 10m
-                memory: 64Mi
+                ephemeral-storage: 512Mi
+                memory: 512Mi
             restartPolicy: Always
             securityContext:
               allowPrivilegeEscalation: false
@@ -946,6 +954,7 @@ spec:
                 drop:
                 - ALL
               readOnlyRootFilesystem: true
+              runAsGroup: 0
               runAsNonRoot: false
               runAsUser: 0
             terminationMessagePolicy: FallbackToLogsOnError
@@ -1003,7 +1012,8 @@ spec:
               name: proof
           restartPolicy: Never
           securityContext:
-            fsGroup: 65532
+            fsGroup: 0
+            fsGroupChangePolicy: OnRootMismatch
             seccompProfile:
               type: RuntimeDefault
           serviceAccountName: default
@@ -1057,7 +1067,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: tiger-k0s-3595f062a0
+              secretName: tiger-k0s-b641ee172f
           - name: certificates
             secret:
               defaultMode: 288

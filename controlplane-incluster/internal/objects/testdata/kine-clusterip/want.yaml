@@ -104,6 +104,7 @@ spec:
             memory: 4Gi
           requests:
             cpu: "2"
+            ephemeral-storage: 512Mi
             memory: 2Gi
         securityContext:
           allowPrivilegeEscalation: false
@@ -118,6 +119,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+          runAsGroup: 0
           runAsNonRoot: false
           runAsUser: 0
         startupProbe:
@@ -168,6 +170,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+          runAsGroup: 0
           runAsNonRoot: false
           runAsUser: 0
         terminationMessagePolicy: FallbackToLogsOnError
@@ -208,6 +211,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+          runAsGroup: 0
           runAsNonRoot: false
           runAsUser: 0
         terminationMessagePolicy: FallbackToLogsOnError
@@ -218,6 +222,8 @@ spec:
         - mountPath: /var/lib/k0s
           name: data
       securityContext:
+        fsGroup: 0
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: default
@@ -280,7 +286,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-70db384ca2
+          secretName: tiger-k0s-db9ff65f0e
 status: {}
 ---
 apiVersion: policy/v1

@@ -105,6 +105,7 @@ spec:
         resources:
           requests:
             cpu: 200m
+            ephemeral-storage: 512Mi
             memory: 512Mi
         securityContext:
           allowPrivilegeEscalation: false
@@ -119,6 +120,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+          runAsGroup: 0
           runAsNonRoot: false
           runAsUser: 0
         startupProbe:
@@ -180,6 +182,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+          runAsGroup: 0
           runAsNonRoot: false
           runAsUser: 0
         terminationMessagePolicy: FallbackToLogsOnError
@@ -222,6 +225,7 @@ spec:
             drop:
             - ALL
           readOnlyRootFilesystem: true
+          runAsGroup: 0
           runAsNonRoot: false
           runAsUser: 0
         terminationMessagePolicy: FallbackToLogsOnError
@@ -235,6 +239,8 @@ spec:
         pool: control-planes
       priorityClassName: high
       securityContext:
+        fsGroup: 0
+        fsGroupChangePolicy: OnRootMismatch
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: cats
@@ -284,12 +290,14 @@ spec:
       - name: mount-1
         persistentVolumeClaim:
           claimName: data
+          readOnly: true
       - configMap:
           name: cni
         name: manifest-df08d57eec
       - name: manifest-2a21fe6d59
         persistentVolumeClaim:
           claimName: big
+          readOnly: true
       - name: files
         secret:
           defaultMode: 256
@@ -318,7 +326,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-2cb9bf383e
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d5ecb6f26d
 status: {}
 ---
 apiVersion: policy/v1
@@ -765,6 +773,7 @@ spec:
                 drop:
                 - ALL
               readOnlyRootFilesystem: true
+              runAsGroup: 0
               runAsNonRoot: false
               runAsUser: 0
             terminationMessagePolicy: FallbackToLogsOnError
@@ -936,7 +945,8 @@ spec:
             resources:
               requests:
                 cpu: 10m
-                memory: 64Mi
+                ephemeral-storage: 512Mi
+                memory: 512Mi
             restartPolicy: Always
             securityContext:
               allowPrivilegeEscalation: false
@@ -951,6 +961,7 @@ spec:
                 drop:
                 - ALL
               readOnlyRootFilesystem: true
+              runAsGroup: 0
               runAsNonRoot: false
               runAsUser: 0
             terminationMessagePolicy: FallbackToLogsOnError
@@ -977,7 +988,8 @@ spec:
           priorityClassName: high
           restartPolicy: Never
           securityContext:
-            fsGroup: 65532
+            fsGroup: 0
+            fsGroupChangePolicy: OnRootMismatch
             seccompProfile:
               type: RuntimeDefault
           serviceAccountName: cats
@@ -1048,7 +1060,7 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-2cb9bf383e
+              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d5ecb6f26d
           - name: certificates
             secret:
               defaultMode: 288
