@@ -34,6 +34,12 @@ const (
 	// a voting member of etcd. Its value is MemberJoined or MemberLeft. An EtcdMember can be lost; with the annotation its
 	// controller is not mistaken for one that never joined, whose going costs no vote.
 	WasMemberAnnotation = "k0smotron.io/etcd-member"
+	// PeerAddressAnnotation is the IP address of a Machine's etcd member. It is set if that differs from the Machine's first
+	// InternalIP.
+	PeerAddressAnnotation = "k0smotron.io/peer-address"
+	// KonnectivityDefaultAnnotation is the default of a K0sControlPlane's spec.konnectivity. The admission webhook sets it at
+	// creation and restores it on every update.
+	KonnectivityDefaultAnnotation = "k0smotron.io/konnectivity-default"
 	// LastRemediationAnnotation is on a K0sControlPlane; its value is status.lastRemediation as JSON, which is written before
 	// the Machine is deleted and must not be lost with the status.
 	LastRemediationAnnotation = "k0smotron.io/last-remediation"
@@ -110,4 +116,17 @@ func HasJoined(machine *clusterv1.Machine) bool {
 	return machine.Status.NodeRef.IsDefined() ||
 		conditions.IsTrue(machine, K0sControllerHealthyCondition) &&
 			(etcd == nil || conditions.IsTrue(machine, EtcdMemberHealthyCondition))
+}
+
+// JoinAddress returns the IP address at which other controllers reach this controller, or "" if none is known.
+func JoinAddress(machine *clusterv1.Machine) string {
+	if address := machine.Annotations[PeerAddressAnnotation]; address != "" {
+		return address
+	}
+	for _, address := range machine.Status.Addresses {
+		if address.Type == clusterv1.MachineInternalIP {
+			return address.Address
+		}
+	}
+	return ""
 }

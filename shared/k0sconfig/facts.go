@@ -29,6 +29,8 @@ type Facts struct {
 	// etcd. It differs between controllers, so it belongs to a single one's
 	// configuration and not to the cluster's.
 	EtcdMember string
+	// NodeAddress is the address of this controller's API server and etcd member.
+	NodeAddress string
 	// EtcdJoins tells that this controller joins others.
 	EtcdJoins bool
 	// APIServerExtraArgs are flags of kube-apiserver, without dashes.

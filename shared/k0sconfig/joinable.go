@@ -67,10 +67,11 @@ func CheckForMachines(document map[string]any, dataSourceInSecret bool) error {
 		if address, set := lookup(document, at(place)); set {
 			problems = append(problems, Problem{
 				Path: place, Value: shown(address), Message: "is the address of one machine, and this is for all of them",
-				Fix: "remove it: k0s finds the address of each",
+				Fix: "remove it: k0s finds the address of each, or select one with k0sConfigSpec.nodeAddress",
 			})
 		}
 	}
+	problems = append(problems, virtualIPProblems(document)...)
 	if len(problems) == 0 {
 		return nil
 	}

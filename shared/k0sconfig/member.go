@@ -57,6 +57,18 @@ func memberValues(facts Facts) []owned {
 	return values
 }
 
+func addressValues(facts Facts) []owned {
+	if facts.NodeAddress == "" {
+		return nil
+	}
+	const source = "nodeAddress"
+	values := []owned{{place: at("spec.api.address"), value: facts.NodeAddress, source: source}}
+	if facts.EtcdMember != "" {
+		values = append(values, owned{place: at("spec.storage.etcd.peerAddress"), value: facts.NodeAddress, source: source})
+	}
+	return values
+}
+
 // memberProblems refuse the name in rawArgs, which come last and win.
 func memberProblems(document map[string]any, facts Facts) []Problem {
 	if facts.EtcdMember == "" {

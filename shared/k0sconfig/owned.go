@@ -29,6 +29,7 @@ func ownedValues(facts Facts, ports Ports) []owned {
 		networkValues(facts),
 		storageValues(facts.Storage),
 		memberValues(facts),
+		addressValues(facts),
 		apiServerValues(facts),
 	)
 }

@@ -88,6 +88,11 @@ type InstallSpec struct {
 	// +optional
 	UseSystemHostname *bool `json:"useSystemHostname,omitempty"`
 
+	// nodeAddress selects the address of a machine with several network interfaces. It becomes the kubelet's --node-ip and,
+	// on a controller, the address of the API server and the etcd member. By default, k0s uses the first interface.
+	// +optional
+	NodeAddress NodeAddress `json:"nodeAddress,omitempty,omitzero"`
+
 	// secretMetadata is added to the Secret that holds the bootstrap data.
 	// +optional
 	SecretMetadata SecretMetadata `json:"secretMetadata,omitempty,omitzero"`
@@ -100,6 +105,26 @@ func (s *InstallSpec) BinaryPath() string {
 		directory = "/opt/bin"
 	}
 	return cmp.Or(s.K0sInstallDir, directory) + "/k0s"
+}
+
+// NodeAddress selects one of a machine's IP addresses. Exactly one field must be set.
+//
+// +kubebuilder:validation:MinProperties=1
+// +kubebuilder:validation:XValidation:rule="!has(self.interface) || !has(self.cidr)",message="interface and cidr are mutually exclusive; remove one of them"
+type NodeAddress struct {
+	// interface selects the first global address of this network interface, such as eth1. IPv4 is preferred.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=15
+	// +kubebuilder:validation:Pattern=`^[A-Za-z0-9][A-Za-z0-9_.-]*$`
+	Interface string `json:"interface,omitempty"`
+
+	// cidr selects the first global address in this range, such as 10.0.0.0/24.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=43
+	// +kubebuilder:validation:XValidation:rule="isCIDR(self)",message="must be an IP range in CIDR notation, such as 10.0.0.0/24"
+	CIDR string `json:"cidr,omitempty"`
 }
 
 // DownloadOptions says how the download of k0s is checked.

@@ -36,7 +36,7 @@ func workerArguments(w Worker) []string {
 		arguments = append(arguments, "--profile="+w.Spec.WorkerProfile)
 	}
 	arguments = append(arguments, proxyArguments(w.Spec.Proxy)...)
-	return append(arguments, named(w.Spec.InstallSpec, w.MachineName, users)...)
+	return append(arguments, withKubeletFlags(w.Spec.InstallSpec, w.MachineName, users)...)
 }
 
 // WorkerProfile is the profile with which the kubelet is configured.
@@ -78,22 +78,28 @@ func takeOut(arguments []string, flag string) (items, others []string) {
 	return items, others
 }
 
-// named gives the Node the name of its Machine, where that is wanted: the kubelet
-// takes it from an argument of its own.
-func named(install bootstrapv1.InstallSpec, machine string, arguments []string) []string {
+// withKubeletFlags adds the kubelet flags for useSystemHostname and nodeAddress. The user's flags come last and take precedence.
+func withKubeletFlags(install bootstrapv1.InstallSpec, machine string, arguments []string) []string {
 	const flag = "--kubelet-extra-args="
-	if install.UseSystemHostname == nil || *install.UseSystemHostname || machine == "" {
+	var flags []string
+	if install.UseSystemHostname != nil && !*install.UseSystemHostname && machine != "" {
+		flags = append(flags, "--hostname-override="+machine)
+	}
+	if selectsAddress(install) {
+		flags = append(flags, "--node-ip="+addressPlaceholder)
+	}
+	if len(flags) == 0 {
 		return arguments
 	}
-	name := "--hostname-override=" + machine
+	ours := flag + strings.Join(flags, " ")
 	for i, argument := range arguments {
 		if others, found := strings.CutPrefix(argument, flag); found {
 			changed := slices.Clone(arguments)
-			changed[i] = flag + name + " " + others
+			changed[i] = ours + " " + others
 			return changed
 		}
 	}
-	return append(arguments, flag+name)
+	return append(arguments, ours)
 }
 
 // labelList is the user's labels, from the field and from arguments, and the one

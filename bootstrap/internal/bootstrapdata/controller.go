@@ -77,6 +77,7 @@ func BuildController(c Controller) (Data, error) {
 		[]File{parameters, arguments, {Path: configPath(c.Spec.InstallSpec), Content: text, Permissions: secretMode}},
 		tokenFiles(c),
 		guardFiles(c),
+		nodeAddressFiles(c.Spec.InstallSpec, configPath(c.Spec.InstallSpec)),
 		lowPortFiles(config.Ports.API),
 		commandFiles("pre-k0s", c.Spec.PreK0sCommands),
 		commandFiles("post-k0s", c.Spec.PostK0sCommands),
@@ -92,6 +93,9 @@ func effective(c Controller) (k0sconfig.Config, error) {
 		return k0sconfig.Config{}, err
 	}
 	facts := k0sconfig.Facts{Version: c.Version}
+	if selectsAddress(c.Spec.InstallSpec) {
+		facts.NodeAddress = addressPlaceholder
+	}
 	if k0sconfig.ManagesEtcd(c.K0s) {
 		facts.EtcdMember, facts.EtcdJoins = c.MachineName, c.JoinToken != ""
 	}

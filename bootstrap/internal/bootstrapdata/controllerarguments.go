@@ -32,5 +32,5 @@ func controllerArguments(c Controller) []string {
 	labels = append(labels, contract.MachineNameLabel+"="+contract.MachineNameValue(c.MachineName))
 	slices.Sort(labels)
 	arguments = append(arguments, labelsFlag+strings.Join(slices.Compact(labels), ","))
-	return append(arguments, named(c.Spec.InstallSpec, c.MachineName, users)...)
+	return append(arguments, withKubeletFlags(c.Spec.InstallSpec, c.MachineName, users)...)
 }

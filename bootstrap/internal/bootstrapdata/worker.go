@@ -46,6 +46,7 @@ func BuildWorker(w Worker) (Data, error) {
 			parameters, arguments,
 			{Path: tokenPath(w.Spec.InstallSpec), Content: []byte(w.JoinToken + "\n"), Permissions: secretMode},
 		},
+		nodeAddressFiles(w.Spec.InstallSpec),
 		commandFiles("pre-k0s", slices.Concat(w.Join.Commands, w.Spec.PreK0sCommands)),
 		commandFiles("post-k0s", w.Spec.PostK0sCommands),
 		joinFiles(w.Join),

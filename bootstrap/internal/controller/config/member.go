@@ -3,6 +3,7 @@
 package config
 
 import (
+	"cmp"
 	"context"
 	"fmt"
 	"net"
@@ -95,18 +96,13 @@ func lacking(machine *clusterv1.Machine, needed []string) string {
 	return "has " + strings.Join(lacks, ", ")
 }
 
-// joinURL leads to the k0s API of a healthy member. Members reach each other at their internal addresses anyway, and the
+// joinURL leads to the k0s API of a healthy member. Members reach each other at their etcd peer addresses anyway, and the
 // member's certificate names them; the endpoint of the Cluster, which may be a load balancer without that port, is used
 // only when no address is known.
 func (s *state) joinURL() string {
 	host := s.cluster.value.Spec.ControlPlaneEndpoint.Host
 	if member := memberToJoin(s.others.value, healthOf(s.document.value)); member != nil {
-		for _, address := range member.Status.Addresses {
-			if address.Type == clusterv1.MachineInternalIP {
-				host = address.Address
-				break
-			}
-		}
+		host = cmp.Or(contract.JoinAddress(member), host)
 	}
 	return "https://" + net.JoinHostPort(host, strconv.Itoa(k0sconfig.JoinPort(s.document.value)))
 }
