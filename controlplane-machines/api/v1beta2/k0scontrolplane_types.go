@@ -56,6 +56,12 @@ type K0sControlPlaneSpec struct {
 	// +optional
 	K0sConfigSpec bootstrapv1.K0sConfigSpec `json:"k0sConfigSpec,omitempty,omitzero"`
 
+	// konnectivity selects how API servers reach kubelets, pods and webhooks: through konnectivity (Enabled), which requires
+	// port 8132 on the load balancer, or directly (Disabled). Defaults to Disabled if the controllers are Nodes when the
+	// control plane is created, and to Enabled otherwise. Changing it replaces the Machines.
+	// +optional
+	Konnectivity KonnectivityMode `json:"konnectivity,omitempty"`
+
 	// machineNaming says how Machines are named.
 	// +optional
 	MachineNaming MachineNamingSpec `json:"machineNaming,omitempty,omitzero"`

@@ -203,3 +203,15 @@ type MachineTemplate struct {
 	// +optional
 	InfrastructureRef OlderInfrastructureRef `json:"infrastructureRef,omitempty,omitzero"` //nolint:kubeapilinter // The existing k0smotron calls it so.
 }
+
+// KonnectivityMode specifies whether the controllers run konnectivity.
+//
+// +kubebuilder:validation:Enum=Enabled;Disabled
+type KonnectivityMode string
+
+const (
+	// KonnectivityEnabled tunnels connections from API servers through agents on the Nodes.
+	KonnectivityEnabled KonnectivityMode = "Enabled"
+	// KonnectivityDisabled lets API servers connect to Nodes and pods directly.
+	KonnectivityDisabled KonnectivityMode = "Disabled"
+)

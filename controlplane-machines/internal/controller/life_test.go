@@ -421,3 +421,26 @@ func TestCertificatesAreLost(t *testing.T) {
 	w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
 	assert.Len(t, w.names(), 3, fmt.Sprint(w.names()))
 }
+
+func TestReconcile_RollsOutKonnectivityChange(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, replicas(1)).settled()
+	old := w.names()[0]
+	w.change(func(c *controlplanev1.K0sControlPlane) { c.Spec.Konnectivity = controlplanev1.KonnectivityDisabled })
+	w.until("the Machine is replaced", func() bool { return len(w.names()) == 1 && w.names()[0] != old })
+	config := get(w, w.settled().names()[0], &bootstrapv1.K0sControllerConfig{})
+	assert.Contains(t, config.Spec.Args, bootstrapv1.ControllerArg("--disable-components=konnectivity-server"))
+	w.is(controlplanev1.RollingOutCondition, metav1.ConditionFalse)
+}
+
+func TestReconcile_RecordsPeerAddress(t *testing.T) {
+	t.Parallel()
+	w := newWorld(t, replicas(1)).settled()
+	machine := &w.machines()[0]
+	peer := contract.JoinAddress(machine)
+	require.NotEmpty(t, peer)
+	machine.Status.Addresses = []clusterv1.MachineAddress{{Type: clusterv1.MachineInternalIP, Address: "192.0.2.7"}}
+	require.NoError(t, env.Client.Status().Update(t.Context(), machine))
+	w.reconcile()
+	assert.Equal(t, peer, contract.JoinAddress(&w.machines()[0]))
+}

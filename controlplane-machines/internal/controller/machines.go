@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"net"
 	"slices"
 	"strings"
 
@@ -69,9 +70,23 @@ func (r *Reconciler) memberRecorded(ctx context.Context, o *observation, m *stat
 	return true, r.Applier.Annotate(ctx, m.Object, contract.WasMemberAnnotation, record)
 }
 
+// recordPeerAddress publishes the address of a voting member for joining controllers. The infrastructure provider may report an
+// address on another network, or none.
+func (r *Reconciler) recordPeerAddress(ctx context.Context, o *observation, m *state.Machine) error {
+	if !o.State.Current || m.Membership != state.Voting || net.ParseIP(m.Address) == nil ||
+		m.Address == contract.JoinAddress(m.Object) {
+		return nil
+	}
+	return r.Applier.Annotate(ctx, m.Object, contract.PeerAddressAnnotation, m.Address)
+}
+
 // machineSynced leaves the objects behind a Machine to themselves while they go. A wish that an API server refuses is told,
 // and no Machine is made with it.
 func (r *Reconciler) machineSynced(ctx context.Context, o *observation, m *state.Machine) error {
+	// Record the address first: the bootstrap provider uses it as soon as the conditions report a healthy member.
+	if err := r.recordPeerAddress(ctx, o, m); err != nil {
+		return err
+	}
 	told, before := report.MachineConditions(o.State, m), slices.Clone(m.Object.Status.Conditions)
 	for _, condition := range told {
 		o.followed = meta.SetStatusCondition(&before, condition) || o.followed
@@ -165,7 +180,7 @@ func (r *Reconciler) clearName(ctx context.Context, o *observation) (bool, error
 // create makes what is missing of a Machine: infrastructure, config, and last the Machine, which binds them. Until it is
 // there neither of them does anything.
 func (r *Reconciler) create(ctx context.Context, o *observation) error {
-	hash, err := desired.InputsHash(o.ControlPlane.Spec.K0sConfigSpec)
+	hash, err := desired.InputsHash(desired.ConfigSpec(o.ControlPlane))
 	if err != nil {
 		return err
 	}

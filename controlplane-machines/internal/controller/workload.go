@@ -73,7 +73,7 @@ func (r *Reconciler) look(ctx context.Context, o *observation) {
 		o.lookAfter(probeAgain)
 	}
 	switch {
-	case !desired.RunsKonnectivity(o.ControlPlane.Spec.K0sConfigSpec):
+	case !desired.RunsKonnectivity(desired.ConfigSpec(o.ControlPlane)):
 		o.Agents = report.Agents{Known: true, Off: true}
 	case o.k0s != nil && o.isConfigured() && o.ControlPlane.Initialized() && o.now.Sub(memory.looked) >= agentsEvery:
 		memory.looked = o.now

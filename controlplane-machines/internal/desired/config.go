@@ -114,14 +114,6 @@ func openHealth(document map[string]any) {
 	}
 }
 
-// RunsKonnectivity tells whether the controllers reach nodes through konnectivity, or directly.
-func RunsKonnectivity(spec bootstrapv1.K0sConfigSpec) bool {
-	return !slices.ContainsFunc(spec.Args, func(argument bootstrapv1.ControllerArg) bool {
-		components, is := strings.CutPrefix(string(argument), "--disable-components=")
-		return is && slices.Contains(strings.Split(strings.Trim(components, `"'`), ","), "konnectivity-server")
-	})
-}
-
 // whole puts the two parts of a configuration together again.
 func whole(effective k0sconfig.Config) map[string]any {
 	document := runtime.DeepCopyJSON(effective.NodeLocal)
@@ -181,7 +173,7 @@ func ControllerConfig(
 	config.OwnerReferences = append(config.OwnerReferences, f.owner())
 	config.Spec.Role = role
 	config.Spec.Version = f.ControlPlane.Spec.Version
-	config.Spec.K0sConfigSpec = *AsNode(&f.ControlPlane.Spec.K0sConfigSpec)
+	config.Spec.K0sConfigSpec = *AsNode(new(ConfigSpec(f.ControlPlane)))
 	config.Spec.K0s = runtime.RawExtension{Raw: document}
 	if configuration.ManagesEtcd {
 		addEtcdMembers(&config.Spec.K0sConfigSpec)

@@ -200,3 +200,22 @@ func TestLearners(t *testing.T) {
 		})
 	}
 }
+
+func TestControllerConfig_DisablesKonnectivity(t *testing.T) {
+	t.Parallel()
+	type args = []bootstrapv1.ControllerArg
+	const worker, disable = "--enable-worker", "--disable-components="
+	for argument, want := range map[bootstrapv1.ControllerArg]args{
+		"--debug":                       {worker, "--debug", disable + "konnectivity-server"},
+		disable:                         {worker, disable + "konnectivity-server"},
+		disable + `"helm"`:              {worker, disable + "helm,konnectivity-server"},
+		disable + "konnectivity-server": {worker, disable + "konnectivity-server"},
+	} {
+		f := facts(version, "")
+		f.ControlPlane.Spec.Konnectivity, f.ControlPlane.Spec.K0sConfigSpec.Args = "Disabled", args{argument}
+		config, err := desired.ControllerConfig(f, "tiger-x7k2p", "", desired.Configuration{})
+		require.NoError(t, err)
+		assert.Equal(t, want, config.Spec.Args)
+		assert.Equal(t, args{argument}, f.ControlPlane.Spec.K0sConfigSpec.Args, "the spec is not modified")
+	}
+}

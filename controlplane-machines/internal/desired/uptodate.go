@@ -40,7 +40,7 @@ func Compare(f Facts, now time.Time, known Inputs) Comparison {
 	meta := f.ControlPlane.ObjectMeta
 	if meta.Generation == 0 || known.of != meta.UID || known.generation != meta.Generation {
 		known = Inputs{of: meta.UID, generation: meta.Generation}
-		known.hash, known.err = InputsHash(f.ControlPlane.Spec.K0sConfigSpec)
+		known.hash, known.err = InputsHash(ConfigSpec(f.ControlPlane))
 		document, _ := k0sconfig.Parse(f.ControlPlane.Spec.K0sConfigSpec.K0s.Raw) // What is wrong with it, the hash says.
 		known.CertificatesLife = k0sconfig.CertificatesLife(document)
 	}

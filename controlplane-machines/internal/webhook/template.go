@@ -44,6 +44,8 @@ func judged(before, after *controlplanev1.K0sControlPlaneTemplate) error {
 	was, is := before.Spec.Template, after.Spec.Template
 	problems := newDocument(was.Spec.K0sConfigSpec, is.Spec.K0sConfigSpec)
 	problems = append(problems, newMetadata(metadataOfTemplate(was), metadataOfTemplate(is))...)
+	problems = append(problems,
+		validateKonnectivity(field.NewPath("spec", "template", "spec"), is.Spec.Konnectivity, is.Spec.K0sConfigSpec)...)
 	return invalid("K0sControlPlaneTemplate", after.Name, problems)
 }
 

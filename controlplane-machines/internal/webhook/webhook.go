@@ -61,28 +61,29 @@ var (
 )
 
 // Default adds the leading v of the version, and takes the template of the infrastructure from where the existing k0smotron
-// has it.
+// has it. It also records the default of spec.konnectivity.
 func (ControlPlane) Default(ctx context.Context, controlPlane *controlplanev1.K0sControlPlane) error {
 	if version := controlPlane.Spec.Version; version != "" && !strings.HasPrefix(version, "v") {
 		controlPlane.Spec.Version = "v" + version
 	}
+	old := oldObject(ctx)
+	recordKonnectivityDefault(controlPlane, old)
 	template := &controlPlane.Spec.MachineTemplate
 	older, ref := template.InfrastructureRef, &template.Spec.InfrastructureRef
-	if older.Name != "" && (ref.Name == "" || older != olderBefore(ctx)) {
+	if older.Name != "" && (ref.Name == "" || old == nil || older != old.Spec.MachineTemplate.InfrastructureRef) {
 		group, _, _ := strings.Cut(older.APIVersion, "/")
 		*ref = clusterv1.ContractVersionedObjectReference{APIGroup: group, Kind: older.Kind, Name: older.Name}
 	}
 	return nil
 }
 
-// olderBefore is what an object that is changed had there: whoever changes the other field means that one.
-func olderBefore(ctx context.Context) controlplanev1.OlderInfrastructureRef {
-	before := &controlplanev1.K0sControlPlane{}
-	request, err := admission.RequestFromContext(ctx)
-	if err != nil || json.Unmarshal(request.OldObject.Raw, before) != nil {
-		return controlplanev1.OlderInfrastructureRef{}
+// oldObject returns the stored object of an update request, or nil for a create request.
+func oldObject(ctx context.Context) *controlplanev1.K0sControlPlane {
+	var old *controlplanev1.K0sControlPlane
+	if request, err := admission.RequestFromContext(ctx); err != nil || json.Unmarshal(request.OldObject.Raw, &old) != nil {
+		return nil
 	}
-	return before.Spec.MachineTemplate.InfrastructureRef
+	return old
 }
 
 // ValidateCreate checks the k0s configuration, the number of members of etcd, and labels and annotations.
@@ -95,7 +96,10 @@ func (ControlPlane) ValidateCreate(
 	}
 	var none controlplanev1.K0sControlPlaneSpec
 	problems = append(problems, newMetadata(metadataOf(none), metadataOf(controlPlane.Spec))...)
-	return nil, invalid("K0sControlPlane", controlPlane.Name, append(problems, versionChange(nil, read.version)...))
+	problems = append(problems,
+		validateKonnectivity(field.NewPath("spec"), controlPlane.Spec.Konnectivity, controlPlane.Spec.K0sConfigSpec)...)
+	return konnectivityWarnings(controlPlane),
+		invalid("K0sControlPlane", controlPlane.Name, append(problems, versionChange(nil, read.version)...))
 }
 
 // ValidateUpdate checks what changes. An object that stays as it is passes: it must be possible to delete one that a newer
@@ -107,8 +111,9 @@ func (ControlPlane) ValidateUpdate(
 	sameDocument := string(was.K0s.Raw) == string(is.K0s.Raw) && was.KineDataSourceSecret == is.KineDataSourceSecret
 	sameVersion := before.Spec.Version == after.Spec.Version
 	unusable := newMetadata(metadataOf(before.Spec), metadataOf(after.Spec))
+	unusable = append(unusable, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, is)...)
 	if sameDocument && sameVersion && before.WishedReplicas() == after.WishedReplicas() {
-		return nil, invalid("K0sControlPlane", after.Name, unusable)
+		return konnectivityWarnings(after), invalid("K0sControlPlane", after.Name, unusable)
 	}
 	read, problems := reading(after)
 	if sameDocument && sameVersion {
@@ -120,7 +125,7 @@ func (ControlPlane) ValidateUpdate(
 	if !sameVersion {
 		problems = append(problems, versionChange(before.Status.Versions, read.version)...)
 	}
-	return nil, invalid("K0sControlPlane", after.Name, append(problems, unusable...))
+	return konnectivityWarnings(after), invalid("K0sControlPlane", after.Name, append(problems, unusable...))
 }
 
 // ValidateDelete lets everything go.

@@ -41,7 +41,7 @@ func TestDefault(t *testing.T) {
 		require.NoError(t, webhook.ControlPlane{}.Default(t.Context(), c))
 		assert.Equal(t, want, c.Spec.Version)
 		others.Spec.Version = want
-		assert.Empty(t, cmp.Diff(others, c), "nothing else is filled in")
+		assert.Empty(t, cmp.Diff(others.Spec, c.Spec), "nothing else is filled in")
 	}
 }
 
