@@ -37,7 +37,10 @@ type Elsewhere struct {
 // Elsewhere makes a second management cluster, which has no volumes yet. It ends with the test, unless KEEP is set.
 func (l *Lab) Elsewhere(t *testing.T) Elsewhere {
 	t.Helper()
-	manifests := l.manifests(t, "demo", elsewhere, Patch("MachineDeployment", `{spec: {replicas: 4}}`))
+	manifests := l.manifests(t, "demo", elsewhere, Patch("MachineDeployment", `{spec: {replicas: 4}}`),
+		// Hosted control planes request ephemeral storage, which kubelets report only with this setting.
+		Patch("K0smotronControlPlane",
+			`[{op: add, path: /spec/k0sConfig/spec/workerProfiles/0/values/localStorageCapacityIsolation, value: true}]`))
 	if !Kept() {
 		t.Cleanup(func() { assert.NoError(t, l.deleteElsewhere(context.WithoutCancel(t.Context()))) })
 	}

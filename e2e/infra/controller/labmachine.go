@@ -3,6 +3,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -152,6 +153,7 @@ func (r *MachineReconciler) make(ctx context.Context, s *scope) error {
 	_, isControlPlane := s.machine.Labels[clusterv1.MachineControlPlaneLabel]
 	state, err := r.Host.Ensure(ctx, machine.Spec{
 		Name: s.labMachine.Name, Owner: owner(s.labMachine), UserData: userData, ControlPlane: isControlPlane,
+		IsolatedInterface: s.labMachine.Spec.IsolatedInterface != nil && *s.labMachine.Spec.IsolatedInterface,
 	})
 	if err != nil {
 		return err
@@ -200,7 +202,7 @@ func report(labMachine *infrav1.LabMachine, state machine.State) {
 	labMachine.Status.Initialization.Provisioned = new(true)
 	labMachine.Status.Addresses = []clusterv1.MachineAddress{
 		{Type: clusterv1.MachineHostName, Address: state.Name},
-		{Type: clusterv1.MachineInternalIP, Address: state.Address.String()},
+		{Type: clusterv1.MachineInternalIP, Address: cmp.Or(state.IsolatedAddress, state.Address).String()},
 	}
 	if !state.Running {
 		markNotReady(labMachine, infrav1.NotRunningReason, "the machine is switched off")

@@ -3,6 +3,7 @@
 package machine
 
 import (
+	"cmp"
 	_ "embed"
 	"fmt"
 	"os"
@@ -63,7 +64,7 @@ func ownFiles(config Config, r record, userData []byte) []file {
 }
 
 func hosts(r record) string {
-	return fmt.Sprintf("127.0.0.1 localhost\n%s %s\n%s lab\n", r.Address, r.Name, layout.HostIP)
+	return fmt.Sprintf("127.0.0.1 localhost\n%s %s\n%s lab\n", cmp.Or(r.IsolatedAddress, r.Address), r.Name, layout.HostIP)
 }
 
 func resolvConf(nameservers []string) string {

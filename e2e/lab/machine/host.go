@@ -79,6 +79,9 @@ func (h *Host) claim(spec Spec) (record, error) {
 		return record{}, err
 	}
 	r = record{Name: spec.Name, Owner: spec.Owner, Address: address, ControlPlane: spec.ControlPlane}
+	if spec.IsolatedInterface {
+		r.IsolatedAddress = netip.AddrFrom4([4]byte{198, 51, 100, lastNumber(address)})
+	}
 	return r, h.remember(r)
 }
 
@@ -196,5 +199,5 @@ func (h *Host) kill(ctx context.Context, name string) error {
 
 func (h *Host) state(r record) State {
 	_, running := h.processes.PID(r.Name)
-	return State{Name: r.Name, Owner: r.Owner, Address: r.Address, Running: running}
+	return State{Name: r.Name, Owner: r.Owner, Address: r.Address, IsolatedAddress: r.IsolatedAddress, Running: running}
 }

@@ -125,6 +125,15 @@ func nspawnArguments(config Config, r record) []string {
 // plug connects the machine to the lab's bridge, and tells it the way to the pods of all others.
 func (h *Host) plug(ctx context.Context, r record) error {
 	s := segment(r)
+	if r.IsolatedAddress.IsValid() {
+		// A bridge without ports. It is created before eth0 to get the lower interface index.
+		if err := command.Run(ctx, "sh", "-ec", `
+			ip netns add "$1"
+			ip -netns "$1" link add isolated0 up type bridge
+			ip -netns "$1" address add "$2/24" dev isolated0`, "isolate", s.Netns, r.IsolatedAddress.String()); err != nil {
+			return fmt.Errorf("adding the isolated interface: %w", err)
+		}
+	}
 	if err := network.Ensure(ctx, s); err != nil {
 		return fmt.Errorf("connecting the machine: %w", err)
 	}

@@ -29,6 +29,8 @@ type Spec struct {
 	// ControlPlane asks for a machine on which etcd writes to memory. What it wrote survives the loss of the machine's
 	// power, as on a disk, and goes with the machine.
 	ControlPlane bool `json:"controlPlane,omitempty"`
+	// IsolatedInterface adds a first network interface that no other machine can reach.
+	IsolatedInterface bool `json:"isolatedInterface,omitempty"`
 }
 
 // State is what is known of a machine.
@@ -36,6 +38,8 @@ type State struct {
 	Name    string     `json:"name"`
 	Owner   string     `json:"owner,omitempty"`
 	Address netip.Addr `json:"address"`
+	// IsolatedAddress is the address of the isolated interface, if there is one.
+	IsolatedAddress netip.Addr `json:"isolatedAddress,omitzero"`
 	// Running is false after Stop and PowerCut, and when the machine has switched itself off.
 	Running bool `json:"running"`
 }
@@ -45,6 +49,8 @@ type record struct {
 	Name    string     `json:"name"`
 	Owner   string     `json:"owner,omitempty"`
 	Address netip.Addr `json:"address"`
+	// IsolatedAddress is the address of the isolated interface, if there is one.
+	IsolatedAddress netip.Addr `json:"isolatedAddress,omitzero"`
 	// ControlPlane is the wish that it was made from.
 	ControlPlane bool `json:"controlPlane,omitempty"`
 	// Complete is set once the machine has been started for the first time; until then its making is resumed.

@@ -106,6 +106,7 @@ var withoutEffect = map[string]string{
 	"diskSetup.filesystems.replaceFS":            "is for the temporary disks of Azure",
 	"diskSetup.partitions":                       "needs a disk, which a container has not",
 	"ignition":                                   "is always refused",
+	"nodeAddress":                                "needs a second interface; TestVirtualIP covers it",
 	"postStartCommands":                          "is always refused",
 	"preInstalledK0s":                            "excludes downloadURL",
 	"preStartCommands":                           "is always refused",

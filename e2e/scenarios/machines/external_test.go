@@ -27,9 +27,11 @@ const etcdPrefix = "/external"
 func TestExternalEtcd(t *testing.T) {
 	waits(t, 5*time.Minute)
 	etcd := lab.StartEtcd(t)
-	cluster := lab.CreateOnMachines(t, "external", storedIn(etcd), withoutNode())
+	cluster := lab.CreateOnMachines(t, "external", storedIn(etcd), withoutNode(),
+		framework.Patch("LabCluster", `{spec: {loadBalancer: {ports: [6443, 8132]}}}`))
 	cluster.Works(t, fromNothing)
 	cluster.StableElsewhere(t, 1, fromNothing)
+	cluster.Step(t, "LogsExecAndWebhookThroughKonnectivity", logsExecAndWebhook)
 	whileWriting(t, cluster, func() {
 		cluster.Scale(t, 3)
 		cluster.StableElsewhere(t, 3, 12*time.Minute)

@@ -47,9 +47,6 @@ func powerOffInAJoin(t *testing.T, cluster framework.Cluster) {
 	require.NoError(t, lab.Agent.PowerCut(t.Context(), victim))
 	t.Logf("%s has no power any more", victim)
 	cluster.Settled(t, 25*time.Second, 3*time.Minute)
-	// The manager looks for agents once a minute.
-	agents := framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "KonnectivityReachable"}
-	cluster.Becomes(t, agents.With("True"), 2*time.Minute)
 	whatYouSee(t, cluster, first[0], victim)
 
 	if !framework.Patient() { // Else nobody notices, and it is given up.

@@ -28,6 +28,7 @@ func TestThreeControllers(t *testing.T) {
 	cluster := lab.CreateOnMachines(t, "three", framework.Patch("K0sControlPlane", `{spec: {replicas: 3}}`))
 	assert.LessOrEqual(t, cluster.Stable(t, 3, 2*fromNothing), 150*time.Second, "from nothing to three that vote")
 	cluster.Works(t, fromNothing)
+	cluster.Step(t, "LogsExecAndWebhook", logsExecAndWebhook) // The load balancer forwards only the API port.
 	before := programs(t, cluster)
 	cluster.Step(t, "Moved", moved)
 	withUndisturbedManagers(t, cluster) // It ends with a minute at rest.

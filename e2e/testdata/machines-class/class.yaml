@@ -34,7 +34,7 @@ spec:
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
 kind: LabClusterTemplate
 metadata: {name: demo, namespace: default}
-spec: {template: {spec: {loadBalancer: {ports: [6443, 8132]}}}}
+spec: {template: {spec: {loadBalancer: {ports: [6443]}}}}
 ---
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
 kind: LabMachineTemplate

@@ -29,7 +29,7 @@ metadata:
 spec:
   # An address of its own, which is the endpoint of the control plane.
   loadBalancer:
-    ports: [6443, 8132]
+    ports: [6443]
   failureDomains:
   - name: a
     controlPlane: true

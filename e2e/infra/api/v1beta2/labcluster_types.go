@@ -63,7 +63,7 @@ type LabLoadBalancer struct {
 	// where k0s controllers join each other, is none of them.
 	// +optional
 	// +listType=set
-	// +kubebuilder:default={6443,8132}
+	// +kubebuilder:default={6443}
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=8
 	// +kubebuilder:validation:items:Minimum=1

@@ -20,6 +20,11 @@ type LabMachineSpec struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
 	ProviderID string `json:"providerID,omitempty"`
+
+	// isolatedInterface adds a first network interface that no other machine can reach, like a provisioning network.
+	// The host name resolves to its address, and status.addresses reports it as the InternalIP.
+	// +optional
+	IsolatedInterface *bool `json:"isolatedInterface,omitempty"`
 }
 
 // LabMachineStatus is what is known of a machine.

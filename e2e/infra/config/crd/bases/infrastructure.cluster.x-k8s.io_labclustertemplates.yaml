@@ -131,7 +131,6 @@ spec:
                           ports:
                             default:
                             - 6443
-                            - 8132
                             description: |-
                               ports are what it listens on, and what the machines do. The first is that of the control plane's endpoint. 9443,
                               where k0s controllers join each other, is none of them.

@@ -64,6 +64,11 @@ spec:
           spec:
             description: spec is the desired state.
             properties:
+              isolatedInterface:
+                description: |-
+                  isolatedInterface adds a first network interface that no other machine can reach, like a provisioning network.
+                  The host name resolves to its address, and status.addresses reports it as the InternalIP.
+                type: boolean
               providerID:
                 description: providerID is set by the provider when the machine exists.
                 maxLength: 512
