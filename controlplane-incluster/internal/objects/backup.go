@@ -12,6 +12,7 @@ import (
 
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
@@ -241,9 +242,12 @@ func (b Backup) etcdContainer() corev1.Container {
 func (b Backup) k0sContainer() corev1.Container {
 	serving := containerOf(b.K0s.Spec.Containers, ContainerK0s)
 	container := beside(serving)
-	// It unpacks its own API server and loads the same data, so it needs memory and disk like the serving container.
+	// It unpacks and runs its own API server. The requests are capped so that backups of large control planes remain schedulable.
 	for _, name := range []corev1.ResourceName{corev1.ResourceMemory, corev1.ResourceEphemeralStorage} {
 		if request, set := serving.Resources.Requests[name]; set {
+			if ceiling := resource.MustParse("512Mi"); request.Cmp(ceiling) > 0 {
+				request = ceiling
+			}
 			container.Resources.Requests[name] = request
 		}
 	}

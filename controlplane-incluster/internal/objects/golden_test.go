@@ -167,7 +167,8 @@ func TestLimitsForAQuota(t *testing.T) {
 		etcd.RestoreJob(provider, objects.Restore{From: spec.RestoreFrom}).Spec.Template,
 	} {
 		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
-			assert.Len(t, container.Resources.Requests, 2, container.Name)
+			assert.Contains(t, container.Resources.Requests, corev1.ResourceCPU, container.Name)
+			assert.Contains(t, container.Resources.Requests, corev1.ResourceMemory, container.Name)
 			assert.Len(t, container.Resources.Limits, 2, container.Name)
 		}
 	}

@@ -1667,7 +1667,9 @@ spec:
                 minimum: 0
                 type: integer
               resources:
-                description: resources are the resources of the k0s container.
+                description: |-
+                  resources are the resources of the k0s container. Defaults to requests of 200m CPU and 512Mi memory. 512Mi of
+                  ephemeral-storage is also requested unless a request or a limit for it is specified.
                 properties:
                   claims:
                     description: |-
@@ -1804,7 +1806,7 @@ spec:
                   apiPort:
                     description: |-
                       apiPort is the port of the API server: the port of the Service and, for NodePort, the node port you want.
-                      Unset means 6443, and a node port that the management cluster allocates.
+                      Defaults to 30443 for LoadBalancer and to 6443 otherwise; the node port is then allocated.
                     format: int32
                     maximum: 65535
                     minimum: 1
@@ -1812,7 +1814,8 @@ spec:
                   konnectivityPort:
                     description: |-
                       konnectivityPort is the port that the konnectivity agents of the machines dial: the port of the Service and, for
-                      NodePort, the node port you want. Unset means 8132, and a node port that the management cluster allocates.
+                      NodePort, the node port you want. Defaults to 30132 for LoadBalancer and to 8132 otherwise; the node port is then
+                      allocated.
                     format: int32
                     maximum: 65535
                     minimum: 1
@@ -2320,17 +2323,22 @@ spec:
                 machines reach this control plane at the port of its Service'
               rule: 'has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint)
                 || (has(self.service) && has(self.service.apiPort) ? self.service.apiPort
-                : 6443) == (has(oldSelf.service) && has(oldSelf.service.apiPort) ?
-                oldSelf.service.apiPort : 6443) || (has(self.controlPlaneEndpoint)
+                : has(self.service) && has(self.service.type) && self.service.type
+                == ''LoadBalancer'' ? 30443 : 6443) == (has(oldSelf.service) && has(oldSelf.service.apiPort)
+                ? oldSelf.service.apiPort : has(oldSelf.service) && has(oldSelf.service.type)
+                && oldSelf.service.type == ''LoadBalancer'' ? 30443 : 6443) || (has(self.controlPlaneEndpoint)
                 && (has(self.service) && has(self.service.apiPort) ? self.service.apiPort
-                : 6443) == self.controlPlaneEndpoint.port)'
+                : has(self.service) && has(self.service.type) && self.service.type
+                == ''LoadBalancer'' ? 30443 : 6443) == self.controlPlaneEndpoint.port)'
             - fieldPath: .service
               message: 'service.konnectivityPort can only change while externalAddress
                 is set: the agents on all machines dial the port of the Service'
               rule: 'has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint)
                 || (has(self.service) && has(self.service.konnectivityPort) ? self.service.konnectivityPort
-                : 8132) == (has(oldSelf.service) && has(oldSelf.service.konnectivityPort)
-                ? oldSelf.service.konnectivityPort : 8132)'
+                : has(self.service) && has(self.service.type) && self.service.type
+                == ''LoadBalancer'' ? 30132 : 8132) == (has(oldSelf.service) && has(oldSelf.service.konnectivityPort)
+                ? oldSelf.service.konnectivityPort : has(oldSelf.service) && has(oldSelf.service.type)
+                && oldSelf.service.type == ''LoadBalancer'' ? 30132 : 8132)'
             - fieldPath: .restoreFrom
               message: 'restoreFrom needs storage.type etcd: a database outside is
                 restored where it runs'

@@ -1654,7 +1654,9 @@ spec:
                         minLength: 1
                         type: string
                       resources:
-                        description: resources are the resources of the k0s container.
+                        description: |-
+                          resources are the resources of the k0s container. Defaults to requests of 200m CPU and 512Mi memory. 512Mi of
+                          ephemeral-storage is also requested unless a request or a limit for it is specified.
                         properties:
                           claims:
                             description: |-
@@ -1725,7 +1727,7 @@ spec:
                           apiPort:
                             description: |-
                               apiPort is the port of the API server: the port of the Service and, for NodePort, the node port you want.
-                              Unset means 6443, and a node port that the management cluster allocates.
+                              Defaults to 30443 for LoadBalancer and to 6443 otherwise; the node port is then allocated.
                             format: int32
                             maximum: 65535
                             minimum: 1
@@ -1733,7 +1735,8 @@ spec:
                           konnectivityPort:
                             description: |-
                               konnectivityPort is the port that the konnectivity agents of the machines dial: the port of the Service and, for
-                              NodePort, the node port you want. Unset means 8132, and a node port that the management cluster allocates.
+                              NodePort, the node port you want. Defaults to 30132 for LoadBalancer and to 8132 otherwise; the node port is then
+                              allocated.
                             format: int32
                             maximum: 65535
                             minimum: 1

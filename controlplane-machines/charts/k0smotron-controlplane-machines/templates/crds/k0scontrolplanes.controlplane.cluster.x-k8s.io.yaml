@@ -678,6 +678,33 @@ spec:
                     minItems: 1
                     type: array
                     x-kubernetes-list-type: atomic
+                  nodeAddress:
+                    description: |-
+                      nodeAddress selects the address of a machine with several network interfaces. It becomes the kubelet's --node-ip and,
+                      on a controller, the address of the API server and the etcd member. By default, k0s uses the first interface.
+                    minProperties: 1
+                    properties:
+                      cidr:
+                        description: cidr selects the first global address in this
+                          range, such as 10.0.0.0/24.
+                        maxLength: 43
+                        minLength: 1
+                        type: string
+                        x-kubernetes-validations:
+                        - message: must be an IP range in CIDR notation, such as 10.0.0.0/24
+                          rule: isCIDR(self)
+                      interface:
+                        description: interface selects the first global address of
+                          this network interface, such as eth1. IPv4 is preferred.
+                        maxLength: 15
+                        minLength: 1
+                        pattern: ^[A-Za-z0-9][A-Za-z0-9_.-]*$
+                        type: string
+                    type: object
+                    x-kubernetes-validations:
+                    - message: interface and cidr are mutually exclusive; remove one
+                        of them
+                      rule: '!has(self.interface) || !has(self.cidr)'
                   ntp:
                     description: ntp says from where the machine has its time.
                     minProperties: 1
@@ -1119,6 +1146,15 @@ spec:
                 - fieldPath: .postStartCommands
                   message: write postK0sCommands
                   rule: '!has(self.postStartCommands)'
+              konnectivity:
+                description: |-
+                  konnectivity selects how API servers reach kubelets, pods and webhooks: through konnectivity (Enabled), which requires
+                  port 8132 on the load balancer, or directly (Disabled). Defaults to Disabled if the controllers are Nodes when the
+                  control plane is created, and to Enabled otherwise. Changing it replaces the Machines.
+                enum:
+                - Enabled
+                - Disabled
+                type: string
               kubeconfigSecretMetadata:
                 description: kubeconfigSecretMetadata is added to the Secret with
                   the kubeconfig of the cluster.
