@@ -12,8 +12,11 @@ patches:
     - op: add
       path: /webhooks/0/matchConditions
       value:
-      - name: spec-is-new
-        expression: request.operation == 'CREATE' || !has(object.spec) || object.spec != oldObject.spec
+      - name: spec-or-default-is-new
+        expression: >-
+          request.operation == 'CREATE' || !has(object.spec) || object.spec != oldObject.spec ||
+          object.metadata.?annotations[?'k0smotron.io/konnectivity-default'] !=
+          oldObject.metadata.?annotations[?'k0smotron.io/konnectivity-default']
 - target: {kind: ValidatingWebhookConfiguration}
   patch: |-
     - op: test

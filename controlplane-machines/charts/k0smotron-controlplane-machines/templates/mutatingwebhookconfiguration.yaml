@@ -20,8 +20,9 @@ webhooks:
   failurePolicy: Fail
   matchConditions:
   - expression: request.operation == 'CREATE' || !has(object.spec) || object.spec
-      != oldObject.spec
-    name: spec-is-new
+      != oldObject.spec || object.metadata.?annotations[?'k0smotron.io/konnectivity-default']
+      != oldObject.metadata.?annotations[?'k0smotron.io/konnectivity-default']
+    name: spec-or-default-is-new
   name: default.k0scontrolplane.controlplane.cluster.x-k8s.io
   rules:
   - apiGroups:
