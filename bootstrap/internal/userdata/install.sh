@@ -26,6 +26,11 @@ report() {
   (umask 077 && echo "k0smotron: $*" | tee -a "$root$log" "$root/dev/console") >/dev/null 2>&1 || :
 }
 
+# entries prints the file lines of the manifest. grep restores the final newline, which the Docker provider drops.
+entries() {
+  grep . "$here/manifest" | sed 1d
+}
+
 reject_host() {
   report "this host has an earlier k0s installation ($1). If it is no longer needed, delete it and its data with" \
     "'k0s stop; k0s reset', then run 'sh $0'"
@@ -59,7 +64,7 @@ remove_previous() {
   for service in k0smotron-etcd k0scontroller k0sworker; do
     systemctl disable --now "$service.service" 2>/dev/null || :
   done
-  sed -n 's,^[0-9]* generated [^/]*,,p' "$here/manifest" | while IFS= read -r name; do rm -f "$root$name"; done
+  entries | sed -n 's,^[0-9]* generated [^/]*,,p' | while IFS= read -r name; do rm -f "$root$name"; done
   rm -f "$here/manifest"
 }
 
@@ -91,7 +96,7 @@ install_file() {
 }
 
 install_files() {
-  sed 1d "$here/manifest" | while IFS= read -r line; do
+  entries | while IFS= read -r line; do
     path=$root/${line#*/}
     # shellcheck disable=SC2086 # Split the fields before the path.
     install_file ${line%%/*}

@@ -77,7 +77,11 @@ func (h host) upload(data bootstrapdata.Data) {
 	h.t.Helper()
 	userData, err := userdata.Encode(data)
 	require.NoError(h.t, err)
-	for _, file := range requirePortable(h.t, userData).WriteFiles {
+	files := requirePortable(h.t, userData).WriteFiles
+	// The Docker provider drops the final newline of a module.
+	last := &files[len(files)-1]
+	last.Content = strings.TrimSuffix(last.Content, "\n")
+	for _, file := range files {
 		h.write(file.Path, file.Content)
 	}
 }
