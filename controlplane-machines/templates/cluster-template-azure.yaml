@@ -1,0 +1,188 @@
+# A k0s cluster on Azure with the control plane on Machines.
+# Guide: https://github.com/k0smotron/k0smotron/blob/main/docs/providers/azure.md
+#
+# Image: Ubuntu 24.04 from the Azure Marketplace
+# CNI: Calico (VXLAN)
+# Cloud controller manager: cloud-provider-azure
+# Ports: TCP 6443 to the load balancer and the controllers; TCP 2380 and 9443 between controllers;
+#   TCP 10250 and UDP 4789 between all Nodes
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: Cluster
+metadata:
+  name: ${CLUSTER_NAME}
+  labels:
+    cluster.x-k8s.io/cluster-name: ${CLUSTER_NAME}
+spec:
+  clusterNetwork:
+    pods:
+      cidrBlocks:
+      - ${POD_CIDR:=10.244.0.0/16}
+    services:
+      cidrBlocks:
+      - ${SERVICE_CIDR:=10.96.0.0/12}
+  controlPlaneRef:
+    apiGroup: controlplane.cluster.x-k8s.io
+    kind: K0sControlPlane
+    name: ${CLUSTER_NAME}
+  infrastructureRef:
+    apiGroup: infrastructure.cluster.x-k8s.io
+    kind: AzureCluster
+    name: ${CLUSTER_NAME}
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta1
+kind: AzureCluster
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  subscriptionID: ${AZURE_SUBSCRIPTION_ID}
+  location: ${AZURE_LOCATION}
+  resourceGroup: ${AZURE_RESOURCE_GROUP:=${CLUSTER_NAME}}
+  identityRef:
+    apiVersion: infrastructure.cluster.x-k8s.io/v1beta1
+    kind: AzureClusterIdentity
+    name: ${AZURE_CLUSTER_IDENTITY_NAME}
+  networkSpec:
+    vnet:
+      # The default, 10.0.0.0/8, overlaps the pod and Service ranges.
+      cidrBlocks: [10.0.0.0/15]
+    subnets:
+    - name: control-plane
+      role: control-plane
+      cidrBlocks: [10.0.0.0/16]
+    - name: workers
+      role: node
+      cidrBlocks: [10.1.0.0/16]
+---
+apiVersion: controlplane.cluster.x-k8s.io/v1beta2
+kind: K0sControlPlane
+metadata:
+  name: ${CLUSTER_NAME}
+spec:
+  replicas: ${CONTROL_PLANE_MACHINE_COUNT}
+  version: ${KUBERNETES_VERSION}
+  machineTemplate:
+    spec:
+      infrastructureRef:
+        apiGroup: infrastructure.cluster.x-k8s.io
+        kind: AzureMachineTemplate
+        name: ${CLUSTER_NAME}-control-plane
+  k0sConfigSpec:
+    k0sBuild: ${K0S_BUILD:=0}
+    args:
+    - --enable-cloud-provider
+    files:
+    - path: /etc/kubernetes/azure.json
+      permissions: "0644" # Contains no credentials when the machine has a managed identity.
+      contentFrom:
+        secretRef:
+          # The Azure provider creates this Secret for the AzureMachineTemplate.
+          name: ${CLUSTER_NAME}-control-plane-azure-json
+          key: control-plane-azure.json
+    k0s:
+      apiVersion: k0s.k0sproject.io/v1beta1
+      kind: ClusterConfig
+      spec:
+        network:
+          provider: calico
+          calico:
+            mode: vxlan
+            mtu: ${CALICO_MTU:=1350}
+        extensions:
+          helm:
+            repositories:
+            - name: azure
+              url: https://raw.githubusercontent.com/kubernetes-sigs/cloud-provider-azure/master/helm/repo
+            charts:
+            - name: cloud-provider-azure
+              chartname: azure/cloud-provider-azure
+              version: 1.36.0
+              namespace: kube-system
+              values: |
+                infra:
+                  clusterName: ${CLUSTER_NAME}
+                cloudControllerManager:
+                  allocateNodeCidrs: "false"
+                  configureCloudRoutes: "false"
+                  nodeSelector:
+                    node-role.kubernetes.io/control-plane: "true" # k0s sets "true", kubeadm sets "".
+                  tolerations:
+                  - {key: node.cloudprovider.kubernetes.io/uninitialized, operator: Exists, effect: NoSchedule}
+                  - {key: node.kubernetes.io/not-ready, operator: Exists, effect: NoSchedule}
+                  - {key: node-role.kubernetes.io/control-plane, operator: Exists, effect: NoSchedule}
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta1
+kind: AzureMachineTemplate
+metadata:
+  name: ${CLUSTER_NAME}-control-plane
+spec:
+  template:
+    spec:
+      image:
+        marketplace:
+          publisher: Canonical
+          offer: ubuntu-24_04-lts
+          sku: server
+          version: ${AZURE_IMAGE_VERSION:=latest}
+      vmSize: ${AZURE_CONTROL_PLANE_MACHINE_TYPE:=Standard_D2s_v5}
+      osDisk:
+        osType: Linux
+        diskSizeGB: 128
+        managedDisk:
+          storageAccountType: Premium_LRS
+      sshPublicKey: "${AZURE_SSH_PUBLIC_KEY_B64}"
+      identity: UserAssigned
+      userAssignedIdentities:
+      - providerID: azure://${AZURE_CCM_IDENTITY_ID}
+---
+apiVersion: cluster.x-k8s.io/v1beta2
+kind: MachineDeployment
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  clusterName: ${CLUSTER_NAME}
+  replicas: ${WORKER_MACHINE_COUNT}
+  template:
+    spec:
+      clusterName: ${CLUSTER_NAME}
+      version: ${KUBERNETES_VERSION}
+      bootstrap:
+        configRef:
+          apiGroup: bootstrap.cluster.x-k8s.io
+          kind: K0sWorkerConfigTemplate
+          name: ${CLUSTER_NAME}-workers
+      infrastructureRef:
+        apiGroup: infrastructure.cluster.x-k8s.io
+        kind: AzureMachineTemplate
+        name: ${CLUSTER_NAME}-workers
+---
+apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
+kind: K0sWorkerConfigTemplate
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  template:
+    spec:
+      k0sBuild: ${K0S_BUILD:=0}
+      args:
+      - --enable-cloud-provider
+---
+apiVersion: infrastructure.cluster.x-k8s.io/v1beta1
+kind: AzureMachineTemplate
+metadata:
+  name: ${CLUSTER_NAME}-workers
+spec:
+  template:
+    spec:
+      image:
+        marketplace:
+          publisher: Canonical
+          offer: ubuntu-24_04-lts
+          sku: server
+          version: ${AZURE_IMAGE_VERSION:=latest}
+      vmSize: ${AZURE_NODE_MACHINE_TYPE:=Standard_D2s_v5}
+      osDisk:
+        osType: Linux
+        diskSizeGB: 128
+        managedDisk:
+          storageAccountType: Premium_LRS
+      sshPublicKey: "${AZURE_SSH_PUBLIC_KEY_B64}"
