@@ -2,7 +2,7 @@
 version: "2"
 run:
   relative-path-mode: gitroot
-  build-tags: [e2e, k0scontract]
+  build-tags: [e2e, k0scontract, templates]
   allow-parallel-runners: true
 linters:
   default: none

@@ -48,6 +48,10 @@ test-tools:
 test-%:
 	@$(STEP) "test $*" .github/tools/test-module $*
 
+.PHONY: test-templates
+test-templates: ## Validate the cluster templates against the infrastructure providers' CRDs (downloads them).
+	@$(STEP) "test templates" sh -c 'cd e2e && KUBEBUILDER_ASSETS=$$(../.github/tools/envtest) go test -v -count=1 -timeout 30m -tags templates ./templates'
+
 .PHONY: lint
 lint: lint-tools $(addprefix lint-,$(MODULES)) ## Lint code and API types.
 
