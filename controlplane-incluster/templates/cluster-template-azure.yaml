@@ -46,6 +46,7 @@ spec:
     port: 30443
   networkSpec:
     vnet:
+      name: ${CLUSTER_NAME}-vnet
       # The default, 10.0.0.0/8, overlaps the pod and Service ranges.
       cidrBlocks: [10.0.0.0/15]
     subnets:

@@ -43,6 +43,7 @@ spec:
     name: ${AZURE_CLUSTER_IDENTITY_NAME}
   networkSpec:
     vnet:
+      name: ${CLUSTER_NAME}-vnet
       # The default, 10.0.0.0/8, overlaps the pod and Service ranges.
       cidrBlocks: [10.0.0.0/15]
     subnets:
