@@ -19,3 +19,27 @@ jobs:
         path: ~/.cache/k0smotron
         key: test-${{ hashFiles('.github/tools/*/go.sum', 'e2e/lab/binaries/*/go.sum') }}
     - run: make test-exhaustive
+  templates:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 45
+    env:
+      K0S_VERSION: v1.36.3+k0s.2
+    steps:
+    - uses: actions/checkout@v5
+    - uses: actions/setup-go@v6
+      with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
+    - uses: actions/cache@v4
+      with:
+        path: ~/.cache/k0smotron
+        key: templates-${{ hashFiles('e2e/lab/binaries/*/go.sum') }}
+    - name: Download k0s
+      working-directory: ${{ runner.temp }}
+      env:
+        GH_TOKEN: ${{ github.token }}
+      run: |
+        gh release download "$K0S_VERSION" --repo k0sproject/k0s --pattern "k0s-$K0S_VERSION-amd64" --pattern sha256sums.txt
+        sha256sum --check --ignore-missing sha256sums.txt
+        install "k0s-$K0S_VERSION-amd64" k0s
+    - run: make test-templates
+      env:
+        K0S_BINARY: ${{ runner.temp }}/k0s

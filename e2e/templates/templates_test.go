@@ -52,8 +52,8 @@ func TestTemplates(t *testing.T) {
 		{"unknown field", hosted, "instanceType:", "typo: 1\n      instanceType:", `unknown field "spec.template.spec.typo"`},
 		{"invalid value", machines, "loadBalancerType: nlb", "loadBalancerType: typo", `Unsupported value: "typo"`},
 		{"Cluster API webhook", hosted, "      version: ${KUBERNETES_VERSION}", "      version: typo", "denied the request"},
-		{"hosted webhook", hosted, "provider: calico", "typo: calico", "denied the request"},
-		{"Machines webhook", machines, "provider: calico", "typo: calico", "denied the request"},
+		{"hosted webhook", hosted, "extensions:", "typo:", "denied the request"},
+		{"Machines webhook", machines, "extensions:", "typo:", "denied the request"},
 		{"missing object", machines, "}-control-plane", "}-typo", "does not contain AWSMachineTemplate"},
 		{"chart values", hosted, "hostNetworking: true", "hostNetworking: [", "invalid values"},
 		{"k0s", hosted, "mode: vxlan", "mode: typo", "k0s config validate"},
@@ -80,7 +80,8 @@ func guideFor(template string) string {
 }
 
 var (
-	exportLine   = regexp.MustCompile(`(?m)^ *export (\w+)=.*\n`)
+	// assignment matches `export NAME=value` and `NAME=value clusterctl generate`.
+	assignment   = regexp.MustCompile(`(?m)^export (\w+=.*)|^(\w+=\S+) clusterctl generate`)
 	generateFlag = regexp.MustCompile(`--(kubernetes-version|(control-plane|worker)-machine-count)[= ][\w.+-]+`)
 )
 
@@ -89,10 +90,8 @@ func render(t *testing.T, capi, namespace, guide, template string) []*unstructur
 	t.Helper()
 	page := readFile(t, guide)
 	var script strings.Builder
-	for _, export := range exportLine.FindAllStringSubmatch(page, -1) {
-		if strings.Contains(template, "${"+export[1]) {
-			script.WriteString(export[0])
-		}
+	for _, match := range assignment.FindAllStringSubmatch(page, -1) {
+		fmt.Fprintln(&script, "export", match[1]+match[2])
 	}
 	fmt.Fprintln(&script, "clusterctl generate cluster example --from - --target-namespace", namespace,
 		strings.Join(generateFlag.FindAllString(page, -1), " "))
