@@ -93,6 +93,8 @@ linters:
       analyze-types: true
       forbid:
         - {pattern: '^http\.Default(Client|Transport)$', msg: "one client per workload cluster"}
+        - {pattern: '^clientcmd\.(RESTConfigFrom|BuildConfigFrom|New)', msg: "use kubeconfig.RESTConfig, which rejects plugins and files"}
+        - {pattern: '^clustercache\.SetupWithManager$', msg: "use workload.SetupCache, which limits responses"}
         - {pattern: '^time\.(Now|Since|Sleep)$', msg: "take a clock"}
         - {pattern: '^context\.(Background|TO[D]O)$', msg: "take ctx"}
         - {pattern: '^fmt\.Print(|f|ln)$', msg: "log through logr"}

@@ -11,6 +11,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
+
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // Conditioned is an object whose status has conditions.
@@ -29,6 +31,7 @@ func (a *Applier) ApplyConditions(ctx context.Context, object Conditioned, condi
 	changed := false
 	for i := range conditions {
 		condition := conditions[i]
+		condition.Message = limits.Message(condition.Message)
 		current := find(object.GetConditions(), condition.Type)
 		if current != nil && current.Status == condition.Status {
 			condition.LastTransitionTime = current.LastTransitionTime

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // Where k0s keeps the cluster-wide configuration.
@@ -122,7 +123,7 @@ func latest(events []corev1.Event, since time.Time) Opinion {
 		return Opinion{}
 	}
 	last := slices.MaxFunc(verdicts, inOrder)
-	return Opinion{Verdict: verdictOf(last.Reason), Message: strings.TrimSpace(last.Message)}
+	return Opinion{Verdict: verdictOf(last.Reason), Message: limits.Line(strings.TrimSpace(last.Message))}
 }
 
 // inOrder compares when events happened. Their times are full seconds, in which k0s can change its mind: then the one

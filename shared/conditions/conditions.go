@@ -9,6 +9,8 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	capiconditions "sigs.k8s.io/cluster-api/util/conditions"
+
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // Getter reads the conditions of an object.
@@ -69,7 +71,7 @@ type text struct{ reason, message string }
 
 func set(target Setter, conditionType string, status metav1.ConditionStatus, t text) {
 	capiconditions.Set(target, metav1.Condition{
-		Type: conditionType, Status: status, Reason: t.reason, Message: t.message,
+		Type: conditionType, Status: status, Reason: t.reason, Message: limits.Message(t.message),
 	})
 }
 

@@ -14,6 +14,8 @@ import (
 	"strings"
 
 	"sigs.k8s.io/yaml"
+
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // clusterName is the name k0s gives to the cluster and the context.
@@ -62,6 +64,9 @@ func Decode(text string) (Join, error) {
 		return Join{}, fmt.Errorf("decoding join token: %w", err)
 	}
 	plain, err := decompress(packed)
+	if err == nil {
+		err = limits.CheckYAML(plain)
+	}
 	if err != nil {
 		return Join{}, fmt.Errorf("decoding join token: %w", err)
 	}

@@ -9,6 +9,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/util/json"
 	"sigs.k8s.io/yaml"
+
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // Parse reads a user's ClusterConfig document, YAML or JSON, into plain JSON
@@ -17,6 +19,9 @@ import (
 func Parse(document []byte) (map[string]any, error) {
 	if len(document) == 0 {
 		return map[string]any{}, nil
+	}
+	if err := limits.CheckYAML(document); err != nil {
+		return nil, fmt.Errorf("reading k0s configuration: %w", err)
 	}
 	text, err := yaml.YAMLToJSONStrict(document)
 	if err != nil {

@@ -5,10 +5,13 @@ package kubeconfig
 import (
 	"errors"
 	"fmt"
+	"strings"
 
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 
+	"github.com/k0smotron/k0smotron/shared/limits"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -53,10 +56,33 @@ type Content struct {
 	CA []byte
 	// Client is the client certificate and its key.
 	Client pki.Pair
+	// Token is a bearer token. Some other control plane providers issue one instead of a client certificate.
+	Token string
+	// ServerName overrides the name that the server's certificate is verified against.
+	ServerName string
 }
 
-// Parse follows the current context of a kubeconfig.
+// RESTConfig returns the client configuration for a kubeconfig that [Parse] accepts. Always use it instead of clientcmd,
+// which runs the commands and reads the files that a kubeconfig specifies.
+func RESTConfig(kubeconfig []byte) (*rest.Config, error) {
+	content, err := Parse(kubeconfig)
+	if err != nil {
+		return nil, err
+	}
+	return &rest.Config{
+		Host: content.Server, BearerToken: content.Token,
+		TLSClientConfig: rest.TLSClientConfig{
+			ServerName: content.ServerName, CAData: content.CA, CertData: content.Client.Cert, KeyData: content.Client.Key,
+		},
+	}, nil
+}
+
+// Parse returns the current context of an untrusted kubeconfig. It rejects credential plugins, file references, proxies
+// and connections without verified TLS.
 func Parse(kubeconfig []byte) (Content, error) {
+	if err := limits.CheckYAML(kubeconfig); err != nil {
+		return Content{}, fmt.Errorf("reading kubeconfig: %w", err)
+	}
 	config, err := clientcmd.Load(kubeconfig)
 	if err != nil {
 		return Content{}, fmt.Errorf("reading kubeconfig: %w", err)
@@ -73,9 +99,40 @@ func Parse(kubeconfig []byte) (Content, error) {
 			config.CurrentContext,
 		)
 	}
+	if setting := forbiddenSetting(cluster, user); setting != "" {
+		return Content{}, fmt.Errorf(
+			"reading kubeconfig: %s is not allowed; use an https server with an inline CA and inline credentials", setting)
+	}
 	return Content{
-		Server: cluster.Server,
-		CA:     cluster.CertificateAuthorityData,
-		Client: pki.Pair{Cert: user.ClientCertificateData, Key: user.ClientKeyData},
+		Server:     cluster.Server,
+		ServerName: cluster.TLSServerName,
+		Token:      user.Token,
+		CA:         cluster.CertificateAuthorityData,
+		Client:     pki.Pair{Cert: user.ClientCertificateData, Key: user.ClientKeyData},
 	}, nil
+}
+
+// forbiddenSetting returns the name of the first unsafe setting, or "" if there is none.
+func forbiddenSetting(cluster *clientcmdapi.Cluster, user *clientcmdapi.AuthInfo) string {
+	switch {
+	case user.Exec != nil:
+		return "exec"
+	case user.AuthProvider != nil:
+		return "auth-provider"
+	case user.TokenFile != "":
+		return "tokenFile"
+	case user.ClientCertificate != "":
+		return "client-certificate"
+	case user.ClientKey != "":
+		return "client-key"
+	case cluster.CertificateAuthority != "":
+		return "certificate-authority"
+	case cluster.ProxyURL != "":
+		return "proxy-url"
+	case cluster.InsecureSkipTLSVerify:
+		return "insecure-skip-tls-verify"
+	case !strings.HasPrefix(cluster.Server, "https://"):
+		return "a server without TLS"
+	}
+	return ""
 }

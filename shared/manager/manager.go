@@ -23,9 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/config"
 	"sigs.k8s.io/controller-runtime/pkg/healthz"
-	"sigs.k8s.io/controller-runtime/pkg/metrics/filters"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
-	"sigs.k8s.io/controller-runtime/pkg/webhook"
 )
 
 // version is the release, set by -ldflags "-X github.com/k0smotron/k0smotron/shared/manager.version=v1.2.3".
@@ -111,9 +109,8 @@ func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manage
 		LeaseDuration:                 &options.LeaseDuration,
 		RenewDeadline:                 &options.RenewDeadline,
 		RetryPeriod:                   &options.RetryPeriod,
-		HealthProbeBindAddress:        options.HealthAddress,
 		PprofBindAddress:              options.ProfilerAddress,
-		Metrics:                       options.metrics(),
+		Metrics:                       metricsserver.Options{BindAddress: disabledAddress},
 		Cache:                         options.cache(provider),
 		NewCache:                      newUnpacking,
 		Controller:                    provider.Controllers,
@@ -122,15 +119,16 @@ func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manage
 		},
 	}
 	if provider.Webhooks {
-		settings.WebhookServer = webhook.NewServer(webhook.Options{
-			Port: options.WebhookPort, CertDir: options.WebhookCertDir,
-		})
+		settings.WebhookServer = newWebhookServer(options)
 	}
 	mgr, err := ctrl.NewManager(access, settings)
 	if err != nil {
 		return nil, fmt.Errorf("creating manager: %w", err)
 	}
-	return mgr, addChecks(mgr, provider)
+	probed := &probedManager{
+		Manager: mgr, options: options, liveness: map[string]healthz.Checker{}, readiness: map[string]healthz.Checker{},
+	}
+	return probed, addChecks(probed, provider)
 }
 
 // UserAgent is how a provider names itself to API servers.
@@ -148,16 +146,6 @@ func addChecks(mgr ctrl.Manager, provider Provider) error {
 		return fmt.Errorf("adding ready check: %w", err)
 	}
 	return nil
-}
-
-func (o *Options) metrics() metricsserver.Options {
-	if o.InsecureDiagnostics {
-		return metricsserver.Options{BindAddress: o.DiagnosticsAddress}
-	}
-	return metricsserver.Options{
-		BindAddress: o.DiagnosticsAddress, SecureServing: true,
-		FilterProvider: filters.WithAuthenticationAndAuthorization,
-	}
 }
 
 // cache keeps Secrets and ConfigMaps out that belong to no Cluster, and drops managedFields: nothing of ours reads

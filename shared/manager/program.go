@@ -15,7 +15,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	clientgoscheme "k8s.io/client-go/kubernetes/scheme"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -96,11 +95,9 @@ func CRDs(served schema.GroupVersion, plurals ...string) []CRD {
 	return crds
 }
 
-// SetupClusterCache adds a ClusterCache as the options wish it.
-func (o *Options) SetupClusterCache(
-	ctx context.Context, mgr ctrl.Manager, provider string,
-) (clustercache.ClusterCache, error) {
-	return workload.SetupClusterCache(ctx, mgr, workload.CacheOptions{
+// SetupWorkloadCache adds the cache of workload clusters to the manager.
+func (o *Options) SetupWorkloadCache(mgr ctrl.Manager, provider string) (*workload.Cache, error) {
+	return workload.SetupCache(mgr, workload.CacheOptions{
 		UserAgent:   UserAgent(provider),
 		WatchFilter: o.WatchFilter,
 		QPS:         o.ClusterCacheQPS,

@@ -19,8 +19,10 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/client-go/rest"
-	"k8s.io/client-go/tools/clientcmd"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/k0smotron/k0smotron/shared/kubeconfig"
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // DefaultTimeout bounds every request of a direct connection, including the dial.
@@ -49,12 +51,13 @@ type Direct struct {
 	http      *http.Client
 }
 
-// NewDirect returns a connection described by a kubeconfig with a client certificate. It sends nothing yet.
-func NewDirect(kubeconfig []byte, options DirectOptions) (*Direct, error) {
-	config, err := clientcmd.RESTConfigFromKubeConfig(kubeconfig)
+// NewDirect returns a connection for an untrusted kubeconfig. It does not send any request.
+func NewDirect(content []byte, options DirectOptions) (*Direct, error) {
+	config, err := kubeconfig.RESTConfig(content)
 	if err != nil {
-		return nil, fmt.Errorf("reading kubeconfig: %w", err)
+		return nil, err
 	}
+	config.ContentType = runtime.ContentTypeJSON
 	if options.Timeout == 0 {
 		options.Timeout = DefaultTimeout
 	}
@@ -70,16 +73,23 @@ func NewDirect(kubeconfig []byte, options DirectOptions) (*Direct, error) {
 		return nil, fmt.Errorf("reading certificates of kubeconfig: %w", err)
 	}
 	transport := &http.Transport{
-		TLSClientConfig:     tlsConfig,
-		DialContext:         (&net.Dialer{Timeout: options.Timeout, KeepAlive: 30 * time.Second}).DialContext,
-		TLSHandshakeTimeout: options.Timeout,
-		ForceAttemptHTTP2:   true,
-		MaxIdleConns:        2,
-		IdleConnTimeout:     90 * time.Second,
+		TLSClientConfig:        tlsConfig,
+		DialContext:            (&net.Dialer{Timeout: options.Timeout, KeepAlive: 30 * time.Second}).DialContext,
+		TLSHandshakeTimeout:    options.Timeout,
+		ForceAttemptHTTP2:      true,
+		MaxIdleConns:           2,
+		IdleConnTimeout:        90 * time.Second,
+		MaxResponseHeaderBytes: maxHeaderSize,
+		// Pings detect a dead connection on which only watches are open.
+		HTTP2: &http.HTTP2Config{SendPingTimeout: 30 * time.Second},
+	}
+	authenticated, err := rest.HTTPWrappersForConfig(config, limitedTransport{next: transport})
+	if err != nil {
+		return nil, fmt.Errorf("reading credentials of kubeconfig: %w", err)
 	}
 	return &Direct{
 		config: config, base: base, scheme: options.Scheme, mapper: options.Mapper, transport: transport,
-		http: &http.Client{Transport: transport, Timeout: options.Timeout},
+		http: &http.Client{Transport: authenticated, Timeout: options.Timeout, CheckRedirect: rejectRedirect},
 	}, nil
 }
 
@@ -127,7 +137,7 @@ func (d *Direct) StorageID(ctx context.Context) (string, Evidence) {
 	if err := json.Unmarshal(body, namespace); err != nil {
 		return "", Evidence{Message: "the API server answers with something that is no namespace"}
 	}
-	return string(namespace.UID), evidence
+	return limits.Line(string(namespace.UID)), evidence
 }
 
 // Renewals are when the leases in the namespace kube-system were renewed last, by name, as the API server writes it.
@@ -158,7 +168,6 @@ func (d *Direct) get(ctx context.Context, path string) ([]byte, Evidence) {
 	if err != nil {
 		return nil, Evidence{Message: "the server URL of the kubeconfig is not valid"}
 	}
-	request.Header.Set("User-Agent", d.config.UserAgent)
 	request.Header.Set("Accept", "application/json")
 	response, err := d.http.Do(request)
 	if err != nil {
@@ -170,7 +179,8 @@ func (d *Direct) get(ctx context.Context, path string) ([]byte, Evidence) {
 	if err != nil {
 		return nil, Evidence{Message: cause(err)}
 	}
-	return body, Evidence{StatusCode: response.StatusCode, Message: fmt.Sprintf("%s answers %s", path, response.Status)}
+	status := limits.Line(response.Status)
+	return body, Evidence{StatusCode: response.StatusCode, Message: fmt.Sprintf("%s answers %s", path, status)}
 }
 
 // cause names what kept an answer away.
@@ -181,6 +191,10 @@ func cause(err error) string {
 		op      *net.OpError
 	)
 	switch {
+	case errors.Is(err, limits.ErrTooLarge):
+		return "the response of the API server exceeds the size limit"
+	case errors.Is(err, errRedirect):
+		return errRedirect.Error()
 	case errors.As(err, &dns):
 		return "the host name of the API server cannot be resolved"
 	case errors.As(err, &timeout) && timeout.Timeout():

@@ -4,7 +4,9 @@ package workload_test
 
 import (
 	"context"
+	"fmt"
 	"os"
+	"strings"
 	"testing"
 	"time"
 
@@ -12,11 +14,11 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/client-go/util/workqueue"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
-	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
@@ -47,36 +49,6 @@ func nodeWatcher(w *watchNothing) clustercache.Watcher {
 	})
 }
 
-func TestNotConnectedIsAWait(t *testing.T) {
-	t.Parallel()
-	clusters := workload.FromClusterCache(clustercache.NewFakeEmptyClusterCache())
-	key := client.ObjectKey{Namespace: "default", Name: "tiger"}
-	_, clientErr := clusters.Client(t.Context(), key)
-	_, liveErr := clusters.Live(t.Context(), key)
-	watchErr := clusters.Watch(t.Context(), key, nodeWatcher(&watchNothing{}))
-	for name, err := range map[string]error{"Client": clientErr, "Live": liveErr, "Watch": watchErr} {
-		var wait *conditions.WaitError
-		require.ErrorAs(t, err, &wait, name)
-		assert.Equal(t, workload.NotConnected, wait.Reason)
-		assert.Equal(t, "waiting for the connection to workload cluster tiger", wait.Message)
-		assert.Equal(t, 30*time.Second, wait.After)
-	}
-}
-
-func TestConnected(t *testing.T) {
-	t.Parallel()
-	key := client.ObjectKey{Namespace: "default", Name: "tiger"}
-	c := fake.NewClientBuilder().Build()
-	clusters := workload.FromClusterCache(clustercache.NewFakeClusterCache(c, key, "nodes"))
-	got, err := clusters.Client(t.Context(), key)
-	require.NoError(t, err)
-	assert.Same(t, c, got)
-	live, err := clusters.Live(t.Context(), key)
-	require.NoError(t, err)
-	assert.Same(t, c, live)
-	require.NoError(t, clusters.Watch(t.Context(), key, nodeWatcher(&watchNothing{})))
-}
-
 func TestDirectClient(t *testing.T) {
 	t.Parallel()
 	direct, err := workload.NewDirect(env.Kubeconfig(), workload.DirectOptions{Scheme: env.Scheme})
@@ -91,8 +63,7 @@ func TestDirectClient(t *testing.T) {
 	direct.Close()
 }
 
-// TestClusterCacheConnects shows that our restricted management cache holds what ClusterCache needs.
-func TestClusterCacheConnects(t *testing.T) {
+func TestCache_ConnectsLimitsAndDisconnects(t *testing.T) {
 	t.Parallel()
 	ns := env.Namespace(t)
 	options := manager.NewOptions()
@@ -100,8 +71,21 @@ func TestClusterCacheConnects(t *testing.T) {
 	mgr, err := manager.New(env.Config, manager.Provider{Name: "test", Scheme: env.Scheme}, options)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
-	cache, err := workload.SetupClusterCache(ctx, mgr, workload.CacheOptions{UserAgent: "test", QPS: 20, Burst: 30})
+	clusters, err := workload.SetupCache(mgr, workload.CacheOptions{UserAgent: "test", QPS: 20, Burst: 30})
 	require.NoError(t, err)
+	key := client.ObjectKey{Namespace: ns, Name: testenv.ClusterName}
+	_, clientErr := clusters.Client(ctx, key)
+	_, liveErr := clusters.Live(ctx, key)
+	for _, err := range []error{clientErr, liveErr, clusters.Watch(ctx, key, nodeWatcher(&watchNothing{}))} {
+		var wait *conditions.WaitError
+		require.ErrorAs(t, err, &wait)
+		assert.Equal(t, workload.NotConnected, wait.Reason)
+	}
+	queue := workqueue.NewTypedRateLimitingQueue(workqueue.DefaultTypedControllerRateLimiter[ctrl.Request]())
+	defer queue.ShutDown()
+	require.NoError(t, clusters.Source(func(context.Context, client.Object) []ctrl.Request {
+		return []ctrl.Request{{NamespacedName: key}}
+	}).Start(ctx, queue))
 	ended := make(chan error, 1)
 	go func() { ended <- mgr.Start(ctrl.LoggerInto(ctx, mgr.GetLogger())) }()
 	t.Cleanup(func() {
@@ -118,11 +102,10 @@ func TestClusterCacheConnects(t *testing.T) {
 		testenv.Cluster(ns, testenv.Initialized("127.0.0.1", 1)),
 	)
 
-	clusters, key := workload.FromClusterCache(cache), client.ObjectKey{Namespace: ns, Name: testenv.ClusterName}
 	var connected client.Client
 	require.Eventually(t, func() bool {
 		connected, err = clusters.Client(t.Context(), key)
-		return err == nil
+		return err == nil && queue.Len() == 1
 	}, 60*time.Second, 100*time.Millisecond)
 	require.NoError(t, connected.List(t.Context(), &clusterv1.ClusterList{}), "it knows the manager's kinds")
 	live, err := clusters.Live(t.Context(), key)
@@ -133,4 +116,24 @@ func TestClusterCacheConnects(t *testing.T) {
 		require.NoError(t, clusters.Watch(t.Context(), key, nodeWatcher(w)))
 	}
 	assert.Equal(t, 1, w.sources, "a watch that exists costs nothing")
+
+	isConnected := func() bool {
+		_, err := clusters.Client(ctx, key)
+		return err == nil
+	}
+	isDisconnected := func() bool { return !isConnected() }
+	require.NoError(t, connected.List(ctx, &corev1.NodeList{}))
+	for i := range 34 {
+		env.Create(t, &corev1.Node{
+			ObjectMeta: metav1.ObjectMeta{Name: fmt.Sprint("large-", i)},
+			Spec:       corev1.NodeSpec{ProviderID: strings.Repeat("x", 1<<20)},
+		})
+	}
+	require.Eventually(t, isDisconnected, time.Minute, 100*time.Millisecond, "the informer exceeds its limit")
+	require.Eventually(t, isConnected, time.Minute, 100*time.Millisecond)
+	require.NoError(t, clusters.Watch(ctx, key, nodeWatcher(w)))
+	assert.Equal(t, 2, w.sources, "watches are added again after a reconnect")
+
+	require.NoError(t, env.Client.Delete(ctx, testenv.Cluster(ns)))
+	require.Eventually(t, isDisconnected, time.Minute, 100*time.Millisecond)
 }

@@ -100,20 +100,19 @@ func Provider() (manager.Provider, error) {
 }
 
 func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
-	connections, err := o.Manager.SetupClusterCache(ctx, mgr, ProviderName)
+	clusters, err := o.Manager.SetupWorkloadCache(mgr, ProviderName)
 	if err != nil {
 		return err
 	}
-	clusters := workload.FromClusterCache(connections)
 	identity := &nodeidentity.Reconciler{
 		Client: mgr.GetClient(), Workload: clusters, FieldOwner: ProviderName, WatchFilter: o.Manager.WatchFilter,
 	}
 	return errors.Join(
 		o.configs(mgr, clusters, config.Worker).
-			SetupWithManager(ctx, mgr, connections, o.Manager.Concurrency(kindWorkerConfig)),
+			SetupWithManager(ctx, mgr, clusters, o.Manager.Concurrency(kindWorkerConfig)),
 		o.configs(mgr, clusters, config.Controller).
-			SetupWithManager(ctx, mgr, connections, o.Manager.Concurrency(kindControllerConfig)),
-		identity.SetupWithManager(mgr, connections, o.Manager.Concurrency(kindMachine)),
+			SetupWithManager(ctx, mgr, clusters, o.Manager.Concurrency(kindControllerConfig)),
+		identity.SetupWithManager(mgr, clusters, o.Manager.Concurrency(kindMachine)),
 	)
 }
 

@@ -48,7 +48,7 @@ func TestMainRefusesBadFlags(t *testing.T) {
 	require.NoError(t, Main(t.Context(), []string{"--help"}))
 }
 
-// TestManagerFollowsEvents runs the whole manager, with its caches, its watches and a real ClusterCache, against an API
+// TestManagerFollowsEvents runs the whole manager, with its caches, its watches and a real workload cache, against an API
 // server that plays both the management and the workload cluster, under every supported release of Cluster API. Every
 // step is one event; none waits for a poll.
 func TestManagerFollowsEvents(t *testing.T) {
@@ -119,7 +119,7 @@ func followEvents(t *testing.T) {
 			env.Client.Get(t.Context(), client.ObjectKeyFromObject(token), token) != nil
 	}, within, 50*time.Millisecond, "the token is still valid")
 
-	// The ClusterCache has to let go of the API server, or that cannot be stopped; nothing tells that it has.
+	// The workload cache has to let go of the API server, or that cannot be stopped; nothing tells that it has.
 	require.NoError(t, env.Client.Delete(t.Context(), cluster))
 	<-time.After(time.Second)
 }

@@ -70,7 +70,7 @@ func TestManagerFollowsEventsOfControllers(t *testing.T) {
 		return apierrors.IsNotFound(env.Client.Get(t.Context(), client.ObjectKeyFromObject(token), token))
 	}, within, 50*time.Millisecond, "the token is still valid")
 
-	// As at the end of the test of workers: the ClusterCache has to let go of the API server.
+	// As at the end of the test of workers: the workload cache has to let go of the API server.
 	require.NoError(t, env.Client.Delete(t.Context(), cluster))
 	<-time.After(time.Second)
 }

@@ -33,8 +33,12 @@ import (
 // appear, because it lacks the label cluster.x-k8s.io/cluster-name.
 const retryDelay = 30 * time.Second
 
-// maxContent is more than a Secret with all bootstrap data can hold.
-const maxContent = 4 << 20
+const (
+	// maxContent limits the total size of a config's referenced and decoded content, in bytes.
+	maxContent = 4 << 20
+	// maxCachedSources limits the number of Secrets and ConfigMaps, of up to 1 MiB each, that are kept in memory.
+	maxCachedSources = 16
+)
 
 // Permissions of files that wish for none.
 const (
@@ -47,7 +51,7 @@ const (
 func Resolve(
 	ctx context.Context, live client.Reader, namespace string, spec bootstrapv1.InstallSpec,
 ) (bootstrapdata.Inputs, error) {
-	s := sources{live: live, namespace: namespace, read: map[source]map[string][]byte{}}
+	s := &sources{live: live, namespace: namespace, read: map[source]map[string][]byte{}}
 	inputs := bootstrapdata.Inputs{CABundle: []byte(spec.CABundle.Content), Users: slices.Clone(spec.Users)}
 	for _, file := range spec.Files {
 		resolved, err := s.file(ctx, file)
@@ -91,7 +95,7 @@ func Resolve(
 func Secret(
 	ctx context.Context, live client.Reader, namespace, field string, ref bootstrapv1.KeyReference,
 ) (string, error) {
-	s := sources{live: live, namespace: namespace, read: map[source]map[string][]byte{}}
+	s := &sources{live: live, namespace: namespace, read: map[source]map[string][]byte{}}
 	content, err := s.content(ctx, field, secretSource(ref))
 	return strings.TrimSpace(string(content)), err
 }
@@ -140,14 +144,26 @@ func permissions(file bootstrapv1.File) string {
 // source is a Secret or ConfigMap.
 type source struct{ kind, name string }
 
-// sources reads every source once.
+// sources reads and caches the sources of one config.
 type sources struct {
 	live      client.Reader
 	namespace string
 	read      map[source]map[string][]byte
+	// size is the total size of the content so far, in bytes.
+	size int
 }
 
-func (s sources) file(ctx context.Context, file bootstrapv1.File) (bootstrapdata.File, error) {
+// reserve counts size bytes against maxContent.
+func (s *sources) reserve(field string, size int) error {
+	if s.size += size; s.size > maxContent {
+		return conditions.Waiting(bootstrapv1.SpecInvalidReason, fmt.Sprintf(
+			"%s: the decoded content of this config exceeds %d MiB in total; download large files on the machine instead",
+			field, maxContent>>20), retryDelay)
+	}
+	return nil
+}
+
+func (s *sources) file(ctx context.Context, file bootstrapv1.File) (bootstrapdata.File, error) {
 	field := "spec.files[" + file.Path + "]"
 	var content []byte
 	if file.Content != nil {
@@ -158,11 +174,15 @@ func (s sources) file(ctx context.Context, file bootstrapv1.File) (bootstrapdata
 			return bootstrapdata.File{}, err
 		}
 		content = read
+		s.size -= len(read) // Only the decoded content is retained.
 	}
 	decoded, err := decode(file.Encoding, content)
 	if err != nil {
 		return bootstrapdata.File{}, conditions.Waiting(bootstrapv1.SpecInvalidReason,
 			fmt.Sprintf("%s: the content is not encoded as %s: %v", field, file.Encoding, err), retryDelay)
+	}
+	if err := s.reserve(field, len(decoded)); err != nil {
+		return bootstrapdata.File{}, err
 	}
 	return bootstrapdata.File{
 		Path: file.Path, Content: decoded, Permissions: permissions(file), Owner: file.Owner,
@@ -187,10 +207,10 @@ func decode(encoding string, content []byte) ([]byte, error) {
 	if err != nil {
 		return nil, err
 	}
-	return io.ReadAll(io.LimitReader(reader, maxContent))
+	return io.ReadAll(io.LimitReader(reader, maxContent+1))
 }
 
-func (s sources) content(ctx context.Context, field string, ref bootstrapv1.FileSource) ([]byte, error) {
+func (s *sources) content(ctx context.Context, field string, ref bootstrapv1.FileSource) ([]byte, error) {
 	from, key := source{"Secret", ref.SecretRef.Name}, ref.SecretRef.Key
 	if from.name == "" {
 		from, key = source{"ConfigMap", ref.ConfigMapRef.Name}, ref.ConfigMapRef.Key
@@ -207,10 +227,10 @@ func (s sources) content(ctx context.Context, field string, ref bootstrapv1.File
 		return nil, missing(field, "%s %s has no key %q, it has %s: add the key or name another",
 			from.kind, from.name, key, keys(data))
 	}
-	return content, nil
+	return content, s.reserve(field, len(content))
 }
 
-func (s sources) data(ctx context.Context, from source) (map[string][]byte, error) {
+func (s *sources) data(ctx context.Context, from source) (map[string][]byte, error) {
 	if data, known := s.read[from]; known {
 		return data, nil
 	}
@@ -218,11 +238,13 @@ func (s sources) data(ctx context.Context, from source) (map[string][]byte, erro
 	if err != nil {
 		return nil, err
 	}
-	s.read[from] = data
+	if len(s.read) < maxCachedSources {
+		s.read[from] = data
+	}
 	return data, nil
 }
 
-func (s sources) get(ctx context.Context, from source) (map[string][]byte, error) {
+func (s *sources) get(ctx context.Context, from source) (map[string][]byte, error) {
 	key := client.ObjectKey{Namespace: s.namespace, Name: from.name}
 	if from.kind == "Secret" {
 		secret := &corev1.Secret{}

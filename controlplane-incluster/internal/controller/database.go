@@ -10,6 +10,7 @@ import (
 	"time"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 const (
@@ -61,6 +62,9 @@ func (d *database) ask(ctx context.Context, client *http.Client, addresses []str
 	return d.report
 }
 
+// maxEtcdResponse limits responses from etcd pods, whose images the user controls, in bytes.
+const maxEtcdResponse = 64 << 10
+
 func getReport(ctx context.Context, client *http.Client, url string) (etcd.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, databaseTime)
 	defer cancel()
@@ -74,5 +78,5 @@ func getReport(ctx context.Context, client *http.Client, url string) (etcd.Repor
 	}
 	defer func() { _ = response.Body.Close() }()
 	report := etcd.Report{}
-	return report, json.NewDecoder(response.Body).Decode(&report)
+	return report, json.NewDecoder(limits.JSONReader(response.Body, maxEtcdResponse)).Decode(&report)
 }

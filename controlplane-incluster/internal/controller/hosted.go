@@ -124,7 +124,10 @@ func NewClusters(options workload.DirectOptions, fieldOwner string) *Clusters {
 	options.Mapper = kinds
 	return &Clusters{
 		pool: workload.NewPool(options), fieldOwner: fieldOwner, asked: map[client.ObjectKey]*asked{},
-		pods:      &http.Client{Transport: &http.Transport{DisableKeepAlives: true}},
+		pods: &http.Client{
+			Transport:     &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: maxEtcdResponse},
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
 		questions: workqueue.NewTypedDelayingQueue[client.ObjectKey](),
 	}
 }

@@ -278,7 +278,9 @@ func (c EtcdClient) connect(access EtcdAccess) (*clientv3.Client, error) {
 	authorities := x509.NewCertPool()
 	authorities.AddCert(access.CA.Certificate)
 	connection, err := clientv3.New(clientv3.Config{
-		Endpoints: endpoints, Logger: zap.NewNop(), DialOptions: []grpc.DialOption{dial},
+		Endpoints: endpoints, Logger: zap.NewNop(),
+		DialOptions:        []grpc.DialOption{dial, grpc.WithMaxHeaderListSize(maxEtcdResponse)},
+		MaxCallSendMsgSize: maxEtcdResponse, MaxCallRecvMsgSize: maxEtcdResponse,
 		TLS: &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{certificate}, RootCAs: authorities},
 	})
 	if err != nil {

@@ -16,7 +16,11 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
+
+// maxPatchSize limits the decoded size of a patch, of the values that it copies and of its result, in bytes.
+const maxPatchSize = 512 << 10
 
 // CheckPatches tries the user's patches on everything that they can change, so that a patch that does not fit is refused when
 // it is written. The error names the patch.
@@ -82,6 +86,9 @@ func patch[T any](patches []controlplanev1.Patch, kinds []controlplanev1.PatchKi
 			return object, fmt.Errorf("spec.patches[%d]: %w", i, err)
 		}
 		after, err := patchJSON(patch.Patch, before, object)
+		if err == nil {
+			err = checkSize("the patched object", after)
+		}
 		if err != nil {
 			return object, fmt.Errorf("spec.patches[%d].patch.content does not fit a %s: %w", i, patch.Target.Kind, err)
 		}
@@ -95,7 +102,13 @@ func patch[T any](patches []controlplanev1.Patch, kinds []controlplanev1.PatchKi
 }
 
 func patchJSON(patch controlplanev1.PatchContent, before []byte, schema any) ([]byte, error) {
+	if err := limits.CheckYAML([]byte(patch.Content)); err != nil {
+		return nil, err
+	}
 	content, err := yaml.YAMLToJSON([]byte(patch.Content))
+	if err == nil {
+		err = checkSize("the patch", content)
+	}
 	if err != nil {
 		return nil, err
 	}
@@ -105,12 +118,21 @@ func patchJSON(patch controlplanev1.PatchContent, before []byte, schema any) ([]
 		if err != nil {
 			return nil, err
 		}
-		return operations.Apply(before)
+		options := jsonpatch.NewApplyOptions()
+		options.AccumulatedCopySizeLimit = maxPatchSize
+		return operations.ApplyWithOptions(before, options)
 	case controlplanev1.PatchTypeMerge:
 		return jsonpatch.MergePatch(before, content)
 	default:
 		return strategicpatch.StrategicMergePatch(before, content, schema)
 	}
+}
+
+func checkSize(name string, document []byte) error {
+	if limits.JSONSize(document) > maxPatchSize {
+		return fmt.Errorf("%w: %s needs more than %d KiB when decoded", limits.ErrTooLarge, name, maxPatchSize>>10)
+	}
+	return nil
 }
 
 func isFor(component controlplanev1.PatchComponent, role Role) bool {

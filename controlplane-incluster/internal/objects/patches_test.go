@@ -3,6 +3,8 @@
 package objects_test
 
 import (
+	"fmt"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -13,6 +15,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 func settingsWith(t *testing.T, patches string) controlplanev1.ControlPlaneSettings {
@@ -91,4 +94,25 @@ func TestTheOperatorsVariablesWin(t *testing.T) {
 	revision, err := objects.K0s{Names: tiger}.Revision(objects.Provider{Env: own}, k0sconfig.Config{})
 	require.NoError(t, err)
 	assert.Equal(t, own, revision.Template.Spec.Containers[0].Env)
+}
+
+func TestCheckPatches_LimitsExpansion(t *testing.T) {
+	t.Parallel()
+	patch := func(patchType, content string) string {
+		return fmt.Sprintf("- {target: {kind: Deployment}, patch: {type: %s, content: %q}}\n", patchType, content)
+	}
+	var doubling strings.Builder
+	for i := range 12 {
+		fmt.Fprintf(&doubling, "- {op: copy, from: /spec, path: /spec/x%d}\n", i)
+	}
+	const containers = "/spec/template/spec/containers"
+	copies := strings.Repeat("- {op: copy, from: "+containers+"/0, path: "+containers+"/-}\n", 20)
+	for want, patches := range map[string]string{
+		"accumulated size increase": patch("json", doubling.String()),
+		"the patched object needs":  strings.Repeat(patch("json", copies), 32),
+		"the document expands":      patch("merge", testenv.YAMLBomb()),
+		"the patch needs":           patch("strategic", "a: ["+strings.Repeat("{},", 10_000)+"]"),
+	} {
+		assert.ErrorContains(t, objects.CheckPatches(tiger, settingsWith(t, patches)), want)
+	}
 }

@@ -19,7 +19,6 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/discovery"
 	"k8s.io/client-go/metadata"
-	"k8s.io/client-go/tools/clientcmd"
 	"k8s.io/utils/clock"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
@@ -135,7 +134,7 @@ func (p *Proof) compare(ctx context.Context, taken snapshots.Taken) error {
 
 // readAll reads every object through the API server.
 func (p *Proof) readAll(ctx context.Context) error {
-	config, err := clientcmd.RESTConfigFromKubeConfig(p.Admin)
+	config, err := kubeconfig.RESTConfig(p.Admin)
 	if err != nil {
 		return fmt.Errorf("connecting to the API server: %w", err)
 	}

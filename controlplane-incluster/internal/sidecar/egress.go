@@ -16,6 +16,8 @@ import (
 	"time"
 
 	"k8s.io/utils/clock"
+
+	"github.com/k0smotron/k0smotron/shared/listener"
 )
 
 const (
@@ -81,23 +83,25 @@ func (e Egress) Serve(ctx context.Context, socket string) error {
 	if err := os.Chmod(socket, 0o666); err != nil { //nolint:gosec // Whoever is in the pod may use it.
 		return errors.Join(err, api.Close())
 	}
-	peers, err := tls.Listen("tcp", net.JoinHostPort(e.Host, strconv.Itoa(e.Port)), config)
+	peers, err := listener.Listen(ctx, net.JoinHostPort(e.Host, strconv.Itoa(e.Port)), maxConnections)
 	if err != nil {
 		return errors.Join(fmt.Errorf("listening for other pods: %w", err), api.Close())
 	}
 	context.AfterFunc(ctx, func() { _ = errors.Join(api.Close(), peers.Close()) })
 	ended := make(chan error, 2)
 	go func() { ended <- accept(api, func(conn net.Conn) { e.fromAPIServer(ctx, conn, config) }) }()
-	go func() { ended <- accept(peers, func(conn net.Conn) { e.fromPeer(ctx, conn) }) }()
+	go func() {
+		ended <- accept(peers, func(conn net.Conn) { e.fromPeer(ctx, tls.Server(conn, config), peers) })
+	}()
 	if err := <-ended; ctx.Err() == nil {
 		return fmt.Errorf("accepting connections into the cluster: %w", err)
 	}
 	return nil
 }
 
-func accept(listener net.Listener, handle func(net.Conn)) error {
+func accept(incoming net.Listener, handle func(net.Conn)) error {
 	for {
-		conn, err := listener.Accept()
+		conn, err := incoming.Accept()
 		if err != nil {
 			return err
 		}
@@ -127,7 +131,14 @@ func (e Egress) fromAPIServer(ctx context.Context, conn net.Conn, config *tls.Co
 }
 
 // fromPeer lends the agents of this pod, if it has any: one byte says so.
-func (e Egress) fromPeer(ctx context.Context, conn net.Conn) {
+func (e Egress) fromPeer(ctx context.Context, conn *tls.Conn, peers *listener.Listener) {
+	handshake, cancel := context.WithTimeout(ctx, 2*peerTime)
+	defer cancel()
+	if err := conn.HandshakeContext(handshake); err != nil {
+		_ = conn.Close()
+		return
+	}
+	peers.Exempt(conn.NetConn())
 	server := e.local(ctx)
 	if server == nil {
 		_ = conn.Close()

@@ -17,12 +17,14 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 // konnectivity plays the konnectivity server of a pod: it says its name to whoever connects.
 type konnectivity struct {
 	socket, url string
 	hasAgent    atomic.Bool
+	connections atomic.Int32
 }
 
 func newKonnectivity(t *testing.T, name string) *konnectivity {
@@ -37,6 +39,7 @@ func newKonnectivity(t *testing.T, name string) *konnectivity {
 			if err != nil {
 				return
 			}
+			k.connections.Add(1)
 			_, _ = conn.Write([]byte(name))
 			_ = conn.Close()
 		}
@@ -82,6 +85,9 @@ func TestEgress(t *testing.T) {
 
 	older.hasAgent.Store(true)
 	assert.Equal(t, "older", reached(), "the own pod has no agent yet")
+	testenv.Flood(t, net.JoinHostPort("127.0.0.2", strconv.Itoa(port)))
+	assert.Equal(t, "older", reached(), "unauthenticated connections do not block peers")
+	assert.Less(t, older.connections.Load(), int32(10), "unauthenticated connections do not reach konnectivity")
 	newer.hasAgent.Store(true)
 	assert.Equal(t, "newer", reached())
 	older.hasAgent.Store(false)

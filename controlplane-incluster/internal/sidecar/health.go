@@ -21,6 +21,8 @@ import (
 )
 
 const (
+	// maxResponseSize exceeds the size of the largest object that an API server accepts.
+	maxResponseSize = 4 << 20
 	// questionTime bounds one question to the API server. The kubelet waits longer.
 	questionTime = 4 * time.Second
 	// startHold is how long the kubelet is kept waiting for an API server that starts: nearly until it asks again. The API server is
@@ -105,6 +107,8 @@ type Health struct {
 	started     atomic.Bool
 	// fatal ends the process: its last words are what people see in the status of the pod.
 	fatal chan error
+
+	liveness, readiness coalescer[struct{}]
 }
 
 // NewHealth asks the API server at a port of this pod, with a certificate of the CA in a folder.
@@ -124,9 +128,9 @@ func (h *Health) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch r.URL.Path {
 	case "/livez":
-		err = h.alive(r.Context())
+		_, err = h.liveness.do(r.Context(), func(ctx context.Context) (struct{}, error) { return struct{}{}, h.alive(ctx) })
 	case "/readyz":
-		err = h.Ready(r.Context())
+		_, err = h.readiness.do(r.Context(), func(ctx context.Context) (struct{}, error) { return struct{}{}, h.Ready(ctx) })
 	default:
 		http.NotFound(w, r)
 	}
@@ -192,7 +196,7 @@ func (h *Health) get(ctx context.Context, path string) ([]byte, error) {
 		return nil, fmt.Errorf("the API server cannot be reached: %w", err)
 	}
 	defer func() { _ = response.Body.Close() }()
-	body, err := io.ReadAll(response.Body)
+	body, err := io.ReadAll(io.LimitReader(response.Body, maxResponseSize))
 	switch response.StatusCode {
 	case http.StatusOK:
 		return body, err

@@ -63,10 +63,11 @@ func maintainCommand(flags *pflag.FlagSet) func(context.Context) error {
 // Maintainer looks after the database of one member of etcd: it is defragmented when that pays, and once a full one has room
 // again, it takes writes again.
 type Maintainer struct {
-	client *clientv3.Client
-	member clientv3.Maintenance
-	tls    *tls.Config
-	report atomic.Pointer[etcd.Report]
+	client   *clientv3.Client
+	member   clientv3.Maintenance
+	tls      *tls.Config
+	report   atomic.Pointer[etcd.Report]
+	requests coalescer[etcd.Report]
 }
 
 // NewMaintainer returns the Maintainer of a member.
@@ -262,8 +263,17 @@ func alarmOf(status *clientv3.StatusResponse) string {
 
 // ServeHTTP tells the manager how the database is, and who the members are, if a quorum of them works.
 func (m *Maintainer) ServeHTTP(w http.ResponseWriter, request *http.Request) {
-	report := m.Report()
-	report.Members, report.Index = m.members(request.Context())
+	report, err := m.requests.do(request.Context(), func(ctx context.Context) (etcd.Report, error) {
+		ctx, cancel := context.WithTimeout(ctx, 2*listTime)
+		defer cancel()
+		current := m.Report()
+		current.Members, current.Index = m.members(ctx)
+		return current, ctx.Err()
+	})
+	if err != nil {
+		http.Error(w, err.Error(), http.StatusServiceUnavailable)
+		return
+	}
 	w.Header().Set("Content-Type", "application/json")
 	if err := json.NewEncoder(w).Encode(report); err != nil {
 		klog.Background().V(4).Info("Telling how the database is", "problem", err.Error())

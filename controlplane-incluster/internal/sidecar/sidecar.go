@@ -13,7 +13,12 @@ import (
 	"slices"
 
 	"github.com/spf13/pflag"
+
+	"github.com/k0smotron/k0smotron/shared/listener"
 )
+
+// maxConnections limits the unauthenticated connections on each port.
+const maxConnections = 128
 
 // Commands are subcommands by name. Each defines its flags, all of which are needed, and answers what to run with them.
 type Commands map[string]func(flags *pflag.FlagSet) func(ctx context.Context) error
@@ -54,9 +59,21 @@ func (c Commands) Run(ctx context.Context, args []string) error {
 
 // listenAndServe answers HTTP requests until ctx ends, which is no error.
 func listenAndServe(ctx context.Context, address string, handler http.Handler) error {
-	server := &http.Server{Addr: address, Handler: handler, ReadHeaderTimeout: questionTime}
+	limited, err := listener.Listen(ctx, address, maxConnections)
+	if err != nil {
+		return err
+	}
+	server := listener.HTTPServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+		// With an unread body, net/http would not cancel the request when the listener closes its connection.
+		if r.ContentLength != 0 {
+			http.Error(w, "a request body is not allowed", http.StatusBadRequest)
+			return
+		}
+		handler.ServeHTTP(w, r)
+	}))
+	server.SetKeepAlivesEnabled(false) // The kubelet and the manager connect for each request.
 	context.AfterFunc(ctx, func() { _ = server.Close() })
-	if err := server.ListenAndServe(); !errors.Is(err, http.ErrServerClosed) {
+	if err := server.Serve(limited); !errors.Is(err, http.ErrServerClosed) {
 		return fmt.Errorf("answering at %s: %w", address, err)
 	}
 	return nil

@@ -96,14 +96,14 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err := ctrlmetrics.Registry.Register(expiry.NewCollector(ctx, mgr.GetClient(), newList)); err != nil {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
-	connections, err := o.Manager.SetupClusterCache(ctx, mgr, ProviderName)
+	connections, err := o.Manager.SetupWorkloadCache(mgr, ProviderName)
 	if err != nil {
 		return err
 	}
 	pool := workload.NewPool(workload.DirectOptions{
 		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(ProviderName), Timeout: contact.Timeout,
 	})
-	reconciler := o.reconciler(mgr, contact.New(workload.FromClusterCache(connections), pool))
+	reconciler := o.reconciler(mgr, contact.New(connections, pool))
 	return reconciler.SetupWithManager(mgr, connections, o.Manager.Concurrency(controller.Kind))
 }
 

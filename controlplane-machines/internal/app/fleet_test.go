@@ -26,7 +26,7 @@ const (
 // them alone then. It fails when a limit is broken: see the constants above. It wants a machine that does nothing else:
 // passes wait for whatever holds up the API server.
 //
-// What is ours is the program as it is shipped, with all defaults, its webhooks and its ClusterCache; only leader election
+// What is ours is the program as it is shipped, with all defaults, its webhooks and its workload cache; only leader election
 // is off. It has the real API server of envtest as management cluster. The outside world is played by
 // package double, a Double and a Front for each Cluster: Cluster API's core as far as it writes what the manager reads, the
 // bootstrap and the infrastructure provider, and k0s with its API server, which the manager reaches by TLS at an address of

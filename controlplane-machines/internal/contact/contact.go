@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package contact reaches the workload clusters of control planes on Machines: through Cluster API's cluster cache where
+// Package contact reaches the workload clusters of control planes on Machines: through the workload cluster cache where
 // it is connected and answers, and directly, with the kubeconfig that we signed, where it is not or does not. The cache
-// connects half a minute late, and drops a connection that fails: a control plane has to be looked at just then. It keeps
+// connects up to 10 seconds late, and drops a connection that fails: a control plane has to be looked at just then. It keeps
 // one that hangs: an API server whose etcd stands still goes on answering the probe of the cache, and nothing else.
 package contact
 

@@ -26,6 +26,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 	"sigs.k8s.io/controller-runtime/pkg/source"
@@ -80,9 +81,7 @@ func (f roundTripper) RoundTrip(request *http.Request) (*http.Response, error) {
 // noConnections connects nothing: the workload cluster in memory cannot be watched.
 type noConnections struct{}
 
-func (noConnections) GetClusterSource(
-	string, func(context.Context, client.Object) []ctrl.Request, ...clustercache.GetClusterSourceOption,
-) source.Source {
+func (noConnections) Source(handler.MapFunc) source.Source {
 	return source.Func(func(context.Context, workqueue.TypedRateLimitingInterface[reconcile.Request]) error { return nil })
 }
 

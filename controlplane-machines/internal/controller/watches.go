@@ -65,11 +65,8 @@ const kindName = "K0sControlPlane"
 
 // Connections tells when workload clusters are connected, and lets events of them arrive.
 type Connections interface {
-	// GetClusterSource returns a source of events about connections.
-	GetClusterSource(
-		controllerName string, mapFunc func(ctx context.Context, cluster client.Object) []ctrl.Request,
-		opts ...clustercache.GetClusterSourceOption,
-	) source.Source
+	// Source returns a source of events about connections.
+	Source(requests handler.MapFunc) source.Source
 	// Watch lets a controller see events of a workload cluster.
 	Watch(ctx context.Context, cluster client.ObjectKey, watcher clustercache.Watcher) error
 }
@@ -88,7 +85,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, connections Connections,
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.forSecret)).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(forCluster)).
 		WatchesMetadata(definition(""), handler.EnqueueRequestsFromMapFunc(r.forDefinition)).
-		WatchesRawSource(connections.GetClusterSource(Kind, forCluster)).
+		WatchesRawSource(connections.Source(forCluster)).
 		WithOptions(options).
 		Build(r)
 	if err != nil {

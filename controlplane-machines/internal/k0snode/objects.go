@@ -12,6 +12,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // Labels that k0s writes on EtcdMembers.
@@ -130,7 +132,7 @@ func leaseOf(object *coordinationv1.Lease) Lease {
 
 func text(object *unstructured.Unstructured, path ...string) string {
 	value, _, _ := unstructured.NestedString(object.Object, path...)
-	return value
+	return limits.Line(value)
 }
 
 // EtcdMemberObject is a member's object by name, to be deleted or watched.

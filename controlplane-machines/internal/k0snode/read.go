@@ -21,6 +21,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // Objects are what k0s has written into its cluster.
@@ -220,7 +222,8 @@ func memberListOf(data map[string]string) MemberList {
 			return list
 		}
 		list.Peers = append(list.Peers, Peer{
-			Name: name, Address: peer.Hostname(), Alive: slices.Contains(alive, answer.Members[name]),
+			Name: limits.Line(name), Address: limits.Line(peer.Hostname()),
+			Alive: slices.Contains(alive, answer.Members[name]),
 		})
 	}
 	list.Answered = timeOf(data[answeredKey])

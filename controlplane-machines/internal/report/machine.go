@@ -14,6 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // Reasons of the conditions of Machines, beside those that control planes have, too.
@@ -77,7 +78,7 @@ func healthConditions(s *state.State, m *state.Machine) []metav1.Condition {
 
 func condition(s *state.State, m *state.Machine, conditionType string, v verdict) metav1.Condition {
 	return metav1.Condition{
-		Type: conditionType, Status: v.status, Reason: v.reason, Message: v.message,
+		Type: conditionType, Status: v.status, Reason: v.reason, Message: limits.Message(v.message),
 		ObservedGeneration: m.Object.Generation, LastTransitionTime: metav1.NewTime(s.Now),
 	}
 }

@@ -57,7 +57,7 @@ type Reconciler struct {
 	// WatchFilter limits the controller to configs with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
 
-	// watcher is the controller, as the ClusterCache needs it.
+	// watcher is the controller, as the workload cache needs it.
 	watcher clustercache.SourceWatcher[ctrl.Request]
 }
 

@@ -31,6 +31,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
 // Secrets are read and written in every namespace, because bootstrap data, tokens, join information and the sources of
@@ -48,7 +49,7 @@ import (
 // their owners, Clusters, Secrets and ConfigMaps with a cluster's name, the connections to workload clusters and what
 // machines report there, and for controllers the health of the others.
 func (r *Reconciler) SetupWithManager(
-	ctx context.Context, mgr ctrl.Manager, connections clustercache.ClusterCache, options controller.Options,
+	ctx context.Context, mgr ctrl.Manager, connections *workload.Cache, options controller.Options,
 ) error {
 	if err := mgr.GetFieldIndexer().IndexField(ctx, r.Kind.newObject(), wakersIndex, wakersOf); err != nil {
 		return fmt.Errorf("indexing %ss: %w", r.Kind, err)
@@ -66,7 +67,7 @@ func (r *Reconciler) SetupWithManager(
 			builder.WithPredicates(clusterMoved())).
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.wokenBy("Secret"))).
 		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.wokenBy("ConfigMap"))).
-		WatchesRawSource(connections.GetClusterSource(name, r.wokenBy(clusterv1.ClusterKind))).
+		WatchesRawSource(connections.Source(r.wokenBy(clusterv1.ClusterKind))).
 		WithOptions(options)
 	if r.Kind == Controller {
 		watches = watches.Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.configsOfOthers),

@@ -20,12 +20,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
 // name is that of the controller, of its metrics and of its watches.
 const name = "nodeidentity"
 
-// nodeWatcher is the controller, as the ClusterCache needs it.
+// nodeWatcher is the controller, as the workload cache needs it.
 type nodeWatcher interface {
 	Watch(src source.TypedSource[ctrl.Request]) error
 }
@@ -35,7 +36,7 @@ type nodeWatcher interface {
 // SetupWithManager starts the controller. Besides Machines it watches Clusters (pause), the connections to workload
 // clusters, and the Nodes in them.
 func (r *Reconciler) SetupWithManager(
-	mgr ctrl.Manager, connections clustercache.ClusterCache, options controller.Options,
+	mgr ctrl.Manager, connections *workload.Cache, options controller.Options,
 ) error {
 	started, err := ctrl.NewControllerManagedBy(mgr).
 		Named(name).
@@ -45,7 +46,7 @@ func (r *Reconciler) SetupWithManager(
 		)).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(r.machinesOfCluster),
 			builder.WithPredicates(unpaused())).
-		WatchesRawSource(connections.GetClusterSource(name, r.machinesOfCluster)).
+		WatchesRawSource(connections.Source(r.machinesOfCluster)).
 		WithOptions(options).
 		Build(r)
 	if err != nil {
