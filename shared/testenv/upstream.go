@@ -5,12 +5,14 @@ package testenv
 import (
 	"os"
 	"path/filepath"
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/client-go/rest"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 )
@@ -21,6 +23,8 @@ type Manifest struct {
 	Refusal []string
 	// Fix does what the refusal says.
 	Fix func(spec map[string]any)
+	// Warnings contains a substring of each warning that is expected when the manifest is accepted.
+	Warnings []string
 }
 
 // Upstream tries the manifests in testdata/upstream, by the names of their files: each is accepted, or refused once
@@ -39,7 +43,13 @@ func (e *Environment) Upstream(t *testing.T, manifests map[string]Manifest) {
 			require.NoError(t, yaml.Unmarshal(text, &object.Object))
 			object.SetNamespace(e.Namespace(t))
 			strict := client.FieldValidation(metav1.FieldValidationStrict) // As kubectl does.
-			apply := func() error { return e.Client.Create(t.Context(), object.DeepCopy(), strict) }
+			var warnings strings.Builder
+			config := rest.CopyConfig(e.Config)
+			config.WarningHandlerWithContext = nil
+			config.WarningHandler = rest.NewWarningWriter(&warnings, rest.WarningWriterOptions{})
+			c, err := client.New(config, client.Options{Mapper: e.Client.RESTMapper()})
+			require.NoError(t, err)
+			apply := func() error { return c.Create(t.Context(), object.DeepCopy(), strict) }
 			if manifest.Refusal != nil {
 				Refused(t, apply(), manifest.Refusal...)
 				spec, _, err := unstructured.NestedMap(object.Object, "spec")
@@ -47,7 +57,11 @@ func (e *Environment) Upstream(t *testing.T, manifests map[string]Manifest) {
 				manifest.Fix(spec)
 				object.Object["spec"] = spec
 			}
+			warnings.Reset()
 			require.NoError(t, apply())
+			for _, want := range manifest.Warnings {
+				assert.Contains(t, warnings.String(), want)
+			}
 		})
 	}
 }

@@ -43,7 +43,7 @@ func TestTemplateHasNoTopologyFields(t *testing.T) {
 	t.Parallel()
 	template := crds.Fields(definition(t, "k0smotroncontrolplanetemplates"))["spec.template"]
 	assert.Contains(t, template.Properties, "metadata")
-	for _, field := range []string{"version", "replicas", "controlPlaneEndpoint"} {
+	for _, field := range []string{"replicas", "controlPlaneEndpoint"} {
 		assert.NotContains(t, template.Properties["spec"].Properties, field)
 	}
 	whole := crds.Fields(definition(t, "k0smotroncontrolplanes"))["spec"]

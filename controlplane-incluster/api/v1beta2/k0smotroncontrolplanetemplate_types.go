@@ -7,6 +7,18 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
+// K0smotronControlPlaneTemplateResourceSpec contains the settings of control planes created from a template.
+type K0smotronControlPlaneTemplateResourceSpec struct {
+	// version is accepted for compatibility with k0sproject's k0smotron and has no effect. Cluster API overwrites it with
+	// spec.topology.version of the Cluster.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=64
+	Version string `json:"version,omitempty"`
+
+	ControlPlaneSettings `json:",inline"`
+}
+
 // K0smotronControlPlaneTemplateResource describes the K0smotronControlPlane made from a template. The topology
 // controller of Cluster API adds replicas and version.
 type K0smotronControlPlaneTemplateResource struct {
@@ -16,7 +28,7 @@ type K0smotronControlPlaneTemplateResource struct {
 
 	// spec holds the settings of the object made from the template.
 	// +optional
-	Spec ControlPlaneSettings `json:"spec,omitempty,omitzero"`
+	Spec K0smotronControlPlaneTemplateResourceSpec `json:"spec,omitempty,omitzero"`
 }
 
 // K0smotronControlPlaneTemplateSpec is the desired state of a K0smotronControlPlaneTemplate.

@@ -16,11 +16,12 @@ type Patch struct {
 // PatchTarget names objects.
 type PatchTarget struct {
 	// kind is Service for the Service in front of the API servers, or Deployment or StatefulSet for what runs the pods: both
-	// mean the same.
+	// mean the same. The other kinds are accepted for compatibility with k0sproject's k0smotron and have no effect.
 	// +required
 	Kind PatchKind `json:"kind,omitempty"`
 
-	// component is cluster for k0s or etcd for etcd. Unset means both.
+	// component is control-plane or cluster for k0s, or etcd for etcd. Defaults to both. The other components are accepted
+	// for compatibility with k0sproject's k0smotron and have no effect.
 	// +optional
 	Component PatchComponent `json:"component,omitempty"`
 }
@@ -39,7 +40,7 @@ type PatchContent struct {
 }
 
 // PatchKind is the kind of the objects that a patch changes.
-// +kubebuilder:validation:Enum=Deployment;StatefulSet;Service
+// +kubebuilder:validation:Enum=Deployment;StatefulSet;Service;ConfigMap;Secret;CronJob;Ingress
 type PatchKind string
 
 // The kinds.
@@ -50,13 +51,14 @@ const (
 )
 
 // PatchComponent is the part of a control plane that a patch changes.
-// +kubebuilder:validation:Enum=cluster;etcd
+// +kubebuilder:validation:Enum=control-plane;cluster;etcd;cluster-config;entrypoint;telemetry;monitoring;ingress;kubeconfig
 type PatchComponent string
 
 // The components.
 const (
-	PatchComponentCluster PatchComponent = "cluster"
-	PatchComponentEtcd    PatchComponent = "etcd"
+	PatchComponentControlPlane PatchComponent = "control-plane"
+	PatchComponentCluster      PatchComponent = "cluster"
+	PatchComponentEtcd         PatchComponent = "etcd"
 )
 
 // PatchType is the form of a patch.

@@ -46,6 +46,7 @@ const KineDataSourceKey = "K0SMOTRON_KINE_DATASOURCE_URL"
 // +kubebuilder:validation:XValidation:rule=`(has(self.storage) && has(self.storage.etcd) && has(self.storage.etcd.persistence) && has(self.storage.etcd.persistence.storageClass) ? self.storage.etcd.persistence.storageClass : "") == (has(oldSelf.storage) && has(oldSelf.storage.etcd) && has(oldSelf.storage.etcd.persistence) && has(oldSelf.storage.etcd.persistence.storageClass) ? oldSelf.storage.etcd.persistence.storageClass : "")`,message="storage.etcd.persistence.storageClass is immutable: the data is on a volume of the old class; restore a backup into a new Cluster",fieldPath=".storage"
 // +kubebuilder:validation:XValidation:rule=`(has(self.service) && has(self.service.type) ? self.service.type : "") != 'LoadBalancer' || (has(oldSelf.service) && has(oldSelf.service.type) ? oldSelf.service.type : "") != 'LoadBalancer' || (has(self.service) && has(self.service.loadBalancerClass) ? self.service.loadBalancerClass : "") == (has(oldSelf.service) && has(oldSelf.service.loadBalancerClass) ? oldSelf.service.loadBalancerClass : "")`,message="service.loadBalancerClass is immutable: Kubernetes hands a Service to one load balancer for life; create a new Cluster",fieldPath=".service"
 // +kubebuilder:validation:XValidation:rule="!has(self.backup) || !has(self.storage) || !has(self.storage.type) || self.storage.type == 'etcd'",message="backup needs storage.type etcd: a database outside is backed up where it runs",fieldPath=".backup"
+// +kubebuilder:validation:XValidation:rule="!has(self.persistence) || !has(self.storage) || !has(self.storage.kine) || !has(self.storage.kine.dataSourceURL) || !self.storage.kine.dataSourceURL.matches('^(sqlite|file:)')",message="persistence cannot store the SQLite database in storage.kine.dataSourceURL because k0s pods have no persistent volume; remove storage.type and storage.kine to use etcd, or use an external database",fieldPath=".persistence"
 type ControlPlaneSettings struct {
 	// image is the k0s image: a repository, to which the tag of version is added, or repository:tag with another k0s
 	// build of the same vX.Y.Z. Unset means ghcr.io/k0sproject/k0s.
@@ -79,6 +80,11 @@ type ControlPlaneSettings struct {
 	// storage says where the API server keeps its data. Unset means an etcd run by this provider.
 	// +optional
 	Storage StorageSpec `json:"storage,omitempty,omitzero"`
+
+	// persistence is accepted for compatibility with k0sproject's k0smotron and has no effect. k0s pods are stateless;
+	// storage.etcd.persistence configures the volumes that contain the cluster's data.
+	// +optional
+	Persistence *PersistenceSpec `json:"persistence,omitempty"`
 
 	// backup takes snapshots of etcd, and proves each by starting a control plane from it.
 	// +optional

@@ -24,3 +24,11 @@ patches:
           request.operation == 'CREATE' || object.spec != oldObject.spec ||
           ['k0smotron.io/move', 'k0smotron.io/restore'].exists(wish, object.metadata.?annotations[?wish].hasValue() &&
           object.metadata.?annotations[?wish] != oldObject.metadata.?annotations[?wish])
+    - op: test
+      path: /webhooks/1/name
+      value: validate.k0smotroncontrolplanetemplate.controlplane.cluster.x-k8s.io
+    - op: add
+      path: /webhooks/1/matchConditions
+      value:
+      - name: spec-is-new
+        expression: request.operation == 'CREATE' || object.spec != oldObject.spec

@@ -50,3 +50,23 @@ webhooks:
     resources:
     - k0smotroncontrolplanes
   sideEffects: None
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: webhook-service
+      namespace: system
+      path: /validate-controlplane-cluster-x-k8s-io-v1beta2-k0smotroncontrolplanetemplate
+  failurePolicy: Ignore
+  name: validate.k0smotroncontrolplanetemplate.controlplane.cluster.x-k8s.io
+  rules:
+  - apiGroups:
+    - controlplane.cluster.x-k8s.io
+    apiVersions:
+    - v1beta2
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - k0smotroncontrolplanetemplates
+  sideEffects: None

@@ -156,7 +156,7 @@ func wantedRevision(s *state, p *plan, provider objects.Provider) (*objects.Revi
 	}
 	config, err := k0s.Config()
 	if err == nil {
-		err = objects.CheckPatches(s.names(), spec.ControlPlaneSettings)
+		_, err = objects.CheckPatches(s.names(), spec.ControlPlaneSettings)
 	}
 	if err != nil {
 		return nil, "", err

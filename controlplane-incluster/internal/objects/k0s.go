@@ -119,6 +119,7 @@ func (k K0s) Inputs() (string, error) {
 	// These reach the pods through the endpoint, or not at all.
 	settings.Service, settings.ExternalAddress, settings.Storage = controlplanev1.ServiceSpec{}, "", controlplanev1.StorageSpec{}
 	settings.KubeconfigSecretMetadata, settings.Backup = clusterv1.ObjectMeta{}, controlplanev1.BackupSpec{}
+	settings.Persistence = nil
 	hash, err := k0sconfig.Hash("1", []any{settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.place() + k.relayedTo()})
 	if err != nil {
 		return "", fmt.Errorf("hashing the settings of the control plane: %w", err)

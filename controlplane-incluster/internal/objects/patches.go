@@ -4,6 +4,7 @@ package objects
 
 import (
 	"encoding/json"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -11,6 +12,7 @@ import (
 	jsonpatch "github.com/evanphx/json-patch/v5"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/equality"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/yaml"
 
@@ -22,97 +24,146 @@ import (
 // maxPatchSize limits the decoded size of a patch, of the values that it copies and of its result, in bytes.
 const maxPatchSize = 512 << 10
 
-// CheckPatches tries the user's patches on everything that they can change, so that a patch that does not fit is refused when
-// it is written. The error names the patch.
-func CheckPatches(names Names, settings controlplanev1.ControlPlaneSettings) error {
-	patches := settings.Patches
+// CheckPatches applies the user's patches to every object that they can change. It returns a warning for each part that
+// has no effect, and an error for a patch that cannot be applied.
+func CheckPatches(names Names, settings controlplanev1.ControlPlaneSettings) ([]string, error) {
+	p := &patcher{patches: settings.Patches}
+	for i, patch := range p.patches {
+		if target := patch.Target; !targetsPods(target, RoleControlPlane) && !targetsPods(target, RoleEtcd) &&
+			!targetsService(target) {
+			p.warn(i, "has no effect: no %s with component %q can be patched; remove the patch", target.Kind, target.Component)
+		}
+	}
 	settings.Patches = nil
-	k0s := K0s{Names: names, Settings: settings}
+	k0s := K0s{Names: names, Settings: settings, External: ExternalEtcd{Endpoints: settings.Storage.External.Endpoints}}
 	etcd := Etcd{Names: names, Settings: settings.Storage.Etcd, Pods: settings.PodSettings}
-	if _, err := patchedTemplate(patches, RoleControlPlane, k0s.template(Provider{}, k0sconfig.Config{})); err != nil {
-		return err
+	if _, err := p.template(RoleControlPlane, k0s.template(Provider{}, k0sconfig.Config{})); err != nil {
+		return nil, err
 	}
-	if _, err := patchedTemplate(patches, RoleEtcd, etcd.template(Provider{}, 0)); err != nil {
-		return err
+	if _, err := p.template(RoleEtcd, etcd.template(Provider{}, 0)); err != nil {
+		return nil, err
 	}
-	_, err := patchedService(patches, Service(names, settings, Endpoint{}, nil))
-	return err
+	_, err := p.service(Service(names, settings, Endpoint{}, nil))
+	return p.warnings, err
 }
 
-// patchedTemplate applies the patches for the workload of a role to the template of its pods. Containers of ours stay: the
-// rest of the provider relies on them.
-func patchedTemplate(
-	patches []controlplanev1.Patch, role Role, template corev1.PodTemplateSpec,
-) (corev1.PodTemplateSpec, error) {
-	// Upstream runs k0s in a StatefulSet; what its users patch there is meant for the pods.
-	workloads := []controlplanev1.PatchKind{controlplanev1.PatchDeployment, controlplanev1.PatchStatefulSet}
-	workload := appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: template}}
-	patched, err := patch(patches, workloads, role, workload)
+// patcher applies spec.patches in order and collects warnings.
+type patcher struct {
+	patches  []controlplanev1.Patch
+	warnings []string
+}
+
+func (p *patcher) warn(index int, format string, args ...any) {
+	warning := fmt.Sprintf("spec.patches[%d] ", index) + fmt.Sprintf(format, args...)
+	if !slices.Contains(p.warnings, warning) {
+		p.warnings = append(p.warnings, warning)
+	}
+}
+
+// template patches the pod template of a role. The provider's own containers and labels cannot be removed.
+func (p *patcher) template(role Role, original corev1.PodTemplateSpec) (corev1.PodTemplateSpec, error) {
+	template := original
+	for i, patch := range p.patches {
+		if !targetsPods(patch.Target, role) {
+			continue
+		}
+		var err error
+		if template, err = p.workload(i, role, template); err != nil {
+			return original, patchError(i, patch, err)
+		}
+	}
+	if err := errors.Join(checkContainers(original.Spec, template.Spec), checkMounts(original.Spec, template.Spec)); err != nil {
+		return original, err
+	}
+	if template.Labels == nil {
+		template.Labels = map[string]string{}
+	}
+	maps.Copy(template.Labels, original.Labels)
+	return template, nil
+}
+
+// workload applies one patch to a workload of the patch's kind and returns the workload's pod template. Both kinds are
+// accepted for both roles because k0sproject's k0smotron runs k0s in a StatefulSet.
+func (p *patcher) workload(index int, role Role, template corev1.PodTemplateSpec) (corev1.PodTemplateSpec, error) {
+	patch := p.patches[index]
+	content, err := patchContent(patch)
+	if err == nil {
+		content, err = p.translateContainers(index, role, template.Spec, content)
+	}
 	if err != nil {
 		return template, err
 	}
-	found := patched.Spec.Template
-	left := slices.Concat(found.Spec.InitContainers, found.Spec.Containers)
-	for _, container := range slices.Concat(template.Spec.InitContainers, template.Spec.Containers) {
-		if !slices.ContainsFunc(left, func(c corev1.Container) bool { return c.Name == container.Name }) {
-			return template, fmt.Errorf("spec.patches take the container %s away, which is needed; a patch of type strategic "+
-				"keeps those that it does not name", container.Name)
-		}
+	var onlyTemplate bool
+	if patch.Target.Kind == controlplanev1.PatchStatefulSet {
+		set := appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Template: template}}
+		set, err = applyPatch(patch.Patch.Type, content, set)
+		template = set.Spec.Template
+		onlyTemplate = equality.Semantic.DeepEqual(set, appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Template: template}})
+	} else {
+		deployment := appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: template}}
+		deployment, err = applyPatch(patch.Patch.Type, content, deployment)
+		template = deployment.Spec.Template
+		onlyTemplate = equality.Semantic.DeepEqual(deployment, appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: template}})
 	}
-	if found.Labels == nil {
-		found.Labels = map[string]string{}
+	if !onlyTemplate {
+		p.warn(index, "has no effect outside spec.template of the %s; remove the other fields", patch.Target.Kind)
 	}
-	maps.Copy(found.Labels, template.Labels)
-	return found, nil
+	return template, err
 }
 
-func patchedService(patches []controlplanev1.Patch, service *corev1.Service) (*corev1.Service, error) {
-	patched, err := patch(patches, []controlplanev1.PatchKind{controlplanev1.PatchService}, RoleControlPlane, *service)
-	if err != nil {
-		return service, err
-	}
-	patched.ObjectMeta.Name, patched.Spec.Selector = service.Name, service.Spec.Selector
-	return &patched, nil
-}
-
-// patch applies the patches that are for a kind and a role, in their order.
-func patch[T any](patches []controlplanev1.Patch, kinds []controlplanev1.PatchKind, role Role, object T) (T, error) {
-	for i, patch := range patches {
-		if !slices.Contains(kinds, patch.Target.Kind) || !isFor(patch.Target.Component, role) {
+func (p *patcher) service(original *corev1.Service) (*corev1.Service, error) {
+	service := *original
+	for i, patch := range p.patches {
+		if !targetsService(patch.Target) {
 			continue
 		}
-		before, err := json.Marshal(object)
-		if err != nil {
-			return object, fmt.Errorf("spec.patches[%d]: %w", i, err)
-		}
-		after, err := patchJSON(patch.Patch, before, object)
+		content, err := patchContent(patch)
 		if err == nil {
-			err = checkSize("the patched object", after)
+			service, err = applyPatch(patch.Patch.Type, content, service)
 		}
 		if err != nil {
-			return object, fmt.Errorf("spec.patches[%d].patch.content does not fit a %s: %w", i, patch.Target.Kind, err)
+			return original, patchError(i, patch, err)
 		}
-		var changed T
-		if err := yaml.UnmarshalStrict(after, &changed); err != nil {
-			return object, fmt.Errorf("spec.patches[%d].patch.content makes no %s: %w", i, patch.Target.Kind, err)
-		}
-		object = changed
 	}
-	return object, nil
+	service.Namespace, service.Name, service.Spec.Selector = original.Namespace, original.Name, original.Spec.Selector
+	return &service, nil
 }
 
-func patchJSON(patch controlplanev1.PatchContent, before []byte, schema any) ([]byte, error) {
-	if err := limits.CheckYAML([]byte(patch.Content)); err != nil {
+func patchError(index int, patch controlplanev1.Patch, err error) error {
+	return fmt.Errorf("spec.patches[%d].patch.content does not fit a %s: %w", index, patch.Target.Kind, err)
+}
+
+// patchContent returns the content of a patch as JSON.
+func patchContent(patch controlplanev1.Patch) ([]byte, error) {
+	if err := limits.CheckYAML([]byte(patch.Patch.Content)); err != nil {
 		return nil, err
 	}
-	content, err := yaml.YAMLToJSON([]byte(patch.Content))
-	if err == nil {
-		err = checkSize("the patch", content)
-	}
+	content, err := yaml.YAMLToJSON([]byte(patch.Patch.Content))
 	if err != nil {
 		return nil, err
 	}
-	switch patch.Type {
+	return content, checkSize("the patch", content)
+}
+
+func applyPatch[T any](patchType controlplanev1.PatchType, content []byte, object T) (T, error) {
+	before, err := json.Marshal(object)
+	if err != nil {
+		return object, err
+	}
+	after, err := patchJSON(patchType, content, before, object)
+	if err != nil {
+		return object, err
+	}
+	if err := checkSize("the patched object", after); err != nil {
+		return object, err
+	}
+	var patched T
+	err = yaml.UnmarshalStrict(after, &patched)
+	return patched, err
+}
+
+func patchJSON(patchType controlplanev1.PatchType, content, before []byte, schema any) ([]byte, error) {
+	switch patchType {
 	case controlplanev1.PatchTypeJSON:
 		operations, err := jsonpatch.DecodePatch(content)
 		if err != nil {
@@ -135,13 +186,22 @@ func checkSize(name string, document []byte) error {
 	return nil
 }
 
+func targetsPods(target controlplanev1.PatchTarget, role Role) bool {
+	isWorkload := target.Kind == controlplanev1.PatchDeployment || target.Kind == controlplanev1.PatchStatefulSet
+	return isWorkload && isFor(target.Component, role)
+}
+
+func targetsService(target controlplanev1.PatchTarget) bool {
+	return target.Kind == controlplanev1.PatchService && isFor(target.Component, RoleControlPlane)
+}
+
 func isFor(component controlplanev1.PatchComponent, role Role) bool {
 	switch component {
-	case controlplanev1.PatchComponentCluster:
+	case controlplanev1.PatchComponentCluster, controlplanev1.PatchComponentControlPlane:
 		return role == RoleControlPlane
 	case controlplanev1.PatchComponentEtcd:
 		return role == RoleEtcd
 	default:
-		return true
+		return component == ""
 	}
 }

@@ -42,7 +42,7 @@ func TestPatches(t *testing.T) {
   patch: {content: 'spec: {externalTrafficPolicy: Local}'}
 `
 	settings := settingsWith(t, strategic)
-	require.NoError(t, objects.CheckPatches(tiger, settings))
+	require.NoError(t, patchError(settings))
 	assert.Equal(
 		t,
 		corev1.ServiceExternalTrafficPolicyLocal,
@@ -78,12 +78,18 @@ func TestPatchesThatDoNotFit(t *testing.T) {
 		"UnknownField": {
 			`{type: merge, content: 'spec: {template: {spec: {nodeSelectors: {a: b}}}}'}`, `unknown field "nodeSelectors"`,
 		},
-		"TakesK0sAway": {`{type: merge, content: 'spec: {template: {spec: {containers: []}}}'}`, "take the container k0s away"},
+		"TakesK0sAway": {`{type: merge, content: 'spec: {template: {spec: {containers: []}}}'}`, "remove the required container k0s"},
+		"NoImage":      {`{content: 'spec: {template: {spec: {containers: [{name: typo}]}}}'}`, `"typo" without an image`},
+		"Duplicate":    {`{content: 'spec: {template: {spec: {initContainers: [{name: k0s}]}}}'}`, "second container"},
+		"NoVolume": {
+			`{content: 'spec: {template: {spec: {containers: [{name: k0s, volumeMounts: [{name: kmc-a, mountPath: /a}]}]}}}'}`,
+			`unknown volume "kmc-a"`,
+		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			settings := settingsWith(t, "- target: {kind: Deployment}\n  patch: "+test.patch)
-			require.ErrorContains(t, objects.CheckPatches(tiger, settings), test.want)
+			require.ErrorContains(t, patchError(settings), test.want)
 		})
 	}
 }
@@ -113,6 +119,61 @@ func TestCheckPatches_LimitsExpansion(t *testing.T) {
 		"the document expands":      patch("merge", testenv.YAMLBomb()),
 		"the patch needs":           patch("strategic", "a: ["+strings.Repeat("{},", 10_000)+"]"),
 	} {
-		assert.ErrorContains(t, objects.CheckPatches(tiger, settingsWith(t, patches)), want)
+		assert.ErrorContains(t, patchError(settingsWith(t, patches)), want)
 	}
+}
+
+func patchError(settings controlplanev1.ControlPlaneSettings) error {
+	_, err := objects.CheckPatches(tiger, settings)
+	return err
+}
+
+func TestPatches_TranslateUpstreamNames(t *testing.T) {
+	t.Parallel()
+	settings := settingsWith(t, `
+- target: {kind: StatefulSet, component: control-plane}
+  patch:
+    content: |
+      spec:
+        podManagementPolicy: Parallel
+        template:
+          spec:
+            initContainers: [{name: certs-init, image: mirror.example.org/k0s}]
+            containers: [{name: controller, env: [{name: TZ, value: Europe/Lisbon}]}]
+- target: {kind: StatefulSet}
+  patch: {content: 'spec: {template: {spec: {containers: [{name: controller, workingDir: /tmp}]}}}'}
+- target: {kind: StatefulSet, component: control-plane}
+  patch: {type: json, content: '[{op: test, path: /spec/template/spec/containers/0/name, value: controller}]'}
+- target: {kind: Service, component: control-plane}
+  patch: {type: merge, content: 'metadata: {annotations: {pool: internal}}'}
+- target: {kind: Service, component: monitoring}
+  patch: {type: merge, content: 'metadata: {annotations: {pool: other}}'}
+`)
+	warnings, err := objects.CheckPatches(tiger, settings)
+	require.NoError(t, err)
+	require.Len(t, warnings, 3)
+	assert.Contains(t, warnings[0], "spec.patches[4] has no effect: no Service")
+	assert.Contains(t, warnings[1], `spec.patches[0] has no effect on container "certs-init"`)
+	assert.Contains(t, warnings[2], "spec.patches[0] has no effect outside spec.template")
+
+	assert.Equal(t, "internal", objects.Service(tiger, settings, objects.Endpoint{}, nil).Annotations["pool"])
+	revision, err := objects.K0s{Names: tiger, Settings: settings}.Revision(objects.Provider{}, k0sconfig.Config{})
+	require.NoError(t, err)
+	pod := revision.Template.Spec
+	assert.Len(t, pod.InitContainers, 1)
+	require.Len(t, pod.Containers, 2)
+	assert.Equal(t, objects.ContainerK0s, pod.Containers[0].Name)
+	assert.Equal(t, "/tmp", pod.Containers[0].WorkingDir)
+	assert.Contains(t, pod.Containers[0].Env, corev1.EnvVar{Name: "TZ", Value: "Europe/Lisbon"})
+}
+
+func TestPersistence_DoesNotTriggerRollout(t *testing.T) {
+	t.Parallel()
+	k0s := objects.K0s{Names: tiger}
+	before, err := k0s.Inputs()
+	require.NoError(t, err)
+	k0s.Settings.Persistence = &controlplanev1.PersistenceSpec{Type: new("pvc")}
+	after, err := k0s.Inputs()
+	require.NoError(t, err)
+	assert.Equal(t, before, after)
 }

@@ -61,7 +61,7 @@ func podTemplate(
 	template := corev1.PodTemplateSpec{
 		ObjectMeta: metav1.ObjectMeta{Labels: labels, Annotations: settings.PodMetadata.Annotations}, Spec: spec,
 	}
-	patched, err := patchedTemplate(settings.Patches, role, template)
+	patched, err := (&patcher{patches: settings.Patches}).template(role, template)
 	if err != nil {
 		return template // CheckPatches tells, and then nothing is rolled out.
 	}

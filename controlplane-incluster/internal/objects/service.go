@@ -66,7 +66,7 @@ func Service(
 	default:
 		service.Spec.ClusterIP = kept(published, live, func(s *corev1.Service) string { return s.Spec.ClusterIP })
 	}
-	patched, err := patchedService(spec.Patches, service)
+	patched, err := (&patcher{patches: spec.Patches}).service(service)
 	if err != nil {
 		return service // CheckPatches tells.
 	}

@@ -20,20 +20,17 @@ func TestManifestsOfUpstream(t *testing.T) {
 				delete(spec["storage"].(map[string]any)["etcd"].(map[string]any), "image")
 			},
 		},
-		"named-claim": {
-			Refusal: []string{`unknown field "spec.persistence"`},
-			Fix:     func(spec map[string]any) { delete(spec, "persistence") },
+		"sqlite": {
+			Refusal: []string{"spec.persistence", "cannot store the SQLite database"},
+			Fix:     func(spec map[string]any) { delete(spec, "storage") },
 		},
-		"encryption": {},
-		"placement":  {},
-		"private-ca": {},
+		"named-claim": {Warnings: []string{"spec.persistence has no effect"}},
+		"patches":     {Warnings: []string{"spec.patches[2] has no effect"}},
+		"encryption":  {},
+		"placement":   {},
+		"private-ca":  {},
 		"template": {
-			Refusal: []string{`unknown field "spec.template.spec.persistence"`, `unknown field "spec.template.spec.version"`},
-			Fix: func(spec map[string]any) {
-				template := spec["template"].(map[string]any)["spec"].(map[string]any)
-				delete(template, "persistence")
-				delete(template, "version")
-			},
+			Warnings: []string{"spec.template.spec.persistence has no effect", "spec.template.spec.version has no effect"},
 		},
 		"types": {
 			Refusal: []string{

@@ -37,6 +37,9 @@ func SetupWithManager(mgr ctrl.Manager) error {
 	err := ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronControlPlane{}).
 		WithValidator(ControlPlane{}).
 		Complete()
+	if err == nil {
+		err = ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronControlPlaneTemplate{}).WithValidator(Template{}).Complete()
+	}
 	if err != nil {
 		return fmt.Errorf("registering webhooks: %w", err)
 	}
@@ -70,10 +73,12 @@ func (ControlPlane) ValidateCreate(
 	_ context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
 ) (admission.Warnings, error) {
 	_, problems := effective(controlPlane)
+	warnings, patchProblems := checkPatches(controlPlane)
+	warnings = append(warnings, persistenceWarning(controlPlane.Spec.ControlPlaneSettings)...)
 	none := &controlplanev1.K0smotronControlPlane{}
 	problems = slices.Concat(problems, versionChange(none, controlPlane.Spec.Version), moveProblems(none, controlPlane),
-		etcdProblems(controlPlane), patchProblems(controlPlane))
-	return nil, invalid(controlPlane, problems)
+		etcdProblems(controlPlane), patchProblems)
+	return warnings, invalid(controlPlane, problems)
 }
 
 // etcdProblems judges the image of etcd.
@@ -85,13 +90,23 @@ func etcdProblems(controlPlane *controlplanev1.K0smotronControlPlane) field.Erro
 	return nil
 }
 
-// patchProblems tries patches on what they are for.
-func patchProblems(controlPlane *controlplanev1.K0smotronControlPlane) field.ErrorList {
+// checkPatches returns the warnings and errors for spec.patches.
+func checkPatches(controlPlane *controlplanev1.K0smotronControlPlane) (admission.Warnings, field.ErrorList) {
 	names := objects.Names{Namespace: controlPlane.Namespace, Cluster: controlPlane.Name}
-	if err := objects.CheckPatches(names, controlPlane.Spec.ControlPlaneSettings); err != nil {
-		return field.ErrorList{field.Invalid(field.NewPath("spec", "patches"), len(controlPlane.Spec.Patches), err.Error())}
+	warnings, err := objects.CheckPatches(names, controlPlane.Spec.ControlPlaneSettings)
+	if err != nil {
+		return nil, field.ErrorList{field.Invalid(field.NewPath("spec", "patches"), len(controlPlane.Spec.Patches), err.Error())}
 	}
-	return nil
+	return warnings, nil
+}
+
+func persistenceWarning(settings controlplanev1.ControlPlaneSettings) admission.Warnings {
+	if settings.Persistence == nil {
+		return nil
+	}
+	return admission.Warnings{
+		"spec.persistence has no effect: k0s pods are stateless, and spec.storage configures the datastore; remove the field",
+	}
 }
 
 // ValidateUpdate checks what changes, and that what can never change does not. What stays as it is passes: it must be possible
@@ -113,12 +128,17 @@ func (ControlPlane) ValidateUpdate(
 	if before.Spec.Storage.Etcd.Image != after.Spec.Storage.Etcd.Image {
 		problems = append(problems, etcdProblems(after)...)
 	}
+	warnings := endpointWarning(before, after)
+	if !reflect.DeepEqual(before.Spec.Persistence, after.Spec.Persistence) {
+		warnings = append(warnings, persistenceWarning(after.Spec.ControlPlaneSettings)...)
+	}
 	if !reflect.DeepEqual(before.Spec.Patches, after.Spec.Patches) {
-		problems = append(problems, patchProblems(after)...)
+		patchWarnings, patchProblems := checkPatches(after)
+		warnings, problems = append(warnings, patchWarnings...), append(problems, patchProblems...)
 	}
 	problems = slices.Concat(problems, restoreProblems(before, after), moveProblems(before, after),
 		movingProblems(before, after))
-	return endpointWarning(before, after), invalid(after, problems)
+	return warnings, invalid(after, problems)
 }
 
 // moveProblems refuses to stop a control plane whose data could not go along.

@@ -280,7 +280,7 @@ func TestTemplate(t *testing.T) {
 		},
 		"InPlace":        {"{updateStrategy: InPlace}", "updateStrategy InPlace does not exist yet"},
 		"Naming":         {"{machineNaming: {template: a}}", "exactly once"},
-		"Version":        {"{version: v1.36.3}", "unknown field"},
+		"Version":        {spec: "{version: v1.36.3}"},
 		"Replicas":       {"{replicas: 3}", "unknown field"},
 		"Infrastructure": {"{machineTemplate: {spec: {infrastructureRef: {name: a}}}}", "unknown field"},
 	}

@@ -63,9 +63,7 @@ func TestTemplateHasNoTopologyFields(t *testing.T) {
 	fields := crds.Fields(definition(t, templates))
 	template := fields["spec.template"]
 	assert.Contains(t, template.Properties, "metadata")
-	for _, field := range []string{"version", "replicas"} {
-		assert.NotContains(t, template.Properties["spec"].Properties, field)
-	}
+	assert.NotContains(t, template.Properties["spec"].Properties, "replicas")
 	machines := fields["spec.template.spec.machineTemplate"]
 	assert.NotContains(t, machines.Properties, "infrastructureRef")
 	assert.NotContains(t, machines.Properties["spec"].Properties, "infrastructureRef")

@@ -51,6 +51,13 @@ type K0sControlPlaneTemplateMachineTemplate struct {
 
 // K0sControlPlaneTemplateResourceSpec is the spec of a K0sControlPlane without what the topology controller adds.
 type K0sControlPlaneTemplateResourceSpec struct {
+	// version is accepted for compatibility with k0sproject's k0smotron and has no effect. Cluster API overwrites it with
+	// spec.topology.version of the Cluster.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=64
+	Version string `json:"version,omitempty"`
+
 	// machineTemplate describes the Machines.
 	// +optional
 	MachineTemplate K0sControlPlaneTemplateMachineTemplate `json:"machineTemplate,omitempty,omitzero"`

@@ -158,9 +158,18 @@ type MachineTemplateSpec struct {
 }
 
 // OlderInfrastructureRef names a template as the existing k0smotron does.
+//
+// +kubebuilder:validation:XValidation:rule="!has(self.apiGroup) || !has(self.apiVersion) || (self.apiVersion + '/').startsWith(self.apiGroup + '/')",message="apiGroup and apiVersion specify different API groups; remove one of them"
+// +kubebuilder:validation:XValidation:rule="has(self.apiGroup) || has(self.apiVersion)",message="apiGroup or apiVersion is required, for example apiGroup: infrastructure.cluster.x-k8s.io"
 type OlderInfrastructureRef struct {
-	// apiVersion is the group of the template and a version, which is not needed.
-	// +required
+	// apiGroup is the API group of the template. Either apiGroup or apiVersion is required.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	APIGroup string `json:"apiGroup,omitempty"`
+
+	// apiVersion is the API group and version of the template. Only the group is used.
+	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=317
 	APIVersion string `json:"apiVersion,omitempty"`

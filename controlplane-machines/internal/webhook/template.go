@@ -25,19 +25,26 @@ var _ admission.Validator[*controlplanev1.K0sControlPlaneTemplate] = Template{}
 func (Template) ValidateCreate(
 	_ context.Context, template *controlplanev1.K0sControlPlaneTemplate,
 ) (admission.Warnings, error) {
-	return nil, judged(&controlplanev1.K0sControlPlaneTemplate{}, template)
+	return versionWarning(template), judged(&controlplanev1.K0sControlPlaneTemplate{}, template)
 }
 
 // ValidateUpdate checks what changes.
 func (Template) ValidateUpdate(
 	_ context.Context, before, after *controlplanev1.K0sControlPlaneTemplate,
 ) (admission.Warnings, error) {
-	return nil, judged(before, after)
+	return versionWarning(after), judged(before, after)
 }
 
 // ValidateDelete lets everything go.
 func (Template) ValidateDelete(context.Context, *controlplanev1.K0sControlPlaneTemplate) (admission.Warnings, error) {
 	return nil, nil
+}
+
+func versionWarning(template *controlplanev1.K0sControlPlaneTemplate) admission.Warnings {
+	if template.Spec.Template.Spec.Version == "" {
+		return nil
+	}
+	return admission.Warnings{"spec.template.spec.version has no effect: set spec.topology.version of the Cluster instead"}
 }
 
 func judged(before, after *controlplanev1.K0sControlPlaneTemplate) error {

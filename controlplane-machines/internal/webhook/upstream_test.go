@@ -13,6 +13,14 @@ import (
 func TestManifestsOfUpstream(t *testing.T) {
 	t.Parallel()
 	env.Upstream(t, map[string]testenv.Manifest{
+		"api-group": {},
+		"template":  {Warnings: []string{"spec.template.spec.version has no effect"}},
+		"two-groups": {
+			Refusal: []string{"spec.machineTemplate.infrastructureRef", "different API groups"},
+			Fix: func(spec map[string]any) {
+				delete(spec["machineTemplate"].(map[string]any)["infrastructureRef"].(map[string]any), "apiVersion")
+			},
+		},
 		"tunnels": {
 			Refusal: []string{
 				"spec.updateStrategy: ", "write Recreate",

@@ -6,6 +6,7 @@
 package webhook
 
 import (
+	"cmp"
 	"context"
 	"encoding/json"
 	"errors"
@@ -71,7 +72,7 @@ func (ControlPlane) Default(ctx context.Context, controlPlane *controlplanev1.K0
 	template := &controlPlane.Spec.MachineTemplate
 	older, ref := template.InfrastructureRef, &template.Spec.InfrastructureRef
 	if older.Name != "" && (ref.Name == "" || old == nil || older != old.Spec.MachineTemplate.InfrastructureRef) {
-		group, _, _ := strings.Cut(older.APIVersion, "/")
+		group, _, _ := strings.Cut(cmp.Or(older.APIGroup, older.APIVersion), "/")
 		*ref = clusterv1.ContractVersionedObjectReference{APIGroup: group, Kind: older.Kind, Name: older.Name}
 	}
 	return nil
