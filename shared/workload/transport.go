@@ -3,7 +3,9 @@
 package workload
 
 import (
+	"bufio"
 	"errors"
+	"io"
 	"net/http"
 	"slices"
 	"strings"
@@ -19,6 +21,7 @@ const (
 	// maxErrorSize is lower because error responses are logged.
 	maxErrorSize  = 64 << 10
 	maxHeaderSize = 64 << 10
+	maxTextSize   = 1 << 10
 )
 
 var errRedirect = errors.New("the API server returned a redirect, which is not followed")
@@ -48,11 +51,25 @@ func (t limitedTransport) RoundTrip(original *http.Request) (*http.Response, err
 	response.Header.Del("Warning") // client-go would log every warning.
 	switch {
 	case response.StatusCode >= http.StatusMultipleChoices:
-		response.Body = limits.JSONReader(response.Body, maxErrorSize)
+		response.Body = limits.JSONReader(truncateUnlessJSON(response.Body), maxErrorSize)
 	case response.StatusCode == http.StatusOK && request.URL.Query().Get("watch") == "true":
 		response.Body = limits.JSONStreamReader(response.Body, maxResponseSize)
 	default:
-		response.Body = limits.JSONReader(response.Body, maxResponseSize)
+		response.Body = limits.JSONReader(truncateUnlessJSON(response.Body), maxResponseSize)
 	}
 	return response, nil
+}
+
+// truncateUnlessJSON truncates a body that is not a JSON object. The discovery client ignores the content type and would
+// decode such a body as YAML or protobuf. Health checks and some errors are plain text, so the body is not rejected.
+func truncateUnlessJSON(body io.ReadCloser) io.ReadCloser {
+	buffered := bufio.NewReader(body)
+	var content io.Reader = buffered
+	if first, _ := buffered.Peek(1); string(first) != "{" {
+		content = io.LimitReader(buffered, maxTextSize)
+	}
+	return struct {
+		io.Reader
+		io.Closer
+	}{content, body}
 }

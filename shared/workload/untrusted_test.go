@@ -104,3 +104,18 @@ func TestDirect_RejectsHostileResponses(t *testing.T) {
 		})
 	}
 }
+
+func TestDirect_DoesNotExpandYAMLInDiscovery(t *testing.T) {
+	t.Parallel()
+	s := serve(t, time.Now(), []string{"127.0.0.1"}, func(w http.ResponseWriter, r *http.Request) {
+		body := `{"versions":["v1"]}`
+		if r.URL.Path == "/api/v1" {
+			body = testenv.YAMLBomb() + "resources: [{name: nodes, kind: Node}]\n"
+		}
+		_, _ = io.WriteString(w, body)
+	})
+	c, err := s.direct(t).Client()
+	require.NoError(t, err)
+	_, err = c.RESTMapper().RESTMapping(corev1.SchemeGroupVersion.WithKind("Node").GroupKind(), "v1")
+	require.ErrorContains(t, err, "no matches for kind")
+}
