@@ -264,11 +264,9 @@ func alarmOf(status *clientv3.StatusResponse) string {
 // ServeHTTP tells the manager how the database is, and who the members are, if a quorum of them works.
 func (m *Maintainer) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	report, err := m.requests.do(request.Context(), func(ctx context.Context) (etcd.Report, error) {
-		ctx, cancel := context.WithTimeout(ctx, 2*listTime)
-		defer cancel()
 		current := m.Report()
 		current.Members, current.Index = m.members(ctx)
-		return current, ctx.Err()
+		return current, nil
 	})
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
