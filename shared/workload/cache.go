@@ -45,7 +45,7 @@ type CacheOptions struct {
 	WatchFilter string
 	// QPS limits the request rate per workload cluster and kind.
 	QPS float32
-	// Burst is the number of requests allowed at once.
+	// Burst is the maximum burst of requests above QPS.
 	Burst int
 }
 

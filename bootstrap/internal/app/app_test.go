@@ -76,7 +76,7 @@ func followEvents(t *testing.T) {
 	env.Create(t, config)
 	w.becomes(bootstrapv1.DataSecretAvailableCondition, contract.WaitingForCluster)
 
-	// A connection that fails once is tried again half a minute later: the kubeconfig is there first.
+	// Create the kubeconfig first, because a failed connection is retried only after 10 seconds.
 	env.Create(t, kubeconfig(t, w.namespace))
 	w.create(cluster)
 	w.becomes(bootstrapv1.PausedCondition, clusterv1.PausedReason)
@@ -119,7 +119,7 @@ func followEvents(t *testing.T) {
 			env.Client.Get(t.Context(), client.ObjectKeyFromObject(token), token) != nil
 	}, within, 50*time.Millisecond, "the token is still valid")
 
-	// The workload cache has to let go of the API server, or that cannot be stopped; nothing tells that it has.
+	// Allow the workload cache to close its watches, which would block the shutdown of the API server.
 	require.NoError(t, env.Client.Delete(t.Context(), cluster))
 	<-time.After(time.Second)
 }

@@ -35,3 +35,26 @@ webhooks:
     resources:
     - k0smotroncontrolplanes
   sideEffects: None
+- admissionReviewVersions:
+  - v1
+  clientConfig:
+    service:
+      name: k0smotron-controlplane-incluster-webhook-service
+      namespace: {{ .Values.namespace | quote }}
+      path: /validate-controlplane-cluster-x-k8s-io-v1beta2-k0smotroncontrolplanetemplate
+  failurePolicy: Ignore
+  matchConditions:
+  - expression: request.operation == 'CREATE' || object.spec != oldObject.spec
+    name: spec-is-new
+  name: validate.k0smotroncontrolplanetemplate.controlplane.cluster.x-k8s.io
+  rules:
+  - apiGroups:
+    - controlplane.cluster.x-k8s.io
+    apiVersions:
+    - v1beta2
+    operations:
+    - CREATE
+    - UPDATE
+    resources:
+    - k0smotroncontrolplanetemplates
+  sideEffects: None

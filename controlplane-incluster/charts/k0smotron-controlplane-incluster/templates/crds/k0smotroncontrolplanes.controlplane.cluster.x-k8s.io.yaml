@@ -1603,20 +1603,32 @@ spec:
                       description: target says which objects are changed.
                       properties:
                         component:
-                          description: component is cluster for k0s or etcd for etcd.
-                            Unset means both.
+                          description: |-
+                            component is control-plane or cluster for k0s, or etcd for etcd. Defaults to both. The other components are accepted
+                            for compatibility with k0sproject's k0smotron and have no effect.
                           enum:
+                          - control-plane
                           - cluster
                           - etcd
+                          - cluster-config
+                          - entrypoint
+                          - telemetry
+                          - monitoring
+                          - ingress
+                          - kubeconfig
                           type: string
                         kind:
                           description: |-
                             kind is Service for the Service in front of the API servers, or Deployment or StatefulSet for what runs the pods: both
-                            mean the same.
+                            mean the same. The other kinds are accepted for compatibility with k0sproject's k0smotron and have no effect.
                           enum:
                           - Deployment
                           - StatefulSet
                           - Service
+                          - ConfigMap
+                          - Secret
+                          - CronJob
+                          - Ingress
                           type: string
                       required:
                       - kind
@@ -1629,6 +1641,27 @@ spec:
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: atomic
+              persistence:
+                description: |-
+                  persistence is accepted for compatibility with k0sproject's k0smotron and has no effect. k0s pods are stateless;
+                  storage.etcd.persistence configures the volumes that contain the cluster's data.
+                properties:
+                  autoDeletePVCs:
+                    description: autoDeletePVCs is ignored. See storage.etcd.autoDeletePVCs.
+                    type: boolean
+                  hostPath:
+                    description: hostPath is ignored.
+                    maxLength: 4096
+                    type: string
+                  persistentVolumeClaim:
+                    description: persistentVolumeClaim is ignored.
+                    type: object
+                    x-kubernetes-preserve-unknown-fields: true
+                  type:
+                    description: type is ignored.
+                    maxLength: 63
+                    type: string
+                type: object
               podMetadata:
                 description: podMetadata are labels and annotations of the pods.
                 minProperties: 1
@@ -2372,6 +2405,12 @@ spec:
                 up where it runs'
               rule: '!has(self.backup) || !has(self.storage) || !has(self.storage.type)
                 || self.storage.type == ''etcd'''
+            - fieldPath: .persistence
+              message: persistence cannot store the SQLite database in storage.kine.dataSourceURL
+                because k0s pods have no persistent volume; remove storage.type and
+                storage.kine to use etcd, or use an external database
+              rule: '!has(self.persistence) || !has(self.storage) || !has(self.storage.kine)
+                || !has(self.storage.kine.dataSourceURL) || !self.storage.kine.dataSourceURL.matches(''^(sqlite|file:)'')'
           status:
             description: status is the observed state.
             minProperties: 1

@@ -1232,9 +1232,15 @@ spec:
                     description: infrastructureRef is where the existing k0smotron
                       has spec.infrastructureRef, which is filled from it.
                     properties:
+                      apiGroup:
+                        description: apiGroup is the API group of the template. Either
+                          apiGroup or apiVersion is required.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
                       apiVersion:
-                        description: apiVersion is the group of the template and a
-                          version, which is not needed.
+                        description: apiVersion is the API group and version of the
+                          template. Only the group is used.
                         maxLength: 317
                         minLength: 1
                         type: string
@@ -1255,10 +1261,17 @@ spec:
                         minLength: 1
                         type: string
                     required:
-                    - apiVersion
                     - kind
                     - name
                     type: object
+                    x-kubernetes-validations:
+                    - message: apiGroup and apiVersion specify different API groups;
+                        remove one of them
+                      rule: '!has(self.apiGroup) || !has(self.apiVersion) || (self.apiVersion
+                        + ''/'').startsWith(self.apiGroup + ''/'')'
+                    - message: 'apiGroup or apiVersion is required, for example apiGroup:
+                        infrastructure.cluster.x-k8s.io'
+                      rule: has(self.apiGroup) || has(self.apiVersion)
                   metadata:
                     description: |-
                       metadata are labels and annotations of the Machines and of the objects behind them. A change reaches them in place.

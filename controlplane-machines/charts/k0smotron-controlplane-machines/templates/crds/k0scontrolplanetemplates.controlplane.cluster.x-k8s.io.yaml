@@ -1492,6 +1492,13 @@ spec:
                           rule: self != 'InPlace'
                         - message: updateStrategy must be Recreate or RecreateDeleteFirst
                           rule: self in ['InPlace', 'Recreate', 'RecreateDeleteFirst']
+                      version:
+                        description: |-
+                          version is accepted for compatibility with k0sproject's k0smotron and has no effect. Cluster API overwrites it with
+                          spec.topology.version of the Cluster.
+                        maxLength: 64
+                        minLength: 1
+                        type: string
                     type: object
                 type: object
             required:
