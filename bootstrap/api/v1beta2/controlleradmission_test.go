@@ -51,6 +51,9 @@ var controllerRefusals = map[string]refused{
 		"use --taints instead of the kubelet's --register-with-taints",
 	},
 	"ArgsDataDir": {`args: [--data-dir=relative]`, "--data-dir needs an absolute path"},
+	"NodeAddressBoth": {`nodeAddress: {interface: eth1, cidr: 10.0.0.0/8}`, "mutually exclusive"},
+	"NodeAddressCIDR": {`nodeAddress: {cidr: 10.0.0.1}`, "CIDR notation"},
+	"NodeAddressName": {`nodeAddress: {interface: "eth1\n/etc"}`, "nodeAddress.interface"},
 	"FileK0sYAML": {
 		`files: [{path: /etc/k0s/k0s.yaml, content: x}]`, "k0s.yaml in workingDir, or in /etc/k0s, is made from k0s",
 	},

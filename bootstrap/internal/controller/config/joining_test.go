@@ -127,6 +127,15 @@ func TestWhichMemberIsJoined(t *testing.T) {
 		"IPv6": {
 			change: func(w *world) { w.changeMachine("tiger-a", address("fd00::11")) }, want: "https://[fd00::11]:9443",
 		},
+		"PeerAddress": {
+			change: func(w *world) {
+				w.create(member(w.namespace, "tiger-b", healthy, func(machine *clusterv1.Machine) {
+					machine.Annotations = map[string]string{contract.PeerAddressAnnotation: "192.0.2.12"}
+				}))
+				w.leaves("tiger-a")
+			},
+			want: "https://192.0.2.12:9443",
+		},
 		"NoAddress": {
 			change: func(w *world) {
 				w.changeMachine("tiger-a", func(machine *clusterv1.Machine) { machine.Status.Addresses = nil })
