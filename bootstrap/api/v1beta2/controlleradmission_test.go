@@ -50,7 +50,7 @@ var controllerRefusals = map[string]refused{
 		`args: ["--kubelet-extra-args=--register-with-taints=a"]`,
 		"use --taints instead of the kubelet's --register-with-taints",
 	},
-	"ArgsDataDir": {`args: [--data-dir=relative]`, "--data-dir needs an absolute path"},
+	"ArgsDataDir":     {`args: [--data-dir=relative]`, "--data-dir needs an absolute path"},
 	"NodeAddressBoth": {`nodeAddress: {interface: eth1, cidr: 10.0.0.0/8}`, "mutually exclusive"},
 	"NodeAddressCIDR": {`nodeAddress: {cidr: 10.0.0.1}`, "CIDR notation"},
 	"NodeAddressName": {`nodeAddress: {interface: "eth1\n/etc"}`, "nodeAddress.interface"},

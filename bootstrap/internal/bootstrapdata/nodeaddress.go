@@ -32,6 +32,10 @@ func nodeAddressFiles(install bootstrapv1.InstallSpec, paths ...string) []File {
 	return []File{
 		{Path: configDir + "/node-address", Content: []byte(strings.Join(lines, "\n") + "\n"), Permissions: secretMode},
 		// The name sorts after the numbered commands.
-		{Path: configDir + "/pre-k0s/node-address.sh", Content: StripComments(nodeAddressScript), Permissions: executableMode},
+		{
+			Path:        configDir + "/pre-k0s/node-address.sh",
+			Content:     StripComments(nodeAddressScript),
+			Permissions: executableMode,
+		},
 	}
 }

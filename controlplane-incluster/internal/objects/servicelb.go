@@ -50,8 +50,11 @@ func CheckServiceLB(ports []int32, servers []metav1.PartialObjectMetadata) error
 			apiPort = values[len(values)-1]
 		}
 		if slices.ContainsFunc(ports, func(port int32) bool { return strconv.Itoa(int(port)) == apiPort }) {
-			return fmt.Errorf("spec.service: port %s is the API port of the k3s management cluster, and ServiceLB would redirect "+
-				"it to this control plane; use another port in service.apiPort, service.konnectivityPort and patches", apiPort)
+			return fmt.Errorf(
+				"spec.service: port %s is the API port of the k3s management cluster, and ServiceLB would redirect "+
+					"it to this control plane; use another port in service.apiPort, service.konnectivityPort and patches",
+				apiPort,
+			)
 		}
 	}
 	return nil

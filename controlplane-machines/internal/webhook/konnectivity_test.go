@@ -27,7 +27,10 @@ func serverSideApply(t *testing.T, name, spec string) *controlplanev1.K0sControl
 	o.SetGroupVersionKind(controlplanev1.GroupVersion.WithKind("K0sControlPlane"))
 	o.SetNamespace("default")
 	o.SetName(name)
-	require.NoError(t, env.Client.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(o), client.FieldOwner("gitops")))
+	require.NoError(
+		t,
+		env.Client.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(o), client.FieldOwner("gitops")),
+	)
 	stored := &controlplanev1.K0sControlPlane{}
 	require.NoError(t, env.Client.Get(t.Context(), client.ObjectKeyFromObject(o), stored))
 	return stored

@@ -81,7 +81,10 @@ func (ControlPlane) Default(ctx context.Context, controlPlane *controlplanev1.K0
 // oldObject returns the stored object of an update request, or nil for a create request.
 func oldObject(ctx context.Context) *controlplanev1.K0sControlPlane {
 	var old *controlplanev1.K0sControlPlane
-	if request, err := admission.RequestFromContext(ctx); err != nil || json.Unmarshal(request.OldObject.Raw, &old) != nil {
+	if request, err := admission.RequestFromContext(
+		ctx,
+	); err != nil ||
+		json.Unmarshal(request.OldObject.Raw, &old) != nil {
 		return nil
 	}
 	return old

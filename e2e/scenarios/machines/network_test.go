@@ -45,7 +45,17 @@ func TestVirtualIP(t *testing.T) {
 	cluster.Step(t, "Replaced", onlyMachineDeleted)
 	cluster.Step(t, "LogsExecAndWebhook", logsExecAndWebhook)
 
-	addresses, err := lab.Exec(t, cluster.ControllerNames(t)[0], "ip", "-4", "-brief", "address", "show", "scope", "global")
+	addresses, err := lab.Exec(
+		t,
+		cluster.ControllerNames(t)[0],
+		"ip",
+		"-4",
+		"-brief",
+		"address",
+		"show",
+		"scope",
+		"global",
+	)
 	require.NoError(t, err)
 	assert.Regexp(t, `^isolated0 .*\neth0.* `+virtualIP+`/24`, addresses)
 }
