@@ -72,6 +72,8 @@ const (
 	// MachineFailsReason says that the machine has reported why it does not join,
 	// or which command fails after that.
 	MachineFailsReason = "MachineFails"
+	// JoinTimeoutReason reports that the Machine has not joined within the join timeout.
+	JoinTimeoutReason = "JoinTimeout"
 	// ProviderIDDiffersReason says that the Node and the infrastructure provider
 	// name the machine differently.
 	ProviderIDDiffersReason = "ProviderIDDiffers"

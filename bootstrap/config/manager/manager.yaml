@@ -32,6 +32,7 @@ spec:
         - --diagnostics-address=${K0SMOTRON_DIAGNOSTICS_ADDRESS:=:8443}
         - --insecure-diagnostics=${K0SMOTRON_INSECURE_DIAGNOSTICS:=false}
         - --bootstrap-token-ttl=${K0SMOTRON_BOOTSTRAP_TOKEN_TTL:=15m}
+        - --join-timeout=${K0SMOTRON_JOIN_TIMEOUT:=15m}
         ports:
         - name: healthz
           containerPort: 9440

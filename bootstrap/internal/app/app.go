@@ -36,12 +36,16 @@ const (
 // shortestTTL leaves a machine time to boot between two extensions.
 const shortestTTL = 2 * time.Minute
 
+const defaultJoinTimeout = 15 * time.Minute
+
 // Options are the settings of the manager.
 type Options struct {
 	// Manager holds the settings that all managers share.
 	Manager *manager.Options
 	// TokenTTL is how long a join token is valid unless it is extended.
 	TokenTTL time.Duration
+	// JoinTimeout is how long a Machine may take to join before its config reports a timeout.
+	JoinTimeout time.Duration
 }
 
 // Main runs the program with its arguments until ctx ends.
@@ -59,17 +63,23 @@ func Main(ctx context.Context, args []string) error {
 
 func newOptions() *Options {
 	return &Options{
-		Manager:  manager.NewOptions(kindWorkerConfig, kindControllerConfig, kindMachine),
-		TokenTTL: jointoken.DefaultTTL,
+		Manager:     manager.NewOptions(kindWorkerConfig, kindControllerConfig, kindMachine),
+		TokenTTL:    jointoken.DefaultTTL,
+		JoinTimeout: defaultJoinTimeout,
 	}
 }
 
 func (o *Options) addFlags(flags *pflag.FlagSet) {
 	flags.DurationVar(&o.TokenTTL, "bootstrap-token-ttl", o.TokenTTL,
 		"How long a join token is valid. It is extended while its machine has not joined and revoked when it has.")
+	flags.DurationVar(&o.JoinTimeout, "join-timeout", o.JoinTimeout,
+		"How long a Machine may take to join before its config reports JoinTimeout. 0 disables the report.")
 }
 
 func (o *Options) check() error {
+	if o.JoinTimeout < 0 {
+		return fmt.Errorf("--join-timeout is %s, it must not be negative", o.JoinTimeout)
+	}
 	if o.TokenTTL < shortestTTL {
 		return fmt.Errorf("--bootstrap-token-ttl is %s, it must be at least %s", o.TokenTTL, shortestTTL)
 	}
@@ -127,6 +137,7 @@ func (o *Options) configs(mgr ctrl.Manager, clusters workload.Clusters, kind con
 		Applier:     applier,
 		Workload:    clusters,
 		Clock:       realClock,
+		JoinTimeout: o.JoinTimeout,
 		WatchFilter: o.Manager.WatchFilter,
 		Tokens: jointoken.Store{
 			Reader: mgr.GetClient(), Live: mgr.GetAPIReader(), Management: applier,

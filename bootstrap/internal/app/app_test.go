@@ -45,6 +45,7 @@ func TestMainRefusesBadFlags(t *testing.T) {
 	t.Parallel()
 	require.ErrorContains(t, Main(t.Context(), []string{"--nope"}), "unknown flag: --nope")
 	require.ErrorContains(t, Main(t.Context(), []string{"--bootstrap-token-ttl=5s"}), "it must be at least 2m0s")
+	require.ErrorContains(t, Main(t.Context(), []string{"--join-timeout=-1s"}), "it must not be negative")
 	require.NoError(t, Main(t.Context(), []string{"--help"}))
 }
 

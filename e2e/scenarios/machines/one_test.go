@@ -32,6 +32,7 @@ func TestOneController(t *testing.T) {
 	cluster.Stable(t, 1, requestPatience)
 	cluster.Step(t, "PowerOffInAJoin", powerOffInAJoin)
 	cluster.Step(t, "Deleted", onlyMachineDeleted)
+	cluster.Step(t, "JoinedWithoutKeys", joinedWithoutKeys)
 	cluster.Step(t, "FlagThatKeepsTheAPIServerFromStarting", flagThatKeepsTheAPIServerFromStarting)
 	cluster.Step(t, "CommandThatFails", commandThatFails)
 	cluster.Step(t, "GoneWithADeadAPI", goneWithADeadAPI)
@@ -108,6 +109,27 @@ func onlyMachineDeleted(t *testing.T, cluster framework.Cluster) {
 		cluster.Stable(t, 1, 5*time.Minute)
 	})
 	assert.NotEqual(t, before, cluster.ControllerNames(t))
+}
+
+// joinedWithoutKeys checks a replacement controller: it uses the cluster's keys, but its user data contains none.
+func joinedWithoutKeys(t *testing.T, cluster framework.Cluster) {
+	controller := cluster.ControllerNames(t)[0]
+	read := func(path string) string {
+		content, err := lab.Exec(t, controller, "cat", path)
+		require.NoError(t, err)
+		return strings.TrimSpace(content)
+	}
+	assert.NotContains(t, read("/var/lib/cloud/seed/nocloud/user-data"), "PRIVATE KEY")
+	for suffix, file := range map[string]string{"-ca": "ca.key", "-etcd": "etcd/ca.key", "-sa": "sa.key"} {
+		secret := &corev1.Secret{}
+		key := client.ObjectKey{Namespace: framework.Namespace, Name: cluster.Name + suffix}
+		require.NoError(t, lab.Client.Get(t.Context(), key, secret))
+		assert.Equal(t, strings.TrimSpace(string(secret.Data[corev1.TLSPrivateKeyKey])), read("/var/lib/k0s/pki/"+file))
+	}
+	trusted := &corev1.ConfigMap{}
+	require.NoError(t, cluster.Workload(t).Get(t.Context(),
+		client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "extension-apiserver-authentication"}, trusted))
+	assert.Contains(t, trusted.Data["requestheader-client-ca-file"], read("/var/lib/k0s/pki/front-proxy-ca.crt"))
 }
 
 // A flag that kube-apiserver does not know makes a voter of etcd that never serves. Taking the flag back is enough.

@@ -19,6 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // arrivalInterval is how often a machine is looked for that has its data and has not joined.
@@ -56,7 +57,7 @@ func (r *Reconciler) observeArrival(ctx context.Context, s *state) (arrival, err
 		if err != nil || node == nil {
 			return arrival{}, err
 		}
-		return arrival{problem: node.Annotations[bootstrapdata.ProblemAnnotation]}, nil
+		return arrival{problem: problemOf(node, "the machine")}, nil
 	}
 	ofMachine := client.MatchingLabels{contract.MachineNameLabel: contract.MachineNameValue(s.owner.value.GetName())}
 	nodes := &corev1.NodeList{}
@@ -65,10 +66,11 @@ func (r *Reconciler) observeArrival(ctx context.Context, s *state) (arrival, err
 	}
 	if len(nodes.Items) > 0 {
 		node := &nodes.Items[0]
-		return arrival{node: node, problem: node.Annotations[bootstrapdata.ProblemAnnotation]}, nil
+		// Any kubelet can set the label, so the report is not attributed to the machine.
+		return arrival{node: node, problem: problemOf(node, "unverified Node "+limits.Line(node.Name))}, nil
 	}
-	if s.owner.value.joined {
-		return arrival{}, nil // What it has said before is over.
+	if s.owner.value.joined || s.token.value == nil {
+		return arrival{}, nil // Reports are obsolete after the join, and cannot be authenticated without a token.
 	}
 	live, err := r.Workload.Live(ctx, s.clusterKey())
 	if err != nil {
@@ -78,13 +80,26 @@ func (r *Reconciler) observeArrival(ctx context.Context, s *state) (arrival, err
 	if err := live.List(ctx, reports, ofMachine); err != nil {
 		return arrival{}, fmt.Errorf("listing what machines report: %w", err)
 	}
+	// Any token holder can set the label, but the API server sets the username.
+	reports.Items = slices.DeleteFunc(reports.Items, func(request certificatesv1.CertificateSigningRequest) bool {
+		return request.Spec.Username != "system:bootstrap:"+s.token.value.Token.ID
+	})
 	if len(reports.Items) == 0 {
 		return arrival{}, nil
 	}
 	last := slices.MaxFunc(reports.Items, func(a, b certificatesv1.CertificateSigningRequest) int {
 		return a.CreationTimestamp.Compare(b.CreationTimestamp.Time)
 	})
-	return arrival{problem: last.Annotations[bootstrapdata.ProblemAnnotation]}, nil
+	return arrival{problem: problemOf(&last, "the machine")}, nil
+}
+
+// problemOf returns the failure report on an object, limited to 600 printable characters, or "" if there is none.
+func problemOf(object client.Object, sender string) string {
+	problem := object.GetAnnotations()[bootstrapdata.ProblemAnnotation]
+	if problem == "" {
+		return ""
+	}
+	return fmt.Sprintf("%s reports: %.600s", sender, limits.Line(problem))
 }
 
 // arrives says why a machine that has its data does not become a Node of the Cluster, or not one that is set up.
@@ -92,18 +107,17 @@ func arrives(s *state) []blocker {
 	node, wanted := s.arrival.value.node, s.owner.value.providerID
 	switch problem := s.arrival.value.problem; {
 	case s.arrival.err != nil:
-		return []blocker{{joinableCondition, s.arrival.err}}
+		return append(checkJoinTimeout(s), blocker{joinableCondition, s.arrival.err})
 	case problem != "":
-		return []blocker{{joinableCondition, conditions.Waiting(
-			bootstrapv1.MachineFailsReason, "the machine reports: "+problem, 0)}}
+		return []blocker{{joinableCondition, conditions.Waiting(bootstrapv1.MachineFailsReason, problem, 0)}}
 	case node == nil || wanted == "" || node.Spec.ProviderID == "" || node.Spec.ProviderID == wanted:
-		return nil
+		return checkJoinTimeout(s)
 	}
 	return []blocker{{joinableCondition, conditions.Waiting(bootstrapv1.ProviderIDDiffersReason, fmt.Sprintf(
 		"Node %s has the providerID %s, but the infrastructure provider reports %s for the Machine, so Cluster API does not find "+
 			"the Node: let the cloud controller manager write the same form, then delete the Machine and this Node",
-		node.Name,
-		node.Spec.ProviderID,
+		limits.Line(node.Name),
+		limits.Line(node.Spec.ProviderID),
 		wanted,
 	), 0)}}
 }
@@ -144,7 +158,7 @@ func settingsKnown(s *state) error {
 			"of its control plane, and its profile stands in spec.workerProfiles of the k0s configuration",
 		minor,
 		bootstrapdata.WorkerProfile(*s.worker),
-		strings.Join(s.settings.value, ", "),
+		limits.Line(strings.Join(s.settings.value, ", ")),
 	), settingsDelay)
 }
 

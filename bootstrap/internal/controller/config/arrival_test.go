@@ -11,7 +11,6 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	certificatesv1 "k8s.io/api/certificates/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -41,15 +40,8 @@ func TestTheMachineSaysWhatItReports(t *testing.T) {
 func (w *world) saysWhatItReports() {
 	t := w.t
 	t.Helper()
-	for i, problem := range []string{"download: no such host", "pre-k0s-001: sed: no such file"} {
-		require.NoError(t, w.workload.Create(t.Context(), &certificatesv1.CertificateSigningRequest{
-			ObjectMeta: metav1.ObjectMeta{
-				Name: strings.Repeat("x", i+1), CreationTimestamp: metav1.Time{Time: w.clock.Now().Add(1)},
-				Labels:      map[string]string{contract.MachineNameLabel: name},
-				Annotations: map[string]string{bootstrapdata.ProblemAnnotation: problem},
-			},
-		}))
-		w.settle()
+	for _, problem := range []string{"download: no such host", "pre-k0s-001: sed: no such file"} {
+		w.reportFailure(w.joinToken().Token.ID, problem)
 		assert.Contains(t, w.condition(joinableCondition), "False MachineFails: the machine reports: ")
 		assert.Contains(t, w.condition(bootstrapv1.ReadyCondition), "the machine reports: ")
 	}

@@ -27,6 +27,8 @@ type state struct {
 
 	now    time.Time
 	object Config
+	// joinTimeout is Reconciler.JoinTimeout.
+	joinTimeout time.Duration
 
 	owner   fact[owner]
 	cluster fact[*clusterv1.Cluster]
@@ -65,7 +67,7 @@ func know[T any](value T, err error) fact[T] { return fact[T]{value: value, err:
 
 // observe reads what matters for the config as it is: little for one that is done.
 func (r *Reconciler) observe(ctx context.Context, from client.Reader, object Config) *state {
-	s := &state{wish: wishOf(object), now: r.Clock.Now(), object: object}
+	s := &state{wish: wishOf(object), now: r.Clock.Now(), object: object, joinTimeout: r.JoinTimeout}
 	if s.controller != nil {
 		s.document = know(k0sconfig.Parse(s.controller.K0s.Raw))
 	}

@@ -54,6 +54,8 @@ type Reconciler struct {
 	Tokens jointoken.Store
 	// Clock tells the time.
 	Clock clock.PassiveClock
+	// JoinTimeout is how long a Machine may take to join before its config reports a timeout. Zero disables the report.
+	JoinTimeout time.Duration
 	// WatchFilter limits the controller to configs with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
 
@@ -133,6 +135,9 @@ func (r *Reconciler) again(s *state, d decision) time.Duration {
 	}
 	if s.awaitsArrival() && s.workload.err == nil && (after == 0 || after > arrivalInterval) {
 		after = arrivalInterval
+	}
+	if left, _ := s.untilJoinTimeout(); left > 0 && (after == 0 || left < after) {
+		after = left
 	}
 	return after
 }

@@ -13,7 +13,7 @@ import (
 )
 
 // limitOf is how many bytes of user data a cloud takes, by the kind of its machines, and who says so. A Secret bounds all.
-// AWS would take 16 KiB, but its provider keeps user data in a store of its own.
+// EC2's limit of 16 KiB applies only if the AWSMachine disables Secrets Manager, which this controller cannot read.
 func limitOf(infrastructure string) (limit int, by string) {
 	switch infrastructure {
 	case "HCloudMachine":
