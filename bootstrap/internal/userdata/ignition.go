@@ -10,6 +10,7 @@ import (
 	"fmt"
 	"net/url"
 	"regexp"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -153,7 +154,19 @@ func mergeIgnition(users []byte, ours types.Config, data bootstrapdata.Data) (ty
 			return types.Config{}, fmt.Errorf("unit %s is one of k0smotron, choose another name", unit.Name)
 		}
 	}
-	return v3_3.Merge(parsed, ours), nil
+	return withDefaultModes(v3_3.Merge(parsed, ours)), nil
+}
+
+// withDefaultModes sets Ignition's default mode explicitly, because the Docker provider panics on a file without one.
+func withDefaultModes(config types.Config) types.Config {
+	result := config
+	result.Storage.Files = slices.Clone(config.Storage.Files)
+	for i, file := range result.Storage.Files {
+		if file.Mode == nil && file.Contents.Source != nil {
+			result.Storage.Files[i].Mode = new(0o644)
+		}
+	}
+	return result
 }
 
 func reported(text string) error {
