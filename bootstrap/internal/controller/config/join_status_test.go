@@ -100,18 +100,17 @@ func TestReconcile_ReportsJoinTimeout(t *testing.T) {
 		t.Run(testName, func(t *testing.T) {
 			t.Parallel()
 			w := newWorld(t, test.kind)
-			w.reconciler.JoinTimeout = 15 * time.Minute
-			w.clock.SetTime(time.Now())
 			test.setUp(w)
 			w.settle()
-			w.clock.SetTime(w.secret(name).CreationTimestamp.Add(15*time.Minute - time.Second))
+			// The API server does not use the fake clock, so derive the timeout from the age of the Secret.
+			w.reconciler.JoinTimeout = w.clock.Since(w.secret(name).CreationTimestamp.Time) + time.Second
 			assert.Equal(t, time.Second, w.settle(), "requeue at the deadline")
 			assert.True(t, w.isReady())
 
 			w.clock.Step(time.Second)
 			w.settle()
 			for _, condition := range []string{joinableCondition, bootstrapv1.ReadyCondition} {
-				assert.Contains(t, w.condition(condition), "False JoinTimeout: Machine "+name+" has not joined within 15m0s")
+				assert.Contains(t, w.condition(condition), "False JoinTimeout: Machine "+name+" has not joined within ")
 				assert.Contains(t, w.condition(condition), test.advice)
 			}
 			assert.Len(t, w.tokens(), test.tokens, "the machine can still join")
