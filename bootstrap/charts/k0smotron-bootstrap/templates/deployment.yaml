@@ -28,6 +28,7 @@ spec:
         - --diagnostics-address=:8443
         - --insecure-diagnostics=false
         - --bootstrap-token-ttl=15m
+        - --join-timeout=15m
         {{- range .Values.extraArgs }}
         - {{ quote . }}
         {{- end }}

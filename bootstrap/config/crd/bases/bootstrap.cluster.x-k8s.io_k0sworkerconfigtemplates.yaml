@@ -822,9 +822,9 @@ spec:
                         properties:
                           customUserDataRef:
                             description: |-
-                              customUserDataRef names user data of your own, which is added to ours. For cloud-init it is anything that cloud-init
-                              takes; lists such as runcmd, write_files and users are joined, and where both set a value ours holds. For Ignition it
-                              is a config in JSON.
+                              customUserDataRef references additional user data: a cloud-config or a script, or for Ignition a config in JSON.
+                              Lists in a cloud-config are appended to the generated lists; for other values the fields of this spec take precedence.
+                              A script or runcmd runs once, before preK0sCommands.
                             properties:
                               configMapRef:
                                 description: configMapRef names a key of a ConfigMap.
