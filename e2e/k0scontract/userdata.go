@@ -52,7 +52,7 @@ func ParseUserData(data []byte) (UserData, error) {
 	}
 	parsed := UserData{Files: map[string]File{}, Parameters: map[string]string{}}
 	for _, file := range files {
-		mode, err := strconv.ParseUint(file.Permissions, 8, 32)
+		mode, err := strconv.ParseUint(cmp.Or(file.Permissions, "0644"), 8, 32)
 		if err != nil {
 			return UserData{}, fmt.Errorf("reading permissions of %s: %w", file.Path, err)
 		}
