@@ -83,7 +83,12 @@ type Inputs struct {
 func buildData(files []File, install bootstrapv1.InstallSpec, inputs Inputs, directory string) Data {
 	system := install.SystemSpec
 	system.Users = inputs.Users
-	return Data{Files: slices.Concat(generated(files...), inputs.Files), DataDir: directory, System: system, UserData: inputs.UserData}
+	return Data{
+		Files:    slices.Concat(generated(files...), inputs.Files),
+		DataDir:  directory,
+		System:   system,
+		UserData: inputs.UserData,
+	}
 }
 
 func generated(files ...File) []File {

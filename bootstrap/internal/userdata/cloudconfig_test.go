@@ -168,7 +168,11 @@ func TestCloudInitTakesWhatPeopleHave(t *testing.T) {
 		all[name] = data
 	}
 	merged := readByCloudInit(t, all)
-	assert.Equal(t, "#!/bin/sh\necho für zone-a ${#a}\n", contentsOf(t, merged["Script"])["/etc/k0smotron/custom-user-data"])
+	assert.Equal(
+		t,
+		"#!/bin/sh\necho für zone-a ${#a}\n",
+		contentsOf(t, merged["Script"])["/etc/k0smotron/custom-user-data"],
+	)
 	assert.Equal(t, "zonea", merged["Expression"]["hostname"])
 	assert.Subset(t, merged["Scalars"], map[string]any{"hostname": "y", "package_update": true, "packages": []any{"a"}})
 	assert.Equal(t, map[string]any{"servers": []any{"ours", "mine"}}, merged["CloudConfig"]["ntp"])

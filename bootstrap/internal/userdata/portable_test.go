@@ -75,7 +75,9 @@ func TestEncode_IgnitionIsPortable(t *testing.T) {
 	t.Parallel()
 	data := withFiles(build(t, "everything"), unusualFiles()...)
 	data.System.Provisioner.Type = "ignition"
-	data.UserData = []byte(`{"ignition":{"version":"3.3.0"},"storage":{"files":[{"path":"/a","contents":{"source":"data:,"}}]}}`)
+	data.UserData = []byte(
+		`{"ignition":{"version":"3.3.0"},"storage":{"files":[{"path":"/a","contents":{"source":"data:,"}}]}}`,
+	)
 	userData, err := userdata.Encode(data)
 	require.NoError(t, err)
 	config, _, err := v3_3.Parse(userData)
