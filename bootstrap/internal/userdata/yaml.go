@@ -59,14 +59,25 @@ func parseMapping(text string) (*goyaml.Node, error) {
 	if err != nil {
 		return nil, err
 	}
-	seen := map[string]bool{"<<": true}
-	for pair := range slices.Chunk(root.Content, 2) {
+	if valueOf(root, "<<") != nil {
+		return nil, errors.New("merge keys (<<) are not supported at the top level")
+	}
+	return root, nil
+}
+
+// checkKeys rejects duplicate keys. Decoding them would allocate an error for every pair of duplicates.
+func checkKeys(node *goyaml.Node) error {
+	if node.Kind != goyaml.MappingNode {
+		return nil
+	}
+	seen := map[string]bool{}
+	for pair := range slices.Chunk(node.Content, 2) {
 		if seen[pair[0].Value] {
-			return nil, fmt.Errorf("line %d: duplicate keys and merge keys are not supported at the top level", pair[0].Line)
+			return fmt.Errorf("line %d: duplicate key %.64q", pair[0].Line, pair[0].Value)
 		}
 		seen[pair[0].Value] = true
 	}
-	return root, nil
+	return nil
 }
 
 // normalizer tracks the size of the nodes that it has copied.
@@ -93,7 +104,7 @@ func (n *normalizer) normalize(node *goyaml.Node, depth int) (*goyaml.Node, erro
 		}
 		result.Content = append(result.Content, copied)
 	}
-	return result, nil
+	return result, checkKeys(result)
 }
 
 // valueOf returns the value of a key in a mapping, or nil.
