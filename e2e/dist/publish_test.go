@@ -141,7 +141,12 @@ func withLocalKey(arguments ...string) []string {
 }
 
 func (p published) testAssets(t *testing.T) {
-	found, _, err := p.server.Client().Repositories.GetReleaseByTag(t.Context(), "k0smotron", p.Provider.Product, p.Version)
+	found, _, err := p.server.Client().Repositories.GetReleaseByTag(
+		t.Context(),
+		"k0smotron",
+		p.Provider.Product,
+		p.Version,
+	)
 	require.NoError(t, err)
 	for _, asset := range found.Assets {
 		p.download(t, asset.GetName())

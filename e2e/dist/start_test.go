@@ -31,7 +31,11 @@ func TestRelease_ManagersStart(t *testing.T) {
 	c, environment := startAPIServer(t)
 	capi := strings.TrimSpace(shell{}.run(t, "go", "list", "-m", "-f={{.Dir}}", "sigs.k8s.io/cluster-api"))
 	_, err := envtest.InstallCRDs(environment.Config, envtest.CRDInstallOptions{
-		Paths: []string{filepath.Join(capi, "core", "config", "crd", "bases")}, ErrorIfPathMissing: true, MaxTime: time.Minute,
+		Paths: []string{
+			filepath.Join(capi, "core", "config", "crd", "bases"),
+		},
+		ErrorIfPathMissing: true,
+		MaxTime:            time.Minute,
 	})
 	require.NoError(t, err)
 	for _, p := range dist.Providers() {

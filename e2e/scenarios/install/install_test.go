@@ -38,6 +38,7 @@ func TestInstall(t *testing.T) {
 	for _, provider := range dist.Providers() {
 		t.Run(provider.Product, func(t *testing.T) { installAlone(t, provider) })
 	}
+	t.Run("upgrade", upgradeSeparately)
 	t.Run("helm", installByHelm)
 }
 
@@ -53,7 +54,7 @@ func putBack(t *testing.T) {
 // installAlone also names the type that is not wanted, as users on a first run must: else clusterctl adds kubeadm's.
 func installAlone(t *testing.T, provider dist.Provider) {
 	t.Helper()
-	clusterctlInit(t, provider)
+	clusterctlInit(t, serveReleases(t), provider)
 	assertRuns(t, provider)
 	assertInstalled(t, "cluster-api", "infrastructure-lab", provider.Label)
 	for _, other := range dist.Providers() {
@@ -72,7 +73,7 @@ func installByHelm(t *testing.T) {
 	providers := dist.Providers()
 	// One of them finds the CRDs that clusterctl has left, and takes them over; the others have none.
 	moved := providers[len(providers)-1]
-	clusterctlInit(t, moved)
+	clusterctlInit(t, serveReleases(t), moved)
 	remove(t, moved.Label, flagOf(moved, moved.Name))
 	assertGone(t, moved.Label, "namespace")
 	require.NotEmpty(t, objectsOf(t, moved.Label, "crd"), "clusterctl keeps CRDs unless it is told not to")
@@ -160,12 +161,14 @@ func removeAll(t *testing.T) {
 		remove(t, provider.Label, flagOf(provider, provider.Name), "--include-crd")
 	}
 	remove(t, "infrastructure-lab", "--infrastructure=lab", "--include-crd")
+	remove(t, "infrastructure-docker", "--infrastructure=docker", "--include-crd")
 	remove(t, "cluster-api", "--core=cluster-api", "--include-crd")
 	for _, provider := range dist.Providers() {
 		assertGone(t, provider.Label, clusterWide)
 	}
 	// clusterctl leaves the roles of others, whose names do not begin with their namespace.
 	assertGone(t, "infrastructure-lab", "crd,namespace")
+	assertGone(t, "infrastructure-docker", "crd,namespace")
 	assertGone(t, "cluster-api", "crd,namespace")
 	assertInstalled(t)
 }
@@ -184,8 +187,8 @@ func remove(t *testing.T, label, flag string, arguments ...string) {
 	})
 }
 
-// clusterctlInit installs one of our providers on a management cluster that has none of them.
-func clusterctlInit(t *testing.T, provider dist.Provider) {
+// clusterctlInit installs one of our providers from its release repository.
+func clusterctlInit(t *testing.T, releases releaseServer, provider dist.Provider) {
 	t.Helper()
 	arguments := []string{"init", "--wait-providers", "--wait-provider-timeout=180"}
 	if len(recorded(t)) == 0 {
@@ -198,8 +201,7 @@ func clusterctlInit(t *testing.T, provider dist.Provider) {
 		}
 		arguments = append(arguments, flagOf(each, name))
 	}
-	_, err := lab.Clusterctl(context.WithoutCancel(t.Context()), arguments...)
-	require.NoError(t, err)
+	releases.clusterctl(t, arguments...)
 }
 
 // assertRuns says that the provider's manager leads and its kinds are served.
