@@ -64,11 +64,11 @@ func Decode(text string) (Join, error) {
 		return Join{}, fmt.Errorf("decoding join token: %w", err)
 	}
 	plain, err := decompress(packed)
-	if err == nil {
-		err = limits.CheckYAML(plain)
-	}
 	if err != nil {
 		return Join{}, fmt.Errorf("decoding join token: %w", err)
+	}
+	if err := limits.CheckYAML(plain); err != nil {
+		return Join{}, fmt.Errorf("decoding join token: reading its kubeconfig: %w", err)
 	}
 	var read kubeconfig
 	if err := yaml.UnmarshalStrict(plain, &read); err != nil {

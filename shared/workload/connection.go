@@ -137,7 +137,12 @@ func (c *connection) close() {
 type timeoutReader struct{ informers client.Reader }
 
 // Get implements client.Reader.
-func (r timeoutReader) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+func (r timeoutReader) Get(
+	ctx context.Context,
+	key client.ObjectKey,
+	into client.Object,
+	opts ...client.GetOption,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, DefaultTimeout)
 	defer cancel()
 	return r.informers.Get(ctx, key, into, opts...)

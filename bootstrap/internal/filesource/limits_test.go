@@ -30,10 +30,17 @@ func TestResolve_LimitsTotalContent(t *testing.T) {
 	}
 	c := fake.NewClientBuilder().WithObjects(&corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "files"},
-		Data:       map[string][]byte{"large": compressed(5 << 20), "small": compressed(1 << 20), "plain": make([]byte, 1<<19)},
+		Data: map[string][]byte{
+			"large": compressed(5 << 20),
+			"small": compressed(1 << 20),
+			"plain": make([]byte, 1<<19),
+		},
 	}).Build()
 	resolve := func(key, encoding string, count int) error {
-		files := slices.Repeat([]bootstrapv1.File{{Path: "/a", Encoding: encoding, ContentFrom: fromSecret("files", key)}}, count)
+		files := slices.Repeat(
+			[]bootstrapv1.File{{Path: "/a", Encoding: encoding, ContentFrom: fromSecret("files", key)}},
+			count,
+		)
 		_, err := filesource.Resolve(t.Context(), c, "default", bootstrapv1.InstallSpec{Files: files})
 		return err
 	}

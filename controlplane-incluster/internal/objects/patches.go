@@ -72,7 +72,10 @@ func (p *patcher) template(role Role, original corev1.PodTemplateSpec) (corev1.P
 			return original, patchError(i, patch, err)
 		}
 	}
-	if err := errors.Join(checkContainers(original.Spec, template.Spec), checkMounts(original.Spec, template.Spec)); err != nil {
+	if err := errors.Join(
+		checkContainers(original.Spec, template.Spec),
+		checkMounts(original.Spec, template.Spec),
+	); err != nil {
 		return original, err
 	}
 	if template.Labels == nil {
@@ -103,7 +106,10 @@ func (p *patcher) workload(index int, role Role, template corev1.PodTemplateSpec
 		deployment := appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: template}}
 		deployment, err = applyPatch(patch.Patch.Type, content, deployment)
 		template = deployment.Spec.Template
-		onlyTemplate = equality.Semantic.DeepEqual(deployment, appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: template}})
+		onlyTemplate = equality.Semantic.DeepEqual(
+			deployment,
+			appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: template}},
+		)
 	}
 	if !onlyTemplate {
 		p.warn(index, "has no effect outside spec.template of the %s; remove the other fields", patch.Target.Kind)

@@ -47,6 +47,9 @@ func (t Template) ValidateUpdate(
 }
 
 // ValidateDelete allows every deletion.
-func (Template) ValidateDelete(context.Context, *controlplanev1.K0smotronControlPlaneTemplate) (admission.Warnings, error) {
+func (Template) ValidateDelete(
+	context.Context,
+	*controlplanev1.K0smotronControlPlaneTemplate,
+) (admission.Warnings, error) {
 	return nil, nil
 }

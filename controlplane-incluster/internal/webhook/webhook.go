@@ -38,7 +38,9 @@ func SetupWithManager(mgr ctrl.Manager) error {
 		WithValidator(ControlPlane{}).
 		Complete()
 	if err == nil {
-		err = ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronControlPlaneTemplate{}).WithValidator(Template{}).Complete()
+		err = ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronControlPlaneTemplate{}).
+			WithValidator(Template{}).
+			Complete()
 	}
 	if err != nil {
 		return fmt.Errorf("registering webhooks: %w", err)
@@ -95,7 +97,9 @@ func checkPatches(controlPlane *controlplanev1.K0smotronControlPlane) (admission
 	names := objects.Names{Namespace: controlPlane.Namespace, Cluster: controlPlane.Name}
 	warnings, err := objects.CheckPatches(names, controlPlane.Spec.ControlPlaneSettings)
 	if err != nil {
-		return nil, field.ErrorList{field.Invalid(field.NewPath("spec", "patches"), len(controlPlane.Spec.Patches), err.Error())}
+		return nil, field.ErrorList{
+			field.Invalid(field.NewPath("spec", "patches"), len(controlPlane.Spec.Patches), err.Error()),
+		}
 	}
 	return warnings, nil
 }

@@ -51,6 +51,14 @@ var refusals = map[string]refusal{
 		"spec.machineTemplate.infrastructureRef: Invalid value: machineTemplate.infrastructureRef and " +
 			"machineTemplate.spec.infrastructureRef name different templates",
 	},
+	"NoGroup": {
+		"version: v1.36.3\nmachineTemplate: {infrastructureRef: {kind: A, name: a}}",
+		"apiGroup or apiVersion is required",
+	},
+	"TwoGroups": {
+		"version: v1.36.3\nmachineTemplate: {infrastructureRef: {apiGroup: a.org, apiVersion: b.org/v1, kind: A, name: a}}",
+		"different API groups",
+	},
 	"OldReference": {
 		"version: v1.36.3+k0s.2\nmachineTemplate: {spec: {infrastructureRef: {kind: A, name: a}}}",
 		"infrastructureRef.apiGroup: Required value",
