@@ -37,6 +37,8 @@ var refusals = map[string]refused{
 	"VersionEmptyBuild": {`version: v1.36.3+k0s.`, "a version has the form vX.Y.Z"},
 	"VersionOther":      {`version: v1.36.3+k3s1`, "a version has the form vX.Y.Z"},
 	"VersionOld":        {`version: v1.35.4+k0s.1`, "version is too old: use v1.35.5 or later"},
+	"NodeAddressBoth":   {`nodeAddress: {interface: eth1, cidr: 10.0.0.0/8}`, "mutually exclusive"},
+	"NodeAddressCIDR":   {`nodeAddress: {cidr: 10.0.0.1}`, "CIDR notation"},
 	"ArgsTwice":         {`args: [--debug, --verbose, --debug=true]`, "every flag may occur only once (except --env)"},
 	"ArgsValueApart":    {`args: [--profile, gpu]`, "an argument has the form --flag or --flag=value"},
 	"ArgsTwoInOne":      {`args: ["--profile gpu"]`, "an argument has the form --flag or --flag=value"},
