@@ -30,7 +30,7 @@ const (
 var runcWrapper []byte
 
 // Socket returns the path of the engine's API socket.
-func Socket(p layout.Paths) string { return filepath.Join(p.Run, "docker.sock") }
+func Socket(p layout.Paths) string { return filepath.Join(p.Run, "docker-api", "docker.sock") }
 
 func dataDir(p layout.Paths) string { return filepath.Join(p.State, "docker") }
 
@@ -43,6 +43,9 @@ func Enabled(p layout.Paths) bool {
 // Start starts the engine on the lab's containerd and creates the container network. It is idempotent.
 func Start(ctx context.Context, p layout.Paths) error {
 	if err := network.EnsureDocker(ctx); err != nil {
+		return err
+	}
+	if err := os.MkdirAll(filepath.Dir(Socket(p)), 0o700); err != nil {
 		return err
 	}
 	wrapper, config := filepath.Join(p.Config(), "runc"), filepath.Join(p.Config(), "docker.json")
