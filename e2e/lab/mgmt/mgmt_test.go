@@ -107,6 +107,6 @@ func times(t *testing.T, dir string) map[string]time.Time {
 func TestWaitTellsWhatHasEnded(t *testing.T) {
 	t.Parallel()
 	p := paths(t)
-	err := wait(t.Context(), p, "etcd", func() error { return os.ErrNotExist })
+	err := Wait(t.Context(), p, "etcd", func() error { return os.ErrNotExist })
 	assert.ErrorContains(t, err, filepath.Join(p.Logs(), "etcd.log"))
 }
