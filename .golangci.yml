@@ -75,6 +75,7 @@ linters:
     nestif: {min-complexity: 4}
     interfacebloat: {max: 5}
     nakedret: {max-func-lines: 0}
+    misspell: {locale: US}
     govet:
       enable-all: true
       disable: [fieldalignment]

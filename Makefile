@@ -15,9 +15,9 @@ STEP      := .github/tools/step
 SCENARIOS ?= install hosted machines docker
 # How many scenarios run at a time that measure nothing. A control plane on machines takes a sixth of a core for each of them
 # while it waits.
-LANES     ?= 3
-# What passed on the same inputs is not run again, but with FRESH=1, which looks for what fails by chance.
-LAB_TEST  := env $$(../.github/tools/inputs) go test -p 1 -v $(if $(FRESH),-count=1) $(if $(CORE),-short)
+E2E_PARALLEL     ?= 3
+# What passed on the same inputs is not run again, but with NO_TEST_CACHE=1, which looks for what fails by chance.
+LAB_TEST  := env $$(../.github/tools/inputs) go test -p 1 -v $(if $(NO_TEST_CACHE),-count=1) $(if $(CORE),-short)
 
 # Tests, linters, programs and releases are compiled in one way, so every package is compiled once. The race detector
 # needs cgo.
@@ -179,4 +179,4 @@ k0s-contract: lab-check programs ## Hold the k0s that the lab uses to what the g
 .PHONY: e2e
 e2e: lab-check ## Run the scenarios in the lab; CORE=1 those for every change alone.
 	@[ -n "$(CORE)" ] || .github/tools/build binaries kine s3 >/dev/null
-	@$(STEP) "scenarios" sh -c 'cd e2e && $(LAB_TEST) -tags e2e -parallel $(LANES) -timeout 3h $(SCENARIOS:%=./scenarios/%)'
+	@$(STEP) "scenarios" sh -c 'cd e2e && $(LAB_TEST) -tags e2e -parallel $(E2E_PARALLEL) -timeout 3h $(SCENARIOS:%=./scenarios/%)'

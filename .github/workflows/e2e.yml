@@ -35,6 +35,6 @@ jobs:
       run: sudo env PATH="$PATH" HOME=/root make demo demo-clean
     - run: >
         sudo env PATH="$PATH" HOME=/root K0S_NEXT_BINARY="$K0S_NEXT_BINARY"
-        make e2e ${{ github.event_name == 'pull_request' && 'CORE=1' || 'FRESH=1 PATIENT=1 K0SMOTRON_JOIN_TIMEOUT=15m' }}
+        make e2e ${{ github.event_name == 'pull_request' && 'CORE=1' || 'NO_TEST_CACHE=1 LONG=1 K0SMOTRON_JOIN_TIMEOUT=15m' }}
     - if: always()
       run: sudo env PATH="$PATH" HOME=/root make demo-clean

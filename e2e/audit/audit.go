@@ -54,7 +54,7 @@ type event struct {
 }
 
 // File reads the requests of a window from a log file.
-func File(path string, window Window) ([]Request, error) {
+func ReadFile(path string, window Window) ([]Request, error) {
 	file, err := os.Open(path)
 	if err != nil {
 		return nil, fmt.Errorf("reading audit log: %w", err)
@@ -106,14 +106,14 @@ func (e event) request() Request {
 }
 
 // Of are the requests of the ServiceAccounts of a namespace.
-func Of(namespace string, requests []Request) []Request {
+func ByServiceAccountNamespace(namespace string, requests []Request) []Request {
 	return keep(requests, func(r Request) bool {
 		return strings.HasPrefix(r.User, "system:serviceaccount:"+namespace+":")
 	})
 }
 
 // About are the requests for one object and what is named after it, and those for no single object.
-func About(name string, requests []Request) []Request {
+func ForObject(name string, requests []Request) []Request {
 	return keep(
 		requests,
 		func(r Request) bool { return r.Name == "" || r.Name == name || strings.HasPrefix(r.Name, name+"-") },
@@ -136,7 +136,7 @@ func Reads(requests []Request) []Request {
 
 // Unexpected are the requests beyond what a manager needs that leads and has nothing to do: anything but watches, renewing
 // its lease, and the reviews of scrapes.
-func Unexpected(requests []Request) []Request {
+func UnexpectedWhenIdle(requests []Request) []Request {
 	return keep(requests, func(r Request) bool {
 		switch r.Resource {
 		case "leases":

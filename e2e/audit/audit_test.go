@@ -42,7 +42,7 @@ func TestRead(t *testing.T) {
 		From: time.Date(2026, 1, 1, 0, 0, 2, 0, time.UTC), To: time.Date(2026, 1, 1, 0, 0, 30, 0, time.UTC),
 	})
 	require.NoError(t, err)
-	requests = Of("ours", requests)
+	requests = ByServiceAccountNamespace("ours", requests)
 
 	assert.Equal(t, []string{
 		"patch services n/o 200", "watch pods n/o 200", "get secrets n/o 200", "update leases n/o 200",
@@ -50,7 +50,7 @@ func TestRead(t *testing.T) {
 	}, texts(requests))
 	assert.Equal(t, []string{"patch services n/o 200"}, texts(Writes(requests)))
 	assert.Equal(t, []string{"get secrets n/o 200"}, texts(Reads(requests)))
-	assert.Equal(t, []string{"patch services n/o 200", "get secrets n/o 200"}, texts(Unexpected(requests)))
+	assert.Equal(t, []string{"patch services n/o 200", "get secrets n/o 200"}, texts(UnexpectedWhenIdle(requests)))
 }
 
 func TestUnexpected(t *testing.T) {
@@ -61,7 +61,7 @@ func TestUnexpected(t *testing.T) {
 		{Verb: "create", Resource: "tokenreviews"},
 		{Verb: "create", Resource: "subjectaccessreviews"},
 	}
-	assert.Empty(t, Unexpected(idle))
+	assert.Empty(t, UnexpectedWhenIdle(idle))
 	busy := []Request{
 		{Verb: "get", Resource: "leases"},
 		{Verb: "watch", Resource: "leases"},
@@ -70,7 +70,7 @@ func TestUnexpected(t *testing.T) {
 		{Verb: "patch", Resource: "secrets/status"},
 		{Verb: "get", Path: "/api"},
 	}
-	assert.Equal(t, busy, Unexpected(append(idle, busy...)))
+	assert.Equal(t, busy, UnexpectedWhenIdle(append(idle, busy...)))
 	assert.Equal(t, map[string]int{"watch secrets": 1, "update leases": 2}, Count(append(idle[:2:2], idle[1])))
 	assert.Equal(t, "get /api 0", busy[5].String())
 }
@@ -78,7 +78,7 @@ func TestUnexpected(t *testing.T) {
 func TestAbout(t *testing.T) {
 	t.Parallel()
 	all := []Request{{Name: "a"}, {Name: "a-ca"}, {Name: "ab-ca"}, {Name: "b"}, {Verb: "list"}}
-	assert.Equal(t, []Request{{Name: "a"}, {Name: "a-ca"}, {Verb: "list"}}, About("a", all))
+	assert.Equal(t, []Request{{Name: "a"}, {Name: "a-ca"}, {Verb: "list"}}, ForObject("a", all))
 }
 
 func TestReadRefusesAnotherFormat(t *testing.T) {

@@ -64,7 +64,7 @@ func (b *benchmark) create(ctx context.Context, name string) (hostedResult, erro
 	}
 	var err error
 	// Only now: reading the log takes time that the control plane would not have.
-	if seen.requests, err = audit.File(b.paths.AuditLog(), audit.Window{From: begun, To: time.Now()}); err != nil {
+	if seen.requests, err = audit.ReadFile(b.paths.AuditLog(), audit.Window{From: begun, To: time.Now()}); err != nil {
 		return hostedResult{}, err
 	}
 	if seen.pods, err = b.pods(ctx, name); err != nil {
@@ -82,7 +82,7 @@ func (b *benchmark) summarise(ctx context.Context, seen evidence) (hostedResult,
 		return hostedResult{}, err
 	}
 	// What the manager asked for this cluster; its objects carry the cluster's name in front.
-	own := audit.About(seen.name, audit.Of(manager, seen.requests))
+	own := audit.ForObject(seen.name, audit.ByServiceAccountNamespace(manager, seen.requests))
 	result := hostedResult{
 		took: seen.ready.Sub(accepted), writes: len(audit.Writes(own)), reads: len(audit.Reads(own)),
 	}

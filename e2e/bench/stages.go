@@ -87,7 +87,7 @@ func (e evidence) first(wanted func(audit.Request) bool) time.Time {
 }
 
 func (e evidence) firstObject() time.Time {
-	own := audit.Writes(audit.About(e.name, audit.Of(manager, e.requests)))
+	own := audit.Writes(audit.ForObject(e.name, audit.ByServiceAccountNamespace(manager, e.requests)))
 	return evidence{requests: own}.first(func(r audit.Request) bool {
 		return r.Code == http.StatusCreated && r.Resource != "events" && !strings.Contains(r.Resource, "/")
 	})

@@ -22,7 +22,7 @@ var _ = ginkgo.Describe("QuickStart", func() {
 			capie2e.QuickStartSpec(context.Background(), func() capie2e.QuickStartSpecInput {
 				return capie2e.QuickStartSpecInput{
 					E2EConfig: config, ClusterctlConfigPath: clusterctlConfig, BootstrapClusterProxy: proxy,
-					ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.Kept(),
+					ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.KeepClusters(),
 					ControlPlaneWaiters: waiters, Flavor: &flavor,
 				}
 			})
@@ -34,7 +34,7 @@ var _ = ginkgo.Describe("KCPRemediation machines", func() {
 	capie2e.KCPRemediationSpec(context.Background(), func() capie2e.KCPRemediationSpecInput {
 		return capie2e.KCPRemediationSpecInput{
 			E2EConfig: config, ClusterctlConfigPath: clusterctlConfig, BootstrapClusterProxy: proxy,
-			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.Kept(),
+			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.KeepClusters(),
 		}
 	})
 })
@@ -43,7 +43,7 @@ var _ = ginkgo.Describe("MachineDeploymentScale hosted", func() {
 	capie2e.MachineDeploymentScaleSpec(context.Background(), func() capie2e.MachineDeploymentScaleSpecInput {
 		return capie2e.MachineDeploymentScaleSpecInput{
 			E2EConfig: config, ClusterctlConfigPath: clusterctlConfig, BootstrapClusterProxy: proxy,
-			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.Kept(),
+			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.KeepClusters(),
 			ControlPlaneWaiters: waiters, Flavor: "hosted",
 		}
 	})
@@ -53,7 +53,7 @@ var _ = ginkgo.Describe("MachineDeploymentRemediation hosted", func() {
 	capie2e.MachineDeploymentRemediationSpec(context.Background(), func() capie2e.MachineDeploymentRemediationSpecInput {
 		return capie2e.MachineDeploymentRemediationSpecInput{
 			E2EConfig: config, ClusterctlConfigPath: clusterctlConfig, BootstrapClusterProxy: proxy,
-			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.Kept(),
+			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.KeepClusters(),
 			ControlPlaneWaiters: waiters,
 		}
 	})
@@ -63,7 +63,7 @@ var _ = ginkgo.Describe("MachinePool hosted", func() {
 	capie2e.MachinePoolSpec(context.Background(), func() capie2e.MachinePoolInput {
 		return capie2e.MachinePoolInput{
 			E2EConfig: config, ClusterctlConfigPath: clusterctlConfig, BootstrapClusterProxy: proxy,
-			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.Kept(),
+			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.KeepClusters(),
 			ControlPlaneWaiters: waiters,
 		}
 	})
@@ -73,7 +73,7 @@ var _ = ginkgo.Describe("ClusterDeletion hosted", func() {
 	capie2e.ClusterDeletionSpec(context.Background(), func() capie2e.ClusterDeletionSpecInput {
 		return capie2e.ClusterDeletionSpecInput{
 			E2EConfig: config, ClusterctlConfigPath: clusterctlConfig, BootstrapClusterProxy: proxy,
-			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.Kept(),
+			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.KeepClusters(),
 			ControlPlaneWaiters: waiters, Flavor: new("hosted-clusterclass"),
 			ClusterDeletionPhases: []capie2e.ClusterDeletionPhase{
 				{ObjectFilter: kinds("MachineDeployment", "MachineSet", "Machine"), BlockingObjectFilter: kinds("Machine")},
@@ -88,7 +88,7 @@ var _ = ginkgo.Describe("ClusterClassChanges hosted", func() {
 	capie2e.ClusterClassChangesSpec(context.Background(), func() capie2e.ClusterClassChangesSpecInput {
 		return capie2e.ClusterClassChangesSpecInput{
 			E2EConfig: config, ClusterctlConfigPath: clusterctlConfig, BootstrapClusterProxy: hostedClassProxy{proxy},
-			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.Kept(),
+			ArtifactFolder: artifacts, InfrastructureProvider: infrastructure, SkipCleanup: framework.KeepClusters(),
 			ControlPlaneWaiters: waiters, Flavor: "clusterclass-changes",
 			ModifyControlPlaneFields: map[string]any{"spec.podMetadata.labels.conformance": "changed"},
 			ModifyMachineDeploymentBootstrapConfigTemplateFields: map[string]any{

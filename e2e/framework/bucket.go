@@ -43,7 +43,7 @@ func (l *Lab) StartBucket(t *testing.T) string {
 	t.Helper()
 	const name = s3Bucket
 	ctx := context.WithoutCancel(t.Context())
-	if !Kept() {
+	if !KeepClusters() {
 		require.NoError(t, l.removeProgram(ctx, s3Program))
 		t.Cleanup(func() { require.NoError(t, l.removeProgram(ctx, s3Program)) })
 	}
@@ -78,10 +78,10 @@ func (l *Lab) BucketFile(snapshot string) string {
 
 // StartFalseDoor opens a second door to a bucket of StartBucket: it answers with the content that gives was called with last, whichever
 // snapshot is read. The result is a BucketSpec as JSON, too. It is closed with the test.
-func StartFalseDoor(t *testing.T, bucket string) (spec string, gives func(content []byte)) {
+func StartTamperingProxy(t *testing.T, bucket string) (spec string, gives func(content []byte)) {
 	t.Helper()
 	given := atomic.Pointer[[]byte]{}
-	server := ForMachines(t, &httputil.ReverseProxy{
+	server := NewUnstartedServer(t, &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(&url.URL{Scheme: "http", Host: s3Address})
 			r.Out.Host = r.In.Host // It is signed.

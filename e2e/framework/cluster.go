@@ -70,7 +70,7 @@ func (l *Lab) CreateOnMachinesFromClass(t *testing.T, name string, changes ...Ch
 
 func (l *Lab) create(t *testing.T, cluster Cluster) Cluster {
 	t.Helper()
-	Inputs(t, l.providers...)
+	TrackInputs(t, l.providers...)
 	// Before the apply: one that fails half-way leaves objects, too.
 	t.Cleanup(func() { cluster.cleanUp(t) })
 	require.NoError(t, mgmt.Apply(t.Context(), l.Paths, cluster.manifests))
@@ -93,7 +93,7 @@ func (c Cluster) cleanUp(t *testing.T) {
 	if t.Failed() {
 		c.lab.diagnose(t, c.Name)
 	}
-	if Kept() {
+	if KeepClusters() {
 		c.tellKept(t)
 		return
 	}
@@ -106,7 +106,7 @@ func (c Cluster) cleanUp(t *testing.T) {
 }
 
 // Works waits until the cluster is available with its workers, and prints how it gets there.
-func (c Cluster) Works(t *testing.T, within time.Duration) {
+func (c Cluster) WaitForAvailable(t *testing.T, within time.Duration) {
 	t.Helper()
 	cause := fmt.Errorf("cluster %s was not ready within %s", c.Name, within)
 	ctx, cancel := context.WithTimeoutCause(t.Context(), within, cause)
@@ -148,12 +148,12 @@ func (c Cluster) Copy(t *testing.T, kind, from, to, patch string) {
 }
 
 // Has says whether an object belongs to the cluster. Cluster API's checks look at what it says yes to.
-func (c Cluster) Has(object unstructured.Unstructured) bool {
+func (c Cluster) Contains(object unstructured.Unstructured) bool {
 	return object.GetNamespace() == Namespace && isOf(&object, c.Name)
 }
 
 // Resume ends a pause of the cluster.
-func (c Cluster) Resume(t *testing.T) {
+func (c Cluster) Unpause(t *testing.T) {
 	t.Helper()
 	require.NoError(t, c.lab.resume(context.WithoutCancel(t.Context()), "cluster/"+c.Name))
 }

@@ -26,7 +26,7 @@ import (
 const controlPlaneKind = "K0sControlPlane"
 
 // NeedsK0s skips a scenario that the lab's stand-in for k0s cannot play: it is no member of an etcd of several.
-func (l *Lab) NeedsK0s(t *testing.T) {
+func (l *Lab) RequireRealK0s(t *testing.T) {
 	t.Helper()
 	if l.K0s().StandIn {
 		t.Skipf("skipped: more than one controller needs a real k0s, and the lab has a stand-in; %s names one", k0s.Variable)
@@ -34,7 +34,7 @@ func (l *Lab) NeedsK0s(t *testing.T) {
 }
 
 // Upgrade is what to change to, and its checksum: another release of k0s, if the lab has one, and else the one it has.
-func (l *Lab) Upgrade(t *testing.T) (version, sum string) {
+func (l *Lab) UpgradeTarget(t *testing.T) (version, sum string) {
 	t.Helper()
 	version, sum, err := machines.Other(l.Paths)
 	require.NoError(t, err)
@@ -72,7 +72,7 @@ func names(objects []unstructured.Unstructured) []string {
 }
 
 // Change patches the control plane on machines, the way a user does.
-func (c Cluster) Change(t *testing.T, patch string) {
+func (c Cluster) PatchControlPlane(t *testing.T, patch string) {
 	t.Helper()
 	c.lab.Kubectl(t, "patch", "k0scontrolplane", c.Name, "--type=merge", "--patch", patch)
 }
@@ -80,12 +80,12 @@ func (c Cluster) Change(t *testing.T, patch string) {
 // Scale wishes for that many controllers.
 func (c Cluster) Scale(t *testing.T, replicas int) {
 	t.Helper()
-	c.Change(t, fmt.Sprintf(`{"spec":{"replicas":%d}}`, replicas))
+	c.PatchControlPlane(t, fmt.Sprintf(`{"spec":{"replicas":%d}}`, replicas))
 }
 
 // Replaced wishes for new controllers: the control plane gets another template for its machines, of the same content. It
 // ends with the Cluster, which owns it from then on.
-func (c Cluster) Replaced(t *testing.T, template string) {
+func (c Cluster) StartRollout(t *testing.T, template string) {
 	t.Helper()
 	c.Copy(t, "labmachinetemplate", c.Name+"-controllers", template, `{}`)
 	c.SetTemplate(t, template)
@@ -101,7 +101,7 @@ func (c Cluster) Template(t *testing.T) string {
 // SetTemplate has the control plane made of machines of another template.
 func (c Cluster) SetTemplate(t *testing.T, template string) {
 	t.Helper()
-	c.Change(t, `{"spec":{"machineTemplate":{"spec":{"infrastructureRef":{"name":"`+template+`"}}}}}`)
+	c.PatchControlPlane(t, `{"spec":{"machineTemplate":{"spec":{"infrastructureRef":{"name":"`+template+`"}}}}}`)
 }
 
 // Exec runs a program in a machine, as root, and returns what it printed. An error has what it complained of.
@@ -112,7 +112,7 @@ func (l *Lab) Exec(t *testing.T, name string, args ...string) (string, error) {
 
 // Stable waits until the control plane is that many controllers, all of them up to date, healthy and members of etcd, and
 // returns how long that took.
-func (c Cluster) Stable(t *testing.T, replicas int, within time.Duration) time.Duration {
+func (c Cluster) WaitForStable(t *testing.T, replicas int, within time.Duration) time.Duration {
 	t.Helper()
 	return c.stable(t, replicas, within, func(machines []string) error {
 		members, err := c.members(t)
@@ -124,7 +124,7 @@ func (c Cluster) Stable(t *testing.T, replicas int, within time.Duration) time.D
 }
 
 // StableElsewhere is Stable for a cluster whose data k0s does not keep itself: it has no members of etcd.
-func (c Cluster) StableElsewhere(t *testing.T, replicas int, within time.Duration) time.Duration {
+func (c Cluster) WaitForStableExternalStorage(t *testing.T, replicas int, within time.Duration) time.Duration {
 	t.Helper()
 	return c.stable(t, replicas, within, func([]string) error { return nil })
 }
@@ -199,10 +199,10 @@ func (l *Lab) Signal(t *testing.T, name string, signal machine.Signal) {
 }
 
 // NothingLeft waits until no object and no machine of a cluster is left. All templates have been owned by it.
-func (c Cluster) NothingLeft(t *testing.T) {
+func (c Cluster) WaitForCleanup(t *testing.T) {
 	t.Helper()
 	Eventually(t, 2*time.Minute, func() error {
-		if left := Written(nil, c.lab.Objects(t).Of(c.Name).Versions()); len(left) > 0 {
+		if left := ChangedKeys(nil, c.lab.Objects(t).ForCluster(c.Name).Versions()); len(left) > 0 {
 			return fmt.Errorf("left are %s", strings.Join(left, ", "))
 		}
 		return nil

@@ -30,10 +30,10 @@ import (
 
 // GuardWrites puts a webhook before all that a [Writer] writes. Nothing is written without its answer, and the API server
 // reaches it through the cluster's own machines. It answers when the function returns, and goes with the test.
-func (c Cluster) GuardWrites(t *testing.T) {
+func (c Cluster) InstallWriteWebhook(t *testing.T) {
 	t.Helper()
 	const name = "guard"
-	server := ForMachines(t, http.HandlerFunc(allow))
+	server := NewUnstartedServer(t, http.HandlerFunc(allow))
 	authority, key, err := cert.GenerateSelfSignedCertKey(name+"."+metav1.NamespaceDefault+".svc", nil, nil)
 	require.NoError(t, err)
 	pair, err := tls.X509KeyPair(authority, key)
@@ -87,7 +87,7 @@ func (c Cluster) GuardWrites(t *testing.T) {
 }
 
 // ForMachines is a server that the machines of the lab reach. It is yet to be started, and ends with the test.
-func ForMachines(t *testing.T, handler http.Handler) *httptest.Server {
+func NewUnstartedServer(t *testing.T, handler http.Handler) *httptest.Server {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", net.JoinHostPort(layout.HostIP, "0"))
 	require.NoError(t, err)
@@ -111,7 +111,7 @@ func allow(w http.ResponseWriter, r *http.Request) {
 
 // ReadsLogs reads the log of a pod all the time, which the API server gets from the machine, until the answer is called: it
 // says for how long no log could be read at the worst.
-func (c Cluster) ReadsLogs(t *testing.T) (stop func() time.Duration) {
+func (c Cluster) StartLogReader(t *testing.T) (stop func() time.Duration) {
 	t.Helper()
 	config, err := c.workloadConfig(t.Context())
 	require.NoError(t, err)

@@ -25,23 +25,23 @@ import (
 const elsewhere = "elsewhere"
 
 // Elsewhere is a second management cluster. Its nodes are machines, so they can lose their power.
-type Elsewhere struct {
+type SecondaryLab struct {
 	*Lab
 
 	// Steady is the node that runs the managers.
-	Steady string
+	ManagerNode string
 	// Nodes are the three others.
 	Nodes []string
 }
 
 // Elsewhere makes a second management cluster, which has no volumes yet. It ends with the test, unless KEEP is set.
-func (l *Lab) Elsewhere(t *testing.T) Elsewhere {
+func (l *Lab) CreateSecondary(t *testing.T) SecondaryLab {
 	t.Helper()
 	manifests := l.manifests(t, "demo", elsewhere, Patch("MachineDeployment", `{spec: {replicas: 4}}`),
 		// Hosted control planes request ephemeral storage, which kubelets report only with this setting.
 		Patch("K0smotronControlPlane",
 			`[{op: add, path: /spec/k0sConfig/spec/workerProfiles/0/values/localStorageCapacityIsolation, value: true}]`))
-	if !Kept() {
+	if !KeepClusters() {
 		t.Cleanup(func() { assert.NoError(t, l.deleteElsewhere(context.WithoutCancel(t.Context()))) })
 	}
 	l.Apply(t, `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "`+elsewhere+`"}}`)
@@ -66,16 +66,16 @@ func (l *Lab) Elsewhere(t *testing.T) Elsewhere {
 	require.NoError(t, err)
 	other, err := attach(installed)
 	require.NoError(t, err)
-	if Kept() { // It may run an older image.
+	if KeepClusters() { // It may run an older image.
 		other.Kubectl(t, "delete", "pods", "--namespace", ControlPlaneManager, "--all")
-		other.ManagerLeads(t, ControlPlaneManager)
+		other.WaitForLeader(t, ControlPlaneManager)
 	}
 	other.Kubectl(t, append([]string{"uncordon"}, nodes[1:]...)...)
 	// Of two default classes the newer one counts.
 	other.Apply(t, `---
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: kubernetes.io/no-provisioner, volumeBindingMode: WaitForFirstConsumer,
   metadata: {name: disks, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}}`)
-	return Elsewhere{Lab: other, Steady: nodes[0], Nodes: nodes[1:]}
+	return SecondaryLab{Lab: other, ManagerNode: nodes[0], Nodes: nodes[1:]}
 }
 
 func (l *Lab) deleteElsewhere(ctx context.Context) error {
@@ -104,7 +104,7 @@ func (l *Lab) importInto(t *testing.T, nodes []string) {
 }
 
 // AddDisks gives each of some nodes one volume, which exists there alone.
-func (e Elsewhere) AddDisks(t *testing.T, nodes ...string) {
+func (e SecondaryLab) AddDisks(t *testing.T, nodes ...string) {
 	t.Helper()
 	for _, node := range nodes {
 		folder, err := e.Exec(t, node, "mktemp", "--directory", "--tmpdir=/var/lib/k0s")
@@ -119,7 +119,7 @@ func (e Elsewhere) AddDisks(t *testing.T, nodes ...string) {
 
 // TakeOver lets an address of the first management cluster's load balancer lead here, until the function that it returns is called
 // or the test ends.
-func (e Elsewhere) TakeOver(t *testing.T, address string) (giveBack func()) {
+func (e SecondaryLab) TakeOverAddress(t *testing.T, address string) (giveBack func()) {
 	t.Helper()
 	lead := func(from, to string) {
 		require.NoError(t, command.Run(context.WithoutCancel(t.Context()), "sh", "-ec", `
@@ -128,7 +128,7 @@ func (e Elsewhere) TakeOver(t *testing.T, address string) (giveBack func()) {
 			ip neighbour flush to "$1"
 			ip -all netns exec ip neighbour flush to "$1"`, "lead", address+"/32", from, to))
 	}
-	here := machine.Netns(e.Steady)
+	here := machine.Netns(e.ManagerNode)
 	lead(layout.MgmtNetns, here)
 	giveBack = func() { lead(here, layout.MgmtNetns) }
 	t.Cleanup(giveBack)
@@ -136,7 +136,7 @@ func (e Elsewhere) TakeOver(t *testing.T, address string) (giveBack func()) {
 }
 
 // PowerCut switches nodes off, until the function that it returns is called or the test ends.
-func (e Elsewhere) PowerCut(t *testing.T, nodes ...string) (switchOn func()) {
+func (e SecondaryLab) PowerCut(t *testing.T, nodes ...string) (switchOn func()) {
 	t.Helper()
 	switchOn = func() {
 		for _, node := range nodes {

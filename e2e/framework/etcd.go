@@ -41,14 +41,14 @@ type Etcd struct {
 func (l *Lab) StartEtcd(t *testing.T) *Etcd {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context())
-	if !Kept() {
+	if !KeepClusters() {
 		require.NoError(t, l.removeProgram(ctx, etcdProgram))
 		t.Cleanup(func() { require.NoError(t, l.removeProgram(ctx, etcdProgram)) })
 	}
 	require.NoError(t, mgmt.Start(ctx, l.Paths, externalEtcd(l.Paths)))
 	etcd := &Etcd{client: http.Client{Timeout: requestTimeout}, Endpoint: etcdURL}
 	Eventually(t, time.Minute, func() error {
-		_, err := etcd.Keys(ctx, "/")
+		_, err := etcd.CountKeys(ctx, "/")
 		return err
 	})
 	return etcd
@@ -83,7 +83,7 @@ func (l *Lab) removeProgram(ctx context.Context, name string) error {
 }
 
 // Keys counts what is stored under keys that begin with a prefix, which must not be empty.
-func (e *Etcd) Keys(ctx context.Context, prefix string) (int64, error) {
+func (e *Etcd) CountKeys(ctx context.Context, prefix string) (int64, error) {
 	var answer struct {
 		Count int64 `json:"count,string"`
 	}

@@ -41,7 +41,7 @@ func TestKeysOfEtcd(t *testing.T) {
 			}))
 			defer server.Close()
 			etcd := &Etcd{client: *server.Client(), Endpoint: server.URL}
-			count, err := etcd.Keys(t.Context(), "/a/")
+			count, err := etcd.CountKeys(t.Context(), "/a/")
 			if c.says != "" {
 				require.ErrorContains(t, err, c.says)
 				return

@@ -73,7 +73,7 @@ func Run(m *testing.M, lab **Lab, providers ...string) int {
 
 // Inputs makes the hashes of what a test finds in the lab (.github/tools/inputs) part of the key of Go's test cache: those of
 // the lab, the k0s and some providers. It takes a test, because Go records nothing that is read before the first one runs.
-func Inputs(t *testing.T, providers ...string) {
+func TrackInputs(t *testing.T, providers ...string) {
 	t.Helper()
 	for _, module := range append([]string{"shared", "e2e", "k0s"}, providers...) {
 		os.Getenv("INPUTS_" + strings.ReplaceAll(module, "-", "_"))
@@ -124,7 +124,7 @@ func (l *Lab) putRight(ctx context.Context) error {
 			return err
 		}
 	}
-	if Kept() {
+	if KeepClusters() {
 		return nil
 	}
 	if err := l.DeleteLeftovers(ctx); err != nil {
@@ -161,7 +161,7 @@ func (l *Lab) resume(ctx context.Context, cluster string) error {
 // webhooks do not answer, it is tried again.
 func (l *Lab) Kubectl(t *testing.T, args ...string) string {
 	t.Helper()
-	Inputs(t, l.providers...)
+	TrackInputs(t, l.providers...)
 	output, err := l.insist(context.WithoutCancel(t.Context()), args...)
 	require.NoError(t, err)
 	return output

@@ -22,22 +22,22 @@ const (
 
 // Idles checks that a cluster which is as it should be costs nothing, also when managers look at every object again: nothing
 // of it is written, and the managers only watch and keep their leases. No other cluster may need them meanwhile.
-func (c Cluster) Idles(t *testing.T, managers ...string) {
+func (c Cluster) AssertIdle(t *testing.T, managers ...string) {
 	t.Helper()
 	arguments := map[string][]string{}
 	for _, manager := range managers {
 		arguments[manager] = []string{"--sync-period=" + resync}
 	}
-	c.lab.ChangeManagers(t, arguments)
-	require.NotEmpty(t, c.Settled(t, idle, 4*time.Minute))
+	c.lab.RestartManagersWithArgs(t, arguments)
+	require.NotEmpty(t, c.WaitForNoWrites(t, idle, 4*time.Minute))
 	now := time.Now()
 	window := audit.Window{From: now.Add(-idle), To: now}
-	requests, err := audit.File(c.lab.Paths.AuditLog(), window)
+	requests, err := audit.ReadFile(c.lab.Paths.AuditLog(), window)
 	require.NoError(t, err)
 	for _, manager := range managers {
-		own := audit.Of(manager, requests)
+		own := audit.ByServiceAccountNamespace(manager, requests)
 		require.NotEmpty(t, own, "%s does not even renew its lease", manager)
 		t.Logf("%s: %d requests in %s: %v", manager, len(own), window.To.Sub(window.From), audit.Count(own))
-		assert.Empty(t, audit.Unexpected(own), "requests of %s", manager)
+		assert.Empty(t, audit.UnexpectedWhenIdle(own), "requests of %s", manager)
 	}
 }

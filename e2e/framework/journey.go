@@ -9,19 +9,19 @@ import (
 )
 
 // NotCore skips what a change seldom breaks, unless all scenarios are asked for.
-func NotCore(t *testing.T) {
+func SkipIfCoreOnly(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
 		t.Skip("skipped: not of the core set")
 	}
 }
 
-// Patient tells that scenarios take as long as things do outside of the lab (PATIENT=1), as they do once a night.
-func Patient() bool { return os.Getenv("PATIENT") != "" }
+// Patient tells that scenarios take as long as things do outside of the lab (LONG=1), as they do once a night.
+func LongRun() bool { return os.Getenv("LONG") != "" }
 
 // Pause lets time pass in which nothing must happen: a short one, or, for the patient, the one that really matters.
-func Pause(short, patient time.Duration) {
-	if Patient() {
+func Sleep(short, patient time.Duration) {
+	if LongRun() {
 		short = patient
 	}
 	time.Sleep(short)

@@ -12,7 +12,7 @@ import (
 
 // Kept says whether clusters stay after their scenarios, failed or not, for a look and for the next run. That is so while
 // KEEP is set; the first run without it removes them.
-func Kept() bool { return os.Getenv("KEEP") != "" }
+func KeepClusters() bool { return os.Getenv("KEEP") != "" }
 
 // tellKept logs how to look at a cluster that stays, and how to remove it.
 func (c Cluster) tellKept(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 // Beside lets the rest of a test run beside others, once all that want the lab for themselves have had it. As many run at a
 // time as -parallel says. Those that take longest begin first, so that none is left to run alone at the end: takes is about
 // how long the rest of this one is.
-func (l *Lab) Beside(t *testing.T, takes time.Duration) {
+func (l *Lab) Parallel(t *testing.T, takes time.Duration) {
 	t.Helper()
 	turn := l.lanes.join(takes)
 	t.Parallel()

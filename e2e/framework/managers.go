@@ -72,7 +72,7 @@ func (l *Lab) KillManager(t *testing.T, manager string) {
 		t.Logf("killed %s", manager)
 		return nil
 	})
-	if !Patient() {
+	if !LongRun() {
 		l.Kubectl(t, "delete", "leases", "--namespace", manager, "--all")
 		return
 	}
@@ -96,7 +96,7 @@ func (l *Lab) StopManager(t *testing.T, manager string) (start func()) {
 	}
 	start = func() {
 		scale("1")
-		l.ManagerLeads(t, manager)
+		l.WaitForLeader(t, manager)
 	}
 	t.Cleanup(start)
 	scale("0")
@@ -125,7 +125,7 @@ func processesOf(namespace string) ([]int, error) {
 }
 
 // ManagerLeads waits until a manager is rolled out and leads, and returns the name of its pod.
-func (l *Lab) ManagerLeads(t *testing.T, manager string) string {
+func (l *Lab) WaitForLeader(t *testing.T, manager string) string {
 	t.Helper()
 	l.Kubectl(t, "rollout", "status", "deployment", "--namespace", manager, deployment(manager), "--timeout=3m")
 	var pod string
@@ -143,7 +143,7 @@ func (l *Lab) ManagerLeads(t *testing.T, manager string) string {
 }
 
 // ChangeManagers starts managers with more arguments, until the test ends, and waits until each has looked at every object.
-func (l *Lab) ChangeManagers(t *testing.T, arguments map[string][]string) {
+func (l *Lab) RestartManagersWithArgs(t *testing.T, arguments map[string][]string) {
 	t.Helper()
 	t.Cleanup(func() {
 		if t.Failed() { // The log goes with the pod.
@@ -155,7 +155,7 @@ func (l *Lab) ChangeManagers(t *testing.T, arguments map[string][]string) {
 		}
 		require.NoError(t, restoring.Wait())
 		for manager := range arguments {
-			l.ManagerLeads(t, manager)
+			l.WaitForLeader(t, manager)
 		}
 	})
 	for manager, more := range arguments {
@@ -175,7 +175,7 @@ func (l *Lab) ChangeManagers(t *testing.T, arguments map[string][]string) {
 // managerHasLooked waits until a manager that has just been started has looked at every object.
 func (l *Lab) managerHasLooked(t *testing.T, manager string) {
 	t.Helper()
-	pod := l.ManagerLeads(t, manager)
+	pod := l.WaitForLeader(t, manager)
 	Eventually(t, patience, func() error {
 		metrics, err := l.kubectl(t.Context(), "get", "--raw",
 			"/api/v1/namespaces/"+manager+"/pods/http:"+pod+":8443/proxy/metrics")

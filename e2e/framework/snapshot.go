@@ -90,7 +90,7 @@ func (o Objects) read(ctx context.Context, reader dynamic.Interface, gvr schema.
 }
 
 // Of are the objects that belong to a cluster: by their label, as volumes do, or by their name.
-func (o Objects) Of(cluster string) Objects {
+func (o Objects) ForCluster(cluster string) Objects {
 	own := maps.Clone(o)
 	maps.DeleteFunc(own, func(_ string, object unstructured.Unstructured) bool { return !isOf(&object, cluster) })
 	return own
@@ -130,7 +130,7 @@ func (o Objects) Versions() map[string]string {
 
 // Lasting is what is wished and who the objects are, without what is observed: everything but status, resourceVersion and
 // managedFields; of a pod also which containers run, and of a Secret's data only the hash, since it may be printed.
-func (o Objects) Lasting() map[string]any {
+func (o Objects) WithoutStatus() map[string]any {
 	lasting := make(map[string]any, len(o))
 	for key, object := range o {
 		content := object.DeepCopy()
@@ -161,13 +161,13 @@ func containers(pod map[string]any) []string {
 }
 
 // Settled waits until nothing of the cluster has been written for a time, and returns what there is then.
-func (c Cluster) Settled(t *testing.T, quiet, within time.Duration) Objects {
+func (c Cluster) WaitForNoWrites(t *testing.T, quiet, within time.Duration) Objects {
 	t.Helper()
 	var objects Objects
 	since := time.Now()
 	every(t, pauses{max(2*time.Second, quiet/6), slowPolling}, within, func() error {
-		now := c.lab.Objects(t).Of(c.Name)
-		written := Written(objects.Versions(), now.Versions())
+		now := c.lab.Objects(t).ForCluster(c.Name)
+		written := ChangedKeys(objects.Versions(), now.Versions())
 		objects = now
 		if len(written) > 0 {
 			since = time.Now()
@@ -182,7 +182,7 @@ func (c Cluster) Settled(t *testing.T, quiet, within time.Duration) Objects {
 }
 
 // Written names what has come, gone or changed between two looks at versions.
-func Written(before, after map[string]string) []string {
+func ChangedKeys(before, after map[string]string) []string {
 	var written []string
 	for key, version := range after {
 		if before[key] != version {

@@ -28,10 +28,10 @@ func TestOfACluster(t *testing.T) {
 	volume := object("PersistentVolumeClaim", "data-a-etcd-0", nil)
 	volume.SetLabels(map[string]string{"cluster.x-k8s.io/cluster-name": "a"})
 	objects["volumes./data-a-etcd-0"] = volume
-	assert.Equal(t, []string{"clusters.x", "secrets.", "volumes."}, objects.Of("a").Kinds())
+	assert.Equal(t, []string{"clusters.x", "secrets.", "volumes."}, objects.ForCluster("a").Kinds())
 	assert.Equal(t, map[string]string{
 		"secrets./a-ca": "u-a-ca 1", "clusters.x/a": "u-a 1", "volumes./data-a-etcd-0": "u-data-a-etcd-0 1",
-	}, objects.Of("a").Versions())
+	}, objects.ForCluster("a").Versions())
 }
 
 func TestHas(t *testing.T) {
@@ -41,19 +41,19 @@ func TestHas(t *testing.T) {
 	own.SetNamespace(Namespace)
 	elsewhere.SetNamespace("capi-system")
 	foreign.SetNamespace(Namespace)
-	assert.True(t, cluster.Has(own))
-	assert.False(t, cluster.Has(elsewhere), "providers have Secrets, too")
-	assert.False(t, cluster.Has(foreign))
+	assert.True(t, cluster.Contains(own))
+	assert.False(t, cluster.Contains(elsewhere), "providers have Secrets, too")
+	assert.False(t, cluster.Contains(foreign))
 	foreign.SetLabels(map[string]string{"cluster.x-k8s.io/cluster-name": "a"})
-	assert.True(t, cluster.Has(foreign))
+	assert.True(t, cluster.Contains(foreign))
 }
 
 func TestWritten(t *testing.T) {
 	t.Parallel()
 	before := map[string]string{"same": "1", "changed": "1", "gone": "1"}
 	after := map[string]string{"same": "1", "changed": "2", "new": "1"}
-	assert.Equal(t, []string{"changed", "gone (gone)", "new"}, Written(before, after))
-	assert.Empty(t, Written(before, before))
+	assert.Equal(t, []string{"changed", "gone (gone)", "new"}, ChangedKeys(before, after))
+	assert.Empty(t, ChangedKeys(before, before))
 }
 
 func TestLastingSeesWhatMattersOnly(t *testing.T) {
@@ -65,14 +65,14 @@ func TestLastingSeesWhatMattersOnly(t *testing.T) {
 				"phase":             phase,
 				"containerStatuses": []any{map[string]any{"name": "k0s", "containerID": container}},
 			},
-		})}.Lasting()
+		})}.WithoutStatus()
 	}
 	assert.Equal(t, pod("c1", "i", "Running"), pod("c1", "i", "Unknown"), "what is observed may change")
 	assert.NotEqual(t, pod("c1", "i", "Running"), pod("c2", "i", "Running"), "a container was restarted")
 	assert.NotEqual(t, pod("c1", "i", "Running"), pod("c1", "j", "Running"), "the spec changed")
 
 	secret := func(data string) map[string]any {
-		return Objects{"secrets./s": object("Secret", "s", map[string]any{"data": map[string]any{"key": data}})}.Lasting()
+		return Objects{"secrets./s": object("Secret", "s", map[string]any{"data": map[string]any{"key": data}})}.WithoutStatus()
 	}
 	assert.NotEqual(t, secret("QQ=="), secret("Qg=="))
 	assert.NotContains(t, fmt.Sprint(secret("QQ==")), "QQ==")

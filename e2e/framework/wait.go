@@ -43,13 +43,13 @@ func (c Condition) With(status string) Condition {
 }
 
 // Becomes waits until a condition of an object has a status and returns how long that took.
-func (c Cluster) Becomes(t *testing.T, want Condition, within time.Duration) time.Duration {
+func (c Cluster) WaitForCondition(t *testing.T, want Condition, within time.Duration) time.Duration {
 	t.Helper()
-	return c.Says(t, want, "", within)
+	return c.WaitForMessage(t, want, "", within)
 }
 
 // Is says why a condition of an object does not have a status now.
-func (c Cluster) Is(t *testing.T, want Condition) error {
+func (c Cluster) CheckCondition(t *testing.T, want Condition) error {
 	t.Helper()
 	now, _ := progress.Condition(c.Get(t, want.Kind, want.Name), want.Type)
 	if now.Status != want.Status {
@@ -60,7 +60,7 @@ func (c Cluster) Is(t *testing.T, want Condition) error {
 }
 
 // Says waits until a condition has a status and a message that contains a text, and returns how long that took.
-func (c Cluster) Says(t *testing.T, want Condition, text string, within time.Duration) time.Duration {
+func (c Cluster) WaitForMessage(t *testing.T, want Condition, text string, within time.Duration) time.Duration {
 	t.Helper()
 	var last progress.Status
 	took := every(t, pauses{2 * polling, slowPolling}, within, func() error {

@@ -53,7 +53,7 @@ func (c Cluster) workloadConfig(ctx context.Context) (*rest.Config, error) {
 }
 
 // System is what k0s runs in the cluster, by name, with its identity: it must outlive every control plane that runs it.
-func (c Cluster) System(t *testing.T) map[string]types.UID {
+func (c Cluster) SystemWorkloads(t *testing.T) map[string]types.UID {
 	t.Helper()
 	found := map[string]types.UID{}
 	for _, list := range []client.ObjectList{&appsv1.DaemonSetList{}, &appsv1.DeploymentList{}} {

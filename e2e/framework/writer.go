@@ -48,7 +48,7 @@ type Writer struct {
 }
 
 // Writes begins to write to the cluster. It ends with Stop, or with the test.
-func (c Cluster) Writes(t *testing.T) *Writer {
+func (c Cluster) StartWriter(t *testing.T) *Writer {
 	t.Helper()
 	w := newWriter(c.Workload(t), writePause)
 	ctx, stop := context.WithCancel(t.Context())
@@ -97,7 +97,7 @@ func (w *Writer) note(do func(*outages)) {
 }
 
 // Gap waits until something is written, and returns the longest time since the last call in which nothing could be.
-func (w *Writer) Gap(t *testing.T, within time.Duration) time.Duration {
+func (w *Writer) LongestOutage(t *testing.T, within time.Duration) time.Duration {
 	t.Helper()
 	var longest time.Duration
 	from := time.Now()

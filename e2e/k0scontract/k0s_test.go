@@ -28,7 +28,7 @@ var found struct {
 // testedK0s is the k0s that is held to the contract: the one the lab would take.
 func testedK0s(t *testing.T, paths layout.Paths) k0s.Binary {
 	t.Helper()
-	framework.Inputs(t)
+	framework.TrackInputs(t)
 	found.once.Do(func() {
 		found.binary, found.err = k0s.Find(t.Context(), paths)
 		fmt.Println("held to the contract:", found.binary.Origin)

@@ -24,7 +24,7 @@ import (
 )
 
 const (
-	// fleetSize is the number of Machines; the environment variable FLEET says another.
+	// fleetSize is the number of Machines; the environment variable FLEET_SIZE says another.
 	fleetSize = 1000
 	// arrival is the time between two Machines.
 	arrival = 250 * time.Millisecond

@@ -32,7 +32,7 @@ import (
 )
 
 const (
-	// fleetSize is the number of Clusters; the environment variable FLEET says another.
+	// fleetSize is the number of Clusters; the environment variable FLEET_SIZE says another.
 	fleetSize = 500
 	// silentSites are more Clusters, whose address takes connections and never answers.
 	silentSites = 20

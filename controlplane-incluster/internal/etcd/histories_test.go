@@ -20,11 +20,11 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
-// TestHistories plays random histories of members, volumes, nodes, managers and people. HISTORIES sets their number; HISTORY
+// TestHistories plays random histories of members, volumes, nodes, managers and people. SIMULATION_RUNS sets their number; SIMULATION_SEED
 // plays the one with that seed and prints it.
 func TestHistories(t *testing.T) {
 	t.Parallel()
-	if seed := number(t, "HISTORY", 0); seed != 0 {
+	if seed := number(t, "SIMULATION_SEED", 0); seed != 0 {
 		var lines []string
 		w := play(seed, func(line string) {
 			if len(lines) == 0 || lines[len(lines)-1][8:] != line[8:] {
@@ -35,7 +35,7 @@ func TestHistories(t *testing.T) {
 		require.Empty(t, w.violation)
 		return
 	}
-	count := number(t, "HISTORIES", exhaustive.Simulations())
+	count := number(t, "SIMULATION_RUNS", exhaustive.Simulations())
 	if testing.Short() {
 		count = min(count, 1_000)
 	}
@@ -60,7 +60,7 @@ func TestHistories(t *testing.T) {
 	}
 	wait.Wait()
 	if seed := failed.Load(); seed != 0 {
-		t.Fatalf("history %d fails: %s; HISTORY=%d plays it alone", seed, play(seed, nil).violation, seed)
+		t.Fatalf("history %d fails: %s; SIMULATION_SEED=%d plays it alone", seed, play(seed, nil).violation, seed)
 	}
 	for _, what := range slices.Sorted(maps.Keys(seen)) {
 		t.Logf("%8d  %s", seen[what], what)
@@ -78,7 +78,7 @@ func TestHistories(t *testing.T) {
 func TestHistories_RegressionSeeds(t *testing.T) {
 	t.Parallel()
 	for _, seed := range []uint64{34_076} {
-		assert.Empty(t, play(seed, nil).violation, "HISTORY=%d", seed)
+		assert.Empty(t, play(seed, nil).violation, "SIMULATION_SEED=%d", seed)
 	}
 }
 

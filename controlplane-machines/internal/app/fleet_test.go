@@ -11,7 +11,7 @@ import (
 )
 
 const (
-	// fleetSize is the number of Clusters; the environment variable FLEET says another.
+	// fleetSize is the number of Clusters; the environment variable FLEET_SIZE says another.
 	fleetSize = 100
 	// fleetReplicas is the number of controllers of each.
 	fleetReplicas = 3

@@ -34,16 +34,16 @@ func number(t *testing.T, name string, otherwise uint64) uint64 {
 	return n
 }
 
-// TestHistories plays random histories. HISTORIES sets their number; HISTORY plays the one with that seed and prints it.
+// TestHistories plays random histories. SIMULATION_RUNS sets their number; SIMULATION_SEED plays the one with that seed and prints it.
 func TestHistories(t *testing.T) {
 	t.Parallel()
-	if seed := number(t, "HISTORY", 0); seed != 0 {
+	if seed := number(t, "SIMULATION_SEED", 0); seed != 0 {
 		h := newHistory(seed)
 		t.Logf("history %d:\n%s", seed, h.script(decide.Checks()))
 		require.Empty(t, h.play(decide.Checks(), nil).violation)
 		return
 	}
-	count := number(t, "HISTORIES", exhaustive.Simulations())
+	count := number(t, "SIMULATION_RUNS", exhaustive.Simulations())
 	if testing.Short() || raceDetector {
 		count = min(count, 1_000)
 	}
@@ -51,7 +51,7 @@ func TestHistories(t *testing.T) {
 	t.Logf("%d histories of 20 to 59 steps, and then a still world. How many contained:\n%s", count, table(seen))
 	if failed != 0 {
 		h := newHistory(failed).shorten(func(h history) bool { return h.play(decide.Checks(), nil).violation != "" })
-		t.Fatalf("history %d fails (HISTORY=%d plays it alone). What matters of it:\n%s", failed, failed,
+		t.Fatalf("history %d fails (SIMULATION_SEED=%d plays it alone). What matters of it:\n%s", failed, failed,
 			h.script(decide.Checks()))
 	}
 	assert.GreaterOrEqual(t, 2*float64(seen[hardHistory]), float64(count), hardHistory)
@@ -64,7 +64,7 @@ func TestHistories(t *testing.T) {
 func TestHistories_RegressionSeeds(t *testing.T) {
 	t.Parallel()
 	for _, seed := range []uint64{492_135, 959_444} {
-		assert.Empty(t, newHistory(seed).play(decide.Checks(), nil).violation, "HISTORY=%d", seed)
+		assert.Empty(t, newHistory(seed).play(decide.Checks(), nil).violation, "SIMULATION_SEED=%d", seed)
 	}
 }
 
@@ -80,7 +80,7 @@ func TestHistoriesFindDefects(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(chains)) {
 		t.Run(name, func(t *testing.T) {
-			_, failed := playAll(chains[name], number(t, "HISTORIES", exhaustive.Simulations()))
+			_, failed := playAll(chains[name], number(t, "SIMULATION_RUNS", exhaustive.Simulations()))
 			require.NotZero(t, failed, "no history fails")
 			t.Logf("history %d fails: %s", failed, newHistory(failed).play(chains[name], nil).violation)
 		})

@@ -57,13 +57,13 @@ func Run(t *testing.T, lab *framework.Lab, cluster framework.Cluster, controlPla
 		run  func(ctx context.Context, proxy capi.ClusterProxy)
 	}{
 		{"OwnersRemoved", func(ctx context.Context, proxy capi.ClusterProxy) {
-			capi.ValidateOwnerReferencesResilience(ctx, proxy, framework.Namespace, cluster.Name, cluster.Has, owned)
+			capi.ValidateOwnerReferencesResilience(ctx, proxy, framework.Namespace, cluster.Name, cluster.Contains, owned)
 		}},
 		{"OwnersOfAnOldVersion", func(ctx context.Context, proxy capi.ClusterProxy) {
-			capi.ValidateOwnerReferencesOnUpdate(ctx, proxy, framework.Namespace, cluster.Name, cluster.Has, owned)
+			capi.ValidateOwnerReferencesOnUpdate(ctx, proxy, framework.Namespace, cluster.Name, cluster.Contains, owned)
 		}},
 		{"FinalizersRemoved", func(ctx context.Context, proxy capi.ClusterProxy) {
-			capi.ValidateFinalizersResilience(ctx, proxy, framework.Namespace, cluster.Name, cluster.Has,
+			capi.ValidateFinalizersResilience(ctx, proxy, framework.Namespace, cluster.Name, cluster.Contains,
 				capi.CoreFinalizersAssertionWithLegacyClusters, kept)
 		}},
 	} {
@@ -98,7 +98,7 @@ func connect(t *testing.T, lab *framework.Lab, cluster framework.Cluster) capi.C
 	t.Helper()
 	gomega.RegisterTestingT(t)
 	// They pause the Cluster, and a check that fails meanwhile leaves it so: it could not even be deleted.
-	t.Cleanup(func() { cluster.Resume(t) })
+	t.Cleanup(func() { cluster.Unpause(t) })
 	scheme := runtime.NewScheme()
 	capi.TryAddDefaultSchemes(scheme)
 	return capi.NewClusterProxy("lab", lab.Paths.Kubeconfig(), scheme)

@@ -43,7 +43,7 @@ var unstable = []struct {
 }
 
 // Stable is text as kubectl prints it, with what differs from run to run made equal.
-func Stable(text string) string {
+func Normalize(text string) string {
 	for _, u := range unstable {
 		text = u.pattern.ReplaceAllString(text, u.with)
 	}
@@ -69,8 +69,8 @@ func sorted(list string) string {
 
 // StableObject is what kubectl describes of one object. How often its spec was written before it was complete is a matter
 // of chance; that what was observed is the last of it is not, so both get the same number, and another one stays.
-func StableObject(text string) string {
-	text = conditions.ReplaceAllStringFunc(Stable(text), sorted)
+func NormalizeDescribe(text string) string {
+	text = conditions.ReplaceAllStringFunc(Normalize(text), sorted)
 	found := generation.FindStringSubmatch(text)
 	if found == nil {
 		return text

@@ -28,7 +28,7 @@ func TestStable(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			assert.Equal(t, test.want, Stable(test.text))
+			assert.Equal(t, test.want, Normalize(test.text))
 		})
 	}
 }
@@ -44,11 +44,11 @@ func TestStableObject(t *testing.T) {
 		}
 		return filled
 	}
-	assert.Equal(t, fill("2", "2", "2", "2"), StableObject(fill("4", "4", "4", "4")))
-	assert.Equal(t, fill("2", "3", "2", "2"), StableObject(fill("4", "3", "4", "4")), "one that lags is seen")
-	assert.Equal(t, "Status:  fine", StableObject("Status:  fine"))
+	assert.Equal(t, fill("2", "2", "2", "2"), NormalizeDescribe(fill("4", "4", "4", "4")))
+	assert.Equal(t, fill("2", "3", "2", "2"), NormalizeDescribe(fill("4", "3", "4", "4")), "one that lags is seen")
+	assert.Equal(t, "Status:  fine", NormalizeDescribe("Status:  fine"))
 	const a, b = "    Last Transition Time:  x\n    Message:\n    Type:  A", "    Last Transition Time:  x\n* m\n    Type:  B"
-	assert.Equal(t, "Conditions:\n"+a+"\n"+b+"\nPhase:  x", StableObject("Conditions:\n"+b+"\n"+a+"\nPhase:  x"))
+	assert.Equal(t, "Conditions:\n"+a+"\n"+b+"\nPhase:  x", NormalizeDescribe("Conditions:\n"+b+"\n"+a+"\nPhase:  x"))
 }
 
 func replaceFirst(text, old, replacement string) string {
@@ -73,9 +73,9 @@ func TestStableTables(t *testing.T) {
 		"\n" +
 		"NAME   MESSAGE   AGE\n" +
 		"b                2m"
-	assert.Equal(t, want, StableTables(young))
-	assert.Equal(t, want, StableTables(old))
-	assert.NotEqual(t, want, StableTables("NAME        READY   PAUSED   AGE   VERSION\n"+
+	assert.Equal(t, want, NormalizeTables(young))
+	assert.Equal(t, want, NormalizeTables(old))
+	assert.NotEqual(t, want, NormalizeTables("NAME        READY   PAUSED   AGE   VERSION\n"+
 		"machine/a   False            57s   v1.36.3+k0s\n\nNAME   MESSAGE   AGE\nb                3s\n"))
-	assert.Equal(t, "A B   MESSAGE\nx     3m", StableTables("A B   MESSAGE\nx     3m\n"), "only ages are ages")
+	assert.Equal(t, "A B   MESSAGE\nx     3m", NormalizeTables("A B   MESSAGE\nx     3m\n"), "only ages are ages")
 }

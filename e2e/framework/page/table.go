@@ -18,7 +18,7 @@ var (
 
 // StableTables is what kubectl prints of several objects, one table for each kind, with what differs from run to run made
 // equal: also the width of columns, which is that of their widest cell.
-func StableTables(text string) string {
+func NormalizeTables(text string) string {
 	var tables []string
 	for table := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
 		tables = append(tables, draw(cells(strings.Split(table, "\n"))))
@@ -40,7 +40,7 @@ func cells(lines []string) [][]string {
 			if i > 0 && rows[0][j] == "AGE" && age.MatchString(cell) {
 				cell = "2m"
 			}
-			rows[i] = append(rows[i], Stable(cell))
+			rows[i] = append(rows[i], Normalize(cell))
 		}
 	}
 	return rows

@@ -31,12 +31,12 @@ func TestMain(m *testing.M) {
 }
 
 func TestQuickStart(t *testing.T) {
-	framework.Inputs(t)
-	lab.NeedsK0s(t)
+	framework.TrackInputs(t)
+	lab.RequireRealK0s(t)
 	require.NoError(t, lab.AddDocker(t.Context()))
 	dir := t.TempDir()
 	t.Cleanup(func() {
-		if !framework.Kept() {
+		if !framework.KeepClusters() {
 			runSection(t, dir, "Delete the workload clusters")
 		}
 	})

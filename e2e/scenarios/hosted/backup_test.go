@@ -37,12 +37,12 @@ const (
 // and after a move, both while its workload runs on, and as another cluster. clusterctl takes every cluster of the namespace along, so
 // this is the first test of the package.
 func TestBackup(t *testing.T) {
-	framework.NotCore(t)
-	lab.NeedsK0s(t)
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
 	lab.Kubectl(t, "apply", "--filename=testdata/snapshots.yaml")
 	cluster := lab.Create(t, "backup",
 		framework.Patch("K0smotronControlPlane", `{spec: {backup: {claimName: snapshots}}}`))
-	cluster.Works(t, 6*time.Minute)
+	cluster.WaitForAvailable(t, 6*time.Minute)
 	workload(t, cluster.Name, "apply", "--filename=testdata/workload.yaml")
 	workload(t, cluster.Name, "rollout", "status", "deployment/hello", "--timeout=2m", "--request-timeout=0")
 	fill(t, cluster)
@@ -58,7 +58,7 @@ func TestBackup(t *testing.T) {
 		another := lab.Create(t, "reborn", withoutWorkers(),
 			framework.Patch("K0smotronControlPlane", fmt.Sprintf(
 				`{spec: {restoreFrom: {bucket: %s, snapshot: %s}}}`, bucket, snapshot)))
-		took := another.Becomes(t, available(another), 5*time.Minute)
+		took := another.WaitForCondition(t, available(another), 5*time.Minute)
 		t.Logf("%s: available after %.0f s", another.Name, took.Seconds())
 		assert.LessOrEqual(t, took, restoreTime)
 		hasAll(t, another)
@@ -72,11 +72,11 @@ func TestBackup(t *testing.T) {
 	foreign, err := os.ReadFile(lab.BucketFile(snapshot))
 	require.NoError(t, err)
 	cluster.Step(t, "Moved", moved)
-	if !t.Failed() && !framework.Kept() { // Others have the lab for themselves next.
+	if !t.Failed() && !framework.KeepClusters() { // Others have the lab for themselves next.
 		lab.Kubectl(t, "delete", "cluster", cluster.Name, "--wait=false")
 	}
-	if !framework.Patient() { // The patient go on measuring, and TestElsewhere needs the bucket.
-		lab.Beside(t, 4*time.Minute)
+	if !framework.LongRun() { // The patient go on measuring, and TestElsewhere needs the bucket.
+		lab.Parallel(t, 4*time.Minute)
 	}
 	t.Run("Broken", func(t *testing.T) { breakSnapshots(t, bucket, foreign) })
 }
@@ -102,11 +102,11 @@ func moved(t *testing.T, cluster framework.Cluster) {
 			return nil
 		})
 	})
-	cluster.Becomes(t, available(cluster), 5*time.Minute)
+	cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 	t.Logf("available again after %.0f s", time.Since(began).Seconds())
 	assert.True(t, writeOne(t, cluster), "what was written last is there")
 	hasAll(t, cluster)
-	cluster.Works(t, 5*time.Minute)
+	cluster.WaitForAvailable(t, 5*time.Minute)
 	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
 }
 
@@ -123,13 +123,13 @@ func hibernate(t *testing.T, cluster framework.Cluster) {
 		}
 		return nil
 	})
-	framework.Pause(5*time.Second, 5*time.Minute)
+	framework.Sleep(5*time.Second, 5*time.Minute)
 	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
 	lab.Kubectl(t, "scale", "k0smotroncontrolplane", cluster.Name, "--replicas=1")
-	took := cluster.Becomes(t, available(cluster), 5*time.Minute)
+	took := cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 	t.Logf("%d objects: awake after %.0f s", manyObjects, took.Seconds())
 	assert.LessOrEqual(t, took, wakeTime)
-	cluster.Works(t, 5*time.Minute)
+	cluster.WaitForAvailable(t, 5*time.Minute)
 	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
 }
 
@@ -176,7 +176,7 @@ func hasAll(t *testing.T, cluster framework.Cluster) {
 // backUp has a snapshot taken in time, of which a client that writes notices nothing.
 func backUp(t *testing.T, cluster framework.Cluster) string {
 	t.Helper()
-	writer, asked := cluster.Writes(t), time.Now()
+	writer, asked := cluster.StartWriter(t), time.Now()
 	snapshot, taken := proven(t, cluster)
 	longest := writer.Stop(t)
 	t.Logf("%s: a snapshot after %.0f s, proven after %.0f s; nothing could be written for %.1f s",
@@ -209,7 +209,7 @@ func proven(t *testing.T, cluster framework.Cluster) (snapshot string, taken tim
 		}
 		return nil
 	})
-	cluster.Becomes(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "True"},
+	cluster.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "True"},
 		time.Minute)
 	return last("lastProven"), taken
 }
@@ -225,13 +225,13 @@ func restoreLostData(t *testing.T, cluster framework.Cluster, snapshot string) {
 	lab.Kubectl(t, "patch", claim, "--type=merge", "--patch", `{"metadata":{"finalizers":null}}`)
 	lab.Kubectl(t, "delete", "pod", cluster.Name+"-etcd-0")
 	healthy := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "EtcdClusterHealthy"}
-	cluster.Says(t, healthy.With("False"), "the volume of etcd is empty", time.Minute)
+	cluster.WaitForMessage(t, healthy.With("False"), "the volume of etcd is empty", time.Minute)
 
 	lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/restore="+snapshot)
-	took := cluster.Becomes(t, available(cluster), 5*time.Minute)
+	took := cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 	t.Logf("available again after %.0f s", took.Seconds())
 	assert.LessOrEqual(t, took, restoreTime)
 	hasAll(t, cluster)
-	cluster.Works(t, 5*time.Minute)
+	cluster.WaitForAvailable(t, 5*time.Minute)
 	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
 }

@@ -31,7 +31,7 @@ func threeMembers(t *testing.T, bucket string) framework.Cluster {
 	t.Helper()
 	cluster := lab.Create(t, "quorum", quick(), withoutWorkers(),
 		framework.Patch("K0smotronControlPlane", `{spec: {backup: {bucket: `+bucket+`}, storage: {etcd: {replicas: 3}}}}`))
-	cluster.Becomes(t, available(cluster), 5*time.Minute)
+	cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 	etcdHas(t, cluster, 3)
 	writeOne(t, cluster)
 	return cluster
@@ -43,14 +43,14 @@ func breakSnapshots(t *testing.T, bucket string, foreign []byte) {
 	t.Helper()
 	cluster := threeMembers(t, bucket)
 	var good string
-	if framework.Patient() {
+	if framework.LongRun() {
 		good = backUp(t, cluster)
 	} else { // Others run beside it.
 		good, _ = proven(t, cluster)
 	}
 	broken := brokenSnapshots(t, good, foreign)
 
-	door, gives := framework.StartFalseDoor(t, bucket)
+	door, gives := framework.StartTamperingProxy(t, bucket)
 	keepIn := func(bucket string) {
 		lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge",
 			"--patch", `{"spec":{"backup":{"bucket":`+bucket+`}}}`)
@@ -59,7 +59,7 @@ func breakSnapshots(t *testing.T, bucket string, foreign []byte) {
 	for _, one := range broken {
 		gives(one.content)
 		lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/backup=")
-		cluster.Says(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "False"},
+		cluster.WaitForMessage(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "False"},
 			one.proof, 5*time.Minute)
 	}
 	keepIn(bucket)
@@ -72,10 +72,10 @@ func breakSnapshots(t *testing.T, bucket string, foreign []byte) {
 		snapshot := path.Join(path.Dir(good), one.name+".db")
 		require.NoError(t, os.WriteFile(lab.BucketFile(snapshot), one.content, 0o600))
 		restore(snapshot)
-		cluster.Says(t, etcdHealthy(cluster).With("False"), one.restore, 5*time.Minute)
+		cluster.WaitForMessage(t, etcdHealthy(cluster).With("False"), one.restore, 5*time.Minute)
 	}
 	restore(good)
-	cluster.Becomes(t, available(cluster), 5*time.Minute)
+	cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 	assert.True(t, writeOne(t, cluster), "what was written is there")
 	clearGivenUp(t, cluster)
 	etcdHas(t, cluster, 3)

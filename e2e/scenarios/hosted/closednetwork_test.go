@@ -27,8 +27,8 @@ import (
 // A machine that reaches its control plane and a proxy, and nothing else, becomes a worker: k0s is a blob of a registry, the
 // images of its pods are a bundle of a mirror, and the machine knows the authority of both from the config.
 func TestClosedNetwork(t *testing.T) {
-	framework.NotCore(t)
-	lab.Beside(t, time.Minute)
+	framework.SkipIfCoreOnly(t)
+	lab.Parallel(t, time.Minute)
 	agent, err := machines.ReadConfig(filepath.Join(lab.Paths.Config(), machines.AgentProgram+".json"))
 	require.NoError(t, err)
 	k0s, images := lab.K0s(), agent.Machine.Images[0]
@@ -55,7 +55,7 @@ func TestClosedNetwork(t *testing.T) {
 		}}}}`, digest, sumOf(t, images), mirror.address)),
 	)
 	machine := closeOff(t, cluster, mirror.address)
-	cluster.Works(t, 10*time.Minute)
+	cluster.WaitForAvailable(t, 10*time.Minute)
 
 	for _, pods := range []string{"daemonset/kube-proxy", "deployment/coredns"} {
 		workload(t, cluster.Name, "--namespace=kube-system", "rollout", "status", pods, "--timeout=3m", "--request-timeout=0")

@@ -21,11 +21,11 @@ import (
 
 // A database that is full says so, and takes writes again when somebody has deleted what filled it.
 func TestFullDatabase(t *testing.T) {
-	lab.Beside(t, 90*time.Second)
+	lab.Parallel(t, 90*time.Second)
 	cluster := lab.Create(t, "full", quick(), withoutWorkers(),
 		framework.Patch("K0smotronControlPlane", `{spec: {storage: {etcd: {persistence: {size: 1Gi}}}}}`))
 	available := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"}
-	cluster.Becomes(t, available, 5*time.Minute)
+	cluster.WaitForCondition(t, available, 5*time.Minute)
 	healthy := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "EtcdClusterHealthy"}
 	workload := cluster.Workload(t)
 	write := func(name string) error {
@@ -51,7 +51,7 @@ func TestFullDatabase(t *testing.T) {
 		}
 	}
 	require.ErrorContains(t, err, exceeded)
-	cluster.Says(t, healthy.With("False"), full, 40*time.Second)
+	cluster.WaitForMessage(t, healthy.With("False"), full, 40*time.Second)
 
 	deadline := time.Now().Add(time.Minute)
 	for _, name := range ballast { // A request for all would read them all first, which takes longer than the client waits.
@@ -60,7 +60,7 @@ func TestFullDatabase(t *testing.T) {
 			return client.IgnoreNotFound(workload.Delete(t.Context(), object))
 		})
 	}
-	cluster.Becomes(t, healthy.With("True"), time.Minute)
+	cluster.WaitForCondition(t, healthy.With("True"), time.Minute)
 	require.NoError(t, write("more"))
-	cluster.Becomes(t, available, time.Minute)
+	cluster.WaitForCondition(t, available, time.Minute)
 }

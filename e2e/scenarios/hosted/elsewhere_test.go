@@ -26,11 +26,11 @@ const away = 90 * time.Second
 // back under power cuts. A client writes all the time, and the workload runs on. Most of it waits for the clocks of Kubernetes, and all
 // of it wants the lab for itself.
 func TestElsewhere(t *testing.T) {
-	if !framework.Patient() {
-		t.Skip("skipped: it takes a quarter of an hour; PATIENT=1 runs it")
+	if !framework.LongRun() {
+		t.Skip("skipped: it takes a quarter of an hour; LONG=1 runs it")
 	}
-	lab.NeedsK0s(t)
-	there := lab.Elsewhere(t)
+	lab.RequireRealK0s(t)
+	there := lab.CreateSecondary(t)
 	there.AddDisks(t, there.Nodes...)
 	o := newOrdeal(
 		t,
@@ -43,7 +43,7 @@ func TestElsewhere(t *testing.T) {
 
 	visit.announce(t)
 	visit.moveTo(t, there.Lab)
-	giveBack := there.TakeOver(t, address)
+	giveBack := there.TakeOverAddress(t, address)
 	visit.isBack(t, "moved", away)
 
 	visit.onlyMemberLosesItsNode(t)
@@ -52,7 +52,7 @@ func TestElsewhere(t *testing.T) {
 
 	visit.announce(t)
 	time.Sleep(byChance(t, 25*time.Second))
-	there.PowerCut(t, append([]string{there.Steady}, there.Nodes...)...)()
+	there.PowerCut(t, append([]string{there.ManagerNode}, there.Nodes...)...)()
 	visit.cutOffMove(t)
 	visit.moveTo(t, lab)
 	giveBack()
@@ -69,7 +69,7 @@ func TestElsewhere(t *testing.T) {
 type visit struct {
 	*ordeal
 
-	there framework.Elsewhere
+	there framework.SecondaryLab
 }
 
 func byChance(t *testing.T, most time.Duration) time.Duration {
@@ -113,7 +113,7 @@ func (v visit) cutOffMove(t *testing.T) {
 	lab.Kubectl(t, "wait", "k0smotroncontrolplane", v.Name, "--for=create", "--timeout=3m")
 	kill()
 	require.Error(t, <-ended)
-	v.Resume(t) // As docs/move.md says.
+	v.Unpause(t) // As docs/move.md says.
 }
 
 // isBack waits until all is well, and takes down how long nothing could be written.
@@ -145,8 +145,8 @@ func (v visit) onlyMemberLosesItsNode(t *testing.T) {
 	t.Helper()
 	node := v.nodesOfEtcd(t)[0]
 	switchOn := v.there.PowerCut(t, node)
-	v.Becomes(t, available(v.Cluster).With("False"), away)
-	v.Says(t, etcdHealthy(v.Cluster).With("False"), node, away)
+	v.WaitForCondition(t, available(v.Cluster).With("False"), away)
+	v.WaitForMessage(t, etcdHealthy(v.Cluster).With("False"), node, away)
 	switchOn()
 	v.isBack(t, "the node of the only member without power, and switched on again", 0)
 }
@@ -155,13 +155,13 @@ func (v visit) membersLoseTheirNodes(t *testing.T) {
 	t.Helper()
 	etcdHas(t, v.Cluster, 3)
 	v.isBack(t, "three members", memberGone)
-	v.runK0sOn(t, v.there.Steady)
+	v.runK0sOn(t, v.there.ManagerNode)
 	for i, node := range v.nodesOfEtcd(t) {
 		if i > 0 {
 			time.Sleep(30 * time.Second) // So long DNS has the old address of the member before: that would be two failures.
 		}
 		switchOn := v.there.PowerCut(t, node)
-		v.Says(t, etcdHealthy(v.Cluster).With("True"), node, away)
+		v.WaitForMessage(t, etcdHealthy(v.Cluster).With("True"), node, away)
 		switchOn()
 		etcdHas(t, v.Cluster, 3)
 		v.isBack(t, "the node of one of three members without power, and switched on again", memberGone)
@@ -173,10 +173,10 @@ func (v visit) nodeIsLostForGood(t *testing.T) {
 	t.Helper()
 	node := v.there.Nodes[0]
 	v.runK0sOn(t, node)
-	v.there.AddDisks(t, v.there.Steady)
+	v.there.AddDisks(t, v.there.ManagerNode)
 	switchOn := v.there.PowerCut(t, node)
 	framework.Eventually(t, 10*time.Minute, func() error {
-		if !slices.Contains(v.nodesOfEtcd(t), v.there.Steady) {
+		if !slices.Contains(v.nodesOfEtcd(t), v.there.ManagerNode) {
 			return errors.Join(errors.New("there is no new member"), v.look(t))
 		}
 		return nil

@@ -25,8 +25,8 @@ const everyField = "testdata/every-field.yaml"
 
 // A worker with every field at once joins, and each of them does what it says.
 func TestEveryField(t *testing.T) {
-	framework.NotCore(t)
-	lab.Beside(t, time.Minute)
+	framework.SkipIfCoreOnly(t)
+	lab.Parallel(t, time.Minute)
 	images, k0s := filepath.Join(t.TempDir(), "images.tar"), lab.K0s()
 	require.NoError(t, image.Write(images, image.Image{
 		Name: "lab.k0smotron.io/every-field:v1", Files: []image.File{{Path: "/note", Content: []byte("a note")}},
@@ -48,7 +48,7 @@ func TestEveryField(t *testing.T) {
 			`{spec: {template: {spec: {bootstrap: {configRef: {name: fields-every}}}}}}`),
 		framework.Patch("K0smotronControlPlane", `[{op: add, path: /spec/k0sConfig/spec/workerProfiles/-, value: {
 			name: fields, values: {failCgroupV1: false, localStorageCapacityIsolation: false, maxPods: 42}}}]`))
-	cluster.Works(t, 8*time.Minute)
+	cluster.WaitForAvailable(t, 8*time.Minute)
 
 	machine := cluster.Machine(t)
 	filled := strings.NewReplacer(append(values, "${MACHINE}", machine)...)

@@ -50,7 +50,7 @@ func (o *ordeal) happenings(t *testing.T) []happening {
 			does: func(t *testing.T) {
 				start := lab.StopManager(t, framework.ControlPlaneManager)
 				lab.Kubectl(t, "delete", "pods", pods)
-				o.writer.Gap(t, recovery)
+				o.writer.LongestOutage(t, recovery)
 				start()
 			},
 		},
@@ -70,8 +70,8 @@ func (o *ordeal) addressTaken(t *testing.T) happening {
 		does: func(t *testing.T) {
 			// The manager runs on, and so do the connections that it has.
 			lab.Kubectl(t, "patch", "cluster", o.Name, "--type=merge", "--patch", `{"spec":{"paused":true}}`)
-			defer o.Resume(t)
-			o.Becomes(t, framework.Condition{Kind: controlPlane, Name: o.Name, Type: "Paused", Status: "True"}, noticed)
+			defer o.Unpause(t)
+			o.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: o.Name, Type: "Paused", Status: "True"}, noticed)
 			lab.Kubectl(t, "delete", "service", o.Name+"-api")
 			t.Cleanup(func() { free(t) })
 			require.NoError(t, mgmt.Apply(t.Context(), lab.Paths, fmt.Sprintf(`{apiVersion: v1, kind: Service,
@@ -186,7 +186,7 @@ func (o *ordeal) losesData(t *testing.T) {
 	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
 
 	o.documented(t, "A new start")
-	took := o.Becomes(
+	took := o.WaitForCondition(
 		t,
 		framework.Condition{Kind: controlPlane, Name: o.Name, Type: "Available", Status: "True"},
 		recovery,
@@ -194,5 +194,5 @@ func (o *ordeal) losesData(t *testing.T) {
 	o.row("the volume of etcd lost", o.saw("the volume of etcd is empty"), "a new start as documented, new machines",
 		fmt.Sprintf("%.0f s", took.Seconds()), "-")
 	lab.Kubectl(t, "wait", "machine", o.machine, "--for=delete", "--timeout=5m")
-	o.Works(t, 5*time.Minute)
+	o.WaitForAvailable(t, 5*time.Minute)
 }

@@ -26,7 +26,7 @@ import (
 // quick has a control plane collect garbage seldom, which halves what its start costs. It is for scenarios that are not
 // about its speed or memory. The patient have the provider's own settings.
 func quick() framework.Change {
-	if framework.Patient() {
+	if framework.LongRun() {
 		return framework.Patch(controlPlane, `{}`)
 	}
 	return framework.Patch(controlPlane, `{spec: {patches: [{

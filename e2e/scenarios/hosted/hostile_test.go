@@ -28,11 +28,11 @@ import (
 // TestHostileInput verifies that a namespace user, a workload cluster admin and an arbitrary pod cannot run commands in
 // a manager, crash a container or block status updates. It runs alone because other scenarios restart the managers.
 func TestHostileInput(t *testing.T) {
-	framework.NotCore(t)
-	framework.Inputs(t, "controlplane-machines")
+	framework.SkipIfCoreOnly(t)
+	framework.TrackInputs(t, "controlplane-machines")
 	cluster := lab.Create(t, "hostile", quick(), withoutWorkers())
 	available := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"}
-	cluster.Becomes(t, available, 5*time.Minute)
+	cluster.WaitForCondition(t, available, 5*time.Minute)
 	restarts := func() string {
 		const counts = "jsonpath={.items[*].status.containerStatuses[*].restartCount}"
 		return lab.Kubectl(t, "get", "pods", "-l", hostedPods(cluster, "controlplane,etcd"), "-o", counts) + " " +
@@ -46,7 +46,7 @@ func TestHostileInput(t *testing.T) {
 	t.Run("ExecPluginOnMachines", func(t *testing.T) { execPluginOnMachines(t, cluster) })
 	t.Run("ExecPluginHosted", func(t *testing.T) { execPluginHosted(t, cluster) })
 
-	cluster.Becomes(t, available, 2*time.Minute)
+	cluster.WaitForCondition(t, available, 2*time.Minute)
 	assert.Equal(t, before, restarts())
 }
 
@@ -81,7 +81,7 @@ timeout 1 cat <&3
 
 func createOversizedEvent(t *testing.T, cluster framework.Cluster) {
 	applied := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "ConfigurationApplied"}
-	cluster.Becomes(t, applied.With("True"), 2*time.Minute)
+	cluster.WaitForCondition(t, applied.With("True"), 2*time.Minute)
 	event := &corev1.Event{
 		ObjectMeta:     metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "oversized"},
 		InvolvedObject: corev1.ObjectReference{Kind: "ClusterConfig", Namespace: metav1.NamespaceSystem, Name: "k0s"},
@@ -92,7 +92,7 @@ func createOversizedEvent(t *testing.T, cluster framework.Cluster) {
 	// Changing a field that the manager owns makes the manager apply the configuration again and read the Events.
 	workload(t, cluster.Name, "-n", metav1.NamespaceSystem, "patch", "clusterconfig", "k0s", "--type=merge",
 		"-p", `{"spec":{"telemetry":{"enabled":true}}}`)
-	cluster.Says(t, applied.With("False"), "x... (truncated)", 2*time.Minute)
+	cluster.WaitForMessage(t, applied.With("False"), "x... (truncated)", 2*time.Minute)
 	require.NoError(t, cluster.Workload(t).Delete(t.Context(), event))
 }
 

@@ -28,7 +28,7 @@ const controlPlane = "K0smotronControlPlane"
 // One cluster lives through what clusters live through, in this order; one step can be run alone.
 func TestJourney(t *testing.T) {
 	cluster := lab.Create(t, page.Cluster)
-	cluster.Works(t, 6*time.Minute)
+	cluster.WaitForAvailable(t, 6*time.Minute)
 	cluster.Step(t, "WhatYouSee", whatYouSee)
 	cluster.Step(t, "EndpointForPods", endpointForPods)
 	cluster.Step(t, "Idle", idles)
@@ -37,33 +37,33 @@ func TestJourney(t *testing.T) {
 	cluster.Step(t, "Replicas", replicas)
 	cluster.Step(t, "ControlPlaneGone", controlPlaneGone)
 	// What follows disturbs no other cluster, and is disturbed by none. It begins early: a cluster that waits takes processor time.
-	lab.Beside(t, 5*time.Minute)
+	lab.Parallel(t, 5*time.Minute)
 	cluster.Step(t, "OwnersAndFinalizers", func(t *testing.T, cluster framework.Cluster) {
 		capichecks.Run(t, lab, cluster, controlPlane)
-		cluster.Works(t, 2*time.Minute)
+		cluster.WaitForAvailable(t, 2*time.Minute)
 	})
 	// Afterwards a template is left that nobody refers to, and Cluster API forgets its owner.
 	cluster.Step(t, "Workers", workersGrow)
 	cluster.Step(t, "Gone", func(t *testing.T, cluster framework.Cluster) {
 		cluster.Delete(t)
-		cluster.NothingLeft(t)
+		cluster.WaitForCleanup(t)
 	})
 }
 
 // whatYouSee keeps docs/what-you-see.md true.
 func whatYouSee(t *testing.T, cluster framework.Cluster) {
 	// The token is revoked, and the conditions that tell so written, when the node has joined.
-	cluster.Settled(t, 10*time.Second, 3*time.Minute)
+	cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
 	machine := cluster.Machine(t)
 	describe := func(kind, name string) string {
-		return page.StableObject(lab.Kubectl(t, "describe", "--show-events=false", kind, name))
+		return page.NormalizeDescribe(lab.Kubectl(t, "describe", "--show-events=false", kind, name))
 	}
 	page.Check(
 		t,
 		filepath.Join(lab.Paths.Repo, "docs", "what-you-see.md"),
 		"testdata/what-you-see.md.tmpl",
 		map[string]string{
-			"Get": page.StableTables(lab.Kubectl(t, "get", "k0smotroncontrolplane,k0sworkerconfig,machine", "-o", "wide",
+			"Get": page.NormalizeTables(lab.Kubectl(t, "get", "k0smotroncontrolplane,k0sworkerconfig,machine", "-o", "wide",
 				"--selector", "cluster.x-k8s.io/cluster-name="+cluster.Name)),
 			"ControlPlane": describe("k0smotroncontrolplane", cluster.Name),
 			"WorkerConfig": describe("k0sworkerconfig", machine),
@@ -74,7 +74,7 @@ func whatYouSee(t *testing.T, cluster framework.Cluster) {
 
 // endpointForPods: a network that replaces kube-proxy finds the API server.
 func endpointForPods(t *testing.T, cluster framework.Cluster) {
-	lab.NeedsK0s(t)
+	lab.RequireRealK0s(t)
 	assert.Equal(t,
 		lab.Kubectl(t, "get", "cluster", cluster.Name, "-o", "jsonpath={.spec.controlPlaneEndpoint['host','port']}"),
 		workload(t, cluster.Name, "get", "--namespace=kube-system", "configmap", "control-plane-endpoint", "-o",
@@ -83,17 +83,17 @@ func endpointForPods(t *testing.T, cluster framework.Cluster) {
 
 // idles: a cluster that is as it should be costs nothing, also when the managers look at every object again.
 func idles(t *testing.T, cluster framework.Cluster) {
-	cluster.Idles(t, framework.BootstrapManager, framework.ControlPlaneManager)
+	cluster.AssertIdle(t, framework.BootstrapManager, framework.ControlPlaneManager)
 }
 
 // upgrades: another build of k0s takes over, and a client that tries twice notices nothing, although all that it writes needs
 // the answer of a webhook in the cluster. Logs can be read all the time.
 func upgrades(t *testing.T, cluster framework.Cluster) {
-	release, _ := lab.Upgrade(t)
+	release, _ := lab.UpgradeTarget(t)
 	before := lab.Kubectl(t, "get", "pods", "--selector", podsOf(cluster), "-o", "name")
-	system := cluster.System(t)
-	cluster.GuardWrites(t)
-	writer, stopReading := cluster.Writes(t), cluster.ReadsLogs(t)
+	system := cluster.SystemWorkloads(t)
+	cluster.InstallWriteWebhook(t)
+	writer, stopReading := cluster.StartWriter(t), cluster.StartLogReader(t)
 	time.Sleep(2 * time.Second) // Something is written before.
 	lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch", fmt.Sprintf(
 		`{"spec":{"image":"ghcr.io/k0sproject/k0s:%s","rollout":{"after":%q}}}`,
@@ -105,17 +105,17 @@ func upgrades(t *testing.T, cluster framework.Cluster) {
 		}
 		return nil
 	})
-	cluster.Works(t, 2*time.Minute)
+	cluster.WaitForAvailable(t, 2*time.Minute)
 	assert.LessOrEqual(t, writer.Stop(t), time.Second)
 	assert.LessOrEqual(t, stopReading(), time.Second)
-	assert.Equal(t, system, cluster.System(t))
+	assert.Equal(t, system, cluster.SystemWorkloads(t))
 }
 
 // replicas: a second pod of k0s comes, the first one is deleted, and there is one again. Neither a client behind a webhook nor
 // one that reads logs notices.
 func replicas(t *testing.T, cluster framework.Cluster) {
-	framework.NotCore(t)
-	lab.NeedsK0s(t)
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
 	scale := func(count int) {
 		lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch",
 			fmt.Sprintf(`{"spec":{"replicas":%d,"storage":{"etcd":{"replicas":1}}}}`, count))
@@ -129,16 +129,16 @@ func replicas(t *testing.T, cluster framework.Cluster) {
 		})
 	}
 	first := strings.TrimSpace(lab.Kubectl(t, "get", "pods", "--selector", podsOf(cluster), "-o", "name"))
-	system := cluster.System(t)
-	cluster.GuardWrites(t)
-	writer, stopReading := cluster.Writes(t), cluster.ReadsLogs(t)
+	system := cluster.SystemWorkloads(t)
+	cluster.InstallWriteWebhook(t)
+	writer, stopReading := cluster.StartWriter(t), cluster.StartLogReader(t)
 	scale(2)
 	lab.Kubectl(t, "delete", first)
 	scale(2)
 	scale(1)
 	assert.LessOrEqual(t, writer.Stop(t), blink)
 	assert.LessOrEqual(t, stopReading(), blink)
-	assert.Equal(t, system, cluster.System(t))
+	assert.Equal(t, system, cluster.SystemWorkloads(t))
 }
 
 // controlPlaneGone: conditions tell at once that the control plane is gone, and that it is back. What k0s runs in the cluster
@@ -146,14 +146,14 @@ func replicas(t *testing.T, cluster framework.Cluster) {
 func controlPlaneGone(t *testing.T, cluster framework.Cluster) {
 	own := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available"}
 	inCluster := framework.Condition{Kind: "Cluster", Name: cluster.Name, Type: "ControlPlaneAvailable"}
-	system := cluster.System(t)
+	system := cluster.SystemWorkloads(t)
 	lab.Kubectl(t, "delete", "pod", "--selector", podsOf(cluster), "--grace-period=0", "--force")
-	down := cluster.Becomes(t, own.With("False"), 15*time.Second)
-	cluster.Becomes(t, inCluster.With("False"), 15*time.Second-down)
-	cluster.Becomes(t, own.With("True"), 2*time.Minute)
-	cluster.Becomes(t, inCluster.With("True"), 30*time.Second)
+	down := cluster.WaitForCondition(t, own.With("False"), 15*time.Second)
+	cluster.WaitForCondition(t, inCluster.With("False"), 15*time.Second-down)
+	cluster.WaitForCondition(t, own.With("True"), 2*time.Minute)
+	cluster.WaitForCondition(t, inCluster.With("True"), 30*time.Second)
 	time.Sleep(10 * time.Second) // k0s applies its manifests soon after its start.
-	assert.Equal(t, system, cluster.System(t))
+	assert.Equal(t, system, cluster.SystemWorkloads(t))
 }
 
 // podsOf selects the pods in which k0s runs.
@@ -164,7 +164,7 @@ func podsOf(cluster framework.Cluster) string {
 // workersGrow: there are three workers instead of one, of another release of k0s if there is one, with labels and taints.
 // Then there is one again.
 func workersGrow(t *testing.T, cluster framework.Cluster) {
-	release, sum := lab.Upgrade(t)
+	release, sum := lab.UpgradeTarget(t)
 	const next = page.Cluster + "-workers-2"
 	cluster.Copy(t, "k0sworkerconfigtemplate", cluster.Name+"-workers", next, fmt.Sprintf(`{"spec":{"template":{"spec":{
 		"version": %q,
@@ -173,7 +173,7 @@ func workersGrow(t *testing.T, cluster framework.Cluster) {
 		"downloadOptions": {"checksums": [{"arch": %q, "sha256": %q}]}
 	}}}}`, release, layout.Arch(), sum))
 	change(t, cluster, `{"spec":{"replicas":3,"template":{"spec":{"bootstrap":{"configRef":{"name":"`+next+`"}}}}}}`)
-	cluster.Works(t, 8*time.Minute)
+	cluster.WaitForAvailable(t, 8*time.Minute)
 
 	nodes := &corev1.NodeList{}
 	require.NoError(t, cluster.Workload(t).List(t.Context(), nodes))

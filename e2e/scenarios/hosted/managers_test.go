@@ -30,11 +30,11 @@ func TestManagersDie(t *testing.T) {
 		if len(machines) != 1 {
 			return errors.New("there is no Machine yet")
 		}
-		return cluster.Is(t, framework.Condition{
+		return cluster.CheckCondition(t, framework.Condition{
 			Kind: "Machine", Name: machines[0].GetName(), Type: "NodeReady", Status: "True",
 		})
 	}, managers...)
-	cluster.Works(t, 5*time.Minute)
+	cluster.WaitForAvailable(t, 5*time.Minute)
 	assert.Len(t, first, 4)
 	assert.Equal(t, first, authorities(t, cluster.Name))
 	assert.Len(t, cluster.List(t, controlPlane), 1)
@@ -50,5 +50,5 @@ func TestManagersDie(t *testing.T) {
 	}, managers...)
 	// The class has the name of the cluster, and takes its templates along.
 	lab.Kubectl(t, "delete", "clusterclass", cluster.Name)
-	cluster.NothingLeft(t)
+	cluster.WaitForCleanup(t)
 }

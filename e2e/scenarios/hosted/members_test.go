@@ -25,11 +25,11 @@ const memberGone = 5 * time.Second
 // anything. It runs alone: beside others, what it measures is how long a pod waits for a processor.
 func TestMembersOfEtcd(t *testing.T) {
 	cluster := lab.Create(t, "members", withoutWorkers())
-	cluster.Becomes(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
+	cluster.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
 		5*time.Minute)
 	during := func(what string, do func()) {
 		t.Helper()
-		writer, began := cluster.Writes(t), time.Now()
+		writer, began := cluster.StartWriter(t), time.Now()
 		time.Sleep(2 * time.Second) // Something is written before.
 		do()
 		longest := writer.Stop(t)
@@ -71,7 +71,7 @@ func upgradeBoth(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
 	const next = k0s.EtcdImageName + ":v3.6.99"
 	images(t, "tag", "--force", k0s.EtcdImageName+":"+layout.EtcdVersion, next)
-	version, _ := lab.Upgrade(t)
+	version, _ := lab.UpgradeTarget(t)
 	lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch", fmt.Sprintf(
 		`{"spec":{"image":"%s:%s","storage":{"etcd":{"image":%q}}}}`,
 		k0s.ImageName,
@@ -91,7 +91,7 @@ func upgradeBoth(t *testing.T, cluster framework.Cluster) {
 		if strings.Count(running, next) != 3 {
 			return fmt.Errorf("members run %s", running)
 		}
-		return cluster.Is(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "RollingOut", Status: "False"})
+		return cluster.CheckCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "RollingOut", Status: "False"})
 	})
 	etcdHas(t, cluster, 3)
 }
@@ -99,10 +99,10 @@ func upgradeBoth(t *testing.T, cluster framework.Cluster) {
 // mostMembersLost: two of three lose their volumes for good, and a person has etcd go on from the third.
 func mostMembersLost(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
-	writer := cluster.Writes(t)
+	writer := cluster.StartWriter(t)
 	sets := loseQuorum(t, cluster)
 	lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/etcd-go-on-from="+sets[2]+"-0")
-	cluster.Becomes(t, etcdHealthy(cluster).With("True"), 3*time.Minute)
+	cluster.WaitForCondition(t, etcdHealthy(cluster).With("True"), 3*time.Minute)
 	clearGivenUp(t, cluster)
 	etcdHas(t, cluster, 3)
 	t.Logf("nothing could be written for %.1f s", writer.Stop(t).Seconds())
@@ -120,7 +120,7 @@ func loseQuorum(t *testing.T, cluster framework.Cluster) (sets []string) {
 	for _, set := range sets[:2] { // One after the other: the third has then agreed to all that was written.
 		lab.Kubectl(t, "delete", "pod", set+"-0", "--grace-period=0", "--force")
 	}
-	cluster.Says(t, etcdHealthy(cluster).With("False"), "When most members are gone", 2*time.Minute)
+	cluster.WaitForMessage(t, etcdHealthy(cluster).With("False"), "When most members are gone", 2*time.Minute)
 	return sets
 }
 
@@ -159,7 +159,7 @@ func etcdHas(t *testing.T, cluster framework.Cluster, count int) {
 		if strings.Count(ready, "1") != count || len(claims) != count {
 			return fmt.Errorf("members that are ready: %q, volumes: %v", ready, claims)
 		}
-		return cluster.Is(
+		return cluster.CheckCondition(
 			t,
 			framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "EtcdClusterHealthy", Status: "True"},
 		)

@@ -45,7 +45,7 @@ func newMirror(t *testing.T, files map[string]string) *mirror {
 	}
 	site := httptest.NewTLSServer(http.HandlerFunc(serve)) // Of this host alone: no machine gets there by itself.
 	t.Cleanup(site.Close)
-	proxy := framework.ForMachines(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	proxy := framework.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m.mu.Lock()
 		m.asked = append(m.asked, r.Method+" "+r.RequestURI)
 		m.mu.Unlock()

@@ -21,8 +21,8 @@ import (
 // A pool of machines grows although the token with which it began has ended. No clock is moved: what knows the time of a token
 // is told another one.
 func TestMachinePool(t *testing.T) {
-	framework.NotCore(t)
-	lab.Beside(t, 2*time.Minute)
+	framework.SkipIfCoreOnly(t)
+	lab.Parallel(t, 2*time.Minute)
 	const pool = "pool-day"
 	manifests, err := machines.Manifests(lab.Paths, "testdata/pool")
 	require.NoError(t, err)

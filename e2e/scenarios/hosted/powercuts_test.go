@@ -23,8 +23,8 @@ import (
 
 // A machine joins although its downloads fail and its power is cut in every step of the bootstrap script.
 func TestPowerCuts(t *testing.T) {
-	framework.NotCore(t)
-	lab.Beside(t, 2*time.Minute)
+	framework.SkipIfCoreOnly(t)
+	lab.Parallel(t, 2*time.Minute)
 	const name = "powercuts"
 	disturb(t, download.Faults{Query: name, FailNext: 2, BytesPerSecond: 20 << 20})
 	cluster := lab.Create(t, name, quick(), framework.Patch("K0sWorkerConfigTemplate", fmt.Sprintf(
@@ -44,7 +44,7 @@ func TestPowerCuts(t *testing.T) {
 		require.NoError(t, lab.Agent.Start(t.Context(), machine))
 	}
 
-	cluster.Works(t, 5*time.Minute)
+	cluster.WaitForAvailable(t, 5*time.Minute)
 	assertNoToken(t, name)
 	assert.Equal(
 		t,
@@ -54,7 +54,7 @@ func TestPowerCuts(t *testing.T) {
 	assert.Equal(t, before, authorities(t, name))
 
 	cluster.Delete(t)
-	cluster.NothingLeft(t)
+	cluster.WaitForCleanup(t)
 }
 
 func disturb(t *testing.T, faults download.Faults) {

@@ -29,7 +29,7 @@ var untouched = regexp.MustCompile(
 // for what is new in it. A condition says so, and the user's next change brings it.
 func newRelease(t *testing.T, cluster framework.Cluster) {
 	const variable = "LAB_RELEASE"
-	before := cluster.Settled(t, 10*time.Second, 3*time.Minute)
+	before := cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
 	rollingOut := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "RollingOut", Status: "False"}
 	ofK0s := func(field string) string {
 		return lab.Kubectl(t, "get", "pod", "--selector", podsOf(cluster), "-o",
@@ -37,12 +37,12 @@ func newRelease(t *testing.T, cluster framework.Cluster) {
 	}
 	env := func() string { return ofK0s(`env[?(@.name=="` + variable + `")].value`) }
 
-	lab.ChangeManagers(t, map[string][]string{
+	lab.RestartManagersWithArgs(t, map[string][]string{
 		framework.ControlPlaneManager: {"--pod-env=" + variable + "=next"}, framework.BootstrapManager: nil,
 	})
-	cluster.Says(t, rollingOut, "renders k0s in another way; what runs stays as it is", time.Minute)
-	after := cluster.Settled(t, 10*time.Second, 3*time.Minute)
-	require.Empty(t, cmp.Diff(before.Lasting(), after.Lasting()), "what the new release changed")
+	cluster.WaitForMessage(t, rollingOut, "renders k0s in another way; what runs stays as it is", time.Minute)
+	after := cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
+	require.Empty(t, cmp.Diff(before.WithoutStatus(), after.WithoutStatus()), "what the new release changed")
 	require.Empty(t, env())
 
 	lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch",
@@ -56,16 +56,16 @@ func newRelease(t *testing.T, cluster framework.Cluster) {
 		}
 		return nil
 	})
-	cluster.Becomes(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
+	cluster.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
 		5*time.Minute)
-	cluster.Works(t, 5*time.Minute)
-	changed := cluster.Settled(t, 10*time.Second, 3*time.Minute)
+	cluster.WaitForAvailable(t, 5*time.Minute)
+	changed := cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
 	status, _ := progress.Condition(cluster.Get(t, rollingOut.Kind, rollingOut.Name), rollingOut.Type)
 	assert.Equal(t, "False", status.Status)
 	assert.Empty(t, status.Message, "no rendering waits any more")
 
-	compared, have := 0, changed.Lasting()
-	for key, was := range before.Lasting() {
+	compared, have := 0, changed.WithoutStatus()
+	for key, was := range before.WithoutStatus() {
 		if untouched.MatchString(key) {
 			compared++
 			assert.Empty(t, cmp.Diff(was, have[key]), key)

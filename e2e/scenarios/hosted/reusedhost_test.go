@@ -25,9 +25,9 @@ import (
 // TestReusedHost creates two Machines whose bootstrap fails until a file exists. The host of the first Machine joins,
 // is reset, and joins again with the user data of the second Machine.
 func TestReusedHost(t *testing.T) {
-	framework.NotCore(t)
-	lab.NeedsK0s(t)
-	lab.Beside(t, 3*time.Minute)
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
+	lab.Parallel(t, 3*time.Minute)
 	cluster := lab.Create(t, "reused", quick(), framework.Patch("MachineDeployment", `{spec: {replicas: 2}}`),
 		framework.Patch("K0sWorkerConfigTemplate", `{spec: {template: {spec: {
 			preK0sCommands: ["cloud-init status --wait; ls /srv/proceed"],
@@ -47,7 +47,7 @@ func TestReusedHost(t *testing.T) {
 		return output
 	}
 	failing := framework.Condition{Kind: "Machine", Name: successor, Type: "BootstrapConfigReady", Status: "False"}
-	cluster.Says(t, failing, "/srv/proceed", 8*time.Minute)
+	cluster.WaitForMessage(t, failing, "/srv/proceed", 8*time.Minute)
 	forgeReport(t, cluster, successor)
 	reportsRead := time.After(70 * time.Second) // The manager reads reports once per minute.
 
@@ -61,7 +61,7 @@ func TestReusedHost(t *testing.T) {
 	onHost("systemctl is-active k0sworker; test -s /var/lib/k0s/kubelet.conf")
 
 	<-reportsRead
-	cluster.Says(t, failing, "/srv/proceed", time.Second)
+	cluster.WaitForMessage(t, failing, "/srv/proceed", time.Second)
 
 	onHost("k0s stop; k0s reset")
 	workload(t, cluster.Name, "delete", "node", host)
@@ -69,7 +69,7 @@ func TestReusedHost(t *testing.T) {
 	onHost("test -s /run/cluster-api/bootstrap-success.complete")
 	assert.Equal(t, "once", onHost("cat /srv/appended"))
 	lab.Kubectl(t, "wait", "machine", successor, "--for=jsonpath={.status.nodeRef.name}="+host, "--timeout=3m")
-	cluster.Becomes(t, failing.With("True"), time.Minute)
+	cluster.WaitForCondition(t, failing.With("True"), time.Minute)
 }
 
 // forgeReport creates an oversized failure report for a Machine without using its token.

@@ -31,16 +31,16 @@ const caFile = "/var/lib/k0s/kine-ca/ca.crt"
 
 // TestDatabases: a control plane works with every database of kine, and keeps its data when its pod is gone.
 func TestDatabases(t *testing.T) {
-	framework.NotCore(t)
-	lab.NeedsK0s(t)
-	lab.Beside(t, 3*time.Minute)
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
+	lab.Parallel(t, 3*time.Minute)
 	withEveryDatabase(t, func(t *testing.T, cluster framework.Cluster, database *framework.Database) {
 		writeOne(t, cluster)
 		if cluster.Name == "postgres" { // That replaces the pod, too.
 			t.Run("password changed", func(t *testing.T) { changePassword(t, cluster, database) })
 		} else {
 			lab.Kubectl(t, "delete", "pods", "--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)
-			cluster.Becomes(t, available(cluster), 5*time.Minute)
+			cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 		}
 		assert.True(t, writeOne(t, cluster), "what was written is still there")
 	})
@@ -48,10 +48,10 @@ func TestDatabases(t *testing.T) {
 
 // TestCostOfStorages prints the table of docs/storage.md, with the provider's own settings. Run it alone for that.
 func TestCostOfStorages(t *testing.T) {
-	if !framework.Patient() {
-		t.Skip("skipped: it only measures; PATIENT=1 runs it")
+	if !framework.LongRun() {
+		t.Skip("skipped: it only measures; LONG=1 runs it")
 	}
-	lab.NeedsK0s(t)
+	lab.RequireRealK0s(t)
 	var rows []string
 	t.Cleanup(func() {
 		t.Log("\n| storage | pods | memory | a write takes |\n|---|---|---|---|\n" + strings.Join(rows, "\n"))
@@ -60,7 +60,7 @@ func TestCostOfStorages(t *testing.T) {
 		t.Run(fmt.Sprintf("etcd %d", members), func(t *testing.T) {
 			cluster := lab.Create(t, fmt.Sprintf("etcd%d", members), withoutWorkers(), framework.Patch("K0smotronControlPlane",
 				fmt.Sprintf(`{spec: {storage: {etcd: {replicas: %d}}}}`, members)))
-			cluster.Becomes(t, available(cluster), 5*time.Minute)
+			cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 			etcdHas(t, cluster, members)
 			rows = append(rows, costs(t, cluster, fmt.Sprintf("etcd, %d members", members)))
 		})
@@ -88,7 +88,7 @@ func withEveryDatabase(t *testing.T, do func(*testing.T, framework.Cluster, *fra
 				`{spec: {storage: {type: kine, etcd: null, kine: {dataSourceSecretName: %s}}, mounts: [
 					{path: /var/lib/k0s/kine-ca, secret: {secretName: %s, defaultMode: 420, items: [{key: ca.crt, path: ca.crt}]}}]}}`,
 				secret, secret)))
-			cluster.Becomes(t, available(cluster), 5*time.Minute)
+			cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 			do(t, cluster, database)
 		})
 	}
@@ -96,8 +96,8 @@ func withEveryDatabase(t *testing.T, do func(*testing.T, framework.Cluster, *fra
 
 // TestSharedEtcd: two control planes have their data in one etcd, in which none can read the other's.
 func TestSharedEtcd(t *testing.T) {
-	framework.NotCore(t)
-	lab.Beside(t, 2*time.Minute)
+	framework.SkipIfCoreOnly(t)
+	lab.Parallel(t, 2*time.Minute)
 	users := []string{"share1", "share2"}
 	etcd := lab.StartSharedEtcd(t, users...)
 	var clusters []framework.Cluster
@@ -107,13 +107,13 @@ func TestSharedEtcd(t *testing.T) {
 		cluster := lab.Create(t, user, quick(), withoutWorkers(), framework.Patch("K0smotronControlPlane", fmt.Sprintf(
 			`{spec: {storage: {type: external, etcd: null, external: {endpoints: [%q], secretName: %s}}}}`,
 			etcd.Endpoint, secret)))
-		cluster.Becomes(t, available(cluster), 5*time.Minute)
+		cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 		assert.False(t, writeOne(t, cluster), "no other cluster is seen")
 		clusters = append(clusters, cluster)
 	}
 	first := clusters[0]
 	lab.Kubectl(t, "delete", "pods", "--selector=cluster.x-k8s.io/cluster-name="+first.Name)
-	first.Becomes(t, available(first), 5*time.Minute)
+	first.WaitForCondition(t, available(first), 5*time.Minute)
 	assert.True(t, writeOne(t, first), "what was written is still there")
 }
 
@@ -157,7 +157,7 @@ func changePassword(t *testing.T, cluster framework.Cluster, database *framework
 		}
 		return nil
 	})
-	cluster.Becomes(t, available(cluster), time.Minute)
+	cluster.WaitForCondition(t, available(cluster), time.Minute)
 }
 
 // writeOne writes an object, always the same, and answers whether it was there already.

@@ -39,13 +39,13 @@ const (
 // that was acknowledged is lost, the workload does not notice, a condition says what is wrong if somebody has to do something,
 // and that mends it.
 func TestTaken(t *testing.T) {
-	framework.NotCore(t)
-	lab.NeedsK0s(t)
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
 	o := newOrdeal(t, "taken")
 	for _, happening := range o.happenings(t) { // The node, the managers and the image are not this cluster's alone.
 		o.survives(t, happening)
 	}
-	lab.Beside(t, 7*time.Minute)
+	lab.Parallel(t, 7*time.Minute)
 	for _, part := range slices.Sorted(maps.Keys(o.parts(t))) {
 		if part != claims { // It has a happening of its own.
 			o.survives(t, happening{what: part + " deleted", does: func(t *testing.T) { o.delete(t, part) }})
@@ -57,9 +57,9 @@ func TestTaken(t *testing.T) {
 
 // TestWrongValues changes every field of spec to something wrong and back, with the same demands.
 func TestWrongValues(t *testing.T) {
-	framework.NotCore(t)
-	lab.NeedsK0s(t)
-	lab.Beside(t, 6*time.Minute)
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
+	lab.Parallel(t, 6*time.Minute)
 	// Its pods come first when they share the processors with those of other scenarios: how soon they fail is measured.
 	o := newOrdeal(t, "wrong", framework.Patch(controlPlane, `{spec: {resources: {requests: {cpu: 300m}}}}`))
 	for _, wrong := range wrongValues {
@@ -105,16 +105,16 @@ type ordeal struct {
 func newOrdeal(t *testing.T, name string, changes ...framework.Change) *ordeal {
 	t.Helper()
 	cluster := lab.Create(t, name, append(changes, quick())...)
-	cluster.Works(t, 6*time.Minute)
+	cluster.WaitForAvailable(t, 6*time.Minute)
 	o := &ordeal{Cluster: cluster, kubeconfig: kubeconfig(t, cluster.Name), machine: cluster.Machine(t)}
 	workload(t, cluster.Name, "apply", "--filename=testdata/workload.yaml")
 	workload(t, cluster.Name, "rollout", "status", "deployment/hello", "--timeout=2m", "--request-timeout=0")
-	o.kinds = kindsOfParts(cluster.Settled(t, 5*time.Second, 3*time.Minute))
+	o.kinds = kindsOfParts(cluster.WaitForNoWrites(t, 5*time.Second, 3*time.Minute))
 	o.well = conditions(o.Get(t, controlPlane, o.Name))
 	o.process = o.hello(t)
 	require.NotEmpty(t, o.process)
-	o.system = cluster.System(t)
-	o.writer = cluster.Writes(t)
+	o.system = cluster.SystemWorkloads(t)
+	o.writer = cluster.StartWriter(t)
 	framework.Eventually(t, 2*time.Minute, func() error { return o.asBefore(t, nil) })
 	t.Cleanup(func() { t.Log("what happened to the cluster:\n" + o.table()) })
 	return o
@@ -138,7 +138,7 @@ func (o *ordeal) survives(t *testing.T, h happening) {
 		}
 		took := framework.Eventually(t, recovery, func() error { return o.asBefore(t, before) })
 		assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
-		assert.Equal(t, o.system, o.System(t), "what k0s runs in the cluster")
+		assert.Equal(t, o.system, o.SystemWorkloads(t), "what k0s runs in the cluster")
 		o.takeDown(t, h, took)
 	})
 	if !passed { // Others tell more when the cluster works.
@@ -148,7 +148,7 @@ func (o *ordeal) survives(t *testing.T, h happening) {
 
 func (o *ordeal) takeDown(t *testing.T, h happening, took time.Duration) {
 	t.Helper()
-	gap := o.writer.Gap(t, recovery)
+	gap := o.writer.LongestOutage(t, recovery)
 	if h.most > 0 {
 		assert.LessOrEqual(t, gap, h.most, "nothing could be written")
 	}
@@ -266,7 +266,7 @@ func (o *ordeal) asBefore(t *testing.T, before parts) error {
 	if err := o.look(t); err != nil {
 		return err
 	}
-	if err := o.Is(t, framework.Condition{Kind: "Cluster", Name: o.Name, Type: "Available", Status: "True"}); err != nil {
+	if err := o.CheckCondition(t, framework.Condition{Kind: "Cluster", Name: o.Name, Type: "Available", Status: "True"}); err != nil {
 		return err
 	}
 	now := o.parts(t)

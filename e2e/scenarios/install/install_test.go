@@ -69,7 +69,7 @@ func installAlone(t *testing.T, provider dist.Provider) {
 }
 
 func installByHelm(t *testing.T) {
-	framework.NotCore(t)
+	framework.SkipIfCoreOnly(t)
 	providers := dist.Providers()
 	// One of them finds the CRDs that clusterctl has left, and takes them over; the others have none.
 	moved := providers[len(providers)-1]
@@ -84,7 +84,7 @@ func installByHelm(t *testing.T) {
 		assertRuns(t, provider)
 	}
 	cluster := lab.Create(t, "by-helm")
-	cluster.Works(t, 6*time.Minute)
+	cluster.WaitForAvailable(t, 6*time.Minute)
 	isNotMoved(t, cluster)
 	cluster.Delete(t)
 }
@@ -98,10 +98,10 @@ func isNotMoved(t *testing.T, cluster framework.Cluster) {
 	defer giveUp()
 	_, err := lab.Clusterctl(ctx, "move", "--namespace="+framework.Namespace, "--to-kubeconfig="+lab.Paths.Kubeconfig())
 	require.ErrorContains(t, err, "Move blocked by")
-	cluster.Says(t, framework.Condition{Kind: "K0smotronControlPlane", Name: cluster.Name, Type: "Paused", Status: "True"},
+	cluster.WaitForMessage(t, framework.Condition{Kind: "K0smotronControlPlane", Name: cluster.Name, Type: "Paused", Status: "True"},
 		"set spec.paused of the Cluster back to false", time.Minute)
 	lab.Kubectl(t, "patch", "cluster", cluster.Name, "--type=merge", "--patch", `{"spec":{"paused":false}}`)
-	cluster.Works(t, 2*time.Minute)
+	cluster.WaitForAvailable(t, 2*time.Minute)
 }
 
 // helmInstall installs the chart of a provider.
@@ -207,7 +207,7 @@ func clusterctlInit(t *testing.T, releases releaseServer, provider dist.Provider
 // assertRuns says that the provider's manager leads and its kinds are served.
 func assertRuns(t *testing.T, provider dist.Provider) {
 	t.Helper()
-	lab.ManagerLeads(t, provider.Product)
+	lab.WaitForLeader(t, provider.Product)
 	crds := lab.Kubectl(
 		t,
 		"get",

@@ -42,7 +42,7 @@ func upgradeSeparately(t *testing.T) {
 	pods := map[string]string{}
 	for _, provider := range dist.Providers() {
 		clusterctlInit(t, releases, provider)
-		pods[provider.Product] = lab.ManagerLeads(t, provider.Product)
+		pods[provider.Product] = lab.WaitForLeader(t, provider.Product)
 	}
 	for _, provider := range dist.Providers() {
 		crdUIDs := []string{
@@ -58,12 +58,12 @@ func upgradeSeparately(t *testing.T) {
 
 		releases.clusterctl(t, "upgrade", "apply", "--wait-providers", flagOf(provider, provider.Name+":"+next))
 
-		pods[provider.Product] = lab.ManagerLeads(t, provider.Product)
+		pods[provider.Product] = lab.WaitForLeader(t, provider.Product)
 		assert.Contains(t, lab.Kubectl(t, "logs", "--namespace", provider.Product, pods[provider.Product]),
 			`"version":"`+next+`"`)
 		assert.Equal(t, before, lab.Kubectl(t, crdUIDs...), "recreating a CRD deletes its objects")
 		for manager, pod := range pods {
-			assert.Equal(t, pod, lab.ManagerLeads(t, manager), "upgrading %s restarted %s", provider.Product, manager)
+			assert.Equal(t, pod, lab.WaitForLeader(t, manager), "upgrading %s restarted %s", provider.Product, manager)
 		}
 	}
 	assert.Empty(t, releases.plannedUpgrades(t))

@@ -19,7 +19,7 @@ import (
 // A Cluster that only names a class is upgraded and rolled by its topology, under a MachineHealthCheck.
 func TestClusterClass(t *testing.T) {
 	waits(t, 3*time.Minute)
-	other, _ := lab.Upgrade(t)
+	other, _ := lab.UpgradeTarget(t)
 	from, to := min(other, lab.K0s().Version), max(other, lab.K0s().Version)
 	cluster := lab.CreateOnMachinesFromClass(
 		t,
@@ -27,7 +27,7 @@ func TestClusterClass(t *testing.T) {
 		framework.Patch("Cluster", `{spec: {topology: {version: `+from+`}}}`),
 	)
 	lab.Kubectl(t, "wait", "k0scontrolplane", cluster.Name, "--for=create", "--timeout=3m")
-	cluster.Stable(t, 1, fromNothing)
+	cluster.WaitForStable(t, 1, fromNothing)
 	before, now := cluster.ControllerNames(t), time.Now().UTC().Format(time.RFC3339)
 	whileWriting(t, cluster, func() {
 		lab.Kubectl(t, "patch", "cluster", cluster.Name, "--type=merge", "--patch",

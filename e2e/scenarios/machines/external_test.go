@@ -29,15 +29,15 @@ func TestExternalEtcd(t *testing.T) {
 	etcd := lab.StartEtcd(t)
 	cluster := lab.CreateOnMachines(t, "external", storedIn(etcd), withoutNode(),
 		framework.Patch("LabCluster", `{spec: {loadBalancer: {ports: [6443, 8132]}}}`))
-	cluster.Works(t, fromNothing)
-	cluster.StableElsewhere(t, 1, fromNothing)
+	cluster.WaitForAvailable(t, fromNothing)
+	cluster.WaitForStableExternalStorage(t, 1, fromNothing)
 	cluster.Step(t, "LogsExecAndWebhookThroughKonnectivity", logsExecAndWebhook)
 	whileWriting(t, cluster, func() {
 		cluster.Scale(t, 3)
-		cluster.StableElsewhere(t, 3, 12*time.Minute)
+		cluster.WaitForStableExternalStorage(t, 3, 12*time.Minute)
 	})
 
-	count, err := etcd.Keys(t.Context(), etcdPrefix+"/configmaps/default/")
+	count, err := etcd.CountKeys(t.Context(), etcdPrefix+"/configmaps/default/")
 	require.NoError(t, err)
 	assert.Positive(t, count, "ConfigMaps in %s", etcd.Endpoint)
 	for _, controller := range cluster.ControllerNames(t) {
@@ -47,7 +47,7 @@ func TestExternalEtcd(t *testing.T) {
 	}
 	allAreLost(t, cluster)
 	cluster.Delete(t)
-	cluster.NothingLeft(t)
+	cluster.WaitForCleanup(t)
 }
 
 // allAreLost cuts the power of every controller. Their Machines are held until somebody does what the condition says; then a
@@ -73,7 +73,7 @@ func allAreLost(t *testing.T, cluster framework.Cluster) {
 		})
 		lab.Kubectl(t, strings.Fields(command[1])...)
 	}
-	cluster.StableElsewhere(t, 1, fromNothing)
+	cluster.WaitForStableExternalStorage(t, 1, fromNothing)
 	isKept()
 }
 

@@ -27,7 +27,7 @@ import (
 // controllers replaced, shrinks and goes. Managers die while it comes, is replaced and goes. One step can be run alone.
 func TestJourney(t *testing.T) {
 	if !lab.K0s().StandIn {
-		lab.Beside(t, 14*time.Minute)
+		lab.Parallel(t, 14*time.Minute)
 	}
 	cluster := lab.CreateOnMachines(t, "life")
 	comesUnderKills(t, cluster)
@@ -47,7 +47,7 @@ func TestJourney(t *testing.T) {
 	cluster.Step(t, "Upgrade", upgrades)
 	cluster.Step(t, "ReplacedUnderKills", replacedUnderKills)
 	cluster.Step(t, "To5", func(t *testing.T, cluster framework.Cluster) {
-		framework.NotCore(t)
+		framework.SkipIfCoreOnly(t)
 		assert.LessOrEqual(t, scales(t, cluster, 5), tolerable, "nothing could be written")
 	})
 	cluster.Step(t, "To1", func(t *testing.T, cluster framework.Cluster) { scales(t, cluster, 1) })
@@ -64,10 +64,10 @@ func withUndisturbedManagers(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
 	cluster.Step(t, "OwnersAndFinalizers", func(t *testing.T, cluster framework.Cluster) {
 		capichecks.Run(t, lab, cluster, "K0sControlPlane")
-		cluster.Works(t, 2*time.Minute)
+		cluster.WaitForAvailable(t, 2*time.Minute)
 	})
 	cluster.Step(t, "Idle", func(t *testing.T, cluster framework.Cluster) {
-		cluster.Idles(t, framework.BootstrapManager, framework.MachinesManager)
+		cluster.AssertIdle(t, framework.BootstrapManager, framework.MachinesManager)
 	})
 }
 
@@ -75,10 +75,10 @@ func withUndisturbedManagers(t *testing.T, cluster framework.Cluster) {
 // members the one that goes, or its leader, is all there is.
 func scales(t *testing.T, cluster framework.Cluster, replicas int) time.Duration {
 	t.Helper()
-	lab.NeedsK0s(t)
+	lab.RequireRealK0s(t)
 	return whileWriting(t, cluster, func() {
 		cluster.Scale(t, replicas)
-		cluster.Stable(t, replicas, 12*time.Minute)
+		cluster.WaitForStable(t, replicas, 12*time.Minute)
 	})
 }
 
@@ -109,7 +109,7 @@ func nothingOpen(t *testing.T, cluster framework.Cluster) error {
 
 // oldMachines: what another build of the provider has rendered otherwise stays as it is.
 func oldMachines(t *testing.T, cluster framework.Cluster) {
-	lab.NeedsK0s(t)
+	lab.RequireRealK0s(t)
 	before := cluster.ControllerNames(t)
 	for _, config := range before {
 		lab.Kubectl(t, "patch", "k0scontrollerconfig", config, "--type=merge", "--patch",
@@ -117,23 +117,23 @@ func oldMachines(t *testing.T, cluster framework.Cluster) {
 	}
 	for _, manager := range []string{framework.MachinesManager, framework.BootstrapManager} {
 		lab.KillManager(t, manager)
-		lab.ManagerLeads(t, manager)
+		lab.WaitForLeader(t, manager)
 	}
-	cluster.Settled(t, 30*time.Second, 3*time.Minute)
-	cluster.Stable(t, 3, requestPatience)
+	cluster.WaitForNoWrites(t, 30*time.Second, 3*time.Minute)
+	cluster.WaitForStable(t, 3, requestPatience)
 	assert.Equal(t, before, cluster.ControllerNames(t), "Machines of the control plane")
 }
 
 // upgrades replaces every controller by one of another release of k0s.
 func upgrades(t *testing.T, cluster framework.Cluster) {
-	lab.NeedsK0s(t)
-	version, sum := lab.Upgrade(t)
+	lab.RequireRealK0s(t)
+	version, sum := lab.UpgradeTarget(t)
 	before := cluster.ControllerNames(t)
 	var seen []int
 	longest := whileWriting(t, cluster, func() {
 		// The infrastructure changes with it, so that there is something to do also without a second release.
 		cluster.Copy(t, "labmachinetemplate", "life-controllers", "life-controllers-2", `{}`)
-		cluster.Change(t, fmt.Sprintf(`{"spec":{"version":%q,
+		cluster.PatchControlPlane(t, fmt.Sprintf(`{"spec":{"version":%q,
 			"machineTemplate":{"spec":{"infrastructureRef":{"name":"life-controllers-2"}}},
 			"k0sConfigSpec":{"downloadOptions":{"checksums":[{"arch":%q,"sha256":%q}]}}}}`, version, layout.Arch(), sum))
 		seen = replaced(t, cluster, before)
@@ -148,18 +148,18 @@ func upgrades(t *testing.T, cluster framework.Cluster) {
 // replacedUnderKills replaces the oldest controller, and for the patient all of them, by a manager that dies after each of its
 // actions. The old one goes first.
 func replacedUnderKills(t *testing.T, cluster framework.Cluster) {
-	framework.NotCore(t)
-	lab.NeedsK0s(t)
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
 	old := cluster.Controllers(t)
 	slices.SortFunc(old, func(a, b unstructured.Unstructured) int {
 		return a.GetCreationTimestamp().Compare(b.GetCreationTimestamp().Time)
 	})
-	if !framework.Patient() {
+	if !framework.LongRun() {
 		old = old[:1]
 	}
 	after := old[len(old)-1].GetCreationTimestamp().Add(time.Second).UTC().Format(time.RFC3339)
 	longest := whileWriting(t, cluster, func() {
-		cluster.Change(t, `{"spec":{"updateStrategy":"RecreateDeleteFirst","rollout":{"after":"`+after+`"}}}`)
+		cluster.PatchControlPlane(t, `{"spec":{"updateStrategy":"RecreateDeleteFirst","rollout":{"after":"`+after+`"}}}`)
 		cluster.KillAtEveryAction(t, 20*time.Minute, func() error {
 			now := cluster.ControllerNames(t)
 			require.LessOrEqual(t, len(now), 3, "no Machine more than wished: %v", now)
@@ -168,13 +168,13 @@ func replacedUnderKills(t *testing.T, cluster framework.Cluster) {
 				slices.ContainsFunc(old, func(one unstructured.Unstructured) bool { return slices.Contains(now, one.GetName()) }) {
 				return fmt.Errorf("not all are replaced yet: %v", now)
 			}
-			return cluster.Is(t,
+			return cluster.CheckCondition(t,
 				framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "MachinesReady", Status: "True"})
 		}, framework.MachinesManager)
-		cluster.Stable(t, 3, 10*time.Minute)
+		cluster.WaitForStable(t, 3, 10*time.Minute)
 	})
 	assert.LessOrEqual(t, longest, tolerable, "nothing could be written")
-	cluster.Change(t, `{"spec":{"updateStrategy":"Recreate"}}`) // Fewer than three controllers need the one to come first.
+	cluster.PatchControlPlane(t, `{"spec":{"updateStrategy":"Recreate"}}`) // Fewer than three controllers need the one to come first.
 }
 
 // replaced waits until none of the Machines of before is left and the control plane is at rest again, and returns how
@@ -191,7 +191,7 @@ func replaced(t *testing.T, cluster framework.Cluster, before []string) []int {
 		}
 		return nil
 	})
-	cluster.Stable(t, len(before), 10*time.Minute)
+	cluster.WaitForStable(t, len(before), 10*time.Minute)
 	return seen
 }
 

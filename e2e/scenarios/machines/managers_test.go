@@ -17,22 +17,22 @@ import (
 // comesUnderKills: managers that die after each of their actions, from the first object on, make no second machine.
 func comesUnderKills(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
-	if framework.Kept() {
+	if framework.KeepClusters() {
 		t.Log("no manager is killed while a cluster comes that may be there from the last run")
-		cluster.Works(t, fromNothing)
+		cluster.WaitForAvailable(t, fromNothing)
 		return
 	}
 	cluster.KillAtEveryAction(t, 20*time.Minute, func() error {
 		if len(cluster.Controllers(t)) != 1 {
 			return errors.New("there is no Machine of the control plane yet")
 		}
-		return cluster.Is(t, framework.Condition{
+		return cluster.CheckCondition(t, framework.Condition{
 			Kind: "K0sControlPlane", Name: cluster.Name, Type: "Initialized", Status: "True",
 		})
 	}, framework.MachinesManager, framework.BootstrapManager)
 	first := cluster.ControllerNames(t)
-	cluster.Works(t, fromNothing)
-	cluster.Stable(t, 1, fromNothing)
+	cluster.WaitForAvailable(t, fromNothing)
+	cluster.WaitForStable(t, 1, fromNothing)
 	assert.Equal(t, first, cluster.ControllerNames(t), "the machine was made once")
 }
 
@@ -45,5 +45,5 @@ func goesUnderKills(t *testing.T, cluster framework.Cluster) {
 		}
 		return nil
 	}, framework.MachinesManager, framework.BootstrapManager)
-	cluster.NothingLeft(t)
+	cluster.WaitForCleanup(t)
 }

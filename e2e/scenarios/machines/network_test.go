@@ -40,8 +40,8 @@ func TestVirtualIP(t *testing.T) {
 			k0s: {spec: {network: {controlPlaneLoadBalancing: {enabled: true, type: Keepalived,
 			keepalived: {vrrpInstances: [{virtualIPs: [`+virtualIP+`/24], authPass: lab}]}}}}}}}}`),
 	)
-	cluster.Works(t, fromNothing)
-	cluster.Stable(t, 1, fromNothing)
+	cluster.WaitForAvailable(t, fromNothing)
+	cluster.WaitForStable(t, 1, fromNothing)
 	cluster.Step(t, "Replaced", onlyMachineDeleted)
 	cluster.Step(t, "LogsExecAndWebhook", logsExecAndWebhook)
 
@@ -82,6 +82,6 @@ func logsExecAndWebhook(t *testing.T, cluster framework.Cluster) {
 		kubectl("Version info", "logs", pod)
 		kubectl("Kubernetes v", "exec", pod, "--", "kube-proxy", "--version")
 	}
-	cluster.GuardWrites(t)
+	cluster.InstallWriteWebhook(t)
 	whileWriting(t, cluster, func() { time.Sleep(3 * time.Second) })
 }

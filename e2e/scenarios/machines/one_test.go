@@ -28,8 +28,8 @@ import (
 func TestOneController(t *testing.T) {
 	waits(t, 11*time.Minute)
 	cluster := lab.CreateOnMachines(t, page.Cluster)
-	cluster.Works(t, fromNothing)
-	cluster.Stable(t, 1, requestPatience)
+	cluster.WaitForAvailable(t, fromNothing)
+	cluster.WaitForStable(t, 1, requestPatience)
 	cluster.Step(t, "PowerOffInAJoin", powerOffInAJoin)
 	cluster.Step(t, "Deleted", onlyMachineDeleted)
 	cluster.Step(t, "JoinedWithoutKeys", joinedWithoutKeys)
@@ -42,18 +42,18 @@ func TestOneController(t *testing.T) {
 // meanwhile is on a page.
 func powerOffInAJoin(t *testing.T, cluster framework.Cluster) {
 	first := cluster.ControllerNames(t)
-	writer := cluster.Writes(t)
-	cluster.Replaced(t, cluster.Name+"-controllers-2")
+	writer := cluster.StartWriter(t)
+	cluster.StartRollout(t, cluster.Name+"-controllers-2")
 	victim := joining(t, cluster, first)
 	require.NoError(t, lab.Agent.PowerCut(t.Context(), victim))
 	t.Logf("%s has no power any more", victim)
-	cluster.Settled(t, 25*time.Second, 3*time.Minute)
+	cluster.WaitForNoWrites(t, 25*time.Second, 3*time.Minute)
 	whatYouSee(t, cluster, first[0], victim)
 
-	if !framework.Patient() { // Else nobody notices, and it is given up.
+	if !framework.LongRun() { // Else nobody notices, and it is given up.
 		lab.Kubectl(t, "delete", "machine", victim, "--wait=false")
 	}
-	cluster.Stable(t, 1, 40*time.Minute)
+	cluster.WaitForStable(t, 1, 40*time.Minute)
 	controllers := cluster.ControllerNames(t)
 	assert.NotContains(t, controllers, victim)
 	members, err := lab.Exec(t, controllers[0], "k0s", "etcd", "member-list")
@@ -73,13 +73,13 @@ func whatYouSee(t *testing.T, cluster framework.Cluster, before, joiner string) 
 	const oldest = "--sort-by=.metadata.creationTimestamp"
 	docs := filepath.Join(lab.Paths.Repo, "controlplane-machines", "docs")
 	page.Check(t, filepath.Join(docs, "what-you-see.md"), "testdata/what-you-see.md.tmpl", map[string]string{
-		"ControlPlanes": page.StableTables(shown("get", "k0scontrolplane", cluster.Name, "-o", "wide")),
-		"Machines":      page.StableTables(shown("get", "machine", "-o", "wide", own, oldest)),
-		"Configs": page.StableTables(shown("get", "k0scontrollerconfig", "-o", "wide", oldest,
+		"ControlPlanes": page.NormalizeTables(shown("get", "k0scontrolplane", cluster.Name, "-o", "wide")),
+		"Machines":      page.NormalizeTables(shown("get", "machine", "-o", "wide", own, oldest)),
+		"Configs": page.NormalizeTables(shown("get", "k0scontrollerconfig", "-o", "wide", oldest,
 			"--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)),
-		"ControlPlane": page.StableObject(shown("describe", "--show-events=false", "k0scontrolplane", cluster.Name)),
-		"Old":          page.StableObject(shown("describe", "--show-events=false", "machine", before)),
-		"New":          page.StableObject(shown("describe", "--show-events=false", "machine", joiner)),
+		"ControlPlane": page.NormalizeDescribe(shown("describe", "--show-events=false", "k0scontrolplane", cluster.Name)),
+		"Old":          page.NormalizeDescribe(shown("describe", "--show-events=false", "machine", before)),
+		"New":          page.NormalizeDescribe(shown("describe", "--show-events=false", "machine", joiner)),
 	})
 }
 
@@ -106,7 +106,7 @@ func onlyMachineDeleted(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
 	whileWriting(t, cluster, func() {
 		lab.Kubectl(t, "delete", "machine", before[0], "--timeout=12m")
-		cluster.Stable(t, 1, 5*time.Minute)
+		cluster.WaitForStable(t, 1, 5*time.Minute)
 	})
 	assert.NotEqual(t, before, cluster.ControllerNames(t))
 }
@@ -137,7 +137,7 @@ func flagThatKeepsTheAPIServerFromStarting(t *testing.T, cluster framework.Clust
 	before := cluster.ControllerNames(t)
 	whileWriting(t, cluster, func() {
 		api := func(value string) {
-			cluster.Change(t, `{"spec":{"k0sConfigSpec":{"k0s":{"spec":{"api":`+value+`}}}}}`)
+			cluster.PatchControlPlane(t, `{"spec":{"k0sConfigSpec":{"k0s":{"spec":{"api":`+value+`}}}}}`)
 		}
 		api(`{"extraArgs":{"no-such-flag":"1"}}`)
 		framework.Eventually(t, 10*time.Minute, func() error {
@@ -147,11 +147,11 @@ func flagThatKeepsTheAPIServerFromStarting(t *testing.T, cluster framework.Clust
 			}
 			return err
 		})
-		if framework.Patient() { // Nobody notices before it is given up.
+		if framework.LongRun() { // Nobody notices before it is given up.
 			lab.Kubectl(t, "wait", "machine", newOne(t, cluster, before), "--for=delete", "--timeout=25m")
 		}
 		api("null")
-		cluster.Stable(t, 1, 10*time.Minute)
+		cluster.WaitForStable(t, 1, 10*time.Minute)
 	})
 	assert.Equal(t, before, cluster.ControllerNames(t))
 	// It was removed at etcd's own word, which also says who is alive.
@@ -165,16 +165,16 @@ func flagThatKeepsTheAPIServerFromStarting(t *testing.T, cluster framework.Clust
 func commandThatFails(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
 	whileWriting(t, cluster, func() {
-		cluster.Change(t, `{"spec":{"remediation":{"maxRetry":0},"k0sConfigSpec":{"preK0sCommands":["ls /nowhere"]}}}`)
-		cluster.Says(t, framework.Condition{
+		cluster.PatchControlPlane(t, `{"spec":{"remediation":{"maxRetry":0},"k0sConfigSpec":{"preK0sCommands":["ls /nowhere"]}}}`)
+		cluster.WaitForMessage(t, framework.Condition{
 			Kind: "Machine", Name: newOne(t, cluster, before), Type: "BootstrapConfigReady", Status: "False",
 		}, "the machine reports", 4*time.Minute)
-		if framework.Patient() {
-			cluster.Says(t, framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "RollingOut", Status: "True"},
+		if framework.LongRun() {
+			cluster.WaitForMessage(t, framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "RollingOut", Status: "True"},
 				"maxRetry allows no other", 40*time.Minute)
 		}
-		cluster.Change(t, `{"spec":{"remediation":null,"k0sConfigSpec":{"preK0sCommands":null}}}`)
-		cluster.Stable(t, 1, 10*time.Minute)
+		cluster.PatchControlPlane(t, `{"spec":{"remediation":null,"k0sConfigSpec":{"preK0sCommands":null}}}`)
+		cluster.WaitForStable(t, 1, 10*time.Minute)
 	})
 	assert.Equal(t, before, cluster.ControllerNames(t))
 }
@@ -200,5 +200,5 @@ func goneWithADeadAPI(t *testing.T, cluster framework.Cluster) {
 	}
 	// Cluster API tries to drain the worker, and gives up.
 	lab.Kubectl(t, "delete", "cluster", cluster.Name, "--timeout=15m")
-	cluster.NothingLeft(t)
+	cluster.WaitForCleanup(t)
 }

@@ -28,7 +28,7 @@ const recognised = 2 * time.Minute
 // What the page "What to do" says about an API that does not answer is seen, and its commands bring the cluster back.
 func TestPagesAboutSilence(t *testing.T) {
 	cluster := followed(t, "silent", `{spec: {replicas: 3}}`)
-	cluster.Stable(t, 3, 2*fromNothing)
+	cluster.WaitForStable(t, 3, 2*fromNothing)
 	isKept := keep(t, cluster)
 	cluster.Step(t, "OutOfReach", outOfReach)
 	cluster.Step(t, "QuorumComesBack", quorumComesBack)
@@ -41,16 +41,16 @@ func TestPagesAboutCertificates(t *testing.T) {
 	const life = 15 * time.Minute // k0s dates them back by 5.
 	cluster := followed(t, "expiring",
 		fmt.Sprintf(`{spec: {k0sConfigSpec: {k0s: {spec: {api: {ca: {certificatesExpireAfter: %s}}}}}}}`, life))
-	cluster.Stable(t, 1, fromNothing)
+	cluster.WaitForStable(t, 1, fromNothing)
 	isKept, first := keep(t, cluster), cluster.ControllerNames(t)
 	framework.Eventually(t, life, func() error {
 		return availableSays(t, cluster, "the certificate of the API server is not accepted: it has expired")
 	})
 	_, err := lab.Exec(t, first[0], "sh", "-ec", toDo(t, "Certificates have expired"))
 	require.NoError(t, err)
-	cluster.Becomes(t, available(cluster).With("True"), 3*time.Minute)
+	cluster.WaitForCondition(t, available(cluster).With("True"), 3*time.Minute)
 
-	cluster.Change(t, `{"spec":{"rollout":{"before":{"certificatesExpiryDays":90}}}}`)
+	cluster.PatchControlPlane(t, `{"spec":{"rollout":{"before":{"certificatesExpiryDays":90}}}}`)
 	replaced(t, cluster, first)
 	isKept()
 }
@@ -58,8 +58,8 @@ func TestPagesAboutCertificates(t *testing.T) {
 // followed is a cluster without workers in which a page is followed.
 func followed(t *testing.T, name, patch string) framework.Cluster {
 	t.Helper()
-	if !framework.Patient() {
-		t.Skip("skipped: it takes a quarter of an hour; PATIENT=1 runs it")
+	if !framework.LongRun() {
+		t.Skip("skipped: it takes a quarter of an hour; LONG=1 runs it")
 	}
 	waits(t, 15*time.Minute)
 	return lab.CreateOnMachines(t, name,
@@ -103,13 +103,13 @@ func outOfReach(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
 	asks := strings.Split(strings.TrimSpace(toDo(t, "The API is out of reach")), "\n")
 	severed(t, cluster, func() {
-		cluster.Says(t, available(cluster).With("Unknown"), "new connections to", recognised)
+		cluster.WaitForMessage(t, available(cluster).With("Unknown"), "new connections to", recognised)
 		// A kubeconfig of whoever runs the test is not on the machine.
 		answer, err := lab.Exec(t, before[0], "env", "-u", "KUBECONFIG", "sh", "-ec", asks[len(asks)-1])
 		require.NoError(t, err)
 		assert.Equal(t, "ok", strings.TrimSpace(answer))
 	})
-	cluster.Becomes(t, available(cluster).With("True"), time.Minute)
+	cluster.WaitForCondition(t, available(cluster).With("True"), time.Minute)
 	assert.Equal(t, before, cluster.ControllerNames(t))
 }
 
@@ -124,7 +124,7 @@ func loseQuorum(t *testing.T, cluster framework.Cluster) (stays string, lost []s
 	for _, name := range names[1:] {
 		require.NoError(t, lab.Agent.PowerCut(t.Context(), name))
 	}
-	cluster.Becomes(t, available(cluster).With("Unknown"), recognised)
+	cluster.WaitForCondition(t, available(cluster).With("Unknown"), recognised)
 	_, err = lab.Exec(t, names[0], "sh", "-ec", asks)
 	require.Error(t, err, "without a quorum")
 	return names[0], names[1:], commands
@@ -136,8 +136,8 @@ func quorumComesBack(t *testing.T, cluster framework.Cluster) {
 	for _, name := range lost {
 		require.NoError(t, lab.Agent.Start(t.Context(), name))
 	}
-	cluster.Becomes(t, available(cluster).With("True"), 5*time.Minute)
-	cluster.Stable(t, 3, 5*time.Minute)
+	cluster.WaitForCondition(t, available(cluster).With("True"), 5*time.Minute)
+	cluster.WaitForStable(t, 3, 5*time.Minute)
 	assert.Equal(t, before, cluster.ControllerNames(t))
 }
 
@@ -151,6 +151,6 @@ func quorumLostForGood(t *testing.T, cluster framework.Cluster) {
 		return cluster.Workload(t).List(t.Context(), &corev1.NamespaceList{})
 	})
 	lab.Kubectl(t, slices.Concat([]string{"delete", "machine", "--wait=false"}, lost)...)
-	cluster.Stable(t, 3, 15*time.Minute)
+	cluster.WaitForStable(t, 3, 15*time.Minute)
 	assert.Contains(t, cluster.ControllerNames(t), stays)
 }

@@ -33,9 +33,9 @@ const (
 // waits marks a scenario that mostly waits, for about so long, so that others run beside it. The core set is without it.
 func waits(t *testing.T, takes time.Duration) {
 	t.Helper()
-	framework.NotCore(t)
-	lab.NeedsK0s(t)
-	lab.Beside(t, takes)
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
+	lab.Parallel(t, takes)
 }
 
 // withoutNode is a Change that keeps the kubelet off the controllers.
@@ -50,7 +50,7 @@ func withoutNode() framework.Change {
 // lost, and returns the longest time in which nothing could be written.
 func whileWriting(t *testing.T, cluster framework.Cluster, do func()) time.Duration {
 	t.Helper()
-	writer := cluster.Writes(t)
+	writer := cluster.StartWriter(t)
 	do()
 	return writer.Stop(t)
 }

@@ -24,10 +24,10 @@ const long = 11 * time.Minute
 
 // What is done to a control plane of three machines. Nothing that was acknowledged is lost.
 func TestThreeControllers(t *testing.T) {
-	lab.NeedsK0s(t)
+	lab.RequireRealK0s(t)
 	cluster := lab.CreateOnMachines(t, "three", framework.Patch("K0sControlPlane", `{spec: {replicas: 3}}`))
-	assert.LessOrEqual(t, cluster.Stable(t, 3, 2*fromNothing), 150*time.Second, "from nothing to three that vote")
-	cluster.Works(t, fromNothing)
+	assert.LessOrEqual(t, cluster.WaitForStable(t, 3, 2*fromNothing), 150*time.Second, "from nothing to three that vote")
+	cluster.WaitForAvailable(t, fromNothing)
 	cluster.Step(t, "LogsExecAndWebhook", logsExecAndWebhook) // The load balancer forwards only the API port.
 	before := programs(t, cluster)
 	cluster.Step(t, "Moved", moved)
@@ -37,7 +37,7 @@ func TestThreeControllers(t *testing.T) {
 		return // The core set ends here.
 	}
 	cluster.Step(t, "PoweredOff", poweredOff)
-	lab.Beside(t, 13*time.Minute) // What has a bound on its time, or needs the managers for itself, has run alone.
+	lab.Parallel(t, 13*time.Minute) // What has a bound on its time, or needs the managers for itself, has run alone.
 	cluster.Step(t, "Stopped", stopped)
 	cluster.Step(t, "DeletedInSilence", deletedInSilence)
 	cluster.Step(t, "HeldForADeadOne", heldForADeadOne)
@@ -46,11 +46,11 @@ func TestThreeControllers(t *testing.T) {
 
 // moved: a client notices nothing when clusterctl moves the cluster to managers that know nothing of it.
 func moved(t *testing.T, cluster framework.Cluster) {
-	framework.NotCore(t)
+	framework.SkipIfCoreOnly(t)
 	longest := whileWriting(t, cluster, func() {
 		lab.MoveAndRestore(t)
-		cluster.Works(t, 3*time.Minute)
-		cluster.Stable(t, 3, 3*time.Minute)
+		cluster.WaitForAvailable(t, 3*time.Minute)
+		cluster.WaitForStable(t, 3, 3*time.Minute)
 	})
 	assert.LessOrEqual(t, longest, time.Second, "nothing could be written")
 }
@@ -89,19 +89,19 @@ func stopped(t *testing.T, cluster framework.Cluster) {
 		all := framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: stop.all}
 		stop.Name = "STOP"
 		lab.Signal(t, victim, stop.Signal)
-		cluster.Becomes(t, one.With("False"), 3*time.Minute)
-		cluster.Becomes(t, all.With("False"), requestPatience)
+		cluster.WaitForCondition(t, one.With("False"), 3*time.Minute)
+		cluster.WaitForCondition(t, all.With("False"), requestPatience)
 		if i == 4 {
 			template := cluster.Template(t)
-			cluster.Replaced(t, cluster.Name+"-controllers-4")
+			cluster.StartRollout(t, cluster.Name+"-controllers-4")
 			nothingIsDeleted(t, cluster, before, 45*time.Second) // Each machine is looked at every 20 s.
 			cluster.SetTemplate(t, template)
 		}
 		stop.Name = "CONT"
 		lab.Signal(t, victim, stop.Signal)
-		cluster.Becomes(t, all.With("True"), 3*time.Minute)
+		cluster.WaitForCondition(t, all.With("True"), 3*time.Minute)
 	}
-	cluster.Stable(t, 3, requestPatience)
+	cluster.WaitForStable(t, 3, requestPatience)
 	assert.Equal(t, before, uids(t, cluster), "nobody is replaced for it")
 }
 
@@ -136,13 +136,13 @@ func deletedInSilence(t *testing.T, cluster framework.Cluster) {
 	whileWriting(t, cluster, func() {
 		severed(t, cluster, func() {
 			lab.Kubectl(t, "delete", "machine", before[0], before[1], "--wait=false")
-			framework.Pause(30*time.Second, long)
+			framework.Sleep(30*time.Second, long)
 			lab.KillManager(t, framework.MachinesManager)
-			lab.ManagerLeads(t, framework.MachinesManager)
+			lab.WaitForLeader(t, framework.MachinesManager)
 			time.Sleep(time.Minute) // So long a new manager holds back what it judges.
 			assert.Equal(t, before, cluster.ControllerNames(t))
 		})
-		cluster.Stable(t, 3, 15*time.Minute)
+		cluster.WaitForStable(t, 3, 15*time.Minute)
 	})
 	assert.Contains(t, cluster.ControllerNames(t), before[2])
 }
@@ -152,10 +152,10 @@ func poweredOff(t *testing.T, cluster framework.Cluster) {
 	dead := cluster.ControllerNames(t)[0]
 	longest := whileWriting(t, cluster, func() {
 		require.NoError(t, lab.Agent.PowerCut(t.Context(), dead))
-		cluster.Becomes(t, framework.Condition{Kind: "Machine", Name: dead, Type: "EtcdMemberHealthy"}.With("False"),
+		cluster.WaitForCondition(t, framework.Condition{Kind: "Machine", Name: dead, Type: "EtcdMemberHealthy"}.With("False"),
 			requestPatience)
 		lab.Kubectl(t, "delete", "machine", dead, "--wait=false")
-		cluster.Stable(t, 3, 4*time.Minute)
+		cluster.WaitForStable(t, 3, 4*time.Minute)
 	})
 	assert.LessOrEqual(t, longest, tolerable, "nothing could be written")
 	assert.NotContains(t, cluster.ControllerNames(t), dead)
@@ -170,22 +170,22 @@ func heldForADeadOne(t *testing.T, cluster framework.Cluster) {
 	whileWriting(t, cluster, func() {
 		require.NoError(t, lab.Agent.PowerCut(t.Context(), dead))
 		// Others kill the manager, and each new one has to watch for itself. How soon one tells is held by poweredOff.
-		cluster.Becomes(t, framework.Condition{Kind: "Machine", Name: dead, Type: "EtcdMemberHealthy"}.With("False"),
+		cluster.WaitForCondition(t, framework.Condition{Kind: "Machine", Name: dead, Type: "EtcdMemberHealthy"}.With("False"),
 			4*time.Minute)
 		lab.Kubectl(t, "delete", "machine", held, "--wait=false")
 		ready := framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "MachinesReady", Status: "False"}
-		cluster.Says(t, ready, advice, 3*time.Minute)
-		framework.Pause(0, long)
+		cluster.WaitForMessage(t, ready, advice, 3*time.Minute)
+		framework.Sleep(0, long)
 		severed(t, cluster, func() {
 			lab.KillManager(t, framework.MachinesManager)
-			lab.ManagerLeads(t, framework.MachinesManager)
-			framework.Pause(25*time.Second, time.Minute)
+			lab.WaitForLeader(t, framework.MachinesManager)
+			framework.Sleep(25*time.Second, time.Minute)
 		})
-		cluster.Says(t, ready, advice, 3*time.Minute) // With an answer, too.
+		cluster.WaitForMessage(t, ready, advice, 3*time.Minute) // With an answer, too.
 		assert.Contains(t, cluster.Get(t, "Machine", held).GetAnnotations(),
 			"pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave")
 		lab.Kubectl(t, "delete", "machine", dead, "--wait=false")
-		cluster.Stable(t, 3, 10*time.Minute)
+		cluster.WaitForStable(t, 3, 10*time.Minute)
 	})
 	assert.Contains(t, cluster.ControllerNames(t), before[2])
 }
@@ -206,13 +206,13 @@ func severed(t *testing.T, cluster framework.Cluster, do func()) {
 
 // A machine that loses its power for good while it leaves is taken out of etcd all the same.
 func powerOffInALeave(t *testing.T, cluster framework.Cluster) {
-	writer := cluster.Writes(t)
+	writer := cluster.StartWriter(t)
 	cluster.Scale(t, 1)
 	victim := leaving(t, cluster)
 	require.NoError(t, lab.Agent.PowerCut(t.Context(), victim))
 	t.Logf("%s has no power any more", victim)
 
-	cluster.Stable(t, 1, 10*time.Minute)
+	cluster.WaitForStable(t, 1, 10*time.Minute)
 	assert.NotContains(t, cluster.ControllerNames(t), victim)
 	writer.Stop(t)
 }

@@ -108,14 +108,14 @@ func (p *Program) idleWrites(b *testing.B, fleet Fleet, limits Limits) float64 {
 	return now.writes("") - before.writes("")
 }
 
-// FleetSize is how many clusters a fleet has: what the environment variable FLEET says, else usual.
+// FleetSize is how many clusters a fleet has: what the environment variable FLEET_SIZE says, else usual.
 func FleetSize(b *testing.B, usual int) int {
 	b.Helper()
-	text, set := os.LookupEnv("FLEET")
+	text, set := os.LookupEnv("FLEET_SIZE")
 	if !set {
 		return usual
 	}
 	size, err := strconv.Atoi(text)
-	require.NoError(b, err, "FLEET")
+	require.NoError(b, err, "FLEET_SIZE")
 	return size
 }
