@@ -116,7 +116,7 @@ write_files:
   permissions: "0600"
   content: |
     unit=k0scontroller.service
-    ask_k0s=yes
+    check_status=yes
     pki_dir=/data/k0s/pki
     joined_file=/data/k0s/etcd/member/snap/db
     download_url=http://lab/k0s-v1.36.3%2Bk0s.2-amd64

@@ -91,7 +91,7 @@ func (u UserData) Minor() string {
 func (u UserData) Facts() ([]Fact, error) {
 	command, flags := splitCommand(u.Arguments)
 	facts := []Fact{{KindCommand, command}, {KindUnit, u.Parameters["unit"]}}
-	if u.Parameters["ask_k0s"] != "" {
+	if u.Parameters["check_status"] != "" {
 		facts = append(facts, Fact{KindCommand, "status"})
 	}
 	if file := u.Parameters["joined_file"]; file != "" {

@@ -34,14 +34,14 @@ const (
 	// CreatesClusterReason says that this machine, and no other, creates the
 	// control plane.
 	CreatesClusterReason = "CreatesCluster"
-	// InitLockTakenReason says that another machine creates the control plane.
-	InitLockTakenReason = "InitLockTaken"
+	// InitLockHeldReason says that another machine creates the control plane.
+	InitLockHeldReason = "InitLockHeld"
 	// AlreadyInitializedReason says that the control plane exists, so that nobody
 	// may create it any more.
 	AlreadyInitializedReason = "AlreadyInitialized"
-	// WaitingForMemberReason says that there is no controller that is known to be
+	// WaitingForHealthyControllerReason says that there is no controller that is known to be
 	// healthy, through which another one could join.
-	WaitingForMemberReason = "WaitingForHealthyController"
+	WaitingForHealthyControllerReason = "WaitingForHealthyController"
 	// CertificatesInvalidReason says that k0s would not start with a certificate
 	// that somebody has supplied.
 	CertificatesInvalidReason = "CertificatesInvalid"
@@ -60,24 +60,24 @@ const (
 	// UserDataTooLargeReason says that the bootstrap data does not fit into a
 	// Secret.
 	UserDataTooLargeReason = "UserDataTooLarge"
-	// SecretNameTakenReason says that a Secret of the config's name exists and
+	// SecretNameConflictReason says that a Secret of the config's name exists and
 	// belongs to somebody else.
-	SecretNameTakenReason = "SecretNameTaken"
+	SecretNameConflictReason = "SecretNameConflict"
 	// DataSecretMissingReason says that the Secret with the bootstrap data was
 	// deleted before the machine joined.
 	DataSecretMissingReason = "DataSecretMissing"
-	// WorkerNotServedReason says that the control plane has no settings for
+	// WorkerProfileNotFoundReason says that the control plane has no settings for
 	// workers of this minor version or profile.
-	WorkerNotServedReason = "WorkerNotServed"
-	// MachineFailsReason says that the machine has reported why it does not join,
+	WorkerProfileNotFoundReason = "WorkerProfileNotFound"
+	// BootstrapFailedReason says that the machine has reported why it does not join,
 	// or which command fails after that.
-	MachineFailsReason = "MachineFails"
+	BootstrapFailedReason = "BootstrapFailed"
 	// JoinTimeoutReason reports that the Machine has not joined within the join timeout.
 	JoinTimeoutReason = "JoinTimeout"
-	// ProviderIDDiffersReason says that the Node and the infrastructure provider
+	// ProviderIDMismatchReason says that the Node and the infrastructure provider
 	// name the machine differently.
-	ProviderIDDiffersReason = "ProviderIDDiffers"
-	// TokenLostReason says that the record of the join token was deleted before
+	ProviderIDMismatchReason = "ProviderIDMismatch"
+	// JoinTokenMissingReason says that the record of the join token was deleted before
 	// the machine joined.
-	TokenLostReason = "TokenLost"
+	JoinTokenMissingReason = "JoinTokenMissing"
 )

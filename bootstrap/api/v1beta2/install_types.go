@@ -11,8 +11,8 @@ import "cmp"
 // +kubebuilder:validation:XValidation:rule="!has(self.k0sInstallDir) || !self.k0sInstallDir.startsWith('/usr/') || !has(self.provisioner) || !has(self.provisioner.type) || self.provisioner.type != 'ignition' || has(self.provisioner.ignition) && has(self.provisioner.ignition.variant) && self.provisioner.ignition.variant != 'flatcar'",message="k0sInstallDir: nothing can be written below /usr on Flatcar: remove it, and k0s goes to /opt/bin"
 // +kubebuilder:validation:XValidation:rule="!has(self.files) || self.files.all(f, f.path != (has(self.workingDir) && self.workingDir.size() > 0 ? self.workingDir : '/etc/k0s') + '/join-token')",message="join-token in workingDir, or in /etc/k0s, is written by k0smotron: choose another path"
 type InstallSpec struct {
-	SystemSpec `json:",inline"`
-	OlderSpec  `json:",inline"`
+	SystemSpec        `json:",inline"`
+	UnsupportedFields `json:",inline"`
 
 	// files are written to the machine before anything runs.
 	// +optional

@@ -15,7 +15,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
-	"github.com/k0smotron/k0smotron/bootstrap/internal/controller/config"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/controller"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller/nodeidentity"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
@@ -118,19 +118,19 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Client: mgr.GetClient(), Workload: clusters, FieldOwner: ProviderName, WatchFilter: o.Manager.WatchFilter,
 	}
 	return errors.Join(
-		o.configs(mgr, clusters, config.Worker).
+		o.configs(mgr, clusters, controller.Worker).
 			SetupWithManager(ctx, mgr, clusters, o.Manager.Concurrency(kindWorkerConfig)),
-		o.configs(mgr, clusters, config.Controller).
+		o.configs(mgr, clusters, controller.Controller).
 			SetupWithManager(ctx, mgr, clusters, o.Manager.Concurrency(kindControllerConfig)),
 		identity.SetupWithManager(mgr, clusters, o.Manager.Concurrency(kindMachine)),
 	)
 }
 
 // configs is the controller of one kind of config.
-func (o *Options) configs(mgr ctrl.Manager, clusters workload.Clusters, kind config.Kind) *config.Reconciler {
+func (o *Options) configs(mgr ctrl.Manager, clusters workload.Clusters, kind controller.Kind) *controller.Reconciler {
 	realClock := clock.RealClock{}
 	applier := apply.New(mgr.GetClient(), ProviderName)
-	return &config.Reconciler{
+	return &controller.Reconciler{
 		Kind:        kind,
 		Client:      mgr.GetClient(),
 		Live:        mgr.GetAPIReader(),

@@ -53,14 +53,14 @@ func TestManagerFollowsEventsOfControllers(t *testing.T) {
 	w.controllerBecomes("first", bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
 
 	w.controller("second", bootstrapv1.ControllerRoleFirst)
-	w.controllerBecomes("second", bootstrapv1.ControlPlaneJoinableCondition, bootstrapv1.InitLockTakenReason)
+	w.controllerBecomes("second", bootstrapv1.ControlPlaneJoinableCondition, bootstrapv1.InitLockHeldReason)
 	require.NoError(t, env.Client.Delete(t.Context(), w.controllerMachine("first")))
 	w.controllerBecomes("second", bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
 
 	w.controller("third", bootstrapv1.ControllerRoleJoining)
 	w.controllerBecomes("third", bootstrapv1.ControlPlaneJoinableCondition, contract.WaitingForControlPlane)
 	env.ChangeStatus(t, cluster, func() { cluster.Status.Initialization.ControlPlaneInitialized = new(true) })
-	w.controllerBecomes("third", bootstrapv1.ControlPlaneJoinableCondition, bootstrapv1.WaitingForMemberReason)
+	w.controllerBecomes("third", bootstrapv1.ControlPlaneJoinableCondition, bootstrapv1.WaitingForHealthyControllerReason)
 	w.becomesHealthy("second")
 	w.controllerBecomes("third", bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
 	token := w.tokenOf("third")

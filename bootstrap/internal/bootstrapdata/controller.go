@@ -107,7 +107,7 @@ func controllerParameters(c Controller) []string {
 	parameters := []string{
 		"machine=" + contract.MachineNameValue(c.MachineName),
 		"unit=" + controllerUnit,
-		"ask_k0s=yes",
+		"check_status=yes",
 		"pki_dir=" + pkiDir(c),
 	}
 	if data := dataFile(c); data != "" {

@@ -43,10 +43,10 @@ const (
 	logPath      = "/var/log/k0smotron-bootstrap.log"
 )
 
-// ProblemAnnotation is on a CertificateSigningRequest by which a machine reports
+// ErrorAnnotation is on a CertificateSigningRequest by which a machine reports
 // why it does not join, and on its Node while a command fails after that; its
 // value is a sentence for people.
-const ProblemAnnotation = "k0smotron.io/problem"
+const ErrorAnnotation = "k0smotron.io/bootstrap-error"
 
 // Permissions of files whose owner did not wish for others.
 const (

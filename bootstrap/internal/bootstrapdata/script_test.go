@@ -341,7 +341,7 @@ func TestScriptTellsWhatGoesWrong(t *testing.T) {
 		var request certificatesv1.CertificateSigningRequest
 		require.NoError(t, yaml.UnmarshalStrict([]byte(body), &request), body)
 		assert.Equal(t, "workers-x7k2p", request.Labels[contract.MachineNameLabel])
-		assert.Contains(t, request.Annotations[bootstrapdata.ProblemAnnotation], "broken")
+		assert.Contains(t, request.Annotations[bootstrapdata.ErrorAnnotation], "broken")
 		block, _ := pem.Decode(request.Spec.Request)
 		require.NotNil(t, block)
 		_, err = x509.ParseCertificateRequest(block.Bytes)
@@ -373,11 +373,11 @@ func TestScriptTellsOnTheNode(t *testing.T) {
 			require.Error(t, m.boot(t))
 			told := m.read(t, "kubectl")
 			assert.Contains(t, told, m.path("/var/lib/k0s/kubelet.conf"), role)
-			assert.Contains(t, told, "annotate --overwrite node otter k0smotron.io/problem=post-k0s-001: broken \n", role)
+			assert.Contains(t, told, "annotate --overwrite node otter k0smotron.io/bootstrap-error=post-k0s-001: broken \n", role)
 
 			m.write(t, "fixed", "")
 			require.NoError(t, m.boot(t), m.log(t))
-			assert.True(t, strings.HasSuffix(m.read(t, "kubectl"), "node otter k0smotron.io/problem-\n"), role)
+			assert.True(t, strings.HasSuffix(m.read(t, "kubectl"), "node otter k0smotron.io/bootstrap-error-\n"), role)
 			assert.FileExists(t, m.path(marker))
 		}
 	}

@@ -134,7 +134,7 @@ func TestCloudInitReadsUserData(t *testing.T) {
 	}
 	merged := readByCloudInit(t, all)
 
-	own := merged["own-user-data"]
+	own := merged["custom-user-data"]
 	assert.Equal(t, []any{"nfs-common"}, own["packages"])
 	files := contentsOf(t, own)
 	assert.Equal(t, "#!/bin/sh\necho mine >/root/mine\n", files["/etc/k0smotron/custom-user-data"])

@@ -28,7 +28,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
-	"github.com/k0smotron/k0smotron/bootstrap/internal/filesource"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/controller/filesource"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/userdata"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"

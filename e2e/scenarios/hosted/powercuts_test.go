@@ -37,7 +37,7 @@ func TestPowerCuts(t *testing.T) {
 	for _, moment := range []struct {
 		says  string
 		times int
-	}{{"downloading", 3}, {"install: begins", 1}, {"join: begins", 1}} {
+	}{{"downloading", 3}, {"install: started", 1}, {"join: started", 1}} {
 		waitForLog(t, machine, moment.says, moment.times)
 		require.NoError(t, lab.Agent.PowerCut(t.Context(), machine))
 		assert.LessOrEqual(t, len(tokens(t, name)), 1, "one config, one token")

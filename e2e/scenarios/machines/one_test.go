@@ -91,7 +91,7 @@ func joining(t *testing.T, cluster framework.Cluster, before []string) string {
 		for _, controller := range cluster.ControllerNames(t) {
 			log, err := os.ReadFile(filepath.Join(lab.Paths.State, "machines", controller,
 				"upper", "var", "log", "k0smotron-bootstrap.log"))
-			if err == nil && !slices.Contains(before, controller) && strings.Contains(string(log), "join: begins") {
+			if err == nil && !slices.Contains(before, controller) && strings.Contains(string(log), "join: started") {
 				name = controller
 				return nil
 			}

@@ -22,7 +22,7 @@ set -eu
 umask 022
 
 here=${0%/*}
-binary='' unit='' joined_file='' ask_k0s='' token_file='' state_dir='' marker='' sentinel='' log=''
+binary='' unit='' joined_file='' check_status='' token_file='' state_dir='' marker='' sentinel='' log=''
 permit='' pki_dir='' images_dir='' machine='' api_server='' kubelet_conf='' console='' ca_file='' step=start
 download_url='' checksums_url='' checksums_name='' sha256='' sha256_listed=''
 
@@ -62,7 +62,7 @@ read_parameters() {
     binary) binary=$value ;;
     unit) unit=$value ;;
     joined_file) joined_file=$value ;;
-    ask_k0s) ask_k0s=$value ;;
+    check_status) check_status=$value ;;
     permit) permit=$value ;;
     pki_dir) pki_dir=$value ;;
     images_dir) images_dir=$value ;;
@@ -122,7 +122,7 @@ tell_cluster() {
     --config - "${api_server:-$(word_after server)}/apis/certificates.k8s.io/v1/certificatesigningrequests" <<END
 header = "Authorization: Bearer $(word_after token)"
 header = "Content-Type: application/yaml"
-data-binary = "{apiVersion: certificates.k8s.io/v1, kind: CertificateSigningRequest, metadata: {generateName: k0smotron-problem-, labels: {k0smotron.io/machine-name: '$machine'}, annotations: {k0smotron.io/problem: '$problem'}}, spec: {signerName: k0smotron.io/problem, usages: [client auth], request: $request}}"
+data-binary = "{apiVersion: certificates.k8s.io/v1, kind: CertificateSigningRequest, metadata: {generateName: k0smotron-bootstrap-error-, labels: {k0smotron.io/machine-name: '$machine'}, annotations: {k0smotron.io/bootstrap-error: '$problem'}}, spec: {signerName: k0smotron.io/bootstrap-error, usages: [client auth], request: $request}}"
 END
 }
 
@@ -134,7 +134,7 @@ tell_node() {
     echo "${user#system:node:}" >"$state_dir/node"
     sync
   fi
-  annotate_node "k0smotron.io/problem=$problem"
+  annotate_node "k0smotron.io/bootstrap-error=$problem"
 }
 
 # annotate_node sets or removes an annotation of the Node that tell_node has found.
@@ -167,7 +167,7 @@ once() {
   step=$1
   shift
   [ ! -e "$state_dir/$step" ] || return 0
-  say "$step: begins"
+  say "$step: started"
   "$@"
   [ ! -e "$state_dir/problem" ] || rm -f "$state_dir/problem"
   remember "$state_dir/$step"
@@ -386,7 +386,7 @@ start_k0s() {
 has_joined() {
   [ -z "$joined_file" ] || [ -s "$joined_file" ] || return 1
   systemctl is-active --quiet "$unit" || return 1
-  [ -z "$ask_k0s" ] || "$binary" status >/dev/null 2>&1
+  [ -z "$check_status" ] || "$binary" status >/dev/null 2>&1
 }
 
 # wait_until_joined returns when the machine is part of the cluster. k0s retries
@@ -419,7 +419,7 @@ bootstrap() {
   once install install_k0s
   once join wait_until_joined
   run_commands post-k0s
-  [ ! -s "$state_dir/node" ] || annotate_node k0smotron.io/problem-
+  [ ! -s "$state_dir/node" ] || annotate_node k0smotron.io/bootstrap-error-
   remember "$marker"
   say "this machine is a k0s node"
 }

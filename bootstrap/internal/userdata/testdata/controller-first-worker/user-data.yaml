@@ -37,7 +37,7 @@ write_files:
   content: |
     machine=tiger-x7k2p
     unit=k0scontroller.service
-    ask_k0s=yes
+    check_status=yes
     pki_dir=/data/k0s/pki
     joined_file=/data/k0s/etcd/member/snap/db
     permit=/run/k0smotron/first-start

@@ -37,7 +37,7 @@ write_files:
   content: |
     machine=tiger-9rcq4
     unit=k0scontroller.service
-    ask_k0s=yes
+    check_status=yes
     pki_dir=/var/lib/k0s/pki
     joined_file=/var/lib/k0s/etcd/member/snap/db
     permit=/run/k0smotron/first-start

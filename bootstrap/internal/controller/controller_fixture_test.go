@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller_test
+
+import (
+	"crypto/rand"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/testenv"
+)
+
+// lockName is the name of the init lock.
+const lockName = testenv.ClusterName + "-k0s-init"
+
+var machineKind = clusterv1.GroupVersion.WithKind("Machine")
+
+// beginning is a Cluster before its control plane exists.
+func beginning(cluster *clusterv1.Cluster) {
+	cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "10.0.0.10", Port: 6443}
+	cluster.Status.Initialization.InfrastructureProvisioned = new(true)
+}
+
+// certificates are the Secrets that the control-plane provider makes.
+func certificates(t testing.TB, namespace string) []client.Object {
+	t.Helper()
+	objects := make([]client.Object, 0, len(pki.Purposes()))
+	for _, purpose := range pki.Purposes() {
+		pair, err := pki.Issuer{Clock: testenv.Clock(), Random: rand.Reader}.Pair(purpose)
+		require.NoError(t, err)
+		objects = append(objects, testenv.Secret(namespace, purpose.SecretName(testenv.ClusterName), map[string]string{
+			pki.CertKey: string(pair.Cert), pki.PrivateKeyKey: string(pair.Key),
+		}))
+	}
+	return objects
+}
+
+// first makes all that the first controller needs.
+func (w *world) first(overrides ...func(*bootstrapv1.K0sControllerConfig)) {
+	w.t.Helper()
+	w.create(testenv.Cluster(w.namespace, beginning))
+	w.create(certificates(w.t, w.namespace)...)
+	w.controller(name, overrides...)
+}
+
+// joining makes all that another controller needs: the cluster has a healthy member.
+func (w *world) joining(overrides ...func(*bootstrapv1.K0sControllerConfig)) {
+	w.t.Helper()
+	w.create(testenv.Cluster(w.namespace, testenv.Initialized("10.0.0.10", 6443)))
+	w.create(certificates(w.t, w.namespace)...)
+	w.create(member(w.namespace, "tiger-a", healthy))
+	w.controller(name, append([]func(*bootstrapv1.K0sControllerConfig){joins}, overrides...)...)
+}
+
+// controller makes a Machine and its config, as the control-plane provider leaves them.
+func (w *world) controller(machineName string, overrides ...func(*bootstrapv1.K0sControllerConfig)) {
+	w.t.Helper()
+	machine := member(w.namespace, machineName, testenv.BootstrappedBy("K0sControllerConfig", machineName))
+	w.create(machine)
+	w.create(testenv.OwnedBy(newControllerConfig(w.namespace, machineName, overrides...), machine, machineKind))
+}
+
+// member is the Machine of a controller.
+func member(namespace, machineName string, overrides ...func(*clusterv1.Machine)) *clusterv1.Machine {
+	machine := testenv.Machine(namespace, machineName, overrides...)
+	machine.Labels[clusterv1.MachineControlPlaneLabel] = ""
+	machine.Spec.Version = "v1.36.3"
+	return machine
+}
+
+// healthy is how the control-plane provider marks a controller that works.
+func healthy(machine *clusterv1.Machine) {
+	for _, condition := range []string{
+		contract.APIServerHealthyCondition, contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition,
+	} {
+		conditions.True(machine, condition, "Healthy", "")
+	}
+	machine.Status.Addresses = clusterv1.MachineAddresses{
+		{Type: clusterv1.MachineExternalIP, Address: "203.0.113.11"},
+		{Type: clusterv1.MachineInternalIP, Address: "10.0.0.11"},
+	}
+}
+
+// joins is the role of all controllers but the first.
+func joins(config *bootstrapv1.K0sControllerConfig) {
+	config.Spec.Role = bootstrapv1.ControllerRoleJoining
+}
+
+func k0s(document string) func(*bootstrapv1.K0sControllerConfig) {
+	return func(config *bootstrapv1.K0sControllerConfig) {
+		if document != "" {
+			config.Spec.K0s.Raw = []byte(document)
+		}
+	}
+}
+
+func newControllerConfig(
+	namespace, configName string, overrides ...func(*bootstrapv1.K0sControllerConfig),
+) *bootstrapv1.K0sControllerConfig {
+	config := &bootstrapv1.K0sControllerConfig{
+		ObjectMeta: metav1.ObjectMeta{
+			Namespace: namespace, Name: configName, Labels: map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName},
+		},
+		Spec: bootstrapv1.K0sControllerConfigSpec{Role: bootstrapv1.ControllerRoleFirst},
+	}
+	for _, override := range overrides {
+		override(config)
+	}
+	return config
+}
+
+// leaves deletes a Machine, which the hook of the control-plane provider holds back.
+func (w *world) leaves(machineName string) {
+	w.t.Helper()
+	machine := w.machine(machineName)
+	machine.Finalizers = append(machine.Finalizers, clusterv1.MachineFinalizer)
+	machine.Annotations = map[string]string{contract.LeaveHookAnnotation: ""}
+	require.NoError(w.t, env.Client.Update(w.t.Context(), machine))
+	require.NoError(w.t, env.Client.Delete(w.t.Context(), machine))
+}
+
+// initialize is what core does when the control plane has answered.
+func (w *world) initialize() {
+	w.t.Helper()
+	cluster := &clusterv1.Cluster{}
+	require.NoError(w.t, env.Client.Get(w.t.Context(), w.key(testenv.ClusterName), cluster))
+	cluster.Status.Initialization.ControlPlaneInitialized = new(true)
+	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), cluster))
+}
+
+// lock returns nil when there is none.
+func (w *world) lock() *corev1.ConfigMap {
+	w.t.Helper()
+	lock := &corev1.ConfigMap{}
+	err := env.Client.Get(w.t.Context(), w.key(lockName), lock)
+	if apierrors.IsNotFound(err) {
+		return nil
+	}
+	require.NoError(w.t, err)
+	return lock
+}

@@ -1,0 +1,44 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+
+	"github.com/k0smotron/k0smotron/shared/testenv"
+)
+
+// TestRights: with the rights of the release, and no others, controllers get their data, the lock finds its owner and
+// changes hands, and a token comes and goes.
+func TestRights(t *testing.T) {
+	t.Parallel()
+	role := testenv.Role(t, "../../config/rbac/role.yaml")
+	testenv.CheckRights(t, role)
+	manager := env.WithRights(t, role).Client
+	first := newControllers(t)
+	first.reads(manager, manager)
+	first.first()
+	first.settle()
+	assert.True(t, first.isReady())
+	orphan := first.lock()
+	orphan.OwnerReferences = nil
+	require.NoError(t, env.Client.Update(t.Context(), orphan))
+	first.settle()
+	assert.NotEmpty(t, first.lock().OwnerReferences)
+	require.NoError(t, env.Client.Delete(t.Context(), first.machine(name)))
+	first.controller(other)
+	first.settleOther()
+	assert.Equal(t, other, first.lock().Data["machine"])
+
+	joining := newControllers(t)
+	joining.reads(manager, manager)
+	joining.joining()
+	joining.settle()
+	assert.True(t, joining.isReady())
+	joining.changeMachine(name, healthy)
+	joining.settle()
+	assert.Empty(t, joining.tokens())
+}

@@ -1,0 +1,79 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller_test
+
+import (
+	"crypto/rand"
+	"testing"
+
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/testenv"
+)
+
+// ready makes all that a worker needs, its config being changed by overrides.
+func (w *world) ready(overrides ...func(*bootstrapv1.K0sWorkerConfig)) {
+	w.t.Helper()
+	w.create(testenv.Cluster(w.namespace, testenv.Initialized("10.0.0.10", 6443)), joinInfo(w.t, w.namespace))
+	w.worker(overrides...)
+}
+
+// worker makes the Machine and its config, as core leaves them.
+func (w *world) worker(overrides ...func(*bootstrapv1.K0sWorkerConfig)) {
+	w.t.Helper()
+	machine := workerMachine(w.namespace)
+	w.create(machine)
+	w.create(testenv.OwnedBy(newWorkerConfig(w.namespace, overrides...), machine, machineKind))
+}
+
+func newWorkerConfig(namespace string, overrides ...func(*bootstrapv1.K0sWorkerConfig)) *bootstrapv1.K0sWorkerConfig {
+	config := &bootstrapv1.K0sWorkerConfig{ObjectMeta: metav1.ObjectMeta{
+		Namespace: namespace, Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName},
+	}}
+	for _, override := range overrides {
+		override(config)
+	}
+	return config
+}
+
+func joinInfo(t testing.TB, namespace string) *corev1.Secret {
+	t.Helper()
+	secret, err := contract.JoinInfoSecret(client.ObjectKey{Namespace: namespace, Name: testenv.ClusterName},
+		contract.JoinInfo{WorkerURL: "https://10.0.0.10:6443", CA: ca(t)})
+	require.NoError(t, err)
+	return secret
+}
+
+func ca(t testing.TB) []byte {
+	t.Helper()
+	pair, err := pki.Issuer{Clock: testenv.Clock(), Random: rand.Reader}.Pair(pki.KubernetesCA)
+	require.NoError(t, err)
+	return pair.Cert
+}
+
+func workerMachine(namespace string) *clusterv1.Machine {
+	return testenv.Machine(namespace, name, testenv.BootstrappedBy("K0sWorkerConfig", name),
+		func(machine *clusterv1.Machine) { machine.Spec.Version = "v1.36.3" })
+}
+
+// hasNode is how core marks a worker that has joined.
+func hasNode(machine *clusterv1.Machine) {
+	machine.Status.NodeRef = clusterv1.MachineNodeReference{Name: "node-1"}
+}
+
+func hasNoNode(machine *clusterv1.Machine) { machine.Status.NodeRef = clusterv1.MachineNodeReference{} }
+
+func controllerOf(object metav1.Object) string {
+	owner := metav1.GetControllerOf(object)
+	if owner == nil {
+		return ""
+	}
+	return owner.Kind + "/" + owner.Name
+}
