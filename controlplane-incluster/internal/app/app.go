@@ -24,7 +24,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/apply"
@@ -134,7 +134,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Members:     controller.EtcdClient{Issuer: pki.Issuer{Clock: realClock, Random: rand.Reader}},
 		Issuer:      pki.Issuer{Clock: realClock, Random: rand.Reader},
 		Clock:       realClock,
-		Provider:    objects.Provider{Image: image, Env: o.env()},
+		Provider:    desired.Provider{Image: image, Env: o.env()},
 		WatchFilter: o.Manager.WatchFilter,
 		StartTime:   10 * time.Second,
 		SyncPeriod:  o.Manager.SyncPeriod,

@@ -24,7 +24,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/app"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/host"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
@@ -103,7 +103,7 @@ func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.Objec
 		c.Spec.Service.Type, c.Spec.Service.APIPort = controlplanev1.ServiceTypeLoadBalancer, port
 	})
 	pods := host.Host{
-		Client: f.outside, Names: objects.Names{Namespace: key.Namespace, Cluster: key.Name}, Address: "127.0.0.1",
+		Client: f.outside, Names: desired.Names{Namespace: key.Namespace, Cluster: key.Name}, Address: "127.0.0.1",
 	}
 	// Real ones wait for events. Looking at all pods that are up would take time from the same cores.
 	seen := &controlplanev1.K0smotronControlPlane{}

@@ -27,7 +27,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -112,7 +112,7 @@ func newWorld(t *testing.T) *world {
 	w.reconciler = &controller.Reconciler{
 		Client: env.Client, Live: env.Client, Applier: apply.New(env.Client, fieldOwner),
 		Hosted: answering{}, Nodes: noNodeEvents{}, Issuer: pki.Issuer{Clock: clock, Random: rand.Reader}, Clock: clock,
-		Provider: objects.Provider{Image: "registry.example.org/manager:v0.1.0"},
+		Provider: desired.Provider{Image: "registry.example.org/manager:v0.1.0"},
 	}
 	return w
 }
@@ -131,7 +131,7 @@ func (w *world) reconcile() {
 
 func (w *world) comeUp() {
 	w.Helper()
-	names := objects.Names{Namespace: w.cluster.Namespace, Cluster: w.cluster.Name}
+	names := desired.Names{Namespace: w.cluster.Namespace, Cluster: w.cluster.Name}
 	w.reconcile()
 	w.giveAddress(names.Service())
 	w.reconcile()

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -82,8 +82,8 @@ func decideInitialisation(s *state, p *plan) {
 		p.block(controlplanev1.InitializedCondition, controlplanev1.NotInitializedReason, awaited)
 		return
 	}
-	p.initialise = &objects.Identity{
-		Cluster: s.mark(), Storage: s.answer.Storage, CAs: objects.Fingerprints(p.pairs), Endpoint: p.endpoint.Endpoint,
+	p.initialise = &desired.Identity{
+		Cluster: s.mark(), Storage: s.answer.Storage, CAs: desired.Fingerprints(p.pairs), Endpoint: p.endpoint.Endpoint,
 	}
 	if prefix := s.keyPrefix(); prefix != p.initialise.KeyPrefix(s.names()) {
 		p.initialise.Prefix = prefix

@@ -19,7 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -37,7 +37,7 @@ func (r *Reconciler) readBackup(ctx context.Context, s *state) error {
 	if s.controlPlane.Spec.Backup.Name() == "" {
 		return nil
 	}
-	pods, err := podsOf(ctx, s, objects.RoleBackup, r.Client)
+	pods, err := podsOf(ctx, s, desired.RoleBackup, r.Client)
 	if err != nil {
 		return err
 	}
@@ -106,12 +106,12 @@ func backupOf(pod *corev1.Pod) backupResult {
 			func(c corev1.Container) bool { return c.Name == name })
 	}
 	taken := snapshots.Taken{}
-	if ended := done[objects.ContainerSnapshot]; ended != nil && !needs(objects.ContainerKeep) &&
+	if ended := done[desired.ContainerSnapshot]; ended != nil && !needs(desired.ContainerKeep) &&
 		json.Unmarshal([]byte(ended.Message), &taken) == nil {
 		result.snapshot = controlplanev1.SnapshotStatus{Name: taken.Name, Size: mebibytes(taken.Size)}
 		result.snapshot.Time = pod.CreationTimestamp // All come from one clock; those of nodes may be wrong.
 	}
-	result.proven = done[objects.ContainerProve] != nil && !needs(objects.ContainerNote)
+	result.proven = done[desired.ContainerProve] != nil && !needs(desired.ContainerNote)
 	if !result.proven && pod.DeletionTimestamp.IsZero() {
 		result.problem = podReason(pod)
 		if result.problem == "" && pod.Status.Phase == corev1.PodFailed {
@@ -128,19 +128,19 @@ func mebibytes(size int64) resource.Quantity {
 }
 
 // decideBackup lets snapshots be taken of what runs. While something else is rolled out, it stays as it is.
-func decideBackup(s *state, p *plan, provider objects.Provider) {
+func decideBackup(s *state, p *plan, provider desired.Provider) {
 	const part = controlplanev1.BackedUpCondition
 	settings := s.controlPlane.Spec.Backup
 	if s.backup != nil && settings.Schedule == "" {
 		p.remove(part, s.backup)
 	}
-	if since := s.unprovenSince(); !since.IsZero() && s.now.Before(since.Add(objects.BackupTime)) {
-		s.lookAfter(since.Add(objects.BackupTime).Sub(s.now))
+	if since := s.unprovenSince(); !since.IsZero() && s.now.Before(since.Add(desired.BackupTime)) {
+		s.lookAfter(since.Add(desired.BackupTime).Sub(s.now))
 	}
 	if settings.Name() == "" || s.identity.IsZero() || len(p.etcd) == 0 || !p.runsAlone(s) {
 		return
 	}
-	backup := objects.Backup{
+	backup := desired.Backup{
 		Names: s.names(), Settings: settings, Owner: s.controlPlane.UID, Identity: s.identity, Image: provider.Image,
 		K0s: p.deployment.Spec.Template, Etcd: p.etcd[0].Spec.Template,
 	}
@@ -186,7 +186,7 @@ func wentWell(pod *corev1.Pod) bool {
 }
 
 // decideAskedBackup takes the snapshot that somebody asks for.
-func decideAskedBackup(s *state, p *plan, backup objects.Backup) {
+func decideAskedBackup(s *state, p *plan, backup desired.Backup) {
 	const part = controlplanev1.BackedUpCondition
 	if _, asked := s.controlPlane.Annotations[contract.BackupAnnotation]; asked {
 		job := backup.Job(string(s.controlPlane.UID) + s.controlPlane.ResourceVersion)
@@ -267,7 +267,7 @@ func backedUp(s *state, p *plan) verdict {
 		return unsure(controlplanev1.WaitingReason, "the schedule begins when a pod is ready and none is being replaced")
 	}
 	if since := s.unprovenSince(); !since.IsZero() {
-		if late := since.Add(objects.BackupTime); !s.now.Before(late) {
+		if late := since.Add(desired.BackupTime); !s.now.Before(late) {
 			return no(controlplanev1.NoSnapshotReason, "there is no proven snapshot since "+since.UTC().Format(time.RFC3339)+
 				", when one was due"+lastProblem(s.backups)+"; the events of CronJob "+s.backup.Name+" and of its Jobs tell more")
 		}

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
@@ -43,10 +43,10 @@ func (w *world) backupPod(name string, snapshot, prove *corev1.ContainerStateTer
 	require.NoError(w.t, env.Client.Create(w.t.Context(), pod))
 	env.ChangeStatus(w.t, pod, func() {
 		pod.Status.InitContainerStatuses = []corev1.ContainerStatus{
-			{Name: objects.ContainerSnapshot, State: corev1.ContainerState{Terminated: snapshot}},
+			{Name: desired.ContainerSnapshot, State: corev1.ContainerState{Terminated: snapshot}},
 		}
 		pod.Status.ContainerStatuses = []corev1.ContainerStatus{
-			{Name: objects.ContainerProve, State: corev1.ContainerState{Terminated: prove}},
+			{Name: desired.ContainerProve, State: corev1.ContainerState{Terminated: prove}},
 		}
 	})
 }
@@ -60,7 +60,7 @@ func TestBackup(t *testing.T) {
 	schedule := w.schedule()
 	assert.Equal(t, "@daily", schedule.Spec.Schedule)
 	runs := func(schedule *batchv1.CronJob) string {
-		return objects.RevisionName(schedule.Spec.JobTemplate.Spec.Template.Spec)
+		return desired.RevisionName(schedule.Spec.JobTemplate.Spec.Template.Spec)
 	}
 	assert.Equal(t, w.revision().Name, runs(schedule))
 
@@ -164,7 +164,7 @@ func TestABackupIsWhereItIsKept(t *testing.T) {
 	pod := get(w, "bucket", &corev1.Pod{})
 	env.ChangeStatus(t, pod, func() {
 		pod.Status.InitContainerStatuses = append(pod.Status.InitContainerStatuses, corev1.ContainerStatus{
-			Name: objects.ContainerKeep, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
+			Name: desired.ContainerKeep, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
 				ExitCode: 1, Message: "Error: reading the bucket: access denied",
 			}},
 		})

@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -70,7 +70,7 @@ func decidePair(s *state, p *plan, issuer pki.Issuer, purpose pki.Purpose) (pki.
 	case secret != nil:
 		p.keepPair(part, s.cluster.Name, secret)
 	case !choice.Use.IsZero():
-		p.create(part, objects.PairSecret(s.names(), purpose, choice.Use))
+		p.create(part, desired.PairSecret(s.names(), purpose, choice.Use))
 	}
 	return choice.Use, choice.Problem
 }

@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -208,7 +208,7 @@ func TestReleaseChangesNothing(t *testing.T) {
 	w := newWorld(t).available()
 	before, etcd := w.deployment(), w.etcdSet()
 
-	w.reconciler.Provider = objects.Provider{
+	w.reconciler.Provider = desired.Provider{
 		Image: "registry.example.org/manager:v0.2.0", Env: []corev1.EnvVar{{Name: "NEW", Value: "1"}},
 	}
 	w.reconcile()
@@ -234,15 +234,15 @@ func TestReleaseChangesNothing(t *testing.T) {
 func TestConfigurationAndPodAreOfOneRelease(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t).available()
-	running, err := objects.ReadRevision(w.revision())
+	running, err := desired.ReadRevision(w.revision())
 	require.NoError(t, err)
-	other := objects.Revision{Files: running.Files, Template: running.Template, Issued: running.Issued}
+	other := desired.Revision{Files: running.Files, Template: running.Template, Issued: running.Issued}
 	other.Files["k0s.yaml"] = bytes.ReplaceAll(other.Files["k0s.yaml"], []byte("port: 6443"), []byte("port: 7443"))
 	other.Template.Spec.Containers[0].Ports[0].ContainerPort = 7443
 	secret, err := other.Secret(w.names())
 	require.NoError(t, err)
 	require.NoError(t, env.Client.Create(t.Context(), secret))
-	deployment, err := objects.Deployment(w.names(), 1, secret)
+	deployment, err := desired.Deployment(w.names(), 1, secret)
 	require.NoError(t, err)
 	inputs := w.deployment().Annotations[contract.InputsHashAnnotation]
 	deployment.Annotations = map[string]string{contract.InputsHashAnnotation: inputs}

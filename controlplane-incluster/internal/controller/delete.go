@@ -23,7 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -184,7 +184,7 @@ func (r *Reconciler) deleteData(ctx context.Context, s *state) error {
 	keep := wanted != nil && !*wanted
 	claims := &corev1.PersistentVolumeClaimList{}
 	err := r.Live.List(ctx, claims, client.InNamespace(s.controlPlane.Namespace),
-		client.MatchingLabels(s.names().Selector(objects.RoleEtcd)))
+		client.MatchingLabels(s.names().Selector(desired.RoleEtcd)))
 	if err != nil {
 		return fmt.Errorf("listing PersistentVolumeClaims: %w", err)
 	}

@@ -21,7 +21,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -34,9 +34,9 @@ func (w *world) claim() *corev1.PersistentVolumeClaim {
 	return claim
 }
 
-func newClaim(names objects.Names, name string) *corev1.PersistentVolumeClaim {
+func newClaim(names desired.Names, name string) *corev1.PersistentVolumeClaim {
 	return &corev1.PersistentVolumeClaim{
-		ObjectMeta: metav1.ObjectMeta{Namespace: names.Namespace, Name: name, Labels: names.Selector(objects.RoleEtcd)},
+		ObjectMeta: metav1.ObjectMeta{Namespace: names.Namespace, Name: name, Labels: names.Selector(desired.RoleEtcd)},
 		Spec: corev1.PersistentVolumeClaimSpec{
 			AccessModes: []corev1.PersistentVolumeAccessMode{corev1.ReadWriteOnce},
 			Resources: corev1.VolumeResourceRequirements{
@@ -109,7 +109,7 @@ func TestDeletionKeepsData(t *testing.T) {
 // claimOfAnother is a volume of another cluster in the same namespace.
 func (w *world) claimOfAnother() *corev1.PersistentVolumeClaim {
 	w.t.Helper()
-	other := newClaim(objects.Names{Namespace: w.namespace, Cluster: "another"}, "of-another")
+	other := newClaim(desired.Names{Namespace: w.namespace, Cluster: "another"}, "of-another")
 	env.Create(w.t, other)
 	return other
 }

@@ -10,7 +10,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -28,7 +28,7 @@ const (
 // or told to do without. k0s starts one that ends again and again, and says nothing of it.
 func electedComponents(settings controlplanev1.ControlPlaneSettings) []string {
 	document, _ := k0sconfig.Parse(settings.K0sConfig.Raw) // Its own condition says what is wrong with it.
-	disabled := objects.Disabled(settings)
+	disabled := desired.Disabled(settings)
 	var components []string
 	for _, component := range []struct{ name, section string }{
 		{"kube-controller-manager", "controllerManager"}, {scheduler, "scheduler"},

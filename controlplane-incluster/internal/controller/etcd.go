@@ -13,7 +13,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -21,9 +21,9 @@ import (
 
 // decideEtcd decides about the storage: the etcd of this provider, or the data source of kine. Pods learn first which data
 // they must find. k0s does not wait for etcd to be ready: it takes longer to start, and waits itself.
-func decideEtcd(s *state, p *plan, issuer pki.Issuer, provider objects.Provider) {
+func decideEtcd(s *state, p *plan, issuer pki.Issuer, provider desired.Provider) {
 	const part = controlplanev1.EtcdClusterHealthyCondition
-	p.apply(part, objects.IdentitySecret(s.names(), s.identity, s.controlPlane.UID))
+	p.apply(part, desired.IdentitySecret(s.names(), s.identity, s.controlPlane.UID))
 	switch s.controlPlane.Spec.Storage.Type {
 	case controlplanev1.StorageTypeKine:
 		decideKine(s, p)
@@ -44,7 +44,7 @@ func decideEtcd(s *state, p *plan, issuer pki.Issuer, provider objects.Provider)
 		return
 	}
 	spec := s.controlPlane.Spec
-	rendering := objects.Etcd{
+	rendering := desired.Etcd{
 		Names:    s.names(),
 		Settings: spec.Storage.Etcd,
 		Pods:     spec.PodSettings,
@@ -58,24 +58,24 @@ func decideEtcd(s *state, p *plan, issuer pki.Issuer, provider objects.Provider)
 	if _, err := rendering.Image(); err != nil {
 		p.block(controlplanev1.ConfigurationAppliedCondition, controlplanev1.InvalidConfigurationReason, err.Error())
 	}
-	p.apply(part, objects.EtcdServerSecret(s.names(), ca, certificates), rendering.Service(), rendering.Peers())
+	p.apply(part, desired.EtcdServerSecret(s.names(), ca, certificates), rendering.Service(), rendering.Peers())
 	decideRestore(s, p, rendering, provider)
 	if err := decideMembers(s, p, rendering, provider); err != nil {
 		p.failed[part] = err
 		return
 	}
 	if max(rendering.Members, len(p.etcd)) > 1 {
-		p.apply(part, objects.Budget(s.names(), objects.RoleEtcd, s.names().Etcd()))
+		p.apply(part, desired.Budget(s.names(), desired.RoleEtcd, s.names().Etcd()))
 	}
 }
 
 // decideMembers decides what each member of etcd runs, and the one thing that changes next about who they are.
-func decideMembers(s *state, p *plan, rendering objects.Etcd, provider objects.Provider) error {
+func decideMembers(s *state, p *plan, rendering desired.Etcd, provider desired.Provider) error {
 	cluster := etcd.Cluster{Now: s.now, Members: rendering.Members, Listed: len(s.answer.Etcd.Members) > 0}
 	seats := s.membersToRun()
 	cluster.Free = s.freeSeat()
 	for _, one := range seats {
-		set, pending, err := rendering.StatefulSet(provider, objects.EtcdSeat{
+		set, pending, err := rendering.StatefulSet(provider, desired.EtcdSeat{
 			Number: one.number, Joins: s.joins(one, len(seats)), Live: one.set,
 		})
 		if err != nil {
@@ -92,7 +92,7 @@ func decideMembers(s *state, p *plan, rendering objects.Etcd, provider objects.P
 	}
 	releaseClaims(s, p, seats)
 	for i, one := range seats {
-		objects.StartAsRecorded(one.set, p.etcd[i])
+		desired.StartAsRecorded(one.set, p.etcd[i])
 		if s.mustNotRun(one) {
 			p.etcd[i].Spec.Replicas = new(int32(0))
 		}
@@ -105,13 +105,13 @@ func decideMembers(s *state, p *plan, rendering objects.Etcd, provider objects.P
 // mustNotRun tells that a member has no data yet, has left, or sleeps. It outlives the API servers, which cannot end in good order
 // without it.
 func (s *state) mustNotRun(one *seat) bool {
-	hasLeft := one.set != nil && objects.IsLeaving(one.set) && len(s.answer.Etcd.Members) > 0 && s.member(one) == nil
+	hasLeft := one.set != nil && desired.IsLeaving(one.set) && len(s.answer.Etcd.Members) > 0 && s.member(one) == nil
 	sleeps := s.hibernates && len(s.pods) == 0 && (!s.leaves() || s.movedData() != "")
 	return one.isUnfilled() || hasLeft || sleeps
 }
 
 // changeEtcd decides what comes next of all that is wanted.
-func (p *plan) changeEtcd(s *state, seats []*seat, cluster etcd.Cluster, rendering objects.Etcd) error {
+func (p *plan) changeEtcd(s *state, seats []*seat, cluster etcd.Cluster, rendering desired.Etcd) error {
 	switch {
 	case s.hibernates:
 		return p.putToSleep(seats, rendering)
@@ -124,7 +124,7 @@ func (p *plan) changeEtcd(s *state, seats []*seat, cluster etcd.Cluster, renderi
 }
 
 // putToSleep lets every member keep what it runs: nobody could tell whether another rendering works.
-func (p *plan) putToSleep(seats []*seat, rendering objects.Etcd) error {
+func (p *plan) putToSleep(seats []*seat, rendering desired.Etcd) error {
 	for i, one := range seats {
 		if one.set == nil {
 			continue
@@ -149,7 +149,7 @@ func (p *plan) applyMember(one *seat, wanted *appsv1.StatefulSet) {
 }
 
 // changeMembers takes the next step, and lets every member keep what it runs that has not its turn.
-func (p *plan) changeMembers(seats []*seat, cluster etcd.Cluster, rendering objects.Etcd) error {
+func (p *plan) changeMembers(seats []*seat, cluster etcd.Cluster, rendering desired.Etcd) error {
 	p.members = cluster.Next()
 	for i, one := range seats {
 		keeps := one.set
@@ -185,7 +185,7 @@ func servedImage(s *state) string {
 		if one.set == nil {
 			continue
 		}
-		if served, _ := objects.EtcdImages(one.set); oldest == "" || etcd.MinorsAhead(oldest, served) < 0 {
+		if served, _ := desired.EtcdImages(one.set); oldest == "" || etcd.MinorsAhead(oldest, served) < 0 {
 			oldest = served
 		}
 	}
@@ -199,7 +199,7 @@ func etcdCertificates(s *state, p *plan, issuer pki.Issuer, ca pki.CA) (map[stri
 	if s.etcdServer != nil {
 		data = maps.Clone(s.etcdServer.Data)
 	}
-	for _, wanted := range objects.EtcdCertificates(s.names()) {
+	for _, wanted := range desired.EtcdCertificates(s.names()) {
 		pair, err := goodLeaf(s, p, issuer, pki.Standing{
 			Now: s.now, CA: ca, Wanted: wanted.Leaf,
 			Current: pki.Pair{Cert: data[wanted.CertKey], Key: data[wanted.PrivateKeyKey]},

@@ -17,7 +17,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/host"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -65,7 +65,7 @@ func newLedger() ledger {
 
 // run is a turn of the management cluster: pods, and the Jobs that take and restore snapshots.
 func (l *ledger) run(ctx context.Context, at site) error {
-	names := objects.Names{Namespace: theControlPlane.Namespace, Cluster: theControlPlane.Name}
+	names := desired.Names{Namespace: theControlPlane.Namespace, Cluster: theControlPlane.Name}
 	claims := &corev1.PersistentVolumeClaimList{}
 	if err := at.List(ctx, claims); err != nil {
 		return err
@@ -80,7 +80,7 @@ func (l *ledger) run(ctx context.Context, at site) error {
 	if err := (host.Host{Client: at, Names: names, Address: address, Starts: starts}).Turn(ctx); err != nil {
 		return err
 	}
-	pods, err := readyPods(ctx, at, objects.RoleEtcd)
+	pods, err := readyPods(ctx, at, desired.RoleEtcd)
 	l.members[at.name] = nil
 	for _, pod := range pods {
 		if _, hasData := l.volumes[volumeOf(at, pod)]; !hasData {
@@ -99,16 +99,16 @@ func (l *ledger) run(ctx context.Context, at site) error {
 
 // starts tells whether a pod of etcd has data, or may begin without, and whether one of k0s finds an etcd.
 func (l *ledger) starts(ctx context.Context, at site, pod *corev1.Pod) bool {
-	if pod.Labels[contract.RoleLabel] != string(objects.RoleEtcd) {
+	if pod.Labels[contract.RoleLabel] != string(desired.RoleEtcd) {
 		return len(l.members[at.name]) > 0
 	}
 	volume, identity := volumeOf(at, pod.Name), &corev1.Secret{}
 	if _, hasData := l.volumes[volume]; hasData {
 		return true
 	}
-	name := objects.Names{Cluster: theControlPlane.Name}.Identity()
+	name := desired.Names{Cluster: theControlPlane.Name}.Identity()
 	err := at.Get(ctx, client.ObjectKey{Namespace: pod.Namespace, Name: name}, identity)
-	if err != nil || len(identity.Data[objects.KeyStorage]) > 0 {
+	if err != nil || len(identity.Data[desired.KeyStorage]) > 0 {
 		return false
 	}
 	l.volumes[volume] = 0
@@ -117,7 +117,7 @@ func (l *ledger) starts(ctx context.Context, at site, pod *corev1.Pod) bool {
 
 func volumeOf(at site, pod string) string { return at.name + "/data-" + pod }
 
-func readyPods(ctx context.Context, at site, role objects.Role) ([]string, error) {
+func readyPods(ctx context.Context, at site, role desired.Role) ([]string, error) {
 	pods := &corev1.PodList{}
 	err := at.List(ctx, pods, client.MatchingLabels{contract.RoleLabel: string(role)})
 	var ready []string
@@ -134,7 +134,7 @@ func readyPods(ctx context.Context, at site, role objects.Role) ([]string, error
 func (l *ledger) write(ctx context.Context, sites []site) error {
 	var serving []site
 	for _, at := range sites {
-		pods, err := readyPods(ctx, at, objects.RoleControlPlane)
+		pods, err := readyPods(ctx, at, desired.RoleControlPlane)
 		if err != nil {
 			return err
 		}
@@ -166,7 +166,7 @@ func (l *ledger) runJobs(ctx context.Context, at site) error {
 	}
 	for i := range jobs.Items {
 		job, run := &jobs.Items[i], l.restore
-		if job.Labels[contract.RoleLabel] == string(objects.RoleBackup) {
+		if job.Labels[contract.RoleLabel] == string(desired.RoleBackup) {
 			run = l.backUp
 		}
 		if job.Status.Succeeded > 0 {
@@ -187,7 +187,7 @@ func (l *ledger) backUp(ctx context.Context, at site, job *batchv1.Job) (bool, e
 	if len(l.members[at.name]) == 0 {
 		return false, nil
 	}
-	folder := objects.Names{Cluster: theControlPlane.Name}.Snapshots(metav1.GetControllerOf(job).UID)
+	folder := desired.Names{Cluster: theControlPlane.Name}.Snapshots(metav1.GetControllerOf(job).UID)
 	name := folder + "/" + job.Name + ".db"
 	l.snapshots[name] = l.volumes[volumeOf(at, l.members[at.name][0].Name)]
 	pod := provenPod(job, name)
@@ -206,7 +206,7 @@ func provenPod(job *batchv1.Job, snapshot string) *corev1.Pod {
 		Annotations: job.Spec.Template.Annotations,
 	}, Spec: *job.Spec.Template.Spec.DeepCopy()}
 	pod.Labels[batchv1.JobNameLabel] = job.Name
-	for _, name := range []string{objects.ContainerSnapshot, objects.ContainerKeep, objects.ContainerProve, objects.ContainerNote} {
+	for _, name := range []string{desired.ContainerSnapshot, desired.ContainerKeep, desired.ContainerProve, desired.ContainerNote} {
 		pod.Status.InitContainerStatuses = append(pod.Status.InitContainerStatuses, corev1.ContainerStatus{
 			Name: name, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
 				Message: `{"name":"` + snapshot + `","size":1}`, FinishedAt: metav1.NewTime(testenv.Now),

@@ -22,7 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -106,7 +106,7 @@ func (p *play) newWorld(tb testing.TB) faults.World {
 	world := faults.World{Management: newManagement(tb, cluster, controlPlane), Namespace: namespace}
 	p.pairs, p.data, p.lost = map[string]string{}, newLedger(), false
 	if p.moves {
-		names := objects.Names{Namespace: namespace, Cluster: cluster.Name}
+		names := desired.Names{Namespace: namespace, Cluster: cluster.Name}
 		world.Workload = newManagement(tb, newClaim(names, names.EtcdClaim(0)))
 		p.data.volumes["there/"+names.EtcdClaim(0)] = 0
 	}

@@ -16,7 +16,7 @@ import (
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
@@ -79,7 +79,7 @@ func (r *Reconciler) hangs(pod *corev1.Pod) (since time.Time, read func(context.
 		}
 	}
 	for _, status := range pod.Status.ContainerStatuses {
-		if status.Name == objects.ContainerK0s && status.State.Running != nil && status.Started != nil && !*status.Started {
+		if status.Name == desired.ContainerK0s && status.State.Running != nil && status.Started != nil && !*status.Started {
 			return status.State.Running.StartedAt.Time, func(ctx context.Context) string {
 				log, err := r.Logs.Tail(ctx, client.ObjectKeyFromObject(pod), status.Name)
 				if err != nil {

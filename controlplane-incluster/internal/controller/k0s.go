@@ -10,7 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -18,7 +18,7 @@ import (
 
 // decideK0s decides which revision the k0s pods run. What the spec asks for replaces what runs when it differs in more than
 // the release of this provider. When it cannot be had, what runs goes on, and its certificates are renewed all the same.
-func decideK0s(s *state, p *plan, issuer pki.Issuer, provider objects.Provider) {
+func decideK0s(s *state, p *plan, issuer pki.Issuer, provider desired.Provider) {
 	const part = controlplanev1.ControlPlaneComponentsHealthyCondition
 	wanted, inputs, err := wantedRevision(s, p, provider)
 	if err != nil {
@@ -38,14 +38,14 @@ func decideK0s(s *state, p *plan, issuer pki.Issuer, provider objects.Provider) 
 	}
 	if next == current && wanted != nil {
 		newest, err := wanted.Renewed(current.EtcdClient(), current.Issued).Secret(s.names())
-		if err == nil && newest.Name != objects.RevisionName(p.deployment.Spec.Template.Spec) {
+		if err == nil && newest.Name != desired.RevisionName(p.deployment.Spec.Template.Spec) {
 			p.pending = append(p.pending, "k0s")
 		}
 	}
 }
 
 // renewed is what runs, and when its certificates are due for renewal, what runs without them; nil while nothing runs.
-func renewed(s *state) *objects.Revision {
+func renewed(s *state) *desired.Revision {
 	if s.revision == nil || !renewalDue(s) {
 		return s.revision
 	}
@@ -54,7 +54,7 @@ func renewed(s *state) *objects.Revision {
 
 // run lets the Deployment run a revision, with the certificate that the API server shows to etcd: the one at hand while it is
 // good, else a new one.
-func (p *plan) run(s *state, issuer pki.Issuer, next *objects.Revision, inputs string) error {
+func (p *plan) run(s *state, issuer pki.Issuer, next *desired.Revision, inputs string) error {
 	const part = controlplanev1.ControlPlaneComponentsHealthyCondition
 	client, at := pki.Pair{}, s.now
 	if current := renewed(s); current != nil {
@@ -82,13 +82,13 @@ func (p *plan) run(s *state, issuer pki.Issuer, next *objects.Revision, inputs s
 	if err != nil {
 		return err
 	}
-	if p.deployment, err = objects.Deployment(s.names(), s.replicas(), secret); err != nil {
+	if p.deployment, err = desired.Deployment(s.names(), s.replicas(), secret); err != nil {
 		return err
 	}
 	p.deployment.Annotations = map[string]string{contract.InputsHashAnnotation: inputs}
-	p.apply(part, secret, objects.Peers(s.names()), p.deployment)
+	p.apply(part, secret, desired.Peers(s.names()), p.deployment)
 	if s.replicas() > 1 {
-		p.apply(part, objects.Budget(s.names(), objects.RoleControlPlane, p.deployment.Name))
+		p.apply(part, desired.Budget(s.names(), desired.RoleControlPlane, p.deployment.Name))
 	}
 	pruneRevisions(s, p)
 	expireServing(s, p)
@@ -99,11 +99,11 @@ func (p *plan) run(s *state, issuer pki.Issuer, next *objects.Revision, inputs s
 func expireServing(s *state, p *plan) {
 	_, stale := s.byRevision(p.deployment)
 	for i := range s.revisions {
-		serves := func(pod corev1.Pod) bool { return objects.RevisionName(pod.Spec) == s.revisions[i].Name }
+		serves := func(pod corev1.Pod) bool { return desired.RevisionName(pod.Spec) == s.revisions[i].Name }
 		if !slices.ContainsFunc(stale, serves) {
 			continue
 		}
-		revision, err := objects.ReadRevision(&s.revisions[i])
+		revision, err := desired.ReadRevision(&s.revisions[i])
 		if err != nil {
 			continue // Nothing is known of its certificates, and a new pod must not wait for that.
 		}
@@ -120,7 +120,7 @@ func pruneRevisions(s *state, p *plan) {
 	if !p.rolledOut(s) {
 		return
 	}
-	current := objects.RevisionName(p.deployment.Spec.Template.Spec)
+	current := desired.RevisionName(p.deployment.Spec.Template.Spec)
 	for i := range s.revisions {
 		if s.revisions[i].Name != current {
 			p.remove(controlplanev1.ControlPlaneComponentsHealthyCondition, &s.revisions[i])
@@ -136,13 +136,13 @@ func (p *plan) rolledOut(s *state) bool {
 
 // wantedRevision is what the spec asks for, with the hash of what it was rendered from; nil while something for it is
 // missing. The error says what is wrong with the user's part.
-func wantedRevision(s *state, p *plan, provider objects.Provider) (*objects.Revision, string, error) {
+func wantedRevision(s *state, p *plan, provider desired.Provider) (*desired.Revision, string, error) {
 	spec := s.controlPlane.Spec
-	release, err := objects.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
+	release, err := desired.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
 	if err != nil {
 		return nil, "", err
 	}
-	k0s := objects.K0s{
+	k0s := desired.K0s{
 		Names: s.names(), Settings: spec.ControlPlaneSettings, Release: release, Endpoint: p.endpoint.Endpoint,
 		Network: s.cluster.Spec.ClusterNetwork, Pairs: p.pairs, Prefix: s.keyPrefix(),
 	}
@@ -156,7 +156,7 @@ func wantedRevision(s *state, p *plan, provider objects.Provider) (*objects.Revi
 	}
 	config, err := k0s.Config()
 	if err == nil {
-		_, err = objects.CheckPatches(s.names(), spec.ControlPlaneSettings)
+		_, err = desired.CheckPatches(s.names(), spec.ControlPlaneSettings)
 	}
 	if err != nil {
 		return nil, "", err
@@ -174,7 +174,7 @@ func wantedRevision(s *state, p *plan, provider objects.Provider) (*objects.Revi
 }
 
 // tellPlace tells where the data are, if that is not an etcd of this provider; false while it is not known.
-func (s *state) tellPlace(k0s *objects.K0s) bool {
+func (s *state) tellPlace(k0s *desired.K0s) bool {
 	switch storage := s.controlPlane.Spec.Storage; storage.Type {
 	case controlplanev1.StorageTypeKine:
 		k0s.DataSource = s.kineSource()
@@ -183,7 +183,7 @@ func (s *state) tellPlace(k0s *objects.K0s) bool {
 		if _, err := s.externalClient(); err != nil {
 			return false
 		}
-		k0s.External = objects.ExternalEtcd{
+		k0s.External = desired.ExternalEtcd{
 			Endpoints: storage.External.Endpoints, CA: s.external.Data[corev1.ServiceAccountRootCAKey],
 		}
 	case controlplanev1.StorageTypeEtcd:
@@ -191,7 +191,7 @@ func (s *state) tellPlace(k0s *objects.K0s) bool {
 	return true
 }
 
-func sameNetwork(running *objects.Revision, wanted k0sconfig.Config) error {
+func sameNetwork(running *desired.Revision, wanted k0sconfig.Config) error {
 	if running == nil {
 		return nil
 	}
@@ -199,5 +199,5 @@ func sameNetwork(running *objects.Revision, wanted k0sconfig.Config) error {
 	if err != nil {
 		return fmt.Errorf("reading the configuration in use: %w", err)
 	}
-	return objects.NetworkChange(before, wanted.NodeLocal)
+	return desired.NetworkChange(before, wanted.NodeLocal)
 }

@@ -14,7 +14,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -332,7 +332,7 @@ func TestInitializedIsToldFirst(t *testing.T) {
 	w.reconcile()
 	w.is(controlplanev1.InitializedCondition, metav1.ConditionTrue)
 	assert.Empty(t, w.hosted.applied)
-	assert.EqualValues(t, storage, w.secret("identity").Data[objects.KeyStorage], "pods know their data by then")
+	assert.EqualValues(t, storage, w.secret("identity").Data[desired.KeyStorage], "pods know their data by then")
 }
 
 // TestInitializedIsNotToldEarly: the API server answers, but machines could not join.

@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
@@ -71,7 +71,7 @@ func (s *state) standsStill() bool {
 }
 
 // decideMove takes the last snapshot, when nothing is written any more.
-func decideMove(s *state, p *plan, backup objects.Backup) {
+func decideMove(s *state, p *plan, backup desired.Backup) {
 	if !s.leaves() || s.movedData() != "" || !s.standsStill() {
 		return
 	}

@@ -20,7 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -53,7 +53,7 @@ type state struct {
 	again time.Duration
 
 	// identity is what the cluster was initialised with.
-	identity objects.Identity
+	identity desired.Identity
 	// pairs are the Secrets of the CAs and the ServiceAccount keys.
 	pairs map[pki.Purpose]*corev1.Secret
 	// dataSource is the Secret with the data source of kine.
@@ -101,7 +101,7 @@ type state struct {
 	// ended is the last pod that has ended and that nobody deletes, as after an eviction; it may tell why there is no other.
 	ended []corev1.Pod
 	// revision is what the Deployment runs.
-	revision *objects.Revision
+	revision *desired.Revision
 	// revisions are the Secrets of all revisions that are kept.
 	revisions []corev1.Secret
 	// turn is when a renewal begins that waits for those of other control planes; zero when none waits.
@@ -126,8 +126,8 @@ func (s *state) lookAfter(after time.Duration) {
 	}
 }
 
-func (s *state) names() objects.Names {
-	return objects.Names{Namespace: s.controlPlane.Namespace, Cluster: s.cluster.Name}
+func (s *state) names() desired.Names {
+	return desired.Names{Namespace: s.controlPlane.Namespace, Cluster: s.cluster.Name}
 }
 
 func (s *state) mark() string { return contract.ClusterMark(client.ObjectKeyFromObject(s.cluster)) }
@@ -174,7 +174,7 @@ func (s *state) access() Access {
 		Elected: electedComponents(s.controlPlane.Spec.ControlPlaneSettings),
 	}
 	if ready := s.readyPods(); len(ready) > 0 {
-		access.Kubeconfig, access.Paths = s.kubeconfig, slices.Concat(ready, objects.BalancerHosts(s.service))
+		access.Kubeconfig, access.Paths = s.kubeconfig, slices.Concat(ready, desired.BalancerHosts(s.service))
 	}
 	return access
 }
@@ -259,7 +259,7 @@ func (r *Reconciler) readEtcd(ctx context.Context, s *state) error {
 	if err != nil {
 		return err
 	}
-	if s.identity, err = objects.RecordedIdentity(s.mark(), s.controlPlane, copied); err != nil {
+	if s.identity, err = desired.RecordedIdentity(s.mark(), s.controlPlane, copied); err != nil {
 		return err
 	}
 	if age := s.now.Sub(s.controlPlane.CreationTimestamp.Time); age.Abs() < r.StartTime && s.identity.IsZero() {
@@ -280,7 +280,7 @@ func (r *Reconciler) readEtcd(ctx context.Context, s *state) error {
 		return err
 	}
 	if s.canary != nil {
-		if s.canaryPods, err = podsOf(ctx, s, objects.RoleEtcdCanary, r.Client); err != nil {
+		if s.canaryPods, err = podsOf(ctx, s, desired.RoleEtcdCanary, r.Client); err != nil {
 			return err
 		}
 	}
@@ -322,24 +322,24 @@ func (r *Reconciler) readK0s(ctx context.Context, s *state) error {
 	if s.deployment, err = found(ctx, s, s.names().Deployment(), &appsv1.Deployment{}, readers...); err != nil {
 		return err
 	}
-	pods, err := podsOf(ctx, s, objects.RoleControlPlane, readers[0])
+	pods, err := podsOf(ctx, s, desired.RoleControlPlane, readers[0])
 	if err != nil {
 		return err
 	}
 	s.pods, s.ended = withoutEnded(pods)
 	revisions := &corev1.SecretList{}
 	if err := r.Client.List(ctx, revisions, client.InNamespace(s.controlPlane.Namespace),
-		client.MatchingLabels(s.names().Selector(objects.RoleRevision)), client.UnsafeDisableDeepCopy); err != nil {
+		client.MatchingLabels(s.names().Selector(desired.RoleRevision)), client.UnsafeDisableDeepCopy); err != nil {
 		return fmt.Errorf("listing revisions: %w", err)
 	}
 	s.revisions = revisions.Items
 	secret := newest(s.revisions)
 	if s.deployment != nil {
-		name := objects.RevisionName(s.deployment.Spec.Template.Spec)
+		name := desired.RevisionName(s.deployment.Spec.Template.Spec)
 		secret, err = found(ctx, s, name, &corev1.Secret{}, r.Client, r.Live)
 	}
 	if err == nil && secret != nil {
-		s.revision, err = objects.ReadRevision(secret)
+		s.revision, err = desired.ReadRevision(secret)
 	}
 	return err
 }
@@ -378,7 +378,7 @@ func (r *Reconciler) askCluster(ctx context.Context, s *state) error {
 	return nil // Without an answer there is no opinion; the next pass asks again.
 }
 
-func podsOf(ctx context.Context, s *state, role objects.Role, reader client.Reader) ([]corev1.Pod, error) {
+func podsOf(ctx context.Context, s *state, role desired.Role, reader client.Reader) ([]corev1.Pod, error) {
 	pods := &corev1.PodList{}
 	err := reader.List(ctx, pods, client.InNamespace(s.controlPlane.Namespace),
 		client.MatchingLabels(s.names().Selector(role)))

@@ -15,7 +15,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
@@ -36,7 +36,7 @@ type plan struct {
 	// expiry is when the first of all certificates in use ends.
 	expiry time.Time
 	// endpoint is where machines reach the control plane.
-	endpoint objects.EndpointDecision
+	endpoint desired.EndpointDecision
 	// config is the wanted configuration of k0s; nil when it cannot be computed.
 	config *k0sconfig.Config
 	// deployment and etcd are what will run.
@@ -49,7 +49,7 @@ type plan struct {
 	// pending are the parts that a newer release of this provider would render in another way.
 	pending []string
 	// initialise records that the cluster is up; nil when it has been recorded, or is not up.
-	initialise *objects.Identity
+	initialise *desired.Identity
 	// again is when to look again; 0 means that a watch wakes the object.
 	again time.Duration
 }
@@ -102,7 +102,7 @@ func (p *plan) expires(at time.Time) {
 
 // decide computes the plan of a pass. It reads and writes nothing; certificates are drawn from the issuer. A control plane
 // that is being deleted is looked after until the last machine is gone.
-func decide(s *state, issuer pki.Issuer, provider objects.Provider) *plan {
+func decide(s *state, issuer pki.Issuer, provider desired.Provider) *plan {
 	p := &plan{blocked: map[string]blocker{}, failed: map[string]error{}, pairs: map[pki.Purpose]pki.Pair{}}
 	if s.cluster == nil || len(s.paused) > 0 || s.over() {
 		return p

@@ -15,7 +15,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
@@ -80,9 +80,9 @@ func (s *state) byRevision(deployment *appsv1.Deployment) (fresh, stale []corev1
 	if deployment == nil {
 		return nil, nil
 	}
-	next := objects.RevisionName(deployment.Spec.Template.Spec)
+	next := desired.RevisionName(deployment.Spec.Template.Spec)
 	for _, pod := range s.pods {
-		if objects.RevisionName(pod.Spec) == next {
+		if desired.RevisionName(pod.Spec) == next {
 			fresh = append(fresh, pod)
 		} else {
 			stale = append(stale, pod)

@@ -35,7 +35,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/pass"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -62,7 +62,7 @@ type Reconciler struct {
 	// Clock gives the one time of each pass.
 	Clock clock.PassiveClock
 	// Provider is what this release brings into pods.
-	Provider objects.Provider
+	Provider desired.Provider
 	// WatchFilter limits the controller to objects with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
 	// StartTime is how long the status of a new control plane tells its first and its last step, and none between: each would

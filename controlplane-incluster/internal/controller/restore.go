@@ -15,7 +15,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -86,7 +86,7 @@ func (s *state) awaitsRecord() bool {
 func (r *Reconciler) readRestore(ctx context.Context, s *state) error {
 	var err error
 	if slices.ContainsFunc(s.seats, (*seat).isUnfilled) {
-		if s.restorePods, err = podsOf(ctx, s, objects.RoleRestore, r.Client); err != nil {
+		if s.restorePods, err = podsOf(ctx, s, desired.RoleRestore, r.Client); err != nil {
 			return err
 		}
 	}
@@ -157,7 +157,7 @@ func (r *Reconciler) readRecord(ctx context.Context, s *state) {
 }
 
 // decideRestore takes the next step of a restore.
-func decideRestore(s *state, p *plan, rendering objects.Etcd, provider objects.Provider) {
+func decideRestore(s *state, p *plan, rendering desired.Etcd, provider desired.Provider) {
 	const part = controlplanev1.EtcdClusterHealthyCondition
 	one, replaces := (*seat)(nil), s.identity.Cluster != ""
 	if s.restore != nil {
@@ -198,7 +198,7 @@ func decideRestore(s *state, p *plan, rendering objects.Etcd, provider objects.P
 			return writer.Annotate(ctx, one.claim, contract.RestoredAnnotation, s.restore.from.Snapshot)
 		}})
 	case s.restore.job == nil && s.othersAreStopped(one):
-		p.create(part, rendering.RestoreJob(provider, objects.Restore{
+		p.create(part, rendering.RestoreJob(provider, desired.Restore{
 			Seat: one.number, Claim: one.claim.UID, From: s.restore.from, Storage: s.identity.Storage, Now: s.now,
 		}))
 	}

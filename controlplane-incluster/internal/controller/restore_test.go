@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -243,7 +243,7 @@ func TestRestoreOfLostData(t *testing.T) {
 	require.Len(t, sets, 2)
 	assert.Zero(t, *sets[0].Spec.Replicas)
 	assert.EqualValues(t, 1, *sets[1].Spec.Replicas)
-	assert.False(t, objects.StartsAlone(&corev1.Pod{Spec: sets[1].Spec.Template.Spec}),
+	assert.False(t, desired.StartsAlone(&corev1.Pod{Spec: sets[1].Spec.Template.Spec}),
 		"its data know no others, and it would have to start once more as usual")
 	assert.NotContains(t, w.controlPlane.Annotations, contract.RestoreAnnotation)
 	assert.Equal(t, storage, string(w.secret("identity").Data["storage"]), "other data are not served")

@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -41,7 +41,7 @@ func (s *seat) rests() bool {
 
 // readSeats finds all that there is of the members of etcd: a claim whose StatefulSet somebody has deleted is one of them.
 func (r *Reconciler) readSeats(ctx context.Context, s *state) error {
-	here, ours := client.InNamespace(s.controlPlane.Namespace), client.MatchingLabels(s.names().Selector(objects.RoleEtcd))
+	here, ours := client.InNamespace(s.controlPlane.Namespace), client.MatchingLabels(s.names().Selector(desired.RoleEtcd))
 	sets, claims := &appsv1.StatefulSetList{}, &corev1.PersistentVolumeClaimList{}
 	if err := r.Client.List(ctx, sets, here, ours); err != nil {
 		return fmt.Errorf("listing StatefulSets: %w", err)
@@ -50,7 +50,7 @@ func (r *Reconciler) readSeats(ctx context.Context, s *state) error {
 		return fmt.Errorf("listing PersistentVolumeClaims: %w", err)
 	}
 	var err error
-	if s.etcdPods, err = podsOf(ctx, s, objects.RoleEtcd, r.Client); err != nil {
+	if s.etcdPods, err = podsOf(ctx, s, desired.RoleEtcd, r.Client); err != nil {
 		return err
 	}
 	s.gatherSeats(sets.Items, claims.Items)
@@ -84,7 +84,7 @@ func (r *Reconciler) readLiveSets(ctx context.Context, s *state) error {
 	}
 	sets := &appsv1.StatefulSetList{}
 	if err := r.Live.List(ctx, sets, client.InNamespace(s.controlPlane.Namespace),
-		client.MatchingLabels(s.names().Selector(objects.RoleEtcd))); err != nil {
+		client.MatchingLabels(s.names().Selector(desired.RoleEtcd))); err != nil {
 		return fmt.Errorf("listing StatefulSets: %w", err)
 	}
 	s.gatherSeats(sets.Items, nil)
@@ -200,10 +200,10 @@ func (s *state) describe(one *seat, wanted *appsv1.StatefulSet) etcd.Seat {
 		known.Learner, known.Leads = member.Learner, member.Leads
 	}
 	if one.set != nil {
-		known.Leaving, known.Rests = objects.IsLeaving(one.set), one.rests()
-		known.Outdated = !objects.SameTemplate(one.set, wanted)
+		known.Leaving, known.Rests = desired.IsLeaving(one.set), one.rests()
+		known.Outdated = !desired.SameTemplate(one.set, wanted)
 		known.Proven = slices.ContainsFunc(s.seats, func(other *seat) bool {
-			return other.set != nil && objects.HasProven(other.set, one.set)
+			return other.set != nil && desired.HasProven(other.set, one.set)
 		})
 		known.Stopped = one.isStopped() && one.pod == nil // On a node that is cut off it may still run.
 		known.GivenUp = one.isStopped() && !one.isHeld()
@@ -211,7 +211,7 @@ func (s *state) describe(one *seat, wanted *appsv1.StatefulSet) etcd.Seat {
 	}
 	begins := one.claim != nil && slices.Contains([]string{contract.EtcdAlone, contract.EtcdRestored},
 		one.claim.Annotations[contract.EtcdStartAnnotation])
-	known.Alone = known.Alone || begins || one.pod != nil && objects.StartsAlone(one.pod)
+	known.Alone = known.Alone || begins || one.pod != nil && desired.StartsAlone(one.pod)
 	known.Empty = one.isEmpty() && !s.identity.IsZero()
 	known.Survives = s.goesOnFrom(one)
 	known.Lost = one.lost()
@@ -260,7 +260,7 @@ func (s *seat) isEmpty() bool {
 	return s.pod != nil &&
 		slices.ContainsFunc(s.pod.Status.InitContainerStatuses, func(status corev1.ContainerStatus) bool {
 			ended := cmp.Or(status.State.Terminated, status.LastTerminationState.Terminated)
-			return status.Name == objects.ContainerGuard && ended != nil && ended.ExitCode == etcd.NoDataExit
+			return status.Name == desired.ContainerGuard && ended != nil && ended.ExitCode == etcd.NoDataExit
 		})
 }
 
@@ -278,7 +278,7 @@ func (s *seat) downSince(learner bool) time.Time {
 		return s.pod.CreationTimestamp.Time
 	}
 	for _, status := range s.pod.Status.ContainerStatuses {
-		if status.Name == objects.ContainerEtcd && ptr.Deref(status.Started, false) {
+		if status.Name == desired.ContainerEtcd && ptr.Deref(status.Started, false) {
 			return time.Time{}
 		}
 	}

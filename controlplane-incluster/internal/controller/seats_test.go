@@ -19,7 +19,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -159,7 +159,7 @@ func TestSettingsRollMemberByMember(t *testing.T) {
 		w.reconcile()
 		now := 0
 		for _, set := range w.etcdSets() {
-			if _, next := objects.EtcdImages(&set); next == "example.org/etcd:v3.6.14" {
+			if _, next := desired.EtcdImages(&set); next == "example.org/etcd:v3.6.14" {
 				now++
 			}
 		}
@@ -299,7 +299,7 @@ func TestGoOnFromOneMember(t *testing.T) {
 		modes := map[string]string{}
 		for _, set := range w.etcdSets() {
 			mode := fmt.Sprint(*set.Spec.Replicas)
-			if objects.StartsAlone(&corev1.Pod{Spec: set.Spec.Template.Spec}) {
+			if desired.StartsAlone(&corev1.Pod{Spec: set.Spec.Template.Spec}) {
 				mode += " alone"
 			}
 			modes[set.Name+"-0"] = mode
@@ -363,7 +363,7 @@ func TestNobodyIsGivenUpAnyMore(t *testing.T) {
 		for _, set := range w.etcdSets() {
 			if *set.Spec.Replicas == 0 {
 				w.removePod(set.Name + "-0")
-			} else if !objects.StartsAlone(&corev1.Pod{Spec: set.Spec.Template.Spec}) {
+			} else if !desired.StartsAlone(&corev1.Pod{Spec: set.Spec.Template.Spec}) {
 				count++
 			}
 		}
@@ -377,7 +377,7 @@ func TestNobodyIsGivenUpAnyMore(t *testing.T) {
 	pod := get(w, named.Name, &corev1.Pod{})
 	env.ChangeStatus(t, pod, func() {
 		pod.Status.InitContainerStatuses = []corev1.ContainerStatus{
-			{Name: objects.ContainerGuard, State: corev1.ContainerState{
+			{Name: desired.ContainerGuard, State: corev1.ContainerState{
 				Terminated: &corev1.ContainerStateTerminated{ExitCode: etcd.NoDataExit},
 			}},
 		}

@@ -13,7 +13,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -43,7 +43,7 @@ func events() []event {
 		{"EtcdIsLost", func(w *world, _ int) { w.runEtcd(0) }},
 		{"ProviderIsUpgraded", func(w *world, n int) {
 			w.reconciler = newReconciler(env.Client, w.clock, w.hosted)
-			w.reconciler.Provider = objects.Provider{Image: fmt.Sprintf("registry.example.org/manager:v0.%d.0", n)}
+			w.reconciler.Provider = desired.Provider{Image: fmt.Sprintf("registry.example.org/manager:v0.%d.0", n)}
 		}},
 		{"TimePasses", func(w *world, _ int) { w.step(pki.LeafLife / 5) }},
 		{"SecretIsLost", func(w *world, n int) {

@@ -12,17 +12,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
 func (s *state) desiredService() *corev1.Service {
-	return objects.Service(s.names(), s.controlPlane.Spec.ControlPlaneSettings, s.identity.Endpoint, s.service)
+	return desired.Service(s.names(), s.controlPlane.Spec.ControlPlaneSettings, s.identity.Endpoint, s.service)
 }
 
 // readServers reads the control plane Nodes of the management cluster if the Service is about to get a new load balancer port.
 // That is too rare to justify caching Nodes.
 func (r *Reconciler) readServers(ctx context.Context, s *state) error {
-	if len(objects.AddedLoadBalancerPorts(s.desiredService(), s.service)) == 0 {
+	if len(desired.AddedLoadBalancerPorts(s.desiredService(), s.service)) == 0 {
 		return nil
 	}
 	nodes := &metav1.PartialObjectMetadataList{}
@@ -40,12 +40,12 @@ func decideService(s *state, p *plan) {
 	const part = controlplanev1.EndpointReadyCondition
 	spec := s.controlPlane.Spec
 	service := s.desiredService()
-	if err := objects.CheckServiceLB(objects.AddedLoadBalancerPorts(service, s.service), s.servers); err != nil {
+	if err := desired.CheckServiceLB(desired.AddedLoadBalancerPorts(service, s.service), s.servers); err != nil {
 		p.block(part, controlplanev1.InvalidConfigurationReason, err.Error())
 	} else {
 		p.apply(part, service)
 	}
-	p.endpoint = objects.DecideEndpoint(objects.EndpointFacts{
+	p.endpoint = desired.DecideEndpoint(desired.EndpointFacts{
 		Published:       s.identity.Endpoint,
 		Fixed:           spec.ControlPlaneEndpoint,
 		ExternalAddress: spec.ExternalAddress,

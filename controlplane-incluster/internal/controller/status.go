@@ -20,7 +20,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -347,12 +347,12 @@ func rollingOut(s *state, p *plan) verdict {
 		rolling = append(rolling, "k0s"+podReasons(slices.Concat(fresh, s.ended))+refusal(p.deployment))
 	}
 	for _, set := range p.etcd {
-		if objects.EtcdRollsOut(set) {
+		if desired.EtcdRollsOut(set) {
 			rolling = append(rolling, etcdChange(set)+podReasons(s.etcdPods))
 		}
 	}
 	for _, one := range s.seats {
-		if one.claim != nil && objects.EtcdVolumeGrows(one.claim) {
+		if one.claim != nil && desired.EtcdVolumeGrows(one.claim) {
 			rolling = append(rolling, "a larger volume of etcd"+growthProblem(one.claim))
 		}
 	}
@@ -374,7 +374,7 @@ func rollingOut(s *state, p *plan) verdict {
 			" in another way; what runs stays as it is until the spec changes or spec.rollout.after has passed")
 	}
 	if len(p.etcd) > 0 {
-		if _, runs := objects.EtcdImages(p.etcd[0]); etcd.MinorsAhead(runs, etcd.Image) > 0 {
+		if _, runs := desired.EtcdImages(p.etcd[0]); etcd.MinorsAhead(runs, etcd.Image) > 0 {
 			waiting = append(waiting, "new clusters get another minor of etcd, "+etcd.Image+"; "+runs+
 				" stays until spec.storage.etcd.image names it or spec.rollout.after has passed")
 		}
@@ -384,7 +384,7 @@ func rollingOut(s *state, p *plan) verdict {
 
 // etcdChange tells when more than the settings of etcd changes: a step to another minor cannot be taken back.
 func etcdChange(set *appsv1.StatefulSet) string {
-	served, next := objects.EtcdImages(set)
+	served, next := desired.EtcdImages(set)
 	if etcd.MinorsAhead(served, next) == 0 {
 		return "etcd"
 	}
@@ -436,7 +436,7 @@ func deleting(s *state, _ *plan) verdict {
 func reportCounters(s *state, p *plan) {
 	fresh, _ := s.byRevision(cmp.Or(p.deployment, s.deployment))
 	status, ready := &s.controlPlane.Status, countReady(s.pods)
-	status.Selector = labels.SelectorFromSet(s.names().Selector(objects.RoleControlPlane)).String()
+	status.Selector = labels.SelectorFromSet(s.names().Selector(desired.RoleControlPlane)).String()
 	status.Replicas = new(int32(len(s.pods)))        //nolint:gosec // Far from 2^31.
 	status.UpToDateReplicas = new(int32(len(fresh))) //nolint:gosec // As above.
 	status.ReadyReplicas, status.AvailableReplicas = new(ready), new(ready)
@@ -457,7 +457,7 @@ func reportVersions(s *state) {
 	running := map[string]int32{}
 	versions := map[string]k0sversion.Version{}
 	for i := range s.pods {
-		version, err := objects.RunningRelease(&s.pods[i])
+		version, err := desired.RunningRelease(&s.pods[i])
 		if err != nil || !podReady(&s.pods[i]) {
 			continue
 		}

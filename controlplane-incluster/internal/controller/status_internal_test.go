@@ -18,7 +18,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -34,7 +34,7 @@ func working(t *testing.T) (*state, *plan) {
 	controlPlane.Namespace, controlPlane.Name, controlPlane.Spec.Version = "zoo", "tiger", "v1.36.3+k0s.2"
 	s := &state{
 		controlPlane: controlPlane, cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "tiger"}},
-		identity: objects.Identity{Storage: "uid"}, pods: []corev1.Pod{runs("old", "a", corev1.ConditionTrue)},
+		identity: desired.Identity{Storage: "uid"}, pods: []corev1.Pod{runs("old", "a", corev1.ConditionTrue)},
 		answer: Answer{Evidence: workload.Evidence{StatusCode: http.StatusOK}},
 	}
 	p := &plan{
@@ -51,7 +51,7 @@ func working(t *testing.T) (*state, *plan) {
 // runs is a pod that runs a revision.
 func runs(name, revision string, ready corev1.ConditionStatus) corev1.Pod {
 	pod := corev1.Pod{ObjectMeta: metav1.ObjectMeta{Name: name}}
-	pod.Spec.Containers = []corev1.Container{{Name: objects.ContainerK0s, Image: "k0s:v1.36.3-k0s.2"}}
+	pod.Spec.Containers = []corev1.Container{{Name: desired.ContainerK0s, Image: "k0s:v1.36.3-k0s.2"}}
 	pod.Spec.Volumes = []corev1.Volume{{Name: "files", VolumeSource: corev1.VolumeSource{
 		Secret: &corev1.SecretVolumeSource{SecretName: revision},
 	}}}
@@ -140,7 +140,7 @@ func TestReport(t *testing.T) {
 		"OtherEndpoint": {
 			change: func(s *state, p *plan) {
 				s.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "192.0.2.99", Port: 6443}
-				p.endpoint.Endpoint = objects.Endpoint{Host: "10.0.0.1", Port: 6443}
+				p.endpoint.Endpoint = desired.Endpoint{Host: "10.0.0.1", Port: 6443}
 			},
 			condition: endpoint, status: metav1.ConditionTrue, words: "the Cluster names 192.0.2.99:6443",
 			available: metav1.ConditionTrue,

@@ -16,7 +16,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -245,7 +245,7 @@ func TestNewStart(t *testing.T) {
 	w.hosted.says(0, "the API server does not answer in time")
 	w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.NewStartAnnotation] = storage })
 	w.reconcile()
-	assert.NotContains(t, w.secret("identity").Data, objects.KeyStorage, "etcd may start without data")
+	assert.NotContains(t, w.secret("identity").Data, desired.KeyStorage, "etcd may start without data")
 	w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
 
 	w.hosted.up()
@@ -268,7 +268,7 @@ func TestNewStartAtOnce(t *testing.T) {
 	w.reconcile()
 	w.reconcile()
 	assert.Contains(t, w.controlPlane.Annotations, contract.NewStartAnnotation)
-	assert.NotContains(t, w.secret("identity").Data, objects.KeyStorage)
+	assert.NotContains(t, w.secret("identity").Data, desired.KeyStorage)
 }
 
 // TestNewStartIsOver: when the data that were given up are back, they are protected as before.

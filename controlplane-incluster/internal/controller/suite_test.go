@@ -30,7 +30,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
@@ -120,7 +120,7 @@ func newReconciler(
 		Nodes:    noNodeEvents{},
 		Issuer:   pki.Issuer{Clock: clock, Random: rand.Reader},
 		Clock:    clock,
-		Provider: objects.Provider{Image: "registry.example.org/manager:v0.1.0"},
+		Provider: desired.Provider{Image: "registry.example.org/manager:v0.1.0"},
 	}
 }
 
@@ -282,8 +282,8 @@ func (w *world) onePass() (ctrl.Result, error) {
 	return result, err
 }
 
-func (w *world) names() objects.Names {
-	return objects.Names{Namespace: w.namespace, Cluster: w.cluster.Name}
+func (w *world) names() desired.Names {
+	return desired.Names{Namespace: w.namespace, Cluster: w.cluster.Name}
 }
 
 func (w *world) podName() string { return w.names().Deployment() + "-x" }
@@ -314,7 +314,7 @@ func (w *world) etcdSet() *appsv1.StatefulSet {
 // revision is what the Deployment runs.
 func (w *world) revision() *corev1.Secret {
 	w.t.Helper()
-	return get(w, objects.RevisionName(w.deployment().Spec.Template.Spec), &corev1.Secret{})
+	return get(w, desired.RevisionName(w.deployment().Spec.Template.Spec), &corev1.Secret{})
 }
 
 // giveAddress is the load balancer.

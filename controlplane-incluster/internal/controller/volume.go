@@ -12,15 +12,15 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // decideClaim keeps the volume of etcd as long as the cluster has data: a claim that somebody deletes would take them along
 // with the next restart of the pod. It grows when that is asked for, in a pass of its own: both are written to the claim.
-func decideClaim(s *state, p *plan, rendering objects.Etcd, one *seat) {
-	if one.claim == nil || one.set != nil && objects.IsLeaving(one.set) {
+func decideClaim(s *state, p *plan, rendering desired.Etcd, one *seat) {
+	if one.claim == nil || one.set != nil && desired.IsLeaving(one.set) {
 		return
 	}
 	// One that was made by hand stays when the cluster goes, and so would its finalizer.

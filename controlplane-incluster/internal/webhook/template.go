@@ -8,7 +8,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
 // +kubebuilder:webhook:path=/validate-controlplane-cluster-x-k8s-io-v1beta2-k0smotroncontrolplanetemplate,mutating=false,failurePolicy=ignore,sideEffects=None,groups=controlplane.cluster.x-k8s.io,resources=k0smotroncontrolplanetemplates,verbs=create;update,versions=v1beta2,name=validate.k0smotroncontrolplanetemplate.controlplane.cluster.x-k8s.io,admissionReviewVersions=v1
@@ -24,8 +24,8 @@ func (Template) ValidateCreate(
 	_ context.Context, template *controlplanev1.K0smotronControlPlaneTemplate,
 ) (admission.Warnings, error) {
 	spec := template.Spec.Template.Spec
-	names := objects.Names{Namespace: template.Namespace, Cluster: template.Name}
-	warnings, err := objects.CheckPatches(names, spec.ControlPlaneSettings)
+	names := desired.Names{Namespace: template.Namespace, Cluster: template.Name}
+	warnings, err := desired.CheckPatches(names, spec.ControlPlaneSettings)
 	if err != nil {
 		warnings = append(warnings, err.Error())
 	}

@@ -19,7 +19,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
@@ -65,7 +65,7 @@ func (ControlPlane) Default(_ context.Context, controlPlane *controlplanev1.K0sm
 		spec.Version = "v" + version
 	}
 	if spec.Version == "" {
-		spec.Version = objects.VersionOfImage(spec.Image)
+		spec.Version = desired.VersionOfImage(spec.Image)
 	}
 	return nil
 }
@@ -94,8 +94,8 @@ func etcdProblems(controlPlane *controlplanev1.K0smotronControlPlane) field.Erro
 
 // checkPatches returns the warnings and errors for spec.patches.
 func checkPatches(controlPlane *controlplanev1.K0smotronControlPlane) (admission.Warnings, field.ErrorList) {
-	names := objects.Names{Namespace: controlPlane.Namespace, Cluster: controlPlane.Name}
-	warnings, err := objects.CheckPatches(names, controlPlane.Spec.ControlPlaneSettings)
+	names := desired.Names{Namespace: controlPlane.Namespace, Cluster: controlPlane.Name}
+	warnings, err := desired.CheckPatches(names, controlPlane.Spec.ControlPlaneSettings)
 	if err != nil {
 		return nil, field.ErrorList{
 			field.Invalid(field.NewPath("spec", "patches"), len(controlPlane.Spec.Patches), err.Error()),
@@ -246,7 +246,7 @@ func path() *field.Path { return field.NewPath("spec", "k0sConfig") }
 // controller checks against them.
 func effective(controlPlane *controlplanev1.K0smotronControlPlane) (k0sconfig.Config, field.ErrorList) {
 	var problems field.ErrorList
-	release, err := objects.ReleaseOf(controlPlane.Spec.Version, controlPlane.Spec.Image, controlPlane.Spec.K0sBuild)
+	release, err := desired.ReleaseOf(controlPlane.Spec.Version, controlPlane.Spec.Image, controlPlane.Spec.K0sBuild)
 	if err != nil {
 		problems = append(problems, field.Invalid(field.NewPath("spec", "version"), controlPlane.Spec.Version, err.Error()))
 	}
@@ -258,8 +258,8 @@ func effective(controlPlane *controlplanev1.K0smotronControlPlane) (k0sconfig.Co
 	if err != nil {
 		return config, append(problems, problemsOf(err)...)
 	}
-	files := problemsOf(objects.CheckFiles(config.NodeLocal, controlPlane.Spec.Mounts))
-	charts := problemsOf(objects.CheckCharts(release, config.ClusterWide))
+	files := problemsOf(desired.CheckFiles(config.NodeLocal, controlPlane.Spec.Mounts))
+	charts := problemsOf(desired.CheckCharts(release, config.ClusterWide))
 	return config, slices.Concat(problems, files, charts)
 }
 
@@ -284,7 +284,7 @@ func networkChange(before *controlplanev1.K0smotronControlPlane, wanted k0sconfi
 	if len(problems) > 0 {
 		return nil // It was not usable before, so nothing runs with it.
 	}
-	if err := objects.NetworkChange(was.NodeLocal, wanted.NodeLocal); err != nil {
+	if err := desired.NetworkChange(was.NodeLocal, wanted.NodeLocal); err != nil {
 		return field.ErrorList{field.Forbidden(path().Child("spec", "network"), err.Error())}
 	}
 	return nil

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -24,7 +24,7 @@ type Host struct {
 	// Client reads and writes the management cluster.
 	Client client.Client
 	// Names are those of the control plane.
-	Names objects.Names
+	Names desired.Names
 	// Address is what the load balancer gives.
 	Address string
 	// Starts tells whether a pod finds what it needs. One of etcd that does not has no data. Optional.
@@ -55,7 +55,7 @@ func (h Host) runDeployment(ctx context.Context) error {
 	}
 	wanted, template := min(1, *deployment.Spec.Replicas), deployment.Spec.Template
 	err := h.Client.Get(ctx, key, pod)
-	if err == nil && (wanted == 0 || objects.RevisionName(pod.Spec) != objects.RevisionName(template.Spec)) {
+	if err == nil && (wanted == 0 || desired.RevisionName(pod.Spec) != desired.RevisionName(template.Spec)) {
 		err = h.Client.Delete(ctx, pod, client.GracePeriodSeconds(0))
 	}
 	if client.IgnoreNotFound(err) != nil {
@@ -76,7 +76,7 @@ func (h Host) runDeployment(ctx context.Context) error {
 func (h Host) runStatefulSets(ctx context.Context) error {
 	sets := &appsv1.StatefulSetList{}
 	if err := h.Client.List(ctx, sets, client.InNamespace(h.Names.Namespace),
-		client.MatchingLabels(h.Names.Selector(objects.RoleEtcd))); err != nil {
+		client.MatchingLabels(h.Names.Selector(desired.RoleEtcd))); err != nil {
 		return fmt.Errorf("listing StatefulSets: %w", err)
 	}
 	for i := range sets.Items {
@@ -137,9 +137,9 @@ func (h Host) run(ctx context.Context, name string, wanted int32, template corev
 		return ready, nil
 	}
 	pod.Status = corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: status}}}
-	if ready == 0 && pod.Labels[contract.RoleLabel] == string(objects.RoleEtcd) {
+	if ready == 0 && pod.Labels[contract.RoleLabel] == string(desired.RoleEtcd) {
 		pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{
-			Name: objects.ContainerGuard, State: corev1.ContainerState{
+			Name: desired.ContainerGuard, State: corev1.ContainerState{
 				Terminated: &corev1.ContainerStateTerminated{ExitCode: etcd.NoDataExit},
 			},
 		}}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package objects_test
+package desired_test
 
 import (
 	"testing"
@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
 // TestCanaryRunsWhereTheVolumeIs: a node on which etcd could start, but without its data, proves nothing.
@@ -21,18 +21,18 @@ func TestCanaryRunsWhereTheVolumeIs(t *testing.T) {
 	where := func(terms ...corev1.NodeSelectorTerm) *corev1.NodeSelector {
 		return &corev1.NodeSelector{NodeSelectorTerms: terms}
 	}
-	asked := func(etcd objects.Etcd) *corev1.NodeSelector {
+	asked := func(etcd desired.Etcd) *corev1.NodeSelector {
 		etcd.Names = tiger
-		set, _, err := etcd.StatefulSet(objects.Provider{}, objects.EtcdSeat{})
+		set, _, err := etcd.StatefulSet(desired.Provider{}, desired.EtcdSeat{})
 		require.NoError(t, err)
 		volume := &corev1.PersistentVolume{}
 		volume.Spec.NodeAffinity = &corev1.VolumeNodeAffinity{Required: where(term("zone-a"), term("zone-b"))}
 		canary := etcd.Canary(set, volume).Spec.Template.Spec
 		return canary.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
 	}
-	assert.Equal(t, where(term("zone-a"), term("zone-b")), asked(objects.Etcd{}))
+	assert.Equal(t, where(term("zone-a"), term("zone-b")), asked(desired.Etcd{}))
 
-	wishes := objects.Etcd{}
+	wishes := desired.Etcd{}
 	wishes.Pods.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
 		RequiredDuringSchedulingIgnoredDuringExecution: where(term("fast")),
 	}}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package objects_test
+package desired_test
 
 import (
 	"testing"
@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -24,7 +24,7 @@ func TestRevisionIsKeptWhole(t *testing.T) {
 	secret, err := revision.Secret(in.names())
 	require.NoError(t, err)
 	assert.True(t, *secret.Immutable)
-	read, err := objects.ReadRevision(secret)
+	read, err := desired.ReadRevision(secret)
 	require.NoError(t, err)
 	again, err := read.Secret(in.names())
 	require.NoError(t, err)
@@ -34,9 +34,9 @@ func TestRevisionIsKeptWhole(t *testing.T) {
 	}
 	assert.Equal(t, "client key", string(read.EtcdClient().Key))
 
-	deployment, err := objects.Deployment(in.names(), 3, secret)
+	deployment, err := desired.Deployment(in.names(), 3, secret)
 	require.NoError(t, err)
-	assert.Equal(t, secret.Name, objects.RevisionName(deployment.Spec.Template.Spec))
+	assert.Equal(t, secret.Name, desired.RevisionName(deployment.Spec.Template.Spec))
 	for _, volume := range deployment.Spec.Template.Spec.Volumes {
 		if volume.Secret != nil {
 			for _, item := range volume.Secret.Items {
@@ -50,7 +50,7 @@ func TestRevisionIsKeptWhole(t *testing.T) {
 func TestOtherContentIsAnotherRevision(t *testing.T) {
 	t.Parallel()
 	in := readInput(t, "etcd-loadbalancer")
-	name := func(revision *objects.Revision) string {
+	name := func(revision *desired.Revision) string {
 		secret, err := revision.Secret(in.names())
 		require.NoError(t, err)
 		return secret.Name
@@ -72,26 +72,26 @@ func TestOtherContentIsAnotherRevision(t *testing.T) {
 // TestInputs: what the user asks for counts, and what a release of this provider makes of it does not.
 func TestInputs(t *testing.T) {
 	t.Parallel()
-	hash := func(change func(*objects.K0s)) string {
+	hash := func(change func(*desired.K0s)) string {
 		k0s := readInput(t, "kine-clusterip").k0s(t)
 		change(&k0s)
 		inputs, err := k0s.Inputs()
 		require.NoError(t, err)
 		return inputs
 	}
-	before := hash(func(*objects.K0s) {})
-	for name, change := range map[string]func(*objects.K0s){
-		"Flags":      func(k *objects.K0s) { k.Settings.ControlPlaneFlags = []string{"--debug"} },
-		"Image":      func(k *objects.K0s) { k.Release.Image = "mirror/k0s:v1.36.3-k0s.2" },
-		"Resources":  func(k *objects.K0s) { k.Settings.Resources = corev1.ResourceRequirements{} },
-		"Endpoint":   func(k *objects.K0s) { k.Endpoint.Host = "a.example.org" },
-		"DataSource": func(k *objects.K0s) { k.DataSource = "other" },
-		"Config":     func(k *objects.K0s) { k.Settings.K0sConfig.Raw = []byte(`{"spec":{}}`) },
-		"CA":         func(k *objects.K0s) { k.Pairs[pki.KubernetesCA] = pki.Pair{} },
+	before := hash(func(*desired.K0s) {})
+	for name, change := range map[string]func(*desired.K0s){
+		"Flags":      func(k *desired.K0s) { k.Settings.ControlPlaneFlags = []string{"--debug"} },
+		"Image":      func(k *desired.K0s) { k.Release.Image = "mirror/k0s:v1.36.3-k0s.2" },
+		"Resources":  func(k *desired.K0s) { k.Settings.Resources = corev1.ResourceRequirements{} },
+		"Endpoint":   func(k *desired.K0s) { k.Endpoint.Host = "a.example.org" },
+		"DataSource": func(k *desired.K0s) { k.DataSource = "other" },
+		"Config":     func(k *desired.K0s) { k.Settings.K0sConfig.Raw = []byte(`{"spec":{}}`) },
+		"CA":         func(k *desired.K0s) { k.Pairs[pki.KubernetesCA] = pki.Pair{} },
 	} {
 		assert.NotEqual(t, before, hash(change), name)
 	}
-	assert.Equal(t, before, hash(func(k *objects.K0s) { k.Settings.Service.Annotations = map[string]string{"a": "b"} }))
+	assert.Equal(t, before, hash(func(k *desired.K0s) { k.Settings.Service.Annotations = map[string]string{"a": "b"} }))
 }
 
 // TestLeafLife: the user may say how long the certificates live that k0s issues.
@@ -106,34 +106,34 @@ func TestLeafLife(t *testing.T) {
 		"spec: {api: {ca: {certificatesExpireAfter: soon}}}":   pki.LeafLife,
 		"spec: [": pki.LeafLife,
 	} {
-		revision := &objects.Revision{Files: map[string][]byte{"k0s.yaml": []byte(config)}}
+		revision := &desired.Revision{Files: map[string][]byte{"k0s.yaml": []byte(config)}}
 		assert.Equal(t, want, revision.LeafLife(), config)
 	}
 }
 
 func TestIdentity(t *testing.T) {
 	t.Parallel()
-	identity := objects.Identity{
+	identity := desired.Identity{
 		Cluster: "tiger", Storage: "uid",
-		CAs: map[pki.Purpose]string{pki.KubernetesCA: "a"}, Endpoint: objects.Endpoint{Host: "h", Port: 1},
+		CAs: map[pki.Purpose]string{pki.KubernetesCA: "a"}, Endpoint: desired.Endpoint{Host: "h", Port: 1},
 	}
 	in := readInput(t, "etcd-loadbalancer")
-	secret := objects.IdentitySecret(in.names(), identity, "uid")
-	assert.Equal(t, "uid", string(secret.Data[objects.KeyStorage]))
-	read, err := objects.RecordedIdentity("tiger", in.ControlPlane, secret)
+	secret := desired.IdentitySecret(in.names(), identity, "uid")
+	assert.Equal(t, "uid", string(secret.Data[desired.KeyStorage]))
+	read, err := desired.RecordedIdentity("tiger", in.ControlPlane, secret)
 	require.NoError(t, err)
 	assert.Equal(t, identity, read, "from the copy, when the control plane has lost it")
 	in.ControlPlane.Annotations = map[string]string{"k0smotron.io/identity": identity.String()}
-	read, err = objects.RecordedIdentity("lion", in.ControlPlane, nil)
+	read, err = desired.RecordedIdentity("lion", in.ControlPlane, nil)
 	require.NoError(t, err)
 	assert.Zero(t, read, "a manifest that was copied from another cluster")
 	in.ControlPlane.Annotations = map[string]string{"k0smotron.io/identity": "{"}
-	_, err = objects.RecordedIdentity("tiger", in.ControlPlane, secret)
+	_, err = desired.RecordedIdentity("tiger", in.ControlPlane, secret)
 	require.Error(t, err)
 	assert.NotContains(
 		t,
-		objects.IdentitySecret(in.names(), objects.Identity{}, "uid").Data,
-		objects.KeyStorage,
+		desired.IdentitySecret(in.names(), desired.Identity{}, "uid").Data,
+		desired.KeyStorage,
 		"nothing to find yet",
 	)
 }

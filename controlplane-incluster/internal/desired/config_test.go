@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package objects_test
+package desired_test
 
 import (
 	"testing"
@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
 func TestNetworkChange(t *testing.T) {
@@ -36,7 +36,7 @@ func TestNetworkChange(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			err := objects.NetworkChange(tc.before, tc.after)
+			err := desired.NetworkChange(tc.before, tc.after)
 			if tc.want == "" {
 				require.NoError(t, err)
 				return
@@ -73,7 +73,7 @@ func TestCharts(t *testing.T) {
 	k0s.Settings.K0sConfig.Raw = []byte(`{"spec":{"extensions":{"helm":{"charts":[{"name":"a","chartname":"b/a"}]}}}}`)
 	_, err := k0s.Config()
 	require.NoError(t, err)
-	k0s.Release, err = objects.ReleaseOf("v1.35.7", "", nil)
+	k0s.Release, err = desired.ReleaseOf("v1.35.7", "", nil)
 	require.NoError(t, err)
 	_, err = k0s.Config()
 	require.ErrorContains(t, err, "would be uninstalled at each restart")

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package objects_test
+package desired_test
 
 import (
 	"crypto/rand"
@@ -13,7 +13,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -21,30 +21,30 @@ import (
 // TestEtcdKeepsItsTemplate while its settings are the same, whatever a newer release would render.
 func TestEtcdKeepsItsTemplate(t *testing.T) {
 	t.Parallel()
-	build := func(wanted objects.Etcd, image string, live *appsv1.StatefulSet) (*appsv1.StatefulSet, bool) {
+	build := func(wanted desired.Etcd, image string, live *appsv1.StatefulSet) (*appsv1.StatefulSet, bool) {
 		wanted.Names = tiger
-		set, pending, err := wanted.StatefulSet(objects.Provider{Image: image}, objects.EtcdSeat{Live: live})
+		set, pending, err := wanted.StatefulSet(desired.Provider{Image: image}, desired.EtcdSeat{Live: live})
 		require.NoError(t, err)
 		return set, pending
 	}
 	guard := func(set *appsv1.StatefulSet) string { return set.Spec.Template.Spec.InitContainers[0].Image }
-	live, pending := build(objects.Etcd{}, "old", nil)
+	live, pending := build(desired.Etcd{}, "old", nil)
 	assert.False(t, pending)
 
-	kept, pending := build(objects.Etcd{}, "new", live)
+	kept, pending := build(desired.Etcd{}, "new", live)
 	assert.True(t, pending)
 	assert.Equal(t, "old", guard(kept))
 	assert.Equal(t, live.Annotations, kept.Annotations)
 
-	anew, pending := build(objects.Etcd{Anew: true}, "new", live)
+	anew, pending := build(desired.Etcd{Anew: true}, "new", live)
 	assert.False(t, pending)
 	assert.Equal(t, "new", guard(anew))
 
-	renewed, pending := build(objects.Etcd{CAExpiry: testenv.Now}, "new", live)
+	renewed, pending := build(desired.Etcd{CAExpiry: testenv.Now}, "new", live)
 	assert.False(t, pending)
 	assert.NotEqual(t, live.Spec.Template.Annotations, renewed.Spec.Template.Annotations, "etcd reads its CA once")
 
-	changed, pending := build(objects.Etcd{Settings: controlplanev1.EtcdSpec{Image: "mine"}}, "new", live)
+	changed, pending := build(desired.Etcd{Settings: controlplanev1.EtcdSpec{Image: "mine"}}, "new", live)
 	assert.False(t, pending)
 	assert.Equal(t, "new", guard(changed))
 }
@@ -57,12 +57,12 @@ func TestNamesAreInCertificates(t *testing.T) {
 	require.NoError(t, err)
 	ca, err := pki.ParseCA(pair)
 	require.NoError(t, err)
-	set, _, err := objects.Etcd{Names: tiger}.StatefulSet(provider, objects.EtcdSeat{})
+	set, _, err := desired.Etcd{Names: tiger}.StatefulSet(provider, desired.EtcdSeat{})
 	require.NoError(t, err)
 	flags := strings.Join(set.Spec.Template.Spec.Containers[0].Args, "\n")
 	member := tiger.EtcdMemberHost(tiger.EtcdMember(2))
 	dialled := []string{tiger.EtcdHost(), member}
-	for i, wanted := range objects.EtcdCertificates(tiger) {
+	for i, wanted := range desired.EtcdCertificates(tiger) {
 		issued, err := issuer.Issue(ca, wanted.Leaf)
 		require.NoError(t, err)
 		certificate, err := pki.ParseCertificate(issued.Cert)
@@ -77,11 +77,11 @@ func TestNamesAreInCertificates(t *testing.T) {
 // TestAMemberThatJoins is told whom, whatever template it gets, and another rendering of the same keeps that.
 func TestAMemberThatJoins(t *testing.T) {
 	t.Parallel()
-	rendering := objects.Etcd{Names: tiger, Members: 3}
-	first, _, err := rendering.StatefulSet(provider, objects.EtcdSeat{})
+	rendering := desired.Etcd{Names: tiger, Members: 3}
+	first, _, err := rendering.StatefulSet(provider, desired.EtcdSeat{})
 	require.NoError(t, err)
 	const joins = "tiger-etcd-0=https://a:2380,tiger-etcd-1-0=https://b:2380"
-	second, _, err := rendering.StatefulSet(objects.Provider{Image: "new"}, objects.EtcdSeat{Number: 1, Joins: joins})
+	second, _, err := rendering.StatefulSet(desired.Provider{Image: "new"}, desired.EtcdSeat{Number: 1, Joins: joins})
 	require.NoError(t, err)
 	environment := func(set *appsv1.StatefulSet) map[string]string {
 		values := map[string]string{}
@@ -93,9 +93,9 @@ func TestAMemberThatJoins(t *testing.T) {
 	assert.Equal(t, "new", environment(first)[etcd.VariableState])
 	require.NoError(t, rendering.KeepTemplate(first, second))
 	assert.Equal(t, "tiger-etcd-1", second.Name)
-	assert.True(t, objects.SameTemplate(first, second))
+	assert.True(t, desired.SameTemplate(first, second))
 	for _, set := range []*appsv1.StatefulSet{second, func() *appsv1.StatefulSet {
-		again, _, err := rendering.StatefulSet(provider, objects.EtcdSeat{Number: 1, Live: second})
+		again, _, err := rendering.StatefulSet(provider, desired.EtcdSeat{Number: 1, Live: second})
 		require.NoError(t, err)
 		return again
 	}()} {
@@ -104,7 +104,7 @@ func TestAMemberThatJoins(t *testing.T) {
 	}
 	fewer, _, err := rendering.StatefulSet(
 		provider,
-		objects.EtcdSeat{Number: 1, Live: second, Joins: "tiger-etcd-1-0=https://b:2380"},
+		desired.EtcdSeat{Number: 1, Live: second, Joins: "tiger-etcd-1-0=https://b:2380"},
 	)
 	require.NoError(t, err)
 	assert.NotContains(
@@ -138,7 +138,7 @@ func TestEtcdImage(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			image, err := objects.Etcd{
+			image, err := desired.Etcd{
 				Settings: controlplanev1.EtcdSpec{Image: tc.wanted}, Served: tc.served, Anew: tc.anew,
 			}.Image()
 			assert.Equal(t, tc.want, image)

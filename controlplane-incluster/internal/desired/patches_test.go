@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package objects_test
+package desired_test
 
 import (
 	"fmt"
@@ -13,7 +13,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -46,17 +46,17 @@ func TestPatches(t *testing.T) {
 	assert.Equal(
 		t,
 		corev1.ServiceExternalTrafficPolicyLocal,
-		objects.Service(tiger, settings, objects.Endpoint{}, nil).Spec.ExternalTrafficPolicy,
+		desired.Service(tiger, settings, desired.Endpoint{}, nil).Spec.ExternalTrafficPolicy,
 	)
 
-	revision, err := objects.K0s{Names: tiger, Settings: settings}.Revision(objects.Provider{}, k0sconfig.Config{})
+	revision, err := desired.K0s{Names: tiger, Settings: settings}.Revision(desired.Provider{}, k0sconfig.Config{})
 	require.NoError(t, err)
-	set, _, err := objects.Etcd{
+	set, _, err := desired.Etcd{
 		Names: tiger,
 		Pods:  settings.PodSettings,
 	}.StatefulSet(
-		objects.Provider{},
-		objects.EtcdSeat{},
+		desired.Provider{},
+		desired.EtcdSeat{},
 	)
 	require.NoError(t, err)
 	for _, template := range []corev1.PodTemplateSpec{revision.Template, set.Spec.Template} {
@@ -97,7 +97,7 @@ func TestPatchesThatDoNotFit(t *testing.T) {
 func TestTheOperatorsVariablesWin(t *testing.T) {
 	t.Parallel()
 	own := []corev1.EnvVar{{Name: "GOGC", Value: "100"}, {Name: "GODEBUG", Value: "fips140=on"}}
-	revision, err := objects.K0s{Names: tiger}.Revision(objects.Provider{Env: own}, k0sconfig.Config{})
+	revision, err := desired.K0s{Names: tiger}.Revision(desired.Provider{Env: own}, k0sconfig.Config{})
 	require.NoError(t, err)
 	assert.Equal(t, own, revision.Template.Spec.Containers[0].Env)
 }
@@ -124,7 +124,7 @@ func TestCheckPatches_LimitsExpansion(t *testing.T) {
 }
 
 func patchError(settings controlplanev1.ControlPlaneSettings) error {
-	_, err := objects.CheckPatches(tiger, settings)
+	_, err := desired.CheckPatches(tiger, settings)
 	return err
 }
 
@@ -149,27 +149,27 @@ func TestPatches_TranslateUpstreamNames(t *testing.T) {
 - target: {kind: Service, component: monitoring}
   patch: {type: merge, content: 'metadata: {annotations: {pool: other}}'}
 `)
-	warnings, err := objects.CheckPatches(tiger, settings)
+	warnings, err := desired.CheckPatches(tiger, settings)
 	require.NoError(t, err)
 	require.Len(t, warnings, 3)
 	assert.Contains(t, warnings[0], "spec.patches[4] has no effect: no Service")
 	assert.Contains(t, warnings[1], `spec.patches[0] has no effect on container "certs-init"`)
 	assert.Contains(t, warnings[2], "spec.patches[0] has no effect outside spec.template")
 
-	assert.Equal(t, "internal", objects.Service(tiger, settings, objects.Endpoint{}, nil).Annotations["pool"])
-	revision, err := objects.K0s{Names: tiger, Settings: settings}.Revision(objects.Provider{}, k0sconfig.Config{})
+	assert.Equal(t, "internal", desired.Service(tiger, settings, desired.Endpoint{}, nil).Annotations["pool"])
+	revision, err := desired.K0s{Names: tiger, Settings: settings}.Revision(desired.Provider{}, k0sconfig.Config{})
 	require.NoError(t, err)
 	pod := revision.Template.Spec
 	assert.Len(t, pod.InitContainers, 1)
 	require.Len(t, pod.Containers, 2)
-	assert.Equal(t, objects.ContainerK0s, pod.Containers[0].Name)
+	assert.Equal(t, desired.ContainerK0s, pod.Containers[0].Name)
 	assert.Equal(t, "/tmp", pod.Containers[0].WorkingDir)
 	assert.Contains(t, pod.Containers[0].Env, corev1.EnvVar{Name: "TZ", Value: "Europe/Lisbon"})
 }
 
 func TestPersistence_DoesNotTriggerRollout(t *testing.T) {
 	t.Parallel()
-	k0s := objects.K0s{Names: tiger}
+	k0s := desired.K0s{Names: tiger}
 	before, err := k0s.Inputs()
 	require.NoError(t, err)
 	k0s.Settings.Persistence = &controlplanev1.PersistenceSpec{Type: new("pvc")}

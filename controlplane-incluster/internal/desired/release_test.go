@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package objects_test
+package desired_test
 
 import (
 	"testing"
@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
 func TestReleaseOf(t *testing.T) {
@@ -59,7 +59,7 @@ func TestReleaseOf(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			release, err := objects.ReleaseOf(tc.version, tc.image, tc.build)
+			release, err := desired.ReleaseOf(tc.version, tc.image, tc.build)
 			if tc.wantError != "" {
 				require.ErrorContains(t, err, tc.wantError)
 				return
@@ -67,7 +67,7 @@ func TestReleaseOf(t *testing.T) {
 			require.NoError(t, err)
 			assert.Equal(t, tc.wantImage, release.Image)
 			assert.Equal(t, tc.wantRelease, release.Version.Release())
-			running, err := objects.RunningRelease(pod(release.Image))
+			running, err := desired.RunningRelease(pod(release.Image))
 			require.NoError(t, err)
 			assert.Equal(t, tc.wantRelease, running.Release(), "what runs is read from the image again")
 		})
@@ -81,9 +81,9 @@ func pod(image string) *corev1.Pod {
 func TestRunningReleaseIsNotKnown(t *testing.T) {
 	t.Parallel()
 	for _, image := range []string{"", "k0s", "mirror:5000/k0s", "k0s@sha256:abc"} {
-		_, err := objects.RunningRelease(pod(image))
+		_, err := desired.RunningRelease(pod(image))
 		require.Error(t, err, image)
 	}
-	_, err := objects.RunningRelease(&corev1.Pod{})
+	_, err := desired.RunningRelease(&corev1.Pod{})
 	require.Error(t, err)
 }

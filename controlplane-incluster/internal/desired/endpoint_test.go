@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package objects_test
+package desired_test
 
 import (
 	"fmt"
@@ -14,24 +14,24 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
-var tiger = objects.Names{Namespace: namespace, Cluster: "tiger"}
+var tiger = desired.Names{Namespace: namespace, Cluster: "tiger"}
 
 // TestNodePortsComeBack: a Service that was deleted gets the ports again to which a load balancer of the user's leads.
 func TestNodePortsComeBack(t *testing.T) {
 	t.Parallel()
-	published := objects.Endpoint{
+	published := desired.Endpoint{
 		Host:             "api.example.com",
 		Port:             31234,
 		KonnectivityPort: 31235,
-		Source:           objects.SourceUser,
+		Source:           desired.SourceUser,
 	}
 	ports := func(address string, wished controlplanev1.ServiceSpec, live *corev1.Service) []int32 {
 		wished.Type = controlplanev1.ServiceTypeNodePort
 		settings := controlplanev1.ControlPlaneSettings{Service: wished, ExternalAddress: address}
-		made := objects.Service(tiger, settings, published, live).Spec.Ports
+		made := desired.Service(tiger, settings, published, live).Spec.Ports
 		return []int32{made[0].NodePort, made[1].NodePort}
 	}
 	none := controlplanev1.ServiceSpec{}
@@ -44,7 +44,7 @@ func TestNodePortsComeBack(t *testing.T) {
 
 // service is a Service as the management cluster has allocated it.
 func service(settings controlplanev1.ServiceSpec, nodePorts ...int32) *corev1.Service {
-	s := objects.Service(tiger, controlplanev1.ControlPlaneSettings{Service: settings}, objects.Endpoint{}, nil)
+	s := desired.Service(tiger, controlplanev1.ControlPlaneSettings{Service: settings}, desired.Endpoint{}, nil)
 	s.Spec.ClusterIP = "10.96.0.7"
 	for i, port := range nodePorts {
 		s.Spec.Ports[i].NodePort = port
@@ -77,103 +77,103 @@ func TestDecideEndpoint(t *testing.T) {
 	nodes := []corev1.Node{
 		node("broken", "10.0.0.1", corev1.ConditionFalse), node("good", "10.0.0.2", corev1.ConditionTrue),
 	}
-	published := func(host string, port int32, source objects.Source) objects.Endpoint {
-		return objects.Endpoint{Host: host, Port: port, KonnectivityPort: 8132, Source: source}
+	published := func(host string, port int32, source desired.Source) desired.Endpoint {
+		return desired.Endpoint{Host: host, Port: port, KonnectivityPort: 8132, Source: source}
 	}
-	balancer := published("1.2.3.4", 443, objects.SourceService)
+	balancer := published("1.2.3.4", 443, desired.SourceService)
 	cases := map[string]struct {
-		facts   objects.EndpointFacts
-		want    objects.Endpoint
+		facts   desired.EndpointFacts
+		want    desired.Endpoint
 		awaited string
 		problem string
 		note    string
 	}{
 		"LoadBalancerIP": {
-			facts: objects.EndpointFacts{Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"})}, want: balancer,
+			facts: desired.EndpointFacts{Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"})}, want: balancer,
 		},
 		"LoadBalancerHostname": {
-			facts: objects.EndpointFacts{Service: balanced(
+			facts: desired.EndpointFacts{Service: balanced(
 				corev1.LoadBalancerIngress{}, corev1.LoadBalancerIngress{Hostname: "lb.example.org", IP: "1.2.3.4"})},
-			want: published("lb.example.org", 443, objects.SourceService),
+			want: published("lb.example.org", 443, desired.SourceService),
 		},
 		"LoadBalancerPending": {
-			facts:   objects.EndpointFacts{Service: balanced()},
+			facts:   desired.EndpointFacts{Service: balanced()},
 			awaited: "give Service tiger-api of type LoadBalancer an address",
 		},
 		"NoService": {awaited: "the Service"},
 		"NodePortNotAllocated": {
-			facts:   objects.EndpointFacts{Service: service(controlplanev1.ServiceSpec{Type: "NodePort"}), Nodes: nodes},
+			facts:   desired.EndpointFacts{Service: service(controlplanev1.ServiceSpec{Type: "NodePort"}), Nodes: nodes},
 			awaited: "allocate node ports",
 		},
 		"ReadyNode": {
-			facts: objects.EndpointFacts{Service: nodePort, Nodes: nodes},
-			want:  objects.Endpoint{Host: "10.0.0.2", Port: 31234, KonnectivityPort: 31567, Source: objects.SourceNode},
+			facts: desired.EndpointFacts{Service: nodePort, Nodes: nodes},
+			want:  desired.Endpoint{Host: "10.0.0.2", Port: 31234, KonnectivityPort: 31567, Source: desired.SourceNode},
 		},
-		"NoNode": {facts: objects.EndpointFacts{Service: nodePort, Nodes: nodes[:1]}, awaited: "a Ready node"},
+		"NoNode": {facts: desired.EndpointFacts{Service: nodePort, Nodes: nodes[:1]}, awaited: "a Ready node"},
 		"ClusterIP": {
-			facts: objects.EndpointFacts{Service: service(controlplanev1.ServiceSpec{})},
-			want:  published("10.96.0.7", 6443, objects.SourceService),
+			facts: desired.EndpointFacts{Service: service(controlplanev1.ServiceSpec{})},
+			want:  published("10.96.0.7", 6443, desired.SourceService),
 			note:  "network of the management cluster",
 		},
 		"ExternalHost": {
-			facts: objects.EndpointFacts{Service: nodePort, ExternalAddress: "a.example.org"},
-			want:  objects.Endpoint{Host: "a.example.org", Port: 31234, KonnectivityPort: 31567, Source: objects.SourceUser},
+			facts: desired.EndpointFacts{Service: nodePort, ExternalAddress: "a.example.org"},
+			want:  desired.Endpoint{Host: "a.example.org", Port: 31234, KonnectivityPort: 31567, Source: desired.SourceUser},
 		},
 		"ExternalHostAndPort": {
-			facts: objects.EndpointFacts{Service: balanced(), ExternalAddress: "[2001:db8::1]:6444"},
-			want:  published("2001:db8::1", 6444, objects.SourceUser),
+			facts: desired.EndpointFacts{Service: balanced(), ExternalAddress: "[2001:db8::1]:6444"},
+			want:  published("2001:db8::1", 6444, desired.SourceUser),
 		},
 		"FixedWins": {
-			facts: objects.EndpointFacts{
+			facts: desired.EndpointFacts{
 				Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"}), ExternalAddress: "a.example.org",
 				Fixed: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6444},
 			},
-			want: published("a.example.org", 6444, objects.SourceUser),
+			want: published("a.example.org", 6444, desired.SourceUser),
 		},
 		"PublishedAndThere": {
-			facts: objects.EndpointFacts{Published: balancer, Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"})},
+			facts: desired.EndpointFacts{Published: balancer, Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"})},
 			want:  balancer,
 		},
 		"PublishedAddressMoved": {
-			facts: objects.EndpointFacts{Published: balancer, Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.5"})},
+			facts: desired.EndpointFacts{Published: balancer, Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.5"})},
 			want:  balancer, problem: "machines use the address 1.2.3.4, and Service tiger-api has 1.2.3.5",
 		},
 		"PublishedNameMoved": {
-			facts: objects.EndpointFacts{
-				Published: published("a.example.org", 443, objects.SourceService),
+			facts: desired.EndpointFacts{
+				Published: published("a.example.org", 443, desired.SourceService),
 				Service:   balanced(corev1.LoadBalancerIngress{Hostname: "b.example.org"}),
 			},
-			want:    published("a.example.org", 443, objects.SourceService),
+			want:    published("a.example.org", 443, desired.SourceService),
 			problem: "let the old name lead to the new address",
 		},
 		"PublishedPortMoved": {
-			facts: objects.EndpointFacts{
-				Published: published("10.96.0.7", 443, objects.SourceService), Service: service(controlplanev1.ServiceSpec{}),
+			facts: desired.EndpointFacts{
+				Published: published("10.96.0.7", 443, desired.SourceService), Service: service(controlplanev1.ServiceSpec{}),
 			},
-			want:    published("10.96.0.7", 443, objects.SourceService),
+			want:    published("10.96.0.7", 443, desired.SourceService),
 			problem: "set service.apiPort back to 443",
 		},
 		"PublishedPortsOfTheUserStay": {
-			facts: objects.EndpointFacts{
-				Published: published("a.example.org", 6443, objects.SourceUser), Service: nodePort,
+			facts: desired.EndpointFacts{
+				Published: published("a.example.org", 6443, desired.SourceUser), Service: nodePort,
 				Fixed: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6443}, ExternalAddress: "a.example.org",
 			},
-			want: published("a.example.org", 6443, objects.SourceUser),
+			want: published("a.example.org", 6443, desired.SourceUser),
 			note: "agents use port 8132 of a.example.org, and Service tiger-api listens on 31567",
 		},
-		"PublishedServiceIsGone": {facts: objects.EndpointFacts{Published: balancer}, want: balancer},
+		"PublishedServiceIsGone": {facts: desired.EndpointFacts{Published: balancer}, want: balancer},
 		"PublishedNodeIsMissed": {
-			facts: objects.EndpointFacts{
-				Service: nodePort, Nodes: nodes, Published: published("10.0.0.1", 31234, objects.SourceNode),
+			facts: desired.EndpointFacts{
+				Service: nodePort, Nodes: nodes, Published: published("10.0.0.1", 31234, desired.SourceNode),
 			},
-			want:    published("10.0.0.1", 31234, objects.SourceNode),
+			want:    published("10.0.0.1", 31234, desired.SourceNode),
 			problem: "no Ready node of the management cluster has the address 10.0.0.1",
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			decision := objects.DecideEndpoint(tc.facts)
+			decision := desired.DecideEndpoint(tc.facts)
 			for _, text := range []struct{ got, want string }{
 				{decision.Awaited, tc.awaited}, {decision.Problem, tc.problem}, {decision.Note, tc.note},
 			} {
@@ -198,16 +198,16 @@ func TestNodesAreShared(t *testing.T) {
 	for i := range 60 {
 		s := service(controlplanev1.ServiceSpec{Type: "NodePort"}, 31234, 31567)
 		s.Name = fmt.Sprintf("cluster-%d-api", i)
-		host := objects.DecideEndpoint(objects.EndpointFacts{Service: s, Nodes: nodes}).Endpoint.Host
+		host := desired.DecideEndpoint(desired.EndpointFacts{Service: s, Nodes: nodes}).Endpoint.Host
 		used[host]++
 		slices.Reverse(nodes)
-		assert.Equal(t, host, objects.DecideEndpoint(objects.EndpointFacts{Service: s, Nodes: nodes}).Endpoint.Host)
+		assert.Equal(t, host, desired.DecideEndpoint(desired.EndpointFacts{Service: s, Nodes: nodes}).Endpoint.Host)
 	}
 	assert.Len(t, used, 3)
 }
 
 func TestURL(t *testing.T) {
 	t.Parallel()
-	assert.Equal(t, "https://a.example.org:443", objects.Endpoint{Host: "a.example.org", Port: 443}.URL())
-	assert.Equal(t, "https://[2001:db8::1]:6443", objects.Endpoint{Host: "2001:db8::1", Port: 6443}.URL())
+	assert.Equal(t, "https://a.example.org:443", desired.Endpoint{Host: "a.example.org", Port: 443}.URL())
+	assert.Equal(t, "https://[2001:db8::1]:6443", desired.Endpoint{Host: "2001:db8::1", Port: 6443}.URL())
 }

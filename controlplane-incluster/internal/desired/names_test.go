@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package objects_test
+package desired_test
 
 import (
 	"testing"
@@ -8,7 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"k8s.io/apimachinery/pkg/util/validation"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
 // TestEveryClusterNameIsGood: whatever a Cluster may be called, its Services and pods can be, and no two share a name.
@@ -22,7 +22,7 @@ func TestEveryClusterNameIsGood(t *testing.T) {
 		"a.name.that.has.exactly.sixty.three.characters.which.is.a.limit",
 		"a-name-that-has-exactly-sixty-three-characters-which-is-a-limit",
 	} {
-		names := objects.Names{Namespace: "zoo", Cluster: cluster}
+		names := desired.Names{Namespace: "zoo", Cluster: cluster}
 		for name, limit := range map[string]int{
 			names.Service(): 63, names.Deployment(): 46, names.EtcdService(): 63, names.EtcdPeers(): 63, names.EtcdMember(0): 54,
 			names.EtcdMember(99): 54,

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package objects builds every object of a hosted control plane, a file for each. Nothing in it reads or writes anything:
+// Package desired builds every object of a hosted control plane, a file for each. Nothing in it reads or writes anything:
 // settings and facts in, objects out. What becomes of them is decided in package controller, in files of the same names.
-package objects
+package desired
 
 import (
 	"crypto/sha256"

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package objects_test
+package desired_test
 
 import (
 	"os"
@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/objects"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -25,7 +25,7 @@ import (
 
 const namespace = "zoo"
 
-var provider = objects.Provider{Image: "registry.example.org/manager:v0.1.0"}
+var provider = desired.Provider{Image: "registry.example.org/manager:v0.1.0"}
 
 // input is what one case is rendered from: a Cluster and a K0smotronControlPlane, the Service as the management cluster
 // allocated it, and for kine the data source.
@@ -46,23 +46,23 @@ func readInput(t *testing.T, name string) input {
 	return in
 }
 
-func (in input) names() objects.Names {
-	return objects.Names{Namespace: namespace, Cluster: in.Cluster.Name}
+func (in input) names() desired.Names {
+	return desired.Names{Namespace: namespace, Cluster: in.Cluster.Name}
 }
 
 func (in input) service() *corev1.Service {
-	service := objects.Service(in.names(), in.ControlPlane.Spec.ControlPlaneSettings, objects.Endpoint{}, nil)
+	service := desired.Service(in.names(), in.ControlPlane.Spec.ControlPlaneSettings, desired.Endpoint{}, nil)
 	service.Status, service.Spec.ClusterIP = in.Service, in.ClusterIP
 	return service
 }
 
 // k0s has texts for keys and certificates, so that what is rendered from them is always the same.
-func (in input) k0s(t *testing.T) objects.K0s {
+func (in input) k0s(t *testing.T) desired.K0s {
 	t.Helper()
 	spec := in.ControlPlane.Spec
-	release, err := objects.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
+	release, err := desired.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
 	require.NoError(t, err)
-	decision := objects.DecideEndpoint(objects.EndpointFacts{
+	decision := desired.DecideEndpoint(desired.EndpointFacts{
 		Fixed: spec.ControlPlaneEndpoint, ExternalAddress: spec.ExternalAddress, Service: in.service(),
 	})
 	require.Empty(t, decision.Awaited)
@@ -72,14 +72,14 @@ func (in input) k0s(t *testing.T) objects.K0s {
 			pairs[purpose] = pki.Pair{Cert: []byte(purpose + " certificate"), Key: []byte(purpose + " key")}
 		}
 	}
-	return objects.K0s{
+	return desired.K0s{
 		Names: in.names(), Settings: spec.ControlPlaneSettings, Release: release, Endpoint: decision.Endpoint,
 		Network: in.Cluster.Spec.ClusterNetwork, Pairs: pairs, DataSource: in.DataSource,
-		Prefix: objects.Identity{}.KeyPrefix(in.names()),
+		Prefix: desired.Identity{}.KeyPrefix(in.names()),
 	}
 }
 
-func (in input) revision(t *testing.T) (*objects.Revision, k0sconfig.Config) {
+func (in input) revision(t *testing.T) (*desired.Revision, k0sconfig.Config) {
 	t.Helper()
 	k0s := in.k0s(t)
 	config, err := k0s.Config()
@@ -107,21 +107,21 @@ func TestGolden(t *testing.T) {
 			revision, config := in.revision(t)
 			secret, err := revision.Secret(in.names())
 			require.NoError(t, err)
-			deployment, err := objects.Deployment(in.names(), 1, secret)
+			deployment, err := desired.Deployment(in.names(), 1, secret)
 			require.NoError(t, err)
 			all := []client.Object{
-				objects.Service(in.names(), in.ControlPlane.Spec.ControlPlaneSettings, objects.Endpoint{}, nil),
-				deployment, objects.Budget(in.names(), objects.RoleControlPlane, deployment.Name),
+				desired.Service(in.names(), in.ControlPlane.Spec.ControlPlaneSettings, desired.Endpoint{}, nil),
+				deployment, desired.Budget(in.names(), desired.RoleControlPlane, deployment.Name),
 			}
 			if in.DataSource == "" {
 				spec := in.ControlPlane.Spec
-				etcd := objects.Etcd{Names: in.names(), Settings: spec.Storage.Etcd, Pods: spec.PodSettings}
-				set, _, err := etcd.StatefulSet(provider, objects.EtcdSeat{})
+				etcd := desired.Etcd{Names: in.names(), Settings: spec.Storage.Etcd, Pods: spec.PodSettings}
+				set, _, err := etcd.StatefulSet(provider, desired.EtcdSeat{})
 				require.NoError(t, err)
 				set.Annotations = nil // The template once more.
 				all = append(all, etcd.Service(), etcd.Peers(), set)
 				if spec.Backup.Name() != "" {
-					backup := objects.Backup{
+					backup := desired.Backup{
 						Names:    in.names(),
 						Settings: spec.Backup,
 						Owner:    "5f0e3c52-7a3f",
@@ -132,7 +132,7 @@ func TestGolden(t *testing.T) {
 					all = append(
 						all,
 						backup.CronJob(),
-						etcd.RestoreJob(provider, objects.Restore{From: spec.RestoreFrom, Now: testenv.Now}),
+						etcd.RestoreJob(provider, desired.Restore{From: spec.RestoreFrom, Now: testenv.Now}),
 					)
 				}
 			}
@@ -158,13 +158,13 @@ func TestLimitsForAQuota(t *testing.T) {
 	spec.Resources = corev1.ResourceRequirements{Requests: some, Limits: some}
 	spec.Storage.Etcd.Resources = spec.Resources
 	revision, _ := in.revision(t)
-	etcd := objects.Etcd{Names: in.names(), Settings: spec.Storage.Etcd}
-	set, _, err := etcd.StatefulSet(provider, objects.EtcdSeat{})
+	etcd := desired.Etcd{Names: in.names(), Settings: spec.Storage.Etcd}
+	set, _, err := etcd.StatefulSet(provider, desired.EtcdSeat{})
 	require.NoError(t, err)
-	backup := objects.Backup{Names: in.names(), Settings: spec.Backup, K0s: revision.Template, Etcd: set.Spec.Template}
+	backup := desired.Backup{Names: in.names(), Settings: spec.Backup, K0s: revision.Template, Etcd: set.Spec.Template}
 	for _, pod := range []corev1.PodTemplateSpec{
 		revision.Template, set.Spec.Template, backup.CronJob().Spec.JobTemplate.Spec.Template,
-		etcd.RestoreJob(provider, objects.Restore{From: spec.RestoreFrom}).Spec.Template,
+		etcd.RestoreJob(provider, desired.Restore{From: spec.RestoreFrom}).Spec.Template,
 	} {
 		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {
 			assert.Contains(t, container.Resources.Requests, corev1.ResourceCPU, container.Name)
