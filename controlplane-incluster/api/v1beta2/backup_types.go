@@ -9,8 +9,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// SnapshotPlace is where snapshots are kept: a volume or a bucket.
-type SnapshotPlace struct {
+// SnapshotLocation is where snapshots are kept: a volume or a bucket.
+type SnapshotLocation struct {
 	// claimName is the PersistentVolumeClaim in the same namespace that keeps them. It is yours: several control planes may share
 	// it, and it stays when they are deleted.
 	// +optional
@@ -24,7 +24,7 @@ type SnapshotPlace struct {
 }
 
 // Name is that of the claim, or the URL of the bucket; empty when there is no place.
-func (p SnapshotPlace) Name() string { return cmp.Or(p.Bucket.URL, p.ClaimName) }
+func (p SnapshotLocation) Name() string { return cmp.Or(p.Bucket.URL, p.ClaimName) }
 
 // BucketSpec is a bucket of S3, Google Cloud or Azure, or of anything that speaks as they do.
 type BucketSpec struct {
@@ -48,7 +48,7 @@ type BucketSpec struct {
 // BackupSpec says where snapshots of the cluster are kept, and when they are taken.
 // +kubebuilder:validation:XValidation:rule="has(self.claimName) != has(self.bucket)",message="backup needs claimName or bucket, one of them"
 type BackupSpec struct {
-	SnapshotPlace `json:",inline"`
+	SnapshotLocation `json:",inline"`
 
 	// schedule is when snapshots are taken, as in a CronJob: five fields, or a word such as @daily. Unset: only when somebody sets
 	// the annotation k0smotron.io/backup.
@@ -67,7 +67,7 @@ type BackupSpec struct {
 // RestoreSpec names a snapshot.
 // +kubebuilder:validation:XValidation:rule="has(self.claimName) != has(self.bucket)",message="restoreFrom needs claimName or bucket, one of them"
 type RestoreSpec struct {
-	SnapshotPlace `json:",inline"`
+	SnapshotLocation `json:",inline"`
 
 	// snapshot is its path there, as status.backup of the control plane names it that it was taken of.
 	// +required
@@ -84,19 +84,19 @@ type BackupStatus struct {
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
-	Place string `json:"place,omitempty"`
+	Location string `json:"location,omitempty"`
 
-	// unprovenSince is when the first snapshot was due of those after the last proven one. Unset: none is late.
+	// unverifiedSince is when the first snapshot was due of those after the last proven one. Unset: none is late.
 	// +optional
-	UnprovenSince metav1.Time `json:"unprovenSince,omitempty,omitzero"`
+	UnverifiedSince metav1.Time `json:"unverifiedSince,omitempty,omitzero"`
 
 	// lastSnapshot is the newest one.
 	// +optional
 	LastSnapshot SnapshotStatus `json:"lastSnapshot,omitempty,omitzero"`
 
-	// lastProven is the newest one from which a control plane has started that found everything that was there.
+	// lastVerified is the newest one from which a control plane has started that found everything that was there.
 	// +optional
-	LastProven SnapshotStatus `json:"lastProven,omitempty,omitzero"`
+	LastVerified SnapshotStatus `json:"lastVerified,omitempty,omitzero"`
 }
 
 // SnapshotStatus describes a snapshot.

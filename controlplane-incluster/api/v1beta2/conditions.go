@@ -78,8 +78,8 @@ const (
 	InvalidConfigurationReason = "InvalidConfiguration"
 	// EndpointKnownReason: the address is known and used.
 	EndpointKnownReason = "EndpointKnown"
-	// EndpointLostReason: the address that machines use does not lead here any more.
-	EndpointLostReason = "EndpointLost"
+	// EndpointUnreachableReason: the address that machines use does not lead here any more.
+	EndpointUnreachableReason = "EndpointUnreachable"
 	// ReconciledReason: k0s has taken the configuration.
 	ReconciledReason = "Reconciled"
 	// NotReconciledReason: k0s has refused the configuration.
@@ -87,9 +87,9 @@ const (
 	// ReconciliationUnknownReason: k0s has not told its verdict yet.
 	ReconciliationUnknownReason = "ReconciliationUnknown"
 	// ProvenReason: a control plane has started from the newest snapshot and found everything that was there.
-	ProvenReason = "Proven"
+	SnapshotVerifiedReason = "SnapshotVerified"
 	// NotProvenReason: there is a snapshot, but no control plane starts from it.
-	NotProvenReason = "NotProven"
+	SnapshotNotVerifiedReason = "SnapshotNotVerified"
 	// NoSnapshotReason: no snapshot could be taken.
 	NoSnapshotReason = "NoSnapshot"
 	// RestoringReason: the data are being brought back from a snapshot.

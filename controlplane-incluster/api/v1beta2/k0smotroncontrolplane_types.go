@@ -11,7 +11,7 @@ import (
 
 // ControlPlaneFinalizer keeps a K0smotronControlPlane until no Machine of its Cluster is left, because draining and
 // deleting Nodes needs the API server it runs.
-const ControlPlaneFinalizer = "k0smotroncontrolplane.controlplane.cluster.x-k8s.io"
+const ControlPlaneFinalizer = "k0smotron.io/k0smotroncontrolplane"
 
 // K0smotronControlPlaneSpec is the desired state of a hosted control plane.
 //

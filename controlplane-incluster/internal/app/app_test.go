@@ -21,7 +21,7 @@ import (
 func TestSubcommand(t *testing.T) {
 	t.Parallel()
 	folder := t.TempDir()
-	require.NoError(t, app.Main(t.Context(), []string{"remove", "--folder=" + folder}))
+	require.NoError(t, app.Main(t.Context(), []string{"remove", "--dir=" + folder}))
 	assert.NoDirExists(t, folder)
 }
 

@@ -111,7 +111,7 @@ func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.Objec
 		if meta.IsStatusConditionTrue(seen.Status.Conditions, controlplanev1.ConfigurationAppliedCondition) {
 			return nil
 		}
-		return errors.Join(f.outside.Get(ctx, key, seen), pods.Turn(ctx))
+		return errors.Join(f.outside.Get(ctx, key, seen), pods.Sync(ctx))
 	})
 	return key
 }

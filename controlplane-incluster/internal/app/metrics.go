@@ -20,7 +20,7 @@ func gauges() []expiry.Gauge {
 		{
 			Name: "k0smotron_controlplane_last_proven_snapshot_timestamp_seconds",
 			Help: "When the newest snapshot was taken from which a control plane has started.",
-			Of:   taken(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastProven }),
+			Of:   taken(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastVerified }),
 		},
 		{
 			Name: "k0smotron_controlplane_last_snapshot_size_bytes", Help: "How large the newest snapshot is.",

@@ -23,7 +23,7 @@ func TestGauges(t *testing.T) {
 	taken := controlplanev1.SnapshotStatus{
 		Name: "tiger/1.db", Time: metav1.NewTime(testenv.Now), Size: resource.MustParse("1Mi"),
 	}
-	controlPlane.Status.Backup = controlplanev1.BackupStatus{LastSnapshot: taken, LastProven: taken}
+	controlPlane.Status.Backup = controlplanev1.BackupStatus{LastSnapshot: taken, LastVerified: taken}
 	for i, want := range []float64{float64(testenv.Now.Unix()), float64(testenv.Now.Unix()), 1 << 20} {
 		value, known := gauges()[i].Of(controlPlane)
 		assert.True(t, known)

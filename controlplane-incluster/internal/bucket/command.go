@@ -31,7 +31,7 @@ var variable = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
 func Run(ctx context.Context, args []string) error {
 	if len(args) == 0 {
 		return errors.New(
-			"name a command: " + snapshots.BucketKeep + ", " + snapshots.BucketProven + " or " + snapshots.BucketFetch,
+			"name a command: " + snapshots.BucketUpload + ", " + snapshots.BucketMarkVerified + " or " + snapshots.BucketDownload,
 		)
 	}
 	flags := pflag.NewFlagSet(args[0], pflag.ContinueOnError)
@@ -54,21 +54,21 @@ func Run(ctx context.Context, args []string) error {
 		return fmt.Errorf("opening bucket %s: %w", *url, err)
 	}
 	defer func() { _ = opened.Close() }()
-	store, err := New(opened, os.Getenv(snapshots.BucketKey))
+	store, err := New(opened, os.Getenv(snapshots.EnvEncryptionKey))
 	if err != nil {
 		return err
 	}
-	if args[0] == snapshots.BucketFetch {
-		return store.Fetch(ctx, *volume, *name)
+	if args[0] == snapshots.BucketDownload {
+		return store.Download(ctx, *volume, *name)
 	}
-	taken, err := snapshots.ReadTaken(*work)
+	taken, err := snapshots.ReadInfo(*work)
 	switch {
 	case err != nil:
 		return err
-	case args[0] == snapshots.BucketKeep:
-		return store.Keep(ctx, *volume, taken.Name)
-	case args[0] == snapshots.BucketProven:
-		return store.Proven(ctx, taken.Name, *keep)
+	case args[0] == snapshots.BucketUpload:
+		return store.Upload(ctx, *volume, taken.Name)
+	case args[0] == snapshots.BucketMarkVerified:
+		return store.MarkVerified(ctx, taken.Name, *keep)
 	}
 	return errors.New("there is no command " + args[0])
 }

@@ -59,7 +59,7 @@ func New(bucket *blob.Bucket, keys string) (*Store, error) {
 
 // Keep puts a snapshot into the bucket, and in its place in the folder what the bucket returns: so that is what is proven. Of those
 // that were never proven one stays.
-func (s *Store) Keep(ctx context.Context, folder, name string) error {
+func (s *Store) Upload(ctx context.Context, folder, name string) error {
 	files, err := s.files(ctx, path.Dir(name))
 	if err != nil {
 		return err
@@ -78,7 +78,7 @@ func (s *Store) Keep(ctx context.Context, folder, name string) error {
 		return fmt.Errorf("putting the snapshot into the bucket: %w", err)
 	}
 	s.remove(ctx, snapshots.Failed(files))
-	return s.Fetch(ctx, folder, name)
+	return s.Download(ctx, folder, name)
 }
 
 // put encrypts a file into the bucket. It appears there whole or not at all.
@@ -130,7 +130,7 @@ func (s *Store) open(ctx context.Context, name string) (io.Reader, io.Closer, er
 }
 
 // Fetch brings a snapshot into the folder, in which it appears whole or not at all. The name may be that of the encrypted file.
-func (s *Store) Fetch(ctx context.Context, folder, name string) error {
+func (s *Store) Download(ctx context.Context, folder, name string) error {
 	decrypted, object, err := s.open(ctx, strings.TrimSuffix(name, suffix))
 	if err != nil {
 		return err
@@ -153,18 +153,18 @@ func (s *Store) Fetch(ctx context.Context, folder, name string) error {
 }
 
 // Proven notes that a snapshot is proven, and deletes the oldest proven ones but keep.
-func (s *Store) Proven(ctx context.Context, name string, keep int) error {
+func (s *Store) MarkVerified(ctx context.Context, name string, keep int) error {
 	if there, err := s.bucket.Exists(ctx, name+suffix); err != nil || !there {
 		return errors.Join(errors.New("the snapshot was deleted while it was proven"), err)
 	}
-	if err := s.bucket.WriteAll(ctx, name+snapshots.ProvenSuffix, nil, nil); err != nil {
+	if err := s.bucket.WriteAll(ctx, name+snapshots.VerifiedSuffix, nil, nil); err != nil {
 		return fmt.Errorf("noting that the snapshot is proven: %w", err)
 	}
 	files, err := s.files(ctx, path.Dir(name))
 	if err != nil {
 		return err
 	}
-	s.remove(ctx, snapshots.Surplus(files, name, keep))
+	s.remove(ctx, snapshots.Expired(files, name, keep))
 	return nil
 }
 
@@ -184,7 +184,7 @@ func (s *Store) files(ctx context.Context, folder string) ([]string, error) {
 // remove deletes what is no longer needed. Some buckets keep everything for a time, and are no worse for it.
 func (s *Store) remove(ctx context.Context, files []string) {
 	for _, old := range files {
-		for _, name := range []string{old + suffix, old + snapshots.ProvenSuffix} {
+		for _, name := range []string{old + suffix, old + snapshots.VerifiedSuffix} {
 			if err := s.bucket.Delete(ctx, name); err != nil && gcerrors.Code(err) != gcerrors.NotFound {
 				klog.FromContext(ctx).Info("An old snapshot stays", "snapshot", name, "problem", err.Error())
 			}

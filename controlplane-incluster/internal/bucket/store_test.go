@@ -53,7 +53,7 @@ func TestSnapshotsAreEncrypted(t *testing.T) {
 	objects, old, name := memblob.OpenBucket(nil), newKey(t), nameAt(0)
 	secret := string(bytes.Repeat([]byte("a secret "), 50_000))
 	folder := take(t, name, secret)
-	require.NoError(t, newStore(t, objects, old).Keep(t.Context(), folder, name))
+	require.NoError(t, newStore(t, objects, old).Upload(t.Context(), folder, name))
 	read, err := os.ReadFile(filepath.Join(folder, name))
 	require.NoError(t, err)
 	assert.Equal(t, secret, string(read), "what the proof reads")
@@ -64,22 +64,22 @@ func TestSnapshotsAreEncrypted(t *testing.T) {
 
 	key := newKey(t)
 	empty := t.TempDir()
-	require.ErrorContains(t, newStore(t, objects, key).Fetch(t.Context(), empty, name), "is encrypted with another key")
-	require.NoError(t, newStore(t, objects, key+old).Fetch(t.Context(), empty, name+".age"), "keys can be replaced")
+	require.ErrorContains(t, newStore(t, objects, key).Download(t.Context(), empty, name), "is encrypted with another key")
+	require.NoError(t, newStore(t, objects, key+old).Download(t.Context(), empty, name+".age"), "keys can be replaced")
 	next := nameAt(1)
-	require.NoError(t, objects.WriteAll(t.Context(), name+".proven", nil, nil))
+	require.NoError(t, objects.WriteAll(t.Context(), name+".verified", nil, nil))
 	require.ErrorContains(
 		t,
-		newStore(t, objects, key).Keep(t.Context(), take(t, next, "data"), next),
+		newStore(t, objects, key).Upload(t.Context(), take(t, next, "data"), next),
 		"is encrypted with another key",
 		"the old one would be lost, and nobody would notice",
 	)
 
 	require.NoError(t, objects.WriteAll(t.Context(), name+".age", stored[:len(stored)/2], nil))
 	empty = t.TempDir()
-	require.ErrorContains(t, newStore(t, objects, old).Fetch(t.Context(), empty, name), "may be damaged")
+	require.ErrorContains(t, newStore(t, objects, old).Download(t.Context(), empty, name), "may be damaged")
 	assert.NoFileExists(t, filepath.Join(empty, name))
-	require.ErrorContains(t, newStore(t, objects, old).Fetch(t.Context(), empty, nameAt(1)), "there is no snapshot")
+	require.ErrorContains(t, newStore(t, objects, old).Download(t.Context(), empty, nameAt(1)), "there is no snapshot")
 }
 
 // TestOldSnapshotsGo: as in a volume.
@@ -89,11 +89,11 @@ func TestOldSnapshotsGo(t *testing.T) {
 	store := newStore(t, objects, newKey(t))
 	require.NoError(t, objects.WriteAll(t.Context(), "lion/mine.db", nil, nil))
 	for hour := range 4 {
-		require.NoError(t, store.Keep(t.Context(), take(t, nameAt(hour), "data"), nameAt(hour)))
-		require.NoError(t, store.Proven(t.Context(), nameAt(hour), 2))
+		require.NoError(t, store.Upload(t.Context(), take(t, nameAt(hour), "data"), nameAt(hour)))
+		require.NoError(t, store.MarkVerified(t.Context(), nameAt(hour), 2))
 	}
 	for hour := 4; hour < 7; hour++ {
-		require.NoError(t, store.Keep(t.Context(), take(t, nameAt(hour), "data"), nameAt(hour)))
+		require.NoError(t, store.Upload(t.Context(), take(t, nameAt(hour), "data"), nameAt(hour)))
 	}
 	var left []string
 	list, failed := objects.List(nil).All(t.Context())
@@ -102,7 +102,7 @@ func TestOldSnapshotsGo(t *testing.T) {
 	}
 	require.NoError(t, failed())
 	assert.Equal(t, []string{
-		nameAt(2) + ".age", nameAt(2) + ".proven", nameAt(3) + ".age", nameAt(3) + ".proven",
+		nameAt(2) + ".age", nameAt(2) + ".verified", nameAt(3) + ".age", nameAt(3) + ".verified",
 		nameAt(5) + ".age", nameAt(6) + ".age", "lion/mine.db",
 	}, left)
 }

@@ -93,8 +93,8 @@ func decideInitialisation(s *state, p *plan) {
 // awaitedToInitialise is what is missing before it is known what the cluster is; empty when nothing is.
 func awaitedToInitialise(s *state, p *plan) string {
 	switch {
-	case p.endpoint.Awaited != "": // An API server that answers says nothing of an address that this pass does not see.
-		return "waiting for " + p.endpoint.Awaited
+	case p.endpoint.WaitingFor != "": // An API server that answers says nothing of an address that this pass does not see.
+		return "waiting for " + p.endpoint.WaitingFor
 	case !s.answer.OK() && s.answer.Message != "":
 		return "waiting for the API server to answer at " + p.endpoint.Endpoint.URL() + ": " + s.answer.Message
 	case !s.answer.OK():

@@ -105,13 +105,13 @@ func backupOf(pod *corev1.Pod) backupResult {
 		return done[name] == nil && slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers),
 			func(c corev1.Container) bool { return c.Name == name })
 	}
-	taken := snapshots.Taken{}
-	if ended := done[desired.ContainerSnapshot]; ended != nil && !needs(desired.ContainerKeep) &&
+	taken := snapshots.Info{}
+	if ended := done[desired.ContainerSnapshot]; ended != nil && !needs(desired.ContainerUpload) &&
 		json.Unmarshal([]byte(ended.Message), &taken) == nil {
 		result.snapshot = controlplanev1.SnapshotStatus{Name: taken.Name, Size: mebibytes(taken.Size)}
 		result.snapshot.Time = pod.CreationTimestamp // All come from one clock; those of nodes may be wrong.
 	}
-	result.proven = done[desired.ContainerProve] != nil && !needs(desired.ContainerNote)
+	result.proven = done[desired.ContainerVerify] != nil && !needs(desired.ContainerMarkVerified)
 	if !result.proven && pod.DeletionTimestamp.IsZero() {
 		result.problem = podReason(pod)
 		if result.problem == "" && pod.Status.Phase == corev1.PodFailed {
@@ -134,8 +134,8 @@ func decideBackup(s *state, p *plan, provider desired.Provider) {
 	if s.backup != nil && settings.Schedule == "" {
 		p.remove(part, s.backup)
 	}
-	if since := s.unprovenSince(); !since.IsZero() && s.now.Before(since.Add(desired.BackupTime)) {
-		s.lookAfter(since.Add(desired.BackupTime).Sub(s.now))
+	if since := s.unverifiedSince(); !since.IsZero() && s.now.Before(since.Add(desired.BackupTimeout)) {
+		s.lookAfter(since.Add(desired.BackupTimeout).Sub(s.now))
 	}
 	if settings.Name() == "" || s.identity.IsZero() || len(p.etcd) == 0 || !p.runsAlone(s) {
 		return
@@ -215,17 +215,17 @@ func scheduleBackups(p *plan, schedule *batchv1.CronJob) step {
 	}}
 }
 
-// unprovenSince is when the first snapshot was due since the last proven one; the zero time when none is missing.
-func (s *state) unprovenSince() time.Time {
+// unverifiedSince is when the first snapshot was due since the last proven one; the zero time when none is missing.
+func (s *state) unverifiedSince() time.Time {
 	if s.backup == nil || s.backup.Status.LastScheduleTime == nil || s.hibernates {
 		return time.Time{}
 	}
 	due, status := s.backup.Status.LastScheduleTime, s.controlPlane.Status.Backup
 	switch {
-	case !status.LastProven.Time.Before(due):
+	case !status.LastVerified.Time.Before(due):
 		return time.Time{}
-	case status.LastProven.Time.Before(&status.UnprovenSince):
-		return status.UnprovenSince.Time
+	case status.LastVerified.Time.Before(&status.UnverifiedSince):
+		return status.UnverifiedSince.Time
 	}
 	return due.Time
 }
@@ -241,8 +241,8 @@ func lastProblem(backups []backupResult) string {
 // reportBackup tells which snapshots there are. What is known of them stays when the pods are gone that have taken them.
 func reportBackup(s *state) {
 	status, place := &s.controlPlane.Status.Backup, s.controlPlane.Spec.Backup.Name()
-	if place != "" && place != status.Place { // Without one, what there was is still there.
-		*status = controlplanev1.BackupStatus{Place: place}
+	if place != "" && place != status.Location { // Without one, what there was is still there.
+		*status = controlplanev1.BackupStatus{Location: place}
 	}
 	for _, one := range s.backups {
 		if one.snapshot.Name == "" {
@@ -251,11 +251,11 @@ func reportBackup(s *state) {
 		if !one.snapshot.Time.Before(&status.LastSnapshot.Time) {
 			status.LastSnapshot = one.snapshot
 		}
-		if one.proven && !one.snapshot.Time.Before(&status.LastProven.Time) {
-			status.LastProven = one.snapshot
+		if one.proven && !one.snapshot.Time.Before(&status.LastVerified.Time) {
+			status.LastVerified = one.snapshot
 		}
 	}
-	status.UnprovenSince = metav1.NewTime(s.unprovenSince())
+	status.UnverifiedSince = metav1.NewTime(s.unverifiedSince())
 }
 
 func backedUp(s *state, p *plan) verdict {
@@ -266,8 +266,8 @@ func backedUp(s *state, p *plan) verdict {
 	if settings.Schedule != "" && s.backup == nil && !p.runsAlone(s) {
 		return unsure(controlplanev1.WaitingReason, "the schedule begins when a pod is ready and none is being replaced")
 	}
-	if since := s.unprovenSince(); !since.IsZero() {
-		if late := since.Add(desired.BackupTime); !s.now.Before(late) {
+	if since := s.unverifiedSince(); !since.IsZero() {
+		if late := since.Add(desired.BackupTimeout); !s.now.Before(late) {
 			return no(controlplanev1.NoSnapshotReason, "there is no proven snapshot since "+since.UTC().Format(time.RFC3339)+
 				", when one was due"+lastProblem(s.backups)+"; the events of CronJob "+s.backup.Name+" and of its Jobs tell more")
 		}
@@ -281,10 +281,10 @@ func lastProof(s *state) verdict {
 	for _, one := range slices.Backward(s.backups) {
 		switch {
 		case one.proven && one.snapshot.Name == last.LastSnapshot.Name:
-			return yes(controlplanev1.ProvenReason, "")
+			return yes(controlplanev1.SnapshotVerifiedReason, "")
 		case one.proven: // A newer one has ended without a trace.
 		case one.problem != "" && one.snapshot.Name != "":
-			return no(controlplanev1.NotProvenReason, fmt.Sprintf(
+			return no(controlplanev1.SnapshotNotVerifiedReason, fmt.Sprintf(
 				"snapshot %s is there, but it is not proven: the pod %s", one.snapshot.Name, one.problem))
 		case one.problem != "":
 			return no(controlplanev1.NoSnapshotReason, "no snapshot can be taken: the pod "+one.problem)
@@ -295,10 +295,10 @@ func lastProof(s *state) verdict {
 		func(one backupResult) bool { return one.snapshot.Name == last.LastSnapshot.Name },
 	)
 	switch {
-	case last.LastProven.Name != last.LastSnapshot.Name && !beingProven:
-		return no(controlplanev1.NotProvenReason, "snapshot "+last.LastSnapshot.Name+" was never proven")
-	case last.LastProven.Name == "":
+	case last.LastVerified.Name != last.LastSnapshot.Name && !beingProven:
+		return no(controlplanev1.SnapshotNotVerifiedReason, "snapshot "+last.LastSnapshot.Name+" was never proven")
+	case last.LastVerified.Name == "":
 		return unsure(controlplanev1.WaitingReason, "there is no snapshot yet")
 	}
-	return yes(controlplanev1.ProvenReason, "")
+	return yes(controlplanev1.SnapshotVerifiedReason, "")
 }

@@ -21,10 +21,10 @@ import (
 )
 
 // inVolume is where the tests keep snapshots.
-var inVolume = controlplanev1.SnapshotPlace{ClaimName: "snapshots"}
+var inVolume = controlplanev1.SnapshotLocation{ClaimName: "snapshots"}
 
 func daily(c *controlplanev1.K0smotronControlPlane) {
-	c.Spec.Backup = controlplanev1.BackupSpec{SnapshotPlace: inVolume, Schedule: "@daily"}
+	c.Spec.Backup = controlplanev1.BackupSpec{SnapshotLocation: inVolume, Schedule: "@daily"}
 }
 
 func (w *world) schedule() *batchv1.CronJob {
@@ -46,7 +46,7 @@ func (w *world) backupPod(name string, snapshot, prove *corev1.ContainerStateTer
 			{Name: desired.ContainerSnapshot, State: corev1.ContainerState{Terminated: snapshot}},
 		}
 		pod.Status.ContainerStatuses = []corev1.ContainerStatus{
-			{Name: desired.ContainerProve, State: corev1.ContainerState{Terminated: prove}},
+			{Name: desired.ContainerVerify, State: corev1.ContainerState{Terminated: prove}},
 		}
 	})
 }
@@ -70,7 +70,7 @@ func TestBackup(t *testing.T) {
 	}, &corev1.ContainerStateTerminated{})
 	w.reconcile()
 	w.is(controlplanev1.BackedUpCondition, metav1.ConditionTrue)
-	last := w.controlPlane.Status.Backup.LastProven
+	last := w.controlPlane.Status.Backup.LastVerified
 	assert.Equal(t, "tiger/1.db", last.Name)
 	assert.Equal(t, "12Mi", last.Size.String())
 	assert.Equal(t, get(w, "first", &corev1.Pod{}).CreationTimestamp, last.Time, "the clock of a node may be ahead")
@@ -85,7 +85,7 @@ func TestBackup(t *testing.T) {
 	assert.Contains(t, told.Message, "tiger/2.db is there, but it is not proven")
 	assert.Contains(t, told.Message, "the snapshot has 2 keys")
 	assert.Equal(t, "tiger/2.db", w.controlPlane.Status.Backup.LastSnapshot.Name)
-	assert.Equal(t, "tiger/1.db", w.controlPlane.Status.Backup.LastProven.Name)
+	assert.Equal(t, "tiger/1.db", w.controlPlane.Status.Backup.LastVerified.Name)
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 
 	// A change comes to it when it has come to the pods.
@@ -150,13 +150,13 @@ func TestABackupIsWhereItIsKept(t *testing.T) {
 	w.is(controlplanev1.BackedUpCondition, metav1.ConditionTrue)
 
 	w.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Spec.Backup.SnapshotPlace = controlplanev1.SnapshotPlace{
+		c.Spec.Backup.SnapshotLocation = controlplanev1.SnapshotLocation{
 			Bucket: controlplanev1.BucketSpec{URL: "s3://backups", SecretName: "backups"},
 		}
 	})
 	w.reconcile()
 	w.is(controlplanev1.BackedUpCondition, metav1.ConditionUnknown)
-	assert.Equal(t, controlplanev1.BackupStatus{Place: "s3://backups"}, w.controlPlane.Status.Backup)
+	assert.Equal(t, controlplanev1.BackupStatus{Location: "s3://backups"}, w.controlPlane.Status.Backup)
 
 	w.backupPod("bucket", taken("tiger/2.db"), nil)
 	w.reconcile()
@@ -164,7 +164,7 @@ func TestABackupIsWhereItIsKept(t *testing.T) {
 	pod := get(w, "bucket", &corev1.Pod{})
 	env.ChangeStatus(t, pod, func() {
 		pod.Status.InitContainerStatuses = append(pod.Status.InitContainerStatuses, corev1.ContainerStatus{
-			Name: desired.ContainerKeep, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
+			Name: desired.ContainerUpload, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
 				ExitCode: 1, Message: "Error: reading the bucket: access denied",
 			}},
 		})
@@ -202,7 +202,7 @@ func TestWrongSchedule(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t).available()
 	w.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Spec.Backup = controlplanev1.BackupSpec{SnapshotPlace: inVolume, Schedule: "every day"}
+		c.Spec.Backup = controlplanev1.BackupSpec{SnapshotLocation: inVolume, Schedule: "every day"}
 	})
 	w.reconcile()
 	assert.Contains(t, w.is(controlplanev1.BackedUpCondition, metav1.ConditionFalse).Message, "spec.backup.schedule")

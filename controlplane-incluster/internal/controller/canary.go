@@ -19,7 +19,7 @@ func tryEtcd(s *state, p *plan, rendering desired.Etcd, live, wanted *appsv1.Sta
 			p.remove(part, s.canary)
 		}
 		return nil
-	case desired.Proven(s.canary, wanted):
+	case desired.CanaryReady(s.canary, wanted):
 		return nil
 	}
 	p.canary = rendering.Canary(wanted, s.etcdVolume)
@@ -29,6 +29,6 @@ func tryEtcd(s *state, p *plan, rendering desired.Etcd, live, wanted *appsv1.Sta
 
 // etcdRolloutDue tells whether the user wants etcd rolled out anew. For k0s that is over by the time that the canary is ready.
 func etcdRolloutDue(s *state) bool {
-	tried := s.canary != nil && desired.TriesAnew(s.canary) && !s.controlPlane.Spec.Rollout.After.IsZero()
+	tried := s.canary != nil && desired.CanaryForcesRollout(s.canary) && !s.controlPlane.Spec.Rollout.After.IsZero()
 	return tried || rolloutDue(s)
 }

@@ -43,7 +43,7 @@ func TestDatabaseIsAsked(t *testing.T) {
 	woken()
 	assert.Equal(
 		t,
-		controller.Answer{Awaited: true, Etcd: etcd.Report{Alarm: etcd.AlarmNoSpace, Full: 90}},
+		controller.Answer{Awaited: true, Etcd: etcd.Report{Alarm: etcd.AlarmNoSpace, FullPercent: 90}},
 		clusters.Answer(access),
 	)
 

@@ -28,7 +28,7 @@ const (
 // or told to do without. k0s starts one that ends again and again, and says nothing of it.
 func electedComponents(settings controlplanev1.ControlPlaneSettings) []string {
 	document, _ := k0sconfig.Parse(settings.K0sConfig.Raw) // Its own condition says what is wrong with it.
-	disabled := desired.Disabled(settings)
+	disabled := desired.DisabledComponents(settings)
 	var components []string
 	for _, component := range []struct{ name, section string }{
 		{"kube-controller-manager", "controllerManager"}, {scheduler, "scheduler"},

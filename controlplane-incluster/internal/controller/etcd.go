@@ -12,8 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -45,38 +45,38 @@ func decideEtcd(s *state, p *plan, issuer pki.Issuer, provider desired.Provider)
 	}
 	spec := s.controlPlane.Spec
 	rendering := desired.Etcd{
-		Names:    s.names(),
-		Settings: spec.Storage.Etcd,
-		Pods:     spec.PodSettings,
-		Members:  s.etcdMembers(),
-		Claim:    s.smallestClaim(),
-		Served:   servedImage(s),
-		Anew:     etcdRolloutDue(s),
-		GivenUp:  s.identity.IsZero() && s.controlPlane.Annotations[contract.NewStartAnnotation] != "",
-		CAExpiry: ca.Certificate.NotAfter,
+		Names:        s.names(),
+		Settings:     spec.Storage.Etcd,
+		Pods:         spec.PodSettings,
+		Members:      s.etcdMembers(),
+		Claim:        s.smallestClaim(),
+		CurrentImage: servedImage(s),
+		ForceRollout: etcdRolloutDue(s),
+		Reinitialize: s.identity.IsZero() && s.controlPlane.Annotations[contract.NewStartAnnotation] != "",
+		CAExpiry:     ca.Certificate.NotAfter,
 	}
 	if _, err := rendering.Image(); err != nil {
 		p.block(controlplanev1.ConfigurationAppliedCondition, controlplanev1.InvalidConfigurationReason, err.Error())
 	}
-	p.apply(part, desired.EtcdServerSecret(s.names(), ca, certificates), rendering.Service(), rendering.Peers())
+	p.apply(part, desired.EtcdServerSecret(s.names(), ca, certificates), rendering.Service(), rendering.PeerService())
 	decideRestore(s, p, rendering, provider)
 	if err := decideMembers(s, p, rendering, provider); err != nil {
 		p.failed[part] = err
 		return
 	}
 	if max(rendering.Members, len(p.etcd)) > 1 {
-		p.apply(part, desired.Budget(s.names(), desired.RoleEtcd, s.names().Etcd()))
+		p.apply(part, desired.PodDisruptionBudget(s.names(), desired.RoleEtcd, s.names().Etcd()))
 	}
 }
 
 // decideMembers decides what each member of etcd runs, and the one thing that changes next about who they are.
 func decideMembers(s *state, p *plan, rendering desired.Etcd, provider desired.Provider) error {
-	cluster := etcd.Cluster{Now: s.now, Members: rendering.Members, Listed: len(s.answer.Etcd.Members) > 0}
+	cluster := etcd.Cluster{Now: s.now, Replicas: rendering.Members, Listed: len(s.answer.Etcd.Members) > 0}
 	seats := s.membersToRun()
-	cluster.Free = s.freeSeat()
+	cluster.NextOrdinal = s.freeSeat()
 	for _, one := range seats {
-		set, pending, err := rendering.StatefulSet(provider, desired.EtcdSeat{
-			Number: one.number, Joins: s.joins(one, len(seats)), Live: one.set,
+		set, pending, err := rendering.StatefulSet(provider, desired.EtcdMember{
+			Ordinal: one.number, InitialCluster: s.joins(one, len(seats)), Live: one.set,
 		})
 		if err != nil {
 			return err
@@ -85,14 +85,14 @@ func decideMembers(s *state, p *plan, rendering desired.Etcd, provider desired.P
 			p.pending = append(p.pending, "etcd")
 		}
 		p.etcd = append(p.etcd, set)
-		cluster.Seats = append(cluster.Seats, s.describe(one, set))
+		cluster.Members = append(cluster.Members, s.describe(one, set))
 	}
 	if err := p.changeEtcd(s, seats, cluster, rendering); err != nil {
 		return err
 	}
 	releaseClaims(s, p, seats)
 	for i, one := range seats {
-		desired.StartAsRecorded(one.set, p.etcd[i])
+		desired.ApplyStartMode(one.set, p.etcd[i])
 		if s.mustNotRun(one) {
 			p.etcd[i].Spec.Replicas = new(int32(0))
 		}
@@ -156,7 +156,7 @@ func (p *plan) changeMembers(seats []*seat, cluster etcd.Cluster, rendering desi
 		if keeps == nil { // A new one begins with what works elsewhere.
 			keeps = provenSet(seats)
 		}
-		if keeps == nil || p.members.Kind == etcd.Roll && p.members.Seat == one.number {
+		if keeps == nil || p.members.Kind == etcd.Roll && p.members.Ordinal == one.number {
 			continue
 		}
 		if err := rendering.KeepTemplate(keeps, p.etcd[i]); err != nil {

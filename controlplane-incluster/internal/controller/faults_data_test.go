@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/host"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -77,7 +77,7 @@ func (l *ledger) run(ctx context.Context, at site) error {
 		})
 	})
 	starts := func(pod *corev1.Pod) bool { return l.starts(ctx, at, pod) }
-	if err := (host.Host{Client: at, Names: names, Address: address, Starts: starts}).Turn(ctx); err != nil {
+	if err := (host.Host{Client: at, Names: names, Address: address, CanStart: starts}).Sync(ctx); err != nil {
 		return err
 	}
 	pods, err := readyPods(ctx, at, desired.RoleEtcd)
@@ -86,9 +86,9 @@ func (l *ledger) run(ctx context.Context, at site) error {
 		if _, hasData := l.volumes[volumeOf(at, pod)]; !hasData {
 			continue // Nobody collects the pods of a StatefulSet that was deleted.
 		}
-		seat, _ := names.SeatOf(pod)
+		seat, _ := names.EtcdOrdinal(pod)
 		l.members[at.name] = append(l.members[at.name], etcd.Member{
-			ID: uint64(seat) + 1, Name: pod, PeerURL: etcd.URL(names.EtcdMemberHost(pod), etcd.PeerPort), Leads: true,
+			ID: uint64(seat) + 1, Name: pod, PeerURL: etcd.URL(names.EtcdMemberHost(pod), etcd.PeerPort), Leader: true,
 		})
 	}
 	if err != nil {
@@ -206,7 +206,7 @@ func provenPod(job *batchv1.Job, snapshot string) *corev1.Pod {
 		Annotations: job.Spec.Template.Annotations,
 	}, Spec: *job.Spec.Template.Spec.DeepCopy()}
 	pod.Labels[batchv1.JobNameLabel] = job.Name
-	for _, name := range []string{desired.ContainerSnapshot, desired.ContainerKeep, desired.ContainerProve, desired.ContainerNote} {
+	for _, name := range []string{desired.ContainerSnapshot, desired.ContainerUpload, desired.ContainerVerify, desired.ContainerMarkVerified} {
 		pod.Status.InitContainerStatuses = append(pod.Status.InitContainerStatuses, corev1.ContainerStatus{
 			Name: name, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
 				Message: `{"name":"` + snapshot + `","size":1}`, FinishedAt: metav1.NewTime(testenv.Now),

@@ -39,7 +39,7 @@ func TestFaultsOfARestore(t *testing.T) {
 	t.Parallel()
 	p := &play{
 		wants:  inBucket,
-		begins: func(c *controlplanev1.K0smotronControlPlane) bool { return c.Status.Backup.LastProven.Name != "" },
+		begins: func(c *controlplanev1.K0smotronControlPlane) bool { return c.Status.Backup.LastVerified.Name != "" },
 	}
 	p.user = p.loseData
 	faults.Run(t, p.scenario())
@@ -61,7 +61,7 @@ func (p *play) loseData(ctx context.Context, world faults.World) error {
 	if err != nil || !isUp(controlPlane) && len(p.data.snapshots) == 0 {
 		return err
 	}
-	last := controlPlane.Status.Backup.LastProven.Name
+	last := controlPlane.Status.Backup.LastVerified.Name
 	switch {
 	case len(p.data.snapshots) == 0:
 		return annotate(ctx, here, controlPlane, contract.BackupAnnotation, "")

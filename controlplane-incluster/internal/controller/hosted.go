@@ -216,7 +216,7 @@ func (c *Clusters) ask(ctx context.Context, key client.ObjectKey) time.Duration 
 		return watchPause
 	case doubtful:
 		return doubtPause
-	case answer.Etcd.Changing():
+	case answer.Etcd.HasLearner():
 		return membersPause
 	case answer.OK():
 		return restPeriod

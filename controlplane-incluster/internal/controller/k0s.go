@@ -77,7 +77,7 @@ func (p *plan) run(s *state, issuer pki.Issuer, next *desired.Revision, inputs s
 			return err
 		}
 	}
-	p.expires(at.Add(next.LeafLife()))
+	p.expires(at.Add(next.LeafValidity()))
 	secret, err := next.Renewed(client, at).Secret(s.names())
 	if err != nil {
 		return err
@@ -86,9 +86,9 @@ func (p *plan) run(s *state, issuer pki.Issuer, next *desired.Revision, inputs s
 		return err
 	}
 	p.deployment.Annotations = map[string]string{contract.InputsHashAnnotation: inputs}
-	p.apply(part, secret, desired.Peers(s.names()), p.deployment)
+	p.apply(part, secret, desired.PeerService(s.names()), p.deployment)
 	if s.replicas() > 1 {
-		p.apply(part, desired.Budget(s.names(), desired.RoleControlPlane, p.deployment.Name))
+		p.apply(part, desired.PodDisruptionBudget(s.names(), desired.RoleControlPlane, p.deployment.Name))
 	}
 	pruneRevisions(s, p)
 	expireServing(s, p)
@@ -107,7 +107,7 @@ func expireServing(s *state, p *plan) {
 		if err != nil {
 			continue // Nothing is known of its certificates, and a new pod must not wait for that.
 		}
-		p.expires(revision.Issued.Add(revision.LeafLife()))
+		p.expires(revision.Issued.Add(revision.LeafValidity()))
 		if certificate, err := pki.ParseCertificate(revision.EtcdClient().Cert); err == nil { // With kine there is none.
 			p.expires(certificate.NotAfter)
 		}
@@ -165,7 +165,7 @@ func wantedRevision(s *state, p *plan, provider desired.Provider) (*desired.Revi
 		return nil, "", err
 	}
 	p.config = &config
-	inputs, err := k0s.Inputs()
+	inputs, err := k0s.InputsHash()
 	if err != nil {
 		return nil, "", err
 	}
@@ -199,5 +199,5 @@ func sameNetwork(running *desired.Revision, wanted k0sconfig.Config) error {
 	if err != nil {
 		return fmt.Errorf("reading the configuration in use: %w", err)
 	}
-	return desired.NetworkChange(before, wanted.NodeLocal)
+	return desired.CheckNetworkChange(before, wanted.NodeLocal)
 }

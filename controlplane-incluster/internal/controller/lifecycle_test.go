@@ -185,14 +185,14 @@ func TestWhyAPodDoesNotStart(t *testing.T) {
 		},
 		"PlaceFailed": {
 			status: corev1.PodStatus{InitContainerStatuses: []corev1.ContainerStatus{{
-				Name: "place", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1}},
+				Name: "copy-files", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1}},
 			}}},
-			want: "container place ended with exit code 1",
+			want: "container copy-files ended with exit code 1",
 		},
 		"Starting": {
 			status: corev1.PodStatus{
 				InitContainerStatuses: []corev1.ContainerStatus{{
-					Name: "place", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}},
+					Name: "copy-files", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}},
 				}},
 				ContainerStatuses: []corev1.ContainerStatus{{
 					Name: "k0s", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "PodInitializing"}},

@@ -71,29 +71,29 @@ func (r *Reconciler) changeMembers(ctx context.Context, s *state, p *plan) {
 func (r *Reconciler) changeMember(ctx context.Context, s *state, p *plan) error {
 	names := s.names()
 	step := MemberStep{Kind: p.members.Kind}
-	one := s.seat(names.EtcdSeat(p.members.Seat))
+	one := s.seat(names.EtcdStatefulSet(p.members.Ordinal))
 	if member := s.member(one); member != nil {
 		step.ID = member.ID
 	}
 	switch p.members.Kind {
 	case etcd.Add:
-		step.PeerURL = etcd.URL(names.EtcdMemberHost(names.EtcdMember(p.members.Seat)), etcd.PeerPort)
+		step.PeerURL = etcd.URL(names.EtcdMemberHost(names.EtcdMember(p.members.Ordinal)), etcd.PeerPort)
 	case etcd.Remove:
 		if one.set != nil {
 			if err := r.Applier.Annotate(ctx, one.set, contract.LeavingAnnotation, "true"); err != nil {
 				return err
 			}
 		}
-	case etcd.Promote, etcd.Yield:
-	case etcd.Keep:
+	case etcd.Promote, etcd.TransferLeadership:
+	case etcd.CancelRemoval:
 		return r.Applier.RemoveAnnotation(ctx, one.set, contract.LeavingAnnotation)
-	case etcd.Clear:
+	case etcd.DeleteResources:
 		return r.clearSeat(ctx, one)
 	case etcd.Stop:
 		return r.startAs(ctx, one, contract.EtcdStopped)
-	case etcd.Isolate:
+	case etcd.ForceNewCluster:
 		return r.startAs(ctx, one, contract.EtcdAlone)
-	case etcd.Settle:
+	case etcd.StartNormally:
 		p.again = membersPause // The pod is still the old one.
 		return r.settleMember(ctx, s, one)
 	default:
@@ -205,7 +205,7 @@ func (c EtcdClient) Change(ctx context.Context, access EtcdAccess, members []etc
 		_, err = connection.MemberPromote(ctx, step.ID)
 	case etcd.Remove:
 		_, err = connection.MemberRemove(ctx, step.ID)
-	case etcd.Yield:
+	case etcd.TransferLeadership:
 		err = yield(ctx, connection, now, step.ID)
 	default:
 		return fmt.Errorf("etcd cannot %s a member", step.Kind)

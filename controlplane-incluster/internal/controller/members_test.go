@@ -82,8 +82,8 @@ func TestMembersOfARealEtcd(t *testing.T) {
 		Kind: etcd.Remove, ID: named("m2").ID,
 	}), "it was decided on another list")
 
-	change(etcd.Yield, controller.MemberStep{ID: named("m0").ID})
-	assert.False(t, named("m0").Leads)
+	change(etcd.TransferLeadership, controller.MemberStep{ID: named("m0").ID})
+	assert.False(t, named("m0").Leader)
 	change(etcd.Remove, controller.MemberStep{ID: named("m0").ID})
 	members[0].Stop()
 	got, err := members[2].Client.Get(t.Context(), "key")
@@ -92,7 +92,7 @@ func TestMembersOfARealEtcd(t *testing.T) {
 
 	// Of the two that are left one is lost for good, and the other goes on without it, also after the next start.
 	members[1].Stop()
-	for _, more := range []string{etcd.VariableAlone + "=true", ""} {
+	for _, more := range []string{etcd.EnvForceNewCluster + "=true", ""} {
 		members[2].Stop()
 		members[2].Start(quota, strings.Join(joins, ","), more)
 		got, err = members[2].Client.Get(t.Context(), "key")

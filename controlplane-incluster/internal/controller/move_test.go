@@ -110,7 +110,7 @@ func TestMoveBack(t *testing.T) {
 		}
 		sets := w.etcdSets()
 		require.Len(w.t, sets, 1)
-		assert.Equal(w.t, w.names().EtcdSeat(1), sets[0].Name)
+		assert.Equal(w.t, w.names().EtcdStatefulSet(1), sets[0].Name)
 		assert.EqualValues(w.t, 1, *sets[0].Spec.Replicas)
 		assert.NotContains(w.t, w.controlPlane.Annotations, contract.MovedDataAnnotation)
 	}

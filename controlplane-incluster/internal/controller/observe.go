@@ -174,7 +174,7 @@ func (s *state) access() Access {
 		Elected: electedComponents(s.controlPlane.Spec.ControlPlaneSettings),
 	}
 	if ready := s.readyPods(); len(ready) > 0 {
-		access.Kubeconfig, access.Paths = s.kubeconfig, slices.Concat(ready, desired.BalancerHosts(s.service))
+		access.Kubeconfig, access.Paths = s.kubeconfig, slices.Concat(ready, desired.LoadBalancerHosts(s.service))
 	}
 	return access
 }

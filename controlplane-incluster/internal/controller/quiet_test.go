@@ -41,7 +41,7 @@ func starting(t *testing.T) *world {
 func (w *world) podIs(place, k0s corev1.ContainerStatus) (written bool) {
 	w.t.Helper()
 	pod := get(w, w.podName(), &corev1.Pod{})
-	place.Name, k0s.Name = "place", "k0s"
+	place.Name, k0s.Name = "copy-files", "k0s"
 	pod.Status.InitContainerStatuses = []corev1.ContainerStatus{place}
 	pod.Status.ContainerStatuses = []corev1.ContainerStatus{k0s}
 	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), pod))

@@ -63,7 +63,7 @@ func renewalDue(s *state) bool {
 	if s.revision == nil || !s.turn.IsZero() {
 		return false
 	}
-	return rolloutDue(s) || s.now.After(s.revision.Issued.Add(renewAfter(s.revision.LeafLife(), s.controlPlane.UID)))
+	return rolloutDue(s) || s.now.After(s.revision.Issued.Add(renewAfter(s.revision.LeafValidity(), s.controlPlane.UID)))
 }
 
 // rolloutDue tells whether a moment has passed at which the user wants everything rolled out anew.

@@ -14,8 +14,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -127,7 +127,7 @@ func (s *state) wantedRestore() *restore {
 	case s.identity.Cluster == "" && !slices.ContainsFunc(s.seats, (*seat).hasData):
 		wanted.from = s.controlPlane.Spec.RestoreFrom // Volumes that somebody has kept hold newer data than any snapshot.
 	case snapshot != "" && !s.identity.IsZero() && s.controlPlane.Spec.Backup.Name() != "":
-		wanted.from = controlplanev1.RestoreSpec{SnapshotPlace: s.controlPlane.Spec.Backup.SnapshotPlace, Snapshot: snapshot}
+		wanted.from = controlplanev1.RestoreSpec{SnapshotLocation: s.controlPlane.Spec.Backup.SnapshotLocation, Snapshot: snapshot}
 	}
 	if wanted.from.Snapshot == "" {
 		return nil
@@ -199,7 +199,7 @@ func decideRestore(s *state, p *plan, rendering desired.Etcd, provider desired.P
 		}})
 	case s.restore.job == nil && s.othersAreStopped(one):
 		p.create(part, rendering.RestoreJob(provider, desired.Restore{
-			Seat: one.number, Claim: one.claim.UID, From: s.restore.from, Storage: s.identity.Storage, Now: s.now,
+			Ordinal: one.number, Claim: one.claim.UID, From: s.restore.from, Storage: s.identity.Storage, Now: s.now,
 		}))
 	}
 	p.dropUnfilled(s)

@@ -24,7 +24,7 @@ import (
 )
 
 func fromSnapshot(c *controlplanev1.K0smotronControlPlane) {
-	c.Spec.RestoreFrom = controlplanev1.RestoreSpec{SnapshotPlace: inVolume, Snapshot: "lion/1.db"}
+	c.Spec.RestoreFrom = controlplanev1.RestoreSpec{SnapshotLocation: inVolume, Snapshot: "lion/1.db"}
 }
 
 // recordOf is what the snapshot of another cluster holds besides its data.
@@ -168,7 +168,7 @@ func TestAVolumeThatGoesIsNoData(t *testing.T) {
 	}
 	sets := w.etcdSets()
 	require.Len(t, sets, 1)
-	assert.Equal(t, w.names().EtcdSeat(1), sets[0].Name)
+	assert.Equal(t, w.names().EtcdStatefulSet(1), sets[0].Name)
 	assert.EqualValues(t, 1, *sets[0].Spec.Replicas)
 }
 
@@ -243,7 +243,7 @@ func TestRestoreOfLostData(t *testing.T) {
 	require.Len(t, sets, 2)
 	assert.Zero(t, *sets[0].Spec.Replicas)
 	assert.EqualValues(t, 1, *sets[1].Spec.Replicas)
-	assert.False(t, desired.StartsAlone(&corev1.Pod{Spec: sets[1].Spec.Template.Spec}),
+	assert.False(t, desired.ForcesNewCluster(&corev1.Pod{Spec: sets[1].Spec.Template.Spec}),
 		"its data know no others, and it would have to start once more as usual")
 	assert.NotContains(t, w.controlPlane.Annotations, contract.RestoreAnnotation)
 	assert.Equal(t, storage, string(w.secret("identity").Data["storage"]), "other data are not served")

@@ -16,8 +16,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -77,7 +77,7 @@ func (r *Reconciler) readSeats(ctx context.Context, s *state) error {
 // tenth of a second for a list that is up to date, so the one is asked for by name that a young control plane can have.
 func (r *Reconciler) readLiveSets(ctx context.Context, s *state) error {
 	if s.young > 0 && len(s.seats) == 0 {
-		first, err := found(ctx, s, s.names().EtcdSeat(0), &appsv1.StatefulSet{}, r.Live)
+		first, err := found(ctx, s, s.names().EtcdStatefulSet(0), &appsv1.StatefulSet{}, r.Live)
 		if first == nil {
 			return err
 		}
@@ -111,7 +111,7 @@ func (s *state) gatherSeats(sets []appsv1.StatefulSet, claims []corev1.Persisten
 
 // seat finds the seat that an object with that name belongs to, or makes it; nil when it belongs to none.
 func (s *state) seat(name string) *seat {
-	number, ours := s.names().SeatOf(name)
+	number, ours := s.names().EtcdOrdinal(name)
 	if !ours {
 		return nil
 	}
@@ -142,7 +142,7 @@ func (s *state) holdNewStart() {
 
 // goesOnFrom tells that a person has given up all other members.
 func (s *state) goesOnFrom(one *seat) bool {
-	number, named := s.names().SeatOf(s.controlPlane.Annotations[contract.GoOnFromAnnotation])
+	number, named := s.names().EtcdOrdinal(s.controlPlane.Annotations[contract.GoOnFromAnnotation])
 	return named && number == one.number
 }
 
@@ -193,34 +193,34 @@ func (s *state) smallestClaim() *corev1.PersistentVolumeClaim {
 }
 
 // describe tells the decisions about members what is known of a seat. wanted is its StatefulSet as it shall be.
-func (s *state) describe(one *seat, wanted *appsv1.StatefulSet) etcd.Seat {
-	known := etcd.Seat{Number: one.number, Exists: (one.set != nil || one.claim != nil) && !one.isUnfilled()}
+func (s *state) describe(one *seat, wanted *appsv1.StatefulSet) etcd.MemberState {
+	known := etcd.MemberState{Ordinal: one.number, Exists: (one.set != nil || one.claim != nil) && !one.isUnfilled()}
 	if member := s.member(one); member != nil {
 		known.ID, known.Started = member.ID, member.Name != ""
-		known.Learner, known.Leads = member.Learner, member.Leads
+		known.Learner, known.Leader = member.Learner, member.Leader
 	}
 	if one.set != nil {
-		known.Leaving, known.Rests = desired.IsLeaving(one.set), one.rests()
+		known.Leaving, known.PodGone = desired.IsLeaving(one.set), one.rests()
 		known.Outdated = !desired.SameTemplate(one.set, wanted)
-		known.Proven = slices.ContainsFunc(s.seats, func(other *seat) bool {
-			return other.set != nil && desired.HasProven(other.set, one.set)
+		known.KnownGood = slices.ContainsFunc(s.seats, func(other *seat) bool {
+			return other.set != nil && desired.HasRunTemplateOf(other.set, one.set)
 		})
 		known.Stopped = one.isStopped() && one.pod == nil // On a node that is cut off it may still run.
-		known.GivenUp = one.isStopped() && !one.isHeld()
-		known.Alone = one.set.Annotations[contract.EtcdStartAnnotation] == contract.EtcdAlone
+		known.Abandoned = one.isStopped() && !one.isHeld()
+		known.ForceNewCluster = one.set.Annotations[contract.EtcdStartAnnotation] == contract.EtcdAlone
 	}
 	begins := one.claim != nil && slices.Contains([]string{contract.EtcdAlone, contract.EtcdRestored},
 		one.claim.Annotations[contract.EtcdStartAnnotation])
-	known.Alone = known.Alone || begins || one.pod != nil && desired.StartsAlone(one.pod)
+	known.ForceNewCluster = known.ForceNewCluster || begins || one.pod != nil && desired.ForcesNewCluster(one.pod)
 	known.Empty = one.isEmpty() && !s.identity.IsZero()
-	known.Survives = s.goesOnFrom(one)
-	known.Lost = one.lost()
+	known.Survivor = s.goesOnFrom(one)
+	known.LostReason = one.lost()
 	if left := one.leavesIn(s.now); left > 0 {
-		known.Lost = ""
+		known.LostReason = ""
 		s.lookAfter(left)
 	}
-	known.Works = one.pod != nil && podReady(one.pod)
-	if !known.Works {
+	known.Healthy = one.pod != nil && podReady(one.pod)
+	if !known.Healthy {
 		known.DownSince = one.downSince(known.Learner)
 	}
 	return known
@@ -260,7 +260,7 @@ func (s *seat) isEmpty() bool {
 	return s.pod != nil &&
 		slices.ContainsFunc(s.pod.Status.InitContainerStatuses, func(status corev1.ContainerStatus) bool {
 			ended := cmp.Or(status.State.Terminated, status.LastTerminationState.Terminated)
-			return status.Name == desired.ContainerGuard && ended != nil && ended.ExitCode == etcd.NoDataExit
+			return status.Name == desired.ContainerCheckData && ended != nil && ended.ExitCode == etcd.ExitCodeNoData
 		})
 }
 
@@ -302,7 +302,7 @@ func (s *state) membersToRun() []*seat {
 			(len(s.answer.Etcd.Members) > 0 || !s.mayStartOn(one))
 	})
 	if len(run) == 0 && (s.young == 0 || s.freeSeat() == 0) { // See readLiveSets.
-		return []*seat{s.seat(s.names().EtcdSeat(s.freeSeat()))}
+		return []*seat{s.seat(s.names().EtcdStatefulSet(s.freeSeat()))}
 	}
 	return run
 }
@@ -320,7 +320,7 @@ func (s *state) mayStartOn(one *seat) bool {
 // member is what etcd lists for a seat; nil when it lists nothing.
 func (s *state) member(one *seat) *etcd.Member {
 	for i := range s.answer.Etcd.Members {
-		if number, ours := s.names().SeatOf(s.answer.Etcd.Members[i].PeerURL); ours && number == one.number {
+		if number, ours := s.names().EtcdOrdinal(s.answer.Etcd.Members[i].PeerURL); ours && number == one.number {
 			return &s.answer.Etcd.Members[i]
 		}
 	}
@@ -340,7 +340,7 @@ func (s *state) joins(one *seat, among int) string {
 	members := make([]string, 0, len(s.answer.Etcd.Members))
 	for _, member := range s.answer.Etcd.Members {
 		name := member.Name
-		if number, ours := s.names().SeatOf(member.PeerURL); ours {
+		if number, ours := s.names().EtcdOrdinal(member.PeerURL); ours {
 			name = s.names().EtcdMember(number)
 		}
 		members = append(members, name+"="+member.PeerURL)

@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -28,7 +28,7 @@ func (w *world) members() *fakeMembers {
 	w.t.Helper()
 	name := w.names().EtcdMember(0)
 	members := &fakeMembers{hosted: w.hosted, lastID: 1, members: []etcd.Member{
-		{ID: 1, Name: name, PeerURL: "https://" + w.names().EtcdMemberHost(name) + ":2380", Leads: true},
+		{ID: 1, Name: name, PeerURL: "https://" + w.names().EtcdMemberHost(name) + ":2380", Leader: true},
 	}}
 	w.reconciler.Members = members
 	members.tell()
@@ -46,7 +46,7 @@ func (w *world) etcdSets() []appsv1.StatefulSet {
 func (w *world) runMembers(members *fakeMembers) {
 	w.t.Helper()
 	for _, set := range w.etcdSets() {
-		seat, _ := w.names().SeatOf(set.Name)
+		seat, _ := w.names().EtcdOrdinal(set.Name)
 		name, ready := w.names().EtcdMember(seat), int32(0)
 		if *set.Spec.Replicas == 0 {
 			w.removePod(name)
@@ -54,7 +54,7 @@ func (w *world) runMembers(members *fakeMembers) {
 			continue
 		}
 		for i := range members.members {
-			if number, _ := w.names().SeatOf(members.members[i].PeerURL); number == seat {
+			if number, _ := w.names().EtcdOrdinal(members.members[i].PeerURL); number == seat {
 				members.members[i].Name = name
 				ready = map[bool]int32{false: 1}[members.members[i].Learner]
 			}
@@ -168,7 +168,7 @@ func TestSettingsRollMemberByMember(t *testing.T) {
 		w.runMembers(members)
 	}
 	assert.Equal(t, 3, changed)
-	assert.Equal(t, []etcd.Kind{etcd.Yield}, members.steps)
+	assert.Equal(t, []etcd.Kind{etcd.TransferLeadership}, members.steps)
 	assert.Nil(t, w.canary())
 }
 
@@ -177,7 +177,7 @@ func TestALostMemberIsReplaced(t *testing.T) {
 	t.Parallel()
 	w, members := threeMembers(t)
 	lost := members.members[1]
-	seat, _ := w.names().SeatOf(lost.PeerURL)
+	seat, _ := w.names().EtcdOrdinal(lost.PeerURL)
 	require.NoError(t, env.Client.Delete(t.Context(), get(w, w.names().EtcdClaim(seat), &corev1.PersistentVolumeClaim{})))
 	w.membersSettle(members, 3)
 	for _, member := range members.members {
@@ -189,7 +189,7 @@ func TestALostMemberIsReplaced(t *testing.T) {
 func TestAStrangerIsLeftAlone(t *testing.T) {
 	t.Parallel()
 	w, members := threeMembers(t)
-	stranger, _ := w.names().SeatOf(members.members[2].PeerURL)
+	stranger, _ := w.names().EtcdOrdinal(members.members[2].PeerURL)
 	members.members = members.members[:2]
 	members.tell()
 	for range 8 {
@@ -201,7 +201,7 @@ func TestAStrangerIsLeftAlone(t *testing.T) {
 	told := w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue)
 	assert.Contains(t, told.Message, "is none of this etcd")
 
-	require.NoError(t, env.Client.Delete(t.Context(), get(w, w.names().EtcdSeat(stranger), &appsv1.StatefulSet{})))
+	require.NoError(t, env.Client.Delete(t.Context(), get(w, w.names().EtcdStatefulSet(stranger), &appsv1.StatefulSet{})))
 	claim := get(w, w.names().EtcdClaim(stranger), &corev1.PersistentVolumeClaim{})
 	require.NoError(t, env.Client.Delete(t.Context(), claim))
 	w.reconcile()
@@ -214,8 +214,8 @@ func TestAStrangerIsLeftAlone(t *testing.T) {
 func TestADeletedMemberStaysDeleted(t *testing.T) {
 	t.Parallel()
 	w, members := threeMembers(t)
-	stranger, _ := w.names().SeatOf(members.members[2].PeerURL)
-	deleted := get(w, w.names().EtcdSeat(stranger), &appsv1.StatefulSet{})
+	stranger, _ := w.names().EtcdOrdinal(members.members[2].PeerURL)
+	deleted := get(w, w.names().EtcdStatefulSet(stranger), &appsv1.StatefulSet{})
 	members.members = members.members[:2]
 	members.tell()
 	require.NoError(t, env.Client.Delete(t.Context(), deleted))
@@ -248,9 +248,9 @@ func TestKeptVolumesAreTakenUp(t *testing.T) {
 	sets := w.etcdSets()
 	require.Len(t, sets, 2)
 	for i, set := range sets {
-		assert.Equal(t, w.names().EtcdSeat(i+1), set.Name)
+		assert.Equal(t, w.names().EtcdStatefulSet(i+1), set.Name)
 		assert.Contains(t, set.Spec.Template.Spec.Containers[0].Env,
-			corev1.EnvVar{Name: etcd.VariableState, Value: "existing"})
+			corev1.EnvVar{Name: etcd.EnvInitialClusterState, Value: "existing"})
 	}
 }
 
@@ -267,7 +267,7 @@ func TestASeatIsUsedOnce(t *testing.T) {
 	w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Storage.Etcd.Replicas = new(int32(3)) })
 	w.membersSettle(members, 3)
 	for _, set := range w.etcdSets() {
-		assert.NotEqual(t, w.names().EtcdSeat(1), set.Name)
+		assert.NotEqual(t, w.names().EtcdStatefulSet(1), set.Name)
 	}
 }
 
@@ -299,7 +299,7 @@ func TestGoOnFromOneMember(t *testing.T) {
 		modes := map[string]string{}
 		for _, set := range w.etcdSets() {
 			mode := fmt.Sprint(*set.Spec.Replicas)
-			if desired.StartsAlone(&corev1.Pod{Spec: set.Spec.Template.Spec}) {
+			if desired.ForcesNewCluster(&corev1.Pod{Spec: set.Spec.Template.Spec}) {
 				mode += " alone"
 			}
 			modes[set.Name+"-0"] = mode
@@ -322,7 +322,7 @@ func TestGoOnFromOneMember(t *testing.T) {
 	assert.Equal(t, alone, started())
 
 	members.members = []etcd.Member{survivor}
-	members.members[0].Leads = true
+	members.members[0].Leader = true
 	w.removePod(survivor.Name)
 	w.runMembers(members)
 	for range 3 {
@@ -363,7 +363,7 @@ func TestNobodyIsGivenUpAnyMore(t *testing.T) {
 		for _, set := range w.etcdSets() {
 			if *set.Spec.Replicas == 0 {
 				w.removePod(set.Name + "-0")
-			} else if !desired.StartsAlone(&corev1.Pod{Spec: set.Spec.Template.Spec}) {
+			} else if !desired.ForcesNewCluster(&corev1.Pod{Spec: set.Spec.Template.Spec}) {
 				count++
 			}
 		}
@@ -377,8 +377,8 @@ func TestNobodyIsGivenUpAnyMore(t *testing.T) {
 	pod := get(w, named.Name, &corev1.Pod{})
 	env.ChangeStatus(t, pod, func() {
 		pod.Status.InitContainerStatuses = []corev1.ContainerStatus{
-			{Name: desired.ContainerGuard, State: corev1.ContainerState{
-				Terminated: &corev1.ContainerStateTerminated{ExitCode: etcd.NoDataExit},
+			{Name: desired.ContainerCheckData, State: corev1.ContainerState{
+				Terminated: &corev1.ContainerStateTerminated{ExitCode: etcd.ExitCodeNoData},
 			}},
 		}
 	})

@@ -45,18 +45,18 @@ func decideService(s *state, p *plan) {
 	} else {
 		p.apply(part, service)
 	}
-	p.endpoint = desired.DecideEndpoint(desired.EndpointFacts{
+	p.endpoint = desired.DecideEndpoint(desired.EndpointInput{
 		Published:       s.identity.Endpoint,
-		Fixed:           spec.ControlPlaneEndpoint,
+		Spec:            spec.ControlPlaneEndpoint,
 		ExternalAddress: spec.ExternalAddress,
 		Service:         s.service,
 		Nodes:           s.nodes,
 	})
-	if p.endpoint.Awaited != "" {
-		p.block(part, controlplanev1.WaitingReason, "waiting for "+p.endpoint.Awaited)
+	if p.endpoint.WaitingFor != "" {
+		p.block(part, controlplanev1.WaitingReason, "waiting for "+p.endpoint.WaitingFor)
 	}
 	if p.endpoint.Problem != "" {
-		p.block(part, controlplanev1.EndpointLostReason, p.endpoint.Problem)
+		p.block(part, controlplanev1.EndpointUnreachableReason, p.endpoint.Problem)
 	}
 }
 
@@ -64,7 +64,7 @@ func decideService(s *state, p *plan) {
 // as long as a pod could give any. Like every part it is also False while the control plane hibernates or moves.
 func endpointReady(s *state, p *plan) verdict {
 	if !s.identity.IsZero() && len(s.readyPods()) > 0 && s.answer.Message != "" && !s.answer.OK() && !s.answer.Awaited {
-		return no(controlplanev1.EndpointLostReason, "control plane pods are ready, but the API server does not answer at "+
+		return no(controlplanev1.EndpointUnreachableReason, "control plane pods are ready, but the API server does not answer at "+
 			p.endpoint.Endpoint.URL()+": "+s.answer.Message+"; "+
 			cmp.Or(p.endpoint.Hint, "look at what stands between: load balancer, DNS, firewall"))
 	}

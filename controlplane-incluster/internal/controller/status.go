@@ -19,8 +19,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -234,9 +234,9 @@ func etcdHealthy(s *state, p *plan) verdict {
 			controlplanev1.NotHealthyReason,
 			"waiting for etcd to become ready"+podReasons(s.etcdPods)+s.etcdRefused+wayWithout(s, p)+lastResort(s),
 		)
-	case s.answer.Etcd.Full > 0:
+	case s.answer.Etcd.FullPercent > 0:
 		return yes(controlplanev1.NearlyFullReason, fmt.Sprintf(
-			"more than %d %% of the database is in use, and when it is full, etcd takes no writes: ", s.answer.Etcd.Full)+
+			"more than %d %% of the database is in use, and when it is full, etcd takes no writes: ", s.answer.Etcd.FullPercent)+
 			wayToRoom(s))
 	case p.members.Message != "" && (len(s.answer.Etcd.Members) > 0 || len(p.etcd) != s.etcdMembers()):
 		return yes(controlplanev1.HealthyReason, p.members.Message+podReasons(s.etcdPods)+s.etcdRefused)
@@ -250,7 +250,7 @@ func wayWithout(s *state, p *plan) string {
 	switch {
 	case s.identity.IsZero():
 		return ""
-	case held, slices.Contains([]etcd.Kind{etcd.Stop, etcd.Isolate}, p.members.Kind):
+	case held, slices.Contains([]etcd.Kind{etcd.Stop, etcd.ForceNewCluster}, p.members.Kind):
 		return "; " + p.members.Message
 	case votes(s, p).Voting <= 1:
 		return ""
@@ -271,7 +271,7 @@ func wayWithout(s *state, p *plan) string {
 
 // lastResort names the snapshot from which the data of a member can be had that are gone.
 func lastResort(s *state) string {
-	last := s.controlPlane.Status.Backup.LastProven
+	last := s.controlPlane.Status.Backup.LastVerified
 	lost := slices.ContainsFunc(s.seats, func(one *seat) bool { return one.lost() != "" })
 	if !lost || last.Name == "" || slices.ContainsFunc(s.seats, (*seat).isHeld) {
 		return ""
@@ -303,7 +303,7 @@ func votes(s *state, p *plan) quorum.Votes {
 func wayToRoom(s *state) string {
 	const deletion = "delete objects that the cluster does not need"
 	claim := s.smallestClaim()
-	if claim != nil && etcd.Quota(claim.Spec.Resources.Requests[corev1.ResourceStorage]) == etcd.MostQuota {
+	if claim != nil && etcd.Quota(claim.Spec.Resources.Requests[corev1.ResourceStorage]) == etcd.MaxQuota {
 		return deletion
 	}
 	return "raise spec.storage.etcd.persistence.size, or " + deletion
@@ -347,12 +347,12 @@ func rollingOut(s *state, p *plan) verdict {
 		rolling = append(rolling, "k0s"+podReasons(slices.Concat(fresh, s.ended))+refusal(p.deployment))
 	}
 	for _, set := range p.etcd {
-		if desired.EtcdRollsOut(set) {
+		if desired.EtcdRollingOut(set) {
 			rolling = append(rolling, etcdChange(set)+podReasons(s.etcdPods))
 		}
 	}
 	for _, one := range s.seats {
-		if one.claim != nil && desired.EtcdVolumeGrows(one.claim) {
+		if one.claim != nil && desired.EtcdVolumeResizing(one.claim) {
 			rolling = append(rolling, "a larger volume of etcd"+growthProblem(one.claim))
 		}
 	}

@@ -17,8 +17,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -178,13 +178,13 @@ func TestReport(t *testing.T) {
 			condition: etcdHealth, status: metav1.ConditionFalse, words: "waiting for etcd", available: metav1.ConditionFalse,
 		},
 		"EtcdIsFull": {
-			change:    func(s *state, _ *plan) { s.answer.Etcd = etcd.Report{Alarm: etcd.AlarmNoSpace, Full: 90} },
+			change:    func(s *state, _ *plan) { s.answer.Etcd = etcd.Report{Alarm: etcd.AlarmNoSpace, FullPercent: 90} },
 			condition: etcdHealth, status: metav1.ConditionFalse, words: "raise spec.storage.etcd.persistence.size, or delete",
 			available: metav1.ConditionFalse,
 		},
 		"EtcdIsFullForGood": {
 			change: func(s *state, _ *plan) {
-				s.answer.Etcd = etcd.Report{Alarm: etcd.AlarmNoSpace, Full: 90}
+				s.answer.Etcd = etcd.Report{Alarm: etcd.AlarmNoSpace, FullPercent: 90}
 				s.seats = []*seat{{set: &appsv1.StatefulSet{}, claim: &corev1.PersistentVolumeClaim{
 					Spec: corev1.PersistentVolumeClaimSpec{Resources: corev1.VolumeResourceRequirements{
 						Requests: corev1.ResourceList{corev1.ResourceStorage: resource.MustParse("20Gi")},
@@ -195,7 +195,7 @@ func TestReport(t *testing.T) {
 			available: metav1.ConditionFalse,
 		},
 		"EtcdIsNearlyFull": {
-			change:    func(s *state, _ *plan) { s.answer.Etcd.Full = 80 },
+			change:    func(s *state, _ *plan) { s.answer.Etcd.FullPercent = 80 },
 			condition: etcdHealth, status: metav1.ConditionTrue, words: "more than 80 % of the database",
 			available: metav1.ConditionTrue,
 		},
@@ -291,6 +291,6 @@ func TestEvictedByATaint(t *testing.T) {
 	for after, lost := range map[time.Duration]bool{0: false, 10 * time.Second: false, 20 * time.Second: true} {
 		s, _ := working(t)
 		s.now = testenv.Now.Add(after)
-		assert.Equal(t, lost, s.describe(one, one.set).Lost != "", after)
+		assert.Equal(t, lost, s.describe(one, one.set).LostReason != "", after)
 	}
 }

@@ -218,13 +218,13 @@ func TestLostData(t *testing.T) {
 	pod.Spec = *w.etcdSet().Spec.Template.Spec.DeepCopy()
 	pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: "data"})
 	require.NoError(t, env.Client.Create(t.Context(), pod))
-	pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "guard", State: corev1.ContainerState{
+	pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{Name: "check-data", State: corev1.ContainerState{
 		Terminated: &corev1.ContainerStateTerminated{ExitCode: 1, Message: "Error: the volume of etcd is empty\n"},
 	}}}
 	require.NoError(t, env.Client.Status().Update(t.Context(), pod))
 	w.reconcile()
 	told := w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse)
-	assert.Contains(t, told.Message, "container guard ended with exit code 1: the volume of etcd is empty")
+	assert.Contains(t, told.Message, "container check-data ended with exit code 1: the volume of etcd is empty")
 
 	// Whatever is lost of the record, the other copy brings it back.
 	require.NoError(t, env.Client.Delete(t.Context(), w.secret("identity")))

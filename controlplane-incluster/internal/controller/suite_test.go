@@ -29,8 +29,8 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
@@ -209,9 +209,9 @@ func (f *fakeMembers) Change(
 		f.members[at].Learner = false
 	case etcd.Remove:
 		f.members = slices.Delete(f.members, at, at+1)
-	case etcd.Yield:
+	case etcd.TransferLeadership:
 		for i := range f.members {
-			f.members[i].Leads = f.members[i].ID != step.ID && !f.members[i].Learner
+			f.members[i].Leader = f.members[i].ID != step.ID && !f.members[i].Learner
 		}
 	default:
 	}

@@ -29,7 +29,7 @@ func decideClaim(s *state, p *plan, rendering desired.Etcd, one *seat) {
 	if keeps {
 		change = (*apply.Applier).EnsureFinalizer
 	}
-	switch larger := rendering.Larger(one.claim); {
+	switch larger := rendering.ExpandedClaim(one.claim); {
 	case keeps != controllerutil.ContainsFinalizer(one.claim, contract.DataFinalizer):
 		const part = controlplanev1.EtcdClusterHealthyCondition
 		p.steps = append(p.steps, step{part, func(ctx context.Context, writer *apply.Applier, _ client.Object) error {

@@ -27,10 +27,10 @@ const (
 	// ContainerSnapshot takes the snapshot.
 	ContainerSnapshot = "snapshot"
 	// ContainerProve checks what a control plane finds in it.
-	ContainerProve = "prove"
+	ContainerVerify = "verify"
 	// ContainerKeep puts it into a bucket, ContainerNote notes there that it is proven. With a volume there are none.
-	ContainerKeep = snapshots.BucketKeep
-	ContainerNote = snapshots.BucketProven
+	ContainerUpload       = snapshots.BucketUpload
+	ContainerMarkVerified = snapshots.BucketMarkVerified
 )
 
 const (
@@ -48,7 +48,7 @@ const (
 )
 
 // BackupTime bounds a backup: the largest database is written, restored and read in less.
-const BackupTime = time.Hour
+const BackupTimeout = time.Hour
 
 // Backup takes snapshots of a cluster, and proves each: etcd is started from it beside an API server as the one that runs, both
 // reachable in their pod alone, and everything that was there has to be found.
@@ -74,7 +74,7 @@ func (b Backup) CronJob() *batchv1.CronJob {
 		Spec: batchv1.CronJobSpec{
 			Schedule: b.Settings.Schedule,
 			// What is missed while the management cluster is down is made up for.
-			StartingDeadlineSeconds:    new(int64(BackupTime.Seconds())),
+			StartingDeadlineSeconds:    new(int64(BackupTimeout.Seconds())),
 			ConcurrencyPolicy:          batchv1.ForbidConcurrent,
 			SuccessfulJobsHistoryLimit: new(int32(1)),
 			FailedJobsHistoryLimit:     new(int32(1)),
@@ -94,7 +94,7 @@ func (b Backup) Job(id string) *batchv1.Job {
 
 func (b Backup) job() batchv1.JobSpec {
 	return batchv1.JobSpec{
-		BackoffLimit: new(int32(1)), ActiveDeadlineSeconds: new(int64(BackupTime.Seconds())), Template: b.template(),
+		BackoffLimit: new(int32(1)), ActiveDeadlineSeconds: new(int64(BackupTimeout.Seconds())), Template: b.template(),
 	}
 }
 
@@ -121,11 +121,11 @@ func (b Backup) template() corev1.PodTemplateSpec {
 		}}},
 		emptyDir(volumeProof, corev1.StorageMediumDefault),
 	)
-	pod.Volumes = append(pod.Volumes, snapshotsVolumes(b.Settings.SnapshotPlace)...)
+	pod.Volumes = append(pod.Volumes, snapshotsVolumes(b.Settings.SnapshotLocation)...)
 	helpers := pod.InitContainers
 	pod.InitContainers = append(slices.Clone(helpers), b.snapshotContainer())
 	if b.Settings.Bucket.URL != "" {
-		pod.InitContainers = append(pod.InitContainers, b.bucketContainer(snapshots.BucketKeep))
+		pod.InitContainers = append(pod.InitContainers, b.bucketContainer(snapshots.BucketUpload))
 	}
 	pod.InitContainers = append(pod.InitContainers, b.restoreContainer(), b.etcdContainer())
 	for _, container := range b.K0s.Spec.Containers { // A plugin with keys, for example.
@@ -137,7 +137,7 @@ func (b Backup) template() corev1.PodTemplateSpec {
 	pod.Containers = []corev1.Container{b.proveContainer()}
 	if b.Settings.Bucket.URL != "" {
 		pod.InitContainers = append(pod.InitContainers, pod.Containers...)
-		pod.Containers = []corev1.Container{b.bucketContainer(snapshots.BucketProven, "--keep="+b.keep())}
+		pod.Containers = []corev1.Container{b.bucketContainer(snapshots.BucketMarkVerified, "--keep="+b.keep())}
 	}
 	return template
 }
@@ -192,7 +192,7 @@ func (b Backup) snapshotContainer() corev1.Container {
 	snapshot := helper(ContainerSnapshot, b.Image, "--endpoint="+etcd.URL(host, etcd.ClientPort),
 		"--certificates="+etcd.CertificatesPath, "--pki="+filesPath+"/pki", "--storage="+identityPath+"/"+KeyStorage,
 		"--prefix="+b.Identity.KeyPrefix(b.Names), "--volume="+snapshotsPath,
-		"--folder="+b.Names.Snapshots(b.Owner), "--work="+proofPath,
+		"--dir="+b.Names.Snapshots(b.Owner), "--work="+proofPath,
 		"--report="+reportPath)
 	snapshot.SecurityContext = asEtcd()
 	snapshot.VolumeMounts = backupMounts()
@@ -233,7 +233,7 @@ func etcdutl(image string, limits corev1.ResourceList, args []string, mounts []c
 func (b Backup) etcdContainer() corev1.Container {
 	container := beside(containerOf(b.Etcd.Spec.Containers, ContainerEtcd))
 	container.SecurityContext = asEtcd()
-	container.Env = slices.DeleteFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == etcd.VariableAlone })
+	container.Env = slices.DeleteFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == etcd.EnvForceNewCluster })
 	container.VolumeMounts = []corev1.VolumeMount{{Name: volumeProof, MountPath: etcd.VolumePath}, certificatesMount()}
 	return container
 }
@@ -300,7 +300,7 @@ func (b Backup) proveContainer() corev1.Container {
 			api = int(port.ContainerPort)
 		}
 	}
-	prove := helper(ContainerProve, b.Image, "--endpoint="+etcd.URL("127.0.0.1", etcd.ClientPort),
+	prove := helper(ContainerVerify, b.Image, "--endpoint="+etcd.URL("127.0.0.1", etcd.ClientPort),
 		"--certificates="+etcd.CertificatesPath, "--api-port="+strconv.Itoa(api), "--pki="+filesPath+"/pki",
 		"--storage="+identityPath+"/"+KeyStorage, "--work="+proofPath, "--volume="+snapshotsPath,
 		"--keep="+b.keep())

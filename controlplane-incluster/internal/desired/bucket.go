@@ -18,7 +18,7 @@ const (
 )
 
 // snapshotsVolumes are the volume with the snapshots, and what a bucket needs. Of a bucket a pod sees only what it was asked for.
-func snapshotsVolumes(place controlplanev1.SnapshotPlace) []corev1.Volume {
+func snapshotsVolumes(place controlplanev1.SnapshotLocation) []corev1.Volume {
 	if place.Bucket.URL == "" {
 		return []corev1.Volume{{Name: volumeSnapshots, VolumeSource: corev1.VolumeSource{
 			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: place.ClaimName},
@@ -42,7 +42,7 @@ func bucketContainer(command, image string, bucket controlplanev1.BucketSpec, ar
 	container.SecurityContext = asEtcd()
 	container.Resources.Limits = resources("1", "512Mi") // Parts are sent side by side.
 	container.Env = []corev1.EnvVar{{
-		Name: snapshots.BucketKey,
+		Name: snapshots.EnvEncryptionKey,
 		ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
 			LocalObjectReference: corev1.LocalObjectReference{Name: bucket.SecretName}, Key: keyEncryption,
 		}},

@@ -15,7 +15,7 @@ import (
 )
 
 // anewAnnotation keeps [Etcd.Anew] of what is tried.
-const anewAnnotation = "k0smotron.io/anew"
+const anewAnnotation = "k0smotron.io/force-rollout"
 
 // Canary starts the template of a StatefulSet beside the etcd that works, on an empty volume and without clients. A template
 // that cannot be scheduled where the volume of etcd is, has no image or refuses its flags is found out there.
@@ -30,7 +30,7 @@ func (e Etcd) Canary(set *appsv1.StatefulSet, volume *corev1.PersistentVolume) *
 	meta := e.Names.meta(RoleEtcdCanary, e.Names.EtcdCanary())
 	meta.Annotations = map[string]string{
 		contract.RenderingAnnotation: set.Annotations[contract.RenderingAnnotation],
-		anewAnnotation:               strconv.FormatBool(e.Anew),
+		anewAnnotation:               strconv.FormatBool(e.ForceRollout),
 	}
 	return &appsv1.Deployment{
 		ObjectMeta: meta,
@@ -70,10 +70,12 @@ func runWhere(pod *corev1.PodSpec, where *corev1.NodeSelector) {
 
 // TriesAnew tells whether a canary was made because the user asked for a rollout, which is over for k0s by the time that the
 // canary is ready.
-func TriesAnew(canary *appsv1.Deployment) bool { return canary.Annotations[anewAnnotation] == "true" }
+func CanaryForcesRollout(canary *appsv1.Deployment) bool {
+	return canary.Annotations[anewAnnotation] == "true"
+}
 
 // Proven tells whether a canary is ready with the template of a StatefulSet.
-func Proven(canary *appsv1.Deployment, set *appsv1.StatefulSet) bool {
+func CanaryReady(canary *appsv1.Deployment, set *appsv1.StatefulSet) bool {
 	return canary != nil && sameRendering(canary, set) && canary.Status.ObservedGeneration == canary.Generation &&
 		canary.Status.UpdatedReplicas == 1 && canary.Status.ReadyReplicas == 1
 }

@@ -23,7 +23,7 @@ func TestCanaryRunsWhereTheVolumeIs(t *testing.T) {
 	}
 	asked := func(etcd desired.Etcd) *corev1.NodeSelector {
 		etcd.Names = tiger
-		set, _, err := etcd.StatefulSet(desired.Provider{}, desired.EtcdSeat{})
+		set, _, err := etcd.StatefulSet(desired.Provider{}, desired.EtcdMember{})
 		require.NoError(t, err)
 		volume := &corev1.PersistentVolume{}
 		volume.Spec.NodeAffinity = &corev1.VolumeNodeAffinity{Required: where(term("zone-a"), term("zone-b"))}

@@ -122,7 +122,7 @@ func immutableNetwork() []immutable {
 }
 
 // NetworkChange is the error for the first of the immutable network values that differs between two configurations.
-func NetworkChange(before, after map[string]any) error {
+func CheckNetworkChange(before, after map[string]any) error {
 	for _, value := range immutableNetwork() {
 		was, is := networkValue(before, value), networkValue(after, value)
 		if was != is {

@@ -36,7 +36,7 @@ func TestNetworkChange(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			err := desired.NetworkChange(tc.before, tc.after)
+			err := desired.CheckNetworkChange(tc.before, tc.after)
 			if tc.want == "" {
 				require.NoError(t, err)
 				return

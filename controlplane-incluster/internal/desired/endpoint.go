@@ -48,11 +48,11 @@ func (e Endpoint) URL() string {
 }
 
 // EndpointFacts are what an endpoint is decided from.
-type EndpointFacts struct {
+type EndpointInput struct {
 	// Published is the endpoint that the cluster was initialised with; zero before.
 	Published Endpoint
 	// Fixed is spec.controlPlaneEndpoint.
-	Fixed clusterv1.APIEndpoint
+	Spec clusterv1.APIEndpoint
 	// ExternalAddress is the user's wish.
 	ExternalAddress string
 	// Service is the live Service; nil while there is none.
@@ -66,7 +66,7 @@ type EndpointDecision struct {
 	// Endpoint is the answer. It has no host while something is awaited.
 	Endpoint Endpoint
 	// Awaited says what is missing for an answer.
-	Awaited string
+	WaitingFor string
 	// Problem says why the endpoint does not lead here although it is known, and how to mend that.
 	Problem string
 	// Note says what a user should know about it.
@@ -77,17 +77,17 @@ type EndpointDecision struct {
 
 // DecideEndpoint decides where a control plane is reached. What was published stays for ever; before, it is what the user
 // names, and then what the Service gives.
-func DecideEndpoint(facts EndpointFacts) EndpointDecision {
+func DecideEndpoint(facts EndpointInput) EndpointDecision {
 	published := facts.Published
 	if published.Host != "" && published.Source != SourceUser {
 		return EndpointDecision{Endpoint: published, Problem: facts.lost(), Hint: facts.hint()}
 	}
 	if facts.Service == nil {
-		return EndpointDecision{Awaited: "the Service of the control plane"}
+		return EndpointDecision{WaitingFor: "the Service of the control plane"}
 	}
 	api, konnectivity := servedPort(facts.Service, PortAPI), servedPort(facts.Service, PortKonnectivity)
 	if api == 0 || konnectivity == 0 {
-		return EndpointDecision{Awaited: "the management cluster to allocate node ports for Service " + facts.Service.Name}
+		return EndpointDecision{WaitingFor: "the management cluster to allocate node ports for Service " + facts.Service.Name}
 	}
 	decision := facts.host()
 	decision.Endpoint.Port = cmp.Or(decision.Endpoint.Port, api)
@@ -101,27 +101,27 @@ func DecideEndpoint(facts EndpointFacts) EndpointDecision {
 	return decision
 }
 
-func (f EndpointFacts) host() EndpointDecision {
+func (f EndpointInput) host() EndpointDecision {
 	switch {
-	case f.Fixed.Host != "":
-		return EndpointDecision{Endpoint: Endpoint{Host: f.Fixed.Host, Port: f.Fixed.Port, Source: SourceUser}}
+	case f.Spec.Host != "":
+		return EndpointDecision{Endpoint: Endpoint{Host: f.Spec.Host, Port: f.Spec.Port, Source: SourceUser}}
 	case f.ExternalAddress != "":
 		host, port := splitAddress(f.ExternalAddress)
 		return EndpointDecision{Endpoint: Endpoint{Host: host, Port: port, Source: SourceUser}}
 	}
 	switch controlplanev1.ServiceType(f.Service.Spec.Type) {
 	case controlplanev1.ServiceTypeLoadBalancer:
-		if hosts := BalancerHosts(f.Service); len(hosts) > 0 {
+		if hosts := LoadBalancerHosts(f.Service); len(hosts) > 0 {
 			return EndpointDecision{Endpoint: Endpoint{Host: hosts[0], Source: SourceService}}
 		}
-		return EndpointDecision{Awaited: "the management cluster to give Service " + f.Service.Name +
+		return EndpointDecision{WaitingFor: "the management cluster to give Service " + f.Service.Name +
 			" of type LoadBalancer an address; it needs a load balancer controller for that. On k3s, each control " +
 			"plane also needs its own service.apiPort and service.konnectivityPort"}
 	case controlplanev1.ServiceTypeNodePort:
 		if host := nodeFor(f.Service, readyHosts(f.Nodes)); host != "" {
 			return EndpointDecision{Endpoint: Endpoint{Host: host, Source: SourceNode}}
 		}
-		return EndpointDecision{Awaited: "a Ready node of the management cluster with an InternalIP"}
+		return EndpointDecision{WaitingFor: "a Ready node of the management cluster with an InternalIP"}
 	default:
 		return EndpointDecision{
 			Endpoint: Endpoint{Host: f.Service.Spec.ClusterIP, Source: SourceService},
@@ -132,7 +132,7 @@ func (f EndpointFacts) host() EndpointDecision {
 }
 
 // lost tells why a published endpoint that is ours does not lead here any more.
-func (f EndpointFacts) lost() string {
+func (f EndpointInput) lost() string {
 	published, service := f.Published, f.Service
 	switch {
 	case service == nil:
@@ -149,7 +149,7 @@ func (f EndpointFacts) lost() string {
 	}
 	hosts := []string{service.Spec.ClusterIP}
 	if service.Spec.Type == corev1.ServiceTypeLoadBalancer {
-		hosts = BalancerHosts(service)
+		hosts = LoadBalancerHosts(service)
 	}
 	if len(hosts) == 0 || slices.Contains(hosts, published.Host) {
 		return "" // A load balancer without an address is about to give one, and until then the old one may work.
@@ -158,15 +158,15 @@ func (f EndpointFacts) lost() string {
 }
 
 // hint is for a load balancer that gives no address.
-func (f EndpointFacts) hint() string {
-	if f.Service == nil || f.Service.Spec.Type != corev1.ServiceTypeLoadBalancer || len(BalancerHosts(f.Service)) > 0 {
+func (f EndpointInput) hint() string {
+	if f.Service == nil || f.Service.Spec.Type != corev1.ServiceTypeLoadBalancer || len(LoadBalancerHosts(f.Service)) > 0 {
 		return ""
 	}
 	return f.wayBack("none")
 }
 
 // wayBack says how the Service gets its old address again.
-func (f EndpointFacts) wayBack(has string) string {
+func (f EndpointInput) wayBack(has string) string {
 	if net.ParseIP(f.Published.Host) == nil {
 		return fmt.Sprintf(
 			"machines use the name %s, and Service %s has %s: a load balancer that was replaced does not get its "+
@@ -210,7 +210,7 @@ func servedPort(service *corev1.Service, name string) int32 {
 }
 
 // BalancerHosts are the addresses that a load balancer gives to a Service, which may be nil.
-func BalancerHosts(service *corev1.Service) []string {
+func LoadBalancerHosts(service *corev1.Service) []string {
 	if service == nil {
 		return nil
 	}

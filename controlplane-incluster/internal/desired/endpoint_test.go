@@ -82,64 +82,64 @@ func TestDecideEndpoint(t *testing.T) {
 	}
 	balancer := published("1.2.3.4", 443, desired.SourceService)
 	cases := map[string]struct {
-		facts   desired.EndpointFacts
+		facts   desired.EndpointInput
 		want    desired.Endpoint
 		awaited string
 		problem string
 		note    string
 	}{
 		"LoadBalancerIP": {
-			facts: desired.EndpointFacts{Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"})}, want: balancer,
+			facts: desired.EndpointInput{Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"})}, want: balancer,
 		},
 		"LoadBalancerHostname": {
-			facts: desired.EndpointFacts{Service: balanced(
+			facts: desired.EndpointInput{Service: balanced(
 				corev1.LoadBalancerIngress{}, corev1.LoadBalancerIngress{Hostname: "lb.example.org", IP: "1.2.3.4"})},
 			want: published("lb.example.org", 443, desired.SourceService),
 		},
 		"LoadBalancerPending": {
-			facts:   desired.EndpointFacts{Service: balanced()},
+			facts:   desired.EndpointInput{Service: balanced()},
 			awaited: "give Service tiger-api of type LoadBalancer an address",
 		},
 		"NoService": {awaited: "the Service"},
 		"NodePortNotAllocated": {
-			facts:   desired.EndpointFacts{Service: service(controlplanev1.ServiceSpec{Type: "NodePort"}), Nodes: nodes},
+			facts:   desired.EndpointInput{Service: service(controlplanev1.ServiceSpec{Type: "NodePort"}), Nodes: nodes},
 			awaited: "allocate node ports",
 		},
 		"ReadyNode": {
-			facts: desired.EndpointFacts{Service: nodePort, Nodes: nodes},
+			facts: desired.EndpointInput{Service: nodePort, Nodes: nodes},
 			want:  desired.Endpoint{Host: "10.0.0.2", Port: 31234, KonnectivityPort: 31567, Source: desired.SourceNode},
 		},
-		"NoNode": {facts: desired.EndpointFacts{Service: nodePort, Nodes: nodes[:1]}, awaited: "a Ready node"},
+		"NoNode": {facts: desired.EndpointInput{Service: nodePort, Nodes: nodes[:1]}, awaited: "a Ready node"},
 		"ClusterIP": {
-			facts: desired.EndpointFacts{Service: service(controlplanev1.ServiceSpec{})},
+			facts: desired.EndpointInput{Service: service(controlplanev1.ServiceSpec{})},
 			want:  published("10.96.0.7", 6443, desired.SourceService),
 			note:  "network of the management cluster",
 		},
 		"ExternalHost": {
-			facts: desired.EndpointFacts{Service: nodePort, ExternalAddress: "a.example.org"},
+			facts: desired.EndpointInput{Service: nodePort, ExternalAddress: "a.example.org"},
 			want:  desired.Endpoint{Host: "a.example.org", Port: 31234, KonnectivityPort: 31567, Source: desired.SourceUser},
 		},
 		"ExternalHostAndPort": {
-			facts: desired.EndpointFacts{Service: balanced(), ExternalAddress: "[2001:db8::1]:6444"},
+			facts: desired.EndpointInput{Service: balanced(), ExternalAddress: "[2001:db8::1]:6444"},
 			want:  published("2001:db8::1", 6444, desired.SourceUser),
 		},
 		"FixedWins": {
-			facts: desired.EndpointFacts{
+			facts: desired.EndpointInput{
 				Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"}), ExternalAddress: "a.example.org",
-				Fixed: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6444},
+				Spec: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6444},
 			},
 			want: published("a.example.org", 6444, desired.SourceUser),
 		},
 		"PublishedAndThere": {
-			facts: desired.EndpointFacts{Published: balancer, Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"})},
+			facts: desired.EndpointInput{Published: balancer, Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"})},
 			want:  balancer,
 		},
 		"PublishedAddressMoved": {
-			facts: desired.EndpointFacts{Published: balancer, Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.5"})},
+			facts: desired.EndpointInput{Published: balancer, Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.5"})},
 			want:  balancer, problem: "machines use the address 1.2.3.4, and Service tiger-api has 1.2.3.5",
 		},
 		"PublishedNameMoved": {
-			facts: desired.EndpointFacts{
+			facts: desired.EndpointInput{
 				Published: published("a.example.org", 443, desired.SourceService),
 				Service:   balanced(corev1.LoadBalancerIngress{Hostname: "b.example.org"}),
 			},
@@ -147,23 +147,23 @@ func TestDecideEndpoint(t *testing.T) {
 			problem: "let the old name lead to the new address",
 		},
 		"PublishedPortMoved": {
-			facts: desired.EndpointFacts{
+			facts: desired.EndpointInput{
 				Published: published("10.96.0.7", 443, desired.SourceService), Service: service(controlplanev1.ServiceSpec{}),
 			},
 			want:    published("10.96.0.7", 443, desired.SourceService),
 			problem: "set service.apiPort back to 443",
 		},
 		"PublishedPortsOfTheUserStay": {
-			facts: desired.EndpointFacts{
+			facts: desired.EndpointInput{
 				Published: published("a.example.org", 6443, desired.SourceUser), Service: nodePort,
-				Fixed: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6443}, ExternalAddress: "a.example.org",
+				Spec: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6443}, ExternalAddress: "a.example.org",
 			},
 			want: published("a.example.org", 6443, desired.SourceUser),
 			note: "agents use port 8132 of a.example.org, and Service tiger-api listens on 31567",
 		},
-		"PublishedServiceIsGone": {facts: desired.EndpointFacts{Published: balancer}, want: balancer},
+		"PublishedServiceIsGone": {facts: desired.EndpointInput{Published: balancer}, want: balancer},
 		"PublishedNodeIsMissed": {
-			facts: desired.EndpointFacts{
+			facts: desired.EndpointInput{
 				Service: nodePort, Nodes: nodes, Published: published("10.0.0.1", 31234, desired.SourceNode),
 			},
 			want:    published("10.0.0.1", 31234, desired.SourceNode),
@@ -175,7 +175,7 @@ func TestDecideEndpoint(t *testing.T) {
 			t.Parallel()
 			decision := desired.DecideEndpoint(tc.facts)
 			for _, text := range []struct{ got, want string }{
-				{decision.Awaited, tc.awaited}, {decision.Problem, tc.problem}, {decision.Note, tc.note},
+				{decision.WaitingFor, tc.awaited}, {decision.Problem, tc.problem}, {decision.Note, tc.note},
 			} {
 				assert.Contains(t, text.got, text.want)
 				assert.Equal(t, text.want == "", text.got == "", text.got)
@@ -198,10 +198,10 @@ func TestNodesAreShared(t *testing.T) {
 	for i := range 60 {
 		s := service(controlplanev1.ServiceSpec{Type: "NodePort"}, 31234, 31567)
 		s.Name = fmt.Sprintf("cluster-%d-api", i)
-		host := desired.DecideEndpoint(desired.EndpointFacts{Service: s, Nodes: nodes}).Endpoint.Host
+		host := desired.DecideEndpoint(desired.EndpointInput{Service: s, Nodes: nodes}).Endpoint.Host
 		used[host]++
 		slices.Reverse(nodes)
-		assert.Equal(t, host, desired.DecideEndpoint(desired.EndpointFacts{Service: s, Nodes: nodes}).Endpoint.Host)
+		assert.Equal(t, host, desired.DecideEndpoint(desired.EndpointInput{Service: s, Nodes: nodes}).Endpoint.Host)
 	}
 	assert.Len(t, used, 3)
 }

@@ -26,23 +26,23 @@ const (
 	// ContainerEtcd runs the member.
 	ContainerEtcd = "etcd"
 	// ContainerGuard decides whether it may start.
-	ContainerGuard = "guard"
+	ContainerCheckData = "check-data"
 )
 
 const (
 	volumeCertificates = "certificates"
 
 	// provenAnnotation names the rendering with which a member has worked.
-	provenAnnotation = "k0smotron.io/etcd-proven"
+	provenAnnotation = "k0smotron.io/etcd-known-good-template"
 
 	// joinsAnnotation is what a member found when it was made: the list of the members that it joined.
-	joinsAnnotation = "k0smotron.io/etcd-joins"
+	joinsAnnotation = "k0smotron.io/etcd-initial-cluster"
 
 	// caExpiryAnnotation lets pods of etcd start anew when the certificate of their CA has been renewed.
 	caExpiryAnnotation = "k0smotron.io/etcd-ca-expiry"
 
 	// itself is the list of members of one that starts a cluster.
-	itself = "$(" + etcd.VariableName + ")=$(" + etcd.VariablePeerURL + ")"
+	itself = "$(" + etcd.EnvName + ")=$(" + etcd.EnvPeerURL + ")"
 
 	// nonRoot is the user, group and volume group of etcd; the image brings none.
 	nonRoot = 65532
@@ -63,11 +63,11 @@ type Etcd struct {
 	// CAExpiry is when the certificate ends with which etcd checks its clients. It reads that once.
 	CAExpiry time.Time
 	// Served is the image that has served the data; empty while there is no data.
-	Served string
+	CurrentImage string
 	// Anew asks for the template of this release of the provider, whatever runs.
-	Anew bool
+	ForceRollout bool
 	// GivenUp tells that somebody wants a new, empty cluster in the place of one whose data are lost.
-	GivenUp bool
+	Reinitialize bool
 }
 
 // Image is what the member runs: what the user names, or the etcd of this release. The error tells why the user's choice
@@ -75,21 +75,21 @@ type Etcd struct {
 // until somebody asks for it.
 func (e Etcd) Image() (string, error) {
 	if wanted := e.Settings.Image; wanted != "" {
-		if err := etcd.CheckUpgrade(e.Served, wanted); err != nil {
-			return e.Served, fmt.Errorf("spec.storage.etcd.image: %w", err)
+		if err := etcd.CheckUpgrade(e.CurrentImage, wanted); err != nil {
+			return e.CurrentImage, fmt.Errorf("spec.storage.etcd.image: %w", err)
 		}
 		return wanted, nil
 	}
-	if ahead := etcd.MinorsAhead(e.Served, etcd.Image); ahead == 0 || (ahead == 1 && e.Anew) {
+	if ahead := etcd.MinorsAhead(e.CurrentImage, etcd.Image); ahead == 0 || (ahead == 1 && e.ForceRollout) {
 		return etcd.Image, nil
 	}
-	return e.Served, nil
+	return e.CurrentImage, nil
 }
 
 // EtcdImages are the image that has served the data of a StatefulSet, and the one that it runs next.
 func EtcdImages(set *appsv1.StatefulSet) (served, next string) {
 	next = etcdImage(set.Spec.Template)
-	if set.Status.ReadyReplicas > 0 && !EtcdRollsOut(set) {
+	if set.Status.ReadyReplicas > 0 && !EtcdRollingOut(set) {
 		return next, next
 	}
 	return set.Annotations[contract.ServedImageAnnotation], next
@@ -105,7 +105,7 @@ func etcdImage(template corev1.PodTemplateSpec) string {
 }
 
 // EtcdRollsOut tells whether the pod of a StatefulSet is being replaced.
-func EtcdRollsOut(set *appsv1.StatefulSet) bool {
+func EtcdRollingOut(set *appsv1.StatefulSet) bool {
 	return set.Status.ObservedGeneration > 0 && (set.Status.ObservedGeneration < set.Generation ||
 		set.Status.CurrentRevision != set.Status.UpdateRevision)
 }
@@ -125,7 +125,7 @@ func (e Etcd) Service() *corev1.Service {
 }
 
 // Peers gives the members their names, which they need before they can become ready.
-func (e Etcd) Peers() *corev1.Service {
+func (e Etcd) PeerService() *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: e.Names.meta(RoleEtcdPeers, e.Names.EtcdPeers()),
 		Spec: corev1.ServiceSpec{
@@ -142,19 +142,19 @@ func etcdPort(name string, port int32) corev1.ServicePort {
 }
 
 // EtcdSeat is what differs between the members.
-type EtcdSeat struct {
+type EtcdMember struct {
 	// Number tells them apart.
-	Number int
+	Ordinal int
 	// Joins lists the members of the cluster that it joins, itself included, as etcd writes them: name=URL,…. It has to be true
 	// when the member starts for the first time. Afterwards, and for the one that starts the cluster, it is empty.
-	Joins string
+	InitialCluster string
 	// Live is its StatefulSet; nil while there is none.
 	Live *appsv1.StatefulSet
 }
 
 // StatefulSet runs one member. While it was rendered from the same settings, the live one keeps its template, whatever a newer
 // release of this provider would render; the second answer tells that this is so.
-func (e Etcd) StatefulSet(provider Provider, seat EtcdSeat) (*appsv1.StatefulSet, bool, error) {
+func (e Etcd) StatefulSet(provider Provider, seat EtcdMember) (*appsv1.StatefulSet, bool, error) {
 	live := seat.Live
 	claim := e.claim(live)
 	quota := etcd.Quota(e.room(claim))
@@ -167,16 +167,16 @@ func (e Etcd) StatefulSet(provider Provider, seat EtcdSeat) (*appsv1.StatefulSet
 	if err != nil {
 		return nil, false, fmt.Errorf("writing the template of the etcd pods: %w", err)
 	}
-	meta := e.Names.meta(RoleEtcd, e.Names.EtcdSeat(seat.Number))
+	meta := e.Names.meta(RoleEtcd, e.Names.EtcdStatefulSet(seat.Ordinal))
 	meta.Annotations = map[string]string{
 		contract.InputsHashAnnotation: inputs, contract.RenderingAnnotation: string(rendering),
-		contract.ServedImageAnnotation: cmp.Or(e.Served, etcdImage(template)),
+		contract.ServedImageAnnotation: cmp.Or(e.CurrentImage, etcdImage(template)),
 	}
-	if live != nil && seat.Joins == "" && !e.GivenUp {
-		seat.Joins = live.Annotations[joinsAnnotation] // It only counts where there are no data: its pod need not start anew.
+	if live != nil && seat.InitialCluster == "" && !e.Reinitialize {
+		seat.InitialCluster = live.Annotations[joinsAnnotation] // It only counts where there are no data: its pod need not start anew.
 	}
-	if seat.Joins != "" {
-		meta.Annotations[joinsAnnotation] = seat.Joins
+	if seat.InitialCluster != "" {
+		meta.Annotations[joinsAnnotation] = seat.InitialCluster
 	}
 	if proven := e.proven(live); proven != "" {
 		meta.Annotations[provenAnnotation] = proven
@@ -191,11 +191,11 @@ func (e Etcd) StatefulSet(provider Provider, seat EtcdSeat) (*appsv1.StatefulSet
 			PodManagementPolicy:  appsv1.ParallelPodManagement,
 			UpdateStrategy:       appsv1.StatefulSetUpdateStrategy{Type: appsv1.RollingUpdateStatefulSetStrategyType},
 			Selector:             &metav1.LabelSelector{MatchLabels: e.Names.Selector(RoleEtcd)},
-			Template:             joining(template, seat.Joins),
+			Template:             joining(template, seat.InitialCluster),
 			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{claim},
 		},
 	}
-	same := live != nil && live.Annotations[contract.InputsHashAnnotation] == inputs && !e.Anew
+	same := live != nil && live.Annotations[contract.InputsHashAnnotation] == inputs && !e.ForceRollout
 	if !same || SameTemplate(live, set) {
 		return set, false, nil
 	}
@@ -207,7 +207,7 @@ func (e Etcd) proven(live *appsv1.StatefulSet) string {
 	switch {
 	case live == nil || e.Members <= 1:
 		return ""
-	case live.Status.ReadyReplicas > 0 && !EtcdRollsOut(live):
+	case live.Status.ReadyReplicas > 0 && !EtcdRollingOut(live):
 		return shortHash([]byte(live.Annotations[contract.RenderingAnnotation]))
 	default:
 		return live.Annotations[provenAnnotation]
@@ -215,7 +215,7 @@ func (e Etcd) proven(live *appsv1.StatefulSet) string {
 }
 
 // HasProven tells whether a member has worked with what another one is rendered with.
-func HasProven(one, other *appsv1.StatefulSet) bool {
+func HasRunTemplateOf(one, other *appsv1.StatefulSet) bool {
 	return one.Annotations[provenAnnotation] == shortHash([]byte(other.Annotations[contract.RenderingAnnotation]))
 }
 
@@ -225,7 +225,7 @@ func IsLeaving(set *appsv1.StatefulSet) bool {
 }
 
 // StartAsRecorded starts a member as its live StatefulSet says: not at all, as the only one, or as usual.
-func StartAsRecorded(live, set *appsv1.StatefulSet) {
+func ApplyStartMode(live, set *appsv1.StatefulSet) {
 	if live == nil {
 		return
 	}
@@ -236,8 +236,8 @@ func StartAsRecorded(live, set *appsv1.StatefulSet) {
 		set.Spec.Template = beginning(set.Spec.Template, itself, "new") // A learner begins with what it has learned.
 		for _, containers := range [][]corev1.Container{set.Spec.Template.Spec.InitContainers, set.Spec.Template.Spec.Containers} {
 			for i := range containers {
-				if c := &containers[i]; c.Name == ContainerGuard || c.Name == ContainerEtcd {
-					c.Env = append(c.Env, corev1.EnvVar{Name: etcd.VariableAlone, Value: "true"})
+				if c := &containers[i]; c.Name == ContainerCheckData || c.Name == ContainerEtcd {
+					c.Env = append(c.Env, corev1.EnvVar{Name: etcd.EnvForceNewCluster, Value: "true"})
 				}
 			}
 		}
@@ -245,9 +245,9 @@ func StartAsRecorded(live, set *appsv1.StatefulSet) {
 }
 
 // StartsAlone tells whether a pod starts its member as the only one.
-func StartsAlone(pod *corev1.Pod) bool {
+func ForcesNewCluster(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
-		return slices.ContainsFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == etcd.VariableAlone })
+		return slices.ContainsFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == etcd.EnvForceNewCluster })
 	})
 }
 
@@ -266,9 +266,9 @@ func beginning(template corev1.PodTemplateSpec, members, state string) corev1.Po
 		for i := range containers {
 			for j := range containers[i].Env {
 				switch variable := &containers[i].Env[j]; variable.Name {
-				case etcd.VariableCluster:
+				case etcd.EnvInitialCluster:
 					variable.Value = members
-				case etcd.VariableState:
+				case etcd.EnvInitialClusterState:
 					variable.Value = state
 				}
 			}
@@ -292,7 +292,7 @@ func (e Etcd) KeepTemplate(live, set *appsv1.StatefulSet) error {
 		return fmt.Errorf("reading the template of the etcd pods: %w", err)
 	}
 	set.Spec.Template = joining(template, set.Annotations[joinsAnnotation])
-	set.Annotations[contract.ServedImageAnnotation] = cmp.Or(e.Served, etcdImage(set.Spec.Template))
+	set.Annotations[contract.ServedImageAnnotation] = cmp.Or(e.CurrentImage, etcdImage(set.Spec.Template))
 	return nil
 }
 
@@ -333,9 +333,9 @@ func (e Etcd) caExpiry() string { return e.CAExpiry.UTC().Format(time.RFC3339) }
 
 // guardContainer lets etcd start on an empty volume only while the cluster has no data to lose, or the member is a new one.
 func (e Etcd) guardContainer(image string) corev1.Container {
-	guard := helper(ContainerGuard, image, "--data="+etcd.DataDir, "--storage="+identityPath+"/"+KeyStorage,
+	guard := helper(ContainerCheckData, image, "--data="+etcd.DataDir, "--storage="+identityPath+"/"+KeyStorage,
 		"--members="+etcd.URL(e.Names.EtcdHost(), etcd.ClientPort), "--pki="+etcd.CertificatesPath,
-		"--peer-url=$("+etcd.VariablePeerURL+")", "--state=$("+etcd.VariableState+")")
+		"--peer-url=$("+etcd.EnvPeerURL+")", "--state=$("+etcd.EnvInitialClusterState+")")
 	guard.Env = e.environment()
 	guard.SecurityContext = restricted()
 	guard.VolumeMounts = []corev1.VolumeMount{
@@ -348,15 +348,15 @@ func (e Etcd) guardContainer(image string) corev1.Container {
 
 // environment is what a member is told about itself. The last two are for the one that starts the cluster: see joining.
 func (e Etcd) environment() []corev1.EnvVar {
-	host := e.Names.EtcdMemberHost("$(" + etcd.VariableName + ")")
+	host := e.Names.EtcdMemberHost("$(" + etcd.EnvName + ")")
 	return []corev1.EnvVar{
-		{Name: etcd.VariableName, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{
+		{Name: etcd.EnvName, ValueFrom: &corev1.EnvVarSource{FieldRef: &corev1.ObjectFieldSelector{
 			APIVersion: "v1", FieldPath: "metadata.name",
 		}}},
-		{Name: etcd.VariablePeerURL, Value: etcd.URL(host, etcd.PeerPort)},
-		{Name: etcd.VariableClientURL, Value: etcd.URL(host, etcd.ClientPort)},
-		{Name: etcd.VariableCluster, Value: itself},
-		{Name: etcd.VariableState, Value: "new"},
+		{Name: etcd.EnvPeerURL, Value: etcd.URL(host, etcd.PeerPort)},
+		{Name: etcd.EnvClientURL, Value: etcd.URL(host, etcd.ClientPort)},
+		{Name: etcd.EnvInitialCluster, Value: itself},
+		{Name: etcd.EnvInitialClusterState, Value: "new"},
 	}
 }
 
@@ -376,7 +376,7 @@ func certificatesMount() corev1.VolumeMount {
 
 func (e Etcd) container(quota int64) corev1.Container {
 	image, _ := e.Image() // What is wrong with a choice is told where it is decided.
-	start := etcd.Start{Token: e.token(), Quota: quota}
+	start := etcd.Config{Token: e.token(), Quota: quota}
 	return corev1.Container{
 		Name:    ContainerEtcd,
 		Image:   image,

@@ -12,8 +12,8 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -23,7 +23,7 @@ func TestEtcdKeepsItsTemplate(t *testing.T) {
 	t.Parallel()
 	build := func(wanted desired.Etcd, image string, live *appsv1.StatefulSet) (*appsv1.StatefulSet, bool) {
 		wanted.Names = tiger
-		set, pending, err := wanted.StatefulSet(desired.Provider{Image: image}, desired.EtcdSeat{Live: live})
+		set, pending, err := wanted.StatefulSet(desired.Provider{Image: image}, desired.EtcdMember{Live: live})
 		require.NoError(t, err)
 		return set, pending
 	}
@@ -36,7 +36,7 @@ func TestEtcdKeepsItsTemplate(t *testing.T) {
 	assert.Equal(t, "old", guard(kept))
 	assert.Equal(t, live.Annotations, kept.Annotations)
 
-	anew, pending := build(desired.Etcd{Anew: true}, "new", live)
+	anew, pending := build(desired.Etcd{ForceRollout: true}, "new", live)
 	assert.False(t, pending)
 	assert.Equal(t, "new", guard(anew))
 
@@ -57,7 +57,7 @@ func TestNamesAreInCertificates(t *testing.T) {
 	require.NoError(t, err)
 	ca, err := pki.ParseCA(pair)
 	require.NoError(t, err)
-	set, _, err := desired.Etcd{Names: tiger}.StatefulSet(provider, desired.EtcdSeat{})
+	set, _, err := desired.Etcd{Names: tiger}.StatefulSet(provider, desired.EtcdMember{})
 	require.NoError(t, err)
 	flags := strings.Join(set.Spec.Template.Spec.Containers[0].Args, "\n")
 	member := tiger.EtcdMemberHost(tiger.EtcdMember(2))
@@ -78,10 +78,10 @@ func TestNamesAreInCertificates(t *testing.T) {
 func TestAMemberThatJoins(t *testing.T) {
 	t.Parallel()
 	rendering := desired.Etcd{Names: tiger, Members: 3}
-	first, _, err := rendering.StatefulSet(provider, desired.EtcdSeat{})
+	first, _, err := rendering.StatefulSet(provider, desired.EtcdMember{})
 	require.NoError(t, err)
 	const joins = "tiger-etcd-0=https://a:2380,tiger-etcd-1-0=https://b:2380"
-	second, _, err := rendering.StatefulSet(desired.Provider{Image: "new"}, desired.EtcdSeat{Number: 1, Joins: joins})
+	second, _, err := rendering.StatefulSet(desired.Provider{Image: "new"}, desired.EtcdMember{Ordinal: 1, InitialCluster: joins})
 	require.NoError(t, err)
 	environment := func(set *appsv1.StatefulSet) map[string]string {
 		values := map[string]string{}
@@ -90,26 +90,26 @@ func TestAMemberThatJoins(t *testing.T) {
 		}
 		return values
 	}
-	assert.Equal(t, "new", environment(first)[etcd.VariableState])
+	assert.Equal(t, "new", environment(first)[etcd.EnvInitialClusterState])
 	require.NoError(t, rendering.KeepTemplate(first, second))
 	assert.Equal(t, "tiger-etcd-1", second.Name)
 	assert.True(t, desired.SameTemplate(first, second))
 	for _, set := range []*appsv1.StatefulSet{second, func() *appsv1.StatefulSet {
-		again, _, err := rendering.StatefulSet(provider, desired.EtcdSeat{Number: 1, Live: second})
+		again, _, err := rendering.StatefulSet(provider, desired.EtcdMember{Ordinal: 1, Live: second})
 		require.NoError(t, err)
 		return again
 	}()} {
-		assert.Equal(t, joins, environment(set)[etcd.VariableCluster])
-		assert.Equal(t, "existing", environment(set)[etcd.VariableState])
+		assert.Equal(t, joins, environment(set)[etcd.EnvInitialCluster])
+		assert.Equal(t, "existing", environment(set)[etcd.EnvInitialClusterState])
 	}
 	fewer, _, err := rendering.StatefulSet(
 		provider,
-		desired.EtcdSeat{Number: 1, Live: second, Joins: "tiger-etcd-1-0=https://b:2380"},
+		desired.EtcdMember{Ordinal: 1, Live: second, InitialCluster: "tiger-etcd-1-0=https://b:2380"},
 	)
 	require.NoError(t, err)
 	assert.NotContains(
 		t,
-		environment(fewer)[etcd.VariableCluster],
+		environment(fewer)[etcd.EnvInitialCluster],
 		"tiger-etcd-0",
 		"it has left before this one has started",
 	)
@@ -139,7 +139,7 @@ func TestEtcdImage(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			image, err := desired.Etcd{
-				Settings: controlplanev1.EtcdSpec{Image: tc.wanted}, Served: tc.served, Anew: tc.anew,
+				Settings: controlplanev1.EtcdSpec{Image: tc.wanted}, CurrentImage: tc.served, ForceRollout: tc.anew,
 			}.Image()
 			assert.Equal(t, tc.want, image)
 			if tc.problem == "" {

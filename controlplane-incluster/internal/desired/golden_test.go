@@ -62,10 +62,10 @@ func (in input) k0s(t *testing.T) desired.K0s {
 	spec := in.ControlPlane.Spec
 	release, err := desired.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
 	require.NoError(t, err)
-	decision := desired.DecideEndpoint(desired.EndpointFacts{
-		Fixed: spec.ControlPlaneEndpoint, ExternalAddress: spec.ExternalAddress, Service: in.service(),
+	decision := desired.DecideEndpoint(desired.EndpointInput{
+		Spec: spec.ControlPlaneEndpoint, ExternalAddress: spec.ExternalAddress, Service: in.service(),
 	})
-	require.Empty(t, decision.Awaited)
+	require.Empty(t, decision.WaitingFor)
 	pairs := map[pki.Purpose]pki.Pair{}
 	for _, purpose := range pki.Purposes() {
 		if purpose != pki.EtcdCA || in.DataSource == "" {
@@ -111,15 +111,15 @@ func TestGolden(t *testing.T) {
 			require.NoError(t, err)
 			all := []client.Object{
 				desired.Service(in.names(), in.ControlPlane.Spec.ControlPlaneSettings, desired.Endpoint{}, nil),
-				deployment, desired.Budget(in.names(), desired.RoleControlPlane, deployment.Name),
+				deployment, desired.PodDisruptionBudget(in.names(), desired.RoleControlPlane, deployment.Name),
 			}
 			if in.DataSource == "" {
 				spec := in.ControlPlane.Spec
 				etcd := desired.Etcd{Names: in.names(), Settings: spec.Storage.Etcd, Pods: spec.PodSettings}
-				set, _, err := etcd.StatefulSet(provider, desired.EtcdSeat{})
+				set, _, err := etcd.StatefulSet(provider, desired.EtcdMember{})
 				require.NoError(t, err)
 				set.Annotations = nil // The template once more.
-				all = append(all, etcd.Service(), etcd.Peers(), set)
+				all = append(all, etcd.Service(), etcd.PeerService(), set)
 				if spec.Backup.Name() != "" {
 					backup := desired.Backup{
 						Names:    in.names(),
@@ -159,7 +159,7 @@ func TestLimitsForAQuota(t *testing.T) {
 	spec.Storage.Etcd.Resources = spec.Resources
 	revision, _ := in.revision(t)
 	etcd := desired.Etcd{Names: in.names(), Settings: spec.Storage.Etcd}
-	set, _, err := etcd.StatefulSet(provider, desired.EtcdSeat{})
+	set, _, err := etcd.StatefulSet(provider, desired.EtcdMember{})
 	require.NoError(t, err)
 	backup := desired.Backup{Names: in.names(), Settings: spec.Backup, K0s: revision.Template, Etcd: set.Spec.Template}
 	for _, pod := range []corev1.PodTemplateSpec{

@@ -114,7 +114,7 @@ type Provider struct {
 
 // Inputs is the hash of what the pods are rendered from, whichever release renders them. A new setting is among them
 // without being named here; private keys keep the rest from being guessed.
-func (k K0s) Inputs() (string, error) {
+func (k K0s) InputsHash() (string, error) {
 	settings := k.Settings
 	// These reach the pods through the endpoint, or not at all.
 	settings.Service, settings.ExternalAddress, settings.Storage = controlplanev1.ServiceSpec{}, "", controlplanev1.StorageSpec{}
@@ -202,7 +202,7 @@ func RevisionName(spec corev1.PodSpec) string {
 
 // Budget lets one pod of a role at a time go, and any pod that does not work anyway: neither must keep its node from being
 // drained. For a single pod it says nothing, so none is made for that, and one that is left does no harm.
-func Budget(names Names, role Role, name string) *policyv1.PodDisruptionBudget {
+func PodDisruptionBudget(names Names, role Role, name string) *policyv1.PodDisruptionBudget {
 	return &policyv1.PodDisruptionBudget{
 		ObjectMeta: names.meta(role, name),
 		Spec: policyv1.PodDisruptionBudgetSpec{
@@ -305,10 +305,10 @@ func (k K0s) args() []string {
 	}, rest...)
 }
 
-func (k K0s) disabled() []string { return Disabled(k.Settings) }
+func (k K0s) disabled() []string { return DisabledComponents(k.Settings) }
 
 // Disabled are the components of k0s that do not run: ours, and those that the user names.
-func Disabled(settings controlplanev1.ControlPlaneSettings) []string {
+func DisabledComponents(settings controlplanev1.ControlPlaneSettings) []string {
 	disabled := []string{
 		"autopilot",     // replaces the k0s binary in place; here the image decides what runs
 		"control-api",   // joins controllers with tokens; here pods are added
@@ -326,7 +326,7 @@ func Disabled(settings controlplanev1.ControlPlaneSettings) []string {
 // placeContainer copies certificates and configuration to where k0s looks for them: k0s changes owners and modes of its
 // keys, which it could not on a Secret volume.
 func (k K0s) placeContainer(image string, config k0sconfig.Config) corev1.Container {
-	place := sidecar("place", image, "--from="+filesPath, "--to="+dataDir, "--await="+strings.Join(k.stacks(config), ","))
+	place := sidecar("copy-files", image, "--from="+filesPath, "--to="+dataDir, "--hold-manifests="+strings.Join(k.stacks(config), ","))
 	place.VolumeMounts = []corev1.VolumeMount{
 		{Name: volumeFiles, MountPath: filesPath, ReadOnly: true},
 		{Name: volumeData, MountPath: dataDir},
@@ -338,7 +338,7 @@ func (k K0s) placeContainer(image string, config k0sconfig.Config) corev1.Contai
 func (k K0s) claimContainer(image string) corev1.Container {
 	const certificates = filesPath + "/pki/"
 	claim := helper(
-		"claim",
+		"claim-prefix",
 		image,
 		"--endpoints="+strings.Join(k.External.Endpoints, ","),
 		"--ca="+certificates+fileEtcdCA,

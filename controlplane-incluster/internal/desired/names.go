@@ -105,7 +105,7 @@ func (n Names) Restore(claim types.UID, from controlplanev1.RestoreSpec) string 
 }
 
 // EtcdSeat is the name of the StatefulSet of one member of etcd. That of the first has no number.
-func (n Names) EtcdSeat(seat int) string {
+func (n Names) EtcdStatefulSet(seat int) string {
 	if seat == 0 {
 		return n.Etcd()
 	}
@@ -113,13 +113,13 @@ func (n Names) EtcdSeat(seat int) string {
 }
 
 // EtcdMember is the name of a member of etcd: that of its pod.
-func (n Names) EtcdMember(seat int) string { return n.EtcdSeat(seat) + "-0" }
+func (n Names) EtcdMember(seat int) string { return n.EtcdStatefulSet(seat) + "-0" }
 
 // EtcdClaim is the name of the PersistentVolumeClaim with the data of a member.
 func (n Names) EtcdClaim(seat int) string { return volumeData + "-" + n.EtcdMember(seat) }
 
 // SeatOf finds the seat of the member to which a StatefulSet, pod, claim or peer address belongs.
-func (n Names) SeatOf(name string) (int, bool) {
+func (n Names) EtcdOrdinal(name string) (int, bool) {
 	name = strings.TrimPrefix(strings.TrimPrefix(name, "https://"), volumeData+"-")
 	name, _, _ = strings.Cut(name, ".")
 	rest, ours := strings.CutPrefix(name, n.Etcd())

@@ -43,16 +43,16 @@ func TestSeats(t *testing.T) {
 	t.Parallel()
 	for _, seat := range []int{0, 1, 12} {
 		for _, name := range []string{
-			tiger.EtcdSeat(seat), tiger.EtcdMember(seat), tiger.EtcdClaim(seat),
+			tiger.EtcdStatefulSet(seat), tiger.EtcdMember(seat), tiger.EtcdClaim(seat),
 			"https://" + tiger.EtcdMemberHost(tiger.EtcdMember(seat)) + ":2380",
 		} {
-			got, ours := tiger.SeatOf(name)
+			got, ours := tiger.EtcdOrdinal(name)
 			assert.True(t, ours, name)
 			assert.Equal(t, seat, got, name)
 		}
 	}
 	for _, name := range []string{"", "tiger", "tiger-etcd-x-0", "lion-etcd-0", "tiger-etcdx", "https://10.0.0.1:2380"} {
-		_, ours := tiger.SeatOf(name)
+		_, ours := tiger.EtcdOrdinal(name)
 		assert.False(t, ours, name)
 	}
 }

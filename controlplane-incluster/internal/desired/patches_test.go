@@ -56,7 +56,7 @@ func TestPatches(t *testing.T) {
 		Pods:  settings.PodSettings,
 	}.StatefulSet(
 		desired.Provider{},
-		desired.EtcdSeat{},
+		desired.EtcdMember{},
 	)
 	require.NoError(t, err)
 	for _, template := range []corev1.PodTemplateSpec{revision.Template, set.Spec.Template} {
@@ -170,10 +170,10 @@ func TestPatches_TranslateUpstreamNames(t *testing.T) {
 func TestPersistence_DoesNotTriggerRollout(t *testing.T) {
 	t.Parallel()
 	k0s := desired.K0s{Names: tiger}
-	before, err := k0s.Inputs()
+	before, err := k0s.InputsHash()
 	require.NoError(t, err)
 	k0s.Settings.Persistence = &controlplanev1.PersistenceSpec{Type: new("pvc")}
-	after, err := k0s.Inputs()
+	after, err := k0s.InputsHash()
 	require.NoError(t, err)
 	assert.Equal(t, before, after)
 }

@@ -22,7 +22,7 @@ const restoringPath = etcd.VolumePath + "/restoring"
 // Restore brings a snapshot into the volume of a member that does not run yet.
 type Restore struct {
 	// Seat is the number of the member.
-	Seat int
+	Ordinal int
 	// Claim identifies its volume.
 	Claim types.UID
 	// From is the snapshot.
@@ -45,24 +45,24 @@ func (e Etcd) RestoreJob(provider Provider, r Restore) *batchv1.Job {
 	settings := e.Pods
 	settings.Patches = nil // They are for other pods.
 	data := []corev1.VolumeMount{{Name: volumeData, MountPath: etcd.VolumePath}}
-	remove := helper("remove", provider.Image, "--folder="+restoringPath)
-	place := helper("restored", provider.Image, "--from="+restoringPath, "--to="+etcd.DataDir, "--storage="+r.Storage,
+	remove := helper("remove", provider.Image, "--dir="+restoringPath)
+	place := helper("install-data", provider.Image, "--from="+restoringPath, "--to="+etcd.DataDir, "--storage="+r.Storage,
 		"--snapshot="+r.From.Snapshot)
 	remove.SecurityContext, place.SecurityContext = asEtcd(), asEtcd()
 	remove.VolumeMounts, place.VolumeMounts = data, data
 	initContainers := []corev1.Container{remove, e.restoreContainer(r, data)}
 	if bucket := r.From.Bucket; bucket.URL != "" {
 		initContainers = slices.Insert(initContainers, 1,
-			bucketContainer(snapshots.BucketFetch, provider.Image, bucket, "--snapshot="+r.From.Snapshot))
+			bucketContainer(snapshots.BucketDownload, provider.Image, bucket, "--snapshot="+r.From.Snapshot))
 	}
 	template := podTemplate(e.Names, RoleRestore, settings, corev1.PodSpec{
 		RestartPolicy:   corev1.RestartPolicyNever,
 		SecurityContext: etcdSecurity(),
 		InitContainers:  initContainers,
 		Containers:      []corev1.Container{place},
-		Volumes: append(snapshotsVolumes(r.From.SnapshotPlace), corev1.Volume{
+		Volumes: append(snapshotsVolumes(r.From.SnapshotLocation), corev1.Volume{
 			Name: volumeData, VolumeSource: corev1.VolumeSource{
-				PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: e.Names.EtcdClaim(r.Seat)},
+				PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: e.Names.EtcdClaim(r.Ordinal)},
 			},
 		}),
 	})
@@ -77,7 +77,7 @@ func (e Etcd) RestoreJob(provider Provider, r Restore) *batchv1.Job {
 
 func (e Etcd) restoreContainer(r Restore, data []corev1.VolumeMount) corev1.Container {
 	image, _ := e.Image() // What is wrong with a choice is told where it is decided.
-	member := e.Names.EtcdMember(r.Seat)
+	member := e.Names.EtcdMember(r.Ordinal)
 	peer := etcd.URL(e.Names.EtcdMemberHost(member), etcd.PeerPort)
 	return etcdutl(image, e.Settings.Resources.Limits, []string{
 		snapshotsPath + "/" + r.From.Snapshot,
@@ -90,7 +90,7 @@ func (e Etcd) restoreContainer(r Restore, data []corev1.VolumeMount) corev1.Cont
 			e.token(),
 			r.Now.UnixMilli(),
 		), // Members that were given up have another.
-		fmt.Sprintf("--bump-revision=%d", snapshots.Bump(r.From.Snapshot, r.Now)),
+		fmt.Sprintf("--bump-revision=%d", snapshots.RevisionBump(r.From.Snapshot, r.Now)),
 		"--mark-compacted",
 	}, append([]corev1.VolumeMount{{Name: volumeSnapshots, MountPath: snapshotsPath, ReadOnly: true}}, data...))
 }

@@ -130,7 +130,7 @@ func (r *Revision) Renewed(etcdClient pki.Pair, issued time.Time) *Revision {
 func (r *Revision) Config() (map[string]any, error) { return k0sconfig.Parse(r.Files[fileConfig]) }
 
 // LeafLife is how long the certificates live that k0s issues itself: a year, unless its configuration says otherwise.
-func (r *Revision) LeafLife() time.Duration {
+func (r *Revision) LeafValidity() time.Duration {
 	if !bytes.Contains(r.Files[fileConfig], []byte("certificatesExpireAfter")) {
 		return pki.LeafLife // Every pass asks several times.
 	}

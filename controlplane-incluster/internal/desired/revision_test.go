@@ -75,7 +75,7 @@ func TestInputs(t *testing.T) {
 	hash := func(change func(*desired.K0s)) string {
 		k0s := readInput(t, "kine-clusterip").k0s(t)
 		change(&k0s)
-		inputs, err := k0s.Inputs()
+		inputs, err := k0s.InputsHash()
 		require.NoError(t, err)
 		return inputs
 	}
@@ -107,7 +107,7 @@ func TestLeafLife(t *testing.T) {
 		"spec: [": pki.LeafLife,
 	} {
 		revision := &desired.Revision{Files: map[string][]byte{"k0s.yaml": []byte(config)}}
-		assert.Equal(t, want, revision.LeafLife(), config)
+		assert.Equal(t, want, revision.LeafValidity(), config)
 	}
 }
 

@@ -93,7 +93,7 @@ func keepNodePorts(service *corev1.Service, address string, published Endpoint, 
 }
 
 // Peers gives the pods that run k0s the addresses of each other, also of those that are starting or stopping.
-func Peers(names Names) *corev1.Service {
+func PeerService(names Names) *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: names.meta(RolePeers, names.Peers()),
 		Spec: corev1.ServiceSpec{

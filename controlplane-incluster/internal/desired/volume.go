@@ -47,14 +47,14 @@ func (e Etcd) room(template corev1.PersistentVolumeClaim) resource.Quantity {
 	if e.Claim == nil {
 		return sizeOf(&template)
 	}
-	if EtcdVolumeGrows(e.Claim) {
+	if EtcdVolumeResizing(e.Claim) {
 		return e.Claim.Status.Capacity[corev1.ResourceStorage]
 	}
 	return sizeOf(e.Claim)
 }
 
 // Larger is a claim as the spec asks for it, when that is more than it is; else nil. A volume never shrinks.
-func (e Etcd) Larger(claim *corev1.PersistentVolumeClaim) *corev1.PersistentVolumeClaim {
+func (e Etcd) ExpandedClaim(claim *corev1.PersistentVolumeClaim) *corev1.PersistentVolumeClaim {
 	wanted := e.Settings.Persistence.Size
 	if claim.Status.Phase != corev1.ClaimBound || wanted.Cmp(sizeOf(claim)) <= 0 {
 		return nil
@@ -66,7 +66,7 @@ func (e Etcd) Larger(claim *corev1.PersistentVolumeClaim) *corev1.PersistentVolu
 
 // EtcdVolumeGrows tells whether a claim waits for more room. When only the file system is left, it does not: some drivers
 // grow that when the volume is mounted again, so the restart for the larger quota is what it waits for.
-func EtcdVolumeGrows(claim *corev1.PersistentVolumeClaim) bool {
+func EtcdVolumeResizing(claim *corev1.PersistentVolumeClaim) bool {
 	granted, has := claim.Status.Capacity[corev1.ResourceStorage]
 	return has && granted.Cmp(sizeOf(claim)) < 0 &&
 		!slices.ContainsFunc(claim.Status.Conditions, func(c corev1.PersistentVolumeClaimCondition) bool {

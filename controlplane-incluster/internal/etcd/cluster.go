@@ -12,7 +12,7 @@ import (
 )
 
 // MostMembers is the largest size of a cluster. More members make each write slower, and none safer.
-const MostMembers = 5
+const MaxMembers = 5
 
 // patience is how long a member may be down before another one takes its place, while others work with the same settings.
 const patience = 5 * time.Minute
@@ -22,49 +22,49 @@ const doubt = time.Minute
 
 // Seat is a place for a member: a StatefulSet of one pod with a volume of its own, and what etcd says of it. A seat is used
 // once: whoever comes after a member that is lost gets another number.
-type Seat struct {
+type MemberState struct {
 	// Number tells the seats of a cluster apart.
-	Number int
+	Ordinal int
 	// Exists tells that there is a StatefulSet or a volume for it.
 	Exists bool
 	// ID is that of its member in etcd's own list; 0 when that has none.
 	ID uint64
 	// Learner tells that the member does not vote yet, Started that its etcd has run once, Leads that it is the leader.
-	Learner, Started, Leads bool
+	Learner, Started, Leader bool
 	// Works tells that the member votes and answers, by what the management cluster says of its pod.
-	Works bool
+	Healthy bool
 	// DownSince is since when its pod is not ready, or, before it votes, since when its etcd does not run; zero when that is not
 	// known.
 	DownSince time.Time
 	// Lost is why its data are gone for good; empty while they may come back.
-	Lost string
+	LostReason string
 	// Leaving tells that it is recorded that the member leaves: what is left of it afterwards can go, once it Rests. A pod on a node
 	// that is silent never does, and others must not wait for it.
-	Leaving, Rests bool
+	Leaving, PodGone bool
 	// Outdated tells that its pod has other settings than are wanted, Proven that a member has worked with those it has.
-	Outdated, Proven bool
+	Outdated, KnownGood bool
 	// Survives tells that a person has given up all others. Stopped tells that its pod is kept from running for that, and Alone
 	// that its etcd is started as the only member, whomever it remembers. GivenUp tells that etcd has gone on without it.
-	Survives, Stopped, Alone, GivenUp bool
+	Survivor, Stopped, ForceNewCluster, Abandoned bool
 	// Empty tells that its pod has found no data where there should be some.
 	Empty bool
 }
 
 // votes tells that a majority counts with the member.
-func (s *Seat) votes() bool { return s.ID != 0 && !s.Learner }
+func (s *MemberState) votes() bool { return s.ID != 0 && !s.Learner }
 
 // Cluster is what is known of the members of one etcd.
 type Cluster struct {
 	// Now is the time of the pass.
 	Now time.Time
 	// Members is how many are wanted.
-	Members int
+	Replicas int
 	// Listed tells that etcd has just listed its members, which only a quorum can.
 	Listed bool
 	// Seats are all that exist or that etcd lists, by number.
-	Seats []Seat
+	Members []MemberState
 	// Free is the number of the next new seat. Nothing is left of one that had it before.
-	Free int
+	NextOrdinal int
 }
 
 // Kind is what a Step does.
@@ -73,7 +73,7 @@ type Kind string
 // The kinds.
 const (
 	// Rest does nothing, because all is as wanted.
-	Rest Kind = "Rest"
+	None Kind = "None"
 	// Wait does nothing, because something must happen first.
 	Wait Kind = "Wait"
 	// Add makes a member of a seat that is new: it learns before it votes.
@@ -81,28 +81,28 @@ const (
 	// Promote lets a learner vote. etcd refuses that as long as it has not caught up.
 	Promote Kind = "Promote"
 	// Yield lets another member lead.
-	Yield Kind = "Yield"
+	TransferLeadership Kind = "TransferLeadership"
 	// Remove removes a member, after that was recorded.
 	Remove Kind = "Remove"
 	// Keep takes that record back, because the member stays.
-	Keep Kind = "Keep"
+	CancelRemoval Kind = "CancelRemoval"
 	// Clear deletes what is left of a seat whose member was removed, its volume included.
-	Clear Kind = "Clear"
+	DeleteResources Kind = "DeleteResources"
 	// Roll gives a pod the settings that are wanted.
 	Roll Kind = "Roll"
 	// Stop keeps a member that is given up from running.
 	Stop Kind = "Stop"
 	// Isolate starts the one that is left as the only member.
-	Isolate Kind = "Isolate"
+	ForceNewCluster Kind = "ForceNewCluster"
 	// Settle starts it as usual again.
-	Settle Kind = "Settle"
+	StartNormally Kind = "StartNormally"
 )
 
 // Step is the one thing that is done next.
 type Step struct {
 	Kind Kind
 	// Seat is the number of the seat that it is done to.
-	Seat int
+	Ordinal int
 	// Message says why, for people.
 	Message string
 }
@@ -128,19 +128,19 @@ func (c *Cluster) Next() Step {
 			return next
 		}
 	}
-	return Step{Kind: Rest}
+	return Step{Kind: None}
 }
 
 // awaitsSurvivor tells that a person has given up all members but one, and no quorum of those that are listed works yet: then the
 // list is an old one.
 func (c *Cluster) awaitsSurvivor() bool {
-	return slices.ContainsFunc(c.Seats, func(s Seat) bool { return s.Survives }) && !c.without(&Seat{Number: -1}).Hold()
+	return slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.Survivor }) && !c.without(&MemberState{Ordinal: -1}).Hold()
 }
 
 // goOn starts etcd from one member when a person has given up the others. They are stopped first: if they came back, they would
 // be a quorum of their own.
 func (c *Cluster) goOn() (Step, bool) {
-	at := slices.IndexFunc(c.Seats, func(s Seat) bool { return s.Survives })
+	at := slices.IndexFunc(c.Members, func(s MemberState) bool { return s.Survivor })
 	if at < 0 {
 		return Step{}, false
 	}
@@ -150,53 +150,53 @@ func (c *Cluster) goOn() (Step, bool) {
 			Message: "most members work, so none is given up, although the manager does not reach them",
 		}, true
 	}
-	for i := range c.Seats {
-		switch s := &c.Seats[i]; {
+	for i := range c.Members {
+		switch s := &c.Members[i]; {
 		case i == at, s.Stopped:
 		case s.Exists:
-			return step(Stop, s, fmt.Sprintf("is given up and stopped, so that etcd goes on from member %d", c.Seats[at].Number))
+			return step(Stop, s, fmt.Sprintf("is given up and stopped, so that etcd goes on from member %d", c.Members[at].Ordinal))
 		case s.ID != 0 && !s.Started: // This very pass makes its StatefulSet.
 			return step(Wait, s, "has just been added, and is stopped as soon as it exists")
 		}
 	}
-	if survivor := &c.Seats[at]; !survivor.Alone || survivor.Stopped {
-		return step(Isolate, survivor, "goes on as the only one")
+	if survivor := &c.Members[at]; !survivor.ForceNewCluster || survivor.Stopped {
+		return step(ForceNewCluster, survivor, "goes on as the only one")
 	}
-	if c.Seats[at].Empty {
-		return step(Wait, &c.Seats[at], "has no data to go on from: name another one, or none, and the others start again")
+	if c.Members[at].Empty {
+		return step(Wait, &c.Members[at], "has no data to go on from: name another one, or none, and the others start again")
 	}
-	return step(Wait, &c.Seats[at], "is starting as the only one")
+	return step(Wait, &c.Members[at], "is starting as the only one")
 }
 
 // takeBack starts the members again that were stopped for one that nobody names any more. Not beside one that has begun alone: it may
 // have written since, and they would be a quorum of their own.
 func (c *Cluster) takeBack() (Step, bool) {
-	var last *Seat
-	for i := range c.Seats {
-		switch s := &c.Seats[i]; {
-		case s.Alone && !s.Empty:
+	var last *MemberState
+	for i := range c.Members {
+		switch s := &c.Members[i]; {
+		case s.ForceNewCluster && !s.Empty:
 			return step(
 				Wait,
 				s,
 				"was started as the only one, and may have the newest data: bring it back, or name one to go on from",
 			)
-		case s.Stopped && !s.GivenUp, s.Alone && last == nil:
+		case s.Stopped && !s.Abandoned, s.ForceNewCluster && last == nil:
 			last = s
 		}
 	}
 	if last == nil {
 		return Step{}, false
 	}
-	return step(Settle, last, "is started as usual again, because no member is given up any more")
+	return step(StartNormally, last, "is started as usual again, because no member is given up any more")
 }
 
 // ready counts the members by their pods alone.
 func (c *Cluster) ready() quorum.Votes {
 	votes := quorum.Votes{}
-	for i := range c.Seats {
-		if s := &c.Seats[i]; s.Exists {
+	for i := range c.Members {
+		if s := &c.Members[i]; s.Exists {
 			votes.Voting++
-			if s.Works {
+			if s.Healthy {
 				votes.Working++
 			}
 		}
@@ -207,9 +207,9 @@ func (c *Cluster) ready() quorum.Votes {
 // settle ends that: as soon as etcd answers, it has a quorum. Before a member is added the survivor must be started as usual, or
 // its next start would forget that one.
 func (c *Cluster) settle() (Step, bool) {
-	for i := range c.Seats {
-		if s := &c.Seats[i]; s.Survives || s.Alone || s.Stopped && s.ID != 0 {
-			return step(Settle, s, "is started as usual again, because etcd answers")
+	for i := range c.Members {
+		if s := &c.Members[i]; s.Survivor || s.ForceNewCluster || s.Stopped && s.ID != 0 {
+			return step(StartNormally, s, "is started as usual again, because etcd answers")
 		}
 	}
 	return Step{}, false
@@ -218,8 +218,8 @@ func (c *Cluster) settle() (Step, bool) {
 // mend gives new settings to a member that has not worked with those that it has: they may be why etcd does not answer. All
 // others keep what has worked.
 func (c *Cluster) mend() (Step, bool) {
-	for i := range c.Seats {
-		if s := &c.Seats[i]; s.Exists && s.Outdated && !s.Proven && c.isDown(s) {
+	for i := range c.Members {
+		if s := &c.Members[i]; s.Exists && s.Outdated && !s.KnownGood && c.isDown(s) {
 			return step(Roll, s, "does not work, and gets new settings")
 		}
 	}
@@ -227,15 +227,15 @@ func (c *Cluster) mend() (Step, bool) {
 }
 
 // isDown tells that a member has not worked for so long that it is no error of what we see.
-func (c *Cluster) isDown(s *Seat) bool {
-	return !s.Works && !s.DownSince.IsZero() && c.Now.Sub(s.DownSince) >= doubt
+func (c *Cluster) isDown(s *MemberState) bool {
+	return !s.Healthy && !s.DownSince.IsZero() && c.Now.Sub(s.DownSince) >= doubt
 }
 
 // clear ends what is left of members that were removed. What etcd has gone on without stays: it may hold the newest data.
 func (c *Cluster) clear() (Step, bool) {
-	for i := range c.Seats {
-		if s := &c.Seats[i]; s.Leaving && s.ID == 0 && s.Rests && !s.GivenUp {
-			return step(Clear, s, "has left etcd: its volume is deleted")
+	for i := range c.Members {
+		if s := &c.Members[i]; s.Leaving && s.ID == 0 && s.PodGone && !s.Abandoned {
+			return step(DeleteResources, s, "has left etcd: its volume is deleted")
 		}
 	}
 	return Step{}, false
@@ -243,8 +243,8 @@ func (c *Cluster) clear() (Step, bool) {
 
 // bury removes members that are lost and do not answer. etcd takes no new member as long as one that votes is down.
 func (c *Cluster) bury() (Step, bool) {
-	for i := range c.Seats {
-		if s := &c.Seats[i]; s.votes() && !s.Works && c.lost(s) != "" {
+	for i := range c.Members {
+		if s := &c.Members[i]; s.votes() && !s.Healthy && c.lost(s) != "" {
 			return c.remove(s, c.lost(s))
 		}
 	}
@@ -254,9 +254,9 @@ func (c *Cluster) bury() (Step, bool) {
 // promote lets learners vote as soon as more members may fail then, and at once where no voter stays. With an even number of votes
 // no more may fail than with one less. Nobody waits for a learner that never starts, and what is too many goes instead.
 func (c *Cluster) promote() (Step, bool) {
-	voters, ready := 0, []*Seat(nil)
-	for i := range c.Seats {
-		switch s := &c.Seats[i]; {
+	voters, ready := 0, []*MemberState(nil)
+	for i := range c.Members {
+		switch s := &c.Members[i]; {
 		case c.lost(s) != "":
 		case s.votes():
 			voters++
@@ -265,7 +265,7 @@ func (c *Cluster) promote() (Step, bool) {
 		}
 	}
 	now, then := quorum.Votes{Voting: voters}, quorum.Votes{Voting: voters + len(ready)}
-	if then.Spare() == now.Spare() || c.staying() > c.Members {
+	if then.Spare() == now.Spare() || c.staying() > c.Replicas {
 		return Step{}, false
 	}
 	return step(Promote, ready[0], "has started, and votes as soon as it has caught up")
@@ -274,15 +274,15 @@ func (c *Cluster) promote() (Step, bool) {
 // learn waits for the start of a member that was added. One that cannot start makes room for another, and goes when nobody wants it
 // any more.
 func (c *Cluster) learn() (Step, bool) {
-	for i := range c.Seats {
-		s := &c.Seats[i]
+	for i := range c.Members {
+		s := &c.Members[i]
 		if s.ID == 0 || !s.Learner {
 			continue
 		}
 		if why := c.lost(s); why != "" {
 			return c.remove(s, why)
 		}
-		if c.staying() > c.Members {
+		if c.staying() > c.Replicas {
 			return c.remove(s, "is not needed any more")
 		}
 		if !s.Started {
@@ -295,8 +295,8 @@ func (c *Cluster) learn() (Step, bool) {
 // staying counts the members that are not lost.
 func (c *Cluster) staying() int {
 	stay := 0
-	for i := range c.Seats {
-		if s := &c.Seats[i]; s.ID != 0 && c.lost(s) == "" {
+	for i := range c.Members {
+		if s := &c.Members[i]; s.ID != 0 && c.lost(s) == "" {
 			stay++
 		}
 	}
@@ -307,20 +307,20 @@ func (c *Cluster) staying() int {
 // first: new settings may mend it.
 func (c *Cluster) grow() (Step, bool) {
 	stay := c.staying()
-	if stay >= c.Members || slices.ContainsFunc(c.Seats, func(s Seat) bool { return s.votes() && !s.Works }) {
+	if stay >= c.Replicas || slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.votes() && !s.Healthy }) {
 		return Step{}, false
 	}
 	return Step{
 		Kind:    Add,
-		Seat:    c.Free,
-		Message: fmt.Sprintf("%d of %d members exist: another one is added", stay, c.Members),
+		Ordinal: c.NextOrdinal,
+		Message: fmt.Sprintf("%d of %d members exist: another one is added", stay, c.Replicas),
 	}, true
 }
 
 // replace removes members that work and are lost all the same. By now their successors vote.
 func (c *Cluster) replace() (Step, bool) {
-	for i := range c.Seats {
-		if s := &c.Seats[i]; s.votes() && c.lost(s) != "" {
+	for i := range c.Members {
+		if s := &c.Members[i]; s.votes() && c.lost(s) != "" {
 			return c.remove(s, c.lost(s))
 		}
 	}
@@ -329,36 +329,36 @@ func (c *Cluster) replace() (Step, bool) {
 
 // shrink removes what is too many: first what does not work, then what is outdated, the leader last.
 func (c *Cluster) shrink() (Step, bool) {
-	var voters []*Seat
-	for i := range c.Seats {
-		if s := &c.Seats[i]; s.votes() {
+	var voters []*MemberState
+	for i := range c.Members {
+		if s := &c.Members[i]; s.votes() {
 			voters = append(voters, s)
 		}
 	}
-	if len(voters) <= c.Members {
+	if len(voters) <= c.Replicas {
 		return Step{}, false
 	}
 	return c.remove(
 		slices.MinFunc(voters, byUse),
-		fmt.Sprintf("is one of %d members, and %d are wanted", len(voters), c.Members),
+		fmt.Sprintf("is one of %d members, and %d are wanted", len(voters), c.Replicas),
 	)
 }
 
 // keep is for members that were to leave, and did not before others went.
 func (c *Cluster) keep() (Step, bool) {
-	for i := range c.Seats {
-		if s := &c.Seats[i]; s.Leaving && s.ID != 0 {
-			return step(Keep, s, "stays")
+	for i := range c.Members {
+		if s := &c.Members[i]; s.Leaving && s.ID != 0 {
+			return step(CancelRemoval, s, "stays")
 		}
 	}
 	return Step{}, false
 }
 
 // byUse puts first what can be done without most easily.
-func byUse(a, b *Seat) int {
+func byUse(a, b *MemberState) int {
 	return cmp.Or(
-		compareBool(a.Works, b.Works), compareBool(a.Leads, b.Leads), compareBool(!a.Outdated, !b.Outdated),
-		cmp.Compare(b.Number, a.Number),
+		compareBool(a.Healthy, b.Healthy), compareBool(a.Leader, b.Leader), compareBool(!a.Outdated, !b.Outdated),
+		cmp.Compare(b.Ordinal, a.Ordinal),
 	)
 }
 
@@ -376,16 +376,16 @@ func compareBool(a, b bool) int {
 // roll brings new settings to one member after the other, first to one that does not work: it may be the settings. The next
 // one follows when that works.
 func (c *Cluster) roll() (Step, bool) {
-	var outdated, down []*Seat
-	for i := range c.Seats {
-		s := &c.Seats[i]
+	var outdated, down []*MemberState
+	for i := range c.Members {
+		s := &c.Members[i]
 		if !s.votes() {
 			continue
 		}
 		if s.Outdated {
 			outdated = append(outdated, s)
 		}
-		if !s.Works {
+		if !s.Healthy {
 			down = append(down, s)
 		}
 	}
@@ -401,16 +401,16 @@ func (c *Cluster) roll() (Step, bool) {
 	case c.isDown(s):
 	case len(down) > 0:
 		return step(Wait, down[0], "does not work, and the others keep their settings until it does")
-	case s.Leads && votes.Working > 0:
-		return step(Yield, s, "leads, and gets new settings after another member has taken over")
+	case s.Leader && votes.Working > 0:
+		return step(TransferLeadership, s, "leads, and gets new settings after another member has taken over")
 	}
 	return step(Roll, s, "gets new settings")
 }
 
 // strangers are left alone: what they hold may be the only copy of something, as after a restore.
 func (c *Cluster) strangers() (Step, bool) {
-	for i := range c.Seats {
-		if s := &c.Seats[i]; s.Exists && s.ID == 0 && (!s.Leaving || s.GivenUp) {
+	for i := range c.Members {
+		if s := &c.Members[i]; s.Exists && s.ID == 0 && (!s.Leaving || s.Abandoned) {
 			return step(
 				Wait,
 				s,
@@ -423,13 +423,13 @@ func (c *Cluster) strangers() (Step, bool) {
 
 // lost tells why a member does not come back; empty while it may. One that is down with settings that work elsewhere has lost
 // its node or its data.
-func (c *Cluster) lost(s *Seat) string {
+func (c *Cluster) lost(s *MemberState) string {
 	switch {
-	case s.Lost != "":
-		return s.Lost
+	case s.LostReason != "":
+		return s.LostReason
 	case !s.Exists && s.Started:
 		return "has no StatefulSet and no volume any more"
-	case !s.Works && s.Proven && !s.DownSince.IsZero() && c.Now.Sub(s.DownSince) >= patience:
+	case !s.Healthy && s.KnownGood && !s.DownSince.IsZero() && c.Now.Sub(s.DownSince) >= patience:
 		return fmt.Sprintf("has been down for %s with settings that have worked", patience)
 	default:
 		return ""
@@ -437,24 +437,24 @@ func (c *Cluster) lost(s *Seat) string {
 }
 
 // remove removes a member if the others can do without it.
-func (c *Cluster) remove(s *Seat, why string) (Step, bool) {
+func (c *Cluster) remove(s *MemberState, why string) (Step, bool) {
 	switch votes := c.without(s); {
 	case s.votes() && !votes.Hold():
 		return step(Wait, s, fmt.Sprintf("%s, and stays: %d of the %d others work, and %d must", why, votes.Working,
 			votes.Voting, votes.Needed()))
-	case s.Leads:
-		return step(Yield, s, why+", and leads: another member takes over first")
+	case s.Leader:
+		return step(TransferLeadership, s, why+", and leads: another member takes over first")
 	}
 	return step(Remove, s, why+": it is removed")
 }
 
 // without are the votes of all other members.
-func (c *Cluster) without(s *Seat) quorum.Votes {
+func (c *Cluster) without(s *MemberState) quorum.Votes {
 	votes := quorum.Votes{}
-	for i := range c.Seats {
-		if other := &c.Seats[i]; other.Number != s.Number && other.votes() {
+	for i := range c.Members {
+		if other := &c.Members[i]; other.Ordinal != s.Ordinal && other.votes() {
 			votes.Voting++
-			if other.Works {
+			if other.Healthy {
 				votes.Working++
 			}
 		}
@@ -462,6 +462,6 @@ func (c *Cluster) without(s *Seat) quorum.Votes {
 	return votes
 }
 
-func step(kind Kind, s *Seat, what string) (Step, bool) {
-	return Step{Kind: kind, Seat: s.Number, Message: fmt.Sprintf("member %d %s", s.Number, what)}, true
+func step(kind Kind, s *MemberState, what string) (Step, bool) {
+	return Step{Kind: kind, Ordinal: s.Ordinal, Message: fmt.Sprintf("member %d %s", s.Ordinal, what)}, true
 }

@@ -49,7 +49,7 @@ const (
 )
 
 // Start is what the members of an etcd cluster are started with. What differs between them comes from their environment.
-type Start struct {
+type Config struct {
 	// Token tells the etcd clusters of one network apart.
 	Token string
 	// Quota is the largest size of the database in bytes.
@@ -66,7 +66,7 @@ type Member struct {
 	PeerURL string `json:"peerURL"`
 	// Learner tells that it does not vote yet, Leads that it is the leader.
 	Learner bool `json:"learner,omitempty"`
-	Leads   bool `json:"leads,omitempty"`
+	Leader  bool `json:"leads,omitempty"`
 }
 
 // MembersOf reads a list of etcd.
@@ -74,7 +74,7 @@ func MembersOf(list []*etcdserverpb.Member, leader uint64) []Member {
 	members := make([]Member, 0, len(list))
 	for _, m := range list {
 		members = append(members, Member{
-			ID: m.ID, Name: m.Name, PeerURL: strings.Join(m.PeerURLs, ","), Learner: m.IsLearner, Leads: m.ID == leader,
+			ID: m.ID, Name: m.Name, PeerURL: strings.Join(m.PeerURLs, ","), Learner: m.IsLearner, Leader: m.ID == leader,
 		})
 	}
 	slices.SortFunc(members, func(a, b Member) int { return cmp.Compare(a.ID, b.ID) })
@@ -89,22 +89,22 @@ func SameMembers(a, b []Member) bool {
 // Variables of the environment that etcd reads as flags.
 const (
 	// VariableName is the name of the member.
-	VariableName = "ETCD_NAME"
+	EnvName = "ETCD_NAME"
 	// VariablePeerURL is where the others reach it, whichever node it runs on.
-	VariablePeerURL = "ETCD_INITIAL_ADVERTISE_PEER_URLS"
+	EnvPeerURL = "ETCD_INITIAL_ADVERTISE_PEER_URLS"
 	// VariableClientURL is where clients reach it.
-	VariableClientURL = "ETCD_ADVERTISE_CLIENT_URLS"
+	EnvClientURL = "ETCD_ADVERTISE_CLIENT_URLS"
 	// VariableCluster lists the members that there are when this one starts for the first time, itself included, as
 	// name=URL,….
-	VariableCluster = "ETCD_INITIAL_CLUSTER"
+	EnvInitialCluster = "ETCD_INITIAL_CLUSTER"
 	// VariableState is "new" for the member that starts a cluster, and "existing" for one that joins.
-	VariableState = "ETCD_INITIAL_CLUSTER_STATE"
+	EnvInitialClusterState = "ETCD_INITIAL_CLUSTER_STATE"
 	// VariableAlone makes a member forget all others when it starts.
-	VariableAlone = "ETCD_FORCE_NEW_CLUSTER"
+	EnvForceNewCluster = "ETCD_FORCE_NEW_CLUSTER"
 )
 
 // NoDataExit is how a pod tells that the volume of its member is empty, and should not be.
-const NoDataExit = 3
+const ExitCodeNoData = 3
 
 // URL is the address of a port of etcd.
 func URL(host string, port int) string {
@@ -112,7 +112,7 @@ func URL(host string, port int) string {
 }
 
 // Flags are the arguments of etcd 3.6.
-func (s Start) Flags() []string {
+func (s Config) Flags() []string {
 	return []string{
 		"--data-dir=" + DataDir,
 		fmt.Sprintf("--listen-client-urls=https://0.0.0.0:%d", ClientPort),
@@ -130,7 +130,7 @@ func (s Start) Flags() []string {
 		"--peer-key-file=" + CertificatesPath + "/" + FilePeerKey,
 		// The CA is that of this cluster alone, and the addresses of pods change faster than DNS.
 		"--peer-skip-client-san-verification=true",
-		fmt.Sprintf("--max-learners=%d", MostMembers-1),
+		fmt.Sprintf("--max-learners=%d", MaxMembers-1),
 		fmt.Sprintf("--quota-backend-bytes=%d", s.Quota),
 		// kube-apiserver compacts every 5 minutes; this bounds the history when it does not run.
 		"--auto-compaction-mode=periodic",
@@ -140,7 +140,7 @@ func (s Start) Flags() []string {
 }
 
 // MostQuota is the largest size that etcd recommends.
-const MostQuota = 8 << 30
+const MaxQuota = 8 << 30
 
 // logSize is what the write-ahead log may take: etcd keeps up to seven files of 64 MiB.
 const logSize = 512 << 20
@@ -148,5 +148,5 @@ const logSize = 512 << 20
 // Quota is the largest size of a database on a volume: 40 %, or less on a small one, so that a defragmentation, which writes a
 // second copy, and the write-ahead log find room beside it.
 func Quota(volume resource.Quantity) int64 {
-	return min(volume.Value()/5*2, (volume.Value()-logSize)/2, MostQuota)
+	return min(volume.Value()/5*2, (volume.Value()-logSize)/2, MaxQuota)
 }

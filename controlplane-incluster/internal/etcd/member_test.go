@@ -25,10 +25,10 @@ func TestQuota(t *testing.T) {
 // TestLearnersThatAreTooMany go, and are not waited for until they vote: they may never catch up.
 func TestLearnersThatAreTooMany(t *testing.T) {
 	t.Parallel()
-	cluster := etcd.Cluster{Members: 1, Listed: true, Free: 3, Seats: []etcd.Seat{
-		{Number: 0, ID: 1, Exists: true, Started: true, Works: true, Leads: true},
-		{Number: 1, ID: 2, Exists: true, Started: true, Learner: true},
-		{Number: 2, ID: 3, Exists: true, Started: true, Learner: true},
+	cluster := etcd.Cluster{Replicas: 1, Listed: true, NextOrdinal: 3, Members: []etcd.MemberState{
+		{Ordinal: 0, ID: 1, Exists: true, Started: true, Healthy: true, Leader: true},
+		{Ordinal: 1, ID: 2, Exists: true, Started: true, Learner: true},
+		{Ordinal: 2, ID: 3, Exists: true, Started: true, Learner: true},
 	}}
 	next := cluster.Next()
 	assert.Equal(t, etcd.Remove, next.Kind, next.Message)

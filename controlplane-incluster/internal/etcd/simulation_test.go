@@ -248,7 +248,7 @@ func (w *world) raiseQuota() {
 }
 
 func (w *world) judge() {
-	if w.made > 2*etcd.MostMembers {
+	if w.made > 2*etcd.MaxMembers {
 		w.violate("%d volumes are made in a still world", w.made)
 	}
 	voting, working := w.votes()

@@ -236,30 +236,30 @@ func (w *world) lost(p *place, m *member) string {
 
 // picture is what the manager sees.
 func (w *world) picture() *etcd.Cluster {
-	c := &etcd.Cluster{Now: at(w.now), Members: w.wanted, Listed: w.holds()}
+	c := &etcd.Cluster{Now: at(w.now), Replicas: w.wanted, Listed: w.holds()}
 	for _, p := range w.places {
-		seat := etcd.Seat{
-			Number: p.number, Exists: p.exists, Leaving: p.leaving, Outdated: p.wanted != w.wish, Works: p.answered && w.holds(),
-			Rests: p.node || w.now-p.diedAt > 300, Survives: p.number == w.survivor, Stopped: p.stopped, Alone: p.alone,
-			GivenUp: p.givenUp, Empty: p.exists && p.node && !p.stopped && (!p.volume || p.index < 0) && w.now >= p.startsAt,
+		seat := etcd.MemberState{
+			Ordinal: p.number, Exists: p.exists, Leaving: p.leaving, Outdated: p.wanted != w.wish, Healthy: p.answered && w.holds(),
+			PodGone: p.node || w.now-p.diedAt > 300, Survivor: p.number == w.survivor, Stopped: p.stopped, ForceNewCluster: p.alone,
+			Abandoned: p.givenUp, Empty: p.exists && p.node && !p.stopped && (!p.volume || p.index < 0) && w.now >= p.startsAt,
 		}
 		if w.now-p.changed < detection && w.random.IntN(2) == 0 {
-			seat.Works = !p.answered // Not seen yet.
+			seat.Healthy = !p.answered // Not seen yet.
 		}
-		if !seat.Works && (!p.refused || p.deleted) {
+		if !seat.Healthy && (!p.refused || p.deleted) {
 			seat.DownSince = at(p.changed)
 		}
-		seat.Proven = w.proven[p.wanted]
+		seat.KnownGood = w.proven[p.wanted]
 		if m := w.memberOf(p); m != nil && c.Listed {
-			seat.ID, seat.Learner, seat.Started, seat.Leads = m.id, m.learner, m.started, m == w.leader
-			seat.Works = seat.Works && !m.learner // It is not ready before it votes.
-			seat.Lost = w.lost(p, m)
+			seat.ID, seat.Learner, seat.Started, seat.Leader = m.id, m.learner, m.started, m == w.leader
+			seat.Healthy = seat.Healthy && !m.learner // It is not ready before it votes.
+			seat.LostReason = w.lost(p, m)
 		}
-		c.Seats = append(c.Seats, seat)
+		c.Members = append(c.Members, seat)
 	}
-	slices.SortFunc(c.Seats, func(a, b etcd.Seat) int { return a.Number - b.Number })
-	for w.remains[c.Free] > w.now || slices.ContainsFunc(c.Seats, func(s etcd.Seat) bool { return s.Number == c.Free }) {
-		c.Free++
+	slices.SortFunc(c.Members, func(a, b etcd.MemberState) int { return a.Ordinal - b.Ordinal })
+	for w.remains[c.NextOrdinal] > w.now || slices.ContainsFunc(c.Members, func(s etcd.MemberState) bool { return s.Ordinal == c.NextOrdinal }) {
+		c.NextOrdinal++
 	}
 	return c
 }
@@ -300,21 +300,21 @@ func (w *world) pass(crash int) {
 }
 
 func (w *world) do(step etcd.Step, write func(string, func())) {
-	if step.Kind == etcd.Rest || step.Kind == etcd.Wait {
+	if step.Kind == etcd.None || step.Kind == etcd.Wait {
 		return
 	}
 	if step.Kind == etcd.Add {
-		write("adds a learner", func() { w.add(step.Seat) })
+		write("adds a learner", func() { w.add(step.Ordinal) })
 		return
 	}
-	p := w.place(step.Seat)
+	p := w.place(step.Ordinal)
 	m := w.memberOf(p)
 	switch step.Kind {
 	case etcd.Promote:
 		if w.holds() && m.place.index >= w.acknowledged*9/10 {
 			write("promotes", func() { m.learner = false; p.answered, p.changed = w.runs(m), w.now })
 		}
-	case etcd.Yield:
+	case etcd.TransferLeadership:
 		write("moves the leadership", func() {
 			for _, o := range w.members {
 				if o != m && !o.learner && w.runs(o) {
@@ -326,9 +326,9 @@ func (w *world) do(step etcd.Step, write func(string, func())) {
 	case etcd.Remove:
 		write("records that it leaves", func() { p.leaving = true })
 		write("removes the member", func() { w.remove(m) })
-	case etcd.Keep:
+	case etcd.CancelRemoval:
 		write("records that it stays", func() { p.leaving = false })
-	case etcd.Clear:
+	case etcd.DeleteResources:
 		write("deletes the volume", func() {
 			if w.memberOf(p) != nil {
 				w.violate("the volume of member %d is deleted", p.number)
@@ -340,7 +340,7 @@ func (w *world) do(step etcd.Step, write func(string, func())) {
 		})
 	case etcd.Stop:
 		write("stops it", func() { p.stopped, p.alone = true, false })
-	case etcd.Isolate:
+	case etcd.ForceNewCluster:
 		write("starts it alone", func() {
 			if slices.ContainsFunc(w.members, func(o *member) bool { return o != m && o.place.exists && !o.place.stopped }) {
 				w.violate("members may come back that were given up")
@@ -348,7 +348,7 @@ func (w *world) do(step etcd.Step, write func(string, func())) {
 			p.stopped, p.alone = false, true
 			w.restart(p, 2*tick)
 		})
-	case etcd.Settle:
+	case etcd.StartNormally:
 		for _, o := range w.places {
 			if w.holds() && o.stopped && !o.givenUp && w.memberOf(o) == nil {
 				write("gives it up for good", func() { o.givenUp = true })
@@ -380,7 +380,7 @@ func (w *world) do(step etcd.Step, write func(string, func())) {
 
 // add is what etcd does: it takes nobody as long as one that votes is down, and not more learners than its flags say.
 func (w *world) add(number int) {
-	if voting, working := w.votes(); working < voting || len(w.members)-voting >= etcd.MostMembers-1 {
+	if voting, working := w.votes(); working < voting || len(w.members)-voting >= etcd.MaxMembers-1 {
 		w.saw("etcd refuses")
 		return
 	}

@@ -23,11 +23,11 @@ func (u Usage) Fragmented() bool {
 }
 
 // HasRoom tells whether a member that takes no writes any more may take them again, and will for a while.
-func (u Usage) HasRoom() bool { return u.File < u.Quota/10*9 }
+func (u Usage) HasFreeSpace() bool { return u.File < u.Quota/10*9 }
 
 // Full is how full the database is: 90 or 80 percent, or 0 when that is nobody's concern. before is the last answer: it only
 // goes down when 5 percent are free again, or a database at a limit would be told up and down all the time.
-func (u Usage) Full(before int) int {
+func (u Usage) FullPercent(before int) int {
 	percent := int(u.InUse / max(u.Quota/100, 1))
 	for _, level := range []int{90, 80} {
 		if percent >= level || (before >= level && percent >= level-5) {
@@ -50,7 +50,7 @@ type Report struct {
 	// Alarm is one of the alarms above.
 	Alarm string `json:"alarm,omitempty"`
 	// Full is as in [Usage.Full].
-	Full int `json:"full,omitempty"`
+	FullPercent int `json:"full,omitempty"`
 	// Members are those that etcd lists. None: it has no quorum, or could not be asked.
 	Members []Member `json:"members,omitempty"`
 	// Index is how far the log of a member goes that has no quorum.
@@ -60,6 +60,6 @@ type Report struct {
 }
 
 // Changing tells that a member is on its way in.
-func (r Report) Changing() bool {
+func (r Report) HasLearner() bool {
 	return slices.ContainsFunc(r.Members, func(m Member) bool { return m.Learner })
 }

@@ -33,12 +33,12 @@ func TestUsage(t *testing.T) {
 			t.Parallel()
 			usage := etcd.Usage{File: tc.file * mebibyte, InUse: tc.inUse * mebibyte, Quota: tc.quota * mebibyte}
 			assert.Equal(t, tc.fragmented, usage.Fragmented())
-			assert.Equal(t, tc.hasRoom, usage.HasRoom())
-			assert.Equal(t, tc.full, usage.Full(0))
+			assert.Equal(t, tc.hasRoom, usage.HasFreeSpace())
+			assert.Equal(t, tc.full, usage.FullPercent(0))
 			if usage.Fragmented() {
 				usage.File = usage.InUse
 				assert.False(t, usage.Fragmented(), "once is enough")
-				assert.True(t, usage.HasRoom())
+				assert.True(t, usage.HasFreeSpace())
 			}
 		})
 	}
@@ -52,7 +52,7 @@ func TestFullDoesNotFlap(t *testing.T) {
 		inUse int64
 		want  int
 	}{{79, 0}, {80, 80}, {79, 80}, {76, 80}, {80, 80}, {90, 90}, {86, 90}, {84, 80}, {74, 0}, {79, 0}, {95, 90}, {10, 0}} {
-		full = etcd.Usage{InUse: step.inUse, Quota: 100}.Full(full)
+		full = etcd.Usage{InUse: step.inUse, Quota: 100}.FullPercent(full)
 		assert.Equal(t, step.want, full, "%d %%", step.inUse)
 	}
 }

@@ -19,7 +19,7 @@ import (
 )
 
 func claimCommand(flags *pflag.FlagSet) func(context.Context) error {
-	claim := Claim{}
+	claim := PrefixClaim{}
 	flags.StringSliceVar(&claim.Endpoints, "endpoints", nil, "URLs of etcd.")
 	flags.StringVar(&claim.CA, "ca", "", "File with the certificate of its CA.")
 	flags.StringVar(&claim.Cert, "cert", "", "File with a certificate for it.")
@@ -27,11 +27,11 @@ func claimCommand(flags *pflag.FlagSet) func(context.Context) error {
 	flags.StringVar(&claim.Prefix, "prefix", "", "What the keys of the cluster begin with.")
 	flags.StringVar(&claim.Storage, "storage", "", "File that names the storage of the cluster, once there is one.")
 	flags.StringVar(&claim.Owner, "owner", "", "File that names the control plane.")
-	return claim.Take
+	return claim.Acquire
 }
 
 // Claim is a part of the keys of an etcd that others use, too. Two clusters in one part would destroy each other.
-type Claim struct {
+type PrefixClaim struct {
 	// Endpoints are the URLs of etcd; CA, Cert and Key the files for it.
 	Endpoints     []string
 	CA, Cert, Key string
@@ -43,7 +43,7 @@ type Claim struct {
 
 // Take takes the part if nothing is there. Once the cluster has data, they have to be there: an API server must not even begin to write
 // among those of another one.
-func (c *Claim) Take(ctx context.Context) error {
+func (c *PrefixClaim) Acquire(ctx context.Context) error {
 	known, err := sidecar.StorageID(c.Storage)
 	if err != nil {
 		return err
@@ -64,7 +64,7 @@ func (c *Claim) Take(ctx context.Context) error {
 }
 
 // begin takes a part in which there is nothing.
-func (c *Claim) begin(ctx context.Context, client clientv3.KV, first string) error {
+func (c *PrefixClaim) begin(ctx context.Context, client clientv3.KV, first string) error {
 	owner, err := os.ReadFile(c.Owner)
 	if err != nil {
 		return fmt.Errorf("reading who this control plane is: %w", err)
@@ -92,7 +92,7 @@ func (c *Claim) begin(ctx context.Context, client clientv3.KV, first string) err
 }
 
 // goOn looks for the data of the cluster.
-func (c *Claim) goOn(ctx context.Context, client clientv3.KV, first, known string) error {
+func (c *PrefixClaim) goOn(ctx context.Context, client clientv3.KV, first, known string) error {
 	answer, err := client.Get(ctx, first+"namespaces/kube-system")
 	if err != nil {
 		return fmt.Errorf("asking etcd at %s for the data below %s: %w", strings.Join(c.Endpoints, " and "), first, err)
@@ -107,7 +107,7 @@ func (c *Claim) goOn(ctx context.Context, client clientv3.KV, first, known strin
 	return nil
 }
 
-func (c *Claim) connect() (*clientv3.Client, error) {
+func (c *PrefixClaim) connect() (*clientv3.Client, error) {
 	files := transport.TLSInfo{CertFile: c.Cert, KeyFile: c.Key, TrustedCAFile: c.CA}
 	secure, err := files.ClientConfig()
 	if err != nil {

@@ -18,18 +18,18 @@ import (
 // TestClaim: of two clusters that would have their data in one place, the second is not started.
 func TestClaim(t *testing.T) {
 	t.Parallel()
-	member := etcds.Alone(t, 32<<20)
+	member := etcds.StartSingle(t, 32<<20)
 	dir := t.TempDir()
 	storage := filepath.Join(dir, "storage")
 	take := func(owner, prefix string) error {
 		file := filepath.Join(dir, owner)
 		require.NoError(t, os.WriteFile(file, []byte(owner), 0o600))
-		claim := pod.Claim{
+		claim := pod.PrefixClaim{
 			Endpoints: []string{member.Endpoint}, CA: filepath.Join(member.PKI, etcd.FileCA),
 			Cert: filepath.Join(member.PKI, etcd.FileServerCert), Key: filepath.Join(member.PKI, etcd.FileServerKey),
 			Prefix: prefix, Storage: storage, Owner: file,
 		}
-		return claim.Take(t.Context())
+		return claim.Acquire(t.Context())
 	}
 	require.NoError(t, take("one", "/zoo/tiger"))
 	require.NoError(t, take("one", "/zoo/tiger"), "a pod may start again")

@@ -32,7 +32,7 @@ var errNoData = errors.New(
 // ExitCode is how the program ends with an error. One of the guard's is told apart: no other means that data are lost.
 func ExitCode(err error) int {
 	if errors.Is(err, errNoData) || errors.Is(err, errNoCluster) {
-		return etcd.NoDataExit
+		return etcd.ExitCodeNoData
 	}
 	return 1
 }
@@ -45,7 +45,7 @@ func guardCommand(flags *pflag.FlagSet) func(context.Context) error {
 	flags.StringVar(&guard.PKI, "pki", "", "Folder with the certificates of this member.")
 	flags.StringVar(&guard.State, "state", "", "Whether this member starts a cluster (new) or joins one (existing).")
 	flags.StringVar(&guard.PeerURL, "peer-url", "", "URL at which this member is reached by the others.")
-	guard.Alone = os.Getenv(etcd.VariableAlone) != ""
+	guard.ForceNewCluster = os.Getenv(etcd.EnvForceNewCluster) != ""
 	return guard.Check
 }
 
@@ -60,7 +60,7 @@ type Guard struct {
 	// PeerURL is how etcd knows this member, State whether it starts a cluster (new) or joins one (existing).
 	PeerURL, State string
 	// Alone tells that it starts without the others.
-	Alone bool
+	ForceNewCluster bool
 }
 
 // Check tells why etcd must not start. A member that etcd has added and that has never started may.
@@ -70,7 +70,7 @@ func (g *Guard) Check(ctx context.Context) error {
 		return err
 	}
 	database := filepath.Join(g.Data, "member", "snap", "db")
-	if _, err := os.Stat(database); err == nil && g.Alone {
+	if _, err := os.Stat(database); err == nil && g.ForceNewCluster {
 		return g.beginAlone(database)
 	} else if err == nil || !errors.Is(err, fs.ErrNotExist) {
 		return err
@@ -132,9 +132,9 @@ func skipRevisions(tx *bbolt.Tx) error {
 	keys := tx.Bucket([]byte("key"))
 	last, _ := keys.Cursor().Last()
 	before := binary.BigEndian.Uint64(last)
-	skipped := snapshots.Skip(int64(before), clock.RealClock{}.Now()) //nolint:gosec // etcd counts with this type.
-	revision := make([]byte, 17)                                      // Two numbers with a line between them.
-	binary.BigEndian.PutUint64(revision, before+uint64(skipped))      //nolint:gosec // It is never negative.
+	skipped := snapshots.RevisionsToSkip(int64(before), clock.RealClock{}.Now()) //nolint:gosec // etcd counts with this type.
+	revision := make([]byte, 17)                                                 // Two numbers with a line between them.
+	binary.BigEndian.PutUint64(revision, before+uint64(skipped))                 //nolint:gosec // It is never negative.
 	revision[8] = '_'
 	return errors.Join(keys.Put(revision, nil), tx.Bucket([]byte("meta")).Put([]byte("scheduledCompactRev"), revision))
 }

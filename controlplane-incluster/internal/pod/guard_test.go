@@ -45,7 +45,7 @@ func TestGuard(t *testing.T) {
 				require.NoError(t, os.WriteFile(storage, []byte(tc.storage), 0o600))
 			}
 			err := pod.Run(t.Context(), []string{
-				"guard", "--data=" + filepath.Join(dir, "data"), "--storage=" + storage, "--members=https://127.0.0.1:1",
+				"check-data", "--data=" + filepath.Join(dir, "data"), "--storage=" + storage, "--members=https://127.0.0.1:1",
 				"--pki=" + dir, "--peer-url=https://127.0.0.1:2", "--state=new",
 			})
 			if tc.want == "" {
@@ -62,7 +62,7 @@ func TestGuard(t *testing.T) {
 // TestGuardLetsNewMembersStart: one that etcd has added and that has never started has no data to miss. One that had some does.
 func TestGuardLetsNewMembersStart(t *testing.T) {
 	t.Parallel()
-	first := etcds.Alone(t, 32<<20)
+	first := etcds.StartSingle(t, 32<<20)
 	second := etcds.New(t, "second", first)
 	storage := filepath.Join(t.TempDir(), "storage")
 	require.NoError(t, os.WriteFile(storage, []byte("uid"), 0o600))
@@ -90,14 +90,14 @@ func TestGuardLetsNewMembersStart(t *testing.T) {
 func TestALearnerGoesOnAlone(t *testing.T) {
 	t.Parallel()
 	const quota = 32 << 20
-	first := etcds.Alone(t, quota)
+	first := etcds.StartSingle(t, quota)
 	second := etcds.New(t, "second", first)
 	_, err := first.Client.MemberAddAsLearner(t.Context(), []string{second.PeerURL})
 	require.NoError(t, err)
 	second.Start(quota, "m="+first.PeerURL+",second="+second.PeerURL)
 	storage := filepath.Join(t.TempDir(), "storage")
 	require.NoError(t, os.WriteFile(storage, []byte("uid"), 0o600))
-	guard := pod.Guard{Data: second.Data, Storage: storage, PeerURL: second.PeerURL, State: "new", Alone: true}
+	guard := pod.Guard{Data: second.Data, Storage: storage, PeerURL: second.PeerURL, State: "new", ForceNewCluster: true}
 	second.Stop()
 	require.ErrorContains(t, guard.Check(t.Context()), "holds no Kubernetes cluster", "it has learned nothing yet")
 
@@ -114,11 +114,11 @@ func TestALearnerGoesOnAlone(t *testing.T) {
 	first.Stop()
 	for _, alone := range []bool{true, true, false} {
 		second.Stop()
-		guard.Alone = alone
+		guard.ForceNewCluster = alone
 		for range 2 { // etcd need not start after the first.
 			require.NoError(t, guard.Check(t.Context()))
 		}
-		second.Start(quota, "", map[bool]string{true: etcd.VariableAlone + "=true"}[alone])
+		second.Start(quota, "", map[bool]string{true: etcd.EnvForceNewCluster + "=true"}[alone])
 		got, err := second.Client.Get(t.Context(), key)
 		require.NoError(t, err)
 		require.EqualValues(t, 1, got.Count)

@@ -27,8 +27,8 @@ const (
 
 func commands() sidecar.Commands {
 	return sidecar.Commands{
-		"guard": guardCommand, "claim": claimCommand,
-		"snapshot": snapshotCommand, "prove": proveCommand, "remove": removeCommand, "restored": restoredCommand,
+		"check-data": guardCommand, "claim-prefix": claimCommand,
+		"snapshot": snapshotCommand, "verify": proveCommand, "remove": removeCommand, "install-data": restoredCommand,
 	}
 }
 

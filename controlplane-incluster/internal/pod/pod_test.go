@@ -15,7 +15,7 @@ func TestArguments(t *testing.T) {
 	t.Parallel()
 	assert.False(t, pod.IsCommand(nil))
 	assert.False(t, pod.IsCommand([]string{"--leader-elect"}))
-	for _, command := range []string{"guard", "claim", "snapshot", "prove"} {
+	for _, command := range []string{"check-data", "claim-prefix", "snapshot", "verify"} {
 		assert.True(t, pod.IsCommand([]string{command}))
 		require.ErrorContains(t, pod.Run(t.Context(), []string{command}), command+" needs --")
 		require.ErrorContains(t, pod.Run(t.Context(), []string{command, "--nonsense"}), "nonsense")

@@ -33,16 +33,16 @@ func markProven(path string, keep int) error {
 	if _, err := os.Stat(path); err != nil {
 		return fmt.Errorf("the snapshot was deleted while it was proven: %w", err)
 	}
-	if err := os.WriteFile(path+snapshots.ProvenSuffix, nil, modeFile); err != nil {
+	if err := os.WriteFile(path+snapshots.VerifiedSuffix, nil, modeFile); err != nil {
 		return fmt.Errorf("noting that the snapshot is proven: %w", err)
 	}
 	files, err := filepath.Glob(filepath.Join(filepath.Dir(path), "*"))
-	return errors.Join(err, remove(snapshots.Surplus(files, path, keep)))
+	return errors.Join(err, remove(snapshots.Expired(files, path, keep)))
 }
 
 func remove(files []string) error {
 	for _, old := range files {
-		for _, file := range []string{old, old + snapshots.ProvenSuffix} {
+		for _, file := range []string{old, old + snapshots.VerifiedSuffix} {
 			if err := os.Remove(file); err != nil && !errors.Is(err, fs.ErrNotExist) {
 				return fmt.Errorf("deleting an old snapshot: %w", err)
 			}

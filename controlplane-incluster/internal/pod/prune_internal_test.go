@@ -27,7 +27,7 @@ func TestPruning(t *testing.T) {
 			require.NoError(t, os.WriteFile(path, nil, 0o600))
 		}
 	}
-	write(filepath.Join(dir, "mine.db"), name(9)+snapshots.ProvenSuffix, name(9)) // By a clock that is ahead.
+	write(filepath.Join(dir, "mine.db"), name(9)+snapshots.VerifiedSuffix, name(9)) // By a clock that is ahead.
 	for hour := range 4 {
 		write(name(hour))
 		require.NoError(t, markProven(name(hour), 2))

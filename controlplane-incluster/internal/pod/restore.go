@@ -20,7 +20,7 @@ import (
 )
 
 func removeCommand(flags *pflag.FlagSet) func(context.Context) error {
-	folder := flags.String("folder", "", "Folder that is removed with all that is in it.")
+	folder := flags.String("dir", "", "Folder that is removed with all that is in it.")
 	return func(context.Context) error { return os.RemoveAll(*folder) }
 }
 
@@ -30,12 +30,12 @@ func restoredCommand(flags *pflag.FlagSet) func(context.Context) error {
 	storage := flags.String("storage", "", "UID of the namespace kube-system that the data must have; empty: any.")
 	snapshot := flags.String("snapshot", "", "Name of the snapshot that they come from.")
 	return func(context.Context) error {
-		return Restored{From: *from, To: *to, Storage: *storage, Snapshot: *snapshot}.Place()
+		return RestoredData{From: *from, To: *to, Storage: *storage, Snapshot: *snapshot}.Install()
 	}
 }
 
 // Restored are data of etcd that were restored.
-type Restored struct {
+type RestoredData struct {
 	// From is the folder with them, To the data directory of etcd.
 	From, To string
 	// Storage identifies the data that the cluster must have; empty: any.
@@ -46,7 +46,7 @@ type Restored struct {
 
 // Place lets etcd find them if they are those of the cluster: machines that find no pods of theirs stop them. It can be repeated, and
 // then leaves alone what etcd may have written since.
-func (r Restored) Place() error {
+func (r RestoredData) Install() error {
 	name := r.To + "-from"
 	_, missing := os.Stat(r.To)
 	//nolint:gosec // The pod's template names the folder.

@@ -41,7 +41,7 @@ func snapshotCommand(flags *pflag.FlagSet) func(context.Context) error {
 	flags.StringVar(&s.Storage, "storage", "", "File that names the storage of the cluster.")
 	flags.StringVar(&s.Prefix, "prefix", "", "What the keys of the cluster begin with.")
 	flags.StringVar(&s.Volume, "volume", "", "Folder that keeps snapshots.")
-	flags.StringVar(&s.Folder, "folder", "", "Folder in it for those of this cluster.")
+	flags.StringVar(&s.Dir, "dir", "", "Folder in it for those of this cluster.")
 	flags.StringVar(&s.Work, "work", "", "Folder for the proof that follows.")
 	report := flags.String("report", "", "File that tells the manager what was taken.")
 	return func(ctx context.Context) error {
@@ -60,7 +60,7 @@ type Snapshotter struct {
 	// PKI is the folder with the CAs of the cluster, Storage the file that names its storage, Prefix what its keys begin with.
 	PKI, Storage, Prefix string
 	// Volume keeps snapshots, in a Folder for each cluster.
-	Volume, Folder string
+	Volume, Dir string
 	// Work is where the proof finds what it needs.
 	Work string
 	// Clock names the snapshots.
@@ -68,22 +68,22 @@ type Snapshotter struct {
 }
 
 // Take takes a snapshot that holds all that a restore needs. It appears whole or not at all.
-func (s *Snapshotter) Take(ctx context.Context) (snapshots.Taken, error) {
+func (s *Snapshotter) Take(ctx context.Context) (snapshots.Info, error) {
 	config, err := sidecar.EtcdConfig(s.Endpoint, s.Certificates)
 	if err != nil {
-		return snapshots.Taken{}, err
+		return snapshots.Info{}, err
 	}
 	taken, err := s.prepare(ctx, config)
 	if err != nil {
-		return snapshots.Taken{}, err
+		return snapshots.Info{}, err
 	}
-	dir := filepath.Join(s.Volume, s.Folder)
+	dir := filepath.Join(s.Volume, s.Dir)
 	if err := errors.Join(os.MkdirAll(dir, modeFolder), removeUnproven(dir, s.Clock.Now())); err != nil {
-		return snapshots.Taken{}, fmt.Errorf("making room for a snapshot: %w", err)
+		return snapshots.Info{}, fmt.Errorf("making room for a snapshot: %w", err)
 	}
-	taken.Name = filepath.Join(s.Folder, snapshots.Name(s.Clock.Now(), taken.Revision))
+	taken.Name = filepath.Join(s.Dir, snapshots.Name(s.Clock.Now(), taken.Revision))
 	if taken.Size, err = s.save(ctx, config, filepath.Join(s.Volume, taken.Name)); err != nil {
-		return snapshots.Taken{}, err
+		return snapshots.Info{}, err
 	}
 	return taken, taken.Write(s.Work)
 }
@@ -128,16 +128,16 @@ func copyWhole(from, to string) (int64, error) {
 }
 
 // prepare puts what a restore needs among the data, and counts them.
-func (s *Snapshotter) prepare(ctx context.Context, config clientv3.Config) (snapshots.Taken, error) {
+func (s *Snapshotter) prepare(ctx context.Context, config clientv3.Config) (snapshots.Info, error) {
 	client, err := clientv3.New(config)
 	if err != nil {
-		return snapshots.Taken{}, fmt.Errorf("connecting to etcd: %w", err)
+		return snapshots.Info{}, fmt.Errorf("connecting to etcd: %w", err)
 	}
 	defer func() { _ = client.Close() }()
 	ctx, cancel := context.WithTimeout(ctx, time.Minute)
 	defer cancel()
 	if err := s.record(ctx, client); err != nil {
-		return snapshots.Taken{}, err
+		return snapshots.Info{}, err
 	}
 	return count(ctx, client, 0)
 }
@@ -171,12 +171,12 @@ func (s *Snapshotter) record(ctx context.Context, client clientv3.KV) error {
 }
 
 // count counts all keys as they were at a revision; 0 is the newest.
-func count(ctx context.Context, client clientv3.KV, revision int64) (snapshots.Taken, error) {
+func count(ctx context.Context, client clientv3.KV, revision int64) (snapshots.Info, error) {
 	all, err := client.Get(ctx, "\x00", clientv3.WithFromKey(), clientv3.WithCountOnly(), clientv3.WithRev(revision))
 	if err != nil {
-		return snapshots.Taken{}, fmt.Errorf("counting what is in etcd: %w", err)
+		return snapshots.Info{}, fmt.Errorf("counting what is in etcd: %w", err)
 	}
-	return snapshots.Taken{Revision: all.Header.Revision, Keys: all.Count}, nil
+	return snapshots.Info{Revision: all.Header.Revision, Keys: all.Count}, nil
 }
 
 func writeJSON(path string, content any) error {

@@ -23,7 +23,7 @@ import (
 // TestSnapshot: it holds the CAs, too, and the proof after it is told what was there.
 func TestSnapshot(t *testing.T) {
 	t.Parallel()
-	member := etcds.Alone(t, 32<<20)
+	member := etcds.StartSingle(t, 32<<20)
 	_, err := member.Client.Put(t.Context(), "/tiger/registry/a", "1")
 	require.NoError(t, err)
 	dir := t.TempDir()
@@ -51,14 +51,14 @@ func TestSnapshot(t *testing.T) {
 			),
 			"--prefix=/tiger",
 			"--volume=" + dir,
-			"--folder=tiger",
+			"--dir=tiger",
 			"--work=" + dir,
 			"--report=" + report,
 		}))
 	}
 	text, err := os.ReadFile(report)
 	require.NoError(t, err)
-	taken := snapshots.Taken{}
+	taken := snapshots.Info{}
 	require.NoError(t, json.Unmarshal(text, &taken))
 	assert.EqualValues(t, 2, taken.Keys)
 	assert.Equal(t, "tiger", filepath.Dir(taken.Name))
@@ -79,7 +79,7 @@ func TestSnapshot(t *testing.T) {
 // TestRestored: etcd finds the data of its own cluster, and no others.
 func TestRestored(t *testing.T) {
 	t.Parallel()
-	member := etcds.Alone(t, 32<<20)
+	member := etcds.StartSingle(t, 32<<20)
 	dir := t.TempDir()
 	restore := func(storage string) error {
 		from := filepath.Join(dir, "restoring")
@@ -89,7 +89,7 @@ func TestRestored(t *testing.T) {
 		content, err := io.ReadAll(stream)
 		require.NoError(t, err)
 		require.NoError(t, os.WriteFile(filepath.Join(from, "member", "snap", "db"), content, 0o600))
-		return pod.Restored{From: from, To: filepath.Join(dir, "data"), Storage: storage, Snapshot: "lion/1.db"}.Place()
+		return pod.RestoredData{From: from, To: filepath.Join(dir, "data"), Storage: storage, Snapshot: "lion/1.db"}.Install()
 	}
 	require.ErrorContains(t, restore(""), "holds no Kubernetes cluster")
 	_, err := member.Client.Put(t.Context(), "/lion/namespaces/kube-system", "..uid-of-lion..")

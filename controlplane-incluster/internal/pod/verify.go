@@ -37,7 +37,7 @@ const (
 )
 
 func proveCommand(flags *pflag.FlagSet) func(context.Context) error {
-	p := Proof{}
+	p := Verifier{}
 	flags.StringVar(&p.Endpoint, "endpoint", "", "URL of the etcd that holds the snapshot.")
 	flags.StringVar(&p.Certificates, "certificates", "", "Folder with a certificate for it.")
 	port := flags.Int("api-port", 0, "Port of the API server that was started from the snapshot.")
@@ -61,7 +61,7 @@ func proveCommand(flags *pflag.FlagSet) func(context.Context) error {
 }
 
 // Proof checks that a control plane which was started from a snapshot has everything that was there.
-type Proof struct {
+type Verifier struct {
 	// Endpoint is where its etcd answers, Certificates the folder with a certificate for it.
 	Endpoint, Certificates string
 	// Admin is a kubeconfig for its API server.
@@ -75,8 +75,8 @@ type Proof struct {
 }
 
 // Check tells what is wrong with the snapshot. Older ones that are too many go when nothing is.
-func (p *Proof) Check(ctx context.Context) error {
-	taken, err := snapshots.ReadTaken(p.Work)
+func (p *Verifier) Check(ctx context.Context) error {
+	taken, err := snapshots.ReadInfo(p.Work)
 	if err != nil {
 		return err
 	}
@@ -91,13 +91,13 @@ func (p *Proof) Check(ctx context.Context) error {
 }
 
 // awaitAPI waits until the API server serves the data of the cluster.
-func (p *Proof) awaitAPI(ctx context.Context) error {
+func (p *Verifier) awaitAPI(ctx context.Context) error {
 	for {
 		err := p.Health.Ready(context.WithoutCancel(ctx)) // The last answer is what people read.
 		if err == nil {
 			return nil
 		}
-		if ctx.Err() != nil || errors.Is(err, sidecar.ErrOtherStorage) {
+		if ctx.Err() != nil || errors.Is(err, sidecar.ErrStorageMismatch) {
 			return fmt.Errorf("an API server that was started from the snapshot does not become ready: %w", err)
 		}
 		<-time.After(proofPause)
@@ -119,7 +119,7 @@ func localAdmin(pkiDir string, port int) ([]byte, error) {
 }
 
 // compare counts what was there when the snapshot was taken.
-func (p *Proof) compare(ctx context.Context, taken snapshots.Taken) error {
+func (p *Verifier) compare(ctx context.Context, taken snapshots.Info) error {
 	client, err := sidecar.ConnectToEtcd(p.Endpoint, p.Certificates)
 	if err != nil {
 		return err
@@ -133,7 +133,7 @@ func (p *Proof) compare(ctx context.Context, taken snapshots.Taken) error {
 }
 
 // readAll reads every object through the API server.
-func (p *Proof) readAll(ctx context.Context) error {
+func (p *Verifier) readAll(ctx context.Context) error {
 	config, err := kubeconfig.RESTConfig(p.Admin)
 	if err != nil {
 		return fmt.Errorf("connecting to the API server: %w", err)

@@ -29,9 +29,9 @@ const (
 func placeCommand(flags *pflag.FlagSet) func(context.Context) error {
 	from := flags.String("from", "", "Folder with the files to place.")
 	to := flags.String("to", "", "Folder to place them in.")
-	manifests := flags.StringSlice("await", nil, "Folders of manifests that k0s applies once it has written them.")
+	manifests := flags.StringSlice("hold-manifests", nil, "Folders of manifests that k0s applies once it has written them.")
 	return func(context.Context) error {
-		if err := Place(*from, *to); err != nil {
+		if err := CopyFiles(*from, *to); err != nil {
 			return err
 		}
 		return await(filepath.Join(*to, "manifests"), *manifests)
@@ -43,7 +43,7 @@ func placeCommand(flags *pflag.FlagSet) func(context.Context) error {
 // k0s wants to own its keys: at every start it sets owners and modes of what it finds, which a Secret volume does not let
 // it do. So the files are copied, with the modes that k0s itself gives them. Each file appears whole or not at all: it is
 // written beside its place and renamed, also over a file that k0s has given to another user by then.
-func Place(from, to string) error {
+func CopyFiles(from, to string) error {
 	if err := folder(to, modeTop); err != nil {
 		return err
 	}

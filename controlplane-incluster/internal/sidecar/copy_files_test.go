@@ -77,7 +77,7 @@ func placed(t *testing.T, to, suffix string) {
 func TestFirstStart(t *testing.T) {
 	t.Parallel()
 	to := filepath.Join(t.TempDir(), "data")
-	require.NoError(t, sidecar.Place(volume(t, ""), to))
+	require.NoError(t, sidecar.CopyFiles(volume(t, ""), to))
 	placed(t, to, "")
 	for path, mode := range map[string]fs.FileMode{"": 0o755, "pki": 0o751} {
 		info, err := os.Stat(filepath.Join(to, path))
@@ -91,7 +91,7 @@ func TestUmask(t *testing.T) { // See above.
 	before := syscall.Umask(0o077)
 	t.Cleanup(func() { syscall.Umask(before) })
 	to := filepath.Join(t.TempDir(), "data")
-	require.NoError(t, sidecar.Place(volume(t, ""), to))
+	require.NoError(t, sidecar.CopyFiles(volume(t, ""), to))
 	placed(t, to, "")
 	info, err := os.Stat(filepath.Join(to, "pki"))
 	require.NoError(t, err)
@@ -103,7 +103,7 @@ func TestUmask(t *testing.T) { // See above.
 func TestRestart(t *testing.T) {
 	t.Parallel()
 	to := filepath.Join(t.TempDir(), "data")
-	require.NoError(t, sidecar.Place(volume(t, ""), to))
+	require.NoError(t, sidecar.CopyFiles(volume(t, ""), to))
 	for _, name := range []string{"pki/ca.key", "pki/sa.key", "pki/apiserver-etcd-client.key", "k0s.yaml"} {
 		path := filepath.Join(to, name)
 		require.NoError(t, os.Chmod(path, 0o400))
@@ -114,7 +114,7 @@ func TestRestart(t *testing.T) {
 	added := filepath.Join(to, "pki", "server.key")
 	require.NoError(t, os.WriteFile(added, []byte("of k0s"), 0o600))
 
-	require.NoError(t, sidecar.Place(volume(t, " renewed"), to))
+	require.NoError(t, sidecar.CopyFiles(volume(t, " renewed"), to))
 	content, err := os.ReadFile(added)
 	require.NoError(t, err)
 	assert.Equal(t, "of k0s", string(content))
@@ -133,7 +133,7 @@ func TestInterrupted(t *testing.T) {
 	to := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, os.MkdirAll(filepath.Join(to, "pki"), 0o751))
 	require.NoError(t, os.WriteFile(filepath.Join(to, "pki/ca.key.part"), []byte("half"), 0o600))
-	require.NoError(t, sidecar.Place(volume(t, ""), to))
+	require.NoError(t, sidecar.CopyFiles(volume(t, ""), to))
 	placed(t, to, "")
 }
 
@@ -142,7 +142,7 @@ func TestFolderKeepsItsMode(t *testing.T) {
 	t.Parallel()
 	to := t.TempDir()
 	require.NoError(t, os.Chmod(to, 0o700))
-	require.NoError(t, sidecar.Place(volume(t, ""), to))
+	require.NoError(t, sidecar.CopyFiles(volume(t, ""), to))
 	info, err := os.Stat(to)
 	require.NoError(t, err)
 	assert.Equal(t, fs.FileMode(0o700), info.Mode().Perm())
@@ -184,7 +184,7 @@ func TestProblems(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			require.ErrorContains(t, sidecar.Place(tc.from(t), tc.to(t)), tc.want)
+			require.ErrorContains(t, sidecar.CopyFiles(tc.from(t), tc.to(t)), tc.want)
 		})
 	}
 }

@@ -31,7 +31,7 @@ const (
 )
 
 // ErrOtherStorage is that an API server serves other data than those of this cluster. That is no matter of time.
-var ErrOtherStorage = errors.New("the storage is not that of this cluster")
+var ErrStorageMismatch = errors.New("the storage is not that of this cluster")
 
 var errNotFound = errors.New("404 Not Found")
 
@@ -137,7 +137,7 @@ func (h *Health) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	if err != nil {
 		http.Error(w, err.Error(), http.StatusServiceUnavailable)
 	}
-	if errors.Is(err, ErrOtherStorage) {
+	if errors.Is(err, ErrStorageMismatch) {
 		select {
 		case h.fatal <- err:
 		default:
@@ -183,7 +183,7 @@ func (h *Health) Ready(ctx context.Context) error {
 		return err
 	}
 	return fmt.Errorf("%w: its namespace kube-system has UID %q instead of %q; nothing is served from it: "+
-		"set the storage back, or restore a backup into it", ErrOtherStorage, namespace.Metadata.UID, known)
+		"set the storage back, or restore a backup into it", ErrStorageMismatch, namespace.Metadata.UID, known)
 }
 
 func (h *Health) get(ctx context.Context, path string) ([]byte, error) {

@@ -52,7 +52,7 @@ func maintainCommand(flags *pflag.FlagSet) func(context.Context) error {
 		go maintainer.work(ctx)
 		return together(nil, func() error { return listenAndServe(ctx, *listen, maintainer) }, func() error {
 			<-ctx.Done()
-			if err := maintainer.Resign(context.WithoutCancel(ctx)); err != nil {
+			if err := maintainer.TransferLeadership(context.WithoutCancel(ctx)); err != nil {
 				klog.FromContext(ctx).Info("The other members will elect a leader", "problem", err.Error())
 			}
 			return nil
@@ -126,9 +126,9 @@ func (m *Maintainer) work(ctx context.Context) {
 	ticker := time.NewTicker(lookPeriod)
 	defer ticker.Stop()
 	for look := rand.N(looksPerTidying); ctx.Err() == nil; look++ { //nolint:gosec // It is no secret.
-		err := m.Look(ctx)
+		err := m.Check(ctx)
 		if err == nil && look%looksPerTidying == 0 {
-			err = m.Tidy(ctx)
+			err = m.Defragment(ctx)
 		}
 		if err != nil {
 			klog.FromContext(ctx).Info("Maintaining etcd", "problem", err.Error())
@@ -143,7 +143,7 @@ func (m *Maintainer) work(ctx context.Context) {
 // Resign lets another member lead, if this one does, so that nobody waits for an election when its pod ends. etcd itself gets to
 // that only after the last watch of an API server has ended. A member that is down would hold up all writes for as long as an
 // election takes, so only one is asked that answers a handshake: one that is starting takes connections, too.
-func (m *Maintainer) Resign(ctx context.Context) error {
+func (m *Maintainer) TransferLeadership(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, listTime)
 	defer cancel()
 	status, err := m.status(ctx)
@@ -155,7 +155,7 @@ func (m *Maintainer) Resign(ctx context.Context) error {
 		return err
 	}
 	for _, other := range etcd.MembersOf(list.Members, status.Leader) {
-		if other.Leads || other.Learner {
+		if other.Leader || other.Learner {
 			continue
 		}
 		dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: listTime / 3}, Config: m.tls}
@@ -168,7 +168,7 @@ func (m *Maintainer) Resign(ctx context.Context) error {
 }
 
 // Tidy defragments the database if that pays.
-func (m *Maintainer) Tidy(ctx context.Context) error {
+func (m *Maintainer) Defragment(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, workTime)
 	defer cancel()
 	status, err := m.status(ctx)
@@ -180,7 +180,7 @@ func (m *Maintainer) Tidy(ctx context.Context) error {
 }
 
 // Look learns how the database is, and makes room in a full one.
-func (m *Maintainer) Look(ctx context.Context) error {
+func (m *Maintainer) Check(ctx context.Context) error {
 	ctx, cancel := context.WithTimeout(ctx, workTime)
 	defer cancel()
 	status, err := m.status(ctx)
@@ -190,7 +190,7 @@ func (m *Maintainer) Look(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	m.report.Store(&etcd.Report{Alarm: alarmOf(status), Full: usageOf(status).Full(m.Report().Full)})
+	m.report.Store(&etcd.Report{Alarm: alarmOf(status), FullPercent: usageOf(status).FullPercent(m.Report().FullPercent)})
 	return nil
 }
 
@@ -203,11 +203,11 @@ func (m *Maintainer) makeRoom(
 	if err != nil && !errors.Is(err, rpctypes.ErrCompacted) {
 		return nil, fmt.Errorf("compacting: %w", err)
 	}
-	if err := m.Tidy(ctx); err != nil {
+	if err := m.Defragment(ctx); err != nil {
 		return nil, fmt.Errorf("defragmenting: %w", err)
 	}
 	status, err := m.status(ctx)
-	if err != nil || !usageOf(status).HasRoom() {
+	if err != nil || !usageOf(status).HasFreeSpace() {
 		return status, err
 	}
 	if err := m.disarm(ctx, at.MemberId); err != nil {

@@ -29,7 +29,7 @@ type member struct {
 
 func startMember(t *testing.T, quota int64) member {
 	t.Helper()
-	return member{Member: etcds.Alone(t, quota), t: t}
+	return member{Member: etcds.StartSingle(t, quota), t: t}
 }
 
 // write puts a value of 64 KiB.
@@ -73,26 +73,26 @@ func TestFullDatabase(t *testing.T) {
 	written := 0
 	for maintainer.Report().Alarm == "" { // Many small commits leave room that a defragmentation finds.
 		written = m.fill(written)
-		require.NoError(t, maintainer.Look(t.Context()))
+		require.NoError(t, maintainer.Check(t.Context()))
 	}
 	assert.Equal(t, etcd.AlarmNoSpace, maintainer.Report().Alarm)
-	assert.GreaterOrEqual(t, maintainer.Report().Full, 80)
+	assert.GreaterOrEqual(t, maintainer.Report().FullPercent, 80)
 	require.ErrorIs(t, m.write("more"), rpctypes.ErrNoSpace, "nothing was deleted")
 
 	_, err = m.Client.Delete(t.Context(), "key-", clientv3.WithRange(fmt.Sprintf("key-%03d", written/2)))
 	require.NoError(t, err)
-	require.NoError(t, maintainer.Look(t.Context()))
+	require.NoError(t, maintainer.Check(t.Context()))
 	assert.Equal(t, etcd.Report{}, maintainer.Report())
 	require.NoError(t, m.write("more"))
 
 	// A larger volume helps as well.
 	m.fill(0)
 	m.Stop()
-	m.StartAlone(64 << 20)
+	m.StartSingle(64 << 20)
 	require.ErrorIs(t, m.write("more"), rpctypes.ErrNoSpace, "the alarm is kept with the data")
 	maintainer, err = sidecar.NewMaintainer(m.Endpoint, m.PKI)
 	require.NoError(t, err)
-	require.NoError(t, maintainer.Look(t.Context()))
+	require.NoError(t, maintainer.Check(t.Context()))
 	assert.Equal(t, etcd.Report{}, maintainer.Report())
 	require.NoError(t, m.write("more"))
 }
@@ -116,13 +116,13 @@ func TestTidy(t *testing.T) {
 			require.NoError(t, err)
 			revision = put.Header.Revision
 		}
-		require.NoError(t, maintainer.Tidy(t.Context()))
+		require.NoError(t, maintainer.Defragment(t.Context()))
 	}
 	_, err = m.Client.Compact(t.Context(), revision, clientv3.WithCompactPhysical())
 	require.NoError(t, err)
 	require.NoError(t, m.write("key"))
 	require.EventuallyWithT(t, func(c *assert.CollectT) {
-		require.NoError(c, maintainer.Tidy(t.Context()))
+		require.NoError(c, maintainer.Defragment(t.Context()))
 		assert.Less(c, size(), int64(full/4))
 	}, 10*time.Second, 100*time.Millisecond)
 }
@@ -140,8 +140,8 @@ func TestMaintainCommand(t *testing.T) {
 	}()
 	require.Eventually(t, func() bool {
 		report := reported(t, "http://"+address)
-		known := len(report.Members) == 1 && report.Members[0].Leads && report.Members[0].Name == "m"
-		return known && (report.Alarm == etcd.AlarmNoSpace || report.Full > 0) // A defragmentation may have made some room.
+		known := len(report.Members) == 1 && report.Members[0].Leader && report.Members[0].Name == "m"
+		return known && (report.Alarm == etcd.AlarmNoSpace || report.FullPercent > 0) // A defragmentation may have made some room.
 	}, 30*time.Second, 50*time.Millisecond)
 }
 
@@ -154,7 +154,7 @@ func TestResign(t *testing.T) {
 	added, err := first.Client.MemberAddAsLearner(t.Context(), []string{second.PeerURL})
 	require.NoError(t, err)
 	second.Start(32<<20, "m="+first.PeerURL+",n="+second.PeerURL)
-	require.NoError(t, maintainer.Resign(t.Context()), "a learner is not asked to lead")
+	require.NoError(t, maintainer.TransferLeadership(t.Context()), "a learner is not asked to lead")
 	require.Eventually(t, func() bool {
 		_, err := first.Client.MemberPromote(t.Context(), added.Member.ID)
 		return err == nil
@@ -162,7 +162,7 @@ func TestResign(t *testing.T) {
 
 	// It gives up soon, which a busy machine may bring about.
 	require.Eventually(t, func() bool {
-		resigned := maintainer.Resign(t.Context())
+		resigned := maintainer.TransferLeadership(t.Context())
 		status, err := first.Client.Status(t.Context(), first.Endpoint)
 		return resigned == nil && err == nil && status.Leader == added.Member.ID
 	}, 20*time.Second, 100*time.Millisecond)

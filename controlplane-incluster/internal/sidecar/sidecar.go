@@ -26,7 +26,7 @@ type Commands map[string]func(flags *pflag.FlagSet) func(ctx context.Context) er
 // Run runs a subcommand of this package with its arguments.
 func Run(ctx context.Context, args []string) error {
 	return Commands{
-		"place": placeCommand, "health": healthCommand, "maintain": maintainCommand,
+		"copy-files": placeCommand, "health": healthCommand, "maintain": maintainCommand,
 	}.Run(ctx, args)
 }
 

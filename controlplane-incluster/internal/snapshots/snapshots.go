@@ -19,18 +19,18 @@ import (
 )
 
 // ProvenSuffix is that of an empty file beside a snapshot that is proven.
-const ProvenSuffix = ".proven"
+const VerifiedSuffix = ".verified"
 
 // The program for buckets, which is beside the manager in its image: its subcommands, and the variable with the key for encryption.
 const (
 	// BucketKeep puts the snapshot that was just taken into the bucket.
-	BucketKeep = "keep"
+	BucketUpload = "upload"
 	// BucketProven notes that it is proven.
-	BucketProven = "proven"
+	BucketMarkVerified = "mark-verified"
 	// BucketFetch gets one for a restore.
-	BucketFetch = "fetch"
+	BucketDownload = "download"
 	// BucketKey is the variable.
-	BucketKey = "ENCRYPTION_KEY"
+	EnvEncryptionKey = "ENCRYPTION_KEY"
 )
 
 const (
@@ -55,7 +55,7 @@ type Record struct {
 }
 
 // Taken describes a snapshot.
-type Taken struct {
+type Info struct {
 	// Name is its path where it is kept.
 	Name string `json:"name"`
 	// Size is that of its file in bytes.
@@ -66,7 +66,7 @@ type Taken struct {
 }
 
 // Write leaves it for the containers that follow.
-func (t Taken) Write(dir string) error {
+func (t Info) Write(dir string) error {
 	text, err := json.Marshal(t)
 	if err == nil {
 		err = os.WriteFile(filepath.Join(dir, fileTaken), text, 0o600)
@@ -78,14 +78,14 @@ func (t Taken) Write(dir string) error {
 }
 
 // ReadTaken reads what Write has left.
-func ReadTaken(dir string) (Taken, error) {
-	taken := Taken{}
+func ReadInfo(dir string) (Info, error) {
+	taken := Info{}
 	text, err := os.ReadFile(filepath.Join(dir, fileTaken)) //nolint:gosec // The pod's template names the folder.
 	if err == nil {
 		err = json.Unmarshal(text, &taken)
 	}
 	if err != nil {
-		return Taken{}, fmt.Errorf("reading which snapshot was taken: %w", err)
+		return Info{}, fmt.Errorf("reading which snapshot was taken: %w", err)
 	}
 	return taken, nil
 }
@@ -109,7 +109,7 @@ func Sorted(files []string) (unproven, proven []string) {
 	files = slices.Sorted(slices.Values(files))
 	for _, file := range files {
 		_, ours := Revision(file)
-		_, isProven := slices.BinarySearch(files, file+ProvenSuffix)
+		_, isProven := slices.BinarySearch(files, file+VerifiedSuffix)
 		switch {
 		case !ours:
 		case isProven:
@@ -122,7 +122,7 @@ func Sorted(files []string) (unproven, proven []string) {
 }
 
 // Surplus are the proven ones that go when one more is: the oldest but keep, never one that is newer than this.
-func Surplus(files []string, proven string, keep int) []string {
+func Expired(files []string, proven string, keep int) []string {
 	_, all := Sorted(files)
 	all = slices.DeleteFunc(all, func(other string) bool { return other > proven })
 	return all[:max(0, len(all)-keep)]
@@ -135,14 +135,14 @@ func Failed(files []string) []string {
 }
 
 // Bump is how many revisions a snapshot skips when it is restored.
-func Bump(file string, now time.Time) int64 {
+func RevisionBump(file string, now time.Time) int64 {
 	taken, _ := Revision(strings.TrimSuffix(file, ".age")) // As it is called in a bucket.
-	return Skip(taken, now)
+	return RevisionsToSkip(taken, now)
 }
 
 // Skip is how many revisions data skip that may be old. Whoever watches the cluster has seen later ones than they have, and would
 // hear nothing until they come again. So it goes on from the time in microseconds: nobody writes more than one revision in each, and
 // this may be done more than once, with any old data.
-func Skip(last int64, now time.Time) int64 {
+func RevisionsToSkip(last int64, now time.Time) int64 {
 	return max(now.UnixMicro()-last, time.Second.Microseconds()) // Clocks may go back.
 }

@@ -17,7 +17,7 @@ func TestSnapshotRevision(t *testing.T) {
 	revision, ours := snapshots.Revision("lion/" + snapshots.Name(testenv.Now, 48213))
 	assert.True(t, ours)
 	assert.EqualValues(t, 48213, revision)
-	for _, name := range []string{"mine.db", "20261220T101500Z.db", "20261220T101500Z-7.db.proven", "20261220T101500Z-7", "today-7.db"} {
+	for _, name := range []string{"mine.db", "20261220T101500Z.db", "20261220T101500Z-7.db.verified", "20261220T101500Z-7", "today-7.db"} {
 		_, ours := snapshots.Revision(name)
 		assert.False(t, ours, name)
 	}
@@ -30,7 +30,7 @@ func TestRevisionsOnlyGrow(t *testing.T) {
 	now, seen := testenv.Now, int64(written)
 	restore := func(snapshot string) {
 		from, _ := snapshots.Revision(snapshot)
-		restored := from + snapshots.Bump(snapshot, now)
+		restored := from + snapshots.RevisionBump(snapshot, now)
 		assert.Greater(t, restored, seen)
 		seen = restored + written
 		now = now.Add(time.Minute)

@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
@@ -284,7 +284,7 @@ func networkChange(before *controlplanev1.K0smotronControlPlane, wanted k0sconfi
 	if len(problems) > 0 {
 		return nil // It was not usable before, so nothing runs with it.
 	}
-	if err := desired.NetworkChange(was.NodeLocal, wanted.NodeLocal); err != nil {
+	if err := desired.CheckNetworkChange(was.NodeLocal, wanted.NodeLocal); err != nil {
 		return field.ErrorList{field.Forbidden(path().Child("spec", "network"), err.Error())}
 	}
 	return nil

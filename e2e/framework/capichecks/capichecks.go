@@ -76,7 +76,7 @@ func Run(t *testing.T, lab *framework.Lab, cluster framework.Cluster, controlPla
 func finalizers(controlPlane string) map[string]func(types.NamespacedName) []string {
 	if controlPlane == "K0smotronControlPlane" {
 		return map[string]func(types.NamespacedName) []string{
-			controlPlane: always("k0smotroncontrolplane.controlplane.cluster.x-k8s.io"),
+			controlPlane: always("k0smotron.io/k0smotroncontrolplane"),
 			"LabMachine": always(infrav1.MachineFinalizer),
 		}
 	}

@@ -204,14 +204,14 @@ func proven(t *testing.T, cluster framework.Cluster) (snapshot string, taken tim
 		return nil
 	})
 	framework.Eventually(t, 5*time.Minute, func() error {
-		if last("lastProven") != last("lastSnapshot") {
+		if last("lastVerified") != last("lastSnapshot") {
 			return errors.New("it is not proven")
 		}
 		return nil
 	})
 	cluster.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "True"},
 		time.Minute)
-	return last("lastProven"), taken
+	return last("lastVerified"), taken
 }
 
 // restoreLostData takes the volume of etcd away.

@@ -70,7 +70,7 @@ func (m *Member) Start(quota int64, joins string, more ...string) {
 		strconv.Itoa(etcd.ClientPort), m.ports[0], strconv.Itoa(etcd.PeerPort), m.ports[1],
 		strconv.Itoa(etcd.MetricsPort), m.ports[2], strconv.Itoa(etcd.HTTPPort), m.ports[3],
 	)
-	flags := etcd.Start{Token: "test", Quota: quota}.Flags()
+	flags := etcd.Config{Token: "test", Quota: quota}.Flags()
 	for i := range flags {
 		flags[i] = replace.Replace(flags[i])
 	}
@@ -81,8 +81,8 @@ func (m *Member) Start(quota int64, joins string, more ...string) {
 	output := &bytes.Buffer{}
 	process := exec.CommandContext(m.t.Context(), binary, flags...)
 	process.Stdout, process.Stderr = output, output
-	process.Env = append(os.Environ(), etcd.VariableName+"="+m.Name, etcd.VariablePeerURL+"="+m.PeerURL,
-		etcd.VariableClientURL+"="+m.Endpoint, etcd.VariableCluster+"="+joins, etcd.VariableState+"="+state)
+	process.Env = append(os.Environ(), etcd.EnvName+"="+m.Name, etcd.EnvPeerURL+"="+m.PeerURL,
+		etcd.EnvClientURL+"="+m.Endpoint, etcd.EnvInitialCluster+"="+joins, etcd.EnvInitialClusterState+"="+state)
 	process.Env = append(process.Env, more...)
 	require.NoError(m.t, process.Start())
 	m.stop = sync.OnceFunc(func() {
@@ -100,15 +100,15 @@ func (m *Member) Start(quota int64, joins string, more ...string) {
 func (m *Member) Stop() { m.stop() }
 
 // Alone is a new etcd of one member, which answers.
-func Alone(t *testing.T, quota int64) *Member {
+func StartSingle(t *testing.T, quota int64) *Member {
 	t.Helper()
 	m := New(t, "m", nil)
-	m.StartAlone(quota)
+	m.StartSingle(quota)
 	return m
 }
 
 // StartAlone runs the only member on the data that there are, and waits until it answers.
-func (m *Member) StartAlone(quota int64) {
+func (m *Member) StartSingle(quota int64) {
 	m.t.Helper()
 	m.Start(quota, "")
 	require.Eventually(m.t, func() bool { _, err := m.Client.Get(m.t.Context(), "a"); return err == nil },

@@ -14,8 +14,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -28,11 +28,11 @@ type Host struct {
 	// Address is what the load balancer gives.
 	Address string
 	// Starts tells whether a pod finds what it needs. One of etcd that does not has no data. Optional.
-	Starts func(pod *corev1.Pod) bool
+	CanStart func(pod *corev1.Pod) bool
 }
 
 // Turn lets everybody do what is to be done. It writes nothing when that is nothing.
-func (h Host) Turn(ctx context.Context) error {
+func (h Host) Sync(ctx context.Context) error {
 	return errors.Join(h.giveAddress(ctx), h.runDeployment(ctx), h.runStatefulSets(ctx))
 }
 
@@ -130,7 +130,7 @@ func (h Host) run(ctx context.Context, name string, wanted int32, template corev
 		return 0, err
 	}
 	status, ready := corev1.ConditionTrue, int32(1)
-	if h.Starts != nil && !h.Starts(pod) {
+	if h.CanStart != nil && !h.CanStart(pod) {
 		status, ready = corev1.ConditionFalse, 0
 	}
 	if len(pod.Status.Conditions) > 0 && pod.Status.Conditions[0].Status == status {
@@ -139,8 +139,8 @@ func (h Host) run(ctx context.Context, name string, wanted int32, template corev
 	pod.Status = corev1.PodStatus{Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: status}}}
 	if ready == 0 && pod.Labels[contract.RoleLabel] == string(desired.RoleEtcd) {
 		pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{
-			Name: desired.ContainerGuard, State: corev1.ContainerState{
-				Terminated: &corev1.ContainerStateTerminated{ExitCode: etcd.NoDataExit},
+			Name: desired.ContainerCheckData, State: corev1.ContainerState{
+				Terminated: &corev1.ContainerStateTerminated{ExitCode: etcd.ExitCodeNoData},
 			},
 		}}
 	}

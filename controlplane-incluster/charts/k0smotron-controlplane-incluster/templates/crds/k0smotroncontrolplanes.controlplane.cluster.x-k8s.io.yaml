@@ -2425,8 +2425,8 @@ spec:
                 description: backup tells about the snapshots of the cluster.
                 minProperties: 1
                 properties:
-                  lastProven:
-                    description: lastProven is the newest one from which a control
+                  lastVerified:
+                    description: lastVerified is the newest one from which a control
                       plane has started that found everything that was there.
                     minProperties: 1
                     properties:
@@ -2468,14 +2468,14 @@ spec:
                         format: date-time
                         type: string
                     type: object
-                  place:
+                  location:
                     description: 'place is where they are: the name of the PersistentVolumeClaim,
                       or the URL of the bucket.'
                     maxLength: 1024
                     minLength: 1
                     type: string
-                  unprovenSince:
-                    description: 'unprovenSince is when the first snapshot was due
+                  unverifiedSince:
+                    description: 'unverifiedSince is when the first snapshot was due
                       of those after the last proven one. Unset: none is late.'
                     format: date-time
                     type: string
