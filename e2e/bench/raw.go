@@ -29,9 +29,9 @@ const lastLines = 20
 
 // segment is where a k0s alone lives. The device in it is called eth0, as k0s wants an address that it can find. Every
 // run has an address of its own: nothing of one run can answer in the next.
-func segment(number int) network.Segment {
+func segment(number int) network.Attachment {
 	const first, last = 110, 199 // between machines and load balancers
-	return network.Segment{
+	return network.Attachment{
 		Netns:   fmt.Sprintf("k0slab-raw-%d", number),
 		Veth:    fmt.Sprintf("k0slab-r%d", number),
 		Address: fmt.Sprintf("10.211.0.%d", first+number%(last-first+1)),
@@ -40,7 +40,7 @@ func segment(number int) network.Segment {
 
 // alone is one run of k0s alone.
 type alone struct {
-	segment network.Segment
+	segment network.Attachment
 	// dir holds its files. It is on the disk that volumes and directories of pods are on.
 	dir, log string
 	// mark is by what its processes are found, below the lab's own.
@@ -103,7 +103,7 @@ func (a alone) measure(ctx context.Context, program, path string) (time.Duration
 	defer log.Close()
 	cmd := isolated(ctx, a.segment.Netns, a.dir, append([]string{program}, a.recipe.args...))
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.Env = append(slices.Clone(a.recipe.env), "PATH="+path, process.Mark(a.mark))
+	cmd.Env = append(slices.Clone(a.recipe.env), "PATH="+path, process.Marker(a.mark))
 	if err := cmd.Start(); err != nil {
 		return 0, fmt.Errorf("starting k0s: %w", err)
 	}

@@ -32,7 +32,7 @@ func TestSegmentsAreTheirOwn(t *testing.T) {
 		assert.Negative(t, address.Compare(netip.MustParseAddr(layout.LoadBalancerFirst)), "no load balancer's")
 		assert.NotEqual(t, segment(number+1).Address, s.Address)
 		assert.LessOrEqual(t, len(s.Veth), 15)
-		assert.Equal(t, []string{s.Netns, s.Veth}, footprint.Own([]string{s.Netns, s.Veth}), "lab down finds it")
+		assert.Equal(t, []string{s.Netns, s.Veth}, footprint.LabOwned([]string{s.Netns, s.Veth}), "lab down finds it")
 	}
 }
 
@@ -50,7 +50,7 @@ func TestIsolated(t *testing.T) {
 	const script = `touch /tmp/x /run/y; touch /z 2>/dev/null || echo $$ read-only; setsid sleep 64.25 & sleep 64.5 & wait`
 	cmd := isolated(t.Context(), "", dir, []string{"sh", "-c", script})
 	var out bytes.Buffer
-	cmd.Stdout, cmd.Stderr, cmd.Env = &out, &out, append(os.Environ(), process.Mark(dir))
+	cmd.Stdout, cmd.Stderr, cmd.Env = &out, &out, append(os.Environ(), process.Marker(dir))
 	require.NoError(t, cmd.Start())
 	find := func() []string {
 		pids, err := process.Marked(dir)

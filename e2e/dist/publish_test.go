@@ -183,7 +183,7 @@ func unpack(t *testing.T, img v1.Image) string {
 	t.Helper()
 	dir, content := t.TempDir(), mutate.Extract(img)
 	defer content.Close()
-	require.NoError(t, command.Feed(t.Context(), content, "tar", "-xf", "-", "-C", dir))
+	require.NoError(t, command.RunWithStdin(t.Context(), content, "tar", "-xf", "-", "-C", dir))
 	return dir
 }
 

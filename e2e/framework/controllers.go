@@ -29,17 +29,17 @@ const controlPlaneKind = "K0sControlPlane"
 func (l *Lab) RequireRealK0s(t *testing.T) {
 	t.Helper()
 	if l.K0s().StandIn {
-		t.Skipf("skipped: more than one controller needs a real k0s, and the lab has a stand-in; %s names one", k0s.Variable)
+		t.Skipf("skipped: more than one controller needs a real k0s, and the lab has a stand-in; %s names one", k0s.BinaryEnvVar)
 	}
 }
 
 // Upgrade is what to change to, and its checksum: another release of k0s, if the lab has one, and else the one it has.
 func (l *Lab) UpgradeTarget(t *testing.T) (version, sum string) {
 	t.Helper()
-	version, sum, err := machines.Other(l.Paths)
+	version, sum, err := machines.NextK0s(l.Paths)
 	require.NoError(t, err)
 	if version == "" {
-		t.Logf("%s names no second release of k0s, so the version stays the same", k0s.NextVariable)
+		t.Logf("%s names no second release of k0s, so the version stays the same", k0s.NextBinaryEnvVar)
 		version = l.K0s().Version
 		sum, err = download.Sum(l.K0s().Path)
 		require.NoError(t, err)

@@ -56,13 +56,13 @@ func (l *Lab) CreateSecondary(t *testing.T) SecondaryLab {
 	l.importInto(t, nodes)
 
 	paths := l.Paths
-	paths.Other = filepath.Join(paths.State, elsewhere+".kubeconfig")
+	paths.SecondKubeconfig = filepath.Join(paths.State, elsewhere+".kubeconfig")
 	content, err := l.Clusterctl(t.Context(), "get", "kubeconfig", there, elsewhere)
 	require.NoError(t, err)
-	require.NoError(t, os.WriteFile(paths.Other, []byte(content), 0o600))
+	require.NoError(t, os.WriteFile(paths.SecondKubeconfig, []byte(content), 0o600))
 	_, err = mgmt.Kubectl(t.Context(), paths, append([]string{"cordon"}, nodes[1:]...)...)
 	require.NoError(t, err)
-	installed, err := l.Other(t.Context(), paths.Other)
+	installed, err := l.SetUpSecondCluster(t.Context(), paths.SecondKubeconfig)
 	require.NoError(t, err)
 	other, err := attach(installed)
 	require.NoError(t, err)
@@ -87,7 +87,7 @@ func (l *Lab) deleteElsewhere(ctx context.Context) error {
 func (l *Lab) importInto(t *testing.T, nodes []string) {
 	t.Helper()
 	own := filepath.Join(t.TempDir(), "images.tar")
-	archives, err := l.Archives(own)
+	archives, err := l.ImageArchives(own)
 	require.NoError(t, err)
 	for _, node := range nodes {
 		for _, archive := range archives {

@@ -193,7 +193,7 @@ func (l *Lab) Apply(t *testing.T, manifests string) {
 // feed runs kubectl with manifests to read.
 func (l *Lab) feed(ctx context.Context, manifests string, args ...string) error {
 	args = append([]string{"--kubeconfig=" + l.Paths.Kubeconfig()}, append(args, "-f", "-")...)
-	return command.Feed(ctx, strings.NewReader(manifests), l.Paths.Kubernetes("kubectl"), args...)
+	return command.RunWithStdin(ctx, strings.NewReader(manifests), l.Paths.Kubernetes("kubectl"), args...)
 }
 
 // manifests are those of a folder of testdata under another name, marked as a scenario's.

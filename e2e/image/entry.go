@@ -83,7 +83,7 @@ func dirEntry(dir Dir) entry {
 		mode = 0o755
 	}
 	return entry{header: tar.Header{
-		Typeflag: tar.TypeDir, Name: inLayer(dir.Path) + "/", Mode: tarMode(mode), Uid: dir.UID, Gid: dir.GID,
+		Typeflag: tar.TypeDir, Name: layerPath(dir.Path) + "/", Mode: tarMode(mode), Uid: dir.UID, Gid: dir.GID,
 	}}
 }
 
@@ -103,8 +103,8 @@ func fileEntries(file File) ([]entry, error) {
 
 func checkKind(file File) error {
 	set := 0
-	for _, given := range []bool{file.Source != "", file.Content != nil, file.Link != ""} {
-		if given {
+	for _, isSet := range []bool{file.Source != "", file.Content != nil, file.Link != ""} {
+		if isSet {
 			set++
 		}
 	}
@@ -117,7 +117,7 @@ func checkKind(file File) error {
 func linkEntry(file File) entry {
 	return entry{header: tar.Header{
 		Typeflag: tar.TypeSymlink,
-		Name:     inLayer(file.Path),
+		Name:     layerPath(file.Path),
 		Linkname: file.Link,
 		Mode:     0o777,
 		Uid:      file.UID,
@@ -132,7 +132,7 @@ func contentEntry(file File) entry {
 	}
 	return entry{
 		header: tar.Header{
-			Typeflag: tar.TypeReg, Name: inLayer(file.Path), Size: int64(len(file.Content)),
+			Typeflag: tar.TypeReg, Name: layerPath(file.Path), Size: int64(len(file.Content)),
 			Mode: tarMode(mode), Uid: file.UID, Gid: file.GID,
 		},
 		open: func() (io.ReadCloser, error) { return io.NopCloser(bytes.NewReader(file.Content)), nil },
@@ -158,9 +158,9 @@ func sourceEntries(file File) ([]entry, error) {
 		if err != nil {
 			return err
 		}
-		at := file
-		at.Path = path.Join(file.Path, filepath.ToSlash(relative))
-		e, err := sourceEntry(at, source, info)
+		dest := file
+		dest.Path = path.Join(file.Path, filepath.ToSlash(relative))
+		e, err := sourceEntry(dest, source, info)
 		entries = append(entries, e)
 		return err
 	})
@@ -170,36 +170,36 @@ func sourceEntries(file File) ([]entry, error) {
 	return entries, nil
 }
 
-func sourceEntry(at File, source string, info fs.FileInfo) (entry, error) {
+func sourceEntry(dest File, source string, info fs.FileInfo) (entry, error) {
 	switch {
 	case info.IsDir():
-		return dirEntry(Dir{Path: at.Path, Mode: info.Mode(), UID: at.UID, GID: at.GID}), nil
+		return dirEntry(Dir{Path: dest.Path, Mode: info.Mode(), UID: dest.UID, GID: dest.GID}), nil
 	case info.Mode()&fs.ModeSymlink != 0:
 		target, err := os.Readlink(source)
-		at.Link = target
-		return linkEntry(at), err
+		dest.Link = target
+		return linkEntry(dest), err
 	case !info.Mode().IsRegular():
 		return entry{}, fmt.Errorf("%s is neither file, directory nor symbolic link", source)
 	}
-	mode := at.Mode
+	mode := dest.Mode
 	if mode == 0 {
 		mode = info.Mode()
 	}
 	return entry{
 		header: tar.Header{
 			Typeflag: tar.TypeReg,
-			Name:     inLayer(at.Path),
+			Name:     layerPath(dest.Path),
 			Size:     info.Size(),
 			Mode:     tarMode(mode),
-			Uid:      at.UID,
-			Gid:      at.GID,
+			Uid:      dest.UID,
+			Gid:      dest.GID,
 		},
 		open: func() (io.ReadCloser, error) { return os.Open(source) },
 	}, nil
 }
 
 // inLayer is the form of a path in a layer: clean, relative to the root.
-func inLayer(p string) string {
+func layerPath(p string) string {
 	return strings.TrimPrefix(path.Clean("/"+p), "/")
 }
 

@@ -27,7 +27,7 @@ import (
 const tag = "example.org/lab/manager:v0.1.0"
 
 // line is what a test wants to know of one layer entry.
-type line struct {
+type layerEntry struct {
 	Type          byte
 	Mode          int64
 	UID, GID      int
@@ -39,29 +39,29 @@ func TestWriteRoundTrip(t *testing.T) {
 	for kind, compression := range map[string]image.Compression{"Uncompressed": image.Uncompressed, "Gzip": image.Gzip} {
 		t.Run(kind, func(t *testing.T) {
 			t.Parallel()
-			given := sample(t)
-			given.Compression = compression
+			input := sample(t)
+			input.Compression = compression
 			archive := filepath.Join(t.TempDir(), "image.tar")
-			require.NoError(t, image.Write(archive, given))
+			require.NoError(t, image.Write(archive, input))
 
 			img := read(t, archive, tag)
 			require.NoError(t, validate.Image(img, validate.Fast))
 			assertConfig(t, img)
-			assert.Empty(t, cmp.Diff(sampleLines(), layerLines(t, img)))
+			assert.Empty(t, cmp.Diff(sampleEntries(), layerEntries(t, img)))
 		})
 	}
 }
 
 func TestWriteIsDeterministic(t *testing.T) {
 	t.Parallel()
-	given := sample(t)
+	input := sample(t)
 	first, second := filepath.Join(t.TempDir(), "a.tar"), filepath.Join(t.TempDir(), "b.tar")
-	require.NoError(t, image.Write(first, given))
+	require.NoError(t, image.Write(first, input))
 
 	later := time.Now().Add(time.Hour)
-	require.NoError(t, os.Chtimes(given.Files[0].Source, later, later))
-	given.Files[0], given.Files[1] = given.Files[1], given.Files[0]
-	require.NoError(t, image.Write(second, given))
+	require.NoError(t, os.Chtimes(input.Files[0].Source, later, later))
+	input.Files[0], input.Files[1] = input.Files[1], input.Files[0]
+	require.NoError(t, image.Write(second, input))
 
 	a, err := os.ReadFile(first)
 	require.NoError(t, err)
@@ -82,9 +82,9 @@ func TestWriteSharesLayers(t *testing.T) {
 	info, err := os.Stat(archive)
 	require.NoError(t, err)
 	require.NoError(t, image.Write(archive, one))
-	alone, err := os.Stat(archive)
+	single, err := os.Stat(archive)
 	require.NoError(t, err)
-	assert.Less(t, info.Size(), 2*alone.Size())
+	assert.Less(t, info.Size(), 2*single.Size())
 }
 
 func TestWriteRefuses(t *testing.T) {
@@ -115,17 +115,17 @@ func TestWriteRefuses(t *testing.T) {
 			"is neither file, directory nor symbolic link",
 		},
 	}
-	for fault, test := range tests {
-		t.Run(fault, func(t *testing.T) {
+	for caseName, test := range tests {
+		t.Run(caseName, func(t *testing.T) {
 			t.Parallel()
-			given := sample(t)
-			test.change(&given)
+			input := sample(t)
+			test.change(&input)
 			archive := filepath.Join(t.TempDir(), "image.tar")
 
-			assert.ErrorContains(t, image.Write(archive, given), test.want)
-			left, err := os.ReadDir(filepath.Dir(archive))
+			assert.ErrorContains(t, image.Write(archive, input), test.want)
+			remaining, err := os.ReadDir(filepath.Dir(archive))
 			require.NoError(t, err)
-			assert.Empty(t, left, "a refused image leaves no file")
+			assert.Empty(t, remaining, "a refused image leaves no file")
 		})
 	}
 	assert.ErrorContains(t, image.Write(filepath.Join(t.TempDir(), "image.tar")), "no images given")
@@ -168,9 +168,9 @@ func sample(t *testing.T) image.Image {
 	}
 }
 
-func sampleLines() map[string]line {
-	dir := line{Type: tar.TypeDir, Mode: 0o755}
-	return map[string]line{
+func sampleEntries() map[string]layerEntry {
+	dir := layerEntry{Type: tar.TypeDir, Mode: 0o755}
+	return map[string]layerEntry{
 		"manager":             {Type: tar.TypeReg, Mode: 0o755, Content: "binary"},
 		"etc/":                dir,
 		"etc/passwd":          {Type: tar.TypeReg, Mode: 0o644, Content: "nobody"},
@@ -197,7 +197,7 @@ func assertConfig(t *testing.T, img v1.Image) {
 	assert.Equal(t, "linux/"+runtime.GOARCH, config.Platform().String())
 }
 
-func layerLines(t *testing.T, img v1.Image) map[string]line {
+func layerEntries(t *testing.T, img v1.Image) map[string]layerEntry {
 	t.Helper()
 	layers, err := img.Layers()
 	require.NoError(t, err)
@@ -206,7 +206,7 @@ func layerLines(t *testing.T, img v1.Image) map[string]line {
 	require.NoError(t, err)
 	defer content.Close()
 
-	got := map[string]line{}
+	got := map[string]layerEntry{}
 	seen := map[string]bool{"./": true}
 	for reader := tar.NewReader(content); ; {
 		header, err := reader.Next()
@@ -220,7 +220,7 @@ func layerLines(t *testing.T, img v1.Image) map[string]line {
 		parent := filepath.Dir(strings.TrimSuffix(header.Name, "/")) + "/"
 		assert.Truef(t, seen[parent], "%s comes before its parent", header.Name)
 		seen[header.Name] = true
-		got[header.Name] = line{header.Typeflag, header.Mode, header.Uid, header.Gid, header.Linkname, string(data)}
+		got[header.Name] = layerEntry{header.Typeflag, header.Mode, header.Uid, header.Gid, header.Linkname, string(data)}
 	}
 }
 

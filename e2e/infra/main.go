@@ -66,11 +66,11 @@ func run(socket, health string) error {
 	if err := clusters.SetupWithManager(ctx, mgr); err != nil {
 		return err
 	}
-	machines := &controller.MachineReconciler{Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Host: host}
+	machines := &controller.MachineReconciler{Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Host: host}
 	if err := machines.SetupWithManager(mgr); err != nil {
 		return err
 	}
-	pools := &controller.PoolReconciler{Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Host: host}
+	pools := &controller.PoolReconciler{Client: mgr.GetClient(), APIReader: mgr.GetAPIReader(), Host: host}
 	if err := pools.SetupWithManager(mgr); err != nil {
 		return err
 	}

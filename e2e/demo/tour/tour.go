@@ -68,7 +68,7 @@ func (t Tour) nodes(ctx context.Context) error { return t.kubectl(ctx, "get", "n
 func (t Tour) runPod(ctx context.Context) error {
 	manifest := strings.ReplaceAll(hello, "{image}", HelloImage)
 	kubectl := []string{"--kubeconfig", t.Kubeconfig()}
-	err := command.Feed(
+	err := command.RunWithStdin(
 		ctx,
 		strings.NewReader(manifest),
 		t.Paths.Kubernetes("kubectl"),

@@ -20,7 +20,7 @@ import (
 
 // balance gives the cluster a load balancer in front of the machines that it has now. Which of them answer the load
 // balancer finds out by itself.
-func (r *ClusterReconciler) balance(ctx context.Context, s *clusterScope) error {
+func (r *ClusterReconciler) reconcileLoadBalancer(ctx context.Context, s *clusterScope) error {
 	machines := &infrav1.LabMachineList{}
 	if err := r.Client.List(ctx, machines, client.InNamespace(s.cluster.Namespace), client.HasLabels{
 		clusterv1.MachineControlPlaneLabel,
@@ -67,7 +67,7 @@ func backends(machines []infrav1.LabMachine) []netip.Addr {
 }
 
 // remove takes the load balancer away.
-func (r *ClusterReconciler) remove(ctx context.Context, labCluster *infrav1.LabCluster) error {
+func (r *ClusterReconciler) reconcileDelete(ctx context.Context, labCluster *infrav1.LabCluster) error {
 	if !controllerutil.ContainsFinalizer(labCluster, infrav1.ClusterFinalizer) {
 		return nil
 	}
@@ -80,10 +80,10 @@ func (r *ClusterReconciler) remove(ctx context.Context, labCluster *infrav1.LabC
 }
 
 // ofMachine finds the LabCluster behind a LabMachine of a control plane.
-func (r *ClusterReconciler) ofMachine(ctx context.Context, object client.Object) []ctrl.Request {
+func (r *ClusterReconciler) labMachineToLabCluster(ctx context.Context, object client.Object) []ctrl.Request {
 	labels := object.GetLabels()
 	name := labels[clusterv1.ClusterNameLabel]
-	if _, controls := labels[clusterv1.MachineControlPlaneLabel]; !controls || name == "" {
+	if _, isControlPlane := labels[clusterv1.MachineControlPlaneLabel]; !isControlPlane || name == "" {
 		return nil
 	}
 	cluster, err := util.GetClusterByName(ctx, r.Client, object.GetNamespace(), name)

@@ -20,12 +20,12 @@ import (
 )
 
 // balancers is the lab's host: it holds at most one load balancer, and fails when told to.
-type balancers struct {
+type fakeBalancers struct {
 	spec *balancer.Spec
 	err  error
 }
 
-func (b *balancers) EnsureBalancer(_ context.Context, spec balancer.Spec) (balancer.State, error) {
+func (b *fakeBalancers) EnsureBalancer(_ context.Context, spec balancer.Spec) (balancer.State, error) {
 	if b.err != nil {
 		return balancer.State{}, b.err
 	}
@@ -33,7 +33,7 @@ func (b *balancers) EnsureBalancer(_ context.Context, spec balancer.Spec) (balan
 	return balancer.State{Name: spec.Name, Address: netip.MustParseAddr("10.211.0.150")}, nil
 }
 
-func (b *balancers) RemoveBalancer(_ context.Context, name string) error {
+func (b *fakeBalancers) RemoveBalancer(_ context.Context, name string) error {
 	if b.err == nil && b.spec != nil && b.spec.Name == name {
 		b.spec = nil
 	}
@@ -41,122 +41,122 @@ func (b *balancers) RemoveBalancer(_ context.Context, name string) error {
 }
 
 func TestALoadBalancerIsTheEndpoint(t *testing.T) {
-	w := newBalancedWorld(t)
-	w.clusterPasses(t, 2)
+	f := newLoadBalancerFixture(t)
+	f.reconcileClusterTimes(t, 2)
 
-	got := w.labCluster(t)
+	got := f.labCluster(t)
 	assert.Equal(t, clusterv1.APIEndpoint{Host: "10.211.0.150", Port: 6443}, got.Spec.ControlPlaneEndpoint)
 	assert.True(t, *got.Status.Initialization.Provisioned)
 	assertReady(t, got, metav1.ConditionTrue, infrav1.ReadyReason)
-	assert.Equal(t, &balancer.Spec{Name: "default.demo", Ports: []uint16{6443, 8132}}, w.balancers.spec)
+	assert.Equal(t, &balancer.Spec{Name: "default.demo", Ports: []uint16{6443, 8132}}, f.balancers.spec)
 
 	before := got.ResourceVersion
-	w.clusterPasses(t, 1)
-	assert.Equal(t, before, w.labCluster(t).ResourceVersion, "another pass writes nothing")
+	f.reconcileClusterTimes(t, 1)
+	assert.Equal(t, before, f.labCluster(t).ResourceVersion, "another pass writes nothing")
 }
 
 func TestMachinesOfTheControlPlaneAreBehindIt(t *testing.T) {
-	deleted := controller("demo-2", "10.211.0.24")
+	deleted := controlPlaneMachine("demo-2", "10.211.0.24")
 	now := metav1.Now()
 	deleted.DeletionTimestamp, deleted.Finalizers = &now, []string{infrav1.MachineFinalizer}
-	foreign := controller("other-0", "10.211.0.25")
+	foreign := controlPlaneMachine("other-0", "10.211.0.25")
 	foreign.Labels[clusterv1.ClusterNameLabel] = "other"
-	booting := controller("demo-3")
-	worker := controller("demo-worker", "10.211.0.26")
+	booting := controlPlaneMachine("demo-3")
+	worker := controlPlaneMachine("demo-worker", "10.211.0.26")
 	delete(worker.Labels, clusterv1.MachineControlPlaneLabel)
-	w := newBalancedWorld(t, controller("demo-0", "10.211.0.100"), controller("demo-1", "10.211.0.23"),
+	f := newLoadBalancerFixture(t, controlPlaneMachine("demo-0", "10.211.0.100"), controlPlaneMachine("demo-1", "10.211.0.23"),
 		deleted, foreign, booting, worker)
-	w.clusterPasses(t, 2)
+	f.reconcileClusterTimes(t, 2)
 	assert.Equal(t, []netip.Addr{netip.MustParseAddr("10.211.0.23"), netip.MustParseAddr("10.211.0.100")},
-		w.balancers.spec.Backends)
+		f.balancers.spec.Backends)
 }
 
 func TestALoadBalancerWaitsForItsCluster(t *testing.T) {
-	w := newBalancedWorld(t)
-	labCluster := w.labCluster(t)
+	f := newLoadBalancerFixture(t)
+	labCluster := f.labCluster(t)
 	labCluster.OwnerReferences = nil
-	require.NoError(t, w.client.Update(t.Context(), labCluster))
-	w.clusterPasses(t, 2)
-	assertReady(t, w.labCluster(t), metav1.ConditionFalse, infrav1.WaitingForClusterReason)
-	assert.Nil(t, w.balancers.spec)
+	require.NoError(t, f.client.Update(t.Context(), labCluster))
+	f.reconcileClusterTimes(t, 2)
+	assertReady(t, f.labCluster(t), metav1.ConditionFalse, infrav1.WaitingForClusterReason)
+	assert.Nil(t, f.balancers.spec)
 }
 
 func TestALoadBalancerThatCannotBeMade(t *testing.T) {
-	w := newBalancedWorld(t)
-	w.clusterPasses(t, 1)
-	w.balancers.err = errors.New("address already in use")
-	_, err := w.clusterPass(t)
+	f := newLoadBalancerFixture(t)
+	f.reconcileClusterTimes(t, 1)
+	f.balancers.err = errors.New("address already in use")
+	_, err := f.reconcileCluster(t)
 	require.ErrorContains(t, err, "making the load balancer: address already in use")
-	got := w.labCluster(t)
+	got := f.labCluster(t)
 	assertReady(t, got, metav1.ConditionFalse, infrav1.HostErrorReason)
 	assert.Nil(t, got.Status.Initialization.Provisioned)
 }
 
 func TestALoadBalancerGoesWithItsCluster(t *testing.T) {
-	w := newBalancedWorld(t)
-	w.clusterPasses(t, 2)
-	require.NoError(t, w.client.Delete(t.Context(), w.labCluster(t)))
-	w.balancers.err = errors.New("busy")
-	_, err := w.clusterPass(t)
+	f := newLoadBalancerFixture(t)
+	f.reconcileClusterTimes(t, 2)
+	require.NoError(t, f.client.Delete(t.Context(), f.labCluster(t)))
+	f.balancers.err = errors.New("busy")
+	_, err := f.reconcileCluster(t)
 	require.ErrorContains(t, err, "busy")
-	assertReady(t, w.labCluster(t), metav1.ConditionFalse, infrav1.HostErrorReason)
+	assertReady(t, f.labCluster(t), metav1.ConditionFalse, infrav1.HostErrorReason)
 
-	w.balancers.err = nil
-	w.clusterPasses(t, 1)
-	assert.Nil(t, w.balancers.spec)
-	require.Error(t, w.client.Get(t.Context(), clusterKey(), &infrav1.LabCluster{}))
+	f.balancers.err = nil
+	f.reconcileClusterTimes(t, 1)
+	assert.Nil(t, f.balancers.spec)
+	require.Error(t, f.client.Get(t.Context(), clusterKey(), &infrav1.LabCluster{}))
 }
 
 func TestWithoutTheWishThereIsNoLoadBalancer(t *testing.T) {
-	w := newWorld(t, objects()...)
-	w.clusterPasses(t, 3)
-	got := w.labCluster(t)
+	f := newFixture(t, objects()...)
+	f.reconcileClusterTimes(t, 3)
+	got := f.labCluster(t)
 	assert.Empty(t, got.Finalizers)
 	assert.Empty(t, got.Spec.ControlPlaneEndpoint)
-	assert.Nil(t, w.balancers.spec)
-	require.NoError(t, w.client.Delete(t.Context(), got))
-	w.clusterPasses(t, 1)
+	assert.Nil(t, f.balancers.spec)
+	require.NoError(t, f.client.Delete(t.Context(), got))
+	f.reconcileClusterTimes(t, 1)
 }
 
 func TestFailureDomainsAreReported(t *testing.T) {
 	domains := []clusterv1.FailureDomain{{Name: "a", ControlPlane: new(true)}, {Name: "b"}}
-	w := newWorld(t, changed(func(o map[string]client.Object) {
+	f := newFixture(t, objectsWith(func(o map[string]client.Object) {
 		o["labCluster"].(*infrav1.LabCluster).Spec.FailureDomains = domains
 		o["machine"].(*clusterv1.Machine).Spec.FailureDomain = "b"
 	})...)
-	w.clusterPasses(t, 1)
-	assert.Equal(t, domains, w.labCluster(t).Status.FailureDomains)
-	w.passes(t, 2)
-	assert.Equal(t, "b", w.labMachine(t).Status.FailureDomain)
+	f.reconcileClusterTimes(t, 1)
+	assert.Equal(t, domains, f.labCluster(t).Status.FailureDomains)
+	f.reconcileMachineTimes(t, 2)
+	assert.Equal(t, "b", f.labMachine(t).Status.FailureDomain)
 }
 
 func TestOnlyControlPlanesWriteToMemory(t *testing.T) {
 	for _, isControlPlane := range []bool{true, false} {
-		w := newWorld(t, changed(func(o map[string]client.Object) {
+		f := newFixture(t, objectsWith(func(o map[string]client.Object) {
 			if isControlPlane {
 				o["machine"].(*clusterv1.Machine).Labels[clusterv1.MachineControlPlaneLabel] = ""
 			}
 		})...)
-		w.passes(t, 2)
-		assert.Equal(t, isControlPlane, w.host.controlPlane)
+		f.reconcileMachineTimes(t, 2)
+		assert.Equal(t, isControlPlane, f.host.controlPlane)
 	}
 }
 
 func TestMachinesWakeTheirLabCluster(t *testing.T) {
-	w := newBalancedWorld(t)
-	r := &ClusterReconciler{Client: w.client}
-	machine := controller("demo-0")
-	assert.Equal(t, []ctrl.Request{{NamespacedName: clusterKey()}}, r.ofMachine(t.Context(), machine))
+	f := newLoadBalancerFixture(t)
+	r := &ClusterReconciler{Client: f.client}
+	machine := controlPlaneMachine("demo-0")
+	assert.Equal(t, []ctrl.Request{{NamespacedName: clusterKey()}}, r.labMachineToLabCluster(t.Context(), machine))
 
 	machine.Labels[clusterv1.ClusterNameLabel] = "none"
-	assert.Empty(t, r.ofMachine(t.Context(), machine))
-	assert.Empty(t, r.ofMachine(t.Context(), w.labMachine(t)), "a worker")
+	assert.Empty(t, r.labMachineToLabCluster(t.Context(), machine))
+	assert.Empty(t, r.labMachineToLabCluster(t.Context(), f.labMachine(t)), "a worker")
 }
 
 // newBalancedWorld is one whose LabCluster wishes for a load balancer.
-func newBalancedWorld(t *testing.T, machines ...client.Object) *world {
+func newLoadBalancerFixture(t *testing.T, machines ...client.Object) *fixture {
 	t.Helper()
-	return newWorld(t, append(changed(func(o map[string]client.Object) {
+	return newFixture(t, append(objectsWith(func(o map[string]client.Object) {
 		o["labCluster"].(*infrav1.LabCluster).Spec.LoadBalancer = &infrav1.LabLoadBalancer{Ports: []int32{6443, 8132}}
 		o["cluster"].(*clusterv1.Cluster).Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
 			APIGroup: infrav1.GroupVersion.Group, Kind: "LabCluster", Name: "demo",
@@ -165,7 +165,7 @@ func newBalancedWorld(t *testing.T, machines ...client.Object) *world {
 }
 
 // controller is a machine of the control plane with these addresses.
-func controller(name string, addresses ...string) *infrav1.LabMachine {
+func controlPlaneMachine(name string, addresses ...string) *infrav1.LabMachine {
 	machine := &infrav1.LabMachine{ObjectMeta: metav1.ObjectMeta{
 		Namespace: namespace, Name: name,
 		Labels: map[string]string{clusterv1.ClusterNameLabel: "demo", clusterv1.MachineControlPlaneLabel: ""},
@@ -180,23 +180,23 @@ func controller(name string, addresses ...string) *infrav1.LabMachine {
 
 func clusterKey() client.ObjectKey { return client.ObjectKey{Namespace: namespace, Name: "demo"} }
 
-func (w *world) clusterPass(t *testing.T) (ctrl.Result, error) {
+func (f *fixture) reconcileCluster(t *testing.T) (ctrl.Result, error) {
 	t.Helper()
-	r := &ClusterReconciler{Client: w.client, Host: w.balancers}
+	r := &ClusterReconciler{Client: f.client, Host: f.balancers}
 	return r.Reconcile(t.Context(), ctrl.Request{NamespacedName: clusterKey()})
 }
 
-func (w *world) clusterPasses(t *testing.T, n int) {
+func (f *fixture) reconcileClusterTimes(t *testing.T, n int) {
 	t.Helper()
 	for range n {
-		_, err := w.clusterPass(t)
+		_, err := f.reconcileCluster(t)
 		require.NoError(t, err)
 	}
 }
 
-func (w *world) labCluster(t *testing.T) *infrav1.LabCluster {
+func (f *fixture) labCluster(t *testing.T) *infrav1.LabCluster {
 	t.Helper()
 	labCluster := &infrav1.LabCluster{}
-	require.NoError(t, w.client.Get(t.Context(), clusterKey(), labCluster))
+	require.NoError(t, f.client.Get(t.Context(), clusterKey(), labCluster))
 	return labCluster
 }

@@ -27,7 +27,7 @@ import (
 const namespace = "default"
 
 // host is the lab's host: it holds at most one machine, and fails when told to.
-type host struct {
+type fakeHost struct {
 	machine  *machine.State
 	userData string
 	destroys int
@@ -36,7 +36,7 @@ type host struct {
 	controlPlane bool
 }
 
-func (h *host) Ensure(_ context.Context, spec machine.Spec) (machine.State, error) {
+func (h *fakeHost) Ensure(_ context.Context, spec machine.Spec) (machine.State, error) {
 	if h.err != nil {
 		return machine.State{}, h.err
 	}
@@ -52,7 +52,7 @@ func (h *host) Ensure(_ context.Context, spec machine.Spec) (machine.State, erro
 	return *h.machine, nil
 }
 
-func (h *host) Get(context.Context, string) (machine.State, error) {
+func (h *fakeHost) Get(context.Context, string) (machine.State, error) {
 	if h.err != nil {
 		return machine.State{}, h.err
 	}
@@ -62,17 +62,17 @@ func (h *host) Get(context.Context, string) (machine.State, error) {
 	return *h.machine, nil
 }
 
-func (h *host) Destroy(context.Context, string) error {
+func (h *fakeHost) Destroy(context.Context, string) error {
 	h.destroys++
 	h.machine = nil
 	return h.err
 }
 
 func TestMachineIsMadeFromItsBootstrapData(t *testing.T) {
-	w := newWorld(t, objects()...)
-	w.passes(t, 2)
+	f := newFixture(t, objects()...)
+	f.reconcileMachineTimes(t, 2)
 
-	got := w.labMachine(t)
+	got := f.labMachine(t)
 	assert.Equal(t, "lab://worker", got.Spec.ProviderID)
 	assert.True(t, *got.Status.Initialization.Provisioned)
 	assert.Equal(t, []clusterv1.MachineAddress{
@@ -80,8 +80,8 @@ func TestMachineIsMadeFromItsBootstrapData(t *testing.T) {
 		{Type: clusterv1.MachineInternalIP, Address: "10.211.0.20"},
 	}, got.Status.Addresses)
 	assertReady(t, got, metav1.ConditionTrue, infrav1.ReadyReason)
-	assert.Equal(t, "#cloud-config\n", w.host.userData)
-	assert.Equal(t, "default/worker/uid-of-worker", w.host.machine.Owner)
+	assert.Equal(t, "#cloud-config\n", f.host.userData)
+	assert.Equal(t, "default/worker/uid-of-worker", f.host.machine.Owner)
 }
 
 func TestMachineWaits(t *testing.T) {
@@ -111,39 +111,39 @@ func TestMachineWaits(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, changed(c.change)...)
-			w.passes(t, 2)
-			assertReady(t, w.labMachine(t), metav1.ConditionFalse, c.reason)
-			assert.Nil(t, w.host.machine)
+			f := newFixture(t, objectsWith(c.change)...)
+			f.reconcileMachineTimes(t, 2)
+			assertReady(t, f.labMachine(t), metav1.ConditionFalse, c.reason)
+			assert.Nil(t, f.host.machine)
 		})
 	}
 }
 
 func TestMachineTellsWhyItCannotBeMade(t *testing.T) {
 	for name, c := range map[string]struct {
-		change func(objects map[string]client.Object)
-		err    error
-		says   string
+		change  func(objects map[string]client.Object)
+		err     error
+		wantErr string
 	}{
 		"no secret": {
-			change: func(o map[string]client.Object) { delete(o, "secret") },
-			says:   "getting the bootstrap data",
+			change:  func(o map[string]client.Object) { delete(o, "secret") },
+			wantErr: "getting the bootstrap data",
 		},
 		"ignition": {
 			change: func(o map[string]client.Object) {
 				o["secret"].(*corev1.Secret).Data["format"] = []byte("ignition")
 			},
-			says: `format is "ignition", machines of the lab take cloud-config`,
+			wantErr: `format is "ignition", machines of the lab take cloud-config`,
 		},
-		"host": {change: func(map[string]client.Object) {}, err: errors.New("the disk is full"), says: "the disk is full"},
+		"host": {change: func(map[string]client.Object) {}, err: errors.New("the disk is full"), wantErr: "the disk is full"},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t, changed(c.change)...)
-			w.passes(t, 1)
-			w.host.err = c.err
-			_, err := w.pass(t)
-			require.ErrorContains(t, err, c.says)
-			got := w.labMachine(t)
+			f := newFixture(t, objectsWith(c.change)...)
+			f.reconcileMachineTimes(t, 1)
+			f.host.err = c.err
+			_, err := f.reconcileMachine(t)
+			require.ErrorContains(t, err, c.wantErr)
+			got := f.labMachine(t)
 			assertReady(t, got, metav1.ConditionFalse, infrav1.HostErrorReason)
 			assert.Empty(t, got.Spec.ProviderID)
 		})
@@ -151,96 +151,96 @@ func TestMachineTellsWhyItCannotBeMade(t *testing.T) {
 }
 
 func TestMachineThatDoesNotRun(t *testing.T) {
-	w := newWorld(t, objects()...)
-	w.passes(t, 2)
+	f := newFixture(t, objects()...)
+	f.reconcileMachineTimes(t, 2)
 
-	w.host.machine.Running = false
-	w.passes(t, 1)
-	assertReady(t, w.labMachine(t), metav1.ConditionFalse, infrav1.NotRunningReason)
+	f.host.machine.Running = false
+	f.reconcileMachineTimes(t, 1)
+	assertReady(t, f.labMachine(t), metav1.ConditionFalse, infrav1.NotRunningReason)
 
-	w.host.machine.Running = true
-	w.passes(t, 1)
-	assertReady(t, w.labMachine(t), metav1.ConditionTrue, infrav1.ReadyReason)
+	f.host.machine.Running = true
+	f.reconcileMachineTimes(t, 1)
+	assertReady(t, f.labMachine(t), metav1.ConditionTrue, infrav1.ReadyReason)
 
-	w.host.machine = nil
-	w.passes(t, 1)
-	assertReady(t, w.labMachine(t), metav1.ConditionFalse, infrav1.GoneReason)
-	assert.Nil(t, w.host.machine, "it is not made again: that is for a new Machine")
+	f.host.machine = nil
+	f.reconcileMachineTimes(t, 1)
+	assertReady(t, f.labMachine(t), metav1.ConditionFalse, infrav1.NotFoundReason)
+	assert.Nil(t, f.host.machine, "it is not made again: that is for a new Machine")
 }
 
 func TestASecondPassWritesNothing(t *testing.T) {
-	w := newWorld(t, objects()...)
-	w.passes(t, 2)
-	before := w.labMachine(t).ResourceVersion
-	result, err := w.pass(t)
+	f := newFixture(t, objects()...)
+	f.reconcileMachineTimes(t, 2)
+	before := f.labMachine(t).ResourceVersion
+	result, err := f.reconcileMachine(t)
 	require.NoError(t, err)
-	assert.Equal(t, ctrl.Result{RequeueAfter: lookAfter}, result)
-	assert.Equal(t, before, w.labMachine(t).ResourceVersion)
+	assert.Equal(t, ctrl.Result{RequeueAfter: pollInterval}, result)
+	assert.Equal(t, before, f.labMachine(t).ResourceVersion)
 }
 
 func TestDeletionDestroysTheMachine(t *testing.T) {
-	w := newWorld(t, objects()...)
-	w.passes(t, 2)
-	require.NoError(t, w.client.Delete(t.Context(), w.labMachine(t)))
+	f := newFixture(t, objects()...)
+	f.reconcileMachineTimes(t, 2)
+	require.NoError(t, f.client.Delete(t.Context(), f.labMachine(t)))
 
-	w.host.err = errors.New("busy")
-	_, err := w.pass(t)
+	f.host.err = errors.New("busy")
+	_, err := f.reconcileMachine(t)
 	require.ErrorContains(t, err, "busy")
-	require.NoError(t, w.client.Get(t.Context(), key(), &infrav1.LabMachine{}), "it is kept until the machine is gone")
+	require.NoError(t, f.client.Get(t.Context(), machineKey(), &infrav1.LabMachine{}), "it is kept until the machine is gone")
 
-	w.host.err = nil
-	w.passes(t, 1)
-	assert.Nil(t, w.host.machine)
-	require.Error(t, w.client.Get(t.Context(), key(), &infrav1.LabMachine{}))
+	f.host.err = nil
+	f.reconcileMachineTimes(t, 1)
+	assert.Nil(t, f.host.machine)
+	require.Error(t, f.client.Get(t.Context(), machineKey(), &infrav1.LabMachine{}))
 }
 
 func TestDeletionSparesTheMachineOfAnother(t *testing.T) {
-	w := newWorld(t, objects()...)
-	w.passes(t, 1)
-	w.host.machine = &machine.State{Name: "worker", Owner: "other/worker/uid"}
-	require.NoError(t, w.client.Delete(t.Context(), w.labMachine(t)))
-	w.passes(t, 1)
-	assert.Zero(t, w.host.destroys)
-	require.Error(t, w.client.Get(t.Context(), key(), &infrav1.LabMachine{}))
+	f := newFixture(t, objects()...)
+	f.reconcileMachineTimes(t, 1)
+	f.host.machine = &machine.State{Name: "worker", Owner: "other/worker/uid"}
+	require.NoError(t, f.client.Delete(t.Context(), f.labMachine(t)))
+	f.reconcileMachineTimes(t, 1)
+	assert.Zero(t, f.host.destroys)
+	require.Error(t, f.client.Get(t.Context(), machineKey(), &infrav1.LabMachine{}))
 }
 
 // A machine that is moved is two objects for a while, neither of them the one for which it was made.
 func TestAMovedMachineEndsWithItsLastObject(t *testing.T) {
-	w := newWorld(t, objects()...)
-	w.passes(t, 2)
-	moved := w.labMachine(t).DeepCopy()
+	f := newFixture(t, objects()...)
+	f.reconcileMachineTimes(t, 2)
+	moved := f.labMachine(t).DeepCopy()
 	moved.Namespace, moved.UID, moved.ResourceVersion = "elsewhere", "uid-of-moved", ""
 	moved.Labels, moved.OwnerReferences = nil, nil
-	require.NoError(t, w.client.Create(t.Context(), moved))
+	require.NoError(t, f.client.Create(t.Context(), moved))
 
-	require.NoError(t, w.client.Delete(t.Context(), w.labMachine(t)))
-	w.passes(t, 1)
-	require.Error(t, w.client.Get(t.Context(), key(), &infrav1.LabMachine{}))
-	assert.NotNil(t, w.host.machine)
+	require.NoError(t, f.client.Delete(t.Context(), f.labMachine(t)))
+	f.reconcileMachineTimes(t, 1)
+	require.Error(t, f.client.Get(t.Context(), machineKey(), &infrav1.LabMachine{}))
+	assert.NotNil(t, f.host.machine)
 
-	require.NoError(t, w.client.Delete(t.Context(), moved))
-	r := &MachineReconciler{Client: w.client, Live: w.client, Host: w.host}
+	require.NoError(t, f.client.Delete(t.Context(), moved))
+	r := &MachineReconciler{Client: f.client, APIReader: f.client, Host: f.host}
 	_, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(moved)})
 	require.NoError(t, err)
-	assert.Nil(t, w.host.machine)
+	assert.Nil(t, f.host.machine)
 }
 
 func TestAPausedMachineIsLeftAlone(t *testing.T) {
-	w := newWorld(t, changed(func(o map[string]client.Object) {
+	f := newFixture(t, objectsWith(func(o map[string]client.Object) {
 		o["cluster"].(*clusterv1.Cluster).Spec.Paused = new(true)
 	})...)
-	w.passes(t, 3)
-	assert.Nil(t, w.host.machine)
-	assert.Empty(t, w.labMachine(t).Finalizers)
+	f.reconcileMachineTimes(t, 3)
+	assert.Nil(t, f.host.machine)
+	assert.Empty(t, f.labMachine(t).Finalizers)
 }
 
 func TestClusterIsProvisionedWhenItHasAnEndpoint(t *testing.T) {
-	w := newWorld(t, objects()...)
-	r := &ClusterReconciler{Client: w.client}
+	f := newFixture(t, objects()...)
+	r := &ClusterReconciler{Client: f.client}
 	request := ctrl.Request{NamespacedName: types.NamespacedName{Namespace: namespace, Name: "demo"}}
 	get := func() *infrav1.LabCluster {
 		labCluster := &infrav1.LabCluster{}
-		require.NoError(t, w.client.Get(t.Context(), request.NamespacedName, labCluster))
+		require.NoError(t, f.client.Get(t.Context(), request.NamespacedName, labCluster))
 		return labCluster
 	}
 
@@ -250,9 +250,9 @@ func TestClusterIsProvisionedWhenItHasAnEndpoint(t *testing.T) {
 	assert.Nil(t, get().Status.Initialization.Provisioned)
 
 	cluster := &clusterv1.Cluster{}
-	require.NoError(t, w.client.Get(t.Context(), request.NamespacedName, cluster))
+	require.NoError(t, f.client.Get(t.Context(), request.NamespacedName, cluster))
 	cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "10.211.0.200", Port: 6443}
-	require.NoError(t, w.client.Update(t.Context(), cluster))
+	require.NoError(t, f.client.Update(t.Context(), cluster))
 	_, err = r.Reconcile(t.Context(), request)
 	require.NoError(t, err)
 	assertReady(t, get(), metav1.ConditionTrue, infrav1.ReadyReason)
@@ -261,60 +261,60 @@ func TestClusterIsProvisionedWhenItHasAnEndpoint(t *testing.T) {
 
 func TestClusterWithoutOwnerWaits(t *testing.T) {
 	labCluster := &infrav1.LabCluster{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "alone"}}
-	w := newWorld(t, labCluster)
-	_, err := (&ClusterReconciler{Client: w.client}).Reconcile(
+	f := newFixture(t, labCluster)
+	_, err := (&ClusterReconciler{Client: f.client}).Reconcile(
 		t.Context(),
 		ctrl.Request{NamespacedName: client.ObjectKeyFromObject(labCluster)},
 	)
 	require.NoError(t, err)
-	require.NoError(t, w.client.Get(t.Context(), client.ObjectKeyFromObject(labCluster), labCluster))
+	require.NoError(t, f.client.Get(t.Context(), client.ObjectKeyFromObject(labCluster), labCluster))
 	assertReady(t, labCluster, metav1.ConditionFalse, infrav1.WaitingForClusterReason)
 }
 
 func TestWhatIsGoneNeedsNothing(t *testing.T) {
-	w := newWorld(t)
-	w.passes(t, 1)
-	_, err := (&ClusterReconciler{Client: w.client}).Reconcile(t.Context(), ctrl.Request{NamespacedName: key()})
+	f := newFixture(t)
+	f.reconcileMachineTimes(t, 1)
+	_, err := (&ClusterReconciler{Client: f.client}).Reconcile(t.Context(), ctrl.Request{NamespacedName: machineKey()})
 	require.NoError(t, err)
 }
 
 // world is an API server with a host beside it.
-type world struct {
+type fixture struct {
 	client    client.Client
-	host      *host
-	balancers *balancers
+	host      *fakeHost
+	balancers *fakeBalancers
 }
 
-func newWorld(t *testing.T, existing ...client.Object) *world {
+func newFixture(t *testing.T, existing ...client.Object) *fixture {
 	t.Helper()
 	scheme := runtime.NewScheme()
 	require.NoError(t, corev1.AddToScheme(scheme))
 	require.NoError(t, clusterv1.AddToScheme(scheme))
 	require.NoError(t, infrav1.AddToScheme(scheme))
 	builder := fake.NewClientBuilder().WithScheme(scheme).WithObjects(existing...).WithStatusSubresource(existing...)
-	return &world{client: builder.Build(), host: &host{}, balancers: &balancers{}}
+	return &fixture{client: builder.Build(), host: &fakeHost{}, balancers: &fakeBalancers{}}
 }
 
-func key() client.ObjectKey { return client.ObjectKey{Namespace: namespace, Name: "worker"} }
+func machineKey() client.ObjectKey { return client.ObjectKey{Namespace: namespace, Name: "worker"} }
 
-func (w *world) pass(t *testing.T) (ctrl.Result, error) {
+func (f *fixture) reconcileMachine(t *testing.T) (ctrl.Result, error) {
 	t.Helper()
-	r := &MachineReconciler{Client: w.client, Live: w.client, Host: w.host}
-	return r.Reconcile(t.Context(), ctrl.Request{NamespacedName: key()})
+	r := &MachineReconciler{Client: f.client, APIReader: f.client, Host: f.host}
+	return r.Reconcile(t.Context(), ctrl.Request{NamespacedName: machineKey()})
 }
 
-func (w *world) passes(t *testing.T, n int) {
+func (f *fixture) reconcileMachineTimes(t *testing.T, n int) {
 	t.Helper()
 	for range n {
-		_, err := w.pass(t)
+		_, err := f.reconcileMachine(t)
 		require.NoError(t, err)
 	}
 }
 
-func (w *world) labMachine(t *testing.T) *infrav1.LabMachine {
+func (f *fixture) labMachine(t *testing.T) *infrav1.LabMachine {
 	t.Helper()
 	labMachine := &infrav1.LabMachine{}
-	require.NoError(t, w.client.Get(t.Context(), key(), labMachine))
+	require.NoError(t, f.client.Get(t.Context(), machineKey(), labMachine))
 	return labMachine
 }
 
@@ -333,10 +333,10 @@ func assertReady(t *testing.T, object conditions.Getter, status metav1.Condition
 	)
 }
 
-func objects() []client.Object { return changed(func(map[string]client.Object) {}) }
+func objects() []client.Object { return objectsWith(func(map[string]client.Object) {}) }
 
 // changed is a Machine with all it needs, after a change.
-func changed(change func(objects map[string]client.Object)) []client.Object {
+func objectsWith(change func(objects map[string]client.Object)) []client.Object {
 	labels := func() map[string]string { return map[string]string{clusterv1.ClusterNameLabel: "demo"} }
 	owned := func(kind, name string) []metav1.OwnerReference {
 		return []metav1.OwnerReference{{APIVersion: clusterv1.GroupVersion.String(), Kind: kind, Name: name, UID: "x"}}

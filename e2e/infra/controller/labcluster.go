@@ -39,7 +39,7 @@ func (r *ClusterReconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manag
 	err := ctrl.NewControllerManagedBy(mgr).
 		For(&infrav1.LabCluster{}).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(toLabCluster)).
-		Watches(&infrav1.LabMachine{}, handler.EnqueueRequestsFromMapFunc(r.ofMachine)).
+		Watches(&infrav1.LabMachine{}, handler.EnqueueRequestsFromMapFunc(r.labMachineToLabCluster)).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("setting up the controller of LabClusters: %w", err)
@@ -59,7 +59,7 @@ type clusterScope struct {
 //  2. act: remove the load balancer, or make it and give it the machines that there are
 //  3. report: one patch, also after an error
 func (r *ClusterReconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	s, err := r.gather(ctx, request)
+	s, err := r.observe(ctx, request)
 	if err != nil || s == nil || s.isPaused() {
 		return ctrl.Result{}, err
 	}
@@ -67,15 +67,15 @@ func (r *ClusterReconciler) Reconcile(ctx context.Context, request ctrl.Request)
 	if err != nil {
 		return ctrl.Result{}, fmt.Errorf("preparing the status: %w", err)
 	}
-	result, err := r.act(ctx, s)
+	result, err := r.apply(ctx, s)
 	if err != nil {
 		markNotReady(s.labCluster, infrav1.HostErrorReason, err.Error())
 	}
-	return result, join(err, patcher.Patch(ctx, s.labCluster))
+	return result, joinPatchError(err, patcher.Patch(ctx, s.labCluster))
 }
 
 // gather returns nil if there is no such LabCluster.
-func (r *ClusterReconciler) gather(ctx context.Context, request ctrl.Request) (*clusterScope, error) {
+func (r *ClusterReconciler) observe(ctx context.Context, request ctrl.Request) (*clusterScope, error) {
 	s := &clusterScope{labCluster: &infrav1.LabCluster{}}
 	if err := r.Client.Get(ctx, request.NamespacedName, s.labCluster); err != nil {
 		return nil, client.IgnoreNotFound(err)
@@ -92,9 +92,9 @@ func (s *clusterScope) isPaused() bool {
 	return s.cluster != nil && annotations.IsPaused(s.cluster, s.labCluster)
 }
 
-func (r *ClusterReconciler) act(ctx context.Context, s *clusterScope) (ctrl.Result, error) {
+func (r *ClusterReconciler) apply(ctx context.Context, s *clusterScope) (ctrl.Result, error) {
 	if !s.labCluster.DeletionTimestamp.IsZero() {
-		return ctrl.Result{}, r.remove(ctx, s.labCluster)
+		return ctrl.Result{}, r.reconcileDelete(ctx, s.labCluster)
 	}
 	s.labCluster.Status.FailureDomains = s.labCluster.Spec.FailureDomains
 	if s.labCluster.Spec.LoadBalancer == nil {
@@ -108,7 +108,7 @@ func (r *ClusterReconciler) act(ctx context.Context, s *clusterScope) (ctrl.Resu
 		reportCluster(s.labCluster, s.cluster)
 		return ctrl.Result{}, nil
 	}
-	return ctrl.Result{RequeueAfter: lookAfter}, r.balance(ctx, s)
+	return ctrl.Result{RequeueAfter: pollInterval}, r.reconcileLoadBalancer(ctx, s)
 }
 
 // reportCluster decides the status of a LabCluster without an endpoint of its own. What has been provisioned once stays so.
@@ -126,7 +126,7 @@ func reportCluster(labCluster *infrav1.LabCluster, cluster *clusterv1.Cluster) {
 }
 
 // join adds the error of a patch to that of what went before it.
-func join(err, patchErr error) error {
+func joinPatchError(err, patchErr error) error {
 	if patchErr != nil {
 		patchErr = fmt.Errorf("writing the status: %w", patchErr)
 	}

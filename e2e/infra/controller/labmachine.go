@@ -25,7 +25,7 @@ import (
 )
 
 // lookAfter is how often the host is asked whether a machine still runs: it tells nobody by itself.
-const lookAfter = 10 * time.Second
+const pollInterval = 10 * time.Second
 
 // Machines is the host, as far as the provider is concerned. Its errors are those of package machine.
 type Machines interface {
@@ -38,21 +38,21 @@ type Machines interface {
 type MachineReconciler struct {
 	Client client.Client
 	// Live reads past the cache: bootstrap data, each once, and who else has a machine that is to be destroyed.
-	Live client.Reader
-	Host Machines
+	APIReader client.Reader
+	Host      Machines
 }
 
 // SetupWithManager makes mgr call the reconciler for LabMachines and whenever their Machine or Cluster changes.
 func (r *MachineReconciler) SetupWithManager(mgr ctrl.Manager) error {
 	kind := infrav1.GroupVersion.WithKind("LabMachine")
-	ofCluster, err := util.ClusterToTypedObjectsMapper(mgr.GetClient(), &infrav1.LabMachineList{}, mgr.GetScheme())
+	clusterToLabMachines, err := util.ClusterToTypedObjectsMapper(mgr.GetClient(), &infrav1.LabMachineList{}, mgr.GetScheme())
 	if err != nil {
 		return fmt.Errorf("mapping Clusters to LabMachines: %w", err)
 	}
 	err = ctrl.NewControllerManagedBy(mgr).
 		For(&infrav1.LabMachine{}).
 		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(util.MachineToInfrastructureMapFunc(kind))).
-		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(ofCluster)).
+		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(clusterToLabMachines)).
 		Complete(r)
 	if err != nil {
 		return fmt.Errorf("setting up the controller of LabMachines: %w", err)
@@ -61,7 +61,7 @@ func (r *MachineReconciler) SetupWithManager(mgr ctrl.Manager) error {
 }
 
 // scope is what one pass knows.
-type scope struct {
+type machineScope struct {
 	labMachine *infrav1.LabMachine
 	machine    *clusterv1.Machine
 	cluster    *clusterv1.Cluster
@@ -73,7 +73,7 @@ type scope struct {
 //  2. act: destroy, or wait, or make the machine
 //  3. report: one patch, also after an error
 func (r *MachineReconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	s, err := r.gather(ctx, request)
+	s, err := r.observe(ctx, request)
 	if err != nil || s == nil {
 		return ctrl.Result{}, err
 	}
@@ -81,16 +81,16 @@ func (r *MachineReconciler) Reconcile(ctx context.Context, request ctrl.Request)
 	if err != nil {
 		return ctrl.Result{}, fmt.Errorf("preparing the status: %w", err)
 	}
-	result, err := r.act(ctx, s)
+	result, err := r.apply(ctx, s)
 	if err != nil {
 		markNotReady(s.labMachine, infrav1.HostErrorReason, err.Error())
 	}
-	return result, join(err, patcher.Patch(ctx, s.labMachine))
+	return result, joinPatchError(err, patcher.Patch(ctx, s.labMachine))
 }
 
 // gather returns nil if there is nothing to do.
-func (r *MachineReconciler) gather(ctx context.Context, request ctrl.Request) (*scope, error) {
-	s := &scope{labMachine: &infrav1.LabMachine{}}
+func (r *MachineReconciler) observe(ctx context.Context, request ctrl.Request) (*machineScope, error) {
+	s := &machineScope{labMachine: &infrav1.LabMachine{}}
 	if err := r.Client.Get(ctx, request.NamespacedName, s.labMachine); err != nil {
 		return nil, client.IgnoreNotFound(err)
 	}
@@ -112,25 +112,25 @@ func (r *MachineReconciler) gather(ctx context.Context, request ctrl.Request) (*
 	return s, nil
 }
 
-func (r *MachineReconciler) act(ctx context.Context, s *scope) (ctrl.Result, error) {
+func (r *MachineReconciler) apply(ctx context.Context, s *machineScope) (ctrl.Result, error) {
 	if !s.labMachine.DeletionTimestamp.IsZero() {
-		return ctrl.Result{}, r.destroy(ctx, s.labMachine)
+		return ctrl.Result{}, r.reconcileDelete(ctx, s.labMachine)
 	}
 	if controllerutil.AddFinalizer(s.labMachine, infrav1.MachineFinalizer) {
 		return ctrl.Result{}, nil // it is stored before there is anything to destroy; the change brings the next pass
 	}
 	if s.labMachine.Spec.ProviderID != "" {
-		return r.look(ctx, s.labMachine)
+		return r.refreshStatus(ctx, s.labMachine)
 	}
-	if reason, message := awaited(s); reason != "" {
+	if reason, message := waitingReason(s); reason != "" {
 		markNotReady(s.labMachine, reason, message)
 		return ctrl.Result{}, nil
 	}
-	return ctrl.Result{RequeueAfter: lookAfter}, r.make(ctx, s)
+	return ctrl.Result{RequeueAfter: pollInterval}, r.createMachine(ctx, s)
 }
 
 // awaited tells what must be there before the machine, if anything.
-func awaited(s *scope) (reason, message string) {
+func waitingReason(s *machineScope) (reason, message string) {
 	switch {
 	case s.machine == nil:
 		return infrav1.WaitingForMachineReason, "no Machine owns this LabMachine yet"
@@ -145,14 +145,14 @@ func awaited(s *scope) (reason, message string) {
 	return "", ""
 }
 
-func (r *MachineReconciler) make(ctx context.Context, s *scope) error {
-	userData, err := bootstrapData(ctx, r.Live, s.machine.Namespace, *s.machine.Spec.Bootstrap.DataSecretName)
+func (r *MachineReconciler) createMachine(ctx context.Context, s *machineScope) error {
+	userData, err := bootstrapData(ctx, r.APIReader, s.machine.Namespace, *s.machine.Spec.Bootstrap.DataSecretName)
 	if err != nil {
 		return err
 	}
 	_, isControlPlane := s.machine.Labels[clusterv1.MachineControlPlaneLabel]
 	state, err := r.Host.Ensure(ctx, machine.Spec{
-		Name: s.labMachine.Name, Owner: owner(s.labMachine), UserData: userData, ControlPlane: isControlPlane,
+		Name: s.labMachine.Name, Owner: ownerID(s.labMachine), UserData: userData, ControlPlane: isControlPlane,
 		IsolatedInterface: s.labMachine.Spec.IsolatedInterface != nil && *s.labMachine.Spec.IsolatedInterface,
 	})
 	if err != nil {
@@ -160,13 +160,13 @@ func (r *MachineReconciler) make(ctx context.Context, s *scope) error {
 	}
 	s.labMachine.Status.FailureDomain = s.machine.Spec.FailureDomain
 	s.labMachine.Spec.ProviderID = infrav1.ProviderIDPrefix + s.labMachine.Name
-	report(s.labMachine, state)
+	reportMachine(s.labMachine, state)
 	return nil
 }
 
-func bootstrapData(ctx context.Context, from client.Reader, namespace, name string) ([]byte, error) {
+func bootstrapData(ctx context.Context, reader client.Reader, namespace, name string) ([]byte, error) {
 	secret := &corev1.Secret{}
-	if err := from.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, secret); err != nil {
+	if err := reader.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, secret); err != nil {
 		return nil, fmt.Errorf("getting the bootstrap data: %w", err)
 	}
 	if format := string(secret.Data["format"]); format != "" && format != "cloud-config" {
@@ -176,29 +176,29 @@ func bootstrapData(ctx context.Context, from client.Reader, namespace, name stri
 }
 
 // owner tells the machines of different objects apart: one of the same name may have lived before.
-func owner(object client.Object) string {
+func ownerID(object client.Object) string {
 	return object.GetNamespace() + "/" + object.GetName() + "/" + string(object.GetUID())
 }
 
-func (r *MachineReconciler) look(ctx context.Context, labMachine *infrav1.LabMachine) (ctrl.Result, error) {
+func (r *MachineReconciler) refreshStatus(ctx context.Context, labMachine *infrav1.LabMachine) (ctrl.Result, error) {
 	state, err := r.Host.Get(ctx, labMachine.Name)
 	if errors.Is(err, machine.ErrNotFound) {
 		markNotReady(
 			labMachine,
-			infrav1.GoneReason,
+			infrav1.NotFoundReason,
 			"the host has no such machine any more; delete the Machine to replace it",
 		)
-		return ctrl.Result{RequeueAfter: lookAfter}, nil
+		return ctrl.Result{RequeueAfter: pollInterval}, nil
 	}
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	report(labMachine, state)
-	return ctrl.Result{RequeueAfter: lookAfter}, nil
+	reportMachine(labMachine, state)
+	return ctrl.Result{RequeueAfter: pollInterval}, nil
 }
 
 // report writes down what a cloud would tell of a machine.
-func report(labMachine *infrav1.LabMachine, state machine.State) {
+func reportMachine(labMachine *infrav1.LabMachine, state machine.State) {
 	labMachine.Status.Initialization.Provisioned = new(true)
 	labMachine.Status.Addresses = []clusterv1.MachineAddress{
 		{Type: clusterv1.MachineHostName, Address: state.Name},
@@ -211,9 +211,9 @@ func report(labMachine *infrav1.LabMachine, state machine.State) {
 	markReady(labMachine)
 }
 
-func (r *MachineReconciler) destroy(ctx context.Context, labMachine *infrav1.LabMachine) error {
+func (r *MachineReconciler) reconcileDelete(ctx context.Context, labMachine *infrav1.LabMachine) error {
 	markNotReady(labMachine, infrav1.DeletingReason, "destroying the machine")
-	if err := r.destroyOwn(ctx, labMachine); err != nil {
+	if err := r.destroyIfLastOwner(ctx, labMachine); err != nil {
 		return err
 	}
 	controllerutil.RemoveFinalizer(labMachine, infrav1.MachineFinalizer)
@@ -221,7 +221,7 @@ func (r *MachineReconciler) destroy(ctx context.Context, labMachine *infrav1.Lab
 }
 
 // destroyOwn destroys the machine, if there is one and no other LabMachine has it.
-func (r *MachineReconciler) destroyOwn(ctx context.Context, labMachine *infrav1.LabMachine) error {
+func (r *MachineReconciler) destroyIfLastOwner(ctx context.Context, labMachine *infrav1.LabMachine) error {
 	state, err := r.Host.Get(ctx, labMachine.Name)
 	if errors.Is(err, machine.ErrNotFound) {
 		return nil
@@ -242,10 +242,10 @@ func (r *MachineReconciler) isLastOwner(
 	ctx context.Context, labMachine *infrav1.LabMachine, state machine.State,
 ) (bool, error) {
 	if labMachine.Spec.ProviderID == "" {
-		return state.Owner == owner(labMachine), nil // else it is somebody else's of the same name
+		return state.Owner == ownerID(labMachine), nil // else it is somebody else's of the same name
 	}
 	all := &infrav1.LabMachineList{}
-	if err := r.Live.List(ctx, all); err != nil {
+	if err := r.APIReader.List(ctx, all); err != nil {
 		return false, fmt.Errorf("looking for other owners of the machine: %w", err)
 	}
 	return !slices.ContainsFunc(all.Items, func(other infrav1.LabMachine) bool {

@@ -24,8 +24,8 @@ import (
 type PoolReconciler struct {
 	Client client.Client
 	// Live reads bootstrap data past the cache.
-	Live client.Reader
-	Host Machines
+	APIReader client.Reader
+	Host      Machines
 }
 
 // SetupWithManager makes mgr call the reconciler for LabMachinePools and whenever their MachinePool changes.
@@ -55,13 +55,13 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, request ctrl.Request) (c
 	if err != nil {
 		return ctrl.Result{}, fmt.Errorf("preparing the status: %w", err)
 	}
-	if err = r.act(ctx, pool); err != nil {
+	if err = r.apply(ctx, pool); err != nil {
 		markNotReady(pool, infrav1.HostErrorReason, err.Error())
 	}
-	return ctrl.Result{}, join(err, patcher.Patch(ctx, pool))
+	return ctrl.Result{}, joinPatchError(err, patcher.Patch(ctx, pool))
 }
 
-func (r *PoolReconciler) act(ctx context.Context, pool *infrav1.LabMachinePool) error {
+func (r *PoolReconciler) apply(ctx context.Context, pool *infrav1.LabMachinePool) error {
 	if !pool.DeletionTimestamp.IsZero() {
 		if err := r.scale(ctx, pool, 0, nil); err != nil {
 			return err
@@ -80,7 +80,7 @@ func (r *PoolReconciler) act(ctx context.Context, pool *infrav1.LabMachinePool) 
 		markNotReady(pool, infrav1.WaitingForBootstrapDataReason, "waiting for the bootstrap data of the MachinePool")
 		return nil
 	}
-	userData, err := bootstrapData(ctx, r.Live, pool.Namespace, *owner.Spec.Template.Spec.Bootstrap.DataSecretName)
+	userData, err := bootstrapData(ctx, r.APIReader, pool.Namespace, *owner.Spec.Template.Spec.Bootstrap.DataSecretName)
 	if err != nil {
 		return err
 	}
@@ -95,23 +95,23 @@ func (r *PoolReconciler) act(ctx context.Context, pool *infrav1.LabMachinePool) 
 // scale makes machines that are missing, and destroys those that are too many, the last one first.
 func (r *PoolReconciler) scale(ctx context.Context, pool *infrav1.LabMachinePool, replicas int, userData []byte) error {
 	name := func(i int) string { return fmt.Sprintf("%s-%d", pool.Name, i) }
-	made := 0
-	for ; ; made++ {
-		state, err := r.Host.Get(ctx, name(made))
-		if errors.Is(err, machine.ErrNotFound) || err == nil && state.Owner != owner(pool) {
+	existing := 0
+	for ; ; existing++ {
+		state, err := r.Host.Get(ctx, name(existing))
+		if errors.Is(err, machine.ErrNotFound) || err == nil && state.Owner != ownerID(pool) {
 			break
 		}
 		if err != nil {
 			return err
 		}
 	}
-	for ; made > replicas; made-- {
-		if err := r.Host.Destroy(ctx, name(made-1)); err != nil {
+	for ; existing > replicas; existing-- {
+		if err := r.Host.Destroy(ctx, name(existing-1)); err != nil {
 			return err
 		}
 	}
-	for ; made < replicas; made++ {
-		spec := machine.Spec{Name: name(made), Owner: owner(pool), UserData: userData}
+	for ; existing < replicas; existing++ {
+		spec := machine.Spec{Name: name(existing), Owner: ownerID(pool), UserData: userData}
 		if _, err := r.Host.Ensure(ctx, spec); err != nil {
 			return err
 		}

@@ -24,16 +24,16 @@ import (
 )
 
 // hosts is a host with any number of machines, by name.
-type hosts map[string]machine.Spec
+type fakePoolHost map[string]machine.Spec
 
-func (h hosts) Ensure(ctx context.Context, spec machine.Spec) (machine.State, error) {
+func (h fakePoolHost) Ensure(ctx context.Context, spec machine.Spec) (machine.State, error) {
 	if _, exists := h[spec.Name]; !exists {
 		h[spec.Name] = spec
 	}
 	return h.Get(ctx, spec.Name)
 }
 
-func (h hosts) Get(_ context.Context, name string) (machine.State, error) {
+func (h fakePoolHost) Get(_ context.Context, name string) (machine.State, error) {
 	spec, exists := h[name]
 	if !exists {
 		return machine.State{}, machine.ErrNotFound
@@ -41,7 +41,7 @@ func (h hosts) Get(_ context.Context, name string) (machine.State, error) {
 	return machine.State{Name: name, Owner: spec.Owner, Running: true}, nil
 }
 
-func (h hosts) Destroy(_ context.Context, name string) error {
+func (h fakePoolHost) Destroy(_ context.Context, name string) error {
 	delete(h, name)
 	return nil
 }
@@ -60,25 +60,25 @@ func TestPoolGrowsWithTheDataOfTheDay(t *testing.T) {
 		APIVersion: clusterv1.GroupVersion.String(), Kind: "MachinePool", Name: owner.Name,
 	}}
 	c := fake.NewClientBuilder().WithScheme(scheme).WithObjects(secret, owner, pool).WithStatusSubresource(pool).Build()
-	made := hosts{}
-	reconciler := &PoolReconciler{Client: c, Live: c, Host: made}
-	passes := func(want ...string) {
+	existing := fakePoolHost{}
+	reconciler := &PoolReconciler{Client: c, APIReader: c, Host: existing}
+	reconcileAndExpect := func(want ...string) {
 		t.Helper()
 		for range 2 {
 			_, err := reconciler.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(pool)})
 			require.NoError(t, err)
 		}
-		assert.Equal(t, want, slices.Sorted(maps.Keys(made)))
+		assert.Equal(t, want, slices.Sorted(maps.Keys(existing)))
 	}
-	passes("pool-0", "pool-1")
+	reconcileAndExpect("pool-0", "pool-1")
 
 	secret.Data["value"] = []byte("tuesday")
 	require.NoError(t, c.Update(t.Context(), secret))
 	owner.Spec.Replicas = new(int32(3))
 	require.NoError(t, c.Update(t.Context(), owner))
-	passes("pool-0", "pool-1", "pool-2")
-	assert.Equal(t, "monday", string(made["pool-1"].UserData))
-	assert.Equal(t, "tuesday", string(made["pool-2"].UserData))
+	reconcileAndExpect("pool-0", "pool-1", "pool-2")
+	assert.Equal(t, "monday", string(existing["pool-1"].UserData))
+	assert.Equal(t, "tuesday", string(existing["pool-2"].UserData))
 	require.NoError(t, c.Get(t.Context(), client.ObjectKeyFromObject(pool), pool))
 	assert.Equal(t, []string{"lab://pool-0", "lab://pool-1", "lab://pool-2"}, pool.Spec.ProviderIDList)
 	assert.True(t, *pool.Status.Ready)
@@ -86,9 +86,9 @@ func TestPoolGrowsWithTheDataOfTheDay(t *testing.T) {
 
 	owner.Spec.Replicas = new(int32(1))
 	require.NoError(t, c.Update(t.Context(), owner))
-	passes("pool-0")
+	reconcileAndExpect("pool-0")
 	require.NoError(t, c.Delete(t.Context(), pool))
-	passes()
+	reconcileAndExpect()
 	assert.True(
 		t,
 		apierrors.IsNotFound(c.Get(t.Context(), client.ObjectKeyFromObject(pool), pool)),

@@ -18,7 +18,7 @@ import (
 )
 
 // addons are all, with files in place of the programs.
-func addons(t *testing.T) (layout.Paths, []Addon) {
+func testAddons(t *testing.T) (layout.Paths, []Addon) {
 	t.Helper()
 	p := layout.Paths{State: "/state", Cache: t.TempDir()}
 	all := All(p, filepath.Join(p.Cache, "lab-controller"))
@@ -30,7 +30,7 @@ func addons(t *testing.T) (layout.Paths, []Addon) {
 	return p, all
 }
 
-func objects(t *testing.T, manifest string) []unstructured.Unstructured {
+func parseObjects(t *testing.T, manifest string) []unstructured.Unstructured {
 	t.Helper()
 	var found []unstructured.Unstructured
 	for document := range strings.SplitSeq(manifest, "\n---\n") {
@@ -45,12 +45,12 @@ func objects(t *testing.T, manifest string) []unstructured.Unstructured {
 
 func TestEveryAddonHasItsDeployment(t *testing.T) {
 	t.Parallel()
-	p, all := addons(t)
+	p, all := testAddons(t)
 	images := map[string]string{}
 	for _, addon := range all {
 		rendered, err := addon.Render(p)
 		require.NoError(t, err)
-		for _, object := range objects(t, rendered) {
+		for _, object := range parseObjects(t, rendered) {
 			if object.GetKind() != "Deployment" {
 				continue
 			}
@@ -75,10 +75,10 @@ func TestEveryAddonHasItsDeployment(t *testing.T) {
 
 func TestTheDefaultStorageClassIsOurs(t *testing.T) {
 	t.Parallel()
-	p, all := addons(t)
+	p, all := testAddons(t)
 	rendered, err := all[1].Render(p)
 	require.NoError(t, err)
-	class := objects(t, rendered)[0]
+	class := parseObjects(t, rendered)[0]
 	require.Equal(t, "StorageClass", class.GetKind())
 	assert.Equal(t, provisioner.Name, class.Object["provisioner"])
 	assert.Equal(t, "true", class.GetAnnotations()["storageclass.kubernetes.io/is-default-class"])
@@ -101,5 +101,5 @@ func TestCertManagerCRDs(t *testing.T) {
 	}
 	crds, err := CertManagerCRDs(module)
 	require.NoError(t, err)
-	assert.Len(t, objects(t, crds), 2)
+	assert.Len(t, parseObjects(t, crds), 2)
 }

@@ -14,7 +14,7 @@ import (
 )
 
 // tolerated is how many tries in a row may fail before a back end that answered counts as gone.
-const tolerated = 1
+const toleratedFailures = 1
 
 // backend is one port of one machine.
 type backend struct {
@@ -22,23 +22,23 @@ type backend struct {
 	// stop ends the tries.
 	stop context.CancelFunc
 
-	mu       sync.Mutex
-	up, gone bool
+	mu          sync.Mutex
+	up, removed bool
 	// failures counts those since the last success.
 	failures    int
-	connections map[*link]bool
+	connections map[*connPair]bool
 }
 
 // link is a client and the back end it is connected to.
-type link struct{ client, server net.Conn }
+type connPair struct{ client, server net.Conn }
 
-func (l *link) close() {
-	_ = l.client.Close() // One that is closed already is as it should be.
-	_ = l.server.Close()
+func (pair *connPair) close() {
+	_ = pair.client.Close() // One that is closed already is as it should be.
+	_ = pair.server.Close()
 }
 
 // watch tries the back end again and again.
-func (b *backend) watch(ctx context.Context, interval time.Duration) {
+func (b *backend) runHealthChecks(ctx context.Context, interval time.Duration) {
 	for {
 		connection, err := b.dial(ctx, interval)
 		if err == nil {
@@ -47,7 +47,7 @@ func (b *backend) watch(ctx context.Context, interval time.Duration) {
 		if ctx.Err() != nil {
 			return
 		}
-		b.note(err)
+		b.recordResult(err)
 		select {
 		case <-ctx.Done():
 			return
@@ -56,45 +56,45 @@ func (b *backend) watch(ctx context.Context, interval time.Duration) {
 	}
 }
 
-func (b *backend) dial(ctx context.Context, limit time.Duration) (net.Conn, error) {
-	return (&net.Dialer{Timeout: limit}).DialContext(ctx, "tcp", b.target.String())
+func (b *backend) dial(ctx context.Context, timeout time.Duration) (net.Conn, error) {
+	return (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", b.target.String())
 }
 
 // note takes down how a try ended.
-func (b *backend) note(err error) {
+func (b *backend) recordResult(err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err == nil {
-		if b.failures = 0; !b.up && !b.gone {
+		if b.failures = 0; !b.up && !b.removed {
 			b.up = true
 			klog.InfoS("A back end answers", "target", b.target)
 		}
 		return
 	}
-	if b.failures++; b.up && b.failures > tolerated {
+	if b.failures++; b.up && b.failures > toleratedFailures {
 		b.up = false
 		klog.InfoS("A back end does not answer", "target", b.target, "connections", len(b.connections), "err", err)
-		b.end()
+		b.closeConnections()
 	}
 }
 
 // drop ends a back end for good.
-func (b *backend) drop() {
+func (b *backend) remove() {
 	b.stop()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	b.up, b.gone = false, true
-	b.end()
+	b.up, b.removed = false, true
+	b.closeConnections()
 }
 
 // end ends all connections.
-func (b *backend) end() {
-	for l := range b.connections {
-		l.close()
+func (b *backend) closeConnections() {
+	for pair := range b.connections {
+		pair.close()
 	}
 }
 
-func (b *backend) answers() bool {
+func (b *backend) isHealthy() bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	return b.up
@@ -107,37 +107,37 @@ func (b *backend) state() Backend {
 }
 
 // carry passes on what both sides say until both have finished, one has failed, or the back end is gone.
-func (b *backend) carry(client, server net.Conn) {
-	l := &link{client: client, server: server}
-	if !b.add(l) {
-		l.close()
+func (b *backend) proxy(client, server net.Conn) {
+	pair := &connPair{client: client, server: server}
+	if !b.add(pair) {
+		pair.close()
 		return
 	}
-	var ways sync.WaitGroup
-	ways.Go(func() { l.copy(server, client) })
-	ways.Go(func() { l.copy(client, server) })
-	ways.Wait()
-	l.close()
+	var copies sync.WaitGroup
+	copies.Go(func() { pair.copy(server, client) })
+	copies.Go(func() { pair.copy(client, server) })
+	copies.Wait()
+	pair.close()
 	b.mu.Lock()
 	defer b.mu.Unlock()
-	delete(b.connections, l)
+	delete(b.connections, pair)
 }
 
 // add is false when the back end has gone meanwhile.
-func (b *backend) add(l *link) bool {
+func (b *backend) add(pair *connPair) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if !b.up {
 		return false
 	}
-	b.connections[l] = true
+	b.connections[pair] = true
 	return true
 }
 
 // copy passes on one way, and at its end tells that nothing more will come.
-func (l *link) copy(to, from net.Conn) {
+func (pair *connPair) copy(to, from net.Conn) {
 	if _, err := io.Copy(to, from); err != nil {
-		l.close()
+		pair.close()
 		return
 	}
 	if half, ok := to.(interface{ CloseWrite() error }); ok {

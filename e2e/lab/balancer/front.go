@@ -15,28 +15,28 @@ import (
 )
 
 // front takes the connections to one port of a balancer and passes each to a back end that answers.
-type front struct {
+type frontend struct {
 	listener net.Listener
 	port     uint16
 	interval time.Duration
 	// start begins to try a back end, until it is told to stop.
-	start func(b *backend) (stop context.CancelFunc)
-	end   context.CancelFunc
+	startHealthChecks func(b *backend) (stop context.CancelFunc)
+	cancel            context.CancelFunc
 
 	mu       sync.Mutex
 	backends map[netip.Addr]*backend
 	// turn is how many connections have come: they go round.
-	turn int
+	next int
 }
 
-func newFront(ctx context.Context, listener net.Listener, port uint16, interval time.Duration) *front {
-	ctx, end := context.WithCancel(ctx)
-	f := &front{
-		listener: listener, port: port, interval: interval, end: end, backends: map[netip.Addr]*backend{},
+func newFrontend(ctx context.Context, listener net.Listener, port uint16, interval time.Duration) *frontend {
+	ctx, cancel := context.WithCancel(ctx)
+	f := &frontend{
+		listener: listener, port: port, interval: interval, cancel: cancel, backends: map[netip.Addr]*backend{},
 	}
-	f.start = func(b *backend) context.CancelFunc {
-		trying, stop := context.WithCancel(ctx)
-		go b.watch(trying, interval)
+	f.startHealthChecks = func(b *backend) context.CancelFunc {
+		checkCtx, stop := context.WithCancel(ctx)
+		go b.runHealthChecks(checkCtx, interval)
 		return stop
 	}
 	go f.accept(ctx)
@@ -44,25 +44,25 @@ func newFront(ctx context.Context, listener net.Listener, port uint16, interval 
 }
 
 // set replaces the back ends. Those that stay keep their connections; a new one is used once it has answered.
-func (f *front) set(addresses []netip.Addr) {
+func (f *frontend) setBackends(addresses []netip.Addr) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	for address, b := range f.backends {
 		if !slices.Contains(addresses, address) {
 			delete(f.backends, address)
-			b.drop()
+			b.remove()
 		}
 	}
 	for _, address := range addresses {
 		if f.backends[address] == nil {
-			b := &backend{target: netip.AddrPortFrom(address, f.port), connections: map[*link]bool{}}
-			b.stop = f.start(b)
+			b := &backend{target: netip.AddrPortFrom(address, f.port), connections: map[*connPair]bool{}}
+			b.stop = f.startHealthChecks(b)
 			f.backends[address] = b
 		}
 	}
 }
 
-func (f *front) accept(ctx context.Context) {
+func (f *frontend) accept(ctx context.Context) {
 	for {
 		connection, err := f.listener.Accept()
 		if isClosed(err) {
@@ -73,43 +73,43 @@ func (f *front) accept(ctx context.Context) {
 			time.Sleep(f.interval) // Out of files: others have to end first.
 			continue
 		}
-		go f.pass(ctx, connection)
+		go f.handle(ctx, connection)
 	}
 }
 
 // pass connects a client to the first back end that takes it; without any its connection ends.
-func (f *front) pass(ctx context.Context, client net.Conn) {
+func (f *frontend) handle(ctx context.Context, client net.Conn) {
 	defer client.Close()
 	for _, b := range f.candidates() {
 		server, err := b.dial(ctx, f.interval)
 		if err != nil {
-			b.note(err)
+			b.recordResult(err)
 			continue
 		}
-		b.carry(client, server)
+		b.proxy(client, server)
 		return
 	}
 }
 
 // candidates are the back ends that answer, beginning with the one whose turn it is.
-func (f *front) candidates() []*backend {
+func (f *frontend) candidates() []*backend {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	var up []*backend
 	for _, b := range f.sorted() {
-		if b.answers() {
+		if b.isHealthy() {
 			up = append(up, b)
 		}
 	}
-	f.turn++
+	f.next++
 	if len(up) == 0 {
 		return nil
 	}
-	first := f.turn % len(up)
+	first := f.next % len(up)
 	return slices.Concat(up[first:], up[:first])
 }
 
-func (f *front) sorted() []*backend {
+func (f *frontend) sorted() []*backend {
 	all := make([]*backend, 0, len(f.backends))
 	for _, b := range f.backends {
 		all = append(all, b)
@@ -118,7 +118,7 @@ func (f *front) sorted() []*backend {
 	return all
 }
 
-func (f *front) state() []Backend {
+func (f *frontend) state() []Backend {
 	f.mu.Lock()
 	defer f.mu.Unlock()
 	states := make([]Backend, 0, len(f.backends))
@@ -129,10 +129,10 @@ func (f *front) state() []Backend {
 }
 
 // close ends all connections. It returns when no new one is accepted any more.
-func (f *front) close() {
+func (f *frontend) close() {
 	if err := f.listener.Close(); err != nil && !isClosed(err) {
 		klog.ErrorS(err, "Closing a load balancer", "at", f.listener.Addr())
 	}
-	f.set(nil)
-	f.end()
+	f.setBackends(nil)
+	f.cancel()
 }

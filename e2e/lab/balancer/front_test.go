@@ -21,15 +21,15 @@ func TestConnectionsGoRoundThoseThatAnswer(t *testing.T) {
 	port := freePort(t)
 	newServer(t, "127.0.2.2", port)
 	newServer(t, "127.0.2.3", port)
-	f := newTestFront(t, "127.0.2.1", port)
-	f.set(addresses("127.0.2.2", "127.0.2.3", "127.0.2.4"))
+	f := newTestFrontend(t, "127.0.2.1", port)
+	f.setBackends(addresses("127.0.2.2", "127.0.2.3", "127.0.2.4"))
 	require.Eventually(t, func() bool { return len(f.candidates()) == 2 }, 5*time.Second, 10*time.Millisecond)
 
 	count := map[string]int{}
 	for range 10 {
-		answer, err := ask("127.0.2.1", port)
+		response, err := readGreeting("127.0.2.1", port)
 		require.NoError(t, err)
-		count[answer]++
+		count[response]++
 	}
 	assert.Equal(t, map[string]int{"127.0.2.2": 5, "127.0.2.3": 5}, count, "127.0.2.4 does not answer")
 }
@@ -39,15 +39,15 @@ func TestABackendThatGoesAndComesBack(t *testing.T) {
 	port := freePort(t)
 	newServer(t, "127.0.3.2", port)
 	failing := newServer(t, "127.0.3.3", port)
-	f := newTestFront(t, "127.0.3.1", port)
-	f.set(addresses("127.0.3.2", "127.0.3.3"))
+	f := newTestFrontend(t, "127.0.3.1", port)
+	f.setBackends(addresses("127.0.3.2", "127.0.3.3"))
 	require.Eventually(t, func() bool { return len(f.candidates()) == 2 }, 5*time.Second, 10*time.Millisecond)
 
 	failing.close()
 	for range 6 {
-		answer, err := ask("127.0.3.1", port)
+		response, err := readGreeting("127.0.3.1", port)
 		require.NoError(t, err, "the next one is asked when one does not answer")
-		assert.Equal(t, "127.0.3.2", answer)
+		assert.Equal(t, "127.0.3.2", response)
 	}
 	require.Eventually(t, func() bool { return len(f.candidates()) == 1 }, 5*time.Second, 10*time.Millisecond)
 
@@ -58,18 +58,18 @@ func TestABackendThatGoesAndComesBack(t *testing.T) {
 // A machine without power does not end its connections: here the listener goes and the connection stays.
 func TestConnectionsEndWithTheirBackend(t *testing.T) {
 	t.Parallel()
-	for name, end := range map[string]func(f *front, s *server){
-		"it does not answer": func(_ *front, s *server) { s.stopListening() },
-		"it is taken away":   func(f *front, _ *server) { f.set(nil) },
-		"the port is closed": func(f *front, _ *server) { f.close() },
+	for name, disrupt := range map[string]func(f *frontend, s *server){
+		"it does not answer": func(_ *frontend, s *server) { s.stopListening() },
+		"it is taken away":   func(f *frontend, _ *server) { f.setBackends(nil) },
+		"the port is closed": func(f *frontend, _ *server) { f.close() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			port := freePort(t)
 			s := newServer(t, "127.0.4.2", port)
-			f := newTestFront(t, "127.0.4.1", port)
-			f.set(addresses("127.0.4.2"))
-			eventuallyAnswers(t, "127.0.4.1", port, "127.0.4.2")
+			f := newTestFrontend(t, "127.0.4.1", port)
+			f.setBackends(addresses("127.0.4.2"))
+			waitForGreeting(t, "127.0.4.1", port, "127.0.4.2")
 			client, err := net.Dial("tcp", target("127.0.4.1", port))
 			require.NoError(t, err)
 			defer client.Close()
@@ -77,7 +77,7 @@ func TestConnectionsEndWithTheirBackend(t *testing.T) {
 			require.NoError(t, err)
 			require.Eventually(t, func() bool { return f.state()[0].Connections > 0 }, 5*time.Second, 10*time.Millisecond)
 
-			end(f, s)
+			disrupt(f, s)
 			require.NoError(t, client.SetReadDeadline(time.Now().Add(5*time.Second)))
 			_, err = client.Read(make([]byte, 1))
 			require.Error(t, err)
@@ -89,7 +89,7 @@ func TestConnectionsEndWithTheirBackend(t *testing.T) {
 func TestWithoutBackendsConnectionsEndAtOnce(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
-	newTestFront(t, "127.0.5.1", port)
+	newTestFrontend(t, "127.0.5.1", port)
 	client, err := net.Dial("tcp", target("127.0.5.1", port))
 	require.NoError(t, err)
 	defer client.Close()
@@ -107,8 +107,8 @@ func TestTheEndOfOneWayIsPassedOn(t *testing.T) {
 	require.NoError(t, err)
 	defer listener.Close()
 	go echoAll(listener)
-	f := newTestFront(t, "127.0.6.1", port)
-	f.set(addresses("127.0.6.2"))
+	f := newTestFrontend(t, "127.0.6.1", port)
+	f.setBackends(addresses("127.0.6.2"))
 	require.Eventually(t, func() bool { return len(f.candidates()) == 1 }, 5*time.Second, 10*time.Millisecond)
 
 	client, err := net.Dial("tcp", target("127.0.6.1", port))
@@ -117,9 +117,9 @@ func TestTheEndOfOneWayIsPassedOn(t *testing.T) {
 	_, err = client.Write([]byte("question"))
 	require.NoError(t, err)
 	require.NoError(t, client.(*net.TCPConn).CloseWrite())
-	answer, err := io.ReadAll(client)
+	response, err := io.ReadAll(client)
 	require.NoError(t, err)
-	assert.Equal(t, "question", string(answer))
+	assert.Equal(t, "question", string(response))
 	require.Eventually(t, func() bool { return f.state()[0].Connections == 0 }, 5*time.Second, 10*time.Millisecond)
 }
 
@@ -127,16 +127,16 @@ func TestABackendThatStaysKeepsItsConnections(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
 	newServer(t, "127.0.7.2", port)
-	f := newTestFront(t, "127.0.7.1", port)
-	f.set(addresses("127.0.7.2"))
-	eventuallyAnswers(t, "127.0.7.1", port, "127.0.7.2")
+	f := newTestFrontend(t, "127.0.7.1", port)
+	f.setBackends(addresses("127.0.7.2"))
+	waitForGreeting(t, "127.0.7.1", port, "127.0.7.2")
 	client, err := net.Dial("tcp", target("127.0.7.1", port))
 	require.NoError(t, err)
 	defer client.Close()
 	_, err = bufio.NewReader(client).ReadString('\n')
 	require.NoError(t, err)
 
-	f.set(addresses("127.0.7.2", "127.0.7.3"))
+	f.setBackends(addresses("127.0.7.2", "127.0.7.3"))
 	require.NoError(t, client.SetReadDeadline(time.Now().Add(300*time.Millisecond)))
 	_, err = client.Read(make([]byte, 1))
 	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "it is open and silent")
@@ -197,17 +197,17 @@ func (s *server) close() {
 	}
 }
 
-func newTestFront(t *testing.T, address string, port uint16) *front {
+func newTestFrontend(t *testing.T, address string, port uint16) *frontend {
 	t.Helper()
 	listener, err := net.Listen("tcp", target(address, port))
 	require.NoError(t, err)
-	f := newFront(t.Context(), listener, port, 50*time.Millisecond)
+	f := newFrontend(t.Context(), listener, port, 50*time.Millisecond)
 	t.Cleanup(f.close)
 	return f
 }
 
 // ask is what whoever is behind an address says first.
-func ask(address string, port uint16) (string, error) {
+func readGreeting(address string, port uint16) (string, error) {
 	client, err := net.Dial("tcp", target(address, port))
 	if err != nil {
 		return "", err
@@ -223,10 +223,10 @@ func ask(address string, port uint16) (string, error) {
 	return line[:len(line)-1], nil
 }
 
-func eventuallyAnswers(t *testing.T, address string, port uint16, want string) {
+func waitForGreeting(t *testing.T, address string, port uint16, want string) {
 	t.Helper()
 	require.Eventually(t, func() bool {
-		got, err := ask(address, port)
+		got, err := readGreeting(address, port)
 		return err == nil && got == want
 	}, 5*time.Second, 20*time.Millisecond)
 }

@@ -46,9 +46,9 @@ func TestSpecValidation(t *testing.T) {
 
 func TestAddressesAreKeptAndReturned(t *testing.T) {
 	t.Parallel()
-	k := newKeeper(t, Config{Pool: addresses("127.0.1.1", "127.0.1.2")})
+	m := newTestManager(t, Config{Pool: addresses("127.0.1.1", "127.0.1.2")})
 	ensure := func(name string) string {
-		state, err := k.Ensure(t.Context(), Spec{Name: name, Ports: []uint16{freePort(t)}})
+		state, err := m.Ensure(t.Context(), Spec{Name: name, Ports: []uint16{freePort(t)}})
 		require.NoError(t, err)
 		return state.Address.String()
 	}
@@ -56,15 +56,15 @@ func TestAddressesAreKeptAndReturned(t *testing.T) {
 	assert.Equal(t, "127.0.1.2", ensure("b"))
 	assert.Equal(t, "127.0.1.1", ensure("a"), "asking again changes nothing")
 
-	_, err := k.Ensure(t.Context(), Spec{Name: "c", Ports: []uint16{1}})
+	_, err := m.Ensure(t.Context(), Spec{Name: "c", Ports: []uint16{1}})
 	require.ErrorIs(t, err, machine.ErrPoolExhausted)
-	_, err = k.Ensure(t.Context(), Spec{Name: "c"})
+	_, err = m.Ensure(t.Context(), Spec{Name: "c"})
 	require.ErrorIs(t, err, machine.ErrInvalid)
 
-	require.NoError(t, k.Remove("a"))
-	require.NoError(t, k.Remove("a"), "removing what is not there")
+	require.NoError(t, m.Remove("a"))
+	require.NoError(t, m.Remove("a"), "removing what is not there")
 	assert.Equal(t, "127.0.1.1", ensure("c"))
-	states, err := k.List()
+	states, err := m.List()
 	require.NoError(t, err)
 	require.Len(t, states, 2)
 	assert.Equal(t, []string{"b", "c"}, []string{states[0].Name, states[1].Name})
@@ -73,25 +73,25 @@ func TestAddressesAreKeptAndReturned(t *testing.T) {
 func TestAPortThatCannotBeOpenedIsTriedAgain(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
-	taken := errors.New("address already in use")
-	refuse := map[uint16]error{port + 1: taken}
+	errInUse := errors.New("address already in use")
+	listenErrors := map[uint16]error{port + 1: errInUse}
 	config := Config{
 		Pool: addresses("127.0.1.3"),
-		Listen: func(_ context.Context, at netip.AddrPort) (net.Listener, error) {
-			if err := refuse[at.Port()]; err != nil {
+		Listen: func(_ context.Context, addr netip.AddrPort) (net.Listener, error) {
+			if err := listenErrors[addr.Port()]; err != nil {
 				return nil, err
 			}
-			return net.Listen("tcp", at.String())
+			return net.Listen("tcp", addr.String())
 		},
 	}
-	k := newKeeper(t, config)
+	m := newTestManager(t, config)
 	spec := Spec{Name: "a", Ports: []uint16{port, port + 1}}
-	_, err := k.Ensure(t.Context(), spec)
-	require.ErrorIs(t, err, taken)
+	_, err := m.Ensure(t.Context(), spec)
+	require.ErrorIs(t, err, errInUse)
 	require.ErrorContains(t, err, "of load balancer a")
 
-	delete(refuse, port+1)
-	_, err = k.Ensure(t.Context(), spec)
+	delete(listenErrors, port+1)
+	_, err = m.Ensure(t.Context(), spec)
 	require.NoError(t, err, "the port that could be opened was closed again")
 }
 
@@ -100,62 +100,62 @@ func TestANewKeeperTakesOver(t *testing.T) {
 	config := Config{State: t.TempDir(), Pool: addresses("127.0.1.4")}
 	port := freePort(t)
 	newServer(t, "127.0.1.5", port)
-	old := newKeeper(t, config)
-	ctx, end := context.WithCancel(t.Context())
-	ended := make(chan error)
-	go func() { ended <- old.Run(ctx) }()
+	old := newTestManager(t, config)
+	ctx, cancel := context.WithCancel(t.Context())
+	done := make(chan error)
+	go func() { done <- old.Run(ctx) }()
 	_, err := old.Ensure(ctx, Spec{Name: "a", Ports: []uint16{port}, Backends: addresses("127.0.1.5")})
 	require.NoError(t, err)
-	eventuallyAnswers(t, "127.0.1.4", port, "127.0.1.5")
+	waitForGreeting(t, "127.0.1.4", port, "127.0.1.5")
 
-	end()
-	require.NoError(t, <-ended)
+	cancel()
+	require.NoError(t, <-done)
 	_, err = net.Dial("tcp", target("127.0.1.4", port))
 	require.Error(t, err, "it is not served any more")
 
-	ctx, end = context.WithCancel(t.Context())
-	defer end()
-	go func() { ended <- newKeeper(t, config).Run(ctx) }()
-	eventuallyAnswers(t, "127.0.1.4", port, "127.0.1.5")
-	end()
-	require.NoError(t, <-ended)
+	ctx, cancel = context.WithCancel(t.Context())
+	defer cancel()
+	go func() { done <- newTestManager(t, config).Run(ctx) }()
+	waitForGreeting(t, "127.0.1.4", port, "127.0.1.5")
+	cancel()
+	require.NoError(t, <-done)
 }
 
 func TestOtherPortsTakeThePlaceOfTheFirst(t *testing.T) {
 	t.Parallel()
-	k := newKeeper(t, Config{Pool: addresses("127.0.1.6")})
+	m := newTestManager(t, Config{Pool: addresses("127.0.1.6")})
 	first, second := freePort(t), freePort(t)
 	for _, port := range []uint16{first, second} {
 		newServer(t, "127.0.1.7", port)
-		_, err := k.Ensure(t.Context(), Spec{Name: "a", Ports: []uint16{port}, Backends: addresses("127.0.1.7")})
+		_, err := m.Ensure(t.Context(), Spec{Name: "a", Ports: []uint16{port}, Backends: addresses("127.0.1.7")})
 		require.NoError(t, err)
-		eventuallyAnswers(t, "127.0.1.6", port, "127.0.1.7")
+		waitForGreeting(t, "127.0.1.6", port, "127.0.1.7")
 	}
 	_, err := net.Dial("tcp", target("127.0.1.6", first))
 	require.Error(t, err)
 }
 
 // newKeeper is one that tries often, and listens on this machine's loopback unless it is told where.
-func newKeeper(t *testing.T, config Config) *Keeper {
+func newTestManager(t *testing.T, config Config) *Manager {
 	t.Helper()
 	if config.State == "" {
 		config.State = t.TempDir()
 	}
 	if config.Listen == nil {
-		config.Listen = func(ctx context.Context, at netip.AddrPort) (net.Listener, error) {
-			return (&net.ListenConfig{}).Listen(ctx, "tcp", at.String())
+		config.Listen = func(ctx context.Context, addr netip.AddrPort) (net.Listener, error) {
+			return (&net.ListenConfig{}).Listen(ctx, "tcp", addr.String())
 		}
 	}
 	config.Interval = 50 * time.Millisecond
-	k := NewKeeper(config)
+	m := NewManager(config)
 	t.Cleanup(func() {
-		states, err := k.List()
+		states, err := m.List()
 		assert.NoError(t, err)
 		for _, state := range states {
-			k.shut(state.Name)
+			m.closeFrontends(state.Name)
 		}
 	})
-	return k
+	return m
 }
 
 func addresses(texts ...string) []netip.Addr {

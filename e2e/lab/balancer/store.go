@@ -22,7 +22,7 @@ type store string
 
 func (s store) file(balancer string) string { return filepath.Join(string(s), balancer+".json") }
 
-func (s store) remember(r record) error {
+func (s store) save(r record) error {
 	content, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("recording load balancer %s: %w", r.Name, err)
@@ -34,7 +34,7 @@ func (s store) remember(r record) error {
 	return os.Rename(file+".new", file)
 }
 
-func (s store) recall(balancer string) (record, error) {
+func (s store) load(balancer string) (record, error) {
 	var r record
 	content, err := os.ReadFile(s.file(balancer))
 	if errors.Is(err, fs.ErrNotExist) {
@@ -49,7 +49,7 @@ func (s store) recall(balancer string) (record, error) {
 	return r, nil
 }
 
-func (s store) forget(balancer string) error {
+func (s store) remove(balancer string) error {
 	if err := os.Remove(s.file(balancer)); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return fmt.Errorf("forgetting load balancer %s: %w", balancer, err)
 	}
@@ -64,7 +64,7 @@ func (s store) records() ([]record, error) {
 	slices.Sort(files)
 	all := make([]record, 0, len(files))
 	for _, file := range files {
-		r, err := s.recall(strings.TrimSuffix(filepath.Base(file), ".json"))
+		r, err := s.load(strings.TrimSuffix(filepath.Base(file), ".json"))
 		if err != nil {
 			return nil, err
 		}
@@ -74,7 +74,7 @@ func (s store) records() ([]record, error) {
 }
 
 // free is the first address of a pool that no balancer has.
-func (s store) free(pool []netip.Addr) (netip.Addr, error) {
+func (s store) freeAddress(pool []netip.Addr) (netip.Addr, error) {
 	all, err := s.records()
 	if err != nil {
 		return netip.Addr{}, err

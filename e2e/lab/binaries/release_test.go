@@ -26,7 +26,7 @@ import (
 const script = ".github/tools/build"
 
 // hello is a family of two programs that build in no time.
-func hello() map[string]string {
+func helloFamily() map[string]string {
 	return map[string]string{
 		"go.mod":      "module hello\n\ngo 1.26.0\n",
 		"one/main.go": "package main\n\nfunc main() { println(\"built\") }\n",
@@ -43,7 +43,7 @@ func TestReleasedProgramsAreDownloaded(t *testing.T) {
 	etcd := "/github.com/etcd-io/etcd/releases/download/" + layout.EtcdVersion + "/"
 	name := "etcd-" + layout.EtcdVersion + "-" + platform
 	packed := archive(t, name+"/etcd", "the etcd")
-	mirror := httptest.NewServer(files{
+	mirror := httptest.NewServer(fileServer{
 		kubectl:                 "the kubectl",
 		kubectl + ".sha256":     sum("the kubectl"),
 		etcd + name + ".tar.gz": packed,
@@ -53,24 +53,24 @@ func TestReleasedProgramsAreDownloaded(t *testing.T) {
 	b := newBuild(t, mirror.URL)
 
 	for range 2 { // The second time they are there.
-		folders, said, err := b.run(t, "kubernetes:kubectl", "etcd:etcd")
-		require.NoError(t, err, said)
-		require.Len(t, folders, 2)
-		assert.Equal(t, "the kubectl", read(t, folders[0], "kubectl"))
-		assert.Equal(t, "the etcd", read(t, folders[1], "etcd"))
+		dirs, messages, err := b.run(t, "kubernetes:kubectl", "etcd:etcd")
+		require.NoError(t, err, messages)
+		require.Len(t, dirs, 2)
+		assert.Equal(t, "the kubectl", read(t, dirs[0], "kubectl"))
+		assert.Equal(t, "the etcd", read(t, dirs[1], "etcd"))
 		mirror.Close()
 	}
 }
 
 func TestAWrongChecksumEndsTheBuild(t *testing.T) {
 	t.Parallel()
-	mirror := httptest.NewServer(files{"/example.com/one": "not the one", "/example.com/sums": sum("the one")})
+	mirror := httptest.NewServer(fileServer{"/example.com/one": "not the one", "/example.com/sums": sum("the one")})
 	defer mirror.Close()
 	b := newBuild(t, mirror.URL)
 
-	_, said, err := b.run(t, "hello")
+	_, messages, err := b.run(t, "hello")
 	require.Error(t, err)
-	assert.Contains(t, said, "https://example.com/one does not have the SHA-256 that is published for it, "+sum("the one"))
+	assert.Contains(t, messages, "https://example.com/one does not have the SHA-256 that is published for it, "+sum("the one"))
 	programs, err := filepath.Glob(filepath.Join(b.cache, "k0smotron/bin/hello-/one*"))
 	require.NoError(t, err)
 	assert.Empty(t, programs)
@@ -78,35 +78,35 @@ func TestAWrongChecksumEndsTheBuild(t *testing.T) {
 
 func TestWhatCannotBeDownloadedIsBuilt(t *testing.T) {
 	t.Parallel()
-	var asked atomic.Int32
-	for name, answer := range map[string]http.Handler{
-		"NoSuchFile":   files{},
-		"ALoginPage":   files{"/example.com/one": "<html>", "/example.com/two": "<html>", "/example.com/sums": "<html>"},
-		"OnlyTheSums":  files{"/example.com/sums": sum("the one")},
-		"SilentServer": http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { asked.Add(1); <-r.Context().Done() }),
+	var requests atomic.Int32
+	for name, handler := range map[string]http.Handler{
+		"NoSuchFile":   fileServer{},
+		"ALoginPage":   fileServer{"/example.com/one": "<html>", "/example.com/two": "<html>", "/example.com/sums": "<html>"},
+		"OnlyTheSums":  fileServer{"/example.com/sums": sum("the one")},
+		"SilentServer": http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { requests.Add(1); <-r.Context().Done() }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			mirror := httptest.NewServer(answer)
+			mirror := httptest.NewServer(handler)
 			t.Cleanup(mirror.Close)
-			folders, said, err := newBuild(t, mirror.URL).run(t, "hello")
-			require.NoError(t, err, said)
+			dirs, messages, err := newBuild(t, mirror.URL).run(t, "hello")
+			require.NoError(t, err, messages)
 			for _, program := range []string{"one", "two"} {
-				output, err := exec.CommandContext(t.Context(), filepath.Join(folders[0], program)).CombinedOutput()
+				output, err := exec.CommandContext(t.Context(), filepath.Join(dirs[0], program)).CombinedOutput()
 				require.NoError(t, err)
 				assert.Equal(t, "built\n", string(output))
 			}
 		})
 	}
 	t.Cleanup(func() {
-		assert.EqualValues(t, 1, asked.Load(), "who does not answer is asked once, not for each program")
+		assert.EqualValues(t, 1, requests.Load(), "who does not handler is requests once, not for each program")
 	})
 }
 
-// files are served by their path.
-type files map[string]string
+// fileServer are served by their path.
+type fileServer map[string]string
 
-func (f files) ServeHTTP(w http.ResponseWriter, r *http.Request) {
+func (f fileServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	content, exists := f[r.URL.Path]
 	if !exists {
 		http.NotFound(w, r)
@@ -128,22 +128,22 @@ func newBuild(t *testing.T, mirror string) build {
 	for _, family := range []string{"kubernetes", "etcd"} {
 		require.NoError(t, os.CopyFS(filepath.Join(families, family), os.DirFS(family)))
 	}
-	for name, content := range hello() {
+	for name, content := range helloFamily() {
 		write(t, filepath.Join(families, "hello", name), content)
 	}
 	return b
 }
 
-// run returns the folders that the script prints, and what else it says.
-func (b build) run(t *testing.T, families ...string) (folders []string, said string, err error) {
+// run returns the dirs that the script prints, and what else it says.
+func (b build) run(t *testing.T, families ...string) (dirs []string, messages string, err error) {
 	t.Helper()
-	compiled, err := exec.CommandContext(t.Context(), "go", "env", "GOCACHE").Output()
+	goCache, err := exec.CommandContext(t.Context(), "go", "env", "GOCACHE").Output()
 	require.NoError(t, err)
 	var stderr strings.Builder
 	arguments := append([]string{"binaries"}, families...)
 	cmd := exec.CommandContext(t.Context(), filepath.Join(b.repository, script), arguments...)
 	cmd.Env = append(os.Environ(),
-		"XDG_CACHE_HOME="+b.cache, "GOCACHE="+strings.TrimSpace(string(compiled)), "DOWNLOAD_MIRROR="+b.mirror)
+		"XDG_CACHE_HOME="+b.cache, "GOCACHE="+strings.TrimSpace(string(goCache)), "DOWNLOAD_MIRROR="+b.mirror)
 	cmd.Stderr = &stderr
 	output, err := cmd.Output()
 	return strings.Fields(string(output)), stderr.String(), err
@@ -155,9 +155,9 @@ func write(t *testing.T, path, content string) {
 	require.NoError(t, os.WriteFile(path, []byte(content), 0o755))
 }
 
-func read(t *testing.T, folder, program string) string {
+func read(t *testing.T, dir, program string) string {
 	t.Helper()
-	content, err := os.ReadFile(filepath.Join(folder, program))
+	content, err := os.ReadFile(filepath.Join(dir, program))
 	require.NoError(t, err)
 	return string(content)
 }

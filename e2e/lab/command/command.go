@@ -14,11 +14,11 @@ import (
 
 // Run runs a program to its end. The error of a failed run carries the command line and all output.
 func Run(ctx context.Context, name string, args ...string) error {
-	return Feed(ctx, nil, name, args...)
+	return RunWithStdin(ctx, nil, name, args...)
 }
 
 // Feed is Run with something to read on standard input.
-func Feed(ctx context.Context, input io.Reader, name string, args ...string) error {
+func RunWithStdin(ctx context.Context, input io.Reader, name string, args ...string) error {
 	var output bytes.Buffer
 	cmd := exec.CommandContext(ctx, name, args...)
 	cmd.Stdin, cmd.Stdout, cmd.Stderr = input, &output, &output
@@ -30,11 +30,11 @@ func Feed(ctx context.Context, input io.Reader, name string, args ...string) err
 
 // Output runs a program to its end and returns what it wrote to standard output.
 func Output(ctx context.Context, name string, args ...string) (string, error) {
-	var output, messages bytes.Buffer
+	var output, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, name, args...)
-	cmd.Stdout, cmd.Stderr = &output, &messages
+	cmd.Stdout, cmd.Stderr = &output, &stderr
 	if err := cmd.Run(); err != nil {
-		return "", fmt.Errorf("running %s: %w: %s", cmd, err, strings.TrimSpace(messages.String()))
+		return "", fmt.Errorf("running %s: %w: %s", cmd, err, strings.TrimSpace(stderr.String()))
 	}
 	return output.String(), nil
 }

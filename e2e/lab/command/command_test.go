@@ -21,8 +21,8 @@ func TestRunTellsWhatFailedAndWhy(t *testing.T) {
 }
 
 func TestFeed(t *testing.T) {
-	require.NoError(t, command.Feed(t.Context(), strings.NewReader("x"), "grep", "x"))
-	require.Error(t, command.Feed(t.Context(), strings.NewReader("y"), "grep", "x"))
+	require.NoError(t, command.RunWithStdin(t.Context(), strings.NewReader("x"), "grep", "x"))
+	require.Error(t, command.RunWithStdin(t.Context(), strings.NewReader("y"), "grep", "x"))
 }
 
 func TestOutputIsStandardOutputAlone(t *testing.T) {

@@ -69,7 +69,7 @@ func writeContext(ctx context.Context, p layout.Paths, machines machine.Config, 
 	// The image archives contain symbolic links to these executables.
 	programs := workerimages.DefaultPrograms(p)
 	for _, program := range []string{programs.Agent, programs.CoreDNS, programs.KubeProxy} {
-		files[workerimages.Shared+strings.TrimPrefix(program, programs.Folder)] = program
+		files[workerimages.SharedDir+strings.TrimPrefix(program, programs.Dir)] = program
 	}
 	for target, source := range files {
 		if err := command.Run(ctx, "install", "-D", source, filepath.Join(dir, "root", target)); err != nil {

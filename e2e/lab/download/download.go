@@ -91,7 +91,7 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 		http.NotFound(w, r)
 		return
 	}
-	faults := s.next(name, r.URL.RawQuery)
+	faults := s.consumeFault(name, r.URL.RawQuery)
 	if faults.FailNext > 0 {
 		http.Error(w, "this is a drill", http.StatusServiceUnavailable)
 		return
@@ -100,16 +100,16 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 }
 
 // next returns the faults of this request and counts down for those that follow.
-func (s *Server) next(name, query string) Faults {
+func (s *Server) consumeFault(name, query string) Faults {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.served[name]++
 	if query != s.faults.Query {
 		return Faults{}
 	}
-	now := s.faults
+	current := s.faults
 	s.faults.FailNext = max(0, s.faults.FailNext-1)
-	return now
+	return current
 }
 
 func (s *Server) serveChecksums(w http.ResponseWriter) {
@@ -132,41 +132,41 @@ func (s *Server) serveChecksums(w http.ResponseWriter) {
 type slowWriter struct {
 	http.ResponseWriter
 
-	done  <-chan struct{}
-	tenth int
-	left  int
+	done      <-chan struct{}
+	chunkSize int
+	remaining int
 }
 
 func throttle(ctx context.Context, w http.ResponseWriter, bytesPerSecond int) http.ResponseWriter {
 	if bytesPerSecond <= 0 {
 		return w
 	}
-	tenth := max(1, bytesPerSecond/10)
-	return &slowWriter{ResponseWriter: w, done: ctx.Done(), tenth: tenth, left: tenth}
+	chunkSize := max(1, bytesPerSecond/10)
+	return &slowWriter{ResponseWriter: w, done: ctx.Done(), chunkSize: chunkSize, remaining: chunkSize}
 }
 
 // Write gives up when the client has gone.
 func (w *slowWriter) Write(content []byte) (int, error) {
 	written := 0
 	for written < len(content) {
-		n, err := w.ResponseWriter.Write(content[written:min(written+w.left, len(content))])
+		n, err := w.ResponseWriter.Write(content[written:min(written+w.remaining, len(content))])
 		written += n
-		w.left -= n
+		w.remaining -= n
 		if err != nil {
 			return written, err
 		}
-		if w.left > 0 {
+		if w.remaining > 0 {
 			continue
 		}
-		if err := w.rest(); err != nil {
+		if err := w.pause(); err != nil {
 			return written, err
 		}
 	}
 	return written, nil
 }
 
-func (w *slowWriter) rest() error {
-	w.left = w.tenth
+func (w *slowWriter) pause() error {
+	w.remaining = w.chunkSize
 	if flusher, ok := w.ResponseWriter.(http.Flusher); ok {
 		flusher.Flush()
 	}

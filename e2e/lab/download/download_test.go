@@ -128,9 +128,9 @@ func serve(t *testing.T) (*download.Server, string) {
 	file := filepath.Join(t.TempDir(), "k0s")
 	require.NoError(t, os.WriteFile(file, []byte("the program"), 0o600))
 	server := download.NewServer(map[string]string{download.FileName("v1.36.3+k0s.2", "amd64"): file})
-	listening := httptest.NewServer(server)
-	t.Cleanup(listening.Close)
-	return server, listening.URL
+	httpServer := httptest.NewServer(server)
+	t.Cleanup(httpServer.Close)
+	return server, httpServer.URL
 }
 
 func get(t *testing.T, url string) (int, string) {

@@ -12,19 +12,19 @@ import (
 )
 
 // forwarding is the host's switch for routing between its devices, without which the lab's segment ends at the host.
-const forwarding = "/proc/sys/net/ipv4/ip_forward"
+const ipForwardPath = "/proc/sys/net/ipv4/ip_forward"
 
 // former keeps what the switch was.
-func former(p layout.Paths) string { return filepath.Join(p.State, "former-ip-forward") }
+func savedForwardingFile(p layout.Paths) string { return filepath.Join(p.State, "former-ip-forward") }
 
 // EnableForwarding turns the switch on and remembers how it was.
 func EnableForwarding(p layout.Paths) error {
-	content, err := os.ReadFile(forwarding)
+	content, err := os.ReadFile(ipForwardPath)
 	if err != nil {
 		return fmt.Errorf("reading whether the host forwards: %w", err)
 	}
-	if _, err := os.Stat(former(p)); errors.Is(err, os.ErrNotExist) {
-		if err := layout.Write(former(p), content, 0o644); err != nil {
+	if _, err := os.Stat(savedForwardingFile(p)); errors.Is(err, os.ErrNotExist) {
+		if err := layout.Write(savedForwardingFile(p), content, 0o644); err != nil {
 			return err
 		}
 	}
@@ -33,7 +33,7 @@ func EnableForwarding(p layout.Paths) error {
 
 // RestoreForwarding puts the switch back to what it was before the lab.
 func RestoreForwarding(p layout.Paths) error {
-	content, err := os.ReadFile(former(p))
+	content, err := os.ReadFile(savedForwardingFile(p))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -44,7 +44,7 @@ func RestoreForwarding(p layout.Paths) error {
 }
 
 func setForwarding(value []byte) error {
-	if err := os.WriteFile(forwarding, value, 0o644); err != nil {
+	if err := os.WriteFile(ipForwardPath, value, 0o644); err != nil {
 		return fmt.Errorf("setting whether the host forwards: %w", err)
 	}
 	return nil

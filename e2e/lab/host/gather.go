@@ -18,28 +18,28 @@ import (
 )
 
 // Gather reads the facts that Check judges.
-func Gather(paths layout.Paths) (Facts, error) {
-	facts := Facts{OS: runtime.GOOS, UID: os.Getuid()}
+func Gather(paths layout.Paths) (Info, error) {
+	hostInfo := Info{OS: runtime.GOOS, UID: os.Getuid()}
 	_, err := exec.LookPath("apt-get")
-	facts.HasApt = err == nil
-	if facts.Links, err = links(); err != nil {
-		return Facts{}, err
+	hostInfo.HasApt = err == nil
+	if hostInfo.Links, err = links(); err != nil {
+		return Info{}, err
 	}
-	if facts.Routes, err = routes(); err != nil {
-		return Facts{}, err
+	if hostInfo.Routes, err = routes(); err != nil {
+		return Info{}, err
 	}
 	entries, err := os.ReadDir(paths.State)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return Facts{}, fmt.Errorf("reading the state directory: %w", err)
+		return Info{}, fmt.Errorf("reading the state directory: %w", err)
 	}
 	for _, entry := range entries {
-		facts.StateEntries = append(facts.StateEntries, entry.Name())
+		hostInfo.StateEntries = append(hostInfo.StateEntries, entry.Name())
 	}
-	return facts, nil
+	return hostInfo, nil
 }
 
 // Claim marks the state directory as the lab's.
-func Claim(paths layout.Paths) error {
+func ClaimStateDir(paths layout.Paths) error {
 	if err := os.MkdirAll(paths.State, 0o755); err != nil {
 		return fmt.Errorf("creating the state directory: %w", err)
 	}

@@ -30,7 +30,7 @@ func TestGatherSeesTheState(t *testing.T) {
 	assert.Empty(t, before.StateEntries)
 	assert.Contains(t, before.Links, "lo")
 
-	require.NoError(t, Claim(paths))
+	require.NoError(t, ClaimStateDir(paths))
 	after, err := Gather(paths)
 	require.NoError(t, err)
 	assert.Equal(t, []string{marker}, after.StateEntries)

@@ -12,9 +12,9 @@ import (
 )
 
 // EnsureMemory mounts a file system in memory on a directory, unless one is there.
-func EnsureMemory(dir string) error {
-	held, err := mounts(dir)
-	if err != nil || slices.Contains(held, dir) {
+func EnsureTmpfs(dir string) error {
+	mounted, err := mounts(dir)
+	if err != nil || slices.Contains(mounted, dir) {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
@@ -28,7 +28,7 @@ func EnsureMemory(dir string) error {
 
 // RemoveMemory empties such a directory and unmounts it. Another mount namespace may still see it: it is empty there, too,
 // and takes no memory. A directory that is not there is no error.
-func RemoveMemory(dir string) error {
+func RemoveTmpfs(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil

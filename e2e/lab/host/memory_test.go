@@ -19,7 +19,7 @@ func TestMemoryIsEmptiedBeforeItGoes(t *testing.T) {
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "member", "wal"), 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "member", "wal", "0.wal"), []byte("log"), 0o600))
 	// Where nothing is mounted the kernel says so; only root may ask it.
-	if err := RemoveMemory(dir); !errors.Is(err, syscall.EPERM) {
+	if err := RemoveTmpfs(dir); !errors.Is(err, syscall.EPERM) {
 		require.NoError(t, err)
 	}
 	entries, err := os.ReadDir(dir)
@@ -29,17 +29,17 @@ func TestMemoryIsEmptiedBeforeItGoes(t *testing.T) {
 
 func TestMemoryThatIsNotThereIsRemoved(t *testing.T) {
 	t.Parallel()
-	require.NoError(t, RemoveMemory(filepath.Join(t.TempDir(), "none")))
+	require.NoError(t, RemoveTmpfs(filepath.Join(t.TempDir(), "none")))
 }
 
 func TestMemoryOfAMountPointIsLeftAsItIs(t *testing.T) {
 	t.Parallel()
-	require.NoError(t, EnsureMemory("/proc"), "something is mounted there")
+	require.NoError(t, EnsureTmpfs("/proc"), "something is mounted there")
 }
 
 func TestMemoryNeedsADirectory(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
-	require.ErrorContains(t, EnsureMemory(filepath.Join(file, "etcd")), "making a directory in memory")
+	require.ErrorContains(t, EnsureTmpfs(filepath.Join(file, "etcd")), "making a directory in memory")
 }

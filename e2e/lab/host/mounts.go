@@ -27,27 +27,27 @@ func NewMountNamespace(p layout.Paths) MountNamespace { return MountNamespace{pa
 
 // fixedPlaces are directories that are compiled into containerd, libcni and the kubelet. On a host with a kubelet of
 // its own the second one would empty the first one's.
-func fixedPlaces() []string {
+func hardcodedDirs() []string {
 	return []string{"/run/containerd", "/var/lib/cni", "/var/lib/kubelet", "/var/log/containers", "/var/log/pods"}
 }
 
 // Ensure makes the namespace with a directory of the lab bound over each fixed place.
 func (m MountNamespace) Ensure(ctx context.Context) error {
-	held, err := mounts(m.holder())
-	if err != nil || slices.Contains(held, m.paths.MountNamespace()) {
+	mounted, err := mounts(m.parentMount())
+	if err != nil || slices.Contains(mounted, m.paths.MountNamespace()) {
 		return err
 	}
-	if err := m.makePlaces(); err != nil {
+	if err := m.createDirs(); err != nil {
 		return err
 	}
-	if len(held) == 0 { // the file of a namespace can only be mounted below a private mount
-		if err := command.Run(ctx, "mount", "--bind", "--make-private", m.holder(), m.holder()); err != nil {
+	if len(mounted) == 0 { // the file of a namespace can only be mounted below a private mount
+		if err := command.Run(ctx, "mount", "--bind", "--make-private", m.parentMount(), m.parentMount()); err != nil {
 			return err
 		}
 	}
 	script := []string{"set -e"}
-	for _, place := range fixedPlaces() {
-		script = append(script, fmt.Sprintf("mount --bind %s %s", m.private(place), place))
+	for _, hostDir := range hardcodedDirs() {
+		script = append(script, fmt.Sprintf("mount --bind %s %s", m.privateDir(hostDir), hostDir))
 	}
 	return command.Run(ctx, "unshare", "--mount="+m.paths.MountNamespace(), "--propagation=slave", "sh", "-c",
 		strings.Join(script, "\n"))
@@ -55,45 +55,47 @@ func (m MountNamespace) Ensure(ctx context.Context) error {
 
 // Remove ends the namespace. No process may be left in it.
 func (m MountNamespace) Remove() error {
-	held, err := mounts(m.holder())
+	mounted, err := mounts(m.parentMount())
 	if err != nil {
 		return err
 	}
-	if err := unmount(held); err != nil {
+	if err := unmount(mounted); err != nil {
 		return err
 	}
-	return m.removePlaces()
+	return m.removeCreatedDirs()
 }
 
 // holder is the private mount that holds the namespace's file.
-func (m MountNamespace) holder() string { return filepath.Dir(m.paths.MountNamespace()) }
+func (m MountNamespace) parentMount() string { return filepath.Dir(m.paths.MountNamespace()) }
 
 // private is the lab's own directory for a fixed place.
-func (m MountNamespace) private(place string) string {
-	if place == "/var/log/pods" {
+func (m MountNamespace) privateDir(hostDir string) string {
+	if hostDir == "/var/log/pods" {
 		return filepath.Join(m.paths.Logs(), "pods") // people read these
 	}
-	return filepath.Join(m.paths.Run, "places", strings.ReplaceAll(strings.Trim(place, "/"), "/", "-"))
+	return filepath.Join(m.paths.Run, "places", strings.ReplaceAll(strings.Trim(hostDir, "/"), "/", "-"))
 }
 
 // made lists the fixed places the host did not have.
-func (m MountNamespace) made() string { return filepath.Join(m.paths.State, "made-directories") }
+func (m MountNamespace) createdDirsFile() string {
+	return filepath.Join(m.paths.State, "made-directories")
+}
 
-func (m MountNamespace) makePlaces() error {
-	made, err := m.madePlaces()
+func (m MountNamespace) createDirs() error {
+	created, err := m.createdDirs()
 	if err != nil {
 		return err
 	}
-	for _, place := range fixedPlaces() {
-		if _, err := os.Stat(place); errors.Is(err, os.ErrNotExist) {
-			made = append(made, place)
+	for _, hostDir := range hardcodedDirs() {
+		if _, err := os.Stat(hostDir); errors.Is(err, os.ErrNotExist) {
+			created = append(created, hostDir)
 		}
 	}
-	if err := layout.Write(m.made(), []byte(strings.Join(made, "\n")), 0o644); err != nil {
+	if err := layout.Write(m.createdDirsFile(), []byte(strings.Join(created, "\n")), 0o644); err != nil {
 		return err
 	}
-	for _, place := range fixedPlaces() {
-		for _, dir := range []string{place, m.private(place)} {
+	for _, hostDir := range hardcodedDirs() {
+		for _, dir := range []string{hostDir, m.privateDir(hostDir)} {
 			if err := os.MkdirAll(dir, 0o755); err != nil {
 				return fmt.Errorf("creating directory: %w", err)
 			}
@@ -102,8 +104,8 @@ func (m MountNamespace) makePlaces() error {
 	return layout.Write(m.paths.MountNamespace(), nil, 0o600)
 }
 
-func (m MountNamespace) madePlaces() ([]string, error) {
-	content, err := os.ReadFile(m.made())
+func (m MountNamespace) createdDirs() ([]string, error) {
+	content, err := os.ReadFile(m.createdDirsFile())
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("reading which directories were made: %w", err)
 	}
@@ -111,13 +113,13 @@ func (m MountNamespace) madePlaces() ([]string, error) {
 }
 
 // removePlaces removes the directories that makePlaces made, unless somebody else uses them by now.
-func (m MountNamespace) removePlaces() error {
-	made, err := m.madePlaces()
+func (m MountNamespace) removeCreatedDirs() error {
+	created, err := m.createdDirs()
 	if err != nil {
 		return err
 	}
-	for _, place := range made {
-		err := os.Remove(place)
+	for _, hostDir := range created {
+		err := os.Remove(hostDir)
 		if err != nil && !errors.Is(err, os.ErrNotExist) && !errors.Is(err, syscall.ENOTEMPTY) {
 			return fmt.Errorf("removing directory: %w", err)
 		}

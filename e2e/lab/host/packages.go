@@ -32,7 +32,7 @@ func InstallPackages(ctx context.Context, names []string) ([]string, error) {
 	if err != nil || len(missing) == 0 {
 		return nil, err
 	}
-	restore, err := forbidServices()
+	restore, err := blockServiceStart()
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func notInstalled(names []string, listing string) []string {
 
 // forbidServices keeps packages from starting their services until restore is called.
 // A policy the host has already is kept as it was.
-func forbidServices() (restore func(), err error) {
+func blockServiceStart() (restore func(), err error) {
 	old, err := os.ReadFile(policyFile)
 	existed := err == nil
 	if err != nil && !errors.Is(err, os.ErrNotExist) {

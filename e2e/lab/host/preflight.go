@@ -17,7 +17,7 @@ import (
 const marker = ".k0smotron-lab"
 
 // Facts is what preflight judges.
-type Facts struct {
+type Info struct {
 	OS     string
 	UID    int
 	HasApt bool
@@ -37,25 +37,25 @@ type Route struct {
 
 // Check says why the lab cannot run here. Only what really stands in its way is named: that other container engines,
 // clusters or networks exist is no reason.
-func Check(f Facts) error {
+func Check(f Info) error {
 	if f.OS != "linux" {
 		return fmt.Errorf("the lab needs Linux (network namespaces, cgroups, systemd-nspawn); this is %s", f.OS)
 	}
-	var problems []error
+	var errs []error
 	if f.UID != 0 {
-		problems = append(problems, fmt.Errorf("the lab needs root, run it with sudo; user id is %d", f.UID))
+		errs = append(errs, fmt.Errorf("the lab needs root, run it with sudo; user id is %d", f.UID))
 	}
 	if !f.HasApt {
-		problems = append(
-			problems,
+		errs = append(
+			errs,
 			errors.New("the lab needs apt-get (Debian or Ubuntu) to install containerd, runc and the CNI plugins"),
 		)
 	}
-	problems = append(problems, bridgeCollision(f), routeCollision(f), stateCollision(f))
-	return errors.Join(problems...)
+	errs = append(errs, bridgeCollision(f), routeCollision(f), stateCollision(f))
+	return errors.Join(errs...)
 }
 
-func bridgeCollision(f Facts) error {
+func bridgeCollision(f Info) error {
 	addresses, exists := f.Links[layout.Bridge]
 	if !exists || slices.Contains(addresses, netip.PrefixFrom(netip.MustParseAddr(layout.HostIP), layout.PrefixLen)) {
 		return nil
@@ -67,7 +67,7 @@ func bridgeCollision(f Facts) error {
 		layout.Bridge, addresses[0], layout.HostIP, layout.PrefixLen)
 }
 
-func routeCollision(f Facts) error {
+func routeCollision(f Info) error {
 	subnet := netip.MustParsePrefix(layout.Subnet)
 	for _, route := range f.Routes {
 		if route.Device != layout.Bridge && route.To.Bits() > 0 && route.To.Overlaps(subnet) {
@@ -82,7 +82,7 @@ func routeCollision(f Facts) error {
 	return nil
 }
 
-func stateCollision(f Facts) error {
+func stateCollision(f Info) error {
 	if len(f.StateEntries) == 0 || slices.Contains(f.StateEntries, marker) {
 		return nil
 	}

@@ -10,34 +10,34 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func healthy() Facts {
-	return Facts{OS: "linux", UID: 0, HasApt: true}
+func supportedHost() Info {
+	return Info{OS: "linux", UID: 0, HasApt: true}
 }
 
 func prefix(text string) netip.Prefix { return netip.MustParsePrefix(text) }
 
 func TestCheckAcceptsWhatIsNoCollision(t *testing.T) {
 	t.Parallel()
-	tests := map[string]func(*Facts){
-		"AFreshHost": func(*Facts) {},
-		"OtherEnginesAndClusters": func(f *Facts) {
+	tests := map[string]func(*Info){
+		"AFreshHost": func(*Info) {},
+		"OtherEnginesAndClusters": func(f *Info) {
 			f.Links = map[string][]netip.Prefix{"docker0": {prefix("172.17.0.1/16")}, "cni0": {prefix("10.244.0.1/24")}}
 			f.Routes = []Route{{To: prefix("10.244.0.0/16"), Device: "cni0"}}
 		},
-		"ADefaultRoute": func(f *Facts) { f.Routes = []Route{{To: prefix("0.0.0.0/0"), Device: "eth0"}} },
-		"OurOwnBridge": func(f *Facts) {
+		"ADefaultRoute": func(f *Info) { f.Routes = []Route{{To: prefix("0.0.0.0/0"), Device: "eth0"}} },
+		"OurOwnBridge": func(f *Info) {
 			f.Links = map[string][]netip.Prefix{"k0slab0": {prefix("10.211.0.1/24")}}
 			f.Routes = []Route{{To: prefix("10.211.0.0/24"), Device: "k0slab0"}}
 		},
-		"OurBridgeWithoutItsAddressYet": func(f *Facts) { f.Links = map[string][]netip.Prefix{"k0slab0": nil} },
-		"OurState":                      func(f *Facts) { f.StateEntries = []string{".k0smotron-lab", "etcd"} },
+		"OurBridgeWithoutItsAddressYet": func(f *Info) { f.Links = map[string][]netip.Prefix{"k0slab0": nil} },
+		"OurState":                      func(f *Info) { f.StateEntries = []string{".k0smotron-lab", "etcd"} },
 	}
 	for name, change := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := healthy()
-			change(&facts)
-			assert.NoError(t, Check(facts))
+			hostInfo := supportedHost()
+			change(&hostInfo)
+			assert.NoError(t, Check(hostInfo))
 		})
 	}
 }
@@ -45,34 +45,34 @@ func TestCheckAcceptsWhatIsNoCollision(t *testing.T) {
 func TestCheckNamesWhatStandsInTheWay(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
-		change func(*Facts)
+		change func(*Info)
 		names  []string
 	}{
-		"NotLinux": {func(f *Facts) { f.OS = "darwin" }, []string{"Linux", "darwin"}},
-		"NotRoot":  {func(f *Facts) { f.UID = 1000 }, []string{"root", "1000"}},
-		"NoApt":    {func(f *Facts) { f.HasApt = false }, []string{"apt-get"}},
+		"NotLinux": {func(f *Info) { f.OS = "darwin" }, []string{"Linux", "darwin"}},
+		"NotRoot":  {func(f *Info) { f.UID = 1000 }, []string{"root", "1000"}},
+		"NoApt":    {func(f *Info) { f.HasApt = false }, []string{"apt-get"}},
 		"ForeignBridge": {
-			func(f *Facts) { f.Links = map[string][]netip.Prefix{"k0slab0": {prefix("192.168.7.1/24")}} },
+			func(f *Info) { f.Links = map[string][]netip.Prefix{"k0slab0": {prefix("192.168.7.1/24")}} },
 			[]string{"k0slab0", "192.168.7.1/24"},
 		},
 		"SubnetRoutedElsewhere": {
-			func(f *Facts) { f.Routes = []Route{{To: prefix("10.211.0.0/16"), Device: "wg0"}} },
+			func(f *Info) { f.Routes = []Route{{To: prefix("10.211.0.0/16"), Device: "wg0"}} },
 			[]string{"10.211.0.0/24", "10.211.0.0/16", "wg0"},
 		},
 		"ForeignState": {
-			func(f *Facts) { f.StateEntries = []string{"a", "b", "c", "d"} },
+			func(f *Info) { f.StateEntries = []string{"a", "b", "c", "d"} },
 			[]string{"state directory", "a, b, c, ..."},
 		},
 		"SeveralAtOnce": {
-			func(f *Facts) { f.UID, f.HasApt = 1, false }, []string{"root", "apt-get"},
+			func(f *Info) { f.UID, f.HasApt = 1, false }, []string{"root", "apt-get"},
 		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := healthy()
-			test.change(&facts)
-			err := Check(facts)
+			hostInfo := supportedHost()
+			test.change(&hostInfo)
+			err := Check(hostInfo)
 			require.Error(t, err)
 			for _, name := range test.names {
 				assert.ErrorContains(t, err, name)

@@ -23,7 +23,7 @@ func RemoveState(paths layout.Paths) error {
 	for _, entry := range entries {
 		names = append(names, entry.Name())
 	}
-	if err := stateCollision(Facts{StateEntries: names}); err != nil {
+	if err := stateCollision(Info{StateEntries: names}); err != nil {
 		return err
 	}
 	for _, dir := range []string{paths.Run, paths.State} {

@@ -20,7 +20,7 @@ func TestRemoveStateTakesOnlyWhatIsTheLabs(t *testing.T) {
 	paths := layout.Paths{State: filepath.Join(dir, "state"), Run: filepath.Join(dir, "run")}
 	require.NoError(t, RemoveState(paths), "nothing there")
 
-	require.NoError(t, Claim(paths))
+	require.NoError(t, ClaimStateDir(paths))
 	require.NoError(t, mkdirs(dir, "state/etcd/member", "run/containerd"))
 	require.NoError(t, RemoveState(paths))
 	assert.NoDirExists(t, paths.State)
@@ -45,7 +45,7 @@ func TestUnmountBelowLeavesTheDirectoryItself(t *testing.T) {
 		t.Cleanup(func() { _ = unmount([]string{target}) })
 	}
 	mount(paths.State)
-	require.NoError(t, Claim(paths))
+	require.NoError(t, ClaimStateDir(paths))
 	require.NoError(t, mkdirs(paths.State, "below"))
 	mount(filepath.Join(paths.State, "below"))
 

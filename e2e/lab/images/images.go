@@ -52,14 +52,14 @@ func Build(p layout.Paths, img image.Image) (string, error) {
 	if _, err := os.Stat(archive); err == nil {
 		return archive, nil
 	}
-	if err := dropOlder(p, base); err != nil {
+	if err := removeOldArchives(p, base); err != nil {
 		return "", err
 	}
 	return archive, image.Write(archive, img)
 }
 
 // dropOlder removes the archives of earlier builds of the same image.
-func dropOlder(p layout.Paths, base string) error {
+func removeOldArchives(p layout.Paths, base string) error {
 	if err := os.MkdirAll(p.Images(), 0o755); err != nil {
 		return fmt.Errorf("creating image cache: %w", err)
 	}

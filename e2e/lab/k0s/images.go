@@ -19,8 +19,8 @@ const ImageName = "ghcr.io/k0sproject/k0s"
 const EtcdImageName = "quay.io/coreos/etcd"
 
 const (
-	programs = "/usr/local/bin/"
-	path     = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
+	binDir  = "/usr/local/bin/"
+	pathEnv = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 )
 
 // Components are the programs that a k0s without embedded binaries finds on its PATH.
@@ -60,13 +60,13 @@ konnectivity-server:x:103:65533::/var/lib/k0s:/sbin/nologin
 // per component. Only the stand-in needs the components as separate files.
 func Image(p layout.Paths, binary Binary) image.Image {
 	files := []image.File{
-		{Path: programs + "k0s", Source: binary.Path, Mode: 0o755},
+		{Path: binDir + "k0s", Source: binary.Path, Mode: 0o755},
 		{Path: "/etc/passwd", Content: []byte(passwd)},
 	}
 	if binary.StandIn {
 		components := Components(p)
 		for _, name := range slices.Sorted(maps.Keys(components)) {
-			files = append(files, image.File{Path: programs + name, Source: components[name], Mode: 0o755})
+			files = append(files, image.File{Path: binDir + name, Source: components[name], Mode: 0o755})
 		}
 	}
 	return image.Image{
@@ -75,21 +75,21 @@ func Image(p layout.Paths, binary Binary) image.Image {
 			"+",
 			"-",
 		),
-		Env:   []string{path},
+		Env:   []string{pathEnv},
 		Files: files,
-		Dirs:  writable(),
+		Dirs:  tmpDirs(),
 	}
 }
 
 // EtcdImage is what their etcd runs.
 func EtcdImage(p layout.Paths) image.Image {
 	return image.Image{
-		Name: EtcdImageName + ":" + layout.EtcdVersion, Env: []string{path}, Dirs: writable(),
+		Name: EtcdImageName + ":" + layout.EtcdVersion, Env: []string{pathEnv}, Dirs: tmpDirs(),
 		Files: []image.File{
-			{Path: programs + "etcd", Source: p.Bin("etcd", layout.EtcdVersion, "etcd"), Mode: 0o755},
-			{Path: programs + "etcdutl", Source: p.Bin("etcd", layout.EtcdVersion, "etcdutl"), Mode: 0o755},
+			{Path: binDir + "etcd", Source: p.Bin("etcd", layout.EtcdVersion, "etcd"), Mode: 0o755},
+			{Path: binDir + "etcdutl", Source: p.Bin("etcd", layout.EtcdVersion, "etcdutl"), Mode: 0o755},
 		},
 	}
 }
 
-func writable() []image.Dir { return []image.Dir{{Path: "/tmp", Mode: 0o1777 | os.ModeSticky}} }
+func tmpDirs() []image.Dir { return []image.Dir{{Path: "/tmp", Mode: 0o1777 | os.ModeSticky}} }

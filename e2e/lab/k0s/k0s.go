@@ -23,10 +23,10 @@ import (
 const Version = "v1.36.3+k0s.2"
 
 // Variable is the environment variable that names a k0s binary to use.
-const Variable = "K0S_BINARY"
+const BinaryEnvVar = "K0S_BINARY"
 
 // NextVariable is the environment variable that names a k0s of another release, for scenarios that change the version.
-const NextVariable = "K0S_NEXT_BINARY"
+const NextBinaryEnvVar = "K0S_NEXT_BINARY"
 
 // Binary is a k0s to run.
 type Binary struct {
@@ -42,49 +42,49 @@ type Binary struct {
 
 // Find returns the k0s of this lab and builds the stand-in where it is needed.
 func Find(ctx context.Context, p layout.Paths) (Binary, error) {
-	if path := os.Getenv(Variable); path != "" {
-		return given(ctx, path)
+	if path := os.Getenv(BinaryEnvVar); path != "" {
+		return fromPath(ctx, path)
 	}
-	binary, err := official(ctx, release(layout.Arch()), filepath.Join(p.Cache, "k0s-official"))
+	binary, err := downloadRelease(ctx, release(layout.Arch()), filepath.Join(p.Cache, "k0s-official"))
 	if err == nil {
 		return binary, nil
 	}
 	if !errors.Is(err, errUnreachable) {
 		return Binary{}, err
 	}
-	return standIn(ctx, p)
+	return buildStandIn(ctx, p)
 }
 
 // given checks that the file is the k0s that the lab's manifests name: another one would fail later, and less clearly.
-func given(ctx context.Context, path string) (Binary, error) {
+func fromPath(ctx context.Context, path string) (Binary, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
-		return Binary{}, fmt.Errorf("resolving %s: %w", Variable, err)
+		return Binary{}, fmt.Errorf("resolving %s: %w", BinaryEnvVar, err)
 	}
 	version, err := versionOf(ctx, path)
 	if err != nil {
-		return Binary{}, fmt.Errorf("asking %s=%s for its version: %w", Variable, path, err)
+		return Binary{}, fmt.Errorf("asking %s=%s for its version: %w", BinaryEnvVar, path, err)
 	}
 	if version != Version {
-		return Binary{}, fmt.Errorf("%s=%s is k0s %s, the lab needs %s", Variable, path, version, Version)
+		return Binary{}, fmt.Errorf("%s=%s is k0s %s, the lab needs %s", BinaryEnvVar, path, version, Version)
 	}
-	return Binary{Path: path, Version: Version, Origin: "k0s " + Version + " from " + Variable}, nil
+	return Binary{Path: path, Version: Version, Origin: "k0s " + Version + " from " + BinaryEnvVar}, nil
 }
 
 // Next returns the k0s of another release, and whether there is one.
 func Next(ctx context.Context) (next Binary, found bool, err error) {
-	path := os.Getenv(NextVariable)
+	path := os.Getenv(NextBinaryEnvVar)
 	if path == "" {
 		return Binary{}, false, nil
 	}
 	version, err := versionOf(ctx, path)
 	if err != nil {
-		return Binary{}, false, fmt.Errorf("asking %s=%s for its version: %w", NextVariable, path, err)
+		return Binary{}, false, fmt.Errorf("asking %s=%s for its version: %w", NextBinaryEnvVar, path, err)
 	}
 	if version == Version {
-		return Binary{}, false, fmt.Errorf("%s=%s is k0s %s, too: name another release", NextVariable, path, version)
+		return Binary{}, false, fmt.Errorf("%s=%s is k0s %s, too: name another release", NextBinaryEnvVar, path, version)
 	}
-	return Binary{Path: path, Version: version, Origin: "k0s " + version + " from " + NextVariable}, true, nil
+	return Binary{Path: path, Version: version, Origin: "k0s " + version + " from " + NextBinaryEnvVar}, true, nil
 }
 
 func versionOf(ctx context.Context, path string) (string, error) {
@@ -92,7 +92,7 @@ func versionOf(ctx context.Context, path string) (string, error) {
 	return strings.TrimSpace(version), err
 }
 
-func standIn(ctx context.Context, p layout.Paths) (Binary, error) {
+func buildStandIn(ctx context.Context, p layout.Paths) (Binary, error) {
 	path := filepath.Join(p.Cache, "bin", "lab", "k0sstandin")
 	err := command.Run(ctx, "env", "CGO_ENABLED=0", "go", "build", "-C", filepath.Join(p.Repo, "e2e"),
 		"-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "./lab/k0sstandin")
@@ -101,6 +101,6 @@ func standIn(ctx context.Context, p layout.Paths) (Binary, error) {
 	}
 	return Binary{
 		Path: path, Version: Version, StandIn: true,
-		Origin: "a stand-in for k0s (github.com is unreachable and " + Variable + " is not set)",
+		Origin: "a stand-in for k0s (github.com is unreachable and " + BinaryEnvVar + " is not set)",
 	}, nil
 }

@@ -19,51 +19,51 @@ import (
 )
 
 func TestFindTakesTheGivenBinary(t *testing.T) {
-	for name, test := range map[string]struct{ says, failure string }{
-		"RightVersion": {says: Version},
-		"WrongVersion": {says: "v1.35.0+k0s.0", failure: "the lab needs " + Version},
+	for name, test := range map[string]struct{ version, wantErr string }{
+		"RightVersion": {version: Version},
+		"WrongVersion": {version: "v1.35.0+k0s.0", wantErr: "the lab needs " + Version},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "k0s")
-			require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\necho "+test.says+"\n"), 0o755))
-			t.Setenv(Variable, path)
+			require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\necho "+test.version+"\n"), 0o755))
+			t.Setenv(BinaryEnvVar, path)
 			binary, err := Find(t.Context(), layout.Paths{})
-			if test.failure != "" {
-				require.ErrorContains(t, err, test.failure)
+			if test.wantErr != "" {
+				require.ErrorContains(t, err, test.wantErr)
 				return
 			}
 			require.NoError(t, err)
 			assert.Equal(t, path, binary.Path)
-			assert.Contains(t, binary.Origin, Variable)
+			assert.Contains(t, binary.Origin, BinaryEnvVar)
 		})
 	}
 }
 
 func TestNextIsOfAnotherRelease(t *testing.T) {
-	t.Setenv(NextVariable, "")
+	t.Setenv(NextBinaryEnvVar, "")
 	_, found, err := Next(t.Context())
 	require.NoError(t, err)
 	assert.False(t, found)
 
-	for name, test := range map[string]struct{ says, failure string }{
-		"Another": {says: "v1.36.3+k0s.3"},
-		"TheSame": {says: Version, failure: "name another release"},
-		"Broken":  {failure: "asking K0S_NEXT_BINARY="},
+	for name, test := range map[string]struct{ version, wantErr string }{
+		"Another": {version: "v1.36.3+k0s.3"},
+		"TheSame": {version: Version, wantErr: "name another release"},
+		"Broken":  {wantErr: "asking K0S_NEXT_BINARY="},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "k0s")
-			if test.says != "" {
-				require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\necho "+test.says+"\n"), 0o755))
+			if test.version != "" {
+				require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\necho "+test.version+"\n"), 0o755))
 			}
-			t.Setenv(NextVariable, path)
+			t.Setenv(NextBinaryEnvVar, path)
 			next, found, err := Next(t.Context())
-			if test.failure != "" {
-				require.ErrorContains(t, err, test.failure)
+			if test.wantErr != "" {
+				require.ErrorContains(t, err, test.wantErr)
 				return
 			}
 			require.NoError(t, err)
 			assert.True(t, found)
-			assert.Equal(t, test.says, next.Version)
+			assert.Equal(t, test.version, next.Version)
 			assert.Equal(t, path, next.Path)
 		})
 	}
@@ -72,10 +72,10 @@ func TestNextIsOfAnotherRelease(t *testing.T) {
 func TestOfficial(t *testing.T) {
 	content := "a binary"
 	sum := sha256.Sum256([]byte(content))
-	right := hex.EncodeToString(sum[:])
-	for name, test := range map[string]struct{ published, failure string }{
-		"ChecksumHolds": {published: right},
-		"ChecksumWrong": {published: strings.Repeat("0", 64), failure: "published is 000"},
+	validSum := hex.EncodeToString(sum[:])
+	for name, test := range map[string]struct{ published, wantErr string }{
+		"ChecksumHolds": {published: validSum},
+		"ChecksumWrong": {published: strings.Repeat("0", 64), wantErr: "published is 000"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -91,9 +91,9 @@ func TestOfficial(t *testing.T) {
 			dir := t.TempDir()
 			a := artifact{base: server.URL, name: "k0s-" + Version + "-amd64"}
 
-			binary, err := official(t.Context(), a, dir)
-			if test.failure != "" {
-				require.ErrorContains(t, err, test.failure)
+			binary, err := downloadRelease(t.Context(), a, dir)
+			if test.wantErr != "" {
+				require.ErrorContains(t, err, test.wantErr)
 				assert.NoFileExists(t, filepath.Join(dir, a.name))
 				return
 			}
@@ -103,7 +103,7 @@ func TestOfficial(t *testing.T) {
 			assert.Equal(t, content, string(got))
 
 			server.Close()
-			_, err = official(t.Context(), a, dir)
+			_, err = downloadRelease(t.Context(), a, dir)
 			require.NoError(t, err, "what is there is not fetched again")
 		})
 	}
@@ -112,15 +112,15 @@ func TestOfficial(t *testing.T) {
 func TestFindAsksTheMirror(t *testing.T) {
 	sum := sha256.Sum256([]byte("k0s"))
 	name := "k0s-" + Version + "-" + layout.Arch()
-	folder := "/github.com/k0sproject/k0s/releases/download/" + Version + "/"
+	dir := "/github.com/k0sproject/k0s/releases/download/" + Version + "/"
 	mux := http.NewServeMux()
-	mux.HandleFunc(folder+"sha256sums.txt", func(w http.ResponseWriter, _ *http.Request) {
+	mux.HandleFunc(dir+"sha256sums.txt", func(w http.ResponseWriter, _ *http.Request) {
 		_, _ = w.Write([]byte(hex.EncodeToString(sum[:]) + " *" + name + "\n"))
 	})
-	mux.HandleFunc(folder+name, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("k0s")) })
+	mux.HandleFunc(dir+name, func(w http.ResponseWriter, _ *http.Request) { _, _ = w.Write([]byte("k0s")) })
 	mirror := httptest.NewServer(mux)
 	defer mirror.Close()
-	t.Setenv(Variable, "")
+	t.Setenv(BinaryEnvVar, "")
 	t.Setenv("DOWNLOAD_MIRROR", mirror.URL+"/")
 
 	binary, err := Find(t.Context(), layout.Paths{Cache: t.TempDir()})
@@ -133,7 +133,7 @@ func TestOfficialOutOfReach(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.NotFoundHandler())
 	server.Close()
-	_, err := official(t.Context(), artifact{base: server.URL, name: "k0s"}, t.TempDir())
+	_, err := downloadRelease(t.Context(), artifact{base: server.URL, name: "k0s"}, t.TempDir())
 	require.ErrorIs(t, err, errUnreachable)
 }
 

@@ -22,28 +22,28 @@ import (
 var errUnreachable = errors.New("official release cannot be reached")
 
 // reachTimeout is how long the place of the releases may take to answer at all.
-const reachTimeout = 5 * time.Second
+const checksumTimeout = 5 * time.Second
 
 // artifact is one published binary.
 type artifact struct{ base, name string }
 
 func release(arch string) artifact {
 	return artifact{
-		base: mirrored("github.com/k0sproject/k0s/releases/download/" + url.QueryEscape(Version)),
+		base: downloadURL("github.com/k0sproject/k0s/releases/download/" + url.QueryEscape(Version)),
 		name: "k0s-" + Version + "-" + arch,
 	}
 }
 
 // mirrored is the address of a place on the internet, or of the same in the mirror that .github/tools/build uses, too.
-func mirrored(place string) string {
+func downloadURL(location string) string {
 	if mirror := os.Getenv("DOWNLOAD_MIRROR"); mirror != "" {
-		return strings.TrimSuffix(mirror, "/") + "/" + place
+		return strings.TrimSuffix(mirror, "/") + "/" + location
 	}
-	return "https://" + place
+	return "https://" + location
 }
 
 // official downloads a published binary into dir unless it is there, and holds it against its published checksum.
-func official(ctx context.Context, a artifact, dir string) (Binary, error) {
+func downloadRelease(ctx context.Context, a artifact, dir string) (Binary, error) {
 	binary := Binary{Path: filepath.Join(dir, a.name), Version: Version, Origin: "the official release " + Version}
 	if _, err := os.Stat(binary.Path); err == nil {
 		return binary, nil
@@ -59,7 +59,7 @@ func official(ctx context.Context, a artifact, dir string) (Binary, error) {
 }
 
 func publishedSum(ctx context.Context, a artifact) (string, error) {
-	ctx, cancel := context.WithTimeout(ctx, reachTimeout)
+	ctx, cancel := context.WithTimeout(ctx, checksumTimeout)
 	defer cancel()
 	body, err := get(ctx, a.base+"/sha256sums.txt")
 	if err != nil {

@@ -34,7 +34,7 @@ func controllerCommand() *cobra.Command {
 			if err := options.check(cfg); err != nil {
 				return err
 			}
-			release, err := claimNode(options.dataDir)
+			release, err := lockNode(options.dataDir)
 			if err != nil {
 				return err
 			}
@@ -44,7 +44,7 @@ func controllerCommand() *cobra.Command {
 				Disabled: options.disabled, DynamicConfig: options.dynamicConfig, Verbosity: options.logging,
 			}
 			if options.enableWorker {
-				if node.Worker, err = options.beside(node.Layout); err != nil {
+				if node.Worker, err = options.embeddedWorker(node.Layout); err != nil {
 					return err
 				}
 			}
@@ -56,7 +56,7 @@ func controllerCommand() *cobra.Command {
 }
 
 // beside is the worker on a controller. Ordinary pods stay away from it, unless they are welcome.
-func (o *controllerOptions) beside(layout controller.Layout) (func(context.Context) error, error) {
+func (o *controllerOptions) embeddedWorker(layout controller.Layout) (func(context.Context) error, error) {
 	options := o.worker
 	options.dataDir = o.dataDir
 	options.labels = append(options.labels, "node.k0sproject.io/role=control-plane")
@@ -67,7 +67,7 @@ func (o *controllerOptions) beside(layout controller.Layout) (func(context.Conte
 	if err != nil {
 		return nil, err
 	}
-	node.Admin = layout.AdminConfig()
+	node.AdminKubeconfig = layout.AdminConfig()
 	return node.Run, nil
 }
 
@@ -80,7 +80,7 @@ func workerCommand() *cobra.Command {
 			if err != nil {
 				return err
 			}
-			release, err := claimNode(options.dataDir)
+			release, err := lockNode(options.dataDir)
 			if err != nil {
 				return err
 			}
@@ -164,7 +164,7 @@ func configCommand() *cobra.Command {
 }
 
 func loadConfig(path string) (clusterconfig.Config, error) {
-	address, err := controller.OwnAddress()
+	address, err := controller.NodeAddress()
 	if err != nil {
 		return clusterconfig.Config{}, err
 	}

@@ -17,10 +17,10 @@ import (
 )
 
 // notCopied are flags of `k0s install` itself; all others go into the unit.
-var notCopied = []string{"force", "env", "start"}
+var installOnlyFlags = []string{"force", "env", "start"}
 
 // paths are flags whose value must not depend on the working directory.
-var paths = []string{"data-dir", "kubelet-root-dir", "token-file", "config"}
+var pathFlags = []string{"data-dir", "kubelet-root-dir", "token-file", "config"}
 
 func installCommand() *cobra.Command {
 	install := &cobra.Command{Use: "install", Short: "Install the service of a role", Args: cobra.NoArgs}
@@ -84,9 +84,9 @@ func installRole(cmd *cobra.Command, role string) error {
 		Args:        append([]string{role}, args...),
 		Environment: environment,
 	}
-	existing := service.Refuse
+	existing := service.KeepExisting
 	if cmd.Flags().Changed("force") {
-		existing = service.Replace
+		existing = service.ReplaceExisting
 	}
 	if err := service.Install(cmd.Context(), unit, existing); err != nil || !cmd.Flags().Changed("start") {
 		return err
@@ -97,19 +97,19 @@ func installRole(cmd *cobra.Command, role string) error {
 // unitArgs are the flags that were given, as the unit repeats them.
 func unitArgs(flags *pflag.FlagSet) ([]string, error) {
 	var args []string
-	var failed error
+	var errs error
 	flags.Visit(func(flag *pflag.Flag) {
-		if slices.Contains(notCopied, flag.Name) {
+		if slices.Contains(installOnlyFlags, flag.Name) {
 			return
 		}
 		value := strings.Trim(flag.Value.String(), "[]")
-		if slices.Contains(paths, flag.Name) {
+		if slices.Contains(pathFlags, flag.Name) {
 			absolute, err := filepath.Abs(value)
-			failed, value = errors.Join(failed, err), absolute
+			errs, value = errors.Join(errs, err), absolute
 		}
 		args = append(args, "--"+flag.Name+"="+value)
 	})
-	return args, failed
+	return args, errs
 }
 
 func startCommand() *cobra.Command {

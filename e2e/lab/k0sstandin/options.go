@@ -107,7 +107,7 @@ func registerDataDir(flags *pflag.FlagSet, dataDir *string) {
 }
 
 // claimNode makes the directories and keeps every other k0s of this host away until release.
-func claimNode(dataDir string) (release func(), err error) {
+func lockNode(dataDir string) (release func(), err error) {
 	for _, dir := range []string{dataDir, runDir, filepath.Join(dataDir, "bin")} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
 			return nil, fmt.Errorf("making %s: %w", dir, err)

@@ -16,7 +16,7 @@ import (
 // A controller joins where k0s would, and that is refused.
 func TestOnlyTheFirstControllerOfAClusterRuns(t *testing.T) {
 	t.Parallel()
-	placed, used := []string{"pki/ca.crt", "pki/ca.key"}, []string{"etcd/member/snap/db"}
+	caFiles, etcdFiles := []string{"pki/ca.crt", "pki/ca.key"}, []string{"etcd/member/snap/db"}
 	for name, c := range map[string]struct {
 		storage clusterconfig.Storage
 		token   string
@@ -25,13 +25,13 @@ func TestOnlyTheFirstControllerOfAClusterRuns(t *testing.T) {
 	}{
 		"no token":                      {storage: clusterconfig.Storage{Type: "etcd"}},
 		"a token":                       {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", joins: true},
-		"a token beside placed CAs":     {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", files: placed, joins: true},
-		"a token that was used":         {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", files: used},
+		"a token beside placed CAs":     {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", files: caFiles, joins: true},
+		"a token that was used":         {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", files: etcdFiles},
 		"kine with a token":             {storage: clusterconfig.Storage{Type: "kine"}, token: "t", files: []string{"pki/ca.crt"}, joins: true},
-		"kine with a token and its CAs": {storage: clusterconfig.Storage{Type: "kine"}, token: "t", files: placed},
+		"kine with a token and its CAs": {storage: clusterconfig.Storage{Type: "kine"}, token: "t", files: caFiles},
 		"another etcd with placed CAs": {
 			storage: clusterconfig.Storage{Type: "etcd", Etcd: clusterconfig.Etcd{ExternalCluster: &clusterconfig.ExternalCluster{}}},
-			token:   "t", files: placed,
+			token:   "t", files: caFiles,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -80,7 +80,7 @@ type Paths struct {
 	// Repo is the root of the source tree.
 	Repo string
 	// Other is the kubeconfig of another management cluster than the lab's first, where that is meant.
-	Other string
+	SecondKubeconfig string
 }
 
 // Default gives the paths every lab uses; repo is the root of the source tree.
@@ -98,7 +98,9 @@ func Default(repo string) (Paths, error) {
 }
 
 // Kubeconfig is the administrator's, usable from the host.
-func (p Paths) Kubeconfig() string { return cmp.Or(p.Other, filepath.Join(p.State, "kubeconfig")) }
+func (p Paths) Kubeconfig() string {
+	return cmp.Or(p.SecondKubeconfig, filepath.Join(p.State, "kubeconfig"))
+}
 
 // Logs holds one file per process.
 func (p Paths) Logs() string { return filepath.Join(p.State, "logs") }

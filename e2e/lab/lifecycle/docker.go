@@ -17,9 +17,9 @@ import (
 // AddDocker adds a Docker engine and Cluster API's Docker provider (CAPD) to the lab. Call it after Up. It is idempotent.
 func (l *Lab) AddDocker(ctx context.Context) error {
 	if l.k0s.StandIn {
-		return errors.New("the Docker provider requires a real k0s: set " + k0s.Variable + " or allow access to github.com")
+		return errors.New("the Docker provider requires a real k0s: set " + k0s.BinaryEnvVar + " or allow access to github.com")
 	}
-	return l.exclusively(ctx, func(ctx context.Context) error {
+	return l.withLock(ctx, func(ctx context.Context) error {
 		return l.Printer.Run(ctx,
 			step.Step{Name: "starting Docker", Run: l.startDocker},
 			step.Step{Name: "building node and load balancer images", Run: l.buildDockerImages},

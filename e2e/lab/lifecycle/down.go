@@ -23,16 +23,16 @@ import (
 // Down removes everything but the cache and the installed packages, and then looks whether anything is left. It can be
 // repeated and needs nothing to be intact.
 func (l *Lab) Down(ctx context.Context) error {
-	return l.exclusively(ctx, func(ctx context.Context) error {
+	return l.withLock(ctx, func(ctx context.Context) error {
 		return l.Printer.Run(ctx,
 			step.Step{Name: "stopping programs", Run: l.stopPrograms},
 			step.Step{Name: "destroying machines", Run: l.destroyMachines},
-			step.Step{Name: "killing pods and orphans", Run: l.killRest},
+			step.Step{Name: "killing pods and orphans", Run: l.killRemaining},
 			step.Step{Name: "unmounting", Run: l.unmount},
 			step.Step{Name: "removing cgroups", Run: removeCgroups},
-			step.Step{Name: "disconnecting the network", Run: l.disconnect},
+			step.Step{Name: "disconnecting the network", Run: l.removeNetwork},
 			step.Step{Name: "removing files", Run: l.removeFiles},
-			step.Step{Name: "looking for leftovers", Run: l.lookForLeftovers},
+			step.Step{Name: "looking for leftovers", Run: l.verifyRemoved},
 			step.Step{Name: "packages that stay installed", Run: l.listPackages},
 		)
 	})
@@ -64,18 +64,18 @@ func stopOrder(name string) int {
 
 // killRest kills what is left by now: the shims of containerd and their containers, and programs whose pid files were
 // lost.
-func (l *Lab) killRest(ctx context.Context) (string, error) {
-	killed, err := process.KillAll(ctx, l.rest)
+func (l *Lab) killRemaining(ctx context.Context) (string, error) {
+	killed, err := process.KillAll(ctx, l.remainingPIDs)
 	return fmt.Sprintf("%d processes", len(killed)), err
 }
 
-func (l *Lab) rest() ([]string, error) {
+func (l *Lab) remainingPIDs() ([]string, error) {
 	groups, err := footprint.Cgroups()
 	if err != nil {
 		return nil, err
 	}
 	var pids []string
-	for _, group := range footprint.Own(groups) {
+	for _, group := range footprint.LabOwned(groups) {
 		members, err := host.CgroupProcesses(group)
 		if err != nil {
 			return nil, err
@@ -110,7 +110,7 @@ func removeCgroups(context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	own := footprint.Own(groups)
+	own := footprint.LabOwned(groups)
 	for _, group := range own {
 		if err := host.RemoveCgroup(group); err != nil {
 			return "", err
@@ -120,12 +120,12 @@ func removeCgroups(context.Context) (string, error) {
 }
 
 // disconnect also takes away devices and namespaces of machines that nobody has a record of.
-func (l *Lab) disconnect(ctx context.Context) (string, error) {
+func (l *Lab) removeNetwork(ctx context.Context) (string, error) {
 	devices, err := footprint.NetworkDevices()
 	if err != nil {
 		return "", err
 	}
-	for _, device := range footprint.Own(devices) {
+	for _, device := range footprint.LabOwned(devices) {
 		if device == layout.Bridge {
 			continue // last, together with its rules
 		}
@@ -137,7 +137,7 @@ func (l *Lab) disconnect(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	for _, namespace := range footprint.Own(namespaces) {
+	for _, namespace := range footprint.LabOwned(namespaces) {
 		if err := command.Run(ctx, "ip", "netns", "delete", namespace); err != nil {
 			return "", err
 		}
@@ -145,7 +145,7 @@ func (l *Lab) disconnect(ctx context.Context) (string, error) {
 	if err := network.RemoveBridge(ctx); err != nil {
 		return "", err
 	}
-	return layout.Bridge, errors.Join(host.RestoreForwarding(l.Paths), l.restoreParameters())
+	return layout.Bridge, errors.Join(host.RestoreForwarding(l.Paths), l.restoreSysctls())
 }
 
 func (l *Lab) removeFiles(context.Context) (string, error) {
@@ -153,18 +153,18 @@ func (l *Lab) removeFiles(context.Context) (string, error) {
 }
 
 // lookForLeftovers fails and names all that is left of the lab. What has been told to go may take a moment.
-func (l *Lab) lookForLeftovers(ctx context.Context) (string, error) {
-	for end := l.Clock.Now().Add(5 * time.Second); ; {
+func (l *Lab) verifyRemoved(ctx context.Context) (string, error) {
+	for deadline := l.Clock.Now().Add(5 * time.Second); ; {
 		machine, err := footprint.Gather(ctx, l.Paths)
 		if err != nil {
 			return "", err
 		}
-		left := footprint.Of(l.Paths, machine)
-		if len(left) == 0 {
+		leftovers := footprint.Leftovers(l.Paths, machine)
+		if len(leftovers) == 0 {
 			return "none", nil
 		}
-		if l.Clock.Now().After(end) {
-			return "", fmt.Errorf("something of the lab is left:\n  %s", strings.Join(left, "\n  "))
+		if l.Clock.Now().After(deadline) {
+			return "", fmt.Errorf("something of the lab is left:\n  %s", strings.Join(leftovers, "\n  "))
 		}
 		select {
 		case <-ctx.Done():

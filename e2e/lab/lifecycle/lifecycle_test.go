@@ -57,12 +57,12 @@ func TestInitArguments(t *testing.T) {
 
 func TestDirOf(t *testing.T) {
 	t.Parallel()
-	dir, err := dirOf(`{"Path": "x", "Dir": "/cache/x@v1"}`)
+	dir, err := parseModuleDir(`{"Path": "x", "Dir": "/cache/x@v1"}`)
 	require.NoError(t, err)
 	assert.Equal(t, "/cache/x@v1", dir)
-	for _, answer := range []string{"", "{}", "nonsense"} {
-		_, err := dirOf(answer)
-		require.Error(t, err, answer)
+	for _, output := range []string{"", "{}", "nonsense"} {
+		_, err := parseModuleDir(output)
+		require.Error(t, err, output)
 	}
 }
 
@@ -84,8 +84,8 @@ func TestAnOrphanIsNamedAndLeftAlone(t *testing.T) {
 	require.NoError(t, lab.checkOrphan(spec), "it is known")
 
 	pid, _ := lab.programs().PID("agent")
-	forgetful := &Lab{Paths: layout.Paths{State: dir, Run: filepath.Join(dir, "another")}}
-	require.ErrorContains(t, forgetful.checkOrphan(spec), fmt.Sprintf("kill %d", pid))
+	withoutPIDFiles := &Lab{Paths: layout.Paths{State: dir, Run: filepath.Join(dir, "another")}}
+	require.ErrorContains(t, withoutPIDFiles.checkOrphan(spec), fmt.Sprintf("kill %d", pid))
 	_, running := lab.programs().PID("agent")
 	assert.True(t, running)
 }
@@ -103,7 +103,7 @@ func TestStatusOfALabThatIsDown(t *testing.T) {
 func TestNothingIsWrittenAtHome(t *testing.T) {
 	t.Setenv("KUBECACHEDIR", "")
 	t.Setenv("CLUSTERCTL_DISABLE_VERSIONCHECK", "")
-	require.NoError(t, stayAwayFromHome(layout.Paths{Cache: "/cache"}))
+	require.NoError(t, avoidHomeDirWrites(layout.Paths{Cache: "/cache"}))
 	assert.Equal(t, "/cache/kubectl", os.Getenv("KUBECACHEDIR"))
 	assert.Equal(t, "true", os.Getenv("CLUSTERCTL_DISABLE_VERSIONCHECK"))
 }
@@ -122,7 +122,7 @@ func TestLeftoversAreNamed(t *testing.T) {
 			time.Sleep(10 * time.Millisecond)
 		}
 	}()
-	_, err := lab.lookForLeftovers(t.Context())
+	_, err := lab.verifyRemoved(t.Context())
 	require.ErrorContains(t, err, "\n  directory "+dir)
 }
 
@@ -136,10 +136,10 @@ func TestAProgramWithoutItsFileIsKilled(t *testing.T) {
 	require.NoError(t, os.RemoveAll(lab.Paths.Run))
 
 	marked := func() ([]string, error) { return process.Marked(lab.Paths.Run) }
-	left, err := marked()
+	leftovers, err := marked()
 	require.NoError(t, err)
-	require.Equal(t, []string{strconv.Itoa(pid)}, left)
-	rest, err := lab.rest()
+	require.Equal(t, []string{strconv.Itoa(pid)}, leftovers)
+	rest, err := lab.remainingPIDs()
 	require.NoError(t, err)
 	assert.Contains(t, rest, strconv.Itoa(pid), "what down kills")
 	_, err = process.KillAll(t.Context(), marked)

@@ -22,10 +22,10 @@ func TestOneCommandAtATime(t *testing.T) {
 	dir := t.TempDir()
 	first, out := &Lab{Paths: layout.Paths{State: dir}}, &strings.Builder{}
 	second := &Lab{Paths: layout.Paths{State: dir}, Out: out}
-	err := first.exclusively(t.Context(), func(ctx context.Context) error {
+	err := first.withLock(t.Context(), func(ctx context.Context) error {
 		ctx, cancel := context.WithTimeout(ctx, 250*time.Millisecond)
 		defer cancel()
-		return second.exclusively(ctx, func(context.Context) error {
+		return second.withLock(ctx, func(context.Context) error {
 			t.Error("both at the same time")
 			return nil
 		})
@@ -36,19 +36,19 @@ func TestOneCommandAtATime(t *testing.T) {
 
 	other := &Lab{Paths: layout.Paths{State: dir + "-of-another"}}
 	failure := errors.New("failed")
-	require.ErrorIs(t, second.exclusively(t.Context(), func(ctx context.Context) error {
-		return other.exclusively(ctx, func(context.Context) error { return failure })
+	require.ErrorIs(t, second.withLock(t.Context(), func(ctx context.Context) error {
+		return other.withLock(ctx, func(context.Context) error { return failure })
 	}), failure, "the lock has been released, and another lab has another one")
 }
 
 func TestTheNextCommandWaits(t *testing.T) {
 	t.Parallel()
 	lab := &Lab{Paths: layout.Paths{State: t.TempDir()}}
-	lock, err := lab.acquire(t.Context())
+	lock, err := lab.acquireLock(t.Context())
 	require.NoError(t, err)
 	time.AfterFunc(50*time.Millisecond, func() { _ = lock.Close() })
 	ran := false
-	require.NoError(t, lab.exclusively(t.Context(), func(context.Context) error {
+	require.NoError(t, lab.withLock(t.Context(), func(context.Context) error {
 		ran = true
 		return nil
 	}))

@@ -51,7 +51,7 @@ func (l *Lab) K0s() k0s.Binary { return l.k0s }
 
 // startAgent starts the program that makes machines for the infrastructure provider.
 func (l *Lab) startAgent(ctx context.Context) (string, error) {
-	spec := machines.Agent(l.Paths, l.ownProgram(machines.AgentProgram))
+	spec := machines.Agent(l.Paths, l.labBinary(machines.AgentProgram))
 	if err := l.checkOrphan(spec); err != nil {
 		return "", err
 	}
@@ -80,12 +80,12 @@ func (l *Lab) checkOrphan(spec process.Spec) error {
 
 // importK0s imports what the pods of hosted control planes run, and what they can be upgraded to.
 func (l *Lab) importK0s(ctx context.Context) (string, error) {
-	wanted := []image.Image{k0s.Image(l.Paths, l.k0s), k0s.EtcdImage(l.Paths)}
+	required := []image.Image{k0s.Image(l.Paths, l.k0s), k0s.EtcdImage(l.Paths)}
 	for _, next := range l.upgrades {
-		wanted = append(wanted, k0s.Image(l.Paths, next))
+		required = append(required, k0s.Image(l.Paths, next))
 	}
 	var names []string
-	for _, img := range wanted {
+	for _, img := range required {
 		if err := images.Ensure(ctx, l.Paths, img); err != nil {
 			return "", err
 		}

@@ -8,13 +8,13 @@ import (
 )
 
 // dirOf reads the answer of `go mod download -json`.
-func dirOf(answer string) (string, error) {
+func parseModuleDir(output string) (string, error) {
 	var module struct{ Dir string }
-	if err := json.Unmarshal([]byte(answer), &module); err != nil {
+	if err := json.Unmarshal([]byte(output), &module); err != nil {
 		return "", fmt.Errorf("reading where a module is: %w", err)
 	}
 	if module.Dir == "" {
-		return "", fmt.Errorf("reading where a module is: no Dir in %q", answer)
+		return "", fmt.Errorf("reading where a module is: no Dir in %q", output)
 	}
 	return module.Dir, nil
 }

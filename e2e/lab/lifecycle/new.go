@@ -25,7 +25,7 @@ func New(out io.Writer) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := stayAwayFromHome(paths); err != nil {
+	if err := avoidHomeDirWrites(paths); err != nil {
 		return nil, err
 	}
 	realTime := clock.RealClock{}
@@ -33,7 +33,7 @@ func New(out io.Writer) (*Lab, error) {
 }
 
 // stayAwayFromHome makes kubectl and clusterctl, which get our environment, leave no file in the user's home directory.
-func stayAwayFromHome(p layout.Paths) error {
+func avoidHomeDirWrites(p layout.Paths) error {
 	return errors.Join(
 		os.Setenv("KUBECACHEDIR", filepath.Join(p.Cache, "kubectl")),
 		os.Setenv("CLUSTERCTL_DISABLE_VERSIONCHECK", "true"),

@@ -14,7 +14,7 @@ import (
 )
 
 // Archives are those with the images that machines need to be the nodes of a management cluster. One of them is written to a file.
-func (l *Lab) Archives(file string) ([]string, error) {
+func (l *Lab) ImageArchives(file string) ([]string, error) {
 	all := []image.Image{k0s.Image(l.Paths, l.k0s), k0s.EtcdImage(l.Paths)}
 	for _, addon := range l.addons() {
 		if addon.Image.Name != all[len(all)-1].Name {
@@ -22,7 +22,7 @@ func (l *Lab) Archives(file string) ([]string, error) {
 		}
 	}
 	for i := range all {
-		all[i] = workerimages.Linked(l.Paths.Programs(), all[i])
+		all[i] = workerimages.WithLinkedBinaries(l.Paths.Programs(), all[i])
 	}
 	archives := []string{file}
 	for _, provider := range l.providers {
@@ -32,9 +32,9 @@ func (l *Lab) Archives(file string) ([]string, error) {
 }
 
 // Other makes a second management cluster of a cluster whose nodes have the Archives, with the addons and providers of the first.
-func (l *Lab) Other(ctx context.Context, kubeconfig string) (*Lab, error) {
+func (l *Lab) SetUpSecondCluster(ctx context.Context, kubeconfig string) (*Lab, error) {
 	other := *l
-	other.Paths.Other = kubeconfig
+	other.Paths.SecondKubeconfig = kubeconfig
 	// CAPD needs the Docker socket, which exists only on the first management cluster's node.
 	other.providers = slices.DeleteFunc(slices.Clone(l.providers), func(provider repository.Provider) bool {
 		return provider.Name == repository.DockerProvider().Name

@@ -17,7 +17,9 @@ import (
 
 // installed lists the packages that labs on this machine have installed, one a line. It is in the cache, which stays as
 // long as the packages do.
-func (l *Lab) installed() string { return filepath.Join(l.Paths.Cache, "installed-packages") }
+func (l *Lab) installedPackagesFile() string {
+	return filepath.Join(l.Paths.Cache, "installed-packages")
+}
 
 func (l *Lab) installPackages(ctx context.Context) (string, error) {
 	added, err := l.InstallPackages(ctx, host.Packages())
@@ -33,21 +35,21 @@ func (l *Lab) InstallPackages(ctx context.Context, names []string) ([]string, er
 	if err != nil || len(added) == 0 {
 		return nil, err
 	}
-	return added, l.rememberPackages(added)
+	return added, l.recordPackages(added)
 }
 
-func (l *Lab) rememberPackages(added []string) error {
-	all, err := l.rememberedPackages()
+func (l *Lab) recordPackages(added []string) error {
+	all, err := l.recordedPackages()
 	if err != nil {
 		return err
 	}
 	all = append(all, added...)
 	slices.Sort(all)
-	return layout.Write(l.installed(), []byte(strings.Join(slices.Compact(all), "\n")+"\n"), 0o644)
+	return layout.Write(l.installedPackagesFile(), []byte(strings.Join(slices.Compact(all), "\n")+"\n"), 0o644)
 }
 
-func (l *Lab) rememberedPackages() ([]string, error) {
-	content, err := os.ReadFile(l.installed())
+func (l *Lab) recordedPackages() ([]string, error) {
+	content, err := os.ReadFile(l.installedPackagesFile())
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
 		return nil, fmt.Errorf("reading which packages were installed: %w", err)
 	}
@@ -56,7 +58,7 @@ func (l *Lab) rememberedPackages() ([]string, error) {
 
 // listPackages tells which packages a person may want to remove.
 func (l *Lab) listPackages(context.Context) (string, error) {
-	names, err := l.rememberedPackages()
+	names, err := l.recordedPackages()
 	if len(names) == 0 {
 		return "none, all were there before the lab", err
 	}

@@ -14,19 +14,19 @@ import (
 )
 
 // parametersDir is where the kernel shows its parameters as files.
-const parametersDir = "/proc/sys"
+const sysctlDir = "/proc/sys"
 
 // formerParameters keeps what the parameters were that a kubelet changes, which are the whole machine's.
-func (l *Lab) formerParameters() string {
+func (l *Lab) savedSysctlsFile() string {
 	return filepath.Join(l.Paths.State, "former-parameters.json")
 }
 
 // rememberParameters keeps the kernel parameters of a machine on which the lab has not run yet.
-func (l *Lab) rememberParameters() error {
-	if _, err := os.Stat(l.formerParameters()); err == nil {
+func (l *Lab) saveSysctls() error {
+	if _, err := os.Stat(l.savedSysctlsFile()); err == nil {
 		return nil
 	}
-	values, err := readParameters(parametersDir, footprint.KubeletParameters())
+	values, err := readSysctls(sysctlDir, footprint.KubeletSysctls())
 	if err != nil {
 		return err
 	}
@@ -34,12 +34,12 @@ func (l *Lab) rememberParameters() error {
 	if err != nil {
 		return fmt.Errorf("keeping kernel parameters: %w", err)
 	}
-	return layout.Write(l.formerParameters(), content, 0o644)
+	return layout.Write(l.savedSysctlsFile(), content, 0o644)
 }
 
 // restoreParameters puts the kernel parameters back to what they were before the lab.
-func (l *Lab) restoreParameters() error {
-	content, err := os.ReadFile(l.formerParameters())
+func (l *Lab) restoreSysctls() error {
+	content, err := os.ReadFile(l.savedSysctlsFile())
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
@@ -50,10 +50,10 @@ func (l *Lab) restoreParameters() error {
 	if err := json.Unmarshal(content, &values); err != nil {
 		return fmt.Errorf("reading former kernel parameters: %w", err)
 	}
-	return writeParameters(parametersDir, values)
+	return writeSysctls(sysctlDir, values)
 }
 
-func readParameters(dir string, names []string) (map[string]string, error) {
+func readSysctls(dir string, names []string) (map[string]string, error) {
 	values := map[string]string{}
 	for _, name := range names {
 		content, err := os.ReadFile(filepath.Join(dir, name))
@@ -69,7 +69,7 @@ func readParameters(dir string, names []string) (map[string]string, error) {
 }
 
 // writeParameters leaves alone what is as it should be: not every machine lets root set every parameter.
-func writeParameters(dir string, values map[string]string) error {
+func writeSysctls(dir string, values map[string]string) error {
 	for name, value := range values {
 		file := filepath.Join(dir, name)
 		if content, err := os.ReadFile(file); err == nil && string(content) == value {

@@ -25,16 +25,16 @@ import (
 // clusterctl, and builds their images.
 func (l *Lab) buildProviders(ctx context.Context) (string, error) {
 	var core, infrastructure repository.Provider
-	var ours, capd []repository.Provider
+	var k0smotron, capd []repository.Provider
 	work, ctx := errgroup.WithContext(ctx)
 	work.Go(func() (err error) { core, err = l.coreProvider(ctx); return err })
-	work.Go(func() (err error) { ours, err = repository.FromSource(ctx, l.Paths); return err })
+	work.Go(func() (err error) { k0smotron, err = repository.FromSource(ctx, l.Paths); return err })
 	work.Go(func() (err error) { infrastructure, err = l.infrastructureProvider(ctx); return err })
 	work.Go(func() (err error) { capd, err = l.dockerProvider(ctx); return err })
 	if err := work.Wait(); err != nil {
 		return "", err
 	}
-	l.providers = slices.Concat([]repository.Provider{core}, ours, []repository.Provider{infrastructure}, capd)
+	l.providers = slices.Concat([]repository.Provider{core}, k0smotron, []repository.Provider{infrastructure}, capd)
 	return labels(l.providers), repository.WriteConfig(l.Paths, l.providers)
 }
 
@@ -72,10 +72,10 @@ func (l *Lab) infrastructureProvider(ctx context.Context) (repository.Provider, 
 	if err != nil {
 		return provider, err
 	}
-	if err := l.buildOwn(ctx, "./infra"); err != nil {
+	if err := l.buildLabBinaries(ctx, "./infra"); err != nil {
 		return provider, err
 	}
-	img := images.Program(repository.InfrastructureImage, l.ownProgram("infra"), "")
+	img := images.Program(repository.InfrastructureImage, l.labBinary("infra"), "")
 	provider.Archive, err = images.Build(l.Paths, img)
 	return provider, err
 }
@@ -102,13 +102,13 @@ func (l *Lab) updateProviders(ctx context.Context) (string, error) {
 		if !installed {
 			continue
 		}
-		was, now, err := l.contents(provider)
+		recorded, desired, err := l.fingerprints(provider)
 		if err != nil {
 			return "", err
 		}
 		switch {
-		case was == now:
-		case was.Components == now.Components:
+		case recorded == desired:
+		case recorded.Components == desired.Components:
 			notes = append(notes, provider.Label+" restarted")
 			err = errors.Join(l.restart(ctx, namespace), l.record(provider))
 		default:
@@ -230,7 +230,7 @@ func (l *Lab) installedFile(provider repository.Provider) string {
 
 // record remembers what of a provider is installed.
 func (l *Lab) record(provider repository.Provider) error {
-	content, err := provider.Content(l.Paths)
+	content, err := provider.Fingerprint(l.Paths)
 	if err != nil {
 		return err
 	}
@@ -242,20 +242,20 @@ func (l *Lab) record(provider repository.Provider) error {
 }
 
 // contents are what is recorded of a provider, if anything, and what would be installed now.
-func (l *Lab) contents(provider repository.Provider) (recorded, now repository.Content, err error) {
-	now, err = provider.Content(l.Paths)
+func (l *Lab) fingerprints(provider repository.Provider) (recorded, desired repository.Fingerprint, err error) {
+	desired, err = provider.Fingerprint(l.Paths)
 	if err != nil {
-		return recorded, now, err
+		return recorded, desired, err
 	}
 	text, err := os.ReadFile(l.installedFile(provider))
 	if errors.Is(err, os.ErrNotExist) {
-		return recorded, now, nil
+		return recorded, desired, nil
 	}
 	if err == nil {
 		err = json.Unmarshal(text, &recorded)
 	}
 	if err != nil {
-		return recorded, now, fmt.Errorf("reading what is installed: %w", err)
+		return recorded, desired, fmt.Errorf("reading what is installed: %w", err)
 	}
-	return recorded, now, nil
+	return recorded, desired, nil
 }

@@ -52,14 +52,14 @@ func families() []string {
 
 // Up brings up whatever is not up yet, with Cluster API and the providers of the source tree, and updates what has changed.
 // It can be repeated, also after an interruption at any point.
-func (l *Lab) Up(ctx context.Context) error { return l.exclusively(ctx, l.up) }
+func (l *Lab) Up(ctx context.Context) error { return l.withLock(ctx, l.up) }
 
 func (l *Lab) up(ctx context.Context) error {
 	err := l.Printer.Run(ctx,
 		step.Step{Name: "checking this machine", Run: l.preflight},
 		step.Step{Name: "installing packages", Run: l.installPackages},
 		step.Step{Name: "building programs", Run: l.buildPrograms},
-		step.Step{Name: "connecting the network", Run: l.connect},
+		step.Step{Name: "connecting the network", Run: l.setUpNetwork},
 		step.Step{Name: "writing configuration and certificates", Run: l.configure},
 	)
 	if err != nil {
@@ -97,14 +97,14 @@ func (l *Lab) preflight(context.Context) (string, error) {
 	if err := host.Check(facts); err != nil {
 		return "", err
 	}
-	return l.Paths.State, host.Claim(l.Paths)
+	return l.Paths.State, host.ClaimStateDir(l.Paths)
 }
 
 func (l *Lab) buildPrograms(ctx context.Context) (string, error) {
 	if err := l.buildFamilies(ctx, families()...); err != nil {
 		return "", err
 	}
-	return l.Paths.Cache, l.buildOwn(ctx, "./lab/cmd/...")
+	return l.Paths.Cache, l.buildLabBinaries(ctx, "./lab/cmd/...")
 }
 
 // buildFamilies builds the pinned modules of e2e/lab/binaries that are not cached yet.
@@ -119,20 +119,20 @@ func (l *Lab) buildFamilies(ctx context.Context, names ...string) error {
 }
 
 // buildOwn builds programs of the lab itself; Go's cache makes that quick when nothing changed.
-func (l *Lab) buildOwn(ctx context.Context, packages ...string) error {
+func (l *Lab) buildLabBinaries(ctx context.Context, packages ...string) error {
 	arguments := []string{
 		"CGO_ENABLED=0", "go", "build", "-C", filepath.Join(l.Paths.Repo, "e2e"),
-		"-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", filepath.Dir(l.ownProgram("pause")) + "/",
+		"-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", filepath.Dir(l.labBinary("pause")) + "/",
 	}
 	return command.Run(ctx, "env", append(arguments, packages...)...)
 }
 
-func (l *Lab) ownProgram(name string) string {
+func (l *Lab) labBinary(name string) string {
 	return filepath.Join(l.Paths.Cache, "bin", "lab", name)
 }
 
-func (l *Lab) connect(ctx context.Context) (string, error) {
-	if err := errors.Join(l.rememberParameters(), host.EnableForwarding(l.Paths)); err != nil {
+func (l *Lab) setUpNetwork(ctx context.Context) (string, error) {
+	if err := errors.Join(l.saveSysctls(), host.EnableForwarding(l.Paths)); err != nil {
 		return "", err
 	}
 	if err := network.EnsureBridge(ctx); err != nil {
@@ -174,16 +174,16 @@ func (l *Lab) startContainerd(ctx context.Context) (string, error) {
 	if err := mgmt.WaitContainerd(ctx, l.Paths); err != nil {
 		return "", err
 	}
-	wanted := []image.Image{images.Program(mgmt.PauseImage, l.ownProgram("pause"), "")}
+	required := []image.Image{images.Program(mgmt.PauseImage, l.labBinary("pause"), "")}
 	for _, addon := range l.addons() {
-		wanted = append(wanted, addon.Image)
+		required = append(required, addon.Image)
 	}
-	for _, img := range wanted {
+	for _, img := range required {
 		if err := images.Ensure(ctx, l.Paths, img); err != nil {
 			return "", err
 		}
 	}
-	return fmt.Sprintf("%d images", len(wanted)), nil
+	return fmt.Sprintf("%d images", len(required)), nil
 }
 
 func (l *Lab) startNode(ctx context.Context) (string, error) {
@@ -206,8 +206,8 @@ func (l *Lab) controllerManager() process.Spec {
 }
 
 func (l *Lab) addons() []addons.Addon {
-	return slices.DeleteFunc(addons.All(l.Paths, l.ownProgram("lab-controller")), func(addon addons.Addon) bool {
-		return l.Paths.Other != "" && addon.Name == "coredns" // k0s brings its own.
+	return slices.DeleteFunc(addons.All(l.Paths, l.labBinary("lab-controller")), func(addon addons.Addon) bool {
+		return l.Paths.SecondKubeconfig != "" && addon.Name == "coredns" // k0s brings its own.
 	})
 }
 
@@ -249,5 +249,5 @@ func ModuleDir(ctx context.Context, p layout.Paths, family, module string) (stri
 	if err != nil {
 		return "", err
 	}
-	return dirOf(output)
+	return parseModuleDir(output)
 }

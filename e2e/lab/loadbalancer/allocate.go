@@ -24,8 +24,8 @@ func Allocate(pool []netip.Addr, services []corev1.Service, service *corev1.Serv
 			used[address] = services[i].Namespace + "/" + services[i].Name
 		}
 	}
-	if wanted := service.Spec.LoadBalancerIP; wanted != "" {
-		return requested(pool, used, wanted)
+	if requested := service.Spec.LoadBalancerIP; requested != "" {
+		return checkRequested(pool, used, requested)
 	}
 	for _, address := range pool {
 		if used[address] == "" {
@@ -35,8 +35,8 @@ func Allocate(pool []netip.Addr, services []corev1.Service, service *corev1.Serv
 	return netip.Addr{}, fmt.Errorf("all %d addresses of the pool are in use", len(pool))
 }
 
-func requested(pool []netip.Addr, used map[netip.Addr]string, wanted string) (netip.Addr, error) {
-	address, err := netip.ParseAddr(wanted)
+func checkRequested(pool []netip.Addr, used map[netip.Addr]string, requested string) (netip.Addr, error) {
+	address, err := netip.ParseAddr(requested)
 	if err != nil {
 		return netip.Addr{}, fmt.Errorf("reading spec.loadBalancerIP: %w", err)
 	}
@@ -66,7 +66,7 @@ func Assigned(service *corev1.Service) []netip.Addr {
 }
 
 // wanted says whether the lab is the one to give this Service an address.
-func wanted(service *corev1.Service) bool {
+func needsAddress(service *corev1.Service) bool {
 	return service.Spec.Type == corev1.ServiceTypeLoadBalancer && service.Spec.LoadBalancerClass == nil &&
 		service.DeletionTimestamp == nil
 }

@@ -34,24 +34,24 @@ func service(name string, addresses ...string) corev1.Service {
 func TestAllocate(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
-		others []corev1.Service
-		asked  string
-		want   string
-		err    string
+		others    []corev1.Service
+		requested string
+		want      string
+		err       string
 	}{
 		"TheLowest":            {want: "10.211.0.200"},
 		"TheLowestThatIsFree":  {others: []corev1.Service{service("a", "10.211.0.200")}, want: "10.211.0.201"},
 		"AGapIsFilled":         {others: []corev1.Service{service("a", "10.211.0.201")}, want: "10.211.0.200"},
 		"ItsOwnIsFree":         {others: []corev1.Service{service("me", "10.211.0.200")}, want: "10.211.0.200"},
 		"AHostNameIsNoAddress": {others: []corev1.Service{service("a", "example.org")}, want: "10.211.0.200"},
-		"WhatIsAskedFor":       {asked: "10.211.0.201", want: "10.211.0.201"},
+		"WhatIsAskedFor":       {requested: "10.211.0.201", want: "10.211.0.201"},
 		"WhatIsAskedForIsTaken": {
-			others: []corev1.Service{service("a", "10.211.0.201")},
-			asked:  "10.211.0.201",
-			err:    "default/a",
+			others:    []corev1.Service{service("a", "10.211.0.201")},
+			requested: "10.211.0.201",
+			err:       "default/a",
 		},
-		"WhatIsAskedForIsForeign": {asked: "1.2.3.4", err: "10.211.0.200-10.211.0.201"},
-		"WhatIsAskedForIsNoIP":    {asked: "x", err: "loadBalancerIP"},
+		"WhatIsAskedForIsForeign": {requested: "1.2.3.4", err: "10.211.0.200-10.211.0.201"},
+		"WhatIsAskedForIsNoIP":    {requested: "x", err: "loadBalancerIP"},
 		"NoneIsLeft": {
 			others: []corev1.Service{service("a", "10.211.0.200"), service("b", "10.211.0.201")}, err: "all 2 addresses",
 		},
@@ -59,9 +59,9 @@ func TestAllocate(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			me := service("me")
-			me.Spec.LoadBalancerIP = test.asked
-			got, err := Allocate(pool(), test.others, &me)
+			subject := service("me")
+			subject.Spec.LoadBalancerIP = test.requested
+			got, err := Allocate(pool(), test.others, &subject)
 			if test.err != "" {
 				require.ErrorContains(t, err, test.err)
 				return
@@ -77,28 +77,28 @@ func TestReconcile(t *testing.T) {
 	class := "somebody-else"
 	foreign := service("foreign")
 	foreign.Spec.LoadBalancerClass = &class
-	former := service("former", "10.211.0.201")
-	former.Spec.Type = corev1.ServiceTypeClusterIP
-	keeps := service("keeps", "10.211.0.200")
+	clusterIP := service("former", "10.211.0.201")
+	clusterIP.Spec.Type = corev1.ServiceTypeClusterIP
+	assigned := service("keeps", "10.211.0.200")
 	tests := map[string]struct {
 		service corev1.Service
 		want    []netip.Addr
 	}{
 		"AnAddressIsGiven":         {service("new"), []netip.Addr{pool()[1]}},
-		"AnAddressIsKept":          {keeps, []netip.Addr{pool()[0]}},
-		"AnAddressIsTakenBack":     {former, nil},
+		"AnAddressIsKept":          {assigned, []netip.Addr{pool()[0]}},
+		"AnAddressIsTakenBack":     {clusterIP, nil},
 		"AnotherClassIsLeftAlone":  {foreign, nil},
 		"AServiceThatIsGoneIsFine": {service("gone"), nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			objects := []client.Object{keeps.DeepCopy()}
-			if test.service.Name != "gone" && test.service.Name != keeps.Name {
+			objects := []client.Object{assigned.DeepCopy()}
+			if test.service.Name != "gone" && test.service.Name != assigned.Name {
 				objects = append(objects, test.service.DeepCopy())
 			}
 			c := fake.NewClientBuilder().WithObjects(objects...).WithStatusSubresource(&corev1.Service{}).Build()
-			r := &Reconciler{Client: c, Live: c, Pool: pool()}
+			r := &Reconciler{Client: c, APIReader: c, Pool: pool()}
 			key := client.ObjectKeyFromObject(&test.service)
 			_, err := r.Reconcile(t.Context(), ctrl.Request{NamespacedName: key})
 			require.NoError(t, err)

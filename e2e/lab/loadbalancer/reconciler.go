@@ -16,8 +16,8 @@ import (
 type Reconciler struct {
 	Client client.Client
 	// Live reads past the cache, so that an address given a moment ago is seen.
-	Live client.Reader
-	Pool []netip.Addr
+	APIReader client.Reader
+	Pool      []netip.Addr
 }
 
 // Reconcile gives an address, or takes it back from a Service that is no load balancer any more.
@@ -27,7 +27,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
 	switch assigned := len(service.Status.LoadBalancer.Ingress) > 0; {
-	case wanted(service) && !assigned:
+	case needsAddress(service) && !assigned:
 		return ctrl.Result{}, r.assign(ctx, service)
 	case service.Spec.Type != corev1.ServiceTypeLoadBalancer && assigned:
 		return ctrl.Result{}, r.write(ctx, service, nil)
@@ -38,7 +38,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 
 func (r *Reconciler) assign(ctx context.Context, service *corev1.Service) error {
 	services := &corev1.ServiceList{}
-	if err := r.Live.List(ctx, services); err != nil {
+	if err := r.APIReader.List(ctx, services); err != nil {
 		return fmt.Errorf("listing services: %w", err)
 	}
 	address, err := Allocate(r.Pool, services.Items, service)

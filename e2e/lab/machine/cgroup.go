@@ -26,7 +26,7 @@ const (
 // hierarchy is one mounted cgroup hierarchy of the host.
 type hierarchy struct {
 	// folder is relative to /sys/fs/cgroup; "." with pure cgroup v2.
-	folder string
+	dir string
 	// kind is the type of the file system: cgroup or cgroup2.
 	kind string
 	// options mount the same hierarchy once more.
@@ -43,11 +43,11 @@ func parseHierarchies(mountinfo string) []hierarchy {
 		if len(mount) < 5 || len(super) < 3 || (super[0] != "cgroup" && super[0] != "cgroup2") {
 			continue
 		}
-		folder, err := filepath.Rel(cgroupMount, mount[4])
-		if err != nil || strings.HasPrefix(folder, "..") {
+		dir, err := filepath.Rel(cgroupMount, mount[4])
+		if err != nil || strings.HasPrefix(dir, "..") {
 			continue
 		}
-		found = append(found, hierarchy{folder: folder, kind: super[0], options: mountOptions(super[0], super[2])})
+		found = append(found, hierarchy{dir: dir, kind: super[0], options: mountOptions(super[0], super[2])})
 	}
 	return found
 }
@@ -87,10 +87,10 @@ func cgroupsOf(machine string) (cgroups, error) {
 func (c cgroups) lines() string {
 	var lines []string
 	for _, h := range c.hierarchies {
-		if h.folder == "." {
+		if h.dir == "." {
 			return ""
 		}
-		lines = append(lines, strings.Join([]string{h.folder, h.kind, h.options}, " "))
+		lines = append(lines, strings.Join([]string{h.dir, h.kind, h.options}, " "))
 	}
 	return strings.Join(lines, "\n")
 }
@@ -99,7 +99,7 @@ func (c cgroups) lines() string {
 func (c cgroups) procs() []string {
 	var files []string
 	for _, h := range c.hierarchies {
-		files = append(files, filepath.Join(cgroupMount, h.folder, c.name, "cgroup.procs"))
+		files = append(files, filepath.Join(cgroupMount, h.dir, c.name, "cgroup.procs"))
 	}
 	return files
 }
@@ -110,7 +110,7 @@ func (c cgroups) create() error {
 		return err
 	}
 	for _, h := range c.hierarchies {
-		root := filepath.Join(cgroupMount, h.folder)
+		root := filepath.Join(cgroupMount, h.dir)
 		if err := os.MkdirAll(filepath.Join(root, c.name), 0o755); err != nil {
 			return fmt.Errorf("creating cgroup: %w", err)
 		}
@@ -145,7 +145,7 @@ func (c cgroups) remove() error {
 	}
 	for _, h := range c.hierarchies {
 		// Fails while other machines are in it, which is as it should be.
-		_ = os.Remove(filepath.Join(cgroupMount, h.folder, cgroupParent))
+		_ = os.Remove(filepath.Join(cgroupMount, h.dir, cgroupParent))
 	}
 	return nil
 }

@@ -22,7 +22,7 @@ type Config struct {
 	// Programs are put into every machine, read only.
 	Programs []Program
 	// Folders are those of the host that every machine sees, read only, by their path there.
-	Folders map[string]string
+	Mounts map[string]string
 	// Images are archives of container images that k0s imports from its data directory.
 	Images []string
 	// Nameservers go into the machine's resolv.conf. There must be one: CoreDNS does not start without.

@@ -18,7 +18,7 @@ func (h *Host) Exec(ctx context.Context, name string, args ...string) (string, e
 	if !running {
 		return "", fmt.Errorf("entering machine %s: it does not run", name)
 	}
-	init, err := childOf(supervisor)
+	init, err := initPID(supervisor)
 	if err != nil {
 		return "", fmt.Errorf("entering machine %s: %w", name, err)
 	}
@@ -27,7 +27,7 @@ func (h *Host) Exec(ctx context.Context, name string, args ...string) (string, e
 }
 
 // childOf finds the one child of systemd-nspawn that is process 1 of the machine.
-func childOf(supervisor int) (int, error) {
+func initPID(supervisor int) (int, error) {
 	content, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", supervisor, supervisor))
 	if err != nil {
 		return 0, err

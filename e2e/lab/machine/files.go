@@ -43,7 +43,7 @@ func CNIConfig(podSubnet string) string { return fmt.Sprintf(cniConfig, podSubne
 
 // ownFiles are what makes one machine different from the others: its name, its network and its user data.
 // The instance id is the name: cloud-init runs once per machine, not once per boot.
-func ownFiles(config Config, r record, userData []byte) []file {
+func machineFiles(config Config, r record, userData []byte) []file {
 	const seed = "/var/lib/cloud/seed/nocloud/"
 	return []file{
 		{

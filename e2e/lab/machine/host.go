@@ -19,7 +19,7 @@ import (
 )
 
 // shutdownTime is what an orderly shutdown may take.
-const shutdownTime = 90 * time.Second
+const shutdownTimeout = 90 * time.Second
 
 // Host makes, starts, stops and destroys machines. All it knows is in files, so a new Host takes over from an old one;
 // two at the same time are one too many.
@@ -43,25 +43,25 @@ func (h *Host) Ensure(ctx context.Context, spec Spec) (State, error) {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r, err := h.claim(spec)
+	r, err := h.ensureRecord(spec)
 	if err != nil || r.Complete {
 		return h.state(r), err
 	}
-	if err := h.furnish(ctx, r, spec.UserData); err != nil {
+	if err := h.prepareDisk(ctx, r, spec.UserData); err != nil {
 		return State{}, fmt.Errorf("preparing machine %s: %w", r.Name, err)
 	}
 	if err := h.launch(ctx, r); err != nil {
 		return State{}, fmt.Errorf("starting machine %s: %w", r.Name, err)
 	}
 	r.Complete = true
-	return h.state(r), h.remember(r)
+	return h.state(r), h.save(r)
 }
 
 // claim finds the record of a machine, or makes one with a free address.
-func (h *Host) claim(spec Spec) (record, error) {
-	r, err := h.recall(spec.Name)
+func (h *Host) ensureRecord(spec Spec) (record, error) {
+	r, err := h.load(spec.Name)
 	if err == nil && r.Owner != spec.Owner {
-		return record{}, fmt.Errorf("%w: %s belongs to %s", ErrTaken, r.Name, r.Owner)
+		return record{}, fmt.Errorf("%w: %s belongs to %s", ErrNameInUse, r.Name, r.Owner)
 	}
 	if !errors.Is(err, ErrNotFound) {
 		return r, err
@@ -80,13 +80,13 @@ func (h *Host) claim(spec Spec) (record, error) {
 	}
 	r = record{Name: spec.Name, Owner: spec.Owner, Address: address, ControlPlane: spec.ControlPlane}
 	if spec.IsolatedInterface {
-		r.IsolatedAddress = netip.AddrFrom4([4]byte{198, 51, 100, lastNumber(address)})
+		r.IsolatedAddress = netip.AddrFrom4([4]byte{198, 51, 100, lastOctet(address)})
 	}
-	return r, h.remember(r)
+	return r, h.save(r)
 }
 
 // furnish makes the machine's directories and writes what is its own.
-func (h *Host) furnish(ctx context.Context, r record, userData []byte) error {
+func (h *Host) prepareDisk(ctx context.Context, r record, userData []byte) error {
 	for _, dir := range []string{"upper", "work", "k0s/images"} {
 		if err := os.MkdirAll(h.path(r.Name, dir), 0o755); err != nil {
 			return fmt.Errorf("making a directory: %w", err)
@@ -98,12 +98,12 @@ func (h *Host) furnish(ctx context.Context, r record, userData []byte) error {
 			return err
 		}
 	}
-	return writeFiles(h.path(r.Name, "upper"), ownFiles(h.config, r, userData))
+	return writeFiles(h.path(r.Name, "upper"), machineFiles(h.config, r, userData))
 }
 
 // Get returns the state of a machine, or ErrNotFound.
 func (h *Host) Get(name string) (State, error) {
-	r, err := h.recall(name)
+	r, err := h.load(name)
 	if err != nil {
 		return State{}, err
 	}
@@ -127,7 +127,7 @@ func (h *Host) List() ([]State, error) {
 func (h *Host) Start(ctx context.Context, name string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r, err := h.recall(name)
+	r, err := h.load(name)
 	if err != nil || h.state(r).Running {
 		return err
 	}
@@ -136,12 +136,12 @@ func (h *Host) Start(ctx context.Context, name string) error {
 
 // Stop shuts a machine down in order, and cuts its power if that takes too long.
 func (h *Host) Stop(ctx context.Context, name string) error {
-	return h.end(ctx, name, func() error { return h.processes.Stop(ctx, name, shutdownTime) })
+	return h.stopAndCleanUp(ctx, name, func() error { return h.processes.Stop(ctx, name, shutdownTimeout) })
 }
 
 // PowerCut ends a machine from one moment to the next: no process of it gets to do another thing.
 func (h *Host) PowerCut(ctx context.Context, name string) error {
-	return h.end(ctx, name, func() error { return h.kill(ctx, name) })
+	return h.stopAndCleanUp(ctx, name, func() error { return h.kill(ctx, name) })
 }
 
 // Destroy cuts the power of a machine and removes its disk. A machine that does not exist is no error.
@@ -155,7 +155,7 @@ func (h *Host) Destroy(ctx context.Context, name string) error {
 	}
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	if err := host.RemoveMemory(h.path(name, etcdDir)); err != nil {
+	if err := host.RemoveTmpfs(h.path(name, etcdDir)); err != nil {
 		return fmt.Errorf("removing machine %s: %w", name, err)
 	}
 	// The record goes last: until then the destruction can be taken up again.
@@ -167,10 +167,10 @@ func (h *Host) Destroy(ctx context.Context, name string) error {
 	return nil
 }
 
-func (h *Host) end(ctx context.Context, name string, stop func() error) error {
+func (h *Host) stopAndCleanUp(ctx context.Context, name string, stop func() error) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
-	r, err := h.recall(name)
+	r, err := h.load(name)
 	if err != nil {
 		return err
 	}

@@ -33,10 +33,10 @@ const etcdDir = "etcd"
 func Netns(name string) string { return netnsPrefix + name }
 
 // segment is the machine's place on the lab's bridge. The name of a network device is too short for a machine's name.
-func segment(r record) network.Segment {
-	return network.Segment{
+func attachment(r record) network.Attachment {
+	return network.Attachment{
 		Netns:   Netns(r.Name),
-		Veth:    fmt.Sprintf("%sm%d", netnsPrefix, lastNumber(r.Address)),
+		Veth:    fmt.Sprintf("%sm%d", netnsPrefix, lastOctet(r.Address)),
 		Address: r.Address.String(),
 	}
 }
@@ -44,14 +44,14 @@ func segment(r record) network.Segment {
 // launch boots a machine that does not run.
 func (h *Host) launch(ctx context.Context, r record) error {
 	// A machine that lost its power has also lost its firewall rules and bridges.
-	if err := unplug(ctx, r); err != nil {
+	if err := disconnect(ctx, r); err != nil {
 		return err
 	}
-	if err := h.plug(ctx, r); err != nil {
+	if err := h.connect(ctx, r); err != nil {
 		return err
 	}
 	if r.ControlPlane {
-		if err := host.EnsureMemory(h.path(r.Name, etcdDir)); err != nil {
+		if err := host.EnsureTmpfs(h.path(r.Name, etcdDir)); err != nil {
 			return err
 		}
 	}
@@ -107,7 +107,7 @@ func nspawnArguments(config Config, r record) []string {
 		"--capability=all",
 		"--system-call-filter=@keyring bpf",
 		"--kill-signal=SIGRTMIN+4", // power off, when the supervisor gets SIGTERM
-		"--network-namespace-path=/run/netns/" + segment(r).Netns,
+		"--network-namespace-path=/run/netns/" + attachment(r).Netns,
 		"--bind=" + filepath.Join(config.State, r.Name, "k0s") + ":/var/lib/k0s",
 	}
 	if r.ControlPlane {
@@ -116,15 +116,15 @@ func nspawnArguments(config Config, r record) []string {
 	for _, program := range config.Programs {
 		arguments = append(arguments, "--bind-ro="+program.Source+":"+program.Path)
 	}
-	for _, path := range slices.Sorted(maps.Keys(config.Folders)) {
-		arguments = append(arguments, "--bind-ro="+config.Folders[path]+":"+path)
+	for _, path := range slices.Sorted(maps.Keys(config.Mounts)) {
+		arguments = append(arguments, "--bind-ro="+config.Mounts[path]+":"+path)
 	}
 	return arguments
 }
 
 // plug connects the machine to the lab's bridge, and tells it the way to the pods of all others.
-func (h *Host) plug(ctx context.Context, r record) error {
-	s := segment(r)
+func (h *Host) connect(ctx context.Context, r record) error {
+	s := attachment(r)
 	if r.IsolatedAddress.IsValid() {
 		// A bridge without ports. It is created before eth0 to get the lower interface index.
 		if err := command.Run(ctx, "sh", "-ec", `
@@ -139,14 +139,14 @@ func (h *Host) plug(ctx context.Context, r record) error {
 	}
 	routes := strings.Join(h.config.Pool.routes(r.Address), "\n") + "\n"
 	ip := command.InNetns(s.Netns, "ip", "-batch", "-")
-	if err := command.Feed(ctx, strings.NewReader(routes), ip[0], ip[1:]...); err != nil {
+	if err := command.RunWithStdin(ctx, strings.NewReader(routes), ip[0], ip[1:]...); err != nil {
 		return fmt.Errorf("routing to other machines' pods: %w", err)
 	}
 	return nil
 }
 
-func unplug(ctx context.Context, r record) error {
-	if err := network.Remove(ctx, segment(r)); err != nil {
+func disconnect(ctx context.Context, r record) error {
+	if err := network.Remove(ctx, attachment(r)); err != nil {
 		return fmt.Errorf("disconnecting the machine: %w", err)
 	}
 	return nil
@@ -154,7 +154,7 @@ func unplug(ctx context.Context, r record) error {
 
 // cleanUp takes away what a machine leaves on the host when it ends.
 func (h *Host) cleanUp(ctx context.Context, r record) error {
-	if err := unplug(ctx, r); err != nil {
+	if err := disconnect(ctx, r); err != nil {
 		return err
 	}
 	groups, err := cgroupsOf(r.Name)

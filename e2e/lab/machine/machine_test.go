@@ -77,7 +77,7 @@ func TestOwnFilesSetAMachineApart(t *testing.T) {
 	r := record{Name: "demo-1", Address: addr("10.211.0.21")}
 	config := Config{Nameservers: []string{"192.0.2.1", "192.0.2.2"}, Pool: DefaultPool()}
 	root := t.TempDir()
-	require.NoError(t, writeFiles(root, ownFiles(config, r, []byte("#cloud-config\n"))))
+	require.NoError(t, writeFiles(root, machineFiles(config, r, []byte("#cloud-config\n"))))
 
 	for path, want := range map[string]string{
 		"var/lib/cloud/seed/nocloud/meta-data": "instance-id: demo-1\nlocal-hostname: demo-1\n",
@@ -106,7 +106,7 @@ func TestParseHierarchies(t *testing.T) {
 	}{
 		"version 2": {
 			mountinfo: "30 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 none rw,nsdelegate\n",
-			want:      []hierarchy{{folder: ".", kind: "cgroup2", options: "rw"}},
+			want:      []hierarchy{{dir: ".", kind: "cgroup2", options: "rw"}},
 		},
 		"version 1 beside 2": {
 			mountinfo: `31 23 0:28 / /sys/fs/cgroup rw - tmpfs none rw,mode=755
@@ -115,9 +115,9 @@ func TestParseHierarchies(t *testing.T) {
 41 31 0:38 / /sys/fs/cgroup/unified rw,relatime - cgroup2 none rw
 `,
 			want: []hierarchy{
-				{folder: "cpu,cpuacct", kind: "cgroup", options: "cpu,cpuacct"},
-				{folder: "systemd", kind: "cgroup", options: "none,name=systemd"},
-				{folder: "unified", kind: "cgroup2", options: "rw"},
+				{dir: "cpu,cpuacct", kind: "cgroup", options: "cpu,cpuacct"},
+				{dir: "systemd", kind: "cgroup", options: "none,name=systemd"},
+				{dir: "unified", kind: "cgroup2", options: "rw"},
 			},
 			lines: "cpu,cpuacct cgroup cpu,cpuacct\nsystemd cgroup none,name=systemd\nunified cgroup2 rw",
 		},
@@ -133,7 +133,7 @@ func TestParseHierarchies(t *testing.T) {
 }
 
 func TestProcsCoverEveryHierarchy(t *testing.T) {
-	groups := cgroups{name: "k0slab-machines/a", hierarchies: []hierarchy{{folder: "."}, {folder: "cpu"}}}
+	groups := cgroups{name: "k0slab-machines/a", hierarchies: []hierarchy{{dir: "."}, {dir: "cpu"}}}
 	assert.Equal(t, []string{
 		"/sys/fs/cgroup/k0slab-machines/a/cgroup.procs",
 		"/sys/fs/cgroup/cpu/k0slab-machines/a/cgroup.procs",
@@ -141,34 +141,34 @@ func TestProcsCoverEveryHierarchy(t *testing.T) {
 }
 
 func TestDeviceNamesFitTheKernel(t *testing.T) {
-	s := segment(record{Name: strings.Repeat("a", 63), Address: addr("10.211.0.99")})
+	s := attachment(record{Name: strings.Repeat("a", 63), Address: addr("10.211.0.99")})
 	assert.Equal(t, "k0slab-m99", s.Veth)
 	assert.LessOrEqual(t, len(s.Veth), 15)
 }
 
 func TestClaimKeepsNameAddressAndOwner(t *testing.T) {
 	host := NewHost(Config{State: t.TempDir(), Run: t.TempDir(), Pool: DefaultPool()})
-	first, err := host.claim(Spec{Name: "a", Owner: "one", ControlPlane: true})
+	first, err := host.ensureRecord(Spec{Name: "a", Owner: "one", ControlPlane: true})
 	require.NoError(t, err)
 	assert.Equal(t, "10.211.0.20", first.Address.String())
 	assert.True(t, first.ControlPlane)
 
-	second, err := host.claim(Spec{Name: "b", Owner: "one"})
+	second, err := host.ensureRecord(Spec{Name: "b", Owner: "one"})
 	require.NoError(t, err)
 	assert.Equal(t, "10.211.0.21", second.Address.String())
 
-	again, err := host.claim(Spec{Name: "a", Owner: "one"})
+	again, err := host.ensureRecord(Spec{Name: "a", Owner: "one"})
 	require.NoError(t, err)
 	assert.Equal(t, first, again)
 
-	_, err = host.claim(Spec{Name: "a", Owner: "two"})
-	require.ErrorIs(t, err, ErrTaken)
+	_, err = host.ensureRecord(Spec{Name: "a", Owner: "two"})
+	require.ErrorIs(t, err, ErrNameInUse)
 }
 
 func TestStateIsReadBackByAnotherHost(t *testing.T) {
 	config := Config{State: t.TempDir(), Run: t.TempDir(), Pool: DefaultPool()}
-	require.NoError(t, NewHost(config).remember(record{Name: "b", Owner: "me", Address: addr("10.211.0.30")}))
-	require.NoError(t, NewHost(config).remember(record{Name: "a", Address: addr("10.211.0.31")}))
+	require.NoError(t, NewHost(config).save(record{Name: "b", Owner: "me", Address: addr("10.211.0.30")}))
+	require.NoError(t, NewHost(config).save(record{Name: "a", Address: addr("10.211.0.31")}))
 
 	host := NewHost(config)
 	list, err := host.List()

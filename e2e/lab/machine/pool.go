@@ -35,7 +35,7 @@ func (p Pool) Free(taken []netip.Addr) (netip.Addr, error) {
 // PodSubnet is where the pods of the machine with this address live.
 func (p Pool) PodSubnet(machine netip.Addr) netip.Prefix {
 	pods := p.Pods.Addr().As4()
-	pods[2] = lastNumber(machine)
+	pods[2] = lastOctet(machine)
 	return netip.PrefixFrom(netip.AddrFrom4(pods), 24)
 }
 
@@ -58,6 +58,6 @@ func (p Pool) addresses() []netip.Addr {
 	return all
 }
 
-func lastNumber(address netip.Addr) byte {
+func lastOctet(address netip.Addr) byte {
 	return address.As4()[3]
 }

@@ -33,7 +33,7 @@ func (h *Host) Signal(name string, signal Signal) (int, error) {
 	if number == 0 || signal.Process == "" {
 		return 0, fmt.Errorf("%w: signal %q for process %q", ErrInvalid, signal.Name, signal.Process)
 	}
-	if _, err := h.recall(name); err != nil {
+	if _, err := h.load(name); err != nil {
 		return 0, err
 	}
 	pids, err := host.CgroupProcesses(filepath.Join(cgroupParent, name))
@@ -52,7 +52,7 @@ func signalAll(pids []string, number syscall.Signal, signal Signal) (int, error)
 	for _, pid := range pids {
 		// 0 stands for a process of another pid namespace; as an argument it would mean this process and all its kin.
 		id, err := strconv.Atoi(pid)
-		if err != nil || id <= 0 || !runs(pid, signal) {
+		if err != nil || id <= 0 || !matchesProcess(pid, signal) {
 			continue
 		}
 		if err := syscall.Kill(id, number); errors.Is(err, syscall.ESRCH) {
@@ -66,7 +66,7 @@ func signalAll(pids []string, number syscall.Signal, signal Signal) (int, error)
 }
 
 // runs says whether a process runs the program of a signal. One that has just ended runs nothing.
-func runs(pid string, signal Signal) bool {
+func matchesProcess(pid string, signal Signal) bool {
 	cmdline, err := os.ReadFile(filepath.Join("/proc", pid, "cmdline"))
 	if err != nil {
 		return false
@@ -75,6 +75,6 @@ func runs(pid string, signal Signal) bool {
 	if filepath.Base(string(args[0])) != signal.Process {
 		return false
 	}
-	isWanted := func(argument []byte) bool { return string(argument) == signal.Argument }
-	return signal.Argument == "" || slices.ContainsFunc(args[1:], isWanted)
+	isArgument := func(argument []byte) bool { return string(argument) == signal.Argument }
+	return signal.Argument == "" || slices.ContainsFunc(args[1:], isArgument)
 }

@@ -34,22 +34,22 @@ func TestSignalsReachTheProgramThatIsMeant(t *testing.T) {
 				require.NoError(t, process.Start())
 				pid := strconv.Itoa(process.Process.Pid)
 				// A program has begun a moment before the kernel knows its arguments.
-				require.Eventually(t, func() bool { return runs(pid, Signal{Process: "sleep"}) }, 10*time.Second, time.Millisecond)
+				require.Eventually(t, func() bool { return matchesProcess(pid, Signal{Process: "sleep"}) }, 10*time.Second, time.Millisecond)
 				pids = append(pids, pid)
 			}
 			count, err := signalAll(pids, syscall.SIGUSR1, c.signal)
 			require.NoError(t, err)
 			assert.Equal(t, c.want, count)
 
-			signalled := 0
+			signaled := 0
 			for _, process := range processes {
 				_ = process.Process.Kill() // One that has got the signal has ended.
 				_ = process.Wait()
 				if process.ProcessState.Sys().(syscall.WaitStatus).Signal() == syscall.SIGUSR1 {
-					signalled++
+					signaled++
 				}
 			}
-			assert.Equal(t, c.want, signalled)
+			assert.Equal(t, c.want, signaled)
 		})
 	}
 }
@@ -59,7 +59,7 @@ func TestSignalsForNobody(t *testing.T) {
 	host := NewHost(Config{State: t.TempDir(), Run: t.TempDir(), Pool: DefaultPool()})
 	_, err := host.Signal("x", Signal{Name: "STOP", Process: "etcd"})
 	require.ErrorIs(t, err, ErrNotFound)
-	_, err = host.claim(Spec{Name: "x"})
+	_, err = host.ensureRecord(Spec{Name: "x"})
 	require.NoError(t, err)
 	_, err = host.Signal("x", Signal{Name: "STOP", Process: "etcd"})
 	require.ErrorIs(t, err, ErrNotFound)

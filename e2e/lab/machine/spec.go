@@ -13,7 +13,7 @@ var (
 	// ErrNotFound means that no machine has this name.
 	ErrNotFound = errors.New("no such machine")
 	// ErrTaken means that a machine with this name belongs to somebody else.
-	ErrTaken = errors.New("name is taken by a machine of another owner")
+	ErrNameInUse = errors.New("name is taken by a machine of another owner")
 	// ErrInvalid means that a machine cannot be made from what was given.
 	ErrInvalid = errors.New("invalid machine")
 )
@@ -57,10 +57,10 @@ type record struct {
 	Complete bool `json:"complete"`
 }
 
-var label = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
+var dnsLabel = regexp.MustCompile(`^[a-z0-9]([-a-z0-9]{0,61}[a-z0-9])?$`)
 
 func (s Spec) validate() error {
-	if !label.MatchString(s.Name) {
+	if !dnsLabel.MatchString(s.Name) {
 		return fmt.Errorf("%w: name %q is not a DNS label of at most 63 characters", ErrInvalid, s.Name)
 	}
 	if len(s.UserData) == 0 {

@@ -16,7 +16,7 @@ func (h *Host) path(name string, parts ...string) string {
 	return filepath.Join(append([]string{h.config.State, name}, parts...)...)
 }
 
-func (h *Host) remember(r record) error {
+func (h *Host) save(r record) error {
 	content, err := json.Marshal(r)
 	if err != nil {
 		return fmt.Errorf("recording machine %s: %w", r.Name, err)
@@ -31,7 +31,7 @@ func (h *Host) remember(r record) error {
 	return os.Rename(file+".new", file)
 }
 
-func (h *Host) recall(name string) (record, error) {
+func (h *Host) load(name string) (record, error) {
 	content, err := os.ReadFile(h.path(name, "machine.json"))
 	if errors.Is(err, fs.ErrNotExist) {
 		return record{}, fmt.Errorf("%w: %s", ErrNotFound, name)
@@ -54,7 +54,7 @@ func (h *Host) records() ([]record, error) {
 	slices.Sort(files)
 	all := make([]record, 0, len(files))
 	for _, file := range files {
-		r, err := h.recall(filepath.Base(filepath.Dir(file)))
+		r, err := h.load(filepath.Base(filepath.Dir(file)))
 		if err != nil {
 			return nil, err
 		}

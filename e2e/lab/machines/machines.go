@@ -55,7 +55,7 @@ func Prepare(ctx context.Context, p layout.Paths, root string, binaries []k0s.Bi
 	if err != nil {
 		return err
 	}
-	config := compose(p, binaries[0], root, images)
+	config := newAgentConfig(p, binaries[0], root, images)
 	for _, binary := range binaries[1:] {
 		config.Downloads[download.FileName(binary.Version, layout.Arch())] = binary.Path
 	}
@@ -63,13 +63,13 @@ func Prepare(ctx context.Context, p layout.Paths, root string, binaries []k0s.Bi
 }
 
 // compose says what every machine gets.
-func compose(p layout.Paths, binary k0s.Binary, root, images string) AgentConfig {
+func newAgentConfig(p layout.Paths, binary k0s.Binary, root, images string) AgentConfig {
 	config := machine.DefaultConfig(p)
 	config.Rootfs = root
 	config.Images = []string{images}
 	config.Programs = programs(p, binary)
 	// The agent is for the infrastructure provider of a management cluster that runs on machines.
-	config.Folders = map[string]string{workerimages.Shared: p.Programs(), filepath.Dir(Socket(p)): filepath.Dir(Socket(p))}
+	config.Mounts = map[string]string{workerimages.SharedDir: p.Programs(), filepath.Dir(Socket(p)): filepath.Dir(Socket(p))}
 	return AgentConfig{
 		Machine: config, Balancers: p.Balancers(), Socket: Socket(p), Address: DownloadAddress,
 		Downloads: map[string]string{download.FileName(k0s.Version, layout.Arch()): binary.Path},

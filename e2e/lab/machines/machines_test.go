@@ -23,7 +23,7 @@ import (
 
 func TestTheAgentReadsWhatPrepareWrites(t *testing.T) {
 	p := layout.Paths{State: t.TempDir(), Run: t.TempDir(), Cache: "/cache"}
-	want := compose(p, k0s.Binary{Path: "/k0s"}, "/rootfs", "/images.tar")
+	want := newAgentConfig(p, k0s.Binary{Path: "/k0s"}, "/rootfs", "/images.tar")
 	require.NoError(t, writeConfig(p, want))
 
 	got, err := ReadConfig(ConfigFile(p))

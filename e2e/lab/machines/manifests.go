@@ -15,7 +15,7 @@ import (
 )
 
 // Other is a k0s that the lab serves beside the one in its manifests, and its checksum; empty if there is none.
-func Other(p layout.Paths) (version, sum string, err error) {
+func NextK0s(p layout.Paths) (version, sum string, err error) {
 	config, err := ReadConfig(ConfigFile(p))
 	if err != nil {
 		return "", "", err

@@ -25,7 +25,7 @@ func TestClustersAreWholeAndNameTheK0sThatIsServed(t *testing.T) {
 		"machines": append([]string{"Cluster", "LabCluster", "K0sControlPlane", "LabMachineTemplate"}, workers...),
 	} {
 		t.Run(dir, func(t *testing.T) {
-			rendered, err := Manifests(prepared(t), "../../testdata/"+dir)
+			rendered, err := Manifests(preparedLab(t), "../../testdata/"+dir)
 			require.NoError(t, err)
 			sum := sha256.Sum256([]byte("k0s"))
 			assert.Contains(t, rendered, `sha256: "`+hex.EncodeToString(sum[:])+`"`)
@@ -53,7 +53,7 @@ func TestWorkersAreThoseOfTheDemo(t *testing.T) {
 }
 
 func TestManifestsAreComplete(t *testing.T) {
-	p := prepared(t)
+	p := preparedLab(t)
 	_, err := Manifests(p, t.TempDir())
 	require.ErrorContains(t, err, "none in")
 
@@ -67,11 +67,11 @@ func TestManifestsAreComplete(t *testing.T) {
 }
 
 // prepared is a lab that serves the text "k0s" as k0s.
-func prepared(t *testing.T) layout.Paths {
+func preparedLab(t *testing.T) layout.Paths {
 	t.Helper()
 	p := layout.Paths{State: t.TempDir(), Run: t.TempDir()}
 	binary := filepath.Join(t.TempDir(), "k0s")
 	require.NoError(t, os.WriteFile(binary, []byte("k0s"), 0o600))
-	require.NoError(t, writeConfig(p, compose(p, k0s.Binary{Path: binary}, "/rootfs", "/images.tar")))
+	require.NoError(t, writeConfig(p, newAgentConfig(p, k0s.Binary{Path: binary}, "/rootfs", "/images.tar")))
 	return p
 }

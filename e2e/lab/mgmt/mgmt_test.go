@@ -68,7 +68,7 @@ func TestWriteIsRepeatable(t *testing.T) {
 	write := func() map[string]time.Time {
 		require.NoError(t, WriteConfig(p))
 		require.NoError(t, WriteCredentials(p, clock))
-		return times(t, p.State)
+		return modTimes(t, p.State)
 	}
 	first := write()
 	assert.Equal(t, first, write(), "kube-proxy ends when its file is written, whatever is written")
@@ -88,7 +88,7 @@ func TestWriteIsRepeatable(t *testing.T) {
 }
 
 // times are when the files below a directory were last written.
-func times(t *testing.T, dir string) map[string]time.Time {
+func modTimes(t *testing.T, dir string) map[string]time.Time {
 	t.Helper()
 	found := map[string]time.Time{}
 	require.NoError(t, filepath.WalkDir(dir, func(path string, entry os.DirEntry, err error) error {

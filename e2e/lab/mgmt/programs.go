@@ -15,7 +15,7 @@ const etcdURL = "http://127.0.0.1:2379"
 
 // Etcd stores the cluster. It does not wait for the disk: a lab that dies is made anew.
 func Etcd(p layout.Paths) process.Spec {
-	return inMgmt("etcd", []string{
+	return inMgmtNetns("etcd", []string{
 		p.Bin("etcd", layout.EtcdVersion, "etcd"),
 		"--name=lab",
 		"--data-dir=" + filepath.Join(p.State, "etcd"),
@@ -36,7 +36,7 @@ func Etcd(p layout.Paths) process.Spec {
 func APIServer(p layout.Paths) process.Spec {
 	pki := func(file string) string { return filepath.Join(p.PKI(), file) }
 	policy := filepath.Join(p.Config(), "audit-policy.yaml")
-	return inMgmt("kube-apiserver", []string{
+	return inMgmtNetns("kube-apiserver", []string{
 		p.Kubernetes("kube-apiserver"),
 		"--etcd-servers=" + etcdURL,
 		"--bind-address=" + layout.MgmtIP,
@@ -67,7 +67,7 @@ func APIServer(p layout.Paths) process.Spec {
 func ControllerManager(p layout.Paths) process.Spec {
 	config := kubeconfig(p, "kube-controller-manager")
 	ca := filepath.Join(p.PKI(), "ca.crt")
-	return inMgmt("kube-controller-manager", []string{
+	return inMgmtNetns("kube-controller-manager", []string{
 		p.Kubernetes("kube-controller-manager"),
 		"--kubeconfig=" + config,
 		"--authentication-kubeconfig=" + config,
@@ -87,7 +87,7 @@ func ControllerManager(p layout.Paths) process.Spec {
 // Scheduler places pods on the one node.
 func Scheduler(p layout.Paths) process.Spec {
 	config := kubeconfig(p, "kube-scheduler")
-	return inMgmt("kube-scheduler", []string{
+	return inMgmtNetns("kube-scheduler", []string{
 		p.Kubernetes("kube-scheduler"),
 		"--kubeconfig=" + config,
 		"--authentication-kubeconfig=" + config,
@@ -101,27 +101,27 @@ func Scheduler(p layout.Paths) process.Spec {
 // Containerd is the lab's own, with its own root, state and socket.
 func Containerd(p layout.Paths) process.Spec {
 	config := filepath.Join(p.Config(), "containerd.toml")
-	return inMgmt("containerd", inMounts(p, "/usr/bin/containerd", "--config="+config), config)
+	return inMgmtNetns("containerd", inMountNamespace(p, "/usr/bin/containerd", "--config="+config), config)
 }
 
 // Kubelet makes this machine a node of the cluster.
 func Kubelet(p layout.Paths) process.Spec {
-	config, clients := filepath.Join(p.Config(), "kubelet.yaml"), kubeconfig(p, "kubelet")
-	return inMgmt("kubelet", inMounts(p,
+	config, kubeconfigPath := filepath.Join(p.Config(), "kubelet.yaml"), kubeconfig(p, "kubelet")
+	return inMgmtNetns("kubelet", inMountNamespace(p,
 		p.Kubernetes("kubelet"),
 		"--config="+config,
-		"--kubeconfig="+clients,
+		"--kubeconfig="+kubeconfigPath,
 		"--root-dir="+filepath.Join(p.State, "kubelet"),
 		"--cert-dir="+filepath.Join(p.State, "kubelet", "pki"),
 		"--hostname-override="+layout.NodeName,
 		"--node-ip="+layout.MgmtIP,
-	), config, clients)
+	), config, kubeconfigPath)
 }
 
 // KubeProxy runs in iptables mode: ipvs is not in every kernel.
 func KubeProxy(p layout.Paths) process.Spec {
-	config, clients := filepath.Join(p.Config(), "kube-proxy.yaml"), kubeconfig(p, "kube-proxy")
-	return inMgmt("kube-proxy", []string{p.Kubernetes("kube-proxy"), "--config=" + config}, config, clients)
+	config, kubeconfigPath := filepath.Join(p.Config(), "kube-proxy.yaml"), kubeconfig(p, "kube-proxy")
+	return inMgmtNetns("kube-proxy", []string{p.Kubernetes("kube-proxy"), "--config=" + config}, config, kubeconfigPath)
 }
 
 // Programs lists all programs of the cluster in the order in which they start.
@@ -132,10 +132,10 @@ func Programs(p layout.Paths) []process.Spec {
 }
 
 // inMounts runs a program in the mount namespace that containerd and the kubelet share.
-func inMounts(p layout.Paths, args ...string) []string {
+func inMountNamespace(p layout.Paths, args ...string) []string {
 	return append([]string{"nsenter", "--mount=" + p.MountNamespace(), "--"}, args...)
 }
 
-func inMgmt(name string, args []string, inputs ...string) process.Spec {
+func inMgmtNetns(name string, args []string, inputs ...string) process.Spec {
 	return process.Spec{Name: name, Args: command.InNetns(layout.MgmtNetns, args...), Inputs: inputs}
 }

@@ -19,12 +19,12 @@ import (
 const pollInterval = 250 * time.Millisecond
 
 // Programs of this machine's lab.
-func set(p layout.Paths) process.Set { return process.Set{PIDs: p.Run, Logs: p.Logs()} }
+func processSet(p layout.Paths) process.Set { return process.Set{PIDs: p.Run, Logs: p.Logs()} }
 
 // Start starts the programs that do not run.
 func Start(ctx context.Context, p layout.Paths, specs ...process.Spec) error {
 	for _, spec := range specs {
-		if _, err := set(p).Ensure(ctx, spec); err != nil {
+		if _, err := processSet(p).Ensure(ctx, spec); err != nil {
 			return err
 		}
 	}
@@ -81,12 +81,12 @@ func Wait(ctx context.Context, p layout.Paths, program string, ready func() erro
 		if err == nil {
 			return nil
 		}
-		if _, running := set(p).PID(program); !running {
-			return fmt.Errorf("waiting for %s: it has ended, see %s", program, set(p).LogFile(program))
+		if _, running := processSet(p).PID(program); !running {
+			return fmt.Errorf("waiting for %s: it has ended, see %s", program, processSet(p).LogFile(program))
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("waiting for %s (log %s): %w", program, set(p).LogFile(program), err)
+			return fmt.Errorf("waiting for %s (log %s): %w", program, processSet(p).LogFile(program), err)
 		case <-time.After(pollInterval):
 		}
 	}
@@ -98,15 +98,15 @@ func Kubectl(ctx context.Context, p layout.Paths, args ...string) (string, error
 }
 
 // unanswered is how the API server says that it did not reach a webhook, or does not trust it yet.
-var unanswered = regexp.MustCompile(`failed calling webhook|conversion webhook for .* failed`)
+var webhookUnavailable = regexp.MustCompile(`failed calling webhook|conversion webhook for .* failed`)
 
 // Apply applies manifests by server-side apply, again and again for two minutes while a webhook does not answer: after a
 // manager has started, some time passes until kube-proxy knows where it is, and the API server its certificate.
 func Apply(ctx context.Context, p layout.Paths, manifests string) error {
-	for end := time.Now().Add(2 * time.Minute); ; {
-		err := command.Feed(ctx, strings.NewReader(manifests), p.Kubernetes("kubectl"), "--kubeconfig="+p.Kubeconfig(),
+	for deadline := time.Now().Add(2 * time.Minute); ; {
+		err := command.RunWithStdin(ctx, strings.NewReader(manifests), p.Kubernetes("kubectl"), "--kubeconfig="+p.Kubeconfig(),
 			"apply", "--server-side", "--force-conflicts", "--field-manager=k0smotron-lab", "-f", "-")
-		if err == nil || !unanswered.MatchString(err.Error()) || time.Now().After(end) {
+		if err == nil || !webhookUnavailable.MatchString(err.Error()) || time.Now().After(deadline) {
 			return err
 		}
 		select {

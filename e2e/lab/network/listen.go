@@ -15,24 +15,24 @@ import (
 )
 
 // ListenIn opens a TCP port of an address that a network namespace has. Whoever accepts from it may be anywhere.
-func ListenIn(ctx context.Context, netns string, at netip.AddrPort) (net.Listener, error) {
-	type answer struct {
+func ListenIn(ctx context.Context, netns string, addr netip.AddrPort) (net.Listener, error) {
+	type result struct {
 		listener net.Listener
 		err      error
 	}
-	answers := make(chan answer)
+	results := make(chan result)
 	go func() {
 		// Never unlocked: the thread ends with this function, so nothing else ever runs in that namespace.
 		runtime.LockOSThread()
-		listener, err := listenHere(ctx, netns, at)
-		answers <- answer{listener, err}
+		listener, err := enterAndListen(ctx, netns, addr)
+		results <- result{listener, err}
 	}()
-	opened := <-answers
+	opened := <-results
 	return opened.listener, opened.err
 }
 
 // listenHere takes the calling thread into the namespace.
-func listenHere(ctx context.Context, netns string, at netip.AddrPort) (net.Listener, error) {
+func enterAndListen(ctx context.Context, netns string, addr netip.AddrPort) (net.Listener, error) {
 	namespace, err := os.Open(filepath.Join(netnsDir, netns))
 	if err != nil {
 		return nil, fmt.Errorf("entering a network namespace: %w", err)
@@ -41,7 +41,7 @@ func listenHere(ctx context.Context, netns string, at netip.AddrPort) (net.Liste
 	if err := unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err != nil {
 		return nil, fmt.Errorf("entering network namespace %s: %w", netns, err)
 	}
-	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", at.String())
+	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", addr.String())
 	if err != nil {
 		return nil, fmt.Errorf("listening in network namespace %s: %w", netns, err)
 	}

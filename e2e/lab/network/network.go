@@ -21,7 +21,7 @@ import (
 const netnsDir = "/run/netns"
 
 // Segment is one network namespace on the bridge.
-type Segment struct {
+type Attachment struct {
 	// Netns is the name of the namespace; its device is called eth0.
 	Netns string
 	// Veth is the host's end of the pair, at most 15 characters.
@@ -31,13 +31,13 @@ type Segment struct {
 }
 
 // Mgmt is the segment of the management cluster.
-func Mgmt() Segment {
-	return Segment{Netns: layout.MgmtNetns, Veth: layout.MgmtVeth, Address: layout.MgmtIP}
+func Mgmt() Attachment {
+	return Attachment{Netns: layout.MgmtNetns, Veth: layout.MgmtVeth, Address: layout.MgmtIP}
 }
 
 // Balancers is the segment of load balancers in front of machines.
-func Balancers() Segment {
-	return Segment{Netns: layout.BalancerNetns, Veth: layout.BalancerVeth, Address: layout.BalancerIP}
+func Balancers() Attachment {
+	return Attachment{Netns: layout.BalancerNetns, Veth: layout.BalancerVeth, Address: layout.BalancerIP}
 }
 
 // EnsureBridge makes the bridge, lets its traffic through the host's firewall and translates what goes further.
@@ -58,7 +58,7 @@ func EnsureBridge(ctx context.Context) error {
 }
 
 // Ensure makes a namespace that reaches the bridge and, through the host, whatever the host forwards.
-func Ensure(ctx context.Context, s Segment) error {
+func Ensure(ctx context.Context, s Attachment) error {
 	if _, err := os.Stat(filepath.Join(netnsDir, s.Netns)); errors.Is(err, os.ErrNotExist) {
 		if err := command.Run(ctx, "ip", "netns", "add", s.Netns); err != nil {
 			return err
@@ -117,8 +117,8 @@ func EnsureBalancers(ctx context.Context) error {
 // EnsureDocker creates the network namespace of the Docker engine, and routes to its containers from the host and from the
 // management cluster.
 func EnsureDocker(ctx context.Context) error {
-	segment := Segment{Netns: layout.DockerNetns, Veth: layout.DockerNetns, Address: layout.DockerIP}
-	if err := Ensure(ctx, segment); err != nil {
+	attachment := Attachment{Netns: layout.DockerNetns, Veth: layout.DockerNetns, Address: layout.DockerIP}
+	if err := Ensure(ctx, attachment); err != nil {
 		return err
 	}
 	route := "route replace " + layout.DockerSubnet + " via " + layout.DockerIP
@@ -135,13 +135,13 @@ func addAddresses(ctx context.Context, netns string, addresses []netip.Addr) err
 
 // LoadBalancerAddresses lists the pool of addresses for Services of type LoadBalancer.
 func LoadBalancerAddresses() []netip.Addr {
-	return between(layout.LoadBalancerFirst, layout.LoadBalancerLast)
+	return addressRange(layout.LoadBalancerFirst, layout.LoadBalancerLast)
 }
 
 // BalancerAddresses lists the pool of addresses for load balancers in front of machines.
-func BalancerAddresses() []netip.Addr { return between(layout.BalancerFirst, layout.BalancerLast) }
+func BalancerAddresses() []netip.Addr { return addressRange(layout.BalancerFirst, layout.BalancerLast) }
 
-func between(first, last string) []netip.Addr {
+func addressRange(first, last string) []netip.Addr {
 	var pool []netip.Addr
 	end := netip.MustParseAddr(last)
 	for a := netip.MustParseAddr(first); a.Compare(end) <= 0; a = a.Next() {
@@ -151,7 +151,7 @@ func between(first, last string) []netip.Addr {
 }
 
 // Remove takes a segment away.
-func Remove(ctx context.Context, s Segment) error {
+func Remove(ctx context.Context, s Attachment) error {
 	if linkExists(s.Veth) {
 		if err := command.Run(ctx, "ip", "link", "delete", s.Veth); err != nil {
 			return err
@@ -199,5 +199,5 @@ func batch(ctx context.Context, netns string, commands ...string) error {
 	if netns != "" {
 		args = command.InNetns(netns, args...)
 	}
-	return command.Feed(ctx, strings.NewReader(strings.Join(commands, "\n")+"\n"), args[0], args[1:]...)
+	return command.RunWithStdin(ctx, strings.NewReader(strings.Join(commands, "\n")+"\n"), args[0], args[1:]...)
 }

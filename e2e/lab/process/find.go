@@ -16,10 +16,10 @@ import (
 )
 
 // variable is how a program of a Set, and all that it starts, is known without its pid file.
-const variable = "K0SMOTRON_LAB="
+const markerPrefix = "K0SMOTRON_LAB="
 
 // Mark is what the environment of the programs in dir has, as KEY=value.
-func Mark(dir string) string { return variable + dir }
+func Marker(dir string) string { return markerPrefix + dir }
 
 // Marked lists the ids of running processes that were started by a Set with its pid files in dir or below, or by a
 // program of such a Set. It sees other users' processes only as root.
@@ -29,9 +29,9 @@ func Marked(dir string) ([]string, error) {
 
 // isMarked judges the content of /proc/<pid>/environ, whose variables end with zero bytes.
 func isMarked(environ []byte, dir string) bool {
-	mark := []byte(Mark(dir))
+	marker := []byte(Marker(dir))
 	for entry := range bytes.SplitSeq(environ, []byte{0}) {
-		if rest, found := bytes.CutPrefix(entry, mark); found && (len(rest) == 0 || rest[0] == '/') {
+		if rest, found := bytes.CutPrefix(entry, marker); found && (len(rest) == 0 || rest[0] == '/') {
 			return true
 		}
 	}
@@ -86,7 +86,7 @@ func WithArgument(name, argument string) ([]string, error) {
 }
 
 // list gives the ids of the processes whose file below /proc/<pid> is as wanted.
-func list(file string, wanted func(content []byte) bool) ([]string, error) {
+func list(file string, match func(content []byte) bool) ([]string, error) {
 	files, err := filepath.Glob("/proc/[0-9]*/" + file)
 	if err != nil {
 		return nil, fmt.Errorf("listing processes: %w", err)
@@ -94,7 +94,7 @@ func list(file string, wanted func(content []byte) bool) ([]string, error) {
 	var pids []string
 	for _, path := range files {
 		content, err := os.ReadFile(path) // fails for a process that has just ended, or is another user's
-		if err == nil && wanted(content) {
+		if err == nil && match(content) {
 			pids = append(pids, filepath.Base(filepath.Dir(path)))
 		}
 	}

@@ -69,7 +69,7 @@ func (s Set) Ensure(ctx context.Context, spec Spec) (bool, error) {
 
 // collectSeldom lets programs in Go trade memory for processor time, of which the lab has less: at Go's default, 100,
 // garbage collection is a third of what kube-apiserver computes. Machines have it from their image.
-const collectSeldom = "GOGC=300"
+const gcSetting = "GOGC=300"
 
 func (s Set) start(spec Spec, digest string) error {
 	for _, dir := range []string{s.PIDs, s.Logs} {
@@ -84,7 +84,7 @@ func (s Set) start(spec Spec, digest string) error {
 	defer log.Close()
 	cmd := exec.Command(spec.Args[0], spec.Args[1:]...) //nolint:noctx // it must outlive every context
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.Env = slices.Concat([]string{collectSeldom}, os.Environ(), spec.Env, []string{Mark(s.PIDs)})
+	cmd.Env = slices.Concat([]string{gcSetting}, os.Environ(), spec.Env, []string{Marker(s.PIDs)})
 	cmd.Dir = "/"
 	cmd.SysProcAttr = &syscall.SysProcAttr{Setsid: true}
 	if err := startWithSlack(cmd); err != nil {
@@ -96,7 +96,7 @@ func (s Set) start(spec Spec, digest string) error {
 		return err
 	}
 	go cmd.Wait() //nolint:errcheck // reaps it if it dies while the lab command still runs
-	return replace(s.pidFile(spec.Name), content)
+	return writeAtomically(s.pidFile(spec.Name), content)
 }
 
 // timerSlack is how much later than asked a timer of the lab's programs may fire, in nanoseconds. Go's runtime sleeps for some
@@ -116,7 +116,7 @@ func startWithSlack(cmd *exec.Cmd) error {
 }
 
 // replace writes a file that nobody ever reads by half.
-func replace(path string, content []byte) error {
+func writeAtomically(path string, content []byte) error {
 	if err := os.WriteFile(path+".new", content, 0o644); err != nil {
 		return err
 	}
@@ -165,23 +165,23 @@ func (s Set) Names() ([]string, error) {
 func (s Set) Stop(ctx context.Context, name string, grace time.Duration) error {
 	r, running := s.find(name)
 	if !running {
-		return s.forget(name)
+		return s.removePIDFile(name)
 	}
 	if err := syscall.Kill(r.PID, syscall.SIGTERM); err != nil && !errors.Is(err, syscall.ESRCH) {
 		return fmt.Errorf("stopping %s: %w", name, err)
 	}
-	if !s.gone(ctx, name, grace) {
+	if !s.waitForExit(ctx, name, grace) {
 		if err := syscall.Kill(r.PID, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
 			return fmt.Errorf("killing %s: %w", name, err)
 		}
-		if !s.gone(ctx, name, 10*time.Second) {
+		if !s.waitForExit(ctx, name, 10*time.Second) {
 			return fmt.Errorf("stopping %s: process %d survives SIGKILL", name, r.PID)
 		}
 	}
-	return s.forget(name)
+	return s.removePIDFile(name)
 }
 
-func (s Set) forget(name string) error {
+func (s Set) removePIDFile(name string) error {
 	if err := os.Remove(s.pidFile(name)); err != nil && !errors.Is(err, os.ErrNotExist) {
 		return fmt.Errorf("removing pid file of %s: %w", name, err)
 	}
@@ -189,8 +189,8 @@ func (s Set) forget(name string) error {
 }
 
 // gone waits until the program has ended and reports whether it has.
-func (s Set) gone(ctx context.Context, name string, limit time.Duration) bool {
-	for deadline := time.Now().Add(limit); time.Now().Before(deadline) && ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
+func (s Set) waitForExit(ctx context.Context, name string, timeout time.Duration) bool {
+	for deadline := time.Now().Add(timeout); time.Now().Before(deadline) && ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		if _, running := s.find(name); !running {
 			return true
 		}

@@ -55,7 +55,7 @@ func TestWantsVolume(t *testing.T) {
 			t.Parallel()
 			c := claim()
 			test.change(c)
-			assert.Equal(t, test.want, WantsVolume(c))
+			assert.Equal(t, test.want, NeedsVolume(c))
 		})
 	}
 }
@@ -67,7 +67,7 @@ func TestAVolumeLivesAndDies(t *testing.T) {
 	directory := filepath.Join(r.Directory, "pvc-1234")
 
 	for range 2 { // the second attempt finds what the first made
-		_, err := r.Claim(t.Context(), request(claim()))
+		_, err := r.ReconcileClaim(t.Context(), request(claim()))
 		require.NoError(t, err)
 	}
 	volume := &corev1.PersistentVolume{}
@@ -78,13 +78,13 @@ func TestAVolumeLivesAndDies(t *testing.T) {
 	assert.Equal(t, resource.MustParse("1Gi"), volume.Spec.Capacity[corev1.ResourceStorage])
 	assert.DirExists(t, directory)
 
-	_, err := r.Volume(t.Context(), request(volume))
+	_, err := r.ReconcileVolume(t.Context(), request(volume))
 	require.NoError(t, err)
 	assert.DirExists(t, directory, "a bound volume stays")
 
 	volume.Status.Phase = corev1.VolumeReleased
 	require.NoError(t, c.Status().Update(t.Context(), volume))
-	_, err = r.Volume(t.Context(), request(volume))
+	_, err = r.ReconcileVolume(t.Context(), request(volume))
 	require.NoError(t, err)
 	assert.NoDirExists(t, directory)
 	assert.True(t, apierrors.IsNotFound(c.Get(t.Context(), client.ObjectKeyFromObject(volume), volume)))
@@ -94,13 +94,13 @@ func TestForeignAndRetainedVolumesStay(t *testing.T) {
 	t.Parallel()
 	volume := BuildVolume(claim(), "node", "/d")
 	volume.Status.Phase = corev1.VolumeReleased
-	assert.True(t, Disposable(volume))
+	assert.True(t, ShouldDelete(volume))
 
 	retained := volume.DeepCopy()
 	retained.Spec.PersistentVolumeReclaimPolicy = corev1.PersistentVolumeReclaimRetain
-	assert.False(t, Disposable(retained))
+	assert.False(t, ShouldDelete(retained))
 
 	foreign := volume.DeepCopy()
 	foreign.Annotations = nil
-	assert.False(t, Disposable(foreign))
+	assert.False(t, ShouldDelete(foreign))
 }

@@ -25,12 +25,12 @@ type Reconciler struct {
 }
 
 // Claim makes the volume that a claim waits for.
-func (r *Reconciler) Claim(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+func (r *Reconciler) ReconcileClaim(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	claim := &corev1.PersistentVolumeClaim{}
 	if err := r.Client.Get(ctx, request.NamespacedName, claim); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
-	if !WantsVolume(claim) {
+	if !NeedsVolume(claim) {
 		return ctrl.Result{}, nil
 	}
 	directory := filepath.Join(r.Directory, VolumeName(claim))
@@ -45,12 +45,12 @@ func (r *Reconciler) Claim(ctx context.Context, request ctrl.Request) (ctrl.Resu
 }
 
 // Volume deletes a volume, directory first, once its claim is gone.
-func (r *Reconciler) Volume(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
+func (r *Reconciler) ReconcileVolume(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	volume := &corev1.PersistentVolume{}
 	if err := r.Client.Get(ctx, request.NamespacedName, volume); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
-	if !Disposable(volume) {
+	if !ShouldDelete(volume) {
 		return ctrl.Result{}, nil
 	}
 	if err := os.RemoveAll(filepath.Join(r.Directory, volume.Name)); err != nil {
@@ -62,10 +62,10 @@ func (r *Reconciler) Volume(ctx context.Context, request ctrl.Request) (ctrl.Res
 // Register adds both loops to a manager.
 func (r *Reconciler) Register(manager ctrl.Manager) error {
 	err := ctrl.NewControllerManagedBy(manager).For(&corev1.PersistentVolumeClaim{}).Named("claim").
-		Complete(reconcile.Func(r.Claim))
+		Complete(reconcile.Func(r.ReconcileClaim))
 	if err != nil {
 		return fmt.Errorf("registering claim loop: %w", err)
 	}
 	return ctrl.NewControllerManagedBy(manager).For(&corev1.PersistentVolume{}).Named("volume").
-		Complete(reconcile.Func(r.Volume))
+		Complete(reconcile.Func(r.ReconcileVolume))
 }

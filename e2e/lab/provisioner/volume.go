@@ -25,13 +25,13 @@ func VolumeName(claim *corev1.PersistentVolumeClaim) string {
 }
 
 // WantsVolume says whether this claim waits for the lab.
-func WantsVolume(claim *corev1.PersistentVolumeClaim) bool {
+func NeedsVolume(claim *corev1.PersistentVolumeClaim) bool {
 	return claim.Spec.VolumeName == "" && claim.DeletionTimestamp == nil &&
 		claim.Annotations[claimProvisioner] == Name
 }
 
 // Disposable says whether a volume of the lab lost its claim for good.
-func Disposable(volume *corev1.PersistentVolume) bool {
+func ShouldDelete(volume *corev1.PersistentVolume) bool {
 	return volume.Annotations[provisionedBy] == Name && volume.Status.Phase == corev1.VolumeReleased &&
 		volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimDelete
 }

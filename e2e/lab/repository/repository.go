@@ -187,11 +187,11 @@ func (r Provider) render(ctx context.Context, p layout.Paths, source kustomizati
 	if err := layout.Write(filepath.Join(r.Dir(p), r.Components), []byte(components), 0o644); err != nil {
 		return err
 	}
-	about, err := os.ReadFile(metadata)
+	metadataYAML, err := os.ReadFile(metadata)
 	if err != nil {
 		return fmt.Errorf("reading metadata of %s: %w", r.Label, err)
 	}
-	return layout.Write(filepath.Join(r.Dir(p), "metadata.yaml"), about, 0o644)
+	return layout.Write(filepath.Join(r.Dir(p), "metadata.yaml"), metadataYAML, 0o644)
 }
 
 // WriteConfig writes the clusterctl configuration that names exactly these providers.
@@ -218,18 +218,18 @@ func WriteConfig(p layout.Paths, providers []Provider) error {
 }
 
 // Content tells apart what could be installed.
-type Content struct {
+type Fingerprint struct {
 	// Components is a hash of the objects, Image the name of the archive, which has a hash in it.
 	Components, Image string
 }
 
 // Content is that of the provider as it would be installed now.
-func (r Provider) Content(p layout.Paths) (Content, error) {
+func (r Provider) Fingerprint(p layout.Paths) (Fingerprint, error) {
 	components, err := os.ReadFile(filepath.Join(r.Dir(p), r.Components))
 	if err != nil {
-		return Content{}, fmt.Errorf("reading components: %w", err)
+		return Fingerprint{}, fmt.Errorf("reading components: %w", err)
 	}
-	return Content{Components: fmt.Sprintf("%x", sha256.Sum256(components)), Image: filepath.Base(r.Archive)}, nil
+	return Fingerprint{Components: fmt.Sprintf("%x", sha256.Sum256(components)), Image: filepath.Base(r.Archive)}, nil
 }
 
 // Names lists the names of the providers of one type, for one flag of clusterctl; "-" if there is none, since clusterctl

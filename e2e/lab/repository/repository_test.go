@@ -31,16 +31,16 @@ func TestContentFollowsComponentsAndImage(t *testing.T) {
 	provider := Provider{Label: "l", Version: "v1", Components: "c.yaml", Archive: "/images/a-1.tar"}
 	file := filepath.Join(provider.Dir(p), "c.yaml")
 	write(t, file, "kind: A")
-	first, err := provider.Content(p)
+	first, err := provider.Fingerprint(p)
 	require.NoError(t, err)
 
 	provider.Archive = "/elsewhere/a-2.tar"
-	rebuilt, err := provider.Content(p)
+	rebuilt, err := provider.Fingerprint(p)
 	require.NoError(t, err)
-	assert.Equal(t, Content{Components: first.Components, Image: "a-2.tar"}, rebuilt)
+	assert.Equal(t, Fingerprint{Components: first.Components, Image: "a-2.tar"}, rebuilt)
 
 	write(t, file, "kind: B")
-	other, err := provider.Content(p)
+	other, err := provider.Fingerprint(p)
 	require.NoError(t, err)
 	assert.NotEqual(t, first.Components, other.Components)
 }

@@ -20,8 +20,8 @@ var templates = map[string]string{"cluster-template.yaml": "demo", "cluster-temp
 
 // writeTemplates writes the templates that clusterctl looks for beside the components of an infrastructure provider.
 func writeTemplates(testdata, to string) error {
-	for name, folder := range templates {
-		template, err := clusterTemplate(filepath.Join(testdata, folder))
+	for name, dir := range templates {
+		template, err := clusterTemplate(filepath.Join(testdata, dir))
 		if err != nil {
 			return err
 		}

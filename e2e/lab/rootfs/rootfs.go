@@ -72,15 +72,15 @@ func Ensure(ctx context.Context, cache string, progress io.Writer) (string, erro
 	if err := os.MkdirAll(cache, 0o755); err != nil {
 		return "", fmt.Errorf("making the cache: %w", err)
 	}
-	building, err := os.MkdirTemp(cache, name+".building-")
+	tempDir, err := os.MkdirTemp(cache, name+".building-")
 	if err != nil {
 		return "", fmt.Errorf("making room for the root file system: %w", err)
 	}
-	defer os.RemoveAll(building)
-	if err := build(ctx, building, progress); err != nil {
+	defer os.RemoveAll(tempDir)
+	if err := build(ctx, tempDir, progress); err != nil {
 		return "", fmt.Errorf("building the root file system: %w", err)
 	}
-	if err := os.Rename(building, dir); err != nil {
+	if err := os.Rename(tempDir, dir); err != nil {
 		return "", fmt.Errorf("keeping the root file system: %w", err)
 	}
 	return dir, nil
@@ -104,7 +104,7 @@ func build(ctx context.Context, root string, progress io.Writer) error {
 	if err := copyFiles(root); err != nil {
 		return err
 	}
-	return command.Feed(ctx, strings.NewReader(setup), "chroot", root, "sh", "-s")
+	return command.RunWithStdin(ctx, strings.NewReader(setup), "chroot", root, "sh", "-s")
 }
 
 func copyFiles(root string) error {

@@ -40,9 +40,9 @@ func TestEnsureLeavesNothingHalfBuilt(t *testing.T) {
 
 	_, err := Ensure(t.Context(), cache, io.Discard)
 	require.ErrorContains(t, err, "debootstrap")
-	left, err := os.ReadDir(cache)
+	remaining, err := os.ReadDir(cache)
 	require.NoError(t, err)
-	assert.Empty(t, left)
+	assert.Empty(t, remaining)
 }
 
 func TestCopyFilesKeepsTheTree(t *testing.T) {

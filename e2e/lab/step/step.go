@@ -36,24 +36,24 @@ func NewPrinter(out io.Writer, c clock.PassiveClock) *Printer {
 // Run runs the steps one after another and stops at the first that fails.
 func (p *Printer) Run(ctx context.Context, steps ...Step) error {
 	for _, s := range steps {
-		if err := p.one(ctx, s); err != nil {
+		if err := p.runStep(ctx, s); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *Printer) one(ctx context.Context, s Step) error {
+func (p *Printer) runStep(ctx context.Context, s Step) error {
 	start := p.clock.Now()
 	stop := p.heartbeat(s.Name)
 	note, err := s.Run(ctx)
 	stop()
-	took := p.clock.Since(start).Seconds()
+	elapsed := p.clock.Since(start).Seconds()
 	if err != nil {
-		p.printf("✗ %-46s %6.1fs\n", s.Name, took)
+		p.printf("✗ %-46s %6.1fs\n", s.Name, elapsed)
 		return fmt.Errorf("%s: %w", s.Name, err)
 	}
-	p.printf("✓ %-46s %6.1fs  %s\n", s.Name, took, note)
+	p.printf("✓ %-46s %6.1fs  %s\n", s.Name, elapsed, note)
 	return nil
 }
 
@@ -88,7 +88,7 @@ func (p *Printer) Parallel(ctx context.Context, steps ...Step) error {
 	var wait sync.WaitGroup
 	for _, s := range steps {
 		wait.Go(func() {
-			if err := p.one(ctx, s); err != nil {
+			if err := p.runStep(ctx, s); err != nil {
 				cancel(err)
 			}
 		})

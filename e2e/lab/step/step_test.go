@@ -38,16 +38,16 @@ func TestRunPrintsALineForEachAndStopsAtTheFirstFailure(t *testing.T) {
 func TestParallelRunsTogetherAndReturnsTheFirstFailure(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
-	meet := make(chan struct{})
+	started := make(chan struct{})
 	failure := errors.New("broken")
 	err := NewPrinter(&out, testingclock.NewFakeClock(time.Unix(0, 0))).Parallel(t.Context(),
 		Step{"waits", func(ctx context.Context) (string, error) {
-			close(meet)
+			close(started)
 			<-ctx.Done() // the other one's failure ends this one
 			return "", ctx.Err()
 		}},
 		Step{"fails", func(context.Context) (string, error) {
-			<-meet
+			<-started
 			return "", failure
 		}},
 	)

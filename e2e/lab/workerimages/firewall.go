@@ -20,21 +20,21 @@ import (
 const multicall = "/usr/sbin/xtables-nft-multi"
 
 // names are those under which kube-proxy calls it.
-var names = []string{
+var iptablesNames = []string{
 	"iptables", "iptables-save", "iptables-restore", "ip6tables", "ip6tables-save", "ip6tables-restore",
 }
 
 // library is a path that ldd prints, with where it would be loaded.
-var library = regexp.MustCompile(`(?m)(/\S+) \(0x[0-9a-f]+\)$`)
+var libraryPattern = regexp.MustCompile(`(?m)(/\S+) \(0x[0-9a-f]+\)$`)
 
 // firewallFiles are iptables, its extensions and the shared libraries of all of them, from a Debian root file system.
-func firewallFiles(ctx context.Context, rootfs string) ([]image.File, error) {
-	extensions, err := inRoot(ctx, rootfs, "sh", "-c", "echo /usr/lib/*/xtables")
+func iptablesFiles(ctx context.Context, rootfs string) ([]image.File, error) {
+	extensions, err := runInChroot(ctx, rootfs, "sh", "-c", "echo /usr/lib/*/xtables")
 	if err != nil {
 		return nil, err
 	}
 	// The extension that chooses between the pods of a Service needs a library more.
-	listing, err := inRoot(ctx, rootfs, "ldd", multicall, strings.TrimSpace(extensions)+"/libxt_statistic.so")
+	listing, err := runInChroot(ctx, rootfs, "ldd", multicall, strings.TrimSpace(extensions)+"/libxt_statistic.so")
 	if err != nil {
 		return nil, err
 	}
@@ -43,7 +43,7 @@ func firewallFiles(ctx context.Context, rootfs string) ([]image.File, error) {
 		return nil, errors.New("iptables needs no libraries, which cannot be")
 	}
 	// Links in a root file system may be absolute: only inside do they lead to the right place.
-	resolved, err := inRoot(ctx, rootfs, append([]string{"readlink", "-f"}, libraries...)...)
+	resolved, err := runInChroot(ctx, rootfs, append([]string{"readlink", "-f"}, libraries...)...)
 	if err != nil {
 		return nil, err
 	}
@@ -59,7 +59,7 @@ func assemble(rootfs, extensions string, libraries, resolved []string) []image.F
 	for i, name := range libraries {
 		files = append(files, image.File{Path: name, Source: filepath.Join(rootfs, resolved[i])})
 	}
-	for _, name := range names {
+	for _, name := range iptablesNames {
 		files = append(files, image.File{Path: path.Join("/usr/sbin", name), Link: path.Base(multicall)})
 	}
 	return files
@@ -67,12 +67,12 @@ func assemble(rootfs, extensions string, libraries, resolved []string) []image.F
 
 func parseLibraries(listing string) []string {
 	var paths []string
-	for _, match := range library.FindAllStringSubmatch(listing, -1) {
+	for _, match := range libraryPattern.FindAllStringSubmatch(listing, -1) {
 		paths = append(paths, match[1])
 	}
 	return paths
 }
 
-func inRoot(ctx context.Context, rootfs string, args ...string) (string, error) {
+func runInChroot(ctx context.Context, rootfs string, args ...string) (string, error) {
 	return command.Output(ctx, "chroot", append([]string{rootfs}, args...)...)
 }

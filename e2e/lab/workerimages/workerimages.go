@@ -34,19 +34,19 @@ const (
 const Hello = "lab.k0smotron.io/hello:v1"
 
 // nobody runs what needs no rights. A number, since pods that must not run as root cannot check a name.
-const nobody = "65532:65532"
+const nonroot = "65532:65532"
 
 // Programs are the binaries the images are made from.
 type Programs struct {
 	Pause, Agent, CoreDNS, KubeProxy, Hello string
 	// Folder has all of them.
-	Folder string
+	Dir string
 }
 
 // DefaultPrograms finds the programs where the lab's builds put them. kube-proxy is of the Kubernetes that k0s is.
 func DefaultPrograms(paths layout.Paths) Programs {
 	return Programs{
-		Folder:    paths.Programs(),
+		Dir:       paths.Programs(),
 		Pause:     filepath.Join(paths.Cache, "bin", "lab", "pause"),
 		Agent:     paths.Bin("konnectivity", "v0.36.0", "proxy-agent"),
 		CoreDNS:   paths.Bin("coredns", layout.CoreDNSVersion, "coredns"),
@@ -58,11 +58,11 @@ func DefaultPrograms(paths layout.Paths) Programs {
 // Ensure returns an archive of all images, building it in dir unless it is there. rootfs is the machines' root file
 // system, from which kube-proxy gets iptables.
 func Ensure(ctx context.Context, dir, rootfs string, programs Programs) (string, error) {
-	firewall, err := firewallFiles(ctx, rootfs)
+	iptables, err := iptablesFiles(ctx, rootfs)
 	if err != nil {
 		return "", fmt.Errorf("collecting iptables for kube-proxy: %w", err)
 	}
-	all := describe(programs, firewall)
+	all := imageSpecs(programs, iptables)
 	name, err := archiveName(all)
 	if err != nil {
 		return "", fmt.Errorf("building worker images: %w", err)
@@ -78,15 +78,15 @@ func Ensure(ctx context.Context, dir, rootfs string, programs Programs) (string,
 }
 
 // describe says what is in each image.
-func describe(programs Programs, firewall []image.File) []image.Image {
+func imageSpecs(programs Programs, iptables []image.File) []image.Image {
 	return []image.Image{
 		program(Pause, "/pause", programs.Pause),
-		Linked(programs.Folder, program(Agent, "/proxy-agent", programs.Agent)),
-		Linked(programs.Folder, program(CoreDNS, "/coredns", programs.CoreDNS)),
+		WithLinkedBinaries(programs.Dir, program(Agent, "/proxy-agent", programs.Agent)),
+		WithLinkedBinaries(programs.Dir, program(CoreDNS, "/coredns", programs.CoreDNS)),
 		program(Hello, "/hello", programs.Hello),
-		Linked(programs.Folder, image.Image{
+		WithLinkedBinaries(programs.Dir, image.Image{
 			Name:  KubeProxy,
-			Files: append(firewall, image.File{Path: "/usr/local/bin/kube-proxy", Source: programs.KubeProxy, Mode: 0o755}),
+			Files: append(iptables, image.File{Path: "/usr/local/bin/kube-proxy", Source: programs.KubeProxy, Mode: 0o755}),
 			Env:   []string{"PATH=/usr/local/bin:/usr/sbin"},
 			Dirs:  []image.Dir{{Path: "/run"}, {Path: "/tmp", Mode: 0o1777 | fs.ModeSticky}},
 		}),
@@ -94,15 +94,15 @@ func describe(programs Programs, firewall []image.File) []image.Image {
 }
 
 // Shared is where machines, and all containers in them, see the folder with the lab's programs.
-const Shared = "/opt/lab"
+const SharedDir = "/opt/lab"
 
 // Linked is an image for machines that has links in place of the programs from that folder. A machine writes every image three
 // times before it runs it, which would be a third of all that it costs.
-func Linked(folder string, img image.Image) image.Image {
+func WithLinkedBinaries(dir string, img image.Image) image.Image {
 	img.Files = slices.Clone(img.Files)
 	for i, file := range img.Files {
-		if below, shared := strings.CutPrefix(file.Source, folder+"/"); shared {
-			img.Files[i] = image.File{Path: file.Path, Link: filepath.Join(Shared, below)}
+		if relative, shared := strings.CutPrefix(file.Source, dir+"/"); shared {
+			img.Files[i] = image.File{Path: file.Path, Link: filepath.Join(SharedDir, relative)}
 		}
 	}
 	return img
@@ -110,7 +110,7 @@ func Linked(folder string, img image.Image) image.Image {
 
 func program(name, path, source string) image.Image {
 	return image.Image{
-		Name: name, User: nobody, Entrypoint: []string{path},
+		Name: name, User: nonroot, Entrypoint: []string{path},
 		Files: []image.File{{Path: path, Source: source, Mode: 0o755}},
 	}
 }

@@ -36,18 +36,18 @@ func TestAssembleTakesLibrariesFromWhereTheyReallyAre(t *testing.T) {
 }
 
 func TestImagesCanBeImportedUnderK0sNames(t *testing.T) {
-	programs := built(t)
+	programs := fakePrograms(t)
 	archive := filepath.Join(t.TempDir(), "images.tar")
-	require.NoError(t, image.Write(archive, describe(programs, nil)...))
+	require.NoError(t, image.Write(archive, imageSpecs(programs, nil)...))
 
 	for reference, want := range map[string]struct {
 		entrypoint []string
 		user       string
 	}{
-		Pause:     {[]string{"/pause"}, nobody},
-		Agent:     {[]string{"/proxy-agent"}, nobody},
-		CoreDNS:   {[]string{"/coredns"}, nobody},
-		Hello:     {[]string{"/hello"}, nobody},
+		Pause:     {[]string{"/pause"}, nonroot},
+		Agent:     {[]string{"/proxy-agent"}, nonroot},
+		CoreDNS:   {[]string{"/coredns"}, nonroot},
+		Hello:     {[]string{"/hello"}, nonroot},
 		KubeProxy: {nil, ""}, // privileged, and its pod names the program
 	} {
 		tag, err := name.NewTag(reference, name.StrictValidation)
@@ -62,25 +62,25 @@ func TestImagesCanBeImportedUnderK0sNames(t *testing.T) {
 }
 
 func TestArchiveNameFollowsThePrograms(t *testing.T) {
-	programs := built(t)
-	first, err := archiveName(describe(programs, nil))
+	programs := fakePrograms(t)
+	first, err := archiveName(imageSpecs(programs, nil))
 	require.NoError(t, err)
 	later := time.Now().Add(time.Hour) // Every build touches it.
 	require.NoError(t, os.Chtimes(programs.Hello, later, later))
-	again, err := archiveName(describe(programs, nil))
+	again, err := archiveName(imageSpecs(programs, nil))
 	require.NoError(t, err)
 	assert.Equal(t, first, again)
 
 	require.NoError(t, os.WriteFile(programs.Hello, []byte("another"), 0o600))
-	changed, err := archiveName(describe(programs, nil))
+	changed, err := archiveName(imageSpecs(programs, nil))
 	require.NoError(t, err)
 	assert.NotEqual(t, first, changed)
 }
 
 func TestAProgramThatIsMissingIsNamed(t *testing.T) {
-	programs := built(t)
+	programs := fakePrograms(t)
 	programs.Agent = filepath.Join(t.TempDir(), "proxy-agent")
-	_, err := archiveName(describe(programs, nil))
+	_, err := archiveName(imageSpecs(programs, nil))
 	require.ErrorContains(t, err, "proxy-agent: no such file")
 }
 
@@ -90,7 +90,7 @@ func TestMachinesUseTheSamePauseImage(t *testing.T) {
 	assert.Contains(t, string(config), `sandbox_image = "`+Pause+`"`)
 }
 
-func built(t *testing.T) Programs {
+func fakePrograms(t *testing.T) Programs {
 	t.Helper()
 	dir := t.TempDir()
 	path := func(program string) string {
@@ -99,7 +99,7 @@ func built(t *testing.T) Programs {
 		return file
 	}
 	return Programs{
-		Folder: dir,
+		Dir: dir,
 		Pause: path(
 			"pause",
 		),

@@ -91,7 +91,7 @@ func closeOff(t *testing.T, cluster framework.Cluster, address string) (machine 
 	}
 	restore := command.InNetns("k0slab-"+machine, "iptables-restore", "--noflush")
 	framework.Eventually(t, 8*time.Minute, func() error { // Its network is there a moment before it is switched on.
-		return command.Feed(t.Context(), strings.NewReader(rules+"COMMIT\n"), restore[0], restore[1:]...)
+		return command.RunWithStdin(t.Context(), strings.NewReader(rules+"COMMIT\n"), restore[0], restore[1:]...)
 	})
 	return machine
 }

@@ -27,13 +27,13 @@ const (
 	// NotRunningReason says that the machine is switched off.
 	NotRunningReason = "NotRunning"
 	// GoneReason says that the machine was destroyed behind the provider's back.
-	GoneReason = "Gone"
+	NotFoundReason = "NotFound"
 	// DeletingReason says that the machine is being destroyed.
 	DeletingReason = "Deleting"
 )
 
 // ClusterFinalizer keeps a LabCluster until its load balancer is gone.
-const ClusterFinalizer = "labcluster.infrastructure.cluster.x-k8s.io"
+const ClusterFinalizer = "lab.k0smotron.io/labcluster"
 
 // LabClusterSpec is the desired state of a LabCluster.
 //

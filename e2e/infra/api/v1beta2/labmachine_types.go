@@ -8,7 +8,7 @@ import (
 )
 
 // MachineFinalizer keeps a LabMachine until its machine is destroyed.
-const MachineFinalizer = "labmachine.infrastructure.cluster.x-k8s.io"
+const MachineFinalizer = "lab.k0smotron.io/labmachine"
 
 // ProviderIDPrefix starts the provider ID of every LabMachine; its name follows.
 const ProviderIDPrefix = "lab://"

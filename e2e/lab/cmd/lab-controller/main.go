@@ -52,7 +52,7 @@ func run(ctx context.Context) error {
 
 func register(manager ctrl.Manager) error {
 	balancer := &loadbalancer.Reconciler{
-		Client: manager.GetClient(), Live: manager.GetAPIReader(), Pool: network.LoadBalancerAddresses(),
+		Client: manager.GetClient(), APIReader: manager.GetAPIReader(), Pool: network.LoadBalancerAddresses(),
 	}
 	if err := balancer.Register(manager); err != nil {
 		return fmt.Errorf("registering load balancer: %w", err)

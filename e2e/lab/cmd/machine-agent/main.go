@@ -43,7 +43,7 @@ func run(ctx context.Context, file string) error {
 	if err != nil {
 		return err
 	}
-	orders, err := agent.Listen(ctx, config.Socket)
+	apiListener, err := agent.Listen(ctx, config.Socket)
 	if err != nil {
 		return err
 	}
@@ -52,14 +52,14 @@ func run(ctx context.Context, file string) error {
 		return fmt.Errorf("opening the download server: %w", err)
 	}
 	server := download.NewServer(config.Downloads)
-	balancers := balancer.NewKeeper(balancer.Config{
+	balancers := balancer.NewManager(balancer.Config{
 		State: config.Balancers, Pool: network.BalancerAddresses(), Listen: listen, Interval: time.Second,
 	})
 	handler := agent.NewHandler(agent.Services{
 		Machines: machine.NewHost(config.Machine), Balancers: balancers, Downloads: server,
 	})
 	group, ctx := errgroup.WithContext(ctx)
-	group.Go(func() error { return agent.Serve(ctx, orders, handler) })
+	group.Go(func() error { return agent.Serve(ctx, apiListener, handler) })
 	group.Go(func() error { return balancers.Run(ctx) })
 	group.Go(func() error { return agent.Serve(ctx, downloads, server) })
 	return group.Wait()

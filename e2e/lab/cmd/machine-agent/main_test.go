@@ -31,9 +31,9 @@ func TestTheAgentServesOrdersAndDownloads(t *testing.T) {
 	content, err := json.Marshal(config)
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error)
+	done := make(chan error)
 	configFile := write(t, filepath.Join(dir, "config"), content)
-	go func() { ended <- run(ctx, configFile) }()
+	go func() { done <- run(ctx, configFile) }()
 
 	client := agent.NewClient(config.Socket)
 	require.Eventually(t, func() bool {
@@ -45,7 +45,7 @@ func TestTheAgentServesOrdersAndDownloads(t *testing.T) {
 	assert.Equal(t, http.StatusOK, status(t, "http://"+config.Address+"/k0s"))
 
 	cancel()
-	require.NoError(t, <-ended)
+	require.NoError(t, <-done)
 }
 
 func TestAConfigurationIsNeeded(t *testing.T) {

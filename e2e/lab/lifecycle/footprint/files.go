@@ -17,15 +17,15 @@ import (
 )
 
 // place is a directory in which programs leave something, and how many levels of it are looked at.
-type place struct {
+type scanDir struct {
 	dir   string
 	depth int
 }
 
 // places are where Kubernetes, containers, their networks and the tools around them put files. Files for a while are
 // not among them: who checks gives programs a TMPDIR of their own and looks whether that is empty.
-func places() []place {
-	all := []place{
+func scanDirs() []scanDir {
+	all := []scanDir{
 		{"/", 1},
 		{"/etc/cni", 3},
 		{"/etc/containerd", 2},
@@ -51,16 +51,16 @@ func places() []place {
 		return all
 	}
 	for dir, depth := range map[string]int{".kube": 1, ".kube/cache/discovery": 1, ".config": 1, ".cache": 1, ".local/share": 1} {
-		all = append(all, place{filepath.Join(home, dir), depth})
+		all = append(all, scanDir{filepath.Join(home, dir), depth})
 	}
 	return all
 }
 
 // files lists what is in the places, and the lab's own directories.
-func files(p layout.Paths, from []place) ([]string, error) {
+func files(p layout.Paths, from []scanDir) ([]string, error) {
 	var found []string
-	for _, at := range append(from, place{p.State, 0}, place{p.Run, 0}) {
-		below, err := at.list()
+	for _, location := range append(from, scanDir{p.State, 0}, scanDir{p.Run, 0}) {
+		below, err := location.list()
 		if err != nil {
 			return nil, err
 		}
@@ -70,7 +70,7 @@ func files(p layout.Paths, from []place) ([]string, error) {
 	return slices.Compact(found), nil
 }
 
-func (p place) list() ([]string, error) {
+func (p scanDir) list() ([]string, error) {
 	var found []string
 	err := filepath.WalkDir(p.dir, func(path string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, os.ErrNotExist) {
@@ -94,7 +94,7 @@ func (p place) list() ([]string, error) {
 }
 
 // levels is how far below the place a path is.
-func (p place) levels(path string) int {
+func (p scanDir) levels(path string) int {
 	relative, err := filepath.Rel(p.dir, path)
 	if err != nil || relative == "." {
 		return 0
@@ -104,14 +104,14 @@ func (p place) levels(path string) int {
 
 // Unpackaged drops those differences that are files of Debian packages, or that packages have systemd make: packages
 // stay.
-func Unpackaged(ctx context.Context, differences []string) ([]string, error) {
-	made, err := temporaryFiles(ctx)
+func WithoutPackageFiles(ctx context.Context, differences []string) ([]string, error) {
+	managed, err := temporaryFiles(ctx)
 	if err != nil {
 		return nil, err
 	}
-	return keep(differences, func(difference string) bool {
+	return filter(differences, func(difference string) bool {
 		file, isFile := strings.CutPrefix(difference, "new: file ")
-		return !isFile || !slices.Contains(made, file) && command.Run(ctx, "dpkg-query", "--search", file) != nil
+		return !isFile || !slices.Contains(managed, file) && command.Run(ctx, "dpkg-query", "--search", file) != nil
 	}), nil
 }
 

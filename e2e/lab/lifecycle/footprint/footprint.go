@@ -15,7 +15,7 @@ import (
 const Prefix = "k0slab"
 
 // Machine is what stands on a machine.
-type Machine struct {
+type HostState struct {
 	Processes []Process
 	// Mounts are those of all mount namespaces that a process is in.
 	Mounts []Mount
@@ -30,7 +30,7 @@ type Machine struct {
 	// Files are the names in places where programs leave something; see places.
 	Files []string
 	// Settings are lines "<kernel parameter> = <value>".
-	Settings []string
+	Sysctls []string
 }
 
 // Process is a running process.
@@ -38,17 +38,17 @@ type Process struct {
 	PID  string
 	Args []string
 	// Marks are the variables of its environment by which who started it can be told.
-	Marks []string
+	Markers []string
 	// Uses are the files it holds.
-	Uses []Use
+	OpenFiles []OpenFile
 	// Cgroups are its groups, one per hierarchy.
 	Cgroups []string
 	// Kin is set for the process that looks, and for those that started it: they are no leftovers.
-	Kin bool
+	SelfOrAncestor bool
 }
 
 // Use is a file that a process holds, and as what.
-type Use struct{ As, Path string }
+type OpenFile struct{ Role, Path string }
 
 // String names a process so that a person recognises it.
 func (p Process) String() string {
@@ -65,18 +65,18 @@ type Mount struct {
 	// Root is what of the mounted file system is there, Options are the mounted file system's.
 	Root, Options string
 	// In is whose mount namespace it is in: empty for the one of the process that looks.
-	In string
+	SeenBy string
 }
 
 // String names a mount.
 func (m Mount) String() string {
-	if m.In == "" {
+	if m.SeenBy == "" {
 		return m.Target + " " + m.Type
 	}
-	return m.Target + " " + m.Type + ", seen by " + m.In
+	return m.Target + " " + m.Type + ", seen by " + m.SeenBy
 }
 
 // Own keeps the names that are a lab's.
-func Own(names []string) []string {
+func LabOwned(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasPrefix(name, Prefix) })
 }

@@ -18,8 +18,8 @@ import (
 )
 
 // Gather looks at this machine. It sees everything only as root.
-func Gather(ctx context.Context, p layout.Paths) (Machine, error) {
-	var m Machine
+func Gather(ctx context.Context, p layout.Paths) (HostState, error) {
+	var m HostState
 	for _, read := range []func() error{
 		func() (err error) { m.Processes, err = processes(); return err },
 		func() (err error) { m.Mounts, err = mounts(m.Processes); return err },
@@ -27,17 +27,17 @@ func Gather(ctx context.Context, p layout.Paths) (Machine, error) {
 		func() (err error) { m.Namespaces, err = NetworkNamespaces(); return err },
 		func() (err error) { m.Rules, err = rules(ctx); return err },
 		func() (err error) { m.Cgroups, err = Cgroups(); return err },
-		func() (err error) { m.Files, err = files(p, places()); return err },
-		func() (err error) { m.Settings, err = settings(); return err },
+		func() (err error) { m.Files, err = files(p, scanDirs()); return err },
+		func() (err error) { m.Sysctls, err = sysctls(); return err },
 	} {
 		if err := read(); err != nil {
-			return Machine{}, err
+			return HostState{}, err
 		}
 	}
 	return m, nil
 }
 
-func readNetwork(p layout.Paths, m *Machine) error {
+func readNetwork(p layout.Paths, m *HostState) error {
 	facts, err := host.Gather(p)
 	if err != nil {
 		return err
@@ -63,20 +63,20 @@ func NetworkNamespaces() ([]string, error) { return names("/run/netns") }
 // Cgroups are the names of the groups below the root of any hierarchy.
 func Cgroups() ([]string, error) {
 	const mount = "/sys/fs/cgroup"
-	folders := []string{mount}
+	roots := []string{mount}
 	if _, err := os.Stat(filepath.Join(mount, "cgroup.controllers")); err != nil { // version 1: a folder per hierarchy
 		hierarchies, err := names(mount)
 		if err != nil {
 			return nil, err
 		}
-		folders = nil
+		roots = nil
 		for _, hierarchy := range hierarchies {
-			folders = append(folders, filepath.Join(mount, hierarchy))
+			roots = append(roots, filepath.Join(mount, hierarchy))
 		}
 	}
 	var groups []string
-	for _, folder := range folders {
-		entries, err := os.ReadDir(folder)
+	for _, root := range roots {
+		entries, err := os.ReadDir(root)
 		if err != nil {
 			return nil, fmt.Errorf("listing cgroups: %w", err)
 		}
@@ -142,21 +142,21 @@ func parseRules(saved string) []string {
 }
 
 // kernelParameters are those that a lab changes: to forward, and, by its kubelet, as every kubelet wants them.
-func kernelParameters() []string {
-	return append([]string{"net/ipv4/ip_forward"}, KubeletParameters()...)
+func labSysctls() []string {
+	return append([]string{"net/ipv4/ip_forward"}, KubeletSysctls()...)
 }
 
 // KubeletParameters are the kernel parameters that a kubelet sets at its start, below /proc/sys.
-func KubeletParameters() []string {
+func KubeletSysctls() []string {
 	return []string{
 		"kernel/keys/root_maxbytes", "kernel/keys/root_maxkeys", "kernel/panic", "kernel/panic_on_oops",
 		"vm/overcommit_memory", "vm/panic_on_oom",
 	}
 }
 
-func settings() ([]string, error) {
+func sysctls() ([]string, error) {
 	var lines []string
-	for _, parameter := range kernelParameters() {
+	for _, parameter := range labSysctls() {
 		content, err := os.ReadFile(filepath.Join("/proc/sys", parameter))
 		if errors.Is(err, os.ErrNotExist) {
 			continue // this kernel was built without it

@@ -14,28 +14,28 @@ import (
 )
 
 // Of names everything on a machine that is of the lab with these paths; nothing but its cache may be left of one.
-func Of(p layout.Paths, m Machine) []string {
+func Leftovers(p layout.Paths, m HostState) []string {
 	var found []string
-	for _, program := range m.Processes {
-		if reason := belongs(p, program); reason != "" && !program.Kin {
-			found = append(found, fmt.Sprintf("%s: %s", program, reason))
+	for _, proc := range m.Processes {
+		if reason := ownershipReason(p, proc); reason != "" && !proc.SelfOrAncestor {
+			found = append(found, fmt.Sprintf("%s: %s", proc, reason))
 		}
 	}
 	for _, mount := range m.Mounts {
-		if mountOf(p, mount) {
+		if isLabMount(p, mount) {
 			found = append(found, "mount "+mount.String())
 		}
 	}
-	found = append(found, named("network device", Own(m.Links))...)
-	found = append(found, named("network namespace", Own(m.Namespaces))...)
-	found = append(found, named("address", keep(m.Addresses, inSubnet))...)
-	found = append(found, named("route", keep(m.Routes, inSubnet))...)
-	found = append(found, named("packet filter rule", keep(m.Rules, isRule))...)
-	found = append(found, named("cgroup", Own(m.Cgroups))...)
-	return append(found, named("directory", directories(p, m))...)
+	found = append(found, withKind("network device", LabOwned(m.Links))...)
+	found = append(found, withKind("network namespace", LabOwned(m.Namespaces))...)
+	found = append(found, withKind("address", filter(m.Addresses, inSubnet))...)
+	found = append(found, withKind("route", filter(m.Routes, inSubnet))...)
+	found = append(found, withKind("packet filter rule", filter(m.Rules, isLabRule))...)
+	found = append(found, withKind("cgroup", LabOwned(m.Cgroups))...)
+	return append(found, withKind("directory", directories(p, m))...)
 }
 
-func named(kind string, names []string) []string {
+func withKind(kind string, names []string) []string {
 	lines := make([]string, 0, len(names))
 	for _, name := range names {
 		lines = append(lines, kind+" "+name)
@@ -43,28 +43,28 @@ func named(kind string, names []string) []string {
 	return lines
 }
 
-func keep(lines []string, wanted func(string) bool) []string {
-	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !wanted(line) })
+func filter(lines []string, match func(string) bool) []string {
+	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !match(line) })
 }
 
 // belongs says why a process is the lab's, or nothing.
-func belongs(p layout.Paths, program Process) string {
-	for _, mark := range program.Marks {
-		if own := process.Mark(p.Run); mark == own || strings.HasPrefix(mark, own+"/") {
-			return "the lab started it (" + mark + ")"
+func ownershipReason(p layout.Paths, proc Process) string {
+	for _, marker := range proc.Markers {
+		if own := process.Marker(p.Run); marker == own || strings.HasPrefix(marker, own+"/") {
+			return "the lab started it (" + marker + ")"
 		}
 	}
-	for _, group := range program.Cgroups {
+	for _, group := range proc.Cgroups {
 		if strings.HasPrefix(group, "/"+Prefix) {
 			return "it is in cgroup " + group
 		}
 	}
-	for _, use := range program.Uses {
-		if atOrBelow(p.State, use.Path) || atOrBelow(p.Run, use.Path) {
-			return "its " + use.As + " is " + use.Path
+	for _, file := range proc.OpenFiles {
+		if atOrBelow(p.State, file.Path) || atOrBelow(p.Run, file.Path) {
+			return "its " + file.Role + " is " + file.Path
 		}
 	}
-	for _, argument := range program.Args {
+	for _, argument := range proc.Args {
 		if _, netns, found := strings.Cut(argument, "/run/netns/"); found && strings.HasPrefix(netns, Prefix) {
 			return "it runs with " + argument
 		}
@@ -73,7 +73,7 @@ func belongs(p layout.Paths, program Process) string {
 }
 
 // mountOf says whether a mount is the lab's. A mount on one of its directories itself is of whoever placed it there.
-func mountOf(p layout.Paths, mount Mount) bool {
+func isLabMount(p layout.Paths, mount Mount) bool {
 	for _, dir := range []string{p.State, p.Run, p.Cache} {
 		if below(dir, mount.Target) || below(dir, mount.Root) || strings.Contains(mount.Options, dir+"/") {
 			return true
@@ -95,17 +95,17 @@ func inSubnet(line string) bool {
 	return err == nil && netip.MustParsePrefix(layout.Subnet).Contains(prefix.Addr())
 }
 
-func isRule(rule string) bool {
+func isLabRule(rule string) bool {
 	network := strings.TrimSuffix(layout.Subnet, "0/24")
 	return strings.Contains(rule, Prefix) || strings.Contains(rule, "k0smotron-lab") || strings.Contains(rule, " "+network)
 }
 
 // directories are those of the lab that are still there, but for one that is a mount point of somebody else.
-func directories(p layout.Paths, m Machine) []string {
+func directories(p layout.Paths, m HostState) []string {
 	var found []string
 	for _, dir := range []string{p.State, p.Run} {
 		isMountPoint := slices.ContainsFunc(m.Mounts, func(mount Mount) bool {
-			return mount.Target == dir && mount.In == ""
+			return mount.Target == dir && mount.SeenBy == ""
 		})
 		if slices.Contains(m.Files, dir) && !isMountPoint {
 			found = append(found, filepath.Clean(dir))

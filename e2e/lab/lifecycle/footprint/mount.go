@@ -9,7 +9,7 @@ import (
 )
 
 // mounts reads the mounts of the process that looks, and of one process of every other mount namespace.
-func mounts(programs []Process) ([]Mount, error) {
+func mounts(procs []Process) ([]Mount, error) {
 	table, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {
 		return nil, fmt.Errorf("reading mounts: %w", err)
@@ -19,25 +19,25 @@ func mounts(programs []Process) ([]Mount, error) {
 		return nil, fmt.Errorf("reading mount namespace: %w", err)
 	}
 	all, seen := parseMounts(string(table), ""), map[string]bool{own: true}
-	for _, program := range programs {
+	for _, proc := range procs {
 		// These fail for a process that has just ended, and for those of other users.
-		namespace, err := os.Readlink("/proc/" + program.PID + "/ns/mnt")
+		namespace, err := os.Readlink("/proc/" + proc.PID + "/ns/mnt")
 		if err != nil || seen[namespace] {
 			continue
 		}
-		table, err := os.ReadFile("/proc/" + program.PID + "/mountinfo")
+		table, err := os.ReadFile("/proc/" + proc.PID + "/mountinfo")
 		if err != nil || len(table) == 0 {
 			continue
 		}
 		seen[namespace] = true
-		all = append(all, parseMounts(string(table), program.String())...)
+		all = append(all, parseMounts(string(table), proc.String())...)
 	}
 	return all, nil
 }
 
 // parseMounts reads mountinfo: id, parent, device, root, target, options, optional fields, "-", type, source, options of
 // the file system; blanks are written as octal numbers.
-func parseMounts(table, in string) []Mount {
+func parseMounts(table, seenBy string) []Mount {
 	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	var found []Mount
 	for line := range strings.Lines(table) {
@@ -48,7 +48,7 @@ func parseMounts(table, in string) []Mount {
 		}
 		found = append(found, Mount{
 			Target: unescape.Replace(point[4]), Root: unescape.Replace(point[3]),
-			Type: system[0], Options: unescape.Replace(system[2]), In: in,
+			Type: system[0], Options: unescape.Replace(system[2]), SeenBy: seenBy,
 		})
 	}
 	return found

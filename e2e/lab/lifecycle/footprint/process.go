@@ -15,7 +15,7 @@ import (
 )
 
 // Variable names the variable that .ci/run gives to everything it starts.
-const Variable = "K0SMOTRON_CHECKS"
+const RunIDEnvVar = "K0SMOTRON_CHECKS"
 
 // stat is what of /proc/<pid>/stat is needed.
 type stat struct{ state, parent string }
@@ -32,13 +32,13 @@ func processes() ([]Process, error) {
 			stats[filepath.Base(filepath.Dir(file))] = parseStat(string(content))
 		}
 	}
-	kin := ancestors(strconv.Itoa(os.Getpid()), stats)
+	ancestorPIDs := ancestors(strconv.Itoa(os.Getpid()), stats)
 	var all []Process
 	for pid, s := range stats {
 		if s.state != "Z" {
-			program := readProcess("/proc/" + pid)
-			program.Kin = slices.Contains(kin, pid)
-			all = append(all, program)
+			proc := readProcess("/proc/" + pid)
+			proc.SelfOrAncestor = slices.Contains(ancestorPIDs, pid)
+			all = append(all, proc)
 		}
 	}
 	slices.SortFunc(all, func(a, b Process) int { return strings.Compare(a.PID, b.PID) })
@@ -56,11 +56,11 @@ func parseStat(content string) stat {
 }
 
 func cutLast(text, separator string) (before, after string, found bool) {
-	at := strings.LastIndex(text, separator)
-	if at < 0 {
+	index := strings.LastIndex(text, separator)
+	if index < 0 {
 		return text, "", false
 	}
-	return text[:at], text[at+len(separator):], true
+	return text[:index], text[index+len(separator):], true
 }
 
 // ancestors is a process, its parent, the parent of that and so on.
@@ -78,24 +78,24 @@ func readProcess(dir string) Process {
 	cmdline, _ := os.ReadFile(filepath.Join(dir, "cmdline"))
 	p.Args = strings.FieldsFunc(string(cmdline), func(r rune) bool { return r == 0 })
 	environ, _ := os.ReadFile(filepath.Join(dir, "environ"))
-	p.Marks = marks(environ)
+	p.Markers = markers(environ)
 	cgroup, _ := os.ReadFile(filepath.Join(dir, "cgroup"))
 	p.Cgroups = parseCgroups(string(cgroup))
-	for _, use := range []Use{
+	for _, file := range []OpenFile{
 		{"program", "exe"}, {"working directory", "cwd"}, {"root", "root"}, {"output", "fd/1"}, {"error output", "fd/2"},
 	} {
-		if target, err := os.Readlink(filepath.Join(dir, use.Path)); err == nil {
-			p.Uses = append(p.Uses, Use{use.As, target})
+		if target, err := os.Readlink(filepath.Join(dir, file.Path)); err == nil {
+			p.OpenFiles = append(p.OpenFiles, OpenFile{file.Role, target})
 		}
 	}
 	return p
 }
 
-func marks(environ []byte) []string {
+func markers(environ []byte) []string {
 	var found []string
 	for variable := range bytes.SplitSeq(environ, []byte{0}) {
 		text := string(variable)
-		if strings.HasPrefix(text, process.Mark("")) || strings.HasPrefix(text, Variable+"=") {
+		if strings.HasPrefix(text, process.Marker("")) || strings.HasPrefix(text, RunIDEnvVar+"=") {
 			found = append(found, text)
 		}
 	}

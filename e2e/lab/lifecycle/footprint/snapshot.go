@@ -8,18 +8,18 @@ import (
 )
 
 // Snapshot describes a machine in sorted lines, apart from what runs on it: processes come and go.
-func Snapshot(m Machine) []string {
+func Snapshot(m HostState) []string {
 	var lines []string
 	for _, mount := range m.Mounts {
-		if mount.In == "" {
+		if mount.SeenBy == "" {
 			lines = append(lines, "mount "+mount.String())
 		}
 	}
 	for kind, names := range map[string][]string{
 		"device": m.Links, "address": m.Addresses, "route": m.Routes, "netns": m.Namespaces, "rule": m.Rules,
-		"cgroup": m.Cgroups, "file": m.Files, "setting": m.Settings,
+		"cgroup": m.Cgroups, "file": m.Files, "setting": m.Sysctls,
 	} {
-		lines = append(lines, named(kind, names)...)
+		lines = append(lines, withKind(kind, names)...)
 	}
 	slices.Sort(lines)
 	return slices.Compact(lines)
@@ -30,12 +30,12 @@ func Snapshot(m Machine) []string {
 func Compare(before, after []string) []string {
 	var differences []string
 	for _, line := range after {
-		if !slices.Contains(before, line) && !tolerated(line) {
+		if !slices.Contains(before, line) && !isSystemManaged(line) {
 			differences = append(differences, "new: "+line)
 		}
 	}
 	for _, line := range before {
-		if !slices.Contains(after, line) && !tolerated(line) && !outlived(line) {
+		if !slices.Contains(after, line) && !isSystemManaged(line) && !mayDisappear(line) {
 			differences = append(differences, "gone: "+line)
 		}
 	}
@@ -44,7 +44,7 @@ func Compare(before, after []string) []string {
 
 // tolerated says whether a line may come and go, because it is the doing of the machine's own services, or of the tools
 // that a package brings.
-func tolerated(line string) bool {
+func isSystemManaged(line string) bool {
 	if strings.HasPrefix(line, "cgroup ") {
 		return slices.ContainsFunc([]string{".slice", ".scope", ".service"}, func(unit string) bool {
 			return strings.HasSuffix(line, unit)
@@ -65,17 +65,17 @@ func tolerated(line string) bool {
 
 // outlived says whether a line may go, because it stays where nobody needs it any more: files, and the mount that ip(8)
 // makes for the first network namespace and leaves after the last.
-func outlived(line string) bool {
+func mayDisappear(line string) bool {
 	return strings.HasPrefix(line, "file ") || strings.HasPrefix(line, "mount /run/netns ")
 }
 
 // Started names the processes whose environment has the mark of whoever asks, but for the process that looks and those
 // that it was started by.
-func Started(m Machine, mark string) []string {
+func MarkedProcesses(m HostState, marker string) []string {
 	var found []string
-	for _, program := range m.Processes {
-		if !program.Kin && slices.Contains(program.Marks, mark) {
-			found = append(found, "running: "+program.String())
+	for _, proc := range m.Processes {
+		if !proc.SelfOrAncestor && slices.Contains(proc.Markers, marker) {
+			found = append(found, "running: "+proc.String())
 		}
 	}
 	return found

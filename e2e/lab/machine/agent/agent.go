@@ -36,11 +36,11 @@ type Machines interface {
 	Get(name string) (machine.State, error)
 	List() ([]machine.State, error)
 	Destroy(ctx context.Context, name string) error
-	Orders
+	Actions
 }
 
 // Orders are what can be done to a machine that exists.
-type Orders interface {
+type Actions interface {
 	Start(ctx context.Context, name string) error
 	Stop(ctx context.Context, name string) error
 	PowerCut(ctx context.Context, name string) error
@@ -70,7 +70,7 @@ type Services struct {
 func NewHandler(services Services) http.Handler {
 	mux := http.NewServeMux()
 	handleMachines(mux, services.Machines)
-	handleOrders(mux, services.Machines)
+	handleActions(mux, services.Machines)
 	handleBalancers(mux, services.Balancers)
 	mux.HandleFunc("PUT /faults", func(w http.ResponseWriter, r *http.Request) {
 		var faults download.Faults
@@ -78,7 +78,7 @@ func NewHandler(services Services) http.Handler {
 		if err == nil {
 			services.Downloads.SetFaults(faults)
 		}
-		answer(w, struct{}{}, err)
+		respond(w, struct{}{}, err)
 	})
 	return mux
 }
@@ -87,37 +87,37 @@ func handleMachines(mux *http.ServeMux, machines Machines) {
 	mux.HandleFunc("PUT /machines/{name}", func(w http.ResponseWriter, r *http.Request) {
 		var spec machine.Spec
 		if err := json.NewDecoder(r.Body).Decode(&spec); err != nil || spec.Name != r.PathValue("name") {
-			answer(w, nil, fmt.Errorf("%w: the body is not a machine of this name", machine.ErrInvalid))
+			respond(w, nil, fmt.Errorf("%w: the body is not a machine of this name", machine.ErrInvalid))
 			return
 		}
 		state, err := machines.Ensure(r.Context(), spec)
-		answer(w, state, err)
+		respond(w, state, err)
 	})
 	mux.HandleFunc("GET /machines/{name}", func(w http.ResponseWriter, r *http.Request) {
 		state, err := machines.Get(r.PathValue("name"))
-		answer(w, state, err)
+		respond(w, state, err)
 	})
 	mux.HandleFunc("GET /machines", func(w http.ResponseWriter, _ *http.Request) {
 		states, err := machines.List()
-		answer(w, states, err)
+		respond(w, states, err)
 	})
 	mux.HandleFunc("DELETE /machines/{name}", func(w http.ResponseWriter, r *http.Request) {
-		answer(w, struct{}{}, machines.Destroy(r.Context(), r.PathValue("name")))
+		respond(w, struct{}{}, machines.Destroy(r.Context(), r.PathValue("name")))
 	})
 }
 
-func handleOrders(mux *http.ServeMux, machines Orders) {
+func handleActions(mux *http.ServeMux, machines Actions) {
 	mux.HandleFunc("POST /machines/{name}/{order}", func(w http.ResponseWriter, r *http.Request) {
-		answer(w, struct{}{}, obey(r.Context(), machines, r.PathValue("name"), r.PathValue("order")))
+		respond(w, struct{}{}, runAction(r.Context(), machines, r.PathValue("name"), r.PathValue("order")))
 	})
 	mux.HandleFunc("POST /machines/{name}/signal", func(w http.ResponseWriter, r *http.Request) {
 		var signal machine.Signal
 		if err := json.NewDecoder(r.Body).Decode(&signal); err != nil {
-			answer(w, nil, fmt.Errorf("%w: the body is not a signal", machine.ErrInvalid))
+			respond(w, nil, fmt.Errorf("%w: the body is not a signal", machine.ErrInvalid))
 			return
 		}
 		count, err := machines.Signal(r.PathValue("name"), signal)
-		answer(w, count, err)
+		respond(w, count, err)
 	})
 }
 
@@ -125,58 +125,58 @@ func handleBalancers(mux *http.ServeMux, balancers Balancers) {
 	mux.HandleFunc("PUT /balancers/{name}", func(w http.ResponseWriter, r *http.Request) {
 		var spec balancer.Spec
 		if err := json.NewDecoder(r.Body).Decode(&spec); err != nil || spec.Name != r.PathValue("name") {
-			answer(w, nil, fmt.Errorf("%w: the body is not a load balancer of this name", machine.ErrInvalid))
+			respond(w, nil, fmt.Errorf("%w: the body is not a load balancer of this name", machine.ErrInvalid))
 			return
 		}
 		state, err := balancers.Ensure(r.Context(), spec)
-		answer(w, state, err)
+		respond(w, state, err)
 	})
 	mux.HandleFunc("GET /balancers", func(w http.ResponseWriter, _ *http.Request) {
 		states, err := balancers.List()
-		answer(w, states, err)
+		respond(w, states, err)
 	})
 	mux.HandleFunc("DELETE /balancers/{name}", func(w http.ResponseWriter, r *http.Request) {
-		answer(w, struct{}{}, balancers.Remove(r.PathValue("name")))
+		respond(w, struct{}{}, balancers.Remove(r.PathValue("name")))
 	})
 }
 
 // The orders of POST /machines/<name>/<order>.
 const (
-	orderStart    = "start"
-	orderStop     = "stop"
-	orderPowerCut = "power-cut"
+	actionStart    = "start"
+	actionStop     = "stop"
+	actionPowerCut = "power-cut"
 )
 
-func obey(ctx context.Context, machines Orders, name, order string) error {
-	switch order {
-	case orderStart:
+func runAction(ctx context.Context, machines Actions, name, action string) error {
+	switch action {
+	case actionStart:
 		return machines.Start(ctx, name)
-	case orderStop:
+	case actionStop:
 		return machines.Stop(ctx, name)
-	case orderPowerCut:
+	case actionPowerCut:
 		return machines.PowerCut(ctx, name)
 	default:
-		return fmt.Errorf("%w: there is no order %q", machine.ErrInvalid, order)
+		return fmt.Errorf("%w: there is no order %q", machine.ErrInvalid, action)
 	}
 }
 
 // problem is the body of an answer that is not the one asked for.
-type problem struct {
+type errorResponse struct {
 	Error string `json:"error"`
 }
 
 // statuses gives the errors that clients tell apart a number each.
-var statuses = map[int]error{
+var errorsByStatus = map[int]error{
 	http.StatusNotFound:            machine.ErrNotFound,
-	http.StatusConflict:            machine.ErrTaken,
+	http.StatusConflict:            machine.ErrNameInUse,
 	http.StatusBadRequest:          machine.ErrInvalid,
 	http.StatusInsufficientStorage: machine.ErrPoolExhausted,
 }
 
-func answer(w http.ResponseWriter, body any, err error) {
+func respond(w http.ResponseWriter, body any, err error) {
 	status := http.StatusOK
 	if err != nil {
-		status, body = statusOf(err), problem{Error: err.Error()}
+		status, body = statusOf(err), errorResponse{Error: err.Error()}
 	}
 	w.Header().Set("Content-Type", "application/json")
 	content, err := json.Marshal(body)
@@ -189,7 +189,7 @@ func answer(w http.ResponseWriter, body any, err error) {
 }
 
 func statusOf(err error) int {
-	for status, known := range statuses {
+	for status, known := range errorsByStatus {
 		if errors.Is(err, known) {
 			return status
 		}

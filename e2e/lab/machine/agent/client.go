@@ -54,17 +54,17 @@ func (c *Client) Destroy(ctx context.Context, name string) error {
 
 // Start boots a machine that does not run.
 func (c *Client) Start(ctx context.Context, name string) error {
-	return c.order(ctx, name, orderStart)
+	return c.action(ctx, name, actionStart)
 }
 
 // Stop shuts a machine down.
 func (c *Client) Stop(ctx context.Context, name string) error {
-	return c.order(ctx, name, orderStop)
+	return c.action(ctx, name, actionStop)
 }
 
 // PowerCut ends a machine at once.
 func (c *Client) PowerCut(ctx context.Context, name string) error {
-	return c.order(ctx, name, orderPowerCut)
+	return c.action(ctx, name, actionPowerCut)
 }
 
 // Signal sends a signal to processes of a machine and returns how many there were, at least one.
@@ -98,8 +98,8 @@ func (c *Client) SetFaults(ctx context.Context, faults download.Faults) error {
 	return c.do(ctx, http.MethodPut, "/faults", faults, nil)
 }
 
-func (c *Client) order(ctx context.Context, name, order string) error {
-	return c.do(ctx, http.MethodPost, "/machines/"+name+"/"+order, nil, nil)
+func (c *Client) action(ctx context.Context, name, action string) error {
+	return c.do(ctx, http.MethodPost, "/machines/"+name+"/"+action, nil, nil)
 }
 
 func (c *Client) do(ctx context.Context, method, path string, body, result any) error {
@@ -117,7 +117,7 @@ func (c *Client) do(ctx context.Context, method, path string, body, result any) 
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return refusal(response)
+		return responseError(response)
 	}
 	if result == nil {
 		return nil
@@ -128,13 +128,13 @@ func (c *Client) do(ctx context.Context, method, path string, body, result any) 
 	return nil
 }
 
-func refusal(response *http.Response) error {
+func responseError(response *http.Response) error {
 	content, _ := io.ReadAll(io.LimitReader(response.Body, 64<<10))
-	var p problem
+	var p errorResponse
 	if err := json.Unmarshal(content, &p); err != nil {
 		p.Error = string(content)
 	}
-	if known, exists := statuses[response.StatusCode]; exists {
+	if known, exists := errorsByStatus[response.StatusCode]; exists {
 		return fmt.Errorf("the machine agent refuses: %w (%s)", known, p.Error)
 	}
 	return fmt.Errorf("the machine agent answers %s: %s", response.Status, p.Error)

@@ -28,8 +28,8 @@ func Load(path, address string) (Config, error) {
 	if err != nil {
 		return Config{}, fmt.Errorf("parsing configuration %s: %w", path, err)
 	}
-	cfg.given = cfg.Spec
-	cfg.Spec = cfg.given.withDefaults(address)
+	cfg.raw = cfg.Spec
+	cfg.Spec = cfg.raw.withDefaults(address)
 	if err := cfg.Spec.Validate(); err != nil {
 		return Config{}, fmt.Errorf("validating configuration %s: %w", path, err)
 	}
@@ -50,7 +50,7 @@ func Parse(data []byte) (Config, error) {
 
 // ClusterWide is what the file says, without defaults, as far as it belongs into the object kube-system/k0s.
 func (c Config) ClusterWide() Spec {
-	s := c.given
+	s := c.raw
 	s.API, s.Storage = API{}, Storage{}
 	s.Network.ServiceCIDR, s.Network.ClusterDomain, s.Network.PrimaryAddressFamily = "", "", ""
 	return s

@@ -54,8 +54,8 @@ func propertiesOf(path string, t reflect.Type) map[string]any {
 	properties := map[string]any{}
 	for field := range t.Fields() {
 		name, _, _ := strings.Cut(field.Tag.Get("json"), ",")
-		if below := path + "." + name; name != "" && !slices.Contains(nodeLocal, below) {
-			properties[name] = schemaOf(below, field.Type)
+		if fieldPath := path + "." + name; name != "" && !slices.Contains(nodeLocal, fieldPath) {
+			properties[name] = schemaOf(fieldPath, field.Type)
 		}
 	}
 	return properties

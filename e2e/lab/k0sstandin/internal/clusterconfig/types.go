@@ -22,7 +22,7 @@ type Config struct {
 	Metadata   Metadata `json:"metadata,omitzero"`
 	Spec       Spec     `json:"spec,omitzero"`
 
-	given Spec
+	raw Spec
 }
 
 // Metadata is what a configuration file may say about its own name.

@@ -74,8 +74,8 @@ func (n Network) validate() error {
 			errs = append(errs, fmt.Errorf("spec.network.%s: %w", path, err))
 		}
 	}
-	if problems := validation.IsDNS1123Subdomain(n.ClusterDomain); len(problems) > 0 {
-		errs = append(errs, fmt.Errorf("spec.network.clusterDomain: %s", problems[0]))
+	if violations := validation.IsDNS1123Subdomain(n.ClusterDomain); len(violations) > 0 {
+		errs = append(errs, fmt.Errorf("spec.network.clusterDomain: %s", violations[0]))
 	}
 	return errors.Join(errs...)
 }
@@ -89,8 +89,8 @@ func validateProfiles(profiles []WorkerProfile) error {
 	var errs []error
 	for i, profile := range profiles {
 		path := fmt.Sprintf("spec.workerProfiles[%d]", i)
-		if problems := validation.IsDNS1123Label(profile.Name); len(problems) > 0 {
-			errs = append(errs, fmt.Errorf("%s.name: %s", path, problems[0]))
+		if violations := validation.IsDNS1123Label(profile.Name); len(violations) > 0 {
+			errs = append(errs, fmt.Errorf("%s.name: %s", path, violations[0]))
 		}
 		var values map[string]any
 		if len(profile.Values) > 0 {
@@ -111,15 +111,15 @@ func validateHost(path, host string) error {
 	if _, err := netip.ParseAddr(host); err == nil {
 		return nil
 	}
-	if problems := validation.IsDNS1123Subdomain(host); len(problems) > 0 {
+	if violations := validation.IsDNS1123Subdomain(host); len(violations) > 0 {
 		return fmt.Errorf("%s: %q is neither an IP address nor a DNS name", path, host)
 	}
 	return nil
 }
 
 func validatePort(path string, port int) error {
-	if problems := validation.IsValidPortNum(port); len(problems) > 0 {
-		return fmt.Errorf("%s: %s", path, problems[0])
+	if violations := validation.IsValidPortNum(port); len(violations) > 0 {
+		return fmt.Errorf("%s: %s", path, violations[0])
 	}
 	return nil
 }

@@ -49,7 +49,7 @@ func (a *applier) apply(ctx context.Context, objects []*unstructured.Unstructure
 		if err != nil {
 			return err
 		}
-		if _, err := resource.Apply(ctx, object.GetName(), object, forced); err != nil {
+		if _, err := resource.Apply(ctx, object.GetName(), object, forceApply); err != nil {
 			return fmt.Errorf("applying %s %s: %w", object.GetKind(), object.GetName(), err)
 		}
 	}

@@ -14,7 +14,7 @@ import (
 )
 
 // configDefinition is the CustomResourceDefinition of the cluster-wide configuration.
-func configDefinition() *unstructured.Unstructured {
+func clusterConfigCRD() *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
 		"metadata": map[string]any{"name": configResource.GroupResource().String()},
@@ -33,7 +33,7 @@ func configDefinition() *unstructured.Unstructured {
 }
 
 // report tells the verdict about the object as an Event, the only place where k0s tells it.
-func (f *follower) report(ctx context.Context, object *unstructured.Unstructured, verdict error) {
+func (f *configReconciler) report(ctx context.Context, object *unstructured.Unstructured, reconcileErr error) {
 	hostname, _ := os.Hostname()
 	now := metav1.Now()
 	event := &corev1.Event{
@@ -46,8 +46,8 @@ func (f *follower) report(ctx context.Context, object *unstructured.Unstructured
 		Action: "ConfigReconciling", ReportingController: "k0s-controller", ReportingInstance: hostname,
 		Type: corev1.EventTypeNormal, Reason: "SuccessfulReconcile", Message: "Successfully reconciled cluster config",
 	}
-	if verdict != nil {
-		event.Type, event.Reason, event.Message = corev1.EventTypeWarning, "FailedReconciling", verdict.Error()
+	if reconcileErr != nil {
+		event.Type, event.Reason, event.Message = corev1.EventTypeWarning, "FailedReconciling", reconcileErr.Error()
 	}
 	if _, err := f.Controller.client.CoreV1().
 		Events(clusterconfig.Namespace).

@@ -38,7 +38,7 @@ var Components = []string{
 }
 
 // readyLimit is how long a program may take until it is ready before everything is given up.
-const readyLimit = 2 * time.Minute
+const readyTimeout = 2 * time.Minute
 
 // Controller is one controller node.
 type Controller struct {
@@ -53,7 +53,7 @@ type Controller struct {
 	Log    *slog.Logger
 
 	invocation string
-	programs   process.Group
+	processes  process.Group
 	client     kubernetes.Interface
 	rest       *rest.Config
 }
@@ -75,14 +75,14 @@ func (c *Controller) Run(ctx context.Context) error {
 		return err
 	}
 	// The programs must outlive ctx a little: they end in order, the API server after its clients.
-	programs := context.WithoutCancel(ctx)
-	defer c.programs.StopAll()
+	processCtx := context.WithoutCancel(ctx)
+	defer c.processes.StopAll()
 	for _, start := range []func(context.Context, context.Context) error{c.startStorage, c.startKonnectivity, c.startAPIServer} {
-		if err := start(ctx, programs); err != nil {
+		if err := start(ctx, processCtx); err != nil {
 			return err
 		}
 	}
-	return c.lead(ctx, programs)
+	return c.runControllers(ctx, processCtx)
 }
 
 func (c *Controller) checkNames() error {
@@ -127,23 +127,23 @@ func (c *Controller) prepare(ctx context.Context) error {
 	return nil
 }
 
-func (c *Controller) startStorage(ctx, programs context.Context) error {
+func (c *Controller) startStorage(ctx, processCtx context.Context) error {
 	storage := c.Config.Spec.Storage
 	switch {
 	case storage.Type == clusterconfig.StorageKine:
 		owner := pki.UID(pki.UserAPIServer)
-		if err := ownDir(filepath.Dir(c.Layout.kineSocket()), 0o755, owner); err != nil {
+		if err := ensureOwnedDir(filepath.Dir(c.Layout.kineSocket()), 0o755, owner); err != nil {
 			return err
 		}
-		if err := ownDir(filepath.Join(c.Layout.DataDir, "db"), 0o750, owner); err != nil {
+		if err := ensureOwnedDir(filepath.Join(c.Layout.DataDir, "db"), 0o750, owner); err != nil {
 			return err
 		}
-		if _, err := c.start(programs, "kine", owner, c.kineFlags().args()); err != nil {
+		if _, err := c.start(processCtx, "kine", owner, c.kineFlags().args()); err != nil {
 			return err
 		}
 		return process.WaitFor(
 			ctx,
-			readyLimit,
+			readyTimeout,
 			func(context.Context) error { _, err := os.Stat(c.Layout.kineSocket()); return err },
 		)
 	case storage.Etcd.ExternalCluster == nil:
@@ -152,21 +152,21 @@ func (c *Controller) startStorage(ctx, programs context.Context) error {
 			return fmt.Errorf("reading hostname: %w", err)
 		}
 		owner := pki.UID(pki.UserEtcd)
-		if err := ownDir(filepath.Join(c.Layout.DataDir, "etcd"), 0o700, owner); err != nil {
+		if err := ensureOwnedDir(filepath.Join(c.Layout.DataDir, "etcd"), 0o700, owner); err != nil {
 			return err
 		}
-		_, err = c.start(programs, "etcd", owner, c.etcdFlags(hostname).args())
+		_, err = c.start(processCtx, "etcd", owner, c.etcdFlags(hostname).args())
 		return err
 	}
 	return nil
 }
 
-func (c *Controller) startKonnectivity(ctx, programs context.Context) error {
+func (c *Controller) startKonnectivity(ctx, processCtx context.Context) error {
 	if !c.enabled("konnectivity-server") {
 		return nil
 	}
 	owner := pki.UID(pki.UserKonnectivity)
-	if err := ownDir(filepath.Dir(c.Layout.konnectivitySocket()), 0o755, owner); err != nil {
+	if err := ensureOwnedDir(filepath.Dir(c.Layout.konnectivitySocket()), 0o755, owner); err != nil {
 		return err
 	}
 	egress := map[string]any{
@@ -183,19 +183,19 @@ func (c *Controller) startKonnectivity(ctx, programs context.Context) error {
 	if err := os.WriteFile(c.Layout.egressConfig(), data, 0o644); err != nil {
 		return fmt.Errorf("writing egress configuration: %w", err)
 	}
-	if _, err := c.start(programs, "konnectivity-server", owner, c.konnectivityFlags().args()); err != nil {
+	if _, err := c.start(processCtx, "konnectivity-server", owner, c.konnectivityFlags().args()); err != nil {
 		return err
 	}
 	return c.waitHealthy(ctx, "konnectivity-server", &http.Client{Timeout: time.Second}, "http://localhost:8092/healthz")
 }
 
-func (c *Controller) startAPIServer(ctx, programs context.Context) error {
+func (c *Controller) startAPIServer(ctx, processCtx context.Context) error {
 	anonymous, err := c.anonymousRule()
 	if err != nil {
 		return err
 	}
 	args := c.apiServerFlags(anonymous).args(c.Config.Spec.API.RawArgs...)
-	if _, err := c.start(programs, "kube-apiserver", pki.UID(pki.UserAPIServer), args); err != nil {
+	if _, err := c.start(processCtx, "kube-apiserver", pki.UID(pki.UserAPIServer), args); err != nil {
 		return err
 	}
 	c.rest, err = clientcmd.BuildConfigFromFlags("", c.Layout.AdminConfig())
@@ -251,22 +251,22 @@ func (c *Controller) start(ctx context.Context, name string, uid int, args []str
 		args = append(args, "--v="+level)
 	}
 	program := &process.Process{Name: name, Path: path, Args: args, Dir: c.Layout.DataDir, UID: uid, Output: os.Stderr}
-	return program, c.programs.Start(ctx, program)
+	return program, c.processes.Start(ctx, program)
 }
 
 func (c *Controller) waitHealthy(ctx context.Context, name string, client *http.Client, url string) error {
-	err := process.WaitFor(ctx, readyLimit, func(ctx context.Context) error {
+	err := process.WaitFor(ctx, readyTimeout, func(ctx context.Context) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 		if err != nil {
 			return fmt.Errorf("making request: %w", err)
 		}
-		answer, err := client.Do(request)
+		response, err := client.Do(request)
 		if err != nil {
 			return fmt.Errorf("asking: %w", err)
 		}
-		defer answer.Body.Close()
-		if answer.StatusCode != http.StatusOK {
-			return errors.New(answer.Status)
+		defer response.Body.Close()
+		if response.StatusCode != http.StatusOK {
+			return errors.New(response.Status)
 		}
 		return nil
 	})
@@ -284,7 +284,7 @@ func (c *Controller) writesEndpoints() bool {
 	return c.Config.Spec.API.ExternalAddress != "" && c.enabled("endpoint-reconciler")
 }
 
-func ownDir(path string, mode os.FileMode, owner int) error {
+func ensureOwnedDir(path string, mode os.FileMode, owner int) error {
 	if err := os.MkdirAll(path, mode); err != nil {
 		return fmt.Errorf("making %s: %w", path, err)
 	}

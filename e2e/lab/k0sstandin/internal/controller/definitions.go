@@ -18,49 +18,51 @@ var (
 	}
 )
 
-func text() map[string]any { return map[string]any{"type": "string"} }
+func stringSchema() map[string]any { return map[string]any{"type": "string"} }
 
-func oneOf(values ...any) map[string]any { return map[string]any{"type": "string", "enum": values} }
+func enumSchema(values ...any) map[string]any {
+	return map[string]any{"type": "string", "enum": values}
+}
 
-func objectWith(properties map[string]any, required ...any) map[string]any {
-	described := map[string]any{"type": "object", "properties": properties}
+func objectSchema(properties map[string]any, required ...any) map[string]any {
+	object := map[string]any{"type": "object", "properties": properties}
 	if len(required) > 0 {
-		described["required"] = required
+		object["required"] = required
 	}
-	return described
+	return object
 }
 
 // memberDefinition is the CustomResourceDefinition of EtcdMembers.
-func memberDefinition() *unstructured.Unstructured {
-	condition := objectWith(map[string]any{
-		"type": oneOf("Joined"), "status": oneOf("True", "False", "Unknown"), "message": text(),
+func etcdMemberCRD() *unstructured.Unstructured {
+	condition := objectSchema(map[string]any{
+		"type": enumSchema("Joined"), "status": enumSchema("True", "False", "Unknown"), "message": stringSchema(),
 		"lastTransitionTime": map[string]any{"type": "string", "format": "date-time"},
 	}, "status", "type")
-	status := objectWith(map[string]any{
-		"peerAddress": text(), "memberID": map[string]any{"type": "string", "pattern": "^[a-fA-F0-9]+$"},
-		"reconcileStatus": text(), "message": text(),
+	status := objectSchema(map[string]any{
+		"peerAddress": stringSchema(), "memberID": map[string]any{"type": "string", "pattern": "^[a-fA-F0-9]+$"},
+		"reconcileStatus": stringSchema(), "message": stringSchema(),
 		"conditions": map[string]any{
 			"type": "array", "items": condition, "x-kubernetes-list-type": "map", "x-kubernetes-list-map-keys": []any{"type"},
 		},
 	}, "memberID", "peerAddress")
-	spec := objectWith(map[string]any{"leave": map[string]any{"type": "boolean"}})
-	return clusterDefinition(memberResource, "EtcdMember", map[string]any{"spec": spec, "status": status})
+	spec := objectSchema(map[string]any{"leave": map[string]any{"type": "boolean"}})
+	return clusterScopedCRD(memberResource, "EtcdMember", map[string]any{"spec": spec, "status": status})
 }
 
 // controlNodeDefinition is the CustomResourceDefinition of autopilot's ControlNodes.
-func controlNodeDefinition() *unstructured.Unstructured {
-	address := objectWith(map[string]any{"type": text(), "address": text()}, "address", "type")
-	status := objectWith(map[string]any{
-		"k0sVersion": text(), "addresses": map[string]any{"type": "array", "items": address},
+func controlNodeCRD() *unstructured.Unstructured {
+	address := objectSchema(map[string]any{"type": stringSchema(), "address": stringSchema()}, "address", "type")
+	status := objectSchema(map[string]any{
+		"k0sVersion": stringSchema(), "addresses": map[string]any{"type": "array", "items": address},
 	})
-	return clusterDefinition(controlNodeResource, "ControlNode", map[string]any{"status": status})
+	return clusterScopedCRD(controlNodeResource, "ControlNode", map[string]any{"status": status})
 }
 
 // clusterDefinition defines a kind that has no namespace, and a status of its own.
-func clusterDefinition(
+func clusterScopedCRD(
 	resource schema.GroupVersionResource, kind string, properties map[string]any,
 ) *unstructured.Unstructured {
-	properties["apiVersion"], properties["kind"] = text(), text()
+	properties["apiVersion"], properties["kind"] = stringSchema(), stringSchema()
 	properties["metadata"] = map[string]any{"type": "object"}
 	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
@@ -73,7 +75,7 @@ func clusterDefinition(
 			},
 			"versions": []any{map[string]any{
 				"name": resource.Version, "served": true, "storage": true,
-				"schema":       map[string]any{"openAPIV3Schema": objectWith(properties)},
+				"schema":       map[string]any{"openAPIV3Schema": objectSchema(properties)},
 				"subresources": map[string]any{"status": map[string]any{}},
 			}},
 		},

@@ -15,7 +15,7 @@ import (
 )
 
 // approveOne approves one request for a kubelet's serving certificate: k0s takes one each time it looks.
-func (c *Controller) approveOne(ctx context.Context) error {
+func (c *Controller) approveNextCSR(ctx context.Context) error {
 	requests := c.client.CertificatesV1().CertificateSigningRequests()
 	list, err := requests.List(
 		ctx,
@@ -54,10 +54,10 @@ func (c *Controller) writeEndpoints(ctx context.Context) error {
 		subset.WithAddresses(applycorev1.EndpointAddress().WithIP(address.String()))
 	}
 	endpoints := applycorev1.Endpoints("kubernetes", metav1.NamespaceDefault).WithSubsets(subset)
-	if _, err := c.client.CoreV1().Endpoints(metav1.NamespaceDefault).Apply(ctx, endpoints, forced); err != nil {
+	if _, err := c.client.CoreV1().Endpoints(metav1.NamespaceDefault).Apply(ctx, endpoints, forceApply); err != nil {
 		return fmt.Errorf("writing endpoints: %w", err)
 	}
 	return nil
 }
 
-var forced = metav1.ApplyOptions{FieldManager: "k0s", Force: true}
+var forceApply = metav1.ApplyOptions{FieldManager: "k0s", Force: true}

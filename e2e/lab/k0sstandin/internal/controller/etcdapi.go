@@ -71,18 +71,18 @@ func (a etcdAPI) members(ctx context.Context) ([]etcdMember, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listing members of etcd: %w", err)
 	}
-	answer, err := a.client.Do(request)
+	response, err := a.client.Do(request)
 	if err != nil {
 		return nil, fmt.Errorf("listing members of etcd: %w", err)
 	}
-	defer answer.Body.Close()
-	if answer.StatusCode != http.StatusOK {
-		return nil, fmt.Errorf("listing members of etcd: %s", answer.Status)
+	defer response.Body.Close()
+	if response.StatusCode != http.StatusOK {
+		return nil, fmt.Errorf("listing members of etcd: %s", response.Status)
 	}
 	var list struct {
 		Members []etcdMember `json:"members"`
 	}
-	if err := json.NewDecoder(answer.Body).Decode(&list); err != nil {
+	if err := json.NewDecoder(response.Body).Decode(&list); err != nil {
 		return nil, fmt.Errorf("listing members of etcd: %w", err)
 	}
 	return list.Members, nil

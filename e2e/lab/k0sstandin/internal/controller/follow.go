@@ -31,7 +31,7 @@ var configResource = schema.GroupVersionResource{
 }
 
 // follower brings the cluster to what the cluster-wide configuration says.
-type follower struct {
+type configReconciler struct {
 	*Controller
 	*applier
 	isLeader func() bool
@@ -41,22 +41,22 @@ type follower struct {
 
 // followConfig does so once for a configuration that comes from the file alone, and with every change of the object
 // kube-system/k0s otherwise.
-func (c *Controller) followConfig(ctx, programs context.Context, isLeader func() bool) error {
+func (c *Controller) runConfigReconciler(ctx, processCtx context.Context, isLeader func() bool) error {
 	applier, err := c.newApplier()
 	if err != nil {
 		return err
 	}
-	f := &follower{
+	f := &configReconciler{
 		Controller: c, applier: applier, isLeader: isLeader,
 		running: map[string]*process.Process{}, args: map[string][]string{},
 	}
 	if !c.DynamicConfig {
-		f.retry(ctx, func() error { return f.reconcile(ctx, programs, c.Config.Spec) })
+		f.retry(ctx, func() error { return f.reconcile(ctx, processCtx, c.Config.Spec) })
 		return nil
 	}
 	f.retry(ctx, func() error { return f.ensureConfigObject(ctx) })
 	for ctx.Err() == nil {
-		if err := f.watchConfig(ctx, programs); err != nil && ctx.Err() == nil {
+		if err := f.watchConfig(ctx, processCtx); err != nil && ctx.Err() == nil {
 			c.Log.Warn("watching cluster configuration", "error", err)
 			f.pause(ctx)
 		}
@@ -64,7 +64,7 @@ func (c *Controller) followConfig(ctx, programs context.Context, isLeader func()
 	return nil
 }
 
-func (f *follower) retry(ctx context.Context, work func() error) {
+func (f *configReconciler) retry(ctx context.Context, work func() error) {
 	for ctx.Err() == nil {
 		err := work()
 		if err == nil {
@@ -75,7 +75,7 @@ func (f *follower) retry(ctx context.Context, work func() error) {
 	}
 }
 
-func (*follower) pause(ctx context.Context) {
+func (*configReconciler) pause(ctx context.Context) {
 	select {
 	case <-ctx.Done():
 	case <-time.After(time.Second):
@@ -83,9 +83,9 @@ func (*follower) pause(ctx context.Context) {
 }
 
 // ensureConfigObject makes the object from the file once; an existing one is never overwritten.
-func (f *follower) ensureConfigObject(ctx context.Context) error {
+func (f *configReconciler) ensureConfigObject(ctx context.Context) error {
 	if f.isLeader() {
-		if err := f.apply(ctx, []*unstructured.Unstructured{configDefinition()}); err != nil {
+		if err := f.apply(ctx, []*unstructured.Unstructured{clusterConfigCRD()}); err != nil {
 			return err
 		}
 	}
@@ -107,7 +107,7 @@ func (f *follower) ensureConfigObject(ctx context.Context) error {
 	return err
 }
 
-func (f *follower) watchConfig(ctx, programs context.Context) error {
+func (f *configReconciler) watchConfig(ctx, processCtx context.Context) error {
 	changes, err := f.applier.client.Resource(configResource).
 		Namespace(clusterconfig.Namespace).
 		Watch(ctx, metav1.ListOptions{
@@ -122,7 +122,7 @@ func (f *follower) watchConfig(ctx, programs context.Context) error {
 		if !ok || change.Type == watch.Deleted {
 			continue
 		}
-		err := f.reconcileObject(ctx, programs, object)
+		err := f.reconcileObject(ctx, processCtx, object)
 		f.report(ctx, object, err)
 		if err != nil {
 			return fmt.Errorf("reconciling: %w", err)
@@ -131,28 +131,28 @@ func (f *follower) watchConfig(ctx, programs context.Context) error {
 	return nil
 }
 
-func (f *follower) reconcileObject(ctx, programs context.Context, object *unstructured.Unstructured) error {
+func (f *configReconciler) reconcileObject(ctx, processCtx context.Context, object *unstructured.Unstructured) error {
 	spec, err := f.Config.Spec.WithClusterWide(object.Object["spec"])
 	if err != nil {
 		return err
 	}
-	return f.reconcile(ctx, programs, spec)
+	return f.reconcile(ctx, processCtx, spec)
 }
 
-func (f *follower) reconcile(ctx, programs context.Context, spec clusterconfig.Spec) error {
+func (f *configReconciler) reconcile(ctx, processCtx context.Context, spec clusterconfig.Spec) error {
 	values, err := valuesOf(spec)
 	if err != nil {
 		return err
 	}
 	err = errors.Join(
 		f.restart(
-			programs,
+			processCtx,
 			"kube-scheduler",
 			pki.UID(pki.UserScheduler),
 			f.schedulerFlags(spec).args(spec.Scheduler.RawArgs...),
 		),
 		f.restart(
-			programs,
+			processCtx,
 			"kube-controller-manager",
 			pki.UID(pki.UserAPIServer),
 			f.controllerManagerFlags(spec).args(spec.ControllerManager.RawArgs...),
@@ -167,7 +167,7 @@ func (f *follower) reconcile(ctx, programs context.Context, spec clusterconfig.S
 			return err
 		}
 		write := f.apply
-		if !addon.wanted {
+		if !addon.enabled {
 			write = f.remove
 		}
 		if err := write(ctx, objects); err != nil {
@@ -178,9 +178,9 @@ func (f *follower) reconcile(ctx, programs context.Context, spec clusterconfig.S
 }
 
 // publishProfiles waits for the API server's Endpoints, without which k0s publishes no profile.
-func (f *follower) publishProfiles(ctx context.Context, spec clusterconfig.Spec, v values) error {
+func (f *configReconciler) publishProfiles(ctx context.Context, spec clusterconfig.Spec, v values) error {
 	var servers []string
-	err := process.WaitFor(ctx, readyLimit, func(ctx context.Context) error {
+	err := process.WaitFor(ctx, readyTimeout, func(ctx context.Context) error {
 		endpoints, err := f.Controller.client.CoreV1().
 			Endpoints(metav1.NamespaceDefault).
 			Get(ctx, "kubernetes", metav1.GetOptions{})
@@ -209,12 +209,12 @@ func (f *follower) publishProfiles(ctx context.Context, spec clusterconfig.Spec,
 }
 
 // restart runs the program with args, unless it does so already or is disabled.
-func (f *follower) restart(ctx context.Context, name string, uid int, args []string) error {
+func (f *configReconciler) restart(ctx context.Context, name string, uid int, args []string) error {
 	if !f.enabled(name) || slices.Equal(f.args[name], args) {
 		return nil
 	}
 	if old := f.running[name]; old != nil {
-		f.programs.Stop(old)
+		f.processes.Stop(old)
 	}
 	program, err := f.Controller.start(ctx, name, uid, args)
 	if err != nil {

@@ -13,13 +13,13 @@ import (
 )
 
 // OwnAddress is the address by which others reach this host: the first one that is no loopback and belongs to no pod.
-func OwnAddress() (string, error) {
+func NodeAddress() (string, error) {
 	interfaces, err := net.Interfaces()
 	if err != nil {
 		return "", fmt.Errorf("listing network interfaces: %w", err)
 	}
 	for _, nic := range interfaces {
-		if belongsToPods(nic.Name) {
+		if isPodInterface(nic.Name) {
 			continue
 		}
 		addresses, err := nic.Addrs()
@@ -35,7 +35,7 @@ func OwnAddress() (string, error) {
 	return "127.0.0.1", nil
 }
 
-func belongsToPods(nic string) bool {
+func isPodInterface(nic string) bool {
 	return strings.HasPrefix(nic, "veth") || strings.HasPrefix(nic, "cali") ||
 		slices.Contains([]string{"vxlan.calico", "kube-bridge", "dummyvip0"}, nic)
 }
@@ -43,7 +43,7 @@ func belongsToPods(nic string) bool {
 // hosts are all names and addresses that the API server's certificate covers.
 func (c *Controller) hosts(ctx context.Context) ([]string, error) {
 	spec := c.Config.Spec
-	service, err := addressIn(spec.Network.ServiceCIDR, 1)
+	service, err := nthAddress(spec.Network.ServiceCIDR, 1)
 	if err != nil {
 		return nil, err
 	}
@@ -74,7 +74,7 @@ func (c *Controller) hosts(ctx context.Context) ([]string, error) {
 }
 
 // addressIn is the n-th address of a network.
-func addressIn(cidr string, n int) (string, error) {
+func nthAddress(cidr string, n int) (string, error) {
 	prefix, err := netip.ParsePrefix(cidr)
 	if err != nil {
 		return "", fmt.Errorf("reading %q: %w", cidr, err)

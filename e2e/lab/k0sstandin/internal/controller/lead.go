@@ -21,7 +21,7 @@ const leaderLease = "k0s-endpoint-reconciler"
 
 // lead does what is left once the API server is ready: the controller's own lease, the leader's duties, the programs
 // that follow the cluster-wide configuration, and the status socket.
-func (c *Controller) lead(ctx, programs context.Context) error {
+func (c *Controller) runControllers(ctx, processCtx context.Context) error {
 	hostname, err := os.Hostname()
 	if err != nil {
 		return fmt.Errorf("reading hostname: %w", err)
@@ -40,7 +40,7 @@ func (c *Controller) lead(ctx, programs context.Context) error {
 	}
 	group.Go(func() error { return c.serveStatus(ctx) })
 	if c.enabled("csr-approver") {
-		group.Go(every(ctx, 10*time.Second, c.whenLeader(isLeader, c.approveOne)))
+		group.Go(every(ctx, 10*time.Second, c.whenLeader(isLeader, c.approveNextCSR)))
 	}
 	if c.writesEndpoints() {
 		group.Go(every(ctx, 10*time.Second, c.whenLeader(isLeader, c.writeEndpoints)))
@@ -48,8 +48,8 @@ func (c *Controller) lead(ctx, programs context.Context) error {
 	if c.Worker != nil {
 		group.Go(func() error { return c.Worker(ctx) })
 	}
-	group.Go(func() error { return c.tellMembership(ctx, hostname, isLeader) })
-	group.Go(func() error { return c.followConfig(ctx, programs, isLeader) })
+	group.Go(func() error { return c.runMembership(ctx, hostname, isLeader) })
+	group.Go(func() error { return c.runConfigReconciler(ctx, processCtx, isLeader) })
 	return group.Wait()
 }
 
@@ -83,12 +83,12 @@ func (c *Controller) elect(
 	return elector, nil
 }
 
-func (c *Controller) whenLeader(isLeader func() bool, duty func(context.Context) error) func(context.Context) {
+func (c *Controller) whenLeader(isLeader func() bool, task func(context.Context) error) func(context.Context) {
 	return func(ctx context.Context) {
 		if !isLeader() {
 			return
 		}
-		if err := duty(ctx); err != nil && ctx.Err() == nil {
+		if err := task(ctx); err != nil && ctx.Err() == nil {
 			c.Log.Warn("leader's duty failed", "error", err)
 		}
 	}

@@ -35,7 +35,7 @@ type values struct {
 }
 
 func valuesOf(spec clusterconfig.Spec) (values, error) {
-	dns, err := addressIn(spec.Network.ServiceCIDR, 10)
+	dns, err := nthAddress(spec.Network.ServiceCIDR, 10)
 	if err != nil {
 		return values{}, err
 	}
@@ -49,8 +49,8 @@ func valuesOf(spec clusterconfig.Spec) (values, error) {
 
 // addon is one set of objects, wanted or not.
 type addon struct {
-	name   string
-	wanted bool
+	name    string
+	enabled bool
 }
 
 func (c *Controller) addons(spec clusterconfig.Spec) []addon {

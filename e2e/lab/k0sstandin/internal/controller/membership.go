@@ -24,16 +24,16 @@ import (
 
 // Labels of an EtcdMember: the lease of its controller, and the life of it that may be asked to shut down.
 const (
-	leaseLabel    = "k0s.k0sproject.io/controller-lease"
-	lifeLabel     = "k0s.k0sproject.io/shutdown-on-leave"
-	shutdownLabel = "k0s.k0sproject.io/shutdown"
+	leaseLabel           = "k0s.k0sproject.io/controller-lease"
+	shutdownOnLeaveLabel = "k0s.k0sproject.io/shutdown-on-leave"
+	shutdownLabel        = "k0s.k0sproject.io/shutdown"
 )
 
 // hostnameVariable is the environment variable that names the ControlNode.
 const hostnameVariable = "AUTOPILOT_HOSTNAME"
 
 // onlyController is what k0s says to the last one that is told to leave.
-const onlyController = "The only active controller cannot leave the etcd cluster" +
+const onlyControllerMessage = "The only active controller cannot leave the etcd cluster" +
 	"; either bring another controller online or clear spec.leave"
 
 // membership tells the cluster who this controller is.
@@ -77,7 +77,7 @@ func nodeName(name, hostname string) string {
 }
 
 // tellMembership makes the objects that stand for this controller, and keeps them true while it leads.
-func (c *Controller) tellMembership(ctx context.Context, hostname string, isLeader func() bool) error {
+func (c *Controller) runMembership(ctx context.Context, hostname string, isLeader func() bool) error {
 	applier, err := c.newApplier()
 	if err != nil {
 		return err
@@ -86,7 +86,7 @@ func (c *Controller) tellMembership(ctx context.Context, hostname string, isLead
 	if err != nil {
 		return err
 	}
-	f := &follower{Controller: c, applier: applier, isLeader: isLeader}
+	f := &configReconciler{Controller: c, applier: applier, isLeader: isLeader}
 	f.retry(ctx, func() error {
 		if isLeader() {
 			if err := applier.apply(ctx, m.definitions()); err != nil {
@@ -101,10 +101,10 @@ func (c *Controller) tellMembership(ctx context.Context, hostname string, isLead
 func (m *membership) definitions() []*unstructured.Unstructured {
 	var definitions []*unstructured.Unstructured
 	if m.member != "" {
-		definitions = append(definitions, memberDefinition())
+		definitions = append(definitions, etcdMemberCRD())
 	}
 	if m.controlNode != "" {
-		definitions = append(definitions, controlNodeDefinition())
+		definitions = append(definitions, controlNodeCRD())
 	}
 	return definitions
 }
@@ -154,7 +154,7 @@ func (m *membership) registerMember(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	own := map[string]string{leaseLabel: "k0s-ctrl-" + strings.ToLower(m.hostname), lifeLabel: m.invocation}
+	own := map[string]string{leaseLabel: "k0s-ctrl-" + strings.ToLower(m.hostname), shutdownOnLeaveLabel: m.invocation}
 	member := &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": memberResource.GroupVersion().String(), "kind": "EtcdMember", "spec": map[string]any{"leave": false},
 	}}
@@ -243,12 +243,12 @@ func (m *membership) reconcile(member *unstructured.Unstructured, known map[stri
 	leave, _, _ := unstructured.NestedBool(member.Object, "spec", "leave")
 	switch id, _ := status["memberID"].(string); {
 	case !known[id]:
-		const gone = "No such member ID"
-		status["message"], status["reconcileStatus"] = gone, "Success"
-		setJoined(status, "False", gone)
+		const notFound = "No such member ID"
+		status["message"], status["reconcileStatus"] = notFound, "Success"
+		setJoined(status, "False", notFound)
 	case leave:
-		m.log.Error(onlyController, "member", member.GetName())
-		status["message"] = onlyController
+		m.log.Error(onlyControllerMessage, "member", member.GetName())
+		status["message"] = onlyControllerMessage
 		delete(status, "reconcileStatus")
 	}
 }
@@ -266,8 +266,8 @@ func statusOf(member *unstructured.Unstructured) map[string]any {
 func setJoined(status map[string]any, value, message string) {
 	since := metav1.Now().UTC().Format(time.RFC3339)
 	if conditions, ok := status["conditions"].([]any); ok && len(conditions) > 0 {
-		if former, ok := conditions[0].(map[string]any); ok && former["status"] == value {
-			if last, ok := former["lastTransitionTime"].(string); ok {
+		if previous, ok := conditions[0].(map[string]any); ok && previous["status"] == value {
+			if last, ok := previous["lastTransitionTime"].(string); ok {
 				since = last
 			}
 		}
@@ -279,12 +279,12 @@ func setJoined(status map[string]any, value, message string) {
 
 // ensure creates an object, or changes the one that is there.
 func ensure(
-	ctx context.Context, resource dynamic.ResourceInterface, wanted *unstructured.Unstructured,
+	ctx context.Context, resource dynamic.ResourceInterface, desired *unstructured.Unstructured,
 	change func(existing *unstructured.Unstructured),
 ) (*unstructured.Unstructured, error) {
-	existing, err := resource.Get(ctx, wanted.GetName(), metav1.GetOptions{})
+	existing, err := resource.Get(ctx, desired.GetName(), metav1.GetOptions{})
 	if apierrors.IsNotFound(err) {
-		return resource.Create(ctx, wanted, metav1.CreateOptions{})
+		return resource.Create(ctx, desired, metav1.CreateOptions{})
 	}
 	if err != nil {
 		return nil, err

@@ -21,14 +21,14 @@ import (
 )
 
 // quorum is an etcd that knows these members, or fails.
-type quorum struct {
+type fakeEtcd struct {
 	all []etcdMember
 	err error
 }
 
-func (q *quorum) members(context.Context) ([]etcdMember, error) { return q.all, q.err }
+func (q *fakeEtcd) members(context.Context) ([]etcdMember, error) { return q.all, q.err }
 
-func newTestMembership(etcd *quorum) *membership {
+func newTestMembership(etcd *fakeEtcd) *membership {
 	kinds := map[schema.GroupVersionResource]string{
 		memberResource:      "EtcdMemberList",
 		controlNodeResource: "ControlNodeList",
@@ -42,7 +42,7 @@ func newTestMembership(etcd *quorum) *membership {
 
 func TestMembershipIsWhatK0sWrites(t *testing.T) {
 	t.Parallel()
-	m := newTestMembership(&quorum{all: []etcdMember{{ID: "9372538179322589801", Name: "demo-abc"}}})
+	m := newTestMembership(&fakeEtcd{all: []etcdMember{{ID: "9372538179322589801", Name: "demo-abc"}}})
 	require.NoError(t, m.register(t.Context()))
 
 	member := get(t, m, memberResource)
@@ -54,7 +54,7 @@ func TestMembershipIsWhatK0sWrites(t *testing.T) {
 	status := statusOf(member)
 	assert.Equal(t, "10.211.0.20", status["peerAddress"])
 	assert.Equal(t, "8211f1d0f64f3269", status["memberID"])
-	assert.Equal(t, "True", joinedOf(t, member)["status"])
+	assert.Equal(t, "True", joinedCondition(t, member)["status"])
 
 	node := get(t, m, controlNodeResource)
 	assert.Equal(t, "controller", node.GetAnnotations()["autopilot.k0sproject.io/mode"])
@@ -68,7 +68,7 @@ func TestMembershipIsWhatK0sWrites(t *testing.T) {
 // A controller that starts again is the same member with another life, and has not been told to leave.
 func TestMembershipIsRenewed(t *testing.T) {
 	t.Parallel()
-	m := newTestMembership(&quorum{all: []etcdMember{{ID: "10", Name: "demo-abc"}}})
+	m := newTestMembership(&fakeEtcd{all: []etcdMember{{ID: "10", Name: "demo-abc"}}})
 	require.NoError(t, m.register(t.Context()))
 	member := get(t, m, memberResource)
 	labels := member.GetLabels()
@@ -83,7 +83,7 @@ func TestMembershipIsRenewed(t *testing.T) {
 	member = get(t, m, memberResource)
 	assert.Equal(
 		t,
-		map[string]string{leaseLabel: "k0s-ctrl-host-1", lifeLabel: "life-2", "mine": "kept"},
+		map[string]string{leaseLabel: "k0s-ctrl-host-1", shutdownOnLeaveLabel: "life-2", "mine": "kept"},
 		member.GetLabels(),
 	)
 	assert.Equal(t, map[string]any{"leave": false}, member.Object["spec"])
@@ -91,11 +91,11 @@ func TestMembershipIsRenewed(t *testing.T) {
 
 func TestMembershipNeedsItsMember(t *testing.T) {
 	t.Parallel()
-	m := newTestMembership(&quorum{all: []etcdMember{{ID: "10", Name: "another"}}})
+	m := newTestMembership(&fakeEtcd{all: []etcdMember{{ID: "10", Name: "another"}}})
 	require.ErrorContains(t, m.register(t.Context()), "no member of this name")
-	m.etcd = &quorum{err: errors.New("no leader")}
+	m.etcd = &fakeEtcd{err: errors.New("no leader")}
 	require.ErrorContains(t, m.register(t.Context()), "no leader")
-	m.etcd = &quorum{all: []etcdMember{{ID: "x", Name: "demo-abc"}}}
+	m.etcd = &fakeEtcd{all: []etcdMember{{ID: "x", Name: "demo-abc"}}}
 	require.ErrorContains(t, m.register(t.Context()), "reading the id")
 }
 
@@ -110,7 +110,7 @@ func TestWithoutEtcdAndAutopilotThereIsNothingToTell(t *testing.T) {
 
 func TestResyncSaysWhatEtcdSays(t *testing.T) {
 	t.Parallel()
-	etcd := &quorum{all: []etcdMember{{ID: "10", Name: "demo-abc"}}}
+	etcd := &fakeEtcd{all: []etcdMember{{ID: "10", Name: "demo-abc"}}}
 	m := newTestMembership(etcd)
 	require.NoError(t, m.register(t.Context()))
 	before := get(t, m, memberResource)
@@ -123,14 +123,14 @@ func TestResyncSaysWhatEtcdSays(t *testing.T) {
 	require.NoError(t, m.resync(t.Context()))
 	member := get(t, m, memberResource)
 	assert.Contains(t, statusOf(member)["message"], "The only active controller cannot leave the etcd cluster")
-	assert.Equal(t, "True", joinedOf(t, member)["status"])
+	assert.Equal(t, "True", joinedCondition(t, member)["status"])
 
 	etcd.all = []etcdMember{{ID: "11", Name: "demo-abc"}}
 	require.NoError(t, m.resync(t.Context()))
 	member = get(t, m, memberResource)
 	assert.Equal(t, "Success", statusOf(member)["reconcileStatus"])
-	assert.Equal(t, "False", joinedOf(t, member)["status"])
-	assert.Equal(t, "No such member ID", joinedOf(t, member)["message"])
+	assert.Equal(t, "False", joinedCondition(t, member)["status"])
+	assert.Equal(t, "No such member ID", joinedCondition(t, member)["message"])
 }
 
 func TestNamesAreWrittenAsK0sDoes(t *testing.T) {
@@ -141,13 +141,13 @@ func TestNamesAreWrittenAsK0sDoes(t *testing.T) {
 
 func TestEtcdIsAskedThroughItsGateway(t *testing.T) {
 	t.Parallel()
-	answer, status := `{"header":{},"members":[{"ID":"10","name":"a"},{"ID":"11","name":"b","isLearner":true}]}`, http.StatusOK
+	response, status := `{"header":{},"members":[{"ID":"10","name":"a"},{"ID":"11","name":"b","isLearner":true}]}`, http.StatusOK
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		body, err := io.ReadAll(r.Body)
 		assert.NoError(t, err)
 		assert.Equal(t, `POST /v3/cluster/member/list {"linearizable":true}`, r.Method+" "+r.URL.Path+" "+string(body))
 		w.WriteHeader(status)
-		_, err = io.WriteString(w, answer)
+		_, err = io.WriteString(w, response)
 		assert.NoError(t, err)
 	}))
 	defer server.Close()
@@ -159,7 +159,7 @@ func TestEtcdIsAskedThroughItsGateway(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "b", id)
 
-	answer = "{"
+	response = "{"
 	_, err = api.members(t.Context())
 	require.Error(t, err)
 	status = http.StatusServiceUnavailable
@@ -189,7 +189,7 @@ func get(t *testing.T, m *membership, resource schema.GroupVersionResource) *uns
 	return object
 }
 
-func joinedOf(t *testing.T, member *unstructured.Unstructured) map[string]any {
+func joinedCondition(t *testing.T, member *unstructured.Unstructured) map[string]any {
 	t.Helper()
 	conditions, ok := statusOf(member)["conditions"].([]any)
 	require.True(t, ok)

@@ -81,7 +81,7 @@ func (c *Controller) profileData(
 }
 
 func kubeletConfiguration(spec clusterconfig.Spec, overrides json.RawMessage) (map[string]any, error) {
-	dns, err := addressIn(spec.Network.ServiceCIDR, 10)
+	dns, err := nthAddress(spec.Network.ServiceCIDR, 10)
 	if err != nil {
 		return nil, err
 	}

@@ -103,7 +103,7 @@ func TestAddonsRender(t *testing.T) {
 	)
 	values, err := valuesOf(c.Config.Spec)
 	require.NoError(t, err)
-	wanted := map[string]bool{}
+	enabled := map[string]bool{}
 	for _, addon := range c.addons(c.Config.Spec) {
 		objects, err := render(addon.name, values)
 		require.NoError(t, err, addon.name)
@@ -112,12 +112,12 @@ func TestAddonsRender(t *testing.T) {
 			assert.NotEmpty(t, object.GetKind(), addon.name)
 			assert.NotEmpty(t, object.GetName(), addon.name)
 		}
-		wanted[addon.name] = addon.wanted
+		enabled[addon.name] = addon.enabled
 	}
 	assert.Equal(
 		t,
 		map[string]bool{"system-rbac": true, "coredns": true, "kube-proxy": false, "konnectivity-agent": true},
-		wanted,
+		enabled,
 	)
 }
 
@@ -141,9 +141,9 @@ func TestProfileObjects(t *testing.T) {
 }
 
 func TestAddressIn(t *testing.T) {
-	address, err := addressIn("10.96.0.0/12", 10)
+	address, err := nthAddress("10.96.0.0/12", 10)
 	require.NoError(t, err)
 	assert.Equal(t, "10.96.0.10", address)
-	_, err = addressIn("10.96.0.0", 1)
+	_, err = nthAddress("10.96.0.0", 1)
 	require.Error(t, err)
 }

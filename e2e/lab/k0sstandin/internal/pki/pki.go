@@ -53,7 +53,7 @@ func (s Store) CheckModes() error {
 		if !info.Mode().IsRegular() {
 			return fmt.Errorf("%s: a key must be a regular file, not %s", path, info.Mode())
 		}
-		if open := info.Mode().Perm() &^ KeyMode; open != 0 {
+		if extraBits := info.Mode().Perm() &^ KeyMode; extraBits != 0 {
 			return fmt.Errorf("%s: mode %04o lets more than %04o", path, info.Mode().Perm(), KeyMode)
 		}
 		return nil

@@ -23,7 +23,7 @@ import (
 )
 
 // needRoot leaves out, for other users, what gives files to k0s's users; checks of a pull request run as root.
-func needRoot(t *testing.T) {
+func requireRoot(t *testing.T) {
 	t.Helper()
 	if os.Geteuid() != 0 {
 		t.Skip("giving files to other users needs root")
@@ -50,7 +50,7 @@ func certificate(t *testing.T, path string) *x509.Certificate {
 }
 
 func TestEnsureController(t *testing.T) {
-	needRoot(t)
+	requireRoot(t)
 	store := newStore(t)
 	require.NoError(t, store.EnsureController(controller))
 	require.NoError(t, store.EnsureEtcd("etcd.example"))
@@ -76,7 +76,7 @@ func TestEnsureController(t *testing.T) {
 }
 
 func TestRestartRenewsLeavesAndKeepsAuthorities(t *testing.T) {
-	needRoot(t)
+	requireRoot(t)
 	store := newStore(t)
 	serials := func() map[string]string {
 		require.NoError(t, store.EnsureController(controller))
@@ -102,7 +102,7 @@ func TestRestartRenewsLeavesAndKeepsAuthorities(t *testing.T) {
 }
 
 func TestLeafOfForeignIssuerIsKept(t *testing.T) {
-	needRoot(t)
+	requireRoot(t)
 	store := newStore(t)
 	certificate, key, err := cert.GenerateSelfSignedCertKey("somebody else", nil, nil)
 	require.NoError(t, err)
@@ -116,7 +116,7 @@ func TestLeafOfForeignIssuerIsKept(t *testing.T) {
 }
 
 func TestAuthorityMustSign(t *testing.T) {
-	needRoot(t)
+	requireRoot(t)
 	store := newStore(t)
 	authority, err := store.EnsureAuthority(shared.KubernetesCA)
 	require.NoError(t, err)

@@ -100,21 +100,21 @@ func (p *Process) supervise(ctx context.Context, started chan<- error) {
 
 // wait returns when the program ended; true means that it was told to.
 func (p *Process) wait(ctx context.Context, command *exec.Cmd) bool {
-	ended := make(chan error, 1)
-	go func() { ended <- command.Wait() }()
+	exited := make(chan error, 1)
+	go func() { exited <- command.Wait() }()
 	select {
-	case err := <-ended:
+	case err := <-exited:
 		p.logf("ended: %v", err)
 		return false
 	case <-ctx.Done():
 	}
 	_ = command.Process.Signal(syscall.SIGTERM)
 	select {
-	case err := <-ended:
+	case err := <-exited:
 		p.logf("stopped: %v", err)
 	case <-time.After(stopTimeout):
 		_ = command.Process.Kill()
-		p.logf("killed: %v", <-ended)
+		p.logf("killed: %v", <-exited)
 	}
 	return true
 }
@@ -172,8 +172,8 @@ func (g *Group) StopAll() {
 }
 
 // WaitFor asks check every 100 ms until it answers nil or limit has passed.
-func WaitFor(ctx context.Context, limit time.Duration, check func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, limit)
+func WaitFor(ctx context.Context, timeout time.Duration, check func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
 		err := check(ctx)

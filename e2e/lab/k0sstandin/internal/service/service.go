@@ -55,18 +55,18 @@ func quote(argument string) string {
 }
 
 // Existing says what to do with a unit that is already there.
-type Existing string
+type ConflictPolicy string
 
 // What to do with an existing unit.
 const (
-	Refuse  Existing = "refuse"
-	Replace Existing = "replace"
+	KeepExisting    ConflictPolicy = "refuse"
+	ReplaceExisting ConflictPolicy = "replace"
 )
 
 // Install writes and enables the unit.
-func Install(ctx context.Context, unit Unit, existing Existing) error {
+func Install(ctx context.Context, unit Unit, existing ConflictPolicy) error {
 	path := filepath.Join(UnitDir, unit.Name()+".service")
-	if _, err := os.Stat(path); err == nil && existing == Refuse {
+	if _, err := os.Stat(path); err == nil && existing == KeepExisting {
 		return fmt.Errorf("failed to install %s service: Init already exists: %s", unit.Role, path)
 	}
 	text, err := unit.Text()

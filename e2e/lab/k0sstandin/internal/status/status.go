@@ -63,13 +63,13 @@ func Get(ctx context.Context, path string) (Info, error) {
 	if err != nil {
 		return Info{}, fmt.Errorf("making request: %w", err)
 	}
-	answer, err := client.Do(request)
+	response, err := client.Do(request)
 	if err != nil {
 		return Info{}, fmt.Errorf("can't get \"status\" via %q: %w", path, err)
 	}
-	defer answer.Body.Close()
+	defer response.Body.Close()
 	var info Info
-	if err := json.NewDecoder(answer.Body).Decode(&info); err != nil {
+	if err := json.NewDecoder(response.Body).Decode(&info); err != nil {
 		return Info{}, fmt.Errorf("reading status: %w", err)
 	}
 	return info, nil

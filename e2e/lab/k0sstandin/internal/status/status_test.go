@@ -20,13 +20,13 @@ func TestStatusSaysThatItIsTheStandIn(t *testing.T) {
 	require.ErrorContains(t, err, "can't get")
 
 	ctx, stop := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- status.Serve(ctx, path, status.Info{Pid: 7, Role: "worker"}) }()
+	exited := make(chan error, 1)
+	go func() { exited <- status.Serve(ctx, path, status.Info{Pid: 7, Role: "worker"}) }()
 	var info status.Info
 	require.Eventually(t, func() bool { info, err = status.Get(t.Context(), path); return err == nil },
 		10*time.Second, 10*time.Millisecond)
 	assert.Equal(t, status.Info{Version: "v1.36.3+k0s.2", StandIn: true, Pid: 7, Role: "worker"}, info)
 
 	stop()
-	require.NoError(t, <-ended)
+	require.NoError(t, <-exited)
 }

@@ -56,8 +56,8 @@ func (w *Worker) bootstrapConfig() (*clientcmdapi.Config, error) {
 	if err == nil || !errors.Is(err, fs.ErrNotExist) {
 		return config, err
 	}
-	if w.Admin != "" {
-		return clientcmd.LoadFromFile(w.Admin)
+	if w.AdminKubeconfig != "" {
+		return clientcmd.LoadFromFile(w.AdminKubeconfig)
 	}
 	token, err := w.token()
 	if err != nil {
@@ -77,7 +77,7 @@ func (w *Worker) token() (string, error) {
 	if err != nil {
 		return "", fmt.Errorf("reading token file: %w", err)
 	}
-	if open := info.Mode().Perm() &^ 0o600; open != 0 {
+	if extraBits := info.Mode().Perm() &^ 0o600; extraBits != 0 {
 		return "", fmt.Errorf("token file %s: mode %04o lets more than 0600", w.TokenFile, info.Mode().Perm())
 	}
 	data, err := os.ReadFile(w.TokenFile)
@@ -96,7 +96,7 @@ func (w *Worker) requestCertificate(ctx context.Context, bootstrap *clientcmdapi
 	if err != nil {
 		return fmt.Errorf("reading bootstrap configuration: %w", err)
 	}
-	certPEM, keyPEM, err := signedBy(ctx, restConfig, w.NodeName)
+	certPEM, keyPEM, err := submitCSR(ctx, restConfig, w.NodeName)
 	if err != nil {
 		return err
 	}
@@ -117,7 +117,7 @@ func (w *Worker) requestCertificate(ctx context.Context, bootstrap *clientcmdapi
 	}, w.kubeconfigPath())
 }
 
-func signedBy(ctx context.Context, config *rest.Config, node string) (certPEM, keyPEM []byte, err error) {
+func submitCSR(ctx context.Context, config *rest.Config, node string) (certPEM, keyPEM []byte, err error) {
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
 		return nil, nil, fmt.Errorf("making client: %w", err)

@@ -85,7 +85,7 @@ func parseProfile(data map[string]string) (profile, error) {
 	return parsed, nil
 }
 
-func (w *Worker) startKubelet(ctx context.Context, programs *process.Group, profile profile) error {
+func (w *Worker) startKubelet(ctx context.Context, processes *process.Group, profile profile) error {
 	configPath := filepath.Join(w.RunDir, "kubelet", "config.yaml")
 	config, err := w.kubeletConfig(profile)
 	if err != nil {
@@ -98,7 +98,7 @@ func (w *Worker) startKubelet(ctx context.Context, programs *process.Group, prof
 	if err := os.WriteFile(configPath, data, 0o600); err != nil {
 		return fmt.Errorf("writing kubelet configuration: %w", err)
 	}
-	return w.start(ctx, programs, "kubelet", w.kubeletArgs(configPath))
+	return w.start(ctx, processes, "kubelet", w.kubeletArgs(configPath))
 }
 
 func (w *Worker) kubeletConfig(profile profile) (map[string]any, error) {

@@ -30,13 +30,13 @@ type Worker struct {
 	TokenFile string
 	// Admin is the kubeconfig of the controller on the same host, with which the worker joins; that controller says what runs
 	// here. Empty on a host of its own.
-	Admin     string
-	Profile   string
-	NodeName  string
-	Labels    []string
-	Taints    []string
-	ExtraArgs Flags
-	RootDir   string
+	AdminKubeconfig string
+	Profile         string
+	NodeName        string
+	Labels          []string
+	Taints          []string
+	ExtraArgs       Flags
+	RootDir         string
 	// CloudProvider is "external" when a cloud controller manager initialises nodes.
 	CloudProvider string
 	Log           *slog.Logger
@@ -56,18 +56,18 @@ func (w *Worker) Run(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
-	var programs process.Group
-	defer programs.StopAll()
-	outlive := context.WithoutCancel(ctx)
-	if err := w.startContainerd(ctx, outlive, &programs, loaded); err != nil {
+	var processes process.Group
+	defer processes.StopAll()
+	processCtx := context.WithoutCancel(ctx)
+	if err := w.startContainerd(ctx, processCtx, &processes, loaded); err != nil {
 		return err
 	}
 	w.importImages(ctx)
-	if err := w.startKubelet(outlive, &programs, loaded); err != nil {
+	if err := w.startKubelet(processCtx, &processes, loaded); err != nil {
 		return err
 	}
 	w.Log.Info("worker has started", "node", w.NodeName)
-	if w.Admin != "" {
+	if w.AdminKubeconfig != "" {
 		<-ctx.Done()
 		return nil
 	}
@@ -80,19 +80,19 @@ func (w *Worker) kubeletPKI() string       { return filepath.Join(w.RootDir, "pk
 func (w *Worker) imagesDir() string        { return filepath.Join(w.DataDir, "images") }
 func (w *Worker) containerdSocket() string { return filepath.Join(w.RunDir, "containerd.sock") }
 
-func (w *Worker) start(ctx context.Context, programs *process.Group, name string, args []string) error {
+func (w *Worker) start(ctx context.Context, processes *process.Group, name string, args []string) error {
 	path, err := process.Find(filepath.Join(w.DataDir, "bin"), name)
 	if err != nil {
 		return err
 	}
-	return programs.Start(ctx, &process.Process{Name: name, Path: path, Args: args, Dir: w.DataDir, Output: os.Stderr})
+	return processes.Start(ctx, &process.Process{Name: name, Path: path, Args: args, Dir: w.DataDir, Output: os.Stderr})
 }
 
-func (w *Worker) startContainerd(ctx, outlive context.Context, programs *process.Group, profile profile) error {
+func (w *Worker) startContainerd(ctx, processCtx context.Context, processes *process.Group, profile profile) error {
 	if err := writeContainerdConfig(profile); err != nil {
 		return err
 	}
-	err := w.start(outlive, programs, "containerd", []string{
+	err := w.start(processCtx, processes, "containerd", []string{
 		"--root=" + filepath.Join(w.DataDir, "containerd"), "--state=" + filepath.Join(w.RunDir, "containerd"),
 		"--address=" + w.containerdSocket(), "--log-level=info", "--config=" + containerdConfig,
 	})

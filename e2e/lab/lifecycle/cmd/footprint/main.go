@@ -24,12 +24,12 @@ import (
 type command struct {
 	out io.Writer
 	// patience is how long processes that have been told to end may take.
-	patience time.Duration
+	gracePeriod time.Duration
 }
 
 func main() {
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := command{out: os.Stdout, patience: 10 * time.Second}.run(ctx, os.Args[1:])
+	err := command{out: os.Stdout, gracePeriod: 10 * time.Second}.run(ctx, os.Args[1:])
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "footprint:", err)
@@ -66,24 +66,24 @@ func (c command) show(ctx context.Context, paths layout.Paths) error {
 }
 
 func (c command) compare(ctx context.Context, paths layout.Paths, before []string) error {
-	for end := time.Now().Add(c.patience); ; {
+	for deadline := time.Now().Add(c.gracePeriod); ; {
 		machine, err := footprint.Gather(ctx, paths)
 		if err != nil {
 			return err
 		}
-		left, err := footprint.Unpackaged(ctx, footprint.Compare(before, footprint.Snapshot(machine)))
+		leftovers, err := footprint.WithoutPackageFiles(ctx, footprint.Compare(before, footprint.Snapshot(machine)))
 		if err != nil {
 			return err
 		}
-		left = append(left, footprint.Of(paths, machine)...)
-		if value := os.Getenv(footprint.Variable); value != "" {
-			left = append(left, footprint.Started(machine, footprint.Variable+"="+value)...)
+		leftovers = append(leftovers, footprint.Leftovers(paths, machine)...)
+		if value := os.Getenv(footprint.RunIDEnvVar); value != "" {
+			leftovers = append(leftovers, footprint.MarkedProcesses(machine, footprint.RunIDEnvVar+"="+value)...)
 		}
-		if len(left) == 0 {
+		if len(leftovers) == 0 {
 			return nil
 		}
-		if time.Now().After(end) {
-			return fmt.Errorf("this machine is not as it was before:\n  %s", strings.Join(left, "\n  "))
+		if time.Now().After(deadline) {
+			return fmt.Errorf("this machine is not as it was before:\n  %s", strings.Join(leftovers, "\n  "))
 		}
 		select {
 		case <-ctx.Done():
