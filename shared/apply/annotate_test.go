@@ -17,7 +17,7 @@ const note = "k0smotron.io/note"
 func TestAnnotateWritesOnce(t *testing.T) {
 	applier, writes := counted()
 	cluster := newCluster(t)
-	conditions.False(cluster, "NotYet", "Written", "kept in memory for the report")
+	conditions.Set(cluster, "NotYet", conditions.False("Written", "kept in memory for the report"))
 
 	require.NoError(t, applier.Annotate(t.Context(), cluster, note, "a"))
 	require.NoError(t, applier.Annotate(t.Context(), cluster, note, "a"))

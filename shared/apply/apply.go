@@ -32,13 +32,16 @@ type Applier struct {
 	limit      *limit
 	// same holds the comparisons that have lately found nothing to write.
 	same *lru.Cache
+	// lastWrites maps the UIDs of recently written objects to a lastWrite.
+	lastWrites *lru.Cache
+	observer   Observer
 }
 
 // New returns the Applier of a field owner. The client's reads should come from a cache: Apply reads every object it is
 // given. The cache must hold the objects that are applied (restricted caches hold Secrets and ConfigMaps only with the
 // label cluster.x-k8s.io/cluster-name).
 func New(c client.Client, fieldOwner string) *Applier {
-	return &Applier{client: c, fieldOwner: fieldOwner, same: lru.New(remembered)}
+	return &Applier{client: c, fieldOwner: fieldOwner, same: lru.New(remembered), lastWrites: lru.New(remembered)}
 }
 
 // Apply makes the objects as wanted, in the given order, and makes owner their controller; owner may be nil. nil objects
@@ -58,13 +61,13 @@ func (a *Applier) Apply(ctx context.Context, owner client.Object, objects ...cli
 
 // ApplyTo is Apply for an object that exists, as the caller has read it: live. It never makes one: when live is gone
 // meanwhile, the API server answers with a conflict; when another object has taken its name, with an invalid metadata.uid.
-func (a *Applier) ApplyTo(ctx context.Context, live, object client.Object) error {
-	return a.ApplyAgain(ctx, nil, live, object)
+func (a *Applier) ApplyExisting(ctx context.Context, live, object client.Object) error {
+	return a.ApplyExistingOwned(ctx, nil, live, object)
 }
 
 // ApplyAgain is ApplyTo for an object that has an owner. What somebody deletes on purpose stays deleted, also while the cache still
 // shows it.
-func (a *Applier) ApplyAgain(ctx context.Context, owner, live, object client.Object) error {
+func (a *Applier) ApplyExistingOwned(ctx context.Context, owner, live, object client.Object) error {
 	return a.applyOne(ctx, owner, object, live.GetUID())
 }
 
@@ -97,7 +100,11 @@ func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid
 	if err != nil {
 		return fmt.Errorf("applying %s: %w", describe(want), err)
 	}
-	return assign(want, object)
+	if err := assign(want, object); err != nil {
+		return err
+	}
+	a.notifyApplied(ctx, live, object)
+	return nil
 }
 
 // read is the live state of an object; nil when there is none.

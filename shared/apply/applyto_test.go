@@ -29,7 +29,7 @@ func TestApplyTo(t *testing.T) {
 	env.Create(t, secret)
 	assert.False(t, applier.HasApplied(secret))
 	for _, value := range []string{"a", "a", "b"} {
-		require.NoError(t, applier.ApplyTo(t.Context(), secret, labels(secret, value)))
+		require.NoError(t, applier.ApplyExisting(t.Context(), secret, labels(secret, value)))
 	}
 	assert.EqualValues(t, 2, writes.Load(), "no difference, no request")
 	env.Get(t, secret)
@@ -44,10 +44,10 @@ func TestApplyToMakesNothing(t *testing.T) {
 	applier, _ := counted()
 	secret := testenv.Secret(newCluster(t).Namespace, "fleeting", nil)
 	env.Create(t, secret)
-	require.NoError(t, applier.ApplyTo(t.Context(), secret, labels(secret, "a")))
+	require.NoError(t, applier.ApplyExisting(t.Context(), secret, labels(secret, "a")))
 	require.NoError(t, env.Client.Delete(t.Context(), secret))
 
-	err := applier.ApplyTo(t.Context(), secret, labels(secret, "b"))
+	err := applier.ApplyExisting(t.Context(), secret, labels(secret, "b"))
 	assert.True(t, apierrors.IsConflict(err), "%v", err)
 	missing := secret.DeepCopy()
 	assert.True(t, apierrors.IsNotFound(env.Client.Get(t.Context(), client.ObjectKeyFromObject(missing), missing)))
@@ -55,7 +55,7 @@ func TestApplyToMakesNothing(t *testing.T) {
 	another := testenv.Secret(secret.Namespace, secret.Name, nil)
 	env.Create(t, another)
 	for _, value := range []string{"a", "b"} {
-		require.ErrorContains(t, applier.ApplyTo(t.Context(), secret, labels(secret, value)), "metadata.uid")
+		require.ErrorContains(t, applier.ApplyExisting(t.Context(), secret, labels(secret, value)), "metadata.uid")
 	}
 	env.Get(t, another)
 	assert.NotContains(t, another.Labels, "wished")

@@ -19,7 +19,7 @@ import (
 func newMachine(t *testing.T) *clusterv1.Machine {
 	t.Helper()
 	machine := testenv.Machine(env.Namespace(t), "m")
-	conditions.True(machine, "Foreign", "Theirs", "")
+	conditions.Set(machine, "Foreign", conditions.True("Theirs", ""))
 	env.Create(t, machine)
 	return machine
 }

@@ -19,7 +19,7 @@ func TestOversizedMessage_DoesNotBlockStatusUpdates(t *testing.T) {
 	cluster, applier := testenv.Cluster(env.Namespace(t)), apply.New(env.Client, "test")
 	env.Create(t, cluster)
 	before, message := cluster.DeepCopy(), strings.Repeat("x", 40_000)
-	conditions.False(cluster, "Configured", "Rejected", message)
+	conditions.Set(cluster, "Configured", conditions.False("Rejected", message))
 	require.NoError(t, applier.PatchStatus(t.Context(), before, cluster))
 	require.NoError(t, applier.ApplyConditions(t.Context(), cluster, metav1.Condition{
 		Type: "Healthy", Status: metav1.ConditionFalse, Reason: "Failed", Message: message, LastTransitionTime: metav1.Now(),

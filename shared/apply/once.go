@@ -28,6 +28,8 @@ func (a *Applier) Create(ctx context.Context, owner, object client.Object) error
 	if err != nil {
 		return fmt.Errorf("creating %s: %w", a.name(object), err)
 	}
+	a.swapLastWrite(object, lastWrite{resourceVersion: object.GetResourceVersion()})
+	a.notify(ctx, Created, object)
 	return nil
 }
 
@@ -42,17 +44,23 @@ func (a *Applier) Delete(ctx context.Context, object client.Object) error {
 		options = append(options, client.Preconditions{UID: &uid})
 	}
 	options = append(options, client.PropagationPolicy(metav1.DeletePropagationBackground))
-	if err := client.IgnoreNotFound(a.client.Delete(ctx, object, options...)); err != nil {
+	err := a.client.Delete(ctx, object, options...)
+	if client.IgnoreNotFound(err) != nil {
 		return fmt.Errorf("deleting %s: %w", a.name(object), err)
+	}
+	if err == nil && !a.swapLastWrite(object, lastWrite{deleted: true}).deleted {
+		a.notify(ctx, Deleted, object)
 	}
 	return nil
 }
 
 // name is "<kind> <name>", for errors and as a key among the objects of one namespace.
-func (a *Applier) name(object client.Object) string {
+func (a *Applier) name(object client.Object) string { return a.kind(object) + " " + object.GetName() }
+
+func (a *Applier) kind(object client.Object) string {
 	gvk, err := apiutil.GVKForObject(object, a.client.Scheme())
 	if err != nil {
-		return fmt.Sprintf("%T %s", object, object.GetName())
+		return fmt.Sprintf("%T", object)
 	}
-	return gvk.Kind + " " + object.GetName()
+	return gvk.Kind
 }

@@ -27,7 +27,7 @@ func TestPatchStatusWritesTheDifferenceOnce(t *testing.T) {
 	applier, writes := counted()
 	cluster := newCluster(t)
 	before := cluster.DeepCopy()
-	conditions.True(cluster, "Available", "Available", "")
+	conditions.Set(cluster, "Available", conditions.True("Available", ""))
 	cluster.Status.Initialization.ControlPlaneInitialized = new(true)
 	cluster.Spec.Paused = new(true)
 	cluster.Labels = map[string]string{"not": "status"}
@@ -51,7 +51,7 @@ func TestPatchStatusRemovesFields(t *testing.T) {
 	cluster := newCluster(t)
 	before := cluster.DeepCopy()
 	cluster.Status.Phase = "Provisioned"
-	conditions.True(cluster, "A", "A", "")
+	conditions.Set(cluster, "A", conditions.True("A", ""))
 	require.NoError(t, applier.PatchStatus(t.Context(), before, cluster))
 
 	before = cluster.DeepCopy()
@@ -83,7 +83,7 @@ func TestPatchesConflictWithANewerObject(t *testing.T) {
 func TestPatchSpecFillsTheEndpoint(t *testing.T) {
 	applier, writes := counted()
 	cluster := newCluster(t)
-	conditions.False(cluster, "NotYet", "Written", "kept in memory for the report")
+	conditions.Set(cluster, "NotYet", conditions.False("Written", "kept in memory for the report"))
 	before := cluster.DeepCopy()
 	cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "10.0.0.1", Port: 6443}
 

@@ -21,7 +21,9 @@ func settling() wait.Backoff {
 // Settle waits until reads show object at least in the version that it has here, or no more at all. A pass that starts from
 // an older one computes what is known already, and collides with what was written. There is no error: a cache that lags
 // for longer, or cannot be read, costs just that.
-func (a *Applier) Settle(ctx context.Context, object client.Object) { a.settle(ctx, object, true) }
+func (a *Applier) WaitForCache(ctx context.Context, object client.Object) {
+	a.settle(ctx, object, true)
+}
 
 func (a *Applier) settle(ctx context.Context, object client.Object, mayBeGone bool) {
 	gvk, err := apiutil.GVKForObject(object, a.client.Scheme())

@@ -59,7 +59,7 @@ func TestSettle(t *testing.T) {
 			t.Parallel()
 			cache, reads := lagging(tc.versions...)
 			written := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "tiger", ResourceVersion: "100"}}
-			apply.New(cache, "test").Settle(t.Context(), written)
+			apply.New(cache, "test").WaitForCache(t.Context(), written)
 			assert.Equal(t, tc.reads, *reads, tc.reason)
 			assert.Equal(t, "100", written.ResourceVersion)
 		})
@@ -71,14 +71,14 @@ func TestSettleGivesUp(t *testing.T) {
 	cache, reads := lagging("99")
 	written := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "tiger", ResourceVersion: "100"}}
 	started := time.Now()
-	apply.New(cache, "test").Settle(t.Context(), written)
+	apply.New(cache, "test").WaitForCache(t.Context(), written)
 	assert.Greater(t, time.Since(started), 500*time.Millisecond)
 	assert.Less(t, *reads, 20, "the longer it takes, the less often")
 
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	*reads = 0
-	apply.New(cache, "test").Settle(stopped, written)
+	apply.New(cache, "test").WaitForCache(stopped, written)
 	assert.LessOrEqual(t, *reads, 1, "the manager stops")
 }
 

@@ -34,25 +34,25 @@ const (
 )
 
 // Verdict is what k0s says about its configuration.
-type Verdict string
+type Outcome string
 
 const (
 	// VerdictUnknown means that it has said nothing yet.
-	VerdictUnknown Verdict = ""
+	OutcomeUnknown Outcome = ""
 	// VerdictReconciled means that it is in effect.
-	VerdictReconciled Verdict = "Reconciled"
+	OutcomeReconciled Outcome = "Reconciled"
 	// VerdictRefused means that it is not.
-	VerdictRefused Verdict = "Refused"
+	OutcomeRejected Outcome = "Refused"
 )
 
 // Taken is how it is recorded that k0s has taken the configuration with a fingerprint. Its verdict is an event, which is
 // gone after an hour, and a condition does not survive a move.
-func Taken(fingerprint string) string { return fingerprint + ":taken" }
+func MarkReconciled(fingerprint string) string { return fingerprint + ":reconciled" }
 
 // Opinion is a verdict with what k0s says about it.
-type Opinion struct {
+type Status struct {
 	// Verdict is the verdict.
-	Verdict Verdict
+	Outcome Outcome
 	// Message is k0s's own text.
 	Message string
 	// Applied is when the configuration was applied last.
@@ -65,6 +65,8 @@ type Access struct {
 	Client client.Client
 	// FieldOwner is the name under which the configuration is applied.
 	FieldOwner string
+	// Observer, if set, is called when Apply changes the ClusterConfig.
+	Observer apply.Observer
 }
 
 // Apply applies the cluster-wide configuration: fields that are no longer in it are removed again. It answers false while
@@ -72,7 +74,7 @@ type Access struct {
 func (a Access) Apply(ctx context.Context, config *unstructured.Unstructured) (bool, error) {
 	err := a.ownAlone(ctx, config)
 	if err == nil {
-		err = apply.New(a.Client, a.FieldOwner).Apply(ctx, nil, config.DeepCopy())
+		err = apply.New(a.Client, a.FieldOwner).WithObserver(a.Observer).Apply(ctx, nil, config.DeepCopy())
 	}
 	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
 		return false, nil
@@ -84,18 +86,18 @@ func (a Access) Apply(ctx context.Context, config *unstructured.Unstructured) (b
 }
 
 // Opinion tells what k0s says about the configuration that we applied last.
-func (a Access) Opinion(ctx context.Context, group schema.GroupVersion) (Opinion, error) {
+func (a Access) Status(ctx context.Context, group schema.GroupVersion) (Status, error) {
 	config := &unstructured.Unstructured{}
 	config.SetGroupVersionKind(group.WithKind(configKind))
 	key := client.ObjectKey{Namespace: configNamespace, Name: configName}
 	if err := a.Client.Get(ctx, key, config); err != nil {
-		return Opinion{}, fmt.Errorf("getting ClusterConfig %s: %w", key, err)
+		return Status{}, fmt.Errorf("getting ClusterConfig %s: %w", key, err)
 	}
 	events := &corev1.EventList{}
 	err := a.Client.List(ctx, events, client.InNamespace(configNamespace),
 		client.MatchingFields{"involvedObject.kind": configKind, "involvedObject.name": configName})
 	if err != nil {
-		return Opinion{}, fmt.Errorf("listing events of ClusterConfig %s: %w", key, err)
+		return Status{}, fmt.Errorf("listing events of ClusterConfig %s: %w", key, err)
 	}
 	applied := lastWrite(config, a.FieldOwner)
 	opinion := latest(events.Items, applied)
@@ -115,15 +117,15 @@ func lastWrite(object client.Object, fieldOwner string) time.Time {
 }
 
 // latest is the newest verdict that is not older than since.
-func latest(events []corev1.Event, since time.Time) Opinion {
+func latest(events []corev1.Event, since time.Time) Status {
 	verdicts := slices.DeleteFunc(slices.Clone(events), func(event corev1.Event) bool {
-		return verdictOf(event.Reason) == VerdictUnknown || happened(&event).Before(since.Truncate(time.Second))
+		return verdictOf(event.Reason) == OutcomeUnknown || happened(&event).Before(since.Truncate(time.Second))
 	})
 	if len(verdicts) == 0 {
-		return Opinion{}
+		return Status{}
 	}
 	last := slices.MaxFunc(verdicts, inOrder)
-	return Opinion{Verdict: verdictOf(last.Reason), Message: limits.Line(strings.TrimSpace(last.Message))}
+	return Status{Outcome: verdictOf(last.Reason), Message: limits.Line(strings.TrimSpace(last.Message))}
 }
 
 // inOrder compares when events happened. Their times are full seconds, in which k0s can change its mind: then the one
@@ -139,14 +141,14 @@ func inOrder(a, b corev1.Event) int {
 	return order
 }
 
-func verdictOf(reason string) Verdict {
+func verdictOf(reason string) Outcome {
 	switch reason {
 	case reasonReconciled:
-		return VerdictReconciled
+		return OutcomeReconciled
 	case reasonNotReconciled:
-		return VerdictRefused
+		return OutcomeRejected
 	default:
-		return VerdictUnknown
+		return OutcomeUnknown
 	}
 }
 

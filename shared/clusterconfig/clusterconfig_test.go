@@ -54,22 +54,22 @@ func TestAccess(t *testing.T) {
 	env.Get(t, live)
 	assert.Equal(t, map[string]any{"a": "3", "own": "k0s"}, live.Object["spec"])
 
-	opinion := func() clusterconfig.Opinion {
-		told, err := access().Opinion(ctx, live.GroupVersionKind().GroupVersion())
+	opinion := func() clusterconfig.Status {
+		told, err := access().Status(ctx, live.GroupVersionKind().GroupVersion())
 		require.NoError(t, err)
 		return told
 	}
-	assert.Equal(t, clusterconfig.VerdictUnknown, opinion().Verdict)
+	assert.Equal(t, clusterconfig.OutcomeUnknown, opinion().Outcome)
 	event(t, "old", "FailedReconciling", time.Now().Add(-time.Hour))
 	event(t, "noise", "SomethingElse", time.Now())
-	assert.Equal(t, clusterconfig.VerdictUnknown, opinion().Verdict, "what was said before our last write does not count")
+	assert.Equal(t, clusterconfig.OutcomeUnknown, opinion().Outcome, "what was said before our last write does not count")
 	event(t, "refused", "FailedReconciling", time.Now().Add(time.Second))
 	refused := opinion()
-	assert.Equal(t, clusterconfig.VerdictRefused, refused.Verdict)
+	assert.Equal(t, clusterconfig.OutcomeRejected, refused.Outcome)
 	assert.Equal(t, "message of refused", refused.Message)
 	assert.WithinDuration(t, time.Now(), refused.Applied, time.Minute)
 	event(t, "accepted", "SuccessfulReconcile", time.Now().Add(2*time.Second))
-	assert.Equal(t, clusterconfig.VerdictReconciled, opinion().Verdict, "the last word counts")
+	assert.Equal(t, clusterconfig.OutcomeReconciled, opinion().Outcome, "the last word counts")
 
 	require.NoError(t, env.Client.Delete(ctx, live))
 	testSharedFields(t)

@@ -32,29 +32,29 @@ func TestLatest(t *testing.T) {
 	cases := map[string]struct {
 		events []corev1.Event
 		since  time.Time
-		want   Opinion
+		want   Status
 	}{
 		"Nothing": {since: at(0)},
 		"Good": {
 			events: []corev1.Event{good},
 			since:  at(1),
-			want:   Opinion{Verdict: VerdictReconciled, Message: "fine"},
+			want:   Status{Outcome: OutcomeReconciled, Message: "fine"},
 		},
 		"BadAfterGood": {
 			events: []corev1.Event{good, bad},
 			since:  at(1),
-			want:   Opinion{Verdict: VerdictRefused, Message: "broken"},
+			want:   Status{Outcome: OutcomeRejected, Message: "broken"},
 		},
 		"AnyOrder": {
 			events: []corev1.Event{bad, good},
 			since:  at(1),
-			want:   Opinion{Verdict: VerdictRefused, Message: "broken"},
+			want:   Status{Outcome: OutcomeRejected, Message: "broken"},
 		},
 		"TooOld": {events: []corev1.Event{good}, since: at(5)},
 		"SameSecond": {
 			events: []corev1.Event{good},
 			since:  at(2).Add(900 * time.Millisecond),
-			want:   Opinion{Verdict: VerdictReconciled, Message: "fine"},
+			want:   Status{Outcome: OutcomeReconciled, Message: "fine"},
 		},
 		"WrittenLastInASecond": {
 			events: []corev1.Event{
@@ -63,16 +63,16 @@ func TestLatest(t *testing.T) {
 				written("100", told(reasonReconciled, "after", at(2))),
 			},
 			since: at(1),
-			want:  Opinion{Verdict: VerdictRefused, Message: "last"},
+			want:  Status{Outcome: OutcomeRejected, Message: "last"},
 		},
 		"OtherReasons": {
 			events: []corev1.Event{told("Scheduled", "", at(9)), good},
 			since:  at(1),
-			want:   Opinion{Verdict: VerdictReconciled, Message: "fine"},
+			want:   Status{Outcome: OutcomeReconciled, Message: "fine"},
 		},
 		"NeverWrittenYet": {
 			events: []corev1.Event{good},
-			want:   Opinion{Verdict: VerdictReconciled, Message: "fine"},
+			want:   Status{Outcome: OutcomeReconciled, Message: "fine"},
 		},
 	}
 	for name, tc := range cases {

@@ -17,7 +17,7 @@ import (
 func TestVerbs(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
-		set  func(conditions.Setter, string, string, string)
+		set  func(reason, message string) conditions.Result
 		want metav1.ConditionStatus
 	}{
 		"True":    {conditions.True, metav1.ConditionTrue},
@@ -29,7 +29,7 @@ func TestVerbs(t *testing.T) {
 			t.Parallel()
 			target := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Generation: 3}}
 			assert.Nil(t, conditions.Get(target, "Ready"))
-			tc.set(target, "Ready", "Why", "because")
+			conditions.Set(target, "Ready", tc.set("Why", "because"))
 
 			got := conditions.Get(target, "Ready")
 			require.NotNil(t, got)
@@ -49,9 +49,9 @@ func TestTransitionTimeStaysWhileTheStatusDoes(t *testing.T) {
 	target.SetConditions([]metav1.Condition{{
 		Type: "Ready", Status: metav1.ConditionFalse, Reason: "Old", LastTransitionTime: long,
 	}})
-	conditions.False(target, "Ready", "New", "another reason")
+	conditions.Set(target, "Ready", conditions.False("New", "another reason"))
 	assert.Equal(t, long, conditions.Get(target, "Ready").LastTransitionTime)
-	conditions.True(target, "Ready", "Ready", "")
+	conditions.Set(target, "Ready", conditions.True("Ready", ""))
 	assert.NotEqual(t, long, conditions.Get(target, "Ready").LastTransitionTime)
 }
 
@@ -68,38 +68,38 @@ func TestSummary(t *testing.T) {
 		"AllTrue": {
 			reason: "everything is well",
 			set: func(c conditions.Setter) {
-				conditions.True(c, "A", "A", "")
-				conditions.True(c, "B", "B", "nice")
+				conditions.Set(c, "A", conditions.True("A", ""))
+				conditions.Set(c, "B", conditions.True("B", "nice"))
 			},
 			status: metav1.ConditionTrue, because: "AllWell",
 		},
 		"OneFalse": {
 			reason: "one False is enough, its reason is the summary's",
 			set: func(c conditions.Setter) {
-				conditions.True(c, "A", "A", "")
-				conditions.False(c, "B", "Broken", "etcd is down")
+				conditions.Set(c, "A", conditions.True("A", ""))
+				conditions.Set(c, "B", conditions.False("Broken", "etcd is down"))
 			},
 			status: metav1.ConditionFalse, because: "Broken", message: "B: etcd is down",
 		},
 		"FalseBeatsUnknown": {
 			reason: "evidence counts more than its absence; all of it is listed, in the order asked for",
 			set: func(c conditions.Setter) {
-				conditions.Unknown(c, "A", "ConnectionDown", "no contact")
-				conditions.False(c, "B", "Broken", "etcd is down")
+				conditions.Set(c, "A", conditions.Unknown("ConnectionDown", "no contact"))
+				conditions.Set(c, "B", conditions.False("Broken", "etcd is down"))
 			},
 			status: metav1.ConditionFalse, because: "Broken", message: "A: no contact; B: etcd is down",
 		},
 		"UnknownIsNotHealthy": {
 			reason: "no evidence is no health",
 			set: func(c conditions.Setter) {
-				conditions.Unknown(c, "A", "ConnectionDown", "")
-				conditions.True(c, "B", "B", "")
+				conditions.Set(c, "A", conditions.Unknown("ConnectionDown", ""))
+				conditions.Set(c, "B", conditions.True("B", ""))
 			},
 			status: metav1.ConditionUnknown, because: "ConnectionDown", message: "A: ConnectionDown",
 		},
 		"NotReported": {
 			reason:  "what nobody has looked at is unknown",
-			set:     func(c conditions.Setter) { conditions.True(c, "A", "A", "") },
+			set:     func(c conditions.Setter) { conditions.Set(c, "A", conditions.True("A", "")) },
 			status:  metav1.ConditionUnknown,
 			because: conditions.NotYetReported, message: "B: not yet reported",
 		},
@@ -109,7 +109,7 @@ func TestSummary(t *testing.T) {
 			t.Parallel()
 			target := &clusterv1.Cluster{}
 			tc.set(target)
-			conditions.Summary(target, summary, "AllWell", "A", "B")
+			conditions.Set(target, summary, conditions.Summary(target, "AllWell", "A", "B"))
 
 			got := conditions.Get(target, summary)
 			require.NotNil(t, got)

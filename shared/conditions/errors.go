@@ -2,46 +2,61 @@
 
 package conditions
 
-import "time"
+import (
+	"errors"
+	"time"
+)
 
-// InternalError is the reason of a condition that is Unknown because our own work failed.
+// InternalError is the reason for a condition that is Unknown because of an unexpected error.
 const InternalError = "InternalError"
 
-// WaitError says that something outside has to happen first. Its condition is False.
+// WaitError reports that the controller is waiting for the user or another controller.
 type WaitError struct {
-	// Reason is CamelCase, for machines.
+	// Reason is the condition reason, in CamelCase.
 	Reason string
-	// Message tells a user what is awaited and the fix.
+	// Message describes the missing prerequisite and how to provide it.
 	Message string
-	// After is when to look again; 0 means that a watch wakes the object.
+	// After is the requeue delay. It is 0 if a watch triggers the next reconcile.
 	After time.Duration
 }
 
-// Error makes WaitError an error.
+// Error returns the message.
 func (e *WaitError) Error() string { return e.Message }
 
-// Waiting returns a WaitError.
+// Waiting returns a *WaitError.
 func Waiting(reason, message string, after time.Duration) error {
 	return &WaitError{Reason: reason, Message: message, After: after}
 }
 
-// FailureError is an error that is evidence: its condition is False with Reason, instead of Unknown with InternalError.
+// FailureError is an error with a known cause, which sets a condition to False instead of Unknown.
 type FailureError struct {
-	// Reason is CamelCase, for machines.
+	// Reason is the condition reason, in CamelCase.
 	Reason string
 	err    error
 }
 
-// Error is the message of the wrapped error.
+// Error returns the message of the wrapped error.
 func (e *FailureError) Error() string { return e.err.Error() }
 
 // Unwrap returns the wrapped error.
 func (e *FailureError) Unwrap() error { return e.err }
 
-// Failure marks err as evidence against a condition. nil stays nil.
+// Failure wraps err in a *FailureError. It returns nil if err is nil.
 func Failure(reason string, err error) error {
 	if err == nil {
 		return nil
 	}
 	return &FailureError{Reason: reason, err: err}
+}
+
+// FromError converts a non-nil error to a result: False with the error's reason for a *WaitError or *FailureError, and
+// Unknown with reason InternalError otherwise. Except for a *WaitError, the message is filtered by [Stable].
+func FromError(err error) Result {
+	if wait, ok := errors.AsType[*WaitError](err); ok {
+		return False(wait.Reason, wait.Message)
+	}
+	if failure, ok := errors.AsType[*FailureError](err); ok {
+		return False(failure.Reason, Stable(err.Error()))
+	}
+	return Unknown(InternalError, Stable(err.Error()))
 }

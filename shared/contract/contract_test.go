@@ -84,15 +84,15 @@ func TestOwnerCluster(t *testing.T) {
 func TestLabelledCluster(t *testing.T) {
 	t.Parallel()
 	secret := testenv.Secret(ns, "s", nil)
-	got, err := contract.LabelledCluster(t.Context(), reader(testenv.Cluster(ns)), secret)
+	got, err := contract.LabeledCluster(t.Context(), reader(testenv.Cluster(ns)), secret)
 	require.NoError(t, err)
 	assert.Equal(t, testenv.ClusterName, got.Name)
 
-	_, err = contract.LabelledCluster(t.Context(), reader(), secret)
+	_, err = contract.LabeledCluster(t.Context(), reader(), secret)
 	requireWait(t, err, contract.WaitingForCluster, "Cluster tiger")
 
 	secret.Labels = nil
-	_, err = contract.LabelledCluster(t.Context(), reader(), secret)
+	_, err = contract.LabeledCluster(t.Context(), reader(), secret)
 	requireWait(t, err, contract.WaitingForCluster, clusterv1.ClusterNameLabel)
 }
 

@@ -45,7 +45,7 @@ const (
 	LastRemediationAnnotation = "k0smotron.io/last-remediation"
 	// MadeAnnotation is on a Machine of a K0sControlPlane; its value is when it was made, in RFC 3339. Its certificates are as
 	// old, and creationTimestamp is younger after a move to another management cluster.
-	MadeAnnotation = "k0smotron.io/made"
+	CreatedAtAnnotation = "k0smotron.io/created-at"
 	// ReplacementsAnnotation is on a Machine of a K0sControlPlane that took the place of one that did not work; its value is
 	// how many have been replaced so in a row.
 	ReplacementsAnnotation = "k0smotron.io/replacements"

@@ -25,11 +25,11 @@ func health(apiServer, k0s, etcd string) func(*clusterv1.Machine) {
 		} {
 			switch status {
 			case "+":
-				conditions.True(machine, condition, "Test", "")
+				conditions.Set(machine, condition, conditions.True("Test", ""))
 			case "-":
-				conditions.False(machine, condition, "Test", "")
+				conditions.Set(machine, condition, conditions.False("Test", ""))
 			case "?":
-				conditions.Unknown(machine, condition, "Test", "")
+				conditions.Set(machine, condition, conditions.Unknown("Test", ""))
 			}
 		}
 	}

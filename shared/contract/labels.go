@@ -31,10 +31,10 @@ const (
 	DatabaseAnnotation = "k0smotron.io/database"
 	// NewStartAnnotation is put on a hosted control plane by a person who wants a new, empty cluster in the place of one
 	// whose data are lost. Its value names that storage, so it cannot be meant for another.
-	NewStartAnnotation = "k0smotron.io/new-start"
+	ReinitializeAnnotation = "k0smotron.io/reinitialize"
 	// GoOnFromAnnotation is put on a hosted control plane by a person who gives up all members of its etcd but one: its value is
 	// the name of that one's pod.
-	GoOnFromAnnotation = "k0smotron.io/etcd-go-on-from"
+	RecoverFromAnnotation = "k0smotron.io/etcd-recover-from"
 	// EtcdStartAnnotation is on the StatefulSet and the volume claim of a member of etcd meanwhile, and stays on those of members
 	// that were given up. Its value is EtcdStopped, EtcdGivenUp, EtcdAlone or EtcdRestored.
 	EtcdStartAnnotation = "k0smotron.io/etcd-start"
@@ -65,7 +65,7 @@ const (
 	// DataFinalizer is on the volume claim of a hosted cluster that has data. Who deletes the claim does not lose them.
 	DataFinalizer = "k0smotron.io/data"
 	// AppliedConfigAnnotation is on a control plane: the fingerprint of the cluster-wide configuration applied last, and
-	// ":taken" once k0s has taken it.
+	// ":reconciled" once k0s has taken it.
 	AppliedConfigAnnotation = "k0smotron.io/applied-cluster-config"
 	// BlockMoveAnnotation is clusterctl's: while an object has it, clusterctl does not move its Cluster.
 	BlockMoveAnnotation = "clusterctl.cluster.x-k8s.io/block-move"
@@ -76,10 +76,10 @@ const (
 // Values of EtcdStartAnnotation.
 const (
 	// EtcdStopped keeps a member from running, so that etcd can go on without it, and EtcdGivenUp when it has.
-	EtcdStopped = "stopped"
-	EtcdGivenUp = "given-up"
+	EtcdStopped   = "stopped"
+	EtcdAbandoned = "abandoned"
 	// EtcdAlone starts a member as the only one of its etcd.
-	EtcdAlone = "alone"
+	EtcdForceNewCluster = "force-new-cluster"
 	// EtcdRestored is on a volume claim alone: the data come from a snapshot, and know no other member.
 	EtcdRestored = "restored"
 )

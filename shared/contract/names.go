@@ -41,7 +41,7 @@ func ChildName(cluster, role string, limit int) string {
 
 // ClusterMark is in records about a Cluster, on its control plane. It tells them from those that came with a manifest copied from
 // another namespace, or made from that of another Cluster by replacing names. clusterctl move keeps it.
-func ClusterMark(cluster client.ObjectKey) string {
+func ClusterHash(cluster client.ObjectKey) string {
 	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(cluster.String())))
 }
 

@@ -54,7 +54,7 @@ func OwnerCluster(ctx context.Context, c client.Reader, obj client.Object) (*clu
 
 // LabelledCluster returns the Cluster that obj names in the label cluster.x-k8s.io/cluster-name. It waits while the
 // label or the Cluster is missing.
-func LabelledCluster(ctx context.Context, c client.Reader, obj client.Object) (*clusterv1.Cluster, error) {
+func LabeledCluster(ctx context.Context, c client.Reader, obj client.Object) (*clusterv1.Cluster, error) {
 	name := obj.GetLabels()[clusterv1.ClusterNameLabel]
 	if name == "" {
 		return nil, conditions.Waiting(WaitingForCluster, "waiting for label "+clusterv1.ClusterNameLabel, 0)

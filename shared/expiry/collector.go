@@ -41,7 +41,7 @@ type Gauge struct {
 	// Name and Help are as Prometheus wants them.
 	Name, Help string
 	// Of reads it; false while there is none.
-	Of func(ControlPlane) (float64, bool)
+	Value func(ControlPlane) (float64, bool)
 }
 
 type described struct {
@@ -62,9 +62,9 @@ func NewCollector(
 		ctx: func() (context.Context, context.CancelFunc) { return context.WithTimeout(ctx, timeout) },
 	}
 	certificates := Gauge{
-		Name: "k0smotron_controlplane_certificates_expiry_timestamp_seconds",
-		Help: "When the first certificate in use of a control plane expires.",
-		Of:   func(c ControlPlane) (float64, bool) { return Timestamp(c.CertificatesExpire()) },
+		Name:  "k0smotron_controlplane_certificates_expiry_timestamp_seconds",
+		Help:  "When the first certificate in use of a control plane expires.",
+		Value: func(c ControlPlane) (float64, bool) { return Timestamp(c.CertificatesExpire()) },
 	}
 	for _, gauge := range append([]Gauge{certificates}, more...) {
 		collector.gauges = append(collector.gauges, described{
@@ -104,7 +104,7 @@ func (c *Collector) collect(object runtime.Object, metrics chan<- prometheus.Met
 		return fmt.Errorf("%T does not tell when its certificates expire", object)
 	}
 	for _, gauge := range c.gauges {
-		if value, known := gauge.Of(controlPlane); known {
+		if value, known := gauge.Value(controlPlane); known {
 			metrics <- prometheus.MustNewConstMetric(gauge.description, prometheus.GaugeValue, value,
 				controlPlane.GetNamespace(), controlPlane.GetName())
 		}

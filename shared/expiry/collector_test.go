@@ -82,7 +82,7 @@ size{name="tiger",namespace="zoo"} 5
 	from := reader{objects: []runtime.Object{named("tiger", time.Time{}), named("lion", time.Time{})}}
 	collector := expiry.NewCollector(t.Context(), from, func() client.ObjectList { return &controlPlanes{} }, expiry.Gauge{
 		Name: "size", Help: "How large.",
-		Of: func(c expiry.ControlPlane) (float64, bool) { return float64(len(c.GetName())), c.GetName() == "tiger" },
+		Value: func(c expiry.ControlPlane) (float64, bool) { return float64(len(c.GetName())), c.GetName() == "tiger" },
 	})
 	require.NoError(t, testutil.CollectAndCompare(collector, strings.NewReader(want)))
 }

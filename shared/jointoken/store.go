@@ -60,6 +60,9 @@ type Store struct {
 	Random io.Reader
 	// TTL is how long a token is valid; 0 means DefaultTTL.
 	TTL time.Duration
+	// Observer, if set, is called when a token is created, extended (apply.Updated) or revoked (apply.Deleted) in the
+	// workload cluster.
+	Observer apply.Observer
 }
 
 // RecordName is the name of the Secret in which a config's token is recorded.
@@ -97,7 +100,7 @@ func (s Store) Record(ctx context.Context, config client.Object, cluster string,
 // and a write only when something is missing there.
 func (s Store) Ensure(ctx context.Context, workload client.Client, record Record) error {
 	secret := BootstrapSecret(record.Token, record.Role, record.Expires)
-	if err := apply.New(workload, s.FieldOwner).Apply(ctx, nil, secret); err != nil {
+	if err := apply.New(workload, s.FieldOwner).WithObserver(s.Observer).Apply(ctx, nil, secret); err != nil {
 		return fmt.Errorf("making join token %s valid: %w", record.Token.ID, err)
 	}
 	return nil
@@ -139,7 +142,7 @@ func (s Store) Revoke(
 // Invalidate makes the workload cluster forget the token and keeps the record, for whoever is not the config's own
 // controller: that one goes on finding what it has to revoke.
 func (s Store) Invalidate(ctx context.Context, workload client.Client, record Record) error {
-	if err := apply.New(workload, s.FieldOwner).Delete(ctx, tokenSecret(record)); err != nil {
+	if err := apply.New(workload, s.FieldOwner).WithObserver(s.Observer).Delete(ctx, tokenSecret(record)); err != nil {
 		return fmt.Errorf("revoking join token %s: %w", record.Token.ID, err)
 	}
 	return nil

@@ -258,11 +258,11 @@ func TestErrorsOfTheManagementCluster(t *testing.T) {
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	faults.Run(t, faults.Scenario{
-		NewWorld: func(testing.TB) faults.World {
+		NewEnvironment: func(testing.TB) faults.Environment {
 			w := newWorld()
-			return faults.World{Management: w.management, Workload: w.workload, Namespace: ns}
+			return faults.Environment{Management: w.management, Workload: w.workload, Namespace: ns}
 		},
-		Start: func(_ testing.TB, clients faults.Clients) faults.Pass {
+		Start: func(_ testing.TB, clients faults.Clients) faults.Reconcile {
 			// Every manager draws other tokens: only the record can make them the same.
 			s := store(clients.Management, clients.ManagementLive, testenv.Clock())
 			s.Random = rand.NewChaCha8([32]byte{byte(rand.Int())})

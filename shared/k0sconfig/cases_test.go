@@ -12,31 +12,31 @@ import (
 // a part of the line that tells value, message or fix.
 type problemCase struct {
 	user  string
-	facts func(*k0sconfig.Facts)
+	facts func(*k0sconfig.Inputs)
 	want  map[string]string
 }
 
-func endpointFacts(f *k0sconfig.Facts) {
+func endpointFacts(f *k0sconfig.Inputs) {
 	f.API = k0sconfig.Endpoint{ExternalHost: "api.example.com", ExternalPort: 443, Port: 6443}
 	f.Konnectivity = k0sconfig.Endpoint{ExternalHost: "api.example.com", ExternalPort: 8132, Port: 8132}
 }
 
-func etcdFacts(f *k0sconfig.Facts) {
+func etcdFacts(f *k0sconfig.Inputs) {
 	f.Storage.ExternalEtcd = &k0sconfig.ExternalEtcd{
 		Endpoints: []string{"https://etcd:2379"}, Prefix: "/demo", CAFile: "a", ClientCertFile: "b", ClientKeyFile: "c",
 	}
 }
 
-func kineFacts(f *k0sconfig.Facts) {
+func kineFacts(f *k0sconfig.Inputs) {
 	f.Storage.Kine = &k0sconfig.Kine{DataSource: "mysql://ours:hunter2@tcp(db)/k0s"}
 }
 
-func authenticationFacts(f *k0sconfig.Facts) {
+func authenticationFacts(f *k0sconfig.Inputs) {
 	f.APIServerExtraArgs = map[string]string{"authentication-config": "/etc/k0s/authentication.yaml"}
 }
 
-func networks(pods, services []string) func(*k0sconfig.Facts) {
-	return func(f *k0sconfig.Facts) { f.PodCIDRs, f.ServiceCIDRs = pods, services }
+func networks(pods, services []string) func(*k0sconfig.Inputs) {
+	return func(f *k0sconfig.Inputs) { f.PodCIDRs, f.ServiceCIDRs = pods, services }
 }
 
 func problemCases() map[string]problemCase {
@@ -139,23 +139,23 @@ func endpointCases() map[string]problemCase {
 			want: map[string]string{"spec.konnectivity.adminPort": "1.5 is not a port"},
 		},
 		"EndpointHostWithPort": {
-			user: "{}", facts: func(f *k0sconfig.Facts) { f.API.ExternalHost = "h.example.com:443" },
+			user: "{}", facts: func(f *k0sconfig.Inputs) { f.API.ExternalHost = "h.example.com:443" },
 			want: map[string]string{"spec.api.externalAddress": `"h.example.com:443" is not a host name`},
 		},
 		"EndpointHostWithZone": {
-			user: "{}", facts: func(f *k0sconfig.Facts) { f.API.ExternalHost = "fe80::1%eth0" },
+			user: "{}", facts: func(f *k0sconfig.Inputs) { f.API.ExternalHost = "fe80::1%eth0" },
 			want: map[string]string{"spec.api.externalAddress": "correct the endpoint"},
 		},
 		"KonnectivityHostIsURL": {
-			user: "{}", facts: func(f *k0sconfig.Facts) { f.Konnectivity.ExternalHost = "https://k" },
+			user: "{}", facts: func(f *k0sconfig.Inputs) { f.Konnectivity.ExternalHost = "https://k" },
 			want: map[string]string{"spec.konnectivity.externalAddress": "is not a host name"},
 		},
 		"EndpointPortTooLarge": {
-			user: "{}", facts: func(f *k0sconfig.Facts) { f.API.ExternalPort = 100000 },
+			user: "{}", facts: func(f *k0sconfig.Inputs) { f.API.ExternalPort = 100000 },
 			want: map[string]string{"spec.api.port": "100000 is not a port"},
 		},
 		"EndpointPortNegative": {
-			user: "{}", facts: func(f *k0sconfig.Facts) { f.Konnectivity.Port = -1 },
+			user: "{}", facts: func(f *k0sconfig.Inputs) { f.Konnectivity.Port = -1 },
 			want: map[string]string{"spec.konnectivity.agentPort": "-1 is not a port"},
 		},
 		"OtherAgentPort": {
@@ -194,7 +194,7 @@ func networkCases() map[string]problemCase {
 		},
 		"OtherDomain": {
 			user:  "spec: {network: {clusterDomain: mine.local}}",
-			facts: func(f *k0sconfig.Facts) { f.ServiceDomain = "cluster.local" },
+			facts: func(f *k0sconfig.Inputs) { f.ServiceDomain = "cluster.local" },
 			want:  map[string]string{"spec.network.clusterDomain": "Cluster.spec.clusterNetwork.serviceDomain"},
 		},
 		"DualStackOfOneBlock": {
@@ -263,15 +263,15 @@ func storageCases() map[string]problemCase {
 			want: map[string]string{"spec.storage.type": `"etcd" contradicts "kine"`},
 		},
 		"BothStorages": {
-			user: "{}", facts: func(f *k0sconfig.Facts) { etcdFacts(f); kineFacts(f) },
+			user: "{}", facts: func(f *k0sconfig.Inputs) { etcdFacts(f); kineFacts(f) },
 			want: map[string]string{"spec.storage": "choose one storage"},
 		},
 		"HalfTLS": {
-			user: "{}", facts: func(f *k0sconfig.Facts) { etcdFacts(f); f.Storage.ExternalEtcd.ClientKeyFile = "" },
+			user: "{}", facts: func(f *k0sconfig.Inputs) { etcdFacts(f); f.Storage.ExternalEtcd.ClientKeyFile = "" },
 			want: map[string]string{"spec.storage.etcd.externalCluster": "is incomplete"},
 		},
 		"NoPrefix": {
-			user: "{}", facts: func(f *k0sconfig.Facts) { etcdFacts(f); f.Storage.ExternalEtcd.Prefix = "" },
+			user: "{}", facts: func(f *k0sconfig.Inputs) { etcdFacts(f); f.Storage.ExternalEtcd.Prefix = "" },
 			want: map[string]string{"spec.storage.etcd.externalCluster": "is incomplete"},
 		},
 	}
@@ -291,7 +291,7 @@ func versionCases() map[string]problemCase {
 	} {
 		cases["TooOldFor "+path] = problemCase{
 			user: user,
-			facts: func(f *k0sconfig.Facts) {
+			facts: func(f *k0sconfig.Inputs) {
 				if err := f.Version.UnmarshalText([]byte("v1.35.7")); err != nil {
 					panic(err)
 				}

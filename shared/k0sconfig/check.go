@@ -11,7 +11,7 @@ import (
 )
 
 // check finds one kind of problem in a document of the right shape.
-type check func(document map[string]any, facts Facts) []Problem
+type check func(document map[string]any, facts Inputs) []Problem
 
 // checks are all of them. The order does not matter: problems are sorted.
 func checks() []check {
@@ -30,7 +30,7 @@ func checks() []check {
 	}
 }
 
-func contradictionProblems(document map[string]any, facts Facts) []Problem {
+func contradictionProblems(document map[string]any, facts Inputs) []Problem {
 	return contradictions(document, ownedValues(facts, listenPorts(facts, chosenPorts(document))))
 }
 
@@ -39,7 +39,7 @@ func portPlaces() []string {
 	return []string{"spec.api.port", "spec.api.k0sApiPort", "spec.konnectivity.agentPort", "spec.konnectivity.adminPort"}
 }
 
-func portProblems(document map[string]any, _ Facts) []Problem {
+func portProblems(document map[string]any, _ Inputs) []Problem {
 	var problems []Problem
 	for _, place := range portPlaces() {
 		value, set := lookup(document, at(place))
@@ -52,7 +52,7 @@ func portProblems(document map[string]any, _ Facts) []Problem {
 
 // endpointProblems are hosts and ports in the facts that are none. Unknown is
 // the empty host and port 0.
-func endpointProblems(_ map[string]any, facts Facts) []Problem {
+func endpointProblems(_ map[string]any, facts Inputs) []Problem {
 	return append(
 		facts.API.problems(at("spec.api.externalAddress"), at("spec.api.port")),
 		facts.Konnectivity.problems(at("spec.konnectivity.externalAddress"), at("spec.konnectivity.agentPort"))...)
@@ -98,7 +98,7 @@ func chosenPorts(document map[string]any) Ports {
 }
 
 // loadBalancingProblems say what k0s would say at its start.
-func loadBalancingProblems(document map[string]any, facts Facts) []Problem {
+func loadBalancingProblems(document map[string]any, facts Inputs) []Problem {
 	place := at("spec.network.nodeLocalLoadBalancing.enabled")
 	_, external := lookup(document, at("spec.api.externalAddress"))
 	if !lookupAs[bool](document, place) || !external && facts.API.ExternalHost == "" {
@@ -112,7 +112,7 @@ func loadBalancingProblems(document map[string]any, facts Facts) []Problem {
 
 // storageProblems refuse what would have no effect, or a contradicting one,
 // beside the storage that is ours.
-func storageProblems(document map[string]any, facts Facts) []Problem {
+func storageProblems(document map[string]any, facts Inputs) []Problem {
 	storage := facts.Storage
 	switch {
 	case storage.ExternalEtcd != nil && storage.Kine != nil:
@@ -163,7 +163,7 @@ func argumentSections() []string {
 
 // argumentProblems name the frequent mistake of writing a flag's value as a
 // number or a boolean. k0s wants strings and does not start otherwise.
-func argumentProblems(document map[string]any, _ Facts) []Problem {
+func argumentProblems(document map[string]any, _ Inputs) []Problem {
 	var problems []Problem
 	for _, section := range argumentSections() {
 		place := at(section).child("extraArgs")
@@ -184,7 +184,7 @@ func argumentProblems(document map[string]any, _ Facts) []Problem {
 // same flag in rawArgs, which comes last and wins; and those with which it does
 // not start: --authorization-config, and --anonymous-auth beside an
 // authentication configuration.
-func serverFlagProblems(document map[string]any, facts Facts) []Problem {
+func serverFlagProblems(document map[string]any, facts Inputs) []Problem {
 	taken := slices.Sorted(maps.Keys(facts.APIServerExtraArgs))
 	var problems []Problem
 	if slices.Contains(taken, "authentication-config") {
@@ -221,7 +221,7 @@ func twoAuthorizations(place, value string) Problem {
 	}
 }
 
-func sanProblems(document map[string]any, _ Facts) []Problem {
+func sanProblems(document map[string]any, _ Inputs) []Problem {
 	var problems []Problem
 	for _, san := range lookupAs[[]any](document, at("spec.api.sans")) {
 		if text, isText := san.(string); !isText || text == "" {

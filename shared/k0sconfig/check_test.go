@@ -27,7 +27,7 @@ func TestProblems(t *testing.T) {
 	for name, test := range problemCases() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Facts{Version: version(t, "v1.36.3")}
+			facts := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
 			if test.facts != nil {
 				test.facts(&facts)
 			}
@@ -52,7 +52,7 @@ func TestProblems(t *testing.T) {
 // does not change from one pass to the next.
 func TestAllProblemsAtOnce(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Facts{Version: version(t, "v1.35.7"), ServiceDomain: "cluster.local"}
+	facts := k0sconfig.Inputs{Version: version(t, "v1.35.7"), ServiceDomain: "cluster.local"}
 	user := document(t, `spec: {metricsServer: {}, network: {clusterDomain: a, kubeProxy: {patches: []}}, api: {port: x}}`)
 	_, err := k0sconfig.Effective(user, facts)
 	var problems k0sconfig.ConfigErrors
@@ -72,8 +72,8 @@ func TestAllProblemsAtOnce(t *testing.T) {
 // TestSecretsAreNotShown: messages end up in conditions.
 func TestSecretsAreNotShown(t *testing.T) {
 	t.Parallel()
-	for _, facts := range []func(*k0sconfig.Facts){kineFacts, etcdFacts} {
-		known := k0sconfig.Facts{Version: version(t, "v1.36.3")}
+	for _, facts := range []func(*k0sconfig.Inputs){kineFacts, etcdFacts} {
+		known := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
 		facts(&known)
 		_, err := k0sconfig.Effective(document(t, storageCases()["OtherDataSource"].user), known)
 		require.Error(t, err)

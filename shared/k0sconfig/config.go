@@ -27,7 +27,7 @@ type Config struct {
 
 // Begin makes the configuration of the controller that starts the cluster: k0s
 // reads the settings of kubelets once, before anybody can apply ClusterWide.
-func (c Config) Begin() Config {
+func (c Config) ForFirstController() Config {
 	profiles, found := lookup(c.ClusterWide, workerProfiles())
 	if found {
 		c.NodeLocal = runtime.DeepCopyJSON(c.NodeLocal)
@@ -41,7 +41,7 @@ func workerProfiles() path { return at("spec.workerProfiles") }
 // Effective merges the user's ClusterConfig document with the facts. The
 // document may be nil and is never changed. What cannot be used comes back as
 // [ConfigErrors], all at once and each with its path, value and fix.
-func Effective(user map[string]any, facts Facts) (Config, error) {
+func Effective(user map[string]any, facts Inputs) (Config, error) {
 	if facts.Version.IsZero() {
 		return Config{}, errors.New("computing k0s configuration: the k0s version is not known")
 	}
@@ -62,7 +62,7 @@ func Effective(user map[string]any, facts Facts) (Config, error) {
 }
 
 // problemsOf looks at the shape first: the other checks rely on it.
-func problemsOf(document map[string]any, facts Facts) []Problem {
+func problemsOf(document map[string]any, facts Inputs) []Problem {
 	problems := shapeProblems(document)
 	if len(problems) > 0 {
 		return ordered(problems)
@@ -74,7 +74,7 @@ func problemsOf(document map[string]any, facts Facts) []Problem {
 }
 
 // merge puts the facts into a document that does not contradict them.
-func merge(document map[string]any, facts Facts, ports Ports) map[string]any {
+func merge(document map[string]any, facts Inputs, ports Ports) map[string]any {
 	if document == nil {
 		document = map[string]any{}
 	}
@@ -88,7 +88,7 @@ func merge(document map[string]any, facts Facts, ports Ports) map[string]any {
 }
 
 // unitedSANs are the user's names and ours, sorted, each once.
-func unitedSANs(document map[string]any, facts Facts) []any {
+func unitedSANs(document map[string]any, facts Inputs) []any {
 	sans := slices.DeleteFunc(slices.Clone(facts.SANs), func(san string) bool { return san == "" })
 	for _, san := range lookupAs[[]any](document, at("spec.api.sans")) {
 		if text, isText := san.(string); isText {

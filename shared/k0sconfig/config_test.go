@@ -23,8 +23,8 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 
 // input is what in.yaml holds.
 type input struct {
-	Facts k0sconfig.Facts `json:"facts"`
-	User  map[string]any  `json:"user,omitempty"`
+	Facts k0sconfig.Inputs `json:"facts"`
+	User  map[string]any   `json:"user,omitempty"`
 }
 
 func readInput(t testing.TB, folder string) input {
@@ -178,13 +178,13 @@ func objectAt(document map[string]any, keys ...string) map[string]any {
 
 func TestVersionIsNeeded(t *testing.T) {
 	t.Parallel()
-	_, err := k0sconfig.Effective(nil, k0sconfig.Facts{})
+	_, err := k0sconfig.Effective(nil, k0sconfig.Inputs{})
 	require.ErrorContains(t, err, "version is not known")
 }
 
 func TestUnspeakableDocument(t *testing.T) {
 	t.Parallel()
-	_, err := k0sconfig.Effective(map[string]any{"spec": make(chan int)}, k0sconfig.Facts{Version: version(t, "v1.36.3")})
+	_, err := k0sconfig.Effective(map[string]any{"spec": make(chan int)}, k0sconfig.Inputs{Version: version(t, "v1.36.3")})
 	require.ErrorContains(t, err, "computing k0s configuration")
 }
 
@@ -230,7 +230,7 @@ func FuzzEffective(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, userJSON, factsJSON []byte) {
 		var user, untouched map[string]any
-		var facts k0sconfig.Facts
+		var facts k0sconfig.Inputs
 		if json.Unmarshal(userJSON, &user) != nil || json.Unmarshal(factsJSON, &facts) != nil {
 			return
 		}

@@ -73,7 +73,7 @@ func TestEndpoints(t *testing.T) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Facts{Version: version(t, "v1.36.3"), API: test.api, Konnectivity: test.konnectivity}
+			facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), API: test.api, Konnectivity: test.konnectivity}
 			config, err := k0sconfig.Effective(nil, facts)
 			require.NoError(t, err)
 			assert.Equal(t, test.wantAPI, objectAt(config.NodeLocal, "spec", "api"))
@@ -102,7 +102,7 @@ func TestSANs(t *testing.T) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Facts{Version: version(t, "v1.36.3"), SANs: test.facts}
+			facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), SANs: test.facts}
 			config, err := k0sconfig.Effective(document(t, test.user), facts)
 			require.NoError(t, err)
 			sans, found := at(config.NodeLocal, "spec.api.sans")
@@ -118,7 +118,7 @@ func TestSANs(t *testing.T) {
 // result. A user may also say the same.
 func TestFactsWin(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Facts{Version: version(t, "v1.36.3"), ServiceDomain: "demo.local"}
+	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), ServiceDomain: "demo.local"}
 	endpointFacts(&facts)
 	authenticationFacts(&facts)
 	networks([]string{"10.1.0.0/16"}, []string{"10.2.0.0/16"})(&facts)
@@ -160,7 +160,7 @@ func TestFactsWin(t *testing.T) {
 // TestAnyOtherValueIsRefused: no fact can be overridden, whichever it is.
 func TestAnyOtherValueIsRefused(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Facts{Version: version(t, "v1.36.3"), ServiceDomain: "demo.local"}
+	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), ServiceDomain: "demo.local"}
 	endpointFacts(&facts)
 	authenticationFacts(&facts)
 	networks([]string{"10.1.0.0/16"}, []string{"10.2.0.0/16"})(&facts)

@@ -7,7 +7,7 @@ import "github.com/k0smotron/k0smotron/shared/k0sversion"
 // Facts are what a provider knows about the cluster. They are ours: a user's
 // value that contradicts one is refused. A fact left at its zero value is
 // unknown, and then the user's value stands.
-type Facts struct {
+type Inputs struct {
 	// Version is the k0s release that will read the configuration. Always needed.
 	Version k0sversion.Version
 	// API is where clients and workers reach kube-apiserver.

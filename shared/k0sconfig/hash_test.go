@@ -54,8 +54,8 @@ func TestHashSeesContentOnly(t *testing.T) {
 
 func TestHashSeesTheVersion(t *testing.T) {
 	t.Parallel()
-	one := k0sconfig.Facts{Version: version(t, "v1.36.3+k0s.1")}
-	two := k0sconfig.Facts{Version: version(t, "v1.36.3+k0s.2")}
+	one := k0sconfig.Inputs{Version: version(t, "v1.36.3+k0s.1")}
+	two := k0sconfig.Inputs{Version: version(t, "v1.36.3+k0s.2")}
 	assert.NotEqual(t, hash(t, "v1", one), hash(t, "v1", two))
 }
 

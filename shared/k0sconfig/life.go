@@ -11,10 +11,10 @@ import (
 // CertificatesLife is how long the certificates live that a k0s with this
 // ClusterConfig document issues when it starts: a year, or less where
 // spec.api.ca.certificatesExpireAfter says so.
-func CertificatesLife(document map[string]any) time.Duration {
+func CertificateValidity(document map[string]any) time.Duration {
 	life, err := time.ParseDuration(lookupAs[string](document, at("spec.api.ca.certificatesExpireAfter")))
 	if err != nil || life <= 0 {
-		return pki.LeafLife
+		return pki.LeafValidity
 	}
-	return min(life, pki.LeafLife)
+	return min(life, pki.LeafValidity)
 }

@@ -38,7 +38,7 @@ func DataFile(document map[string]any) string {
 
 func etcdArgs() path { return at("spec.storage.etcd.extraArgs") }
 
-func memberValues(facts Facts) []owned {
+func memberValues(facts Inputs) []owned {
 	if facts.EtcdMember == "" {
 		return nil
 	}
@@ -57,7 +57,7 @@ func memberValues(facts Facts) []owned {
 	return values
 }
 
-func addressValues(facts Facts) []owned {
+func addressValues(facts Inputs) []owned {
 	if facts.NodeAddress == "" {
 		return nil
 	}
@@ -70,7 +70,7 @@ func addressValues(facts Facts) []owned {
 }
 
 // memberProblems refuse the name in rawArgs, which come last and win.
-func memberProblems(document map[string]any, facts Facts) []Problem {
+func memberProblems(document map[string]any, facts Inputs) []Problem {
 	if facts.EtcdMember == "" {
 		return nil
 	}

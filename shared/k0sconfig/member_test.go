@@ -41,7 +41,7 @@ func TestWhereTheStateIs(t *testing.T) {
 
 func TestTheEtcdMemberIsNamedByUs(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Facts{EtcdMember: "tiger-a"}
+	facts := k0sconfig.Inputs{EtcdMember: "tiger-a"}
 	require.NoError(t, facts.Version.UnmarshalText([]byte("v1.36.3")))
 	arguments := func(user string) (any, error) {
 		document, err := k0sconfig.Parse([]byte(user))

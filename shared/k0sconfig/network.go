@@ -39,7 +39,7 @@ func blocksOf(cidrs []string) blocks {
 	return sorted
 }
 
-func networkValues(facts Facts) []owned {
+func networkValues(facts Inputs) []owned {
 	pods, services := blocksOf(facts.PodCIDRs), blocksOf(facts.ServiceCIDRs)
 	network, dualStack := at("spec.network"), at("spec.network.dualStack")
 	values := []owned{
@@ -79,7 +79,7 @@ func primaryFamily(services blocks) string {
 }
 
 // networkProblems are what k0s cannot do with the networks of the Cluster.
-func networkProblems(document map[string]any, facts Facts) []Problem {
+func networkProblems(document map[string]any, facts Inputs) []Problem {
 	problems := append(blockProblems(podsSource, facts.PodCIDRs), blockProblems(servicesSource, facts.ServiceCIDRs)...)
 	if len(problems) > 0 {
 		return problems
@@ -94,7 +94,7 @@ func networkProblems(document map[string]any, facts Facts) []Problem {
 }
 
 // dualStackProblems refuse a second family that the Cluster does not know of.
-func dualStackProblems(document map[string]any, facts Facts) []Problem {
+func dualStackProblems(document map[string]any, facts Inputs) []Problem {
 	place := at("spec.network.dualStack.enabled")
 	stated := len(facts.PodCIDRs)+len(facts.ServiceCIDRs) > 0
 	if !lookupAs[bool](document, place) || !stated || blocksOf(facts.PodCIDRs).dual() {

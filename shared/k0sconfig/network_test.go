@@ -54,7 +54,7 @@ func TestNetworks(t *testing.T) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Facts{Version: version(t, "v1.36.3"), PodCIDRs: test.pods, ServiceCIDRs: test.services}
+			facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), PodCIDRs: test.pods, ServiceCIDRs: test.services}
 			config, err := k0sconfig.Effective(document(t, test.user), facts)
 			require.NoError(t, err)
 			assert.Equal(t, test.want, objectAt(config.NodeLocal, "spec", "network"))
@@ -69,7 +69,7 @@ func TestCalicoModeInTheFile(t *testing.T) {
 	dual := networks([]string{"10.244.0.0/16", "fd00::/56"}, []string{"10.96.0.0/12", "fd01::/112"})
 	cases := map[string]struct {
 		user  string
-		facts func(*k0sconfig.Facts)
+		facts func(*k0sconfig.Inputs)
 		want  map[string]any
 	}{
 		"OneFamily": {
@@ -88,7 +88,7 @@ func TestCalicoModeInTheFile(t *testing.T) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Facts{Version: version(t, "v1.36.3")}
+			facts := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
 			test.facts(&facts)
 			config, err := k0sconfig.Effective(document(t, test.user), facts)
 			require.NoError(t, err)

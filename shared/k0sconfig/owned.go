@@ -23,7 +23,7 @@ type owned struct {
 
 // ownedValues are all values that facts decide. They are set in the document
 // after it was checked against them.
-func ownedValues(facts Facts, ports Ports) []owned {
+func ownedValues(facts Inputs, ports Ports) []owned {
 	return slices.Concat(
 		endpointValues(facts, ports),
 		networkValues(facts),
@@ -34,7 +34,7 @@ func ownedValues(facts Facts, ports Ports) []owned {
 	)
 }
 
-func endpointValues(facts Facts, ports Ports) []owned {
+func endpointValues(facts Inputs, ports Ports) []owned {
 	const source = "the endpoint of the control plane"
 	var values []owned
 	if address := externalAddress(facts, ports); address != "" {
@@ -91,7 +91,7 @@ func storageValues(storage Storage) []owned {
 	}
 }
 
-func apiServerValues(facts Facts) []owned {
+func apiServerValues(facts Inputs) []owned {
 	values := make([]owned, 0, len(facts.APIServerExtraArgs))
 	for _, flag := range slices.Sorted(maps.Keys(facts.APIServerExtraArgs)) {
 		values = append(values, owned{

@@ -28,7 +28,7 @@ type Ports struct {
 }
 
 // listenPorts are where k0s will listen. 0 in what the user chose is no choice.
-func listenPorts(facts Facts, chosen Ports) Ports {
+func listenPorts(facts Inputs, chosen Ports) Ports {
 	return Ports{
 		API:          cmp.Or(facts.API.Port, chosen.API, DefaultAPIPort),
 		Konnectivity: cmp.Or(facts.Konnectivity.Port, chosen.Konnectivity, DefaultKonnectivityPort),
@@ -37,7 +37,7 @@ func listenPorts(facts Facts, chosen Ports) Ports {
 
 // externalAddress is spec.api.externalAddress: the bare host where the ports
 // agree, host:port else. Empty when it is unknown.
-func externalAddress(facts Facts, ports Ports) string {
+func externalAddress(facts Inputs, ports Ports) string {
 	if external := facts.API.ExternalPort; external != 0 && external != ports.API && facts.API.ExternalHost != "" {
 		return hostPort(facts.API.ExternalHost, external)
 	}
@@ -46,7 +46,7 @@ func externalAddress(facts Facts, ports Ports) string {
 
 // konnectivityAddress is spec.konnectivity.externalAddress; empty when it is
 // unknown.
-func konnectivityAddress(facts Facts, ports Ports) string {
+func konnectivityAddress(facts Inputs, ports Ports) string {
 	host := facts.konnectivityHost()
 	if !facts.Konnectivity.known() || host == "" {
 		return ""
@@ -54,7 +54,7 @@ func konnectivityAddress(facts Facts, ports Ports) string {
 	return hostPort(host, cmp.Or(facts.Konnectivity.ExternalPort, ports.Konnectivity))
 }
 
-func (f Facts) konnectivityHost() string {
+func (f Inputs) konnectivityHost() string {
 	return cmp.Or(f.Konnectivity.ExternalHost, f.API.ExternalHost)
 }
 

@@ -19,7 +19,7 @@ func TestPorts(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Facts{
+			facts := k0sconfig.Inputs{
 				Version:      version(t, "v1.36.3"),
 				API:          k0sconfig.Endpoint{ExternalHost: "h", ExternalPort: 30443, Port: test.api},
 				Konnectivity: k0sconfig.Endpoint{ExternalHost: "h", ExternalPort: 30132, Port: test.konnectivity},
@@ -35,7 +35,7 @@ func TestPorts(t *testing.T) {
 func TestUserChoosesPort(t *testing.T) {
 	t.Parallel()
 	user := document(t, "spec: {api: {port: 7443}, konnectivity: {agentPort: 9132}}")
-	config, err := k0sconfig.Effective(user, k0sconfig.Facts{
+	config, err := k0sconfig.Effective(user, k0sconfig.Inputs{
 		Version: version(t, "v1.36.3"), API: k0sconfig.Endpoint{ExternalHost: "h", ExternalPort: 443},
 	})
 	require.NoError(t, err)
@@ -45,7 +45,7 @@ func TestUserChoosesPort(t *testing.T) {
 
 func TestAgreeingAddresses(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Facts{Version: version(t, "v1.36.3")}
+	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
 	endpointFacts(&facts)
 	for _, address := range []string{"api.example.com", "api.example.com:443"} {
 		user := map[string]any{"spec": map[string]any{"api": map[string]any{"externalAddress": address}}}

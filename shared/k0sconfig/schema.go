@@ -108,7 +108,7 @@ func newKeys() []string {
 }
 
 // versionProblems are the user's keys that this version of k0s does not know.
-func versionProblems(document map[string]any, facts Facts) []Problem {
+func versionProblems(document map[string]any, facts Inputs) []Problem {
 	if facts.Version.Minor() >= 36 {
 		return nil
 	}

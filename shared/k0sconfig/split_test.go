@@ -100,7 +100,7 @@ func TestPlaceOfEveryKey(t *testing.T) {
 			t.Parallel()
 			user := map[string]any{}
 			set(user, path, want.value)
-			config, err := k0sconfig.Effective(user, k0sconfig.Facts{Version: version(t, "v1.36.3")})
+			config, err := k0sconfig.Effective(user, k0sconfig.Inputs{Version: version(t, "v1.36.3")})
 			require.NoError(t, err)
 			inFile, isInFile := at(config.NodeLocal, path)
 			inCluster, isInCluster := at(config.ClusterWide, path)
@@ -121,7 +121,7 @@ func TestPlaceOfAllKeys(t *testing.T) {
 	for path, want := range places() {
 		set(user, path, want.value)
 	}
-	config, err := k0sconfig.Effective(user, k0sconfig.Facts{Version: version(t, "v1.36.3")})
+	config, err := k0sconfig.Effective(user, k0sconfig.Inputs{Version: version(t, "v1.36.3")})
 	require.NoError(t, err)
 	for path, want := range places() {
 		_, isInFile := at(config.NodeLocal, path)
@@ -134,7 +134,7 @@ func TestPlaceOfAllKeys(t *testing.T) {
 // a key that lives in the cluster leaves k0s.yaml as it is, to the byte.
 func TestClusterWideChangesRollNothing(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Facts{Version: version(t, "v1.36.3")}
+	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
 	etcdFacts(&facts)
 	base, err := k0sconfig.Effective(nil, facts)
 	require.NoError(t, err)
@@ -157,7 +157,7 @@ func TestClusterWideChangesRollNothing(t *testing.T) {
 // TestNodeLocalChangesAreSeen is the other half: they must roll.
 func TestNodeLocalChangesAreSeen(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Facts{Version: version(t, "v1.36.3")}
+	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
 	seen := map[string]string{}
 	for path, want := range places() {
 		if !want.file {
@@ -182,7 +182,7 @@ func TestHead(t *testing.T) {
 		"Empty":    "{apiVersion: '', kind: '', metadata: {name: ''}, spec: {}}",
 		"Nulls":    "{apiVersion: null, metadata: null, spec: null}",
 	} {
-		config, err := k0sconfig.Effective(document(t, user), k0sconfig.Facts{Version: version(t, "v1.36.3")})
+		config, err := k0sconfig.Effective(document(t, user), k0sconfig.Inputs{Version: version(t, "v1.36.3")})
 		require.NoError(t, err, name)
 		want := "map[apiVersion:k0s.k0sproject.io/v1beta1 kind:ClusterConfig metadata:map[name:k0s%s] spec:map[]]"
 		assert.Equal(t, fmt.Sprintf(want, ""), fmt.Sprint(config.NodeLocal), name)
@@ -201,7 +201,7 @@ spec:
   images: {repository: null, coredns: {image: a, version: null}}
   workerProfiles: [{name: a, values: {evictionHard: null}}]
 `)
-	facts := k0sconfig.Facts{Version: version(t, "v1.36.3"), ServiceDomain: "cluster.local"}
+	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), ServiceDomain: "cluster.local"}
 	etcdFacts(&facts)
 	config, err := k0sconfig.Effective(user, facts)
 	require.NoError(t, err)

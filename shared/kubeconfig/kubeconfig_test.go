@@ -146,36 +146,36 @@ func TestParse(t *testing.T) {
 
 func TestRenewalOf(t *testing.T) {
 	t.Parallel()
-	const life = pki.LeafLife
+	const life = pki.LeafValidity
 	cases := map[string]struct {
-		change func(*testing.T, *kubeconfig.Standing)
+		change func(*testing.T, *kubeconfig.RenewalInput)
 		reason string
 	}{
-		"Fresh":          {func(*testing.T, *kubeconfig.Standing) {}, ""},
-		"BeforeHalfTime": {func(_ *testing.T, s *kubeconfig.Standing) { s.Now = today.Add(life/2 - 5*time.Minute) }, ""},
-		"HalfTime":       {func(_ *testing.T, s *kubeconfig.Standing) { s.Now = today.Add(life / 2) }, "Expiring"},
-		"Expired":        {func(_ *testing.T, s *kubeconfig.Standing) { s.Now = today.Add(2 * life) }, "Expiring"},
-		"Missing":        {func(_ *testing.T, s *kubeconfig.Standing) { s.Current = nil }, "Missing"},
-		"Unreadable":     {func(_ *testing.T, s *kubeconfig.Standing) { s.Current = []byte("{") }, "Unreadable"},
-		"NoContext":      {func(_ *testing.T, s *kubeconfig.Standing) { s.Current = []byte("{}") }, "Unreadable"},
-		"OtherServer":    {func(_ *testing.T, s *kubeconfig.Standing) { s.Admin.Server = "https://new:6443" }, "OtherServer"},
-		"OtherCA": {func(t *testing.T, s *kubeconfig.Standing) {
+		"Fresh":          {func(*testing.T, *kubeconfig.RenewalInput) {}, ""},
+		"BeforeHalfTime": {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(life/2 - 5*time.Minute) }, ""},
+		"HalfTime":       {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(life / 2) }, "Expiring"},
+		"Expired":        {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(2 * life) }, "Expiring"},
+		"Missing":        {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = nil }, "Missing"},
+		"Unreadable":     {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = []byte("{") }, "Unreadable"},
+		"NoContext":      {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = []byte("{}") }, "Unreadable"},
+		"OtherServer":    {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Admin.Server = "https://new:6443" }, "OtherServer"},
+		"OtherCA": {func(t *testing.T, s *kubeconfig.RenewalInput) {
 			t.Helper()
 			s.CA = clusterCA(t)
 		}, "OtherCA"},
-		"SpaceAroundCA": {func(t *testing.T, s *kubeconfig.Standing) {
+		"SpaceAroundCA": {func(t *testing.T, s *kubeconfig.RenewalInput) {
 			t.Helper()
 			s.Current = edited(t, s.Current, func(c *clientcmdapi.Config) {
 				c.Clusters["demo"].CertificateAuthorityData = append([]byte("\n"), c.Clusters["demo"].CertificateAuthorityData...)
 			})
 		}, ""},
-		"NoClientCertificate": {func(t *testing.T, s *kubeconfig.Standing) {
+		"NoClientCertificate": {func(t *testing.T, s *kubeconfig.RenewalInput) {
 			t.Helper()
 			s.Current = edited(t, s.Current, func(c *clientcmdapi.Config) {
 				c.AuthInfos["demo-admin"] = &clientcmdapi.AuthInfo{Token: "secret"}
 			})
 		}, "Missing"},
-		"OtherIssuer": {func(t *testing.T, s *kubeconfig.Standing) {
+		"OtherIssuer": {func(t *testing.T, s *kubeconfig.RenewalInput) {
 			t.Helper()
 			other := build(t, issuerAt(today), clusterCA(t))
 			s.Current = edited(t, other, func(c *clientcmdapi.Config) { c.Clusters["demo"].CertificateAuthorityData = s.CA.PEM })
@@ -185,7 +185,7 @@ func TestRenewalOf(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ca := clusterCA(t)
-			standing := kubeconfig.Standing{Now: today, CA: ca, Admin: demo(), Current: build(t, issuerAt(today), ca)}
+			standing := kubeconfig.RenewalInput{Now: today, CA: ca, Admin: demo(), Current: build(t, issuerAt(today), ca)}
 			test.change(t, &standing)
 			renewal := kubeconfig.RenewalOf(standing)
 			assert.Equal(t, test.reason, renewal.Reason, renewal.Message)
@@ -200,7 +200,7 @@ func TestRenewalOf(t *testing.T) {
 func TestRenewalSettles(t *testing.T) {
 	t.Parallel()
 	ca := clusterCA(t)
-	standing := kubeconfig.Standing{
+	standing := kubeconfig.RenewalInput{
 		Now:     today.Add(300 * 24 * time.Hour),
 		CA:      ca,
 		Admin:   demo(),
@@ -217,7 +217,7 @@ func TestRenewalAtTheEndOfTheCA(t *testing.T) {
 	ca := clusterCA(t)
 	last := ca.Certificate.NotAfter
 	current := build(t, issuerAt(last.Add(-30*24*time.Hour)), ca)
-	standing := kubeconfig.Standing{Now: last.Add(-time.Hour), CA: ca, Admin: demo(), Current: current}
+	standing := kubeconfig.RenewalInput{Now: last.Add(-time.Hour), CA: ca, Admin: demo(), Current: current}
 	assert.False(t, kubeconfig.RenewalOf(standing).Due())
 	content, err := kubeconfig.Parse(current)
 	require.NoError(t, err)
@@ -234,7 +234,7 @@ func TestRenewalTime(t *testing.T) {
 	require.NoError(t, err)
 	due, err := kubeconfig.RenewalTime(content)
 	require.NoError(t, err)
-	standing := kubeconfig.Standing{Now: due, CA: ca, Admin: demo(), Current: current}
+	standing := kubeconfig.RenewalInput{Now: due, CA: ca, Admin: demo(), Current: current}
 	assert.True(t, kubeconfig.RenewalOf(standing).Due())
 	standing.Now = due.Add(-time.Second)
 	assert.False(t, kubeconfig.RenewalOf(standing).Due())

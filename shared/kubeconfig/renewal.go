@@ -12,7 +12,7 @@ import (
 )
 
 // Standing is what a renewal is judged by.
-type Standing struct {
+type RenewalInput struct {
 	// Now is the time of the decision.
 	Now time.Time
 	// CA is the cluster CA.
@@ -26,9 +26,9 @@ type Standing struct {
 // RenewalOf decides whether the current kubeconfig is still good: it leads to
 // the wanted server, trusts the cluster CA, and more than half of its
 // certificate's life is left.
-func RenewalOf(standing Standing) pki.Renewal {
+func RenewalOf(standing RenewalInput) pki.Renewal {
 	if len(standing.Current) == 0 {
-		return pki.Renewal{Reason: "Missing", Message: "there is no kubeconfig yet"}
+		return pki.Renewal{Reason: pki.RenewalMissing, Message: "there is no kubeconfig yet"}
 	}
 	content, err := Parse(standing.Current)
 	if err != nil {
@@ -49,8 +49,8 @@ func RenewalOf(standing Standing) pki.Renewal {
 // certificateRenewal judges the client certificate, first by the rules of all
 // our leaves, then by the earlier time at which a kubeconfig is renewed. One
 // that lives as long as the CA is left alone: a new one would not live longer.
-func certificateRenewal(standing Standing, content Content) pki.Renewal {
-	leaf := pki.Standing{Now: standing.Now, CA: standing.CA, Wanted: pki.Admin(), Current: content.Client}
+func certificateRenewal(standing RenewalInput, content Content) pki.Renewal {
+	leaf := pki.RenewalInput{Now: standing.Now, CA: standing.CA, Desired: pki.Admin(), Current: content.Client}
 	if renewal := pki.RenewalOf(leaf); renewal.Due() {
 		return renewal
 	}

@@ -34,45 +34,49 @@ type Store struct {
 }
 
 // Kept is a kubeconfig as it lies in its Secret.
-type Kept struct {
+type Result struct {
 	// Kubeconfig is the content.
 	Kubeconfig []byte
 	// RenewAt is when to look at it again.
 	RenewAt time.Time
 	// Secret is the live state of the Secret.
 	Secret *corev1.Secret
+	// Renewal is the reason why this call issued a kubeconfig. It is zero if the existing kubeconfig was kept.
+	Renewal pki.Renewal
 }
 
 // Ensure returns the admin kubeconfig of a cluster, and sees to its Secret, which belongs to owner. While the kubeconfig at
 // hand is good it stays; otherwise a new one is issued from the cluster CA. A Secret that is as wanted is not written.
 func (s Store) Ensure(
 	ctx context.Context, owner client.Object, cluster client.ObjectKey, ca pki.CA, server string,
-) (Kept, error) {
-	standing := Standing{Now: s.Issuer.Clock.Now(), CA: ca, Admin: Admin{Cluster: cluster.Name, Server: server}}
-	kubeconfig, err := s.good(ctx, cluster, standing)
+) (Result, error) {
+	standing := RenewalInput{Now: s.Issuer.Clock.Now(), CA: ca, Admin: Admin{Cluster: cluster.Name, Server: server}}
+	kubeconfig, renewal, err := s.good(ctx, cluster, standing)
 	if err != nil {
-		return Kept{}, err
+		return Result{}, err
 	}
 	secret := Secret(cluster, kubeconfig)
 	if err := s.Writer.Apply(ctx, owner, secret); err != nil {
-		return Kept{}, err
+		return Result{}, err
 	}
-	return kept(secret, kubeconfig)
+	return kept(secret, kubeconfig, renewal)
 }
 
 // good is the kubeconfig at hand, or a new one when that is due.
-func (s Store) good(ctx context.Context, cluster client.ObjectKey, standing Standing) ([]byte, error) {
+func (s Store) good(ctx context.Context, cluster client.ObjectKey, standing RenewalInput) ([]byte, pki.Renewal, error) {
+	var renewal pki.Renewal
 	for _, reader := range []client.Reader{s.Reader, s.Live} {
 		current, err := current(ctx, reader, cluster)
 		if err != nil {
-			return nil, err
+			return nil, pki.Renewal{}, err
 		}
 		standing.Current = current
-		if !RenewalOf(standing).Due() {
-			return current, nil
+		if renewal = RenewalOf(standing); !renewal.Due() {
+			return current, renewal, nil
 		}
 	}
-	return Build(s.Issuer, standing.CA, standing.Admin)
+	issued, err := Build(s.Issuer, standing.CA, standing.Admin)
+	return issued, renewal, err
 }
 
 // Secret is the Secret <cluster>-kubeconfig.
@@ -87,13 +91,13 @@ func Secret(cluster client.ObjectKey, kubeconfig []byte) *corev1.Secret {
 	}
 }
 
-func kept(secret *corev1.Secret, kubeconfig []byte) (Kept, error) {
+func kept(secret *corev1.Secret, kubeconfig []byte, renewal pki.Renewal) (Result, error) {
 	content, err := Parse(kubeconfig)
 	if err != nil {
-		return Kept{}, err
+		return Result{}, err
 	}
 	renewAt, err := RenewalTime(content)
-	return Kept{Kubeconfig: kubeconfig, RenewAt: renewAt, Secret: secret}, err
+	return Result{Kubeconfig: kubeconfig, RenewAt: renewAt, Secret: secret, Renewal: renewal}, err
 }
 
 // current returns the kubeconfig at hand, empty when there is none.

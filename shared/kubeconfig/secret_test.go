@@ -57,7 +57,7 @@ func newBench(t testing.TB) bench {
 	}
 }
 
-func (b bench) ensure(t *testing.T, url string) kubeconfig.Kept {
+func (b bench) ensure(t *testing.T, url string) kubeconfig.Result {
 	t.Helper()
 	kept, err := b.store.Ensure(t.Context(), b.owner, tiger, b.ca, url)
 	require.NoError(t, err)
@@ -93,7 +93,7 @@ func TestEnsureIssuesAnewWhenItMust(t *testing.T) {
 		"OtherServer": {"the endpoint is part of it", func(*testing.T, *bench) {}, "https://10.0.0.2:6443"},
 		"HalfOfItsLife": {
 			"copies that somebody took keep working for half a year",
-			func(_ *testing.T, b *bench) { b.clock.Step(pki.LeafLife/2 + 24*time.Hour) }, serverURL,
+			func(_ *testing.T, b *bench) { b.clock.Step(pki.LeafValidity/2 + 24*time.Hour) }, serverURL,
 		},
 		"OtherCA": {
 			"it must trust the CA that is there",
@@ -166,11 +166,11 @@ func TestFaults(t *testing.T) {
 	t.Parallel()
 	ca := newBench(t).ca
 	faults.Run(t, faults.Scenario{
-		NewWorld: func(t testing.TB) faults.World {
+		NewEnvironment: func(t testing.TB) faults.Environment {
 			t.Helper()
-			return faults.World{Management: newBench(t).server, Namespace: tiger.Namespace}
+			return faults.Environment{Management: newBench(t).server, Namespace: tiger.Namespace}
 		},
-		Start: func(_ testing.TB, clients faults.Clients) faults.Pass {
+		Start: func(_ testing.TB, clients faults.Clients) faults.Reconcile {
 			store := kubeconfig.Store{
 				Reader: clients.Management, Live: clients.ManagementLive, Writer: apply.New(clients.Management, "test"),
 				Issuer: pki.Issuer{Clock: testenv.Clock(), Random: rand.Reader},
@@ -185,6 +185,6 @@ func TestFaults(t *testing.T) {
 			}
 		},
 		Kinds:     []client.ObjectList{&corev1.SecretList{}},
-		Normalise: func(object *unstructured.Unstructured) { delete(object.Object, "data") },
+		Normalize: func(object *unstructured.Unstructured) { delete(object.Object, "data") },
 	})
 }

@@ -19,9 +19,9 @@ import (
 
 const (
 	// CALife is how long a CA that we generate lives.
-	CALife = 10 * 365 * 24 * time.Hour
+	CAValidity = 10 * 365 * 24 * time.Hour
 	// LeafLife is how long a leaf lives, unless its CA ends before.
-	LeafLife = 365 * 24 * time.Hour
+	LeafValidity = 365 * 24 * time.Hour
 	// backdating keeps a fresh certificate valid on machines whose clock is a
 	// little behind ours.
 	backdating = 5 * time.Minute
@@ -66,7 +66,7 @@ func (i Issuer) Issue(ca CA, leaf Leaf) (Pair, error) {
 	names, addresses := splitSANs(leaf.SANs)
 	template := &x509.Certificate{
 		Subject:     pkix.Name{CommonName: leaf.CommonName, Organization: leaf.Organization},
-		NotAfter:    earlier(i.Clock.Now().Add(LeafLife), ca.Certificate.NotAfter),
+		NotAfter:    earlier(i.Clock.Now().Add(LeafValidity), ca.Certificate.NotAfter),
 		DNSNames:    names,
 		IPAddresses: addresses,
 		KeyUsage:    x509.KeyUsageDigitalSignature,
@@ -82,7 +82,7 @@ func (i Issuer) Issue(ca CA, leaf Leaf) (Pair, error) {
 func (i Issuer) selfSign(purpose Purpose, key crypto.Signer) ([]byte, error) {
 	template := &x509.Certificate{
 		Subject:               pkix.Name{CommonName: purpose.CommonName()},
-		NotAfter:              i.Clock.Now().Add(CALife),
+		NotAfter:              i.Clock.Now().Add(CAValidity),
 		KeyUsage:              x509.KeyUsageDigitalSignature | x509.KeyUsageCertSign | x509.KeyUsageCRLSign,
 		BasicConstraintsValid: true,
 		IsCA:                  true,

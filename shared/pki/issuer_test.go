@@ -243,7 +243,7 @@ func FuzzIssue(f *testing.F) {
 			require.True(t, pair.IsZero())
 			return
 		}
-		renewal := pki.RenewalOf(pki.Standing{Now: now, CA: ca, Wanted: leaf, Current: pair})
+		renewal := pki.RenewalOf(pki.RenewalInput{Now: now, CA: ca, Desired: leaf, Current: pair})
 		require.False(t, renewal.Due(), "%+v", renewal)
 	})
 }

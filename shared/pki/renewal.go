@@ -20,24 +20,27 @@ type Renewal struct {
 	Message string
 }
 
-// Due tells that the leaf has to be issued anew.
+// RenewalMissing is the reason for a Renewal when no certificate or kubeconfig exists yet.
+const RenewalMissing = "Missing"
+
+// Due reports whether a new certificate must be issued.
 func (r Renewal) Due() bool { return r.Reason != "" }
 
 // Standing is what a renewal is judged by.
-type Standing struct {
+type RenewalInput struct {
 	// Now is the time of the decision.
 	Now time.Time
 	// CA is the authority the leaf should come from.
 	CA CA
 	// Wanted is what the leaf should look like.
-	Wanted Leaf
+	Desired Leaf
 	// Current is the pair at hand; zero when there is none.
 	Current Pair
 }
 
 // facts is the standing after reading the current pair.
 type facts struct {
-	Standing
+	RenewalInput
 	certificate *x509.Certificate
 	key         crypto.Signer
 }
@@ -62,9 +65,9 @@ func checks() []check {
 
 // RenewalOf decides whether the current leaf still is what is wanted. The
 // first check that fails gives the reason.
-func RenewalOf(standing Standing) Renewal {
+func RenewalOf(standing RenewalInput) Renewal {
 	if standing.Current.IsZero() {
-		return Renewal{Reason: "Missing", Message: "there is no certificate yet"}
+		return Renewal{Reason: RenewalMissing, Message: "there is no certificate yet"}
 	}
 	read, err := readFacts(standing)
 	if err != nil {
@@ -78,7 +81,7 @@ func RenewalOf(standing Standing) Renewal {
 	return Renewal{}
 }
 
-func readFacts(standing Standing) (facts, error) {
+func readFacts(standing RenewalInput) (facts, error) {
 	certificate, err := ParseCertificate(standing.Current.Cert)
 	if err != nil {
 		return facts{}, fmt.Errorf("reading certificate: %w", err)
@@ -87,7 +90,7 @@ func readFacts(standing Standing) (facts, error) {
 	if err != nil {
 		return facts{}, fmt.Errorf("reading key: %w", err)
 	}
-	return facts{Standing: standing, certificate: certificate, key: key}, nil
+	return facts{RenewalInput: standing, certificate: certificate, key: key}, nil
 }
 
 func otherKey(f facts) (string, bool) {
@@ -101,18 +104,18 @@ func otherIssuer(f facts) (string, bool) {
 
 func otherSubject(f facts) (string, bool) {
 	is := f.certificate.Subject
-	same := is.CommonName == f.Wanted.CommonName && sameSet(is.Organization, f.Wanted.Organization)
-	return fmt.Sprintf("the certificate is for %s, wanted is CN=%s", is, f.Wanted.CommonName), !same
+	same := is.CommonName == f.Desired.CommonName && sameSet(is.Organization, f.Desired.Organization)
+	return fmt.Sprintf("the certificate is for %s, wanted is CN=%s", is, f.Desired.CommonName), !same
 }
 
 func otherNames(f facts) (string, bool) {
-	is, wanted := sansOf(f.certificate), sorted(f.Wanted.SANs)
+	is, wanted := sansOf(f.certificate), sorted(f.Desired.SANs)
 	return fmt.Sprintf("the certificate names [%s], wanted is [%s]", strings.Join(is, " "), strings.Join(wanted, " ")),
 		!slices.Equal(is, wanted)
 }
 
 func otherUsages(f facts) (string, bool) {
-	return "the certificate allows other usages than wanted", !sameSet(f.certificate.ExtKeyUsage, f.Wanted.Usages)
+	return "the certificate allows other usages than wanted", !sameSet(f.certificate.ExtKeyUsage, f.Desired.Usages)
 }
 
 // expiring leaves a certificate alone that lives as long as its CA: a new one

@@ -15,87 +15,89 @@ import (
 )
 
 // standing is one in which nothing has to be done.
-func standing(t testing.TB) pki.Standing {
+func standing(t testing.TB) pki.RenewalInput {
 	t.Helper()
 	ca := newCA(t)
 	leaf := pki.EtcdServer("etcd.example.com", "10.0.0.1")
 	pair, err := issuer().Issue(ca, leaf)
 	require.NoError(t, err)
-	return pki.Standing{Now: now, CA: ca, Wanted: leaf, Current: pair}
+	return pki.RenewalInput{Now: now, CA: ca, Desired: leaf, Current: pair}
 }
 
 func TestRenewal(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
-		change func(*testing.T, *pki.Standing)
+		change func(*testing.T, *pki.RenewalInput)
 		reason string
 		says   string
 	}{
-		"Fresh":         {func(*testing.T, *pki.Standing) {}, "", ""},
-		"SANsReordered": {func(_ *testing.T, s *pki.Standing) { slices.Reverse(s.Wanted.SANs) }, "", ""},
+		"Fresh":         {func(*testing.T, *pki.RenewalInput) {}, "", ""},
+		"SANsReordered": {func(_ *testing.T, s *pki.RenewalInput) { slices.Reverse(s.Desired.SANs) }, "", ""},
 		"SANsRepeated": {
-			func(_ *testing.T, s *pki.Standing) { s.Wanted.SANs = append(s.Wanted.SANs, "10.0.0.1", "") },
+			func(_ *testing.T, s *pki.RenewalInput) { s.Desired.SANs = append(s.Desired.SANs, "10.0.0.1", "") },
 			"",
 			"",
 		},
-		"UsagesReordered": {func(_ *testing.T, s *pki.Standing) {
-			s.Wanted.Usages = slices.Clone(s.Wanted.Usages)
-			slices.Reverse(s.Wanted.Usages)
+		"UsagesReordered": {func(_ *testing.T, s *pki.RenewalInput) {
+			s.Desired.Usages = slices.Clone(s.Desired.Usages)
+			slices.Reverse(s.Desired.Usages)
 		}, "", ""},
-		"Missing":    {func(_ *testing.T, s *pki.Standing) { s.Current = pki.Pair{} }, "Missing", "no certificate yet"},
-		"NoKey":      {func(_ *testing.T, s *pki.Standing) { s.Current.Key = nil }, "Unreadable", "reading key"},
-		"NoCert":     {func(_ *testing.T, s *pki.Standing) { s.Current.Cert = nil }, "Unreadable", "reading certificate"},
-		"BrokenCert": {func(_ *testing.T, s *pki.Standing) { s.Current.Cert = []byte("text") }, "Unreadable", "no PEM block"},
-		"OtherKey": {func(t *testing.T, s *pki.Standing) {
+		"Missing":    {func(_ *testing.T, s *pki.RenewalInput) { s.Current = pki.Pair{} }, "Missing", "no certificate yet"},
+		"NoKey":      {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Key = nil }, "Unreadable", "reading key"},
+		"NoCert":     {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Cert = nil }, "Unreadable", "reading certificate"},
+		"BrokenCert": {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Cert = []byte("text") }, "Unreadable", "no PEM block"},
+		"OtherKey": {func(t *testing.T, s *pki.RenewalInput) {
 			t.Helper()
 			s.Current.Key = sec1(t, ecKey(t, elliptic.P256()))
 		}, "OtherKey", "do not belong together"},
-		"OtherCA": {func(t *testing.T, s *pki.Standing) {
+		"OtherCA": {func(t *testing.T, s *pki.RenewalInput) {
 			t.Helper()
 			s.CA = newCA(t)
 		}, "OtherIssuer", "not issued by CN=etcd-ca"},
 		"OtherName": {
-			func(_ *testing.T, s *pki.Standing) { s.Wanted.CommonName = "x" },
+			func(_ *testing.T, s *pki.RenewalInput) { s.Desired.CommonName = "x" },
 			"OtherSubject",
 			"wanted is CN=x",
 		},
 		"OtherGroup": {
-			func(_ *testing.T, s *pki.Standing) { s.Wanted.Organization = []string{"g"} },
+			func(_ *testing.T, s *pki.RenewalInput) { s.Desired.Organization = []string{"g"} },
 			"OtherSubject",
 			"CN=etcd-server",
 		},
 		"MoreSANs": {
-			func(_ *testing.T, s *pki.Standing) { s.Wanted.SANs = append(s.Wanted.SANs, "new") },
+			func(_ *testing.T, s *pki.RenewalInput) { s.Desired.SANs = append(s.Desired.SANs, "new") },
 			"OtherNames",
 			"new",
 		},
 		"FewerSANs": {
-			func(_ *testing.T, s *pki.Standing) { s.Wanted.SANs = s.Wanted.SANs[:1] },
+			func(_ *testing.T, s *pki.RenewalInput) { s.Desired.SANs = s.Desired.SANs[:1] },
 			"OtherNames",
 			"wanted is [etcd.example.com]",
 		},
 		"OtherUsages": {
-			func(_ *testing.T, s *pki.Standing) { s.Wanted.Usages = pki.EtcdClient().Usages },
+			func(_ *testing.T, s *pki.RenewalInput) { s.Desired.Usages = pki.EtcdClient().Usages },
 			"OtherUsages",
 			"other usages",
 		},
 		"BeforeItsTime": {
-			func(_ *testing.T, s *pki.Standing) { s.Now = now.Add(pki.LeafLife * 2 / 3).Add(-5 * time.Minute) },
+			func(_ *testing.T, s *pki.RenewalInput) {
+				s.Now = now.Add(pki.LeafValidity * 2 / 3).Add(-5 * time.Minute)
+			},
 			"",
 			"",
 		},
 		"ThirdLeft": {
-			func(_ *testing.T, s *pki.Standing) { s.Now = now.Add(pki.LeafLife*2/3 + time.Minute) },
+			func(_ *testing.T, s *pki.RenewalInput) { s.Now = now.Add(pki.LeafValidity*2/3 + time.Minute) },
 			"Expiring",
 			"2027-11-23T12:00:00Z",
 		},
 		"Expired": {
-			func(_ *testing.T, s *pki.Standing) { s.Now = now.Add(2 * pki.LeafLife) },
+			func(_ *testing.T, s *pki.RenewalInput) { s.Now = now.Add(2 * pki.LeafValidity) },
 			"Expiring",
 			"less than a third",
 		},
-		"FirstReason": {func(_ *testing.T, s *pki.Standing) {
-			s.Now, s.Wanted.SANs = now.Add(2*pki.LeafLife), nil
+		"FirstReason": {func(_ *testing.T, s *pki.RenewalInput) {
+			s.Now, s.Desired.SANs = now.Add(2*pki.LeafValidity), nil
 		}, "OtherNames", "wanted is []"},
 	}
 	for name, test := range cases {
@@ -115,10 +117,10 @@ func TestRenewal(t *testing.T) {
 func TestRenewalSettles(t *testing.T) {
 	t.Parallel()
 	s := standing(t)
-	s.Now = now.Add(pki.LeafLife)
+	s.Now = now.Add(pki.LeafValidity)
 	require.True(t, pki.RenewalOf(s).Due())
 	var err error
-	s.Current, err = issuerAt(s.Now).Issue(s.CA, s.Wanted)
+	s.Current, err = issuerAt(s.Now).Issue(s.CA, s.Desired)
 	require.NoError(t, err)
 	assert.False(t, pki.RenewalOf(s).Due())
 }
@@ -130,7 +132,7 @@ func TestRenewalAtTheEndOfTheCA(t *testing.T) {
 	s := standing(t)
 	last := s.CA.Certificate.NotAfter
 	var err error
-	s.Current, err = issuerAt(last.Add(-30*24*time.Hour)).Issue(s.CA, s.Wanted)
+	s.Current, err = issuerAt(last.Add(-30*24*time.Hour)).Issue(s.CA, s.Desired)
 	require.NoError(t, err)
 	s.Now = last.Add(-time.Hour)
 	assert.False(t, pki.RenewalOf(s).Due())

@@ -140,7 +140,7 @@ func filter(list *corev1.SecretList) client.Reader {
 func TestPairsThatCannotBeUsed(t *testing.T) {
 	t.Parallel()
 	good, other := newPair(t, pki.KubernetesCA), newPair(t, pki.KubernetesCA)
-	old, err := issuerAt(now.Add(-2 * pki.CALife)).Pair(pki.KubernetesCA)
+	old, err := issuerAt(now.Add(-2 * pki.CAValidity)).Pair(pki.KubernetesCA)
 	require.NoError(t, err)
 	cases := map[string]struct {
 		purpose pki.Purpose
@@ -246,16 +246,16 @@ func TestAdopt(t *testing.T) {
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	faults.Run(t, faults.Scenario{
-		NewWorld: func(testing.TB) faults.World {
-			return faults.World{Management: newServer(), Namespace: tiger.Namespace}
+		NewEnvironment: func(testing.TB) faults.Environment {
+			return faults.Environment{Management: newServer(), Namespace: tiger.Namespace}
 		},
-		Start: func(_ testing.TB, clients faults.Clients) faults.Pass {
+		Start: func(_ testing.TB, clients faults.Clients) faults.Reconcile {
 			store := newStore(clients.Management)
 			store.Live = clients.ManagementLive
 			return func(ctx context.Context) error { return use(ctx, store, clients) }
 		},
 		Kinds: []client.ObjectList{&corev1.SecretList{}, &clusterv1.ClusterList{}},
-		Normalise: func(object *unstructured.Unstructured) {
+		Normalize: func(object *unstructured.Unstructured) {
 			delete(object.Object, "data")
 			unstructured.RemoveNestedField(object.Object, "metadata", "annotations", "first-ca")
 		},

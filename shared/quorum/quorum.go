@@ -4,13 +4,13 @@
 package quorum
 
 // Votes are the members of an etcd that vote, and those of them that are known to work.
-type Votes struct{ Voting, Working int }
+type Votes struct{ Voting, Healthy int }
 
 // Hold tells that more than half of the votes are given: only then etcd takes a write, and changes its members.
-func (v Votes) Hold() bool { return v.Working >= v.Needed() }
+func (v Votes) HasQuorum() bool { return v.Healthy >= v.Needed() }
 
 // Needed is how many votes a write takes.
 func (v Votes) Needed() int { return v.Voting/2 + 1 }
 
 // Spare is how many members may fail; negative where there is none.
-func (v Votes) Spare() int { return v.Voting - v.Needed() }
+func (v Votes) FaultTolerance() int { return v.Voting - v.Needed() }

@@ -14,10 +14,10 @@ func TestHold(t *testing.T) {
 	t.Parallel()
 	// tolerated is how many of so many voters may fail.
 	for voting, tolerated := range []int{-1, 0, 0, 1, 1, 2, 2, 3} {
-		assert.Equal(t, tolerated, quorum.Votes{Voting: voting}.Spare())
+		assert.Equal(t, tolerated, quorum.Votes{Voting: voting}.FaultTolerance())
 		for failed := range voting + 1 {
-			votes := quorum.Votes{Voting: voting, Working: voting - failed}
-			assert.Equal(t, failed <= tolerated, votes.Hold(), "%+v", votes)
+			votes := quorum.Votes{Voting: voting, Healthy: voting - failed}
+			assert.Equal(t, failed <= tolerated, votes.HasQuorum(), "%+v", votes)
 		}
 	}
 }

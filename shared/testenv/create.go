@@ -67,7 +67,7 @@ func hasStatus(object client.Object) bool {
 }
 
 // Refused checks that admission refused an object, with the words.
-func Refused(t testing.TB, err error, words ...string) {
+func AssertRejected(t testing.TB, err error, words ...string) {
 	t.Helper()
 	require.Error(t, err, "accepted")
 	assert.True(t, apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err), "%v", err)

@@ -14,7 +14,7 @@ import (
 
 // Play takes turns of somebody until the test ends. Another writer who was faster is no failure: the next turn sees what it
 // wrote.
-func Play(t testing.TB, every time.Duration, turn func(context.Context) error) {
+func RunPeriodically(t testing.TB, every time.Duration, turn func(context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})

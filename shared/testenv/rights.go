@@ -30,7 +30,7 @@ func Role(t testing.TB, path string) *rbacv1.ClusterRole {
 
 // CheckRights refuses what a provider could be abused for, and the given resources besides. All kinds of a group are
 // allowed for infrastructure alone, whose kinds nobody knows.
-func CheckRights(t testing.TB, role *rbacv1.ClusterRole, forbidden ...string) {
+func CheckPermissions(t testing.TB, role *rbacv1.ClusterRole, forbidden ...string) {
 	t.Helper()
 	forbidden = append(forbidden, "pods/exec", "clusterroles", "serviceaccounts", "secrets/*")
 	for _, rule := range role.Rules {
@@ -45,7 +45,7 @@ func CheckRights(t testing.TB, role *rbacv1.ClusterRole, forbidden ...string) {
 }
 
 // WithRights is the environment as a user sees it who has the rights of a role, and no others.
-func (e *Environment) WithRights(t testing.TB, role *rbacv1.ClusterRole) *Environment {
+func (e *Environment) WithRole(t testing.TB, role *rbacv1.ClusterRole) *Environment {
 	t.Helper()
 	role = role.DeepCopy()
 	role.Name = "rights-" + e.Namespace(t)

@@ -20,7 +20,7 @@ import (
 // Manifest is one that people bring from the existing k0smotron.
 type Manifest struct {
 	// Refusal are words of the refusal; none: the manifest is accepted as it is.
-	Refusal []string
+	Rejection []string
 	// Fix does what the refusal says.
 	Fix func(spec map[string]any)
 	// Warnings contains a substring of each warning that is expected when the manifest is accepted.
@@ -50,8 +50,8 @@ func (e *Environment) Upstream(t *testing.T, manifests map[string]Manifest) {
 			c, err := client.New(config, client.Options{Mapper: e.Client.RESTMapper()})
 			require.NoError(t, err)
 			apply := func() error { return c.Create(t.Context(), object.DeepCopy(), strict) }
-			if manifest.Refusal != nil {
-				Refused(t, apply(), manifest.Refusal...)
+			if manifest.Rejection != nil {
+				AssertRejected(t, apply(), manifest.Rejection...)
 				spec, _, err := unstructured.NestedMap(object.Object, "spec")
 				require.NoError(t, err)
 				manifest.Fix(spec)

@@ -92,7 +92,7 @@ func (c *connection) createClients() error {
 	return nil
 }
 
-func (c *connection) probe(ctx context.Context) Evidence {
+func (c *connection) probe(ctx context.Context) ProbeResult {
 	ctx, cancel := context.WithTimeout(ctx, probeTimeout)
 	defer cancel()
 	return c.direct.Probe(ctx, "/")

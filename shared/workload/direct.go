@@ -106,7 +106,7 @@ func (d *Direct) Client() (client.Client, error) {
 func (d *Direct) Close() { d.transport.CloseIdleConnections() }
 
 // Evidence is what a probe saw.
-type Evidence struct {
+type ProbeResult struct {
 	// StatusCode is the HTTP status; 0 when no answer came.
 	StatusCode int
 	// Message says in words what was seen, without addresses, ports or times: it does not change while the cause is
@@ -115,40 +115,40 @@ type Evidence struct {
 }
 
 // OK says whether the answer was 200.
-func (e Evidence) OK() bool { return e.StatusCode == http.StatusOK }
+func (e ProbeResult) OK() bool { return e.StatusCode == http.StatusOK }
 
 // Reached says whether anything answered. Without an answer there is no evidence about the API server itself.
-func (e Evidence) Reached() bool { return e.StatusCode != 0 }
+func (e ProbeResult) Reached() bool { return e.StatusCode != 0 }
 
 // Probe sends one GET for a path such as /readyz, authenticated as the kubeconfig's user.
-func (d *Direct) Probe(ctx context.Context, path string) Evidence {
+func (d *Direct) Probe(ctx context.Context, path string) ProbeResult {
 	_, evidence := d.get(ctx, path)
 	return evidence
 }
 
 // StorageID identifies the storage behind the API server: the UID of the namespace kube-system, which is made with the
 // storage and never again. It is empty when there is no such namespace or no answer; the evidence tells which.
-func (d *Direct) StorageID(ctx context.Context) (string, Evidence) {
+func (d *Direct) StorageID(ctx context.Context) (string, ProbeResult) {
 	body, evidence := d.get(ctx, "/api/v1/namespaces/"+metav1.NamespaceSystem)
 	if !evidence.OK() {
 		return "", evidence
 	}
 	namespace := &metav1.PartialObjectMetadata{}
 	if err := json.Unmarshal(body, namespace); err != nil {
-		return "", Evidence{Message: "the API server answers with something that is no namespace"}
+		return "", ProbeResult{Message: "the API server answers with something that is no namespace"}
 	}
 	return limits.Line(string(namespace.UID)), evidence
 }
 
 // Renewals are when the leases in the namespace kube-system were renewed last, by name, as the API server writes it.
-func (d *Direct) Renewals(ctx context.Context) (map[string]string, Evidence) {
+func (d *Direct) LeaseRenewTimes(ctx context.Context) (map[string]string, ProbeResult) {
 	body, evidence := d.get(ctx, "/apis/coordination.k8s.io/v1/namespaces/"+metav1.NamespaceSystem+"/leases")
 	if !evidence.OK() {
 		return nil, evidence
 	}
 	leases := &coordinationv1.LeaseList{}
 	if err := json.Unmarshal(body, leases); err != nil {
-		return nil, Evidence{Message: "the API server answers with something that is no list of leases"}
+		return nil, ProbeResult{Message: "the API server answers with something that is no list of leases"}
 	}
 	renewals := map[string]string{}
 	for i := range leases.Items {
@@ -160,27 +160,27 @@ func (d *Direct) Renewals(ctx context.Context) (map[string]string, Evidence) {
 }
 
 // get reads a path, which may have a query.
-func (d *Direct) get(ctx context.Context, path string) ([]byte, Evidence) {
+func (d *Direct) get(ctx context.Context, path string) ([]byte, ProbeResult) {
 	plain, query, _ := strings.Cut(path, "?")
 	target := d.base.JoinPath(plain)
 	target.RawQuery = query
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, target.String(), http.NoBody)
 	if err != nil {
-		return nil, Evidence{Message: "the server URL of the kubeconfig is not valid"}
+		return nil, ProbeResult{Message: "the server URL of the kubeconfig is not valid"}
 	}
 	request.Header.Set("Accept", "application/json")
 	response, err := d.http.Do(request)
 	if err != nil {
-		return nil, Evidence{Message: cause(err)}
+		return nil, ProbeResult{Message: cause(err)}
 	}
 	defer func() { _ = response.Body.Close() }()
 	// Reading to the end lets the connection be used again.
 	body, err := io.ReadAll(io.LimitReader(response.Body, 1<<20))
 	if err != nil {
-		return nil, Evidence{Message: cause(err)}
+		return nil, ProbeResult{Message: cause(err)}
 	}
 	status := limits.Line(response.Status)
-	return body, Evidence{StatusCode: response.StatusCode, Message: fmt.Sprintf("%s answers %s", path, status)}
+	return body, ProbeResult{StatusCode: response.StatusCode, Message: fmt.Sprintf("%s answers %s", path, status)}
 }
 
 // cause names what kept an answer away.

@@ -96,7 +96,7 @@ func TestProbe(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		server func(t *testing.T) *apiServer
-		want   workload.Evidence
+		want   workload.ProbeResult
 	}{
 		"Ready": {
 			reason: "200 is the only good answer",
@@ -108,7 +108,7 @@ func TestProbe(t *testing.T) {
 					}
 				})
 			},
-			want: workload.Evidence{StatusCode: http.StatusOK, Message: "/readyz answers 200 OK"},
+			want: workload.ProbeResult{StatusCode: http.StatusOK, Message: "/readyz answers 200 OK"},
 		},
 		"NotReady": {
 			reason: "an answer is evidence, whatever it says",
@@ -118,7 +118,7 @@ func TestProbe(t *testing.T) {
 					w.WriteHeader(http.StatusInternalServerError)
 				})
 			},
-			want: workload.Evidence{StatusCode: 500, Message: "/readyz answers 500 Internal Server Error"},
+			want: workload.ProbeResult{StatusCode: 500, Message: "/readyz answers 500 Internal Server Error"},
 		},
 		"NobodyListens": {
 			reason: "the pod is not there",
@@ -128,7 +128,7 @@ func TestProbe(t *testing.T) {
 				s.Close()
 				return s
 			},
-			want: workload.Evidence{Message: "the API server cannot be reached: connection refused"},
+			want: workload.ProbeResult{Message: "the API server cannot be reached: connection refused"},
 		},
 		"Silent": {
 			reason: "bounded by the timeout",
@@ -143,7 +143,7 @@ func TestProbe(t *testing.T) {
 					}
 				})
 			},
-			want: workload.Evidence{Message: "the API server does not answer in time"},
+			want: workload.ProbeResult{Message: "the API server does not answer in time"},
 		},
 		"OtherCA": {
 			reason: "somebody else answers at the address",
@@ -153,7 +153,7 @@ func TestProbe(t *testing.T) {
 				s.ca = newCA(t, s.issuer)
 				return s
 			},
-			want: workload.Evidence{
+			want: workload.ProbeResult{
 				Message: "the certificate of the API server is not accepted: it is not signed by the cluster's CA",
 			},
 		},
@@ -163,18 +163,18 @@ func TestProbe(t *testing.T) {
 				t.Helper()
 				return serve(t, now, []string{"10.9.9.9"}, ok)
 			},
-			want: workload.Evidence{Message: "the certificate of the API server is not accepted: " +
+			want: workload.ProbeResult{Message: "the certificate of the API server is not accepted: " +
 				"it is not valid for the address of the control plane endpoint"},
 		},
 		"Expired": {
 			reason: "leaves live a year",
 			server: func(t *testing.T) *apiServer {
 				t.Helper()
-				s := serve(t, now.Add(-2*pki.LeafLife), localhost, ok)
+				s := serve(t, now.Add(-2*pki.LeafValidity), localhost, ok)
 				s.issuer.Clock = clocktesting.NewFakePassiveClock(now)
 				return s
 			},
-			want: workload.Evidence{
+			want: workload.ProbeResult{
 				Message: "the certificate of the API server is not accepted: it has expired or is not valid yet",
 			},
 		},
@@ -188,7 +188,7 @@ func TestProbe(t *testing.T) {
 				s.URL = strings.Replace(plain.URL, "http:", "https:", 1)
 				return s
 			},
-			want: workload.Evidence{Message: "the API server closes the connection"},
+			want: workload.ProbeResult{Message: "the API server closes the connection"},
 		},
 	}
 	for name, tc := range cases {

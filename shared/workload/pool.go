@@ -51,10 +51,10 @@ func (p *Pool) Get(cluster client.ObjectKey, kubeconfig []byte) (*Direct, error)
 // Probe sends one GET for a path such as /readyz. It makes a new connection, as a client does that comes now: an old one
 // outlives the address that it was made through. Behind a load balancer, a connection leads to the same API server for as long as
 // it lasts: unless the answer is 200, the next request makes another one.
-func (p *Pool) Probe(ctx context.Context, cluster client.ObjectKey, kubeconfig []byte, path string) Evidence {
+func (p *Pool) Probe(ctx context.Context, cluster client.ObjectKey, kubeconfig []byte, path string) ProbeResult {
 	direct, err := p.Get(cluster, kubeconfig)
 	if err != nil {
-		return Evidence{Message: err.Error()}
+		return ProbeResult{Message: err.Error()}
 	}
 	direct.Close()
 	evidence := direct.Probe(ctx, path)

@@ -43,7 +43,7 @@ func TestNewDirect_RejectsUnsafeKubeconfig(t *testing.T) {
 	} {
 		_, err := workload.NewDirect([]byte(content), workload.DirectOptions{})
 		require.ErrorContains(t, err, "reading kubeconfig: "+want)
-		assert.True(t, kubeconfig.RenewalOf(kubeconfig.Standing{
+		assert.True(t, kubeconfig.RenewalOf(kubeconfig.RenewalInput{
 			Now: time.Now(), CA: s.ca, Admin: kubeconfig.Admin{Cluster: "tiger", Server: s.URL}, Current: []byte(content),
 		}).Due(), "a kubeconfig with %s is replaced", want)
 	}

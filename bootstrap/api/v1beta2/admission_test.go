@@ -295,7 +295,7 @@ func TestAdmissionRefuses(t *testing.T) {
 			t.Run(object.GetKind()+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				err := env.Client.Create(t.Context(), object, strict)
-				testenv.Refused(t, err)
+				testenv.AssertRejected(t, err)
 				assert.Contains(t, strings.ReplaceAll(err.Error(), "spec.template.spec.", "spec."), test.message)
 			})
 		}
@@ -340,7 +340,7 @@ func admitted(t *testing.T, namespace, text string) {
 			assert.NoError(t, err, text)
 			continue
 		}
-		testenv.Refused(t, err, text, "too old")
+		testenv.AssertRejected(t, err, text, "too old")
 	}
 }
 

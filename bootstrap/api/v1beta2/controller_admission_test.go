@@ -103,7 +103,7 @@ func TestAdmissionRefusesControllers(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			err := env.Client.Create(t.Context(), controllerConfig(t, namespace, name, test.spec), strict)
-			testenv.Refused(t, err, test.message)
+			testenv.AssertRejected(t, err, test.message)
 		})
 	}
 }

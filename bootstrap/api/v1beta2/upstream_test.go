@@ -21,7 +21,7 @@ func TestManifestsOfUpstream(t *testing.T) {
 		"worker": {},
 		"empty":  {},
 		"flatcar": {
-			Refusal: []string{
+			Rejection: []string{
 				"spec.template.metadata: ", "remove name",
 				"spec.template.spec.version: ", "use v1.35.5 or later",
 				"spec.template.spec.ignition: ", "write provisioner.ignition",
@@ -44,14 +44,14 @@ func TestManifestsOfUpstream(t *testing.T) {
 			},
 		},
 		"windows": {
-			Refusal: []string{
+			Rejection: []string{
 				"spec.provisioner.type: ", "spec.provisioner.platform: ", "machines with Windows are not supported",
 				"spec.k0sInstallDir: ", "must be an absolute path",
 			},
 			Fix: func(spec map[string]any) { remove(spec, "provisioner", "k0sInstallDir") },
 		},
 		"controller": {
-			Refusal: []string{
+			Rejection: []string{
 				"spec.role: ", "First for the machine that creates the cluster",
 				"spec.version: ", "use v1.35.5 or later",
 				"spec.tunneling: ", "remove tunneling",

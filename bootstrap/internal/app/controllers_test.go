@@ -105,7 +105,7 @@ func (w *world) becomesHealthy(name string) {
 		for _, condition := range []string{
 			contract.APIServerHealthyCondition, contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition,
 		} {
-			conditions.True(machine, condition, "Healthy", "")
+			conditions.Set(machine, condition, conditions.True("Healthy", ""))
 		}
 	})
 }

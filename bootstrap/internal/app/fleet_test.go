@@ -69,7 +69,7 @@ func (f *fleet) Create(b *testing.B) {
 	env.Create(b, kubeconfig(b, f.namespace), joinInfo(b, f.namespace),
 		testenv.Cluster(f.namespace, testenv.Initialized("10.0.0.10", 6443)))
 	time.Sleep(turn) // The manager connects to it.
-	testenv.Play(b, turn, f.join)
+	testenv.RunPeriodically(b, turn, f.join)
 	for i := range f.size {
 		name := fmt.Sprintf("worker-%d", i)
 		config := &bootstrapv1.K0sWorkerConfig{ObjectMeta: metav1.ObjectMeta{

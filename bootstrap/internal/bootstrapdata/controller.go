@@ -57,7 +57,7 @@ func BuildController(c Controller) (Data, error) {
 		return Data{}, fmt.Errorf("spec.k0s: %w", err)
 	}
 	if c.Spec.Role != bootstrapv1.ControllerRoleJoining {
-		config = config.Begin()
+		config = config.ForFirstController()
 	}
 	text, err := config.NodeLocalYAML()
 	if err != nil {
@@ -92,7 +92,7 @@ func effective(c Controller) (k0sconfig.Config, error) {
 	if err := k0sconfig.Joinable(c.K0s); err != nil {
 		return k0sconfig.Config{}, err
 	}
-	facts := k0sconfig.Facts{Version: c.Version}
+	facts := k0sconfig.Inputs{Version: c.Version}
 	if selectsAddress(c.Spec.InstallSpec) {
 		facts.NodeAddress = addressPlaceholder
 	}

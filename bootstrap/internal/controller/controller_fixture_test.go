@@ -83,7 +83,7 @@ func healthy(machine *clusterv1.Machine) {
 	for _, condition := range []string{
 		contract.APIServerHealthyCondition, contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition,
 	} {
-		conditions.True(machine, condition, "Healthy", "")
+		conditions.Set(machine, condition, conditions.True("Healthy", ""))
 	}
 	machine.Status.Addresses = clusterv1.MachineAddresses{
 		{Type: clusterv1.MachineExternalIP, Address: "203.0.113.11"},

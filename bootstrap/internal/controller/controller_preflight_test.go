@@ -119,8 +119,8 @@ func TestWaitsOfControllers(t *testing.T) {
 			func(w *world) {
 				w.joining()
 				w.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
-					conditions.Unknown(machine, contract.EtcdMemberHealthyCondition, "Test", "")
-					conditions.False(machine, contract.APIServerHealthyCondition, "Test", "")
+					conditions.Set(machine, contract.EtcdMemberHealthyCondition, conditions.Unknown("Test", ""))
+					conditions.Set(machine, contract.APIServerHealthyCondition, conditions.False("Test", ""))
 				})
 				w.create(member(w.namespace, "tiger-b"))
 			}, joinableCondition,

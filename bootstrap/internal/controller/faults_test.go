@@ -74,7 +74,7 @@ type play struct {
 
 func (p *play) scenario() faults.Scenario {
 	return faults.Scenario{
-		NewWorld: func(tb testing.TB) faults.World {
+		NewEnvironment: func(tb testing.TB) faults.Environment {
 			tb.Helper()
 			namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "faults-"}}
 			create(tb, namespace)
@@ -82,11 +82,11 @@ func (p *play) scenario() faults.Scenario {
 			p.mutex.Lock()
 			defer p.mutex.Unlock()
 			p.namespaces = append(p.namespaces, namespace.Name)
-			return faults.World{Management: env.Client, Namespace: namespace.Name, Workload: newWorkload()}
+			return faults.Environment{Management: env.Client, Namespace: namespace.Name, Workload: newWorkload()}
 		},
 		Start:     p.start,
 		Advance:   p.advance,
-		Normalise: normalise,
+		Normalize: normalise,
 		Kinds: []client.ObjectList{
 			&bootstrapv1.K0sWorkerConfigList{}, &bootstrapv1.K0sControllerConfigList{},
 			&corev1.SecretList{}, &corev1.ConfigMapList{},
@@ -150,7 +150,7 @@ func create(tb testing.TB, objects ...client.Object) {
 	}
 }
 
-func (p *play) start(_ testing.TB, clients faults.Clients) faults.Pass {
+func (p *play) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
 	reconciler := newReconciler(p.kind, clients.Management, clients.ManagementLive, &clusters{connected: clients.Workload})
 	return func(ctx context.Context) error {
 		var all error
@@ -164,7 +164,7 @@ func (p *play) start(_ testing.TB, clients faults.Clients) faults.Pass {
 
 // advance plays core and the machines: each boots once with what core hands it, and what it has booted with must never
 // change. At most one boots with the data of a first controller.
-func (p *play) advance(ctx context.Context, world faults.World) error {
+func (p *play) advance(ctx context.Context, world faults.Environment) error {
 	for _, machineName := range p.configs {
 		if err := p.boot(ctx, world, machineName); err != nil {
 			return err
@@ -173,7 +173,7 @@ func (p *play) advance(ctx context.Context, world faults.World) error {
 	return nil
 }
 
-func (p *play) boot(ctx context.Context, world faults.World, machineName string) error {
+func (p *play) boot(ctx context.Context, world faults.Environment, machineName string) error {
 	key := client.ObjectKey{Namespace: world.Namespace, Name: machineName}
 	told, err := p.dataSecretName(ctx, world, key)
 	if err != nil || told == "" {
@@ -198,7 +198,7 @@ func (p *play) boot(ctx context.Context, world faults.World, machineName string)
 	return nil
 }
 
-func (p *play) dataSecretName(ctx context.Context, world faults.World, key client.ObjectKey) (string, error) {
+func (p *play) dataSecretName(ctx context.Context, world faults.Environment, key client.ObjectKey) (string, error) {
 	if p.kind == controller.Controller {
 		object := &bootstrapv1.K0sControllerConfig{}
 		err := world.Management.Get(ctx, key, object)
@@ -214,7 +214,7 @@ func (p *play) hasJoined(machine *clusterv1.Machine) bool {
 }
 
 // checkToken holds the token of the machine, if it has any, against the only one of the workload cluster.
-func (p *play) checkToken(world faults.World, machineName string) {
+func (p *play) checkToken(world faults.Environment, machineName string) {
 	files, known := filesIn(p.t, p.userData(world.Namespace, machineName)), tokens(p.t, world.Workload)
 	if _, needed := files["/etc/k0s/join-token"]; !needed {
 		if len(known) != 0 {

@@ -79,7 +79,7 @@ func TestACacheThatIsBehindIsNotBelieved(t *testing.T) {
 		},
 	})
 	w.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
-		conditions.False(machine, contract.K0sControllerHealthyCondition, "NotHealthy", "")
+		conditions.Set(machine, contract.K0sControllerHealthyCondition, conditions.False("NotHealthy", ""))
 	})
 	w.reads(behind, env.Client)
 	w.settle()
@@ -108,7 +108,7 @@ func TestWhichMemberIsJoined(t *testing.T) {
 			change: func(w *world) {
 				w.create(member(w.namespace, "tiger-b", healthy, address("10.0.0.12")))
 				w.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
-					conditions.Unknown(machine, contract.K0sControllerHealthyCondition, "Test", "")
+					conditions.Set(machine, contract.K0sControllerHealthyCondition, conditions.Unknown("Test", ""))
 				})
 			},
 			want: "https://10.0.0.12:9443",
@@ -225,7 +225,7 @@ func TestADatabaseOutlivesItsControllers(t *testing.T) {
 	w := newControllers(t)
 	w.joining(k0s(`{"spec":{"storage":{"type":"kine","kine":{"dataSource":"postgres://u:p@h/db"}}}}`))
 	w.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
-		conditions.False(machine, contract.APIServerHealthyCondition, "Test", "")
+		conditions.Set(machine, contract.APIServerHealthyCondition, conditions.False("Test", ""))
 	})
 	w.clusters.connected = nil
 	w.settle()
@@ -260,7 +260,7 @@ func TestTheTokenIsExtendedUntilTheControllerHasJoined(t *testing.T) {
 	// A learner is no member yet, and may have to ask again.
 	w.changeMachine(name, func(machine *clusterv1.Machine) {
 		healthy(machine)
-		conditions.False(machine, contract.EtcdMemberHealthyCondition, "Learner", "")
+		conditions.Set(machine, contract.EtcdMemberHealthyCondition, conditions.False("Learner", ""))
 	})
 	w.settle()
 	assert.Len(t, w.tokens(), 1)
@@ -301,7 +301,7 @@ func TestAnUnhealthyMemberHasJoinedAllTheSame(t *testing.T) {
 	require.NoError(t, env.Client.Update(t.Context(), machine))
 	w.changeMachine(name, func(machine *clusterv1.Machine) {
 		for _, condition := range []string{contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition} {
-			conditions.Unknown(machine, condition, "Test", "")
+			conditions.Set(machine, condition, conditions.Unknown("Test", ""))
 		}
 	})
 	before := w.versions()
@@ -375,7 +375,7 @@ func TestDataOnceMadeNeedsNoMember(t *testing.T) {
 	w.settle()
 	secret := w.secret(name)
 	w.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
-		conditions.Unknown(machine, contract.APIServerHealthyCondition, "Test", "")
+		conditions.Set(machine, contract.APIServerHealthyCondition, conditions.Unknown("Test", ""))
 	})
 	config := w.controllerConfig(name)
 	config.Spec.PreK0sCommands = []string{"echo new"}

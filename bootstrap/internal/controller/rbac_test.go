@@ -16,8 +16,8 @@ import (
 func TestRights(t *testing.T) {
 	t.Parallel()
 	role := testenv.Role(t, "../../config/rbac/role.yaml")
-	testenv.CheckRights(t, role)
-	manager := env.WithRights(t, role).Client
+	testenv.CheckPermissions(t, role)
+	manager := env.WithRole(t, role).Client
 	first := newControllers(t)
 	first.reads(manager, manager)
 	first.first()

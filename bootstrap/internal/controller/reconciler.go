@@ -117,7 +117,7 @@ func (r *Reconciler) finish(ctx context.Context, s *state, d decision, err error
 		return ctrl.Result{RequeueAfter: conflictDelay}, nil
 	}
 	if after.GetResourceVersion() != s.object.GetResourceVersion() {
-		r.Applier.Settle(ctx, after)
+		r.Applier.WaitForCache(ctx, after)
 	}
 	if err := errors.Join(err, d.failure(), client.IgnoreNotFound(patchErr)); err != nil {
 		return ctrl.Result{}, err

@@ -21,10 +21,10 @@ func report(s *state, d decision, failed error, after Config) {
 		after.SetObservedGeneration(after.GetGeneration())
 	}
 	if causes := s.pausedBy(); causes != "" {
-		conditions.True(after, bootstrapv1.PausedCondition, clusterv1.PausedReason, causes)
+		conditions.Set(after, bootstrapv1.PausedCondition, conditions.True(clusterv1.PausedReason, causes))
 		return // Pausing takes nothing away.
 	}
-	conditions.False(after, bootstrapv1.PausedCondition, clusterv1.NotPausedReason, "")
+	conditions.Set(after, bootstrapv1.PausedCondition, conditions.False(clusterv1.NotPausedReason, ""))
 	if s.isOver() && !s.owner.value.joined {
 		return // The machine goes; nobody acts on what its config says.
 	}
@@ -44,11 +44,11 @@ func report(s *state, d decision, failed error, after Config) {
 func set(after Config, conditionType string, verdict metav1.Condition) {
 	switch verdict.Status {
 	case metav1.ConditionTrue:
-		conditions.True(after, conditionType, verdict.Reason, verdict.Message)
+		conditions.Set(after, conditionType, conditions.True(verdict.Reason, verdict.Message))
 	case metav1.ConditionFalse:
-		conditions.False(after, conditionType, verdict.Reason, verdict.Message)
+		conditions.Set(after, conditionType, conditions.False(verdict.Reason, verdict.Message))
 	default:
-		conditions.Unknown(after, conditionType, verdict.Reason, verdict.Message)
+		conditions.Set(after, conditionType, conditions.Unknown(verdict.Reason, verdict.Message))
 	}
 }
 

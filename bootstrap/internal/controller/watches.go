@@ -31,6 +31,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/reconciliation"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
@@ -75,7 +76,7 @@ func (r *Reconciler) SetupWithManager(
 	} else {
 		watches = watches.Watches(&clusterv1.MachinePool{}, handler.EnqueueRequestsFromMapFunc(r.configOf))
 	}
-	started, err := watches.Build(r)
+	started, err := watches.Build(reconciliation.RequeueOnConflict(r))
 	if err != nil {
 		return fmt.Errorf("setting up the controller of %ss: %w", r.Kind, err)
 	}

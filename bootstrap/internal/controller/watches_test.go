@@ -187,13 +187,13 @@ func TestMemberChanged(t *testing.T) {
 		want   bool
 	}{
 		"Health": {func(machine *clusterv1.Machine) {
-			conditions.False(machine, contract.EtcdMemberHealthyCondition, "Test", "")
+			conditions.Set(machine, contract.EtcdMemberHealthyCondition, conditions.False("Test", ""))
 		}, true},
 		"FirstReport": {func(machine *clusterv1.Machine) {
-			conditions.True(machine, contract.K0sControllerHealthyCondition, "Test", "")
+			conditions.Set(machine, contract.K0sControllerHealthyCondition, conditions.True("Test", ""))
 		}, true},
 		"AnotherReason": {func(machine *clusterv1.Machine) {
-			conditions.True(machine, contract.EtcdMemberHealthyCondition, "Other", "text")
+			conditions.Set(machine, contract.EtcdMemberHealthyCondition, conditions.True("Other", "text"))
 		}, false},
 		"Deleted": {func(machine *clusterv1.Machine) {
 			machine.DeletionTimestamp = &metav1.Time{Time: testenv.Now}
@@ -202,10 +202,10 @@ func TestMemberChanged(t *testing.T) {
 			machine.Status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: "10.0.0.1"}}
 		}, true},
 		"Phase":         {func(machine *clusterv1.Machine) { machine.Status.Phase = "Running" }, false},
-		"CoreReadiness": {func(machine *clusterv1.Machine) { conditions.True(machine, "Ready", "Test", "") }, false},
+		"CoreReadiness": {func(machine *clusterv1.Machine) { conditions.Set(machine, "Ready", conditions.True("Test", "")) }, false},
 	} {
 		before := machine(Controller)
-		conditions.True(before, contract.EtcdMemberHealthyCondition, "Test", "")
+		conditions.Set(before, contract.EtcdMemberHealthyCondition, conditions.True("Test", ""))
 		after := before.DeepCopy()
 		test.change(after)
 		assert.Equal(t, test.want, memberChanged().Update(event.UpdateEvent{ObjectOld: before, ObjectNew: after}), name)

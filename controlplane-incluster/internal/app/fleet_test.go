@@ -107,7 +107,7 @@ func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.Objec
 	}
 	// Real ones wait for events. Looking at all pods that are up would take time from the same cores.
 	seen := &controlplanev1.K0smotronControlPlane{}
-	testenv.Play(b, wait.Jitter(turn, 0.5), func(ctx context.Context) error {
+	testenv.RunPeriodically(b, wait.Jitter(turn, 0.5), func(ctx context.Context) error {
 		if meta.IsStatusConditionTrue(seen.Status.Conditions, controlplanev1.ConfigurationAppliedCondition) {
 			return nil
 		}

@@ -15,16 +15,16 @@ func gauges() []expiry.Gauge {
 	return []expiry.Gauge{
 		{
 			Name: "k0smotron_controlplane_last_snapshot_timestamp_seconds", Help: "When the newest snapshot was taken.",
-			Of: taken(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastSnapshot }),
+			Value: taken(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastSnapshot }),
 		},
 		{
-			Name: "k0smotron_controlplane_last_proven_snapshot_timestamp_seconds",
-			Help: "When the newest snapshot was taken from which a control plane has started.",
-			Of:   taken(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastVerified }),
+			Name:  "k0smotron_controlplane_last_proven_snapshot_timestamp_seconds",
+			Help:  "When the newest snapshot was taken from which a control plane has started.",
+			Value: taken(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastVerified }),
 		},
 		{
 			Name: "k0smotron_controlplane_last_snapshot_size_bytes", Help: "How large the newest snapshot is.",
-			Of: func(c expiry.ControlPlane) (float64, bool) {
+			Value: func(c expiry.ControlPlane) (float64, bool) {
 				last := backupOf(c).LastSnapshot
 				return last.Size.AsApproximateFloat64(), last.Name != ""
 			},

@@ -17,7 +17,7 @@ func TestGauges(t *testing.T) {
 	t.Parallel()
 	controlPlane := &controlplanev1.K0smotronControlPlane{}
 	for _, gauge := range gauges() {
-		_, known := gauge.Of(controlPlane)
+		_, known := gauge.Value(controlPlane)
 		assert.False(t, known, gauge.Name)
 	}
 	taken := controlplanev1.SnapshotStatus{
@@ -25,7 +25,7 @@ func TestGauges(t *testing.T) {
 	}
 	controlPlane.Status.Backup = controlplanev1.BackupStatus{LastSnapshot: taken, LastVerified: taken}
 	for i, want := range []float64{float64(testenv.Now.Unix()), float64(testenv.Now.Unix()), 1 << 20} {
-		value, known := gauges()[i].Of(controlPlane)
+		value, known := gauges()[i].Value(controlPlane)
 		assert.True(t, known)
 		assert.InDelta(t, want, value, 0)
 	}

@@ -46,13 +46,13 @@ func TestRun(t *testing.T) { // It sets an environment variable.
 	)
 	manager.OwnedBy(t, "control-plane-somebody-else")
 	stop := manager.Run(t, app.Main)
-	manager.Answers(t, "/healthz", http.StatusOK)
-	manager.Answers(t, "/readyz", http.StatusInternalServerError)
+	manager.WaitForStatus(t, "/healthz", http.StatusOK)
+	manager.WaitForStatus(t, "/readyz", http.StatusInternalServerError)
 	stop()
 
 	manager.OwnedBy(t, provider.Label)
 	t.Cleanup(manager.Run(t, app.Main))
-	manager.Answers(t, "/readyz", http.StatusOK)
+	manager.WaitForStatus(t, "/readyz", http.StatusOK)
 
 	namespace := env.Namespace(t)
 	controlPlane := createCluster(t, namespace)

@@ -53,7 +53,7 @@ func TestMain(m *testing.M) {
 type answering struct{}
 
 func (answering) Answer(controller.Access) controller.Answer {
-	return controller.Answer{Evidence: workload.Evidence{StatusCode: http.StatusOK}, Storage: "uid"}
+	return controller.Answer{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}, Storage: "uid"}
 }
 
 func (answering) ApplyConfig(context.Context, controller.Access, *unstructured.Unstructured) (bool, error) {
@@ -62,8 +62,8 @@ func (answering) ApplyConfig(context.Context, controller.Access, *unstructured.U
 
 func (answering) Ask(client.ObjectKey) {}
 
-func (answering) Opinion(context.Context, controller.Access) (clusterconfig.Opinion, error) {
-	return clusterconfig.Opinion{Verdict: clusterconfig.VerdictReconciled}, nil
+func (answering) Opinion(context.Context, controller.Access) (clusterconfig.Status, error) {
+	return clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}, nil
 }
 
 func (answering) Forget(client.ObjectKey) {}

@@ -49,7 +49,7 @@ func decideAccess(s *state, p *plan, issuer pki.Issuer) {
 func adminKubeconfig(s *state, p *plan, issuer pki.Issuer, ca pki.CA) ([]byte, error) {
 	admin := kubeconfig.Admin{Cluster: s.cluster.Name, Server: p.endpoint.Endpoint.URL()}
 	config := s.kubeconfig
-	if kubeconfig.RenewalOf(kubeconfig.Standing{Now: s.now, CA: ca, Admin: admin, Current: config}).Due() {
+	if kubeconfig.RenewalOf(kubeconfig.RenewalInput{Now: s.now, CA: ca, Admin: admin, Current: config}).Due() {
 		built, err := kubeconfig.Build(issuer, ca, admin)
 		if err != nil {
 			return nil, err

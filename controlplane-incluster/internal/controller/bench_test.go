@@ -35,7 +35,7 @@ func BenchmarkIdle(b *testing.B) {
 	for range 12 {
 		_, err := reconciler.Reconcile(b.Context(), request)
 		require.NoError(b, err)
-		require.NoError(b, outside.advance(b.Context(), faults.World{Management: management}))
+		require.NoError(b, outside.advance(b.Context(), faults.Environment{Management: management}))
 	}
 	require.NoError(b, management.Get(b.Context(), theControlPlane, controlPlane))
 	require.True(b, isUp(controlPlane))

@@ -170,7 +170,7 @@ func (p *plan) label(part, cluster string, secret *corev1.Secret) {
 	p.steps = append(p.steps, step{part, func(ctx context.Context, writer *apply.Applier, _ client.Object) error {
 		labels := &corev1.Secret{}
 		labels.Namespace, labels.Name, labels.Labels = secret.Namespace, secret.Name, contract.ClusterLabels(cluster)
-		return writer.ApplyTo(ctx, secret, labels)
+		return writer.ApplyExisting(ctx, secret, labels)
 	}})
 }
 

@@ -41,14 +41,14 @@ func (r *Reconciler) configureCluster(ctx context.Context, s *state, p *plan) {
 		return
 	}
 	switch s.controlPlane.Annotations[contract.AppliedConfigAnnotation] {
-	case clusterconfig.Taken(fingerprint):
+	case clusterconfig.MarkReconciled(fingerprint):
 		return
 	case fingerprint:
 		switch {
-		case s.opinion.Verdict == clusterconfig.VerdictReconciled:
-			p.record(ctx, r, s, clusterconfig.Taken(fingerprint))
-		case s.opinion == clusterconfig.Opinion{}, // The question has failed, and no event would repeat it.
-			s.opinion.Verdict == clusterconfig.VerdictUnknown && s.now.Sub(s.opinion.Applied) < opinionPatience:
+		case s.opinion.Outcome == clusterconfig.OutcomeReconciled:
+			p.record(ctx, r, s, clusterconfig.MarkReconciled(fingerprint))
+		case s.opinion == clusterconfig.Status{}, // The question has failed, and no event would repeat it.
+			s.opinion.Outcome == clusterconfig.OutcomeUnknown && s.now.Sub(s.opinion.Applied) < opinionPatience:
 			p.again = opinionDelay
 		}
 		return
@@ -64,7 +64,7 @@ func (r *Reconciler) configureCluster(ctx context.Context, s *state, p *plan) {
 	if !done {
 		return
 	}
-	s.opinion, s.answer.Config = clusterconfig.Opinion{}, r.Hosted.Answer(s.access()).Config
+	s.opinion, s.answer.Config = clusterconfig.Status{}, r.Hosted.Answer(s.access()).Config
 	if fingerprint, err = p.fingerprint(s); err == nil {
 		p.record(ctx, r, s, fingerprint)
 	}
@@ -78,7 +78,7 @@ func (p *plan) fingerprint(s *state) (string, error) {
 		return "", fmt.Errorf("hashing the cluster-wide configuration: %w", err)
 	}
 	_, recorded, _ := strings.Cut(s.controlPlane.Annotations[contract.AppliedConfigAnnotation], "/")
-	return wanted + "/" + cmp.Or(s.answer.Config, strings.TrimSuffix(recorded, clusterconfig.Taken(""))), nil
+	return wanted + "/" + cmp.Or(s.answer.Config, strings.TrimSuffix(recorded, clusterconfig.MarkReconciled(""))), nil
 }
 
 func (p *plan) record(ctx context.Context, r *Reconciler, s *state, applied string) {

@@ -38,7 +38,7 @@ func TestClusterWideChange(t *testing.T) {
 	require.Len(t, w.hosted.applied, 1)
 	set := w.deployment()
 
-	w.hosted.opinion = clusterconfig.Opinion{}
+	w.hosted.opinion = clusterconfig.Status{}
 	w.change(k0sConfig(`{"spec":{"scheduler":{"extraArgs":{"v":"2"}}}}`))
 	assert.Equal(t, 2*time.Second, w.reconcile().RequeueAfter)
 	w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
@@ -50,19 +50,19 @@ func TestClusterWideChange(t *testing.T) {
 	assert.Empty(t, cmp.Diff(set.Spec, w.deployment().Spec))
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 
-	w.hosted.opinion = clusterconfig.Opinion{Verdict: clusterconfig.VerdictRefused, Message: "spec: scheduler: nonsense"}
+	w.hosted.opinion = clusterconfig.Status{Outcome: clusterconfig.OutcomeRejected, Message: "spec: scheduler: nonsense"}
 	w.reconcile()
 	refused := w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse)
 	assert.Contains(t, refused.Message, "spec: scheduler: nonsense")
 	assert.Contains(t, refused.Message, "spec.k0sConfig")
 
-	w.hosted.opinion = clusterconfig.Opinion{Verdict: clusterconfig.VerdictReconciled}
+	w.hosted.opinion = clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}
 	w.reconcile()
 	w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionTrue)
 	assert.Len(t, w.hosted.applied, 2)
 
 	// The event is gone after an hour, the status after a move.
-	w.hosted.opinion = clusterconfig.Opinion{}
+	w.hosted.opinion = clusterconfig.Status{}
 	w.reconcile()
 	w.controlPlane.Status.Conditions = nil
 	require.NoError(t, env.Client.Status().Update(t.Context(), w.controlPlane))
@@ -81,12 +81,12 @@ func TestClusterWideLoss(t *testing.T) {
 	w.reconcile()
 	assert.Equal(t, versions, w.versions())
 
-	w.hosted.answer.Config, w.hosted.opinion = "of somebody else", clusterconfig.Opinion{}
+	w.hosted.answer.Config, w.hosted.opinion = "of somebody else", clusterconfig.Status{}
 	w.reconcile()
 	require.Len(t, w.hosted.applied, 2)
 	assert.Empty(t, cmp.Diff(w.hosted.applied[0], w.hosted.applied[1]))
 	w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
-	w.hosted.opinion = clusterconfig.Opinion{Verdict: clusterconfig.VerdictReconciled}
+	w.hosted.opinion = clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}
 	w.reconcile()
 	w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionTrue)
 	w.reconcile()
@@ -150,7 +150,7 @@ func TestTakenBack(t *testing.T) {
 func TestNoVerdict(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t).available()
-	w.hosted.opinion = clusterconfig.Opinion{Applied: w.clock.Now()}
+	w.hosted.opinion = clusterconfig.Status{Applied: w.clock.Now()}
 	w.change(k0sConfig(`{"spec":{"scheduler":{"extraArgs":{"v":"2"}}}}`))
 	w.reconcile()
 	assert.Equal(t, 2*time.Second, w.reconcile().RequeueAfter)
@@ -271,7 +271,7 @@ func TestRenewalBringsTheRelease(t *testing.T) {
 	helper := func() string { return w.deployment().Spec.Template.Spec.InitContainers[0].Image }
 	w.reconcile()
 	assert.Equal(t, "registry.example.org/manager:v0.1.0", helper())
-	w.step(pki.LeafLife * 2 / 3)
+	w.step(pki.LeafValidity * 2 / 3)
 	w.reconcile()
 	assert.Equal(t, "registry.example.org/manager:v0.2.0", helper())
 }

@@ -52,7 +52,7 @@ func decideEtcd(s *state, p *plan, issuer pki.Issuer, provider desired.Provider)
 		Claim:        s.smallestClaim(),
 		CurrentImage: servedImage(s),
 		ForceRollout: etcdRolloutDue(s),
-		Reinitialize: s.identity.IsZero() && s.controlPlane.Annotations[contract.NewStartAnnotation] != "",
+		Reinitialize: s.identity.IsZero() && s.controlPlane.Annotations[contract.ReinitializeAnnotation] != "",
 		CAExpiry:     ca.Certificate.NotAfter,
 	}
 	if _, err := rendering.Image(); err != nil {
@@ -116,7 +116,7 @@ func (p *plan) changeEtcd(s *state, seats []*seat, cluster etcd.Cluster, renderi
 	case s.hibernates:
 		return p.putToSleep(seats, rendering)
 	case len(seats) == 1 && rendering.Members == 1 && !seats[0].isStopped() &&
-		s.controlPlane.Annotations[contract.GoOnFromAnnotation] == "":
+		s.controlPlane.Annotations[contract.RecoverFromAnnotation] == "":
 		return tryEtcd(s, p, rendering, seats[0].set, p.etcd[0])
 	default:
 		return p.changeMembers(seats, cluster, rendering)
@@ -144,7 +144,7 @@ func (p *plan) applyMember(one *seat, wanted *appsv1.StatefulSet) {
 		return
 	}
 	p.steps = append(p.steps, step{part, func(ctx context.Context, writer *apply.Applier, owner client.Object) error {
-		return writer.ApplyAgain(ctx, owner, one.set, wanted)
+		return writer.ApplyExistingOwned(ctx, owner, one.set, wanted)
 	}})
 }
 
@@ -200,8 +200,8 @@ func etcdCertificates(s *state, p *plan, issuer pki.Issuer, ca pki.CA) (map[stri
 		data = maps.Clone(s.etcdServer.Data)
 	}
 	for _, wanted := range desired.EtcdCertificates(s.names()) {
-		pair, err := goodLeaf(s, p, issuer, pki.Standing{
-			Now: s.now, CA: ca, Wanted: wanted.Leaf,
+		pair, err := goodLeaf(s, p, issuer, pki.RenewalInput{
+			Now: s.now, CA: ca, Desired: wanted.Leaf,
 			Current: pki.Pair{Cert: data[wanted.CertKey], Key: data[wanted.PrivateKeyKey]},
 		})
 		if err != nil {
@@ -213,10 +213,10 @@ func etcdCertificates(s *state, p *plan, issuer pki.Issuer, ca pki.CA) (map[stri
 }
 
 // goodLeaf is the current certificate while it is good, else a new one.
-func goodLeaf(s *state, p *plan, issuer pki.Issuer, standing pki.Standing) (pki.Pair, error) {
+func goodLeaf(s *state, p *plan, issuer pki.Issuer, standing pki.RenewalInput) (pki.Pair, error) {
 	pair := standing.Current
 	if pki.RenewalOf(standing).Due() {
-		issued, err := issuer.Issue(standing.CA, standing.Wanted)
+		issued, err := issuer.Issue(standing.CA, standing.Desired)
 		if err != nil {
 			return pki.Pair{}, err
 		}
@@ -226,7 +226,7 @@ func goodLeaf(s *state, p *plan, issuer pki.Issuer, standing pki.Standing) (pki.
 	if err != nil {
 		return pki.Pair{}, fmt.Errorf(
 			"reading certificate %s of cluster %s: %w",
-			standing.Wanted.CommonName,
+			standing.Desired.CommonName,
 			s.cluster.Name,
 			err,
 		)

@@ -34,7 +34,7 @@ type site struct {
 	name string
 }
 
-func sitesOf(world faults.World) []site {
+func sitesOf(world faults.Environment) []site {
 	sites := []site{{world.Management, "here"}}
 	if world.Workload != nil {
 		sites = append(sites, site{world.Workload, "there"})

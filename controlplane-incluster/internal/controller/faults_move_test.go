@@ -55,7 +55,7 @@ func TestFaultsOfANewClusterFromASnapshot(t *testing.T) {
 }
 
 // loseData takes a snapshot, loses all that etcd has, and does what docs/backup.md says.
-func (p *play) loseData(ctx context.Context, world faults.World) error {
+func (p *play) loseData(ctx context.Context, world faults.Environment) error {
 	here := sitesOf(world)[0]
 	controlPlane, err := controlPlaneIn(ctx, here)
 	if err != nil || !isUp(controlPlane) && len(p.data.snapshots) == 0 {
@@ -86,7 +86,7 @@ func annotate(
 }
 
 // move is a person who does what docs/move.md says, and then clusterctl, which does one thing a turn.
-func move(ctx context.Context, world faults.World) error {
+func move(ctx context.Context, world faults.Environment) error {
 	here, there := world.Management, world.Workload
 	controlPlane, err := controlPlaneIn(ctx, sitesOf(world)[0])
 	if apierrors.IsNotFound(err) {

@@ -52,7 +52,7 @@ type play struct {
 	// wants changes the control plane that is asked for. Optional.
 	wants func(*controlplanev1.K0smotronControlPlane)
 	// user is what somebody does between two passes. Optional.
-	user func(ctx context.Context, world faults.World) error
+	user func(ctx context.Context, world faults.Environment) error
 	// begins tells when faults begin to happen. Optional: at once.
 	begins func(*controlplanev1.K0smotronControlPlane) bool
 	// moves tells that there is another management cluster. It takes the place of the workload cluster, which is played anyway.
@@ -69,10 +69,10 @@ type play struct {
 
 func (p *play) scenario() faults.Scenario {
 	scenario := faults.Scenario{
-		NewWorld:  p.newWorld,
-		Start:     p.start,
-		Advance:   p.advance,
-		Normalise: normalise,
+		NewEnvironment: p.newWorld,
+		Start:          p.start,
+		Advance:        p.advance,
+		Normalize:      normalise,
 		Kinds: []client.ObjectList{
 			&controlplanev1.K0smotronControlPlaneList{},
 			&corev1.SecretList{},
@@ -92,7 +92,7 @@ func (p *play) scenario() faults.Scenario {
 	return scenario
 }
 
-func (p *play) newWorld(tb testing.TB) faults.World {
+func (p *play) newWorld(tb testing.TB) faults.Environment {
 	tb.Helper()
 	namespace := theControlPlane.Namespace
 	cluster := testenv.Cluster(namespace)
@@ -103,7 +103,7 @@ func (p *play) newWorld(tb testing.TB) faults.World {
 		p.wants(controlPlane)
 	}
 	testenv.OwnedBy(controlPlane, cluster, clusterv1.GroupVersion.WithKind("Cluster"))
-	world := faults.World{Management: newManagement(tb, cluster, controlPlane), Namespace: namespace}
+	world := faults.Environment{Management: newManagement(tb, cluster, controlPlane), Namespace: namespace}
 	p.pairs, p.data, p.lost = map[string]string{}, newLedger(), false
 	if p.moves {
 		names := desired.Names{Namespace: namespace, Cluster: cluster.Name}
@@ -138,12 +138,12 @@ func newManagement(tb testing.TB, begins ...client.Object) client.WithWatch {
 		&controlplanev1.K0smotronControlPlane{}, &appsv1.Deployment{}, &appsv1.StatefulSet{},
 		&batchv1.Job{}, &corev1.Service{}, &corev1.Pod{},
 	}
-	return faults.Remembering(
+	return faults.CacheReads(
 		fake.NewClientBuilder().WithScheme(scheme).WithObjects(begins...).WithStatusSubresource(played...).Build())
 }
 
 // bringUp plays without faults until they begin.
-func (p *play) bringUp(tb testing.TB, world faults.World) {
+func (p *play) bringUp(tb testing.TB, world faults.Environment) {
 	tb.Helper()
 	pass := p.start(tb, faults.Clients{
 		Namespace: world.Namespace, Management: world.Management, ManagementLive: world.Management,
@@ -169,7 +169,7 @@ func isUp(controlPlane *controlplanev1.K0smotronControlPlane) bool {
 }
 
 // start makes a manager with nothing but its clients in each management cluster: a power cut ends both.
-func (p *play) start(_ testing.TB, clients faults.Clients) faults.Pass {
+func (p *play) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
 	here := p.manager("here", clients.Management, clients.ManagementLive)
 	if !p.moves {
 		return here
@@ -178,7 +178,7 @@ func (p *play) start(_ testing.TB, clients faults.Clients) faults.Pass {
 	return func(ctx context.Context) error { return errors.Join(here(ctx), there(ctx)) }
 }
 
-func (p *play) manager(site string, management client.Client, live client.Reader) faults.Pass {
+func (p *play) manager(site string, management client.Client, live client.Reader) faults.Reconcile {
 	cluster := &fakeClusters{}
 	cluster.up()
 	reconciler := newReconciler(management, testenv.Clock(), cluster)
@@ -191,7 +191,7 @@ func (p *play) manager(site string, management client.Client, live client.Reader
 }
 
 // advance is a turn of everybody else.
-func (p *play) advance(ctx context.Context, world faults.World) error {
+func (p *play) advance(ctx context.Context, world faults.Environment) error {
 	if err := p.others(ctx, world); err != nil || p.user == nil {
 		return err
 	}
@@ -199,7 +199,7 @@ func (p *play) advance(ctx context.Context, world faults.World) error {
 }
 
 // others are all but people.
-func (p *play) others(ctx context.Context, world faults.World) error {
+func (p *play) others(ctx context.Context, world faults.Environment) error {
 	for _, at := range sitesOf(world) {
 		if err := p.checkPairs(ctx, at); err != nil {
 			return err
@@ -227,7 +227,7 @@ func (p *play) checkPairs(ctx context.Context, at site) error {
 	return nil
 }
 
-func deleteWhenUp(ctx context.Context, world faults.World) error {
+func deleteWhenUp(ctx context.Context, world faults.Environment) error {
 	controlPlane, err := controlPlaneIn(ctx, sitesOf(world)[0])
 	if err == nil && isUp(controlPlane) && controlPlane.DeletionTimestamp.IsZero() {
 		return world.Management.Delete(ctx, controlPlane)

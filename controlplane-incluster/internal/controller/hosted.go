@@ -38,7 +38,7 @@ type HostedClusters interface {
 	// kind yet.
 	ApplyConfig(ctx context.Context, access Access, config *unstructured.Unstructured) (bool, error)
 	// Opinion tells what k0s says about the configuration applied last.
-	Opinion(ctx context.Context, access Access) (clusterconfig.Opinion, error)
+	Opinion(ctx context.Context, access Access) (clusterconfig.Status, error)
 	// Ask puts the next question at once.
 	Ask(controlPlane client.ObjectKey)
 	// Forget ends the questions to a control plane that is gone.
@@ -61,7 +61,7 @@ type Access struct {
 
 // Answer is what an API server has said.
 type Answer struct {
-	workload.Evidence
+	workload.ProbeResult
 
 	// Awaited tells that no pod was ready, and none has answered since, or failed to: the endpoint takes a moment to lead to it.
 	Awaited bool
@@ -177,7 +177,7 @@ func (c *Clusters) Answer(access Access) Answer {
 	}
 	known.access = access
 	if len(access.Kubeconfig) == 0 {
-		known.answer.Evidence, known.answer.Awaited = workload.Evidence{}, true
+		known.answer.ProbeResult, known.answer.Awaited = workload.ProbeResult{}, true
 	}
 	return known.answer
 }
@@ -248,15 +248,15 @@ func (c *Clusters) question(ctx context.Context, access Access) (Answer, map[str
 	defer c.pool.Forget(access.ControlPlane) // The next question makes a new connection anyway.
 	evidence := c.pool.Probe(ctx, access.ControlPlane, access.Kubeconfig, "/readyz")
 	if !evidence.OK() {
-		return Answer{Evidence: evidence}, nil
+		return Answer{ProbeResult: evidence}, nil
 	}
 	direct, err := c.pool.Get(access.ControlPlane, access.Kubeconfig)
 	if err != nil {
-		return Answer{Evidence: workload.Evidence{Message: err.Error()}}, nil
+		return Answer{ProbeResult: workload.ProbeResult{Message: err.Error()}}, nil
 	}
 	storage, evidence := direct.StorageID(ctx)
-	renewals, _ := direct.Renewals(ctx)
-	return Answer{Evidence: evidence, Storage: storage, Config: c.config(ctx, access)}, renewals
+	renewals, _ := direct.LeaseRenewTimes(ctx)
+	return Answer{ProbeResult: evidence, Storage: storage, Config: c.config(ctx, access)}, renewals
 }
 
 // Ask implements HostedClusters.
@@ -317,12 +317,12 @@ func hashOfConfig(ours []metav1.ManagedFieldsEntry) string {
 }
 
 // Opinion implements HostedClusters.
-func (c *Clusters) Opinion(ctx context.Context, access Access) (clusterconfig.Opinion, error) {
+func (c *Clusters) Opinion(ctx context.Context, access Access) (clusterconfig.Status, error) {
 	cluster, err := c.cluster(access)
 	if err != nil {
-		return clusterconfig.Opinion{}, err
+		return clusterconfig.Status{}, err
 	}
-	return cluster.Opinion(ctx, configVersion())
+	return cluster.Status(ctx, configVersion())
 }
 
 func (c *Clusters) cluster(access Access) (clusterconfig.Access, error) {

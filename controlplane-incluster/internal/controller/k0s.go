@@ -73,7 +73,7 @@ func (p *plan) run(s *state, issuer pki.Issuer, next *desired.Revision, inputs s
 			return fmt.Errorf("reading the CA of etcd: %w", err)
 		}
 		if client, err = goodLeaf(s, p, issuer,
-			pki.Standing{Now: s.now, CA: ca, Wanted: pki.EtcdClient(), Current: client}); err != nil {
+			pki.RenewalInput{Now: s.now, CA: ca, Desired: pki.EtcdClient(), Current: client}); err != nil {
 			return err
 		}
 	}

@@ -92,7 +92,7 @@ func (r *Reconciler) changeMember(ctx context.Context, s *state, p *plan) error 
 	case etcd.Stop:
 		return r.startAs(ctx, one, contract.EtcdStopped)
 	case etcd.ForceNewCluster:
-		return r.startAs(ctx, one, contract.EtcdAlone)
+		return r.startAs(ctx, one, contract.EtcdForceNewCluster)
 	case etcd.StartNormally:
 		p.again = membersPause // The pod is still the old one.
 		return r.settleMember(ctx, s, one)
@@ -113,7 +113,7 @@ func (r *Reconciler) changeMember(ctx context.Context, s *state, p *plan) error 
 func (r *Reconciler) settleMember(ctx context.Context, s *state, one *seat) error {
 	for _, other := range s.seats {
 		if len(s.answer.Etcd.Members) > 0 && other.isHeld() && s.member(other) == nil {
-			if err := r.startAs(ctx, other, contract.EtcdGivenUp); err != nil {
+			if err := r.startAs(ctx, other, contract.EtcdAbandoned); err != nil {
 				return err
 			}
 		}
@@ -122,7 +122,7 @@ func (r *Reconciler) settleMember(ctx context.Context, s *state, one *seat) erro
 		return err
 	}
 	// Last: an only member is not looked at again without it.
-	return r.Applier.RemoveAnnotation(ctx, s.controlPlane, contract.GoOnFromAnnotation)
+	return r.Applier.RemoveAnnotation(ctx, s.controlPlane, contract.RecoverFromAnnotation)
 }
 
 // startAs records how a member starts from now on; empty: as usual. The volume of one that was given up outlives its StatefulSet,

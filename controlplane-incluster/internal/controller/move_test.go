@@ -55,7 +55,7 @@ func (w *world) arrive() *world {
 		}
 		// There it has the same namespace.
 		mark := func(namespace string) string {
-			return contract.ClusterMark(client.ObjectKey{Namespace: namespace, Name: w.cluster.Name})
+			return contract.ClusterHash(client.ObjectKey{Namespace: namespace, Name: w.cluster.Name})
 		}
 		c.Annotations[contract.IdentityAnnotation] = strings.Replace(
 			c.Annotations[contract.IdentityAnnotation], mark(w.namespace), mark(c.Namespace), 1)

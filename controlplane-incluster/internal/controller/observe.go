@@ -116,7 +116,7 @@ type state struct {
 	// answer is what the API server said last, through the address that machines use.
 	answer Answer
 	// opinion is what k0s says about its configuration.
-	opinion clusterconfig.Opinion
+	opinion clusterconfig.Status
 }
 
 // lookAfter asks for another look, besides those that events start.
@@ -130,7 +130,7 @@ func (s *state) names() desired.Names {
 	return desired.Names{Namespace: s.controlPlane.Namespace, Cluster: s.cluster.Name}
 }
 
-func (s *state) mark() string { return contract.ClusterMark(client.ObjectKeyFromObject(s.cluster)) }
+func (s *state) mark() string { return contract.ClusterHash(client.ObjectKeyFromObject(s.cluster)) }
 
 // purposes are the pairs that the control plane needs. Only an etcd of this provider needs a CA.
 func (s *state) purposes() []pki.Purpose {
@@ -366,7 +366,7 @@ func (r *Reconciler) askCluster(ctx context.Context, s *state) error {
 	}
 	s.answer = r.Hosted.Answer(access)
 	applied := s.controlPlane.Annotations[contract.AppliedConfigAnnotation]
-	if applied == "" || strings.HasSuffix(applied, clusterconfig.Taken("")) || !s.answer.OK() {
+	if applied == "" || strings.HasSuffix(applied, clusterconfig.MarkReconciled("")) || !s.answer.OK() {
 		return nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, questionTime)

@@ -172,7 +172,7 @@ func (r *Reconciler) initialise(ctx context.Context, s *state, p *plan) {
 			endpoint.Host, endpoint.Port = p.initialise.Endpoint.Host, p.initialise.Endpoint.Port
 		}
 		// The cluster has begun anew, or the data that were given up are back: from now on nothing may start without data again.
-		delete(s.controlPlane.Annotations, contract.NewStartAnnotation)
+		delete(s.controlPlane.Annotations, contract.ReinitializeAnnotation)
 	})
 	if err != nil {
 		p.failed[part] = err

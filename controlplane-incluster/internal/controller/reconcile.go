@@ -37,8 +37,8 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/apply"
-	"github.com/k0smotron/k0smotron/shared/pass"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
 // Reconciler reconciles K0smotronControlPlanes. All fields are needed.
@@ -96,7 +96,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	if r.WatchFilter != "" && !capilabels.HasWatchLabel(controlPlane, r.WatchFilter) {
 		return ctrl.Result{}, nil // An event of a child has led here.
 	}
-	result, err := pass.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
+	result, err := reconciliation.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
 		seen, err := r.observe(ctx, controlPlane)
 		if err != nil {
 			reportUnread(controlPlane, err)

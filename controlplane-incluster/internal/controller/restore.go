@@ -62,7 +62,7 @@ func (s *seat) isHeld() bool {
 
 func keptDown(object client.Object) bool {
 	start := object.GetAnnotations()[contract.EtcdStartAnnotation]
-	return start == contract.EtcdStopped || start == contract.EtcdGivenUp
+	return start == contract.EtcdStopped || start == contract.EtcdAbandoned
 }
 
 // beginsWithData tells that a control plane that has never been up finds data: those of a snapshot, or in volumes that are older than
@@ -189,9 +189,9 @@ func decideRestore(s *state, p *plan, rendering desired.Etcd, provider desired.P
 			// Volumes of etcd belong to nobody: see delete.go.
 			return writer.Create(ctx, nil, claim)
 		}})
-	case replaces && s.controlPlane.Annotations[contract.GoOnFromAnnotation] != s.names().EtcdMember(one.number):
+	case replaces && s.controlPlane.Annotations[contract.RecoverFromAnnotation] != s.names().EtcdMember(one.number):
 		p.steps = append(p.steps, step{part, func(ctx context.Context, writer *apply.Applier, owner client.Object) error {
-			return writer.Annotate(ctx, owner, contract.GoOnFromAnnotation, s.names().EtcdMember(one.number))
+			return writer.Annotate(ctx, owner, contract.RecoverFromAnnotation, s.names().EtcdMember(one.number))
 		}})
 	case s.restore.job != nil && s.restore.job.Status.Succeeded > 0:
 		p.steps = append(p.steps, step{part, func(ctx context.Context, writer *apply.Applier, _ client.Object) error {
@@ -218,8 +218,8 @@ func (p *plan) dropUnfilled(s *state) {
 				Namespace: pod.Namespace, Name: pod.Labels[batchv1.JobNameLabel],
 			}})
 		}
-		if s.controlPlane.Annotations[contract.GoOnFromAnnotation] == s.names().EtcdMember(one.number) {
-			p.forget(contract.GoOnFromAnnotation)
+		if s.controlPlane.Annotations[contract.RecoverFromAnnotation] == s.names().EtcdMember(one.number) {
+			p.forget(contract.RecoverFromAnnotation)
 		}
 		if one.set != nil && s.identity.Cluster != "" {
 			p.remove(part, one.set)
@@ -266,10 +266,10 @@ func (s *state) etcdWorks() bool {
 		}
 		votes.Voting++
 		if one.pod != nil && podReady(one.pod) {
-			votes.Working++
+			votes.Healthy++
 		}
 	}
-	return votes.Voting > 0 && votes.Hold() && s.answer.Etcd.Alarm != etcd.AlarmCorrupt
+	return votes.Voting > 0 && votes.HasQuorum() && s.answer.Etcd.Alarm != etcd.AlarmCorrupt
 }
 
 // etcdIsLost tells whether there is more than a restart behind it that etcd does not work.

@@ -23,7 +23,7 @@ const managersRole = "../../config/rbac/role.yaml"
 // us, and goes.
 func TestRights(t *testing.T) {
 	t.Parallel()
-	manager := env.WithRights(t, testenv.Role(t, managersRole)).Client
+	manager := env.WithRole(t, testenv.Role(t, managersRole)).Client
 	for name, override := range map[string]func(*controlplanev1.K0smotronControlPlane){
 		"Etcd": func(*controlplanev1.K0smotronControlPlane) {},
 		"Kine": kine,
@@ -75,14 +75,14 @@ func (w *world) comesUpWithoutEtcd() {
 // TestNoOtherRights: what a control plane provider could be abused for is not among the rights.
 func TestNoOtherRights(t *testing.T) {
 	t.Parallel()
-	testenv.CheckRights(t, testenv.Role(t, managersRole))
+	testenv.CheckPermissions(t, testenv.Role(t, managersRole))
 }
 
 // TestMissingRights: a right that is missing is told, with what could not be done.
 func TestMissingRights(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.reconciler = newReconciler(env.WithRights(t, &rbacv1.ClusterRole{}).Client, w.clock, w.hosted)
+	w.reconciler = newReconciler(env.WithRole(t, &rbacv1.ClusterRole{}).Client, w.clock, w.hosted)
 	_, err := w.tryReconcile()
 	require.Error(t, err)
 	assert.True(t, apierrors.IsForbidden(err), "%v", err)

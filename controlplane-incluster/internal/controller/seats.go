@@ -136,13 +136,13 @@ func (s *state) holdNewStart() {
 	}
 	named := slices.ContainsFunc(s.seats, func(one *seat) bool { return one.set != nil && s.goesOnFrom(one) })
 	if s.identity.IsZero() && s.identity.Cluster != "" && running > 1 && !named {
-		s.identity.Storage = s.controlPlane.Annotations[contract.NewStartAnnotation]
+		s.identity.Storage = s.controlPlane.Annotations[contract.ReinitializeAnnotation]
 	}
 }
 
 // goesOnFrom tells that a person has given up all other members.
 func (s *state) goesOnFrom(one *seat) bool {
-	number, named := s.names().EtcdOrdinal(s.controlPlane.Annotations[contract.GoOnFromAnnotation])
+	number, named := s.names().EtcdOrdinal(s.controlPlane.Annotations[contract.RecoverFromAnnotation])
 	return named && number == one.number
 }
 
@@ -207,9 +207,9 @@ func (s *state) describe(one *seat, wanted *appsv1.StatefulSet) etcd.MemberState
 		})
 		known.Stopped = one.isStopped() && one.pod == nil // On a node that is cut off it may still run.
 		known.Abandoned = one.isStopped() && !one.isHeld()
-		known.ForceNewCluster = one.set.Annotations[contract.EtcdStartAnnotation] == contract.EtcdAlone
+		known.ForceNewCluster = one.set.Annotations[contract.EtcdStartAnnotation] == contract.EtcdForceNewCluster
 	}
-	begins := one.claim != nil && slices.Contains([]string{contract.EtcdAlone, contract.EtcdRestored},
+	begins := one.claim != nil && slices.Contains([]string{contract.EtcdForceNewCluster, contract.EtcdRestored},
 		one.claim.Annotations[contract.EtcdStartAnnotation])
 	known.ForceNewCluster = known.ForceNewCluster || begins || one.pod != nil && desired.ForcesNewCluster(one.pod)
 	known.Empty = one.isEmpty() && !s.identity.IsZero()

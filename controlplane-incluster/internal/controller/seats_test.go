@@ -289,10 +289,10 @@ func TestGoOnFromOneMember(t *testing.T) {
 	assert.Contains(t, told.Message, "When most members are gone")
 
 	w.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations[contract.GoOnFromAnnotation] = survivor.Name
+		c.Annotations[contract.RecoverFromAnnotation] = survivor.Name
 	})
 	w.reconcile()
-	assert.Contains(t, w.controlPlane.Annotations, contract.GoOnFromAnnotation, "the list of members is an old one")
+	assert.Contains(t, w.controlPlane.Annotations, contract.RecoverFromAnnotation, "the list of members is an old one")
 	members.members = nil
 	members.tell()
 	started := func() map[string]string {
@@ -330,7 +330,7 @@ func TestGoOnFromOneMember(t *testing.T) {
 	}
 	alone[survivor.Name] = "1"
 	assert.Equal(t, alone, started())
-	assert.NotContains(t, w.controlPlane.Annotations, contract.GoOnFromAnnotation)
+	assert.NotContains(t, w.controlPlane.Annotations, contract.RecoverFromAnnotation)
 
 	w.removePod(survivor.Name)
 	for range 12 {
@@ -357,7 +357,9 @@ func TestNobodyIsGivenUpAnyMore(t *testing.T) {
 		pod := get(w, set.Name+"-0", &corev1.Pod{})
 		env.ChangeStatus(t, pod, func() { pod.Status.Conditions[0].Status = corev1.ConditionFalse })
 	}
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.GoOnFromAnnotation] = named.Name })
+	w.change(func(c *controlplanev1.K0smotronControlPlane) {
+		c.Annotations[contract.RecoverFromAnnotation] = named.Name
+	})
 	running := func() int {
 		count := 0
 		for _, set := range w.etcdSets() {
@@ -386,7 +388,7 @@ func TestNobodyIsGivenUpAnyMore(t *testing.T) {
 	told := w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse)
 	assert.Contains(t, told.Message, "name another one, or none, and the others start again")
 
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.GoOnFromAnnotation) })
+	w.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.RecoverFromAnnotation) })
 	for range 8 {
 		w.reconcile()
 	}
@@ -428,7 +430,7 @@ func TestOnlyOneMemberBegins(t *testing.T) {
 		},
 	})
 	old := newClaim(w.names(), w.names().EtcdClaim(0))
-	old.Annotations = map[string]string{contract.EtcdStartAnnotation: contract.EtcdGivenUp}
+	old.Annotations = map[string]string{contract.EtcdStartAnnotation: contract.EtcdAbandoned}
 	env.Create(t, old)
 	w.reconcile()
 	env.Change(t, old, func() { old.Finalizers = nil })

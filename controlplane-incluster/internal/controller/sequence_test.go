@@ -45,7 +45,7 @@ func events() []event {
 			w.reconciler = newReconciler(env.Client, w.clock, w.hosted)
 			w.reconciler.Provider = desired.Provider{Image: fmt.Sprintf("registry.example.org/manager:v0.%d.0", n)}
 		}},
-		{"TimePasses", func(w *world, _ int) { w.step(pki.LeafLife / 5) }},
+		{"TimePasses", func(w *world, _ int) { w.step(pki.LeafValidity / 5) }},
 		{"SecretIsLost", func(w *world, n int) {
 			secrets := &corev1.SecretList{}
 			require.NoError(w.t, env.Client.List(w.t.Context(), secrets, inNamespace(w)))

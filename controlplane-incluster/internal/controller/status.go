@@ -135,11 +135,11 @@ func set(target conditions.Setter, condition string, v verdict) {
 			slices.DeleteFunc(target.GetConditions(), func(c metav1.Condition) bool { return c.Type == condition }),
 		)
 	case metav1.ConditionTrue:
-		conditions.True(target, condition, v.reason, v.message)
+		conditions.Set(target, condition, conditions.True(v.reason, v.message))
 	case metav1.ConditionFalse:
-		conditions.False(target, condition, v.reason, v.message)
+		conditions.Set(target, condition, conditions.False(v.reason, v.message))
 	default:
-		conditions.Unknown(target, condition, v.reason, v.message)
+		conditions.Set(target, condition, conditions.Unknown(v.reason, v.message))
 	}
 }
 
@@ -167,7 +167,7 @@ func summarise(s *state) {
 			parts = append(parts, judge.condition)
 		}
 	}
-	conditions.Summary(s.controlPlane, controlplanev1.AvailableCondition, controlplanev1.AvailableReason, parts...)
+	conditions.Set(s.controlPlane, controlplanev1.AvailableCondition, conditions.Summary(s.controlPlane, controlplanev1.AvailableReason, parts...))
 }
 
 func paused(s *state) verdict {
@@ -190,9 +190,9 @@ func configurationApplied(s *state, p *plan) verdict {
 	}
 	fingerprint, err := p.fingerprint(s)
 	switch {
-	case err == nil && s.controlPlane.Annotations[contract.AppliedConfigAnnotation] == clusterconfig.Taken(fingerprint):
+	case err == nil && s.controlPlane.Annotations[contract.AppliedConfigAnnotation] == clusterconfig.MarkReconciled(fingerprint):
 		return yes(controlplanev1.ReconciledReason, "")
-	case s.opinion.Verdict == clusterconfig.VerdictRefused:
+	case s.opinion.Outcome == clusterconfig.OutcomeRejected:
 		return no(controlplanev1.NotReconciledReason,
 			"k0s refuses the cluster-wide part of spec.k0sConfig: "+s.opinion.Message)
 	}
@@ -229,7 +229,7 @@ func etcdHealthy(s *state, p *plan) verdict {
 			"PersistentVolumeClaim "+s.deletedClaim()+" is being deleted: its data are kept, but etcd cannot start again; see "+
 				"\"When the claim was deleted\" in the documentation of storage"+podReasons(s.etcdPods)+s.etcdRefused,
 		)
-	case !votes(s, p).Hold():
+	case !votes(s, p).HasQuorum():
 		return no(
 			controlplanev1.NotHealthyReason,
 			"waiting for etcd to become ready"+podReasons(s.etcdPods)+s.etcdRefused+wayWithout(s, p)+lastResort(s),
@@ -255,8 +255,8 @@ func wayWithout(s *state, p *plan) string {
 	case votes(s, p).Voting <= 1:
 		return ""
 	}
-	if s.controlPlane.Annotations[contract.NewStartAnnotation] == s.identity.Storage {
-		return "; a new start of several members needs the annotation " + contract.GoOnFromAnnotation + " as well, see \"A new " +
+	if s.controlPlane.Annotations[contract.ReinitializeAnnotation] == s.identity.Storage {
+		return "; a new start of several members needs the annotation " + contract.RecoverFromAnnotation + " as well, see \"A new " +
 			"start\" in the documentation of storage"
 	}
 	newest := ""
@@ -293,7 +293,7 @@ func votes(s *state, p *plan) quorum.Votes {
 		}
 		counted.Voting++
 		if set.Status.ReadyReplicas > 0 {
-			counted.Working++
+			counted.Healthy++
 		}
 	}
 	return counted

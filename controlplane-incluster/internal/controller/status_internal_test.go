@@ -35,7 +35,7 @@ func working(t *testing.T) (*state, *plan) {
 	s := &state{
 		controlPlane: controlPlane, cluster: &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Name: "tiger"}},
 		identity: desired.Identity{Storage: "uid"}, pods: []corev1.Pod{runs("old", "a", corev1.ConditionTrue)},
-		answer: Answer{Evidence: workload.Evidence{StatusCode: http.StatusOK}},
+		answer: Answer{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}},
 	}
 	p := &plan{
 		blocked: map[string]blocker{}, failed: map[string]error{}, config: &k0sconfig.Config{},
@@ -44,7 +44,7 @@ func working(t *testing.T) (*state, *plan) {
 	p.deployment.Spec.Template.Spec = runs("", "a", corev1.ConditionTrue).Spec
 	fingerprint, err := p.fingerprint(s)
 	require.NoError(t, err)
-	controlPlane.Annotations = map[string]string{contract.AppliedConfigAnnotation: clusterconfig.Taken(fingerprint)}
+	controlPlane.Annotations = map[string]string{contract.AppliedConfigAnnotation: clusterconfig.MarkReconciled(fingerprint)}
 	return s, p
 }
 
@@ -128,13 +128,13 @@ func TestReport(t *testing.T) {
 		"RefusedByK0s": {
 			change: func(s *state, _ *plan) {
 				s.controlPlane.Annotations = nil
-				s.opinion = clusterconfig.Opinion{Verdict: clusterconfig.VerdictRefused, Message: "no such chart"}
+				s.opinion = clusterconfig.Status{Outcome: clusterconfig.OutcomeRejected, Message: "no such chart"}
 			},
 			condition: controlplanev1.ConfigurationAppliedCondition, status: metav1.ConditionFalse, words: "no such chart",
 			available: metav1.ConditionTrue,
 		},
 		"Silent": {
-			change:    func(s *state, _ *plan) { s.answer = Answer{Evidence: workload.Evidence{Message: "no route"}} },
+			change:    func(s *state, _ *plan) { s.answer = Answer{ProbeResult: workload.ProbeResult{Message: "no route"}} },
 			condition: endpoint, status: metav1.ConditionFalse, words: "no route", available: metav1.ConditionFalse,
 		},
 		"OtherEndpoint": {

@@ -243,7 +243,9 @@ func TestNewStart(t *testing.T) {
 	require.Len(t, w.hosted.applied, 1)
 
 	w.hosted.says(0, "the API server does not answer in time")
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.NewStartAnnotation] = storage })
+	w.change(func(c *controlplanev1.K0smotronControlPlane) {
+		c.Annotations[contract.ReinitializeAnnotation] = storage
+	})
 	w.reconcile()
 	assert.NotContains(t, w.secret("identity").Data, desired.KeyStorage, "etcd may start without data")
 	w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
@@ -264,10 +266,12 @@ func TestNewStartAtOnce(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t).available()
 	w.runEtcd(0)
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.NewStartAnnotation] = storage })
+	w.change(func(c *controlplanev1.K0smotronControlPlane) {
+		c.Annotations[contract.ReinitializeAnnotation] = storage
+	})
 	w.reconcile()
 	w.reconcile()
-	assert.Contains(t, w.controlPlane.Annotations, contract.NewStartAnnotation)
+	assert.Contains(t, w.controlPlane.Annotations, contract.ReinitializeAnnotation)
 	assert.NotContains(t, w.secret("identity").Data, desired.KeyStorage)
 }
 
@@ -275,10 +279,12 @@ func TestNewStartAtOnce(t *testing.T) {
 func TestNewStartIsOver(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t).available()
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.NewStartAnnotation] = storage })
+	w.change(func(c *controlplanev1.K0smotronControlPlane) {
+		c.Annotations[contract.ReinitializeAnnotation] = storage
+	})
 	w.reconcile()
 	w.reconcile()
-	assert.NotContains(t, w.controlPlane.Annotations, contract.NewStartAnnotation)
+	assert.NotContains(t, w.controlPlane.Annotations, contract.ReinitializeAnnotation)
 	assert.Equal(t, storage, string(w.secret("identity").Data["storage"]))
 }
 

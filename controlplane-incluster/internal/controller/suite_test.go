@@ -134,7 +134,7 @@ type fakeClusters struct {
 	mutex     sync.Mutex
 	answer    controller.Answer
 	serves    bool
-	opinion   clusterconfig.Opinion
+	opinion   clusterconfig.Status
 	applied   []*unstructured.Unstructured
 	asked     int
 	opinions  int
@@ -163,7 +163,7 @@ func (f *fakeClusters) ApplyConfig(
 	return f.serves, nil
 }
 
-func (f *fakeClusters) Opinion(context.Context, controller.Access) (clusterconfig.Opinion, error) {
+func (f *fakeClusters) Opinion(context.Context, controller.Access) (clusterconfig.Status, error) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	f.opinions++
@@ -239,14 +239,14 @@ func (f *fakeClusters) up() {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	f.serves = true
-	f.opinion = clusterconfig.Opinion{Verdict: clusterconfig.VerdictReconciled}
+	f.opinion = clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}
 }
 
 // says is what the API server answers from now on; 0 is no answer.
 func (f *fakeClusters) says(status int, message string) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	f.answer = controller.Answer{Evidence: workload.Evidence{StatusCode: status, Message: message}}
+	f.answer = controller.Answer{ProbeResult: workload.ProbeResult{StatusCode: status, Message: message}}
 	if f.answer.OK() {
 		f.answer.Storage = storage
 	}

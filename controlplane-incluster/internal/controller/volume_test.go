@@ -162,7 +162,7 @@ func TestDeletedClaimKeepsTheData(t *testing.T) {
 	assert.Contains(t, told.Message, claim.Name+" is being deleted: its data are kept")
 
 	w.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations["k0smotron.io/new-start"] = storage
+		c.Annotations["k0smotron.io/reinitialize"] = storage
 	})
 	w.reconcile()
 	w.gone(claim)

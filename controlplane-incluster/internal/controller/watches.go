@@ -33,6 +33,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
 // What the manager may do, and what for.
@@ -105,7 +106,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, answers source.Source, o
 		WatchesRawSource(answers).
 		WatchesMetadata(machine, handler.EnqueueRequestsFromMapFunc(r.forClusterLabel), builder.WithPredicates(onlyDeletions())).
 		WithOptions(options).
-		Build(r)
+		Build(reconciliation.RequeueOnConflict(r))
 	if err != nil {
 		return fmt.Errorf("building controller %s: %w", Kind, err)
 	}

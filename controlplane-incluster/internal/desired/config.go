@@ -23,7 +23,7 @@ func (k K0s) Config() (k0sconfig.Config, error) {
 	if err != nil {
 		return k0sconfig.Config{}, fmt.Errorf("spec.k0sConfig: %w", err)
 	}
-	config, err := k0sconfig.Effective(user, k0sconfig.Facts{
+	config, err := k0sconfig.Effective(user, k0sconfig.Inputs{
 		Version: k.Release.Version,
 		API:     k0sconfig.Endpoint{ExternalHost: k.Endpoint.Host, ExternalPort: int(k.Endpoint.Port)},
 		Konnectivity: k0sconfig.Endpoint{

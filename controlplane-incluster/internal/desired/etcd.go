@@ -230,9 +230,9 @@ func ApplyStartMode(live, set *appsv1.StatefulSet) {
 		return
 	}
 	switch live.Annotations[contract.EtcdStartAnnotation] {
-	case contract.EtcdStopped, contract.EtcdGivenUp:
+	case contract.EtcdStopped, contract.EtcdAbandoned:
 		set.Spec.Replicas = new(int32(0))
-	case contract.EtcdAlone:
+	case contract.EtcdForceNewCluster:
 		set.Spec.Template = beginning(set.Spec.Template, itself, "new") // A learner begins with what it has learned.
 		for _, containers := range [][]corev1.Container{set.Spec.Template.Spec.InitContainers, set.Spec.Template.Spec.Containers} {
 			for i := range containers {

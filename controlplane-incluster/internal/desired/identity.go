@@ -91,7 +91,7 @@ func RecordedIdentity(mark string, controlPlane metav1.Object, secret *corev1.Se
 		}
 		identity, err = readIdentity(copied)
 	}
-	if identity.Storage == controlPlane.GetAnnotations()[contract.NewStartAnnotation] {
+	if identity.Storage == controlPlane.GetAnnotations()[contract.ReinitializeAnnotation] {
 		identity.Storage = "" // CAs and endpoint stay: machines know them.
 	}
 	return identity, err

@@ -132,13 +132,13 @@ func (r *Revision) Config() (map[string]any, error) { return k0sconfig.Parse(r.F
 // LeafLife is how long the certificates live that k0s issues itself: a year, unless its configuration says otherwise.
 func (r *Revision) LeafValidity() time.Duration {
 	if !bytes.Contains(r.Files[fileConfig], []byte("certificatesExpireAfter")) {
-		return pki.LeafLife // Every pass asks several times.
+		return pki.LeafValidity // Every pass asks several times.
 	}
 	config, err := r.Config()
 	if err != nil {
-		return pki.LeafLife // k0s does not run with it.
+		return pki.LeafValidity // k0s does not run with it.
 	}
-	return k0sconfig.CertificatesLife(config)
+	return k0sconfig.CertificateValidity(config)
 }
 
 func pairFiles(purpose pki.Purpose) (cert, key string) {

@@ -98,13 +98,13 @@ func TestInputs(t *testing.T) {
 func TestLeafLife(t *testing.T) {
 	t.Parallel()
 	for config, want := range map[string]time.Duration{
-		"":                         pki.LeafLife,
-		"spec: {api: {port: 443}}": pki.LeafLife,
+		"":                         pki.LeafValidity,
+		"spec: {api: {port: 443}}": pki.LeafValidity,
 		"spec: {api: {ca: {certificatesExpireAfter: 720h}}}":   720 * time.Hour,
-		"spec: {api: {ca: {certificatesExpireAfter: 17520h}}}": pki.LeafLife,
-		"spec: {api: {ca: {certificatesExpireAfter: 0s}}}":     pki.LeafLife,
-		"spec: {api: {ca: {certificatesExpireAfter: soon}}}":   pki.LeafLife,
-		"spec: [": pki.LeafLife,
+		"spec: {api: {ca: {certificatesExpireAfter: 17520h}}}": pki.LeafValidity,
+		"spec: {api: {ca: {certificatesExpireAfter: 0s}}}":     pki.LeafValidity,
+		"spec: {api: {ca: {certificatesExpireAfter: soon}}}":   pki.LeafValidity,
+		"spec: [": pki.LeafValidity,
 	} {
 		revision := &desired.Revision{Files: map[string][]byte{"k0s.yaml": []byte(config)}}
 		assert.Equal(t, want, revision.LeafValidity(), config)

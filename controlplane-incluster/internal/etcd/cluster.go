@@ -134,7 +134,7 @@ func (c *Cluster) Next() Step {
 // awaitsSurvivor tells that a person has given up all members but one, and no quorum of those that are listed works yet: then the
 // list is an old one.
 func (c *Cluster) awaitsSurvivor() bool {
-	return slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.Survivor }) && !c.without(&MemberState{Ordinal: -1}).Hold()
+	return slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.Survivor }) && !c.without(&MemberState{Ordinal: -1}).HasQuorum()
 }
 
 // goOn starts etcd from one member when a person has given up the others. They are stopped first: if they came back, they would
@@ -144,7 +144,7 @@ func (c *Cluster) goOn() (Step, bool) {
 	if at < 0 {
 		return Step{}, false
 	}
-	if c.ready().Hold() {
+	if c.ready().HasQuorum() {
 		return Step{
 			Kind:    Wait,
 			Message: "most members work, so none is given up, although the manager does not reach them",
@@ -197,7 +197,7 @@ func (c *Cluster) ready() quorum.Votes {
 		if s := &c.Members[i]; s.Exists {
 			votes.Voting++
 			if s.Healthy {
-				votes.Working++
+				votes.Healthy++
 			}
 		}
 	}
@@ -265,7 +265,7 @@ func (c *Cluster) promote() (Step, bool) {
 		}
 	}
 	now, then := quorum.Votes{Voting: voters}, quorum.Votes{Voting: voters + len(ready)}
-	if then.Spare() == now.Spare() || c.staying() > c.Replicas {
+	if then.FaultTolerance() == now.FaultTolerance() || c.staying() > c.Replicas {
 		return Step{}, false
 	}
 	return step(Promote, ready[0], "has started, and votes as soon as it has caught up")
@@ -401,7 +401,7 @@ func (c *Cluster) roll() (Step, bool) {
 	case c.isDown(s):
 	case len(down) > 0:
 		return step(Wait, down[0], "does not work, and the others keep their settings until it does")
-	case s.Leader && votes.Working > 0:
+	case s.Leader && votes.Healthy > 0:
 		return step(TransferLeadership, s, "leads, and gets new settings after another member has taken over")
 	}
 	return step(Roll, s, "gets new settings")
@@ -439,8 +439,8 @@ func (c *Cluster) lost(s *MemberState) string {
 // remove removes a member if the others can do without it.
 func (c *Cluster) remove(s *MemberState, why string) (Step, bool) {
 	switch votes := c.without(s); {
-	case s.votes() && !votes.Hold():
-		return step(Wait, s, fmt.Sprintf("%s, and stays: %d of the %d others work, and %d must", why, votes.Working,
+	case s.votes() && !votes.HasQuorum():
+		return step(Wait, s, fmt.Sprintf("%s, and stays: %d of the %d others work, and %d must", why, votes.Healthy,
 			votes.Voting, votes.Needed()))
 	case s.Leader:
 		return step(TransferLeadership, s, why+", and leads: another member takes over first")
@@ -455,7 +455,7 @@ func (c *Cluster) without(s *MemberState) quorum.Votes {
 		if other := &c.Members[i]; other.Ordinal != s.Ordinal && other.votes() {
 			votes.Voting++
 			if other.Healthy {
-				votes.Working++
+				votes.Healthy++
 			}
 		}
 	}

@@ -241,7 +241,7 @@ func TestCreate(t *testing.T) {
 				require.NoError(t, err)
 				return
 			}
-			testenv.Refused(t, err, tc.want...)
+			testenv.AssertRejected(t, err, tc.want...)
 		})
 	}
 }
@@ -280,7 +280,7 @@ func TestTemplate(t *testing.T) {
 				require.NoError(t, err)
 				return
 			}
-			testenv.Refused(t, err, tc.want)
+			testenv.AssertRejected(t, err, tc.want)
 		})
 	}
 }

@@ -160,7 +160,7 @@ func TestUpdate(t *testing.T) {
 				require.NoError(t, err)
 				return
 			}
-			testenv.Refused(t, err, tc.want...)
+			testenv.AssertRejected(t, err, tc.want...)
 		})
 	}
 }

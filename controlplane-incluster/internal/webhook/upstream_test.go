@@ -14,15 +14,15 @@ func TestManifestsOfUpstream(t *testing.T) {
 	t.Parallel()
 	env.Upstream(t, map[string]testenv.Manifest{
 		"openstack": { // The version comes from the tag of the image.
-			Refusal: []string{"spec.version", "v1.35.5", "spec.storage.etcd.image", "leave it out"},
+			Rejection: []string{"spec.version", "v1.35.5", "spec.storage.etcd.image", "leave it out"},
 			Fix: func(spec map[string]any) {
 				spec["image"] = "ghcr.io/k0sproject/k0s:v1.36.3-k0s.2"
 				delete(spec["storage"].(map[string]any)["etcd"].(map[string]any), "image")
 			},
 		},
 		"sqlite": {
-			Refusal: []string{"spec.persistence", "cannot store the SQLite database"},
-			Fix:     func(spec map[string]any) { delete(spec, "storage") },
+			Rejection: []string{"spec.persistence", "cannot store the SQLite database"},
+			Fix:       func(spec map[string]any) { delete(spec, "storage") },
 		},
 		"named-claim": {Warnings: []string{"spec.persistence has no effect"}},
 		"patches":     {Warnings: []string{"spec.patches[2] has no effect"}},
@@ -33,7 +33,7 @@ func TestManifestsOfUpstream(t *testing.T) {
 			Warnings: []string{"spec.template.spec.persistence has no effect", "spec.template.spec.version has no effect"},
 		},
 		"types": {
-			Refusal: []string{
+			Rejection: []string{
 				"spec.replicas in body must be of type integer", "spec.service in body must be of type object",
 				"spec.controlPlaneFlags in body must be of type array",
 			},

@@ -254,7 +254,7 @@ func effective(controlPlane *controlplanev1.K0smotronControlPlane) (k0sconfig.Co
 	if err != nil {
 		return k0sconfig.Config{}, append(problems, field.Invalid(path(), "(document)", err.Error()))
 	}
-	config, err := k0sconfig.Effective(user, k0sconfig.Facts{Version: release.Version})
+	config, err := k0sconfig.Effective(user, k0sconfig.Inputs{Version: release.Version})
 	if err != nil {
 		return config, append(problems, problemsOf(err)...)
 	}

@@ -145,7 +145,7 @@ func TestAdmissionRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			err := env.Client.Create(t.Context(), controlPlane(t, namespace, name, test.spec), strict)
-			testenv.Refused(t, err, test.message)
+			testenv.AssertRejected(t, err, test.message)
 		})
 	}
 }
@@ -194,7 +194,7 @@ func TestUpdates(t *testing.T) {
 				require.NoError(t, err)
 				return
 			}
-			testenv.Refused(t, err, tc.message)
+			testenv.AssertRejected(t, err, tc.message)
 		})
 	}
 }
@@ -273,7 +273,7 @@ func TestScale(t *testing.T) {
 	require.NoError(t, env.Client.SubResource("scale").Update(t.Context(), object, client.WithSubResourceBody(scale)))
 	scale.Spec.Replicas = 1
 	err := env.Client.SubResource("scale").Update(t.Context(), object, client.WithSubResourceBody(scale))
-	testenv.Refused(t, err, "needs at least 3 replicas")
+	testenv.AssertRejected(t, err, "needs at least 3 replicas")
 }
 
 // TestTemplate: the settings of a template follow the same rules, and nothing is filled in.
@@ -299,7 +299,7 @@ func TestTemplate(t *testing.T) {
 			template := object(t, "K0sControlPlaneTemplate", namespace, name, spec)
 			err := env.Client.Create(t.Context(), template, strict)
 			if tc.message != "" {
-				testenv.Refused(t, err, tc.message)
+				testenv.AssertRejected(t, err, tc.message)
 				return
 			}
 			require.NoError(t, err)

@@ -76,7 +76,7 @@ func (f *fleet) Create(b *testing.B) {
 		}).Serve(b)
 		createCluster(b, key.Namespace, s.Endpoint(), fleetReplicas)
 		f.sites = append(f.sites, s)
-		testenv.Play(b, wait.Jitter(turn, 0.25), s.turn)
+		testenv.RunPeriodically(b, wait.Jitter(turn, 0.25), s.turn)
 		time.Sleep(arrival)
 	}
 }
@@ -113,7 +113,7 @@ func (s *site) tellInfrastructure(ctx context.Context) error {
 			continue
 		}
 		before := machine.DeepCopy()
-		conditions.True(machine, clusterv1.InfrastructureReadyCondition, clusterv1.ReadyReason, "")
+		conditions.Set(machine, clusterv1.InfrastructureReadyCondition, conditions.True(clusterv1.ReadyReason, ""))
 		patch := client.MergeFromWithOptions(before, client.MergeFromWithOptimisticLock{})
 		if err := s.management.Status().Patch(ctx, machine, patch); err != nil {
 			return err

@@ -45,13 +45,13 @@ func TestRun(t *testing.T) { // It sets an environment variable.
 	manager := program.New(t, env, provider)
 	manager.OwnedBy(t, "control-plane-somebody-else")
 	stop := manager.Run(t, app.Main)
-	manager.Answers(t, "/healthz", http.StatusOK)
-	manager.Answers(t, "/readyz", http.StatusInternalServerError)
+	manager.WaitForStatus(t, "/healthz", http.StatusOK)
+	manager.WaitForStatus(t, "/readyz", http.StatusInternalServerError)
 	stop()
 
 	manager.OwnedBy(t, provider.Label)
 	t.Cleanup(manager.Run(t, app.Main))
-	manager.Answers(t, "/readyz", http.StatusOK)
+	manager.WaitForStatus(t, "/readyz", http.StatusOK)
 	assert.NotEmpty(t, manager.Metrics(t))
 
 	controlPlane := createCluster(t, env.Namespace(t), clusterv1.APIEndpoint{Host: "127.0.0.1", Port: 1}, 1)

@@ -56,7 +56,7 @@ func New(cached workload.Clusters, pool *workload.Pool) *Clusters {
 
 // Answer is what a new connection gets.
 type Answer struct {
-	workload.Evidence
+	workload.ProbeResult
 
 	// Cluster is the UID of the namespace kube-system where it has led; empty when that is not known.
 	Cluster types.UID
@@ -64,7 +64,7 @@ type Answer struct {
 
 // Ready asks the API server, through the endpoint of the Cluster, whether it is ready, and of which cluster it is.
 func (c *Clusters) Ready(ctx context.Context, access Access) Answer {
-	answer := Answer{Evidence: c.pool.Probe(ctx, access.Cluster, access.Kubeconfig, "/readyz")}
+	answer := Answer{ProbeResult: c.pool.Probe(ctx, access.Cluster, access.Kubeconfig, "/readyz")}
 	if direct, err := c.pool.Get(access.Cluster, access.Kubeconfig); err == nil && answer.OK() {
 		uid, _ := direct.StorageID(ctx)
 		answer.Cluster = types.UID(uid)

@@ -133,7 +133,7 @@ func (r *Reconciler) kubeconfigLabelled(ctx context.Context, o *observation, liv
 	if len(wishes.Labels)+len(wishes.Annotations) == 0 && !r.Metadata.HasApplied(live) {
 		return nil
 	}
-	return r.Metadata.ApplyTo(ctx, live, desired.KubeconfigMetadata(o.Facts))
+	return r.Metadata.ApplyExisting(ctx, live, desired.KubeconfigMetadata(o.Facts))
 }
 
 // joinApplied tells machines how to join. While the configuration cannot be used, what was told last stands.

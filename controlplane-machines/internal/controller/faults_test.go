@@ -52,10 +52,10 @@ type play struct {
 
 func (p *play) scenario() faults.Scenario {
 	return faults.Scenario{
-		NewWorld:  p.newWorld,
-		Start:     p.start,
-		Advance:   p.advance,
-		Normalise: normalise,
+		NewEnvironment: p.newWorld,
+		Start:          p.start,
+		Advance:        p.advance,
+		Normalize:      normalise,
 		Kinds: []client.ObjectList{
 			&controlplanev1.K0sControlPlaneList{}, &corev1.SecretList{}, &clusterv1.MachineList{},
 			&bootstrapv1.K0sControllerConfigList{}, infrastructureList(testenv.InfraMachineKind),
@@ -63,7 +63,7 @@ func (p *play) scenario() faults.Scenario {
 	}
 }
 
-func (p *play) newWorld(tb testing.TB) faults.World {
+func (p *play) newWorld(tb testing.TB) faults.Environment {
 	tb.Helper()
 	const namespace = "faults"
 	cluster := testenv.Cluster(namespace, provisioned)
@@ -88,7 +88,7 @@ func (p *play) newWorld(tb testing.TB) faults.World {
 	p.double = double.New(double.Options{
 		Management: management, Workload: k0scluster.InMemory(), Cluster: client.ObjectKeyFromObject(cluster), Clock: p.clock,
 	})
-	return faults.World{Management: management, Namespace: namespace}
+	return faults.Environment{Management: management, Namespace: namespace}
 }
 
 // definitions are those of the kinds that are found by their definitions.
@@ -104,7 +104,7 @@ func definitions(tb testing.TB) []client.Object {
 }
 
 // start makes a manager with nothing but its clients.
-func (p *play) start(_ testing.TB, clients faults.Clients) faults.Pass {
+func (p *play) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
 	reconciler := newReconciler(clients.Management, clients.ManagementLive, p.clock, playedFor{p.double})
 	reconciler.Random = drawing{}
 	reconciler.Issuer.Random = rand.Reader
@@ -130,9 +130,9 @@ type playedFor struct{ *double.Double }
 
 func (p playedFor) Ready(context.Context, contact.Access) contact.Answer {
 	if !p.Answers() {
-		return contact.Answer{Evidence: workload.Evidence{Message: "the API server cannot be reached"}}
+		return contact.Answer{ProbeResult: workload.ProbeResult{Message: "the API server cannot be reached"}}
 	}
-	return contact.Answer{Evidence: workload.Evidence{StatusCode: http.StatusOK}}
+	return contact.Answer{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}}
 }
 
 func (p playedFor) Reach(ctx context.Context, access contact.Access, look contact.Look) error {
@@ -142,7 +142,7 @@ func (p playedFor) Reach(ctx context.Context, access contact.Access, look contac
 func (playedFor) Forget(client.ObjectKey) {}
 
 // advance is everybody else, and the time between two passes.
-func (p *play) advance(ctx context.Context, _ faults.World) error {
+func (p *play) advance(ctx context.Context, _ faults.Environment) error {
 	p.clock.Step(lookEvery)
 	return p.double.Turn(ctx)
 }
@@ -158,7 +158,7 @@ func normalise(object *unstructured.Unstructured) {
 	}
 	annotations := object.GetAnnotations()
 	for key := range annotations {
-		drawn := key == contract.MadeAnnotation || key == contract.KeysAnnotation
+		drawn := key == contract.CreatedAtAnnotation || key == contract.KeysAnnotation
 		if drawn || strings.HasPrefix(key, "applied.k0smotron.io/") {
 			annotations[key] = "<drawn>"
 		}

@@ -61,7 +61,7 @@ func (r *Reconciler) leaveRequested(ctx context.Context, o *observation, name st
 		return err
 	}
 	if o.Action.Kind == decide.Evict {
-		return r.workload(o).ApplyTo(ctx, live, k0snode.Unguarded(name))
+		return r.workload(o).ApplyExisting(ctx, live, k0snode.Unguarded(name))
 	}
 	asked := live.DeepCopy()
 	asked.Object["spec"] = map[string]any{"leave": true}

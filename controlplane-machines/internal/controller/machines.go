@@ -105,7 +105,7 @@ func (r *Reconciler) machineSynced(ctx context.Context, o *observation, m *state
 }
 
 func (r *Reconciler) updatedInPlace(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
-	if err := r.Applier.ApplyTo(ctx, machine, desired.MachineInPlace(o.Facts, machine)); err != nil {
+	if err := r.Applier.ApplyExisting(ctx, machine, desired.MachineInPlace(o.Facts, machine)); err != nil {
 		return err
 	}
 	if config := byName(o.configs, machine.Name); config != nil && config.DeletionTimestamp.IsZero() {
@@ -130,7 +130,7 @@ func (r *Reconciler) labelled(ctx context.Context, o *observation, live client.O
 	if infrastructure, ok := live.(*unstructured.Unstructured); ok {
 		child.Kind = infrastructure.GroupVersionKind()
 	}
-	if err := r.Metadata.ApplyTo(ctx, live, desired.Metadata(o.Facts, child)); err != nil {
+	if err := r.Metadata.ApplyExisting(ctx, live, desired.Metadata(o.Facts, child)); err != nil {
 		return fmt.Errorf("labelling what belongs to Machine %s: %w", child.Name, err)
 	}
 	return nil

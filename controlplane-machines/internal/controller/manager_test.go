@@ -92,7 +92,7 @@ func (noConnections) Watch(context.Context, client.ObjectKey, clustercache.Watch
 func (w *world) start() *requests {
 	w.t.Helper()
 	counter := &requests{}
-	config := env.WithRights(w.t, testenv.Role(w.t, managersRole)).Config
+	config := env.WithRole(w.t, testenv.Role(w.t, managersRole)).Config
 	config.Wrap(counter.counted)
 	mgr := w.manager(config)
 	w.double = double.New(double.Options{

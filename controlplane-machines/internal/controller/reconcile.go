@@ -36,8 +36,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
-	"github.com/k0smotron/k0smotron/shared/pass"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
 // Workloads reaches the workload clusters of control planes.
@@ -107,7 +107,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	if !contract.IsWatched(controlPlane, r.WatchFilter) {
 		return ctrl.Result{}, nil // An event of a child has led here.
 	}
-	return pass.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
+	return reconciliation.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
 		o := &observation{Pass: report.Pass{Facts: desired.Facts{ControlPlane: controlPlane}}, now: r.Clock.Now()}
 		err := r.observe(ctx, o)
 		if err == nil && o.isServed() {

@@ -21,7 +21,7 @@ func TestRights(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t, replicas(3))
 	env.Create(t, testenv.InfraMachineTemplate(w.namespace, "large", map[string]any{"size": "l"}))
-	w.reconciler = w.newReconciler(env.WithRights(t, testenv.Role(t, managersRole)).Client)
+	w.reconciler = w.newReconciler(env.WithRole(t, testenv.Role(t, managersRole)).Client)
 	w.settled()
 	w.change(otherTemplate)
 	w.settled()
@@ -38,14 +38,14 @@ func TestRights(t *testing.T) {
 // TestNoOtherRights: what a control plane provider could be abused for is not among the rights.
 func TestNoOtherRights(t *testing.T) {
 	t.Parallel()
-	testenv.CheckRights(t, testenv.Role(t, managersRole), "configmaps")
+	testenv.CheckPermissions(t, testenv.Role(t, managersRole), "configmaps")
 }
 
 // TestMissingRights: a right that is missing is told, with what could not be done.
 func TestMissingRights(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t)
-	w.reconciler = w.newReconciler(env.WithRights(t, &rbacv1.ClusterRole{}).Client)
+	w.reconciler = w.newReconciler(env.WithRole(t, &rbacv1.ClusterRole{}).Client)
 	_, err := w.tryReconcile()
 	require.Error(t, err)
 	assert.True(t, apierrors.IsForbidden(err), "%v", err)

@@ -168,9 +168,9 @@ type playedWorkloads struct{ *world }
 
 func (p playedWorkloads) Ready(context.Context, contact.Access) contact.Answer {
 	if !p.double.Answers() {
-		return contact.Answer{Evidence: workload.Evidence{Message: "the API server cannot be reached"}}
+		return contact.Answer{ProbeResult: workload.ProbeResult{Message: "the API server cannot be reached"}}
 	}
-	return contact.Answer{Evidence: workload.Evidence{StatusCode: http.StatusOK}}
+	return contact.Answer{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}}
 }
 
 func (p playedWorkloads) Reach(ctx context.Context, access contact.Access, look contact.Look) error {

@@ -33,6 +33,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
 // What the manager may do, and what for.
@@ -87,7 +88,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, connections Connections,
 		WatchesMetadata(definition(""), handler.EnqueueRequestsFromMapFunc(r.forDefinition)).
 		WatchesRawSource(connections.Source(forCluster)).
 		WithOptions(options).
-		Build(r)
+		Build(reconciliation.RequeueOnConflict(r))
 	if err != nil {
 		return fmt.Errorf("building controller %s: %w", Kind, err)
 	}

@@ -164,7 +164,7 @@ func (o *observation) certificatesLives() map[string]time.Duration {
 			continue
 		}
 		if document, err := k0sconfig.Parse(config.Spec.K0s.Raw); err == nil {
-			lives[config.Name] = k0sconfig.CertificatesLife(document)
+			lives[config.Name] = k0sconfig.CertificateValidity(document)
 		}
 	}
 	return lives
@@ -384,7 +384,7 @@ type memory struct {
 	// mayLeave is how many more passes may leave the report to the next one: none before one that was served has reported.
 	mayLeave int
 	// opinion is k0s's on the configuration with a fingerprint, which was asked for at a time.
-	opinion     clusterconfig.Opinion
+	opinion     clusterconfig.Status
 	fingerprint string
 	asked       time.Time
 }
@@ -427,17 +427,17 @@ const (
 )
 
 // recall is the last word of k0s on just this configuration. It holds in silence.
-func (o *observation) recall(before memory) clusterconfig.Opinion {
+func (o *observation) recall(before memory) clusterconfig.Status {
 	applied := o.ControlPlane.Annotations[contract.AppliedConfigAnnotation]
 	switch {
-	case applied == clusterconfig.Taken(o.fingerprint):
-		return clusterconfig.Opinion{Verdict: clusterconfig.VerdictReconciled}
-	case applied == o.fingerprint && before.fingerprint == applied && before.opinion.Verdict != clusterconfig.VerdictUnknown:
+	case applied == clusterconfig.MarkReconciled(o.fingerprint):
+		return clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}
+	case applied == o.fingerprint && before.fingerprint == applied && before.opinion.Outcome != clusterconfig.OutcomeUnknown:
 		return before.opinion
 	case o.k0s == nil:
-		return clusterconfig.Opinion{Message: "waiting for the workload cluster to answer"}
+		return clusterconfig.Status{Message: "waiting for the workload cluster to answer"}
 	default:
-		return clusterconfig.Opinion{}
+		return clusterconfig.Status{}
 	}
 }
 
@@ -450,7 +450,7 @@ func (r *Reconciler) configureCluster(ctx context.Context, o *observation) {
 	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
 	defer cancel()
 	if err := r.configured(ctx, o); err != nil {
-		o.Opinion = clusterconfig.Opinion{
+		o.Opinion = clusterconfig.Status{
 			Message: "asking the cluster about its configuration: " + conditions.Stable(err.Error()),
 		}
 	}
@@ -460,7 +460,7 @@ func (r *Reconciler) configureCluster(ctx context.Context, o *observation) {
 	}
 	memory.opinion = o.Opinion
 	r.memories.keep(o.ControlPlane, memory)
-	if o.Opinion.Verdict == clusterconfig.VerdictUnknown && o.now.Sub(memory.asked) <= opinionPatience {
+	if o.Opinion.Outcome == clusterconfig.OutcomeUnknown && o.now.Sub(memory.asked) <= opinionPatience {
 		o.lookAfter(opinionDelay)
 	}
 }
@@ -470,20 +470,20 @@ func (r *Reconciler) configured(ctx context.Context, o *observation) error {
 	config := &unstructured.Unstructured{Object: o.configuration.ClusterWide}
 	record := o.fingerprint
 	switch o.ControlPlane.Annotations[contract.AppliedConfigAnnotation] {
-	case clusterconfig.Taken(o.fingerprint):
+	case clusterconfig.MarkReconciled(o.fingerprint):
 		return nil
 	case o.fingerprint:
-		opinion, err := access.Opinion(ctx, config.GroupVersionKind().GroupVersion())
+		opinion, err := access.Status(ctx, config.GroupVersionKind().GroupVersion())
 		if err != nil {
 			return err
 		}
 		o.Opinion = opinion
-		if opinion.Verdict != clusterconfig.VerdictReconciled {
+		if opinion.Outcome != clusterconfig.OutcomeReconciled {
 			return nil
 		}
-		record = clusterconfig.Taken(o.fingerprint)
+		record = clusterconfig.MarkReconciled(o.fingerprint)
 	default:
-		o.Opinion = clusterconfig.Opinion{}
+		o.Opinion = clusterconfig.Status{}
 		if done, err := access.Apply(ctx, config); err != nil || !done {
 			return err
 		}

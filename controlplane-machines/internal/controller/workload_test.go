@@ -229,7 +229,7 @@ func TestExpiry(t *testing.T) {
 type closedToNewcomers struct{ playedWorkloads }
 
 func (closedToNewcomers) Ready(context.Context, contact.Access) contact.Answer {
-	return contact.Answer{Evidence: workload.Evidence{Message: "no such host"}}
+	return contact.Answer{ProbeResult: workload.ProbeResult{Message: "no such host"}}
 }
 
 func TestEndpointTakesNoNewConnections(t *testing.T) {
@@ -320,7 +320,7 @@ type leadingTo struct {
 }
 
 func (l leadingTo) Ready(ctx context.Context, access contact.Access) contact.Answer {
-	return contact.Answer{Evidence: l.playedWorkloads.Ready(ctx, access).Evidence, Cluster: l.cluster}
+	return contact.Answer{ProbeResult: l.playedWorkloads.Ready(ctx, access).ProbeResult, Cluster: l.cluster}
 }
 
 func TestNewConnectionsLeadToAnotherCluster(t *testing.T) {

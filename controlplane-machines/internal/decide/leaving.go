@@ -208,7 +208,7 @@ func successor(p *plan, m *state.Machine) *Action {
 
 // canDoWithout tells that etcd works once a member has left.
 func (p *plan) canDoWithout(m *state.Machine) bool {
-	return p.QuorumWithout(m.Name).Hold() || p.IsDispensable(m)
+	return p.QuorumWithout(m.Name).HasQuorum() || p.IsDispensable(m)
 }
 
 // quorumWithout judges what is left, whatever has led here.
@@ -225,7 +225,7 @@ func quorumWithout(p *plan, m *state.Machine) *Action {
 	return hold(m, ReasonWaitingForQuorum, fmt.Sprintf(
 		"of the %d other voting members of etcd %d are known to be healthy, and %d are needed: waiting for them to recover; "+
 			deleteTheDead,
-		others.Voting, others.Working, others.Needed()))
+		others.Voting, others.Healthy, others.Needed()))
 }
 
 // letGo makes a member leave: by its EtcdMember, or through a controller that sees it in etcd's own list.

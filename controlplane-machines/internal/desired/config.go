@@ -69,9 +69,9 @@ func NewConfiguration(f Facts) (Configuration, error) {
 // k0sFacts are what the Cluster says. Where konnectivity is reached is left to k0s: at the host of the API. With load balancing
 // on the nodes k0s takes no address from outside; the endpoint is a name of the API servers all the same, for people and for
 // machines that join.
-func k0sFacts(f Facts, version k0sversion.Version, user map[string]any) k0sconfig.Facts {
+func k0sFacts(f Facts, version k0sversion.Version, user map[string]any) k0sconfig.Inputs {
 	endpoint, network := f.Cluster.Spec.ControlPlaneEndpoint, f.Cluster.Spec.ClusterNetwork
-	facts := k0sconfig.Facts{
+	facts := k0sconfig.Inputs{
 		Version: version,
 		API: k0sconfig.Endpoint{
 			ExternalHost: endpoint.Host, ExternalPort: int(endpoint.Port), Port: int(network.APIServerPort),

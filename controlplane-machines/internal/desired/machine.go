@@ -39,7 +39,7 @@ type Placement struct {
 func (p Placement) records() map[string]string {
 	records := map[string]string{}
 	if !p.Made.IsZero() {
-		records[contract.MadeAnnotation] = p.Made.UTC().Format(time.RFC3339)
+		records[contract.CreatedAtAnnotation] = p.Made.UTC().Format(time.RFC3339)
 	}
 	if p.Replacements > 0 {
 		records[contract.ReplacementsAnnotation] = strconv.Itoa(int(p.Replacements))
@@ -49,7 +49,7 @@ func (p Placement) records() map[string]string {
 
 // Made is when a Machine was made; zero for one that is about to be.
 func Made(machine *clusterv1.Machine) time.Time {
-	made, err := time.Parse(time.RFC3339, machine.Annotations[contract.MadeAnnotation])
+	made, err := time.Parse(time.RFC3339, machine.Annotations[contract.CreatedAtAnnotation])
 	if err != nil || machine.CreationTimestamp.Time.Before(made) {
 		return machine.CreationTimestamp.Time
 	}
@@ -89,7 +89,7 @@ func MachineInPlace(f Facts, live *clusterv1.Machine) *clusterv1.Machine {
 	}
 	kept := map[string]string{}
 	for _, record := range []string{
-		contract.InputsHashAnnotation, contract.MadeAnnotation, contract.ReplacementsAnnotation,
+		contract.InputsHashAnnotation, contract.CreatedAtAnnotation, contract.ReplacementsAnnotation,
 	} {
 		if value, recorded := live.Annotations[record]; recorded {
 			kept[record] = value

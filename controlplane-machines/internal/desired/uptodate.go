@@ -42,7 +42,7 @@ func Compare(f Facts, now time.Time, known Inputs) Comparison {
 		known = Inputs{of: meta.UID, generation: meta.Generation}
 		known.hash, known.err = InputsHash(ConfigSpec(f.ControlPlane))
 		document, _ := k0sconfig.Parse(f.ControlPlane.Spec.K0sConfigSpec.K0s.Raw) // What is wrong with it, the hash says.
-		known.CertificatesLife = k0sconfig.CertificatesLife(document)
+		known.CertificatesLife = k0sconfig.CertificateValidity(document)
 	}
 	return Comparison{facts: f, now: now, Inputs: known}
 }

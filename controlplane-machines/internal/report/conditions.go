@@ -113,10 +113,10 @@ func (p Pass) configuration() verdict {
 	case !initialized:
 		return unsure(controlplanev1.WaitingReason, "waiting for the cluster to be initialized")
 	}
-	switch p.Opinion.Verdict {
-	case clusterconfig.VerdictReconciled:
+	switch p.Opinion.Outcome {
+	case clusterconfig.OutcomeReconciled:
 		return yes(controlplanev1.ReconciledReason, "")
-	case clusterconfig.VerdictRefused:
+	case clusterconfig.OutcomeRejected:
 		return no(Problem{
 			controlplanev1.NotReconciledReason,
 			"k0s refuses the cluster-wide part of spec.k0sConfigSpec.k0s: " + p.Opinion.Message,

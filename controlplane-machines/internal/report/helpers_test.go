@@ -42,10 +42,10 @@ func atRest(replicas int, changes ...change) pass {
 		State: &state.State{
 			Now: testenv.Now, JoinTimeout: state.DefaultJoinTimeout, Replicas: replicas, Strategy: state.Recreate,
 			Initialized: true, Certificates: true, Endpoint: true, Current: true, Answered: testenv.Now,
-			Etcd: state.Etcd{Managed: true}, CertificatesLife: pki.LeafLife,
+			Etcd: state.Etcd{Managed: true}, CertificatesLife: pki.LeafValidity,
 		},
 		Pairs:   map[pki.Purpose]pki.Pair{},
-		Opinion: clusterconfig.Opinion{Verdict: clusterconfig.VerdictReconciled},
+		Opinion: clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled},
 	}}
 	for i := range replicas {
 		addMachine(&p, "m"+string(rune('1'+i)))

@@ -53,7 +53,7 @@ type Pass struct {
 	State *state.State
 	// Agents are the konnectivity agents, Opinion is what k0s says about the cluster-wide configuration.
 	Agents  Agents
-	Opinion clusterconfig.Opinion
+	Opinion clusterconfig.Status
 	// Awaited is what the first start still waits for.
 	Awaited string
 	// Action is what the pass has decided; the zero value when it has not come so far.
@@ -155,11 +155,11 @@ func (p Pass) versions() {
 func (p Pass) tell(conditionType string, v verdict) {
 	switch v.status {
 	case metav1.ConditionTrue:
-		conditions.True(p.ControlPlane, conditionType, v.reason, v.message)
+		conditions.Set(p.ControlPlane, conditionType, conditions.True(v.reason, v.message))
 	case metav1.ConditionFalse:
-		conditions.False(p.ControlPlane, conditionType, v.reason, v.message)
+		conditions.Set(p.ControlPlane, conditionType, conditions.False(v.reason, v.message))
 	case metav1.ConditionUnknown:
-		conditions.Unknown(p.ControlPlane, conditionType, v.reason, v.message)
+		conditions.Set(p.ControlPlane, conditionType, conditions.Unknown(v.reason, v.message))
 	}
 }
 

@@ -78,7 +78,7 @@ func Recorded(controlPlane *controlplanev1.K0sControlPlane, cluster *clusterv1.C
 
 // Record is the value of an annotation that Recorded reads.
 func Record(cluster *clusterv1.Cluster, value string) string {
-	return contract.ClusterMark(client.ObjectKeyFromObject(cluster)) + "/" + value
+	return contract.ClusterHash(client.ObjectKeyFromObject(cluster)) + "/" + value
 }
 
 // AsksEtcd tells that etcd's own list of members is needed: a Machine leaves, and only etcd knows whether it is one,

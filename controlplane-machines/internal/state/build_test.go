@@ -159,7 +159,7 @@ func TestState(t *testing.T) {
 				LookAgain: 20 * time.Second, Machines: got.Machines, Etcd: state.Etcd{Managed: true},
 				Remediation: state.Remediation{MaxRetry: -1, RetryPeriod: -1, MinHealthyPeriod: time.Hour},
 
-				CertificatesLife: pki.LeafLife,
+				CertificatesLife: pki.LeafValidity,
 			}
 			tc.want(&want)
 			assert.Equal(t, want, got)

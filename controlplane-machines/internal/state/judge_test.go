@@ -79,7 +79,7 @@ func TestVerdicts(t *testing.T) {
 func TestOneLookIsNotEnough(t *testing.T) {
 	t.Parallel()
 	o := atRest(t, 1)
-	conditions.True(o.Machines[0], contract.K0sControllerHealthyCondition, "Healthy", "")
+	conditions.Set(o.Machines[0], contract.K0sControllerHealthyCondition, conditions.True("Healthy", ""))
 	s, memory := look(o, 10*time.Second, state.Memory{})
 	assert.Equal(t, state.HealthUnknown, s.Machines[0].Health)
 	assert.Equal(t, state.Healthy, s.Machines[0].Shown)
@@ -99,7 +99,7 @@ func TestSilence(t *testing.T) {
 	silent(t, &o)
 	s, memory := look(o, 0, memory)
 	assert.False(t, s.Current)
-	assert.False(t, s.QuorumWithout("").Hold())
+	assert.False(t, s.QuorumWithout("").HasQuorum())
 	assert.Equal(t, o.Now.Add(-25*time.Second), s.Answered)
 	for _, m := range s.Machines {
 		assert.Equal(t, state.HealthUnknown, m.Health)

@@ -39,9 +39,9 @@ func TestQuorum(t *testing.T) {
 			{Name: "gone-stray", Membership: state.Left},
 		},
 	}
-	assert.Equal(t, quorum.Votes{Voting: 10, Working: 3}, s.QuorumWithout(""))
-	assert.Equal(t, quorum.Votes{Voting: 9, Working: 2}, s.QuorumWithout("healthy"))
-	assert.Equal(t, quorum.Votes{Voting: 9, Working: 3}, s.QuorumWithout("dead-stray"))
+	assert.Equal(t, quorum.Votes{Voting: 10, Healthy: 3}, s.QuorumWithout(""))
+	assert.Equal(t, quorum.Votes{Voting: 9, Healthy: 2}, s.QuorumWithout("healthy"))
+	assert.Equal(t, quorum.Votes{Voting: 9, Healthy: 3}, s.QuorumWithout("dead-stray"))
 	assert.Equal(t, s.QuorumWithout(""), s.QuorumWithout("waiting"), "it has no vote to lose")
 }
 

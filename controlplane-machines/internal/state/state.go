@@ -184,7 +184,7 @@ func (s *State) IsDispensable(m *Machine) bool {
 			seen++
 		}
 	}
-	return quorum.Votes{Voting: max(listed, seen), Working: alive}.Hold()
+	return quorum.Votes{Voting: max(listed, seen), Healthy: alive}.HasQuorum()
 }
 
 // awaits tells that etcd lists a Machine as a member that has not started.
@@ -257,7 +257,7 @@ func (s *State) QuorumWithout(name string) quorum.Votes {
 		}
 		votes.Voting++
 		if m.IsHealthy() || m.Membership == NotSeen && m.Serves {
-			votes.Working++
+			votes.Healthy++
 		}
 	}
 	return votes

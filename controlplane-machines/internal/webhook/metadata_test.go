@@ -212,16 +212,16 @@ func TestMetadataServed(t *testing.T) {
 				require.NoError(t, err)
 				bad := controlPlaneWith(t, strings.Replace(text, "META", name, 1))
 				require.NoError(t, unstructured.SetNestedMap(o.Object, bad, "spec"))
-				testenv.Refused(t, env.Client.Update(t.Context(), o), "spec."+place+kind)
+				testenv.AssertRejected(t, env.Client.Update(t.Context(), o), "spec."+place+kind)
 				_, err = createKind(t, "K0sControlPlaneTemplate", templateWith(t, strings.Replace(text, "META", name, 1)))
-				testenv.Refused(t, err, "spec.template.spec."+place+kind)
+				testenv.AssertRejected(t, err, "spec.template.spec."+place+kind)
 			})
 		}
 	}
 	_, err := createKind(t, "K0sControlPlaneTemplate", map[string]any{
 		"template": map[string]any{"metadata": map[string]any{"labels": map[string]any{"a": "b c"}}},
 	})
-	testenv.Refused(t, err, `spec.template.metadata.labels: Invalid value: "b c"`)
+	testenv.AssertRejected(t, err, `spec.template.metadata.labels: Invalid value: "b c"`)
 }
 
 // controlPlaneWith is the shortest spec with more fields.

@@ -16,13 +16,13 @@ func TestManifestsOfUpstream(t *testing.T) {
 		"api-group": {},
 		"template":  {Warnings: []string{"spec.template.spec.version has no effect"}},
 		"two-groups": {
-			Refusal: []string{"spec.machineTemplate.infrastructureRef", "different API groups"},
+			Rejection: []string{"spec.machineTemplate.infrastructureRef", "different API groups"},
 			Fix: func(spec map[string]any) {
 				delete(spec["machineTemplate"].(map[string]any)["infrastructureRef"].(map[string]any), "apiVersion")
 			},
 		},
 		"tunnels": {
-			Refusal: []string{
+			Rejection: []string{
 				"spec.updateStrategy: ", "write Recreate",
 				"spec.k0sConfigSpec.tunneling: ", "remove tunneling",
 				"spec.k0sConfigSpec.preStartCommands: ", "write preK0sCommands",
@@ -37,7 +37,7 @@ func TestManifestsOfUpstream(t *testing.T) {
 			},
 		},
 		"types": {
-			Refusal: []string{
+			Rejection: []string{
 				"provisioner in body must be of type object", "useSystemHostname in body must be of type boolean",
 				"files[0].permissions in body must be of type string", "args in body must be of type array",
 			},

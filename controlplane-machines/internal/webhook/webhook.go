@@ -205,7 +205,7 @@ func reading(controlPlane *controlplanev1.K0sControlPlane) (document, field.Erro
 	if err != nil {
 		return document{version: version}, problemsOf(err, documentPath())
 	}
-	_, err = k0sconfig.Effective(user, k0sconfig.Facts{Version: version})
+	_, err = k0sconfig.Effective(user, k0sconfig.Inputs{Version: version})
 	storage := k0sconfig.CheckForMachines(user, controlPlane.Spec.K0sConfigSpec.KineDataSourceSecret.Name != "")
 	return document{version: version, document: user},
 		append(problemsOf(err, documentPath()), problemsOf(storage, documentPath())...)

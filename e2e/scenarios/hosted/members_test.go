@@ -101,7 +101,7 @@ func mostMembersLost(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
 	writer := cluster.StartWriter(t)
 	sets := loseQuorum(t, cluster)
-	lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/etcd-go-on-from="+sets[2]+"-0")
+	lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/etcd-recover-from="+sets[2]+"-0")
 	cluster.WaitForCondition(t, etcdHealthy(cluster).With("True"), 3*time.Minute)
 	clearGivenUp(t, cluster)
 	etcdHas(t, cluster, 3)

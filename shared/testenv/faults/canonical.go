@@ -19,7 +19,7 @@ import (
 )
 
 // final is the world's objects as text: sorted, without what differs between any two runs.
-func (s Scenario) final(ctx context.Context, world World) (string, error) {
+func (s Scenario) final(ctx context.Context, world Environment) (string, error) {
 	management, err := s.dump(ctx, world.Management, s.Kinds, client.InNamespace(world.Namespace))
 	if err != nil {
 		return "", err
@@ -81,8 +81,8 @@ func (s Scenario) canonical(c client.Client, item runtime.Object) (string, error
 	if gvk.Kind == "Service" {
 		dropAllocations(object)
 	}
-	if s.Normalise != nil {
-		s.Normalise(object)
+	if s.Normalize != nil {
+		s.Normalize(object)
 	}
 	text, err := yaml.Marshal(object.Object)
 	if err != nil {

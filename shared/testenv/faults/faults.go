@@ -6,7 +6,7 @@
 // between passes. A first, undisturbed run counts the calls. Then, for every k, the scenario is run again with one fault:
 //
 //	the k-th write fails                               (FailWrite)
-//	the k-th write is done but its answer is lost      (LoseAnswer)
+//	the k-th write is done but its answer is lost      (LoseResponse)
 //	the manager is killed before the k-th write        (KillBefore)
 //	the manager is killed after the k-th write         (KillAfter)
 //	the k-th read shows everything one version old     (StaleRead)
@@ -31,10 +31,10 @@ import (
 )
 
 // Pass is one reconcile of every object by a running manager. An error is repeated, as the work queue would.
-type Pass func(ctx context.Context) error
+type Reconcile func(ctx context.Context) error
 
 // World is the API servers of one run. Every run gets a new one.
-type World struct {
+type Environment struct {
 	// Management is the management cluster, undisturbed.
 	Management client.WithWatch
 	// Namespace is where the scenario takes place.
@@ -61,22 +61,22 @@ type Clients struct {
 // Scenario is what is repeated.
 type Scenario struct {
 	// NewWorld makes a world with its initial objects.
-	NewWorld func(t testing.TB) World
+	NewEnvironment func(t testing.TB) Environment
 	// Start makes a manager that remembers nothing of an earlier one.
-	Start func(t testing.TB, clients Clients) Pass
+	Start func(t testing.TB, clients Clients) Reconcile
 	// Advance plays everybody else between two passes: kubelets, the infrastructure provider, the clock. It must do
 	// nothing once there is nothing to do. Optional.
-	Advance func(ctx context.Context, world World) error
+	Advance func(ctx context.Context, world Environment) error
 	// Kinds are empty lists of the kinds whose final objects are compared.
 	Kinds []client.ObjectList
 	// WorkloadKinds are the same for the workload cluster.
 	WorkloadKinds []client.ObjectList
 	// Normalise takes out of a final object what is random by design. Optional.
-	Normalise func(object *unstructured.Unstructured)
+	Normalize func(object *unstructured.Unstructured)
 	// Only matches the faults that happen, by names such as "KillAfter/07 create Job tiger". Optional: all do.
 	Only *regexp.Regexp
 	// MaxPasses bounds a run; 0 means 60. A run that has not settled by then has failed.
-	MaxPasses int
+	MaxReconciles int
 }
 
 // Mode is a kind of fault.
@@ -86,8 +86,8 @@ type Mode string
 const (
 	// FailWrite lets one write fail without effect.
 	FailWrite Mode = "FailWrite"
-	// LoseAnswer does one write and reports a timeout.
-	LoseAnswer Mode = "LoseAnswer"
+	// LoseResponse does one write and reports a timeout.
+	LoseResponse Mode = "LoseResponse"
 	// KillBefore ends the manager before one write.
 	KillBefore Mode = "KillBefore"
 	// KillAfter ends the manager after one write; it never sees the answer.
@@ -140,7 +140,7 @@ type outcome struct {
 // plans are all faults that make a difference to an undisturbed run.
 func (o outcome) plans() []plan {
 	var plans []plan
-	for _, mode := range []Mode{FailWrite, LoseAnswer, KillBefore, KillAfter} {
+	for _, mode := range []Mode{FailWrite, LoseResponse, KillBefore, KillAfter} {
 		for call := range o.writes {
 			plans = append(plans, plan{mode, call + 1})
 		}
@@ -159,7 +159,7 @@ const samplesPerMode = 4
 // sample selects evenly spaced faults of each mode. Each mode starts at a different offset to cover more calls.
 func sample(plans []plan) []plan {
 	var selected []plan
-	modes := []Mode{FailWrite, LoseAnswer, KillBefore, KillAfter, StaleRead}
+	modes := []Mode{FailWrite, LoseResponse, KillBefore, KillAfter, StaleRead}
 	for position, mode := range modes {
 		candidates := slices.DeleteFunc(slices.Clone(plans), func(p plan) bool { return p.mode != mode })
 		stride := (len(candidates) + samplesPerMode - 1) / samplesPerMode
@@ -200,12 +200,12 @@ const (
 func (s Scenario) run(t testing.TB, p plan) outcome {
 	t.Helper()
 	ctx := t.Context()
-	world := s.NewWorld(t)
+	world := s.NewEnvironment(t)
 	inject := newInjector(p)
 	outside := world
 	outside.Management = inject.recorded(management, world.Management)
 	outside.Workload = inject.recorded(workload, world.Workload)
-	passes, err := s.settle(ctx, inject, outside, func() Pass { return s.Start(t, inject.clients(world)) })
+	passes, err := s.settle(ctx, inject, outside, func() Reconcile { return s.Start(t, inject.clients(world)) })
 	result := outcome{writes: inject.writes, reads: inject.reads, stale: inject.stale, passes: passes}
 	if err != nil {
 		result.problem = err.Error()
@@ -218,8 +218,8 @@ func (s Scenario) run(t testing.TB, p plan) outcome {
 	return result
 }
 
-func (s Scenario) settle(ctx context.Context, inject *injector, outside World, start func() Pass) (int, error) {
-	maxPasses := s.MaxPasses
+func (s Scenario) settle(ctx context.Context, inject *injector, outside Environment, start func() Reconcile) (int, error) {
+	maxPasses := s.MaxReconciles
 	if maxPasses == 0 {
 		maxPasses = defaultMaxPasses
 	}

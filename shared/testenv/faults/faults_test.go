@@ -27,19 +27,19 @@ const ns = "default"
 
 func key(name string) client.ObjectKey { return client.ObjectKey{Namespace: ns, Name: name} }
 
-func newWorld(testing.TB) World {
+func newWorld(testing.TB) Environment {
 	scheme := testenv.MustScheme()
 	management := fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(&clusterv1.Cluster{}).
 		WithObjects(testenv.Cluster(ns)).Build()
-	return World{Management: management, Namespace: ns, Workload: fake.NewClientBuilder().WithScheme(scheme).Build()}
+	return Environment{Management: management, Namespace: ns, Workload: fake.NewClientBuilder().WithScheme(scheme).Build()}
 }
 
 // scenario is a small controller of the shape ours have: an intent recorded first, a token made in the workload cluster,
 // a child applied, the status reported.
 func scenario(reconcile func(context.Context, Clients) error) Scenario {
 	return Scenario{
-		NewWorld: newWorld,
-		Start: func(_ testing.TB, clients Clients) Pass {
+		NewEnvironment: newWorld,
+		Start: func(_ testing.TB, clients Clients) Reconcile {
 			return func(ctx context.Context) error { return reconcile(ctx, clients) }
 		},
 		Kinds:         []client.ObjectList{&clusterv1.ClusterList{}, &corev1.SecretList{}, &corev1.ConfigMapList{}},
@@ -71,7 +71,7 @@ func careful(ctx context.Context, clients Clients) error {
 	if err := writer.Apply(ctx, cluster, config); err != nil {
 		return err
 	}
-	conditions.True(cluster, "Ready", "Ready", "")
+	conditions.Set(cluster, "Ready", conditions.True("Ready", ""))
 	return writer.PatchStatus(ctx, before, cluster)
 }
 
@@ -196,7 +196,7 @@ func TestCarelessControllersAreFound(t *testing.T) {
 func TestUndisturbedRunMustSettle(t *testing.T) {
 	t.Parallel()
 	s := scenario(func(context.Context, Clients) error { return errors.New("never") })
-	s.MaxPasses = 3
+	s.MaxReconciles = 3
 	assert.Equal(t, "not settled after 3 passes; the last pass answered: never", s.run(t, plan{}).problem)
 }
 
@@ -204,7 +204,7 @@ func TestAdvanceMovesTheWorld(t *testing.T) {
 	t.Parallel()
 	s := scenario(careful)
 	moved := 0
-	s.Advance = func(ctx context.Context, world World) error {
+	s.Advance = func(ctx context.Context, world Environment) error {
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "outside"}}
 		err := world.Management.Create(ctx, secret)
 		if err == nil {
@@ -218,7 +218,7 @@ func TestAdvanceMovesTheWorld(t *testing.T) {
 	assert.Contains(t, calm.objects, "name: outside")
 	assert.NotContains(t, strings.Join(calm.writes, "\n"), "outside", "the outside world's writes are not disturbed")
 
-	s.Advance = func(context.Context, World) error { return errors.New("broken world") }
+	s.Advance = func(context.Context, Environment) error { return errors.New("broken world") }
 	assert.Contains(t, s.run(t, plan{}).problem, "broken world")
 }
 
@@ -233,7 +233,7 @@ func TestNormalise(t *testing.T) {
 		return client.IgnoreAlreadyExists(err)
 	})
 	assert.NotEmpty(t, findings(t, s), "random data differs from run to run")
-	s.Normalise = func(object *unstructured.Unstructured) { delete(object.Object, "data") }
+	s.Normalize = func(object *unstructured.Unstructured) { delete(object.Object, "data") }
 	assert.Empty(t, findings(t, s))
 }
 
@@ -279,6 +279,6 @@ func TestSample_SpreadsOverModesAndCalls(t *testing.T) {
 		modes[p.mode]++
 		calls[p.call] = true
 	}
-	assert.Equal(t, map[Mode]int{FailWrite: 4, LoseAnswer: 4, KillBefore: 4, KillAfter: 4}, modes)
+	assert.Equal(t, map[Mode]int{FailWrite: 4, LoseResponse: 4, KillBefore: 4, KillAfter: 4}, modes)
 	assert.Len(t, calls, 16)
 }

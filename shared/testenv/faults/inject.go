@@ -37,7 +37,7 @@ func (i *injector) revive() {
 	i.plan = plan{}
 }
 
-func (i *injector) clients(world World) Clients {
+func (i *injector) clients(world Environment) Clients {
 	return Clients{
 		Namespace:      world.Namespace,
 		Management:     i.disturbed(management, world.Management),
@@ -128,7 +128,7 @@ func (i *injector) write(ctx context.Context, c call) error {
 		err := i.record(ctx, c)
 		i.dead = true
 		return errors.Join(errKilled, err)
-	case LoseAnswer:
+	case LoseResponse:
 		if err := i.record(ctx, c); err != nil {
 			return err
 		}

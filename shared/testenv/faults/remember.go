@@ -17,7 +17,7 @@ import (
 
 // Remembering answers a read with a copy of its last answer until an object of that kind is written. It is for a fake client,
 // which encodes and decodes all that it returns; nobody may write to that one in another way.
-func Remembering(c client.WithWatch) client.WithWatch {
+func CacheReads(c client.WithWatch) client.WithWatch {
 	m := &memory{answers: map[string]map[string]runtime.Object{}}
 	funcs := management.writing(func(_ context.Context, write call) error {
 		return m.write(write.object.gvk.Kind, write.do)

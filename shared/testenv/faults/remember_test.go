@@ -17,7 +17,7 @@ import (
 func TestWhatIsRememberedIsWhatIsThere(t *testing.T) {
 	t.Parallel()
 	ctx, plain := t.Context(), newWorld(t).Management
-	c := Remembering(plain)
+	c := CacheReads(plain)
 	secret := testenv.Secret(ns, "one", nil)
 	labels := map[string]string{"team": "blue"}
 	for _, write := range []func() error{

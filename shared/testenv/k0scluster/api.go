@@ -81,7 +81,7 @@ func (s served) list() *unstructured.UnstructuredList {
 	return list
 }
 
-func (f *Front) routes() http.Handler {
+func (f *Server) routes() http.Handler {
 	mux := http.NewServeMux()
 	fine := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }
 	mux.HandleFunc("GET /{$}", fine)
@@ -145,7 +145,7 @@ func answer(w http.ResponseWriter, value any, err error) {
 	}
 }
 
-func (f *Front) get(kind served) http.HandlerFunc {
+func (f *Server) get(kind served) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		object := kind.object(r)
 		err := f.options.Workload.Get(r.Context(), client.ObjectKeyFromObject(object), object)
@@ -153,7 +153,7 @@ func (f *Front) get(kind served) http.HandlerFunc {
 	}
 }
 
-func (f *Front) listOrWatch(kind served) http.HandlerFunc {
+func (f *Server) listOrWatch(kind served) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Get("watch") != "" {
 			f.watch(kind, w, r)
@@ -168,7 +168,7 @@ func (f *Front) listOrWatch(kind served) http.HandlerFunc {
 }
 
 // list leaves out selectors of fields, which need an index in memory: what is selected so is all there is.
-func (f *Front) list(kind served, r *http.Request) (*unstructured.UnstructuredList, error) {
+func (f *Server) list(kind served, r *http.Request) (*unstructured.UnstructuredList, error) {
 	selector, err := labels.Parse(r.URL.Query().Get("labelSelector"))
 	if err != nil {
 		return nil, apierrors.NewBadRequest(err.Error())
@@ -191,7 +191,7 @@ func metadataOnly(list *unstructured.UnstructuredList) {
 }
 
 // watch sends everything that is there, that this was all, and then what changes.
-func (f *Front) watch(kind served, w http.ResponseWriter, r *http.Request) {
+func (f *Server) watch(kind served, w http.ResponseWriter, r *http.Request) {
 	workload, ok := f.options.Workload.(client.WithWatch)
 	if !ok {
 		answer(w, nil, apierrors.NewMethodNotSupported(schema.GroupResource{Resource: kind.plural()}, "watch"))
@@ -246,7 +246,7 @@ func (s stream) follow(ctx context.Context, changes watch.Interface) {
 	}
 }
 
-func (f *Front) patch(kind served) http.HandlerFunc {
+func (f *Server) patch(kind served) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		object := kind.object(r)
 		err := f.change(r, object)
@@ -257,7 +257,7 @@ func (f *Front) patch(kind served) http.HandlerFunc {
 	}
 }
 
-func (f *Front) change(r *http.Request, object *unstructured.Unstructured) error {
+func (f *Server) change(r *http.Request, object *unstructured.Unstructured) error {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return fmt.Errorf("reading the patch: %w", err)
@@ -275,7 +275,7 @@ func (f *Front) change(r *http.Request, object *unstructured.Unstructured) error
 }
 
 // accept is k0s, which has taken its configuration.
-func (f *Front) accept(ctx context.Context) error {
+func (f *Server) accept(ctx context.Context) error {
 	at := metav1.NewTime(time.Now())
 	return f.options.Workload.Create(ctx, &corev1.Event{
 		ObjectMeta:     metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, GenerateName: "k0s."},

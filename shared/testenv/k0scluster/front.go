@@ -38,7 +38,7 @@ type Options struct {
 // Front is the address of a workload cluster in memory: an API server as far as a manager asks one, so that a manager can
 // run with all its connections. It serves TLS by a certificate of the cluster's own CA, discovery, reads and watches of
 // the kinds that matter, and patches; who asks is not looked at. As k0s does, it takes every ClusterConfig and says so.
-type Front struct {
+type Server struct {
 	// Address is where it listens.
 	Address netip.AddrPort
 
@@ -50,13 +50,13 @@ type Front struct {
 }
 
 // Serve puts a Front before a workload cluster until the test ends. It answers once it is opened.
-func Serve(t testing.TB, options Options) *Front {
+func Serve(t testing.TB, options Options) *Server {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 	if err != nil {
 		t.Fatalf("listening for the workload cluster: %v", err)
 	}
-	front := &Front{Address: netip.MustParseAddrPort(listener.Addr().String()), options: options}
+	front := &Server{Address: netip.MustParseAddrPort(listener.Addr().String()), options: options}
 	server := &http.Server{
 		Handler: front.whileOpen(front.routes()), ReadHeaderTimeout: time.Minute,
 		TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: front.certificate},
@@ -75,15 +75,15 @@ func Serve(t testing.TB, options Options) *Front {
 }
 
 // Open lets it answer, or break every connection.
-func (f *Front) Open(answers bool) { f.open.Store(answers) }
+func (f *Server) Open(answers bool) { f.open.Store(answers) }
 
 // Endpoint is the address as the Cluster has it.
-func (f *Front) Endpoint() clusterv1.APIEndpoint {
+func (f *Server) Endpoint() clusterv1.APIEndpoint {
 	return clusterv1.APIEndpoint{Host: f.Address.Addr().String(), Port: int32(f.Address.Port())}
 }
 
 // whileOpen breaks the connection while no API server works.
-func (f *Front) whileOpen(next http.Handler) http.Handler {
+func (f *Server) whileOpen(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !f.open.Load() {
 			panic(http.ErrAbortHandler)
@@ -93,7 +93,7 @@ func (f *Front) whileOpen(next http.Handler) http.Handler {
 }
 
 // certificate is issued at the first connection: the CA is made after the endpoint is known.
-func (f *Front) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+func (f *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	if f.issued != nil {
@@ -109,7 +109,7 @@ func (f *Front) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error
 	return issued, err
 }
 
-func (f *Front) issue(pair pki.Pair) (*tls.Certificate, error) {
+func (f *Server) issue(pair pki.Pair) (*tls.Certificate, error) {
 	ca, err := pki.ParseCA(pair)
 	if err != nil {
 		return nil, fmt.Errorf("reading the CA: %w", err)

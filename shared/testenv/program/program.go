@@ -101,11 +101,11 @@ func (p *Program) Start(t testing.TB, folder string) {
 			t.Logf("the end of the program's log:\n%s", tail(t, log.Name()))
 		}
 	})
-	p.Answers(t, "/readyz", http.StatusOK)
+	p.WaitForStatus(t, "/readyz", http.StatusOK)
 }
 
 // Answers waits until /healthz or /readyz answers with a status.
-func (p *Program) Answers(t testing.TB, path string, status int) {
+func (p *Program) WaitForStatus(t testing.TB, path string, status int) {
 	t.Helper()
 	question, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+p.health+path, http.NoBody)
 	require.NoError(t, err)

@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/reconciliation"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
@@ -48,7 +49,7 @@ func (r *Reconciler) SetupWithManager(
 			builder.WithPredicates(unpaused())).
 		WatchesRawSource(connections.Source(r.machinesOfCluster)).
 		WithOptions(options).
-		Build(r)
+		Build(reconciliation.RequeueOnConflict(r))
 	if err != nil {
 		return fmt.Errorf("setting up controller %s: %w", name, err)
 	}

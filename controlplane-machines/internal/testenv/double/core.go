@@ -153,7 +153,7 @@ func (c caring) hooked(prefix string) bool {
 
 func (c caring) waits(ctx context.Context, reason string) error {
 	return patchStatus(ctx, c.options.Management, c.machine, func() {
-		conditions.True(c.machine, clusterv1.MachineDeletingCondition, reason, "waiting for hooks")
+		conditions.Set(c.machine, clusterv1.MachineDeletingCondition, conditions.True(reason, "waiting for hooks"))
 	})
 }
 

@@ -157,12 +157,12 @@ func (d *Double) machines(ctx context.Context) ([]*clusterv1.Machine, error) {
 // Play takes turns until the test ends.
 func (d *Double) Play(t testing.TB, every time.Duration) {
 	t.Helper()
-	testenv.Play(t, every, d.Turn)
+	testenv.RunPeriodically(t, every, d.Turn)
 }
 
 // Front is the address of a workload cluster in memory that a Double plays.
 type Front struct {
-	*k0scluster.Front
+	*k0scluster.Server
 
 	double *Double
 }
@@ -170,7 +170,7 @@ type Front struct {
 // Serve puts a Front before the workload cluster until the test ends. From then on turns are taken by Front.Turn.
 func (d *Double) Serve(t testing.TB) *Front {
 	t.Helper()
-	return &Front{double: d, Front: k0scluster.Serve(t, k0scluster.Options{
+	return &Front{double: d, Server: k0scluster.Serve(t, k0scluster.Options{
 		Management: d.options.Management, Cluster: d.options.Cluster, Workload: d.options.Workload,
 	})}
 }

@@ -58,9 +58,9 @@ func TestFront(t *testing.T) {
 	done, err := access.Apply(t.Context(), wanted)
 	require.NoError(t, err)
 	assert.True(t, done)
-	opinion, err := access.Opinion(t.Context(), wanted.GroupVersionKind().GroupVersion())
+	opinion, err := access.Status(t.Context(), wanted.GroupVersionKind().GroupVersion())
 	require.NoError(t, err)
-	assert.Equal(t, clusterconfig.VerdictReconciled, opinion.Verdict)
+	assert.Equal(t, clusterconfig.OutcomeReconciled, opinion.Outcome)
 
 	nodes := &metav1.PartialObjectMetadataList{}
 	nodes.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))

@@ -101,7 +101,7 @@ func TestNobodyWaitsForTheDead(t *testing.T) {
 	w.askToLeave("m3")
 	member := k0snode.EtcdMemberObject("m3")
 	require.NoError(t, w.workload.Get(t.Context(), client.ObjectKey{Name: "m3"}, member))
-	require.NoError(t, apply.New(w.workload, "test").ApplyTo(t.Context(), member, k0snode.Unguarded("m3")))
+	require.NoError(t, apply.New(w.workload, "test").ApplyExisting(t.Context(), member, k0snode.Unguarded("m3")))
 	w.turns(1)
 	assert.Equal(t, []string{"m1", "m2"}, w.Voters())
 }

@@ -111,7 +111,7 @@ func TestThreeJoinOneByOne(t *testing.T) {
 	w.controller("m3", joins)
 	report := w.judge(4, "m1", "m2", "m3")
 	assert.Len(t, report.Machines, 3)
-	assert.Equal(t, quorum.Votes{Voting: 3, Working: 3}, report.QuorumWithout(""))
+	assert.Equal(t, quorum.Votes{Voting: 3, Healthy: 3}, report.QuorumWithout(""))
 }
 
 func TestDelay(t *testing.T) {

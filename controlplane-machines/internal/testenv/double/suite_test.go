@@ -117,7 +117,7 @@ func (w *world) healthy(name string) {
 	for _, condition := range []string{
 		contract.APIServerHealthyCondition, contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition,
 	} {
-		conditions.True(machine, condition, "Healthy", "")
+		conditions.Set(machine, condition, conditions.True("Healthy", ""))
 	}
 	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), machine))
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package pass_test
+package reconciliation_test
 
 import (
 	"context"
@@ -17,7 +17,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/shared/pass"
+	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
 // target is any object with a generation that can be observed.
@@ -40,7 +40,7 @@ func (w *writer) PatchStatus(context.Context, client.Object, client.Object) erro
 	return w.err
 }
 
-func (w *writer) Settle(context.Context, client.Object) { w.settled++ }
+func (w *writer) WaitForCache(context.Context, client.Object) { w.settled++ }
 
 func TestRun(t *testing.T) {
 	t.Parallel()
@@ -71,7 +71,7 @@ func TestRun(t *testing.T) {
 			if tc.deleted {
 				object.DeletionTimestamp = new(metav1.Now())
 			}
-			result, err := pass.Run(t.Context(), status, object, func(context.Context) (time.Duration, error) {
+			result, err := reconciliation.Run(t.Context(), status, object, func(context.Context) (time.Duration, error) {
 				return tc.again, tc.err
 			})
 			require.ErrorIs(t, err, tc.wantErr)
@@ -82,7 +82,7 @@ func TestRun(t *testing.T) {
 		})
 	}
 	object, status := &target{}, &writer{}
-	_, err := pass.Run(t.Context(), status, object, func(context.Context) (time.Duration, error) {
+	_, err := reconciliation.Run(t.Context(), status, object, func(context.Context) (time.Duration, error) {
 		object.ResourceVersion = "2"
 		return 0, nil
 	})

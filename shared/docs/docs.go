@@ -1,0 +1,10 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package docs contains the links to the documentation site that appear in conditions, Events and errors.
+//
+// Each link is a constant of the form BaseURL + "<page>/#<anchor>", declared in a file named after the provider that
+// uses it. Released binaries contain these links, so pages and anchors must not be renamed.
+package docs
+
+// BaseURL is the address of the documentation site, with a trailing slash.
+const BaseURL = "https://k0smotron.github.io/k0smotron/"
