@@ -14,7 +14,7 @@ import (
 )
 
 // safetyPage is the page about the chain.
-const safetyPage = "../../docs/safety.md"
+const safetyPage = "../../testdata/docs/machines/safety.md"
 
 // TestSafetyPageListsTheChain: the hand-written part has a row for every check, in order.
 func TestSafetyPageListsTheChain(t *testing.T) {

@@ -19,7 +19,7 @@ import (
 )
 
 // whatToDoPage says what people do about everything that they may be told.
-const whatToDoPage = "../../docs/what-to-do.md"
+const whatToDoPage = "../../testdata/docs/troubleshooting/machines.md"
 
 // TestDocsSayWhatToDo: the page has a row for every reason for which a pass waits or a Machine is held, and for every
 // condition, and names every reason of a condition.

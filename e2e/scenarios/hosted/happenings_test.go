@@ -128,7 +128,7 @@ func (o *ordeal) claimDeleted(t *testing.T) happening {
 // documented does what the page about storage says below a heading.
 func (o *ordeal) documented(t *testing.T, heading string) {
 	t.Helper()
-	commands := page.Commands(t, filepath.Join(lab.Paths.Repo, "controlplane-incluster", "docs", "storage.md"), heading)
+	commands := page.Commands(t, filepath.Join(lab.Paths.Repo, "docs", "troubleshooting", "hosted.md"), heading)
 	require.NoError(t, command.Run(t.Context(), "env", "KUBECONFIG="+lab.Paths.Kubeconfig(),
 		"PATH="+filepath.Dir(lab.Paths.Kubernetes("kubectl"))+":"+os.Getenv("PATH"),
 		"sh", "-ec", strings.ReplaceAll(commands, "<cluster>", o.Name)))

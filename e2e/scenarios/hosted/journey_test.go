@@ -60,7 +60,7 @@ func whatYouSee(t *testing.T, cluster framework.Cluster) {
 	}
 	page.Check(
 		t,
-		filepath.Join(lab.Paths.Repo, "docs", "what-you-see.md"),
+		filepath.Join(lab.Paths.Repo, "docs", "hosted", "example-output.md"),
 		"testdata/what-you-see.md.tmpl",
 		map[string]string{
 			"Get": page.NormalizeTables(lab.Kubectl(t, "get", "k0smotroncontrolplane,k0sworkerconfig,machine", "-o", "wide",

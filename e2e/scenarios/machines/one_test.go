@@ -71,8 +71,8 @@ func whatYouSee(t *testing.T, cluster framework.Cluster, before, joiner string) 
 	shown := func(arguments ...string) string { return named.Replace(lab.Kubectl(t, arguments...)) }
 	own := "--selector=cluster.x-k8s.io/control-plane,cluster.x-k8s.io/cluster-name=" + cluster.Name
 	const oldest = "--sort-by=.metadata.creationTimestamp"
-	docs := filepath.Join(lab.Paths.Repo, "controlplane-machines", "docs")
-	page.Check(t, filepath.Join(docs, "what-you-see.md"), "testdata/what-you-see.md.tmpl", map[string]string{
+	docs := filepath.Join(lab.Paths.Repo, "docs", "machines")
+	page.Check(t, filepath.Join(docs, "example-output.md"), "testdata/what-you-see.md.tmpl", map[string]string{
 		"ControlPlanes": page.NormalizeTables(shown("get", "k0scontrolplane", cluster.Name, "-o", "wide")),
 		"Machines":      page.NormalizeTables(shown("get", "machine", "-o", "wide", own, oldest)),
 		"Configs": page.NormalizeTables(shown("get", "k0scontrollerconfig", "-o", "wide", oldest,

@@ -69,7 +69,7 @@ func followed(t *testing.T, name, patch string) framework.Cluster {
 // toDo are the commands below a heading of the page.
 func toDo(t *testing.T, heading string) string {
 	t.Helper()
-	return page.Commands(t, filepath.Join(lab.Paths.Repo, "controlplane-machines", "docs", "what-to-do.md"), heading)
+	return page.Commands(t, filepath.Join(lab.Paths.Repo, "docs", "troubleshooting", "machines.md"), heading)
 }
 
 // keep writes something, and returns the check that it is still there.
