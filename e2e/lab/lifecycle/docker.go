@@ -5,11 +5,13 @@ package lifecycle
 import (
 	"context"
 	"errors"
+	"path/filepath"
 
 	"github.com/k0smotron/k0smotron/e2e/lab/docker"
 	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 	"github.com/k0smotron/k0smotron/e2e/lab/machines"
+	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 	"github.com/k0smotron/k0smotron/e2e/lab/repository"
 	"github.com/k0smotron/k0smotron/e2e/lab/step"
 )
@@ -26,6 +28,7 @@ func (l *Lab) AddDocker(ctx context.Context) error {
 			step.Step{Name: "building providers", Run: l.buildProviders},
 			step.Step{Name: "importing providers", Run: l.importProviders},
 			step.Step{Name: "installing the Docker provider", Run: l.installProviders},
+			step.Step{Name: "waiting for the Docker provider's webhook", Run: l.waitForDockerWebhook},
 		)
 	})
 }
@@ -46,6 +49,22 @@ func (l *Lab) buildDockerImages(ctx context.Context) (string, error) {
 		return "", err
 	}
 	return docker.NodeImage + " " + docker.LoadBalancerImage, docker.BuildImages(ctx, l.Paths, config.Machine)
+}
+
+// waitForDockerWebhook waits until the API server can call the webhook, which is slightly later than its pod is Ready.
+func (l *Lab) waitForDockerWebhook(ctx context.Context) (string, error) {
+	const probe = `apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
+kind: DevCluster
+metadata: {generateName: probe-, namespace: default}
+spec: {backend: {docker: {}}}`
+	file := filepath.Join(l.Paths.Config(), "docker-webhook-probe.yaml")
+	if err := layout.Write(file, []byte(probe), 0o644); err != nil {
+		return "", err
+	}
+	return "", mgmt.Wait(ctx, l.Paths, "kube-apiserver", func() error {
+		_, err := mgmt.Kubectl(ctx, l.Paths, "create", "--dry-run=server", "--filename="+file)
+		return err
+	})
 }
 
 // dockerProvider renders CAPD and builds its image. It returns no provider if the lab has no Docker engine.
