@@ -4,6 +4,7 @@
 package limits
 
 import (
+	"bytes"
 	"errors"
 	"fmt"
 	"io"
@@ -31,7 +32,14 @@ func JSONSize(document []byte) int {
 	return m.size
 }
 
-// JSONReader returns a reader that fails with [ErrTooLarge] when the [JSONSize] of its content exceeds limit.
+// CheckJSON returns [ErrTooLarge] if the [JSONSize] of a document exceeds limit, or if the document contains a resource
+// quantity that is unsafe to parse.
+func CheckJSON(document []byte, limit int) error {
+	_, err := io.Copy(io.Discard, JSONReader(io.NopCloser(bytes.NewReader(document)), limit))
+	return err
+}
+
+// JSONReader returns a reader that applies [CheckJSON] while it reads.
 func JSONReader(source io.ReadCloser, limit int) io.ReadCloser {
 	return &jsonReader{ReadCloser: source, limit: limit}
 }
@@ -57,6 +65,9 @@ func (r *jsonReader) Read(buffer []byte) (int, error) {
 		if r.meter.size > r.limit {
 			return i, fmt.Errorf("%w: the document needs more than %d KiB when decoded", ErrTooLarge, r.limit>>10)
 		}
+		if err := r.meter.quantities.err; err != nil {
+			return i, err
+		}
 		if complete && r.perDocument {
 			r.meter.size = 0
 		}
@@ -69,11 +80,17 @@ type meter struct {
 	size              int
 	brackets          []byte
 	inString, escaped bool
+	quantities        quantityScanner
 }
 
 // add accounts for one byte and reports whether the byte completes a top-level object or array.
 func (m *meter) add(b byte) bool {
 	m.size++
+	if m.inString {
+		m.quantities.addText(b)
+	} else {
+		m.quantities.add(b)
+	}
 	switch {
 	case m.escaped:
 		m.escaped = false

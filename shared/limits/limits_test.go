@@ -31,6 +31,38 @@ func TestCheckYAML(t *testing.T) {
 	}
 }
 
+func TestParseYAML_RejectsTagDirectives(t *testing.T) {
+	t.Parallel()
+	for _, start := range []string{"", "\ufeff", "# comment\n", "# comment\r", "# comment\u0085"} {
+		_, err := limits.ParseYAML([]byte(start + "%TAG ! tag:prefix\n---\n[!a x]"))
+		require.ErrorContains(t, err, "%TAG")
+	}
+	_, err := limits.ParseYAML([]byte("\xff\xfea\x00"))
+	require.ErrorContains(t, err, "UTF-8")
+	_, err = limits.ParseYAML([]byte("file: |\n  %TAG ! tag:prefix\n"))
+	require.NoError(t, err)
+}
+
+func TestCheckJSON_RejectsHugeQuantities(t *testing.T) {
+	t.Parallel()
+	for _, document := range []string{
+		`{"limits":{"cpu":"1e-2000000000"}}`,
+		`{"items":[{"capacity":{"a":"1","cpu":1E+99999,"b":"1"}}]}`,
+		`{"SizeLimit" : "` + strings.Repeat(" \u00a0", 200) + `-.1e00099999"}`,
+		`{"\u0073ize":"1e99999"}`,
+		`{"ſize":"1e99999"}`,
+		`{"size":"` + strings.Repeat("9", 1000) + `Gi"}`,
+	} {
+		require.ErrorContains(t, limits.CheckJSON([]byte(document), 1<<20), "out of range", document)
+	}
+	for _, document := range []string{
+		`{"limits":{"cpu":"1e-3","memory":"2Ei"},"hash":"12e45678"}`,
+		`{"text":"{\"size\":1e99999}"}`,
+	} {
+		require.NoError(t, limits.CheckJSON([]byte(document), 1<<20), document)
+	}
+}
+
 func TestJSONReaders(t *testing.T) {
 	t.Parallel()
 	for name, tc := range map[string]struct {

@@ -3,8 +3,11 @@
 package limits
 
 import (
+	"errors"
 	"fmt"
+	"regexp"
 	"strings"
+	"unicode/utf8"
 
 	"go.yaml.in/yaml/v3"
 )
@@ -16,18 +19,32 @@ const (
 	yamlNodeCost    = 16
 )
 
+// The parser copies the prefix of a %TAG directive into every node that uses it.
+var tagDirective = regexp.MustCompile(`(^|[\r\n\x{85}\x{2028}\x{2029}\x{FEFF}])%TAG\s`)
+
 // CheckYAML returns an error if a YAML or JSON document is malformed or unsafe to decode. Call it before decoding user
 // input: YAML libraries limit the number of aliases, but not the size of the values that aliases repeat.
 func CheckYAML(document []byte) error {
-	if len(document) > maxYAMLSize {
-		return fmt.Errorf("%w: the document has %d bytes; reduce it to %d KiB", ErrTooLarge, len(document), maxYAMLSize>>10)
-	}
-	var root yaml.Node // Decoding into a Node does not expand aliases.
-	if err := yaml.Unmarshal(document, &root); err != nil {
+	root, err := ParseYAML(document)
+	if err != nil {
 		return err
 	}
 	var size expandedSize
-	return size.add(&root, 0)
+	return size.add(root, 0)
+}
+
+// ParseYAML parses an untrusted UTF-8 document of at most 512 KiB without expanding its aliases.
+func ParseYAML(document []byte) (*yaml.Node, error) {
+	switch {
+	case len(document) > maxYAMLSize:
+		return nil, fmt.Errorf("%w: the document has %d bytes; reduce it to %d KiB", ErrTooLarge, len(document), maxYAMLSize>>10)
+	case !utf8.Valid(document): // The parser also accepts UTF-16, in which tagDirective does not match.
+		return nil, errors.New("the document must be encoded in UTF-8")
+	case tagDirective.Match(document):
+		return nil, errors.New("%TAG directives are not supported; remove them")
+	}
+	root := &yaml.Node{}
+	return root, yaml.Unmarshal(document, root)
 }
 
 // expandedSize is the size of a document in bytes, with all aliases expanded and all lines indented.

@@ -186,8 +186,8 @@ func patchJSON(patchType controlplanev1.PatchType, content, before []byte, schem
 }
 
 func checkSize(name string, document []byte) error {
-	if limits.JSONSize(document) > maxPatchSize {
-		return fmt.Errorf("%w: %s needs more than %d KiB when decoded", limits.ErrTooLarge, name, maxPatchSize>>10)
+	if err := limits.CheckJSON(document, maxPatchSize); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
 	}
 	return nil
 }

@@ -1,0 +1,69 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package limits
+
+import (
+	"fmt"
+	"regexp"
+	"unicode/utf8"
+)
+
+// maxToken is the number of bytes that are kept of a key or value. It is enough to match hugeQuantity.
+const maxToken = 128
+
+var (
+	// Parsing a resource.Quantity such as 1e-2000000000 takes gigabytes of memory and cannot be canceled.
+	hugeQuantity = regexp.MustCompile(`^[+-]?([\d.]{64}|[\d.]*[eE][+-]?\d{4})`)
+	// quantityKey matches the fields that contain a quantity or a map of quantities in the kinds that the managers decode.
+	// Other fields are not checked, because a hash can look like a quantity.
+	quantityKey = regexp.MustCompile(
+		`^(?i:allocatable|allocatedResources|capacity|divisor|limits|overhead|requests|resources|size|sizeLimit)$`)
+)
+
+// quantityScanner finds quantities that are unsafe to parse in a stream of JSON.
+type quantityScanner struct {
+	// token is the current key or value, without spaces and non-ASCII characters.
+	token []byte
+	// disguised is set if the token has escapes or non-ASCII characters. Such a key can decode to any field name.
+	disguised bool
+	// isQuantity records, for each open object or array, whether its current key matches quantityKey.
+	isQuantity []bool
+	err        error
+}
+
+// addText processes a byte of a string or number.
+func (q *quantityScanner) addText(b byte) {
+	switch {
+	case b == '\\' || b >= utf8.RuneSelf:
+		q.disguised = true
+	case b > ' ' && b != '"' && len(q.token) < maxToken:
+		q.token = append(q.token, b)
+	}
+}
+
+// add processes a byte outside of strings.
+func (q *quantityScanner) add(b byte) {
+	last := len(q.isQuantity) - 1
+	switch {
+	case b == '{' || b == '[':
+		q.isQuantity = append(q.isQuantity, false)
+	case last < 0:
+	case b == ':':
+		q.isQuantity[last] = q.disguised || quantityKey.Match(q.token)
+	case b == ',':
+		q.checkValue(last)
+	case b == '}' || b == ']':
+		q.checkValue(last)
+		q.isQuantity = q.isQuantity[:last]
+	default:
+		q.addText(b)
+		return
+	}
+	q.token, q.disguised = q.token[:0], false
+}
+
+func (q *quantityScanner) checkValue(depth int) {
+	if (q.isQuantity[depth] || depth > 0 && q.isQuantity[depth-1]) && hugeQuantity.Match(q.token) {
+		q.err = fmt.Errorf("%w: quantity %.32q is out of range; use a value such as 500m or 2Gi", ErrTooLarge, q.token)
+	}
+}
