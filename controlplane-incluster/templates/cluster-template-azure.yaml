@@ -43,7 +43,7 @@ spec:
     name: ${AZURE_CLUSTER_IDENTITY_NAME}
   controlPlaneEndpoint:
     host: ${CONTROL_PLANE_HOST}
-    port: 30443
+    port: ${CONTROL_PLANE_PORT:=30443}
   networkSpec:
     vnet:
       name: ${CLUSTER_NAME}-vnet
@@ -68,8 +68,8 @@ spec:
   externalAddress: ${CONTROL_PLANE_HOST}
   service:
     type: ${CONTROL_PLANE_SERVICE_TYPE:=LoadBalancer}
-    apiPort: 30443
-    konnectivityPort: 30132
+    apiPort: ${CONTROL_PLANE_PORT:=30443}
+    konnectivityPort: ${KONNECTIVITY_PORT:=30132}
   k0sConfig:
     apiVersion: k0s.k0sproject.io/v1beta1
     kind: ClusterConfig

@@ -48,8 +48,8 @@ spec:
   k0sBuild: ${K0S_BUILD:=0}
   service:
     type: ${CONTROL_PLANE_SERVICE_TYPE:=ClusterIP}
-    apiPort: 30443
-    konnectivityPort: 30132
+    apiPort: ${CONTROL_PLANE_PORT:=30443}
+    konnectivityPort: ${KONNECTIVITY_PORT:=30132}
   k0sConfig:
     apiVersion: k0s.k0sproject.io/v1beta1
     kind: ClusterConfig

@@ -44,7 +44,7 @@ spec:
     dnsNameservers: [${OPENSTACK_DNS_NAMESERVERS}]
   controlPlaneEndpoint:
     host: ${CONTROL_PLANE_HOST}
-    port: 30443
+    port: ${CONTROL_PLANE_PORT:=30443}
   disableAPIServerFloatingIP: true
   managedSecurityGroups:
     allNodesSecurityGroupRules:
@@ -67,8 +67,8 @@ spec:
   externalAddress: ${CONTROL_PLANE_HOST}
   service:
     type: ${CONTROL_PLANE_SERVICE_TYPE:=LoadBalancer}
-    apiPort: 30443
-    konnectivityPort: 30132
+    apiPort: ${CONTROL_PLANE_PORT:=30443}
+    konnectivityPort: ${KONNECTIVITY_PORT:=30132}
   k0sConfig:
     apiVersion: k0s.k0sproject.io/v1beta1
     kind: ClusterConfig

@@ -37,7 +37,7 @@ spec:
   externalManagedControlPlane: true
   controlPlaneEndpoint:
     host: ${CONTROL_PLANE_HOST}
-    port: 30443
+    port: ${CONTROL_PLANE_PORT:=30443}
   ipv4Config:
     addresses: [${NODE_IP_RANGES}]
     prefix: ${IP_PREFIX}
@@ -56,8 +56,8 @@ spec:
   externalAddress: ${CONTROL_PLANE_HOST}
   service:
     type: ${CONTROL_PLANE_SERVICE_TYPE:=LoadBalancer}
-    apiPort: 30443
-    konnectivityPort: 30132
+    apiPort: ${CONTROL_PLANE_PORT:=30443}
+    konnectivityPort: ${KONNECTIVITY_PORT:=30132}
   k0sConfig:
     apiVersion: k0s.k0sproject.io/v1beta1
     kind: ClusterConfig
