@@ -43,3 +43,13 @@ jobs:
     - run: make test-templates
       env:
         K0S_BINARY: ${{ runner.temp }}/k0s
+  conformance:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 240
+    steps:
+    - uses: actions/checkout@v5
+    - uses: actions/setup-go@v6
+      with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
+    - run: sudo env PATH="$PATH" HOME=/root make conformance
+    - if: always()
+      run: sudo env PATH="$PATH" HOME=/root make lab-down
