@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package audit counts what a ServiceAccount asked of the management cluster, from the API server's audit log: the only
-// witness that also sees what a manager does not know it does.
+// Package audit reads the management cluster's audit log to count the requests of each manager. The log also covers
+// requests that libraries send on a manager's behalf.
 package audit
 
 import (
@@ -15,18 +15,18 @@ import (
 	"time"
 )
 
-// Request is one request that the API server has answered, or, for a watch, begun to answer.
+// Request is a completed API request or an established watch.
 type Request struct {
 	At   time.Time
 	User string
 	Verb string
-	// Resource is resource[/subresource]; empty if the request was about none, and only Path says what about.
+	// Resource has the form resource[/subresource]. It is empty for non-resource requests, which have only a Path.
 	Resource, Namespace, Name string
 	Path                      string
 	Code                      int
 }
 
-// String is the request as a person writes it.
+// String returns the verb, the target and the response code.
 func (r Request) String() string {
 	if r.Resource == "" {
 		return fmt.Sprintf("%s %s %d", r.Verb, r.Path, r.Code)
@@ -34,7 +34,7 @@ func (r Request) String() string {
 	return strings.TrimRight(fmt.Sprintf("%s %s %s/%s %d", r.Verb, r.Resource, r.Namespace, r.Name, r.Code), " /")
 }
 
-// Window is a span of time, both ends included. A zero end is open.
+// Window is an inclusive time range. A zero From or To leaves that side unbounded.
 type Window struct{ From, To time.Time }
 
 func (w Window) contains(at time.Time) bool {
@@ -53,7 +53,7 @@ type event struct {
 	ResponseStatus struct{ Code int }
 }
 
-// File reads the requests of a window from a log file.
+// ReadFile is like [Read], but reads the log at path.
 func ReadFile(path string, window Window) ([]Request, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -63,7 +63,8 @@ func ReadFile(path string, window Window) ([]Request, error) {
 	return Read(file, window)
 }
 
-// Read reads the requests of a window. The last line may be cut off: the API server may be writing it.
+// Read returns the requests received within the window. It ignores an incomplete last line, which the API server may still
+// be writing. Any other malformed line is an error.
 func Read(log io.Reader, window Window) ([]Request, error) {
 	var requests []Request
 	lines := bufio.NewReader(log)
@@ -79,15 +80,15 @@ func Read(log io.Reader, window Window) ([]Request, error) {
 		if err := json.Unmarshal(line, &e); err != nil {
 			return nil, fmt.Errorf("reading audit log: %w", err)
 		}
-		if !e.answered() || !window.contains(e.Received) {
+		if !e.isCountedStage() || !window.contains(e.Received) {
 			continue
 		}
 		requests = append(requests, e.request())
 	}
 }
 
-// answered says whether this event is the one that stands for its request: a watch's first, any other's last.
-func (e event) answered() bool {
+// isCountedStage selects one audit event per request: the start of a watch, or the completion of any other request.
+func (e event) isCountedStage() bool {
 	if e.Verb == "watch" {
 		return e.Stage == "ResponseStarted"
 	}
@@ -105,39 +106,39 @@ func (e event) request() Request {
 	}
 }
 
-// Of are the requests of the ServiceAccounts of a namespace.
+// ByServiceAccountNamespace returns the requests sent by the ServiceAccounts of a namespace.
 func ByServiceAccountNamespace(namespace string, requests []Request) []Request {
-	return keep(requests, func(r Request) bool {
+	return filter(requests, func(r Request) bool {
 		return strings.HasPrefix(r.User, "system:serviceaccount:"+namespace+":")
 	})
 }
 
-// About are the requests for one object and what is named after it, and those for no single object.
+// ForObject returns the requests for objects named "<name>" or "<name>-*", and the requests that name no object.
 func ForObject(name string, requests []Request) []Request {
-	return keep(
+	return filter(
 		requests,
 		func(r Request) bool { return r.Name == "" || r.Name == name || strings.HasPrefix(r.Name, name+"-") },
 	)
 }
 
-// Writes are the requests that change something, but for leases and the reviews of scrapes.
+// Writes returns the mutating requests, excluding leader election and the access reviews for metrics scrapes.
 func Writes(requests []Request) []Request {
-	return keep(requests, func(r Request) bool {
-		return slices.Contains([]string{"create", "update", "patch", "delete", "deletecollection"}, r.Verb) && !r.standing()
+	return filter(requests, func(r Request) bool {
+		return slices.Contains([]string{"create", "update", "patch", "delete", "deletecollection"}, r.Verb) && !r.isBackground()
 	})
 }
 
-// Reads are the requests that fetch objects: GETs and LISTs, but for leases and what is asked about no resource.
+// Reads returns the GET and LIST requests for resources other than Leases.
 func Reads(requests []Request) []Request {
-	return keep(requests, func(r Request) bool {
-		return (r.Verb == "get" || r.Verb == "list") && r.Resource != "" && !r.standing()
+	return filter(requests, func(r Request) bool {
+		return (r.Verb == "get" || r.Verb == "list") && r.Resource != "" && !r.isBackground()
 	})
 }
 
-// Unexpected are the requests beyond what a manager needs that leads and has nothing to do: anything but watches, renewing
-// its lease, and the reviews of scrapes.
+// UnexpectedWhenIdle returns the requests that an idle leader must not send: everything except watches, Lease renewals and
+// the access reviews for metrics scrapes.
 func UnexpectedWhenIdle(requests []Request) []Request {
-	return keep(requests, func(r Request) bool {
+	return filter(requests, func(r Request) bool {
 		switch r.Resource {
 		case "leases":
 			return r.Verb != "update" && r.Verb != "patch"
@@ -149,7 +150,7 @@ func UnexpectedWhenIdle(requests []Request) []Request {
 	})
 }
 
-// Count tells how often each verb was asked of each resource.
+// Count returns the number of requests for each "<verb> <resource>".
 func Count(requests []Request) map[string]int {
 	count := map[string]int{}
 	for _, r := range requests {
@@ -158,15 +159,15 @@ func Count(requests []Request) map[string]int {
 	return count
 }
 
-// standing says whether the request belongs to a manager that merely runs: leader election, and checking who scrapes.
-func (r Request) standing() bool {
+// isBackground reports whether the request is for leader election or authorizes a metrics scrape.
+func (r Request) isBackground() bool {
 	return slices.Contains([]string{"leases", "tokenreviews", "subjectaccessreviews"}, r.Resource)
 }
 
-func keep(requests []Request, wanted func(Request) bool) []Request {
+func filter(requests []Request, matches func(Request) bool) []Request {
 	var kept []Request
 	for _, r := range requests {
-		if wanted(r) {
+		if matches(r) {
 			kept = append(kept, r)
 		}
 	}

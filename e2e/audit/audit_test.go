@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-const ours = "system:serviceaccount:ours:manager"
+const managerUser = "system:serviceaccount:provider:manager"
 
 func line(second int, stage, user, verb, resource string) string {
 	return fmt.Sprintf(
@@ -28,21 +28,21 @@ func line(second int, stage, user, verb, resource string) string {
 
 func TestRead(t *testing.T) {
 	t.Parallel()
-	log := line(1, "ResponseComplete", ours, "create", "secrets") +
-		line(2, "ResponseComplete", ours, "patch", "services") +
-		line(2, "ResponseComplete", "system:serviceaccount:oursnot:manager", "patch", "services") +
-		line(3, "ResponseStarted", ours, "watch", "pods") +
-		line(4, "ResponseComplete", ours, "watch", "pods") +
-		line(5, "ResponseComplete", ours, "get", "secrets") +
-		line(6, "ResponseComplete", ours, "update", "leases") +
-		line(6, "ResponseComplete", ours, "create", "tokenreviews") +
-		line(59, "ResponseComplete", ours, "delete", "secrets") +
+	log := line(1, "ResponseComplete", managerUser, "create", "secrets") +
+		line(2, "ResponseComplete", managerUser, "patch", "services") +
+		line(2, "ResponseComplete", "system:serviceaccount:provider2:manager", "patch", "services") +
+		line(3, "ResponseStarted", managerUser, "watch", "pods") +
+		line(4, "ResponseComplete", managerUser, "watch", "pods") +
+		line(5, "ResponseComplete", managerUser, "get", "secrets") +
+		line(6, "ResponseComplete", managerUser, "update", "leases") +
+		line(6, "ResponseComplete", managerUser, "create", "tokenreviews") +
+		line(59, "ResponseComplete", managerUser, "delete", "secrets") +
 		`{"stage":"Resp`
 	requests, err := Read(strings.NewReader(log), Window{
 		From: time.Date(2026, 1, 1, 0, 0, 2, 0, time.UTC), To: time.Date(2026, 1, 1, 0, 0, 30, 0, time.UTC),
 	})
 	require.NoError(t, err)
-	requests = ByServiceAccountNamespace("ours", requests)
+	requests = ByServiceAccountNamespace("provider", requests)
 
 	assert.Equal(t, []string{
 		"patch services n/o 200", "watch pods n/o 200", "get secrets n/o 200", "update leases n/o 200",
@@ -53,7 +53,7 @@ func TestRead(t *testing.T) {
 	assert.Equal(t, []string{"patch services n/o 200", "get secrets n/o 200"}, texts(UnexpectedWhenIdle(requests)))
 }
 
-func TestUnexpected(t *testing.T) {
+func TestUnexpectedWhenIdle(t *testing.T) {
 	t.Parallel()
 	idle := []Request{
 		{Verb: "watch", Resource: "secrets"},
@@ -75,13 +75,13 @@ func TestUnexpected(t *testing.T) {
 	assert.Equal(t, "get /api 0", busy[5].String())
 }
 
-func TestAbout(t *testing.T) {
+func TestForObject(t *testing.T) {
 	t.Parallel()
 	all := []Request{{Name: "a"}, {Name: "a-ca"}, {Name: "ab-ca"}, {Name: "b"}, {Verb: "list"}}
 	assert.Equal(t, []Request{{Name: "a"}, {Name: "a-ca"}, {Verb: "list"}}, ForObject("a", all))
 }
 
-func TestReadRefusesAnotherFormat(t *testing.T) {
+func TestRead_RejectsMalformedLog(t *testing.T) {
 	t.Parallel()
 	_, err := Read(strings.NewReader("not json\n"), Window{})
 	require.ErrorContains(t, err, "reading audit log")

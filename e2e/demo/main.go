@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command demo creates a management cluster, installs the providers and creates a k0s cluster with one joined node, on
-// this machine. It shows what happens on the way and what there is at the end.
+// Command demo creates a management cluster on this host, installs the providers, and creates a k0s cluster with one
+// worker. It prints its progress and how to access both clusters.
 package main
 
 import (

@@ -29,16 +29,16 @@ import (
 )
 
 const (
-	// s3Program is the name of the program, its log and its data.
+	// s3Program names the S3 server's process, log file and data directory.
 	s3Program = "s3"
-	// s3Address is where pods reach it.
+	// s3Address is the address at which pods reach the server.
 	s3Address = layout.HostIP + ":8484"
-	// s3Bucket is the name of the bucket, and of the Secret for it.
+	// s3Bucket names both the bucket and its credentials Secret.
 	s3Bucket = "snapshots"
 )
 
-// StartBucket starts an S3 server on the host, with a bucket and a Secret for it: the result is a BucketSpec as JSON. Both end with the
-// test, unless KEEP is set.
+// StartBucket starts an S3 server on the host, creates a bucket and its credentials Secret, and returns a BucketSpec as
+// JSON. The server and its data are removed when the test ends, unless KEEP is set.
 func (l *Lab) StartBucket(t *testing.T) string {
 	t.Helper()
 	const name = s3Bucket
@@ -47,13 +47,13 @@ func (l *Lab) StartBucket(t *testing.T) string {
 		require.NoError(t, l.removeProgram(ctx, s3Program))
 		t.Cleanup(func() { require.NoError(t, l.removeProgram(ctx, s3Program)) })
 	}
-	folder, err := command.Output(ctx, filepath.Join(l.Paths.Repo, ".github", "tools", "build"), "binaries", s3Program)
+	dir, err := command.Output(ctx, filepath.Join(l.Paths.Repo, ".github", "tools", "build"), "binaries", s3Program)
 	require.NoError(t, err)
 	data, secret := filepath.Join(l.Paths.State, s3Program), rand.String(20)
 	require.NoError(t, os.MkdirAll(filepath.Join(data, name), 0o700))
 	require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: s3Program, Args: []string{
 		filepath.Join(
-			strings.TrimSpace(folder),
+			strings.TrimSpace(dir),
 			"versitygw",
 		),
 		"--port=" + s3Address,
@@ -71,23 +71,23 @@ func (l *Lab) StartBucket(t *testing.T) string {
 	return `{"url":"s3://` + name + `?region=us-east-1&use_path_style=true&endpoint=http://` + s3Address + `","secretName":"` + name + `"}`
 }
 
-// BucketFile is where the server keeps a snapshot, which is encrypted there.
+// BucketFile returns the host path of an encrypted snapshot in the bucket.
 func (l *Lab) BucketFile(snapshot string) string {
 	return filepath.Join(l.Paths.State, s3Program, s3Bucket, snapshot+".age")
 }
 
-// StartFalseDoor opens a second door to a bucket of StartBucket: it answers with the content that gives was called with last, whichever
-// snapshot is read. The result is a BucketSpec as JSON, too. It is closed with the test.
-func StartTamperingProxy(t *testing.T, bucket string) (spec string, gives func(content []byte)) {
+// StartTamperingProxy starts a proxy for a bucket from [Lab.StartBucket] and returns the proxy's BucketSpec as JSON.
+// After setContent is called, the proxy serves that content in place of every snapshot. It stops when the test ends.
+func StartTamperingProxy(t *testing.T, bucket string) (spec string, setContent func(content []byte)) {
 	t.Helper()
-	given := atomic.Pointer[[]byte]{}
+	replacement := atomic.Pointer[[]byte]{}
 	server := NewUnstartedServer(t, &httputil.ReverseProxy{
 		Rewrite: func(r *httputil.ProxyRequest) {
 			r.SetURL(&url.URL{Scheme: "http", Host: s3Address})
-			r.Out.Host = r.In.Host // It is signed.
+			r.Out.Host = r.In.Host // The request signature covers the host.
 		},
 		ModifyResponse: func(r *http.Response) error {
-			content := given.Load()
+			content := replacement.Load()
 			if content == nil || r.Request.Method != http.MethodGet || !strings.HasSuffix(r.Request.URL.Path, ".age") {
 				return nil
 			}
@@ -101,5 +101,5 @@ func StartTamperingProxy(t *testing.T, bucket string) (spec string, gives func(c
 	})
 	server.Start()
 	spec = strings.Replace(bucket, s3Address, server.Listener.Addr().String(), 1)
-	return spec, func(content []byte) { given.Store(&content) }
+	return spec, func(content []byte) { replacement.Store(&content) }
 }

@@ -23,20 +23,20 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 )
 
-// Cluster is a cluster like the demo's, under a name of its own.
+// Cluster is a workload cluster created by a scenario.
 type Cluster struct {
 	lab       *Lab
 	manifests string
 	goals     []progress.Goal
-	// Name is also the beginning of the names of all that belongs to it.
+	// Name is the name of the Cluster object and the name prefix of its related objects.
 	Name string
 }
 
-// Change edits the manifests of a cluster before they are applied; it is made by Patch.
+// Change edits a cluster's manifests before they are applied. See [Patch].
 type Change func(manifests string) (string, error)
 
-// Create applies the demo's cluster under another name and deletes it when the test ends, if KEEP is not set; when the test
-// has failed, not without telling what there was to see.
+// Create creates a cluster with a hosted control plane from testdata/demo. When the test ends, the cluster is deleted
+// unless KEEP is set. If the test failed, diagnostics are logged first.
 func (l *Lab) Create(t *testing.T, name string, changes ...Change) Cluster {
 	t.Helper()
 	return l.create(t, Cluster{
@@ -44,7 +44,7 @@ func (l *Lab) Create(t *testing.T, name string, changes ...Change) Cluster {
 	})
 }
 
-// CreateOnMachines does the same with a cluster whose control plane runs on machines.
+// CreateOnMachines is like [Lab.Create], but the control plane runs on Machines.
 func (l *Lab) CreateOnMachines(t *testing.T, name string, changes ...Change) Cluster {
 	t.Helper()
 	return l.create(t, Cluster{
@@ -52,7 +52,7 @@ func (l *Lab) CreateOnMachines(t *testing.T, name string, changes ...Change) Clu
 	})
 }
 
-// CreateFromClass does the same with a cluster that a ClusterClass describes, which ends with the test, too.
+// CreateFromClass is like [Lab.Create], but uses a ClusterClass, which is deleted with the cluster.
 func (l *Lab) CreateFromClass(t *testing.T, name string, changes ...Change) Cluster {
 	t.Helper()
 	return l.create(t, Cluster{
@@ -60,7 +60,7 @@ func (l *Lab) CreateFromClass(t *testing.T, name string, changes ...Change) Clus
 	})
 }
 
-// CreateOnMachinesFromClass does the same with a class whose control planes run on machines. The cluster has no workers.
+// CreateOnMachinesFromClass is like [Lab.CreateOnMachines], but uses a ClusterClass and creates no workers.
 func (l *Lab) CreateOnMachinesFromClass(t *testing.T, name string, changes ...Change) Cluster {
 	t.Helper()
 	return l.create(t, Cluster{
@@ -71,7 +71,7 @@ func (l *Lab) CreateOnMachinesFromClass(t *testing.T, name string, changes ...Ch
 func (l *Lab) create(t *testing.T, cluster Cluster) Cluster {
 	t.Helper()
 	TrackInputs(t, l.providers...)
-	// Before the apply: one that fails half-way leaves objects, too.
+	// Register the cleanup first: a failed apply can leave some objects behind.
 	t.Cleanup(func() { cluster.cleanUp(t) })
 	require.NoError(t, mgmt.Apply(t.Context(), l.Paths, cluster.manifests))
 	return cluster
@@ -80,38 +80,38 @@ func (l *Lab) create(t *testing.T, cluster Cluster) Cluster {
 // Delete deletes the cluster and waits until it is gone.
 func (c Cluster) Delete(t *testing.T) {
 	t.Helper()
-	Eventually(t, 6*time.Minute, func() error { // A webhook may be away for a moment.
+	Eventually(t, 6*time.Minute, func() error { // A webhook may be briefly unavailable.
 		_, err := c.lab.kubectl(context.WithoutCancel(t.Context()),
 			"delete", "cluster", c.Name, "--ignore-not-found", "--timeout=5m")
 		return err
 	})
 }
 
-// cleanUp also deletes what never came to belong to the Cluster.
+// cleanUp deletes the Cluster and any objects in its manifests that the Cluster never adopted.
 func (c Cluster) cleanUp(t *testing.T) {
 	t.Helper()
 	if t.Failed() {
 		c.lab.diagnose(t, c.Name)
 	}
 	if KeepClusters() {
-		c.tellKept(t)
+		c.logKeptCluster(t)
 		return
 	}
 	ctx := context.WithoutCancel(t.Context())
-	_, err := c.lab.insist(ctx, "delete", "cluster", c.Name, "--ignore-not-found", "--timeout=5m")
-	err = errors.Join(err, c.lab.feed(ctx, c.manifests, "delete", "--ignore-not-found", "--timeout=2m"))
+	_, err := c.lab.kubectlWithRetry(ctx, "delete", "cluster", c.Name, "--ignore-not-found", "--timeout=5m")
+	err = errors.Join(err, c.lab.kubectlWithInput(ctx, c.manifests, "delete", "--ignore-not-found", "--timeout=2m"))
 	if !assert.NoError(t, err, "cluster %s cannot be deleted", c.Name) {
 		c.lab.diagnose(t, c.Name)
 	}
 }
 
-// Works waits until the cluster is available with its workers, and prints how it gets there.
-func (c Cluster) WaitForAvailable(t *testing.T, within time.Duration) {
+// WaitForAvailable waits until the cluster and its workers are available, and prints condition changes meanwhile.
+func (c Cluster) WaitForAvailable(t *testing.T, timeout time.Duration) {
 	t.Helper()
-	cause := fmt.Errorf("cluster %s was not ready within %s", c.Name, within)
-	ctx, cancel := context.WithTimeoutCause(t.Context(), within, cause)
+	cause := fmt.Errorf("cluster %s was not ready within %s", c.Name, timeout)
+	ctx, cancel := context.WithTimeoutCause(t.Context(), timeout, cause)
 	defer cancel()
-	reader := named{c.lab.Client, c.Name}
+	reader := clusterReader{c.lab.Client, c.Name}
 	err := progress.New(os.Stdout, clock.RealClock{}).Follow(ctx, reader, Namespace, c.goals)
 	require.NoError(t, err)
 }
@@ -130,11 +130,11 @@ func (c Cluster) List(t *testing.T, kind string) []unstructured.Unstructured {
 	t.Helper()
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(Kind(t, kind))
-	require.NoError(t, named{c.lab.Client, c.Name}.List(t.Context(), list, client.InNamespace(Namespace)))
+	require.NoError(t, clusterReader{c.lab.Client, c.Name}.List(t.Context(), list, client.InNamespace(Namespace)))
 	return list.Items
 }
 
-// Copy makes an object like another one, under another name and changed by a merge patch: the way to change a template.
+// Copy creates a copy of an object under a new name, with a merge patch applied. Use it to rotate immutable templates.
 func (c Cluster) Copy(t *testing.T, kind, from, to, patch string) {
 	t.Helper()
 	var original map[string]any
@@ -144,21 +144,21 @@ func (c Cluster) Copy(t *testing.T, kind, from, to, patch string) {
 	require.NoError(t, err)
 	document, err = jsonpatch.MergePatch(document, []byte(patch))
 	require.NoError(t, err)
-	require.NoError(t, c.lab.feed(t.Context(), string(document), "apply"))
+	require.NoError(t, c.lab.kubectlWithInput(t.Context(), string(document), "apply"))
 }
 
-// Has says whether an object belongs to the cluster. Cluster API's checks look at what it says yes to.
+// Contains reports whether an object belongs to the cluster.
 func (c Cluster) Contains(object unstructured.Unstructured) bool {
-	return object.GetNamespace() == Namespace && isOf(&object, c.Name)
+	return object.GetNamespace() == Namespace && belongsToCluster(&object, c.Name)
 }
 
-// Resume ends a pause of the cluster.
+// Unpause sets the Cluster's spec.paused to false.
 func (c Cluster) Unpause(t *testing.T) {
 	t.Helper()
-	require.NoError(t, c.lab.resume(context.WithoutCancel(t.Context()), "cluster/"+c.Name))
+	require.NoError(t, c.lab.unpause(context.WithoutCancel(t.Context()), "cluster/"+c.Name))
 }
 
-// Machine is the name of the cluster's one Machine.
+// Machine returns the name of the cluster's Machine. It fails the test unless there is exactly one.
 func (c Cluster) Machine(t *testing.T) string {
 	t.Helper()
 	machines := c.List(t, "Machine")
@@ -166,22 +166,22 @@ func (c Cluster) Machine(t *testing.T) string {
 	return machines[0].GetName()
 }
 
-// named reads only the objects of one cluster, so that clusters side by side do not disturb each other's scenario.
-type named struct {
+// clusterReader lists only the objects of one cluster, which isolates scenarios that run in parallel.
+type clusterReader struct {
 	client.Reader
 
 	cluster string
 }
 
-// List lists, and drops what belongs to another cluster.
-func (n named) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+// List omits the objects of other clusters from unstructured lists.
+func (n clusterReader) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	if err := n.Reader.List(ctx, list, options...); err != nil {
 		return err
 	}
 	if objects, ok := list.(*unstructured.UnstructuredList); ok {
 		own := objects.Items[:0]
 		for _, object := range objects.Items {
-			if belongs(object.GetName(), n.cluster) {
+			if namedAfter(object.GetName(), n.cluster) {
 				own = append(own, object)
 			}
 		}
@@ -190,7 +190,7 @@ func (n named) List(ctx context.Context, list client.ObjectList, options ...clie
 	return nil
 }
 
-// belongs says whether an object of that name belongs to a cluster.
-func belongs(name, cluster string) bool {
+// namedAfter reports whether name is the cluster's name or starts with "<cluster>-".
+func namedAfter(name, cluster string) bool {
 	return name == cluster || strings.HasPrefix(name, cluster+"-")
 }

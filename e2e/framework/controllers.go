@@ -22,24 +22,24 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machines"
 )
 
-// controlPlaneKind is the kind of a control plane on machines.
 const controlPlaneKind = "K0sControlPlane"
 
-// NeedsK0s skips a scenario that the lab's stand-in for k0s cannot play: it is no member of an etcd of several.
+// RequireRealK0s skips the test if the lab uses the k0s stand-in, which cannot form a multi-member etcd cluster.
 func (l *Lab) RequireRealK0s(t *testing.T) {
 	t.Helper()
 	if l.K0s().StandIn {
-		t.Skipf("skipped: more than one controller needs a real k0s, and the lab has a stand-in; %s names one", k0s.BinaryEnvVar)
+		t.Skipf("skipped: the k0s stand-in supports only one controller; set %s to a real k0s binary", k0s.BinaryEnvVar)
 	}
 }
 
-// Upgrade is what to change to, and its checksum: another release of k0s, if the lab has one, and else the one it has.
+// UpgradeTarget returns the version and checksum of the lab's second k0s release, or of the current release if there is
+// no second one.
 func (l *Lab) UpgradeTarget(t *testing.T) (version, sum string) {
 	t.Helper()
 	version, sum, err := machines.NextK0s(l.Paths)
 	require.NoError(t, err)
 	if version == "" {
-		t.Logf("%s names no second release of k0s, so the version stays the same", k0s.NextBinaryEnvVar)
+		t.Logf("%s provides no second k0s release; keeping the current version", k0s.NextBinaryEnvVar)
 		version = l.K0s().Version
 		sum, err = download.Sum(l.K0s().Path)
 		require.NoError(t, err)
@@ -47,16 +47,16 @@ func (l *Lab) UpgradeTarget(t *testing.T) (version, sum string) {
 	return version, sum
 }
 
-// Controllers are the Machines of the control plane, by name.
+// Controllers returns the control plane Machines.
 func (c Cluster) Controllers(t *testing.T) []unstructured.Unstructured {
 	t.Helper()
 	return slices.DeleteFunc(c.List(t, "Machine"), func(candidate unstructured.Unstructured) bool {
-		_, controls := candidate.GetLabels()[clusterv1.MachineControlPlaneLabel]
-		return !controls
+		_, isControlPlane := candidate.GetLabels()[clusterv1.MachineControlPlaneLabel]
+		return !isControlPlane
 	})
 }
 
-// ControllerNames are the names of the Machines of the control plane.
+// ControllerNames returns the sorted names of the control plane Machines.
 func (c Cluster) ControllerNames(t *testing.T) []string {
 	t.Helper()
 	return names(c.Controllers(t))
@@ -71,98 +71,98 @@ func names(objects []unstructured.Unstructured) []string {
 	return found
 }
 
-// Change patches the control plane on machines, the way a user does.
+// PatchControlPlane applies a JSON merge patch to the K0sControlPlane.
 func (c Cluster) PatchControlPlane(t *testing.T, patch string) {
 	t.Helper()
 	c.lab.Kubectl(t, "patch", "k0scontrolplane", c.Name, "--type=merge", "--patch", patch)
 }
 
-// Scale wishes for that many controllers.
+// Scale sets the K0sControlPlane's spec.replicas.
 func (c Cluster) Scale(t *testing.T, replicas int) {
 	t.Helper()
 	c.PatchControlPlane(t, fmt.Sprintf(`{"spec":{"replicas":%d}}`, replicas))
 }
 
-// Replaced wishes for new controllers: the control plane gets another template for its machines, of the same content. It
-// ends with the Cluster, which owns it from then on.
+// StartRollout triggers the replacement of all controllers by switching to a copy of the infrastructure template, named
+// template. The Cluster adopts the copy, so it needs no cleanup.
 func (c Cluster) StartRollout(t *testing.T, template string) {
 	t.Helper()
 	c.Copy(t, "labmachinetemplate", c.Name+"-controllers", template, `{}`)
 	c.SetTemplate(t, template)
 }
 
-// Template is the name of the template for machines of the control plane.
+// Template returns the name of the K0sControlPlane's infrastructure template.
 func (c Cluster) Template(t *testing.T) string {
 	t.Helper()
 	return c.lab.Kubectl(t, "get", "k0scontrolplane", c.Name, "-o",
 		"jsonpath={.spec.machineTemplate.spec.infrastructureRef.name}")
 }
 
-// SetTemplate has the control plane made of machines of another template.
+// SetTemplate switches the K0sControlPlane to another infrastructure template.
 func (c Cluster) SetTemplate(t *testing.T, template string) {
 	t.Helper()
 	c.PatchControlPlane(t, `{"spec":{"machineTemplate":{"spec":{"infrastructureRef":{"name":"`+template+`"}}}}}`)
 }
 
-// Exec runs a program in a machine, as root, and returns what it printed. An error has what it complained of.
+// Exec runs a command as root on a machine and returns its output. On failure, the error includes stderr.
 func (l *Lab) Exec(t *testing.T, name string, args ...string) (string, error) {
 	t.Helper()
 	return machine.NewHost(machine.DefaultConfig(l.Paths)).Exec(t.Context(), name, args...)
 }
 
-// Stable waits until the control plane is that many controllers, all of them up to date, healthy and members of etcd, and
-// returns how long that took.
-func (c Cluster) WaitForStable(t *testing.T, replicas int, within time.Duration) time.Duration {
+// WaitForStable waits until the control plane has the given number of controllers and all of them are up to date,
+// healthy and etcd members. It returns the elapsed time.
+func (c Cluster) WaitForStable(t *testing.T, replicas int, timeout time.Duration) time.Duration {
 	t.Helper()
-	return c.stable(t, replicas, within, func(machines []string) error {
+	return c.waitForStable(t, replicas, timeout, func(machines []string) error {
 		members, err := c.members(t)
 		if err == nil && !slices.Equal(members, machines) {
-			err = fmt.Errorf("members of etcd are %v, Machines are %v", members, machines)
+			err = fmt.Errorf("etcd members are %v, Machines are %v", members, machines)
 		}
 		return err
 	})
 }
 
-// StableElsewhere is Stable for a cluster whose data k0s does not keep itself: it has no members of etcd.
-func (c Cluster) WaitForStableExternalStorage(t *testing.T, replicas int, within time.Duration) time.Duration {
+// WaitForStableExternalStorage is like [Cluster.WaitForStable], but skips the etcd membership check.
+func (c Cluster) WaitForStableExternalStorage(t *testing.T, replicas int, timeout time.Duration) time.Duration {
 	t.Helper()
-	return c.stable(t, replicas, within, func([]string) error { return nil })
+	return c.waitForStable(t, replicas, timeout, func([]string) error { return nil })
 }
 
-// stable waits until also what is asked of the names of the Machines is so.
-func (c Cluster) stable(
-	t *testing.T, replicas int, within time.Duration, also func(controllers []string) error,
+// waitForStable waits until the control plane is stable and checkNames accepts the sorted names of its Machines.
+func (c Cluster) waitForStable(
+	t *testing.T, replicas int, timeout time.Duration, checkNames func(controllers []string) error,
 ) time.Duration {
 	t.Helper()
-	took := every(t, pauses{2 * time.Second, slowPolling}, within, func() error {
-		if err := settled(c.Get(t, controlPlaneKind, c.Name), int64(replicas)); err != nil {
+	elapsed := poll(t, intervalRange{2 * time.Second, maxPollInterval}, timeout, func() error {
+		if err := checkStableStatus(c.Get(t, controlPlaneKind, c.Name), int64(replicas)); err != nil {
 			return err
 		}
 		controllers := c.Controllers(t)
 		if len(controllers) != replicas {
-			return fmt.Errorf("there are %d Machines of the control plane, not %d", len(controllers), replicas)
+			return fmt.Errorf("found %d control plane Machines, want %d", len(controllers), replicas)
 		}
 		for i := range controllers {
-			if controllers[i].GetDeletionTimestamp() != nil { // The status tells of it a moment later.
+			if controllers[i].GetDeletionTimestamp() != nil { // The control plane's status can lag behind a deletion.
 				return fmt.Errorf("machine %s is being deleted", controllers[i].GetName())
 			}
 		}
-		return also(names(controllers))
+		return checkNames(names(controllers))
 	})
-	t.Logf("%s has %d controllers after %.0f s", c.Name, replicas, took.Seconds())
-	return took
+	t.Logf("%s has %d controllers after %.0f s", c.Name, replicas, elapsed.Seconds())
+	return elapsed
 }
 
-// settled says what a control plane still does, by its own status.
-func settled(controlPlane *unstructured.Unstructured, replicas int64) error {
+// checkStableStatus returns an error unless the status is current and reports a healthy, fully rolled out control plane.
+func checkStableStatus(controlPlane *unstructured.Unstructured, replicas int64) error {
 	observed, _, _ := unstructured.NestedInt64(controlPlane.Object, "status", "observedGeneration")
 	if generation := controlPlane.GetGeneration(); observed != generation {
-		return fmt.Errorf("status is of generation %d, not %d", observed, generation)
+		return fmt.Errorf("observedGeneration is %d, not %d", observed, generation)
 	}
-	var problems []error
+	var errs []error
 	for _, field := range []string{"replicas", "readyReplicas", "availableReplicas", "upToDateReplicas"} {
 		if count, _, _ := unstructured.NestedInt64(controlPlane.Object, "status", field); count != replicas {
-			problems = append(problems, fmt.Errorf("%s is %d, not %d", field, count, replicas))
+			errs = append(errs, fmt.Errorf("%s is %d, not %d", field, count, replicas))
 		}
 	}
 	for _, want := range [][2]string{
@@ -174,47 +174,48 @@ func settled(controlPlane *unstructured.Unstructured, replicas int64) error {
 		{"RollingOut", "False"},
 	} {
 		if status, _ := progress.Condition(controlPlane, want[0]); status.Status != want[1] {
-			problems = append(problems, fmt.Errorf("%s is %s, not %s: %s", want[0], status.Status, want[1], status.Message))
+			errs = append(errs, fmt.Errorf("%s is %s, not %s: %s", want[0], status.Status, want[1], status.Message))
 		}
 	}
-	return errors.Join(problems...)
+	return errors.Join(errs...)
 }
 
-// Signal sends a signal to a program of a machine. A program that is stopped goes on when the test ends.
+// Signal sends a signal to a process on a machine. After SIGSTOP, the process is resumed when the test ends.
 func (l *Lab) Signal(t *testing.T, name string, signal machine.Signal) {
 	t.Helper()
 	count, err := l.Agent.Signal(t.Context(), name, signal)
 	require.NoError(t, err)
-	t.Logf("sent SIG%s to %d processes %s of %s", signal.Name, count, signal.Process, name)
+	t.Logf("sent SIG%s to %d %s processes on %s", signal.Name, count, signal.Process, name)
 	if signal.Name == "STOP" {
-		goOn := signal
-		goOn.Name = "CONT"
+		resume := signal
+		resume.Name = "CONT"
 		t.Cleanup(func() {
-			_, err := l.Agent.Signal(context.WithoutCancel(t.Context()), name, goOn)
-			if !errors.Is(err, machine.ErrNotFound) { // The program or its machine has gone meanwhile.
+			_, err := l.Agent.Signal(context.WithoutCancel(t.Context()), name, resume)
+			if !errors.Is(err, machine.ErrNotFound) { // The process or its machine may no longer exist.
 				require.NoError(t, err)
 			}
 		})
 	}
 }
 
-// NothingLeft waits until no object and no machine of a cluster is left. All templates have been owned by it.
+// WaitForCleanup waits until all objects of a deleted cluster are gone, including its templates. It then asserts that
+// none of the cluster's machines or load balancers remain.
 func (c Cluster) WaitForCleanup(t *testing.T) {
 	t.Helper()
 	Eventually(t, 2*time.Minute, func() error {
 		if left := ChangedKeys(nil, c.lab.Objects(t).ForCluster(c.Name).Versions()); len(left) > 0 {
-			return fmt.Errorf("left are %s", strings.Join(left, ", "))
+			return fmt.Errorf("remaining objects: %s", strings.Join(left, ", "))
 		}
 		return nil
 	})
 	states, err := c.lab.Agent.List(t.Context())
 	require.NoError(t, err)
 	for _, state := range states {
-		require.False(t, belongs(state.Name, c.Name), "machine %s is left", state.Name)
+		require.False(t, namedAfter(state.Name, c.Name), "machine %s was not deleted", state.Name)
 	}
 	balancers, err := c.lab.Agent.ListBalancers(t.Context())
 	require.NoError(t, err)
 	for _, balancer := range balancers {
-		require.NotEqual(t, Namespace+"."+c.Name, balancer.Name, "a load balancer is left")
+		require.NotEqual(t, Namespace+"."+c.Name, balancer.Name, "the load balancer was not deleted")
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// controlPlane is one with three controllers as it should be, after a change of its status.
+// controlPlane returns a healthy three-replica control plane with the given status fields and conditions overridden.
 func controlPlane(change map[string]any, conditions map[string]string) *unstructured.Unstructured {
 	status := map[string]any{
 		"observedGeneration": int64(2), "replicas": int64(3), "readyReplicas": int64(3), "availableReplicas": int64(3),
@@ -25,7 +25,7 @@ func controlPlane(change map[string]any, conditions map[string]string) *unstruct
 	maps.Copy(all, conditions)
 	list := make([]any, 0, len(all))
 	for name, value := range all {
-		list = append(list, map[string]any{"type": name, "status": value, "message": "for a reason"})
+		list = append(list, map[string]any{"type": name, "status": value, "message": "details"})
 	}
 	status["conditions"] = list
 	found := object("K0sControlPlane", "a", map[string]any{"status": status})
@@ -33,34 +33,34 @@ func controlPlane(change map[string]any, conditions map[string]string) *unstruct
 	return &found
 }
 
-func TestSettled(t *testing.T) {
+func TestCheckStableStatus(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		change     map[string]any
 		conditions map[string]string
 		replicas   int64
-		says       string
+		wantErr    string
 	}{
-		"as wished":          {replicas: 3},
-		"another number":     {replicas: 5, says: "upToDateReplicas is 3, not 5"},
-		"an old status":      {change: map[string]any{"observedGeneration": int64(1)}, replicas: 3, says: "status is of generation 1, not 2"},
-		"one is not ready":   {change: map[string]any{"readyReplicas": int64(2)}, replicas: 3, says: "readyReplicas is 2, not 3"},
-		"a rollout":          {conditions: map[string]string{"RollingOut": "True"}, replicas: 3, says: "RollingOut is True, not False: for a reason"},
-		"unknown is not yet": {conditions: map[string]string{"EtcdClusterHealthy": "Unknown"}, replicas: 3, says: "EtcdClusterHealthy is Unknown"},
+		"stable":              {replicas: 3},
+		"wrong replica count": {replicas: 5, wantErr: "upToDateReplicas is 3, not 5"},
+		"stale status":        {change: map[string]any{"observedGeneration": int64(1)}, replicas: 3, wantErr: "observedGeneration is 1, not 2"},
+		"unready replica":     {change: map[string]any{"readyReplicas": int64(2)}, replicas: 3, wantErr: "readyReplicas is 2, not 3"},
+		"rolling out":         {conditions: map[string]string{"RollingOut": "True"}, replicas: 3, wantErr: "RollingOut is True, not False: details"},
+		"unknown condition":   {conditions: map[string]string{"EtcdClusterHealthy": "Unknown"}, replicas: 3, wantErr: "EtcdClusterHealthy is Unknown"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			err := settled(controlPlane(c.change, c.conditions), c.replicas)
-			if c.says == "" {
+			err := checkStableStatus(controlPlane(c.change, c.conditions), c.replicas)
+			if c.wantErr == "" {
 				require.NoError(t, err)
 				return
 			}
-			require.ErrorContains(t, err, c.says)
+			require.ErrorContains(t, err, c.wantErr)
 		})
 	}
 }
 
-func TestMembersThatHaveJoined(t *testing.T) {
+func TestJoined_ReturnsSortedJoinedMembers(t *testing.T) {
 	t.Parallel()
 	member := func(name, joined string) unstructured.Unstructured {
 		return object("EtcdMember", name, map[string]any{"status": map[string]any{"conditions": []any{

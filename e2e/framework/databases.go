@@ -20,27 +20,27 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
 )
 
-// Database is one that kine can use, from Debian's packages. It ends with the test.
+// Database is a kine backend installed from Debian packages. It is stopped when the test ends.
 type Database struct {
-	// Source is the data source for kine, with a password.
+	// Source is the kine data source, including the password.
 	Source string
-	// CA is the certificate of the authority that signed that of the server; empty where it speaks without TLS.
+	// CA is the PEM certificate of the CA that signed the server certificate. It is empty if TLS is disabled.
 	CA []byte
 
 	run func(t *testing.T, statement string)
 }
 
-// SetPassword changes the password of the user in Source, which is k0s.
+// SetPassword changes the password of the k0s user. Only PostgreSQL supports it.
 func (d *Database) SetPassword(t *testing.T, password string) {
 	t.Helper()
 	d.run(t, fmt.Sprintf("ALTER USER k0s PASSWORD '%s'", password))
 }
 
-// StartPostgres starts PostgreSQL with a certificate of a private CA. Kine finds that CA at caFile.
+// StartPostgres starts PostgreSQL with a certificate from a private CA. caFile is the path from which kine reads the CA.
 func (l *Lab) StartPostgres(t *testing.T, caFile string) *Database {
 	t.Helper()
 	const name, address, user = "postgres", layout.HostIP, "postgres"
-	ctx, data := l.prepare(t, name, "postgresql", user)
+	ctx, data := l.prepareDatabase(t, name, "postgresql", user)
 	authority, err := credentials.Load(filepath.Join(l.Paths.State, "database-pki"), clock.RealClock{})
 	require.NoError(t, err)
 	require.NoError(t, authority.Ensure(name, credentials.Subject{Name: name, Hosts: []string{address}}))
@@ -50,7 +50,7 @@ func (l *Lab) StartPostgres(t *testing.T, caFile string) *Database {
 	programs, err := filepath.Glob("/usr/lib/postgresql/*/bin")
 	require.NoError(t, err)
 	require.NotEmpty(t, programs)
-	as := func(program string, args ...string) []string {
+	asUser := func(program string, args ...string) []string {
 		return append([]string{
 			"setpriv", "--reuid=" + user, "--regid=" + user, "--clear-groups",
 			filepath.Join(programs[len(programs)-1], program),
@@ -58,16 +58,16 @@ func (l *Lab) StartPostgres(t *testing.T, caFile string) *Database {
 	}
 	run := func(arguments []string) error { return command.Run(ctx, arguments[0], arguments[1:]...) }
 	cluster := filepath.Join(data, "cluster")
-	require.NoError(t, run(as("initdb", "--pgdata="+cluster, "--auth-local=trust", "--auth-host=scram-sha-256")))
+	require.NoError(t, run(asUser("initdb", "--pgdata="+cluster, "--auth-local=trust", "--auth-host=scram-sha-256")))
 	rules := filepath.Join(cluster, "pg_hba.conf")
 	require.NoError(
 		t,
 		os.WriteFile(rules, []byte("local all postgres trust\nhostssl tiger k0s 0.0.0.0/0 scram-sha-256\n"), 0o600),
 	)
-	require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: name, Args: as("postgres", "-D", cluster, "-p", "8485",
+	require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: name, Args: asUser("postgres", "-D", cluster, "-p", "8485",
 		"-c", "listen_addresses="+address, "-c", "unix_socket_directories="+data, "-c", "ssl=on",
 		"-c", "ssl_cert_file="+filepath.Join(data, "server.crt"), "-c", "ssl_key_file="+filepath.Join(data, "server.key"))}))
-	statement := func(text string) error { return run(as("psql", "-h", data, "-p", "8485", "-c", text)) }
+	statement := func(text string) error { return run(asUser("psql", "-h", data, "-p", "8485", "-c", text)) }
 	Eventually(t, time.Minute, func() error { return statement("SELECT 1") })
 	require.NoError(t, statement("CREATE USER k0s PASSWORD 'first'"))
 	require.NoError(t, statement("CREATE DATABASE tiger OWNER k0s"))
@@ -86,7 +86,7 @@ func (l *Lab) StartPostgres(t *testing.T, caFile string) *Database {
 func (l *Lab) StartMariaDB(t *testing.T) *Database {
 	t.Helper()
 	const name, address, user = "mariadb", layout.HostIP, "mysql"
-	ctx, data := l.prepare(t, name, "mariadb-server", user)
+	ctx, data := l.prepareDatabase(t, name, "mariadb-server", user)
 	socket, cluster := filepath.Join(data, "socket"), filepath.Join(data, "cluster")
 	require.NoError(t, command.Run(ctx, "mariadb-install-db", "--no-defaults", "--user="+user, "--datadir="+cluster))
 	require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: name, Args: []string{
@@ -111,7 +111,7 @@ func (l *Lab) StartMariaDB(t *testing.T) *Database {
 func (l *Lab) StartNATS(t *testing.T) *Database {
 	t.Helper()
 	const name, address = "nats", layout.HostIP + ":8487"
-	ctx, data := l.prepare(t, name, "nats-server", "root")
+	ctx, data := l.prepareDatabase(t, name, "nats-server", "root")
 	require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: name, Args: []string{
 		"nats-server",
 		"--jetstream",
@@ -129,8 +129,9 @@ func (l *Lab) StartNATS(t *testing.T) *Database {
 	return &Database{Source: "nats://k0s:first@" + address + "?noEmbed"}
 }
 
-// prepare installs a program from a package and makes an empty folder for its data. Both the program and its data end with the test.
-func (l *Lab) prepare(t *testing.T, name, packageName, user string) (ctx context.Context, data string) {
+// prepareDatabase installs a package and creates an empty data directory. When the test ends, it stops the named process
+// and deletes the directory.
+func (l *Lab) prepareDatabase(t *testing.T, name, packageName, user string) (ctx context.Context, data string) {
 	t.Helper()
 	ctx = context.WithoutCancel(t.Context())
 	_, err := l.InstallPackages(ctx, []string{packageName})

@@ -12,15 +12,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
 
-// diagnose logs what a person looks at first when a cluster does not do what it should: the conditions, the pods, the last
-// events, and what the managers said last, also those that died.
+// diagnose logs the conditions, objects, recent Events, and machine and manager logs for a failed test.
 func (l *Lab) diagnose(t *testing.T, cluster string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), time.Minute)
 	defer cancel()
 	conditions, err := l.Clusterctl(ctx, "describe", "cluster", cluster, "--namespace="+Namespace,
 		"--show-conditions=all", "--grouping=false")
-	tell(t, "conditions of "+cluster, conditions, err)
+	logSection(t, "conditions of "+cluster, conditions, err)
 	objects, err := l.kubectl(
 		ctx,
 		"get",
@@ -28,65 +27,65 @@ func (l *Lab) diagnose(t *testing.T, cluster string) {
 		"-o",
 		"wide",
 	)
-	tell(t, "objects", objects, err)
+	logSection(t, "objects", objects, err)
 	events, err := l.kubectl(ctx, "get", "events", "--sort-by=.metadata.creationTimestamp")
-	tell(t, "last events", tail(events, 60), err)
+	logSection(t, "last events", tail(events, 60), err)
 	l.machineLogs(ctx, t, cluster)
 	l.managerLogs(t)
 }
 
-// machineLogs logs what the machines of a cluster said last, and which of them its load balancer reaches.
+// machineLogs logs the most recent output of a cluster's machines and the state of the load balancers.
 func (l *Lab) machineLogs(ctx context.Context, t *testing.T, cluster string) {
 	t.Helper()
 	const script = "tail -n 20 /var/log/k0smotron-bootstrap.log; " +
 		"journalctl --no-pager --lines=60 --unit=k0scontroller --unit=k0sworker"
 	states, err := l.Agent.List(ctx)
-	tell(t, "machines", fmt.Sprintf("%+v", states), err)
+	logSection(t, "machines", fmt.Sprintf("%+v", states), err)
 	host := machine.NewHost(machine.DefaultConfig(l.Paths))
 	for _, state := range states {
-		if state.Running && belongs(state.Name, cluster) {
+		if state.Running && namedAfter(state.Name, cluster) {
 			log, err := host.Exec(ctx, state.Name, "sh", "-c", script)
-			tell(t, "log of "+state.Name, log, err)
+			logSection(t, "log of "+state.Name, log, err)
 		}
 	}
 	balancers, err := l.Agent.ListBalancers(ctx)
-	tell(t, "load balancers", fmt.Sprintf("%+v", balancers), err)
+	logSection(t, "load balancers", fmt.Sprintf("%+v", balancers), err)
 }
 
-// managerLogs logs what the managers said last.
+// managerLogs logs the most recent output of each manager, including its previous container.
 func (l *Lab) managerLogs(t *testing.T) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(context.WithoutCancel(t.Context()), time.Minute)
 	defer cancel()
-	ours, err := l.installed(ctx)
+	managers, err := l.installedManagers(ctx)
 	if err != nil {
-		tell(t, "managers", "", err)
+		logSection(t, "managers", "", err)
 	}
-	for _, manager := range append(ours, "capi", "infrastructure-lab") {
+	for _, manager := range append(managers, "capi", "infrastructure-lab") {
 		namespace := manager
 		if manager == "capi" {
 			namespace = "capi-system"
 		}
 		logs, err := l.kubectl(ctx, "logs", "--namespace", namespace, "deployment/"+deployment(manager), "--tail=60")
-		tell(t, "log of "+manager, logs, err)
+		logSection(t, "log of "+manager, logs, err)
 		previous, err := l.kubectl(ctx, "logs", "--namespace", namespace, "deployment/"+deployment(manager), "--tail=30",
 			"--previous")
-		if err == nil { // Else it has not died.
-			tell(t, "log of "+manager+" before it died", previous, nil)
+		if err == nil { // There is no previous log unless the container restarted.
+			logSection(t, "log of "+manager+" before its restart", previous, nil)
 		}
 	}
 }
 
-func tell(t *testing.T, what, text string, err error) {
+func logSection(t *testing.T, title, text string, err error) {
 	t.Helper()
 	if err != nil {
 		text += err.Error()
 	}
-	t.Logf("---- %s:\n%s", what, text)
+	t.Logf("---- %s:\n%s", title, text)
 }
 
-// tail are the last lines of a text.
-func tail(text string, most int) string {
+// tail returns the last limit lines of text.
+func tail(text string, limit int) string {
 	lines := strings.Split(strings.TrimRight(text, "\n"), "\n")
-	return strings.Join(lines[max(0, len(lines)-most):], "\n")
+	return strings.Join(lines[max(0, len(lines)-limit):], "\n")
 }

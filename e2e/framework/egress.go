@@ -28,8 +28,9 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// GuardWrites puts a webhook before all that a [Writer] writes. Nothing is written without its answer, and the API server
-// reaches it through the cluster's own machines. It answers when the function returns, and goes with the test.
+// InstallWriteWebhook installs a validating webhook that must admit every write of a [Writer]. The API server reaches
+// the webhook through the cluster's nodes, so the writes also exercise that network path. InstallWriteWebhook returns
+// once the webhook responds, and removes it when the test ends.
 func (c Cluster) InstallWriteWebhook(t *testing.T) {
 	t.Helper()
 	const name = "guard"
@@ -40,7 +41,7 @@ func (c Cluster) InstallWriteWebhook(t *testing.T) {
 	require.NoError(t, err)
 	server.TLS = &tls.Config{Certificates: []tls.Certificate{pair}, MinVersion: tls.VersionTLS12}
 	server.StartTLS()
-	port := int32(server.Listener.Addr().(*net.TCPAddr).Port) //nolint:forcetypeassert // A TCP listener's.
+	port := int32(server.Listener.Addr().(*net.TCPAddr).Port) //nolint:forcetypeassert // The listener is TCP.
 
 	meta := metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: name}
 	service := &corev1.Service{ObjectMeta: meta, Spec: corev1.ServiceSpec{Ports: []corev1.ServicePort{{Port: 443}}}}
@@ -77,7 +78,7 @@ func (c Cluster) InstallWriteWebhook(t *testing.T) {
 			assert.NoError(t, client.IgnoreNotFound(workload.Delete(context.WithoutCancel(t.Context()), object)))
 		})
 	}
-	// kube-proxy takes a moment to lead to a new Service.
+	// kube-proxy needs a moment to program the new Service.
 	Eventually(t, time.Minute, func() error {
 		probe := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{
 			Namespace: meta.Namespace, GenerateName: name + "-", Labels: map[string]string{writtenLabel: ""},
@@ -86,7 +87,8 @@ func (c Cluster) InstallWriteWebhook(t *testing.T) {
 	})
 }
 
-// ForMachines is a server that the machines of the lab reach. It is yet to be started, and ends with the test.
+// NewUnstartedServer returns an HTTP server that lab machines can reach. The caller starts it. It is closed when the
+// test ends.
 func NewUnstartedServer(t *testing.T, handler http.Handler) *httptest.Server {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", net.JoinHostPort(layout.HostIP, "0"))
@@ -109,8 +111,8 @@ func allow(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// ReadsLogs reads the log of a pod all the time, which the API server gets from the machine, until the answer is called: it
-// says for how long no log could be read at the worst.
+// StartLogReader repeatedly reads a pod's log, which exercises the path from the API server to the kubelet. The stop
+// function returns the longest period in which reads failed.
 func (c Cluster) StartLogReader(t *testing.T) (stop func() time.Duration) {
 	t.Helper()
 	config, err := c.workloadConfig(t.Context())
@@ -121,13 +123,13 @@ func (c Cluster) StartLogReader(t *testing.T) (stop func() time.Duration) {
 		Pods(metav1.NamespaceSystem).
 		List(t.Context(), metav1.ListOptions{LabelSelector: "k8s-app=kube-proxy"})
 	require.NoError(t, err)
-	require.NotEmpty(t, pods.Items, "pods of kube-proxy")
+	require.NotEmpty(t, pods.Items, "kube-proxy pods")
 	log := workload.CoreV1().
 		Pods(metav1.NamespaceSystem).
 		GetLogs(pods.Items[0].Name, &corev1.PodLogOptions{TailLines: new(int64(1))})
 
 	read := func(ctx context.Context) error {
-		// Unlike DoRaw, this tells what the server says about an error.
+		// Unlike DoRaw, Stream includes the server's message in its error.
 		stream, err := log.Stream(ctx)
 		if err != nil {
 			return err
@@ -135,17 +137,17 @@ func (c Cluster) StartLogReader(t *testing.T) (stop func() time.Duration) {
 		_, err = io.Copy(io.Discard, stream)
 		return errors.Join(err, stream.Close())
 	}
-	// A kubelet gets the certificate for it a moment after it has joined.
+	// The kubelet receives its serving certificate shortly after it joins.
 	Eventually(t, time.Minute, func() error { return read(t.Context()) })
 
 	ctx, cancel := context.WithCancel(t.Context())
 	done, reads := make(chan struct{}), outages{}
-	reads.begin(time.Now())
+	reads.start(time.Now())
 	go func() {
 		defer close(done)
 		for ctx.Err() == nil {
 			if err := read(ctx); ctx.Err() == nil {
-				reads.note(time.Now(), err)
+				reads.record(time.Now(), err)
 			}
 			time.Sleep(100 * time.Millisecond)
 		}
@@ -154,7 +156,7 @@ func (c Cluster) StartLogReader(t *testing.T) (stop func() time.Duration) {
 		cancel()
 		<-done
 		longest, err := reads.longest(time.Now())
-		t.Logf("%d reads of logs failed; the longest error took %.1f s: %v", reads.failures, longest.Seconds(), err)
+		t.Logf("%d log reads failed; the longest outage lasted %.1f s: %v", reads.failures, longest.Seconds(), err)
 		return longest
 	}
 }

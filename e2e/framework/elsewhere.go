@@ -21,43 +21,45 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 )
 
-// elsewhere is the name of the Cluster that is a second management cluster, and of its namespace: clusterctl moves all of one.
-const elsewhere = "elsewhere"
+// secondaryName names the Cluster that serves as the second management cluster, and its namespace. It needs a separate
+// namespace because clusterctl moves all Clusters in a namespace.
+const secondaryName = "secondary"
 
-// Elsewhere is a second management cluster. Its nodes are machines, so they can lose their power.
+// SecondaryLab is a second management cluster. Its nodes are lab machines, so tests can power them off.
 type SecondaryLab struct {
 	*Lab
 
-	// Steady is the node that runs the managers.
+	// ManagerNode is the node that runs the managers.
 	ManagerNode string
-	// Nodes are the three others.
+	// Nodes lists the other three nodes.
 	Nodes []string
 }
 
-// Elsewhere makes a second management cluster, which has no volumes yet. It ends with the test, unless KEEP is set.
+// CreateSecondary creates a second management cluster without any PersistentVolumes. It is deleted when the test ends,
+// unless KEEP is set.
 func (l *Lab) CreateSecondary(t *testing.T) SecondaryLab {
 	t.Helper()
-	manifests := l.manifests(t, "demo", elsewhere, Patch("MachineDeployment", `{spec: {replicas: 4}}`),
+	manifests := l.manifests(t, "demo", secondaryName, Patch("MachineDeployment", `{spec: {replicas: 4}}`),
 		// Hosted control planes request ephemeral storage, which kubelets report only with this setting.
 		Patch("K0smotronControlPlane",
 			`[{op: add, path: /spec/k0sConfig/spec/workerProfiles/0/values/localStorageCapacityIsolation, value: true}]`))
 	if !KeepClusters() {
-		t.Cleanup(func() { assert.NoError(t, l.deleteElsewhere(context.WithoutCancel(t.Context()))) })
+		t.Cleanup(func() { assert.NoError(t, l.deleteSecondary(context.WithoutCancel(t.Context()))) })
 	}
-	l.Apply(t, `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "`+elsewhere+`"}}`)
+	l.Apply(t, `{"apiVersion": "v1", "kind": "Namespace", "metadata": {"name": "`+secondaryName+`"}}`)
 	require.NoError(
 		t,
-		mgmt.Apply(t.Context(), l.Paths, strings.NewReplacer("namespace: "+Namespace, "namespace: "+elsewhere,
-			`"namespace":"`+Namespace, `"namespace":"`+elsewhere).Replace(manifests)),
+		mgmt.Apply(t.Context(), l.Paths, strings.NewReplacer("namespace: "+Namespace, "namespace: "+secondaryName,
+			`"namespace":"`+Namespace, `"namespace":"`+secondaryName).Replace(manifests)),
 	)
-	const there = "--namespace=" + elsewhere
-	l.Kubectl(t, "wait", there, "machinedeployments", "--all", "--for=jsonpath={.status.readyReplicas}=4", "--timeout=8m")
-	nodes := strings.Fields(l.Kubectl(t, "get", there, "machines", "-o", "jsonpath={.items[*].metadata.name}"))
-	l.importInto(t, nodes)
+	const namespaceFlag = "--namespace=" + secondaryName
+	l.Kubectl(t, "wait", namespaceFlag, "machinedeployments", "--all", "--for=jsonpath={.status.readyReplicas}=4", "--timeout=8m")
+	nodes := strings.Fields(l.Kubectl(t, "get", namespaceFlag, "machines", "-o", "jsonpath={.items[*].metadata.name}"))
+	l.importImages(t, nodes)
 
 	paths := l.Paths
-	paths.SecondKubeconfig = filepath.Join(paths.State, elsewhere+".kubeconfig")
-	content, err := l.Clusterctl(t.Context(), "get", "kubeconfig", there, elsewhere)
+	paths.SecondKubeconfig = filepath.Join(paths.State, secondaryName+".kubeconfig")
+	content, err := l.Clusterctl(t.Context(), "get", "kubeconfig", namespaceFlag, secondaryName)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(paths.SecondKubeconfig, []byte(content), 0o600))
 	_, err = mgmt.Kubectl(t.Context(), paths, append([]string{"cordon"}, nodes[1:]...)...)
@@ -66,98 +68,99 @@ func (l *Lab) CreateSecondary(t *testing.T) SecondaryLab {
 	require.NoError(t, err)
 	other, err := attach(installed)
 	require.NoError(t, err)
-	if KeepClusters() { // It may run an older image.
+	if KeepClusters() { // A reused cluster may run an outdated manager image.
 		other.Kubectl(t, "delete", "pods", "--namespace", ControlPlaneManager, "--all")
 		other.WaitForLeader(t, ControlPlaneManager)
 	}
 	other.Kubectl(t, append([]string{"uncordon"}, nodes[1:]...)...)
-	// Of two default classes the newer one counts.
+	// If two StorageClasses are marked as the default, Kubernetes uses the newer one.
 	other.Apply(t, `---
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: kubernetes.io/no-provisioner, volumeBindingMode: WaitForFirstConsumer,
   metadata: {name: disks, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}}`)
 	return SecondaryLab{Lab: other, ManagerNode: nodes[0], Nodes: nodes[1:]}
 }
 
-func (l *Lab) deleteElsewhere(ctx context.Context) error {
-	_, err := l.insist(ctx, "delete", "--namespace="+elsewhere, "clusters.cluster.x-k8s.io", "--all", "--timeout=5m")
+func (l *Lab) deleteSecondary(ctx context.Context) error {
+	_, err := l.kubectlWithRetry(ctx, "delete", "--namespace="+secondaryName, "clusters.cluster.x-k8s.io", "--all", "--timeout=5m")
 	return err
 }
 
-// importInto gives the first machine all images of a management cluster, and the others those of hosted control planes.
-func (l *Lab) importInto(t *testing.T, nodes []string) {
+// importImages imports all management cluster images on the first node, and only the hosted control plane images on the
+// other nodes.
+func (l *Lab) importImages(t *testing.T, nodes []string) {
 	t.Helper()
-	own := filepath.Join(t.TempDir(), "images.tar")
-	archives, err := l.ImageArchives(own)
+	labArchive := filepath.Join(t.TempDir(), "images.tar")
+	archives, err := l.ImageArchives(labArchive)
 	require.NoError(t, err)
 	for _, node := range nodes {
 		for _, archive := range archives {
-			inside := filepath.Join(machine.DefaultConfig(l.Paths).State, node, "k0s", "import.tar")
-			require.NoError(t, command.Run(t.Context(), "cp", archive, inside))
+			destination := filepath.Join(machine.DefaultConfig(l.Paths).State, node, "k0s", "import.tar")
+			require.NoError(t, command.Run(t.Context(), "cp", archive, destination))
 			_, err := l.Exec(t, node, "ctr", "--address=/run/k0s/containerd.sock", "--namespace=k8s.io", "images", "import",
 				"/var/lib/k0s/import.tar")
 			require.NoError(t, err)
 		}
 		archives = slices.DeleteFunc(archives, func(archive string) bool {
-			return archive != own && !strings.Contains(archive, ControlPlaneManager)
+			return archive != labArchive && !strings.Contains(archive, ControlPlaneManager)
 		})
 	}
 }
 
-// AddDisks gives each of some nodes one volume, which exists there alone.
-func (e SecondaryLab) AddDisks(t *testing.T, nodes ...string) {
+// AddDisks creates one local PersistentVolume on each of the given nodes.
+func (s SecondaryLab) AddDisks(t *testing.T, nodes ...string) {
 	t.Helper()
 	for _, node := range nodes {
-		folder, err := e.Exec(t, node, "mktemp", "--directory", "--tmpdir=/var/lib/k0s")
+		dir, err := s.Exec(t, node, "mktemp", "--directory", "--tmpdir=/var/lib/k0s")
 		require.NoError(t, err)
-		require.NoError(t, e.feed(t.Context(), fmt.Sprintf(`---
+		require.NoError(t, s.kubectlWithInput(t.Context(), fmt.Sprintf(`---
 {apiVersion: v1, kind: PersistentVolume, metadata: {generateName: disk-}, spec: {
   storageClassName: disks, capacity: {storage: 5Gi}, accessModes: [ReadWriteOnce], local: {path: %s},
   nodeAffinity: {required: {nodeSelectorTerms: [{matchExpressions: [{key: kubernetes.io/hostname, operator: In, values: [%s]}]}]}}}}`,
-			strings.TrimSpace(folder), node), "create"))
+			strings.TrimSpace(dir), node), "create"))
 	}
 }
 
-// TakeOver lets an address of the first management cluster's load balancer lead here, until the function that it returns is called
+// TakeOverAddress moves a load balancer address from the primary management cluster to this one, until restore is called
 // or the test ends.
-func (e SecondaryLab) TakeOverAddress(t *testing.T, address string) (giveBack func()) {
+func (s SecondaryLab) TakeOverAddress(t *testing.T, address string) (restore func()) {
 	t.Helper()
-	lead := func(from, to string) {
+	moveAddress := func(from, to string) {
 		require.NoError(t, command.Run(context.WithoutCancel(t.Context()), "sh", "-ec", `
-			ip -netns "$2" address flush to "$1" || true # A machine without power has none.
+			ip -netns "$2" address flush to "$1" || true # A powered-off machine has no network namespace.
 			ip -netns "$3" address replace "$1" dev eth0
-			ip neighbour flush to "$1"
-			ip -all netns exec ip neighbour flush to "$1"`, "lead", address+"/32", from, to))
+			ip neighbor flush to "$1"
+			ip -all netns exec ip neighbor flush to "$1"`, "move-address", address+"/32", from, to))
 	}
-	here := machine.Netns(e.ManagerNode)
-	lead(layout.MgmtNetns, here)
-	giveBack = func() { lead(here, layout.MgmtNetns) }
-	t.Cleanup(giveBack)
-	return giveBack
+	netns := machine.Netns(s.ManagerNode)
+	moveAddress(layout.MgmtNetns, netns)
+	restore = func() { moveAddress(netns, layout.MgmtNetns) }
+	t.Cleanup(restore)
+	return restore
 }
 
-// PowerCut switches nodes off, until the function that it returns is called or the test ends.
-func (e SecondaryLab) PowerCut(t *testing.T, nodes ...string) (switchOn func()) {
+// PowerCut powers off nodes until powerOn is called or the test ends.
+func (s SecondaryLab) PowerCut(t *testing.T, nodes ...string) (powerOn func()) {
 	t.Helper()
-	switchOn = func() {
+	powerOn = func() {
 		for _, node := range nodes {
-			require.NoError(t, e.Agent.Start(context.WithoutCancel(t.Context()), node))
+			require.NoError(t, s.Agent.Start(context.WithoutCancel(t.Context()), node))
 		}
 	}
-	t.Cleanup(switchOn)
+	t.Cleanup(powerOn)
 	for _, node := range nodes {
-		// The kernel is that of the host, and would say goodbye on every connection.
+		// Take the link down first. Machines share the host's kernel, which would otherwise close connections cleanly.
 		require.NoError(t, command.Run(t.Context(), "ip", "-netns", machine.Netns(node), "link", "set", "eth0", "down"))
-		require.NoError(t, e.Agent.PowerCut(t.Context(), node))
+		require.NoError(t, s.Agent.PowerCut(t.Context(), node))
 	}
-	t.Logf("%s: no power for %v", time.Now().Format(time.TimeOnly), nodes)
-	return switchOn
+	t.Logf("%s: powered off %v", time.Now().Format(time.TimeOnly), nodes)
+	return powerOn
 }
 
-// In is the same cluster in another management cluster.
+// In returns a handle for the same cluster in another management cluster.
 func (c Cluster) In(lab *Lab) Cluster {
 	c.lab = lab
 	return c
 }
 
-// Lab is the management cluster in which the cluster is.
+// Lab returns the cluster's management cluster.
 func (c Cluster) Lab() *Lab { return c.lab }

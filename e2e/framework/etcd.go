@@ -21,23 +21,23 @@ import (
 )
 
 const (
-	// etcdProgram is the name of the program, its log and its data.
+	// etcdProgram names the process, its log file and its data directory.
 	etcdProgram = "external-etcd"
-	// etcdURL is where machines reach it; only the lab's segment has that address.
+	// etcdURL is the client URL. It is reachable only from the lab network.
 	etcdURL = "http://" + layout.HostIP + ":8482"
-	// etcdPeerURL is where it would reach others of its kind.
+	// etcdPeerURL is required by etcd, although this member has no peers.
 	etcdPeerURL = "http://127.0.0.1:8483"
 )
 
-// Etcd is an etcd that k0s uses and does not run.
+// Etcd is an external etcd server, which k0s does not manage.
 type Etcd struct {
 	client http.Client
-	// Endpoint is its URL, for clients without certificates.
+	// Endpoint is the client URL. It does not use TLS.
 	Endpoint string
 }
 
-// StartEtcd starts an empty etcd on the host. It ends with the test, so a cluster that uses it is created afterwards. With
-// KEEP it goes on, and is used again, as the cluster is.
+// StartEtcd starts an empty etcd on the host and stops it when the test ends. Call it before creating the cluster, so that
+// the cluster is cleaned up first. If KEEP is set, etcd keeps running and the next run reuses it.
 func (l *Lab) StartEtcd(t *testing.T) *Etcd {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context())
@@ -54,7 +54,7 @@ func (l *Lab) StartEtcd(t *testing.T) *Etcd {
 	return etcd
 }
 
-// externalEtcd does not wait for the disk: what is shown with it does not depend on what outlives the host.
+// externalEtcd disables fsync because no scenario needs the data to survive a host crash.
 func externalEtcd(p layout.Paths) process.Spec {
 	return process.Spec{Name: etcdProgram, Args: []string{
 		p.Bin("etcd", layout.EtcdVersion, "etcd"),
@@ -70,7 +70,7 @@ func externalEtcd(p layout.Paths) process.Spec {
 	}}
 }
 
-// removeProgram ends one that a test has started, if it runs, with all that it stores.
+// removeProgram stops a process started by a test, if it is running, and deletes its data.
 func (l *Lab) removeProgram(ctx context.Context, name string) error {
 	programs := process.Set{PIDs: l.Paths.Run, Logs: l.Paths.Logs()}
 	if err := programs.Stop(ctx, name, 5*time.Second); err != nil {
@@ -82,33 +82,33 @@ func (l *Lab) removeProgram(ctx context.Context, name string) error {
 	return nil
 }
 
-// Keys counts what is stored under keys that begin with a prefix, which must not be empty.
+// CountKeys returns the number of keys with the given prefix, which must not be empty.
 func (e *Etcd) CountKeys(ctx context.Context, prefix string) (int64, error) {
-	var answer struct {
+	var result struct {
 		Count int64 `json:"count,string"`
 	}
-	if err := e.ask(ctx, "/v3/kv/range", countKeys(prefix), &answer); err != nil {
+	if err := e.post(ctx, "/v3/kv/range", countKeys(prefix), &result); err != nil {
 		return 0, fmt.Errorf("counting keys of %s: %w", e.Endpoint, err)
 	}
-	return answer.Count, nil
+	return result.Count, nil
 }
 
-// rangeRequest is etcd's RangeRequest, as its gateway for HTTP takes it.
+// rangeRequest is the JSON form of etcd's RangeRequest.
 type rangeRequest struct {
 	Key       []byte `json:"key"`
 	RangeEnd  []byte `json:"range_end"`
 	CountOnly bool   `json:"count_only"`
 }
 
-// countKeys asks for the keys from prefix on up to the first one behind all that begin with it.
+// countKeys returns a request that counts all keys with the given prefix.
 func countKeys(prefix string) rangeRequest {
 	end := []byte(prefix)
 	end[len(end)-1]++
 	return rangeRequest{Key: []byte(prefix), RangeEnd: end, CountOnly: true}
 }
 
-func (e *Etcd) ask(ctx context.Context, path string, question, answer any) error {
-	body, err := json.Marshal(question)
+func (e *Etcd) post(ctx context.Context, path string, payload, result any) error {
+	body, err := json.Marshal(payload)
 	if err != nil {
 		return err
 	}
@@ -122,7 +122,7 @@ func (e *Etcd) ask(ctx context.Context, path string, question, answer any) error
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
-		return fmt.Errorf("the answer is %s", response.Status)
+		return fmt.Errorf("unexpected HTTP status %s", response.Status)
 	}
-	return json.NewDecoder(response.Body).Decode(answer)
+	return json.NewDecoder(response.Body).Decode(result)
 }

@@ -13,19 +13,19 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestKeysOfEtcd(t *testing.T) {
+func TestEtcd_CountKeys(t *testing.T) {
 	t.Parallel()
 	encoded := base64.StdEncoding.EncodeToString
 	for name, c := range map[string]struct {
-		status int
-		answer string
-		count  int64
-		says   string
+		status   int
+		response string
+		count    int64
+		wantErr  string
 	}{
-		"some":     {status: http.StatusOK, answer: `{"header":{"revision":"9"},"count":"7"}`, count: 7},
-		"none":     {status: http.StatusOK, answer: `{"header":{"revision":"9"}}`},
-		"no etcd":  {status: http.StatusServiceUnavailable, says: "503"},
-		"no count": {status: http.StatusOK, answer: "<html>", says: "counting keys"},
+		"matching keys":    {status: http.StatusOK, response: `{"header":{"revision":"9"},"count":"7"}`, count: 7},
+		"no keys":          {status: http.StatusOK, response: `{"header":{"revision":"9"}}`},
+		"etcd unavailable": {status: http.StatusServiceUnavailable, wantErr: "503"},
+		"invalid response": {status: http.StatusOK, response: "<html>", wantErr: "counting keys"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -36,14 +36,14 @@ func TestKeysOfEtcd(t *testing.T) {
 				assert.JSONEq(t, `{"key":"`+encoded([]byte("/a/"))+`","range_end":"`+encoded([]byte("/a0"))+
 					`","count_only":true}`, string(body))
 				w.WriteHeader(c.status)
-				_, err = io.WriteString(w, c.answer)
+				_, err = io.WriteString(w, c.response)
 				assert.NoError(t, err)
 			}))
 			defer server.Close()
 			etcd := &Etcd{client: *server.Client(), Endpoint: server.URL}
 			count, err := etcd.CountKeys(t.Context(), "/a/")
-			if c.says != "" {
-				require.ErrorContains(t, err, c.says)
+			if c.wantErr != "" {
+				require.ErrorContains(t, err, c.wantErr)
 				return
 			}
 			require.NoError(t, err)

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package framework is what the scenarios are written with: clusters in the lab, and waits that say what they waited for.
+// Package framework provides helpers for end-to-end scenarios: it creates clusters in the lab, injects faults and waits
+// for conditions.
 package framework
 
 import (
@@ -29,38 +30,37 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 )
 
-// Namespace is where the scenarios' clusters live.
+// Namespace is the namespace of the clusters that scenarios create.
 const Namespace = "default"
 
-// ScenarioLabel is on every Cluster that a scenario makes, so that the next run knows what one that was killed has left.
+// ScenarioLabel marks every Cluster that a scenario creates, so that a later run can clean up after an interrupted one.
 const ScenarioLabel = "lab.k0smotron.io/scenario"
 
 // Lab is a running lab.
 type Lab struct {
 	*lifecycle.Lab
 
-	// Config and Client reach the management cluster as its administrator.
+	// Config and Client have administrator access to the management cluster.
 	Config *rest.Config
 	Client client.Client
-	// Agent makes machines fail.
+	// Agent injects machine faults.
 	Agent *agent.Client
 
 	providers []string
-	lanes     lanes
+	scheduler scheduler
 }
 
-// Run runs the tests of a package in the lab: it brings up what is not up yet, puts right what a run that was killed has
-// left, and gives the lab to the tests. The result is for os.Exit. A package names the providers that it is about, and
-// is run again when one of them has changed.
+// Run starts the lab if necessary, cleans up after interrupted runs, sets *lab, runs the tests and returns their exit
+// code. providers lists the provider directories under test; a change in any of them invalidates cached test results.
 func Run(m *testing.M, lab **Lab, providers ...string) int {
 	log.SetLogger(logr.Discard())
 	ctx := context.Background()
 	started, err := start(ctx)
 	if err == nil {
-		err = started.putRight(ctx)
+		err = started.reset(ctx)
 	}
 	if err == nil {
-		started.lanes.free, err = takeOverParallel()
+		started.scheduler.free, err = takeOverParallel()
 	}
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "scenarios:", err)
@@ -71,8 +71,8 @@ func Run(m *testing.M, lab **Lab, providers ...string) int {
 	return m.Run()
 }
 
-// Inputs makes the hashes of what a test finds in the lab (.github/tools/inputs) part of the key of Go's test cache: those of
-// the lab, the k0s and some providers. It takes a test, because Go records nothing that is read before the first one runs.
+// TrackInputs adds the hashes of the lab, the k0s binary and the given providers (see .github/tools/inputs) to Go's test
+// cache key. It must be called from a test, because Go does not record environment reads before the first test starts.
 func TrackInputs(t *testing.T, providers ...string) {
 	t.Helper()
 	for _, module := range append([]string{"shared", "e2e", "k0s"}, providers...) {
@@ -91,13 +91,13 @@ func start(ctx context.Context) (*Lab, error) {
 	return attach(lab)
 }
 
-// attach connects to a lab that is up.
+// attach connects to a running lab.
 func attach(lab *lifecycle.Lab) (*Lab, error) {
 	config, err := clientcmd.BuildConfigFromFlags("", lab.Paths.Kubeconfig())
 	if err != nil {
 		return nil, fmt.Errorf("reading the kubeconfig of the management cluster: %w", err)
 	}
-	// A look at all objects is a request for each kind.
+	// Lab.Objects sends one request per kind, which exceeds the default rate limit.
 	config.QPS, config.Burst = 200, 400
 	c, err := client.New(config, client.Options{})
 	if err != nil {
@@ -106,16 +106,15 @@ func attach(lab *lifecycle.Lab) (*Lab, error) {
 	return &Lab{Lab: lab, Config: config, Client: c, Agent: agent.NewClient(machines.Socket(lab.Paths))}, nil
 }
 
-// putRight undoes what scenarios do to the lab, for when they could not do so themselves, and deletes their clusters if
-// they are not kept.
-func (l *Lab) putRight(ctx context.Context) error {
+// reset reverts the changes that interrupted scenarios left in the lab. It also deletes their clusters unless KEEP is set.
+func (l *Lab) reset(ctx context.Context) error {
 	if err := l.Agent.SetFaults(ctx, download.Faults{}); err != nil {
 		return err
 	}
 	if _, err := mgmt.Kubectl(ctx, l.Paths, "uncordon", layout.NodeName); err != nil {
 		return err
 	}
-	installed, err := l.installed(ctx)
+	installed, err := l.installedManagers(ctx)
 	if err != nil {
 		return err
 	}
@@ -130,45 +129,45 @@ func (l *Lab) putRight(ctx context.Context) error {
 	if err := l.DeleteLeftovers(ctx); err != nil {
 		return err
 	}
-	// The last that used them is gone.
+	// No remaining cluster uses these servers.
 	return errors.Join(l.removeProgram(ctx, etcdProgram), l.removeProgram(ctx, s3Program))
 }
 
-// DeleteLeftovers deletes the clusters that scenarios have made, and waits until they are gone. Nobody deletes one that is
-// paused.
+// DeleteLeftovers deletes all clusters created by scenarios and waits until they are gone. It unpauses them first, because
+// controllers do not finalize a paused Cluster.
 func (l *Lab) DeleteLeftovers(ctx context.Context) error {
 	left, err := l.kubectl(ctx, "get", "clusters.cluster.x-k8s.io", "--selector", ScenarioLabel, "-o", "name")
 	if err != nil {
 		return err
 	}
 	for name := range strings.FieldsSeq(left) {
-		if err := l.resume(ctx, name); err != nil {
+		if err := l.unpause(ctx, name); err != nil {
 			return err
 		}
 	}
 	_, err = mgmt.Kubectl(ctx, l.Paths, "--namespace", Namespace, "delete", "clusters.cluster.x-k8s.io",
 		"--selector", ScenarioLabel, "--ignore-not-found", "--timeout=5m")
-	return errors.Join(err, l.deleteElsewhere(ctx))
+	return errors.Join(err, l.deleteSecondary(ctx))
 }
 
-// resume ends the pause of a cluster, which is named as kubectl names it.
-func (l *Lab) resume(ctx context.Context, cluster string) error {
+// unpause sets spec.paused to false. cluster has the form "<resource>/<name>".
+func (l *Lab) unpause(ctx context.Context, cluster string) error {
 	_, err := l.kubectl(ctx, "patch", cluster, "--type=merge", "--patch", `{"spec":{"paused":false}}`)
 	return err
 }
 
-// Kubectl runs kubectl against the management cluster, in the scenarios' namespace. Other scenarios kill managers: as long as their
-// webhooks do not answer, it is tried again.
+// Kubectl runs kubectl in [Namespace] of the management cluster and returns its output. It retries while a webhook is
+// unreachable, because other scenarios kill managers. Any other error fails the test.
 func (l *Lab) Kubectl(t *testing.T, args ...string) string {
 	t.Helper()
 	TrackInputs(t, l.providers...)
-	output, err := l.insist(context.WithoutCancel(t.Context()), args...)
+	output, err := l.kubectlWithRetry(context.WithoutCancel(t.Context()), args...)
 	require.NoError(t, err)
 	return output
 }
 
-// insist is kubectl that waits for webhooks.
-func (l *Lab) insist(ctx context.Context, args ...string) (string, error) {
+// kubectlWithRetry runs kubectl and retries for up to a minute while a webhook is unreachable.
+func (l *Lab) kubectlWithRetry(ctx context.Context, args ...string) (string, error) {
 	output, err := l.kubectl(ctx, args...)
 	for since := time.Now(); err != nil && time.Since(since) < time.Minute; {
 		if !strings.Contains(err.Error(), "failed calling webhook") {
@@ -187,19 +186,19 @@ func (l *Lab) kubectl(ctx context.Context, args ...string) (string, error) {
 // Apply applies manifests in the management cluster.
 func (l *Lab) Apply(t *testing.T, manifests string) {
 	t.Helper()
-	require.NoError(t, l.feed(t.Context(), manifests, "apply"))
+	require.NoError(t, l.kubectlWithInput(t.Context(), manifests, "apply"))
 }
 
-// feed runs kubectl with manifests to read.
-func (l *Lab) feed(ctx context.Context, manifests string, args ...string) error {
+// kubectlWithInput runs kubectl with manifests on its standard input.
+func (l *Lab) kubectlWithInput(ctx context.Context, manifests string, args ...string) error {
 	args = append([]string{"--kubeconfig=" + l.Paths.Kubeconfig()}, append(args, "-f", "-")...)
 	return command.RunWithStdin(ctx, strings.NewReader(manifests), l.Paths.Kubernetes("kubectl"), args...)
 }
 
-// manifests are those of a folder of testdata under another name, marked as a scenario's.
-func (l *Lab) manifests(t *testing.T, folder, name string, changes ...Change) string {
+// manifests loads a testdata directory, renames the cluster, applies the changes and adds [ScenarioLabel].
+func (l *Lab) manifests(t *testing.T, dir, name string, changes ...Change) string {
 	t.Helper()
-	manifests, err := machines.Manifests(l.Paths, filepath.Join(l.Paths.Repo, "e2e", "testdata", folder))
+	manifests, err := machines.Manifests(l.Paths, filepath.Join(l.Paths.Repo, "e2e", "testdata", dir))
 	require.NoError(t, err)
 	manifests = strings.ReplaceAll(manifests, "demo", name)
 	for _, change := range append(changes, Patch("Cluster", `{metadata: {labels: {`+ScenarioLabel+`: ""}}}`)) {

@@ -8,27 +8,27 @@ import (
 	"time"
 )
 
-// NotCore skips what a change seldom breaks, unless all scenarios are asked for.
+// SkipIfCoreOnly skips the test when only the core scenarios are selected (CORE=1 or -short).
 func SkipIfCoreOnly(t *testing.T) {
 	t.Helper()
 	if testing.Short() {
-		t.Skip("skipped: not of the core set")
+		t.Skip("skipped: not a core scenario")
 	}
 }
 
-// Patient tells that scenarios take as long as things do outside of the lab (LONG=1), as they do once a night.
+// LongRun reports whether LONG is set. Long runs use realistic outage durations and include the slowest scenarios.
 func LongRun() bool { return os.Getenv("LONG") != "" }
 
-// Pause lets time pass in which nothing must happen: a short one, or, for the patient, the one that really matters.
-func Sleep(short, patient time.Duration) {
+// Sleep sleeps for the long duration in a [LongRun], and for the short duration otherwise.
+func Sleep(short, long time.Duration) {
 	if LongRun() {
-		short = patient
+		short = long
 	}
 	time.Sleep(short)
 }
 
-// Step is one of the things that a cluster lives through in a test, one after the other. When it fails the test ends: the
-// steps after it would fail for the same reason. It can be run alone, by its name behind that of the test.
+// Step runs a subtest on the cluster. If the step fails, the parent test stops, because later steps would fail for the same
+// reason. Select a single step with -run <test>/<step>.
 func (c Cluster) Step(t *testing.T, name string, run func(*testing.T, Cluster)) {
 	t.Helper()
 	if !t.Run(name, func(t *testing.T) { run(t, c) }) {

@@ -10,19 +10,19 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// Kept says whether clusters stay after their scenarios, failed or not, for a look and for the next run. That is so while
-// KEEP is set; the first run without it removes them.
+// KeepClusters reports whether KEEP is set. Clusters are then retained for inspection and reuse, whether or not their
+// scenario passed. The next run without KEEP deletes them.
 func KeepClusters() bool { return os.Getenv("KEEP") != "" }
 
-// tellKept logs how to look at a cluster that stays, and how to remove it.
-func (c Cluster) tellKept(t *testing.T) {
+// logKeptCluster logs how to inspect, reuse and delete a retained cluster.
+func (c Cluster) logKeptCluster(t *testing.T) {
 	t.Helper()
 	paths := c.lab.Paths
-	t.Logf(`cluster %[1]s is kept. To look at it:
+	t.Logf(`cluster %[1]s was kept. To inspect it:
   export KUBECONFIG=%[2]s PATH=%[3]s:%[4]s:$PATH
   clusterctl describe cluster %[1]s --namespace %[5]s --show-conditions all
   clusterctl get kubeconfig %[1]s --namespace %[5]s > %[1]s.kubeconfig
-To use it again, run the scenario with KEEP=1 once more. To remove it, run any scenario without KEEP, or:
+To reuse it, run the scenario again with KEEP=1. To delete it, run any scenario without KEEP, or:
   kubectl delete cluster %[1]s --namespace %[5]s`,
 		c.Name, paths.Kubeconfig(), filepath.Dir(paths.Kubernetes("kubectl")),
 		filepath.Dir(paths.Bin("capi", layout.ClusterAPIVersion, "clusterctl")), Namespace)

@@ -14,8 +14,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// actedOn are the kinds that our managers make and delete.
-func actedOn(t *testing.T) []schema.GroupVersionKind {
+// managedKinds returns the kinds that the managers create and delete.
+func managedKinds(t *testing.T) []schema.GroupVersionKind {
 	t.Helper()
 	return []schema.GroupVersionKind{
 		Kind(t, "Machine"),
@@ -30,18 +30,18 @@ func actedOn(t *testing.T) []schema.GroupVersionKind {
 	}
 }
 
-// KillAtEveryAction kills managers whenever an object of the cluster has been made or deleted, until there is no error.
-func (c Cluster) KillAtEveryAction(t *testing.T, within time.Duration, done func() error, managers ...string) {
+// KillAtEveryAction kills the managers whenever an object of the cluster is created or deleted, until done returns nil.
+func (c Cluster) KillAtEveryAction(t *testing.T, timeout time.Duration, done func() error, managers ...string) {
 	t.Helper()
-	seen, kills := c.actions(t), 0
-	every(t, pauses{polling, 2 * time.Second}, within, func() error {
-		now := c.actions(t)
-		if !slices.Equal(seen, now) {
-			t.Logf("since the last look: %v", difference(seen, now))
+	previous, kills := c.managedObjects(t), 0
+	poll(t, intervalRange{minPollInterval, 2 * time.Second}, timeout, func() error {
+		current := c.managedObjects(t)
+		if !slices.Equal(previous, current) {
+			t.Logf("changed since the last poll: %v", difference(previous, current))
 			for _, manager := range managers {
 				c.lab.KillManager(t, manager)
 			}
-			seen, kills = now, kills+1
+			previous, kills = current, kills+1
 		}
 		return done()
 	})
@@ -49,11 +49,11 @@ func (c Cluster) KillAtEveryAction(t *testing.T, within time.Duration, done func
 	require.Greater(t, kills, 2)
 }
 
-// actions are the objects of the cluster that managers make and delete: which there are, and which of them are going.
-func (c Cluster) actions(t *testing.T) []string {
+// managedObjects returns the kind, name and deletion timestamp of each managed object of the cluster, sorted.
+func (c Cluster) managedObjects(t *testing.T) []string {
 	t.Helper()
 	var found []string
-	for _, kind := range actedOn(t) {
+	for _, kind := range managedKinds(t) {
 		for _, object := range c.Metadata(t, kind) {
 			found = append(found, fmt.Sprint(kind.Kind, " ", object.Name, " ", object.DeletionTimestamp))
 		}

@@ -13,65 +13,64 @@ import (
 	"time"
 )
 
-// Beside lets the rest of a test run beside others, once all that want the lab for themselves have had it. As many run at a
-// time as -parallel says. Those that take longest begin first, so that none is left to run alone at the end: takes is about
-// how long the rest of this one is.
-func (l *Lab) Parallel(t *testing.T, takes time.Duration) {
+// Parallel is like t.Parallel, but starts the longest tests first to shorten the total run time. estimate is the expected
+// duration of the rest of the test. The -parallel flag limits how many tests run concurrently.
+func (l *Lab) Parallel(t *testing.T, estimate time.Duration) {
 	t.Helper()
-	turn := l.lanes.join(takes)
+	ready := l.scheduler.enqueue(estimate)
 	t.Parallel()
-	l.lanes.fill()
-	<-turn
-	t.Cleanup(l.lanes.leave)
+	l.scheduler.dispatch()
+	<-ready
+	t.Cleanup(l.scheduler.release)
 }
 
-// takeOverParallel returns the value of -parallel and lifts that limit of Go's own, which lets tests go on in any order.
+// takeOverParallel returns the value of -parallel and disables Go's own limit, which resumes tests in arbitrary order.
 func takeOverParallel() (int, error) {
-	flag.Parse() //nolint:revive // TestMain calls this, and has to parse flags itself to read them.
+	flag.Parse() //nolint:revive // Called from TestMain, before the testing package parses flags.
 	parallel := flag.Lookup("test.parallel").Value
 	count, err := strconv.Atoi(parallel.String())
 	if err != nil || count < 1 {
-		return 0, fmt.Errorf("-parallel is %s, and must be 1 or more", parallel)
+		return 0, fmt.Errorf("-parallel is %s; it must be at least 1", parallel)
 	}
 	return count, parallel.Set("1000")
 }
 
-// lanes lets a number of tests run at a time, the longest first.
-type lanes struct {
+// scheduler limits the number of concurrent tests and starts the longest first.
+type scheduler struct {
 	mutex   sync.Mutex
 	free    int
 	waiting []waiter
 }
 
 type waiter struct {
-	takes time.Duration
-	turn  chan struct{}
+	estimate time.Duration
+	ready    chan struct{}
 }
 
-// join returns what is closed when there is a lane for this one.
-func (l *lanes) join(takes time.Duration) <-chan struct{} {
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	turn := make(chan struct{})
-	l.waiting = append(l.waiting, waiter{takes, turn})
-	slices.SortStableFunc(l.waiting, func(a, b waiter) int { return cmp.Compare(b.takes, a.takes) })
-	return turn
+// enqueue adds a test to the queue and returns a channel that is closed when the test may start.
+func (s *scheduler) enqueue(estimate time.Duration) <-chan struct{} {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	ready := make(chan struct{})
+	s.waiting = append(s.waiting, waiter{estimate, ready})
+	slices.SortStableFunc(s.waiting, func(a, b waiter) int { return cmp.Compare(b.estimate, a.estimate) })
+	return ready
 }
 
-// fill gives the free lanes away.
-func (l *lanes) fill() {
-	l.mutex.Lock()
-	defer l.mutex.Unlock()
-	for ; l.free > 0 && len(l.waiting) > 0; l.free-- {
-		close(l.waiting[0].turn)
-		l.waiting = l.waiting[1:]
+// dispatch starts a waiting test for each free slot.
+func (s *scheduler) dispatch() {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	for ; s.free > 0 && len(s.waiting) > 0; s.free-- {
+		close(s.waiting[0].ready)
+		s.waiting = s.waiting[1:]
 	}
 }
 
-// leave gives a lane to the next.
-func (l *lanes) leave() {
-	l.mutex.Lock()
-	l.free++
-	l.mutex.Unlock()
-	l.fill()
+// release frees a slot and starts the next test.
+func (s *scheduler) release() {
+	s.mutex.Lock()
+	s.free++
+	s.mutex.Unlock()
+	s.dispatch()
 }

@@ -9,27 +9,27 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestTheLongestGetTheLanesFirst(t *testing.T) {
-	two := &lanes{free: 2}
-	var turns []<-chan struct{}
-	for _, takes := range []time.Duration{time.Second, time.Hour, 2 * time.Second, time.Minute} {
-		turns = append(turns, two.join(takes))
+func TestScheduler_StartsLongestTestsFirst(t *testing.T) {
+	s := &scheduler{free: 2}
+	var readyChannels []<-chan struct{}
+	for _, estimate := range []time.Duration{time.Second, time.Hour, 2 * time.Second, time.Minute} {
+		readyChannels = append(readyChannels, s.enqueue(estimate))
 	}
-	begun := func() []bool {
-		have := make([]bool, len(turns))
-		for i, turn := range turns {
+	started := func() []bool {
+		states := make([]bool, len(readyChannels))
+		for i, ready := range readyChannels {
 			select {
-			case <-turn:
-				have[i] = true
+			case <-ready:
+				states[i] = true
 			default:
 			}
 		}
-		return have
+		return states
 	}
-	assert.Equal(t, []bool{false, false, false, false}, begun(), "while others have the lab for themselves")
-	two.fill()
-	two.fill()
-	assert.Equal(t, []bool{false, true, false, true}, begun())
-	two.leave()
-	assert.Equal(t, []bool{false, true, true, true}, begun())
+	assert.Equal(t, []bool{false, false, false, false}, started(), "no test may start before the first dispatch")
+	s.dispatch()
+	s.dispatch()
+	assert.Equal(t, []bool{false, true, false, true}, started())
+	s.release()
+	assert.Equal(t, []bool{false, true, true, true}, started())
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 )
 
-// Managers are the namespaces of our managers; each has the name of its provider.
+// Each manager is identified by its namespace, which is named after the provider.
 const (
 	BootstrapManager    = "k0smotron-bootstrap"
 	ControlPlaneManager = "k0smotron-controlplane-incluster"
@@ -29,21 +29,21 @@ const (
 )
 
 const (
-	// namespaceFile is where a pod finds the namespace of its ServiceAccount.
+	// namespaceFile is the path of the ServiceAccount namespace file, relative to /proc/<pid>.
 	namespaceFile = "root/var/run/secrets/kubernetes.io/serviceaccount/namespace"
 	// managerPods selects the pods of a manager in its namespace.
 	managerPods = "control-plane=controller-manager"
-	// argumentsAnnotation keeps the arguments of a manager while a scenario has changed them.
+	// argumentsAnnotation stores a manager's original arguments while a scenario overrides them.
 	argumentsAnnotation = "lab.k0smotron.io/arguments"
-	// patience is how long a manager may take to start and to lead.
-	patience = 3 * time.Minute
+	// managerTimeout is the time allowed for a manager to start and become the leader.
+	managerTimeout = 3 * time.Minute
 )
 
-// deployment is the name of a manager's Deployment.
+// deployment returns the name of a manager's Deployment.
 func deployment(manager string) string { return manager + "-controller-manager" }
 
-// installed are those of our managers that the lab has.
-func (l *Lab) installed(ctx context.Context) ([]string, error) {
+// installedManagers returns the k0smotron managers that are installed in the lab.
+func (l *Lab) installedManagers(ctx context.Context) ([]string, error) {
 	namespaces, err := l.kubectl(ctx, "get", "namespaces", "-o", "jsonpath={.items[*].metadata.name}")
 	if err != nil {
 		return nil, err
@@ -54,17 +54,17 @@ func (l *Lab) installed(ctx context.Context) ([]string, error) {
 	}), nil
 }
 
-// KillManager ends the processes of a manager the way a machine that fails does, with SIGKILL. The kubelet starts its
-// container again after a second, and its Lease, for which it would wait 15 s, is gone unless the run is patient.
+// KillManager sends SIGKILL to a manager's processes. The kubelet restarts the container after a second. To skip the 15 s
+// Lease expiry, KillManager deletes the Lease; in a [LongRun] it waits for the new process to acquire the Lease instead.
 func (l *Lab) KillManager(t *testing.T, manager string) {
 	t.Helper()
-	Eventually(t, patience, func() error {
+	Eventually(t, managerTimeout, func() error {
 		processes, err := processesOf(manager)
 		if err != nil {
 			return err
 		}
 		if len(processes) == 0 {
-			return fmt.Errorf("no process of %s runs", manager)
+			return fmt.Errorf("%s has no running process", manager)
 		}
 		for _, pid := range processes {
 			require.NoError(t, syscall.Kill(pid, syscall.SIGKILL))
@@ -80,15 +80,15 @@ func (l *Lab) KillManager(t *testing.T, manager string) {
 		return l.Kubectl(t, "get", "leases", "--namespace", manager, "-o", "jsonpath={.items[*].spec.holderIdentity}")
 	}
 	killed := holder()
-	Eventually(t, patience, func() error {
+	Eventually(t, managerTimeout, func() error {
 		if holder() == killed {
-			return fmt.Errorf("the lease of %s is still that of the killed process", manager)
+			return fmt.Errorf("the killed process still holds the Lease of %s", manager)
 		}
 		return nil
 	})
 }
 
-// StopManager lets no process of a manager run, until the function that it returns is called or the test ends.
+// StopManager scales a manager to zero until start is called or the test ends.
 func (l *Lab) StopManager(t *testing.T, manager string) (start func()) {
 	t.Helper()
 	scale := func(replicas string) {
@@ -113,7 +113,7 @@ func processesOf(namespace string) ([]int, error) {
 	for _, file := range files {
 		content, err := os.ReadFile(file)
 		if err != nil || strings.TrimSpace(string(content)) != namespace {
-			continue // Another pod, or a process that has just ended.
+			continue // Another pod, or a process that has just exited.
 		}
 		pid, err := strconv.Atoi(strings.Split(file, "/")[2])
 		if err != nil {
@@ -124,12 +124,12 @@ func processesOf(namespace string) ([]int, error) {
 	return processes, nil
 }
 
-// ManagerLeads waits until a manager is rolled out and leads, and returns the name of its pod.
+// WaitForLeader waits until a manager is rolled out and holds its Lease, and returns the name of its pod.
 func (l *Lab) WaitForLeader(t *testing.T, manager string) string {
 	t.Helper()
 	l.Kubectl(t, "rollout", "status", "deployment", "--namespace", manager, deployment(manager), "--timeout=3m")
 	var pod string
-	Eventually(t, patience, func() error {
+	Eventually(t, managerTimeout, func() error {
 		pods := strings.Fields(l.Kubectl(t, "get", "pods", "--namespace", manager, "--selector", managerPods,
 			"-o", "jsonpath={.items[*].metadata.name}"))
 		holder := l.Kubectl(t, "get", "leases", "--namespace", manager, "-o", "jsonpath={.items[*].spec.holderIdentity}")
@@ -142,11 +142,12 @@ func (l *Lab) WaitForLeader(t *testing.T, manager string) string {
 	return pod
 }
 
-// ChangeManagers starts managers with more arguments, until the test ends, and waits until each has looked at every object.
+// RestartManagersWithArgs restarts managers with additional arguments and waits until each has reconciled every object.
+// The original arguments are restored when the test ends.
 func (l *Lab) RestartManagersWithArgs(t *testing.T, arguments map[string][]string) {
 	t.Helper()
 	t.Cleanup(func() {
-		if t.Failed() { // The log goes with the pod.
+		if t.Failed() { // Restoring the arguments replaces the pods and discards their logs.
 			l.managerLogs(t)
 		}
 		var restoring errgroup.Group
@@ -158,25 +159,25 @@ func (l *Lab) RestartManagersWithArgs(t *testing.T, arguments map[string][]strin
 			l.WaitForLeader(t, manager)
 		}
 	})
-	for manager, more := range arguments {
+	for manager, extraArgs := range arguments {
 		const path = `jsonpath={.spec.template.spec.containers[?(@.name=="manager")].args}`
 		var before []string
 		recorded := l.Kubectl(t, "get", "deployment", "--namespace", manager, deployment(manager), "-o", path)
 		require.NoError(t, json.Unmarshal([]byte(recorded), &before), recorded)
-		// Metrics tell what it has looked at; without TLS the API server fetches them for us.
-		after := slices.Concat(before, []string{"--insecure-diagnostics=true"}, more)
+		// Serve metrics without TLS, so that waitForInitialReconcile can read them through the API server's pod proxy.
+		after := slices.Concat(before, []string{"--insecure-diagnostics=true"}, extraArgs)
 		require.NoError(t, l.setArguments(t.Context(), manager, after, recorded))
 	}
 	for manager := range arguments {
-		l.managerHasLooked(t, manager)
+		l.waitForInitialReconcile(t, manager)
 	}
 }
 
-// managerHasLooked waits until a manager that has just been started has looked at every object.
-func (l *Lab) managerHasLooked(t *testing.T, manager string) {
+// waitForInitialReconcile waits until a newly started manager has reconciled every object.
+func (l *Lab) waitForInitialReconcile(t *testing.T, manager string) {
 	t.Helper()
 	pod := l.WaitForLeader(t, manager)
-	Eventually(t, patience, func() error {
+	Eventually(t, managerTimeout, func() error {
 		metrics, err := l.kubectl(t.Context(), "get", "--raw",
 			"/api/v1/namespaces/"+manager+"/pods/http:"+pod+":8443/proxy/metrics")
 		if err != nil {
@@ -186,11 +187,11 @@ func (l *Lab) managerHasLooked(t *testing.T, manager string) {
 		if err != nil {
 			return err
 		}
-		return reconciled(metrics, log)
+		return checkReconciled(metrics, log)
 	})
 }
 
-// restoreManager gives a manager its own arguments back, if a scenario has changed them.
+// restoreManager restores a manager's original arguments if a scenario changed them.
 func (l *Lab) restoreManager(ctx context.Context, manager string) error {
 	recorded, err := l.kubectl(ctx, "get", "deployment", "--namespace", manager, deployment(manager), "-o",
 		"jsonpath={.metadata.annotations."+strings.ReplaceAll(argumentsAnnotation, ".", `\.`)+"}")
@@ -207,12 +208,12 @@ func (l *Lab) restoreManager(ctx context.Context, manager string) error {
 	return mgmt.WaitDeployment(ctx, l.Paths, manager, deployment(manager))
 }
 
-// setArguments changes the arguments of a manager and the annotation that remembers its own; nil removes that.
-func (l *Lab) setArguments(ctx context.Context, manager string, arguments []string, remembered any) error {
+// setArguments sets a manager's arguments and stores original in argumentsAnnotation. A nil original removes the annotation.
+func (l *Lab) setArguments(ctx context.Context, manager string, arguments []string, original any) error {
 	container := map[string]any{"name": "manager", "args": arguments}
 	template := map[string]any{"spec": map[string]any{"containers": []any{container}}}
 	patch, err := json.Marshal(map[string]any{
-		"metadata": map[string]any{"annotations": map[string]any{argumentsAnnotation: remembered}},
+		"metadata": map[string]any{"annotations": map[string]any{argumentsAnnotation: original}},
 		"spec":     map[string]any{"template": template},
 	})
 	if err != nil {

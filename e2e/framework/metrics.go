@@ -17,17 +17,16 @@ var (
 	labelPair  = regexp.MustCompile(`(\w+)="([^"]*)"`)
 )
 
-// progressOf is how far a controller is: how many objects were given to it, how many passes went well, and how many
-// objects wait or are being worked on.
-type progressOf struct{ added, passes, open float64 }
+// queueStats counts a controller's enqueued items, successful reconciles, and items that are queued or in progress.
+type queueStats struct{ added, succeeded, pending float64 }
 
-// done tells that a controller has looked at all that was given to it. One may have had nothing to look at.
-func (p progressOf) done() bool { return p.open == 0 && (p.passes > 0 || p.added == 0) }
+// done reports whether the controller has drained its queue or never had any work.
+func (p queueStats) done() bool { return p.pending == 0 && (p.succeeded > 0 || p.added == 0) }
 
-// reconciled is an error while, by the metrics and the log of a manager, one of its controllers has not looked at all that
-// there was when it started: then its caches are being filled, objects wait in its queue, or no pass has ended well yet.
-func reconciled(metrics, log string) error {
-	controllers := controllersOf(metrics)
+// checkReconciled returns an error until a manager's metrics and log show that every controller has synced its caches and
+// drained its queue.
+func checkReconciled(metrics, log string) error {
+	controllers := parseQueueStats(metrics)
 	if len(controllers) == 0 {
 		return errors.New("no controller has started")
 	}
@@ -35,29 +34,29 @@ func reconciled(metrics, log string) error {
 	for _, name := range slices.Sorted(maps.Keys(controllers)) {
 		switch c := controllers[name]; {
 		case !hasWorkers(log, name):
-			busy = append(busy, name+": fills its caches")
+			busy = append(busy, name+": caches not synced")
 		case !c.done():
-			busy = append(busy, fmt.Sprintf("%s: %.0f passes, %.0f objects wait", name, c.passes, c.open))
+			busy = append(busy, fmt.Sprintf("%s: %.0f reconciled, %.0f pending", name, c.succeeded, c.pending))
 		}
 	}
 	if len(busy) > 0 {
-		return fmt.Errorf("controllers are at work: %s", strings.Join(busy, "; "))
+		return fmt.Errorf("controllers are busy: %s", strings.Join(busy, "; "))
 	}
 	return nil
 }
 
-// hasWorkers tells whether a controller's caches are filled: controller-runtime starts workers when every object of them
-// is in the queue, and says so in the log alone.
+// hasWorkers reports whether a controller has started its workers, which happens after all cached objects are enqueued.
+// controller-runtime reports this only in the log.
 func hasWorkers(log, controller string) bool {
 	return strings.Contains(log, `"msg":"Starting workers","controller":"`+controller+`"`)
 }
 
-func controllersOf(metrics string) map[string]progressOf {
-	controllers := map[string]progressOf{}
+func parseQueueStats(metrics string) map[string]queueStats {
+	controllers := map[string]queueStats{}
 	for _, sample := range sampleLine.FindAllStringSubmatch(metrics, -1) {
 		value, err := strconv.ParseFloat(sample[3], 64)
 		if err != nil {
-			continue // Not a number that these metrics have.
+			continue // The metrics read below always have valid values.
 		}
 		labels := map[string]string{}
 		for _, pair := range labelPair.FindAllStringSubmatch(sample[2], -1) {
@@ -67,12 +66,12 @@ func controllersOf(metrics string) map[string]progressOf {
 		switch sample[1] {
 		case "controller_runtime_reconcile_total":
 			if labels["result"] != "error" {
-				c.passes += value
+				c.succeeded += value
 			}
 		case "workqueue_adds_total":
 			c.added += value
 		case "workqueue_depth", "controller_runtime_active_workers":
-			c.open += value
+			c.pending += value
 		default:
 			continue
 		}

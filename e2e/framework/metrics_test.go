@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestReconciled(t *testing.T) {
+func TestCheckReconciled(t *testing.T) {
 	t.Parallel()
 	const started = `# TYPE controller_runtime_active_workers gauge
 controller_runtime_active_workers{controller="machine"} 0
@@ -21,25 +21,25 @@ go_goroutines 80
 {"level":"info","msg":"Starting EventSource","controller":"config","v":0}
 {"level":"info","msg":"Starting workers","controller":"cluster","v":0,"worker count":10}
 `
-	for name, test := range map[string]struct{ metrics, problem string }{
-		"NotStarted": {metrics: "go_goroutines 80\n", problem: "no controller has started"},
-		"NoPass":     {metrics: started, problem: "machine: 0 passes, 0 objects wait"},
-		"AtWork": {
+	for name, test := range map[string]struct{ metrics, wantErr string }{
+		"NotStarted": {metrics: "go_goroutines 80\n", wantErr: "no controller has started"},
+		"OnlyErrors": {metrics: started, wantErr: "machine: 0 reconciled, 0 pending"},
+		"QueueNotEmpty": {
 			metrics: started + `controller_runtime_reconcile_total{controller="machine",result="success"} 4` + "\n" +
 				`workqueue_depth{controller="machine",name="machine",priority=""} 0` + "\n" +
 				`workqueue_depth{controller="machine",name="machine",priority="-100"} 3` + "\n",
-			problem: "machine: 4 passes, 3 objects wait",
+			wantErr: "machine: 4 reconciled, 3 pending",
 		},
-		"OneOfTwo": {
+		"OneControllerBusy": {
 			metrics: started + `controller_runtime_reconcile_total{controller="machine",result="requeue_after"} 1` + "\n" +
 				`controller_runtime_active_workers{controller="cluster"} 1` + "\n",
-			problem: "controllers are at work: cluster: 0 passes, 1 objects wait",
+			wantErr: "controllers are busy: cluster: 0 reconciled, 1 pending",
 		},
-		"FillsCaches": {
+		"CachesNotSynced": {
 			metrics: `controller_runtime_active_workers{controller="config"} 0` + "\n",
-			problem: "controllers are at work: config: fills its caches",
+			wantErr: "controllers are busy: config: caches not synced",
 		},
-		"NothingToLookAt": {metrics: `controller_runtime_active_workers{controller="cluster"} 0` + "\n"},
+		"NoObjects": {metrics: `controller_runtime_active_workers{controller="cluster"} 0` + "\n"},
 		"Done": {
 			metrics: started + `controller_runtime_reconcile_total{controller="machine",result="success"} 1.2e+03` + "\n" +
 				`workqueue_depth{controller="machine",name="machine",priority=""} 0` + "\n",
@@ -47,13 +47,13 @@ go_goroutines 80
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			err := reconciled(test.metrics, log)
-			if test.problem == "" {
+			err := checkReconciled(test.metrics, log)
+			if test.wantErr == "" {
 				require.NoError(t, err)
 				return
 			}
 			require.Error(t, err)
-			assert.Contains(t, err.Error(), test.problem)
+			assert.Contains(t, err.Error(), test.wantErr)
 		})
 	}
 }

@@ -18,27 +18,27 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// MoveAndRestore has the real clusterctl move all clusters of the scenarios' namespace to another management cluster, in which
-// nobody works, and then restore them here from the copy that it has made before. To the managers they are new objects without
-// a status. What happens between is done while they are away.
-func (l *Lab) MoveAndRestore(t *testing.T, between ...func()) {
+// MoveAndRestore uses clusterctl to back up all clusters in [Namespace], move them to an API server without controllers,
+// and restore them from the backup. The managers then see new objects without status. The beforeRestore functions run
+// between the move and the restore.
+func (l *Lab) MoveAndRestore(t *testing.T, beforeRestore ...func()) {
 	t.Helper()
-	target, saved := l.otherManagementCluster(t), t.TempDir()
+	target, saved := l.startMoveTarget(t), t.TempDir()
 	move := func(arguments ...string) {
 		_, err := l.Clusterctl(t.Context(), append([]string{"move"}, arguments...)...)
 		require.NoError(t, err)
 	}
 	move("--to-directory="+saved, "--namespace="+Namespace)
 	move("--to-kubeconfig="+target, "--namespace="+Namespace)
-	for _, do := range between {
+	for _, do := range beforeRestore {
 		do()
 	}
 	move("--from-directory=" + saved)
 }
 
-// otherManagementCluster starts an API server that knows the same kinds and providers, and returns its kubeconfig. It ends with
-// the test.
-func (l *Lab) otherManagementCluster(t *testing.T) string {
+// startMoveTarget starts an API server with the lab's CRDs and provider inventory, and returns the path of its kubeconfig.
+// The server stops when the test ends.
+func (l *Lab) startMoveTarget(t *testing.T) string {
 	t.Helper()
 	environment := &envtest.Environment{ControlPlaneStartTimeout: time.Minute, ControlPlaneStopTimeout: time.Minute}
 	environment.ControlPlane.GetAPIServer().Path = l.Paths.Kubernetes("kube-apiserver")
@@ -60,7 +60,7 @@ func (l *Lab) otherManagementCluster(t *testing.T) string {
 	return kubeconfig
 }
 
-// copyAll makes all objects of a kind anew elsewhere. Kinds lose their conversion: nobody there can do it.
+// copyAll copies all objects of a kind to target. It drops CRD conversion settings because the target runs no webhooks.
 func (l *Lab) copyAll(t *testing.T, kind schema.GroupVersionKind, target client.Client) {
 	t.Helper()
 	list := &unstructured.UnstructuredList{}

@@ -15,10 +15,10 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/dist"
 )
 
-// Patch is a Change of one object of a cluster's manifests, which is named by its kind, or by "<kind>/<name>" where there
-// are several of that kind. As in a kustomization, the patch is YAML or JSON of either form:
+// Patch returns a [Change] that patches one object. target is "<kind>", or "<kind>/<name>" if the kind is ambiguous.
+// The patch is a merge patch or a JSON patch, written in YAML or JSON:
 //
-//	framework.Patch("K0sControlPlane", `{spec: {replicas: 3}}`) // a merge patch: a list in it replaces the whole list
+//	framework.Patch("K0sControlPlane", `{spec: {replicas: 3}}`) // a merge patch: lists are replaced, not merged
 //	framework.Patch("K0sControlPlane", `[{op: add, path: /spec/k0sConfigSpec/args/-, value: --debug}]`) // a JSON patch
 func Patch(target, patch string) Change {
 	return func(manifests string) (string, error) {
@@ -33,11 +33,11 @@ func Patch(target, patch string) Change {
 		if err := patchObject(object, patch); err != nil {
 			return "", fmt.Errorf("patching %s: %w", target, err)
 		}
-		return write(objects)
+		return marshalObjects(objects)
 	}
 }
 
-// find is the one object that target names. None and several are errors that tell what there is.
+// find returns the object that matches target. Unless exactly one matches, it returns an error that lists the candidates.
 func find(objects []*unstructured.Unstructured, target string) (*unstructured.Unstructured, error) {
 	kind, name, named := strings.Cut(target, "/")
 	var found []*unstructured.Unstructured
@@ -55,7 +55,7 @@ func find(objects []*unstructured.Unstructured, target string) (*unstructured.Un
 	case 1:
 		return found[0], nil
 	default:
-		return nil, fmt.Errorf("finding %s: name one of %s", target, strings.Join(matching, ", "))
+		return nil, fmt.Errorf("finding %s: specify one of %s", target, strings.Join(matching, ", "))
 	}
 }
 
@@ -86,12 +86,12 @@ func applyPatch(document, patch []byte) ([]byte, error) {
 		}
 		return operations.Apply(document)
 	default:
-		return nil, errors.New("it is neither a mapping (a merge patch) nor a list (a JSON patch)")
+		return nil, errors.New("the patch is neither a mapping (a merge patch) nor a list (a JSON patch)")
 	}
 }
 
-// write is the opposite of dist.Parse.
-func write(objects []*unstructured.Unstructured) (string, error) {
+// marshalObjects encodes objects as multi-document YAML.
+func marshalObjects(objects []*unstructured.Unstructured) (string, error) {
 	documents := make([]string, 0, len(objects))
 	for _, object := range objects {
 		document, err := yaml.Marshal(object.Object)

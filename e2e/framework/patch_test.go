@@ -11,7 +11,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/dist"
 )
 
-const patched = `
+const baseManifests = `
 kind: K0sControlPlane
 metadata: {name: a}
 spec: {replicas: 1, args: [--one]}
@@ -35,7 +35,7 @@ func TestPatch(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			got, err := Patch(c.target, c.patch)(patched)
+			got, err := Patch(c.target, c.patch)(baseManifests)
 			require.NoError(t, err)
 			assertObjects(t, `
 kind: K0sControlPlane
@@ -52,28 +52,28 @@ metadata: {name: a-workers}
 	}
 }
 
-func TestPatchChangesTheOneThatIsNamed(t *testing.T) {
+func TestPatch_SelectsObjectByName(t *testing.T) {
 	t.Parallel()
-	got, err := Patch("LabMachineTemplate/a-workers", `{spec: {template: {}}}`)(patched)
+	got, err := Patch("LabMachineTemplate/a-workers", `{spec: {template: {}}}`)(baseManifests)
 	require.NoError(t, err)
-	assertObjects(t, patched+"spec: {template: {}}\n", got)
+	assertObjects(t, baseManifests+"spec: {template: {}}\n", got)
 }
 
-func TestPatchRefuses(t *testing.T) {
+func TestPatch_RejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct{ target, patch, want string }{
-		"no such kind":   {"Cluster", `{}`, "K0sControlPlane/a, LabMachineTemplate/a-controllers, LabMachineTemplate/a-workers"},
-		"no such name":   {"K0sControlPlane/b", `{}`, "finding K0sControlPlane/b"},
-		"several":        {"LabMachineTemplate", `{}`, "name one of LabMachineTemplate/a-controllers, LabMachineTemplate/a-workers"},
-		"text":           {"K0sControlPlane", `replicas`, "neither a mapping"},
-		"no YAML":        {"K0sControlPlane", `{`, "patching K0sControlPlane"},
-		"a field twice":  {"K0sControlPlane", "spec: {}\nspec: {}", "already set"},
-		"no such place":  {"K0sControlPlane", `[{op: replace, path: /spec/version, value: v1}]`, "/spec/version"},
-		"the kind taken": {"K0sControlPlane", `{kind: null}`, "patching K0sControlPlane"},
+		"no such kind":    {"Cluster", `{}`, "K0sControlPlane/a, LabMachineTemplate/a-controllers, LabMachineTemplate/a-workers"},
+		"no such name":    {"K0sControlPlane/b", `{}`, "finding K0sControlPlane/b"},
+		"ambiguous kind":  {"LabMachineTemplate", `{}`, "specify one of LabMachineTemplate/a-controllers, LabMachineTemplate/a-workers"},
+		"scalar patch":    {"K0sControlPlane", `replicas`, "neither a mapping"},
+		"invalid YAML":    {"K0sControlPlane", `{`, "patching K0sControlPlane"},
+		"duplicate field": {"K0sControlPlane", "spec: {}\nspec: {}", "already set"},
+		"no such path":    {"K0sControlPlane", `[{op: replace, path: /spec/version, value: v1}]`, "/spec/version"},
+		"kind removed":    {"K0sControlPlane", `{kind: null}`, "patching K0sControlPlane"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := Patch(c.target, c.patch)(patched)
+			_, err := Patch(c.target, c.patch)(baseManifests)
 			assert.ErrorContains(t, err, c.want)
 		})
 	}

@@ -21,15 +21,15 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
 )
 
-// SharedEtcd is an etcd for many clusters. It ends with the test.
+// SharedEtcd is an external etcd server shared by several clusters. It is stopped when the test ends.
 type SharedEtcd struct {
-	// Endpoint is its URL.
+	// Endpoint is the client URL. It requires a client certificate.
 	Endpoint string
 
 	authority *credentials.Authority
 }
 
-// StartSharedEtcd starts one that lets every user see only what begins with /default/<user>/.
+// StartSharedEtcd starts an etcd server that restricts each user to the key prefix /default/<user>/.
 func (l *Lab) StartSharedEtcd(t *testing.T, users ...string) *SharedEtcd {
 	t.Helper()
 	const name, port, plain = "shared-etcd", ":8488", "http://127.0.0.1:8489"
@@ -39,7 +39,7 @@ func (l *Lab) StartSharedEtcd(t *testing.T, users ...string) *SharedEtcd {
 	authority, err := credentials.Load(filepath.Join(l.Paths.State, "etcd-pki"), clock.RealClock{})
 	require.NoError(t, err)
 	require.NoError(t, authority.Ensure(name, credentials.Subject{Name: name, Hosts: []string{layout.HostIP}}))
-	start := func(url string, more ...string) {
+	start := func(url string, extraArgs ...string) {
 		require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: name, Args: append([]string{
 			l.Paths.Bin("etcd", layout.EtcdVersion, "etcd"),
 			"--name=shared",
@@ -50,29 +50,29 @@ func (l *Lab) StartSharedEtcd(t *testing.T, users ...string) *SharedEtcd {
 			"--initial-advertise-peer-urls=http://127.0.0.1:8490",
 			"--initial-cluster=shared=http://127.0.0.1:8490",
 			"--log-level=warn",
-		}, more...)}))
+		}, extraArgs...)}))
 	}
-	// Only the plain door has an API for HTTP; afterwards it is closed.
+	// etcd's HTTP gateway does not support certificate authentication. Create the users over plain HTTP, then restart with TLS.
 	start(plain)
-	ask := func(path, question string) {
+	post := func(path, payload string) {
 		Eventually(t, time.Minute, func() error {
-			return command.Run(ctx, "curl", "--silent", "--fail-with-body", "--data", question, plain+"/v3/auth/"+path)
+			return command.Run(ctx, "curl", "--silent", "--fail-with-body", "--data", payload, plain+"/v3/auth/"+path)
 		})
 	}
-	ask("role/add", `{"name":"root"}`)
-	ask("user/add", `{"name":"root","options":{"no_password":true}}`)
-	ask("user/grant", `{"user":"root","role":"root"}`)
+	post("role/add", `{"name":"root"}`)
+	post("user/add", `{"name":"root","options":{"no_password":true}}`)
+	post("user/grant", `{"user":"root","role":"root"}`)
 	for _, user := range users {
-		ask("role/add", fmt.Sprintf(`{"name":%q}`, user))
+		post("role/add", fmt.Sprintf(`{"name":%q}`, user))
 		first := "/default/" + user + "/"
 		for _, keys := range []rangeRequest{countKeys(first), {Key: []byte("compact_rev_key")}} {
-			ask("role/grant", fmt.Sprintf(`{"name":%q,"perm":{"permType":"READWRITE","key":%q,"range_end":%q}}`,
+			post("role/grant", fmt.Sprintf(`{"name":%q,"perm":{"permType":"READWRITE","key":%q,"range_end":%q}}`,
 				user, encoded(keys.Key), encoded(keys.RangeEnd)))
 		}
-		ask("user/add", fmt.Sprintf(`{"name":%q,"options":{"no_password":true}}`, user))
-		ask("user/grant", fmt.Sprintf(`{"user":%q,"role":%q}`, user, user))
+		post("user/add", fmt.Sprintf(`{"name":%q,"options":{"no_password":true}}`, user))
+		post("user/grant", fmt.Sprintf(`{"user":%q,"role":%q}`, user, user))
 	}
-	ask("enable", "{}")
+	post("enable", "{}")
 	etcd := &SharedEtcd{Endpoint: "https://" + layout.HostIP + port, authority: authority}
 	start(etcd.Endpoint, "--client-cert-auth", "--trusted-ca-file="+authority.CAFile(),
 		"--cert-file="+authority.CertFile(name), "--key-file="+authority.KeyFile(name))
@@ -81,7 +81,7 @@ func (l *Lab) StartSharedEtcd(t *testing.T, users ...string) *SharedEtcd {
 
 func encoded(key []byte) string { return base64.StdEncoding.EncodeToString(key) }
 
-// Certificate is what a Secret for a user holds.
+// Certificate returns the Secret data for a user: ca.crt, tls.crt and tls.key.
 func (e *SharedEtcd) Certificate(t *testing.T, user string) map[string]string {
 	t.Helper()
 	require.NoError(t, e.authority.Ensure(user, credentials.Subject{Name: user}))

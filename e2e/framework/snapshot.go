@@ -24,11 +24,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Objects are objects by "<plural>.<group>/<name>".
+// Objects is a snapshot of API objects, keyed by "<plural>.<group>/<name>".
 type Objects map[string]unstructured.Unstructured
 
-// Objects reads all objects of the scenarios' namespace, of every kind that the API server knows, but for leases and
-// events.
+// Objects reads all objects in [Namespace] except Leases and Events.
 func (l *Lab) Objects(t *testing.T) Objects {
 	t.Helper()
 	objects, err := l.objects(context.WithoutCancel(t.Context()))
@@ -38,7 +37,7 @@ func (l *Lab) Objects(t *testing.T) Objects {
 
 func (l *Lab) objects(ctx context.Context) (Objects, error) {
 	config := rest.CopyConfig(l.Config)
-	config.WarningHandler = rest.NoWarnings{} // Old kinds are read, too.
+	config.WarningHandler = rest.NoWarnings{} // Deprecated kinds are listed too.
 	discoverer, err := discovery.NewDiscoveryClientForConfig(config)
 	if err != nil {
 		return nil, fmt.Errorf("discovering kinds: %w", err)
@@ -56,19 +55,19 @@ func (l *Lab) objects(ctx context.Context) (Objects, error) {
 	if err != nil {
 		return nil, fmt.Errorf("discovering kinds: %w", err)
 	}
-	// All at once: for each the API server waits up to a tenth of a second until it knows that its cache is up to date.
+	// List concurrently: each request can wait up to 100 ms for the API server's watch cache to catch up.
 	var (
-		reading errgroup.Group
-		parts   []Objects
+		group errgroup.Group
+		parts []Objects
 	)
 	for kind := range kinds {
 		if kind.Resource != "leases" && kind.Resource != "events" {
 			part := Objects{}
 			parts = append(parts, part)
-			reading.Go(func() error { return part.read(ctx, reader, kind) })
+			group.Go(func() error { return part.read(ctx, reader, kind) })
 		}
 	}
-	if err := reading.Wait(); err != nil {
+	if err := group.Wait(); err != nil {
 		return nil, err
 	}
 	objects := Objects{}
@@ -89,27 +88,27 @@ func (o Objects) read(ctx context.Context, reader dynamic.Interface, gvr schema.
 	return nil
 }
 
-// Of are the objects that belong to a cluster: by their label, as volumes do, or by their name.
+// ForCluster returns the objects that have the cluster's name label or are named after the cluster.
 func (o Objects) ForCluster(cluster string) Objects {
 	own := maps.Clone(o)
-	maps.DeleteFunc(own, func(_ string, object unstructured.Unstructured) bool { return !isOf(&object, cluster) })
+	maps.DeleteFunc(own, func(_ string, object unstructured.Unstructured) bool { return !belongsToCluster(&object, cluster) })
 	return own
 }
 
-func isOf(object metav1.Object, cluster string) bool {
-	return object.GetLabels()[clusterv1.ClusterNameLabel] == cluster || belongs(object.GetName(), cluster)
+func belongsToCluster(object metav1.Object, cluster string) bool {
+	return object.GetLabels()[clusterv1.ClusterNameLabel] == cluster || namedAfter(object.GetName(), cluster)
 }
 
-// Metadata are those of the cluster's objects of one kind, which are much cheaper to read than [Lab.Objects].
+// Metadata returns the metadata of the cluster's objects of one kind. It is much cheaper than [Lab.Objects].
 func (c Cluster) Metadata(t *testing.T, kind schema.GroupVersionKind) []metav1.PartialObjectMetadata {
 	t.Helper()
 	list := &metav1.PartialObjectMetadataList{}
 	list.SetGroupVersionKind(kind)
 	require.NoError(t, c.lab.Client.List(context.WithoutCancel(t.Context()), list, client.InNamespace(Namespace)))
-	return slices.DeleteFunc(list.Items, func(object metav1.PartialObjectMetadata) bool { return !isOf(&object, c.Name) })
+	return slices.DeleteFunc(list.Items, func(object metav1.PartialObjectMetadata) bool { return !belongsToCluster(&object, c.Name) })
 }
 
-// Kinds are the kinds that occur, as "<plural>.<group>", sorted.
+// Kinds returns the sorted resource types in the snapshot, as "<plural>.<group>".
 func (o Objects) Kinds() []string {
 	kinds := map[string]bool{}
 	for key := range o {
@@ -119,7 +118,7 @@ func (o Objects) Kinds() []string {
 	return slices.Sorted(maps.Keys(kinds))
 }
 
-// Versions are uid and resourceVersion: two that are equal say that nothing was written in between.
+// Versions returns each object's UID and resourceVersion. Compare two results with [ChangedKeys] to detect writes.
 func (o Objects) Versions() map[string]string {
 	versions := make(map[string]string, len(o))
 	for key, object := range o {
@@ -128,28 +127,28 @@ func (o Objects) Versions() map[string]string {
 	return versions
 }
 
-// Lasting is what is wished and who the objects are, without what is observed: everything but status, resourceVersion and
-// managedFields; of a pod also which containers run, and of a Secret's data only the hash, since it may be printed.
+// WithoutStatus returns the objects without status, resourceVersion and managedFields. Pods keep their container IDs, so that
+// restarts are detected. Secret data is hashed because a failed assertion prints the result.
 func (o Objects) WithoutStatus() map[string]any {
-	lasting := make(map[string]any, len(o))
+	stripped := make(map[string]any, len(o))
 	for key, object := range o {
 		content := object.DeepCopy()
 		content.SetResourceVersion("")
 		content.SetManagedFields(nil)
 		switch content.GetKind() {
 		case "Pod":
-			content.Object["running"] = containers(content.Object)
+			content.Object["running"] = containerIDs(content.Object)
 		case "Secret":
 			content.Object["data"] = sha256.Sum256(fmt.Append(nil, content.Object["data"]))
 		}
 		delete(content.Object, "status")
-		lasting[key] = content.Object
+		stripped[key] = content.Object
 	}
-	return lasting
+	return stripped
 }
 
-// containers are the ids of a pod's containers.
-func containers(pod map[string]any) []string {
+// containerIDs returns the name and ID of each container in a pod.
+func containerIDs(pod map[string]any) []string {
 	statuses, _, _ := unstructured.NestedSlice(pod, "status", "containerStatuses")
 	ids := make([]string, 0, len(statuses))
 	for _, status := range statuses {
@@ -160,28 +159,28 @@ func containers(pod map[string]any) []string {
 	return ids
 }
 
-// Settled waits until nothing of the cluster has been written for a time, and returns what there is then.
-func (c Cluster) WaitForNoWrites(t *testing.T, quiet, within time.Duration) Objects {
+// WaitForNoWrites waits until none of the cluster's objects has changed for the quiet period, and returns the objects.
+func (c Cluster) WaitForNoWrites(t *testing.T, quiet, timeout time.Duration) Objects {
 	t.Helper()
 	var objects Objects
 	since := time.Now()
-	every(t, pauses{max(2*time.Second, quiet/6), slowPolling}, within, func() error {
-		now := c.lab.Objects(t).ForCluster(c.Name)
-		written := ChangedKeys(objects.Versions(), now.Versions())
-		objects = now
+	poll(t, intervalRange{max(2*time.Second, quiet/6), maxPollInterval}, timeout, func() error {
+		current := c.lab.Objects(t).ForCluster(c.Name)
+		written := ChangedKeys(objects.Versions(), current.Versions())
+		objects = current
 		if len(written) > 0 {
 			since = time.Now()
-			return fmt.Errorf("just written: %s", strings.Join(written, ", "))
+			return fmt.Errorf("recently changed: %s", strings.Join(written, ", "))
 		}
-		if calm := time.Since(since); calm < quiet {
-			return fmt.Errorf("nothing was written for %s, not for %s yet", calm, quiet)
+		if elapsed := time.Since(since); elapsed < quiet {
+			return fmt.Errorf("no writes for %s of the required %s", elapsed, quiet)
 		}
 		return nil
 	})
 	return objects
 }
 
-// Written names what has come, gone or changed between two looks at versions.
+// ChangedKeys returns the sorted keys of the objects created, updated or deleted between two [Objects.Versions] results.
 func ChangedKeys(before, after map[string]string) []string {
 	var written []string
 	for key, version := range after {

@@ -19,7 +19,7 @@ func object(kind, name string, rest map[string]any) unstructured.Unstructured {
 	return unstructured.Unstructured{Object: content}
 }
 
-func TestOfACluster(t *testing.T) {
+func TestObjects_ForCluster(t *testing.T) {
 	t.Parallel()
 	objects := Objects{
 		"secrets./a-ca": object("Secret", "a-ca", nil), "clusters.x/a": object("Cluster", "a", nil),
@@ -34,21 +34,21 @@ func TestOfACluster(t *testing.T) {
 	}, objects.ForCluster("a").Versions())
 }
 
-func TestHas(t *testing.T) {
+func TestCluster_Contains(t *testing.T) {
 	t.Parallel()
 	cluster := Cluster{Name: "a"}
-	own, elsewhere, foreign := object("Secret", "a-ca", nil), object("Secret", "a-ca", nil), object("Secret", "ab-ca", nil)
+	own, otherNamespace, foreign := object("Secret", "a-ca", nil), object("Secret", "a-ca", nil), object("Secret", "ab-ca", nil)
 	own.SetNamespace(Namespace)
-	elsewhere.SetNamespace("capi-system")
+	otherNamespace.SetNamespace("capi-system")
 	foreign.SetNamespace(Namespace)
 	assert.True(t, cluster.Contains(own))
-	assert.False(t, cluster.Contains(elsewhere), "providers have Secrets, too")
+	assert.False(t, cluster.Contains(otherNamespace), "objects in other namespaces must be excluded")
 	assert.False(t, cluster.Contains(foreign))
 	foreign.SetLabels(map[string]string{"cluster.x-k8s.io/cluster-name": "a"})
 	assert.True(t, cluster.Contains(foreign))
 }
 
-func TestWritten(t *testing.T) {
+func TestChangedKeys(t *testing.T) {
 	t.Parallel()
 	before := map[string]string{"same": "1", "changed": "1", "gone": "1"}
 	after := map[string]string{"same": "1", "changed": "2", "new": "1"}
@@ -56,7 +56,7 @@ func TestWritten(t *testing.T) {
 	assert.Empty(t, ChangedKeys(before, before))
 }
 
-func TestLastingSeesWhatMattersOnly(t *testing.T) {
+func TestObjects_WithoutStatus(t *testing.T) {
 	t.Parallel()
 	pod := func(container, image, phase string) map[string]any {
 		return Objects{"pods./p": object("Pod", "p", map[string]any{
@@ -67,7 +67,7 @@ func TestLastingSeesWhatMattersOnly(t *testing.T) {
 			},
 		})}.WithoutStatus()
 	}
-	assert.Equal(t, pod("c1", "i", "Running"), pod("c1", "i", "Unknown"), "what is observed may change")
+	assert.Equal(t, pod("c1", "i", "Running"), pod("c1", "i", "Unknown"), "status changes must be ignored")
 	assert.NotEqual(t, pod("c1", "i", "Running"), pod("c2", "i", "Running"), "a container was restarted")
 	assert.NotEqual(t, pod("c1", "i", "Running"), pod("c1", "j", "Running"), "the spec changed")
 

@@ -53,5 +53,5 @@ func OfflineTemplate(files ...string) (string, error) {
 			return "", fmt.Errorf("patching %s: %w", object.GetKind(), err)
 		}
 	}
-	return write(objects)
+	return marshalObjects(objects)
 }

@@ -14,14 +14,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/demo/progress"
 )
 
-// pauses are the shortest and the longest pause between two looks of a wait. A pause grows with the time that a look takes: who
-// asks all the time leaves little of two cores to what is awaited.
-type pauses struct{ least, most time.Duration }
+// intervalRange bounds the delay between polls. The delay grows with the duration of a poll, so that expensive polls do not
+// starve the system under test on a small host.
+type intervalRange struct{ shortest, longest time.Duration }
 
-// polling and slowPolling are the usual limits.
-const polling, slowPolling = 250 * time.Millisecond, 4 * time.Second
+// Default bounds of the poll interval.
+const minPollInterval, maxPollInterval = 250 * time.Millisecond, 4 * time.Second
 
-// Kind is the kind of that name among those that clusters are made of.
+// Kind returns the GroupVersionKind for a kind in [progress.Kinds]. It fails the test for any other kind.
 func Kind(t *testing.T, name string) schema.GroupVersionKind {
 	t.Helper()
 	for _, kind := range progress.Kinds() {
@@ -33,37 +33,37 @@ func Kind(t *testing.T, name string) schema.GroupVersionKind {
 	return schema.GroupVersionKind{}
 }
 
-// Condition is a condition of one object, and the status it shall have.
+// Condition identifies a condition of an object and its expected status.
 type Condition struct{ Kind, Name, Type, Status string }
 
-// With is the same condition with another status.
+// With returns a copy that expects a different status.
 func (c Condition) With(status string) Condition {
 	c.Status = status
 	return c
 }
 
-// Becomes waits until a condition of an object has a status and returns how long that took.
-func (c Cluster) WaitForCondition(t *testing.T, want Condition, within time.Duration) time.Duration {
+// WaitForCondition waits until the condition has the expected status and returns the elapsed time.
+func (c Cluster) WaitForCondition(t *testing.T, want Condition, timeout time.Duration) time.Duration {
 	t.Helper()
-	return c.WaitForMessage(t, want, "", within)
+	return c.WaitForMessage(t, want, "", timeout)
 }
 
-// Is says why a condition of an object does not have a status now.
+// CheckCondition returns an error if the condition does not currently have the expected status.
 func (c Cluster) CheckCondition(t *testing.T, want Condition) error {
 	t.Helper()
-	now, _ := progress.Condition(c.Get(t, want.Kind, want.Name), want.Type)
-	if now.Status != want.Status {
+	current, _ := progress.Condition(c.Get(t, want.Kind, want.Name), want.Type)
+	if current.Status != want.Status {
 		return fmt.Errorf("%s/%s %s is %s (%s: %s), not %s",
-			want.Kind, want.Name, want.Type, now.Status, now.Reason, now.Message, want.Status)
+			want.Kind, want.Name, want.Type, current.Status, current.Reason, current.Message, want.Status)
 	}
 	return nil
 }
 
-// Says waits until a condition has a status and a message that contains a text, and returns how long that took.
-func (c Cluster) WaitForMessage(t *testing.T, want Condition, text string, within time.Duration) time.Duration {
+// WaitForMessage is like [Cluster.WaitForCondition], but also requires the condition's message to contain text.
+func (c Cluster) WaitForMessage(t *testing.T, want Condition, text string, timeout time.Duration) time.Duration {
 	t.Helper()
 	var last progress.Status
-	took := every(t, pauses{2 * polling, slowPolling}, within, func() error {
+	elapsed := poll(t, intervalRange{2 * minPollInterval, maxPollInterval}, timeout, func() error {
 		last, _ = progress.Condition(c.Get(t, want.Kind, want.Name), want.Type)
 		if last.Status != want.Status || !strings.Contains(last.Message, text) {
 			return fmt.Errorf("%s/%s %s is %s (%s: %s), not %s %s",
@@ -72,32 +72,32 @@ func (c Cluster) WaitForMessage(t *testing.T, want Condition, text string, withi
 		return nil
 	})
 	t.Logf("%s/%s %s=%s after %.1f s: %s %s",
-		want.Kind, want.Name, want.Type, want.Status, took.Seconds(), last.Reason, last.Message)
-	return took
+		want.Kind, want.Name, want.Type, want.Status, elapsed.Seconds(), last.Reason, last.Message)
+	return elapsed
 }
 
-// Eventually tries until there is no error and returns how long that took; after a time it fails the test with the last
-// error. It also works while a test is cleaned up.
-func Eventually(t *testing.T, within time.Duration, try func() error) time.Duration {
+// Eventually calls try until it succeeds and returns the elapsed time. On timeout, it fails the test with the last error.
+// It can be used in cleanup functions.
+func Eventually(t *testing.T, timeout time.Duration, try func() error) time.Duration {
 	t.Helper()
-	return every(t, pauses{polling, slowPolling}, within, try)
+	return poll(t, intervalRange{minPollInterval, maxPollInterval}, timeout, try)
 }
 
-// every is Eventually with other pauses.
-func every(t *testing.T, pause pauses, within time.Duration, try func() error) time.Duration {
+// poll is like Eventually, with a custom interval.
+func poll(t *testing.T, interval intervalRange, timeout time.Duration, try func() error) time.Duration {
 	t.Helper()
 	start := time.Now()
 	for {
-		asked := time.Now()
+		attemptStart := time.Now()
 		err := try()
 		if err == nil {
 			return time.Since(start)
 		}
-		left := within - time.Since(start)
+		left := timeout - time.Since(start)
 		if left <= 0 {
-			require.NoError(t, err, "still so after %s", within)
+			require.NoError(t, err, "timed out after %s", timeout)
 		}
-		// The last look is when the time is over.
-		time.Sleep(min(left, max(pause.least, min(10*time.Since(asked), pause.most))))
+		// Poll one last time at the deadline.
+		time.Sleep(min(left, max(interval.shortest, min(10*time.Since(attemptStart), interval.longest))))
 	}
 }

@@ -25,10 +25,10 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/demo/progress"
 )
 
-// requestTimeout is how long an API server may be silent before the scenarios ask another one.
+// requestTimeout is short so that a retry can reach another API server when one is unresponsive.
 const requestTimeout = 5 * time.Second
 
-// Workload reaches the API server of the cluster itself, through its endpoint, as its administrator.
+// Workload returns an administrator client that reaches the workload cluster through its control plane endpoint.
 func (c Cluster) Workload(t *testing.T) client.Client {
 	t.Helper()
 	config, err := c.workloadConfig(t.Context())
@@ -52,12 +52,13 @@ func (c Cluster) workloadConfig(ctx context.Context) (*rest.Config, error) {
 	return config, nil
 }
 
-// System is what k0s runs in the cluster, by name, with its identity: it must outlive every control plane that runs it.
+// SystemWorkloads returns the UIDs of the DaemonSets and Deployments in kube-system, keyed by type and name. Scenarios
+// compare them to verify that a control plane change does not recreate these workloads.
 func (c Cluster) SystemWorkloads(t *testing.T) map[string]types.UID {
 	t.Helper()
 	found := map[string]types.UID{}
 	for _, list := range []client.ObjectList{&appsv1.DaemonSetList{}, &appsv1.DeploymentList{}} {
-		Eventually(t, time.Minute, func() error { // The API may be away for a moment.
+		Eventually(t, time.Minute, func() error { // The API server may be briefly unavailable.
 			config, err := c.workloadConfig(t.Context())
 			require.NoError(t, err)
 			workload, err := client.New(config, client.Options{})
@@ -74,11 +75,11 @@ func (c Cluster) SystemWorkloads(t *testing.T) map[string]types.UID {
 			return err
 		}))
 	}
-	require.Contains(t, found, "*v1.DaemonSet kube-proxy", "what was lost before is not missed later")
+	require.Contains(t, found, "*v1.DaemonSet kube-proxy", "kube-proxy must exist for a comparison to be meaningful")
 	return found
 }
 
-// EtcdMembers are those that k0s knows of in the cluster.
+// EtcdMembers returns the workload cluster's k0s EtcdMember objects.
 func (c Cluster) EtcdMembers(t *testing.T) []unstructured.Unstructured {
 	t.Helper()
 	var members []unstructured.Unstructured
@@ -89,7 +90,7 @@ func (c Cluster) EtcdMembers(t *testing.T) []unstructured.Unstructured {
 	return members
 }
 
-// members are the names of those that have joined, in order. An API server that does not answer is an error.
+// members returns the sorted names of the joined etcd members. It does not retry if the API server is unreachable.
 func (c Cluster) members(t *testing.T) ([]string, error) {
 	t.Helper()
 	all, err := c.listMembers(t)
@@ -114,7 +115,7 @@ func (c Cluster) listMembers(t *testing.T) ([]unstructured.Unstructured, error) 
 		Group: "etcd.k0sproject.io", Version: "v1beta1", Kind: "EtcdMemberList",
 	})
 	if err := workload.List(t.Context(), list); err != nil {
-		return nil, fmt.Errorf("listing the members of etcd of %s: %w", c.Name, err)
+		return nil, fmt.Errorf("listing the etcd members of %s: %w", c.Name, err)
 	}
 	return list.Items, nil
 }

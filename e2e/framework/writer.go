@@ -22,35 +22,35 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// writtenLabel is on all that a Writer writes.
+// writtenLabel marks the ConfigMaps that a Writer creates.
 const writtenLabel = "lab.k0smotron.io/written"
 
 const (
-	// writePause is that between two writes.
-	writePause = 100 * time.Millisecond
-	// writeTimeout is when a write is tried again. etcd never answers what a leader took along, so an outage cannot be measured
-	// more finely than this.
+	// writeInterval is the delay between writes.
+	writeInterval = 100 * time.Millisecond
+	// writeTimeout limits a single attempt. etcd never responds to a request that was in flight on a failed leader, so
+	// this is also the resolution of outage measurements.
 	writeTimeout = 2 * time.Second
 )
 
-// Writer writes to a cluster all the time, one object after the other, and remembers what was acknowledged.
+// Writer continuously creates ConfigMaps in a workload cluster to measure outages and detect lost writes.
 type Writer struct {
 	client       client.Client
-	pause        time.Duration
+	interval     time.Duration
 	stop         context.CancelFunc
 	done         chan struct{}
 	acknowledged map[string]bool
-	// prefix is its own: what an earlier writer has left would pass for written.
+	// prefix is unique, so that objects from an earlier Writer are not mistaken for successful writes.
 	prefix string
 
 	mutex   sync.Mutex
 	outages outages
 }
 
-// Writes begins to write to the cluster. It ends with Stop, or with the test.
+// StartWriter starts a Writer, which runs until [Writer.Stop] is called or the test ends.
 func (c Cluster) StartWriter(t *testing.T) *Writer {
 	t.Helper()
-	w := newWriter(c.Workload(t), writePause)
+	w := newWriter(c.Workload(t), writeInterval)
 	ctx, stop := context.WithCancel(t.Context())
 	w.stop = stop
 	go w.run(ctx)
@@ -58,57 +58,57 @@ func (c Cluster) StartWriter(t *testing.T) *Writer {
 	return w
 }
 
-func newWriter(c client.Client, pause time.Duration) *Writer {
+func newWriter(c client.Client, interval time.Duration) *Writer {
 	return &Writer{
 		client:       c,
-		pause:        pause,
+		interval:     interval,
 		done:         make(chan struct{}),
 		acknowledged: map[string]bool{},
 		prefix:       "written-" + rand.String(5),
 	}
 }
 
-// run writes until ctx ends. What was not acknowledged is written again under its name: it may be there all the same.
+// run writes until ctx is canceled. It retries a failed write under the same name, because the write may have been committed.
 func (w *Writer) run(ctx context.Context) {
 	defer close(w.done)
-	w.note(func(o *outages) { o.begin(time.Now()) })
+	w.withOutages(func(o *outages) { o.start(time.Now()) })
 	for number := 0; ctx.Err() == nil; {
 		name := fmt.Sprintf("%s-%06d", w.prefix, number)
 		err := w.write(ctx, name)
 		if ctx.Err() != nil {
 			return
 		}
-		w.note(func(o *outages) { o.note(time.Now(), err) })
+		w.withOutages(func(o *outages) { o.record(time.Now(), err) })
 		if err == nil {
 			w.acknowledged[name] = true
 			number++
 		}
 		select {
 		case <-ctx.Done():
-		case <-time.After(w.pause):
+		case <-time.After(w.interval):
 		}
 	}
 }
 
-func (w *Writer) note(do func(*outages)) {
+func (w *Writer) withOutages(do func(*outages)) {
 	w.mutex.Lock()
 	defer w.mutex.Unlock()
 	do(&w.outages)
 }
 
-// Gap waits until something is written, and returns the longest time since the last call in which nothing could be.
-func (w *Writer) LongestOutage(t *testing.T, within time.Duration) time.Duration {
+// LongestOutage waits for the next successful write and returns the longest outage since the previous call.
+func (w *Writer) LongestOutage(t *testing.T, timeout time.Duration) time.Duration {
 	t.Helper()
 	var longest time.Duration
 	from := time.Now()
-	Eventually(t, within, func() (err error) {
-		w.note(func(o *outages) {
+	Eventually(t, timeout, func() (err error) {
+		w.withOutages(func(o *outages) {
 			if !o.since.After(from) {
-				err = errors.Join(errors.New("nothing has been written since "+o.since.Format(time.TimeOnly)), o.last)
+				err = errors.Join(errors.New("nothing has been written since "+o.since.Format(time.TimeOnly)), o.lastErr)
 				return
 			}
-			longest = o.most
-			o.most, o.worst = 0, nil
+			longest = o.maxDuration
+			o.maxDuration, o.maxErr = 0, nil
 		})
 		return err
 	})
@@ -127,30 +127,30 @@ func (w *Writer) write(ctx context.Context, name string) error {
 	return err
 }
 
-// Stop ends the writing, fails the test if something that was acknowledged is not there, and returns the longest time in
-// which nothing could be written, since [Writer.Gap] was asked last.
+// Stop stops the Writer and fails the test if an acknowledged write was lost. It returns the longest outage since the last
+// call to [Writer.LongestOutage].
 func (w *Writer) Stop(t *testing.T) time.Duration {
 	t.Helper()
 	w.stop()
 	<-w.done
 	longest, err := w.outages.longest(time.Now())
-	t.Logf("%d writes were acknowledged, %d failed; the longest error took %.1f s: %v",
+	t.Logf("%d writes were acknowledged, %d failed; the longest outage lasted %.1f s: %v",
 		len(w.acknowledged), w.outages.failures, longest.Seconds(), err)
-	require.NotEmpty(t, w.acknowledged, "writes that were acknowledged")
+	require.NotEmpty(t, w.acknowledged, "no write was acknowledged")
 	var lost []string
 	Eventually(t, time.Minute, func() (err error) {
 		lost, err = w.lost(t.Context())
 		return err
 	})
-	assert.Empty(t, lost, "writes that were acknowledged and are lost")
+	assert.Empty(t, lost, "acknowledged writes were lost")
 	return longest
 }
 
-// lost are the names of objects that were acknowledged and are not there.
+// lost returns the names of the acknowledged ConfigMaps that do not exist.
 func (w *Writer) lost(ctx context.Context) ([]string, error) {
 	list := &corev1.ConfigMapList{}
 	if err := w.client.List(ctx, list, client.HasLabels{writtenLabel}); err != nil {
-		return nil, fmt.Errorf("reading what was written: %w", err)
+		return nil, fmt.Errorf("listing the written ConfigMaps: %w", err)
 	}
 	missing := maps.Clone(w.acknowledged)
 	for i := range list.Items {
@@ -159,42 +159,42 @@ func (w *Writer) lost(ctx context.Context) ([]string, error) {
 	return slices.Sorted(maps.Keys(missing)), nil
 }
 
-// outages measures times in which every attempt failed.
+// outages measures periods in which every attempt failed.
 type outages struct {
-	// since is when the last attempt succeeded, or the first one began.
+	// since is the time of the last success, or the start time if no attempt has succeeded.
 	since time.Time
-	// last is the error of the outage that goes on, if any.
-	last     error
-	failures int
-	most     time.Duration
-	worst    error
+	// lastErr is the latest error of the current outage, or nil if there is no outage.
+	lastErr     error
+	failures    int
+	maxDuration time.Duration
+	maxErr      error
 }
 
-func (o *outages) begin(now time.Time) { o.since = now }
+func (o *outages) start(now time.Time) { o.since = now }
 
-// note takes down how an attempt ended.
-func (o *outages) note(now time.Time, err error) {
+// record records the result of an attempt.
+func (o *outages) record(now time.Time, err error) {
 	if err != nil {
 		o.failures++
-		o.last = err
+		o.lastErr = err
 		return
 	}
 	o.close(now)
 	o.since = now
 }
 
-// close measures the outage that goes on.
+// close finishes the current outage, if any, and updates the maximum.
 func (o *outages) close(now time.Time) {
-	if took := now.Sub(o.since); o.last != nil && took > o.most {
-		o.most, o.worst = took, oneLine(o.last)
+	if elapsed := now.Sub(o.since); o.lastErr != nil && elapsed > o.maxDuration {
+		o.maxDuration, o.maxErr = elapsed, oneLine(o.lastErr)
 	}
-	o.last = nil
+	o.lastErr = nil
 }
 
-// longest is how long the worst outage took, and its last error.
+// longest returns the duration and the last error of the longest outage.
 func (o *outages) longest(now time.Time) (time.Duration, error) {
 	o.close(now)
-	return o.most, o.worst
+	return o.maxDuration, o.maxErr
 }
 
 func oneLine(err error) error { return errors.New(strings.Join(strings.Fields(err.Error()), " ")) }

@@ -20,9 +20,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 )
 
-func TestOutagesAreMeasuredFromTheLastSuccess(t *testing.T) {
+func TestOutages_MeasuresFromLastSuccess(t *testing.T) {
 	t.Parallel()
-	refused, unavailable := errors.New("connection\nrefused"), errors.New("unavailable")
+	connectErr, unavailable := errors.New("connection\nrefused"), errors.New("unavailable")
 	type attempt struct {
 		at  int
 		err error
@@ -30,36 +30,36 @@ func TestOutagesAreMeasuredFromTheLastSuccess(t *testing.T) {
 	for name, c := range map[string]struct {
 		attempts []attempt
 		longest  int
-		says     string
+		wantErr  string
 		failures int
 	}{
-		"none":           {attempts: []attempt{{1, nil}, {9, nil}}},
-		"one":            {attempts: []attempt{{1, nil}, {2, refused}, {4, nil}}, longest: 3, says: "connection refused", failures: 1},
-		"the longer one": {attempts: []attempt{{1, refused}, {2, nil}, {3, refused}, {4, unavailable}, {7, nil}}, longest: 5, says: "unavailable", failures: 3},
-		"from the start": {attempts: []attempt{{3, refused}, {6, nil}}, longest: 6, says: "connection refused", failures: 1},
-		"to the end":     {attempts: []attempt{{1, nil}, {2, refused}, {8, refused}}, longest: 9, says: "connection refused", failures: 2},
+		"no outage":              {attempts: []attempt{{1, nil}, {9, nil}}},
+		"single outage":          {attempts: []attempt{{1, nil}, {2, connectErr}, {4, nil}}, longest: 3, wantErr: "connection refused", failures: 1},
+		"longest of two outages": {attempts: []attempt{{1, connectErr}, {2, nil}, {3, connectErr}, {4, unavailable}, {7, nil}}, longest: 5, wantErr: "unavailable", failures: 3},
+		"outage at the start":    {attempts: []attempt{{3, connectErr}, {6, nil}}, longest: 6, wantErr: "connection refused", failures: 1},
+		"ongoing outage":         {attempts: []attempt{{1, nil}, {2, connectErr}, {8, connectErr}}, longest: 9, wantErr: "connection refused", failures: 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			second := func(n int) time.Time { return time.Unix(int64(n), 0) }
 			o := &outages{}
-			o.begin(second(0))
+			o.start(second(0))
 			for _, attempt := range c.attempts {
-				o.note(second(attempt.at), attempt.err)
+				o.record(second(attempt.at), attempt.err)
 			}
 			longest, err := o.longest(second(10))
 			assert.InDelta(t, c.longest, longest.Seconds(), 0)
 			assert.Equal(t, c.failures, o.failures)
-			if c.says == "" {
+			if c.wantErr == "" {
 				assert.NoError(t, err)
 			} else {
-				assert.EqualError(t, err, c.says)
+				assert.EqualError(t, err, c.wantErr)
 			}
 		})
 	}
 }
 
-func TestAWriterKnowsWhatIsLost(t *testing.T) {
+func TestWriter_DetectsLostWrites(t *testing.T) {
 	t.Parallel()
 	var attempts atomic.Int32
 	c := fake.NewClientBuilder().WithInterceptorFuncs(interceptor.Funcs{
@@ -67,7 +67,7 @@ func TestAWriterKnowsWhatIsLost(t *testing.T) {
 			switch attempts.Add(1) {
 			case 2:
 				return errors.New("connection refused")
-			case 4: // It is there, and the answer is lost.
+			case 4: // The write is committed, but the response is lost.
 				return errors.Join(c.Create(ctx, object, options...), errors.New("connection reset"))
 			default:
 				return c.Create(ctx, object, options...)
@@ -91,7 +91,7 @@ func TestAWriterKnowsWhatIsLost(t *testing.T) {
 	assert.Equal(t, []string{w.prefix + "-000002"}, lost)
 }
 
-func TestWhatIsThereAlreadyWasWritten(t *testing.T) {
+func TestWriter_TreatsAlreadyExistsAsSuccess(t *testing.T) {
 	t.Parallel()
 	c := fake.NewClientBuilder().WithInterceptorFuncs(interceptor.Funcs{
 		Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {

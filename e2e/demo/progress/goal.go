@@ -14,17 +14,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Goal is a condition that every object of a kind must have; there must be at least one.
+// Goal is a condition that every object of a kind must meet. At least one such object must exist.
 type Goal struct {
 	schema.GroupVersionKind
 
 	// Phase names the milestone. It is empty for goals that are already met at the start and must be met again at the end.
 	Phase string
-	// Condition must have Status.
+	// Condition is the condition type, and Status is its required status.
 	Condition, Status string
 }
 
-// Goals are the milestones on the way to a cluster with a hosted control plane that works, in their usual order.
+// Goals returns the milestones of a cluster with a hosted control plane, in their usual order.
 func Goals() []Goal {
 	kinds := byName()
 	return append([]Goal{
@@ -36,7 +36,8 @@ func Goals() []Goal {
 	}, lastGoals()...)
 }
 
-// MachineGoals are those on the way to a cluster whose control plane runs on machines. Not every one of these has a Node.
+// MachineGoals returns the milestones of a cluster whose control plane runs on Machines. NodeReady is not among them,
+// because a controller may have no Node.
 func MachineGoals() []Goal {
 	kinds := byName()
 	return append([]Goal{
@@ -45,14 +46,14 @@ func MachineGoals() []Goal {
 		{kinds["K0sControlPlane"], "control plane available", "Available", "True"},
 		{kinds["K0sWorkerConfig"], "bootstrap data written", "DataSecretAvailable", "True"},
 		{kinds["Machine"], "machines started", "InfrastructureReady", "True"},
-		{kinds["K0sControlPlane"], "no member missing", "ScalingUp", "False"},
-		{kinds["K0sControlPlane"], "no member too many", "ScalingDown", "False"},
+		{kinds["K0sControlPlane"], "scale-up complete", "ScalingUp", "False"},
+		{kinds["K0sControlPlane"], "scale-down complete", "ScalingDown", "False"},
 		{kinds["K0sControlPlane"], "controllers up to date", "MachinesUpToDate", "True"},
 		{kinds["K0sControlPlane"], "etcd healthy", "EtcdClusterHealthy", "True"},
 	}, lastGoals()...)
 }
 
-// lastGoals are the same for every cluster.
+// lastGoals returns the final milestones of every cluster.
 func lastGoals() []Goal {
 	kinds := byName()
 	return []Goal{
@@ -71,14 +72,14 @@ func byName() map[string]schema.GroupVersionKind {
 	return kinds
 }
 
-// kindsOf are the kinds that have a goal: the others need not even be known to the API server.
+// kindsOf returns the kinds that have a goal. The CRDs of the other kinds may not be installed.
 func kindsOf(goals []Goal) []Kind {
 	return slices.DeleteFunc(Kinds(), func(kind Kind) bool {
 		return !slices.ContainsFunc(goals, func(g Goal) bool { return g.Kind == kind.Kind })
 	})
 }
 
-// unmet says what a goal still waits for; empty when it is reached.
+// unmet describes why the goal is not met. It returns an empty string if the goal is met.
 func (g Goal) unmet(objects []unstructured.Unstructured) string {
 	if len(objects) == 0 {
 		return "there is no " + g.Kind
@@ -96,31 +97,31 @@ func (g Goal) unmet(objects []unstructured.Unstructured) string {
 // Follow prints the progress of the kinds that have a goal until all goals are met at the same time.
 func (p *Printer) Follow(ctx context.Context, c client.Reader, namespace string, goals []Goal) error {
 	reached := map[string]bool{}
-	var open []string
+	var pending []string
 	for {
-		objects, err := p.look(ctx, c, namespace, kindsOf(goals))
+		objects, err := p.poll(ctx, c, namespace, kindsOf(goals))
 		if err == nil {
-			open = p.open(objects, goals, reached)
+			pending = p.pending(objects, goals, reached)
 		}
-		if err == nil && len(open) == 0 {
+		if err == nil && len(pending) == 0 {
 			return nil
 		}
 		select {
 		case <-ctx.Done():
 			if err != nil {
-				open = append(open, err.Error())
+				pending = append(pending, err.Error())
 			}
-			return fmt.Errorf("%w; pending: %s", context.Cause(ctx), strings.Join(open, "; "))
+			return fmt.Errorf("%w; pending: %s", context.Cause(ctx), strings.Join(pending, "; "))
 		case <-time.After(time.Second):
 		}
 	}
 }
 
-func (p *Printer) open(objects seen, goals []Goal, reached map[string]bool) []string {
-	var open []string
+func (p *Printer) pending(objects objectsByKind, goals []Goal, reached map[string]bool) []string {
+	var pending []string
 	for _, goal := range goals {
 		if unmet := goal.unmet(objects[goal.GroupVersionKind]); unmet != "" {
-			open = append(open, unmet)
+			pending = append(pending, unmet)
 			continue
 		}
 		if goal.Phase != "" && !reached[goal.Phase] {
@@ -128,5 +129,5 @@ func (p *Printer) open(objects seen, goals []Goal, reached map[string]bool) []st
 			fmt.Fprintf(p.Milestones, "✓ %-46s %6.1fs\n", goal.Phase, p.Since().Seconds())
 		}
 	}
-	return open
+	return pending
 }

@@ -33,24 +33,24 @@ func condition(conditionType, status, message string) map[string]any {
 	return map[string]any{"type": conditionType, "status": status, "reason": "Why", "message": message}
 }
 
-func TestSayTellsOnlyWhatIsNew(t *testing.T) {
+func TestPrinter_PrintsOnlyChanges(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
 	clock := clocktesting.NewFakePassiveClock(time.Unix(0, 0))
 	printer := New(&out, clock)
-	tell := func(object *unstructured.Unstructured) string {
+	output := func(object *unstructured.Unstructured) string {
 		out.Reset()
-		printer.object(object, []string{"NodeReady"})
+		printer.printObject(object, []string{"NodeReady"})
 		return out.String()
 	}
 
 	waiting := machine(condition("NodeReady", "False", "* waiting\n* for a node"), condition("Other", "True", ""))
 	assert.Equal(t, "   0.0s  Machine/m                                  NodeReady                      "+
-		"False    Why: * waiting * for a node\n", tell(waiting))
-	assert.Empty(t, tell(waiting), "nothing is new")
+		"False    Why: * waiting * for a node\n", output(waiting))
+	assert.Empty(t, output(waiting), "an unchanged condition must not be printed again")
 	clock.SetTime(time.Unix(2, 0))
 	assert.Equal(t, "   2.0s  Machine/m                                  NodeReady                      "+
-		"True     Why\n", tell(machine(condition("NodeReady", "True", "the rest is for machines"))))
+		"True     Why\n", output(machine(condition("NodeReady", "True", "omitted when True"))))
 }
 
 func TestFollow(t *testing.T) {
@@ -68,8 +68,8 @@ func TestFollow(t *testing.T) {
 		"Reached":   {objects: []runtime.Object{machine(condition("NodeReady", "True", ""))}},
 		"NoObjects": {failure: "there is no Machine"},
 		"NotYet": {
-			objects: []runtime.Object{machine(condition("NodeReady", "False", "kubelet is silent"))},
-			failure: "Machine/m is not NodeReady=True: kubelet is silent",
+			objects: []runtime.Object{machine(condition("NodeReady", "False", "kubelet is unreachable"))},
+			failure: "Machine/m is not NodeReady=True: kubelet is unreachable",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -100,7 +100,7 @@ func TestFollow(t *testing.T) {
 	}
 }
 
-func TestOnlyKindsWithAGoalAreFollowed(t *testing.T) {
+func TestKindsOf_ReturnsOnlyKindsWithGoals(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		goals []Goal

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package tour shows a person what a cluster is made of once it runs, with the tools they would use themselves.
+// Package tour demonstrates a running workload cluster with kubectl.
 package tour
 
 import (
@@ -18,31 +18,31 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// HelloImage is what the pod runs; the lab puts it on its machines.
+// HelloImage is the image of the sample pod. The lab preloads it on its machines.
 const HelloImage = "lab.k0smotron.io/hello:v1"
 
 //go:embed hello.yaml
 var hello string
 
-// Tour goes through one cluster.
+// Tour demonstrates one cluster.
 type Tour struct {
-	// Paths are those of the lab.
+	// Paths locates the lab's files and binaries.
 	Paths layout.Paths
-	// Out is where the person reads.
+	// Out receives the commands and their output.
 	Out io.Writer
 	// Cluster and Namespace name the cluster.
 	Cluster, Namespace string
 }
 
-// Kubeconfig is where the workload cluster's kubeconfig is put for the person.
+// Kubeconfig returns the path to which Run writes the workload cluster's kubeconfig.
 func (t Tour) Kubeconfig() string { return filepath.Join(t.Paths.State, t.Cluster+".kubeconfig") }
 
-// Run shows the cluster, runs a pod on it and checks that no pod is left behind.
+// Run lists the Nodes, runs a sample pod and waits until all pods are running.
 func (t Tour) Run(ctx context.Context) error {
-	for _, stop := range []func(context.Context) error{
-		t.saveKubeconfig, t.nodes, t.runPod, t.pods,
+	for _, step := range []func(context.Context) error{
+		t.saveKubeconfig, t.showNodes, t.runPod, t.waitForPods,
 	} {
-		if err := stop(ctx); err != nil {
+		if err := step(ctx); err != nil {
 			return err
 		}
 	}
@@ -62,7 +62,7 @@ func (t Tour) saveKubeconfig(ctx context.Context) error {
 	return os.WriteFile(t.Kubeconfig(), content, 0o600)
 }
 
-func (t Tour) nodes(ctx context.Context) error { return t.kubectl(ctx, "get", "nodes") }
+func (t Tour) showNodes(ctx context.Context) error { return t.kubectl(ctx, "get", "nodes") }
 
 // runPod starts a pod, waits for it and shows its log, which comes through konnectivity.
 func (t Tour) runPod(ctx context.Context) error {
@@ -83,9 +83,9 @@ func (t Tour) runPod(ctx context.Context) error {
 	return retry(ctx, time.Minute, func(ctx context.Context) error { return t.kubectl(ctx, "logs", "pod/hello") })
 }
 
-// pods waits until all pods of the workload cluster are running. It does not wait until all are
-// ready: k0s has the kubelet look at CoreDNS after 30 s for the first time.
-func (t Tour) pods(ctx context.Context) error {
+// waitForPods waits until all pods in the workload cluster are running. It does not wait for readiness, because k0s delays
+// the first CoreDNS readiness probe by 30 s.
+func (t Tour) waitForPods(ctx context.Context) error {
 	return retry(ctx, 2*time.Minute, func(ctx context.Context) error {
 		all, err := command.Output(ctx, t.Paths.Kubernetes("kubectl"), "--kubeconfig", t.Kubeconfig(), "get", "pods",
 			"--all-namespaces", "-o", `jsonpath={range .items[*]}{.metadata.name}{" "}{.status.phase}`+
@@ -93,12 +93,12 @@ func (t Tour) pods(ctx context.Context) error {
 		if err != nil {
 			return err
 		}
-		return notRunning(all)
+		return checkRunning(all)
 	})
 }
 
-// notRunning names the pods of which not all containers have started.
-func notRunning(list string) error {
+// checkRunning returns an error that lists the pods with containers that have not started.
+func checkRunning(list string) error {
 	var bad []string
 	for line := range strings.Lines(list) {
 		fields := strings.Fields(line)
@@ -107,13 +107,13 @@ func notRunning(list string) error {
 		}
 	}
 	if len(bad) > 0 {
-		return fmt.Errorf("pods that do not run: %s", strings.Join(bad, ", "))
+		return fmt.Errorf("pods are not running: %s", strings.Join(bad, ", "))
 	}
 	return nil
 }
 
-func retry(ctx context.Context, most time.Duration, try func(context.Context) error) error {
-	ctx, cancel := context.WithTimeout(ctx, most)
+func retry(ctx context.Context, timeout time.Duration, try func(context.Context) error) error {
+	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
 	for {
 		err := try(ctx)

@@ -9,10 +9,10 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNotRunning(t *testing.T) {
+func TestCheckRunning(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ list, bad string }{
-		"AllRun":         {list: "coredns Running true\nkube-proxy Running true true\n"},
+		"AllRunning":     {list: "coredns Running true\nkube-proxy Running true true\n"},
 		"Pending":        {list: "coredns Pending \n", bad: "coredns Pending"},
 		"NotReady":       {list: "coredns Running true false\n", bad: "coredns Running true false"},
 		"Failed":         {list: "a Running true\nb Failed false\n", bad: "b Failed false"},
@@ -20,13 +20,13 @@ func TestNotRunning(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			err := notRunning(test.list)
+			err := checkRunning(test.list)
 			if test.bad == "" {
 				require.NoError(t, err)
 				return
 			}
 			require.Error(t, err)
-			assert.Equal(t, "pods that do not run: "+test.bad, err.Error())
+			assert.Equal(t, "pods are not running: "+test.bad, err.Error())
 		})
 	}
 }

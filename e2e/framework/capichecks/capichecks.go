@@ -2,9 +2,8 @@
 
 //go:build e2e
 
-// Package capichecks runs Cluster API's own checks of providers on clusters of our kinds: owners and finalizers that
-// somebody took away, or that are of an older version, come back. That nothing is written when nothing changes is what Idles
-// checks.
+// Package capichecks runs Cluster API's resilience checks against k0smotron clusters. They verify that the providers
+// restore removed owner references and finalizers, and update owner references that have an old API version.
 package capichecks
 
 import (
@@ -22,57 +21,55 @@ import (
 	infrav1 "github.com/k0smotron/k0smotron/e2e/infra/api/v1beta2"
 )
 
-// InSuite runs all tests of a package inside the one spec of a suite of Ginkgo: Cluster API's checks say what they do by
-// Ginkgo's By, which ends the process unless a suite runs, and a process can run a suite only once. The result is for
-// os.Exit.
+// InSuite runs a package's tests inside a single Ginkgo spec and returns the exit code. Cluster API's checks call
+// ginkgo.By, which exits the process outside a suite, and a process can run only one suite.
 func InSuite(run func() int) int {
 	suite, reporter := ginkgo.GinkgoConfiguration()
-	suite.Timeout = 0 // That of the tests counts.
+	suite.Timeout = 0 // The go test timeout applies instead.
 	reporter.Verbose, reporter.NoColor = true, true
 	ginkgo.It("runs the tests of the package", func() {
 		if run() != 0 {
 			ginkgo.Fail("failed: see above")
 		}
 	})
-	if !ginkgo.RunSpecs(silent{}, "Checks of Cluster API", suite, reporter) {
+	if !ginkgo.RunSpecs(noopT{}, "Cluster API checks", suite, reporter) {
 		return 1
 	}
 	return 0
 }
 
-// silent stands for the test that a suite usually has: the result of this one is the exit code.
-type silent struct{}
+// noopT replaces the *testing.T that Ginkgo expects. InSuite reports failure through its exit code.
+type noopT struct{}
 
 // Fail does nothing.
-func (silent) Fail() {}
+func (noopT) Fail() {}
 
-// Run does to a cluster, whose control plane is of a kind, what Cluster API does to those of its own providers. Afterwards no
-// Machine was replaced.
+// Run runs the checks on a cluster and asserts that no Machine was replaced. controlPlane is the control plane's kind.
 func Run(t *testing.T, lab *framework.Lab, cluster framework.Cluster, controlPlane string) {
 	t.Helper()
-	owned, kept := owners(t, controlPlane), finalizers(controlPlane)
-	before := machines(t, cluster)
+	wantOwners, wantFinalizers := owners(t, controlPlane), finalizers(controlPlane)
+	before := machineUIDs(t, cluster)
 	for _, check := range []struct {
 		name string
 		run  func(ctx context.Context, proxy capi.ClusterProxy)
 	}{
 		{"OwnersRemoved", func(ctx context.Context, proxy capi.ClusterProxy) {
-			capi.ValidateOwnerReferencesResilience(ctx, proxy, framework.Namespace, cluster.Name, cluster.Contains, owned)
+			capi.ValidateOwnerReferencesResilience(ctx, proxy, framework.Namespace, cluster.Name, cluster.Contains, wantOwners)
 		}},
-		{"OwnersOfAnOldVersion", func(ctx context.Context, proxy capi.ClusterProxy) {
-			capi.ValidateOwnerReferencesOnUpdate(ctx, proxy, framework.Namespace, cluster.Name, cluster.Contains, owned)
+		{"OwnersWithOldAPIVersion", func(ctx context.Context, proxy capi.ClusterProxy) {
+			capi.ValidateOwnerReferencesOnUpdate(ctx, proxy, framework.Namespace, cluster.Name, cluster.Contains, wantOwners)
 		}},
 		{"FinalizersRemoved", func(ctx context.Context, proxy capi.ClusterProxy) {
 			capi.ValidateFinalizersResilience(ctx, proxy, framework.Namespace, cluster.Name, cluster.Contains,
-				capi.CoreFinalizersAssertionWithLegacyClusters, kept)
+				capi.CoreFinalizersAssertionWithLegacyClusters, wantFinalizers)
 		}},
 	} {
 		t.Run(check.name, func(t *testing.T) { check.run(t.Context(), connect(t, lab, cluster)) })
 	}
-	assert.Equal(t, before, machines(t, cluster), "Machines and their UIDs")
+	assert.Equal(t, before, machineUIDs(t, cluster), "Machines and their UIDs")
 }
 
-// finalizers are those of an object, by its kind. A kind that is not among them has none.
+// finalizers returns the expected finalizers by kind. Kinds that are not listed must have none.
 func finalizers(controlPlane string) map[string]func(types.NamespacedName) []string {
 	if controlPlane == "K0smotronControlPlane" {
 		return map[string]func(types.NamespacedName) []string{
@@ -82,7 +79,7 @@ func finalizers(controlPlane string) map[string]func(types.NamespacedName) []str
 	}
 	return map[string]func(types.NamespacedName) []string{
 		controlPlane: always("k0scontrolplane.controlplane.cluster.x-k8s.io"),
-		"LabCluster": always(infrav1.ClusterFinalizer), // It has a load balancer to remove.
+		"LabCluster": always(infrav1.ClusterFinalizer), // Guards the removal of the load balancer.
 		"LabMachine": always(infrav1.MachineFinalizer),
 	}
 }
@@ -91,21 +88,20 @@ func always(finalizer string) func(types.NamespacedName) []string {
 	return func(types.NamespacedName) []string { return []string{finalizer} }
 }
 
-// connect gives the management cluster to Cluster API's checks, and makes their failures those of the test. They fail by
-// Gomega's global handler; that of Ginkgo would fail the suite around all tests, without a word on which of them it was,
-// and panic in it. The checks run in the goroutine of the test, so FailNow is allowed to them.
+// connect returns a proxy for the management cluster and routes Gomega failures to t. Ginkgo's handler would panic and
+// fail the whole suite without naming the test. The checks run in the test's goroutine, so they may call FailNow.
 func connect(t *testing.T, lab *framework.Lab, cluster framework.Cluster) capi.ClusterProxy {
 	t.Helper()
 	gomega.RegisterTestingT(t)
-	// They pause the Cluster, and a check that fails meanwhile leaves it so: it could not even be deleted.
+	// The checks pause the Cluster. A failed check would leave it paused, which blocks its deletion.
 	t.Cleanup(func() { cluster.Unpause(t) })
 	scheme := runtime.NewScheme()
 	capi.TryAddDefaultSchemes(scheme)
 	return capi.NewClusterProxy("lab", lab.Paths.Kubeconfig(), scheme)
 }
 
-// machines are the UIDs of the Machines of a cluster, by name.
-func machines(t *testing.T, cluster framework.Cluster) map[string]types.UID {
+// machineUIDs returns the UIDs of a cluster's Machines by name.
+func machineUIDs(t *testing.T, cluster framework.Cluster) map[string]types.UID {
 	t.Helper()
 	found := map[string]types.UID{}
 	for _, machine := range cluster.List(t, "Machine") {

@@ -17,19 +17,19 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
-// byKind judges the owners of an object, by its kind. A kind that is not among them fails Cluster API's check.
-type byKind = map[string]func(types.NamespacedName, []metav1.OwnerReference) error
+// ownerAssertions maps a kind to the check for its owner references. Objects of unlisted kinds fail the test.
+type ownerAssertions = map[string]func(types.NamespacedName, []metav1.OwnerReference) error
 
-// owners are those that the objects of a cluster have, whose control plane is of a kind. What is said of core's kinds is
-// Cluster API's, but that it knows of no control plane except kubeadm's.
-func owners(t *testing.T, controlPlane string) byKind {
+// owners returns the expected owner references for a cluster with the given control plane kind. It reuses Cluster API's
+// assertions for core kinds, except the one for Machines, which accepts only KubeadmControlPlane as a control plane.
+func owners(t *testing.T, controlPlane string) ownerAssertions {
 	t.Helper()
-	cluster, machine := owning(core("Cluster")), controlling(core("Machine"))
-	controls := controlling(framework.Kind(t, controlPlane))
+	cluster, machine := ownerRef(core("Cluster")), controllerRef(core("Machine"))
+	controlPlaneRef := controllerRef(framework.Kind(t, controlPlane))
 	worker, controller := framework.Kind(t, "K0sWorkerConfig"), framework.Kind(t, "K0sControllerConfig")
 	all := maps.Clone(capi.CoreOwnerReferenceAssertion)
-	maps.Copy(all, byKind{
-		"Machine": oneOf(controlling(core("MachineSet")), controls),
+	maps.Copy(all, ownerAssertions{
+		"Machine": oneOf(controllerRef(core("MachineSet")), controlPlaneRef),
 
 		controlPlane:              exactly(cluster),
 		"K0sControllerConfig":     exactly(machine),
@@ -40,9 +40,9 @@ func owners(t *testing.T, controlPlane string) byKind {
 		"LabMachine":         exactly(machine),
 		"LabMachineTemplate": exactly(cluster),
 
-		// Certificates, kubeconfig and how to join are the control plane's, bootstrap data is its config's.
-		"Secret": oneOf(controls, controlling(worker), controlling(controller)),
-		// The one that tells which machine may create the cluster: it moves and ends with the Cluster.
+		// The control plane owns the certificate, kubeconfig and join Secrets. Each config owns its bootstrap data.
+		"Secret": oneOf(controlPlaneRef, controllerRef(worker), controllerRef(controller)),
+		// The ConfigMap that records the first controller is moved and deleted with the Cluster.
 		"ConfigMap": exactly(cluster),
 	})
 	return all
@@ -50,14 +50,13 @@ func owners(t *testing.T, controlPlane string) byKind {
 
 func core(kind string) schema.GroupVersionKind { return clusterv1.GroupVersion.WithKind(kind) }
 
-// owning is an owner as Cluster API compares it: by kind and version, and whether it is the controller.
-func owning(kind schema.GroupVersionKind) metav1.OwnerReference {
+// ownerRef returns a reference with only the fields that Cluster API compares.
+func ownerRef(kind schema.GroupVersionKind) metav1.OwnerReference {
 	return metav1.OwnerReference{APIVersion: kind.GroupVersion().String(), Kind: kind.Kind}
 }
 
-// controlling is an owner that is the controller.
-func controlling(kind schema.GroupVersionKind) metav1.OwnerReference {
-	owner := owning(kind)
+func controllerRef(kind schema.GroupVersionKind) metav1.OwnerReference {
+	owner := ownerRef(kind)
 	owner.Controller = new(true)
 	return owner
 }
@@ -66,11 +65,11 @@ func exactly(owner metav1.OwnerReference) func(types.NamespacedName, []metav1.Ow
 	return oneOf(owner)
 }
 
-// oneOf wants one owner, which is any of these.
-func oneOf(wanted ...metav1.OwnerReference) func(types.NamespacedName, []metav1.OwnerReference) error {
+// oneOf requires exactly one owner, which must be among the allowed owners.
+func oneOf(allowed ...metav1.OwnerReference) func(types.NamespacedName, []metav1.OwnerReference) error {
 	return func(_ types.NamespacedName, got []metav1.OwnerReference) error {
-		possible := make([][]metav1.OwnerReference, 0, len(wanted))
-		for _, owner := range wanted {
+		possible := make([][]metav1.OwnerReference, 0, len(allowed))
+		for _, owner := range allowed {
 			possible = append(possible, []metav1.OwnerReference{owner})
 		}
 		return capi.HasOneOfExactOwners(got, possible...)

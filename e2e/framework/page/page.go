@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package page keeps pages that show what a person sees true: they are what kubectl prints in the lab, with what differs
-// from run to run made equal.
+// Package page checks documentation pages against the lab. It compares sample output with normalized kubectl output, and
+// extracts documented commands so that tests can run them.
 package page
 
 import (
@@ -17,16 +17,16 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-var update = flag.Bool("update", false, "write the pages anew")
+var update = flag.Bool("update", false, "regenerate the documentation pages")
 
-// Check fills a template with what was captured, and fails the test if the page is not the same. With -update it writes the
-// page.
-func Check(t *testing.T, page, templateFile string, shown map[string]string) {
+// Check renders a template with the captured output and fails the test if the page differs. With -update, it rewrites the
+// page instead.
+func Check(t *testing.T, page, templateFile string, captured map[string]string) {
 	t.Helper()
 	parsed, err := template.ParseFiles(templateFile)
 	require.NoError(t, err)
 	var want bytes.Buffer
-	require.NoError(t, parsed.Execute(&want, shown))
+	require.NoError(t, parsed.Execute(&want, captured))
 	if *update {
 		require.NoError(t, os.WriteFile(page, want.Bytes(), 0o644))
 		return
@@ -34,10 +34,10 @@ func Check(t *testing.T, page, templateFile string, shown map[string]string) {
 	have, err := os.ReadFile(page)
 	require.NoError(t, err)
 	require.Empty(t, cmp.Diff(string(have), want.String()),
-		"run the test with -update, and read what git says has changed in %s", filepath.Base(page))
+		"%s is out of date; run the test with -update and review the diff", filepath.Base(page))
 }
 
-// Commands are the shell commands that a page has below a heading.
+// Commands returns the contents of the sh code blocks under a heading. It fails the test if there are none.
 func Commands(t *testing.T, page, heading string) string {
 	t.Helper()
 	text, err := os.ReadFile(page)

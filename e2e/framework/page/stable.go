@@ -8,15 +8,15 @@ import (
 	"strings"
 )
 
-// Cluster is the name of the cluster in the lab; on a page it is demo. It is as long, so that nothing shifts, and occurs
-// in no other word.
+// Cluster is the cluster name used in the lab, which pages show as "demo". It has the same length, to preserve column
+// alignment, and is not a substring of any other word.
 const Cluster = "d3m0"
 
-// What differs from run to run, from machine to machine or with the k0s that the lab uses, and what stands for it on the
-// page. Each is as wide as what it replaces, where that has always the same width; tables are drawn anew.
-var unstable = []struct {
-	pattern *regexp.Regexp
-	with    string
+// replacements maps values that vary between runs, hosts or k0s binaries to placeholders. A fixed-width value has a
+// placeholder of the same width. NormalizeTables realigns the columns for the other values.
+var replacements = []struct {
+	pattern     *regexp.Regexp
+	placeholder string
 }{
 	{regexp.MustCompile(`\b` + Cluster + `\b`), "demo"},
 	{regexp.MustCompile(`demo-workers-[a-z0-9]{5}-[a-z0-9]{5}`), "demo-workers-x7k2p-9qd4m"},
@@ -28,8 +28,8 @@ var unstable = []struct {
 		"00000000-0000-4000-8000-000000000000",
 	},
 	{regexp.MustCompile(`\b[0-9a-f]{64}\b`), strings.Repeat("0", 64)},
-	{regexp.MustCompile(`\b[0-9a-f]{8}(/|","storage)`), "00000000${1}"}, // The mark of a Cluster, in records about it.
-	{regexp.MustCompile(`(?m)\b[0-9a-f]+\.\.\.$`), `0...`},              // kubectl cuts long annotations.
+	{regexp.MustCompile(`\b[0-9a-f]{8}(/|","storage)`), "00000000${1}"}, // The Cluster's hash in annotation values.
+	{regexp.MustCompile(`(?m)\b[0-9a-f]+\.\.\.$`), `0...`},              // kubectl truncates long annotations.
 	{regexp.MustCompile(`\b10\.211\.0\.2\d\d\b`), "10.211.0.200"},
 	{regexp.MustCompile(`\b10\.211\.0\.1[56]\d\b`), "10.211.0.150"},
 	{regexp.MustCompile(`\b10\.211\.0\.[2-9]\d\b`), "10.211.0.20"},
@@ -42,24 +42,24 @@ var unstable = []struct {
 	{regexp.MustCompile(`(?m) +$`), ""},
 }
 
-// Stable is text as kubectl prints it, with what differs from run to run made equal.
+// Normalize replaces the values in kubectl output that vary between runs with fixed placeholders.
 func Normalize(text string) string {
-	for _, u := range unstable {
-		text = u.pattern.ReplaceAllString(text, u.with)
+	for _, u := range replacements {
+		text = u.pattern.ReplaceAllString(text, u.placeholder)
 	}
 	return strings.TrimSpace(text)
 }
 
 var generation = regexp.MustCompile(`(?m)^(  Generation: +)(\d+)$`)
 
-// conditions are those of one list in what kubectl describes, and condition is one of them.
+// These patterns match a list of conditions and a single condition in kubectl describe output.
 var (
 	conditions = regexp.MustCompile(`(?ms)(?:^ +Last Transition Time:.*?^ +Type: +\w+$\n?)+`)
 	condition  = regexp.MustCompile(`(?ms)^ +Last Transition Time:.*?^ +Type: +(\w+)$`)
 )
 
-// sorted puts conditions into the order of their types: they stand in that in which they were first written.
-func sorted(list string) string {
+// sortConditions sorts conditions by type. Their original order depends on which was written first.
+func sortConditions(list string) string {
 	found := condition.FindAllString(list, -1)
 	slices.SortFunc(found, func(a, b string) int {
 		return strings.Compare(condition.FindStringSubmatch(a)[1], condition.FindStringSubmatch(b)[1])
@@ -67,10 +67,10 @@ func sorted(list string) string {
 	return strings.Join(found, "\n") + list[len(strings.TrimRight(list, "\n")):]
 }
 
-// StableObject is what kubectl describes of one object. How often its spec was written before it was complete is a matter
-// of chance; that what was observed is the last of it is not, so both get the same number, and another one stays.
+// NormalizeDescribe normalizes the kubectl describe output of one object. The generation varies between runs, so it is
+// replaced with 2, as is every observed generation that equals it. Stale observed generations are left unchanged.
 func NormalizeDescribe(text string) string {
-	text = conditions.ReplaceAllStringFunc(Normalize(text), sorted)
+	text = conditions.ReplaceAllStringFunc(Normalize(text), sortConditions)
 	found := generation.FindStringSubmatch(text)
 	if found == nil {
 		return text

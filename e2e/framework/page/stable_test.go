@@ -9,7 +9,7 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-func TestStable(t *testing.T) {
+func TestNormalize(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ text, want string }{
 		"Names":    {"d3m0-workers-abcde-f0123 d3m0-workers-abcde", "demo-workers-x7k2p-9qd4m demo-workers-x7k2p"},
@@ -33,7 +33,7 @@ func TestStable(t *testing.T) {
 	}
 }
 
-func TestStableObject(t *testing.T) {
+func TestNormalizeDescribe(t *testing.T) {
 	t.Parallel()
 	const text = "Metadata:\n  Generation:  %s\nStatus:\n  Conditions:\n    Observed Generation:   %s\n" +
 		"    Observed Generation:   %s\n  Observed Generation:  %s"
@@ -45,7 +45,7 @@ func TestStableObject(t *testing.T) {
 		return filled
 	}
 	assert.Equal(t, fill("2", "2", "2", "2"), NormalizeDescribe(fill("4", "4", "4", "4")))
-	assert.Equal(t, fill("2", "3", "2", "2"), NormalizeDescribe(fill("4", "3", "4", "4")), "one that lags is seen")
+	assert.Equal(t, fill("2", "3", "2", "2"), NormalizeDescribe(fill("4", "3", "4", "4")), "a stale generation must be preserved")
 	assert.Equal(t, "Status:  fine", NormalizeDescribe("Status:  fine"))
 	const a, b = "    Last Transition Time:  x\n    Message:\n    Type:  A", "    Last Transition Time:  x\n* m\n    Type:  B"
 	assert.Equal(t, "Conditions:\n"+a+"\n"+b+"\nPhase:  x", NormalizeDescribe("Conditions:\n"+b+"\n"+a+"\nPhase:  x"))
@@ -56,7 +56,7 @@ func replaceFirst(text, old, replacement string) string {
 	return before + replacement + after
 }
 
-func TestStableTables(t *testing.T) {
+func TestNormalizeTables(t *testing.T) {
 	t.Parallel()
 	young := "NAME        READY   PAUSED   AGE   VERSION\n" +
 		"machine/a   True             57s   v1.36.3+k0s\n" +
@@ -77,5 +77,5 @@ func TestStableTables(t *testing.T) {
 	assert.Equal(t, want, NormalizeTables(old))
 	assert.NotEqual(t, want, NormalizeTables("NAME        READY   PAUSED   AGE   VERSION\n"+
 		"machine/a   False            57s   v1.36.3+k0s\n\nNAME   MESSAGE   AGE\nb                3s\n"))
-	assert.Equal(t, "A B   MESSAGE\nx     3m", NormalizeTables("A B   MESSAGE\nx     3m\n"), "only ages are ages")
+	assert.Equal(t, "A B   MESSAGE\nx     3m", NormalizeTables("A B   MESSAGE\nx     3m\n"), "durations outside the AGE column must be preserved")
 }

@@ -8,7 +8,7 @@ import (
 	"unicode/utf8"
 )
 
-// gap is what kubectl leaves between columns.
+// gap is the number of spaces that kubectl prints between columns.
 const gap = 3
 
 var (
@@ -16,18 +16,17 @@ var (
 	age     = regexp.MustCompile(`^(?:\d+[ydhms])+$`)
 )
 
-// StableTables is what kubectl prints of several objects, one table for each kind, with what differs from run to run made
-// equal: also the width of columns, which is that of their widest cell.
+// NormalizeTables normalizes kubectl get output, which has one table per kind, and realigns the columns.
 func NormalizeTables(text string) string {
 	var tables []string
 	for table := range strings.SplitSeq(strings.TrimSpace(text), "\n\n") {
-		tables = append(tables, draw(cells(strings.Split(table, "\n"))))
+		tables = append(tables, formatTable(parseTable(strings.Split(table, "\n"))))
 	}
 	return strings.Join(tables, "\n\n")
 }
 
-// cells reads the cells of a table's lines, of which the first is the headings: a cell begins where its heading does.
-func cells(lines []string) [][]string {
+// parseTable splits lines into cells. The headings in the first line determine the column offsets.
+func parseTable(lines []string) [][]string {
 	columns := heading.FindAllStringIndex(lines[0], -1)
 	rows := make([][]string, len(lines))
 	for i, line := range lines {
@@ -46,8 +45,8 @@ func cells(lines []string) [][]string {
 	return rows
 }
 
-// draw writes a table as kubectl does.
-func draw(rows [][]string) string {
+// formatTable formats rows the way kubectl does.
+func formatTable(rows [][]string) string {
 	widths := make([]int, len(rows[0]))
 	for _, row := range rows {
 		for j, cell := range row {
