@@ -121,9 +121,11 @@ func ForObject(name string, requests []Request) []Request {
 	)
 }
 
-// Writes returns the mutating requests, excluding leader election and the access reviews for metrics scrapes.
+// Writes returns the mutating requests, excluding Events, leader election and the access reviews for metrics scrapes.
 func Writes(requests []Request) []Request {
 	return filter(requests, func(r Request) bool {
+		mutates := slices.Contains([]string{"create", "update", "patch", "delete", "deletecollection"}, r.Verb)
+		return mutates && r.Resource != "events" && !r.isBackground()
 		return slices.Contains([]string{"create", "update", "patch", "delete", "deletecollection"}, r.Verb) && !r.isBackground()
 	})
 }

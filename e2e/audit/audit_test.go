@@ -75,6 +75,13 @@ func TestUnexpectedWhenIdle(t *testing.T) {
 	assert.Equal(t, "get /api 0", busy[5].String())
 }
 
+func TestEvents_CountOnlyWhenIdle(t *testing.T) {
+	t.Parallel()
+	events := []Request{{Verb: "create", Resource: "events"}, {Verb: "patch", Resource: "events"}}
+	assert.Empty(t, Writes(events))
+	assert.Equal(t, events, UnexpectedWhenIdle(events))
+}
+
 func TestForObject(t *testing.T) {
 	t.Parallel()
 	all := []Request{{Name: "a"}, {Name: "a-ca"}, {Name: "ab-ca"}, {Name: "b"}, {Verb: "list"}}

@@ -23,13 +23,13 @@ import (
 )
 
 const (
-	// idle is how long it is left alone. Go collects garbage every two minutes at least.
-	idle = 130 * time.Second
-	// The load is rounds times that many writers, who make that many objects each. One round differs from the next by a tenth.
+	// idleDuration is the wait before measuring memory. It covers the garbage collection that Go forces every two minutes.
+	idleDuration = 130 * time.Second
+	// In each round, every writer creates this many objects. Many rounds are needed because they vary by about 10%.
 	rounds, writers, objects = 31, 4, 200
 
-	// lavish gives k0s and etcd the defaults of Go back, and etcd its own: one port for gRPC and HTTP.
-	lavish = `  patches:
+	// untunedPatches restores the Go runtime defaults for k0s and etcd, and etcd's default of one port for gRPC and HTTP.
+	untunedPatches = `  patches:
   - target: {kind: Deployment, component: cluster}
     patch: {type: json, content: '[{"op": "remove", "path": "/spec/template/spec/containers/0/env"}]'}
   - target: {kind: StatefulSet, component: etcd}
@@ -46,7 +46,7 @@ const (
 `
 )
 
-// density is what a control plane costs, and what saving memory costs.
+// density is the memory usage of a control plane and its throughput relative to an untuned one.
 type density struct {
 	// memory is keyed by process name.
 	memory map[string]usage
@@ -57,44 +57,44 @@ type density struct {
 // the pages of the executables that k0s unpacks in each pod.
 type usage struct{ anonymous, private float64 }
 
-// density measures a control plane as it comes, and a lavish one beside it. Under load they take turns.
+// density compares a default control plane with an untuned one. The load alternates between the two.
 func (b *benchmark) density(ctx context.Context) (d density, err error) {
-	const usual, other = "bench-usual", "bench-lavish"
-	ctx, cancel := context.WithTimeout(ctx, idle+2*patience)
+	const tuned, untuned = "bench-tuned", "bench-untuned"
+	ctx, cancel := context.WithTimeout(ctx, idleDuration+2*runTimeout)
 	defer cancel()
-	remove := func(ctx context.Context) error { return errors.Join(b.remove(ctx, usual), b.remove(ctx, other)) }
+	remove := func(ctx context.Context) error { return errors.Join(b.remove(ctx, tuned), b.remove(ctx, untuned)) }
 	defer func() { err = errors.Join(err, remove(context.WithoutCancel(ctx))) }()
-	both := strings.ReplaceAll(manifest, "{name}", usual) + "---\n" +
-		strings.Replace(strings.ReplaceAll(manifest, "{name}", other), "spec:\n", "spec:\n"+lavish, 1)
+	both := strings.ReplaceAll(manifest, "{name}", tuned) + "---\n" +
+		strings.Replace(strings.ReplaceAll(manifest, "{name}", untuned), "spec:\n", "spec:\n"+untunedPatches, 1)
 	if err := errors.Join(remove(ctx), mgmt.Apply(ctx, b.paths, both)); err != nil {
 		return d, err
 	}
-	if _, err := mgmt.Kubectl(ctx, b.paths, "-n", namespace, "wait", "k0smotroncontrolplane", usual, other,
+	if _, err := mgmt.Kubectl(ctx, b.paths, "-n", namespace, "wait", "k0smotroncontrolplane", tuned, untuned,
 		"--for=condition=Available", "--timeout=2m"); err != nil {
 		return d, err
 	}
 	select {
 	case <-ctx.Done():
-	case <-time.After(idle):
+	case <-time.After(idleDuration):
 	}
-	if d.memory, err = b.memory(ctx, usual); err != nil {
+	if d.memory, err = b.memory(ctx, tuned); err != nil {
 		return d, err
 	}
 	speeds := make([]float64, rounds)
 	for i := range speeds {
-		ours, oursErr := b.load(ctx, usual)
-		theirs, theirsErr := b.load(ctx, other)
-		if err := errors.Join(oursErr, theirsErr); err != nil {
+		tunedTime, tunedErr := b.load(ctx, tuned)
+		untunedTime, untunedErr := b.load(ctx, untuned)
+		if err := errors.Join(tunedErr, untunedErr); err != nil {
 			return d, err
 		}
-		speeds[i] = theirs.Seconds() / ours.Seconds()
+		speeds[i] = untunedTime.Seconds() / tunedTime.Seconds()
 	}
 	slices.Sort(speeds)
 	d.speed = speeds[rounds/2]
 	return d, nil
 }
 
-// memory is that of all processes in the pods of a cluster.
+// memory returns the memory usage of the processes in a cluster's pods, by process name.
 func (b *benchmark) memory(ctx context.Context, name string) (map[string]usage, error) {
 	pods, podsErr := b.pods(ctx, name)
 	processes, err := procfs.AllProcs()
@@ -103,7 +103,7 @@ func (b *benchmark) memory(ctx context.Context, name string) (map[string]usage, 
 	}
 	memory := map[string]usage{}
 	for _, process := range processes {
-		groups, _ := process.Cgroups() // One that has ended has none.
+		groups, _ := process.Cgroups() // The process may have exited.
 		status, _ := process.NewStatus()
 		if slices.ContainsFunc(
 			pods,
@@ -122,7 +122,7 @@ func (b *benchmark) memory(ctx context.Context, name string) (map[string]usage, 
 	return memory, nil
 }
 
-// load is how long one round takes.
+// load runs one round of writes and returns its duration.
 func (b *benchmark) load(ctx context.Context, name string) (time.Duration, error) {
 	content, err := b.kubeconfig(ctx, name)
 	if err != nil {
@@ -137,7 +137,7 @@ func (b *benchmark) load(ctx context.Context, name string) (time.Duration, error
 	if err != nil {
 		return 0, fmt.Errorf("connecting to cluster %s: %w", name, err)
 	}
-	all, begun := errgroup.Group{}, time.Now()
+	all, start := errgroup.Group{}, time.Now()
 	all.SetLimit(writers)
 	for range writers * objects {
 		all.Go(func() error {
@@ -147,7 +147,7 @@ func (b *benchmark) load(ctx context.Context, name string) (time.Duration, error
 		})
 	}
 	err = all.Wait()
-	return time.Since(begun), err
+	return time.Since(start), err
 }
 
 func (d density) print(out io.Writer) {
@@ -159,5 +159,5 @@ func (d density) print(out io.Writer) {
 		total = usage{total.anonymous + used.anonymous, total.private + used.private}
 	}
 	fmt.Fprintf(out, "%9.0f %8.0f  total\n", total.anonymous, total.private)
-	fmt.Fprintf(out, "Throughput is %.2f × that with the defaults of Go and etcd.\n", d.speed)
+	fmt.Fprintf(out, "Throughput is %.2f × the throughput with the Go and etcd defaults.\n", d.speed)
 }

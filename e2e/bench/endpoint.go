@@ -16,30 +16,30 @@ import (
 	"k8s.io/client-go/tools/clientcmd"
 )
 
-// askTimeout is what one question may take. Whoever does not answer in that time is asked again.
-const askTimeout = time.Second
+// probeTimeout limits a single readiness probe.
+const probeTimeout = time.Second
 
-// endpoint is an API server that somebody waits for.
+// endpoint probes the readiness of an API server.
 type endpoint struct {
-	// kubeconfig gets the credentials, as soon as there are any. It is asked before the first question and when the
-	// server turns out not to be the one that the credentials are for.
+	// kubeconfig returns the credentials, or an error if they do not exist yet. It is called before the first probe and
+	// after certificate or authentication errors.
 	kubeconfig func(context.Context) ([]byte, error)
-	// host replaces the host in the kubeconfig, unless it is empty.
+	// host, if set, overrides the host in the kubeconfig.
 	host string
 
 	client *http.Client
 	url    string
 }
 
-// wait asks until the API server answers 200 on /readyz.
+// wait polls until /readyz returns 200.
 func (e *endpoint) wait(ctx context.Context) error {
-	if err := until(ctx, e.ask); err != nil {
+	if err := retry(ctx, e.probe); err != nil {
 		return fmt.Errorf("waiting for the API server at %s: %w", e.url, err)
 	}
 	return nil
 }
 
-func (e *endpoint) ask(ctx context.Context) error {
+func (e *endpoint) probe(ctx context.Context) error {
 	if e.client == nil {
 		if err := e.connect(ctx); err != nil {
 			return err
@@ -52,28 +52,28 @@ func (e *endpoint) ask(ctx context.Context) error {
 	response, err := e.client.Do(request)
 	if err != nil {
 		if _, untrusted := errors.AsType[*tls.CertificateVerificationError](err); untrusted {
-			e.forget()
+			e.disconnect()
 		}
 		return err
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
 		if response.StatusCode == http.StatusUnauthorized {
-			e.forget()
+			e.disconnect()
 		}
-		return fmt.Errorf("answer %s", response.Status)
+		return fmt.Errorf("unexpected HTTP status %s", response.Status)
 	}
 	return nil
 }
 
-// forget makes the next question begin with the credentials.
-func (e *endpoint) forget() {
+// disconnect discards the client, so that the next probe reloads the kubeconfig.
+func (e *endpoint) disconnect() {
 	e.client.CloseIdleConnections()
 	e.client = nil
 }
 
-// connect makes a client of the present kubeconfig. It is none of client-go's: those are kept and given out again for
-// the same file names, whatever is in the files by then.
+// connect creates an HTTP client from the current kubeconfig. It avoids client-go's transport cache, which is keyed by
+// file name and would return stale credentials.
 func (e *endpoint) connect(ctx context.Context) error {
 	content, err := e.kubeconfig(ctx)
 	if err != nil {
@@ -98,6 +98,6 @@ func (e *endpoint) connect(ctx context.Context) error {
 		return fmt.Errorf("reading the kubeconfig: %w", err)
 	}
 	e.url = server.JoinPath("readyz").String()
-	e.client = &http.Client{Timeout: askTimeout, Transport: &http.Transport{TLSClientConfig: settings}}
+	e.client = &http.Client{Timeout: probeTimeout, Transport: &http.Transport{TLSClientConfig: settings}}
 	return nil
 }

@@ -28,7 +28,7 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// server answers with a certificate of its own making, which it returns.
+// server starts an HTTPS server and returns its address and self-signed certificate.
 func server(t *testing.T, handler http.HandlerFunc) (address string, certificate []byte) {
 	t.Helper()
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
@@ -63,17 +63,17 @@ func fileEndpoint(file string) *endpoint {
 
 func ok(http.ResponseWriter, *http.Request) {}
 
-func TestEveryRunTrustsItsOwnServer(t *testing.T) {
+func TestEndpoint_DoesNotCacheCredentialsByPath(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "admin.conf")
-	for range 3 { // the same file name for another server every time
+	for range 3 { // Reuse the file name for different servers.
 		address, authority := server(t, ok)
 		kubeconfig(t, file, address, authority)
-		require.NoError(t, fileEndpoint(file).ask(t.Context()))
+		require.NoError(t, fileEndpoint(file).probe(t.Context()))
 	}
 }
 
-func TestTheKubeconfigIsReadAgainWhenTheServerIsAnother(t *testing.T) {
+func TestEndpoint_ReloadsKubeconfigAfterCertificateError(t *testing.T) {
 	t.Parallel()
 	_, former := server(t, ok)
 	address, authority := server(t, ok)
@@ -81,19 +81,19 @@ func TestTheKubeconfigIsReadAgainWhenTheServerIsAnother(t *testing.T) {
 	kubeconfig(t, file, address, former)
 	e := fileEndpoint(file)
 	var untrusted *tls.CertificateVerificationError
-	require.ErrorAs(t, e.ask(t.Context()), &untrusted)
+	require.ErrorAs(t, e.probe(t.Context()), &untrusted)
 	kubeconfig(t, file, address, authority)
-	require.NoError(t, e.ask(t.Context()))
+	require.NoError(t, e.probe(t.Context()))
 }
 
-func TestWaitAsksUntilTheServerIsReady(t *testing.T) {
+func TestWait_RetriesUntilReady(t *testing.T) {
 	t.Parallel()
-	answers := []int{http.StatusUnauthorized, http.StatusInternalServerError, http.StatusOK}
-	asked := 0
+	statuses := []int{http.StatusUnauthorized, http.StatusInternalServerError, http.StatusOK}
+	probes := 0
 	address, authority := server(t, func(w http.ResponseWriter, r *http.Request) {
 		assert.Equal(t, "/readyz", r.URL.Path)
-		w.WriteHeader(answers[min(asked, 2)])
-		asked++
+		w.WriteHeader(statuses[min(probes, 2)])
+		probes++
 	})
 	file := filepath.Join(t.TempDir(), "admin.conf")
 	reads := 0
@@ -105,11 +105,11 @@ func TestWaitAsksUntilTheServerIsReady(t *testing.T) {
 		return os.ReadFile(file)
 	}}
 	require.NoError(t, e.wait(t.Context()))
-	assert.Equal(t, 3, asked)
-	assert.Equal(t, 3, reads, "not there, there, and again after the 401")
+	assert.Equal(t, 3, probes)
+	assert.Equal(t, 3, reads, "expected one failed read, one successful read and a reload after the 401")
 }
 
-func TestWaitSaysWhatItWaitedFor(t *testing.T) {
+func TestWait_ReturnsLastErrorOnTimeout(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
@@ -118,5 +118,5 @@ func TestWaitSaysWhatItWaitedFor(t *testing.T) {
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 
 	broken := &endpoint{kubeconfig: func(context.Context) ([]byte, error) { return []byte("["), nil }}
-	require.ErrorContains(t, broken.ask(t.Context()), "reading the kubeconfig")
+	require.ErrorContains(t, broken.probe(t.Context()), "reading the kubeconfig")
 }

@@ -25,31 +25,31 @@ const (
 //go:embed cluster.yaml
 var manifest string
 
-// hostedResult is one hosted control plane.
+// hostedResult contains the measurements for one hosted control plane.
 type hostedResult struct {
-	took          time.Duration
+	elapsed       time.Duration
 	writes, reads int
 	stages        []stage
-	recipe        recipe
+	invocation    invocation
 }
 
 // hosted creates a cluster without machines, measures it and removes it.
 func (b *benchmark) hosted(ctx context.Context, name string) (hostedResult, error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	if err := b.remove(ctx, name); err != nil { // what an earlier run that was ended has left
+	if err := b.remove(ctx, name); err != nil { // Clean up after an interrupted run.
 		return hostedResult{}, err
 	}
 	result, err := b.create(ctx, name)
 	if err != nil {
-		b.explain(context.WithoutCancel(ctx), name)
+		b.printPodLogs(context.WithoutCancel(ctx), name)
 		return result, err
 	}
 	return result, b.remove(ctx, name)
 }
 
 func (b *benchmark) create(ctx context.Context, name string) (hostedResult, error) {
-	begun := time.Now()
+	start := time.Now()
 	if err := mgmt.Apply(ctx, b.paths, strings.ReplaceAll(manifest, "{name}", name)); err != nil {
 		return hostedResult{}, err
 	}
@@ -57,46 +57,46 @@ func (b *benchmark) create(ctx context.Context, name string) (hostedResult, erro
 	if err := endpoint.wait(ctx); err != nil {
 		return hostedResult{}, err
 	}
-	seen := evidence{name: name, ready: time.Now()}
+	trace := startupTrace{name: name, ready: time.Now()}
 	if _, err := mgmt.Kubectl(ctx, b.paths, "-n", namespace, "wait", "k0smotroncontrolplane/"+name,
 		"--for=condition=Available", "--timeout=2m"); err != nil {
 		return hostedResult{}, err
 	}
 	var err error
-	// Only now: reading the log takes time that the control plane would not have.
-	if seen.requests, err = audit.ReadFile(b.paths.AuditLog(), audit.Window{From: begun, To: time.Now()}); err != nil {
+	// Read the audit log last, so that parsing it does not compete with the control plane for CPU.
+	if trace.requests, err = audit.ReadFile(b.paths.AuditLog(), audit.Window{From: start, To: time.Now()}); err != nil {
 		return hostedResult{}, err
 	}
-	if seen.pods, err = b.pods(ctx, name); err != nil {
+	if trace.pods, err = b.pods(ctx, name); err != nil {
 		return hostedResult{}, err
 	}
-	if seen.logs, err = b.beginnings(ctx, seen.pods); err != nil {
+	if trace.logs, err = b.logHeads(ctx, trace.pods); err != nil {
 		return hostedResult{}, err
 	}
-	return b.summarise(ctx, seen)
+	return b.summarize(ctx, trace)
 }
 
-func (b *benchmark) summarise(ctx context.Context, seen evidence) (hostedResult, error) {
-	accepted, err := seen.accepted()
+func (b *benchmark) summarize(ctx context.Context, trace startupTrace) (hostedResult, error) {
+	accepted, err := trace.accepted()
 	if err != nil {
 		return hostedResult{}, err
 	}
-	// What the manager asked for this cluster; its objects carry the cluster's name in front.
-	own := audit.ForObject(seen.name, audit.ByServiceAccountNamespace(manager, seen.requests))
+	// The manager names all child objects after the cluster.
+	requests := audit.ForObject(trace.name, audit.ByServiceAccountNamespace(manager, trace.requests))
 	result := hostedResult{
-		took: seen.ready.Sub(accepted), writes: len(audit.Writes(own)), reads: len(audit.Reads(own)),
+		elapsed: trace.ready.Sub(accepted), writes: len(audit.Writes(requests)), reads: len(audit.Reads(requests)),
 	}
-	result.stages = seen.stages(accepted)
-	pod := seen.controlPlane()
-	secret, err := b.client.CoreV1().Secrets(namespace).Get(ctx, filesOf(pod), metav1.GetOptions{})
+	result.stages = trace.stages(accepted)
+	pod := trace.controlPlane()
+	secret, err := b.client.CoreV1().Secrets(namespace).Get(ctx, filesSecretName(pod), metav1.GetOptions{})
 	if err != nil {
 		return hostedResult{}, fmt.Errorf("reading the configuration of k0s: %w", err)
 	}
-	result.recipe, err = recipeOf(secret.Data, pod)
+	result.invocation, err = invocationOf(secret.Data, pod)
 	return result, err
 }
 
-// kubeconfig names the endpoint. It is there before the control plane answers.
+// kubeconfig returns the cluster's kubeconfig, which exists before the API server is ready.
 func (b *benchmark) kubeconfig(ctx context.Context, name string) ([]byte, error) {
 	secret, err := b.client.CoreV1().Secrets(namespace).Get(ctx, name+"-kubeconfig", metav1.GetOptions{})
 	if err != nil {
@@ -115,8 +115,8 @@ func (b *benchmark) pods(ctx context.Context, name string) ([]corev1.Pod, error)
 	return list.Items, nil
 }
 
-// beginnings are the first bytes of all logs of some pods, with times.
-func (b *benchmark) beginnings(ctx context.Context, pods []corev1.Pod) (map[string]string, error) {
+// logHeads returns the first KiB of each container's log, with timestamps.
+func (b *benchmark) logHeads(ctx context.Context, pods []corev1.Pod) (map[string]string, error) {
 	logs := map[string]string{}
 	for _, pod := range pods {
 		for _, container := range pod.Spec.Containers {
@@ -139,26 +139,26 @@ func (b *benchmark) log(ctx context.Context, pod string, options *corev1.PodLogO
 	return string(content), nil
 }
 
-// remove deletes a cluster and waits until its pods have ended: they would take time from what is measured next.
+// remove deletes a cluster and waits for its pods to terminate, so that they do not affect the next measurement.
 func (b *benchmark) remove(ctx context.Context, name string) error {
-	// With the Cluster goes all that belongs to it; the rest is there alone only if it never came to a Cluster.
+	// Deleting the Cluster normally deletes the other objects. They remain only if the Cluster was never created.
 	for _, kinds := range []string{"cluster", "k0smotroncontrolplane,labcluster"} {
 		if _, err := mgmt.Kubectl(ctx, b.paths, "-n", namespace, "delete", kinds, name, "--ignore-not-found",
 			"--timeout=2m"); err != nil {
 			return err
 		}
 	}
-	return until(ctx, func(ctx context.Context) error {
+	return retry(ctx, func(ctx context.Context) error {
 		pods, err := b.pods(ctx, name)
 		if err == nil && len(pods) > 0 {
-			err = fmt.Errorf("pod %s has not ended", pods[0].Name)
+			err = fmt.Errorf("pod %s has not terminated", pods[0].Name)
 		}
 		return err
 	})
 }
 
-// explain prints what a control plane that did not come up says about it.
-func (b *benchmark) explain(ctx context.Context, name string) {
+// printPodLogs prints the phase and last log lines of each pod of a control plane.
+func (b *benchmark) printPodLogs(ctx context.Context, name string) {
 	pods, err := b.pods(ctx, name)
 	if err != nil {
 		fmt.Fprintln(b.out, err)
@@ -175,8 +175,8 @@ func (b *benchmark) explain(ctx context.Context, name string) {
 	}
 }
 
-// until tries something until it succeeds; the error of a try that comes too late is the reason.
-func until(ctx context.Context, try func(context.Context) error) error {
+// retry calls try until it succeeds. If ctx is done first, the returned error includes the last error from try.
+func retry(ctx context.Context, try func(context.Context) error) error {
 	for {
 		err := try(ctx)
 		if err == nil {
@@ -185,7 +185,7 @@ func until(ctx context.Context, try func(context.Context) error) error {
 		select {
 		case <-ctx.Done():
 			return errors.Join(context.Cause(ctx), err)
-		case <-time.After(polling):
+		case <-time.After(pollInterval):
 		}
 	}
 }

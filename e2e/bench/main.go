@@ -1,12 +1,13 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command bench measures how long a hosted control plane takes, beside the same k0s alone on the same machine.
+// Command bench compares the startup time of a hosted control plane with that of standalone k0s on the same host.
 //
-// Raw: from the exec of k0s, with the flags and the k0s.yaml of the hosted control plane but for its addresses, and an
-// etcd of its own on the same disk, to the first 200 on /readyz. Hosted: from the Cluster accepted by the management
-// cluster to the first 200 on /readyz through the endpoint that machines use. It also counts what the manager asked of
-// the API server, and tells where the time of the hosted control plane goes. Then it measures the memory of an idle one, and
-// its speed under load.
+// The standalone time runs from the exec of k0s to the first 200 from /readyz. Standalone k0s uses the hosted control
+// plane's flags and configuration, but has its own addresses and manages its own etcd on the same disk. The hosted time
+// runs from the creation of the Cluster to the first 200 from /readyz through the control plane endpoint.
+//
+// The command also reports the manager's API requests, the time of each startup stage, idle memory usage and write
+// throughput.
 package main
 
 import (
@@ -29,14 +30,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/lifecycle"
 )
 
-// patience bounds one run of one kind; polling is how often we ask, which is also the precision.
+// runTimeout limits a single measurement. pollInterval determines its precision.
 const (
-	patience = 5 * time.Minute
-	polling  = 50 * time.Millisecond
+	runTimeout   = 5 * time.Minute
+	pollInterval = 50 * time.Millisecond
 )
 
 func main() {
-	runs := flag.Int("runs", 3, "how often each is measured; the median counts")
+	runs := flag.Int("runs", 3, "number of measurements from which the median is computed")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
 	err := bench(ctx, os.Stdout, *runs)
@@ -82,7 +83,7 @@ type benchmark struct {
 	out    io.Writer
 	paths  layout.Paths
 	binary k0s.Binary
-	// client reaches the management cluster. It is no kubectl, since what waits must not take the time of what is measured.
+	// client accesses the management cluster. Polling with kubectl would use enough CPU to distort the measurement.
 	client kubernetes.Interface
 }
 
@@ -99,24 +100,24 @@ func newBenchmark(paths layout.Paths, binary k0s.Binary, out io.Writer) (*benchm
 	return &benchmark{out: out, paths: paths, binary: binary, client: client}, nil
 }
 
-// limitsFor are those that hold for a k0s. The stand-in has other programs to start, so its ratio tells nothing.
+// limitsFor returns the limits for a k0s binary. The stand-in starts different processes, so it has no ratio limit.
 func limitsFor(binary k0s.Binary) limits {
-	l := limits{ratio: mostRatio, writes: mostWrites, reads: mostReads}
+	l := limits{ratio: maxRatio, writes: maxWrites, reads: maxReads}
 	if filepath.Base(binary.Path) == "k0sstandin" {
 		l.ratio = 0
 	}
 	return l
 }
 
-// result is one run of both.
+// result is one pair of standalone and hosted measurements.
 type result struct {
-	name   string
-	raw    time.Duration
-	hosted hostedResult
+	name       string
+	standalone time.Duration
+	hosted     hostedResult
 }
 
-// measure takes turns, so that what else the machine does falls on both alike. One run of each before that warms the
-// page cache and counts for nothing.
+// measure alternates between hosted and standalone runs, so that background load affects both equally. The first result
+// is an additional run that warms the page cache.
 func (b *benchmark) measure(ctx context.Context, runs int) ([]result, error) {
 	var results []result
 	for number := range runs + 1 {
@@ -128,10 +129,10 @@ func (b *benchmark) measure(ctx context.Context, runs int) ([]result, error) {
 		if r.hosted, err = b.hosted(ctx, fmt.Sprintf("bench-%d", number)); err != nil {
 			return nil, fmt.Errorf("hosted control plane, %s: %w", r.name, err)
 		}
-		if r.raw, err = b.raw(ctx, number, r.hosted.recipe); err != nil {
-			return nil, fmt.Errorf("k0s alone, %s: %w", r.name, err)
+		if r.standalone, err = b.standalone(ctx, number, r.hosted.invocation); err != nil {
+			return nil, fmt.Errorf("standalone k0s, %s: %w", r.name, err)
 		}
-		fmt.Fprintf(b.out, "%-8s raw %5.1f s  hosted %5.1f s\n", r.name, r.raw.Seconds(), r.hosted.took.Seconds())
+		fmt.Fprintf(b.out, "%-8s standalone %5.1f s  hosted %5.1f s\n", r.name, r.standalone.Seconds(), r.hosted.elapsed.Seconds())
 		results = append(results, r)
 	}
 	return results, nil

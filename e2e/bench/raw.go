@@ -24,13 +24,13 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
 )
 
-// lastLines is how much of a log is shown after a failure.
+// lastLines is the number of log lines printed after a failure.
 const lastLines = 20
 
-// segment is where a k0s alone lives. The device in it is called eth0, as k0s wants an address that it can find. Every
-// run has an address of its own: nothing of one run can answer in the next.
+// segment returns the network for a standalone run. Its interface is named eth0 so that k0s detects the address. Each run
+// has a different address, so that a leftover process cannot respond to the next run's probes.
 func segment(number int) network.Attachment {
-	const first, last = 110, 199 // between machines and load balancers
+	const first, last = 110, 199 // Between the machine and load balancer address ranges.
 	return network.Attachment{
 		Netns:   fmt.Sprintf("k0slab-raw-%d", number),
 		Veth:    fmt.Sprintf("k0slab-r%d", number),
@@ -38,108 +38,108 @@ func segment(number int) network.Attachment {
 	}
 }
 
-// alone is one run of k0s alone.
-type alone struct {
+// standaloneRun is one run of standalone k0s.
+type standaloneRun struct {
 	segment network.Attachment
-	// dir holds its files. It is on the disk that volumes and directories of pods are on.
+	// dir is the data directory, on the same disk as the pods' volumes. log is the path of the log file.
 	dir, log string
-	// mark is by what its processes are found, below the lab's own.
-	mark   string
-	recipe recipe
+	// mark identifies the run's processes. It is nested under the lab's mark, so that lab cleanup finds them too.
+	mark       string
+	invocation invocation
 }
 
-// raw starts k0s alone, measures it and removes it.
-func (b *benchmark) raw(ctx context.Context, number int, hosted recipe) (took time.Duration, err error) {
-	ctx, cancel := context.WithTimeout(ctx, patience)
+// standalone starts standalone k0s, measures its startup time and removes it.
+func (b *benchmark) standalone(ctx context.Context, number int, hosted invocation) (elapsed time.Duration, err error) {
+	ctx, cancel := context.WithTimeout(ctx, runTimeout)
 	defer cancel()
-	name := "raw-" + strconv.Itoa(number)
-	run := alone{
+	name := "standalone-" + strconv.Itoa(number)
+	run := standaloneRun{
 		segment: segment(number), dir: filepath.Join(b.paths.State, "bench", name),
 		log: filepath.Join(b.paths.Logs(), "bench-"+name+".log"), mark: filepath.Join(b.paths.Run, "bench", name),
 	}
-	if run.recipe, err = hosted.alone(run.dir, run.segment.Address); err != nil {
+	if run.invocation, err = hosted.standalone(run.dir, run.segment.Address); err != nil {
 		return 0, err
 	}
-	if err := run.remove(ctx); err != nil { // what an earlier run that was ended has left
+	if err := run.remove(ctx); err != nil { // Clean up after an interrupted run.
 		return 0, err
 	}
 	defer func() { err = errors.Join(err, run.remove(context.WithoutCancel(ctx))) }()
 	if err := run.prepare(ctx); err != nil {
 		return 0, err
 	}
-	if took, err = run.measure(ctx, b.binary.Path, programPath(b.paths)); err != nil {
+	if elapsed, err = run.measure(ctx, b.binary.Path, programPath(b.paths)); err != nil {
 		return 0, fmt.Errorf("%w; the end of %s:\n%s", err, run.log, tail(run.log))
 	}
-	return took, nil
+	return elapsed, nil
 }
 
-// remove takes a run away: its processes first, then, since nobody can write into them any more, its files.
-func (a alone) remove(ctx context.Context) error {
-	if _, err := process.KillAll(ctx, func() ([]string, error) { return process.Marked(a.mark) }); err != nil {
+// remove kills the run's processes, and then deletes its network and files.
+func (r standaloneRun) remove(ctx context.Context) error {
+	if _, err := process.KillAll(ctx, func() ([]string, error) { return process.Marked(r.mark) }); err != nil {
 		return err
 	}
-	return errors.Join(network.Remove(ctx, a.segment), os.RemoveAll(a.dir))
+	return errors.Join(network.Remove(ctx, r.segment), os.RemoveAll(r.dir))
 }
 
-// prepare writes what the init container of a pod places, but for certificates: k0s alone makes its own.
-func (a alone) prepare(ctx context.Context) error {
-	if err := os.MkdirAll(a.dir, 0o755); err != nil {
-		return fmt.Errorf("making a data directory: %w", err)
+// prepare creates the network and writes the same files as the pod's init container, except the certificates, which
+// standalone k0s generates.
+func (r standaloneRun) prepare(ctx context.Context) error {
+	if err := os.MkdirAll(r.dir, 0o755); err != nil {
+		return fmt.Errorf("creating the data directory: %w", err)
 	}
-	for name, content := range a.recipe.files {
-		if err := layout.Write(filepath.Join(a.dir, name), content, 0o600); err != nil {
+	for name, content := range r.invocation.files {
+		if err := layout.Write(filepath.Join(r.dir, name), content, 0o600); err != nil {
 			return err
 		}
 	}
-	return network.Ensure(ctx, a.segment)
+	return network.Ensure(ctx, r.segment)
 }
 
-// measure runs k0s until it is ready and returns how long that took from its exec.
-func (a alone) measure(ctx context.Context, program, path string) (time.Duration, error) {
-	log, err := os.Create(a.log)
+// measure runs k0s until it is ready and returns the time since its exec.
+func (r standaloneRun) measure(ctx context.Context, program, path string) (time.Duration, error) {
+	log, err := os.Create(r.log)
 	if err != nil {
 		return 0, fmt.Errorf("opening the log of k0s: %w", err)
 	}
 	defer log.Close()
-	cmd := isolated(ctx, a.segment.Netns, a.dir, append([]string{program}, a.recipe.args...))
+	cmd := isolated(ctx, r.segment.Netns, r.dir, append([]string{program}, r.invocation.args...))
 	cmd.Stdout, cmd.Stderr = log, log
-	cmd.Env = append(slices.Clone(a.recipe.env), "PATH="+path, process.Marker(a.mark))
+	cmd.Env = append(slices.Clone(r.invocation.env), "PATH="+path, process.Marker(r.mark))
 	if err := cmd.Start(); err != nil {
 		return 0, fmt.Errorf("starting k0s: %w", err)
 	}
-	ended := make(chan struct{})
+	exited := make(chan struct{})
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)
 	go func() {
-		defer close(ended)
-		cancel(errors.Join(errors.New("k0s has ended"), cmd.Wait()))
+		defer close(exited)
+		cancel(errors.Join(errors.New("k0s exited"), cmd.Wait()))
 	}()
 	defer func() {
 		_ = cmd.Process.Kill()
-		<-ended
+		<-exited
 	}()
-	if err := a.endpoint().wait(ctx); err != nil {
+	if err := r.endpoint().wait(ctx); err != nil {
 		return 0, err
 	}
 	ready := time.Now()
-	begun, err := readTime(filepath.Join(a.dir, "started"))
-	return ready.Sub(begun), err
+	start, err := readTime(filepath.Join(r.dir, "started"))
+	return ready.Sub(start), err
 }
 
-// endpoint asks with the credentials that k0s makes for its administrator, as soon as they are there.
-func (a alone) endpoint() *endpoint {
+// endpoint returns an endpoint that uses the admin kubeconfig generated by k0s.
+func (r standaloneRun) endpoint() *endpoint {
 	return &endpoint{
-		host: net.JoinHostPort(a.segment.Address, "6443"),
+		host: net.JoinHostPort(r.segment.Address, "6443"),
 		kubeconfig: func(context.Context) ([]byte, error) {
-			return os.ReadFile(filepath.Join(a.dir, "pki", "admin.conf"))
+			return os.ReadFile(filepath.Join(r.dir, "pki", "admin.conf"))
 		},
 	}
 }
 
-// asInAPod runs a program with a file system like that of a pod: all is read-only but the data directory, /tmp and an
-// empty /run, which every k0s of root uses. It also keeps what the programs of k0s make elsewhere away from the host.
-// The time of the exec goes into a file.
-const asInAPod = `set -e
+// sandboxScript runs a program with a pod-like file system, which also protects the host. Only the data directory, /tmp
+// and an empty /run are writable; k0s always uses /run when it runs as root. The script records the exec time in a file.
+const sandboxScript = `set -e
 mount -t proc none /proc
 mount -t tmpfs none /run
 mount --bind "$0" "$0"
@@ -149,10 +149,10 @@ mount --bind "$0/tmp" /tmp
 date +%s%N >"$0/started"
 exec "$@"`
 
-// isolated runs a program as the first process of a pid namespace, as in a pod: killing it ends all others, and it has
-// not ended before they have. It is in the network namespace of that name, if there is one.
+// isolated returns a command that runs as PID 1 of a new PID namespace, as in a pod. Killing it kills all its
+// descendants, and Wait returns only after they exit. If netns is set, the command runs in that network namespace.
 func isolated(ctx context.Context, netns, dir string, args []string) *exec.Cmd {
-	arguments := append([]string{"sh", "-c", asInAPod, dir}, args...)
+	arguments := append([]string{"sh", "-c", sandboxScript, dir}, args...)
 	if netns != "" {
 		arguments = command.InNetns(netns, arguments...)
 	}
@@ -161,20 +161,20 @@ func isolated(ctx context.Context, netns, dir string, args []string) *exec.Cmd {
 	return cmd
 }
 
-// readTime reads nanoseconds since 1970.
+// readTime reads a Unix timestamp in nanoseconds from a file.
 func readTime(file string) (time.Time, error) {
 	content, err := os.ReadFile(file)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("reading when k0s was started: %w", err)
+		return time.Time{}, fmt.Errorf("reading the k0s start time: %w", err)
 	}
 	nanoseconds, err := strconv.ParseInt(strings.TrimSpace(string(content)), 10, 64)
 	if err != nil {
-		return time.Time{}, fmt.Errorf("reading when k0s was started: %w", err)
+		return time.Time{}, fmt.Errorf("reading the k0s start time: %w", err)
 	}
 	return time.Unix(0, nanoseconds), nil
 }
 
-// tail is the last lines of a file, or why they cannot be read.
+// tail returns the last lines of a file, or the error message if the file cannot be read.
 func tail(file string) string {
 	content, err := os.ReadFile(file)
 	if err != nil {
@@ -184,7 +184,7 @@ func tail(file string) string {
 	return strings.Join(lines[max(0, len(lines)-lastLines):], "\n")
 }
 
-// programPath lets k0s find its components, if it does not carry them, and etcd.
+// programPath returns a PATH with etcd and the other components, for k0s binaries that do not embed them.
 func programPath(p layout.Paths) string {
 	dirs := []string{filepath.Dir(p.Bin("etcd", layout.EtcdVersion, "etcd"))}
 	for _, component := range slices.Sorted(maps.Values(k0s.Components(p))) {

@@ -21,32 +21,32 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
 )
 
-func TestSegmentsAreTheirOwn(t *testing.T) {
+func TestSegment_UsesUniqueAddresses(t *testing.T) {
 	t.Parallel()
 	pool := machine.DefaultPool()
 	for number := range 90 {
 		s := segment(number)
 		address := netip.MustParseAddr(s.Address)
 		assert.True(t, netip.MustParsePrefix(layout.Subnet).Contains(address))
-		assert.Positive(t, address.Compare(pool.Last), "no machine's")
-		assert.Negative(t, address.Compare(netip.MustParseAddr(layout.LoadBalancerFirst)), "no load balancer's")
+		assert.Positive(t, address.Compare(pool.Last), "must be above the machine range")
+		assert.Negative(t, address.Compare(netip.MustParseAddr(layout.LoadBalancerFirst)), "must be below the load balancer range")
 		assert.NotEqual(t, segment(number+1).Address, s.Address)
 		assert.LessOrEqual(t, len(s.Veth), 15)
-		assert.Equal(t, []string{s.Netns, s.Veth}, footprint.LabOwned([]string{s.Netns, s.Veth}), "lab down finds it")
+		assert.Equal(t, []string{s.Netns, s.Veth}, footprint.LabOwned([]string{s.Netns, s.Veth}), "lab cleanup must recognize the names")
 	}
 }
 
-// A run has ended when it was killed, with all that it started, and has left nothing on the host.
+// Killing an isolated command kills all its descendants and leaves no files or mounts on the host.
 func TestIsolated(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("namespaces need root")
 	}
-	t.Setenv("TMPDIR", "/var/tmp") // /tmp is another one for the program
+	t.Setenv("TMPDIR", "/var/tmp") // The sandbox mounts over /tmp.
 	dir := t.TempDir()
 	mounts, err := os.ReadFile("/proc/self/mountinfo")
 	require.NoError(t, err)
 	before := time.Now()
-	// It forks last: when all three are there, it has tried all that it can write.
+	// The script forks last, so all writes have been attempted once three processes exist.
 	const script = `touch /tmp/x /run/y; touch /z 2>/dev/null || echo $$ read-only; setsid sleep 64.25 & sleep 64.5 & wait`
 	cmd := isolated(t.Context(), "", dir, []string{"sh", "-c", script})
 	var out bytes.Buffer
@@ -59,21 +59,21 @@ func TestIsolated(t *testing.T) {
 	}
 	ready := assert.Eventually(t, func() bool { return len(find()) == 3 }, 5*time.Second, 10*time.Millisecond)
 	require.NoError(t, cmd.Process.Kill())
-	_ = cmd.Wait() // it says that it was killed
+	_ = cmd.Wait() // Always reports the kill signal.
 	require.True(t, ready, out.String())
-	assert.Empty(t, find(), "nobody outlives the first process")
+	assert.Empty(t, find(), "no process may outlive PID 1")
 	assert.Equal(t, "1 read-only\n", out.String())
 	assert.FileExists(t, filepath.Join(dir, "tmp", "x"))
 	assert.NoFileExists(t, "/run/y")
-	begun, err := readTime(filepath.Join(dir, "started"))
+	start, err := readTime(filepath.Join(dir, "started"))
 	require.NoError(t, err)
-	assert.WithinRange(t, begun, before, time.Now())
+	assert.WithinRange(t, start, before, time.Now())
 	after, err := os.ReadFile("/proc/self/mountinfo")
 	require.NoError(t, err)
 	assert.Equal(t, string(mounts), string(after))
 }
 
-func TestReadTimeWantsATime(t *testing.T) {
+func TestReadTime_RejectsMissingOrInvalidFile(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "started")
 	_, err := readTime(file)
@@ -97,7 +97,7 @@ func TestTail(t *testing.T) {
 	assert.Equal(t, "one", tail(file))
 }
 
-func TestProgramPathHasEtcdAndComponents(t *testing.T) {
+func TestProgramPath_IncludesEtcdAndComponents(t *testing.T) {
 	t.Parallel()
 	path := programPath(layout.Paths{Cache: "/cache"})
 	for _, dir := range []string{"etcd-" + layout.EtcdVersion, "kubernetes-" + layout.KubernetesVersion, "konnectivity-v0.36.0"} {

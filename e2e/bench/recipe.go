@@ -21,16 +21,16 @@ const (
 	hostedDir = "/var/lib/k0s"
 )
 
-// recipe is how the hosted control plane ran k0s.
-type recipe struct {
-	// args are the words after "k0s", env the variables of its container.
+// invocation contains the arguments, environment and files with which k0s runs.
+type invocation struct {
+	// args excludes the program name. env contains NAME=value pairs.
 	args, env []string
-	// files are placed in the data directory: k0s.yaml and what it refers to.
+	// files contains k0s.yaml and the files that it references, by path relative to the data directory.
 	files map[string][]byte
 }
 
-// filesOf is the name of the Secret with all that a control plane pod runs with.
-func filesOf(pod corev1.Pod) string {
+// filesSecretName returns the name of the Secret that contains a control plane pod's configuration files.
+func filesSecretName(pod corev1.Pod) string {
 	for _, volume := range pod.Spec.Volumes {
 		if volume.Name == "files" && volume.Secret != nil {
 			return volume.Secret.SecretName
@@ -39,55 +39,54 @@ func filesOf(pod corev1.Pod) string {
 	return ""
 }
 
-func recipeOf(files map[string][]byte, pod corev1.Pod) (recipe, error) {
-	at := slices.IndexFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == "k0s" })
-	if at < 0 {
-		return recipe{}, errors.New("the control plane has no container called k0s")
+func invocationOf(files map[string][]byte, pod corev1.Pod) (invocation, error) {
+	index := slices.IndexFunc(pod.Spec.Containers, func(c corev1.Container) bool { return c.Name == "k0s" })
+	if index < 0 {
+		return invocation{}, errors.New("the control plane has no container called k0s")
 	}
-	container := pod.Spec.Containers[at]
-	words := slices.Concat(container.Command, container.Args)
-	if len(words) < 2 || words[0] != "k0s" || len(files[configFile]) == 0 {
-		return recipe{}, fmt.Errorf("the control plane does not run k0s with %s but %q", configFile, words)
+	container := pod.Spec.Containers[index]
+	commandLine := slices.Concat(container.Command, container.Args)
+	if len(commandLine) < 2 || commandLine[0] != "k0s" || len(files[configFile]) == 0 {
+		return invocation{}, fmt.Errorf("the control plane does not run k0s with %s; its command is %q", configFile, commandLine)
 	}
-	r := recipe{args: words[1:], files: files}
+	inv := invocation{args: commandLine[1:], files: files}
 	for _, variable := range container.Env {
 		if variable.ValueFrom == nil {
-			r.env = append(r.env, variable.Name+"="+variable.Value)
+			inv.env = append(inv.env, variable.Name+"="+variable.Value)
 		}
 	}
-	return r, nil
+	return inv, nil
 }
 
-// alone is the recipe for a k0s without a management cluster: its files are in dir, its address is its own, and it has an
-// etcd of its own. All else is as in the pod.
-func (r recipe) alone(dir, address string) (recipe, error) {
+// standalone adapts the invocation to run outside a pod, with the given data directory and address and a k0s-managed etcd.
+func (inv invocation) standalone(dir, address string) (invocation, error) {
 	var config map[string]any
-	if err := yaml.Unmarshal(r.files[configFile], &config); err != nil {
-		return recipe{}, fmt.Errorf("reading the hosted configuration: %w", err)
+	if err := yaml.Unmarshal(inv.files[configFile], &config); err != nil {
+		return invocation{}, fmt.Errorf("reading the hosted configuration: %w", err)
 	}
 	spec, ok := config["spec"].(map[string]any)
 	if !ok {
-		return recipe{}, errors.New("reading the hosted configuration: no spec")
+		return invocation{}, errors.New("reading the hosted configuration: no spec")
 	}
 	endpoint, err := endpointOf(spec)
 	if err != nil {
-		return recipe{}, err
+		return invocation{}, err
 	}
 	spec["storage"] = map[string]any{"type": "etcd"}
-	// Connections into the cluster go through another container of the pod.
+	// The egress selector points to a sidecar, which standalone k0s does not have.
 	unstructured.RemoveNestedField(spec, "api", "extraArgs", "egress-selector-config-file")
-	own := strings.NewReplacer(hostedDir+"/", dir+"/", endpoint, address)
-	content, err := yaml.Marshal(replace(config, own))
+	replacer := strings.NewReplacer(hostedDir+"/", dir+"/", endpoint, address)
+	content, err := yaml.Marshal(replace(config, replacer))
 	if err != nil {
-		return recipe{}, fmt.Errorf("writing the configuration: %w", err)
+		return invocation{}, fmt.Errorf("writing the configuration: %w", err)
 	}
-	result := recipe{env: r.env, files: map[string][]byte{}}
-	for _, argument := range r.args {
-		result.args = append(result.args, own.Replace(argument))
+	result := invocation{env: inv.env, files: map[string][]byte{}}
+	for _, argument := range inv.args {
+		result.args = append(result.args, replacer.Replace(argument))
 	}
 	result.args = append(result.args, "--data-dir="+dir)
-	for name, file := range r.files {
-		// What is not named by the configuration or a flag is not for k0s.
+	for name, file := range inv.files {
+		// Copy only the files that the configuration or a flag references.
 		if strings.Contains(string(content)+strings.Join(result.args, " "), filepath.Join(dir, name)) {
 			result.files[name] = file
 		}
@@ -96,7 +95,7 @@ func (r recipe) alone(dir, address string) (recipe, error) {
 	return result, nil
 }
 
-// endpointOf is the address at which the world reaches the hosted control plane.
+// endpointOf returns the host of spec.api.externalAddress.
 func endpointOf(spec map[string]any) (string, error) {
 	api, _ := spec["api"].(map[string]any)
 	endpoint, _ := api["externalAddress"].(string)
@@ -109,7 +108,7 @@ func endpointOf(spec map[string]any) (string, error) {
 	return endpoint, nil
 }
 
-// replace replaces in all texts of a document.
+// replace applies replacer to every string value in a decoded document.
 func replace(value any, replacer *strings.Replacer) any {
 	switch value := value.(type) {
 	case string:

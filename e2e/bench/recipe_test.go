@@ -10,9 +10,9 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-func TestAloneDiffersInAddressesAndEtcdOnly(t *testing.T) {
+func TestStandalone_ChangesOnlyAddressesAndStorage(t *testing.T) {
 	t.Parallel()
-	hosted := recipe{
+	hosted := invocation{
 		args: []string{"controller", "--config=/var/lib/k0s/k0s.yaml", "--enable-dynamic-config", "--disable-components=a,b"},
 		env:  []string{"A=b"},
 		files: map[string][]byte{
@@ -29,7 +29,7 @@ func TestAloneDiffersInAddressesAndEtcdOnly(t *testing.T) {
 `),
 		},
 	}
-	alone, err := hosted.alone("/dir", "10.211.0.111")
+	standalone, err := hosted.standalone("/dir", "10.211.0.111")
 	require.NoError(t, err)
 	assert.YAMLEq(t, `spec:
   api:
@@ -40,19 +40,19 @@ func TestAloneDiffersInAddressesAndEtcdOnly(t *testing.T) {
   konnectivity: {agentPort: 8132, externalAddress: "10.211.0.111:8132"}
   network: {provider: custom, podCIDR: 10.244.0.0/16}
   storage: {type: etcd}
-`, string(alone.files[configFile]))
+`, string(standalone.files[configFile]))
 	assert.Equal(t, []string{
 		"controller", "--config=/dir/k0s.yaml", "--enable-dynamic-config", "--disable-components=a,b", "--data-dir=/dir",
-	}, alone.args)
-	assert.Equal(t, hosted.env, alone.env)
-	assert.Equal(t, hosted.files["authentication.yaml"], alone.files["authentication.yaml"])
-	assert.Len(t, alone.files, 2, "only what k0s reads")
+	}, standalone.args)
+	assert.Equal(t, hosted.env, standalone.env)
+	assert.Equal(t, hosted.files["authentication.yaml"], standalone.files["authentication.yaml"])
+	assert.Len(t, standalone.files, 2, "unreferenced files must be omitted")
 }
 
-func TestAloneWantsTheHostedConfiguration(t *testing.T) {
+func TestStandalone_RejectsInvalidConfig(t *testing.T) {
 	t.Parallel()
 	for _, config := range []string{"", "spec: {}", "[", "spec: {api: {}}", `spec: {api: {externalAddress: ""}}`} {
-		_, err := recipe{files: map[string][]byte{configFile: []byte(config)}}.alone("/dir", "10.0.0.1")
+		_, err := invocation{files: map[string][]byte{configFile: []byte(config)}}.standalone("/dir", "10.0.0.1")
 		require.ErrorContains(t, err, "reading the hosted configuration", config)
 	}
 }
@@ -66,23 +66,23 @@ func TestEndpointOf(t *testing.T) {
 	}
 }
 
-func TestRecipeOf(t *testing.T) {
+func TestInvocationOf(t *testing.T) {
 	t.Parallel()
 	files := map[string][]byte{configFile: []byte("spec: {}")}
 	pod := func(container corev1.Container) corev1.Pod {
 		return corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "another"}, container}}}
 	}
-	r, err := recipeOf(files, pod(corev1.Container{
+	r, err := invocationOf(files, pod(corev1.Container{
 		Name: "k0s", Command: []string{"k0s", "controller"}, Args: []string{"--config=x"},
 		Env: []corev1.EnvVar{{Name: "A", Value: "b"}, {Name: "NODE", ValueFrom: &corev1.EnvVarSource{}}},
 	}))
 	require.NoError(t, err)
-	assert.Equal(t, recipe{args: []string{"controller", "--config=x"}, env: []string{"A=b"}, files: files}, r)
+	assert.Equal(t, invocation{args: []string{"controller", "--config=x"}, env: []string{"A=b"}, files: files}, r)
 
-	_, err = recipeOf(files, corev1.Pod{})
+	_, err = invocationOf(files, corev1.Pod{})
 	require.ErrorContains(t, err, "no container called k0s")
-	_, err = recipeOf(files, pod(corev1.Container{Name: "k0s", Command: []string{"sh", "-c", "k0s"}}))
+	_, err = invocationOf(files, pod(corev1.Container{Name: "k0s", Command: []string{"sh", "-c", "k0s"}}))
 	require.ErrorContains(t, err, "does not run k0s")
-	_, err = recipeOf(nil, pod(corev1.Container{Name: "k0s", Command: []string{"k0s", "controller"}}))
+	_, err = invocationOf(nil, pod(corev1.Container{Name: "k0s", Command: []string{"k0s", "controller"}}))
 	require.ErrorContains(t, err, configFile)
 }

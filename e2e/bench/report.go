@@ -11,20 +11,20 @@ import (
 	"time"
 )
 
-// Limits that hold with a real k0s.
+// Limits for a real k0s binary.
 const (
-	mostRatio  = 1.25
-	mostWrites = 30
-	mostReads  = 30
+	maxRatio  = 1.25
+	maxWrites = 30
+	maxReads  = 30
 )
 
-// limits are what may not be exceeded: hosted by raw, and requests of the manager. A ratio of 0 is no limit.
+// limits bounds the ratio of hosted to standalone startup time, and the manager's request counts. A zero ratio is unlimited.
 type limits struct {
 	ratio         float64
 	writes, reads int
 }
 
-// report is what a person gets to see. The first of the runs warmed up and counts for nothing.
+// report prints the results and checks the limits. The first run is a warm-up and is excluded from the statistics.
 type report struct {
 	runs   []result
 	limits limits
@@ -35,68 +35,68 @@ func (r report) print(out io.Writer) error {
 		return fmt.Errorf("writing the report: %w", err)
 	}
 	if r.limits.ratio == 0 {
-		fmt.Fprintf(out, "\nThe ratio is not held against its limit of %.2f: this is the lab's stand-in for k0s, not k0s.\n",
-			mostRatio)
+		fmt.Fprintf(out, "\nThe ratio limit of %.2f is not enforced because the lab uses the k0s stand-in.\n",
+			maxRatio)
 	}
 	exceeded := r.exceeded()
 	if exceeded == nil {
-		fmt.Fprintln(out, "\nThese limits hold.")
+		fmt.Fprintln(out, "\nAll results are within the limits.")
 	}
 	return exceeded
 }
 
 func (r report) counted() []result { return r.runs[1:] }
 
-func (r report) raw() time.Duration {
-	return median(r.counted(), func(run result) time.Duration { return run.raw })
+func (r report) standalone() time.Duration {
+	return median(r.counted(), func(run result) time.Duration { return run.standalone })
 }
 
 func (r report) hosted() time.Duration {
-	return median(r.counted(), func(run result) time.Duration { return run.hosted.took })
+	return median(r.counted(), func(run result) time.Duration { return run.hosted.elapsed })
 }
 
-// ratio is the median of the pairs: what slows the machine down falls on both of a pair.
+// ratio returns the median of the per-run ratios, which cancels out changes in background load between runs.
 func (r report) ratio() float64 {
-	return median(r.counted(), func(run result) float64 { return run.hosted.took.Seconds() / run.raw.Seconds() })
+	return median(r.counted(), func(run result) float64 { return run.hosted.elapsed.Seconds() / run.standalone.Seconds() })
 }
 
-// exceeded names the limits that do not hold.
+// exceeded returns an error that lists the exceeded limits, or nil.
 func (r report) exceeded() error {
-	var problems []error
+	var errs []error
 	if ratio := r.ratio(); r.limits.ratio > 0 && ratio > r.limits.ratio {
-		problems = append(problems, fmt.Errorf("hosted takes %.2f × raw, at most %.2f × is allowed", ratio, r.limits.ratio))
+		errs = append(errs, fmt.Errorf("hosted takes %.2f × standalone; the limit is %.2f", ratio, r.limits.ratio))
 	}
 	for _, run := range r.counted() {
 		if run.hosted.writes > r.limits.writes {
-			problems = append(problems,
-				fmt.Errorf("%s: the manager wrote %d times, at most %d", run.name, run.hosted.writes, r.limits.writes))
+			errs = append(errs,
+				fmt.Errorf("%s: the manager wrote %d times; the limit is %d", run.name, run.hosted.writes, r.limits.writes))
 		}
 		if run.hosted.reads > r.limits.reads {
-			problems = append(problems,
-				fmt.Errorf("%s: the manager read %d times, at most %d", run.name, run.hosted.reads, r.limits.reads))
+			errs = append(errs,
+				fmt.Errorf("%s: the manager read %d times; the limit is %d", run.name, run.hosted.reads, r.limits.reads))
 		}
 	}
-	return errors.Join(problems...)
+	return errors.Join(errs...)
 }
 
 func (r report) printRuns(out io.Writer) error {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', tabwriter.AlignRight)
-	fmt.Fprintln(table, "\nseconds\traw\thosted\tratio\tmanager writes\treads\t")
+	fmt.Fprintln(table, "\nseconds\tstandalone\thosted\tratio\tmanager writes\treads\t")
 	for i, run := range r.runs {
 		note := ""
 		if i == 0 {
-			note = " does not count"
+			note = " excluded"
 		}
-		fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%.2f\t%d\t%d\t%s\n", run.name, run.raw.Seconds(), run.hosted.took.Seconds(),
-			run.hosted.took.Seconds()/run.raw.Seconds(), run.hosted.writes, run.hosted.reads, note)
+		fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%.2f\t%d\t%d\t%s\n", run.name, run.standalone.Seconds(), run.hosted.elapsed.Seconds(),
+			run.hosted.elapsed.Seconds()/run.standalone.Seconds(), run.hosted.writes, run.hosted.reads, note)
 	}
-	raw, hosted := r.raw().Seconds(), r.hosted().Seconds()
-	fmt.Fprintf(table, "median\t%.1f\t%.1f\t%.2f\t\t\t\n", raw, hosted, r.ratio())
-	fmt.Fprintf(table, "limit\t\t\t%.2f\t%d\t%d\t\n", mostRatio, r.limits.writes, r.limits.reads)
+	standalone, hosted := r.standalone().Seconds(), r.hosted().Seconds()
+	fmt.Fprintf(table, "median\t%.1f\t%.1f\t%.2f\t\t\t\n", standalone, hosted, r.ratio())
+	fmt.Fprintf(table, "limit\t\t\t%.2f\t%d\t%d\t\n", maxRatio, r.limits.writes, r.limits.reads)
 	return table.Flush()
 }
 
-// printStages tells when a hosted control plane got how far.
+// printStages prints the time at which the hosted control plane reached each stage.
 func (r report) printStages(out io.Writer) error {
 	table := tabwriter.NewWriter(out, 0, 0, 2, ' ', 0)
 	fmt.Fprint(table, "\nseconds after the Cluster was accepted")
@@ -122,7 +122,7 @@ func cell(after time.Duration) string {
 	return fmt.Sprintf("%.1f", after.Seconds())
 }
 
-// median is the middle one of a value of all results, the mean of the two in the middle of an even number.
+// median returns the median of a value across the results.
 func median[T time.Duration | float64](results []result, of func(result) T) T {
 	all := make([]T, 0, len(results))
 	for _, r := range results {

@@ -16,14 +16,14 @@ import (
 
 func seconds(s float64) time.Duration { return time.Duration(s * float64(time.Second)) }
 
-func run(name string, raw, hosted float64, writes, reads int) result {
-	return result{name: name, raw: seconds(raw), hosted: hostedResult{
-		took: seconds(hosted), writes: writes, reads: reads,
+func run(name string, standalone, hosted float64, writes, reads int) result {
+	return result{name: name, standalone: seconds(standalone), hosted: hostedResult{
+		elapsed: seconds(hosted), writes: writes, reads: reads,
 		stages: []stage{{"first object", seconds(hosted / 10)}, {"something else", unknown}, {"ready", seconds(hosted)}},
 	}}
 }
 
-// The warm-up would break every limit.
+// warmUp returns a run that would exceed every limit if it were counted.
 func warmUp() result { return run("warm-up", 10, 99, 99, 99) }
 
 func TestReport(t *testing.T) {
@@ -39,8 +39,8 @@ func TestReport(t *testing.T) {
 	}
 	assert.Equal(t, []string{
 		"",
-		"seconds raw hosted ratio manager writes reads",
-		"warm-up 10.0 99.0 9.90 99 99 does not count",
+		"seconds standalone hosted ratio manager writes reads",
+		"warm-up 10.0 99.0 9.90 99 99 excluded",
 		"run 1 10.0 14.0 1.40 20 9",
 		"run 2 11.0 30.0 2.73 21 7",
 		"run 3 12.0 13.0 1.08 22 8",
@@ -52,7 +52,7 @@ func TestReport(t *testing.T) {
 		"something else - - - -",
 		"ready 14.0 30.0 13.0 14.0",
 		"",
-		"These limits hold.",
+		"All results are within the limits.",
 	}, words)
 }
 
@@ -64,13 +64,13 @@ func TestLimits(t *testing.T) {
 		limits limits
 		want   string
 	}{
-		"TooSlow":         {[]result{run("run 1", 10, 16, 20, 9)}, all, "hosted takes 1.60 × raw, at most 1.50 × is allowed"},
-		"AtTheLimit":      {[]result{run("run 1", 10, 15, 30, 30)}, all, ""},
-		"TooChatty":       {[]result{run("run 1", 10, 12, 30, 9), run("run 2", 10, 12, 31, 9)}, all, "run 2: the manager wrote 31 times"},
-		"TooCurious":      {[]result{run("run 1", 10, 12, 3, 31)}, all, "run 1: the manager read 31 times"},
-		"StandIn":         {[]result{run("run 1", 10, 90, 3, 3)}, limits{writes: 30, reads: 30}, ""},
-		"StandInTooMany":  {[]result{run("run 1", 10, 90, 31, 3)}, limits{writes: 30, reads: 30}, "wrote 31 times"},
-		"OneSlowRunOfTwo": {[]result{run("run 1", 10, 12, 3, 3), run("run 2", 10, 19, 3, 3)}, all, "hosted takes 1.55 × raw"},
+		"TooSlow":              {[]result{run("run 1", 10, 16, 20, 9)}, all, "hosted takes 1.60 × standalone; the limit is 1.50"},
+		"AtTheLimit":           {[]result{run("run 1", 10, 15, 30, 30)}, all, ""},
+		"TooManyWrites":        {[]result{run("run 1", 10, 12, 30, 9), run("run 2", 10, 12, 31, 9)}, all, "run 2: the manager wrote 31 times"},
+		"TooManyReads":         {[]result{run("run 1", 10, 12, 3, 31)}, all, "run 1: the manager read 31 times"},
+		"StandIn":              {[]result{run("run 1", 10, 90, 3, 3)}, limits{writes: 30, reads: 30}, ""},
+		"StandInTooManyWrites": {[]result{run("run 1", 10, 90, 31, 3)}, limits{writes: 30, reads: 30}, "wrote 31 times"},
+		"OneSlowRunOfTwo":      {[]result{run("run 1", 10, 12, 3, 3), run("run 2", 10, 19, 3, 3)}, all, "hosted takes 1.55 × standalone"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -82,12 +82,12 @@ func TestLimits(t *testing.T) {
 				return
 			}
 			require.ErrorContains(t, err, test.want)
-			assert.NotContains(t, out.String(), "These limits hold")
+			assert.NotContains(t, out.String(), "All results are within the limits")
 		})
 	}
 }
 
-func TestOnlyTheStandInHasNoRatio(t *testing.T) {
+func TestLimitsFor_DisablesRatioForStandIn(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, limits{ratio: 1.25, writes: 30, reads: 30}, limitsFor(k0s.Binary{Path: "/opt/k0s"}))
 	assert.Equal(t, limits{writes: 30, reads: 30}, limitsFor(k0s.Binary{Path: "/cache/bin/lab/k0sstandin"}))
@@ -95,17 +95,17 @@ func TestOnlyTheStandInHasNoRatio(t *testing.T) {
 
 func TestMedian(t *testing.T) {
 	t.Parallel()
-	raw := func(r result) time.Duration { return r.raw }
+	standalone := func(r result) time.Duration { return r.standalone }
 	for want, values := range map[float64][]float64{3: {3}, 4: {9, 4, 1}, 5: {9, 6, 1, 4}} {
 		var runs []result
 		for _, value := range values {
-			runs = append(runs, result{raw: seconds(value)})
+			runs = append(runs, result{standalone: seconds(value)})
 		}
-		assert.Equal(t, seconds(want), median(runs, raw))
+		assert.Equal(t, seconds(want), median(runs, standalone))
 	}
 }
 
-func TestBenchWantsARun(t *testing.T) {
+func TestBench_RejectsZeroRuns(t *testing.T) {
 	t.Parallel()
 	require.ErrorContains(t, bench(t.Context(), &bytes.Buffer{}, 0), "at least one run")
 }

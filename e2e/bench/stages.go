@@ -14,57 +14,56 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/audit"
 )
 
-// stage is how far a hosted control plane had got how long after its Cluster was accepted.
+// stage is a startup milestone and its time relative to the creation of the Cluster.
 type stage struct {
 	name  string
 	after time.Duration
 }
 
-// evidence is all that tells how a hosted control plane came to be.
-type evidence struct {
+// startupTrace contains the data from which a hosted control plane's stages are computed.
+type startupTrace struct {
 	name string
-	// requests are those of everybody to the management cluster.
+	// requests contains the requests of all clients of the management cluster.
 	requests []audit.Request
-	// pods are those of the cluster.
-	pods []corev1.Pod
-	// logs are the beginnings of their containers' logs, with times, by "<pod>/<container>".
+	pods     []corev1.Pod
+	// logs contains the first timestamped lines of each container's log, keyed by "<pod>/<container>".
 	logs map[string]string
-	// ready is when the API server answered 200 for the first time.
+	// ready is the time at which /readyz first returned 200.
 	ready time.Time
 }
 
-// accepted is when the API server took the Cluster; kubectl itself takes its time before and after.
-func (e evidence) accepted() (time.Time, error) {
-	at := e.first(func(r audit.Request) bool {
-		return r.Resource == "clusters" && r.Name == e.name && r.Code == http.StatusCreated
+// accepted returns the time at which the API server received the Cluster, which excludes kubectl's own overhead.
+func (trace startupTrace) accepted() (time.Time, error) {
+	at := trace.first(func(r audit.Request) bool {
+		return r.Resource == "clusters" && r.Name == trace.name && r.Code == http.StatusCreated
 	})
 	if at.IsZero() {
-		return at, fmt.Errorf("the audit log knows of no Cluster %s that was created", e.name)
+		return at, fmt.Errorf("the audit log has no create request for Cluster %s", trace.name)
 	}
 	return at, nil
 }
 
-// unknown is the time of a stage that nothing tells about.
+// unknown marks a stage for which there is no data.
 const unknown = time.Duration(-1)
 
-// stages are in the order in which they should come. A container has started a moment before it says its first word; the
-// pod's status, which is cut to the second, would tell less. For an init container, which may say nothing, there is only
-// that: it may seem to be done up to a second too early.
-func (e evidence) stages(accepted time.Time) []stage {
-	controlPlane, etcd := e.controlPlane().Name, e.name+"-etcd-0"
+// stages returns the stages in their expected order. A container's start time is taken from its first log line, because pod
+// status times are truncated to seconds. Init containers may log nothing, so their time comes from the status and can be
+// up to a second early.
+func (trace startupTrace) stages(accepted time.Time) []stage {
+	controlPlane, etcd := trace.controlPlane().Name, trace.name+"-etcd-0"
 	var stages []stage
 	for _, s := range []struct {
 		name string
 		at   time.Time
 	}{
-		{"first object of the manager", e.firstObject()},
-		{"etcd: pod bound to a node", e.bound(etcd)},
-		{"etcd: first line of its log", e.firstLine(etcd + "/etcd")},
-		{"control plane: pod created (to the second)", e.controlPlane().CreationTimestamp.Time},
-		{"control plane: pod bound to a node", e.bound(controlPlane)},
-		{"control plane: init container done (to the second)", e.initialised()},
-		{"control plane: first line of k0s's log", e.firstLine(controlPlane + "/k0s")},
-		{"/readyz answers 200 through the endpoint", e.ready},
+		{"manager: first object created", trace.firstObject()},
+		{"etcd: pod bound to a node", trace.bound(etcd)},
+		{"etcd: first log line", trace.firstLine(etcd + "/etcd")},
+		{"control plane: pod created (to the second)", trace.controlPlane().CreationTimestamp.Time},
+		{"control plane: pod bound to a node", trace.bound(controlPlane)},
+		{"control plane: init container done (to the second)", trace.initialized()},
+		{"control plane: first k0s log line", trace.firstLine(controlPlane + "/k0s")},
+		{"/readyz returns 200 through the endpoint", trace.ready},
 	} {
 		after := unknown
 		if !s.at.IsZero() {
@@ -75,54 +74,54 @@ func (e evidence) stages(accepted time.Time) []stage {
 	return stages
 }
 
-// first is the time of the first request that is wanted.
-func (e evidence) first(wanted func(audit.Request) bool) time.Time {
+// first returns the time of the earliest matching request, or the zero time.
+func (trace startupTrace) first(matches func(audit.Request) bool) time.Time {
 	var first time.Time
-	for _, r := range e.requests {
-		if wanted(r) && (first.IsZero() || r.At.Before(first)) {
+	for _, r := range trace.requests {
+		if matches(r) && (first.IsZero() || r.At.Before(first)) {
 			first = r.At
 		}
 	}
 	return first
 }
 
-func (e evidence) firstObject() time.Time {
-	own := audit.Writes(audit.ForObject(e.name, audit.ByServiceAccountNamespace(manager, e.requests)))
-	return evidence{requests: own}.first(func(r audit.Request) bool {
-		return r.Code == http.StatusCreated && r.Resource != "events" && !strings.Contains(r.Resource, "/")
+func (trace startupTrace) firstObject() time.Time {
+	writes := audit.Writes(audit.ForObject(trace.name, audit.ByServiceAccountNamespace(manager, trace.requests)))
+	return startupTrace{requests: writes}.first(func(r audit.Request) bool {
+		return r.Code == http.StatusCreated && !strings.Contains(r.Resource, "/")
 	})
 }
 
-func (e evidence) bound(pod string) time.Time {
-	return e.first(func(r audit.Request) bool {
+func (trace startupTrace) bound(pod string) time.Time {
+	return trace.first(func(r audit.Request) bool {
 		return r.Verb == "create" && r.Resource == "pods/binding" && r.Name == pod && r.Code == http.StatusCreated
 	})
 }
 
-// controlPlane is the pod that runs k0s; the zero Pod while there is none.
-func (e evidence) controlPlane() corev1.Pod {
-	at := slices.IndexFunc(e.pods, func(pod corev1.Pod) bool { return pod.Labels["k0smotron.io/role"] == "controlplane" })
+// controlPlane returns the pod that runs k0s, or an empty Pod if there is none.
+func (trace startupTrace) controlPlane() corev1.Pod {
+	at := slices.IndexFunc(trace.pods, func(pod corev1.Pod) bool { return pod.Labels["k0smotron.io/role"] == "controlplane" })
 	if at < 0 {
 		return corev1.Pod{}
 	}
-	return e.pods[at]
+	return trace.pods[at]
 }
 
-// firstLine is when a container wrote its first line: the word in front of it.
-func (e evidence) firstLine(container string) time.Time {
-	word, _, _ := strings.Cut(e.logs[container], " ")
-	at, err := time.Parse(time.RFC3339Nano, word)
+// firstLine returns the timestamp of a container's first log line, or the zero time.
+func (trace startupTrace) firstLine(container string) time.Time {
+	timestamp, _, _ := strings.Cut(trace.logs[container], " ")
+	at, err := time.Parse(time.RFC3339Nano, timestamp)
 	if err != nil {
 		return time.Time{}
 	}
 	return at
 }
 
-func (e evidence) initialised() time.Time {
+func (trace startupTrace) initialized() time.Time {
 	var last time.Time
-	for _, status := range e.controlPlane().Status.InitContainerStatuses {
-		if ended := status.State.Terminated; ended != nil && ended.FinishedAt.After(last) {
-			last = ended.FinishedAt.Time
+	for _, status := range trace.controlPlane().Status.InitContainerStatuses {
+		if exited := status.State.Terminated; exited != nil && exited.FinishedAt.After(last) {
+			last = exited.FinishedAt.Time
 		}
 	}
 	return last

@@ -26,7 +26,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/dist"
 )
 
-// TestAPIServerAcceptsComponents creates what is released in a real API server that refuses unknown and double fields.
+// TestAPIServerAcceptsComponents creates the released objects in a real API server with strict field validation.
 func TestAPIServerAcceptsComponents(t *testing.T) {
 	t.Parallel()
 	c, _ := startAPIServer(t)
@@ -37,7 +37,7 @@ func TestAPIServerAcceptsComponents(t *testing.T) {
 			for _, object := range inOrder(manifests.Objects) {
 				require.NoError(t, c.Create(t.Context(), object.DeepCopy()), key(object))
 			}
-			assertCRDsWork(t, c, manifests.Objects)
+			assertCRDsEstablished(t, c, manifests.Objects)
 			assertManagerIsRestricted(t, c, p, manifests.Objects)
 		})
 	}
@@ -61,7 +61,7 @@ func startAPIServer(t *testing.T) (client.Client, *envtest.Environment) {
 	return client.WithFieldValidation(plain, "Strict"), environment
 }
 
-// certManagerCRDs finds the CRDs in the module that the lab runs.
+// certManagerCRDs returns the CRD directory of the cert-manager version that the lab uses.
 func certManagerCRDs(t *testing.T) string {
 	t.Helper()
 	cmd := exec.CommandContext(t.Context(), "go", "mod", "download", "-json", "github.com/cert-manager/cert-manager")
@@ -74,7 +74,7 @@ func certManagerCRDs(t *testing.T) string {
 	return filepath.Join(module.Dir, "deploy", "crds")
 }
 
-// inOrder puts namespaces and CRDs before what needs them, as clusterctl and Helm do.
+// inOrder sorts Namespaces and CRDs before the objects that depend on them, as clusterctl and Helm do.
 func inOrder(objects []*unstructured.Unstructured) []*unstructured.Unstructured {
 	sorted := slices.Clone(objects)
 	first := []string{"CustomResourceDefinition", "Namespace"}
@@ -84,7 +84,7 @@ func inOrder(objects []*unstructured.Unstructured) []*unstructured.Unstructured 
 	return sorted
 }
 
-func assertCRDsWork(t *testing.T, c client.Client, objects []*unstructured.Unstructured) {
+func assertCRDsEstablished(t *testing.T, c client.Client, objects []*unstructured.Unstructured) {
 	t.Helper()
 	for _, object := range objects {
 		if object.GetKind() != "CustomResourceDefinition" {
@@ -112,8 +112,7 @@ func condition(object *unstructured.Unstructured, kind string) string {
 	return ""
 }
 
-// assertManagerIsRestricted creates a pod as the Deployment would, where the API server enforces Restricted Pod
-// Security.
+// assertManagerIsRestricted asserts that the manager's pod is admitted under the restricted Pod Security Standard.
 func assertManagerIsRestricted(t *testing.T, c client.Client, p dist.Provider, objects []*unstructured.Unstructured) {
 	t.Helper()
 	namespace := &corev1.Namespace{}
@@ -133,5 +132,5 @@ func assertManagerIsRestricted(t *testing.T, c client.Client, p dist.Provider, o
 	assert.Nil(t, pod.Spec.Containers[0].SecurityContext.RunAsUser, "OpenShift rejects a fixed user")
 
 	pod.Spec.Containers[0].SecurityContext = nil
-	assert.ErrorContains(t, c.Create(t.Context(), pod, client.DryRunAll), "violates PodSecurity", "the check can fail")
+	assert.ErrorContains(t, c.Create(t.Context(), pod, client.DryRunAll), "violates PodSecurity", "negative control")
 }

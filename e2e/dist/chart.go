@@ -12,19 +12,19 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// KeepAnnotation is on the CRDs of a chart and on nothing that kustomize renders: without it, uninstalling the chart
-// would delete every cluster.
+// KeepAnnotation prevents Helm from deleting the CRDs, and with them every cluster, when a chart is uninstalled. It is the
+// only difference between a chart and the kustomize output.
 const KeepAnnotation = "helm.sh/resource-policy"
 
-// Chart is a Helm chart: its files by their path in it.
+// Chart is an in-memory Helm chart.
 type Chart struct {
 	// Name is the chart's name.
 	Name string
-	// Files are the contents by slash-separated path.
+	// Files maps slash-separated paths to their contents.
 	Files map[string][]byte
 }
 
-// NewChart makes the chart of a provider from its manifests.
+// NewChart generates a provider's chart from its manifests.
 func NewChart(p Provider, manifests Manifests) (Chart, error) {
 	values, err := newValues(p, manifests)
 	if err != nil {
@@ -45,7 +45,7 @@ func NewChart(p Provider, manifests Manifests) (Chart, error) {
 	return chart, chart.addTemplates(p, manifests)
 }
 
-const generated = "# SPDX-License-Identifier: Apache-2.0\n# Generated from config/default by `make chart`; change that.\n"
+const generated = "# SPDX-License-Identifier: Apache-2.0\n# Generated from config/default by `make chart`. Do not edit.\n"
 
 func (c Chart) addYAML(name string, value any) error {
 	text, err := yaml.Marshal(value)
@@ -70,7 +70,7 @@ func chartMetadata(p Provider, version string) map[string]any {
 	}
 }
 
-// ChartVersion is the version in Helm's form, without the leading v.
+// ChartVersion returns the version in Helm's format, without the leading v.
 func ChartVersion(version string) string { return strings.TrimPrefix(version, "v") }
 
 // addTemplates adds one template per kind, and one per CRD.

@@ -24,7 +24,7 @@ import (
 
 const fixture = "testdata/repo"
 
-// repository is the root of this repository, whose providers are tested as they are.
+// repository contains symlinks to the real providers.
 const repository = "../testdata/repository"
 
 func bootstrap() dist.Provider { return dist.Providers()[0] }
@@ -44,8 +44,8 @@ func eachProvider(t *testing.T, test func(t *testing.T, p dist.Provider, manifes
 	}
 }
 
-// render renders a copy of the provider's config: kustomize reads files by their real path, and where that leads out of
-// the module, Go's test cache does not see when they change.
+// render renders a copy of the provider's config. Kustomize resolves symlinks, and Go's test cache ignores changes to
+// files outside the module.
 func render(t *testing.T, root string, p dist.Provider) dist.Manifests {
 	t.Helper()
 	copied, config := t.TempDir(), filepath.Join(p.Folder, "config")
@@ -62,7 +62,7 @@ func newChart(t *testing.T, p dist.Provider, manifests dist.Manifests) dist.Char
 	return chart
 }
 
-func TestRenderReadsTheManifests(t *testing.T) {
+func TestRender_ReturnsVersionAndObjects(t *testing.T) {
 	t.Parallel()
 	manifests := render(t, fixture, bootstrap())
 	assert.Equal(t, "v0.1.0", manifests.Version)
@@ -70,7 +70,7 @@ func TestRenderReadsTheManifests(t *testing.T) {
 		t,
 		string(manifests.YAML),
 		"${K0SMOTRON_DIAGNOSTICS_ADDRESS:=:8443}",
-		"clusterctl wants the variables",
+		"clusterctl variables must be preserved",
 	)
 	deployment := find(t, manifests.Objects, "Deployment")
 	containers, _, err := unstructured.NestedSlice(deployment.Object, "spec", "template", "spec", "containers")
@@ -81,7 +81,7 @@ func TestRenderReadsTheManifests(t *testing.T) {
 	}, containers[1].(map[string]any)["args"])
 }
 
-func TestRenderRefuses(t *testing.T) {
+func TestRender_RejectsInvalidManifests(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct{ old, replacement, want string }{
 		"Latest": {
@@ -89,11 +89,11 @@ func TestRenderRefuses(t *testing.T) {
 			"k0smotron-bootstrap:latest",
 			"want ghcr.io/k0smotron/k0smotron-bootstrap:vX.Y.Z",
 		},
-		"ForeignName": {"ghcr.io/k0smotron", "example.org", "want ghcr.io/k0smotron/k0smotron-bootstrap:vX.Y.Z"},
+		"WrongRegistry": {"ghcr.io/k0smotron", "example.org", "want ghcr.io/k0smotron/k0smotron-bootstrap:vX.Y.Z"},
 		"NoManager": {
 			"name: manager\n        image",
 			"name: controller\n        image",
-			"no Deployment has a container of that name",
+			"no Deployment has a container named manager",
 		},
 		"NotYAML": {"kind: Deployment", "kind: [", "rendering"},
 	}
@@ -115,7 +115,7 @@ func TestRenderRefuses(t *testing.T) {
 	}
 }
 
-func TestChartRendersWhatKustomizeRenders(t *testing.T) {
+func TestChart_MatchesKustomize(t *testing.T) {
 	t.Parallel()
 	eachProvider(t, func(t *testing.T, p dist.Provider, manifests dist.Manifests) {
 		t.Helper()
@@ -124,12 +124,12 @@ func TestChartRendersWhatKustomizeRenders(t *testing.T) {
 	})
 }
 
-func TestChartUsesItsValuesEverywhere(t *testing.T) {
+func TestChart_AppliesValuesToAllObjects(t *testing.T) {
 	t.Parallel()
 	eachProvider(t, func(t *testing.T, p dist.Provider, manifests dist.Manifests) {
 		t.Helper()
 		got := evaluate(t, newChart(t, p, manifests), "default", map[string]any{
-			"namespace": "elsewhere", "replicas": 3,
+			"namespace": "custom", "replicas": 3,
 			"image":     map[string]any{"repository": "example.org/mine", "tag": "v9"},
 			"resources": map[string]any{"requests": map[string]any{"cpu": "1"}},
 		})
@@ -148,19 +148,19 @@ func TestChartUsesItsValuesEverywhere(t *testing.T) {
 				assert.Contains(t, string(text), "cpu: \"1\"")
 			}
 		}
-		assert.Equal(t, "elsewhere", find(t, got, "Namespace").GetName())
+		assert.Equal(t, "custom", find(t, got, "Namespace").GetName())
 	})
 }
 
-func TestChartLeavesItsReleasesNamespaceAlone(t *testing.T) {
+func TestChart_OmitsReleaseNamespace(t *testing.T) {
 	t.Parallel()
 	chart := newChart(t, bootstrap(), render(t, fixture, bootstrap()))
-	elsewhere := keys(evaluate(t, chart, "default", nil))
-	assert.ElementsMatch(t, elsewhere, append(
+	withNamespace := keys(evaluate(t, chart, "default", nil))
+	assert.ElementsMatch(t, withNamespace, append(
 		keys(evaluate(t, chart, "k0smotron-bootstrap", nil)), "v1 Namespace /k0smotron-bootstrap"))
 }
 
-func TestChartsInTheRepositoryAreUpToDate(t *testing.T) {
+func TestChart_CommittedFilesAreUpToDate(t *testing.T) {
 	t.Parallel()
 	for _, p := range dist.Providers() {
 		t.Run(p.Folder, func(t *testing.T) {
@@ -171,7 +171,7 @@ func TestChartsInTheRepositoryAreUpToDate(t *testing.T) {
 	}
 }
 
-func TestChartWritesAndPacksTheSame(t *testing.T) {
+func TestChart_OutputIsReproducible(t *testing.T) {
 	t.Parallel()
 	chart := newChart(t, bootstrap(), render(t, fixture, bootstrap()))
 	dir := filepath.Join(t.TempDir(), "chart")
@@ -191,7 +191,7 @@ func TestChartWritesAndPacksTheSame(t *testing.T) {
 }
 
 // evaluate renders a chart as Helm does, with the three functions that our templates use.
-// TestHelmAgrees holds this renderer to the real one.
+// TestHelm_MatchesKustomize runs the same comparison with Helm itself.
 func evaluate(t *testing.T, chart dist.Chart, namespace string, values map[string]any) []*unstructured.Unstructured {
 	t.Helper()
 	all := map[string]any{}
@@ -228,7 +228,7 @@ func helmFunctions() template.FuncMap {
 	}
 }
 
-// assertSame compares object by object; the annotation that keeps CRDs is the one thing a chart adds.
+// assertSame asserts that the objects are equal, except that the chart's CRDs must have dist.KeepAnnotation.
 func assertSame(t *testing.T, kustomize, chart []*unstructured.Unstructured) {
 	t.Helper()
 	for _, object := range chart {

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package dist lays out what a release publishes: for each provider its components and metadata in clusterctl's local
-// repository form, cluster templates, a Helm chart, image archives, SBOMs and checksums.
+// Package dist builds each provider's release artifacts: a clusterctl local repository, cluster templates, a Helm chart,
+// image archives, SBOMs and checksums.
 //
-// Kustomize's output is the single source. The version is the tag of the manager's image in it, and the chart is the
-// same objects with a few values in place of their literals, so that both ways to install give the same cluster.
+// The kustomize output is the source of truth. The version is the manager's image tag in that output, and the chart is
+// generated from the same objects, so that clusterctl and Helm install identical resources.
 package dist

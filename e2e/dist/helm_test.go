@@ -17,7 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/dist"
 )
 
-// helm runs the helm that HELM names; `make verify` sets it.
+// helm runs the binary in $HELM, which `make verify` sets.
 func helm(t *testing.T, arguments ...string) (stdout []byte, message string, err error) {
 	t.Helper()
 	program := os.Getenv("HELM")
@@ -44,7 +44,7 @@ func chartArchive(t *testing.T, p dist.Provider, manifests dist.Manifests) strin
 	return path
 }
 
-func TestHelmAgrees(t *testing.T) {
+func TestHelm_MatchesKustomize(t *testing.T) {
 	t.Parallel()
 	eachProvider(t, func(t *testing.T, p dist.Provider, manifests dist.Manifests) {
 		t.Helper()
@@ -60,18 +60,18 @@ func TestHelmAgrees(t *testing.T) {
 	})
 }
 
-func TestHelmUsesValues(t *testing.T) {
+func TestHelm_AppliesValues(t *testing.T) {
 	t.Parallel()
 	manifests := render(t, fixture, bootstrap())
 	chart := newChart(t, bootstrap(), manifests)
 	archive := chartArchive(t, bootstrap(), manifests)
-	rendered, message, err := helm(t, "template", "release", archive, "--namespace", "elsewhere", "--set",
-		"namespace=elsewhere,replicas=2,image.repository=example.org/mine,image.tag=v9,resources.requests.cpu=1")
+	rendered, message, err := helm(t, "template", "release", archive, "--namespace", "custom", "--set",
+		"namespace=custom,replicas=2,image.repository=example.org/mine,image.tag=v9,resources.requests.cpu=1")
 	require.NoError(t, err, message)
 	objects, err := dist.Parse(rendered)
 	require.NoError(t, err)
-	want := evaluate(t, chart, "elsewhere", map[string]any{
-		"namespace": "elsewhere", "replicas": 2,
+	want := evaluate(t, chart, "custom", map[string]any{
+		"namespace": "custom", "replicas": 2,
 		"image": map[string]any{"repository": "example.org/mine", "tag": "v9"},
 		"resources": map[string]any{
 			"limits":   map[string]any{"memory": "256Mi"},
@@ -117,7 +117,7 @@ priorityClassName: "100"
 	})
 }
 
-func TestHelmRefusesMisspeltValues(t *testing.T) {
+func TestHelm_RejectsInvalidValues(t *testing.T) {
 	t.Parallel()
 	archive := chartArchive(t, bootstrap(), render(t, fixture, bootstrap()))
 	for _, setting := range []string{

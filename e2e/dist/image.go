@@ -19,7 +19,7 @@ import (
 // specify no user, because OpenShift assigns its own.
 const nonroot = "65532:65532"
 
-// versionVariable is where a manager keeps the version it reports.
+// versionVariable is the variable that the linker sets to the manager's version.
 const versionVariable = "github.com/k0smotron/k0smotron/shared/manager.version"
 
 // Architectures returns the Linux architectures of a release, as GOARCH values.

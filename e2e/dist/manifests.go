@@ -19,7 +19,7 @@ import (
 
 // Manifests are a provider's objects as kustomize renders them.
 type Manifests struct {
-	// YAML is the rendered text, with clusterctl's variables in it.
+	// YAML is the rendered text, with clusterctl variables unexpanded.
 	YAML []byte
 	// Objects are the same objects, with the defaults in place of the variables.
 	Objects []*unstructured.Unstructured
@@ -49,7 +49,7 @@ func Render(root string, p Provider) (Manifests, error) {
 	return Manifests{YAML: text, Objects: objects, Version: version}, nil
 }
 
-// Parse reads the objects of a YAML stream. Empty documents are left out.
+// Parse decodes the objects in a YAML stream and skips empty documents.
 func Parse(text []byte) ([]*unstructured.Unstructured, error) {
 	var objects []*unstructured.Unstructured
 	for decoder := yaml.NewYAMLOrJSONDecoder(bytes.NewReader(text), 4096); ; {
@@ -69,7 +69,7 @@ func Parse(text []byte) ([]*unstructured.Unstructured, error) {
 
 var variable = regexp.MustCompile(`\$\{[A-Za-z0-9_]+:?[=-]([^}]*)\}`)
 
-// substituteDefaults does what clusterctl does where the user sets no variable.
+// substituteDefaults replaces each clusterctl variable with its default value.
 func substituteDefaults(text []byte) []byte {
 	return variable.ReplaceAll(text, []byte("$1"))
 }
@@ -94,7 +94,7 @@ func imageTag(objects []*unstructured.Unstructured, image string) (string, error
 	return tag, nil
 }
 
-// managerOf finds the container that clusterctl's contract calls manager.
+// managerOf returns the container named "manager", which the clusterctl contract requires.
 func managerOf(objects []*unstructured.Unstructured) (map[string]any, error) {
 	for _, object := range objects {
 		if object.GetKind() != "Deployment" {
@@ -111,5 +111,5 @@ func managerOf(objects []*unstructured.Unstructured) (map[string]any, error) {
 			}
 		}
 	}
-	return nil, errors.New("finding the manager: no Deployment has a container of that name")
+	return nil, errors.New("finding the manager: no Deployment has a container named manager")
 }

@@ -15,21 +15,21 @@ const ChartRegistry = registry + "charts"
 
 // Provider is one released provider and its names.
 type Provider struct {
-	// Folder is its module in the repository.
+	// Folder is the provider's module directory, relative to the repository root.
 	Folder string
-	// Product names its namespace, the prefix of its objects, its chart, its image and its release repository.
+	// Product is the name of the namespace, chart, image and release repository, and the prefix of object names.
 	Product string
-	// Name and Type are what clusterctl calls it.
+	// Name and Type identify the provider to clusterctl.
 	Name, Type string
-	// Label is the value of clusterctl's provider label and the name of its folder in a local repository.
+	// Label is the value of clusterctl's provider label and the directory name in a local repository.
 	Label string
-	// Components is the name of its components file.
+	// Components is the name of the components file.
 	Components string
-	// Summary is one line for a person who chooses a chart.
+	// Summary is a one-line description for the chart, the image and the release notes.
 	Summary string
 }
 
-// Providers lists what is released.
+// Providers returns all providers in this repository.
 func Providers() []Provider {
 	return []Provider{
 		{
@@ -59,44 +59,44 @@ func Providers() []Provider {
 	}
 }
 
-// ImageRepository is the reference of the provider's image without its tag.
+// ImageRepository returns the provider's image reference without a tag.
 func (p Provider) ImageRepository() string { return registry + p.Product }
 
-// ChartDir is where the provider's chart stands in the repository at root.
+// ChartDir returns the provider's chart directory in the repository at root.
 func (p Provider) ChartDir(root string) string {
 	return filepath.Join(root, p.Folder, "charts", p.Product)
 }
 
-// Layout tells where things are below the output directory.
+// Layout computes the paths of artifacts in the output directory.
 type Layout struct {
 	// Out is the output directory.
 	Out string
 }
 
-// Repository is the folder of one version of a provider.
+// Repository returns the clusterctl repository directory for one version of a provider.
 func (l Layout) Repository(p Provider, version string) string {
 	return filepath.Join(l.Out, p.Label, version)
 }
 
-// Clusterctl is the clusterctl configuration that points to all providers.
+// Clusterctl returns the path of the clusterctl configuration that lists all providers.
 func (l Layout) Clusterctl() string { return filepath.Join(l.Out, "clusterctl.yaml") }
 
-// Chart is the archive of a provider's chart.
+// Chart returns the path of a provider's chart archive.
 func (l Layout) Chart(p Provider, version string) string {
 	return filepath.Join(l.Out, "charts", p.Product+"-"+ChartVersion(version)+".tgz")
 }
 
-// Image is the archive of a provider's image for one architecture.
+// Image returns the path of a provider's image archive for one architecture.
 func (l Layout) Image(p Provider, version, arch string) string {
 	return filepath.Join(l.Out, "images", p.Product+"-"+version+"-linux-"+arch+".tar")
 }
 
-// SBOM is the SPDX document of a provider's image for one architecture.
+// SBOM returns the path of the SPDX document of a provider's image for one architecture.
 func (l Layout) SBOM(p Provider, version, arch string) string {
 	return filepath.Join(l.Repository(p, version), "sbom-linux-"+arch+".spdx.json")
 }
 
-// Checksums is the file that lists the SHA-256 of every asset.
+// Checksums returns the path of the file that lists the SHA-256 of every asset.
 func (l Layout) Checksums(p Provider, version string) string {
 	return filepath.Join(l.Repository(p, version), "checksums.txt")
 }

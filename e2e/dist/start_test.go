@@ -43,7 +43,7 @@ func TestRelease_ManagersStart(t *testing.T) {
 		for _, object := range inOrder(manifests.Objects) {
 			require.NoError(t, c.Create(t.Context(), object.DeepCopy()), key(object))
 		}
-		assertCRDsWork(t, c, manifests.Objects)
+		assertCRDsEstablished(t, c, manifests.Objects)
 		for _, arch := range dist.Architectures() {
 			t.Run(p.Folder+"/"+arch, func(t *testing.T) {
 				img, err := tarball.ImageFromPath(layout.Image(p, manifests.Version, arch), nil)

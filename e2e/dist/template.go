@@ -11,7 +11,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Markers stand for values while an object is data; they become template actions in its text.
+// These placeholders are inserted into an object before it is serialized, and then replaced with template actions.
 const (
 	namespaceMark = "k0smotronChartNamespace"
 	imageMark     = "k0smotronChartImage"
@@ -21,7 +21,7 @@ const (
 	fieldMark = "k0smotronChartField"
 )
 
-// newTemplate writes the object as a document of a template.
+// newTemplate converts an object into one YAML document of a Helm template.
 func newTemplate(p Provider, version string, object *unstructured.Unstructured) (string, error) {
 	marked := marker{namespace: p.Product, image: p.ImageRepository() + ":" + version}.mark(object)
 	text, err := yaml.Marshal(marked.Object)
@@ -30,13 +30,13 @@ func newTemplate(p Provider, version string, object *unstructured.Unstructured) 
 	}
 	document := "---\n" + toActions(string(text))
 	if object.GetKind() == "Namespace" {
-		// `helm install --create-namespace` has made the release's own namespace already.
+		// The release namespace already exists, for example through `helm install --create-namespace`.
 		document = "{{- if ne .Values.namespace .Release.Namespace }}\n" + document + "{{- end }}\n"
 	}
 	return document, nil
 }
 
-// marker puts markers where an object has a field that a chart value sets.
+// marker inserts placeholders into the fields that chart values control.
 type marker struct{ namespace, image string }
 
 func (m marker) mark(object *unstructured.Unstructured) *unstructured.Unstructured {
@@ -62,7 +62,7 @@ func markDeployment(deployment *unstructured.Unstructured) {
 	if spec, ok := deployment.Object["spec"].(map[string]any); ok {
 		spec["replicas"] = replicasMark
 	}
-	// There is a manager: its values have been read.
+	// newValues has already verified that the manager container exists.
 	if manager, err := managerOf([]*unstructured.Unstructured{deployment}); err == nil {
 		manager["resources"] = fieldMark
 		args, _ := manager["args"].([]any)
@@ -74,7 +74,7 @@ func markDeployment(deployment *unstructured.Unstructured) {
 	}
 }
 
-// value returns the value under a key with markers in all its strings.
+// value recursively inserts placeholders into the strings of the field named key.
 func (m marker) value(key string, value any) any {
 	switch v := value.(type) {
 	case map[string]any:
@@ -91,7 +91,7 @@ func (m marker) value(key string, value any) any {
 	return value
 }
 
-// text marks a namespace only where one stands: names of objects begin with the same word and must stay.
+// text replaces references to the namespace and the image. Object names have the namespace as a prefix and must not change.
 func (m marker) text(key, text string) string {
 	if key == "namespace" && text == m.namespace {
 		return namespaceMark
@@ -110,7 +110,7 @@ var (
 	extraArgsLine = regexp.MustCompile(`(?m)^( *)- ` + extraArgsMark + `$`)
 )
 
-// toActions turns markers into template actions, after escaping what would read as one.
+// toActions escapes literal template delimiters and replaces the placeholders with template actions.
 func toActions(text string) string {
 	text = strings.ReplaceAll(text, "{{", `{{ "{{" }}`)
 	text = strings.ReplaceAll(text, "namespace: "+namespaceMark+"\n", "namespace: {{ .Values.namespace | quote }}\n")

@@ -69,20 +69,20 @@ func newValues(p Provider, manifests Manifests) (map[string]any, error) {
 	return values, nil
 }
 
-// valuesSchema refuses misspelt values, which Helm would ignore in silence.
+// valuesSchema returns the chart's JSON schema. It rejects misspelled values, which Helm would otherwise ignore.
 func valuesSchema() ([]byte, error) {
 	quantities := map[string]any{
 		"type":                 "object",
 		"additionalProperties": map[string]any{"type": []string{"string", "number"}},
 	}
 	properties := map[string]any{
-		"namespace": described("Namespace of the provider. The chart creates it, unless it is the release's own.",
+		"namespace": described("Namespace of the provider. The chart creates it unless it is the release namespace.",
 			map[string]any{"type": "string", "pattern": "^[a-z0-9]([-a-z0-9]*[a-z0-9])?$", "maxLength": 63}),
 		"image": described("Image of the manager.", object(map[string]any{
 			"repository": map[string]any{"type": "string", "minLength": 1},
 			"tag":        map[string]any{"type": "string", "minLength": 1},
 		})),
-		"replicas": described("Managers to run; one leads, the others wait.",
+		"replicas": described("Number of manager replicas. Only the elected leader reconciles.",
 			map[string]any{"type": "integer", "minimum": 0}),
 		"resources": described("Resources of the manager.", map[string]any{
 			"type":                 "object",

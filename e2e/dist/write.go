@@ -17,7 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// WriteDir replaces the directory by the chart.
+// WriteDir replaces the contents of dir with the chart.
 func (c Chart) WriteDir(dir string) error {
 	if err := os.RemoveAll(dir); err != nil {
 		return fmt.Errorf("removing the old chart: %w", err)
@@ -30,7 +30,7 @@ func (c Chart) WriteDir(dir string) error {
 	return nil
 }
 
-// WriteArchive packs the chart as `helm install` takes it. The same chart gives the same bytes.
+// WriteArchive writes the chart as a reproducible .tgz archive.
 func (c Chart) WriteArchive(path string) error {
 	var packed bytes.Buffer
 	compressed := gzip.NewWriter(&packed)
@@ -107,7 +107,7 @@ func WriteClusterctl(layout Layout, providers []Provider) error {
 
 func writeFile(path string, content []byte) error {
 	if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-		return fmt.Errorf("making directory: %w", err)
+		return fmt.Errorf("creating directory: %w", err)
 	}
 	if err := os.WriteFile(path, content, 0o644); err != nil {
 		return fmt.Errorf("writing file: %w", err)

@@ -35,7 +35,7 @@ func TestWriteRepository(t *testing.T) {
 	assert.Len(t, files, 4)
 }
 
-func TestWriteRepositoryNeedsMetadata(t *testing.T) {
+func TestWriteRepository_RequiresMetadata(t *testing.T) {
 	t.Parallel()
 	err := dist.WriteRepository(
 		t.TempDir(),

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Generated from config/default by `make chart`; change that.
+# Generated from config/default by `make chart`. Do not edit.
 apiVersion: v2
 appVersion: v0.1.0
 description: Cluster API control plane provider that runs k0s control planes on machines

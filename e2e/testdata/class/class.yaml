@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What clusters with a control plane in pods have in common.
+# A ClusterClass for clusters with a hosted control plane.
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: ClusterClass
 metadata:
@@ -38,7 +38,7 @@ metadata:
 spec:
   template:
     spec:
-      # A build of the release that a Cluster names.
+      # A k0s build of the Kubernetes version in the Cluster's topology.
       image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
       service:
         type: LoadBalancer

@@ -7,7 +7,7 @@ metadata:
   namespace: default
 spec:
   clusterNetwork:
-    # The machines of the lab have a fixed subnet of this range for their pods.
+    # Each lab machine uses a fixed subnet of this range for its pods.
     pods:
       cidrBlocks: [10.244.0.0/16]
     services:

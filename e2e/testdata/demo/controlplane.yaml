@@ -5,13 +5,13 @@ metadata:
   name: demo
   namespace: default
 spec:
-  # The form that the kubelets of k0s report: Cluster API compares it letter by letter with that of the Machines.
+  # Use the format that k0s kubelets report, because Cluster API requires an exact match with the Machines' version.
   version: v1.36.3+k0s
-  # A build of that release.
+  # A k0s build of that version.
   image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
   service:
     type: LoadBalancer
-  # What the scheduler counts with: little, so that many clusters fit on one machine.
+  # Low requests let many clusters fit on one host.
   resources:
     requests: {cpu: 50m, memory: 512Mi}
   storage:
@@ -24,16 +24,16 @@ spec:
     kind: ClusterConfig
     spec:
       network:
-        # The image of kube-router cannot be built without internet; the machines bring a bridge of their own.
+        # The kube-router image is unavailable offline. Lab machines provide a bridge network instead.
         provider: custom
       telemetry:
         enabled: false
       workerProfiles:
       - name: default
         values:
-          # The lab also runs on hosts with cgroup v1, and machines have no disk of their own to account for.
+          # The lab supports cgroup v1 hosts, and its machines share the host's disk.
           failCgroupV1: false
           localStorageCapacityIsolation: false
   controlPlaneFlags:
-  # Its image cannot be built without internet either.
+  # The metrics-server image is unavailable offline.
   - --disable-components=metrics-server

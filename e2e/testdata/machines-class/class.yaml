@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What clusters with a control plane on machines have in common. Why k0s is set up like this stands in ../machines.
+# A ClusterClass for control planes on Machines. ../machines/controlplane.yaml explains the k0s settings.
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: ClusterClass
 metadata: {name: demo, namespace: default}

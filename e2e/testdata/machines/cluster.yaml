@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# A cluster whose control plane runs on machines of its own, behind a load balancer.
+# A cluster whose control plane runs on Machines behind a load balancer.
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: Cluster
 metadata:
@@ -7,7 +7,7 @@ metadata:
   namespace: default
 spec:
   clusterNetwork:
-    # The machines of the lab have a fixed subnet of this range for their pods.
+    # Each lab machine uses a fixed subnet of this range for its pods.
     pods:
       cidrBlocks: [10.244.0.0/16]
     services:
@@ -27,7 +27,7 @@ metadata:
   name: demo
   namespace: default
 spec:
-  # An address of its own, which is the endpoint of the control plane.
+  # The load balancer's address becomes the control plane endpoint.
   loadBalancer:
     ports: [6443]
   failureDomains:

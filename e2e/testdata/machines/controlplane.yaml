@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The variables are filled in by the lab: which k0s it serves is decided when it comes up.
+# The lab substitutes the variables with the architecture and checksum of the k0s binary that it serves.
 apiVersion: controlplane.cluster.x-k8s.io/v1beta2
 kind: K0sControlPlane
 metadata:
@@ -22,23 +22,23 @@ spec:
       - arch: ${ARCH}
         sha256: "${K0S_SHA256}"
     args:
-    # Its image cannot be built without internet.
+    # The metrics-server image is unavailable offline.
     - --disable-components=metrics-server
-    # Fewer open files than k0s wants: a limit of the host, not of the machine.
+    # The host's open file limit may be lower than k0s requires.
     - --ignore-pre-flight-checks
     k0s:
       apiVersion: k0s.k0sproject.io/v1beta1
       kind: ClusterConfig
       spec:
         network:
-          # The image of kube-router cannot be built without internet; the machines bring a bridge of their own.
+          # The kube-router image is unavailable offline. Lab machines provide a bridge network instead.
           provider: custom
         telemetry:
           enabled: false
         workerProfiles:
         - name: default
           values:
-            # The lab also runs on hosts with cgroup v1, and machines have no disk of their own to account for.
+            # The lab supports cgroup v1 hosts, and its machines share the host's disk.
             failCgroupV1: false
             localStorageCapacityIsolation: false
 ---

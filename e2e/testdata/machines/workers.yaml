@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The variables are filled in by the demo: which k0s the lab serves is decided when it comes up.
+# The lab substitutes the variables with the architecture and checksum of the k0s binary that it serves.
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: MachineDeployment
 metadata:
@@ -37,7 +37,7 @@ spec:
         - arch: ${ARCH}
           sha256: "${K0S_SHA256}"
       args:
-      # cgroup v1, and fewer open files than k0s wants: limits of the host, not of the machine.
+      # The host may use cgroup v1 or have a lower open file limit than k0s requires.
       - --ignore-pre-flight-checks
 ---
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta2

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Generated from config/default by `make chart`; change that.
+# Generated from config/default by `make chart`. Do not edit.
 ---
 apiVersion: cert-manager.io/v1
 kind: Issuer

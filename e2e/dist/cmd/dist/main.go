@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command dist builds what a release publishes.
+// Command dist builds the release artifacts.
 //
 //	dist [-root .] [-out dist] all     the complete release; requires syft in PATH
 //	dist [-root .] [-out dist] local   the host's architecture only, without SBOMs and checksums
@@ -34,7 +34,7 @@ func main() {
 	}
 }
 
-// job is one run: from which repository to where.
+// job contains the source and output locations of a build.
 type job struct {
 	root     string
 	layout   dist.Layout
@@ -44,7 +44,7 @@ type job struct {
 func run(ctx context.Context, arguments []string, progress io.Writer) error {
 	flags := flag.NewFlagSet("dist", flag.ContinueOnError)
 	flags.SetOutput(progress)
-	root := flags.String("root", ".", "the repository")
+	root := flags.String("root", ".", "repository root")
 	out := flags.String("out", "dist", "output directory")
 	if err := flags.Parse(arguments); err != nil {
 		return err
@@ -52,40 +52,40 @@ func run(ctx context.Context, arguments []string, progress io.Writer) error {
 	j := job{root: *root, layout: dist.Layout{Out: *out}, progress: progress}
 	switch flags.Arg(0) {
 	case "all":
-		parts := []part{j.repository, j.chartArchive}
+		steps := []buildStep{j.repository, j.chartArchive}
 		for _, arch := range dist.Architectures() {
-			parts = append(parts, j.image(arch), j.sbom(arch))
+			steps = append(steps, j.image(arch), j.sbom(arch))
 		}
-		return j.replaceOutput(ctx, append(parts, j.checksums)...)
+		return j.replaceOutput(ctx, append(steps, j.checksums)...)
 	case "local":
 		return j.replaceOutput(ctx, j.repository, j.chartArchive, j.image(runtime.GOARCH))
 	case "chart":
 		return j.each(ctx, j.chart)
 	default:
-		return errors.New("want one of all, local, chart")
+		return errors.New("the command must be all, local or chart")
 	}
 }
 
-func (j job) replaceOutput(ctx context.Context, parts ...part) error {
+func (j job) replaceOutput(ctx context.Context, steps ...buildStep) error {
 	if err := j.layout.Clean(); err != nil {
 		return err
 	}
-	if err := j.each(ctx, parts...); err != nil {
+	if err := j.each(ctx, steps...); err != nil {
 		return err
 	}
 	return dist.WriteClusterctl(j.layout, dist.Providers())
 }
 
-// part makes one thing of one provider and returns where it is.
-type part func(ctx context.Context, p dist.Provider, manifests dist.Manifests) (string, error)
+// buildStep builds one artifact of a provider and returns its path.
+type buildStep func(ctx context.Context, p dist.Provider, manifests dist.Manifests) (string, error)
 
-func (j job) each(ctx context.Context, parts ...part) error {
+func (j job) each(ctx context.Context, steps ...buildStep) error {
 	for _, p := range dist.Providers() {
 		manifests, err := dist.Render(j.root, p)
 		if err != nil {
 			return err
 		}
-		for _, build := range parts {
+		for _, build := range steps {
 			started := time.Now()
 			path, err := build(ctx, p, manifests)
 			if err != nil {
@@ -118,7 +118,7 @@ func (j job) chartArchive(_ context.Context, p dist.Provider, manifests dist.Man
 	return path, chart.WriteArchive(path)
 }
 
-func (j job) image(arch string) part {
+func (j job) image(arch string) buildStep {
 	return func(ctx context.Context, p dist.Provider, manifests dist.Manifests) (string, error) {
 		fmt.Fprintf(j.progress, "    compiling %s for linux/%s\n", p.Folder, arch)
 		img, err := dist.BuildImage(ctx, j.root, p, manifests.Version, arch)
@@ -133,7 +133,7 @@ func (j job) image(arch string) part {
 	}
 }
 
-func (j job) sbom(arch string) part {
+func (j job) sbom(arch string) buildStep {
 	return func(ctx context.Context, p dist.Provider, manifests dist.Manifests) (string, error) {
 		return j.layout.SBOM(p, manifests.Version, arch), dist.WriteSBOM(ctx, j.layout, p, manifests.Version, arch)
 	}

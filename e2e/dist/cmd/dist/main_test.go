@@ -16,7 +16,7 @@ import (
 
 const repository = "../../../testdata/repository"
 
-func TestRunWritesTheCharts(t *testing.T) {
+func TestRun_WritesCharts(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	for _, p := range dist.Providers() {
@@ -33,17 +33,17 @@ func TestRunWritesTheCharts(t *testing.T) {
 	}
 }
 
-func TestRunRefuses(t *testing.T) {
+func TestRun_RejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		arguments []string
 		want      string
 	}{
-		"Nothing":       {nil, "want one of all, local, chart"},
-		"Unknown":       {[]string{"publish"}, "want one of all, local, chart"},
-		"UnknownFlag":   {[]string{"-no"}, "flag provided but not defined"},
-		"NoRepository":  {[]string{"-root", t.TempDir(), "chart"}, "rendering"},
-		"NothingToShip": {[]string{"-root", t.TempDir(), "-out", t.TempDir(), "all"}, "rendering"},
+		"NoCommand":           {nil, "must be all, local or chart"},
+		"UnknownCommand":      {[]string{"publish"}, "must be all, local or chart"},
+		"UnknownFlag":         {[]string{"-no"}, "flag provided but not defined"},
+		"ChartWithoutSources": {[]string{"-root", t.TempDir(), "chart"}, "rendering"},
+		"AllWithoutSources":   {[]string{"-root", t.TempDir(), "-out", t.TempDir(), "all"}, "rendering"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

@@ -1,4 +1,4 @@
-# A small provider with every place in which a chart puts a value.
+# A minimal provider that exercises every substitution of the chart generator.
 namespace: k0smotron-bootstrap
 namePrefix: k0smotron-bootstrap-
 labels:
