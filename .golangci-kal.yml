@@ -1,4 +1,4 @@
-# Lint rules of API types alone.
+# Additional lint rules for API types.
 version: "2"
 run:
   relative-path-mode: gitroot
@@ -45,7 +45,7 @@ linters:
                 - name: default_vs_required
                   sets: [[default, "kubebuilder:default"], [required, "kubebuilder:validation:Required", "k8s:required"]]
                   description: a field with a default cannot be required
-            # Defaults in the schema hide what a user asked for, and can never be changed.
+            # Schema defaults are indistinguishable from user input once stored, and cannot be changed later.
             forbiddenmarkers:
               markers: [{identifier: "kubebuilder:default"}, {identifier: default}]
             conditions: {isFirstField: Warn, usePatchStrategy: Forbid, useProtobuf: Forbid}
@@ -56,17 +56,17 @@ linters:
     generated: strict
     paths: ['_test\.go$']
     rules:
-      # The Cluster API contract says that these are booleans.
+      # The Cluster API contract defines these fields as booleans.
       - linters: [kubeapilinter]
         text: 'nobools: field \w+\.(DataSecretCreated|ControlPlaneInitialized|ExternalManagedControlPlane) '
-      # Manifests of upstream's users carry over with these fields as they are.
+      # These fields are booleans for compatibility with upstream manifests.
       - linters: [kubeapilinter]
         text: 'nobools: field \w+\.(PreInstalledK0s|UseSystemHostname|Append|LockPassword|Enabled|Layout|Overwrite) '
-      # So do those of charts that leave a text empty, and mean the same as without the field.
+      # Helm charts for upstream set these fields to an empty string, which means the same as omitting them.
       - linters: [kubeapilinter]
         text: 'optionalfields: field \w+\.(Version|K0sInstallDir|WorkingDir|DownloadURL|Permissions|AdditionalConfig) has a valid zero value'
-      # An empty object means the same as none everywhere in our API, so nobody needs to tell the two apart; types of
-      # others (resources, object metadata, claims, quantities) have no validation of ours to complete.
+      # Throughout the API, an empty object means the same as an omitted one. Validation cannot be added to imported types
+      # such as resources, object metadata, claims and quantities.
       - linters: [kubeapilinter]
         text: '(optional|required)fields: field \S+ has a valid zero value \(\{("": \{\})?\}\)' # "": inlined
 issues:

@@ -1,4 +1,4 @@
-# Lint rules of all modules. Run per module, from its folder; API types have a second run with .golangci-kal.yml.
+# Lint rules for all modules, run from each module's directory. API types are also linted with .golangci-kal.yml.
 version: "2"
 run:
   relative-path-mode: gitroot
@@ -84,20 +84,20 @@ linters:
     gomoddirectives: {replace-local: true, toolchain-forbidden: true}
     goheader: {template: "SPDX-License-Identifier: Apache-2.0"}
     godot: {scope: toplevel, exclude: ['^ \+.*', '^ ?SPDX']}
-    # Generated deep-copies take pointers while value methods are right for small values.
+    # Generated DeepCopy methods have pointer receivers, even on small types that otherwise use value receivers.
     recvcheck: {disable-builtin: false, exclusions: ["*.DeepCopy", "*.DeepCopyInto"]}
     staticcheck: {checks: [all, -ST1000, -ST1003, -ST1016, -QF1008, -ST1020, -ST1021, -ST1022]}
-    # A helper for tests and benchmarks is called with t as any other.
+    # Allow testing.TB parameters to be named t.
     thelper: {tb: {name: false}}
     testifylint: {enable-all: true, disable: [require-error]}
     forbidigo:
       analyze-types: true
       forbid:
-        - {pattern: '^http\.Default(Client|Transport)$', msg: "one client per workload cluster"}
+        - {pattern: '^http\.Default(Client|Transport)$', msg: "use one client per workload cluster"}
         - {pattern: '^clientcmd\.(RESTConfigFrom|BuildConfigFrom|New)', msg: "use kubeconfig.RESTConfig, which rejects plugins and files"}
         - {pattern: '^clustercache\.SetupWithManager$', msg: "use workload.SetupCache, which limits responses"}
-        - {pattern: '^time\.(Now|Since|Sleep)$', msg: "take a clock"}
-        - {pattern: '^context\.(Background|TO[D]O)$', msg: "take ctx"}
+        - {pattern: '^time\.(Now|Since|Sleep)$', msg: "inject a clock"}
+        - {pattern: '^context\.(Background|TO[D]O)$', msg: "accept a context parameter"}
         - {pattern: '^fmt\.Print(|f|ln)$', msg: "log through logr"}
         - pattern: '\.(Create|Update|Patch|Apply|Delete|DeleteAllOf)$'
           pkg: '^sigs\.k8s\.io/controller-runtime/pkg/client$'
@@ -161,41 +161,41 @@ linters:
             - "**/shared/k0sversion/**"
             - "!$test"
           deny:
-            - {pkg: context, desc: take values}
-            - {pkg: os, desc: no I/O}
-            - {pkg: net/http, desc: no I/O}
-            - {pkg: k8s.io/client-go, desc: no I/O}
-            - {pkg: github.com/go-logr/logr, desc: return facts}
-        shared-below-all:
+            - {pkg: context, desc: pure packages do not block}
+            - {pkg: os, desc: pure packages perform no I/O}
+            - {pkg: net/http, desc: pure packages perform no I/O}
+            - {pkg: k8s.io/client-go, desc: pure packages perform no I/O}
+            - {pkg: github.com/go-logr/logr, desc: return results for the controller to log}
+        shared-imports-no-provider:
           files: ["**/shared/**"]
           deny:
-            - {pkg: github.com/k0smotron/k0smotron/bootstrap, desc: upward}
-            - {pkg: github.com/k0smotron/k0smotron/controlplane-incluster, desc: upward}
-            - {pkg: github.com/k0smotron/k0smotron/controlplane-machines, desc: upward}
+            - {pkg: github.com/k0smotron/k0smotron/bootstrap, desc: shared must not import a provider}
+            - {pkg: github.com/k0smotron/k0smotron/controlplane-incluster, desc: shared must not import a provider}
+            - {pkg: github.com/k0smotron/k0smotron/controlplane-machines, desc: shared must not import a provider}
         no-sibling:
           files: ["**/bootstrap/**", "**/controlplane-incluster/**"]
-          deny: [{pkg: github.com/k0smotron/k0smotron/controlplane-machines, desc: talk through the CAPI contract}]
-        incluster-alone:
+          deny: [{pkg: github.com/k0smotron/k0smotron/controlplane-machines, desc: providers communicate through the CAPI contract}]
+        incluster-is-independent:
           files: ["**/controlplane-incluster/**"]
-          deny: [{pkg: github.com/k0smotron/k0smotron/bootstrap, desc: talk through the CAPI contract}]
-        bootstrap-alone:
+          deny: [{pkg: github.com/k0smotron/k0smotron/bootstrap, desc: providers communicate through the CAPI contract}]
+        bootstrap-is-independent:
           files: ["**/bootstrap/**"]
-          deny: [{pkg: github.com/k0smotron/k0smotron/controlplane-incluster, desc: talk through the CAPI contract}]
+          deny: [{pkg: github.com/k0smotron/k0smotron/controlplane-incluster, desc: providers communicate through the CAPI contract}]
         machines-bootstrap-api-only:
           files: ["**/controlplane-machines/**"]
-          list-mode: lax # in the default mode the deny prefix beats the allow
+          list-mode: lax # In the default mode, the deny prefix would override the allow entry.
           allow: [github.com/k0smotron/k0smotron/bootstrap/api]
           deny:
-            - {pkg: github.com/k0smotron/k0smotron/bootstrap, desc: only bootstrap/api}
-            - {pkg: github.com/k0smotron/k0smotron/controlplane-incluster, desc: talk through the CAPI contract}
-        never:
+            - {pkg: github.com/k0smotron/k0smotron/bootstrap, desc: import only bootstrap/api}
+            - {pkg: github.com/k0smotron/k0smotron/controlplane-incluster, desc: providers communicate through the CAPI contract}
+        forbidden:
           deny:
-            - {pkg: github.com/pkg/errors, desc: errors and %w}
+            - {pkg: github.com/pkg/errors, desc: use errors and %w}
             - {pkg: k8s.io/kubernetes, desc: not a library}
             - {pkg: github.com/k0sproject/k0s, desc: not a library}
-            - {pkg: sort, desc: slices}
-            - {pkg: math/rand$, desc: math/rand/v2 or crypto/rand}
-            - {pkg: k8s.io/utils/pointer, desc: new(expr)}
+            - {pkg: sort, desc: use slices}
+            - {pkg: math/rand$, desc: use math/rand/v2 or crypto/rand}
+            - {pkg: k8s.io/utils/pointer, desc: use new(expr)}
         no-tests-in-production:
           files: ["!$test", "!**/testenv/**", "!**/e2e/**"]
           deny:
@@ -204,34 +204,34 @@ linters:
             - {pkg: github.com/k0smotron/k0smotron/shared/testenv, desc: tests only}
         one-test-style:
           files: ["$test", "!**/e2e/**"]
-          deny: [{pkg: github.com/onsi/ginkgo, desc: tables}]
+          deny: [{pkg: github.com/onsi/ginkgo, desc: use table-driven tests}]
   exclusions:
     generated: strict
     presets: [std-error-handling]
     rules:
-      # An inner err that is handled where it is declared is how Go is written; nilerr, nilnesserr, ineffassign and
-      # wastedassign see the harmful cases. Shadows of all other names stay errors.
+      # Shadowing err in an inner scope is idiomatic; nilerr, nilnesserr, ineffassign and
+      # wastedassign catch the harmful cases. Shadowing any other name is an error.
       - {linters: [govet], text: 'shadow: declaration of "err"'}
-      # Tests are read top to bottom: they may be long, set their own context and clock, and write to the cluster they test.
+      # Tests may be long, create contexts, use the real clock and write directly to the cluster.
       - {path: '_test\.go', linters: [funlen, gocognit, gochecknoglobals, forcetypeassert, noctx, forbidigo, gosec]}
-      # An assertion takes a condition.
+      # Assertion helpers take boolean parameters.
       - {path: '_test\.go', linters: [revive], text: flag-parameter}
       # The steps of a scenario are tests, not helpers.
       - {path: 'e2e/scenarios/', linters: [thelper]}
       # Fixtures repeat words.
       - {path: '_test\.go', linters: [dupword]}
-      # What tests share is tests: it reads and writes golden files beside them, and parses their flags.
+      # Test helper packages read and write golden files and parse test flags.
       - {path: 'testenv/', linters: [forbidigo, gochecknoglobals, gosec]}
       - {path: 'shared/testenv/', linters: [revive], text: deep-exit}
       # Scheme builders are package variables filled by init, as in every Kubernetes API.
       - {path: '/api/', linters: [gochecknoglobals, gochecknoinits]}
-      # The one writer.
+      # shared/apply implements the writes for all other packages.
       - {path: 'shared/apply/', linters: [forbidigo], text: shared/apply}
-      # The root of a program's context.
+      # main creates the root context.
       - {path: 'main\.go', linters: [forbidigo], text: context}
-      # The lab runs programs, prints and waits in real time; it is a user of the API, not a reconciler.
+      # The lab runs programs, prints and waits in real time; it is an API client, not a reconciler.
       - {path: 'e2e/', linters: [forbidigo, gochecknoglobals]}
-      # It also runs commands and reads and writes files that it has composed itself, many of them for other users to read.
+      # The lab and the tools construct their own commands and paths, and many of their files must be world-readable.
       - {path: '\.github/tools/', linters: [forbidigo]}
       - {path: 'e2e/|\.github/tools/', linters: [gosec], text: 'G(107|110|115|20[24]|30[1-7]|70\d)'}
 issues:

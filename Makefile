@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Fan-out only: what is done stands in .github/tools and in the modules.
+# The targets delegate to the scripts in .github/tools and the commands in e2e.
 
 SHELL := /bin/bash
 .SHELLFLAGS := -euo pipefail -c
@@ -13,30 +13,28 @@ PROVIDERS := bootstrap controlplane-incluster controlplane-machines
 OUT       ?= $(CURDIR)/dist
 STEP      := .github/tools/step
 SCENARIOS ?= install hosted machines docker
-# How many scenarios run at a time that measure nothing. A control plane on machines takes a sixth of a core for each of them
-# while it waits.
+# Maximum number of concurrent scenarios. Each idle control plane Machine uses about a sixth of a CPU core.
 E2E_PARALLEL     ?= 3
-# What passed on the same inputs is not run again, but with NO_TEST_CACHE=1, which looks for what fails by chance.
+# Results are cached by their inputs. Set NO_TEST_CACHE=1 to rerun passing tests, for example to find flakes.
 LAB_TEST  := env $$(../.github/tools/inputs) go test -p 1 -v $(if $(NO_TEST_CACHE),-count=1) $(if $(CORE),-short)
 
-# Tests, linters, programs and releases are compiled in one way, so every package is compiled once. The race detector
-# needs cgo.
+# Tests, linters and releases use the same build flags so that they share the build cache. The race detector requires cgo.
 GOFLAGS     := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -trimpath
 CGO_ENABLED := $(if $(RACE),1,0)
 
 export PREFIX MODULES OUT GOFLAGS CGO_ENABLED
 
-##@ Everyday
+##@ Development
 
 .PHONY: help
 help: ## Show this help.
 	@awk 'BEGIN {FS = ":.*## "} \
 	  /^##@/ {printf "\n%s\n", substr($$0, 5)} \
 	  /^[a-z0-9%-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
-	@printf '\nOne module alone: make <verb>-<module>, for test, lint, fuzz, bench and tidy.\nModules: $(MODULES)\n'
+	@printf '\nFor a single module: make <target>-<module>, where <target> is test, lint, format, fuzz, bench or tidy.\nModules: $(MODULES)\n'
 
 .PHONY: test
-test: test-tools $(addprefix test-,$(MODULES)) ## Run all tests that need no root: units, golden files, a real API server.
+test: test-tools $(addprefix test-,$(MODULES)) ## Run the unit, golden file and envtest tests. Does not require root.
 
 .PHONY: test-exhaustive
 test-exhaustive: ## Run the same tests with 100,000 simulations per simulator and every injected fault.
@@ -62,7 +60,7 @@ lint-%:
 	@$(STEP) "lint $*" .github/tools/lint-module $*
 
 .PHONY: fuzz
-fuzz: $(addprefix fuzz-,$(MODULES)) ## Fuzz every fuzz target for FUZZTIME (10s).
+fuzz: $(addprefix fuzz-,$(MODULES)) ## Run every fuzz target for FUZZTIME (default 10s).
 
 fuzz-%:
 	@$(STEP) "fuzz $*" .github/tools/fuzz-module $*
@@ -89,7 +87,7 @@ chart: ## Generate the Helm charts from the kustomize output.
 	@$(STEP) "charts" .github/tools/dist chart
 
 .PHONY: tidy
-tidy: ## Level the versions in the workspace and tidy every module.
+tidy: ## Sync dependency versions across the workspace and tidy every module.
 	@$(STEP) "work sync" go work sync
 	@for module in $(MODULES); do $(MAKE) --no-print-directory tidy-$$module; done
 
@@ -103,7 +101,7 @@ format-%:
 	@$(STEP) "format $*" .github/tools/lint-module --format $*
 
 .PHONY: verify
-verify: ## Check that generated files are up to date and that the rules of the repository hold.
+verify: ## Check that generated files are up to date and run the repository checks.
 	@.github/tools/verify
 
 ##@ Release
@@ -128,7 +126,7 @@ release-check: ## Check that this checkout can be released as TAG=<directory>/vX
 publish: release-check ## Publish and sign TAG from dist/. The release workflow runs this target.
 	@$(STEP) "publish" .github/tools/with-tools helm cosign -- .github/tools/run dist/cmd/release publish "$(TAG)" "$(OUT)"
 
-##@ A real cluster on this machine (Linux, root, apt)
+##@ Local lab (requires Linux, root and apt)
 
 RUN := exec .github/tools/run
 
@@ -136,7 +134,7 @@ lab-check:
 	@.github/tools/lab-check
 
 .PHONY: programs
-programs: ## Build Kubernetes, etcd and what else the lab runs, where it is not in the cache yet.
+programs: ## Download or build the lab's binaries, such as Kubernetes and etcd, unless they are cached.
 	@$(STEP) "programs" .github/tools/build binaries kubernetes etcd konnectivity coredns capi certmanager >/dev/null
 
 .PHONY: demo
@@ -145,10 +143,10 @@ demo: lab-check ## Create a management cluster, the providers and a k0s cluster 
 	@$(RUN) demo
 
 .PHONY: demo-clean
-demo-clean: lab-down ## Remove all that the demo made, but packages, which it lists, and the cache.
+demo-clean: lab-down ## Remove the demo. Keeps the cache and the installed packages, and lists those packages.
 
 .PHONY: lab-up
-lab-up: lab-check ## Create the management cluster with the providers alone, or update what has changed.
+lab-up: lab-check ## Create or update the management cluster and the providers, without a workload cluster.
 	@$(RUN) lab up
 
 .PHONY: lab-docker
@@ -156,7 +154,7 @@ lab-docker: lab-check ## Like lab-up, and add a Docker engine and Cluster API's 
 	@$(RUN) lab docker
 
 .PHONY: lab-status
-lab-status: ## Tell what runs in the lab and where to look.
+lab-status: ## Show the state of the lab and how to access it.
 	@$(RUN) lab status
 
 .PHONY: lab-down
@@ -164,7 +162,7 @@ lab-down: ## Remove the management cluster and all machines.
 	@$(RUN) lab down
 
 .PHONY: lab-bench
-lab-bench: lab-check ## Measure how long a hosted control plane takes, beside k0s alone.
+lab-bench: lab-check ## Compare the startup time of a hosted control plane with standalone k0s.
 	@$(RUN) bench
 
 .PHONY: conformance
@@ -173,10 +171,10 @@ conformance: lab-check ## Run Cluster API's e2e specs on its Docker provider; FO
 	  -ginkgo.v -ginkgo.no-color -ginkgo.timeout=3h -ginkgo.focus='$(FOCUS)'
 
 .PHONY: k0s-contract
-k0s-contract: lab-check programs ## Hold the k0s that the lab uses to what the golden files rely on.
+k0s-contract: lab-check programs ## Verify that the lab's k0s behaves as the providers' golden files assume.
 	@$(STEP) "k0s contract" sh -c 'cd e2e && $(LAB_TEST) -tags k0scontract -timeout 20m ./k0scontract'
 
 .PHONY: e2e
-e2e: lab-check ## Run the scenarios in the lab; CORE=1 those for every change alone.
+e2e: lab-check ## Run the scenarios in the lab; CORE=1 runs only the core scenarios.
 	@[ -n "$(CORE)" ] || .github/tools/build binaries kine s3 >/dev/null
 	@$(STEP) "scenarios" sh -c 'cd e2e && $(LAB_TEST) -tags e2e -parallel $(E2E_PARALLEL) -timeout 3h $(SCENARIOS:%=./scenarios/%)'

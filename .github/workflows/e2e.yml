@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# The core set of scenarios for every change, all of them every night.
+# Runs the core scenarios for pull requests and all scenarios nightly.
 name: e2e
 on:
   pull_request:
@@ -24,7 +24,7 @@ jobs:
       with:
         path: /root/.cache/k0smotron
         key: lab-${{ hashFiles('.github/tools/*/go.sum', 'e2e/lab/binaries/*/go.sum') }}
-    - name: another release of k0s, for upgrades
+    - name: Download a second k0s release for the upgrade tests
       working-directory: /tmp
       run: |
         release=https://github.com/k0sproject/k0s/releases/download/${K0S_NEXT/+/%2B} binary=k0s-$K0S_NEXT-amd64

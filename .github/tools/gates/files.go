@@ -13,12 +13,12 @@ import (
 	"strings"
 )
 
-// modules are the Go modules with code of the product, in the order of their layers.
+// modules returns the workspace's Go modules in dependency order.
 func modules() []string {
 	return []string{"shared", "bootstrap", "controlplane-incluster", "controlplane-machines", "e2e"}
 }
 
-// tracked lists the files git knows, and those it would take if added, by their path from the root.
+// tracked returns the regular files that Git does not ignore, relative to root.
 func tracked(ctx context.Context, root string) ([]string, error) {
 	cmd := exec.CommandContext(ctx, "git", "-C", root, "ls-files", "-z", "--cached", "--others", "--exclude-standard")
 	out, err := cmd.Output()
@@ -37,7 +37,7 @@ func tracked(ctx context.Context, root string) ([]string, error) {
 
 var generatedMark = regexp.MustCompile(`(?m)^// Code generated .* DO NOT EDIT\.$`)
 
-// isGenerated tells whether Go's convention says that no person wrote the file.
+// isGenerated reports whether a file has Go's standard header for generated code.
 func isGenerated(content []byte) bool {
 	head, _, _ := bytes.Cut(append([]byte("\n"), content...), []byte("\npackage "))
 	return generatedMark.Match(head)
@@ -46,7 +46,7 @@ func isGenerated(content []byte) bool {
 func isGo(name string) bool   { return strings.HasSuffix(name, ".go") }
 func isTest(name string) bool { return strings.HasSuffix(name, "_test.go") }
 
-// isShell tells whether the file is a script for sh or bash, by its name or first line.
+// isShell reports whether a file is an sh or bash script, based on its shebang line or extension.
 func isShell(name string, content []byte) bool {
 	first, _, _ := bytes.Cut(content, []byte("\n"))
 	if !bytes.HasPrefix(first, []byte("#!")) {

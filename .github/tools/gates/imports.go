@@ -13,16 +13,16 @@ import (
 	"strings"
 )
 
-// prefix is what the paths of all our modules begin with.
+// prefix is the common prefix of the module paths in this repository.
 const prefix = "github.com/k0smotron/k0smotron/"
 
-// Package is what `go list` tells of one package.
+// Package is the part of the `go list -json` output that the import check uses.
 type Package struct {
 	ImportPath string
 	Imports    []string
 }
 
-// mayImport lists, for each module, what of the other modules its packages may import.
+// mayImport maps each module to the sibling modules and packages that it may import.
 func mayImport() map[string][]string {
 	return map[string][]string{
 		"shared":                 {},
@@ -33,15 +33,15 @@ func mayImport() map[string][]string {
 	}
 }
 
-// never lists what no package of ours imports.
-func never() []string {
+// forbiddenImports returns the modules that no package may import.
+func forbiddenImports() []string {
 	return []string{
 		"k8s.io/kubernetes", "github.com/k0sproject/k0s", "github.com/cloudflare/cfssl", "dario.cat/mergo",
 		"github.com/imdario/mergo", "github.com/pkg/errors",
 	}
 }
 
-// layer is the height of a package inside a provider: a package imports only packages of its own height or below.
+// layer returns a package's level within a provider. A package may import only its own level and lower levels.
 func layer(path string) int {
 	_, inModule, _ := strings.Cut(path, "/")
 	switch {
@@ -58,8 +58,8 @@ func layer(path string) int {
 	}
 }
 
-// forTests tells whether a package only serves tests: the shared test environment, or what a provider adds to it.
-func forTests(path string) bool {
+// isTestHelper reports whether a package belongs to the shared or a provider's test environment.
+func isTestHelper(path string) bool {
 	module, _, _ := strings.Cut(path, "/")
 	return within(path, "shared/testenv") || within(path, module+"/internal/testenv")
 }
@@ -76,7 +76,7 @@ func checkImports(ctx context.Context, root string, _ io.Writer) ([]string, erro
 			return nil, fmt.Errorf("listing packages of %s: %w", module, err)
 		}
 		for _, p := range packages {
-			violations = append(violations, judgeImports(module, p)...)
+			violations = append(violations, importViolations(module, p)...)
 		}
 	}
 	return violations, nil
@@ -105,34 +105,34 @@ func listPackages(ctx context.Context, dir string) ([]Package, error) {
 	}
 }
 
-func judgeImports(module string, p Package) []string {
+func importViolations(module string, p Package) []string {
 	var violations []string
 	from := strings.TrimPrefix(p.ImportPath, prefix)
 	for _, imported := range p.Imports {
-		if reason := judgeImport(module, from, imported); reason != "" {
+		if reason := importViolation(module, from, imported); reason != "" {
 			violations = append(violations, fmt.Sprintf("%s imports %s: %s", from, imported, reason))
 		}
 	}
 	return violations
 }
 
-// judgeImport returns why the import is wrong, or nothing.
-func judgeImport(module, from, imported string) string {
-	for _, forbidden := range never() {
+// importViolation returns the rule that an import violates, or an empty string.
+func importViolation(module, from, imported string) string {
+	for _, forbidden := range forbiddenImports() {
 		if within(imported, forbidden) {
-			return "never imported"
+			return "this dependency is forbidden"
 		}
 	}
-	to, ours := strings.CutPrefix(imported, prefix)
-	if !ours {
+	to, inRepository := strings.CutPrefix(imported, prefix)
+	if !inRepository {
 		return ""
 	}
-	if forTests(to) && module != "e2e" && !forTests(from) {
-		return "for tests only"
+	if isTestHelper(to) && module != "e2e" && !isTestHelper(from) {
+		return "only tests may import test helpers"
 	}
 	if within(to, module) {
-		if isProvider(module) && !forTests(from) && layer(to) > layer(from) {
-			return "upward; the direction is main, internal/app, internal/controller, other internal packages, api"
+		if isProvider(module) && !isTestHelper(from) && layer(to) > layer(from) {
+			return "imports must follow the order main, internal/app, internal/controller, other internal packages, api"
 		}
 		return ""
 	}
@@ -141,7 +141,7 @@ func judgeImport(module, from, imported string) string {
 			return ""
 		}
 	}
-	return fmt.Sprintf("%s may import of ours only %v", module, mayImport()[module])
+	return fmt.Sprintf("the only siblings that %s may import are %v", module, mayImport()[module])
 }
 
 func isProvider(module string) bool { return module != "shared" && module != "e2e" }

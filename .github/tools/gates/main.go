@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command gates checks the rules of this repository that no linter knows: the
-// direction of imports between and inside modules, licence headers, unfinished marks and the shell scripts.
+// Command gates checks repository rules that the linters do not cover, such as import direction and license headers.
 //
-//	gates <root of the repository>
+//	gates <repository root>
 //
-// It prints what it measured, then every violation, and fails if there is one.
+// It prints the result of each check and exits with status 1 if it finds a violation, or 2 if a check cannot run.
 package main
 
 import (
@@ -15,7 +14,7 @@ import (
 	"os"
 )
 
-// A gate measures the repository at root, reports to out, and returns one line per violation.
+// A gate checks the repository at root and returns one line per violation. It may print statistics to out.
 type gate struct {
 	name  string
 	check func(ctx context.Context, root string, out io.Writer) ([]string, error)
@@ -24,18 +23,18 @@ type gate struct {
 func gates() []gate {
 	return []gate{
 		{"import direction", checkImports},
-		{"licence headers", checkHeaders},
-		{"unfinished marks", checkMarks},
-		{"markers", checkMarkers},
-		{"required siblings", checkSiblings},
-		{"inputs of tests", checkInputs},
+		{"license headers", checkHeaders},
+		{"unfinished work", checkUnfinishedWork},
+		{"quotes in markers", checkMarkers},
+		{"sibling module versions", checkSiblings},
+		{"test inputs", checkInputs},
 		{"shell scripts", checkShell},
 	}
 }
 
 func main() {
 	if len(os.Args) != 2 {
-		fmt.Fprintln(os.Stderr, "usage: gates <root of the repository>")
+		fmt.Fprintln(os.Stderr, "usage: gates <repository root>")
 		os.Exit(2)
 	}
 	failed, err := run(context.Background(), os.Args[1], os.Stdout, gates())

@@ -16,8 +16,8 @@ import (
 	"strings"
 )
 
-// licence is what every source file says in its first lines.
-const licence = "SPDX-License-Identifier: Apache-2.0"
+// license must appear in the first three lines of every source file.
+const license = "SPDX-License-Identifier: Apache-2.0"
 
 func checkHeaders(ctx context.Context, root string, _ io.Writer) ([]string, error) {
 	return eachFile(ctx, root, func(name string, content []byte) []string {
@@ -26,15 +26,15 @@ func checkHeaders(ctx context.Context, root string, _ io.Writer) ([]string, erro
 		}
 		lines := bytes.SplitN(content, []byte("\n"), 4)
 		for _, line := range lines[:min(3, len(lines))] {
-			if bytes.Contains(line, []byte(licence)) {
+			if bytes.Contains(line, []byte(license)) {
 				return nil
 			}
 		}
-		return []string{name + ": does not begin with " + licence}
+		return []string{name + ": does not begin with " + license}
 	})
 }
 
-// needsHeader tells whether a person wrote the file as source. Golden files and generated files are output.
+// needsHeader reports whether a file is hand-written source code. Test data and generated files are exempt.
 func needsHeader(name string, content []byte) bool {
 	if strings.Contains(name, "/testdata/") {
 		return false
@@ -49,10 +49,10 @@ func needsHeader(name string, content []byte) bool {
 	}
 }
 
-// mark finds words that say that something is not finished. It does not contain them itself.
-var mark = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X)\b`)
+// unfinishedWork matches the usual tags for unfinished work. They are split so that this file does not match.
+var unfinishedWork = regexp.MustCompile(`\b(TO` + `DO|FIX` + `ME|XX` + `X)\b`)
 
-func checkMarks(ctx context.Context, root string, _ io.Writer) ([]string, error) {
+func checkUnfinishedWork(ctx context.Context, root string, _ io.Writer) ([]string, error) {
 	return eachFile(ctx, root, func(name string, content []byte) []string {
 		if strings.HasSuffix(name, ".sum") || isGenerated(content) || bytes.IndexByte(content, 0) >= 0 {
 			return nil
@@ -61,7 +61,7 @@ func checkMarks(ctx context.Context, root string, _ io.Writer) ([]string, error)
 		number := 0
 		for line := range bytes.Lines(content) {
 			number++
-			if mark.Match(line) {
+			if unfinishedWork.Match(line) {
 				violations = append(violations, fmt.Sprintf("%s:%d: %s", name, number, bytes.TrimSpace(line)))
 			}
 		}
@@ -69,9 +69,9 @@ func checkMarks(ctx context.Context, root string, _ io.Writer) ([]string, error)
 	})
 }
 
-// curled finds markers that gofmt changes, or has changed: in comments it makes one typographic quote of two single
-// ones, and a CEL rule with it is no CEL any more.
-var curled = regexp.MustCompile(`^\s*// ?\+.*(''|` + "``" + `|[“”])`)
+// unsafeQuotes matches markers that gofmt would corrupt or has corrupted. In doc comments, gofmt replaces two single
+// quotes with a typographic quote, which makes a CEL rule invalid.
+var unsafeQuotes = regexp.MustCompile(`^\s*// ?\+.*(''|` + "``" + `|[“”])`)
 
 func checkMarkers(ctx context.Context, root string, _ io.Writer) ([]string, error) {
 	return eachFile(ctx, root, func(name string, content []byte) []string {
@@ -82,9 +82,9 @@ func checkMarkers(ctx context.Context, root string, _ io.Writer) ([]string, erro
 		number := 0
 		for line := range bytes.Lines(content) {
 			number++
-			if curled.Match(line) {
+			if unsafeQuotes.Match(line) {
 				violations = append(violations,
-					fmt.Sprintf("%s:%d: gofmt changes '' in markers: write rule=`...` and \"\" in it", name, number))
+					fmt.Sprintf("%s:%d: gofmt rewrites '' in markers; use \"\" inside rule=`...` instead", name, number))
 			}
 		}
 		return violations
@@ -99,15 +99,15 @@ func checkSiblings(ctx context.Context, root string, _ io.Writer) ([]string, err
 		if filepath.Base(name) != "go.mod" || !bytes.Contains(content, []byte(unreleased)) {
 			return nil
 		}
-		return []string{name + ": requires a sibling without a version; write its last release, v0.1.0 before the first"}
+		return []string{name + ": requires a sibling without a version; use its latest release, or v0.1.0 if it has none"}
 	})
 }
 
-// upwards finds paths in source that lead out of its folder.
-var upwards = regexp.MustCompile(`"(\.\.(?:/[^"]*)?)"`)
+// parentPath matches string literals that are paths starting with "..".
+var parentPath = regexp.MustCompile(`"(\.\.(?:/[^"]*)?)"`)
 
-// checkInputs finds tests that read files of other modules. Go's test cache does not look at those unless the path leads
-// through a link in the module. What runs in the lab has a build constraint and inputs of its own.
+// checkInputs finds tests that read files outside their module. Go's test cache ignores such files unless they are read
+// through a symlink inside the module. Lab tests, which have a build constraint, track their inputs separately.
 func checkInputs(ctx context.Context, root string, _ io.Writer) ([]string, error) {
 	return eachFile(ctx, root, func(name string, content []byte) []string {
 		module, _, _ := strings.Cut(name, "/")
@@ -115,10 +115,10 @@ func checkInputs(ctx context.Context, root string, _ io.Writer) ([]string, error
 			return nil
 		}
 		var violations []string
-		for _, found := range upwards.FindAllSubmatch(content, -1) {
+		for _, found := range parentPath.FindAllSubmatch(content, -1) {
 			if read := path.Join(path.Dir(name), string(found[1])); !within(read, module) {
 				violations = append(violations,
-					fmt.Sprintf("%s: go test does not see when %s changes; read it through a link in %s/testdata", name, read, module))
+					fmt.Sprintf("%s: the test cache ignores changes to %s; use a symlink in %s/testdata", name, read, module))
 			}
 		}
 		return violations
@@ -150,7 +150,7 @@ func checkShell(ctx context.Context, root string, out io.Writer) ([]string, erro
 	return strings.Split(strings.TrimSpace(string(found)), "\n"), nil
 }
 
-func eachFile(ctx context.Context, root string, judge func(name string, content []byte) []string) ([]string, error) {
+func eachFile(ctx context.Context, root string, check func(name string, content []byte) []string) ([]string, error) {
 	files, err := tracked(ctx, root)
 	if err != nil {
 		return nil, err
@@ -161,7 +161,7 @@ func eachFile(ctx context.Context, root string, judge func(name string, content 
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: %w", name, err)
 		}
-		violations = append(violations, judge(name, content)...)
+		violations = append(violations, check(name, content)...)
 	}
 	return violations, nil
 }
