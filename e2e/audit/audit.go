@@ -126,7 +126,6 @@ func Writes(requests []Request) []Request {
 	return filter(requests, func(r Request) bool {
 		mutates := slices.Contains([]string{"create", "update", "patch", "delete", "deletecollection"}, r.Verb)
 		return mutates && r.Resource != "events" && !r.isBackground()
-		return slices.Contains([]string{"create", "update", "patch", "delete", "deletecollection"}, r.Verb) && !r.isBackground()
 	})
 }
 

@@ -70,7 +70,7 @@ func TestAWrongChecksumEndsTheBuild(t *testing.T) {
 
 	_, messages, err := b.run(t, "hello")
 	require.Error(t, err)
-	assert.Contains(t, messages, "https://example.com/one does not have the SHA-256 that is published for it, "+sum("the one"))
+	assert.Contains(t, messages, "https://example.com/one does not match its published SHA-256 "+sum("the one"))
 	programs, err := filepath.Glob(filepath.Join(b.cache, "k0smotron/bin/hello-/one*"))
 	require.NoError(t, err)
 	assert.Empty(t, programs)
