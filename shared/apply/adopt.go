@@ -41,7 +41,7 @@ func (a *Applier) Adopt(ctx context.Context, owner, object client.Object) error 
 func (a *Applier) AddOwner(ctx context.Context, owner, object client.Object) error {
 	gvk, err := apiutil.GVKForObject(owner, a.client.Scheme())
 	if err != nil {
-		return fmt.Errorf("owning %s: %w", a.name(object), err)
+		return fmt.Errorf("updating the owners of %s: %w", a.name(object), err)
 	}
 	if slices.ContainsFunc(object.GetOwnerReferences(), func(ref metav1.OwnerReference) bool {
 		return isNow(ref, gvk, owner)
@@ -76,10 +76,10 @@ func (a *Applier) reown(ctx context.Context, object client.Object, change func(t
 	from.SetOwnerReferences(object.GetOwnerReferences())
 	to := from.DeepCopy()
 	if err := change(to); err != nil {
-		return fmt.Errorf("owning %s: %w", a.name(object), err)
+		return fmt.Errorf("updating the owners of %s: %w", a.name(object), err)
 	}
 	if err := a.client.Patch(ctx, to, lockedMerge(from), client.FieldOwner(a.fieldOwner)); err != nil {
-		return fmt.Errorf("owning %s: %w", a.name(object), err)
+		return fmt.Errorf("updating the owners of %s: %w", a.name(object), err)
 	}
 	object.SetOwnerReferences(to.GetOwnerReferences())
 	follow(object, to)

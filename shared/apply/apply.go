@@ -139,7 +139,7 @@ func (a *Applier) empty(like client.Object, gvk schema.GroupVersionKind) (client
 	}
 	object, ok := fresh.(client.Object)
 	if !ok {
-		return nil, fmt.Errorf("%s is no API object", gvk.Kind)
+		return nil, fmt.Errorf("%s is not an API object", gvk.Kind)
 	}
 	return object, nil
 }

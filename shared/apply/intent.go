@@ -31,7 +31,7 @@ func (a *Applier) intent(owner, object client.Object) (*unstructured.Unstructure
 	}
 	desired, ok := object.DeepCopyObject().(client.Object)
 	if !ok {
-		return nil, fmt.Errorf("copying %s %s: the copy is no client object", gvk.Kind, object.GetName())
+		return nil, fmt.Errorf("copying %s %s: the copy is not a client.Object", gvk.Kind, object.GetName())
 	}
 	if err := a.own(owner, desired); err != nil {
 		return nil, err

@@ -51,7 +51,7 @@ func (a *Applier) PatchSpec(ctx context.Context, before, after client.Object) er
 func (a *Applier) Edit(ctx context.Context, object client.Object, change func()) (err error) {
 	before, ok := object.DeepCopyObject().(client.Object)
 	if !ok {
-		return fmt.Errorf("copying %s: the copy is no client object", a.name(object))
+		return fmt.Errorf("copying %s: the copy is not a client.Object", a.name(object))
 	}
 	if change(); reflect.DeepEqual(before, object) {
 		return nil
@@ -129,7 +129,7 @@ func (a *Applier) header(before, after client.Object) (*unstructured.Unstructure
 		return nil, fmt.Errorf("patching %T: %w", after, err)
 	}
 	if client.ObjectKeyFromObject(before) != client.ObjectKeyFromObject(after) {
-		return nil, fmt.Errorf("patching %s: states of two different objects", a.name(after))
+		return nil, fmt.Errorf("patching %s: before and after are different objects", a.name(after))
 	}
 	header := &unstructured.Unstructured{Object: map[string]any{}}
 	header.SetGroupVersionKind(gvk)

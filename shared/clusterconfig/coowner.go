@@ -38,7 +38,7 @@ func (a Access) ownAlone(ctx context.Context, config *unstructured.Unstructured)
 		{"op": "replace", "path": "/metadata/resourceVersion", "value": live.GetResourceVersion()},
 	})
 	if err != nil {
-		return fmt.Errorf("encoding the owners of fields: %w", err)
+		return fmt.Errorf("encoding managedFields: %w", err)
 	}
 	//nolint:forbidigo // Who owns a field is no part of an object that could be applied.
 	return a.Client.Patch(ctx, live, client.RawPatch(types.JSONPatchType, patch))

@@ -127,7 +127,7 @@ func TestPauseCauses(t *testing.T) {
 		},
 		"Moved": {
 			cluster: testenv.Cluster(ns), annotations: map[string]string{contract.DeleteForMoveAnnotation: ""},
-			causes: []string{"clusterctl has moved this object, and deletes it here"},
+			causes: []string{"clusterctl has moved this object and is deleting this copy"},
 		},
 	}
 	for name, tc := range cases {

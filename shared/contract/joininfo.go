@@ -93,7 +93,7 @@ func JoinInfoSecret(cluster client.ObjectKey, info JoinInfo) (*corev1.Secret, er
 func ParseJoinInfo(secret *corev1.Secret) (JoinInfo, error) {
 	if version := string(secret.Data[keyVersion]); version != joinInfoVersion {
 		return JoinInfo{}, fmt.Errorf(
-			"secret %s has schema version %q, this provider reads %q: upgrade the bootstrap provider",
+			"secret %s has schema version %q, but this provider supports %q; upgrade the bootstrap provider",
 			secret.Name,
 			version,
 			joinInfoVersion,

@@ -19,7 +19,7 @@ func PauseCauses(cluster *clusterv1.Cluster, object metav1.Object) []string {
 	}
 	// What is known of the Cluster may be older than its pause.
 	if _, moved := object.GetAnnotations()[DeleteForMoveAnnotation]; moved {
-		causes = append(causes, "clusterctl has moved this object, and deletes it here")
+		causes = append(causes, "clusterctl has moved this object and is deleting this copy")
 	}
 	return causes
 }

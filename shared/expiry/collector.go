@@ -63,7 +63,7 @@ func NewCollector(
 	}
 	certificates := Gauge{
 		Name:  "k0smotron_controlplane_certificates_expiry_timestamp_seconds",
-		Help:  "When the first certificate in use of a control plane expires.",
+		Help:  "Earliest expiry time of the certificates that a control plane uses, in seconds since the Unix epoch.",
 		Value: func(c ControlPlane) (float64, bool) { return Timestamp(c.CertificatesExpire()) },
 	}
 	for _, gauge := range append([]Gauge{certificates}, more...) {
@@ -101,7 +101,7 @@ func (c *Collector) Collect(metrics chan<- prometheus.Metric) {
 func (c *Collector) collect(object runtime.Object, metrics chan<- prometheus.Metric) error {
 	controlPlane, ok := object.(ControlPlane)
 	if !ok {
-		return fmt.Errorf("%T does not tell when its certificates expire", object)
+		return fmt.Errorf("%T does not implement expiry.ControlPlane", object)
 	}
 	for _, gauge := range c.gauges {
 		if value, known := gauge.Value(controlPlane); known {

@@ -63,7 +63,7 @@ func collector(t *testing.T, from reader) *expiry.Collector {
 func TestCollector(t *testing.T) {
 	t.Parallel()
 	const want = `
-# HELP k0smotron_controlplane_certificates_expiry_timestamp_seconds When the first certificate in use of a control plane expires.
+# HELP k0smotron_controlplane_certificates_expiry_timestamp_seconds Earliest expiry time of the certificates that a control plane uses, in seconds since the Unix epoch.
 # TYPE k0smotron_controlplane_certificates_expiry_timestamp_seconds gauge
 k0smotron_controlplane_certificates_expiry_timestamp_seconds{name="tiger",namespace="zoo"} 1.8934992e+09
 `

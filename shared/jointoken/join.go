@@ -68,11 +68,11 @@ func Decode(text string) (Join, error) {
 		return Join{}, fmt.Errorf("decoding join token: %w", err)
 	}
 	if err := limits.CheckYAML(plain); err != nil {
-		return Join{}, fmt.Errorf("decoding join token: reading its kubeconfig: %w", err)
+		return Join{}, fmt.Errorf("decoding join token: reading the kubeconfig: %w", err)
 	}
 	var read kubeconfig
 	if err := yaml.UnmarshalStrict(plain, &read); err != nil {
-		return Join{}, fmt.Errorf("decoding join token: reading its kubeconfig: %w", err)
+		return Join{}, fmt.Errorf("decoding join token: reading the kubeconfig: %w", err)
 	}
 	join, err := read.join()
 	if err != nil {
@@ -134,7 +134,7 @@ func decompress(packed []byte) ([]byte, error) {
 		return nil, err
 	}
 	if len(plain) > maxKubeconfig {
-		return nil, fmt.Errorf("its kubeconfig is larger than %d bytes", maxKubeconfig)
+		return nil, fmt.Errorf("the kubeconfig is larger than %d bytes", maxKubeconfig)
 	}
 	return plain, nil
 }

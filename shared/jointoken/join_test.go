@@ -209,7 +209,7 @@ func TestDecodeRefuses(t *testing.T) {
 		"NotBase64":    {"!!!", "illegal base64"},
 		"NotGzip":      {base64.StdEncoding.EncodeToString([]byte("hello, world")), "gzip"},
 		"Truncated":    {encode(t, workerJoin(t))[:400], "unexpected EOF"},
-		"NotYAML":      {pack(t, ":"), "reading its kubeconfig"},
+		"NotYAML":      {pack(t, ":"), "reading the kubeconfig"},
 		"EmptyYAML":    {pack(t, ""), "not a v1 Config"},
 		"OtherKind":    {change("kind: Config", "kind: Conf"), "not a v1 Config"},
 		"OtherUser":    {change("kubelet-bootstrap", "admin"), `its user "admin"`},

@@ -88,15 +88,15 @@ func (k kubeconfig) join() (Join, error) {
 // check refuses everything but one context that ties one cluster to one user.
 func (k kubeconfig) check() error {
 	if k.APIVersion != "v1" || k.Kind != "Config" {
-		return fmt.Errorf("it holds %s %s, not a v1 Config", k.APIVersion, k.Kind)
+		return fmt.Errorf("the token contains %s %s, not a v1 Config", k.APIVersion, k.Kind)
 	}
 	if len(k.Clusters) != 1 || len(k.Contexts) != 1 || len(k.Users) != 1 {
-		return fmt.Errorf("it has %d clusters, %d contexts and %d users instead of one of each",
+		return fmt.Errorf("the kubeconfig has %d clusters, %d contexts and %d users instead of one of each",
 			len(k.Clusters), len(k.Contexts), len(k.Users))
 	}
 	wanted := contextRef{Cluster: k.Clusters[0].Name, User: k.Users[0].Name}
 	if k.Contexts[0].Context != wanted || k.CurrentContext != k.Contexts[0].Name {
-		return errors.New("its only context does not tie its cluster to its user")
+		return errors.New("the current context does not reference the cluster and the user")
 	}
 	return nil
 }
@@ -115,6 +115,6 @@ func roleOf(user string) (Role, error) {
 	case controllerUser:
 		return Controller, nil
 	default:
-		return "", fmt.Errorf("its user %q is neither %s nor %s", user, workerUser, controllerUser)
+		return "", fmt.Errorf("user %q is neither %s nor %s", user, workerUser, controllerUser)
 	}
 }

@@ -91,7 +91,7 @@ func (s Store) Record(ctx context.Context, config client.Object, cluster string,
 	}
 	record, found, err = find(ctx, s.Live, config)
 	if err == nil && !found {
-		err = fmt.Errorf("recording the join token: secret %s appears and disappears", RecordName(config.GetName()))
+		err = fmt.Errorf("recording the join token: Secret %s was created and deleted concurrently", RecordName(config.GetName()))
 	}
 	return record, err
 }
@@ -101,7 +101,7 @@ func (s Store) Record(ctx context.Context, config client.Object, cluster string,
 func (s Store) Ensure(ctx context.Context, workload client.Client, record Record) error {
 	secret := BootstrapSecret(record.Token, record.Role, record.Expires)
 	if err := apply.New(workload, s.FieldOwner).WithObserver(s.Observer).Apply(ctx, nil, secret); err != nil {
-		return fmt.Errorf("making join token %s valid: %w", record.Token.ID, err)
+		return fmt.Errorf("writing join token %s to the workload cluster: %w", record.Token.ID, err)
 	}
 	return nil
 }
@@ -201,7 +201,7 @@ func find(ctx context.Context, reader client.Reader, config client.Object) (Reco
 		return Record{}, false, fmt.Errorf("getting secret %s: %w", key.Name, err)
 	}
 	if !metav1.IsControlledBy(secret, config) {
-		return Record{}, false, fmt.Errorf("secret %s is not this object's: delete it or rename one of the two", key.Name)
+		return Record{}, false, fmt.Errorf("secret %s is not owned by this config; delete the Secret or rename the config", key.Name)
 	}
 	record, err := parseRecord(secret)
 	return record, err == nil, err
@@ -214,7 +214,7 @@ func parseRecord(secret *corev1.Secret) (Record, error) {
 	}
 	expires, err := time.Parse(time.RFC3339, string(secret.Data[keyExpiration]))
 	if err != nil {
-		return Record{}, fmt.Errorf("reading secret %s: key %s is not a time", secret.Name, keyExpiration)
+		return Record{}, fmt.Errorf("reading secret %s: key %s is not an RFC 3339 timestamp", secret.Name, keyExpiration)
 	}
 	role := Role(secret.Data[keyRole])
 	if role != Worker && role != Controller {

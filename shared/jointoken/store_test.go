@@ -120,7 +120,7 @@ func TestRecordsThatCannotBeUsed(t *testing.T) {
 	}{
 		"AnothersSecret": {func(s *corev1.Secret) { s.OwnerReferences = nil }, "is not this object's"},
 		"BadToken":       {func(s *corev1.Secret) { s.Data["token-id"] = []byte("X") }, "reading secret worker-1-token"},
-		"BadTime":        {func(s *corev1.Secret) { s.Data["expiration"] = []byte("soon") }, "key expiration is not a time"},
+		"BadTime":        {func(s *corev1.Secret) { s.Data["expiration"] = []byte("soon") }, "key expiration is not an RFC 3339 timestamp"},
 		"BadRole":        {func(s *corev1.Secret) { s.Data["role"] = []byte("king") }, "neither worker nor controller"},
 	}
 	for name, tc := range cases {

@@ -46,7 +46,7 @@ type Token struct {
 func New(random io.Reader) (Token, error) {
 	drawn, err := draw(random, idLength+secretLength)
 	if err != nil {
-		return Token{}, fmt.Errorf("drawing a join token: %w", err)
+		return Token{}, fmt.Errorf("generating a join token: %w", err)
 	}
 	return Token{ID: drawn[:idLength], Secret: drawn[idLength:]}, nil
 }
@@ -78,7 +78,7 @@ func draw(random io.Reader, length int) (string, error) {
 func Parse(text string) (Token, error) {
 	parts := form.FindStringSubmatch(text)
 	if parts == nil {
-		return Token{}, fmt.Errorf("parsing join token: it is not of the form %s", form)
+		return Token{}, fmt.Errorf("parsing join token: the token does not match %s", form)
 	}
 	return Token{ID: parts[1], Secret: parts[2]}, nil
 }

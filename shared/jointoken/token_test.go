@@ -87,7 +87,7 @@ func TestNewFails(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			token, err := jointoken.New(source)
-			require.ErrorContains(t, err, "drawing a join token")
+			require.ErrorContains(t, err, "generating a join token")
 			assert.Zero(t, token)
 		})
 	}

@@ -54,13 +54,13 @@ func shapeCases() map[string]problemCase {
 		"OtherAPIVersion": {
 			user: "apiVersion: k0s.k0sproject.io/v1alpha1",
 			want: map[string]string{
-				"apiVersion": `"k0s.k0sproject.io/v1alpha1" is not what k0s reads; write "k0s.k0sproject.io/v1beta1"`,
+				"apiVersion": `"k0s.k0sproject.io/v1alpha1" is not supported; write "k0s.k0sproject.io/v1beta1"`,
 			},
 		},
 		"OtherKind": {user: "kind: Cluster", want: map[string]string{"kind": `write "ClusterConfig"`}},
 		"OtherName": {
 			user: "metadata: {name: mine}",
-			want: map[string]string{"metadata.name": `"mine" is not what k0s reads`},
+			want: map[string]string{"metadata.name": `"mine" is not supported`},
 		},
 		"OtherNamespace": {
 			user: "metadata: {namespace: default}",
@@ -70,7 +70,7 @@ func shapeCases() map[string]problemCase {
 			user: "metadata: {labels: {a: b}}",
 			want: map[string]string{"metadata.labels": "known are name, namespace"},
 		},
-		"Status": {user: "status: {}", want: map[string]string{"status": "is not a key that k0s knows"}},
+		"Status": {user: "status: {}", want: map[string]string{"status": "is not a valid k0s configuration key"}},
 		"UnknownSection": {
 			user: "spec: {konectivity: {}}",
 			want: map[string]string{"spec.konectivity": "known are api, controllerManager"},
@@ -234,7 +234,7 @@ func storageCases() map[string]problemCase {
 		},
 		"OtherEndpoints": {
 			user: "spec: {storage: {etcd: {externalCluster: {endpoints: ['https://mine:2379']}}}}", facts: etcdFacts,
-			want: map[string]string{"spec.storage.etcd.externalCluster.endpoints": "contradicts what comes from the storage"},
+			want: map[string]string{"spec.storage.etcd.externalCluster.endpoints": "contradicts the value from the storage"},
 		},
 		"OtherPrefix": {
 			user: "spec: {storage: {etcd: {externalCluster: {etcdPrefix: /mine}}}}", facts: etcdFacts,
@@ -251,7 +251,7 @@ func storageCases() map[string]problemCase {
 			user:  "spec: {storage: {kine: {dataSource: 'mysql://u:hunter3@db/x'}}}",
 			facts: kineFacts,
 			want: map[string]string{
-				"spec.storage.kine.dataSource": "contradicts what comes from the storage of the control plane",
+				"spec.storage.kine.dataSource": "contradicts the value from the storage of the control plane",
 			},
 		},
 		"EtcdBesideKine": {
@@ -296,7 +296,7 @@ func versionCases() map[string]problemCase {
 					panic(err)
 				}
 			},
-			want: map[string]string{path: "is not known to k0s v1.35.7; remove it or use k0s v1.36.1 or later"},
+			want: map[string]string{path: "is not supported by k0s v1.35.7; remove it or use k0s v1.36.1 or later"},
 		}
 		cases["NewEnoughFor "+path] = problemCase{user: user}
 	}
@@ -329,7 +329,7 @@ func argumentCases() map[string]problemCase {
 		},
 		"RawAuthenticationConfig": {
 			user: "spec: {api: {rawArgs: [--authentication-config=/mine.yaml, --v=2]}}", facts: authenticationFacts,
-			want: map[string]string{"spec.api.rawArgs": "sets a flag that the control plane needs"},
+			want: map[string]string{"spec.api.rawArgs": "overrides a flag that the provider manages"},
 		},
 		"RawAnonymousAuth": {
 			user: "spec: {api: {rawArgs: [--anonymous-auth]}}", facts: authenticationFacts,

@@ -117,15 +117,15 @@ func storageProblems(document map[string]any, facts Inputs) []Problem {
 	switch {
 	case storage.ExternalEtcd != nil && storage.Kine != nil:
 		return []Problem{{
-			Path: "spec.storage", Message: "is given both as etcd and as kine", Fix: "choose one storage for the control plane",
+			Path: "spec.storage", Message: "specifies both etcd and kine", Fix: "choose one datastore for the control plane",
 		}}
 	case storage.ExternalEtcd != nil:
 		return append(tlsProblems(*storage.ExternalEtcd),
-			unwanted(document, "the control plane keeps its state in an etcd that k0s does not run",
+			unwanted(document, "the control plane uses an etcd cluster that k0s does not manage",
 				"spec.storage.kine", "spec.storage.etcd.peerAddress", "spec.storage.etcd.extraArgs",
 				"spec.storage.etcd.rawArgs", "spec.storage.etcd.ca")...)
 	case storage.Kine != nil:
-		return unwanted(document, "the control plane keeps its state in kine", "spec.storage.etcd")
+		return unwanted(document, "the control plane uses kine", "spec.storage.etcd")
 	default:
 		return nil
 	}
@@ -139,7 +139,7 @@ func tlsProblems(etcd ExternalEtcd) []Problem {
 	}
 	return []Problem{{
 		Path: "spec.storage.etcd.externalCluster", Message: "is incomplete",
-		Fix: "give endpoints, a prefix, and either all of caFile, clientCertFile and clientKeyFile or none",
+		Fix: "specify endpoints, a prefix, and either all of caFile, clientCertFile and clientKeyFile or none",
 	}}
 }
 
@@ -189,7 +189,7 @@ func serverFlagProblems(document map[string]any, facts Inputs) []Problem {
 	var problems []Problem
 	if slices.Contains(taken, "authentication-config") {
 		taken = append(taken, "anonymous-auth")
-		problems = unwanted(document, "kube-apiserver takes anonymous access from the authentication configuration",
+		problems = unwanted(document, "anonymous access is set in the authentication configuration of kube-apiserver",
 			apiServerArgs().child("anonymous-auth").String())
 	}
 	const authorization = "authorization-config"
@@ -204,7 +204,7 @@ func serverFlagProblems(document map[string]any, facts Inputs) []Problem {
 			problems = append(problems, twoAuthorizations("spec.api.rawArgs", shown(text)))
 		case slices.Contains(taken, flag):
 			problems = append(problems, Problem{
-				Path: "spec.api.rawArgs", Value: shown(text), Message: "sets a flag that the control plane needs", Fix: "remove it",
+				Path: "spec.api.rawArgs", Value: shown(text), Message: "overrides a flag that the provider manages", Fix: "remove it",
 			})
 		}
 	}

@@ -27,21 +27,21 @@ func Joinable(document map[string]any) error {
 func CheckShared(source string) error {
 	scheme, _, isURL := strings.Cut(source, "://")
 	problem := Problem{
-		Path: "spec.storage.kine.dataSource", Fix: "use etcd, or kine with a database that all controllers reach: " +
+		Path: "spec.storage.kine.dataSource", Fix: "use etcd, or kine with a database that all controllers can reach: " +
 			"postgres://…, mysql://… or nats://…?noEmbed",
 	}
 	switch {
 	case source == "":
 		problem.Message = "is not set, so kine uses SQLite" + onOneMachine
 	case !isURL || scheme == "":
-		problem.Message = "is no URL, which kine takes for SQLite" + onOneMachine
+		problem.Message = "is not a URL, so kine uses SQLite" + onOneMachine
 	case scheme == "sqlite":
-		problem.Value, problem.Message = shown("sqlite://…"), "is a file"+onOneMachine
+		problem.Value, problem.Message = shown("sqlite://…"), "is a local file"+onOneMachine
 	case isUnreadable(scheme, source):
-		problem.Value, problem.Message = shown(scheme+"://…"), "is a URL that cannot be read"
-		problem.Fix = "write every character of user and password that is no letter and no digit as %XX, such as %2F for /"
+		problem.Value, problem.Message = shown(scheme+"://…"), "is not a valid URL"
+		problem.Fix = "percent-encode special characters in the user name and password, such as %2F for /"
 	case scheme == "nats" && embedsServer(source):
-		problem.Value, problem.Message = shown("nats://…"), "makes kine run a NATS server itself"+onOneMachine
+		problem.Value, problem.Message = shown("nats://…"), "uses the NATS server embedded in kine"+onOneMachine
 	default:
 		return nil
 	}
@@ -66,8 +66,8 @@ func CheckForMachines(document map[string]any, dataSourceInSecret bool) error {
 	for _, place := range []string{"spec.api.address", "spec.storage.etcd.peerAddress"} {
 		if address, set := lookup(document, at(place)); set {
 			problems = append(problems, Problem{
-				Path: place, Value: shown(address), Message: "is the address of one machine, and this is for all of them",
-				Fix: "remove it: k0s finds the address of each, or select one with k0sConfigSpec.nodeAddress",
+				Path: place, Value: shown(address), Message: "is the address of one machine, but applies to all machines",
+				Fix: "remove it so that k0s detects each machine's address, or use k0sConfigSpec.nodeAddress",
 			})
 		}
 	}
@@ -88,15 +88,15 @@ func CheckDataSource(document map[string]any, inSecret bool) error {
 	problem := Problem{Path: place.String()}
 	switch {
 	case !inSecret && password.MatchString(source):
-		problem.Message = "holds a password, and specs are read by many"
-		problem.Fix = "put the data source into a Secret, and name that in k0sConfigSpec.kineDataSourceSecret"
+		problem.Message = "contains a password, which anyone who can read this object would see"
+		problem.Fix = "move the data source to a Secret and reference it in k0sConfigSpec.kineDataSourceSecret"
 	case !inSecret:
 		return Joinable(document)
 	case source != "":
-		problem.Message, problem.Fix = "is in the Secret of kineDataSourceSecret, too", "remove it here"
+		problem.Message, problem.Fix = "cannot be set together with kineDataSourceSecret", "remove dataSource"
 	case lookupAs[string](document, at("spec.storage.type")) != "kine":
 		problem.Path, problem.Message = "spec.storage.type", "is not kine, but kineDataSourceSecret is set"
-		problem.Fix = "write kine, or remove kineDataSourceSecret"
+		problem.Fix = "set it to kine, or remove kineDataSourceSecret"
 	default:
 		return nil
 	}
@@ -115,8 +115,8 @@ func WithDataSource(document map[string]any, source string) map[string]any {
 }
 
 // onOneMachine is why a storage is refused.
-const onOneMachine = ": the state of the cluster would lie on one machine, which no other controller can join; " +
-	"with one replica, too, replacing the machine would lose everything"
+const onOneMachine = ": the cluster's data would be stored on one machine, which no other controller can join, " +
+	"and would be lost when that machine is replaced, even with one replica"
 
 // embedsServer tells whether kine runs the NATS server itself. It does unless
 // the first of the servers, which are separated by commas, comes with the

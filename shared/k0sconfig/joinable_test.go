@@ -27,7 +27,7 @@ func joinableCases() map[string]struct{ storage, want string } {
 		"KineArguments": {`{type: kine, kine: {extraArgs: {debug: "true"}}}`, "is not set"},
 		"KineNumber":    {`{type: kine, kine: {dataSource: 7}}`, "is not set"},
 		"KineList":      {`{type: kine, kine: []}`, "is not set"},
-		"NoScheme":      {`{type: kine, kine: {dataSource: "/hunter2/k.db"}}`, "is no URL, which kine takes for SQLite"},
+		"NoScheme":      {`{type: kine, kine: {dataSource: "/hunter2/k.db"}}`, "is not a URL, so kine uses SQLite"},
 		"OnlyAColon":    {`{type: kine, kine: {dataSource: "postgres:hunter2@h/db"}}`, "is no URL"},
 		"EmptyScheme":   {`{type: kine, kine: {dataSource: "://hunter2/db"}}`, "is no URL"},
 		"SQLite":        {`{type: kine, kine: {dataSource: "sqlite://"}}`, `"sqlite://…" is a file`},
@@ -87,7 +87,7 @@ func TestJoinable(t *testing.T) {
 			t.Parallel()
 			want := ""
 			if test.refused {
-				want = `"nats://…" makes kine run a NATS server itself`
+				want = `"nats://…" uses the NATS server embedded in kine`
 			}
 			user := map[string]any{"spec": map[string]any{"storage": map[string]any{
 				"type": "kine", "kine": map[string]any{"dataSource": test.source},
@@ -101,7 +101,7 @@ func TestJoinable(t *testing.T) {
 func TestCheckShared(t *testing.T) {
 	t.Parallel()
 	err := k0sconfig.CheckShared("postgres://u:hunter2%@h/db")
-	require.ErrorContains(t, err, `"postgres://…" is a URL that cannot be read`)
+	require.ErrorContains(t, err, `"postgres://…" is not a valid URL`)
 	require.NotContains(t, err.Error(), "hunter2")
 	require.NoError(t, k0sconfig.CheckShared("postgres://u:hunter2%25@h1:5432,h2:5432/db"))
 	require.NoError(t, k0sconfig.CheckShared("mysql://u:hunter2%@tcp(h:3306)/db"))

@@ -44,14 +44,14 @@ func memberValues(facts Inputs) []owned {
 	}
 	values := []owned{{
 		place: etcdArgs().child(nameFlag), value: facts.EtcdMember,
-		source: "the name of the Machine, by which the etcd member is recognised",
+		source: "the name of the Machine, which identifies the etcd member",
 	}}
 	if facts.EtcdJoins {
 		// etcd makes the file by which k0s takes it for a member before it has reached the others. Started again after that, k0s
 		// names none, and etcd would found another, empty cluster.
 		values = append(values, owned{
 			place: etcdArgs().child("initial-cluster-state"), value: "existing",
-			source: "a controller that joins, which must not found a cluster of its own",
+			source: "the provider, which prevents a joining controller from creating a new etcd cluster",
 		})
 	}
 	return values
@@ -84,6 +84,6 @@ func memberProblems(document map[string]any, facts Inputs) []Problem {
 		return nil
 	}
 	return []Problem{{
-		Path: place.String(), Message: "sets --name, which is the name of the Machine", Fix: "remove it",
+		Path: place.String(), Message: "sets --name, which the provider sets to the name of the Machine", Fix: "remove it",
 	}}
 }

@@ -101,7 +101,7 @@ func dualStackProblems(document map[string]any, facts Inputs) []Problem {
 		return nil
 	}
 	return []Problem{{
-		Path: place.String(), Value: "true", Message: "contradicts the single blocks in Cluster.spec.clusterNetwork",
+		Path: place.String(), Value: "true", Message: "contradicts the single-stack CIDR blocks in Cluster.spec.clusterNetwork",
 		Fix: "list the IPv6 blocks there and remove dualStack from the k0s configuration",
 	}}
 }
@@ -111,7 +111,7 @@ func blockProblems(source string, cidrs []string) []Problem {
 		if _, err := netip.ParsePrefix(cidr); err != nil {
 			return []Problem{{
 				Path: source, Value: shown(cidr), Message: "is not a CIDR block",
-				Fix: "write it as 10.244.0.0/16",
+				Fix: "use a value such as 10.244.0.0/16",
 			}}
 		}
 	}

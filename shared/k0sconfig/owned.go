@@ -123,7 +123,7 @@ func (o owned) same(user any) bool {
 func (o owned) contradiction(user any) Problem {
 	problem := Problem{
 		Path:    o.place.String(),
-		Message: "contradicts what comes from " + o.source,
+		Message: "contradicts the value from " + o.source,
 		Fix:     "remove it from the k0s configuration",
 	}
 	if o.secret {

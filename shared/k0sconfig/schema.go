@@ -64,8 +64,8 @@ func headProblems(document map[string]any) []Problem {
 	} {
 		if value, set := lookup(document, at(place)); set && value != "" && value != wanted {
 			problems = append(problems, Problem{
-				Path: place, Value: shown(value), Message: "is not what k0s reads",
-				Fix: fmt.Sprintf("write %q or leave it out", wanted),
+				Path: place, Value: shown(value), Message: "is not supported",
+				Fix: fmt.Sprintf("set it to %q or omit it", wanted),
 			})
 		}
 	}
@@ -78,7 +78,7 @@ func typeProblems[T any](document map[string]any, places []string, wanted string
 		value, set := lookup(document, at(place))
 		if _, ok := value.(T); set && !ok {
 			problems = append(problems, Problem{
-				Path: place, Value: shown(value), Message: "is not " + wanted, Fix: "write " + wanted + " or leave it out",
+				Path: place, Value: shown(value), Message: "is not " + wanted, Fix: "specify " + wanted + " or omit it",
 			})
 		}
 	}
@@ -90,8 +90,8 @@ func unknownKeys(document map[string]any, place path, known []string) []Problem 
 	for _, key := range slices.Sorted(maps.Keys(lookupAs[map[string]any](document, place))) {
 		if !slices.Contains(known, key) {
 			problems = append(problems, Problem{
-				Path: place.child(key).String(), Message: "is not a key that k0s knows",
-				Fix: "remove it; known are " + strings.Join(known, ", "),
+				Path: place.child(key).String(), Message: "is not a valid k0s configuration key",
+				Fix: "remove it or use one of: " + strings.Join(known, ", "),
 			})
 		}
 	}
@@ -116,7 +116,7 @@ func versionProblems(document map[string]any, facts Inputs) []Problem {
 	for _, place := range newKeys() {
 		if value, set := lookup(document, at(place)); set {
 			problems = append(problems, Problem{
-				Path: place, Value: shown(value), Message: "is not known to k0s " + facts.Version.String(),
+				Path: place, Value: shown(value), Message: "is not supported by k0s " + facts.Version.String(),
 				Fix: "remove it or use k0s v1.36.1 or later",
 			})
 		}

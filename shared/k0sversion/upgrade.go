@@ -29,9 +29,9 @@ func CheckChange(running []clusterv1.StatusVersion, to Version) error {
 func CheckUpgrade(from, to Version) error {
 	switch {
 	case to.minor < from.minor:
-		return fmt.Errorf("version %s is a lower minor than %s: Kubernetes cannot be downgraded", to, from)
+		return fmt.Errorf("version %s has a lower minor version than %s: Kubernetes cannot be downgraded", to, from)
 	case to.minor > from.minor+1:
-		return fmt.Errorf("version %s skips minors after %s: upgrade to v1.%d first", to, from, from.minor+1)
+		return fmt.Errorf("version %s skips a minor version after %s: upgrade to v1.%d first", to, from, from.minor+1)
 	default:
 		return nil
 	}

@@ -52,8 +52,8 @@ func TestCheckChange(t *testing.T) {
 		"NothingRuns":   {nil, "v1.35.5", ""},
 		"TooOld":        {nil, "v1.36.0", "too old: use v1.36.1"},
 		"Next":          {[]string{"v1.35.7", "v1.36.3"}, "v1.36.4", ""},
-		"OneIsBehind":   {[]string{"v1.35.7", "v1.36.3"}, "v1.37.0", "v1.37.0 skips minors after v1.35.7"},
-		"OneIsAhead":    {[]string{"v1.35.7", "v1.36.3"}, "v1.35.8", "v1.35.8 is a lower minor than v1.36.3"},
+		"OneIsBehind":   {[]string{"v1.35.7", "v1.36.3"}, "v1.37.0", "v1.37.0 skips a minor version after v1.35.7"},
+		"OneIsAhead":    {[]string{"v1.35.7", "v1.36.3"}, "v1.35.8", "v1.35.8 has a lower minor version than v1.36.3"},
 		"NobodyIsAhead": {[]string{"v1.35.7"}, "v1.35.7", ""},
 	}
 	for name, test := range cases {

@@ -36,7 +36,7 @@ func Parse(text string) (Version, error) {
 		if shape.MatchString("v" + text) {
 			meant = "v" + text
 		}
-		return Version{}, fmt.Errorf("version %q is not in a known form: write %s", text, meant)
+		return Version{}, fmt.Errorf("version %q has an invalid format: use %s", text, meant)
 	}
 	v := Version{minor: number(parts[1]), patch: number(parts[2]), build: noBuild, text: text}
 	if parts[3] != "" {

@@ -30,7 +30,7 @@ func (a Admin) context() string { return a.user() + "@" + a.Cluster }
 // kubeconfig. Every call issues a new certificate: ask [RenewalOf] first.
 func Build(issuer pki.Issuer, ca pki.CA, admin Admin) ([]byte, error) {
 	if admin.Cluster == "" || admin.Server == "" {
-		return nil, errors.New("building kubeconfig: cluster name and server are needed")
+		return nil, errors.New("building kubeconfig: cluster name and server are required")
 	}
 	pair, err := issuer.Issue(ca, pki.Admin())
 	if err != nil {

@@ -87,7 +87,7 @@ func TestBuildFails(t *testing.T) {
 	ca := clusterCA(t)
 	for _, admin := range []kubeconfig.Admin{{}, {Cluster: "demo"}, {Server: "https://host"}} {
 		_, err := kubeconfig.Build(issuerAt(today), ca, admin)
-		require.ErrorContains(t, err, "cluster name and server are needed")
+		require.ErrorContains(t, err, "cluster name and server are required")
 	}
 	broken := issuerAt(today)
 	broken.Random = iotest.ErrReader(errors.New("no entropy"))

@@ -28,7 +28,7 @@ type RenewalInput struct {
 // certificate's life is left.
 func RenewalOf(standing RenewalInput) pki.Renewal {
 	if len(standing.Current) == 0 {
-		return pki.Renewal{Reason: pki.RenewalMissing, Message: "there is no kubeconfig yet"}
+		return pki.Renewal{Reason: pki.RenewalMissing, Message: "the kubeconfig does not exist"}
 	}
 	content, err := Parse(standing.Current)
 	if err != nil {
@@ -38,10 +38,10 @@ func RenewalOf(standing RenewalInput) pki.Renewal {
 	case content.Server != standing.Admin.Server:
 		return pki.Renewal{
 			Reason:  "OtherServer",
-			Message: fmt.Sprintf("the kubeconfig leads to %s, wanted is %s", content.Server, standing.Admin.Server),
+			Message: fmt.Sprintf("the kubeconfig points to %s instead of %s", content.Server, standing.Admin.Server),
 		}
 	case !bytes.Equal(bytes.TrimSpace(content.CA), bytes.TrimSpace(standing.CA.PEM)):
-		return pki.Renewal{Reason: "OtherCA", Message: "the kubeconfig trusts another CA than the cluster's"}
+		return pki.Renewal{Reason: "OtherCA", Message: "the CA in the kubeconfig is not the cluster CA"}
 	}
 	return certificateRenewal(standing, content)
 }
@@ -61,7 +61,7 @@ func certificateRenewal(standing RenewalInput, content Content) pki.Renewal {
 	if standing.Now.Before(halfTime(certificate)) || !certificate.NotAfter.Before(standing.CA.Certificate.NotAfter) {
 		return pki.Renewal{}
 	}
-	return pki.Renewal{Reason: "Expiring", Message: "less than half of the life of the kubeconfig's certificate is left"}
+	return pki.Renewal{Reason: "Expiring", Message: "less than half of the client certificate's validity remains"}
 }
 
 // RenewalTime is when half of the certificate's life is over: when to look at

@@ -80,7 +80,7 @@ func Run(
 	}
 	ownership := NewOwnership(mgr.GetAPIReader(), provider, clock.RealClock{})
 	if err := ownership.Check(ctx); err != nil {
-		logger.Error(err, "No controller is started")
+		logger.Error(err, "Not starting controllers because the CRD ownership check failed")
 		err = standBy(mgr, ownership, err)
 		if err != nil {
 			return err

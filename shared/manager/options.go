@@ -75,7 +75,7 @@ func NewOptions(kinds ...string) *Options {
 
 const defaultConcurrency = 10
 
-// Concurrency is the number of objects of a kind that are reconciled at once.
+// Concurrency is the number of objects of a kind that are to reconcile concurrently.
 func (o *Options) Concurrency(kind string) controller.Options {
 	n := defaultConcurrency
 	if value, ok := o.concurrency[kind]; ok {
@@ -91,35 +91,35 @@ func (o *Options) AddFlags(fs *pflag.FlagSet) {
 	fs.StringVar(&o.Namespace, "namespace", o.Namespace,
 		"Namespace that the controllers watch. If unspecified, they watch all namespaces.")
 	fs.StringVar(&o.WatchFilter, "watch-filter", o.WatchFilter,
-		"Value of the label "+clusterv1.WatchLabel+" that objects must have to be reconciled. If unspecified, all are.")
+		"Value of the label "+clusterv1.WatchLabel+" that objects must have to be reconciled. Defaults to no filter.")
 	fs.DurationVar(&o.SyncPeriod, "sync-period", o.SyncPeriod,
 		"The interval at which all watched objects are reconciled even if nothing has changed.")
 	fs.Float32Var(&o.KubeAPIQPS, "kube-api-qps", o.KubeAPIQPS,
 		"Queries per second allowed to the management API server.")
 	fs.IntVar(&o.KubeAPIBurst, "kube-api-burst", o.KubeAPIBurst,
-		"Queries allowed at once to the management API server.")
+		"Maximum burst of queries to the management API server.")
 	fs.Float32Var(&o.ClusterCacheQPS, "clustercache-client-qps", o.ClusterCacheQPS,
 		"Queries per second allowed to the API server of a workload cluster.")
 	fs.IntVar(&o.ClusterCacheBurst, "clustercache-client-burst", o.ClusterCacheBurst,
-		"Queries allowed at once to the API server of a workload cluster.")
+		"Maximum burst of queries to the API server of a workload cluster.")
 	fs.Int8VarP(&o.LogLevel, "v", "v", o.LogLevel, "Log verbosity: 0 terse, 2 normal, 4 debug, 6 trace.")
 	fs.StringVar(&o.LogFormat, "logging-format", o.LogFormat, "Log format: json or text.")
 	for kind, value := range o.concurrency {
-		fs.IntVar(value, kind+"-concurrency", *value, "Number of objects of kind "+kind+" reconciled at once.")
+		fs.IntVar(value, kind+"-concurrency", *value, "Number of objects of kind "+kind+" to reconcile concurrently.")
 	}
 }
 
 func (o *Options) addElectionFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.LeaderElect, "leader-elect", o.LeaderElect,
-		"Elect a leader, so that only one of several replicas acts.")
+		"Enable leader election, so that only one replica is active.")
 	fs.StringVar(&o.LeaderElectionNamespace, "leader-election-namespace", o.LeaderElectionNamespace,
-		"Namespace of the lease. If unspecified, the namespace the manager runs in.")
+		"Namespace of the leader election Lease. Defaults to the manager's namespace.")
 	fs.DurationVar(&o.LeaseDuration, "leader-elect-lease-duration", o.LeaseDuration,
-		"How long others wait before they take over from a leader that is silent.")
+		"How long standby replicas wait before taking over a Lease that has not been renewed.")
 	fs.DurationVar(&o.RenewDeadline, "leader-elect-renew-deadline", o.RenewDeadline,
-		"How long a leader tries to renew before it gives up.")
+		"How long the leader tries to renew its Lease before it exits.")
 	fs.DurationVar(&o.RetryPeriod, "leader-elect-retry-period", o.RetryPeriod,
-		"Pause between two tries to become or stay leader.")
+		"Interval between attempts to acquire or renew the Lease.")
 }
 
 func (o *Options) addServerFlags(fs *pflag.FlagSet) {
@@ -128,7 +128,7 @@ func (o *Options) addServerFlags(fs *pflag.FlagSet) {
 	fs.BoolVar(&o.InsecureDiagnostics, "insecure-diagnostics", o.InsecureDiagnostics,
 		"Serve metrics over HTTP without authentication and authorization.")
 	fs.StringVar(&o.ProfilerAddress, "profiler-address", o.ProfilerAddress,
-		"Address at which pprof is served without authentication, such as localhost:6060. If unspecified, it is off.")
+		"Address at which pprof is served without authentication, such as localhost:6060. Disabled by default.")
 	fs.StringVar(&o.HealthAddress, "health-addr", o.HealthAddress, "Address of /healthz and /readyz.")
 	fs.IntVar(&o.WebhookPort, "webhook-port", o.WebhookPort, "Port of the webhook server.")
 	fs.StringVar(&o.WebhookCertDir, "webhook-cert-dir", o.WebhookCertDir,

@@ -63,11 +63,11 @@ func (o *Ownership) checkOne(ctx context.Context, crd CRD) error {
 		return fmt.Errorf("getting CRD %s: %w", crd.Name, err)
 	}
 	if owner := live.Labels[clusterv1.ProviderNameLabel]; owner != o.provider.Label {
-		return fmt.Errorf("CRD %s belongs to provider %q (label %s), this manager is of provider %q: "+
+		return fmt.Errorf("CRD %s belongs to provider %q (label %s), but this manager belongs to provider %q; "+
 			"remove one of the two providers", crd.Name, owner, clusterv1.ProviderNameLabel, o.provider.Label)
 	}
 	if served := servedVersions(live); !slices.Equal(served, slices.Sorted(slices.Values(crd.Versions))) {
-		return fmt.Errorf("CRD %s serves %s, this manager knows %s: install the CRDs of release %s", crd.Name,
+		return fmt.Errorf("CRD %s serves %s, but this manager requires %s; install the CRDs of release %s", crd.Name,
 			strings.Join(served, ", "), strings.Join(crd.Versions, ", "), version)
 	}
 	return nil
@@ -85,7 +85,7 @@ func servedVersions(crd *apiextensionsv1.CustomResourceDefinition) []string {
 }
 
 // errOwnershipChanged ends a manager that stood by: its next start sets the controllers up.
-var errOwnershipChanged = errors.New("the provider's CRDs have become its own: starting again")
+var errOwnershipChanged = errors.New("the CRDs now belong to this provider; exiting to restart with controllers enabled")
 
 // standBy makes the manager not ready with reason and lets it end once the check passes.
 func standBy(mgr ctrl.Manager, ownership *Ownership, reason error) error {

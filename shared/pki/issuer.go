@@ -98,7 +98,7 @@ func (i Issuer) sign(
 ) ([]byte, error) {
 	serial, err := i.serialNumber()
 	if err != nil {
-		return nil, fmt.Errorf("drawing serial number: %w", err)
+		return nil, fmt.Errorf("generating serial number: %w", err)
 	}
 	template.SerialNumber = serial
 	template.NotBefore = i.Clock.Now().Add(-backdating).UTC()

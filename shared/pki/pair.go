@@ -64,7 +64,7 @@ func ParseCA(pair Pair) (CA, error) {
 		return CA{}, fmt.Errorf("certificate %q is not a CA", certificate.Subject.CommonName)
 	}
 	if !belongs(key, certificate.PublicKey) {
-		return CA{}, errors.New("CA certificate and key do not belong together")
+		return CA{}, errors.New("CA certificate and key do not match")
 	}
 	return CA{Certificate: certificate, PEM: pair.Cert, key: key}, nil
 }
@@ -77,7 +77,7 @@ func ParseCertificate(text []byte) (*x509.Certificate, error) {
 		return nil, err
 	}
 	if block.Type != typeCertificate {
-		return nil, fmt.Errorf("it is a PEM block of type %q, not %q", block.Type, typeCertificate)
+		return nil, fmt.Errorf("found a PEM block of type %q, not %q", block.Type, typeCertificate)
 	}
 	return x509.ParseCertificate(block.Bytes)
 }
@@ -97,7 +97,7 @@ func ParseKey(text []byte) (crypto.Signer, error) {
 	case typePKCS8Key:
 		return parsePKCS8(block.Bytes)
 	default:
-		return nil, fmt.Errorf("it is a PEM block of type %q, not a private key", block.Type)
+		return nil, fmt.Errorf("found a PEM block of type %q, not a private key", block.Type)
 	}
 }
 
@@ -108,7 +108,7 @@ func ParsePublicKey(text []byte) (crypto.PublicKey, error) {
 		return nil, err
 	}
 	if block.Type != typePublicKey {
-		return nil, fmt.Errorf("it is a PEM block of type %q, not %q", block.Type, typePublicKey)
+		return nil, fmt.Errorf("found a PEM block of type %q, not %q", block.Type, typePublicKey)
 	}
 	return x509.ParsePKIXPublicKey(block.Bytes)
 }
@@ -149,12 +149,12 @@ func onlyBlock(text []byte) (*pem.Block, error) {
 			continue
 		}
 		if only != nil {
-			return nil, errors.New("it holds more than one PEM block")
+			return nil, errors.New("found more than one PEM block")
 		}
 		only = block
 	}
 	if only == nil {
-		return nil, errors.New("it holds no PEM block")
+		return nil, errors.New("found no PEM block")
 	}
 	return only, nil
 }

@@ -67,7 +67,7 @@ func checks() []check {
 // first check that fails gives the reason.
 func RenewalOf(standing RenewalInput) Renewal {
 	if standing.Current.IsZero() {
-		return Renewal{Reason: RenewalMissing, Message: "there is no certificate yet"}
+		return Renewal{Reason: RenewalMissing, Message: "the certificate does not exist"}
 	}
 	read, err := readFacts(standing)
 	if err != nil {
@@ -94,7 +94,7 @@ func readFacts(standing RenewalInput) (facts, error) {
 }
 
 func otherKey(f facts) (string, bool) {
-	return "certificate and key do not belong together", !belongs(f.key, f.certificate.PublicKey)
+	return "certificate and key do not match", !belongs(f.key, f.certificate.PublicKey)
 }
 
 func otherIssuer(f facts) (string, bool) {
@@ -105,24 +105,24 @@ func otherIssuer(f facts) (string, bool) {
 func otherSubject(f facts) (string, bool) {
 	is := f.certificate.Subject
 	same := is.CommonName == f.Desired.CommonName && sameSet(is.Organization, f.Desired.Organization)
-	return fmt.Sprintf("the certificate is for %s, wanted is CN=%s", is, f.Desired.CommonName), !same
+	return fmt.Sprintf("the certificate has subject %s instead of CN=%s", is, f.Desired.CommonName), !same
 }
 
 func otherNames(f facts) (string, bool) {
 	is, wanted := sansOf(f.certificate), sorted(f.Desired.SANs)
-	return fmt.Sprintf("the certificate names [%s], wanted is [%s]", strings.Join(is, " "), strings.Join(wanted, " ")),
+	return fmt.Sprintf("the certificate has SANs [%s] instead of [%s]", strings.Join(is, " "), strings.Join(wanted, " ")),
 		!slices.Equal(is, wanted)
 }
 
 func otherUsages(f facts) (string, bool) {
-	return "the certificate allows other usages than wanted", !sameSet(f.certificate.ExtKeyUsage, f.Desired.Usages)
+	return "the certificate has the wrong extended key usages", !sameSet(f.certificate.ExtKeyUsage, f.Desired.Usages)
 }
 
 // expiring leaves a certificate alone that lives as long as its CA: a new one
 // would not live longer.
 func expiring(f facts) (string, bool) {
 	return fmt.Sprintf(
-			"the certificate expires at %s, less than a third of its life is left",
+			"the certificate expires at %s; less than a third of its validity remains",
 			utc(f.certificate.NotAfter),
 		),
 		f.Now.After(RenewalTime(f.certificate)) &&

@@ -39,7 +39,7 @@ type MissingError struct {
 
 // Error is a sentence for a condition.
 func (e *MissingError) Error() string {
-	return "secret " + e.Secret + " is missing, and it cannot be made anew because the cluster was initialized with it: " +
+	return "secret " + e.Secret + " is missing and cannot be regenerated because the cluster was initialized with it; " +
 		"restore it from a backup"
 }
 
@@ -143,7 +143,7 @@ func (s Store) create(
 ) (Pair, error) {
 	pair, err := s.Issuer.Pair(purpose)
 	if err != nil {
-		return Pair{}, fmt.Errorf("making the %s pair: %w", purpose, err)
+		return Pair{}, fmt.Errorf("creating the %s key pair: %w", purpose, err)
 	}
 	secret := &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
@@ -158,7 +158,7 @@ func (s Store) create(
 	}
 	pair, err = s.live(ctx, cluster, purpose)
 	if err == nil && pair.IsZero() {
-		err = fmt.Errorf("creating secret %s: it appears and disappears", secret.Name)
+		err = fmt.Errorf("creating secret %s: the Secret was created and deleted concurrently", secret.Name)
 	}
 	return pair, err
 }

@@ -76,8 +76,8 @@ func VerifyName(purpose Purpose, certificate, clusterCA *x509.Certificate) error
 	}
 	return &InvalidError{
 		Key:     CertKey,
-		Problem: fmt.Sprintf("the CA is named %q, and k0s never renews the certificates of a CA of that name", is),
-		Fix:     fmt.Sprintf("supply one with the common name %q, or that of the cluster CA", purpose.CommonName()),
+		Problem: fmt.Sprintf("the CA is named %q, so k0s would never renew the certificates that it signs", is),
+		Fix:     fmt.Sprintf("supply a CA whose common name is %q or matches the cluster CA", purpose.CommonName()),
 	}
 }
 
@@ -103,7 +103,7 @@ func readPublicKey(read supplied, pair Pair) (supplied, *InvalidError) {
 		return supplied{}, &InvalidError{
 			Key:     CertKey,
 			Problem: fmt.Sprintf("the public key cannot be read: %v", err),
-			Fix:     "supply the public half of " + PrivateKeyKey + " as openssl pkey -pubout prints it",
+			Fix:     "supply the output of openssl pkey -pubout -in " + PrivateKeyKey,
 		}
 	}
 	read.public = public
@@ -116,7 +116,7 @@ func readCertificate(read supplied, pair Pair) (supplied, *InvalidError) {
 		return supplied{}, &InvalidError{
 			Key:     CertKey,
 			Problem: fmt.Sprintf("the certificate cannot be read: %v", err),
-			Fix:     "supply exactly one PEM certificate, that of the CA itself",
+			Fix:     "supply exactly one PEM certificate: the CA without its chain",
 		}
 	}
 	read.certificate, read.public = certificate, certificate.PublicKey
@@ -152,8 +152,8 @@ func halvesMatch(s supplied) *InvalidError {
 	}
 	return &InvalidError{
 		Key:     CertKey,
-		Problem: "it does not belong to the private key in " + PrivateKeyKey,
-		Fix:     "supply both halves of one pair",
+		Problem: "the public key does not match the private key in " + PrivateKeyKey,
+		Fix:     "supply a matching key pair",
 	}
 }
 
@@ -169,7 +169,7 @@ func signsCertificates(s supplied) *InvalidError {
 }
 
 func validNow(s supplied) *InvalidError {
-	const fix = "supply a CA that is valid now and for the life of the cluster"
+	const fix = "supply a CA that is valid now and for the lifetime of the cluster"
 	from, until := s.certificate.NotBefore, s.certificate.NotAfter
 	switch {
 	case s.now.Before(from):

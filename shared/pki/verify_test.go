@@ -268,7 +268,7 @@ func TestParseCARefuses(t *testing.T) {
 		"reading CA key":                             {Cert: good.Cert},
 		"is not a CA":                                leaf,
 		"CA certificate and key do not belong":       {Cert: good.Cert, Key: other.Key},
-		"it is a PEM block of type \"EC PRIVATE KEY": {Cert: good.Key, Key: good.Key},
+		"found a PEM block of type \"EC PRIVATE KEY": {Cert: good.Key, Key: good.Key},
 	} {
 		_, err := pki.ParseCA(pair)
 		require.ErrorContains(t, err, says)

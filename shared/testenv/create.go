@@ -28,7 +28,7 @@ func Create(ctx context.Context, c client.Client, objects ...client.Object) erro
 func createOne(ctx context.Context, c client.Client, object client.Object) error {
 	wished, ok := object.DeepCopyObject().(client.Object)
 	if !ok {
-		return fmt.Errorf("copying %T: the copy is no client object", object)
+		return fmt.Errorf("copying %T: the copy is not a client.Object", object)
 	}
 	if err := c.Create(ctx, object); err != nil {
 		return fmt.Errorf("creating %T %s: %w", object, object.GetName(), err)

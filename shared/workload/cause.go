@@ -35,9 +35,9 @@ func certificateCause(err error) string {
 	case errors.As(err, &invalid) && invalid.Reason == x509.Expired:
 		return "it has expired or is not valid yet"
 	case errors.As(err, &alert):
-		return "the server refuses ours (" + alert.Error() + ")"
+		return "the server rejected the client certificate (" + alert.Error() + ")"
 	}
-	return "the connection does not speak TLS as expected"
+	return "the TLS handshake failed"
 }
 
 // sysCause is the operating system's word for a failed dial.
@@ -45,5 +45,5 @@ func sysCause(op *net.OpError) string {
 	if number, ok := errors.AsType[syscall.Errno](op); ok {
 		return number.Error()
 	}
-	return "dialing fails"
+	return "connection failed"
 }

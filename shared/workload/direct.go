@@ -135,7 +135,7 @@ func (d *Direct) StorageID(ctx context.Context) (string, ProbeResult) {
 	}
 	namespace := &metav1.PartialObjectMetadata{}
 	if err := json.Unmarshal(body, namespace); err != nil {
-		return "", ProbeResult{Message: "the API server answers with something that is no namespace"}
+		return "", ProbeResult{Message: "the API server's response is not a Namespace"}
 	}
 	return limits.Line(string(namespace.UID)), evidence
 }
@@ -148,7 +148,7 @@ func (d *Direct) LeaseRenewTimes(ctx context.Context) (map[string]string, ProbeR
 	}
 	leases := &coordinationv1.LeaseList{}
 	if err := json.Unmarshal(body, leases); err != nil {
-		return nil, ProbeResult{Message: "the API server answers with something that is no list of leases"}
+		return nil, ProbeResult{Message: "the API server's response is not a list of Leases"}
 	}
 	renewals := map[string]string{}
 	for i := range leases.Items {
@@ -180,7 +180,7 @@ func (d *Direct) get(ctx context.Context, path string) ([]byte, ProbeResult) {
 		return nil, ProbeResult{Message: cause(err)}
 	}
 	status := limits.Line(response.Status)
-	return body, ProbeResult{StatusCode: response.StatusCode, Message: fmt.Sprintf("%s answers %s", path, status)}
+	return body, ProbeResult{StatusCode: response.StatusCode, Message: fmt.Sprintf("%s returned %s", path, status)}
 }
 
 // cause names what kept an answer away.
@@ -198,11 +198,11 @@ func cause(err error) string {
 	case errors.As(err, &dns):
 		return "the host name of the API server cannot be resolved"
 	case errors.As(err, &timeout) && timeout.Timeout():
-		return "the API server does not answer in time"
+		return "the request to the API server timed out"
 	case isCertificateError(err):
 		return "the certificate of the API server is not accepted: " + certificateCause(err)
 	case errors.As(err, &op) && op.Op == "dial":
 		return "the API server cannot be reached: " + sysCause(op)
 	}
-	return "the API server closes the connection"
+	return "the API server closed the connection"
 }

@@ -143,7 +143,7 @@ func TestProbe(t *testing.T) {
 					}
 				})
 			},
-			want: workload.ProbeResult{Message: "the API server does not answer in time"},
+			want: workload.ProbeResult{Message: "the request to the API server timed out"},
 		},
 		"OtherCA": {
 			reason: "somebody else answers at the address",
@@ -188,7 +188,7 @@ func TestProbe(t *testing.T) {
 				s.URL = strings.Replace(plain.URL, "http:", "https:", 1)
 				return s
 			},
-			want: workload.ProbeResult{Message: "the API server closes the connection"},
+			want: workload.ProbeResult{Message: "the API server closed the connection"},
 		},
 	}
 	for name, tc := range cases {

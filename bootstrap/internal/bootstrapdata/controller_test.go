@@ -219,14 +219,14 @@ func TestBuildControllerRefuses(t *testing.T) {
 	}{
 		"AnUnknownKey": {
 			func(c *bootstrapdata.Controller) { c.K0s = document(t, `spec: {nonsense: {}}`) },
-			"spec.k0s: spec.nonsense: is not a key that k0s knows",
+			"spec.k0s: spec.nonsense: is not a valid k0s configuration key",
 		},
 		"AKeyOfLaterReleases": {
 			func(c *bootstrapdata.Controller) {
 				*c = withVersion(t, *c, "v1.35.1")
 				c.K0s = document(t, `spec: {network: {kuberouter: {patches: []}}}`)
 			},
-			"is not known to k0s v1.35.1",
+			"is not supported by k0s v1.35.1",
 		},
 		"AnotherNameOfTheMember": {
 			func(c *bootstrapdata.Controller) {
@@ -249,7 +249,7 @@ func TestBuildControllerRefuses(t *testing.T) {
 			func(c *bootstrapdata.Controller) {
 				c.K0s = document(t, `spec: {storage: {type: kine, kine: {dataSource: "nats://h"}}}`)
 			},
-			"makes kine run a NATS server itself: the state of the cluster would lie on one machine",
+			"uses the NATS server embedded in kine: the state of the cluster would lie on one machine",
 		},
 		"ACertificateOfOurs": {
 			func(c *bootstrapdata.Controller) { c.Files = []bootstrapdata.File{{Path: "/var/lib/k0s/pki/ca.key"}} },

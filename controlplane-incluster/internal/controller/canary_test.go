@@ -98,7 +98,7 @@ func TestAddressIsTakenMeanwhile(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t).available()
 	require.NoError(t, env.Client.Delete(t.Context(), get(w, w.names().Service(), &corev1.Service{})))
-	w.hosted.says(0, "the API server does not answer in time")
+	w.hosted.says(0, "the request to the API server timed out")
 	w.reconcile()
 	w.reconcile()
 	told := w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)

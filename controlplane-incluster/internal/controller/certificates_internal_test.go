@@ -31,7 +31,7 @@ func TestChoosePair(t *testing.T) {
 	}{
 		"NewCluster":         {make: true},
 		"Supplied":           {facts: pairFacts{Stored: other}, use: other},
-		"SuppliedAndBroken":  {facts: pairFacts{Stored: broken}, words: "both halves"},
+		"SuppliedAndBroken":  {facts: pairFacts{Stored: broken}, words: "matching key pair"},
 		"ReplacedBeforeItIs": {facts: pairFacts{Stored: other, Running: ours}, use: other},
 		"Running":            {facts: pairFacts{Stored: ours, Running: ours, Recorded: ours.Fingerprint()}, use: ours},
 		"Emptied": {

@@ -90,7 +90,7 @@ func TestSuppliedCertificatesAreChecked(t *testing.T) {
 		"OtherKey": {
 			pki.KubernetesCA,
 			pki.Pair{Cert: good.Cert, Key: other.Key},
-			[]string{"tiger-ca", "tls.crt", "both halves of one pair"},
+			[]string{"tiger-ca", "tls.crt", "matching key pair"},
 		},
 		"NoKey": {pki.KubernetesCA, pki.Pair{Cert: good.Cert}, []string{"tiger-ca", "tls.key"}},
 		"Expired": {
@@ -100,7 +100,7 @@ func TestSuppliedCertificatesAreChecked(t *testing.T) {
 		"Nonsense": {pki.EtcdCA, pki.Pair{Cert: []byte("a"), Key: []byte("b")}, []string{"tiger-etcd", "tls.key"}},
 		"FrontProxyOfAnotherName": {
 			pki.FrontProxyCA, newPair(t, pki.EtcdCA, testenv.Now),
-			[]string{"tiger-proxy", "never renews", "kubernetes-front-proxy-ca"},
+			[]string{"tiger-proxy", "never renew", "kubernetes-front-proxy-ca"},
 		},
 	}
 	for name, tc := range cases {

@@ -97,10 +97,10 @@ func TestServiceComesBackWhereItWas(t *testing.T) { // Nodes belong to no namesp
 func TestSilentEndpoint(t *testing.T) {
 	t.Parallel()
 	w := newWorld(t).available()
-	w.hosted.says(0, "the API server does not answer in time")
+	w.hosted.says(0, "the request to the API server timed out")
 	w.reconcile()
 	told := w.is(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)
-	assert.Contains(t, told.Message, "https://10.211.0.200:30443: the API server does not answer in time")
+	assert.Contains(t, told.Message, "https://10.211.0.200:30443: the request to the API server timed out")
 	w.is(controlplanev1.AvailableCondition, metav1.ConditionFalse)
 	w.hosted.up()
 	w.reconcile()

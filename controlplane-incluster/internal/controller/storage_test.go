@@ -54,7 +54,7 @@ func TestKine(t *testing.T) {
 
 	// With these everything would be in the pod, or its log would tell the password.
 	for url, problem := range map[string]string{
-		"sqlite:///data/tiger.db": "is a file", "postgres://user:hunter2/%@database/tiger": "cannot be read",
+		"sqlite:///data/tiger.db": "is a local file", "postgres://user:hunter2/%@database/tiger": "not a valid URL",
 	} {
 		env.Get(t, secret)
 		secret.Data[controlplanev1.KineDataSourceKey] = []byte(url)
@@ -242,7 +242,7 @@ func TestNewStart(t *testing.T) {
 	w := newWorld(t, k0sConfig(`{"spec":{"telemetry":{"enabled":false}}}`)).available()
 	require.Len(t, w.hosted.applied, 1)
 
-	w.hosted.says(0, "the API server does not answer in time")
+	w.hosted.says(0, "the request to the API server timed out")
 	w.change(func(c *controlplanev1.K0smotronControlPlane) {
 		c.Annotations[contract.ReinitializeAnnotation] = storage
 	})

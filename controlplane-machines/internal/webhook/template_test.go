@@ -40,7 +40,7 @@ func TestTemplateServed(t *testing.T) {
 	require.NoError(t, unstructured.SetNestedMap(o.Object, fields(natsOf1), "spec"))
 	err = env.Client.Update(t.Context(), o)
 	assert.True(t, apierrors.IsInvalid(err), "%v", err)
-	require.ErrorContains(t, err, "NATS server itself")
+	require.ErrorContains(t, err, "NATS server embedded")
 	require.NoError(t, env.Client.Delete(t.Context(), o))
 }
 

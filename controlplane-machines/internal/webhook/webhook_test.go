@@ -70,16 +70,16 @@ func TestCreate(t *testing.T) {
 		"Four":    {version, "", 4, []string{"spec.replicas", "write 3 or 5"}},
 		"TwoKine": {version: version, document: kine, replicas: 2},
 		"TwoNATS": {version: version, document: nats, replicas: 2},
-		"SQLite":  {version, sqlite, 1, []string{dataSource, "is not set", "with one replica, too", "use etcd"}},
+		"SQLite":  {version, sqlite, 1, []string{dataSource, "is not set", "even with one replica", "use etcd"}},
 		"SQLiteFile": {
 			version, `{"spec":{"storage":{"type":"kine","kine":{"dataSource":"sqlite:///a"}}}}`, 3,
-			[]string{dataSource, `sqlite://…`, "is a file", "postgres://"},
+			[]string{dataSource, `sqlite://…`, "is a local file", "postgres://"},
 		},
 		"Password": {
 			version, `{"spec":{"storage":{"type":"kine","kine":{"dataSource":"postgres://u:hunter2@h/db"}}}}`, 1,
-			[]string{dataSource, "holds a password", "k0sConfigSpec.kineDataSourceSecret"},
+			[]string{dataSource, "contains a password", "k0sConfigSpec.kineDataSourceSecret"},
 		},
-		"NATSInKine":  {version, natsOf1, 3, []string{dataSource, "nats://…", "NATS server itself", "?noEmbed"}},
+		"NATSInKine":  {version, natsOf1, 3, []string{dataSource, "nats://…", "NATS server embedded", "?noEmbed"}},
 		"TwoExternal": {version: version, document: external, replicas: 2},
 		"TwoEtcd":     {version, `{"spec":{"storage":{"type":"etcd"}}}`, 2, []string{"must be odd"}},
 		"OneAddress": {
@@ -126,7 +126,7 @@ func TestVersionsThatRun(t *testing.T) {
 	}{
 		"NothingKnown":  {from: "v1.35.7", to: version},
 		"NextMinor":     {running: []string{"v1.35.7"}, from: "v1.35.7", to: version},
-		"StillUpgraded": {[]string{"v1.34.10"}, "v1.35.7", version, []string{"spec.version", "skips minors after v1.34.10"}},
+		"StillUpgraded": {[]string{"v1.34.10"}, "v1.35.7", version, []string{"spec.version", "skips a minor version after v1.34.10"}},
 		"NeverRan":      {running: []string{"v1.35.7"}, from: version, to: "v1.35.7"},
 		"HasRun":        {[]string{"v1.35.7", version}, version, "v1.35.7", []string{"spec.version", "cannot be downgraded"}},
 	}
