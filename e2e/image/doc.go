@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package image builds container images from nothing but files, without a container engine, a base image or a network.
+// Package image builds container images from local files, without a container engine, a base image or network access.
 //
-// An archive is what `docker save` writes: containerd (`ctr -n k8s.io images import`), docker (`docker load`) and registry
-// tools read it. The same image gives the same bytes: entries are sorted, times are fixed, owners are numeric.
+// Archives use the `docker save` format, which containerd (`ctr -n k8s.io images import`), Docker and registry tools
+// can read. Builds are reproducible: entries are sorted, timestamps are fixed and owners are numeric.
 package image

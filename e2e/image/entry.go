@@ -18,14 +18,14 @@ import (
 	"strings"
 )
 
-// entry is one line of the layer: its header and where its content comes from.
+// entry is a tar entry of a layer. open is nil for directories and symbolic links.
 type entry struct {
 	header tar.Header
 	open   func() (io.ReadCloser, error)
 }
 
-// collect turns files and directories into entries, parents included, sorted by path so that a parent always precedes
-// what is in it.
+// collect returns the entries of an image, including implicit parent directories. They are sorted by path so that a
+// directory precedes its contents.
 func collect(img Image) ([]entry, error) {
 	byPath := map[string]entry{}
 	for _, dir := range img.Dirs {
@@ -56,10 +56,10 @@ func collect(img Image) ([]entry, error) {
 func add(byPath map[string]entry, e entry) error {
 	key := strings.TrimSuffix(e.header.Name, "/")
 	if key == "" {
-		return errors.New("adding an entry: a path is empty")
+		return errors.New("adding an entry: the path is empty")
 	}
 	if _, exists := byPath[key]; exists {
-		return fmt.Errorf("adding /%s: it is there already", key)
+		return fmt.Errorf("adding /%s: duplicate path", key)
 	}
 	byPath[key] = e
 	return nil
@@ -139,11 +139,12 @@ func contentEntry(file File) entry {
 	}
 }
 
-// sourceEntries walks a source. The source itself may be a symbolic link and is followed; links below it are kept.
+// sourceEntries returns the entries under file.Source. It follows Source if that is a symbolic link, and preserves
+// nested links.
 func sourceEntries(file File) ([]entry, error) {
 	root, err := filepath.EvalSymlinks(file.Source)
 	if err != nil {
-		return nil, fmt.Errorf("finding its source: %w", err)
+		return nil, fmt.Errorf("resolving the source: %w", err)
 	}
 	var entries []entry
 	err = filepath.WalkDir(root, func(source string, d fs.DirEntry, err error) error {
@@ -165,7 +166,7 @@ func sourceEntries(file File) ([]entry, error) {
 		return err
 	})
 	if err != nil {
-		return nil, fmt.Errorf("reading its source: %w", err)
+		return nil, fmt.Errorf("reading the source: %w", err)
 	}
 	return entries, nil
 }
@@ -179,7 +180,7 @@ func sourceEntry(dest File, source string, info fs.FileInfo) (entry, error) {
 		dest.Link = target
 		return linkEntry(dest), err
 	case !info.Mode().IsRegular():
-		return entry{}, fmt.Errorf("%s is neither file, directory nor symbolic link", source)
+		return entry{}, fmt.Errorf("%s is not a regular file, directory or symbolic link", source)
 	}
 	mode := dest.Mode
 	if mode == 0 {
@@ -198,7 +199,7 @@ func sourceEntry(dest File, source string, info fs.FileInfo) (entry, error) {
 	}, nil
 }
 
-// inLayer is the form of a path in a layer: clean, relative to the root.
+// layerPath returns p as a clean path relative to the root of the layer.
 func layerPath(p string) string {
 	return strings.TrimPrefix(path.Clean("/"+p), "/")
 }

@@ -20,72 +20,71 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// Compression says how the layer of an image is stored.
+// Compression specifies how the layer of an image is stored.
 type Compression string
 
 const (
-	// Uncompressed stores the layer as it is: quickest to write and to import, for images that stay on one host.
+	// Uncompressed is fastest to write and import. Use it for local images.
 	Uncompressed Compression = ""
-	// Gzip stores the layer compressed, for images that travel.
+	// Gzip compresses the layer. Use it for published images.
 	Gzip Compression = "gzip"
 )
 
-// Image is one image: an empty base plus one layer with the named files.
+// Image describes a single-layer image with no base image.
 type Image struct {
-	// Name is the full reference the image gets, with registry and tag: ghcr.io/k0smotron/k0smotron-bootstrap:v0.1.0.
+	// Name is the full reference, including registry and tag, such as ghcr.io/k0smotron/k0smotron-bootstrap:v0.1.0.
 	Name string
-	// Files are the contents. Parent directories are made as needed, mode 0755, owned by root.
+	// Files are the contents of the image. Missing parent directories are created with mode 0755 and owner root.
 	Files []File
-	// Dirs are directories that must exist though empty, or with another mode or owner than a parent would get.
+	// Dirs lists directories that are empty or need a non-default mode or owner.
 	Dirs []Dir
 	// Entrypoint and Cmd are the program and its default arguments.
 	Entrypoint, Cmd []string
-	// Env are the variables of the program, KEY=VALUE.
+	// Env lists environment variables as KEY=VALUE.
 	Env []string
-	// User is the user, uid or uid:gid the program runs as. Empty is root.
+	// User is the name, uid or uid:gid that the program runs as. Defaults to root.
 	User string
-	// WorkingDir is the directory the program starts in. Empty is /.
+	// WorkingDir is the initial working directory. Defaults to /.
 	WorkingDir string
-	// Labels describe the image to registries and tools.
+	// Labels are the image labels.
 	Labels map[string]string
-	// Architecture is the Go name of the machine type of the binaries. Empty is that of this machine.
+	// Architecture is the GOARCH of the binaries. Defaults to the host's architecture.
 	Architecture string
-	// Compression of the layer. Empty is Uncompressed.
+	// Compression is the layer compression. Defaults to Uncompressed.
 	Compression Compression
 }
 
-// File is one file of an image. At most one of Source, Content and Link is set; none of them is an empty file.
+// File is a file in an image. At most one of Source, Content and Link may be set. If none is set, the file is empty.
 type File struct {
 	// Path is the absolute path in the image.
 	Path string
-	// Source is a file on this machine, or a directory: then all of it goes below Path, symbolic links kept.
+	// Source is a file or directory on the host. A directory is copied recursively, preserving symbolic links.
 	Source string
-	// Content is the content itself.
+	// Content is the literal content of the file.
 	Content []byte
 	// Link makes the file a symbolic link to this target.
 	Link string
-	// Mode is the permissions. Zero means those of Source, and 0644 for Content.
+	// Mode is the file mode. Defaults to the mode of Source, or to 0644 for Content.
 	Mode fs.FileMode
 	// UID and GID own the file.
 	UID, GID int
 }
 
-// Dir is one directory of an image.
+// Dir is a directory in an image.
 type Dir struct {
 	// Path is the absolute path in the image.
 	Path string
-	// Mode is the permissions. Zero means 0755.
+	// Mode is the directory mode. Defaults to 0755.
 	Mode fs.FileMode
 	// UID and GID own the directory.
 	UID, GID int
 }
 
-// epoch is the time of every file and image, so that equal input gives equal archives.
+// epoch is the fixed timestamp of all files and images, which makes archives reproducible.
 var epoch = time.Unix(0, 0).UTC()
 
-// Write builds the images and writes all of them into one archive at path, replacing it in one step.
-// It fails, and leaves the old archive, when a name is not a full reference, two entries have one path or a source
-// cannot be read.
+// Write builds the images and atomically writes them to a single archive at path. It returns an error and keeps any
+// existing archive if a name is not a full reference, a path is duplicated, or a source cannot be read.
 func Write(path string, images ...Image) error {
 	if len(images) == 0 {
 		return errors.New("writing image archive: no images given")
@@ -94,7 +93,7 @@ func Write(path string, images ...Image) error {
 	for _, img := range images {
 		tag, err := name.NewTag(img.Name, name.StrictValidation)
 		if err != nil {
-			return fmt.Errorf("reading the name of image %q: %w", img.Name, err)
+			return fmt.Errorf("parsing image name %q: %w", img.Name, err)
 		}
 		if built[tag], err = build(img); err != nil {
 			return fmt.Errorf("building image %q: %w", img.Name, err)
@@ -123,11 +122,11 @@ func build(img Image) (v1.Image, error) {
 	base := mutate.ConfigMediaType(mutate.MediaType(empty.Image, types.OCIManifestSchema1), types.OCIConfigJSON)
 	withLayer, err := mutate.AppendLayers(base, layer)
 	if err != nil {
-		return nil, fmt.Errorf("adding its layer: %w", err)
+		return nil, fmt.Errorf("adding the layer: %w", err)
 	}
 	config, err := withLayer.ConfigFile()
 	if err != nil {
-		return nil, fmt.Errorf("reading its configuration: %w", err)
+		return nil, fmt.Errorf("reading the image configuration: %w", err)
 	}
 	return mutate.ConfigFile(withLayer, configure(config.DeepCopy(), img))
 }

@@ -26,7 +26,7 @@ import (
 
 const tag = "example.org/lab/manager:v0.1.0"
 
-// line is what a test wants to know of one layer entry.
+// layerEntry contains the attributes of a tar entry that the tests compare.
 type layerEntry struct {
 	Type          byte
 	Mode          int64
@@ -34,7 +34,7 @@ type layerEntry struct {
 	Link, Content string
 }
 
-func TestWriteRoundTrip(t *testing.T) {
+func TestWrite_RoundTrip(t *testing.T) {
 	t.Parallel()
 	for kind, compression := range map[string]image.Compression{"Uncompressed": image.Uncompressed, "Gzip": image.Gzip} {
 		t.Run(kind, func(t *testing.T) {
@@ -52,7 +52,7 @@ func TestWriteRoundTrip(t *testing.T) {
 	}
 }
 
-func TestWriteIsDeterministic(t *testing.T) {
+func TestWrite_IsDeterministic(t *testing.T) {
 	t.Parallel()
 	input := sample(t)
 	first, second := filepath.Join(t.TempDir(), "a.tar"), filepath.Join(t.TempDir(), "b.tar")
@@ -70,7 +70,7 @@ func TestWriteIsDeterministic(t *testing.T) {
 	assert.Equal(t, a, b)
 }
 
-func TestWriteSharesLayers(t *testing.T) {
+func TestWrite_SharesLayers(t *testing.T) {
 	t.Parallel()
 	one, two := sample(t), sample(t)
 	one.Name, two.Name = "example.org/one:v1", "example.org/two:v1"
@@ -87,32 +87,32 @@ func TestWriteSharesLayers(t *testing.T) {
 	assert.Less(t, info.Size(), 2*single.Size())
 }
 
-func TestWriteRefuses(t *testing.T) {
+func TestWrite_RejectsInvalidImage(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		change func(*image.Image)
 		want   string
 	}{
-		"NameWithoutTag":      {func(i *image.Image) { i.Name = "example.org/manager" }, "reading the name of"},
-		"NameWithoutRegistry": {func(i *image.Image) { i.Name = "manager:v1" }, "reading the name of"},
+		"NameWithoutTag":      {func(i *image.Image) { i.Name = "example.org/manager" }, "parsing image name"},
+		"NameWithoutRegistry": {func(i *image.Image) { i.Name = "manager:v1" }, "parsing image name"},
 		"UnknownCompression":  {func(i *image.Image) { i.Compression = "lz4" }, `unknown compression "lz4"`},
-		"PathTwice":           {func(i *image.Image) { i.Files = append(i.Files, i.Files[0]) }, "it is there already"},
-		"PathTwiceUnclean": {
+		"DuplicatePath":       {func(i *image.Image) { i.Files = append(i.Files, i.Files[0]) }, "duplicate path"},
+		"DuplicateUncleanPath": {
 			func(i *image.Image) { i.Files = append(i.Files, image.File{Path: "manager/../manager"}) },
-			"it is there already",
+			"duplicate path",
 		},
 		"EmptyPath": {
 			func(i *image.Image) { i.Files = append(i.Files, image.File{Path: "/"}) },
-			"a path is empty",
+			"the path is empty",
 		},
-		"TwoContents": {
+		"SourceAndLink": {
 			func(i *image.Image) { i.Files[0].Link = "/x" },
 			"only one of Source, Content and Link",
 		},
 		"MissingSource": {func(i *image.Image) { i.Files[0].Source = "/no/such/file" }, "no such file"},
-		"SourceIsNotAFileType": {
+		"SourceIsDevice": {
 			func(i *image.Image) { i.Files[0].Source = "/dev/null" },
-			"is neither file, directory nor symbolic link",
+			"is not a regular file, directory or symbolic link",
 		},
 	}
 	for caseName, test := range tests {
@@ -125,13 +125,13 @@ func TestWriteRefuses(t *testing.T) {
 			assert.ErrorContains(t, image.Write(archive, input), test.want)
 			remaining, err := os.ReadDir(filepath.Dir(archive))
 			require.NoError(t, err)
-			assert.Empty(t, remaining, "a refused image leaves no file")
+			assert.Empty(t, remaining, "a failed write must not leave a file behind")
 		})
 	}
 	assert.ErrorContains(t, image.Write(filepath.Join(t.TempDir(), "image.tar")), "no images given")
 }
 
-func TestWriteKeepsTheOldArchiveOnFailure(t *testing.T) {
+func TestWrite_KeepsExistingArchiveOnFailure(t *testing.T) {
 	t.Parallel()
 	archive := filepath.Join(t.TempDir(), "image.tar")
 	require.NoError(t, os.WriteFile(archive, []byte("old"), 0o600))
@@ -157,7 +157,7 @@ func sample(t *testing.T) image.Image {
 		Name: tag,
 		Files: []image.File{
 			{Path: "/manager", Source: binary},
-			{Path: "/etc/passwd", Content: []byte("nobody")},
+			{Path: "/etc/passwd", Content: []byte("users")},
 			{Path: "/bin/sh", Link: "busybox"},
 			{Path: "/opt/tree", Source: tree},
 			{Path: "/secret", Content: []byte("s"), Mode: 0o400, UID: 65532, GID: 65533},
@@ -173,7 +173,7 @@ func sampleEntries() map[string]layerEntry {
 	return map[string]layerEntry{
 		"manager":             {Type: tar.TypeReg, Mode: 0o755, Content: "binary"},
 		"etc/":                dir,
-		"etc/passwd":          {Type: tar.TypeReg, Mode: 0o644, Content: "nobody"},
+		"etc/passwd":          {Type: tar.TypeReg, Mode: 0o644, Content: "users"},
 		"bin/":                dir,
 		"bin/sh":              {Type: tar.TypeSymlink, Mode: 0o777, Link: "busybox"},
 		"opt/":                dir,

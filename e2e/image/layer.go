@@ -13,7 +13,7 @@ import (
 	"github.com/google/go-containerregistry/pkg/v1/types"
 )
 
-// newLayer makes a layer that reads its files anew whenever it is read: archives may be larger than memory.
+// newLayer returns a layer that streams its files on every read, because an archive may not fit in memory.
 func newLayer(entries []entry, compression Compression) (v1.Layer, error) {
 	open := func() (io.ReadCloser, error) { return streamTar(entries), nil }
 	switch compression {
@@ -23,7 +23,7 @@ func newLayer(entries []entry, compression Compression) (v1.Layer, error) {
 		layer, err := tarball.LayerFromOpener(open,
 			tarball.WithMediaType(types.OCILayer), tarball.WithCompressionLevel(gzip.DefaultCompression))
 		if err != nil {
-			return nil, fmt.Errorf("compressing its layer: %w", err)
+			return nil, fmt.Errorf("compressing the layer: %w", err)
 		}
 		return layer, nil
 	default:
@@ -31,7 +31,7 @@ func newLayer(entries []entry, compression Compression) (v1.Layer, error) {
 	}
 }
 
-// plainLayer is an uncompressed layer: what the digest covers is what the files are.
+// plainLayer is an uncompressed v1.Layer.
 type plainLayer struct {
 	open   tarball.Opener
 	digest v1.Hash
@@ -41,35 +41,35 @@ type plainLayer struct {
 func newPlainLayer(open tarball.Opener) (v1.Layer, error) {
 	content, err := open()
 	if err != nil {
-		return nil, fmt.Errorf("opening its layer: %w", err)
+		return nil, fmt.Errorf("opening the layer: %w", err)
 	}
 	defer content.Close()
 	digest, size, err := v1.SHA256(content)
 	if err != nil {
-		return nil, fmt.Errorf("hashing its layer: %w", err)
+		return nil, fmt.Errorf("hashing the layer: %w", err)
 	}
 	return plainLayer{open: open, digest: digest, size: size}, nil
 }
 
-// Digest is the hash of the stored form.
+// Digest returns the hash of the tar stream.
 func (l plainLayer) Digest() (v1.Hash, error) { return l.digest, nil }
 
-// DiffID is the hash of the tar, here the same.
+// DiffID returns the same hash as Digest, because the layer is not compressed.
 func (l plainLayer) DiffID() (v1.Hash, error) { return l.digest, nil }
 
-// Compressed opens the stored form, here the tar itself.
+// Compressed opens the layer as stored, which is the uncompressed tar stream.
 func (l plainLayer) Compressed() (io.ReadCloser, error) { return l.open() }
 
-// Uncompressed opens the tar.
+// Uncompressed opens the tar stream.
 func (l plainLayer) Uncompressed() (io.ReadCloser, error) { return l.open() }
 
-// Size is the length in bytes.
+// Size returns the size in bytes.
 func (l plainLayer) Size() (int64, error) { return l.size, nil }
 
-// MediaType tells importers not to expect compression.
+// MediaType returns the OCI media type for uncompressed layers.
 func (plainLayer) MediaType() (types.MediaType, error) { return types.OCIUncompressedLayer, nil }
 
-// streamTar writes the entries as the reader asks for them. Closing the reader early ends the writer.
+// streamTar returns a tar stream of the entries. Closing it early stops the writing goroutine.
 func streamTar(entries []entry) io.ReadCloser {
 	reader, writer := io.Pipe()
 	go func() { writer.CloseWithError(writeTar(writer, entries)) }()

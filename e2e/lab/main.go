@@ -15,11 +15,11 @@ import (
 
 const usage = `lab runs a real management cluster for k0smotron on this machine. It needs Linux, root and apt.
 
-  lab up           bring up what is not up yet, with the providers of this source tree, and update what has changed
+  lab up           create or update the lab, with the providers from this source tree
   lab docker       like up, and add a Docker engine and Cluster API's Docker provider
-  lab status       tell what runs and where to look
-  lab kubeconfig   print where the administrator's kubeconfig is
-  lab down         remove everything but the cache and the installed packages
+  lab status       show processes, pods and log locations
+  lab kubeconfig   print the path of the admin kubeconfig
+  lab down         remove everything except the cache and the installed packages
 `
 
 func main() {
@@ -35,7 +35,7 @@ func main() {
 func run(ctx context.Context, args []string) error {
 	if len(args) != 1 {
 		fmt.Fprint(os.Stderr, usage)
-		return fmt.Errorf("want one command, got %d", len(args))
+		return fmt.Errorf("expected one command, got %d", len(args))
 	}
 	lab, err := lifecycle.New(os.Stdout)
 	if err != nil {

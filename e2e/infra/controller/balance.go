@@ -18,14 +18,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/balancer"
 )
 
-// balance gives the cluster a load balancer in front of the machines that it has now. Which of them answer the load
-// balancer finds out by itself.
+// reconcileLoadBalancer ensures a load balancer whose backends are the current control plane machines. The load
+// balancer runs its own health checks.
 func (r *ClusterReconciler) reconcileLoadBalancer(ctx context.Context, s *clusterScope) error {
 	machines := &infrav1.LabMachineList{}
 	if err := r.Client.List(ctx, machines, client.InNamespace(s.cluster.Namespace), client.HasLabels{
 		clusterv1.MachineControlPlaneLabel,
 	}, client.MatchingLabels{clusterv1.ClusterNameLabel: s.cluster.Name}); err != nil {
-		return fmt.Errorf("listing the machines of the control plane: %w", err)
+		return fmt.Errorf("listing control plane LabMachines: %w", err)
 	}
 	spec := balancer.Spec{Name: balancerName(s.labCluster), Backends: backends(machines.Items)}
 	for _, port := range s.labCluster.Spec.LoadBalancer.Ports {
@@ -33,7 +33,7 @@ func (r *ClusterReconciler) reconcileLoadBalancer(ctx context.Context, s *cluste
 	}
 	state, err := r.Host.EnsureBalancer(ctx, spec)
 	if err != nil {
-		return fmt.Errorf("making the load balancer: %w", err)
+		return fmt.Errorf("ensuring the load balancer: %w", err)
 	}
 	s.labCluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{
 		Host: state.Address.String(), Port: s.labCluster.Spec.LoadBalancer.Ports[0],
@@ -43,12 +43,12 @@ func (r *ClusterReconciler) reconcileLoadBalancer(ctx context.Context, s *cluste
 	return nil
 }
 
-// balancerName is no other object's: a namespace has no dot in its name.
+// balancerName returns <namespace>.<name>, which is unique because a namespace cannot contain a dot.
 func balancerName(labCluster *infrav1.LabCluster) string {
 	return labCluster.Namespace + "." + labCluster.Name
 }
 
-// backends are the addresses of machines that are not being destroyed, in order.
+// backends returns the sorted addresses of the machines that are not being deleted.
 func backends(machines []infrav1.LabMachine) []netip.Addr {
 	var addresses []netip.Addr
 	for i := range machines {
@@ -66,12 +66,11 @@ func backends(machines []infrav1.LabMachine) []netip.Addr {
 	return addresses
 }
 
-// remove takes the load balancer away.
 func (r *ClusterReconciler) reconcileDelete(ctx context.Context, labCluster *infrav1.LabCluster) error {
 	if !controllerutil.ContainsFinalizer(labCluster, infrav1.ClusterFinalizer) {
 		return nil
 	}
-	markNotReady(labCluster, infrav1.DeletingReason, "removing the load balancer")
+	markNotReady(labCluster, infrav1.DeletingReason, "Removing the load balancer")
 	if err := r.Host.RemoveBalancer(ctx, balancerName(labCluster)); err != nil {
 		return fmt.Errorf("removing the load balancer: %w", err)
 	}
@@ -79,7 +78,7 @@ func (r *ClusterReconciler) reconcileDelete(ctx context.Context, labCluster *inf
 	return nil
 }
 
-// ofMachine finds the LabCluster behind a LabMachine of a control plane.
+// labMachineToLabCluster maps a control plane LabMachine to its LabCluster.
 func (r *ClusterReconciler) labMachineToLabCluster(ctx context.Context, object client.Object) []ctrl.Request {
 	labels := object.GetLabels()
 	name := labels[clusterv1.ClusterNameLabel]
@@ -88,7 +87,7 @@ func (r *ClusterReconciler) labMachineToLabCluster(ctx context.Context, object c
 	}
 	cluster, err := util.GetClusterByName(ctx, r.Client, object.GetNamespace(), name)
 	if err != nil || cluster.Spec.InfrastructureRef.Kind != "LabCluster" {
-		return nil // It is looked at again after a while.
+		return nil // The periodic requeue makes up for a missed event.
 	}
 	key := client.ObjectKey{Namespace: cluster.Namespace, Name: cluster.Spec.InfrastructureRef.Name}
 	return []ctrl.Request{{NamespacedName: key}}

@@ -19,7 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/balancer"
 )
 
-// balancers is the lab's host: it holds at most one load balancer, and fails when told to.
+// fakeBalancers stores at most one load balancer. Calls fail with err if it is set.
 type fakeBalancers struct {
 	spec *balancer.Spec
 	err  error
@@ -40,7 +40,7 @@ func (b *fakeBalancers) RemoveBalancer(_ context.Context, name string) error {
 	return b.err
 }
 
-func TestALoadBalancerIsTheEndpoint(t *testing.T) {
+func TestLoadBalancer_SetsEndpoint(t *testing.T) {
 	f := newLoadBalancerFixture(t)
 	f.reconcileClusterTimes(t, 2)
 
@@ -52,10 +52,10 @@ func TestALoadBalancerIsTheEndpoint(t *testing.T) {
 
 	before := got.ResourceVersion
 	f.reconcileClusterTimes(t, 1)
-	assert.Equal(t, before, f.labCluster(t).ResourceVersion, "another pass writes nothing")
+	assert.Equal(t, before, f.labCluster(t).ResourceVersion, "a repeated reconcile must not write")
 }
 
-func TestMachinesOfTheControlPlaneAreBehindIt(t *testing.T) {
+func TestLoadBalancer_TargetsControlPlaneMachines(t *testing.T) {
 	deleted := controlPlaneMachine("demo-2", "10.211.0.24")
 	now := metav1.Now()
 	deleted.DeletionTimestamp, deleted.Finalizers = &now, []string{infrav1.MachineFinalizer}
@@ -71,7 +71,7 @@ func TestMachinesOfTheControlPlaneAreBehindIt(t *testing.T) {
 		f.balancers.spec.Backends)
 }
 
-func TestALoadBalancerWaitsForItsCluster(t *testing.T) {
+func TestLoadBalancer_WaitsForCluster(t *testing.T) {
 	f := newLoadBalancerFixture(t)
 	labCluster := f.labCluster(t)
 	labCluster.OwnerReferences = nil
@@ -81,18 +81,18 @@ func TestALoadBalancerWaitsForItsCluster(t *testing.T) {
 	assert.Nil(t, f.balancers.spec)
 }
 
-func TestALoadBalancerThatCannotBeMade(t *testing.T) {
+func TestLoadBalancer_ReportsHostError(t *testing.T) {
 	f := newLoadBalancerFixture(t)
 	f.reconcileClusterTimes(t, 1)
 	f.balancers.err = errors.New("address already in use")
 	_, err := f.reconcileCluster(t)
-	require.ErrorContains(t, err, "making the load balancer: address already in use")
+	require.ErrorContains(t, err, "ensuring the load balancer: address already in use")
 	got := f.labCluster(t)
 	assertReady(t, got, metav1.ConditionFalse, infrav1.HostErrorReason)
 	assert.Nil(t, got.Status.Initialization.Provisioned)
 }
 
-func TestALoadBalancerGoesWithItsCluster(t *testing.T) {
+func TestLoadBalancer_IsRemovedWithLabCluster(t *testing.T) {
 	f := newLoadBalancerFixture(t)
 	f.reconcileClusterTimes(t, 2)
 	require.NoError(t, f.client.Delete(t.Context(), f.labCluster(t)))
@@ -107,7 +107,7 @@ func TestALoadBalancerGoesWithItsCluster(t *testing.T) {
 	require.Error(t, f.client.Get(t.Context(), clusterKey(), &infrav1.LabCluster{}))
 }
 
-func TestWithoutTheWishThereIsNoLoadBalancer(t *testing.T) {
+func TestLoadBalancer_IsNotCreatedByDefault(t *testing.T) {
 	f := newFixture(t, objects()...)
 	f.reconcileClusterTimes(t, 3)
 	got := f.labCluster(t)
@@ -118,7 +118,7 @@ func TestWithoutTheWishThereIsNoLoadBalancer(t *testing.T) {
 	f.reconcileClusterTimes(t, 1)
 }
 
-func TestFailureDomainsAreReported(t *testing.T) {
+func TestReconcile_ReportsFailureDomains(t *testing.T) {
 	domains := []clusterv1.FailureDomain{{Name: "a", ControlPlane: new(true)}, {Name: "b"}}
 	f := newFixture(t, objectsWith(func(o map[string]client.Object) {
 		o["labCluster"].(*infrav1.LabCluster).Spec.FailureDomains = domains
@@ -130,7 +130,7 @@ func TestFailureDomainsAreReported(t *testing.T) {
 	assert.Equal(t, "b", f.labMachine(t).Status.FailureDomain)
 }
 
-func TestOnlyControlPlanesWriteToMemory(t *testing.T) {
+func TestLabMachine_PassesControlPlaneRoleToHost(t *testing.T) {
 	for _, isControlPlane := range []bool{true, false} {
 		f := newFixture(t, objectsWith(func(o map[string]client.Object) {
 			if isControlPlane {
@@ -142,7 +142,7 @@ func TestOnlyControlPlanesWriteToMemory(t *testing.T) {
 	}
 }
 
-func TestMachinesWakeTheirLabCluster(t *testing.T) {
+func TestLabMachineToLabCluster(t *testing.T) {
 	f := newLoadBalancerFixture(t)
 	r := &ClusterReconciler{Client: f.client}
 	machine := controlPlaneMachine("demo-0")
@@ -150,10 +150,10 @@ func TestMachinesWakeTheirLabCluster(t *testing.T) {
 
 	machine.Labels[clusterv1.ClusterNameLabel] = "none"
 	assert.Empty(t, r.labMachineToLabCluster(t.Context(), machine))
-	assert.Empty(t, r.labMachineToLabCluster(t.Context(), f.labMachine(t)), "a worker")
+	assert.Empty(t, r.labMachineToLabCluster(t.Context(), f.labMachine(t)), "workers must be ignored")
 }
 
-// newBalancedWorld is one whose LabCluster wishes for a load balancer.
+// newLoadBalancerFixture returns a fixture whose LabCluster has spec.loadBalancer set.
 func newLoadBalancerFixture(t *testing.T, machines ...client.Object) *fixture {
 	t.Helper()
 	return newFixture(t, append(objectsWith(func(o map[string]client.Object) {
@@ -164,7 +164,6 @@ func newLoadBalancerFixture(t *testing.T, machines ...client.Object) *fixture {
 	}), machines...)...)
 }
 
-// controller is a machine of the control plane with these addresses.
 func controlPlaneMachine(name string, addresses ...string) *infrav1.LabMachine {
 	machine := &infrav1.LabMachine{ObjectMeta: metav1.ObjectMeta{
 		Namespace: namespace, Name: name,

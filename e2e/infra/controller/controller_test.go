@@ -26,13 +26,13 @@ import (
 
 const namespace = "default"
 
-// host is the lab's host: it holds at most one machine, and fails when told to.
+// fakeHost stores at most one machine. Calls fail with err if it is set.
 type fakeHost struct {
 	machine  *machine.State
 	userData string
 	destroys int
 	err      error
-	// controlPlane is whether the machine was asked for as one of a control plane.
+	// controlPlane records Spec.ControlPlane of the machine.
 	controlPlane bool
 }
 
@@ -68,7 +68,7 @@ func (h *fakeHost) Destroy(context.Context, string) error {
 	return h.err
 }
 
-func TestMachineIsMadeFromItsBootstrapData(t *testing.T) {
+func TestLabMachine_CreatesMachineFromBootstrapData(t *testing.T) {
 	f := newFixture(t, objects()...)
 	f.reconcileMachineTimes(t, 2)
 
@@ -84,7 +84,7 @@ func TestMachineIsMadeFromItsBootstrapData(t *testing.T) {
 	assert.Equal(t, "default/worker/uid-of-worker", f.host.machine.Owner)
 }
 
-func TestMachineWaits(t *testing.T) {
+func TestLabMachine_Waits(t *testing.T) {
 	for name, c := range map[string]struct {
 		change func(objects map[string]client.Object)
 		reason string
@@ -119,7 +119,7 @@ func TestMachineWaits(t *testing.T) {
 	}
 }
 
-func TestMachineTellsWhyItCannotBeMade(t *testing.T) {
+func TestLabMachine_ReportsCreationFailure(t *testing.T) {
 	for name, c := range map[string]struct {
 		change  func(objects map[string]client.Object)
 		err     error
@@ -133,7 +133,7 @@ func TestMachineTellsWhyItCannotBeMade(t *testing.T) {
 			change: func(o map[string]client.Object) {
 				o["secret"].(*corev1.Secret).Data["format"] = []byte("ignition")
 			},
-			wantErr: `format is "ignition", machines of the lab take cloud-config`,
+			wantErr: `format "ignition" is not supported; use cloud-config`,
 		},
 		"host": {change: func(map[string]client.Object) {}, err: errors.New("the disk is full"), wantErr: "the disk is full"},
 	} {
@@ -150,7 +150,7 @@ func TestMachineTellsWhyItCannotBeMade(t *testing.T) {
 	}
 }
 
-func TestMachineThatDoesNotRun(t *testing.T) {
+func TestLabMachine_ReportsStoppedOrMissingMachine(t *testing.T) {
 	f := newFixture(t, objects()...)
 	f.reconcileMachineTimes(t, 2)
 
@@ -165,10 +165,10 @@ func TestMachineThatDoesNotRun(t *testing.T) {
 	f.host.machine = nil
 	f.reconcileMachineTimes(t, 1)
 	assertReady(t, f.labMachine(t), metav1.ConditionFalse, infrav1.NotFoundReason)
-	assert.Nil(t, f.host.machine, "it is not made again: that is for a new Machine")
+	assert.Nil(t, f.host.machine, "a missing machine must not be recreated")
 }
 
-func TestASecondPassWritesNothing(t *testing.T) {
+func TestLabMachine_RepeatedReconcileDoesNotWrite(t *testing.T) {
 	f := newFixture(t, objects()...)
 	f.reconcileMachineTimes(t, 2)
 	before := f.labMachine(t).ResourceVersion
@@ -178,7 +178,7 @@ func TestASecondPassWritesNothing(t *testing.T) {
 	assert.Equal(t, before, f.labMachine(t).ResourceVersion)
 }
 
-func TestDeletionDestroysTheMachine(t *testing.T) {
+func TestLabMachine_DeletionDestroysMachine(t *testing.T) {
 	f := newFixture(t, objects()...)
 	f.reconcileMachineTimes(t, 2)
 	require.NoError(t, f.client.Delete(t.Context(), f.labMachine(t)))
@@ -186,7 +186,7 @@ func TestDeletionDestroysTheMachine(t *testing.T) {
 	f.host.err = errors.New("busy")
 	_, err := f.reconcileMachine(t)
 	require.ErrorContains(t, err, "busy")
-	require.NoError(t, f.client.Get(t.Context(), machineKey(), &infrav1.LabMachine{}), "it is kept until the machine is gone")
+	require.NoError(t, f.client.Get(t.Context(), machineKey(), &infrav1.LabMachine{}), "the finalizer must block deletion")
 
 	f.host.err = nil
 	f.reconcileMachineTimes(t, 1)
@@ -194,7 +194,7 @@ func TestDeletionDestroysTheMachine(t *testing.T) {
 	require.Error(t, f.client.Get(t.Context(), machineKey(), &infrav1.LabMachine{}))
 }
 
-func TestDeletionSparesTheMachineOfAnother(t *testing.T) {
+func TestLabMachine_DeletionKeepsMachineOfOtherOwner(t *testing.T) {
 	f := newFixture(t, objects()...)
 	f.reconcileMachineTimes(t, 1)
 	f.host.machine = &machine.State{Name: "worker", Owner: "other/worker/uid"}
@@ -204,8 +204,8 @@ func TestDeletionSparesTheMachineOfAnother(t *testing.T) {
 	require.Error(t, f.client.Get(t.Context(), machineKey(), &infrav1.LabMachine{}))
 }
 
-// A machine that is moved is two objects for a while, neither of them the one for which it was made.
-func TestAMovedMachineEndsWithItsLastObject(t *testing.T) {
+// During a move, two LabMachines have the same provider ID, and the new one is not the recorded owner of the machine.
+func TestLabMachine_MovedMachineIsDestroyedWithLastOwner(t *testing.T) {
 	f := newFixture(t, objects()...)
 	f.reconcileMachineTimes(t, 2)
 	moved := f.labMachine(t).DeepCopy()
@@ -225,7 +225,7 @@ func TestAMovedMachineEndsWithItsLastObject(t *testing.T) {
 	assert.Nil(t, f.host.machine)
 }
 
-func TestAPausedMachineIsLeftAlone(t *testing.T) {
+func TestLabMachine_SkipsPausedCluster(t *testing.T) {
 	f := newFixture(t, objectsWith(func(o map[string]client.Object) {
 		o["cluster"].(*clusterv1.Cluster).Spec.Paused = new(true)
 	})...)
@@ -234,7 +234,7 @@ func TestAPausedMachineIsLeftAlone(t *testing.T) {
 	assert.Empty(t, f.labMachine(t).Finalizers)
 }
 
-func TestClusterIsProvisionedWhenItHasAnEndpoint(t *testing.T) {
+func TestLabCluster_IsProvisionedOnceEndpointIsSet(t *testing.T) {
 	f := newFixture(t, objects()...)
 	r := &ClusterReconciler{Client: f.client}
 	request := ctrl.Request{NamespacedName: types.NamespacedName{Namespace: namespace, Name: "demo"}}
@@ -259,7 +259,7 @@ func TestClusterIsProvisionedWhenItHasAnEndpoint(t *testing.T) {
 	assert.True(t, *get().Status.Initialization.Provisioned)
 }
 
-func TestClusterWithoutOwnerWaits(t *testing.T) {
+func TestLabCluster_WaitsForOwner(t *testing.T) {
 	labCluster := &infrav1.LabCluster{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "alone"}}
 	f := newFixture(t, labCluster)
 	_, err := (&ClusterReconciler{Client: f.client}).Reconcile(
@@ -271,14 +271,14 @@ func TestClusterWithoutOwnerWaits(t *testing.T) {
 	assertReady(t, labCluster, metav1.ConditionFalse, infrav1.WaitingForClusterReason)
 }
 
-func TestWhatIsGoneNeedsNothing(t *testing.T) {
+func TestReconcile_IgnoresMissingObject(t *testing.T) {
 	f := newFixture(t)
 	f.reconcileMachineTimes(t, 1)
 	_, err := (&ClusterReconciler{Client: f.client}).Reconcile(t.Context(), ctrl.Request{NamespacedName: machineKey()})
 	require.NoError(t, err)
 }
 
-// world is an API server with a host beside it.
+// fixture is a fake API server and a fake host.
 type fixture struct {
 	client    client.Client
 	host      *fakeHost
@@ -328,14 +328,14 @@ func assertReady(t *testing.T, object conditions.Getter, status metav1.Condition
 		t,
 		status == metav1.ConditionTrue,
 		condition.Message == "",
-		"what is not ready says why: %q",
+		"the message must be empty if and only if Ready is True: %q",
 		condition.Message,
 	)
 }
 
 func objects() []client.Object { return objectsWith(func(map[string]client.Object) {}) }
 
-// changed is a Machine with all it needs, after a change.
+// objectsWith returns a Machine and its related objects, modified by change.
 func objectsWith(change func(objects map[string]client.Object)) []client.Object {
 	labels := func() map[string]string { return map[string]string{clusterv1.ClusterNameLabel: "demo"} }
 	owned := func(kind, name string) []metav1.OwnerReference {

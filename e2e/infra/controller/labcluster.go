@@ -20,7 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/balancer"
 )
 
-// Balancers is the host, as far as load balancers are concerned.
+// Balancers manages load balancers on the host.
 type Balancers interface {
 	EnsureBalancer(ctx context.Context, spec balancer.Spec) (balancer.State, error)
 	RemoveBalancer(ctx context.Context, name string) error
@@ -32,7 +32,7 @@ type ClusterReconciler struct {
 	Host   Balancers
 }
 
-// SetupWithManager makes mgr call the reconciler for LabClusters and whenever their Cluster or one of its machines changes.
+// SetupWithManager registers the reconciler and watches LabClusters, Clusters and control plane LabMachines.
 func (r *ClusterReconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manager) error {
 	toLabCluster := util.ClusterToInfrastructureMapFunc(
 		ctx, infrav1.GroupVersion.WithKind("LabCluster"), mgr.GetClient(), &infrav1.LabCluster{})
@@ -42,22 +42,19 @@ func (r *ClusterReconciler) SetupWithManager(ctx context.Context, mgr ctrl.Manag
 		Watches(&infrav1.LabMachine{}, handler.EnqueueRequestsFromMapFunc(r.labMachineToLabCluster)).
 		Complete(r)
 	if err != nil {
-		return fmt.Errorf("setting up the controller of LabClusters: %w", err)
+		return fmt.Errorf("setting up the LabCluster controller: %w", err)
 	}
 	return nil
 }
 
-// clusterScope is what one pass knows.
+// clusterScope contains the objects read in one reconcile. cluster is nil if the LabCluster has no owner.
 type clusterScope struct {
 	labCluster *infrav1.LabCluster
 	cluster    *clusterv1.Cluster
 }
 
-// Reconcile brings the infrastructure of one cluster closer to being there, or being gone.
-//
-//  1. gather: the LabCluster and its Cluster; a paused one is left alone
-//  2. act: remove the load balancer, or make it and give it the machines that there are
-//  3. report: one patch, also after an error
+// Reconcile creates, updates or removes the load balancer of a LabCluster and patches the status, even after an error.
+// It skips paused clusters.
 func (r *ClusterReconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	s, err := r.observe(ctx, request)
 	if err != nil || s == nil || s.isPaused() {
@@ -65,7 +62,7 @@ func (r *ClusterReconciler) Reconcile(ctx context.Context, request ctrl.Request)
 	}
 	patcher, err := patch.NewHelper(s.labCluster, r.Client)
 	if err != nil {
-		return ctrl.Result{}, fmt.Errorf("preparing the status: %w", err)
+		return ctrl.Result{}, fmt.Errorf("creating the patch helper: %w", err)
 	}
 	result, err := r.apply(ctx, s)
 	if err != nil {
@@ -74,7 +71,7 @@ func (r *ClusterReconciler) Reconcile(ctx context.Context, request ctrl.Request)
 	return result, joinPatchError(err, patcher.Patch(ctx, s.labCluster))
 }
 
-// gather returns nil if there is no such LabCluster.
+// observe returns nil if the LabCluster does not exist.
 func (r *ClusterReconciler) observe(ctx context.Context, request ctrl.Request) (*clusterScope, error) {
 	s := &clusterScope{labCluster: &infrav1.LabCluster{}}
 	if err := r.Client.Get(ctx, request.NamespacedName, s.labCluster); err != nil {
@@ -102,7 +99,7 @@ func (r *ClusterReconciler) apply(ctx context.Context, s *clusterScope) (ctrl.Re
 		return ctrl.Result{}, nil
 	}
 	if controllerutil.AddFinalizer(s.labCluster, infrav1.ClusterFinalizer) {
-		return ctrl.Result{}, nil // it is stored before there is anything to remove; the change brings the next pass
+		return ctrl.Result{}, nil // Persist the finalizer first. The update triggers another reconcile.
 	}
 	if s.cluster == nil {
 		reportCluster(s.labCluster, s.cluster)
@@ -111,21 +108,20 @@ func (r *ClusterReconciler) apply(ctx context.Context, s *clusterScope) (ctrl.Re
 	return ctrl.Result{RequeueAfter: pollInterval}, r.reconcileLoadBalancer(ctx, s)
 }
 
-// reportCluster decides the status of a LabCluster without an endpoint of its own. What has been provisioned once stays so.
+// reportCluster sets the status of a LabCluster that has no load balancer. It never resets provisioned.
 func reportCluster(labCluster *infrav1.LabCluster, cluster *clusterv1.Cluster) {
 	switch {
 	case cluster == nil:
-		markNotReady(labCluster, infrav1.WaitingForClusterReason, "no Cluster owns this LabCluster yet")
+		markNotReady(labCluster, infrav1.WaitingForClusterReason, "Waiting for a Cluster to own this LabCluster")
 	case !cluster.Spec.ControlPlaneEndpoint.IsValid():
 		markNotReady(labCluster, infrav1.WaitingForControlPlaneEndpointReason,
-			"waiting for the control plane to set spec.controlPlaneEndpoint of the Cluster")
+			"Waiting for the control plane provider to set spec.controlPlaneEndpoint of the Cluster")
 	default:
 		labCluster.Status.Initialization.Provisioned = new(true)
 		markReady(labCluster)
 	}
 }
 
-// join adds the error of a patch to that of what went before it.
 func joinPatchError(err, patchErr error) error {
 	if patchErr != nil {
 		patchErr = fmt.Errorf("writing the status: %w", patchErr)

@@ -24,10 +24,10 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
 
-// lookAfter is how often the host is asked whether a machine still runs: it tells nobody by itself.
+// pollInterval is the requeue interval. Polling is needed because the machine agent has no watch API.
 const pollInterval = 10 * time.Second
 
-// Machines is the host, as far as the provider is concerned. Its errors are those of package machine.
+// Machines manages machines on the host. It returns the errors defined in package machine.
 type Machines interface {
 	Ensure(ctx context.Context, spec machine.Spec) (machine.State, error)
 	Get(ctx context.Context, name string) (machine.State, error)
@@ -37,12 +37,12 @@ type Machines interface {
 // MachineReconciler reconciles LabMachines.
 type MachineReconciler struct {
 	Client client.Client
-	// Live reads past the cache: bootstrap data, each once, and who else has a machine that is to be destroyed.
+	// APIReader bypasses the cache. It reads bootstrap data, and lists LabMachines before a machine is destroyed.
 	APIReader client.Reader
 	Host      Machines
 }
 
-// SetupWithManager makes mgr call the reconciler for LabMachines and whenever their Machine or Cluster changes.
+// SetupWithManager registers the reconciler and watches LabMachines, Machines and Clusters.
 func (r *MachineReconciler) SetupWithManager(mgr ctrl.Manager) error {
 	kind := infrav1.GroupVersion.WithKind("LabMachine")
 	clusterToLabMachines, err := util.ClusterToTypedObjectsMapper(mgr.GetClient(), &infrav1.LabMachineList{}, mgr.GetScheme())
@@ -55,23 +55,19 @@ func (r *MachineReconciler) SetupWithManager(mgr ctrl.Manager) error {
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(clusterToLabMachines)).
 		Complete(r)
 	if err != nil {
-		return fmt.Errorf("setting up the controller of LabMachines: %w", err)
+		return fmt.Errorf("setting up the LabMachine controller: %w", err)
 	}
 	return nil
 }
 
-// scope is what one pass knows.
+// machineScope contains the objects read in one reconcile. machine and cluster are nil if they do not exist.
 type machineScope struct {
 	labMachine *infrav1.LabMachine
 	machine    *clusterv1.Machine
 	cluster    *clusterv1.Cluster
 }
 
-// Reconcile brings one machine closer to being there, or being gone.
-//
-//  1. gather: the LabMachine, its Machine and their Cluster; a paused one is left alone
-//  2. act: destroy, or wait, or make the machine
-//  3. report: one patch, also after an error
+// Reconcile creates, monitors or destroys the machine of a LabMachine and patches the status, even after an error.
 func (r *MachineReconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	s, err := r.observe(ctx, request)
 	if err != nil || s == nil {
@@ -79,7 +75,7 @@ func (r *MachineReconciler) Reconcile(ctx context.Context, request ctrl.Request)
 	}
 	patcher, err := patch.NewHelper(s.labMachine, r.Client)
 	if err != nil {
-		return ctrl.Result{}, fmt.Errorf("preparing the status: %w", err)
+		return ctrl.Result{}, fmt.Errorf("creating the patch helper: %w", err)
 	}
 	result, err := r.apply(ctx, s)
 	if err != nil {
@@ -88,7 +84,7 @@ func (r *MachineReconciler) Reconcile(ctx context.Context, request ctrl.Request)
 	return result, joinPatchError(err, patcher.Patch(ctx, s.labMachine))
 }
 
-// gather returns nil if there is nothing to do.
+// observe returns nil if the LabMachine does not exist or is paused.
 func (r *MachineReconciler) observe(ctx context.Context, request ctrl.Request) (*machineScope, error) {
 	s := &machineScope{labMachine: &infrav1.LabMachine{}}
 	if err := r.Client.Get(ctx, request.NamespacedName, s.labMachine); err != nil {
@@ -107,7 +103,7 @@ func (r *MachineReconciler) observe(ctx context.Context, request ctrl.Request) (
 		return nil, fmt.Errorf("getting the Cluster: %w", err)
 	}
 	if s.cluster != nil && annotations.IsPaused(s.cluster, s.labMachine) {
-		return nil, nil //nolint:nilnil // nothing to do is no failure
+		return nil, nil //nolint:nilnil // Being paused is not an error.
 	}
 	return s, nil
 }
@@ -117,7 +113,7 @@ func (r *MachineReconciler) apply(ctx context.Context, s *machineScope) (ctrl.Re
 		return ctrl.Result{}, r.reconcileDelete(ctx, s.labMachine)
 	}
 	if controllerutil.AddFinalizer(s.labMachine, infrav1.MachineFinalizer) {
-		return ctrl.Result{}, nil // it is stored before there is anything to destroy; the change brings the next pass
+		return ctrl.Result{}, nil // Persist the finalizer first. The update triggers another reconcile.
 	}
 	if s.labMachine.Spec.ProviderID != "" {
 		return r.refreshStatus(ctx, s.labMachine)
@@ -129,18 +125,18 @@ func (r *MachineReconciler) apply(ctx context.Context, s *machineScope) (ctrl.Re
 	return ctrl.Result{RequeueAfter: pollInterval}, r.createMachine(ctx, s)
 }
 
-// awaited tells what must be there before the machine, if anything.
+// waitingReason returns why the machine cannot be created yet, or empty strings if it can.
 func waitingReason(s *machineScope) (reason, message string) {
 	switch {
 	case s.machine == nil:
-		return infrav1.WaitingForMachineReason, "no Machine owns this LabMachine yet"
+		return infrav1.WaitingForMachineReason, "Waiting for a Machine to own this LabMachine"
 	case s.cluster == nil:
-		return infrav1.WaitingForClusterReason, "the Cluster of the Machine does not exist"
+		return infrav1.WaitingForClusterReason, "Waiting for the Cluster to be created"
 	case s.cluster.Status.Initialization.InfrastructureProvisioned == nil ||
 		!*s.cluster.Status.Initialization.InfrastructureProvisioned:
-		return infrav1.WaitingForClusterReason, "waiting for the infrastructure of the Cluster"
+		return infrav1.WaitingForClusterReason, "Waiting for the Cluster infrastructure to be provisioned"
 	case s.machine.Spec.Bootstrap.DataSecretName == nil:
-		return infrav1.WaitingForBootstrapDataReason, "waiting for the bootstrap data of the Machine"
+		return infrav1.WaitingForBootstrapDataReason, "Waiting for the bootstrap data of the Machine"
 	}
 	return "", ""
 }
@@ -170,12 +166,12 @@ func bootstrapData(ctx context.Context, reader client.Reader, namespace, name st
 		return nil, fmt.Errorf("getting the bootstrap data: %w", err)
 	}
 	if format := string(secret.Data["format"]); format != "" && format != "cloud-config" {
-		return nil, fmt.Errorf("reading the bootstrap data: format is %q, machines of the lab take cloud-config", format)
+		return nil, fmt.Errorf("bootstrap data format %q is not supported; use cloud-config", format)
 	}
 	return secret.Data["value"], nil
 }
 
-// owner tells the machines of different objects apart: one of the same name may have lived before.
+// ownerID identifies the object that a machine was created for. It includes the UID because names can be reused.
 func ownerID(object client.Object) string {
 	return object.GetNamespace() + "/" + object.GetName() + "/" + string(object.GetUID())
 }
@@ -186,7 +182,7 @@ func (r *MachineReconciler) refreshStatus(ctx context.Context, labMachine *infra
 		markNotReady(
 			labMachine,
 			infrav1.NotFoundReason,
-			"the host has no such machine any more; delete the Machine to replace it",
+			"The machine no longer exists on the host; delete the Machine to replace it",
 		)
 		return ctrl.Result{RequeueAfter: pollInterval}, nil
 	}
@@ -197,7 +193,7 @@ func (r *MachineReconciler) refreshStatus(ctx context.Context, labMachine *infra
 	return ctrl.Result{RequeueAfter: pollInterval}, nil
 }
 
-// report writes down what a cloud would tell of a machine.
+// reportMachine copies the state of the machine to the LabMachine status.
 func reportMachine(labMachine *infrav1.LabMachine, state machine.State) {
 	labMachine.Status.Initialization.Provisioned = new(true)
 	labMachine.Status.Addresses = []clusterv1.MachineAddress{
@@ -205,14 +201,14 @@ func reportMachine(labMachine *infrav1.LabMachine, state machine.State) {
 		{Type: clusterv1.MachineInternalIP, Address: cmp.Or(state.IsolatedAddress, state.Address).String()},
 	}
 	if !state.Running {
-		markNotReady(labMachine, infrav1.NotRunningReason, "the machine is switched off")
+		markNotReady(labMachine, infrav1.NotRunningReason, "The machine is powered off")
 		return
 	}
 	markReady(labMachine)
 }
 
 func (r *MachineReconciler) reconcileDelete(ctx context.Context, labMachine *infrav1.LabMachine) error {
-	markNotReady(labMachine, infrav1.DeletingReason, "destroying the machine")
+	markNotReady(labMachine, infrav1.DeletingReason, "Destroying the machine")
 	if err := r.destroyIfLastOwner(ctx, labMachine); err != nil {
 		return err
 	}
@@ -220,7 +216,7 @@ func (r *MachineReconciler) reconcileDelete(ctx context.Context, labMachine *inf
 	return nil
 }
 
-// destroyOwn destroys the machine, if there is one and no other LabMachine has it.
+// destroyIfLastOwner destroys the machine if it exists and no other LabMachine refers to it.
 func (r *MachineReconciler) destroyIfLastOwner(ctx context.Context, labMachine *infrav1.LabMachine) error {
 	state, err := r.Host.Get(ctx, labMachine.Name)
 	if errors.Is(err, machine.ErrNotFound) {
@@ -236,17 +232,17 @@ func (r *MachineReconciler) destroyIfLastOwner(ctx context.Context, labMachine *
 	return r.Host.Destroy(ctx, labMachine.Name)
 }
 
-// isLastOwner tells whether a machine ends with this LabMachine. It does not belong to the one for which it was made: that
-// may have been moved or restored, as another object with the same provider ID.
+// isLastOwner reports whether labMachine is the last object that refers to the machine. It compares provider IDs,
+// because a move or restore creates a LabMachine that is not the recorded owner.
 func (r *MachineReconciler) isLastOwner(
 	ctx context.Context, labMachine *infrav1.LabMachine, state machine.State,
 ) (bool, error) {
 	if labMachine.Spec.ProviderID == "" {
-		return state.Owner == ownerID(labMachine), nil // else it is somebody else's of the same name
+		return state.Owner == ownerID(labMachine), nil // A machine with this name may belong to another LabMachine.
 	}
 	all := &infrav1.LabMachineList{}
 	if err := r.APIReader.List(ctx, all); err != nil {
-		return false, fmt.Errorf("looking for other owners of the machine: %w", err)
+		return false, fmt.Errorf("listing LabMachines: %w", err)
 	}
 	return !slices.ContainsFunc(all.Items, func(other infrav1.LabMachine) bool {
 		return other.UID != labMachine.UID && other.DeletionTimestamp.IsZero() &&

@@ -19,16 +19,16 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
 
-// PoolReconciler reconciles LabMachinePools. Their machines are <pool>-0, <pool>-1 and so on. Each boots with the bootstrap
-// data that there is when it is made; those that exist are left as they are.
+// PoolReconciler reconciles LabMachinePools. Machines are named <pool>-0, <pool>-1 and so on. Changes to the bootstrap
+// data apply only to new machines.
 type PoolReconciler struct {
 	Client client.Client
-	// Live reads bootstrap data past the cache.
+	// APIReader reads bootstrap data without the cache.
 	APIReader client.Reader
 	Host      Machines
 }
 
-// SetupWithManager makes mgr call the reconciler for LabMachinePools and whenever their MachinePool changes.
+// SetupWithManager registers the reconciler and watches LabMachinePools and MachinePools.
 func (r *PoolReconciler) SetupWithManager(mgr ctrl.Manager) error {
 	err := ctrl.NewControllerManagedBy(mgr).
 		For(&infrav1.LabMachinePool{}).
@@ -40,12 +40,12 @@ func (r *PoolReconciler) SetupWithManager(mgr ctrl.Manager) error {
 			})).
 		Complete(r)
 	if err != nil {
-		return fmt.Errorf("setting up the controller of LabMachinePools: %w", err)
+		return fmt.Errorf("setting up the LabMachinePool controller: %w", err)
 	}
 	return nil
 }
 
-// Reconcile brings the machines of one pool closer to their number.
+// Reconcile scales the pool to the replica count of its MachinePool.
 func (r *PoolReconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	pool := &infrav1.LabMachinePool{}
 	if err := r.Client.Get(ctx, request.NamespacedName, pool); err != nil {
@@ -53,7 +53,7 @@ func (r *PoolReconciler) Reconcile(ctx context.Context, request ctrl.Request) (c
 	}
 	patcher, err := patch.NewHelper(pool, r.Client)
 	if err != nil {
-		return ctrl.Result{}, fmt.Errorf("preparing the status: %w", err)
+		return ctrl.Result{}, fmt.Errorf("creating the patch helper: %w", err)
 	}
 	if err = r.apply(ctx, pool); err != nil {
 		markNotReady(pool, infrav1.HostErrorReason, err.Error())
@@ -70,14 +70,14 @@ func (r *PoolReconciler) apply(ctx context.Context, pool *infrav1.LabMachinePool
 		return nil
 	}
 	if controllerutil.AddFinalizer(pool, infrav1.MachineFinalizer) {
-		return nil // it is stored before there is anything to destroy; the change brings the next pass
+		return nil // Persist the finalizer first. The update triggers another reconcile.
 	}
 	owner, err := util.GetOwnerMachinePool(ctx, r.Client, pool.ObjectMeta)
 	if err != nil {
 		return fmt.Errorf("getting the MachinePool: %w", err)
 	}
 	if owner == nil || owner.Spec.Template.Spec.Bootstrap.DataSecretName == nil {
-		markNotReady(pool, infrav1.WaitingForBootstrapDataReason, "waiting for the bootstrap data of the MachinePool")
+		markNotReady(pool, infrav1.WaitingForBootstrapDataReason, "Waiting for the bootstrap data of the MachinePool")
 		return nil
 	}
 	userData, err := bootstrapData(ctx, r.APIReader, pool.Namespace, *owner.Spec.Template.Spec.Bootstrap.DataSecretName)
@@ -92,7 +92,7 @@ func (r *PoolReconciler) apply(ctx context.Context, pool *infrav1.LabMachinePool
 	return nil
 }
 
-// scale makes machines that are missing, and destroys those that are too many, the last one first.
+// scale creates missing machines, or destroys excess machines starting with the highest index.
 func (r *PoolReconciler) scale(ctx context.Context, pool *infrav1.LabMachinePool, replicas int, userData []byte) error {
 	name := func(i int) string { return fmt.Sprintf("%s-%d", pool.Name, i) }
 	existing := 0

@@ -23,7 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
 
-// hosts is a host with any number of machines, by name.
+// fakePoolHost stores machines by name.
 type fakePoolHost map[string]machine.Spec
 
 func (h fakePoolHost) Ensure(ctx context.Context, spec machine.Spec) (machine.State, error) {
@@ -46,13 +46,13 @@ func (h fakePoolHost) Destroy(_ context.Context, name string) error {
 	return nil
 }
 
-func TestPoolGrowsWithTheDataOfTheDay(t *testing.T) {
+func TestLabMachinePool_ScalesWithCurrentBootstrapData(t *testing.T) {
 	scheme := runtime.NewScheme()
 	require.NoError(t, corev1.AddToScheme(scheme))
 	require.NoError(t, clusterv1.AddToScheme(scheme))
 	require.NoError(t, infrav1.AddToScheme(scheme))
 	meta := metav1.ObjectMeta{Namespace: namespace, Name: "pool"}
-	secret := &corev1.Secret{ObjectMeta: meta, Data: map[string][]byte{"value": []byte("monday")}}
+	secret := &corev1.Secret{ObjectMeta: meta, Data: map[string][]byte{"value": []byte("old")}}
 	owner := &clusterv1.MachinePool{ObjectMeta: meta, Spec: clusterv1.MachinePoolSpec{Replicas: new(int32(2))}}
 	owner.Spec.Template.Spec.Bootstrap.DataSecretName = new("pool")
 	pool := &infrav1.LabMachinePool{ObjectMeta: *meta.DeepCopy()}
@@ -72,13 +72,13 @@ func TestPoolGrowsWithTheDataOfTheDay(t *testing.T) {
 	}
 	reconcileAndExpect("pool-0", "pool-1")
 
-	secret.Data["value"] = []byte("tuesday")
+	secret.Data["value"] = []byte("new")
 	require.NoError(t, c.Update(t.Context(), secret))
 	owner.Spec.Replicas = new(int32(3))
 	require.NoError(t, c.Update(t.Context(), owner))
 	reconcileAndExpect("pool-0", "pool-1", "pool-2")
-	assert.Equal(t, "monday", string(existing["pool-1"].UserData))
-	assert.Equal(t, "tuesday", string(existing["pool-2"].UserData))
+	assert.Equal(t, "old", string(existing["pool-1"].UserData))
+	assert.Equal(t, "new", string(existing["pool-2"].UserData))
 	require.NoError(t, c.Get(t.Context(), client.ObjectKeyFromObject(pool), pool))
 	assert.Equal(t, []string{"lab://pool-0", "lab://pool-1", "lab://pool-2"}, pool.Spec.ProviderIDList)
 	assert.True(t, *pool.Status.Ready)
@@ -92,6 +92,6 @@ func TestPoolGrowsWithTheDataOfTheDay(t *testing.T) {
 	assert.True(
 		t,
 		apierrors.IsNotFound(c.Get(t.Context(), client.ObjectKeyFromObject(pool), pool)),
-		"its finalizer is gone",
+		"the finalizer must be removed",
 	)
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package addons holds what the management cluster needs beyond Kubernetes itself: cluster DNS, storage and load
-// balancer addresses, cert-manager. Each runs as a Deployment from an image the lab builds.
+// Package addons defines the add-ons of the management cluster: DNS, a volume provisioner, load balancer addresses and
+// cert-manager. Each runs as a Deployment with a locally built image.
 package addons
 
 import (
@@ -21,19 +21,19 @@ import (
 //go:embed manifests
 var manifests embed.FS
 
-// nonroot is the user of programs that need no rights on the node.
+// nonroot is the uid:gid of unprivileged containers.
 const nonroot = "65532:65532"
 
-// Addon is one Deployment with all it needs.
+// Addon is a Deployment and its supporting objects.
 type Addon struct {
-	// Name is the Deployment's, Namespace is where it runs.
+	// Name and Namespace identify the Deployment.
 	Name, Namespace string
 	Image           image.Image
-	// manifests are the files of its objects. None if another addon's hold them.
+	// manifests lists the embedded manifest files. It is empty if another add-on's manifests include the objects.
 	manifests []string
 }
 
-// All lists the addons. labController is the built program of that name.
+// All returns all add-ons. labController is the path of the lab-controller binary.
 func All(p layout.Paths, labController string) []Addon {
 	certManager := images.Program("lab.k0smotron.io/cert-manager:"+layout.CertManagerVersion,
 		p.Bin("certmanager", layout.CertManagerVersion, "certmanager"), nonroot)
@@ -55,7 +55,7 @@ func All(p layout.Paths, labController string) []Addon {
 	}
 }
 
-// Render gives the objects of an addon as YAML documents.
+// Render returns the objects of the add-on as YAML documents.
 func (a Addon) Render(p layout.Paths) (string, error) {
 	key, err := images.Key(a.Image)
 	if err != nil {
@@ -80,20 +80,20 @@ func (a Addon) Render(p layout.Paths) (string, error) {
 	return strings.Join(documents, "---\n"), nil
 }
 
-// CertManagerCRDs reads cert-manager's own CRDs from the directory of its module.
+// CertManagerCRDs reads the CRDs from the source directory of the cert-manager module.
 func CertManagerCRDs(module string) (string, error) {
 	files, err := filepath.Glob(filepath.Join(module, "deploy", "crds", "*.yaml"))
 	if err != nil {
-		return "", fmt.Errorf("listing CRDs of cert-manager: %w", err)
+		return "", fmt.Errorf("listing cert-manager CRDs: %w", err)
 	}
 	if len(files) == 0 {
-		return "", fmt.Errorf("listing CRDs of cert-manager: none in %s", module)
+		return "", fmt.Errorf("listing cert-manager CRDs: none found in %s", module)
 	}
 	var documents []string
 	for _, file := range files {
 		content, err := os.ReadFile(file)
 		if err != nil {
-			return "", fmt.Errorf("reading CRD of cert-manager: %w", err)
+			return "", fmt.Errorf("reading a cert-manager CRD: %w", err)
 		}
 		documents = append(documents, string(content))
 	}

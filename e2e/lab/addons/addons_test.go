@@ -17,7 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/provisioner"
 )
 
-// addons are all, with files in place of the programs.
+// testAddons returns all add-ons with placeholder files as binaries.
 func testAddons(t *testing.T) (layout.Paths, []Addon) {
 	t.Helper()
 	p := layout.Paths{State: "/state", Cache: t.TempDir()}
@@ -43,7 +43,7 @@ func parseObjects(t *testing.T, manifest string) []unstructured.Unstructured {
 	return found
 }
 
-func TestEveryAddonHasItsDeployment(t *testing.T) {
+func TestRender_ProducesDeploymentForEachAddon(t *testing.T) {
 	t.Parallel()
 	p, all := testAddons(t)
 	images := map[string]string{}
@@ -58,12 +58,12 @@ func TestEveryAddonHasItsDeployment(t *testing.T) {
 			require.NoError(t, err)
 			container, ok := containers[0].(map[string]any)
 			require.True(t, ok)
-			assert.Equal(t, "IfNotPresent", container["imagePullPolicy"], "nothing is ever pulled")
+			assert.Equal(t, "IfNotPresent", container["imagePullPolicy"], "images must not be pulled")
 			images[object.GetNamespace()+"/"+object.GetName()], _ = container["image"].(string)
 			build, _, err := unstructured.NestedString(object.Object,
 				"spec", "template", "metadata", "annotations", "lab.k0smotron.io/build")
 			require.NoError(t, err)
-			assert.NotEmpty(t, build, "a new build must give new pods")
+			assert.NotEmpty(t, build, "a new build must trigger a rollout")
 		}
 	}
 	want := map[string]string{}
@@ -73,7 +73,7 @@ func TestEveryAddonHasItsDeployment(t *testing.T) {
 	assert.Equal(t, want, images)
 }
 
-func TestTheDefaultStorageClassIsOurs(t *testing.T) {
+func TestRender_DefaultStorageClassUsesLabProvisioner(t *testing.T) {
 	t.Parallel()
 	p, all := testAddons(t)
 	rendered, err := all[1].Render(p)
@@ -84,7 +84,7 @@ func TestTheDefaultStorageClassIsOurs(t *testing.T) {
 	assert.Equal(t, "true", class.GetAnnotations()["storageclass.kubernetes.io/is-default-class"])
 }
 
-func TestRenderNeedsThePrograms(t *testing.T) {
+func TestRender_RequiresBinaries(t *testing.T) {
 	t.Parallel()
 	p := layout.Paths{Cache: t.TempDir()}
 	_, err := All(p, "/does/not/exist")[0].Render(p)
@@ -95,7 +95,7 @@ func TestCertManagerCRDs(t *testing.T) {
 	t.Parallel()
 	module := t.TempDir()
 	_, err := CertManagerCRDs(module)
-	require.ErrorContains(t, err, "none in")
+	require.ErrorContains(t, err, "none found in")
 	for _, name := range []string{"a", "b"} {
 		require.NoError(t, layout.Write(filepath.Join(module, "deploy", "crds", name+".yaml"), []byte("kind: "+name), 0o600))
 	}

@@ -13,31 +13,31 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// tolerated is how many tries in a row may fail before a back end that answered counts as gone.
+// toleratedFailures is the number of consecutive failed connection attempts that a healthy backend may have.
 const toleratedFailures = 1
 
-// backend is one port of one machine.
+// backend is a port on a machine that connections are forwarded to.
 type backend struct {
 	target netip.AddrPort
-	// stop ends the tries.
+	// stop cancels the health checks.
 	stop context.CancelFunc
 
 	mu          sync.Mutex
 	up, removed bool
-	// failures counts those since the last success.
+	// failures counts consecutive failed connection attempts.
 	failures    int
 	connections map[*connPair]bool
 }
 
-// link is a client and the back end it is connected to.
+// connPair is a client connection and the corresponding backend connection.
 type connPair struct{ client, server net.Conn }
 
 func (pair *connPair) close() {
-	_ = pair.client.Close() // One that is closed already is as it should be.
+	_ = pair.client.Close() // The connection may already be closed.
 	_ = pair.server.Close()
 }
 
-// watch tries the back end again and again.
+// runHealthChecks dials the backend at the given interval until ctx is canceled.
 func (b *backend) runHealthChecks(ctx context.Context, interval time.Duration) {
 	for {
 		connection, err := b.dial(ctx, interval)
@@ -60,25 +60,25 @@ func (b *backend) dial(ctx context.Context, timeout time.Duration) (net.Conn, er
 	return (&net.Dialer{Timeout: timeout}).DialContext(ctx, "tcp", b.target.String())
 }
 
-// note takes down how a try ended.
+// recordResult updates the health of the backend with the result of a connection attempt.
 func (b *backend) recordResult(err error) {
 	b.mu.Lock()
 	defer b.mu.Unlock()
 	if err == nil {
 		if b.failures = 0; !b.up && !b.removed {
 			b.up = true
-			klog.InfoS("A back end answers", "target", b.target)
+			klog.InfoS("Backend is healthy", "target", b.target)
 		}
 		return
 	}
 	if b.failures++; b.up && b.failures > toleratedFailures {
 		b.up = false
-		klog.InfoS("A back end does not answer", "target", b.target, "connections", len(b.connections), "err", err)
+		klog.InfoS("Backend is unreachable", "target", b.target, "connections", len(b.connections), "err", err)
 		b.closeConnections()
 	}
 }
 
-// drop ends a back end for good.
+// remove permanently disables the backend and closes its connections.
 func (b *backend) remove() {
 	b.stop()
 	b.mu.Lock()
@@ -87,7 +87,7 @@ func (b *backend) remove() {
 	b.closeConnections()
 }
 
-// end ends all connections.
+// closeConnections must be called with b.mu held.
 func (b *backend) closeConnections() {
 	for pair := range b.connections {
 		pair.close()
@@ -106,7 +106,7 @@ func (b *backend) state() Backend {
 	return Backend{Target: b.target, Up: b.up, Connections: len(b.connections)}
 }
 
-// carry passes on what both sides say until both have finished, one has failed, or the back end is gone.
+// proxy copies data in both directions until both sides finish, either side fails, or the backend goes down.
 func (b *backend) proxy(client, server net.Conn) {
 	pair := &connPair{client: client, server: server}
 	if !b.add(pair) {
@@ -123,7 +123,7 @@ func (b *backend) proxy(client, server net.Conn) {
 	delete(b.connections, pair)
 }
 
-// add is false when the back end has gone meanwhile.
+// add tracks a connection pair. It returns false if the backend is no longer healthy.
 func (b *backend) add(pair *connPair) bool {
 	b.mu.Lock()
 	defer b.mu.Unlock()
@@ -134,13 +134,13 @@ func (b *backend) add(pair *connPair) bool {
 	return true
 }
 
-// copy passes on one way, and at its end tells that nothing more will come.
+// copy forwards data in one direction and then half-closes the destination.
 func (pair *connPair) copy(to, from net.Conn) {
 	if _, err := io.Copy(to, from); err != nil {
 		pair.close()
 		return
 	}
 	if half, ok := to.(interface{ CloseWrite() error }); ok {
-		_ = half.CloseWrite() // Fails if the other side has closed, too.
+		_ = half.CloseWrite() // Fails if the peer has already closed the connection.
 	}
 }

@@ -1,11 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package balancer is what a cloud has in front of control planes on machines: TCP load balancers, each with an address
-// of its own on the lab's segment, which pass connections on to those machines that answer.
+// Package balancer implements TCP load balancers for control planes on machines. Each load balancer has a dedicated
+// address on the lab network and forwards connections to healthy machines.
 //
 //	client ─▶ netns k0slab-lb 10.211.0.150:6443 ─▶ machine agent (host) ─▶ 10.211.0.20:6443, 10.211.0.21:6443 …
 //
-// A back end is used while a connection to it can be made, tried every second; when it cannot any more, the connections
-// that it had are ended, since a machine without power never says so itself. A balancer outlives the process that serves
-// it: everything about it is found again in a file.
+// Backends are checked with a TCP connection every second. When a backend fails its checks, its connections are closed,
+// because a machine that has lost power cannot close them. Load balancers are stored in files and survive a restart of
+// the machine agent.
 package balancer

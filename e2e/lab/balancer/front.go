@@ -14,18 +14,18 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// front takes the connections to one port of a balancer and passes each to a back end that answers.
+// frontend accepts connections on one port of a load balancer and forwards each to a healthy backend.
 type frontend struct {
 	listener net.Listener
 	port     uint16
 	interval time.Duration
-	// start begins to try a back end, until it is told to stop.
+	// startHealthChecks checks a backend in the background until stop is called.
 	startHealthChecks func(b *backend) (stop context.CancelFunc)
 	cancel            context.CancelFunc
 
 	mu       sync.Mutex
 	backends map[netip.Addr]*backend
-	// turn is how many connections have come: they go round.
+	// next is the round-robin counter.
 	next int
 }
 
@@ -43,7 +43,8 @@ func newFrontend(ctx context.Context, listener net.Listener, port uint16, interv
 	return f
 }
 
-// set replaces the back ends. Those that stay keep their connections; a new one is used once it has answered.
+// setBackends replaces the backends. Retained backends keep their connections. A new backend receives traffic after its
+// first successful health check.
 func (f *frontend) setBackends(addresses []netip.Addr) {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -69,15 +70,15 @@ func (f *frontend) accept(ctx context.Context) {
 			return
 		}
 		if err != nil {
-			klog.ErrorS(err, "Accepting a connection", "at", f.listener.Addr())
-			time.Sleep(f.interval) // Out of files: others have to end first.
+			klog.ErrorS(err, "Failed to accept connection", "address", f.listener.Addr())
+			time.Sleep(f.interval) // Probably out of file descriptors; wait for other connections to close.
 			continue
 		}
 		go f.handle(ctx, connection)
 	}
 }
 
-// pass connects a client to the first back end that takes it; without any its connection ends.
+// handle proxies a client to the first backend that accepts the connection, or disconnects the client if none does.
 func (f *frontend) handle(ctx context.Context, client net.Conn) {
 	defer client.Close()
 	for _, b := range f.candidates() {
@@ -91,7 +92,7 @@ func (f *frontend) handle(ctx context.Context, client net.Conn) {
 	}
 }
 
-// candidates are the back ends that answer, beginning with the one whose turn it is.
+// candidates returns the healthy backends in round-robin order.
 func (f *frontend) candidates() []*backend {
 	f.mu.Lock()
 	defer f.mu.Unlock()
@@ -128,10 +129,10 @@ func (f *frontend) state() []Backend {
 	return states
 }
 
-// close ends all connections. It returns when no new one is accepted any more.
+// close stops listening and closes all connections.
 func (f *frontend) close() {
 	if err := f.listener.Close(); err != nil && !isClosed(err) {
-		klog.ErrorS(err, "Closing a load balancer", "at", f.listener.Addr())
+		klog.ErrorS(err, "Failed to close listener", "address", f.listener.Addr())
 	}
 	f.setBackends(nil)
 	f.cancel()

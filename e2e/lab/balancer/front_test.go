@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestConnectionsGoRoundThoseThatAnswer(t *testing.T) {
+func TestFrontend_RoundRobinsHealthyBackends(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
 	newServer(t, "127.0.2.2", port)
@@ -31,10 +31,10 @@ func TestConnectionsGoRoundThoseThatAnswer(t *testing.T) {
 		require.NoError(t, err)
 		count[response]++
 	}
-	assert.Equal(t, map[string]int{"127.0.2.2": 5, "127.0.2.3": 5}, count, "127.0.2.4 does not answer")
+	assert.Equal(t, map[string]int{"127.0.2.2": 5, "127.0.2.3": 5}, count, "127.0.2.4 is not listening")
 }
 
-func TestABackendThatGoesAndComesBack(t *testing.T) {
+func TestFrontend_FailsOverAndRecovers(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
 	newServer(t, "127.0.3.2", port)
@@ -46,7 +46,7 @@ func TestABackendThatGoesAndComesBack(t *testing.T) {
 	failing.close()
 	for range 6 {
 		response, err := readGreeting("127.0.3.1", port)
-		require.NoError(t, err, "the next one is asked when one does not answer")
+		require.NoError(t, err, "the connection must fail over to the next backend")
 		assert.Equal(t, "127.0.3.2", response)
 	}
 	require.Eventually(t, func() bool { return len(f.candidates()) == 1 }, 5*time.Second, 10*time.Millisecond)
@@ -55,13 +55,13 @@ func TestABackendThatGoesAndComesBack(t *testing.T) {
 	require.Eventually(t, func() bool { return len(f.candidates()) == 2 }, 5*time.Second, 10*time.Millisecond)
 }
 
-// A machine without power does not end its connections: here the listener goes and the connection stays.
-func TestConnectionsEndWithTheirBackend(t *testing.T) {
+// A machine that loses power does not close its connections. Closing only the listener simulates that.
+func TestFrontend_ClosesEstablishedConnections(t *testing.T) {
 	t.Parallel()
 	for name, disrupt := range map[string]func(f *frontend, s *server){
-		"it does not answer": func(_ *frontend, s *server) { s.stopListening() },
-		"it is taken away":   func(f *frontend, _ *server) { f.setBackends(nil) },
-		"the port is closed": func(f *frontend, _ *server) { f.close() },
+		"backend unreachable": func(_ *frontend, s *server) { s.stopListening() },
+		"backend removed":     func(f *frontend, _ *server) { f.setBackends(nil) },
+		"frontend closed":     func(f *frontend, _ *server) { f.close() },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -81,12 +81,12 @@ func TestConnectionsEndWithTheirBackend(t *testing.T) {
 			require.NoError(t, client.SetReadDeadline(time.Now().Add(5*time.Second)))
 			_, err = client.Read(make([]byte, 1))
 			require.Error(t, err)
-			assert.NotErrorIs(t, err, os.ErrDeadlineExceeded, "it was ended, it did not only fall silent")
+			assert.NotErrorIs(t, err, os.ErrDeadlineExceeded, "the connection must be closed before the deadline")
 		})
 	}
 }
 
-func TestWithoutBackendsConnectionsEndAtOnce(t *testing.T) {
+func TestFrontend_DisconnectsClientWithoutBackends(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
 	newTestFrontend(t, "127.0.5.1", port)
@@ -99,8 +99,7 @@ func TestWithoutBackendsConnectionsEndAtOnce(t *testing.T) {
 	assert.Empty(t, content)
 }
 
-// One side may have said all while the other still speaks.
-func TestTheEndOfOneWayIsPassedOn(t *testing.T) {
+func TestFrontend_ForwardsHalfClose(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
 	listener, err := net.Listen("tcp", target("127.0.6.2", port))
@@ -114,16 +113,16 @@ func TestTheEndOfOneWayIsPassedOn(t *testing.T) {
 	client, err := net.Dial("tcp", target("127.0.6.1", port))
 	require.NoError(t, err)
 	defer client.Close()
-	_, err = client.Write([]byte("question"))
+	_, err = client.Write([]byte("request"))
 	require.NoError(t, err)
 	require.NoError(t, client.(*net.TCPConn).CloseWrite())
 	response, err := io.ReadAll(client)
 	require.NoError(t, err)
-	assert.Equal(t, "question", string(response))
+	assert.Equal(t, "request", string(response))
 	require.Eventually(t, func() bool { return f.state()[0].Connections == 0 }, 5*time.Second, 10*time.Millisecond)
 }
 
-func TestABackendThatStaysKeepsItsConnections(t *testing.T) {
+func TestSetBackends_KeepsConnectionsOfRetainedBackend(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
 	newServer(t, "127.0.7.2", port)
@@ -139,11 +138,11 @@ func TestABackendThatStaysKeepsItsConnections(t *testing.T) {
 	f.setBackends(addresses("127.0.7.2", "127.0.7.3"))
 	require.NoError(t, client.SetReadDeadline(time.Now().Add(300*time.Millisecond)))
 	_, err = client.Read(make([]byte, 1))
-	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "it is open and silent")
+	require.ErrorIs(t, err, os.ErrDeadlineExceeded, "the connection must remain open")
 	assert.Len(t, f.state(), 2)
 }
 
-// echoAll says what it hears, when it has heard all.
+// echoAll reads each connection until EOF and then writes the data back.
 func echoAll(listener net.Listener) {
 	for {
 		connection, err := listener.Accept()
@@ -158,7 +157,7 @@ func echoAll(listener net.Listener) {
 	}
 }
 
-// server says its address to whoever connects, and keeps the connection.
+// server sends its address to each client and keeps the connection open.
 type server struct {
 	listener    net.Listener
 	mu          sync.Mutex
@@ -206,7 +205,7 @@ func newTestFrontend(t *testing.T, address string, port uint16) *frontend {
 	return f
 }
 
-// ask is what whoever is behind an address says first.
+// readGreeting connects to an address and returns the first line received.
 func readGreeting(address string, port uint16) (string, error) {
 	client, err := net.Dial("tcp", target(address, port))
 	if err != nil {

@@ -15,35 +15,35 @@ import (
 	"k8s.io/klog/v2"
 )
 
-// Config says where balancers are remembered and how they reach the network.
+// Config configures a Manager.
 type Config struct {
-	// State is a directory that holds one file per balancer.
+	// State is the directory that contains one file per load balancer.
 	State string
-	// Pool is where they get their addresses from.
+	// Pool lists the addresses available to load balancers.
 	Pool []netip.Addr
-	// Listen opens a port of an address of the pool.
+	// Listen opens a listener on an address from the pool.
 	Listen func(ctx context.Context, addr netip.AddrPort) (net.Listener, error)
-	// Interval is how often a back end is tried, and how long it may take to accept a connection.
+	// Interval is both the health check period and the dial timeout for backends.
 	Interval time.Duration
 }
 
-// Keeper makes, serves and removes balancers. All it knows is in files, so a new Keeper takes over from an old one; two
-// at the same time are one too many.
+// Manager creates, serves and removes load balancers. Its state is stored in files, so it survives restarts. Only one
+// Manager may use a state directory at a time.
 type Manager struct {
 	config Config
 	store  store
 	mu     sync.Mutex
-	// fronts are the open ports of each balancer.
+	// frontends contains the open ports by load balancer name.
 	frontends map[string][]*frontend
 }
 
-// NewKeeper keeps balancers as config says. It touches nothing.
+// NewManager returns a Manager. It performs no I/O.
 func NewManager(config Config) *Manager {
 	return &Manager{config: config, store: store(config.State), frontends: map[string][]*frontend{}}
 }
 
-// Run serves all balancers that are remembered, and those that come, until ctx ends. One that cannot be served is tried
-// again when it is asked for.
+// Run resumes the stored load balancers, and closes all load balancers when ctx is canceled. A load balancer that fails
+// to start is retried by the next Ensure call for it.
 func (m *Manager) Run(ctx context.Context) error {
 	if err := m.resume(ctx); err != nil {
 		return err
@@ -66,14 +66,14 @@ func (m *Manager) resume(ctx context.Context) error {
 	}
 	for _, r := range all {
 		if err := m.serve(ctx, r); err != nil {
-			klog.ErrorS(err, "A load balancer is not served", "name", r.Name)
+			klog.ErrorS(err, "Failed to resume load balancer", "name", r.Name)
 		}
 	}
 	return nil
 }
 
-// Ensure makes a balancer unless it exists, and gives it these back ends. Its address never changes. The error is
-// ErrInvalid or ErrPoolExhausted of package machine, or what the host said.
+// Ensure creates or updates a load balancer. Its address never changes. Ensure returns machine.ErrInvalid,
+// machine.ErrPoolExhausted or an I/O error.
 func (m *Manager) Ensure(ctx context.Context, spec Spec) (State, error) {
 	if err := spec.validate(); err != nil {
 		return State{}, err
@@ -90,7 +90,7 @@ func (m *Manager) Ensure(ctx context.Context, spec Spec) (State, error) {
 	return m.state(r), nil
 }
 
-// claim finds the record of a balancer, or makes one with a free address, and writes down what is wished.
+// ensureRecord stores spec, allocating an address if the load balancer is new.
 func (m *Manager) ensureRecord(spec Spec) (record, error) {
 	if r, err := m.store.load(spec.Name); err == nil {
 		return m.update(r, spec)
@@ -115,7 +115,7 @@ func (m *Manager) update(r record, spec Spec) (record, error) {
 	return updated, m.store.save(updated)
 }
 
-// serve opens the ports of a balancer unless they are open, and passes on to its back ends what comes.
+// serve opens the ports of a load balancer if necessary and updates its backends.
 func (m *Manager) serve(ctx context.Context, r record) error {
 	if m.frontends[r.Name] == nil {
 		frontends, err := m.open(ctx, r)
@@ -139,9 +139,9 @@ func (m *Manager) open(ctx context.Context, r record) ([]*frontend, error) {
 			for _, f := range frontends {
 				f.close()
 			}
-			return nil, fmt.Errorf("opening %s of load balancer %s: %w", addr, r.Name, err)
+			return nil, fmt.Errorf("listening on %s for load balancer %s: %w", addr, r.Name, err)
 		}
-		// It outlives the request that it is made for.
+		// The frontend must outlive the request that created it.
 		frontends = append(frontends, newFrontend(context.WithoutCancel(ctx), listener, port, m.config.Interval))
 	}
 	return frontends, nil
@@ -154,7 +154,7 @@ func (m *Manager) closeFrontends(balancer string) {
 	delete(m.frontends, balancer)
 }
 
-// List returns the state of all balancers, by name.
+// List returns the state of all load balancers, sorted by name.
 func (m *Manager) List() ([]State, error) {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -169,7 +169,7 @@ func (m *Manager) List() ([]State, error) {
 	return states, nil
 }
 
-// Remove ends a balancer with all its connections. One that does not exist is no error.
+// Remove deletes a load balancer and closes its connections. It succeeds if the load balancer does not exist.
 func (m *Manager) Remove(balancer string) error {
 	m.mu.Lock()
 	defer m.mu.Unlock()
@@ -185,5 +185,4 @@ func (m *Manager) state(r record) State {
 	return state
 }
 
-// isClosed says whether an error only tells that somebody has closed what was used.
 func isClosed(err error) bool { return errors.Is(err, net.ErrClosed) }

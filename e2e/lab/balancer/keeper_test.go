@@ -17,21 +17,21 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
 
-func TestSpecValidation(t *testing.T) {
+func TestSpec_Validate(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		spec  Spec
 		valid bool
 	}{
-		"plain":       {Spec{Name: "default.demo", Ports: []uint16{6443, 8132}}, true},
-		"longest":     {Spec{Name: strings.Repeat("a", 251), Ports: []uint16{6443}}, true},
-		"too long":    {Spec{Name: strings.Repeat("a", 252), Ports: []uint16{6443}}, false},
-		"no name":     {Spec{Ports: []uint16{6443}}, false},
-		"a path":      {Spec{Name: "../x", Ports: []uint16{6443}}, false},
-		"no port":     {Spec{Name: "a"}, false},
-		"port 0":      {Spec{Name: "a", Ports: []uint16{0}}, false},
-		"joining":     {Spec{Name: "a", Ports: []uint16{6443, 9443}}, false},
-		"ends in dot": {Spec{Name: "a.", Ports: []uint16{6443}}, false},
+		"valid":         {Spec{Name: "default.demo", Ports: []uint16{6443, 8132}}, true},
+		"longest":       {Spec{Name: strings.Repeat("a", 251), Ports: []uint16{6443}}, true},
+		"too long":      {Spec{Name: strings.Repeat("a", 252), Ports: []uint16{6443}}, false},
+		"no name":       {Spec{Ports: []uint16{6443}}, false},
+		"a path":        {Spec{Name: "../x", Ports: []uint16{6443}}, false},
+		"no port":       {Spec{Name: "a"}, false},
+		"port 0":        {Spec{Name: "a", Ports: []uint16{0}}, false},
+		"join API port": {Spec{Name: "a", Ports: []uint16{6443, 9443}}, false},
+		"ends in dot":   {Spec{Name: "a.", Ports: []uint16{6443}}, false},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -44,7 +44,7 @@ func TestSpecValidation(t *testing.T) {
 	}
 }
 
-func TestAddressesAreKeptAndReturned(t *testing.T) {
+func TestManager_AllocatesAndReleasesAddresses(t *testing.T) {
 	t.Parallel()
 	m := newTestManager(t, Config{Pool: addresses("127.0.1.1", "127.0.1.2")})
 	ensure := func(name string) string {
@@ -54,7 +54,7 @@ func TestAddressesAreKeptAndReturned(t *testing.T) {
 	}
 	assert.Equal(t, "127.0.1.1", ensure("a"))
 	assert.Equal(t, "127.0.1.2", ensure("b"))
-	assert.Equal(t, "127.0.1.1", ensure("a"), "asking again changes nothing")
+	assert.Equal(t, "127.0.1.1", ensure("a"), "the address must be stable")
 
 	_, err := m.Ensure(t.Context(), Spec{Name: "c", Ports: []uint16{1}})
 	require.ErrorIs(t, err, machine.ErrPoolExhausted)
@@ -62,7 +62,7 @@ func TestAddressesAreKeptAndReturned(t *testing.T) {
 	require.ErrorIs(t, err, machine.ErrInvalid)
 
 	require.NoError(t, m.Remove("a"))
-	require.NoError(t, m.Remove("a"), "removing what is not there")
+	require.NoError(t, m.Remove("a"), "Remove must be idempotent")
 	assert.Equal(t, "127.0.1.1", ensure("c"))
 	states, err := m.List()
 	require.NoError(t, err)
@@ -70,7 +70,7 @@ func TestAddressesAreKeptAndReturned(t *testing.T) {
 	assert.Equal(t, []string{"b", "c"}, []string{states[0].Name, states[1].Name})
 }
 
-func TestAPortThatCannotBeOpenedIsTriedAgain(t *testing.T) {
+func TestManager_RetriesFailedListen(t *testing.T) {
 	t.Parallel()
 	port := freePort(t)
 	errInUse := errors.New("address already in use")
@@ -88,14 +88,14 @@ func TestAPortThatCannotBeOpenedIsTriedAgain(t *testing.T) {
 	spec := Spec{Name: "a", Ports: []uint16{port, port + 1}}
 	_, err := m.Ensure(t.Context(), spec)
 	require.ErrorIs(t, err, errInUse)
-	require.ErrorContains(t, err, "of load balancer a")
+	require.ErrorContains(t, err, "for load balancer a")
 
 	delete(listenErrors, port+1)
 	_, err = m.Ensure(t.Context(), spec)
-	require.NoError(t, err, "the port that could be opened was closed again")
+	require.NoError(t, err, "the failed attempt must have released the first port")
 }
 
-func TestANewKeeperTakesOver(t *testing.T) {
+func TestManager_ResumesAfterRestart(t *testing.T) {
 	t.Parallel()
 	config := Config{State: t.TempDir(), Pool: addresses("127.0.1.4")}
 	port := freePort(t)
@@ -111,7 +111,7 @@ func TestANewKeeperTakesOver(t *testing.T) {
 	cancel()
 	require.NoError(t, <-done)
 	_, err = net.Dial("tcp", target("127.0.1.4", port))
-	require.Error(t, err, "it is not served any more")
+	require.Error(t, err, "the listener must be closed")
 
 	ctx, cancel = context.WithCancel(t.Context())
 	defer cancel()
@@ -121,7 +121,7 @@ func TestANewKeeperTakesOver(t *testing.T) {
 	require.NoError(t, <-done)
 }
 
-func TestOtherPortsTakeThePlaceOfTheFirst(t *testing.T) {
+func TestManager_ReplacesChangedPorts(t *testing.T) {
 	t.Parallel()
 	m := newTestManager(t, Config{Pool: addresses("127.0.1.6")})
 	first, second := freePort(t), freePort(t)
@@ -135,7 +135,7 @@ func TestOtherPortsTakeThePlaceOfTheFirst(t *testing.T) {
 	require.Error(t, err)
 }
 
-// newKeeper is one that tries often, and listens on this machine's loopback unless it is told where.
+// newTestManager returns a Manager with fast health checks. By default it listens in the current network namespace.
 func newTestManager(t *testing.T, config Config) *Manager {
 	t.Helper()
 	if config.State == "" {
@@ -170,7 +170,7 @@ func target(address string, port uint16) string {
 	return netip.AddrPortFrom(netip.MustParseAddr(address), port).String()
 }
 
-// freePort is one that nobody on this machine listens on.
+// freePort returns an unused TCP port.
 func freePort(t *testing.T) uint16 {
 	t.Helper()
 	listener, err := net.Listen("tcp", "0.0.0.0:0")

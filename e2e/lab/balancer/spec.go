@@ -10,58 +10,57 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
 
-// Spec is what a balancer is made from.
+// Spec is the desired state of a load balancer.
 type Spec struct {
-	// Name tells it from all others.
+	// Name uniquely identifies the load balancer.
 	Name string `json:"name"`
-	// Ports are those it listens on, and those of its back ends.
+	// Ports are forwarded to the same ports on the backends.
 	Ports []uint16 `json:"ports"`
-	// Backends are the addresses of the machines behind it, running or not.
+	// Backends are the addresses of the target machines, whether or not they are running.
 	Backends []netip.Addr `json:"backends,omitempty"`
 }
 
-// State is what is known of a balancer.
+// State is the observed state of a load balancer.
 type State struct {
 	Name    string     `json:"name"`
 	Address netip.Addr `json:"address"`
-	// Backends are those of all ports.
+	// Backends has one entry per port and machine.
 	Backends []Backend `json:"backends,omitempty"`
 }
 
-// Backend is one port of one machine.
+// Backend is the state of one port on one machine.
 type Backend struct {
 	Target netip.AddrPort `json:"target"`
-	// Up is set while connections are passed to it.
+	// Up is true if the backend is healthy and receives connections.
 	Up bool `json:"up"`
-	// Connections is how many it has now.
+	// Connections is the number of open connections.
 	Connections int `json:"connections"`
 }
 
-// record is what is remembered of a balancer.
+// record is the stored form of a load balancer.
 type record struct {
 	Spec
 
 	Address netip.Addr `json:"address"`
 }
 
-// validName is what Kubernetes accepts as the name of an object, which is also the name of a file.
+// validName matches Kubernetes object names, which are safe to use as file names.
 var validName = regexp.MustCompile(`^[a-z0-9]([-a-z0-9.]{0,249}[a-z0-9])?$`)
 
-// validate also keeps the port of the join API away: controllers reach each other there without a balancer.
 func (s Spec) validate() error {
 	if !validName.MatchString(s.Name) {
-		return fmt.Errorf("%w: %q is no name for a load balancer", machine.ErrInvalid, s.Name)
+		return fmt.Errorf("%w: %q is not a valid load balancer name", machine.ErrInvalid, s.Name)
 	}
 	if len(s.Ports) == 0 {
 		return fmt.Errorf("%w: load balancer %s has no port", machine.ErrInvalid, s.Name)
 	}
 	for _, port := range s.Ports {
 		if port == 0 || port == joinPort {
-			return fmt.Errorf("%w: load balancer %s has port %d", machine.ErrInvalid, s.Name, port)
+			return fmt.Errorf("%w: load balancer %s cannot use port %d", machine.ErrInvalid, s.Name, port)
 		}
 	}
 	return nil
 }
 
-// joinPort is where k0s controllers join each other.
+// joinPort is the port of the k0s join API. It is not allowed because controllers must connect to it directly.
 const joinPort = 9443

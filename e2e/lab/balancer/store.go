@@ -51,7 +51,7 @@ func (s store) load(balancer string) (record, error) {
 
 func (s store) remove(balancer string) error {
 	if err := os.Remove(s.file(balancer)); err != nil && !errors.Is(err, fs.ErrNotExist) {
-		return fmt.Errorf("forgetting load balancer %s: %w", balancer, err)
+		return fmt.Errorf("deleting load balancer %s: %w", balancer, err)
 	}
 	return nil
 }
@@ -73,7 +73,7 @@ func (s store) records() ([]record, error) {
 	return all, nil
 }
 
-// free is the first address of a pool that no balancer has.
+// freeAddress returns the first unallocated address in the pool.
 func (s store) freeAddress(pool []netip.Addr) (netip.Addr, error) {
 	all, err := s.records()
 	if err != nil {
@@ -84,5 +84,5 @@ func (s store) freeAddress(pool []netip.Addr) (netip.Addr, error) {
 			return address, nil
 		}
 	}
-	return netip.Addr{}, fmt.Errorf("%w: all %d of load balancers", machine.ErrPoolExhausted, len(pool))
+	return netip.Addr{}, fmt.Errorf("%w: the load balancer pool has %d addresses", machine.ErrPoolExhausted, len(pool))
 }

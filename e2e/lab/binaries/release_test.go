@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package binaries_test holds .github/tools/build to what it promises about programs that their projects release.
+// Package binaries_test tests how .github/tools/build downloads officially released binaries.
 package binaries_test
 
 import (
@@ -22,10 +22,9 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// script is what is tested.
 const script = ".github/tools/build"
 
-// hello is a family of two programs that build in no time.
+// helloFamily returns the files of a module with two trivial programs.
 func helloFamily() map[string]string {
 	return map[string]string{
 		"go.mod":      "module hello\n\ngo 1.26.0\n",
@@ -36,7 +35,7 @@ func helloFamily() map[string]string {
 	}
 }
 
-func TestReleasedProgramsAreDownloaded(t *testing.T) {
+func TestBuild_DownloadsReleasedBinaries(t *testing.T) {
 	t.Parallel()
 	platform := runtime.GOOS + "-" + runtime.GOARCH
 	kubectl := "/dl.k8s.io/release/" + layout.KubernetesVersion + "/bin/" + runtime.GOOS + "/" + runtime.GOARCH + "/kubectl"
@@ -52,7 +51,7 @@ func TestReleasedProgramsAreDownloaded(t *testing.T) {
 	defer mirror.Close()
 	b := newBuild(t, mirror.URL)
 
-	for range 2 { // The second time they are there.
+	for range 2 { // The second run must use the cache.
 		dirs, messages, err := b.run(t, "kubernetes:kubectl", "etcd:etcd")
 		require.NoError(t, err, messages)
 		require.Len(t, dirs, 2)
@@ -62,7 +61,7 @@ func TestReleasedProgramsAreDownloaded(t *testing.T) {
 	}
 }
 
-func TestAWrongChecksumEndsTheBuild(t *testing.T) {
+func TestBuild_FailsOnChecksumMismatch(t *testing.T) {
 	t.Parallel()
 	mirror := httptest.NewServer(fileServer{"/example.com/one": "not the one", "/example.com/sums": sum("the one")})
 	defer mirror.Close()
@@ -76,14 +75,14 @@ func TestAWrongChecksumEndsTheBuild(t *testing.T) {
 	assert.Empty(t, programs)
 }
 
-func TestWhatCannotBeDownloadedIsBuilt(t *testing.T) {
+func TestBuild_CompilesIfDownloadFails(t *testing.T) {
 	t.Parallel()
 	var requests atomic.Int32
 	for name, handler := range map[string]http.Handler{
-		"NoSuchFile":   fileServer{},
-		"ALoginPage":   fileServer{"/example.com/one": "<html>", "/example.com/two": "<html>", "/example.com/sums": "<html>"},
-		"OnlyTheSums":  fileServer{"/example.com/sums": sum("the one")},
-		"SilentServer": http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { requests.Add(1); <-r.Context().Done() }),
+		"NoSuchFile":         fileServer{},
+		"LoginPage":          fileServer{"/example.com/one": "<html>", "/example.com/two": "<html>", "/example.com/sums": "<html>"},
+		"ChecksumsOnly":      fileServer{"/example.com/sums": sum("the one")},
+		"UnresponsiveServer": http.HandlerFunc(func(_ http.ResponseWriter, r *http.Request) { requests.Add(1); <-r.Context().Done() }),
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -99,11 +98,11 @@ func TestWhatCannotBeDownloadedIsBuilt(t *testing.T) {
 		})
 	}
 	t.Cleanup(func() {
-		assert.EqualValues(t, 1, requests.Load(), "who does not handler is requests once, not for each program")
+		assert.EqualValues(t, 1, requests.Load(), "an unresponsive server must be tried only once")
 	})
 }
 
-// fileServer are served by their path.
+// fileServer maps URL paths to response bodies.
 type fileServer map[string]string
 
 func (f fileServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
@@ -115,7 +114,7 @@ func (f fileServer) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	_, _ = w.Write([]byte(content))
 }
 
-// build is the script in a repository, with a cache and a mirror of its own.
+// build is a copy of the build script with an isolated cache and mirror.
 type build struct{ repository, cache, mirror string }
 
 func newBuild(t *testing.T, mirror string) build {
@@ -134,7 +133,7 @@ func newBuild(t *testing.T, mirror string) build {
 	return b
 }
 
-// run returns the dirs that the script prints, and what else it says.
+// run runs the script and returns the directories that it prints, and its stderr.
 func (b build) run(t *testing.T, families ...string) (dirs []string, messages string, err error) {
 	t.Helper()
 	goCache, err := exec.CommandContext(t.Context(), "go", "env", "GOCACHE").Output()
@@ -167,7 +166,7 @@ func sum(content string) string {
 	return hex.EncodeToString(hash[:])
 }
 
-// archive is a file in a .tar.gz.
+// archive returns a .tar.gz archive that contains a single file.
 func archive(t *testing.T, name, content string) string {
 	t.Helper()
 	dir := t.TempDir()

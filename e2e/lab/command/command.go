@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package command runs programs of the host so that a failure says what was run and what it printed.
+// Package command runs commands on the host. Its errors include the command line and output.
 package command
 
 import (
@@ -12,12 +12,12 @@ import (
 	"strings"
 )
 
-// Run runs a program to its end. The error of a failed run carries the command line and all output.
+// Run runs a command to completion. On failure, the error includes the command line, stdout and stderr.
 func Run(ctx context.Context, name string, args ...string) error {
 	return RunWithStdin(ctx, nil, name, args...)
 }
 
-// Feed is Run with something to read on standard input.
+// RunWithStdin is like Run but passes input as stdin.
 func RunWithStdin(ctx context.Context, input io.Reader, name string, args ...string) error {
 	var output bytes.Buffer
 	cmd := exec.CommandContext(ctx, name, args...)
@@ -28,7 +28,7 @@ func RunWithStdin(ctx context.Context, input io.Reader, name string, args ...str
 	return nil
 }
 
-// Output runs a program to its end and returns what it wrote to standard output.
+// Output runs a command to completion and returns its stdout. On failure, the error includes stderr.
 func Output(ctx context.Context, name string, args ...string) (string, error) {
 	var output, stderr bytes.Buffer
 	cmd := exec.CommandContext(ctx, name, args...)

@@ -12,7 +12,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 )
 
-func TestRunTellsWhatFailedAndWhy(t *testing.T) {
+func TestRun_ErrorIncludesCommandAndOutput(t *testing.T) {
 	err := command.Run(t.Context(), "sh", "-c", "echo the reason >&2; exit 3")
 	require.Error(t, err)
 	assert.Contains(t, err.Error(), "sh -c")
@@ -20,12 +20,12 @@ func TestRunTellsWhatFailedAndWhy(t *testing.T) {
 	assert.Contains(t, err.Error(), "exit status 3")
 }
 
-func TestFeed(t *testing.T) {
+func TestRunWithStdin(t *testing.T) {
 	require.NoError(t, command.RunWithStdin(t.Context(), strings.NewReader("x"), "grep", "x"))
 	require.Error(t, command.RunWithStdin(t.Context(), strings.NewReader("y"), "grep", "x"))
 }
 
-func TestOutputIsStandardOutputAlone(t *testing.T) {
+func TestOutput_ReturnsOnlyStdout(t *testing.T) {
 	output, err := command.Output(t.Context(), "sh", "-c", "echo result; echo noise >&2")
 	require.NoError(t, err)
 	assert.Equal(t, "result\n", output)

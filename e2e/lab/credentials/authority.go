@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package credentials keeps the certificates and kubeconfigs of the lab's management cluster in files.
-// What exists is kept, so that a second run changes nothing.
+// Package credentials writes the certificates and kubeconfigs of the lab's management cluster. Existing certificates
+// and keys are reused.
 package credentials
 
 import (
@@ -18,11 +18,11 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Subject is who a certificate speaks for and where it serves.
+// Subject is the identity in a certificate.
 type Subject struct {
 	Name   string
 	Groups []string
-	// Hosts are the DNS names and IP addresses a server certificate is valid for. None means a client certificate.
+	// Hosts lists the DNS names and IP addresses of a server certificate. It is empty for a client certificate.
 	Hosts []string
 }
 
@@ -34,14 +34,14 @@ func (s Subject) leaf() pki.Leaf {
 	return pki.Leaf{CommonName: s.Name, Organization: s.Groups, SANs: s.Hosts, Usages: []x509.ExtKeyUsage{usage}}
 }
 
-// Authority signs certificates below one directory.
+// Authority is a CA that stores its certificates in a directory.
 type Authority struct {
 	dir    string
 	issuer pki.Issuer
 	ca     pki.CA
 }
 
-// Load opens the authority in dir, creating it the first time.
+// Load reads the CA in dir, creating it if necessary.
 func Load(dir string, c clock.PassiveClock) (*Authority, error) {
 	a := &Authority{dir: dir, issuer: pki.Issuer{Clock: c, Random: rand.Reader}}
 	if err := a.ensure("ca", func() (pki.Pair, error) { return a.issuer.Pair(pki.KubernetesCA) }); err != nil {
@@ -59,33 +59,33 @@ func Load(dir string, c clock.PassiveClock) (*Authority, error) {
 	return a, err
 }
 
-// CertFile and KeyFile are where the pair called name is kept.
+// CertFile returns the path of the named certificate.
 func (a *Authority) CertFile(name string) string { return filepath.Join(a.dir, name+".crt") }
 
-// KeyFile is the private key belonging to CertFile.
+// KeyFile returns the path of the named private key.
 func (a *Authority) KeyFile(name string) string { return filepath.Join(a.dir, name+".key") }
 
-// CAFile is the certificate of the authority.
+// CAFile returns the path of the CA certificate.
 func (a *Authority) CAFile() string { return a.CertFile("ca") }
 
-// Ensure makes the pair called name unless it exists.
+// Ensure issues the named certificate and key unless they exist.
 func (a *Authority) Ensure(name string, s Subject) error {
 	return a.ensure(name, func() (pki.Pair, error) { return a.issuer.Issue(a.ca, s.leaf()) })
 }
 
-// EnsureKeys makes the pair of bare keys called name, as ServiceAccount tokens are signed with, unless it exists.
+// EnsureKeys generates the named key pair for signing ServiceAccount tokens unless it exists.
 func (a *Authority) EnsureKeys(name string) error {
 	return a.ensure(name, func() (pki.Pair, error) { return a.issuer.Pair(pki.ServiceAccount) })
 }
 
-// ensure writes the key last, so that a pair is complete if its key is there.
+// ensure writes the key last, so an existing key implies a complete pair.
 func (a *Authority) ensure(name string, issue func() (pki.Pair, error)) error {
 	if _, err := os.Stat(a.KeyFile(name)); err == nil {
 		return nil
 	}
 	pair, err := issue()
 	if err != nil {
-		return fmt.Errorf("making credentials %s: %w", name, err)
+		return fmt.Errorf("generating credentials for %s: %w", name, err)
 	}
 	return errors.Join(
 		layout.Write(a.CertFile(name), pair.Cert, 0o644), layout.Write(a.KeyFile(name), pair.Key, 0o600),

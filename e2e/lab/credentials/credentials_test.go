@@ -38,11 +38,11 @@ func verify(t *testing.T, a *Authority, name string, usage x509.ExtKeyUsage) *x5
 	return certificate
 }
 
-func TestEnsureSignsForPurpose(t *testing.T) {
+func TestEnsure_IssuesServerAndClientCertificates(t *testing.T) {
 	t.Parallel()
 	a := load(t, t.TempDir())
 	require.NoError(t, a.Ensure("server", Subject{Name: "server", Hosts: []string{"10.0.0.1", "name"}}))
-	require.NoError(t, a.Ensure("client", Subject{Name: "who", Groups: []string{"system:masters"}}))
+	require.NoError(t, a.Ensure("client", Subject{Name: "user", Groups: []string{"system:masters"}}))
 
 	server := verify(t, a, "server", x509.ExtKeyUsageServerAuth)
 	require.NoError(t, server.VerifyHostname("name"))
@@ -50,11 +50,11 @@ func TestEnsureSignsForPurpose(t *testing.T) {
 	require.Error(t, server.VerifyHostname("other"))
 
 	client := verify(t, a, "client", x509.ExtKeyUsageClientAuth)
-	assert.Equal(t, "who", client.Subject.CommonName)
+	assert.Equal(t, "user", client.Subject.CommonName)
 	assert.Equal(t, []string{"system:masters"}, client.Subject.Organization)
 }
 
-func TestWhatExistsIsKept(t *testing.T) {
+func TestEnsure_KeepsExistingFiles(t *testing.T) {
 	t.Parallel()
 	dir := filepath.Join(t.TempDir(), "pki")
 	first := load(t, dir)
@@ -82,7 +82,7 @@ func contents(t *testing.T, dir string) map[string]string {
 	return found
 }
 
-func TestKeysAreForRootAlone(t *testing.T) {
+func TestLoad_WritesKeyWithMode0600(t *testing.T) {
 	t.Parallel()
 	a := load(t, t.TempDir())
 	info, err := os.Stat(a.KeyFile("ca"))
@@ -106,7 +106,7 @@ func TestEnsureKubeconfig(t *testing.T) {
 	assert.Equal(t, os.FileMode(0o600), info.Mode().Perm())
 }
 
-func TestLoadRefusesABrokenAuthority(t *testing.T) {
+func TestLoad_RejectsCorruptCA(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for _, file := range []string{"ca.crt", "ca.key"} {

@@ -12,7 +12,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// EnsureKubeconfig writes a kubeconfig that holds the pair called name to path, making the pair if need be.
+// EnsureKubeconfig writes a kubeconfig with the named client certificate to path, issuing the certificate if necessary.
 func (a *Authority) EnsureKubeconfig(path, server, name string, s Subject) error {
 	if err := a.Ensure(name, s); err != nil {
 		return err

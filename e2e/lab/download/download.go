@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package download serves k0s to the lab's machines over HTTP, as a mirror inside a company would, and on request
-// badly: tests make it fail, or so slow that there is time to cut a machine's power.
+// Package download is an HTTP mirror that serves k0s to the lab's machines. Tests can make downloads fail, or throttle
+// them to cut a machine's power during a download.
 package download
 
 import (
@@ -20,15 +20,15 @@ import (
 	"time"
 )
 
-// Checksums is the name of the list of all files and their SHA-256, as k0s publishes it beside its releases.
+// Checksums is the name of the SHA-256 checksum file, as in a k0s release.
 const Checksums = "sha256sums.txt"
 
-// FileName is the name under which the server offers a version of k0s: k0s-v1.36.3+k0s.2-amd64.
+// FileName returns the download name of a k0s binary, such as k0s-v1.36.3+k0s.2-amd64.
 func FileName(version, arch string) string {
 	return "k0s-" + version + "-" + arch
 }
 
-// Sum is the SHA-256 of a file, in hexadecimal.
+// Sum returns the hex-encoded SHA-256 checksum of a file.
 func Sum(path string) (string, error) {
 	file, err := os.Open(path)
 	if err != nil {
@@ -42,17 +42,17 @@ func Sum(path string) (string, error) {
 	return hex.EncodeToString(hash.Sum(nil)), nil
 }
 
-// Faults is what goes wrong with downloads.
+// Faults configures fault injection for downloads.
 type Faults struct {
-	// Query is that of the URLs to which it happens; all others work.
+	// Query restricts the faults to URLs with exactly this query string.
 	Query string `json:"query,omitempty"`
-	// FailNext requests for files are answered with 503.
+	// FailNext is the number of upcoming downloads that fail with status 503.
 	FailNext int `json:"failNext,omitempty"`
-	// BytesPerSecond limits every download; 0 is no limit.
+	// BytesPerSecond limits the rate of each download. Zero means unlimited.
 	BytesPerSecond int `json:"bytesPerSecond,omitempty"`
 }
 
-// Server offers files by name. It is an http.Handler.
+// Server is an http.Handler that serves a fixed set of files.
 type Server struct {
 	mu     sync.Mutex
 	files  map[string]string
@@ -60,26 +60,26 @@ type Server struct {
 	served map[string]int
 }
 
-// NewServer offers files, a map from name to path on this host.
+// NewServer returns a Server for files, which maps download names to host paths.
 func NewServer(files map[string]string) *Server {
 	return &Server{files: files, served: map[string]int{}}
 }
 
-// SetFaults replaces what goes wrong.
+// SetFaults replaces the injected faults.
 func (s *Server) SetFaults(faults Faults) {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	s.faults = faults
 }
 
-// Served counts the requests answered with the whole file, or with a failure.
+// Served returns the number of requests per file, including failed requests.
 func (s *Server) Served() map[string]int {
 	s.mu.Lock()
 	defer s.mu.Unlock()
 	return maps.Clone(s.served)
 }
 
-// ServeHTTP answers GET /<name>. The plus sign in a version may come as it is or encoded.
+// ServeHTTP handles GET /<name>. The plus sign in a version may be literal or percent-encoded.
 func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	name := strings.TrimPrefix(r.URL.Path, "/")
 	if name == Checksums {
@@ -93,13 +93,13 @@ func (s *Server) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 	faults := s.consumeFault(name, r.URL.RawQuery)
 	if faults.FailNext > 0 {
-		http.Error(w, "this is a drill", http.StatusServiceUnavailable)
+		http.Error(w, "injected failure", http.StatusServiceUnavailable)
 		return
 	}
 	http.ServeFile(throttle(r.Context(), w, faults.BytesPerSecond), r, path)
 }
 
-// next returns the faults of this request and counts down for those that follow.
+// consumeFault counts a request and returns the faults that apply to it, decrementing FailNext.
 func (s *Server) consumeFault(name, query string) Faults {
 	s.mu.Lock()
 	defer s.mu.Unlock()
@@ -128,7 +128,7 @@ func (s *Server) serveChecksums(w http.ResponseWriter) {
 	}
 }
 
-// slowWriter rests a tenth of a second whenever it has written a tenth of what a second allows.
+// slowWriter pauses for 100 ms after every chunkSize bytes.
 type slowWriter struct {
 	http.ResponseWriter
 
@@ -145,7 +145,7 @@ func throttle(ctx context.Context, w http.ResponseWriter, bytesPerSecond int) ht
 	return &slowWriter{ResponseWriter: w, done: ctx.Done(), chunkSize: chunkSize, remaining: chunkSize}
 }
 
-// Write gives up when the client has gone.
+// Write writes content at the limited rate. It returns an error if the client disconnects.
 func (w *slowWriter) Write(content []byte) (int, error) {
 	written := 0
 	for written < len(content) {

@@ -20,7 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/download"
 )
 
-func TestFilesAreServedByName(t *testing.T) {
+func TestServer_ServesFilesByName(t *testing.T) {
 	_, url := serve(t)
 	for path, want := range map[string]int{
 		"/k0s-v1.36.3+k0s.2-amd64":   http.StatusOK,
@@ -37,7 +37,7 @@ func TestFilesAreServedByName(t *testing.T) {
 	}
 }
 
-func TestChecksumsAreThoseOfTheFiles(t *testing.T) {
+func TestServer_ServesChecksums(t *testing.T) {
 	_, url := serve(t)
 	file := filepath.Join(t.TempDir(), "same")
 	require.NoError(t, os.WriteFile(file, []byte("the program"), 0o600))
@@ -50,12 +50,12 @@ func TestChecksumsAreThoseOfTheFiles(t *testing.T) {
 	assert.Equal(t, sum+" *k0s-v1.36.3+k0s.2-amd64\n", content)
 }
 
-func TestSumOfWhatIsNotThere(t *testing.T) {
+func TestSum_MissingFile(t *testing.T) {
 	_, err := download.Sum(filepath.Join(t.TempDir(), "none"))
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-func TestTheNextRequestsFailAndNoMore(t *testing.T) {
+func TestFaults_FailOnlyNextRequests(t *testing.T) {
 	server, url := serve(t)
 	server.SetFaults(download.Faults{FailNext: 2})
 	var codes []int
@@ -67,7 +67,7 @@ func TestTheNextRequestsFailAndNoMore(t *testing.T) {
 	assert.Equal(t, map[string]int{"k0s-v1.36.3+k0s.2-amd64": 4}, server.Served())
 }
 
-func TestUnknownFilesDoNotUseUpFaults(t *testing.T) {
+func TestFaults_AreNotConsumedByUnknownFiles(t *testing.T) {
 	server, url := serve(t)
 	server.SetFaults(download.Faults{FailNext: 1})
 	code, _ := get(t, url+"/unknown")
@@ -76,7 +76,7 @@ func TestUnknownFilesDoNotUseUpFaults(t *testing.T) {
 	assert.Equal(t, http.StatusServiceUnavailable, code)
 }
 
-func TestFaultsHappenToOneQueryAlone(t *testing.T) {
+func TestFaults_ApplyOnlyToMatchingQuery(t *testing.T) {
 	server, url := serve(t)
 	server.SetFaults(download.Faults{Query: "drill", FailNext: 1})
 	code, _ := get(t, url+"/k0s-v1.36.3+k0s.2-amd64")
@@ -85,16 +85,16 @@ func TestFaultsHappenToOneQueryAlone(t *testing.T) {
 	assert.Equal(t, http.StatusServiceUnavailable, code)
 }
 
-func TestASlowDownloadIsStillComplete(t *testing.T) {
+func TestThrottle_DeliversCompleteFile(t *testing.T) {
 	server, url := serve(t)
 	server.SetFaults(download.Faults{BytesPerSecond: 40})
 	start := time.Now()
 	_, content := get(t, url+"/k0s-v1.36.3+k0s.2-amd64")
 	assert.Equal(t, "the program", content)
-	assert.Greater(t, time.Since(start), 200*time.Millisecond, "11 bytes at 40 a second")
+	assert.Greater(t, time.Since(start), 200*time.Millisecond, "11 bytes at 40 bytes per second")
 }
 
-func TestTheLimitIsPerSecondHoweverManyWrites(t *testing.T) {
+func TestThrottle_LimitsRateAcrossWrites(t *testing.T) {
 	content := strings.Repeat("x", 300_000)
 	file := filepath.Join(t.TempDir(), "large")
 	require.NoError(t, os.WriteFile(file, []byte(content), 0o600))
@@ -109,7 +109,7 @@ func TestTheLimitIsPerSecondHoweverManyWrites(t *testing.T) {
 	})
 }
 
-func TestASlowDownloadEndsWithItsClient(t *testing.T) {
+func TestThrottle_ClientCanCancel(t *testing.T) {
 	server, url := serve(t)
 	server.SetFaults(download.Faults{BytesPerSecond: 1})
 	ctx, cancel := context.WithTimeout(t.Context(), 300*time.Millisecond)

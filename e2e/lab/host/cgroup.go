@@ -11,13 +11,12 @@ import (
 	"strings"
 )
 
-// cgroupMount is where every Linux distribution mounts its hierarchies.
 const cgroupMount = "/sys/fs/cgroup"
 
-// unified is the name of the mount of cgroup v2 beside v1.
+// unified is the directory of the cgroup v2 mount on a hybrid v1/v2 host.
 const unified = "unified"
 
-// hierarchies are the roots of all cgroup hierarchies: one with cgroup v2, one per controller with v1.
+// hierarchies returns the roots of all cgroup hierarchies: one for cgroup v2, or one per controller for v1.
 func hierarchies() ([]string, error) {
 	if _, err := os.Stat(filepath.Join(cgroupMount, "cgroup.controllers")); err == nil {
 		return []string{cgroupMount}, nil
@@ -36,7 +35,7 @@ func hierarchies() ([]string, error) {
 	return roots, nil
 }
 
-// CreateCgroup makes a group in all hierarchies, ready to hold groups of its own.
+// CreateCgroup creates a cgroup in all hierarchies and prepares it for child cgroups.
 func CreateCgroup(name string) error {
 	roots, err := hierarchies()
 	if err != nil {
@@ -54,13 +53,13 @@ func CreateCgroup(name string) error {
 	return nil
 }
 
-// delegate does what each version wants before a group can have children with limits.
+// delegate performs the cgroup v1 and v2 setup that child cgroups need for resource limits.
 func delegate(root, group string) error {
 	return errors.Join(delegateCPUSets(root, group), delegateControllers(root, group))
 }
 
 func delegateCPUSets(root, group string) error {
-	for _, file := range []string{"cpuset.cpus", "cpuset.mems"} { // v1: a new cpuset is empty and takes no process
+	for _, file := range []string{"cpuset.cpus", "cpuset.mems"} { // In cgroup v1, processes cannot join an empty cpuset.
 		content, err := os.ReadFile(filepath.Join(root, file))
 		if errors.Is(err, os.ErrNotExist) {
 			continue
@@ -78,7 +77,7 @@ func delegateCPUSets(root, group string) error {
 func delegateControllers(root, group string) error {
 	content, err := os.ReadFile(filepath.Join(root, "cgroup.controllers"))
 	if errors.Is(err, os.ErrNotExist) || filepath.Base(root) == unified {
-		return nil // version 1, or beside it, where it limits nothing
+		return nil // cgroup v1, or the v2 mount of a hybrid host, which enforces no limits.
 	}
 	if err != nil {
 		return err
@@ -93,7 +92,7 @@ func delegateControllers(root, group string) error {
 	return nil
 }
 
-// CgroupProcesses lists the processes in a group and all below it.
+// CgroupProcesses returns the PIDs in a cgroup and its descendants.
 func CgroupProcesses(name string) ([]string, error) {
 	roots, err := hierarchies()
 	if err != nil {
@@ -112,7 +111,7 @@ func CgroupProcesses(name string) ([]string, error) {
 	return slices.Compact(pids), nil
 }
 
-// RemoveCgroup removes a group and all below it from all hierarchies. No process may be left in them.
+// RemoveCgroup removes a cgroup and its descendants from all hierarchies. They must not contain processes.
 func RemoveCgroup(name string) error {
 	roots, err := hierarchies()
 	if err != nil {

@@ -11,17 +11,16 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// forwarding is the host's switch for routing between its devices, without which the lab's segment ends at the host.
+// ipForwardPath is the sysctl that lets the lab network reach destinations beyond the host.
 const ipForwardPath = "/proc/sys/net/ipv4/ip_forward"
 
-// former keeps what the switch was.
 func savedForwardingFile(p layout.Paths) string { return filepath.Join(p.State, "former-ip-forward") }
 
-// EnableForwarding turns the switch on and remembers how it was.
+// EnableForwarding enables IPv4 forwarding and saves the original setting.
 func EnableForwarding(p layout.Paths) error {
 	content, err := os.ReadFile(ipForwardPath)
 	if err != nil {
-		return fmt.Errorf("reading whether the host forwards: %w", err)
+		return fmt.Errorf("reading net.ipv4.ip_forward: %w", err)
 	}
 	if _, err := os.Stat(savedForwardingFile(p)); errors.Is(err, os.ErrNotExist) {
 		if err := layout.Write(savedForwardingFile(p), content, 0o644); err != nil {
@@ -31,21 +30,21 @@ func EnableForwarding(p layout.Paths) error {
 	return setForwarding([]byte("1"))
 }
 
-// RestoreForwarding puts the switch back to what it was before the lab.
+// RestoreForwarding restores the setting saved by EnableForwarding, if any.
 func RestoreForwarding(p layout.Paths) error {
 	content, err := os.ReadFile(savedForwardingFile(p))
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("reading whether the host forwarded: %w", err)
+		return fmt.Errorf("reading the saved value of net.ipv4.ip_forward: %w", err)
 	}
 	return setForwarding(content)
 }
 
 func setForwarding(value []byte) error {
 	if err := os.WriteFile(ipForwardPath, value, 0o644); err != nil {
-		return fmt.Errorf("setting whether the host forwards: %w", err)
+		return fmt.Errorf("setting net.ipv4.ip_forward: %w", err)
 	}
 	return nil
 }

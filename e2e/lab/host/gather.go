@@ -17,7 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// Gather reads the facts that Check judges.
+// Gather collects the host information for Check.
 func Gather(paths layout.Paths) (Info, error) {
 	hostInfo := Info{OS: runtime.GOOS, UID: os.Getuid()}
 	_, err := exec.LookPath("apt-get")
@@ -38,7 +38,7 @@ func Gather(paths layout.Paths) (Info, error) {
 	return hostInfo, nil
 }
 
-// Claim marks the state directory as the lab's.
+// ClaimStateDir creates the state directory and marks it as owned by the lab.
 func ClaimStateDir(paths layout.Paths) error {
 	if err := os.MkdirAll(paths.State, 0o755); err != nil {
 		return fmt.Errorf("creating the state directory: %w", err)
@@ -79,8 +79,8 @@ func routes() ([]Route, error) {
 	return parseRoutes(string(content)), nil
 }
 
-// parseRoutes reads /proc/net/route: a header, then device, destination, gateway, flags, three counters and mask,
-// addresses as hexadecimal numbers in host byte order, which on every machine Go and Kubernetes run on is little endian.
+// parseRoutes parses /proc/net/route. The columns are device, destination, gateway, flags, three counters and mask.
+// Addresses are hexadecimal in host byte order, which is assumed to be little-endian.
 func parseRoutes(table string) []Route {
 	var found []Route
 	for line := range strings.SplitSeq(table, "\n") {

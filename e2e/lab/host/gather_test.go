@@ -22,7 +22,7 @@ func mkdirs(root string, dirs ...string) error {
 	return nil
 }
 
-func TestGatherSeesTheState(t *testing.T) {
+func TestGather_ListsStateDirectory(t *testing.T) {
 	t.Parallel()
 	paths := layout.Paths{State: filepath.Join(t.TempDir(), "state")}
 	before, err := Gather(paths)
@@ -36,7 +36,7 @@ func TestGatherSeesTheState(t *testing.T) {
 	assert.Equal(t, []string{marker}, after.StateEntries)
 }
 
-func TestDelegateFillsACpuset(t *testing.T) {
+func TestDelegate_CopiesCPUSet(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	require.NoError(t, mkdirs(root, "group"))
@@ -47,7 +47,7 @@ func TestDelegateFillsACpuset(t *testing.T) {
 	assert.Equal(t, "0-1\n", string(content))
 }
 
-func TestDelegateEnablesControllersOfVersion2(t *testing.T) {
+func TestDelegate_EnablesV2Controllers(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	require.NoError(t, mkdirs(root, "group"))

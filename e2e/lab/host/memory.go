@@ -11,34 +11,34 @@ import (
 	"syscall"
 )
 
-// EnsureMemory mounts a file system in memory on a directory, unless one is there.
+// EnsureTmpfs mounts a tmpfs on dir unless dir is already a mount point.
 func EnsureTmpfs(dir string) error {
 	mounted, err := mounts(dir)
 	if err != nil || slices.Contains(mounted, dir) {
 		return err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return fmt.Errorf("making a directory in memory: %w", err)
+		return fmt.Errorf("creating the tmpfs mount point: %w", err)
 	}
 	if err := syscall.Mount("k0slab", dir, "tmpfs", 0, "mode=0755,size=2g"); err != nil {
-		return fmt.Errorf("mounting memory on %s: %w", dir, err)
+		return fmt.Errorf("mounting tmpfs on %s: %w", dir, err)
 	}
 	return nil
 }
 
-// RemoveMemory empties such a directory and unmounts it. Another mount namespace may still see it: it is empty there, too,
-// and takes no memory. A directory that is not there is no error.
+// RemoveTmpfs empties and unmounts dir. Emptying it frees the memory even if another mount namespace still has the
+// mount. It succeeds if dir does not exist.
 func RemoveTmpfs(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("emptying a directory in memory: %w", err)
+		return fmt.Errorf("emptying the tmpfs: %w", err)
 	}
 	for _, entry := range entries {
 		if err := os.RemoveAll(filepath.Join(dir, entry.Name())); err != nil {
-			return fmt.Errorf("emptying a directory in memory: %w", err)
+			return fmt.Errorf("emptying the tmpfs: %w", err)
 		}
 	}
 	return unmount([]string{dir})

@@ -13,12 +13,12 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestMemoryIsEmptiedBeforeItGoes(t *testing.T) {
+func TestRemoveTmpfs_EmptiesDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	require.NoError(t, os.MkdirAll(filepath.Join(dir, "member", "wal"), 0o700))
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "member", "wal", "0.wal"), []byte("log"), 0o600))
-	// Where nothing is mounted the kernel says so; only root may ask it.
+	// For users other than root, unmounting fails with EPERM even if nothing is mounted.
 	if err := RemoveTmpfs(dir); !errors.Is(err, syscall.EPERM) {
 		require.NoError(t, err)
 	}
@@ -27,19 +27,19 @@ func TestMemoryIsEmptiedBeforeItGoes(t *testing.T) {
 	assert.Empty(t, entries)
 }
 
-func TestMemoryThatIsNotThereIsRemoved(t *testing.T) {
+func TestRemoveTmpfs_IgnoresMissingDirectory(t *testing.T) {
 	t.Parallel()
 	require.NoError(t, RemoveTmpfs(filepath.Join(t.TempDir(), "none")))
 }
 
-func TestMemoryOfAMountPointIsLeftAsItIs(t *testing.T) {
+func TestEnsureTmpfs_SkipsExistingMountPoint(t *testing.T) {
 	t.Parallel()
-	require.NoError(t, EnsureTmpfs("/proc"), "something is mounted there")
+	require.NoError(t, EnsureTmpfs("/proc"), "/proc is already a mount point")
 }
 
-func TestMemoryNeedsADirectory(t *testing.T) {
+func TestEnsureTmpfs_FailsIfParentIsFile(t *testing.T) {
 	t.Parallel()
 	file := filepath.Join(t.TempDir(), "file")
 	require.NoError(t, os.WriteFile(file, nil, 0o600))
-	require.ErrorContains(t, EnsureTmpfs(filepath.Join(file, "etcd")), "making a directory in memory")
+	require.ErrorContains(t, EnsureTmpfs(filepath.Join(file, "etcd")), "creating the tmpfs mount point")
 }

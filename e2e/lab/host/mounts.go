@@ -16,22 +16,22 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// MountNamespace keeps what containerd and the kubelet mount, and what they write to places nobody can configure,
-// away from the host. It ends with Remove, and all its mounts with it.
+// MountNamespace isolates the host from the mounts of containerd and the kubelet, and from their writes to hard-coded
+// directories.
 type MountNamespace struct {
 	paths layout.Paths
 }
 
-// NewMountNamespace is the mount namespace of one lab.
+// NewMountNamespace returns a handle to the lab's mount namespace.
 func NewMountNamespace(p layout.Paths) MountNamespace { return MountNamespace{paths: p} }
 
-// fixedPlaces are directories that are compiled into containerd, libcni and the kubelet. On a host with a kubelet of
-// its own the second one would empty the first one's.
+// hardcodedDirs returns the directories compiled into containerd, libcni and the kubelet. If the lab shared them with a
+// kubelet on the host, it would delete that kubelet's files.
 func hardcodedDirs() []string {
 	return []string{"/run/containerd", "/var/lib/cni", "/var/lib/kubelet", "/var/log/containers", "/var/log/pods"}
 }
 
-// Ensure makes the namespace with a directory of the lab bound over each fixed place.
+// Ensure creates the namespace and bind-mounts a lab directory over each hard-coded directory.
 func (m MountNamespace) Ensure(ctx context.Context) error {
 	mounted, err := mounts(m.parentMount())
 	if err != nil || slices.Contains(mounted, m.paths.MountNamespace()) {
@@ -40,7 +40,7 @@ func (m MountNamespace) Ensure(ctx context.Context) error {
 	if err := m.createDirs(); err != nil {
 		return err
 	}
-	if len(mounted) == 0 { // the file of a namespace can only be mounted below a private mount
+	if len(mounted) == 0 { // A mount namespace file can only be mounted under a private mount.
 		if err := command.Run(ctx, "mount", "--bind", "--make-private", m.parentMount(), m.parentMount()); err != nil {
 			return err
 		}
@@ -53,7 +53,7 @@ func (m MountNamespace) Ensure(ctx context.Context) error {
 		strings.Join(script, "\n"))
 }
 
-// Remove ends the namespace. No process may be left in it.
+// Remove deletes the namespace and all its mounts. It must not contain processes.
 func (m MountNamespace) Remove() error {
 	mounted, err := mounts(m.parentMount())
 	if err != nil {
@@ -65,18 +65,18 @@ func (m MountNamespace) Remove() error {
 	return m.removeCreatedDirs()
 }
 
-// holder is the private mount that holds the namespace's file.
+// parentMount returns the private mount that contains the namespace file.
 func (m MountNamespace) parentMount() string { return filepath.Dir(m.paths.MountNamespace()) }
 
-// private is the lab's own directory for a fixed place.
+// privateDir returns the lab directory that is mounted over hostDir.
 func (m MountNamespace) privateDir(hostDir string) string {
 	if hostDir == "/var/log/pods" {
-		return filepath.Join(m.paths.Logs(), "pods") // people read these
+		return filepath.Join(m.paths.Logs(), "pods") // Keep pod logs with the other logs, where users can find them.
 	}
 	return filepath.Join(m.paths.Run, "places", strings.ReplaceAll(strings.Trim(hostDir, "/"), "/", "-"))
 }
 
-// made lists the fixed places the host did not have.
+// createdDirsFile returns the file that records which hard-coded directories the lab created on the host.
 func (m MountNamespace) createdDirsFile() string {
 	return filepath.Join(m.paths.State, "made-directories")
 }
@@ -107,12 +107,12 @@ func (m MountNamespace) createDirs() error {
 func (m MountNamespace) createdDirs() ([]string, error) {
 	content, err := os.ReadFile(m.createdDirsFile())
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("reading which directories were made: %w", err)
+		return nil, fmt.Errorf("reading the list of created directories: %w", err)
 	}
 	return strings.Fields(string(content)), nil
 }
 
-// removePlaces removes the directories that makePlaces made, unless somebody else uses them by now.
+// removeCreatedDirs removes the host directories that createDirs created, if they are still empty.
 func (m MountNamespace) removeCreatedDirs() error {
 	created, err := m.createdDirs()
 	if err != nil {
@@ -127,7 +127,7 @@ func (m MountNamespace) removeCreatedDirs() error {
 	return nil
 }
 
-// mounts lists the mount points of this process at or below dir, in the order in which they were made.
+// mounts returns the mount points at or under dir in the current namespace, in mount order.
 func mounts(dir string) ([]string, error) {
 	table, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {
@@ -136,7 +136,7 @@ func mounts(dir string) ([]string, error) {
 	return parseMounts(string(table), dir), nil
 }
 
-// parseMounts reads mountinfo, whose fifth field is the mount point with blanks written as octal numbers.
+// parseMounts parses mountinfo. The fifth field is the mount point, with whitespace escaped in octal.
 func parseMounts(table, dir string) []string {
 	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	var found []string
@@ -153,8 +153,8 @@ func parseMounts(table, dir string) []string {
 	return found
 }
 
-// UnmountBelow takes away all mounts below dir and says how many. A mount on dir itself stays: it is whoever placed the
-// directory there that made it, and what it hides is not the lab's to touch.
+// UnmountBelow unmounts everything under dir and returns the number of mounts. A mount on dir itself is kept, because
+// it belongs to the user, as do the files that it hides.
 func UnmountBelow(dir string) (int, error) {
 	found, err := mounts(dir)
 	if err != nil {
@@ -164,7 +164,7 @@ func UnmountBelow(dir string) (int, error) {
 	return len(below), unmount(below)
 }
 
-// unmount takes mounts away, the last made first.
+// unmount unmounts the targets in reverse order.
 func unmount(targets []string) error {
 	for _, target := range slices.Backward(targets) {
 		if err := syscall.Unmount(target, syscall.MNT_DETACH); err != nil && !errors.Is(err, syscall.EINVAL) {

@@ -20,13 +20,13 @@ func Packages() []string {
 	}
 }
 
-// policyFile is what Debian's maintainer scripts ask before they start a service. 101 forbids it.
+// Debian maintainer scripts run policyFile before starting a service. Exit code 101 prevents the start.
 const (
 	policyFile = "/usr/sbin/policy-rc.d"
 	policy     = "#!/bin/sh\n# written by the k0smotron lab while it installs packages\nexit 101\n"
 )
 
-// InstallPackages installs those of names that are missing, without starting any service, and returns them.
+// InstallPackages installs missing packages without starting their services, and returns the newly installed names.
 func InstallPackages(ctx context.Context, names []string) ([]string, error) {
 	missing, err := missingPackages(ctx, names)
 	if err != nil || len(missing) == 0 {
@@ -47,7 +47,7 @@ func InstallPackages(ctx context.Context, names []string) ([]string, error) {
 }
 
 func missingPackages(ctx context.Context, names []string) ([]string, error) {
-	// dpkg-query fails when it does not know one of the packages, but lists the others all the same.
+	// dpkg-query fails if any package is unknown, but still lists the others.
 	query := append(
 		[]string{"-c", `dpkg-query -W -f '${Package} ${db:Status-Status}\n' "$@" 2>/dev/null || true`, "sh"},
 		names...)
@@ -55,7 +55,7 @@ func missingPackages(ctx context.Context, names []string) ([]string, error) {
 	return notInstalled(names, output), err
 }
 
-// notInstalled reads lines "package status".
+// notInstalled returns the names that are not installed according to listing, which has "<package> <status>" lines.
 func notInstalled(names []string, listing string) []string {
 	installed := map[string]bool{}
 	for line := range strings.SplitSeq(listing, "\n") {
@@ -72,8 +72,8 @@ func notInstalled(names []string, listing string) []string {
 	return missing
 }
 
-// forbidServices keeps packages from starting their services until restore is called.
-// A policy the host has already is kept as it was.
+// blockServiceStart prevents packages from starting services until restore is called. restore reinstates the host's
+// previous policy, if any.
 func blockServiceStart() (restore func(), err error) {
 	old, err := os.ReadFile(policyFile)
 	existed := err == nil
@@ -82,7 +82,7 @@ func blockServiceStart() (restore func(), err error) {
 	}
 	info, _ := os.Stat(policyFile)
 	if err := os.WriteFile(policyFile, []byte(policy), 0o755); err != nil {
-		return nil, fmt.Errorf("keeping services from starting: %w", err)
+		return nil, fmt.Errorf("writing the service start policy: %w", err)
 	}
 	return func() {
 		if existed {

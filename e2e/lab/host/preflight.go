@@ -13,66 +13,66 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// marker is the file by which the lab recognises its own state directory.
+// marker is the file that identifies a state directory as owned by the lab.
 const marker = ".k0smotron-lab"
 
-// Facts is what preflight judges.
+// Info is the input to the preflight checks.
 type Info struct {
 	OS     string
 	UID    int
 	HasApt bool
 	// Links maps the names of network devices to their addresses.
 	Links map[string][]netip.Prefix
-	// Routes are the destinations of the main routing table by device.
+	// Routes are the entries of the main routing table.
 	Routes []Route
-	// StateEntries are the names in the state directory; empty if there is none.
+	// StateEntries are the file names in the state directory, if it exists.
 	StateEntries []string
 }
 
-// Route is one destination of the routing table.
+// Route is a routing table entry.
 type Route struct {
 	To     netip.Prefix
 	Device string
 }
 
-// Check says why the lab cannot run here. Only what really stands in its way is named: that other container engines,
-// clusters or networks exist is no reason.
-func Check(f Info) error {
-	if f.OS != "linux" {
-		return fmt.Errorf("the lab needs Linux (network namespaces, cgroups, systemd-nspawn); this is %s", f.OS)
+// Check returns an error if the lab cannot run on the host. Other container engines, clusters and networks are accepted
+// unless they conflict with the lab.
+func Check(info Info) error {
+	if info.OS != "linux" {
+		return fmt.Errorf("the lab requires Linux (network namespaces, cgroups, systemd-nspawn), but the host runs %s", info.OS)
 	}
 	var errs []error
-	if f.UID != 0 {
-		errs = append(errs, fmt.Errorf("the lab needs root, run it with sudo; user id is %d", f.UID))
+	if info.UID != 0 {
+		errs = append(errs, fmt.Errorf("the lab requires root, but the user ID is %d; run it with sudo", info.UID))
 	}
-	if !f.HasApt {
+	if !info.HasApt {
 		errs = append(
 			errs,
-			errors.New("the lab needs apt-get (Debian or Ubuntu) to install containerd, runc and the CNI plugins"),
+			errors.New("the lab requires apt-get (Debian or Ubuntu) to install containerd, runc and the CNI plugins"),
 		)
 	}
-	errs = append(errs, bridgeCollision(f), routeCollision(f), stateCollision(f))
+	errs = append(errs, bridgeCollision(info), routeCollision(info), stateCollision(info))
 	return errors.Join(errs...)
 }
 
-func bridgeCollision(f Info) error {
-	addresses, exists := f.Links[layout.Bridge]
+func bridgeCollision(info Info) error {
+	addresses, exists := info.Links[layout.Bridge]
 	if !exists || slices.Contains(addresses, netip.PrefixFrom(netip.MustParseAddr(layout.HostIP), layout.PrefixLen)) {
 		return nil
 	}
 	if len(addresses) == 0 {
-		return nil // an earlier run was interrupted before it set the address
+		return nil // An earlier run was interrupted before it set the address.
 	}
-	return fmt.Errorf("network device %s exists with address %s and is not the lab's (%s/%d): remove or rename it",
+	return fmt.Errorf("network device %s already exists with address %s instead of %s/%d; remove or rename the device",
 		layout.Bridge, addresses[0], layout.HostIP, layout.PrefixLen)
 }
 
-func routeCollision(f Info) error {
+func routeCollision(info Info) error {
 	subnet := netip.MustParsePrefix(layout.Subnet)
-	for _, route := range f.Routes {
+	for _, route := range info.Routes {
 		if route.Device != layout.Bridge && route.To.Bits() > 0 && route.To.Overlaps(subnet) {
 			return fmt.Errorf(
-				"subnet %s of the lab overlaps %s, routed to %s: take that route away",
+				"the lab subnet %s overlaps the route to %s on %s; remove that route",
 				subnet,
 				route.To,
 				route.Device,
@@ -82,16 +82,16 @@ func routeCollision(f Info) error {
 	return nil
 }
 
-func stateCollision(f Info) error {
-	if len(f.StateEntries) == 0 || slices.Contains(f.StateEntries, marker) {
+func stateCollision(info Info) error {
+	if len(info.StateEntries) == 0 || slices.Contains(info.StateEntries, marker) {
 		return nil
 	}
-	entries := f.StateEntries
+	entries := info.StateEntries
 	if len(entries) > 3 {
 		entries = append(slices.Clone(entries[:3]), "...")
 	}
 	return fmt.Errorf(
-		"the state directory holds files that are not the lab's (%s): move them away",
+		"the state directory contains files that the lab did not create (%s); move them elsewhere",
 		strings.Join(entries, ", "),
 	)
 }

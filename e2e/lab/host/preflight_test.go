@@ -16,21 +16,21 @@ func supportedHost() Info {
 
 func prefix(text string) netip.Prefix { return netip.MustParsePrefix(text) }
 
-func TestCheckAcceptsWhatIsNoCollision(t *testing.T) {
+func TestCheck_AcceptsHostWithoutConflicts(t *testing.T) {
 	t.Parallel()
 	tests := map[string]func(*Info){
-		"AFreshHost": func(*Info) {},
-		"OtherEnginesAndClusters": func(f *Info) {
-			f.Links = map[string][]netip.Prefix{"docker0": {prefix("172.17.0.1/16")}, "cni0": {prefix("10.244.0.1/24")}}
-			f.Routes = []Route{{To: prefix("10.244.0.0/16"), Device: "cni0"}}
+		"FreshHost": func(*Info) {},
+		"OtherEnginesAndClusters": func(info *Info) {
+			info.Links = map[string][]netip.Prefix{"docker0": {prefix("172.17.0.1/16")}, "cni0": {prefix("10.244.0.1/24")}}
+			info.Routes = []Route{{To: prefix("10.244.0.0/16"), Device: "cni0"}}
 		},
-		"ADefaultRoute": func(f *Info) { f.Routes = []Route{{To: prefix("0.0.0.0/0"), Device: "eth0"}} },
-		"OurOwnBridge": func(f *Info) {
-			f.Links = map[string][]netip.Prefix{"k0slab0": {prefix("10.211.0.1/24")}}
-			f.Routes = []Route{{To: prefix("10.211.0.0/24"), Device: "k0slab0"}}
+		"DefaultRoute": func(info *Info) { info.Routes = []Route{{To: prefix("0.0.0.0/0"), Device: "eth0"}} },
+		"LabBridge": func(info *Info) {
+			info.Links = map[string][]netip.Prefix{"k0slab0": {prefix("10.211.0.1/24")}}
+			info.Routes = []Route{{To: prefix("10.211.0.0/24"), Device: "k0slab0"}}
 		},
-		"OurBridgeWithoutItsAddressYet": func(f *Info) { f.Links = map[string][]netip.Prefix{"k0slab0": nil} },
-		"OurState":                      func(f *Info) { f.StateEntries = []string{".k0smotron-lab", "etcd"} },
+		"LabBridgeWithoutAddress": func(info *Info) { info.Links = map[string][]netip.Prefix{"k0slab0": nil} },
+		"LabState":                func(info *Info) { info.StateEntries = []string{".k0smotron-lab", "etcd"} },
 	}
 	for name, change := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -42,29 +42,29 @@ func TestCheckAcceptsWhatIsNoCollision(t *testing.T) {
 	}
 }
 
-func TestCheckNamesWhatStandsInTheWay(t *testing.T) {
+func TestCheck_ReportsUnmetRequirements(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
 		change func(*Info)
 		names  []string
 	}{
-		"NotLinux": {func(f *Info) { f.OS = "darwin" }, []string{"Linux", "darwin"}},
-		"NotRoot":  {func(f *Info) { f.UID = 1000 }, []string{"root", "1000"}},
-		"NoApt":    {func(f *Info) { f.HasApt = false }, []string{"apt-get"}},
+		"NotLinux": {func(info *Info) { info.OS = "darwin" }, []string{"Linux", "darwin"}},
+		"NotRoot":  {func(info *Info) { info.UID = 1000 }, []string{"root", "1000"}},
+		"NoApt":    {func(info *Info) { info.HasApt = false }, []string{"apt-get"}},
 		"ForeignBridge": {
-			func(f *Info) { f.Links = map[string][]netip.Prefix{"k0slab0": {prefix("192.168.7.1/24")}} },
+			func(info *Info) { info.Links = map[string][]netip.Prefix{"k0slab0": {prefix("192.168.7.1/24")}} },
 			[]string{"k0slab0", "192.168.7.1/24"},
 		},
 		"SubnetRoutedElsewhere": {
-			func(f *Info) { f.Routes = []Route{{To: prefix("10.211.0.0/16"), Device: "wg0"}} },
+			func(info *Info) { info.Routes = []Route{{To: prefix("10.211.0.0/16"), Device: "wg0"}} },
 			[]string{"10.211.0.0/24", "10.211.0.0/16", "wg0"},
 		},
 		"ForeignState": {
-			func(f *Info) { f.StateEntries = []string{"a", "b", "c", "d"} },
+			func(info *Info) { info.StateEntries = []string{"a", "b", "c", "d"} },
 			[]string{"state directory", "a, b, c, ..."},
 		},
-		"SeveralAtOnce": {
-			func(f *Info) { f.UID, f.HasApt = 1, false }, []string{"root", "apt-get"},
+		"MultipleErrors": {
+			func(info *Info) { info.UID, info.HasApt = 1, false }, []string{"root", "apt-get"},
 		},
 	}
 	for name, test := range tests {
@@ -112,7 +112,7 @@ short
 	assert.Equal(t, []string{"/run/lab/namespace"}, parseMounts(table, "/run/lab/namespace"))
 }
 
-func TestSubtreeListsParentsFirst(t *testing.T) {
+func TestSubtree_ListsParentsFirst(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	require.NoError(t, mkdirs(dir, "a/b", "c"))

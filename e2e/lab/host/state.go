@@ -12,8 +12,8 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// RemoveState removes the lab's directories. It refuses a state directory without the lab's marker that holds anything,
-// as Check does: those files are somebody else's, or of a directory that a mount was hiding a moment ago.
+// RemoveState removes the lab's directories. It returns an error if the state directory is not empty and has no marker,
+// because its files then belong to the user. They may have been hidden by a mount until now.
 func RemoveState(paths layout.Paths) error {
 	entries, err := os.ReadDir(paths.State)
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
@@ -34,8 +34,8 @@ func RemoveState(paths layout.Paths) error {
 	return nil
 }
 
-// removeContents empties a directory, the marker last so that an interrupted removal can be repeated, and then removes
-// the directory itself unless it is a mount point.
+// removeContents empties dir and removes it unless it is a mount point. The marker is deleted last so that an
+// interrupted removal can be retried.
 func removeContents(dir string) error {
 	entries, err := os.ReadDir(dir)
 	if errors.Is(err, os.ErrNotExist) {

@@ -14,11 +14,11 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-func TestRemoveStateTakesOnlyWhatIsTheLabs(t *testing.T) {
+func TestRemoveState_RemovesOnlyMarkedDirectory(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	paths := layout.Paths{State: filepath.Join(dir, "state"), Run: filepath.Join(dir, "run")}
-	require.NoError(t, RemoveState(paths), "nothing there")
+	require.NoError(t, RemoveState(paths), "missing directories must be ignored")
 
 	require.NoError(t, ClaimStateDir(paths))
 	require.NoError(t, mkdirs(dir, "state/etcd/member", "run/containerd"))
@@ -26,14 +26,14 @@ func TestRemoveStateTakesOnlyWhatIsTheLabs(t *testing.T) {
 	assert.NoDirExists(t, paths.State)
 	assert.NoDirExists(t, paths.Run)
 
-	require.NoError(t, mkdirs(dir, "state/of-somebody-else", "run/containerd"))
-	require.ErrorContains(t, RemoveState(paths), "of-somebody-else")
-	assert.DirExists(t, filepath.Join(paths.State, "of-somebody-else"))
-	assert.DirExists(t, paths.Run, "nothing is removed by half")
+	require.NoError(t, mkdirs(dir, "state/user-data", "run/containerd"))
+	require.ErrorContains(t, RemoveState(paths), "user-data")
+	assert.DirExists(t, filepath.Join(paths.State, "user-data"))
+	assert.DirExists(t, paths.Run, "a rejected removal must not delete anything")
 }
 
-// A state directory that is a mount point must stay one: what it hides is not the lab's.
-func TestUnmountBelowLeavesTheDirectoryItself(t *testing.T) {
+// Unmounting the state directory itself would expose files that do not belong to the lab.
+func TestUnmountBelow_KeepsMountOnDirectoryItself(t *testing.T) {
 	if os.Getuid() != 0 {
 		t.Skip("mounting needs root")
 	}

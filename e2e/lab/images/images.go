@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package images builds the images of the management cluster and imports them into its containerd.
-// Archives are kept in the cache, keyed by what they were built from.
+// Package images builds the images of the management cluster and imports them into its containerd. Archives are cached
+// by a hash of their inputs.
 package images
 
 import (
@@ -22,7 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// Program is the image of one static binary at /<its name>.
+// Program returns an image that runs a single static binary from the root directory.
 func Program(name, binary, user string) image.Image {
 	path := "/" + filepath.Base(binary)
 	return image.Image{
@@ -32,7 +32,7 @@ func Program(name, binary, user string) image.Image {
 	}
 }
 
-// Ensure builds an image unless the cache has it and imports it unless it has been.
+// Ensure builds and imports an image, skipping either step if it is up to date.
 func Ensure(ctx context.Context, p layout.Paths, img image.Image) error {
 	archive, err := Build(p, img)
 	if err != nil {
@@ -58,7 +58,7 @@ func Build(p layout.Paths, img image.Image) (string, error) {
 	return archive, image.Write(archive, img)
 }
 
-// dropOlder removes the archives of earlier builds of the same image.
+// removeOldArchives removes the archives of earlier builds of the same image.
 func removeOldArchives(p layout.Paths, base string) error {
 	if err := os.MkdirAll(p.Images(), 0o755); err != nil {
 		return fmt.Errorf("creating image cache: %w", err)
@@ -69,14 +69,14 @@ func removeOldArchives(p layout.Paths, base string) error {
 	}
 	for _, file := range old {
 		if err := os.Remove(file); err != nil {
-			return fmt.Errorf("dropping old image: %w", err)
+			return fmt.Errorf("removing old image archive: %w", err)
 		}
 	}
 	return nil
 }
 
-// Import makes an archive known to the lab's containerd. An archive whose size and time have not changed since it was
-// last imported is left alone.
+// Import loads an archive into the lab's containerd, unless its size and modification time are unchanged since the last
+// import.
 func Import(ctx context.Context, p layout.Paths, archive string) error {
 	info, err := os.Stat(archive)
 	if err != nil {
@@ -100,11 +100,12 @@ func Import(ctx context.Context, p layout.Paths, archive string) error {
 	return nil
 }
 
-// Key changes when the image would: with its description or the content of a source. A folder counts by its name alone.
+// Key returns a hash of the image definition and the contents of its source files. For a source directory, only the
+// path is hashed.
 func Key(img image.Image) (string, error) {
 	h := sha256.New()
 	if err := json.NewEncoder(h).Encode(img); err != nil {
-		return "", fmt.Errorf("describing image %s: %w", img.Name, err)
+		return "", fmt.Errorf("encoding image %s: %w", img.Name, err)
 	}
 	for _, file := range img.Files {
 		if file.Source == "" {
@@ -123,7 +124,7 @@ func Key(img image.Image) (string, error) {
 	return hex.EncodeToString(h.Sum(nil))[:12], nil
 }
 
-// archiveBase turns an image name or a path into one file name.
+// archiveBase converts an image name or a path to a file name.
 func archiveBase(name string) string {
 	return strings.NewReplacer("/", "_", ":", "_").Replace(name)
 }

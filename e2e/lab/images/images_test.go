@@ -20,7 +20,7 @@ func binary(t *testing.T, content string) string {
 	return path
 }
 
-func TestKeyFollowsContentNotTime(t *testing.T) {
+func TestKey_DependsOnContentNotModTime(t *testing.T) {
 	t.Parallel()
 	path := binary(t, "one")
 	img := Program("lab.k0smotron.io/x:v1", path, "")
@@ -46,7 +46,7 @@ func TestKeyFollowsContentNotTime(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-func TestBuildKeepsOnlyTheNewest(t *testing.T) {
+func TestBuild_KeepsOnlyLatestArchive(t *testing.T) {
 	t.Parallel()
 	p := layout.Paths{Cache: t.TempDir()}
 	path := binary(t, "one")

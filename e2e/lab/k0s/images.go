@@ -12,7 +12,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// ImageName is the image of Version that the demo's manifests name.
+// ImageName is the repository of the k0s image that the demo manifests use.
 const ImageName = "ghcr.io/k0sproject/k0s"
 
 // EtcdImageName is the default etcd image of a hosted control plane.
@@ -23,7 +23,7 @@ const (
 	pathEnv = "PATH=/usr/local/sbin:/usr/local/bin:/usr/sbin:/usr/bin:/sbin:/bin"
 )
 
-// Components are the programs that a k0s without embedded binaries finds on its PATH.
+// Components returns the host paths of the control plane executables, by name.
 func Components(p layout.Paths) map[string]string {
 	components := map[string]string{
 		"konnectivity-server": p.Bin("konnectivity", "v0.36.0", "konnectivity-server"),
@@ -37,7 +37,8 @@ func Components(p layout.Paths) map[string]string {
 	return components
 }
 
-// Kine is the program for databases. It takes minutes to build, and only the scenarios about databases need it: `make e2e` builds it.
+// Kine returns the path of the kine binary. It takes minutes to build and only the database scenarios need it, so it is
+// built by `make e2e` and may not exist.
 func Kine(p layout.Paths) string { return p.Bin("kine", "v0.16.3", "kine") }
 
 // MachineComponents returns Components plus etcd and the kubelet, which k0s runs only on machines.
@@ -81,7 +82,7 @@ func Image(p layout.Paths, binary Binary) image.Image {
 	}
 }
 
-// EtcdImage is what their etcd runs.
+// EtcdImage returns the etcd image for hosted control planes.
 func EtcdImage(p layout.Paths) image.Image {
 	return image.Image{
 		Name: EtcdImageName + ":" + layout.EtcdVersion, Env: []string{pathEnv}, Dirs: tmpDirs(),

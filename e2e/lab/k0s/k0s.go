@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package k0s finds the k0s that the lab runs and packs it into the images that hosted control planes use.
+// Package k0s selects the lab's k0s binary and builds the images for hosted control planes.
 //
-// There are three sources, in this order: the file named by the environment variable K0S_BINARY, the official release
-// if it can be downloaded, and the lab's own stand-in. The stand-in exists only so that the lab works without internet;
-// wherever it is used it is called by that name.
+// It tries three sources in order: the file in K0S_BINARY, the official release, and the lab's stand-in. The stand-in
+// exists only so that the lab works offline, and is always identified as such in the output.
 package k0s
 
 import (
@@ -19,28 +18,28 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// Version is the release of k0s that the lab runs and names in its manifests, whichever source it comes from.
+// Version is the k0s version that the lab runs and that its manifests specify.
 const Version = "v1.36.3+k0s.2"
 
-// Variable is the environment variable that names a k0s binary to use.
+// BinaryEnvVar is the environment variable with the path of the k0s binary to use.
 const BinaryEnvVar = "K0S_BINARY"
 
-// NextVariable is the environment variable that names a k0s of another release, for scenarios that change the version.
+// NextBinaryEnvVar is the environment variable with the path of a different k0s version for upgrade scenarios.
 const NextBinaryEnvVar = "K0S_NEXT_BINARY"
 
-// Binary is a k0s to run.
+// Binary is a k0s executable.
 type Binary struct {
 	// Path is the executable on this host.
 	Path string
-	// Version is what it says it is.
+	// Version is the output of `k0s version`.
 	Version string
-	// Origin tells a person where it comes from.
+	// Origin is a human-readable description of the source.
 	Origin string
-	// StandIn says that it is not k0s: it plays one controller, not more.
+	// StandIn is true for the stand-in, which supports only one controller per cluster.
 	StandIn bool
 }
 
-// Find returns the k0s of this lab and builds the stand-in where it is needed.
+// Find returns the k0s binary to use, downloading it or building the stand-in if necessary.
 func Find(ctx context.Context, p layout.Paths) (Binary, error) {
 	if path := os.Getenv(BinaryEnvVar); path != "" {
 		return fromPath(ctx, path)
@@ -55,7 +54,8 @@ func Find(ctx context.Context, p layout.Paths) (Binary, error) {
 	return buildStandIn(ctx, p)
 }
 
-// given checks that the file is the k0s that the lab's manifests name: another one would fail later, and less clearly.
+// fromPath returns the binary at path. It rejects any version other than Version, which would cause obscure failures
+// later.
 func fromPath(ctx context.Context, path string) (Binary, error) {
 	path, err := filepath.Abs(path)
 	if err != nil {
@@ -63,15 +63,15 @@ func fromPath(ctx context.Context, path string) (Binary, error) {
 	}
 	version, err := versionOf(ctx, path)
 	if err != nil {
-		return Binary{}, fmt.Errorf("asking %s=%s for its version: %w", BinaryEnvVar, path, err)
+		return Binary{}, fmt.Errorf("getting the version of %s=%s: %w", BinaryEnvVar, path, err)
 	}
 	if version != Version {
-		return Binary{}, fmt.Errorf("%s=%s is k0s %s, the lab needs %s", BinaryEnvVar, path, version, Version)
+		return Binary{}, fmt.Errorf("%s=%s is k0s %s, but the lab requires %s", BinaryEnvVar, path, version, Version)
 	}
 	return Binary{Path: path, Version: Version, Origin: "k0s " + Version + " from " + BinaryEnvVar}, nil
 }
 
-// Next returns the k0s of another release, and whether there is one.
+// Next returns the k0s binary for upgrade scenarios. found is false if NextBinaryEnvVar is not set.
 func Next(ctx context.Context) (next Binary, found bool, err error) {
 	path := os.Getenv(NextBinaryEnvVar)
 	if path == "" {
@@ -79,10 +79,10 @@ func Next(ctx context.Context) (next Binary, found bool, err error) {
 	}
 	version, err := versionOf(ctx, path)
 	if err != nil {
-		return Binary{}, false, fmt.Errorf("asking %s=%s for its version: %w", NextBinaryEnvVar, path, err)
+		return Binary{}, false, fmt.Errorf("getting the version of %s=%s: %w", NextBinaryEnvVar, path, err)
 	}
 	if version == Version {
-		return Binary{}, false, fmt.Errorf("%s=%s is k0s %s, too: name another release", NextBinaryEnvVar, path, version)
+		return Binary{}, false, fmt.Errorf("%s=%s is k0s %s, the lab's default version; use a different version", NextBinaryEnvVar, path, version)
 	}
 	return Binary{Path: path, Version: version, Origin: "k0s " + version + " from " + NextBinaryEnvVar}, true, nil
 }

@@ -18,10 +18,10 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-func TestFindTakesTheGivenBinary(t *testing.T) {
+func TestFind_UsesBinaryFromEnvironment(t *testing.T) {
 	for name, test := range map[string]struct{ version, wantErr string }{
 		"RightVersion": {version: Version},
-		"WrongVersion": {version: "v1.35.0+k0s.0", wantErr: "the lab needs " + Version},
+		"WrongVersion": {version: "v1.35.0+k0s.0", wantErr: "the lab requires " + Version},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "k0s")
@@ -39,16 +39,16 @@ func TestFindTakesTheGivenBinary(t *testing.T) {
 	}
 }
 
-func TestNextIsOfAnotherRelease(t *testing.T) {
+func TestNext_RequiresDifferentVersion(t *testing.T) {
 	t.Setenv(NextBinaryEnvVar, "")
 	_, found, err := Next(t.Context())
 	require.NoError(t, err)
 	assert.False(t, found)
 
 	for name, test := range map[string]struct{ version, wantErr string }{
-		"Another": {version: "v1.36.3+k0s.3"},
-		"TheSame": {version: Version, wantErr: "name another release"},
-		"Broken":  {wantErr: "asking K0S_NEXT_BINARY="},
+		"DifferentVersion": {version: "v1.36.3+k0s.3"},
+		"SameVersion":      {version: Version, wantErr: "use a different version"},
+		"MissingBinary":    {wantErr: "getting the version of K0S_NEXT_BINARY="},
 	} {
 		t.Run(name, func(t *testing.T) {
 			path := filepath.Join(t.TempDir(), "k0s")
@@ -69,13 +69,13 @@ func TestNextIsOfAnotherRelease(t *testing.T) {
 	}
 }
 
-func TestOfficial(t *testing.T) {
+func TestDownloadRelease_VerifiesChecksum(t *testing.T) {
 	content := "a binary"
 	sum := sha256.Sum256([]byte(content))
 	validSum := hex.EncodeToString(sum[:])
 	for name, test := range map[string]struct{ published, wantErr string }{
-		"ChecksumHolds": {published: validSum},
-		"ChecksumWrong": {published: strings.Repeat("0", 64), wantErr: "published is 000"},
+		"ChecksumMatches":  {published: validSum},
+		"ChecksumMismatch": {published: strings.Repeat("0", 64), wantErr: "expected 000"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -104,12 +104,12 @@ func TestOfficial(t *testing.T) {
 
 			server.Close()
 			_, err = downloadRelease(t.Context(), a, dir)
-			require.NoError(t, err, "what is there is not fetched again")
+			require.NoError(t, err, "a cached binary must not be downloaded again")
 		})
 	}
 }
 
-func TestFindAsksTheMirror(t *testing.T) {
+func TestFind_UsesMirror(t *testing.T) {
 	sum := sha256.Sum256([]byte("k0s"))
 	name := "k0s-" + Version + "-" + layout.Arch()
 	dir := "/github.com/k0sproject/k0s/releases/download/" + Version + "/"
@@ -129,7 +129,7 @@ func TestFindAsksTheMirror(t *testing.T) {
 	assert.Equal(t, "the official release "+Version, binary.Origin)
 }
 
-func TestOfficialOutOfReach(t *testing.T) {
+func TestDownloadRelease_ReportsUnreachableServer(t *testing.T) {
 	t.Parallel()
 	server := httptest.NewServer(http.NotFoundHandler())
 	server.Close()
@@ -137,7 +137,7 @@ func TestOfficialOutOfReach(t *testing.T) {
 	require.ErrorIs(t, err, errUnreachable)
 }
 
-func TestImagesNameWhatTheManifestsName(t *testing.T) {
+func TestImageNames_MatchManifests(t *testing.T) {
 	t.Parallel()
 	paths := layout.Paths{Cache: "/cache"}
 	assert.Equal(t, "ghcr.io/k0sproject/k0s:v1.36.3-k0s.2", Image(paths, Binary{Path: "/k0s", Version: Version}).Name)

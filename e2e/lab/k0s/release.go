@@ -18,10 +18,10 @@ import (
 	"time"
 )
 
-// errUnreachable means that the place of the official releases does not answer: the machine has no internet.
+// errUnreachable means that the release checksums cannot be fetched, usually because the host is offline.
 var errUnreachable = errors.New("official release cannot be reached")
 
-// reachTimeout is how long the place of the releases may take to answer at all.
+// checksumTimeout limits the checksum download, which also serves as the connectivity check.
 const checksumTimeout = 5 * time.Second
 
 // artifact is one published binary.
@@ -34,7 +34,7 @@ func release(arch string) artifact {
 	}
 }
 
-// mirrored is the address of a place on the internet, or of the same in the mirror that .github/tools/build uses, too.
+// downloadURL returns the URL for a host and path. Like .github/tools/build, it uses DOWNLOAD_MIRROR if set.
 func downloadURL(location string) string {
 	if mirror := os.Getenv("DOWNLOAD_MIRROR"); mirror != "" {
 		return strings.TrimSuffix(mirror, "/") + "/" + location
@@ -42,7 +42,7 @@ func downloadURL(location string) string {
 	return "https://" + location
 }
 
-// official downloads a published binary into dir unless it is there, and holds it against its published checksum.
+// downloadRelease downloads an official binary into dir and verifies its checksum, unless it is already cached.
 func downloadRelease(ctx context.Context, a artifact, dir string) (Binary, error) {
 	binary := Binary{Path: filepath.Join(dir, a.name), Version: Version, Origin: "the official release " + Version}
 	if _, err := os.Stat(binary.Path); err == nil {
@@ -53,7 +53,7 @@ func downloadRelease(ctx context.Context, a artifact, dir string) (Binary, error
 		return Binary{}, err
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return Binary{}, fmt.Errorf("creating a place for k0s: %w", err)
+		return Binary{}, fmt.Errorf("creating the k0s download directory: %w", err)
 	}
 	return binary, fetch(ctx, a.base+"/"+url.PathEscape(a.name), binary.Path, want)
 }
@@ -69,7 +69,7 @@ func publishedSum(ctx context.Context, a artifact) (string, error) {
 	return sumOf(body, a.name)
 }
 
-// sumOf finds a file in a list of lines `<sha256> *<file>`.
+// sumOf returns the checksum for name from a list of `<sha256> *<file>` lines.
 func sumOf(list io.Reader, name string) (string, error) {
 	lines := bufio.NewScanner(list)
 	for lines.Scan() {
@@ -81,10 +81,10 @@ func sumOf(list io.Reader, name string) (string, error) {
 	if err := lines.Err(); err != nil {
 		return "", fmt.Errorf("reading published checksums: %w", err)
 	}
-	return "", fmt.Errorf("reading published checksums: none for %s", name)
+	return "", fmt.Errorf("reading published checksums: no entry for %s", name)
 }
 
-// fetch downloads beside the target and moves it into place only when the checksum is right.
+// fetch downloads to a temporary file and renames it only if the checksum matches.
 func fetch(ctx context.Context, from, to, want string) error {
 	body, err := get(ctx, from)
 	if err != nil {
@@ -102,7 +102,7 @@ func fetch(ctx context.Context, from, to, want string) error {
 		return fmt.Errorf("downloading k0s: %w", err)
 	}
 	if got := hex.EncodeToString(hash.Sum(nil)); got != want {
-		return fmt.Errorf("downloading k0s: %s has sha256 %s, published is %s", from, got, want)
+		return fmt.Errorf("downloading k0s: %s has SHA-256 %s, expected %s", from, got, want)
 	}
 	return os.Rename(part.Name(), to)
 }

@@ -55,7 +55,8 @@ func controllerCommand() *cobra.Command {
 	return command
 }
 
-// beside is the worker on a controller. Ordinary pods stay away from it, unless they are welcome.
+// embeddedWorker returns the function that runs the worker for --enable-worker. The Node has the control plane taint
+// unless --no-taints is set.
 func (o *controllerOptions) embeddedWorker(layout controller.Layout) (func(context.Context) error, error) {
 	options := o.worker
 	options.dataDir = o.dataDir
@@ -115,7 +116,7 @@ func (o *workerOptions) worker(args []string) (*worker.Worker, error) {
 		node.Token = args[0]
 	}
 	if node.Token != "" && node.TokenFile != "" {
-		return nil, errors.New("a join token is given more than once")
+		return nil, errors.New("a join token and --token-file cannot both be specified")
 	}
 	return node, nil
 }
@@ -123,7 +124,7 @@ func (o *workerOptions) worker(args []string) (*worker.Worker, error) {
 func statusCommand() *cobra.Command {
 	var format string
 	command := &cobra.Command{
-		Use: "status", Short: "Say what runs here", Args: cobra.NoArgs,
+		Use: "status", Short: "Show the status of the running instance", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			info, err := status.Get(cmd.Context(), filepath.Join(runDir, status.Socket))
 			if err != nil {
@@ -137,13 +138,13 @@ func statusCommand() *cobra.Command {
 			return err
 		},
 	}
-	command.Flags().StringVarP(&format, "out", "o", "", "json, or text when empty")
+	command.Flags().StringVarP(&format, "out", "o", "", "output format: json, or empty for text")
 	return command
 }
 
 func versionCommand() *cobra.Command {
 	return &cobra.Command{
-		Use: "version", Short: "Print the release that this program stands in for", Args: cobra.NoArgs,
+		Use: "version", Short: "Print the emulated k0s version", Args: cobra.NoArgs,
 		RunE: func(cmd *cobra.Command, _ []string) error {
 			_, err := fmt.Fprintln(cmd.OutOrStdout(), version.Version)
 			return err

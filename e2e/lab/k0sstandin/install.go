@@ -16,14 +16,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0sstandin/internal/service"
 )
 
-// notCopied are flags of `k0s install` itself; all others go into the unit.
+// installOnlyFlags apply to `k0s install` itself. All other flags are copied to the systemd unit.
 var installOnlyFlags = []string{"force", "env", "start"}
 
-// paths are flags whose value must not depend on the working directory.
+// pathFlags are converted to absolute paths, because the service has a different working directory.
 var pathFlags = []string{"data-dir", "kubelet-root-dir", "token-file", "config"}
 
 func installCommand() *cobra.Command {
-	install := &cobra.Command{Use: "install", Short: "Install the service of a role", Args: cobra.NoArgs}
+	install := &cobra.Command{Use: "install", Short: "Install k0s as a systemd service", Args: cobra.NoArgs}
 	var controller controllerOptions
 	var worker workerOptions
 	for _, role := range []string{"controller", "worker"} {
@@ -50,7 +50,7 @@ func installCommand() *cobra.Command {
 	return install
 }
 
-// installController says now what the service would say later, where few look.
+// installController validates the configuration first, so that errors are not hidden in the service log.
 func installController(cmd *cobra.Command, options controllerOptions) error {
 	cfg, err := loadConfig(options.config)
 	if err != nil {
@@ -72,7 +72,7 @@ func installRole(cmd *cobra.Command, role string) error {
 	}
 	executable, err := os.Executable()
 	if err != nil {
-		return fmt.Errorf("looking for this program: %w", err)
+		return fmt.Errorf("locating the executable: %w", err)
 	}
 	environment, err := cmd.Flags().GetStringArray("env")
 	if err != nil {
@@ -94,7 +94,7 @@ func installRole(cmd *cobra.Command, role string) error {
 	return service.Start(cmd.Context())
 }
 
-// unitArgs are the flags that were given, as the unit repeats them.
+// unitArgs returns the explicitly set flags as arguments for the systemd unit.
 func unitArgs(flags *pflag.FlagSet) ([]string, error) {
 	var args []string
 	var errs error

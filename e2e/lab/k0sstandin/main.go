@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// K0sstandin stands in for k0s where the lab has no internet: exactly the part of k0s that the project's output relies
-// on, on the real programs of a cluster. It shares no code with the project and is held to the same contract as k0s
+// Command k0sstandin replaces k0s when the lab is offline. It emulates only the k0s behavior that the providers rely
+// on, and runs real Kubernetes components. It imports no provider and must pass the same contract tests as k0s
 // (e2e/k0scontract).
 //
-// It is at least as strict as k0s: unknown flags, unknown or misplaced configuration keys, tokens that are not a worker's,
-// and keys or tokens that others can read end with exit code 1. k0s itself overlooks unknown keys below spec.api,
-// spec.network, spec.storage and spec.images, and takes keys of any mode.
+// The stand-in is at least as strict as k0s. It exits with code 1 on unknown flags, unknown or misplaced configuration
+// keys, non-worker tokens, and keys or tokens that other users can read. k0s itself ignores unknown keys under
+// spec.api, spec.network, spec.storage and spec.images, and accepts keys with any file mode.
 //
-// `k0s version` prints the release it stands in for and nothing else, because programs compare that. Every command says
-// on standard error that it is the stand-in, and the status socket has StandIn: true.
+// `k0s version` prints only the emulated version to stdout, because scripts compare it. Every command identifies itself
+// as the stand-in on stderr, and the status socket reports StandIn: true.
 //
-// What it leaves out: joining as a controller, a kubelet on a controller, autopilot's updates, Helm charts, node-local and control plane load balancing,
-// kube-router, Calico and metrics-server. The lab's test data switches off what would miss them.
+// Not supported: joining as a controller, Autopilot updates, Helm charts, node-local and control plane load balancing,
+// kube-router, Calico and metrics-server. The lab's test manifests disable the features that depend on them.
 package main
 
 import (

@@ -21,13 +21,13 @@ func execute(t *testing.T, args ...string) (string, error) {
 	return out.String(), err
 }
 
-func TestVersionIsTheReleaseItself(t *testing.T) {
+func TestVersion_PrintsOnlyVersion(t *testing.T) {
 	out, err := execute(t, "version")
 	require.NoError(t, err)
 	assert.Equal(t, "v1.36.3+k0s.2\n", out)
 }
 
-func TestUnknownInputIsRefused(t *testing.T) {
+func TestRootCommand_RejectsUnknownInput(t *testing.T) {
 	for name, args := range map[string][]string{
 		"command":             {"bogus"},
 		"controller flag":     {"controller", "--bogus"},
@@ -42,7 +42,7 @@ func TestUnknownInputIsRefused(t *testing.T) {
 	}
 }
 
-func TestUnitRepeatsGivenFlags(t *testing.T) {
+func TestUnitArgs_CopiesServiceFlags(t *testing.T) {
 	command := rootCommand()
 	worker, _, err := command.Find([]string{"install", "worker"})
 	require.NoError(t, err)

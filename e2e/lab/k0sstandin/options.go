@@ -14,7 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0sstandin/internal/clusterconfig"
 )
 
-// controllerOptions are the flags of a controller that the stand-in knows; any other is an error.
+// controllerOptions are the supported controller flags. Other flags are rejected.
 type controllerOptions struct {
 	dataDir       string
 	config        string
@@ -25,7 +25,7 @@ type controllerOptions struct {
 	enableWorker  bool
 	noTaints      bool
 	logging       map[string]string
-	// worker holds what matters only where a controller has a kubelet.
+	// worker applies only with --enable-worker.
 	worker workerOptions
 }
 
@@ -36,27 +36,28 @@ func (o *controllerOptions) register(flags *pflag.FlagSet) {
 		&o.tokenFile,
 		"token-file",
 		"",
-		"file with a join token, ignored by the first controller that has its data",
+		"path of the join token file; ignored if the controller is already initialized",
 	)
-	flags.StringSliceVar(&o.disabled, "disable-components", nil, "components that are left out")
+	flags.StringSliceVar(&o.disabled, "disable-components", nil, "components to disable")
 	flags.BoolVar(&o.dynamicConfig, "enable-dynamic-config", false, "take cluster-wide configuration from the cluster")
-	flags.BoolVar(&o.ignoreChecks, "ignore-pre-flight-checks", false, "accepted: the stand-in makes no such checks")
-	flags.BoolVar(&o.enableWorker, "enable-worker", false, "run a kubelet, too")
-	flags.BoolVar(&o.noTaints, "no-taints", false, "only with --enable-worker")
+	flags.BoolVar(&o.ignoreChecks, "ignore-pre-flight-checks", false, "has no effect: the stand-in runs no preflight checks")
+	flags.BoolVar(&o.enableWorker, "enable-worker", false, "also run a kubelet")
+	flags.BoolVar(&o.noTaints, "no-taints", false, "do not taint the node; requires --enable-worker")
 	o.worker.registerNode(flags)
 	flags.StringToStringVarP(&o.logging, "logging", "l", nil, "verbosity of components")
 }
 
-// check refuses what k0s can and the stand-in cannot: a second controller of a cluster.
+// check returns an error if the controller would join an existing cluster, which the stand-in does not support.
 func (o *controllerOptions) check(cfg clusterconfig.Config) error {
 	if o.joins(cfg.Spec.Storage) {
-		return errors.New("the stand-in runs the first controller of a cluster only, it does not join one:" +
-			" for more than one controller use a real k0s (K0S_BINARY)")
+		return errors.New("the stand-in cannot join a controller to an existing cluster;" +
+			" set K0S_BINARY to a real k0s to run multiple controllers")
 	}
 	return nil
 }
 
-// joins is whether k0s would join a cluster: it has a token, and with an etcd of its own no data yet, else no authority.
+// joins reports whether k0s would join an existing cluster. It does so if it has a token and is not initialized: it has
+// no etcd data (managed etcd) or no CA (other storage).
 func (o *controllerOptions) joins(storage clusterconfig.Storage) bool {
 	if o.tokenFile == "" {
 		return false
@@ -88,29 +89,29 @@ type workerOptions struct {
 func (o *workerOptions) register(flags *pflag.FlagSet) {
 	registerDataDir(flags, &o.dataDir)
 	flags.StringVar(&o.tokenFile, "token-file", "", "file with the join token")
-	flags.BoolVar(&o.ignoreChecks, "ignore-pre-flight-checks", false, "accepted: the stand-in makes no such checks")
+	flags.BoolVar(&o.ignoreChecks, "ignore-pre-flight-checks", false, "has no effect: the stand-in runs no preflight checks")
 	o.registerNode(flags)
 }
 
-// registerNode adds the flags that concern the kubelet alone.
+// registerNode registers the kubelet-related flags.
 func (o *workerOptions) registerNode(flags *pflag.FlagSet) {
 	flags.StringVar(&o.profile, "profile", "default", "worker profile")
 	flags.StringSliceVar(&o.labels, "labels", nil, "labels of the new node")
 	flags.StringSliceVar(&o.taints, "taints", nil, "taints of the new node")
-	flags.StringVar(&o.kubeletExtraArgs, "kubelet-extra-args", "", "further flags of the kubelet")
-	flags.StringVar(&o.kubeletRootDir, "kubelet-root-dir", "", "directory of the kubelet")
-	flags.BoolVar(&o.enableCloudProvider, "enable-cloud-provider", false, "leave nodes to a cloud controller manager")
+	flags.StringVar(&o.kubeletExtraArgs, "kubelet-extra-args", "", "additional kubelet flags")
+	flags.StringVar(&o.kubeletRootDir, "kubelet-root-dir", "", "kubelet root directory")
+	flags.BoolVar(&o.enableCloudProvider, "enable-cloud-provider", false, "use an external cloud controller manager")
 }
 
 func registerDataDir(flags *pflag.FlagSet, dataDir *string) {
-	flags.StringVar(dataDir, "data-dir", "/var/lib/k0s", "directory of all data")
+	flags.StringVar(dataDir, "data-dir", "/var/lib/k0s", "data directory")
 }
 
-// claimNode makes the directories and keeps every other k0s of this host away until release.
+// lockNode creates the data and run directories, and takes the host-wide k0s lock until release is called.
 func lockNode(dataDir string) (release func(), err error) {
 	for _, dir := range []string{dataDir, runDir, filepath.Join(dataDir, "bin")} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return nil, fmt.Errorf("making %s: %w", dir, err)
+			return nil, fmt.Errorf("creating %s: %w", dir, err)
 		}
 	}
 	lock, err := os.OpenFile(filepath.Join(runDir, "k0s.yaml.lock"), os.O_CREATE|os.O_RDWR, 0o600)

@@ -13,8 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0sstandin/internal/clusterconfig"
 )
 
-// A controller joins where k0s would, and that is refused.
-func TestOnlyTheFirstControllerOfAClusterRuns(t *testing.T) {
+func TestCheck_RejectsJoiningController(t *testing.T) {
 	t.Parallel()
 	caFiles, etcdFiles := []string{"pki/ca.crt", "pki/ca.key"}, []string{"etcd/member/snap/db"}
 	for name, c := range map[string]struct {
@@ -24,12 +23,12 @@ func TestOnlyTheFirstControllerOfAClusterRuns(t *testing.T) {
 		joins   bool
 	}{
 		"no token":                      {storage: clusterconfig.Storage{Type: "etcd"}},
-		"a token":                       {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", joins: true},
-		"a token beside placed CAs":     {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", files: caFiles, joins: true},
-		"a token that was used":         {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", files: etcdFiles},
+		"token":                         {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", joins: true},
+		"token and existing CAs":        {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", files: caFiles, joins: true},
+		"token and existing etcd data":  {storage: clusterconfig.Storage{Type: "etcd"}, token: "t", files: etcdFiles},
 		"kine with a token":             {storage: clusterconfig.Storage{Type: "kine"}, token: "t", files: []string{"pki/ca.crt"}, joins: true},
 		"kine with a token and its CAs": {storage: clusterconfig.Storage{Type: "kine"}, token: "t", files: caFiles},
-		"another etcd with placed CAs": {
+		"external etcd with existing CAs": {
 			storage: clusterconfig.Storage{Type: "etcd", Etcd: clusterconfig.Etcd{ExternalCluster: &clusterconfig.ExternalCluster{}}},
 			token:   "t", files: caFiles,
 		},
@@ -44,7 +43,7 @@ func TestOnlyTheFirstControllerOfAClusterRuns(t *testing.T) {
 			options := controllerOptions{dataDir: dir, tokenFile: c.token}
 			err := options.check(clusterconfig.Config{Spec: clusterconfig.Spec{Storage: c.storage}})
 			if c.joins {
-				require.ErrorContains(t, err, "does not join one")
+				require.ErrorContains(t, err, "cannot join a controller")
 				assert.ErrorContains(t, err, "K0S_BINARY")
 				return
 			}

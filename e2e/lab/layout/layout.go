@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package layout names everything the lab puts on its host: addresses, devices, directories and files.
-// Whatever is not below State, Run or Cache, or named here, does not belong to the lab.
+// Package layout defines the addresses, devices, directories and files that the lab uses on its host. The lab owns only
+// these resources and the contents of its State, Run and Cache directories.
 package layout
 
 import (
@@ -12,17 +12,17 @@ import (
 	"runtime"
 )
 
-// The lab's network. Everything is one Ethernet segment on Bridge.
+// The lab network is a single Ethernet segment on Bridge.
 const (
 	Bridge    = "k0slab0"
 	Subnet    = "10.211.0.0/24"
 	HostIP    = "10.211.0.1"
 	PrefixLen = 24
 
-	// MgmtNetns is the network namespace in which the management cluster lives.
+	// MgmtNetns is the network namespace of the management cluster.
 	MgmtNetns = "k0slab-mgmt"
 	MgmtIP    = "10.211.0.2"
-	// MgmtVeth is the host's end of the pair that connects MgmtNetns to Bridge.
+	// MgmtVeth is the host end of the veth pair that connects MgmtNetns to Bridge.
 	MgmtVeth = "k0slab-m"
 
 	PodCIDR     = "10.212.0.0/16"
@@ -38,29 +38,29 @@ const (
 	DockerIP     = "10.211.0.9"
 	DockerSubnet = "10.219.0.0/24"
 
-	// LoadBalancerFirst and LoadBalancerLast bound the addresses that Services of type LoadBalancer get.
+	// LoadBalancerFirst and LoadBalancerLast are the inclusive address range for LoadBalancer Services.
 	LoadBalancerFirst = "10.211.0.200"
 	LoadBalancerLast  = "10.211.0.249"
 
-	// BalancerNetns is the network namespace that has the addresses of load balancers in front of machines, so that their
-	// ports are nobody else's; BalancerVeth is the host's end of the pair that connects it to Bridge.
+	// BalancerNetns is the network namespace of the control plane load balancers, which avoids port conflicts with the
+	// host. BalancerVeth is the host end of the veth pair that connects it to Bridge.
 	BalancerNetns = "k0slab-lb"
 	BalancerVeth  = "k0slab-lb"
 	BalancerIP    = "10.211.0.3"
-	// BalancerFirst and BalancerLast bound the addresses that clusters with a load balancer get, one each.
+	// BalancerFirst and BalancerLast are the inclusive address range for control plane load balancers.
 	BalancerFirst = "10.211.0.150"
 	BalancerLast  = "10.211.0.169"
 )
 
-// Names of the management cluster.
+// Management cluster settings.
 const (
 	NodeName     = "k0slab-mgmt"
 	APIServerURL = "https://" + MgmtIP + ":6443"
-	// CgroupRoot is the parent of all pods of the management cluster, below the root of each hierarchy.
+	// CgroupRoot is the parent cgroup of the management cluster's pods in each hierarchy.
 	CgroupRoot = "/k0slab-mgmt"
 )
 
-// Versions of what the lab runs; each is also part of a directory name below Bin.
+// Component versions. They are part of the paths that Paths.Bin returns.
 const (
 	KubernetesVersion  = "v1.36.3"
 	EtcdVersion        = "v3.6.14"
@@ -71,19 +71,19 @@ const (
 
 // Paths are the directories of one lab.
 type Paths struct {
-	// State survives a reboot: etcd, images, volumes, credentials, logs.
+	// State contains data that survives a reboot: etcd, images, volumes, credentials and logs.
 	State string
-	// Run does not: pid files and sockets.
+	// Run contains PID files and sockets.
 	Run string
-	// Cache holds what is expensive to build and stays when the lab goes.
+	// Cache contains build results. `lab down` does not remove it.
 	Cache string
 	// Repo is the root of the source tree.
 	Repo string
-	// Other is the kubeconfig of another management cluster than the lab's first, where that is meant.
+	// SecondKubeconfig, if set, selects a second management cluster instead of the lab's default cluster.
 	SecondKubeconfig string
 }
 
-// Default gives the paths every lab uses; repo is the root of the source tree.
+// Default returns the standard paths. repo is the root of the source tree.
 func Default(repo string) (Paths, error) {
 	cache, err := os.UserCacheDir()
 	if err != nil {
@@ -97,55 +97,55 @@ func Default(repo string) (Paths, error) {
 	}, nil
 }
 
-// Kubeconfig is the administrator's, usable from the host.
+// Kubeconfig returns the path of the management cluster's admin kubeconfig.
 func (p Paths) Kubeconfig() string {
 	return cmp.Or(p.SecondKubeconfig, filepath.Join(p.State, "kubeconfig"))
 }
 
-// Logs holds one file per process.
+// Logs returns the directory with one log file per process.
 func (p Paths) Logs() string { return filepath.Join(p.State, "logs") }
 
-// AuditLog records every request to the management cluster at level Metadata.
+// AuditLog returns the path of the management cluster's audit log, which records every request at Metadata level.
 func (p Paths) AuditLog() string { return filepath.Join(p.State, "audit.log") }
 
-// PKI holds the keys and certificates of the management cluster.
+// PKI returns the directory with the management cluster's keys and certificates.
 func (p Paths) PKI() string { return filepath.Join(p.State, "pki") }
 
-// Config holds the rendered configuration files of the management cluster.
+// Config returns the directory with the rendered configuration files.
 func (p Paths) Config() string { return filepath.Join(p.State, "config") }
 
-// Volumes holds one directory per provisioned PersistentVolume.
+// Volumes returns the parent directory of provisioned PersistentVolumes.
 func (p Paths) Volumes() string { return filepath.Join(p.State, "volumes") }
 
-// Balancers holds one file per load balancer in front of machines.
+// Balancers returns the state directory of the control plane load balancers.
 func (p Paths) Balancers() string { return filepath.Join(p.State, "balancers") }
 
-// ContainerdSocket is the socket of the lab's own containerd.
+// ContainerdSocket returns the socket path of the lab's containerd.
 func (p Paths) ContainerdSocket() string {
 	return filepath.Join(p.Run, "containerd", "containerd.sock")
 }
 
-// MountNamespace is the file that keeps the mount namespace of containerd and the kubelet.
+// MountNamespace returns the file that pins the mount namespace of containerd and the kubelet.
 func (p Paths) MountNamespace() string { return filepath.Join(p.Run, "namespace", "mnt") }
 
-// ClusterctlConfig is what `clusterctl --config` takes.
+// ClusterctlConfig returns the path to pass to `clusterctl --config`.
 func (p Paths) ClusterctlConfig() string { return filepath.Join(p.State, "clusterctl.yaml") }
 
-// Repository is the local clusterctl repository of the lab's providers.
+// Repository returns the directory of the local clusterctl repository.
 func (p Paths) Repository() string { return filepath.Join(p.State, "repository") }
 
-// Images holds built image archives.
+// Images returns the cache directory for image archives.
 func (p Paths) Images() string { return filepath.Join(p.Cache, "images") }
 
-// Programs holds all that are built.
+// Programs returns the cache directory for binaries.
 func (p Paths) Programs() string { return filepath.Join(p.Cache, "bin") }
 
-// Bin is a built program: family is the folder's name without its version.
+// Bin returns the path of a cached binary. family is the name of its module directory in e2e/lab/binaries.
 func (p Paths) Bin(family, version, program string) string {
 	return filepath.Join(p.Programs(), family+"-"+version, program)
 }
 
-// Kubernetes is one program of the management cluster's Kubernetes.
+// Kubernetes returns the path of a cached Kubernetes binary.
 func (p Paths) Kubernetes(program string) string {
 	return p.Bin("kubernetes", KubernetesVersion, program)
 }
@@ -155,5 +155,5 @@ func (p Paths) ClientPath() string {
 	return filepath.Dir(p.Kubernetes("kubectl")) + ":" + filepath.Dir(p.Bin("capi", ClusterAPIVersion, "clusterctl"))
 }
 
-// Arch is the Go name of this machine's architecture.
+// Arch returns the host's GOARCH.
 func Arch() string { return runtime.GOARCH }

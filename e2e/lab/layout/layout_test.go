@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestWriteTouchesOnlyWhatChanges(t *testing.T) {
+func TestWrite_SkipsUnchangedFile(t *testing.T) {
 	t.Parallel()
 	path := filepath.Join(t.TempDir(), "new", "file")
 	require.NoError(t, Write(path, []byte("one"), 0o600))

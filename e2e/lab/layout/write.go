@@ -10,8 +10,8 @@ import (
 	"path/filepath"
 )
 
-// Write puts content into a file, making the directories it needs. A file that has this content already is not touched:
-// some programs end themselves when their configuration is written, whatever is written.
+// Write writes content to a file, creating parent directories as needed. It skips the write if the content is
+// unchanged, because kube-proxy exits on any write to its configuration file.
 func Write(path string, content []byte, mode fs.FileMode) error {
 	if old, err := os.ReadFile(path); err == nil && bytes.Equal(old, content) {
 		return nil

@@ -20,27 +20,27 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/step"
 )
 
-// Down removes everything but the cache and the installed packages, and then looks whether anything is left. It can be
-// repeated and needs nothing to be intact.
+// Down removes everything except the cache and installed packages, and verifies that nothing remains. It is idempotent
+// and also works on a broken or partially created lab.
 func (l *Lab) Down(ctx context.Context) error {
 	return l.withLock(ctx, func(ctx context.Context) error {
 		return l.Printer.Run(ctx,
-			step.Step{Name: "stopping programs", Run: l.stopPrograms},
+			step.Step{Name: "stopping processes", Run: l.stopPrograms},
 			step.Step{Name: "destroying machines", Run: l.destroyMachines},
-			step.Step{Name: "killing pods and orphans", Run: l.killRemaining},
+			step.Step{Name: "killing pods and orphaned processes", Run: l.killRemaining},
 			step.Step{Name: "unmounting", Run: l.unmount},
 			step.Step{Name: "removing cgroups", Run: removeCgroups},
-			step.Step{Name: "disconnecting the network", Run: l.removeNetwork},
+			step.Step{Name: "removing the network", Run: l.removeNetwork},
 			step.Step{Name: "removing files", Run: l.removeFiles},
-			step.Step{Name: "looking for leftovers", Run: l.verifyRemoved},
-			step.Step{Name: "packages that stay installed", Run: l.listPackages},
+			step.Step{Name: "checking for leftovers", Run: l.verifyRemoved},
+			step.Step{Name: "listing packages left installed", Run: l.listPackages},
 		)
 	})
 }
 
 func (l *Lab) programs() process.Set { return process.Set{PIDs: l.Paths.Run, Logs: l.Paths.Logs()} }
 
-// stopPrograms stops the kubelet first, so that it does not start again what ends.
+// stopPrograms stops the kubelet first so that it does not restart containers.
 func (l *Lab) stopPrograms(ctx context.Context) (string, error) {
 	names, err := l.programs().Names()
 	if err != nil {
@@ -62,8 +62,7 @@ func stopOrder(name string) int {
 	return 1
 }
 
-// killRest kills what is left by now: the shims of containerd and their containers, and programs whose pid files were
-// lost.
+// killRemaining kills containerd shims, their containers, and processes whose PID files were lost.
 func (l *Lab) killRemaining(ctx context.Context) (string, error) {
 	killed, err := process.KillAll(ctx, l.remainingPIDs)
 	return fmt.Sprintf("%d processes", len(killed)), err
@@ -119,7 +118,7 @@ func removeCgroups(context.Context) (string, error) {
 	return strings.Join(own, " "), nil
 }
 
-// disconnect also takes away devices and namespaces of machines that nobody has a record of.
+// removeNetwork removes all lab devices and network namespaces, including those of machines with no state file.
 func (l *Lab) removeNetwork(ctx context.Context) (string, error) {
 	devices, err := footprint.NetworkDevices()
 	if err != nil {
@@ -127,7 +126,7 @@ func (l *Lab) removeNetwork(ctx context.Context) (string, error) {
 	}
 	for _, device := range footprint.LabOwned(devices) {
 		if device == layout.Bridge {
-			continue // last, together with its rules
+			continue // RemoveBridge deletes the bridge last, with its firewall rules.
 		}
 		if err := command.Run(ctx, "ip", "link", "delete", device); err != nil {
 			return "", err
@@ -152,19 +151,19 @@ func (l *Lab) removeFiles(context.Context) (string, error) {
 	return l.Paths.State, host.RemoveState(l.Paths)
 }
 
-// lookForLeftovers fails and names all that is left of the lab. What has been told to go may take a moment.
+// verifyRemoved waits up to five seconds for all lab resources to disappear. The error lists those that remain.
 func (l *Lab) verifyRemoved(ctx context.Context) (string, error) {
 	for deadline := l.Clock.Now().Add(5 * time.Second); ; {
-		machine, err := footprint.Gather(ctx, l.Paths)
+		state, err := footprint.Gather(ctx, l.Paths)
 		if err != nil {
 			return "", err
 		}
-		leftovers := footprint.Leftovers(l.Paths, machine)
+		leftovers := footprint.Leftovers(l.Paths, state)
 		if len(leftovers) == 0 {
 			return "none", nil
 		}
 		if l.Clock.Now().After(deadline) {
-			return "", fmt.Errorf("something of the lab is left:\n  %s", strings.Join(leftovers, "\n  "))
+			return "", fmt.Errorf("some lab resources were not removed:\n  %s", strings.Join(leftovers, "\n  "))
 		}
 		select {
 		case <-ctx.Done():

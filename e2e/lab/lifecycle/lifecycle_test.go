@@ -38,12 +38,12 @@ func TestInitArguments(t *testing.T) {
 			firstRun,
 			"--core=cluster-api --bootstrap=k0smotron --control-plane=k0smotron --infrastructure=lab",
 		},
-		"NoKubeadmOnAFirstRun": {
+		"FirstRunDisablesKubeadm": {
 			[]repository.Provider{core},
 			firstRun,
 			"--core=cluster-api --bootstrap=- --control-plane=-",
 		},
-		"LaterOnlyWhatIsMissing": {[]repository.Provider{bootstrap}, laterRun, "--bootstrap=k0smotron"},
+		"LaterRunInstallsOnlyMissingProviders": {[]repository.Provider{bootstrap}, laterRun, "--bootstrap=k0smotron"},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -55,7 +55,7 @@ func TestInitArguments(t *testing.T) {
 	}
 }
 
-func TestDirOf(t *testing.T) {
+func TestParseModuleDir(t *testing.T) {
 	t.Parallel()
 	dir, err := parseModuleDir(`{"Path": "x", "Dir": "/cache/x@v1"}`)
 	require.NoError(t, err)
@@ -66,14 +66,14 @@ func TestDirOf(t *testing.T) {
 	}
 }
 
-func TestTheKubeletStopsFirst(t *testing.T) {
+func TestStopOrder_StopsKubeletFirst(t *testing.T) {
 	t.Parallel()
 	names := []string{"containerd", "etcd", "kubelet"}
 	slices.SortStableFunc(names, func(a, b string) int { return stopOrder(a) - stopOrder(b) })
 	assert.Equal(t, []string{"kubelet", "containerd", "etcd"}, names)
 }
 
-func TestAnOrphanIsNamedAndLeftAlone(t *testing.T) {
+func TestCheckOrphan_ReportsProcessWithoutKillingIt(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	lab := &Lab{Paths: layout.Paths{State: dir, Run: filepath.Join(dir, "run")}}
@@ -81,7 +81,7 @@ func TestAnOrphanIsNamedAndLeftAlone(t *testing.T) {
 	_, err := lab.programs().Ensure(t.Context(), spec)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = lab.programs().Stop(context.WithoutCancel(t.Context()), "agent", time.Second) })
-	require.NoError(t, lab.checkOrphan(spec), "it is known")
+	require.NoError(t, lab.checkOrphan(spec), "a process with a PID file is not an orphan")
 
 	pid, _ := lab.programs().PID("agent")
 	withoutPIDFiles := &Lab{Paths: layout.Paths{State: dir, Run: filepath.Join(dir, "another")}}
@@ -90,7 +90,7 @@ func TestAnOrphanIsNamedAndLeftAlone(t *testing.T) {
 	assert.True(t, running)
 }
 
-func TestStatusOfALabThatIsDown(t *testing.T) {
+func TestStatus_LabIsDown(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	lab := &Lab{Paths: layout.Paths{State: dir, Run: dir, Cache: dir}}
@@ -100,7 +100,7 @@ func TestStatusOfALabThatIsDown(t *testing.T) {
 	assert.Contains(t, out.String(), "lab up")
 }
 
-func TestNothingIsWrittenAtHome(t *testing.T) {
+func TestAvoidHomeDirWrites(t *testing.T) {
 	t.Setenv("KUBECACHEDIR", "")
 	t.Setenv("CLUSTERCTL_DISABLE_VERSIONCHECK", "")
 	require.NoError(t, avoidHomeDirWrites(layout.Paths{Cache: "/cache"}))
@@ -108,7 +108,7 @@ func TestNothingIsWrittenAtHome(t *testing.T) {
 	assert.Equal(t, "true", os.Getenv("CLUSTERCTL_DISABLE_VERSIONCHECK"))
 }
 
-func TestLeftoversAreNamed(t *testing.T) {
+func TestVerifyRemoved_ListsLeftovers(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	clock := testclock.NewFakeClock(time.Now())
@@ -126,7 +126,7 @@ func TestLeftoversAreNamed(t *testing.T) {
 	require.ErrorContains(t, err, "\n  directory "+dir)
 }
 
-func TestAProgramWithoutItsFileIsKilled(t *testing.T) {
+func TestRemainingPIDs_IncludesProcessWithoutPIDFile(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	lab := &Lab{Paths: layout.Paths{State: dir, Run: filepath.Join(dir, "run")}}
@@ -141,7 +141,7 @@ func TestAProgramWithoutItsFileIsKilled(t *testing.T) {
 	require.Equal(t, []string{strconv.Itoa(pid)}, leftovers)
 	rest, err := lab.remainingPIDs()
 	require.NoError(t, err)
-	assert.Contains(t, rest, strconv.Itoa(pid), "what down kills")
+	assert.Contains(t, rest, strconv.Itoa(pid), "Down must kill the process")
 	_, err = process.KillAll(t.Context(), marked)
 	require.NoError(t, err)
 }

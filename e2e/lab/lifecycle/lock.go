@@ -11,8 +11,8 @@ import (
 	"time"
 )
 
-// exclusively runs work while no other command changes this lab, and waits for one that does. A `lab up` that was given
-// up by whoever started it may still run: beside a `lab down` it would go on starting programs that nobody knows of.
+// withLock waits for the lab's lock and runs work while holding it. Without the lock, an abandoned `lab up` could start
+// untracked processes during `lab down`.
 func (l *Lab) withLock(ctx context.Context, work func(context.Context) error) error {
 	lock, err := l.acquireLock(ctx)
 	if err != nil {
@@ -21,7 +21,7 @@ func (l *Lab) withLock(ctx context.Context, work func(context.Context) error) er
 	return errors.Join(work(ctx), lock.Close())
 }
 
-// acquire takes the lock: a socket without a file, which the kernel takes away from a process that ends, however it ends.
+// acquireLock binds an abstract Unix socket, which the kernel releases even if the process is killed.
 func (l *Lab) acquireLock(ctx context.Context) (net.Listener, error) {
 	name := "@k0smotron-lab" + l.Paths.State
 	for logged := false; ; logged = true {
@@ -33,19 +33,19 @@ func (l *Lab) acquireLock(ctx context.Context) (net.Listener, error) {
 			return nil, fmt.Errorf("locking the lab: %w", err)
 		}
 		if !logged && l.Out != nil {
-			fmt.Fprintf(l.Out, "waiting for process %s, which changes this lab, to end\n", lockHolder(ctx, name))
+			fmt.Fprintf(l.Out, "waiting for process %s to release the lab lock\n", lockHolder(ctx, name))
 		}
 		select {
 		case <-ctx.Done():
-			return nil, fmt.Errorf("waiting for process %s, which changes this lab: %w", lockHolder(ctx, name), ctx.Err())
+			return nil, fmt.Errorf("waiting for process %s to release the lab lock: %w", lockHolder(ctx, name), ctx.Err())
 		case <-time.After(100 * time.Millisecond):
 		}
 	}
 }
 
-// holder is the id of the process that listens on a socket of this machine, as the kernel knows it.
+// lockHolder returns the PID of the process that listens on the named socket.
 func lockHolder(ctx context.Context, name string) string {
-	const unknown = "(already gone)"
+	const unknown = "(unknown)"
 	connection, err := (&net.Dialer{}).DialContext(context.WithoutCancel(ctx), "unix", name)
 	if err != nil {
 		return unknown

@@ -17,7 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-func TestOneCommandAtATime(t *testing.T) {
+func TestWithLock_IsExclusive(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	first, out := &Lab{Paths: layout.Paths{State: dir}}, &strings.Builder{}
@@ -26,7 +26,7 @@ func TestOneCommandAtATime(t *testing.T) {
 		ctx, cancel := context.WithTimeout(ctx, 250*time.Millisecond)
 		defer cancel()
 		return second.withLock(ctx, func(context.Context) error {
-			t.Error("both at the same time")
+			t.Error("two commands acquired the lock concurrently")
 			return nil
 		})
 	})
@@ -38,10 +38,10 @@ func TestOneCommandAtATime(t *testing.T) {
 	failure := errors.New("failed")
 	require.ErrorIs(t, second.withLock(t.Context(), func(ctx context.Context) error {
 		return other.withLock(ctx, func(context.Context) error { return failure })
-	}), failure, "the lock has been released, and another lab has another one")
+	}), failure, "the lock must be released, and each lab must have its own lock")
 }
 
-func TestTheNextCommandWaits(t *testing.T) {
+func TestWithLock_WaitsForRelease(t *testing.T) {
 	t.Parallel()
 	lab := &Lab{Paths: layout.Paths{State: t.TempDir()}}
 	lock, err := lab.acquireLock(t.Context())

@@ -18,7 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/rootfs"
 )
 
-// prepareMachines finds the k0s that this lab runs and builds what machines are made of.
+// prepareMachines selects the k0s binaries and builds the root file system and images for machines.
 func (l *Lab) prepareMachines(ctx context.Context) (string, error) {
 	binary, err := k0s.Find(ctx, l.Paths)
 	if err != nil {
@@ -46,10 +46,9 @@ func (l *Lab) prepareMachines(ctx context.Context) (string, error) {
 	return l.k0s.Origin, machines.Prepare(ctx, l.Paths, root, binaries)
 }
 
-// K0s is the k0s that the lab runs; empty before it is up.
+// K0s returns the k0s binary that the lab uses, or the zero value before Up is called.
 func (l *Lab) K0s() k0s.Binary { return l.k0s }
 
-// startAgent starts the program that makes machines for the infrastructure provider.
 func (l *Lab) startAgent(ctx context.Context) (string, error) {
 	spec := machines.Agent(l.Paths, l.labBinary(machines.AgentProgram))
 	if err := l.checkOrphan(spec); err != nil {
@@ -61,8 +60,8 @@ func (l *Lab) startAgent(ctx context.Context) (string, error) {
 	return machines.DownloadAddress, machines.Wait(ctx, l.Paths)
 }
 
-// checkOrphan refuses to start a program that still runs from a lab whose files are gone: it holds what the new one
-// needs, and whether it may end is for a person to say, by `lab down` for one.
+// checkOrphan returns an error if the program is already running without a PID file. The orphaned process occupies the
+// ports that a new process needs, and the user must decide whether to kill it.
 func (l *Lab) checkOrphan(spec process.Spec) error {
 	found, err := process.WithArgument(filepath.Base(spec.Args[0]), spec.Args[len(spec.Args)-1])
 	if err != nil {
@@ -71,14 +70,14 @@ func (l *Lab) checkOrphan(spec process.Spec) error {
 	known, _ := l.programs().PID(spec.Name)
 	for _, pid := range found {
 		if pid != strconv.Itoa(known) {
-			return fmt.Errorf("process %s is a %s left by an earlier lab whose files are gone: "+
-				"end it with `lab down` or `kill %s` and repeat", pid, spec.Name, pid)
+			return fmt.Errorf("process %s is an orphaned %s from an earlier lab; "+
+				"run `lab down` or `kill %s` and try again", pid, spec.Name, pid)
 		}
 	}
 	return nil
 }
 
-// importK0s imports what the pods of hosted control planes run, and what they can be upgraded to.
+// importK0s imports the k0s and etcd images for hosted control planes, including the k0s versions to upgrade to.
 func (l *Lab) importK0s(ctx context.Context) (string, error) {
 	required := []image.Image{k0s.Image(l.Paths, l.k0s), k0s.EtcdImage(l.Paths)}
 	for _, next := range l.upgrades {
@@ -94,7 +93,7 @@ func (l *Lab) importK0s(ctx context.Context) (string, error) {
 	return strings.Join(names, " "), nil
 }
 
-// destroyMachines takes away all machines; their agent has been stopped.
+// destroyMachines must be called after the machine agent has stopped.
 func (l *Lab) destroyMachines(ctx context.Context) (string, error) {
 	names, err := machines.DestroyAll(ctx, l.Paths)
 	return fmt.Sprintf("%d machines", len(names)), err

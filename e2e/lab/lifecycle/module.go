@@ -7,14 +7,14 @@ import (
 	"fmt"
 )
 
-// dirOf reads the answer of `go mod download -json`.
+// parseModuleDir returns the module directory from the output of `go mod download -json`.
 func parseModuleDir(output string) (string, error) {
 	var module struct{ Dir string }
 	if err := json.Unmarshal([]byte(output), &module); err != nil {
-		return "", fmt.Errorf("reading where a module is: %w", err)
+		return "", fmt.Errorf("parsing the output of go mod download: %w", err)
 	}
 	if module.Dir == "" {
-		return "", fmt.Errorf("reading where a module is: no Dir in %q", output)
+		return "", fmt.Errorf("parsing the output of go mod download: no Dir in %q", output)
 	}
 	return module.Dir, nil
 }

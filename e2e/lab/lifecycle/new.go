@@ -15,7 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/step"
 )
 
-// New is the lab of the source tree that the working directory is in. It reports its steps on out.
+// New returns the lab for the source tree that contains the working directory. It prints progress to out.
 func New(out io.Writer) (*Lab, error) {
 	repo, err := sourceTree()
 	if err != nil {
@@ -32,7 +32,7 @@ func New(out io.Writer) (*Lab, error) {
 	return &Lab{Paths: paths, Printer: step.NewPrinter(out, realTime), Clock: realTime, Out: out}, nil
 }
 
-// stayAwayFromHome makes kubectl and clusterctl, which get our environment, leave no file in the user's home directory.
+// avoidHomeDirWrites sets environment variables that prevent kubectl and clusterctl from writing to the home directory.
 func avoidHomeDirWrites(p layout.Paths) error {
 	return errors.Join(
 		os.Setenv("KUBECACHEDIR", filepath.Join(p.Cache, "kubectl")),
@@ -40,7 +40,7 @@ func avoidHomeDirWrites(p layout.Paths) error {
 	)
 }
 
-// sourceTree finds the source tree: the nearest directory upwards that holds go.work.
+// sourceTree returns the working directory or its closest ancestor that contains go.work.
 func sourceTree() (string, error) {
 	start, err := os.Getwd()
 	if err != nil {

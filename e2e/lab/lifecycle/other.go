@@ -13,7 +13,8 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/workerimages"
 )
 
-// Archives are those with the images that machines need to be the nodes of a management cluster. One of them is written to a file.
+// ImageArchives returns the image archives that the nodes of a second management cluster need. It writes the k0s, etcd
+// and add-on images to file, which is the first archive returned.
 func (l *Lab) ImageArchives(file string) ([]string, error) {
 	all := []image.Image{k0s.Image(l.Paths, l.k0s), k0s.EtcdImage(l.Paths)}
 	for _, addon := range l.addons() {
@@ -31,7 +32,8 @@ func (l *Lab) ImageArchives(file string) ([]string, error) {
 	return archives, image.Write(file, all...)
 }
 
-// Other makes a second management cluster of a cluster whose nodes have the Archives, with the addons and providers of the first.
+// SetUpSecondCluster installs the lab's add-ons and providers in the given cluster, and returns a Lab that uses it as
+// the management cluster. Its nodes must have imported ImageArchives.
 func (l *Lab) SetUpSecondCluster(ctx context.Context, kubeconfig string) (*Lab, error) {
 	other := *l
 	other.Paths.SecondKubeconfig = kubeconfig

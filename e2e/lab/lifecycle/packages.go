@@ -15,8 +15,8 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// installed lists the packages that labs on this machine have installed, one a line. It is in the cache, which stays as
-// long as the packages do.
+// installedPackagesFile returns the file that lists the packages installed by the lab, one per line. It is in the cache
+// because the packages remain after `lab down`.
 func (l *Lab) installedPackagesFile() string {
 	return filepath.Join(l.Paths.Cache, "installed-packages")
 }
@@ -24,12 +24,12 @@ func (l *Lab) installedPackagesFile() string {
 func (l *Lab) installPackages(ctx context.Context) (string, error) {
 	added, err := l.InstallPackages(ctx, host.Packages())
 	if err == nil && len(added) == 0 {
-		return "all there", nil
+		return "already installed", nil
 	}
 	return strings.Join(added, " "), err
 }
 
-// InstallPackages installs those of names that are missing, and remembers them for the person who wants to remove them again.
+// InstallPackages installs missing packages and returns their names. It records them so that `lab down` can list them.
 func (l *Lab) InstallPackages(ctx context.Context, names []string) ([]string, error) {
 	added, err := host.InstallPackages(ctx, names)
 	if err != nil || len(added) == 0 {
@@ -51,16 +51,16 @@ func (l *Lab) recordPackages(added []string) error {
 func (l *Lab) recordedPackages() ([]string, error) {
 	content, err := os.ReadFile(l.installedPackagesFile())
 	if err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("reading which packages were installed: %w", err)
+		return nil, fmt.Errorf("reading the list of installed packages: %w", err)
 	}
 	return strings.Fields(string(content)), nil
 }
 
-// listPackages tells which packages a person may want to remove.
+// listPackages returns the packages that the lab installed, so that the user can remove them.
 func (l *Lab) listPackages(context.Context) (string, error) {
 	names, err := l.recordedPackages()
 	if len(names) == 0 {
-		return "none, all were there before the lab", err
+		return "none were installed by the lab", err
 	}
 	return strings.Join(names, " "), nil
 }

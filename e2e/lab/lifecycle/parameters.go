@@ -13,15 +13,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/lifecycle/footprint"
 )
 
-// parametersDir is where the kernel shows its parameters as files.
 const sysctlDir = "/proc/sys"
 
-// formerParameters keeps what the parameters were that a kubelet changes, which are the whole machine's.
+// savedSysctlsFile returns the file with the original values of the host-wide sysctls that the kubelet changes.
 func (l *Lab) savedSysctlsFile() string {
 	return filepath.Join(l.Paths.State, "former-parameters.json")
 }
 
-// rememberParameters keeps the kernel parameters of a machine on which the lab has not run yet.
+// saveSysctls saves the current values unless an earlier run has already saved them.
 func (l *Lab) saveSysctls() error {
 	if _, err := os.Stat(l.savedSysctlsFile()); err == nil {
 		return nil
@@ -32,23 +31,23 @@ func (l *Lab) saveSysctls() error {
 	}
 	content, err := json.Marshal(values)
 	if err != nil {
-		return fmt.Errorf("keeping kernel parameters: %w", err)
+		return fmt.Errorf("saving kernel parameters: %w", err)
 	}
 	return layout.Write(l.savedSysctlsFile(), content, 0o644)
 }
 
-// restoreParameters puts the kernel parameters back to what they were before the lab.
+// restoreSysctls restores the values saved by saveSysctls, if any.
 func (l *Lab) restoreSysctls() error {
 	content, err := os.ReadFile(l.savedSysctlsFile())
 	if errors.Is(err, os.ErrNotExist) {
 		return nil
 	}
 	if err != nil {
-		return fmt.Errorf("reading former kernel parameters: %w", err)
+		return fmt.Errorf("reading saved kernel parameters: %w", err)
 	}
 	var values map[string]string
 	if err := json.Unmarshal(content, &values); err != nil {
-		return fmt.Errorf("reading former kernel parameters: %w", err)
+		return fmt.Errorf("reading saved kernel parameters: %w", err)
 	}
 	return writeSysctls(sysctlDir, values)
 }
@@ -58,7 +57,7 @@ func readSysctls(dir string, names []string) (map[string]string, error) {
 	for _, name := range names {
 		content, err := os.ReadFile(filepath.Join(dir, name))
 		if errors.Is(err, os.ErrNotExist) {
-			continue // this kernel was built without it
+			continue // Not supported by this kernel.
 		}
 		if err != nil {
 			return nil, fmt.Errorf("reading kernel parameter: %w", err)
@@ -68,7 +67,7 @@ func readSysctls(dir string, names []string) (map[string]string, error) {
 	return values, nil
 }
 
-// writeParameters leaves alone what is as it should be: not every machine lets root set every parameter.
+// writeSysctls skips unchanged values, because some hosts make sysctls read-only even for root.
 func writeSysctls(dir string, values map[string]string) error {
 	for name, value := range values {
 		file := filepath.Join(dir, name)

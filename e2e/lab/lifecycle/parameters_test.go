@@ -14,7 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/lifecycle/footprint"
 )
 
-func TestParametersComeBack(t *testing.T) {
+func TestWriteSysctls_RestoresValues(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	names := []string{"kernel/panic", "vm/overcommit_memory", "kernel/unknown-here"}
@@ -32,7 +32,7 @@ func TestParametersComeBack(t *testing.T) {
 	assert.Equal(t, saved, restored)
 }
 
-func TestParametersAreRememberedOnce(t *testing.T) {
+func TestSaveSysctls_SavesOnlyOnce(t *testing.T) {
 	t.Parallel()
 	lab := &Lab{Paths: layout.Paths{State: t.TempDir()}}
 	require.NoError(t, lab.restoreSysctls(), "nothing to restore")
@@ -44,16 +44,16 @@ func TestParametersAreRememberedOnce(t *testing.T) {
 			assert.Contains(t, string(content), name)
 		}
 	}
-	require.NoError(t, lab.restoreSysctls(), "what is as it was is not written, which takes no root")
+	require.NoError(t, lab.restoreSysctls(), "restoring unchanged values must not require root")
 
 	require.NoError(t, os.WriteFile(lab.savedSysctlsFile(), []byte("{}"), 0o600))
 	require.NoError(t, lab.saveSysctls())
 	content, err = os.ReadFile(lab.savedSysctlsFile())
 	require.NoError(t, err)
-	assert.Equal(t, "{}", string(content), "a lab that runs has changed them already")
+	assert.Equal(t, "{}", string(content), "saved values must not be overwritten")
 }
 
-func TestPackagesAddUp(t *testing.T) {
+func TestRecordPackages_Accumulates(t *testing.T) {
 	t.Parallel()
 	lab := &Lab{Paths: layout.Paths{Cache: t.TempDir()}}
 	note, err := lab.listPackages(t.Context())

@@ -21,8 +21,8 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/repository"
 )
 
-// buildProviders renders Cluster API and all providers, as the source tree has them now, into the local repository of
-// clusterctl, and builds their images.
+// buildProviders renders Cluster API and all providers from the current source tree into the local clusterctl
+// repository, and builds their images.
 func (l *Lab) buildProviders(ctx context.Context) (string, error) {
 	var core, infrastructure repository.Provider
 	var k0smotron, capd []repository.Provider
@@ -88,9 +88,9 @@ func (l *Lab) importProviders(ctx context.Context) (string, error) {
 	return "", work.Wait()
 }
 
-// updateProviders brings those that are installed to what would be installed now. One of which only the program has changed
-// is restarted, which takes seconds; one whose objects have changed is deleted, without its CRDs, to be installed again.
-// Clusters stay as they are.
+// updateProviders updates the installed providers without affecting clusters. If only the image changed, it restarts
+// the provider. If the manifests changed, it deletes the provider, except for its CRDs, so that installProviders
+// reinstalls it.
 func (l *Lab) updateProviders(ctx context.Context) (string, error) {
 	inventory, err := l.inventory(ctx)
 	if err != nil {
@@ -122,8 +122,8 @@ func (l *Lab) updateProviders(ctx context.Context) (string, error) {
 	return strings.Join(notes, ", "), nil
 }
 
-// restart gives the manager in a namespace a new pod, which runs the image that was imported last. Without its Lease the new
-// one leads at once, however the old one has ended.
+// restart rolls the manager in a namespace to pick up the latest imported image. It deletes the Lease so that the new
+// pod becomes leader immediately, even if the old pod did not release it.
 func (l *Lab) restart(ctx context.Context, namespace string) error {
 	for _, arguments := range [][]string{
 		{"rollout", "restart", "deployment"},
@@ -138,7 +138,7 @@ func (l *Lab) restart(ctx context.Context, namespace string) error {
 	return nil
 }
 
-// installProviders installs with the real clusterctl what is not in its inventory.
+// installProviders runs `clusterctl init` for the providers that are not installed.
 func (l *Lab) installProviders(ctx context.Context) (string, error) {
 	inventory, err := l.inventory(ctx)
 	if err != nil {
@@ -151,7 +151,7 @@ func (l *Lab) installProviders(ctx context.Context) (string, error) {
 		}
 	}
 	if len(missing) == 0 {
-		return "all there", nil
+		return "already installed", nil
 	}
 	run := laterRun
 	if missing[0].Type == "CoreProvider" {
@@ -168,7 +168,7 @@ func (l *Lab) installProviders(ctx context.Context) (string, error) {
 	return labels(missing), nil
 }
 
-// initRun says whether the core is installed already: that is what clusterctl goes by.
+// initRun distinguishes the `clusterctl init` that installs the core provider from later runs.
 type initRun string
 
 const (
@@ -176,7 +176,8 @@ const (
 	laterRun initRun = "later"
 )
 
-// initArguments mention every type on a first run, since clusterctl then adds kubeadm's for those that are not.
+// initArguments returns the arguments for `clusterctl init`. The first run passes "-" for an unused bootstrap or
+// control plane type, because clusterctl would otherwise install the kubeadm provider.
 func initArguments(missing []repository.Provider, run initRun) []string {
 	arguments := []string{"init", "--wait-providers", "--wait-provider-timeout=90"}
 	for _, kind := range []string{"CoreProvider", "BootstrapProvider", "ControlPlaneProvider", "InfrastructureProvider"} {
@@ -199,7 +200,8 @@ func flagOf(kind string) string {
 // Clusterctl runs the real clusterctl with the lab's configuration and returns its output.
 func (l *Lab) Clusterctl(ctx context.Context, arguments ...string) (string, error) {
 	program := l.Paths.Bin("capi", layout.ClusterAPIVersion, "clusterctl")
-	// To clusterctl every variable of the environment is a setting: one called PROVIDERS would replace our list.
+	// Clear the environment, because clusterctl reads settings from it. For example, PROVIDERS would override the provider
+	// list.
 	arguments = append([]string{
 		"-i", "PATH=" + os.Getenv("PATH"), "HOME=" + os.Getenv("HOME"), "KUBECONFIG=" + l.Paths.Kubeconfig(),
 		"CLUSTERCTL_DISABLE_VERSIONCHECK=true", program,
@@ -207,7 +209,7 @@ func (l *Lab) Clusterctl(ctx context.Context, arguments ...string) (string, erro
 	return command.Output(ctx, "env", append(arguments, "--config="+l.Paths.ClusterctlConfig())...)
 }
 
-// inventory is the namespaces of the installed providers by their labels, from clusterctl's own records.
+// inventory maps the labels of the providers in the clusterctl inventory to their namespaces.
 func (l *Lab) inventory(ctx context.Context) (map[string]string, error) {
 	const crd = "providers.clusterctl.cluster.x-k8s.io"
 	found := map[string]string{}
@@ -228,7 +230,7 @@ func (l *Lab) installedFile(provider repository.Provider) string {
 	return filepath.Join(l.Paths.State, "installed", provider.Label)
 }
 
-// record remembers what of a provider is installed.
+// record saves the fingerprint of an installed provider.
 func (l *Lab) record(provider repository.Provider) error {
 	content, err := provider.Fingerprint(l.Paths)
 	if err != nil {
@@ -236,12 +238,12 @@ func (l *Lab) record(provider repository.Provider) error {
 	}
 	text, err := json.Marshal(content)
 	if err != nil {
-		return fmt.Errorf("recording what is installed: %w", err)
+		return fmt.Errorf("encoding the provider fingerprint: %w", err)
 	}
 	return layout.Write(l.installedFile(provider), text, 0o644)
 }
 
-// contents are what is recorded of a provider, if anything, and what would be installed now.
+// fingerprints returns the fingerprint recorded at installation, if any, and the fingerprint of the current build.
 func (l *Lab) fingerprints(provider repository.Provider) (recorded, desired repository.Fingerprint, err error) {
 	desired, err = provider.Fingerprint(l.Paths)
 	if err != nil {
@@ -255,7 +257,7 @@ func (l *Lab) fingerprints(provider repository.Provider) (recorded, desired repo
 		err = json.Unmarshal(text, &recorded)
 	}
 	if err != nil {
-		return recorded, desired, fmt.Errorf("reading what is installed: %w", err)
+		return recorded, desired, fmt.Errorf("reading the provider fingerprint: %w", err)
 	}
 	return recorded, desired, nil
 }

@@ -13,7 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 )
 
-// Status tells a person what of the lab runs and where to look.
+// Status prints the lab's file locations, processes and workloads.
 func (l *Lab) Status(ctx context.Context, out io.Writer) error {
 	fmt.Fprintf(out, "API server  %s\nkubeconfig  %s\nlogs        %s\naudit log   %s\n\n",
 		layout.APIServerURL, l.Paths.Kubeconfig(), l.Paths.Logs(), l.Paths.AuditLog())
@@ -44,14 +44,14 @@ func (l *Lab) Status(ctx context.Context, out io.Writer) error {
 		"--request-timeout=5s",
 	)
 	if err != nil {
-		fmt.Fprintln(out, "\nThe API server does not answer: bring the lab up with `make lab-up`.")
-		return nil //nolint:nilerr // a lab that is down is a status, not a failure
+		fmt.Fprintln(out, "\nThe API server is unreachable. Run `make lab-up` to bring the lab up.")
+		return nil //nolint:nilerr // A stopped lab is a valid status.
 	}
 	fmt.Fprintf(out, "\n%s", pods)
 	return nil
 }
 
-// statusNames lists the programs of the cluster, running or not, then all others that were started.
+// statusNames returns the management cluster's components, followed by all other processes that have a PID file.
 func (l *Lab) statusNames() ([]string, error) {
 	var names []string
 	for _, spec := range mgmt.Programs(l.Paths) {

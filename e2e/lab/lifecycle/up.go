@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package lifecycle brings the lab up, takes it down and tells how it is.
+// Package lifecycle implements the lab's up, down and status commands.
 package lifecycle
 
 import (
@@ -30,36 +30,36 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/step"
 )
 
-// Lab is one lab on this machine.
+// Lab manages the lab on this host.
 type Lab struct {
 	Paths   layout.Paths
 	Printer *step.Printer
 	Clock   clock.PassiveClock
-	// Out gets what steps that take long say meanwhile.
+	// Out receives progress output from long-running steps.
 	Out io.Writer
 
-	// k0s is known once machines are prepared, providers once they are built.
+	// k0s is set by prepareMachines, and providers by buildProviders.
 	k0s       k0s.Binary
 	providers []repository.Provider
 	// upgrades are the other k0s releases that clusters can be upgraded to.
 	upgrades []k0s.Binary
 }
 
-// families are the folders of programs built from modules of their own.
+// families returns the modules in e2e/lab/binaries that every lab needs.
 func families() []string {
 	return []string{"kubernetes", "etcd", "konnectivity", "coredns", "certmanager", "capi"}
 }
 
-// Up brings up whatever is not up yet, with Cluster API and the providers of the source tree, and updates what has changed.
-// It can be repeated, also after an interruption at any point.
+// Up creates or updates the lab, including Cluster API and the providers from the source tree. It is idempotent and can
+// be rerun after an interruption.
 func (l *Lab) Up(ctx context.Context) error { return l.withLock(ctx, l.up) }
 
 func (l *Lab) up(ctx context.Context) error {
 	err := l.Printer.Run(ctx,
-		step.Step{Name: "checking this machine", Run: l.preflight},
+		step.Step{Name: "running preflight checks", Run: l.preflight},
 		step.Step{Name: "installing packages", Run: l.installPackages},
-		step.Step{Name: "building programs", Run: l.buildPrograms},
-		step.Step{Name: "connecting the network", Run: l.setUpNetwork},
+		step.Step{Name: "building binaries", Run: l.buildPrograms},
+		step.Step{Name: "setting up the network", Run: l.setUpNetwork},
 		step.Step{Name: "writing configuration and certificates", Run: l.configure},
 	)
 	if err != nil {
@@ -90,11 +90,11 @@ func (l *Lab) up(ctx context.Context) error {
 }
 
 func (l *Lab) preflight(context.Context) (string, error) {
-	facts, err := host.Gather(l.Paths)
+	hostInfo, err := host.Gather(l.Paths)
 	if err != nil {
 		return "", err
 	}
-	if err := host.Check(facts); err != nil {
+	if err := host.Check(hostInfo); err != nil {
 		return "", err
 	}
 	return l.Paths.State, host.ClaimStateDir(l.Paths)
@@ -118,7 +118,7 @@ func (l *Lab) buildFamilies(ctx context.Context, names ...string) error {
 	return nil
 }
 
-// buildOwn builds programs of the lab itself; Go's cache makes that quick when nothing changed.
+// buildLabBinaries builds packages of the e2e module. It relies on the Go build cache to skip unchanged packages.
 func (l *Lab) buildLabBinaries(ctx context.Context, packages ...string) error {
 	arguments := []string{
 		"CGO_ENABLED=0", "go", "build", "-C", filepath.Join(l.Paths.Repo, "e2e"),
@@ -198,7 +198,8 @@ func (l *Lab) startNode(ctx context.Context) (string, error) {
 	return layout.NodeName, mgmt.WaitNode(ctx, l.Paths)
 }
 
-// controllerManager would make its directory for plugins, which nobody here has, beside those of the host.
+// controllerManager overrides the FlexVolume plugin directory, which kube-controller-manager would otherwise create
+// outside the lab's directories.
 func (l *Lab) controllerManager() process.Spec {
 	spec := mgmt.ControllerManager(l.Paths)
 	spec.Args = append(spec.Args, "--flex-volume-plugin-dir="+filepath.Join(l.Paths.State, "controller-manager-plugins"))
@@ -207,7 +208,7 @@ func (l *Lab) controllerManager() process.Spec {
 
 func (l *Lab) addons() []addons.Addon {
 	return slices.DeleteFunc(addons.All(l.Paths, l.labBinary("lab-controller")), func(addon addons.Addon) bool {
-		return l.Paths.SecondKubeconfig != "" && addon.Name == "coredns" // k0s brings its own.
+		return l.Paths.SecondKubeconfig != "" && addon.Name == "coredns" // k0s deploys CoreDNS.
 	})
 }
 
@@ -242,7 +243,7 @@ func (l *Lab) waitAddons(ctx context.Context) (string, error) {
 	return strings.Join(names, " "), nil
 }
 
-// ModuleDir is where Go keeps the source of a module that a family of programs is built from.
+// ModuleDir returns the source directory of a module at the version pinned in e2e/lab/binaries/<family>.
 func ModuleDir(ctx context.Context, p layout.Paths, family, module string) (string, error) {
 	dir := filepath.Join(p.Repo, "e2e", "lab", "binaries", family)
 	output, err := command.Output(ctx, "env", "GOWORK=off", "go", "-C", dir, "mod", "download", "-json", module)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package loadbalancer gives Services of type LoadBalancer an address of the lab's pool, as a cloud would.
-// The addresses are on the management namespace's device already; kube-proxy does the rest.
+// Package loadbalancer assigns addresses from the lab's pool to LoadBalancer Services. The addresses are already
+// configured in the management cluster's network namespace, and kube-proxy forwards the traffic.
 package loadbalancer
 
 import (
@@ -12,8 +12,8 @@ import (
 	corev1 "k8s.io/api/core/v1"
 )
 
-// Allocate picks the address for service: the one it asks for in spec.loadBalancerIP, else the lowest that no other
-// Service has.
+// Allocate returns spec.loadBalancerIP if it is set, or else the lowest free address. It returns an error if the
+// requested address is unavailable or the pool is exhausted.
 func Allocate(pool []netip.Addr, services []corev1.Service, service *corev1.Service) (netip.Addr, error) {
 	used := map[netip.Addr]string{}
 	for i := range services {
@@ -54,7 +54,7 @@ func checkRequested(pool []netip.Addr, used map[netip.Addr]string, requested str
 	return address, nil
 }
 
-// Assigned lists the addresses that are written in the status of a Service.
+// Assigned returns the IP addresses in the status of a Service.
 func Assigned(service *corev1.Service) []netip.Addr {
 	var addresses []netip.Addr
 	for _, ingress := range service.Status.LoadBalancer.Ingress {
@@ -65,7 +65,7 @@ func Assigned(service *corev1.Service) []netip.Addr {
 	return addresses
 }
 
-// wanted says whether the lab is the one to give this Service an address.
+// needsAddress reports whether this controller is responsible for assigning an address to the Service.
 func needsAddress(service *corev1.Service) bool {
 	return service.Spec.Type == corev1.ServiceTypeLoadBalancer && service.Spec.LoadBalancerClass == nil &&
 		service.DeletionTimestamp == nil

@@ -39,27 +39,27 @@ func TestAllocate(t *testing.T) {
 		want      string
 		err       string
 	}{
-		"TheLowest":            {want: "10.211.0.200"},
-		"TheLowestThatIsFree":  {others: []corev1.Service{service("a", "10.211.0.200")}, want: "10.211.0.201"},
-		"AGapIsFilled":         {others: []corev1.Service{service("a", "10.211.0.201")}, want: "10.211.0.200"},
-		"ItsOwnIsFree":         {others: []corev1.Service{service("me", "10.211.0.200")}, want: "10.211.0.200"},
-		"AHostNameIsNoAddress": {others: []corev1.Service{service("a", "example.org")}, want: "10.211.0.200"},
-		"WhatIsAskedFor":       {requested: "10.211.0.201", want: "10.211.0.201"},
-		"WhatIsAskedForIsTaken": {
+		"LowestAddress":    {want: "10.211.0.200"},
+		"SkipsUsedAddress": {others: []corev1.Service{service("a", "10.211.0.200")}, want: "10.211.0.201"},
+		"FillsGap":         {others: []corev1.Service{service("a", "10.211.0.201")}, want: "10.211.0.200"},
+		"ReusesOwnAddress": {others: []corev1.Service{service("subject", "10.211.0.200")}, want: "10.211.0.200"},
+		"IgnoresHostname":  {others: []corev1.Service{service("a", "example.org")}, want: "10.211.0.200"},
+		"RequestedAddress": {requested: "10.211.0.201", want: "10.211.0.201"},
+		"RequestedAddressInUse": {
 			others:    []corev1.Service{service("a", "10.211.0.201")},
 			requested: "10.211.0.201",
 			err:       "default/a",
 		},
-		"WhatIsAskedForIsForeign": {requested: "1.2.3.4", err: "10.211.0.200-10.211.0.201"},
-		"WhatIsAskedForIsNoIP":    {requested: "x", err: "loadBalancerIP"},
-		"NoneIsLeft": {
+		"RequestedAddressOutsidePool": {requested: "1.2.3.4", err: "10.211.0.200-10.211.0.201"},
+		"RequestedAddressInvalid":     {requested: "x", err: "loadBalancerIP"},
+		"PoolExhausted": {
 			others: []corev1.Service{service("a", "10.211.0.200"), service("b", "10.211.0.201")}, err: "all 2 addresses",
 		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			subject := service("me")
+			subject := service("subject")
 			subject.Spec.LoadBalancerIP = test.requested
 			got, err := Allocate(pool(), test.others, &subject)
 			if test.err != "" {
@@ -74,27 +74,27 @@ func TestAllocate(t *testing.T) {
 
 func TestReconcile(t *testing.T) {
 	t.Parallel()
-	class := "somebody-else"
+	class := "other-class"
 	foreign := service("foreign")
 	foreign.Spec.LoadBalancerClass = &class
-	clusterIP := service("former", "10.211.0.201")
+	clusterIP := service("cluster-ip", "10.211.0.201")
 	clusterIP.Spec.Type = corev1.ServiceTypeClusterIP
-	assigned := service("keeps", "10.211.0.200")
+	assigned := service("assigned", "10.211.0.200")
 	tests := map[string]struct {
 		service corev1.Service
 		want    []netip.Addr
 	}{
-		"AnAddressIsGiven":         {service("new"), []netip.Addr{pool()[1]}},
-		"AnAddressIsKept":          {assigned, []netip.Addr{pool()[0]}},
-		"AnAddressIsTakenBack":     {clusterIP, nil},
-		"AnotherClassIsLeftAlone":  {foreign, nil},
-		"AServiceThatIsGoneIsFine": {service("gone"), nil},
+		"AssignsAddress":        {service("new"), []netip.Addr{pool()[1]}},
+		"KeepsAddress":          {assigned, []netip.Addr{pool()[0]}},
+		"ReleasesAddress":       {clusterIP, nil},
+		"IgnoresOtherClass":     {foreign, nil},
+		"IgnoresDeletedService": {service("deleted"), nil},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			objects := []client.Object{assigned.DeepCopy()}
-			if test.service.Name != "gone" && test.service.Name != assigned.Name {
+			if test.service.Name != "deleted" && test.service.Name != assigned.Name {
 				objects = append(objects, test.service.DeepCopy())
 			}
 			c := fake.NewClientBuilder().WithObjects(objects...).WithStatusSubresource(&corev1.Service{}).Build()

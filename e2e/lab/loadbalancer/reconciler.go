@@ -15,12 +15,12 @@ import (
 // Reconciler writes addresses into the status of Services.
 type Reconciler struct {
 	Client client.Client
-	// Live reads past the cache, so that an address given a moment ago is seen.
+	// APIReader bypasses the cache, which may not yet contain recently assigned addresses.
 	APIReader client.Reader
 	Pool      []netip.Addr
 }
 
-// Reconcile gives an address, or takes it back from a Service that is no load balancer any more.
+// Reconcile assigns an address, or releases it if the Service is no longer of type LoadBalancer.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	service := &corev1.Service{}
 	if err := r.Client.Get(ctx, request.NamespacedName, service); err != nil {
@@ -58,7 +58,7 @@ func (r *Reconciler) write(ctx context.Context, service *corev1.Service, ingress
 	return nil
 }
 
-// Register adds the reconciler to a manager. One worker: addresses are given one after another.
+// Register adds the reconciler to a manager. It uses a single worker so that allocations cannot race.
 func (r *Reconciler) Register(manager ctrl.Manager) error {
 	return ctrl.NewControllerManagedBy(manager).For(&corev1.Service{}).Named("loadbalancer").Complete(r)
 }

@@ -19,17 +19,17 @@ import (
 
 const (
 	cgroupMount = "/sys/fs/cgroup"
-	// cgroupParent holds the group of every machine, in every hierarchy.
+	// cgroupParent is the parent cgroup of all machines in each hierarchy.
 	cgroupParent = "k0slab-machines"
 )
 
 // hierarchy is one mounted cgroup hierarchy of the host.
 type hierarchy struct {
-	// folder is relative to /sys/fs/cgroup; "." with pure cgroup v2.
+	// dir is relative to /sys/fs/cgroup. It is "." on a pure cgroup v2 host.
 	dir string
-	// kind is the type of the file system: cgroup or cgroup2.
+	// kind is the file system type: cgroup or cgroup2.
 	kind string
-	// options mount the same hierarchy once more.
+	// options are the mount options that select this hierarchy.
 	options string
 }
 
@@ -52,7 +52,7 @@ func parseHierarchies(mountinfo string) []hierarchy {
 	return found
 }
 
-// mountOptions keeps of a hierarchy's options what names it: its controllers, or its name.
+// mountOptions returns the superblock options that identify a hierarchy: its controllers or its name.
 func mountOptions(kind, super string) string {
 	if kind == "cgroup2" {
 		return "rw"
@@ -69,7 +69,7 @@ func mountOptions(kind, super string) string {
 	return strings.Join(kept, ",")
 }
 
-// cgroups are the groups of one machine.
+// cgroups represents a machine's cgroup in every hierarchy.
 type cgroups struct {
 	name        string
 	hierarchies []hierarchy
@@ -83,7 +83,8 @@ func cgroupsOf(machine string) (cgroups, error) {
 	return cgroups{name: filepath.Join(cgroupParent, machine), hierarchies: parseHierarchies(string(mountinfo))}, nil
 }
 
-// lines is what launch.sh mounts; nothing with pure cgroup v2, which systemd-nspawn handles by itself.
+// lines returns the HIERARCHIES value for launch.sh. It is empty for pure cgroup v2, which systemd-nspawn mounts
+// itself.
 func (c cgroups) lines() string {
 	var lines []string
 	for _, h := range c.hierarchies {
@@ -95,7 +96,7 @@ func (c cgroups) lines() string {
 	return strings.Join(lines, "\n")
 }
 
-// procs lists the files through which a process enters the groups.
+// procs returns the cgroup.procs file for each hierarchy.
 func (c cgroups) procs() []string {
 	var files []string
 	for _, h := range c.hierarchies {
@@ -104,7 +105,6 @@ func (c cgroups) procs() []string {
 	return files
 }
 
-// create makes the groups, empty.
 func (c cgroups) create() error {
 	if err := host.CreateCgroup(cgroupParent); err != nil {
 		return err
@@ -121,7 +121,8 @@ func (c cgroups) create() error {
 	return nil
 }
 
-// fillCpuset gives a group all processors: with cgroup v1 a new cpuset is empty and takes no process.
+// fillCpuset copies the root's CPUs and memory nodes to group. In cgroup v1, a new cpuset is empty and no process can
+// join it.
 func fillCpuset(root, group string) error {
 	for _, file := range []string{"cpuset.cpus", "cpuset.mems"} {
 		content, err := os.ReadFile(filepath.Join(root, file))
@@ -138,19 +139,20 @@ func fillCpuset(root, group string) error {
 	return nil
 }
 
-// remove takes the groups away, and their parent with the last of them.
+// remove deletes the machine's cgroups, and the parent cgroup if it is then empty.
 func (c cgroups) remove() error {
 	if err := host.RemoveCgroup(c.name); err != nil {
 		return err
 	}
 	for _, h := range c.hierarchies {
-		// Fails while other machines are in it, which is as it should be.
+		// This is expected to fail while other machines exist.
 		_ = os.Remove(filepath.Join(cgroupMount, h.dir, cgroupParent))
 	}
 	return nil
 }
 
-// killGroup kills all processes of a group until there are none: they may fork while it does.
+// killGroup kills all processes in a cgroup. It repeats until the cgroup is empty, because processes may fork
+// concurrently.
 func killGroup(ctx context.Context, name string) error {
 	for {
 		pids, err := host.CgroupProcesses(name)
@@ -158,14 +160,14 @@ func killGroup(ctx context.Context, name string) error {
 			return err
 		}
 		for _, pid := range pids {
-			// 0 stands for a process of another pid namespace; the kernel does not let us see it.
+			// Processes outside our PID namespace are listed as 0.
 			if number, err := strconv.Atoi(pid); err == nil && number > 0 {
 				_ = syscall.Kill(number, syscall.SIGKILL)
 			}
 		}
 		select {
 		case <-ctx.Done():
-			return fmt.Errorf("waiting for the processes of %s to end: %w", name, ctx.Err())
+			return fmt.Errorf("waiting for the processes in cgroup %s to exit: %w", name, ctx.Err())
 		case <-time.After(50 * time.Millisecond):
 		}
 	}

@@ -9,34 +9,34 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// Config says where machines live and what all of them get.
+// Config contains the settings shared by all machines.
 type Config struct {
-	// State is a directory that holds one directory per machine.
+	// State is the directory with one subdirectory per machine.
 	State string
-	// Run is a directory for what does not survive a reboot of the host.
+	// Run is the directory for PID files and mount points.
 	Run string
-	// Logs is a directory that gets one console log per machine. It stays when the machine goes.
+	// Logs is the directory for console logs. A log is retained after its machine is destroyed.
 	Logs string
 	// Rootfs is the shared root file system.
 	Rootfs string
-	// Programs are put into every machine, read only.
+	// Programs are mounted read-only into every machine.
 	Programs []Program
-	// Folders are those of the host that every machine sees, read only, by their path there.
+	// Mounts maps paths in the machine to host directories that are mounted there read-only.
 	Mounts map[string]string
 	// Images are archives of container images that k0s imports from its data directory.
 	Images []string
-	// Nameservers go into the machine's resolv.conf. There must be one: CoreDNS does not start without.
+	// Nameservers are written to resolv.conf. CoreDNS requires at least one.
 	Nameservers []string
-	// Pool is where machines get their addresses and the subnets of their pods from.
+	// Pool provides the machine addresses and pod subnets.
 	Pool Pool
 }
 
-// Program is a file of the host that machines see at a path of theirs.
+// Program is a host file, Source, that is mounted at Path in a machine.
 type Program struct {
 	Source, Path string
 }
 
-// DefaultPool is the lab's: 10.211.0.20 to .99, and the /24 of 10.244.0.0/16 with the same last number for its pods.
+// DefaultPool returns the addresses 10.211.0.20 to 10.211.0.99. Machine 10.211.0.N has the pod subnet 10.244.N.0/24.
 func DefaultPool() Pool {
 	return Pool{
 		First: netip.MustParseAddr("10.211.0.20"),
@@ -45,7 +45,7 @@ func DefaultPool() Pool {
 	}
 }
 
-// DefaultConfig places machines where the lab keeps its things. Rootfs, Programs and Images are the caller's to fill.
+// DefaultConfig returns a Config for the lab's directories. The caller must set Rootfs, Programs and Images.
 func DefaultConfig(paths layout.Paths) Config {
 	return Config{
 		State:       filepath.Join(paths.State, "machines"),

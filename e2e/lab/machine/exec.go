@@ -12,11 +12,11 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 )
 
-// Exec runs a program inside a running machine and returns what it printed.
+// Exec runs a command in a running machine and returns its stdout.
 func (h *Host) Exec(ctx context.Context, name string, args ...string) (string, error) {
 	supervisor, running := h.processes.PID(name)
 	if !running {
-		return "", fmt.Errorf("entering machine %s: it does not run", name)
+		return "", fmt.Errorf("machine %s is not running", name)
 	}
 	init, err := initPID(supervisor)
 	if err != nil {
@@ -26,7 +26,7 @@ func (h *Host) Exec(ctx context.Context, name string, args ...string) (string, e
 	return command.Output(ctx, "nsenter", append(enter, args...)...)
 }
 
-// childOf finds the one child of systemd-nspawn that is process 1 of the machine.
+// initPID returns the host PID of the machine's init process, which is a child of systemd-nspawn.
 func initPID(supervisor int) (int, error) {
 	content, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", supervisor, supervisor))
 	if err != nil {
@@ -41,10 +41,10 @@ func initPID(supervisor int) (int, error) {
 			return pid, nil
 		}
 	}
-	return 0, fmt.Errorf("process %d has no init below it", supervisor)
+	return 0, fmt.Errorf("no init process found among the children of process %d", supervisor)
 }
 
-// innermostPID is the number a process has in its own pid namespace.
+// innermostPID returns the PID of a process in its own PID namespace.
 func innermostPID(pid int) string {
 	content, err := os.ReadFile(fmt.Sprintf("/proc/%d/status", pid))
 	if err != nil {

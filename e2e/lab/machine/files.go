@@ -13,14 +13,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// file is one file of a machine's own, laid over the shared root file system before the first boot.
+// file is a machine-specific file that is written to the overlay before the first boot.
 type file struct {
 	path    string
 	content string
 	mode    os.FileMode
 }
 
-// cniConfig is the pod network of one machine: a bridge, and addresses from its subnet.
+// cniConfig configures a bridge network with addresses from the machine's pod subnet.
 const cniConfig = `{
   "cniVersion": "1.0.0",
   "name": "lab",
@@ -41,8 +41,8 @@ const cniConfig = `{
 // CNIConfig returns the CNI configuration of a node with the given pod subnet.
 func CNIConfig(podSubnet string) string { return fmt.Sprintf(cniConfig, podSubnet) }
 
-// ownFiles are what makes one machine different from the others: its name, its network and its user data.
-// The instance id is the name: cloud-init runs once per machine, not once per boot.
+// machineFiles returns the hostname, network configuration and user data of a machine. The instance ID is the machine
+// name, so cloud-init runs only on the first boot.
 func machineFiles(config Config, r record, userData []byte) []file {
 	const seed = "/var/lib/cloud/seed/nocloud/"
 	return []file{
@@ -79,10 +79,10 @@ func writeFiles(root string, files []file) error {
 	for _, f := range files {
 		path := filepath.Join(root, f.path)
 		if err := os.MkdirAll(filepath.Dir(path), 0o755); err != nil {
-			return fmt.Errorf("making a directory of the machine: %w", err)
+			return fmt.Errorf("creating a directory in the machine: %w", err)
 		}
 		if err := os.WriteFile(path, []byte(f.content), f.mode); err != nil {
-			return fmt.Errorf("writing a file of the machine: %w", err)
+			return fmt.Errorf("writing a file in the machine: %w", err)
 		}
 	}
 	return nil

@@ -18,25 +18,25 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
 )
 
-// shutdownTime is what an orderly shutdown may take.
+// shutdownTimeout limits a graceful shutdown.
 const shutdownTimeout = 90 * time.Second
 
-// Host makes, starts, stops and destroys machines. All it knows is in files, so a new Host takes over from an old one;
-// two at the same time are one too many.
+// Host creates, starts, stops and destroys machines. Its state is stored in files, so it survives restarts. Only one
+// Host may modify a state directory at a time.
 type Host struct {
 	config    Config
 	processes process.Set
-	// mu serialises everything that changes machines.
+	// mu serializes all changes to machines.
 	mu sync.Mutex
 }
 
-// NewHost runs machines as config says. It touches nothing.
+// NewHost returns a Host. It performs no I/O.
 func NewHost(config Config) *Host {
 	return &Host{config: config, processes: process.Set{PIDs: config.Run, Logs: config.Logs}}
 }
 
-// Ensure makes and boots a machine unless it exists. One that exists is left as it is, running or not.
-// The error is ErrInvalid, ErrTaken or ErrPoolExhausted, or what the host said.
+// Ensure creates and boots a machine. An existing machine is not modified, even if it is stopped. Ensure returns
+// ErrInvalid, ErrNameInUse, ErrPoolExhausted or an I/O error.
 func (h *Host) Ensure(ctx context.Context, spec Spec) (State, error) {
 	if err := spec.validate(); err != nil {
 		return State{}, err
@@ -57,7 +57,7 @@ func (h *Host) Ensure(ctx context.Context, spec Spec) (State, error) {
 	return h.state(r), h.save(r)
 }
 
-// claim finds the record of a machine, or makes one with a free address.
+// ensureRecord returns the record of a machine, creating it with a free address if necessary.
 func (h *Host) ensureRecord(spec Spec) (record, error) {
 	r, err := h.load(spec.Name)
 	if err == nil && r.Owner != spec.Owner {
@@ -85,11 +85,11 @@ func (h *Host) ensureRecord(spec Spec) (record, error) {
 	return r, h.save(r)
 }
 
-// furnish makes the machine's directories and writes what is its own.
+// prepareDisk creates the machine's directories, image archives and machine-specific files.
 func (h *Host) prepareDisk(ctx context.Context, r record, userData []byte) error {
 	for _, dir := range []string{"upper", "work", "k0s/images"} {
 		if err := os.MkdirAll(h.path(r.Name, dir), 0o755); err != nil {
-			return fmt.Errorf("making a directory: %w", err)
+			return fmt.Errorf("creating a directory: %w", err)
 		}
 	}
 	for _, archive := range h.config.Images {
@@ -110,7 +110,7 @@ func (h *Host) Get(name string) (State, error) {
 	return h.state(r), nil
 }
 
-// List returns the state of all machines, by name.
+// List returns the state of all machines, sorted by name.
 func (h *Host) List() ([]State, error) {
 	all, err := h.records()
 	if err != nil {
@@ -123,7 +123,7 @@ func (h *Host) List() ([]State, error) {
 	return states, nil
 }
 
-// Start boots a machine that does not run, with the disk it was left with.
+// Start boots a stopped machine from its existing disk.
 func (h *Host) Start(ctx context.Context, name string) error {
 	h.mu.Lock()
 	defer h.mu.Unlock()
@@ -134,17 +134,17 @@ func (h *Host) Start(ctx context.Context, name string) error {
 	return h.launch(ctx, r)
 }
 
-// Stop shuts a machine down in order, and cuts its power if that takes too long.
+// Stop shuts a machine down gracefully, and kills it after shutdownTimeout.
 func (h *Host) Stop(ctx context.Context, name string) error {
 	return h.stopAndCleanUp(ctx, name, func() error { return h.processes.Stop(ctx, name, shutdownTimeout) })
 }
 
-// PowerCut ends a machine from one moment to the next: no process of it gets to do another thing.
+// PowerCut simulates a power failure by killing all processes of a machine immediately.
 func (h *Host) PowerCut(ctx context.Context, name string) error {
 	return h.stopAndCleanUp(ctx, name, func() error { return h.kill(ctx, name) })
 }
 
-// Destroy cuts the power of a machine and removes its disk. A machine that does not exist is no error.
+// Destroy kills a machine and removes its disk. It succeeds if the machine does not exist.
 func (h *Host) Destroy(ctx context.Context, name string) error {
 	err := h.PowerCut(ctx, name)
 	if errors.Is(err, ErrNotFound) {
@@ -158,7 +158,7 @@ func (h *Host) Destroy(ctx context.Context, name string) error {
 	if err := host.RemoveTmpfs(h.path(name, etcdDir)); err != nil {
 		return fmt.Errorf("removing machine %s: %w", name, err)
 	}
-	// The record goes last: until then the destruction can be taken up again.
+	// Delete the record last so that an interrupted Destroy can be retried.
 	for _, dir := range []string{"upper", "work", "k0s", etcdDir, ""} {
 		if err := os.RemoveAll(h.path(name, dir)); err != nil {
 			return fmt.Errorf("removing machine %s: %w", name, err)
@@ -183,8 +183,8 @@ func (h *Host) stopAndCleanUp(ctx context.Context, name string, stop func() erro
 	return nil
 }
 
-// kill kills the supervisor, with which the machine's init dies and with that everything in it, and then whatever the
-// machine's cgroups still hold.
+// kill kills systemd-nspawn, which takes down the machine's init process, and then any processes left in the machine's
+// cgroups.
 func (h *Host) kill(ctx context.Context, name string) error {
 	if pid, running := h.processes.PID(name); running {
 		if err := syscall.Kill(pid, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {

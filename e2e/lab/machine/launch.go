@@ -23,16 +23,17 @@ import (
 //go:embed launch.sh
 var launchScript []byte
 
-// netnsPrefix starts the names of the machines' network namespaces.
+// netnsPrefix is the name prefix of the machines' network namespaces.
 const netnsPrefix = "k0slab-"
 
-// etcdDir is the directory of a control plane's machine that is in memory.
+// etcdDir is the tmpfs subdirectory for the etcd data of a control plane machine.
 const etcdDir = "etcd"
 
-// Netns is the name of a machine's network namespace.
+// Netns returns the name of a machine's network namespace.
 func Netns(name string) string { return netnsPrefix + name }
 
-// segment is the machine's place on the lab's bridge. The name of a network device is too short for a machine's name.
+// attachment returns the machine's connection to the lab bridge. The veth name is derived from the address, because
+// device names are limited to 15 characters.
 func attachment(r record) network.Attachment {
 	return network.Attachment{
 		Netns:   Netns(r.Name),
@@ -41,9 +42,9 @@ func attachment(r record) network.Attachment {
 	}
 }
 
-// launch boots a machine that does not run.
+// launch boots a stopped machine.
 func (h *Host) launch(ctx context.Context, r record) error {
-	// A machine that lost its power has also lost its firewall rules and bridges.
+	// Recreate the network namespace, because firewall rules and bridges must not survive a reboot.
 	if err := disconnect(ctx, r); err != nil {
 		return err
 	}
@@ -76,10 +77,10 @@ func (h *Host) launchSpec(r record, groups cgroups) (process.Spec, error) {
 	script := filepath.Join(h.config.Run, "launch.sh")
 	mountPoint := filepath.Join(h.config.Run, r.Name)
 	if err := os.MkdirAll(mountPoint, 0o755); err != nil {
-		return process.Spec{}, fmt.Errorf("making a mount point: %w", err)
+		return process.Spec{}, fmt.Errorf("creating the mount point: %w", err)
 	}
 	if err := os.WriteFile(script, launchScript, 0o755); err != nil {
-		return process.Spec{}, fmt.Errorf("placing the launch script: %w", err)
+		return process.Spec{}, fmt.Errorf("writing the launch script: %w", err)
 	}
 	return process.Spec{
 		Name: r.Name,
@@ -91,13 +92,14 @@ func (h *Host) launchSpec(r record, groups cgroups) (process.Spec, error) {
 			"ROOT=" + mountPoint,
 			"ENTER=" + strings.Join(groups.procs(), " "),
 			"HIERARCHIES=" + groups.lines(),
-			// Pod networks need to set up their devices; other kernel parameters are the host's.
+			// CNI plugins need to write network sysctls. Other sysctls are host-wide and remain read-only.
 			"SYSTEMD_NSPAWN_API_VFS_WRITABLE=network",
 		},
 	}, nil
 }
 
-// nspawnArguments give the machine what a virtual machine would have: all rights, an init system, no link to its host.
+// nspawnArguments returns arguments that make the container resemble a VM: all capabilities, an init system and no host
+// integration.
 func nspawnArguments(config Config, r record) []string {
 	arguments := []string{
 		"--machine=" + r.Name,
@@ -106,7 +108,7 @@ func nspawnArguments(config Config, r record) []string {
 		"--console=read-only",
 		"--capability=all",
 		"--system-call-filter=@keyring bpf",
-		"--kill-signal=SIGRTMIN+4", // power off, when the supervisor gets SIGTERM
+		"--kill-signal=SIGRTMIN+4", // Power off when systemd-nspawn receives SIGTERM.
 		"--network-namespace-path=/run/netns/" + attachment(r).Netns,
 		"--bind=" + filepath.Join(config.State, r.Name, "k0s") + ":/var/lib/k0s",
 	}
@@ -122,7 +124,7 @@ func nspawnArguments(config Config, r record) []string {
 	return arguments
 }
 
-// plug connects the machine to the lab's bridge, and tells it the way to the pods of all others.
+// connect attaches the machine to the lab bridge and adds routes to the pod subnets of all other machines.
 func (h *Host) connect(ctx context.Context, r record) error {
 	s := attachment(r)
 	if r.IsolatedAddress.IsValid() {
@@ -152,7 +154,7 @@ func disconnect(ctx context.Context, r record) error {
 	return nil
 }
 
-// cleanUp takes away what a machine leaves on the host when it ends.
+// cleanUp removes the network namespace, cgroups and mount point of a stopped machine.
 func (h *Host) cleanUp(ctx context.Context, r record) error {
 	if err := disconnect(ctx, r); err != nil {
 		return err

@@ -1,18 +1,18 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Boots one machine and becomes its supervisor (systemd-nspawn).
+# Boots a machine by executing systemd-nspawn.
 #
-# First it enters the machine's cgroups, then it runs itself again in a mount namespace of its own: the overlay and the
-# cgroup mounts are made there and so vanish with the machine, whatever kills it. On a cgroup v1 host it also gets a
-# cgroup namespace, in which the machine's cgroups are the root of those mounts.
+# The script joins the machine's cgroups and then re-executes itself in a new mount namespace, so that the overlay and
+# cgroup mounts are removed even if the machine is killed. On a cgroup v1 host, it also creates a cgroup namespace
+# rooted at the machine's cgroups.
 #
-# LOWER UPPER WORK   the overlay: shared root file system, this machine's changes, scratch
-# ROOT               where the overlay is mounted
-# ENTER              the files through which a process enters the machine's cgroups
-# HIERARCHIES        lines of "<folder> <type> <options>": the cgroup hierarchies of a cgroup v1 host, mounted again as
-#                    seen from the machine's cgroups; empty on a pure cgroup v2 host, where systemd-nspawn does it
-# Arguments          what follows "systemd-nspawn --directory ROOT"
+# LOWER UPPER WORK   overlay directories: shared root file system, this machine's changes, work directory
+# ROOT               mount point of the overlay
+# ENTER              cgroup.procs files of the machine's cgroups
+# HIERARCHIES        "<directory> <type> <options>" for each hierarchy to remount in the cgroup namespace, one per line;
+#                    empty on a pure cgroup v2 host, where systemd-nspawn mounts the hierarchy
+# Arguments          passed to systemd-nspawn
 set -eu
 
 if [ -z "${ENTERED:-}" ]; then
@@ -27,14 +27,14 @@ mount -t overlay overlay -o "lowerdir=$LOWER,upperdir=$UPPER,workdir=$WORK" "$RO
 
 if [ -n "$HIERARCHIES" ]; then
     mount -t tmpfs -o mode=755 tmpfs /sys/fs/cgroup
-    echo "$HIERARCHIES" | while read -r folder type options; do
-        mkdir -p "/sys/fs/cgroup/$folder"
-        mount -t "$type" -o "$options" cgroup "/sys/fs/cgroup/$folder"
+    echo "$HIERARCHIES" | while read -r dir type options; do
+        mkdir -p "/sys/fs/cgroup/$dir"
+        mount -t "$type" -o "$options" cgroup "/sys/fs/cgroup/$dir"
     done
     set -- --bind=/sys/fs/cgroup "$@"
 fi
 
-# systemd-nspawn leaves lock files in /run/systemd when it is killed. Nothing else of the host's is needed there.
+# Use a private /run/systemd, because systemd-nspawn leaves lock files there when it is killed.
 mkdir -p /run/systemd
 mount -t tmpfs -o mode=755 tmpfs /run/systemd
 

@@ -14,18 +14,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestPoolGivesTheLowestFreeAddress(t *testing.T) {
+func TestPool_ReturnsLowestFreeAddress(t *testing.T) {
 	pool := Pool{First: addr("10.0.0.20"), Last: addr("10.0.0.22"), Pods: netip.MustParsePrefix("10.244.0.0/16")}
 	for name, c := range map[string]struct {
 		taken []netip.Addr
 		want  string
 		err   error
 	}{
-		"empty":     {want: "10.0.0.20"},
-		"in order":  {taken: []netip.Addr{addr("10.0.0.20")}, want: "10.0.0.21"},
-		"gap":       {taken: []netip.Addr{addr("10.0.0.20"), addr("10.0.0.22")}, want: "10.0.0.21"},
-		"stranger":  {taken: []netip.Addr{addr("10.0.0.99")}, want: "10.0.0.20"},
-		"exhausted": {taken: []netip.Addr{addr("10.0.0.20"), addr("10.0.0.21"), addr("10.0.0.22")}, err: ErrPoolExhausted},
+		"empty":            {want: "10.0.0.20"},
+		"in order":         {taken: []netip.Addr{addr("10.0.0.20")}, want: "10.0.0.21"},
+		"gap":              {taken: []netip.Addr{addr("10.0.0.20"), addr("10.0.0.22")}, want: "10.0.0.21"},
+		"outside the pool": {taken: []netip.Addr{addr("10.0.0.99")}, want: "10.0.0.20"},
+		"exhausted":        {taken: []netip.Addr{addr("10.0.0.20"), addr("10.0.0.21"), addr("10.0.0.22")}, err: ErrPoolExhausted},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got, err := pool.Free(c.taken)
@@ -37,7 +37,7 @@ func TestPoolGivesTheLowestFreeAddress(t *testing.T) {
 	}
 }
 
-func TestPoolRoutesToAllPodsButTheOwn(t *testing.T) {
+func TestPool_RoutesToOtherPodSubnets(t *testing.T) {
 	pool := Pool{First: addr("10.0.0.20"), Last: addr("10.0.0.22"), Pods: netip.MustParsePrefix("10.244.0.0/16")}
 	assert.Equal(t, []string{
 		"route replace 10.244.20.0/24 via 10.0.0.20",
@@ -45,13 +45,13 @@ func TestPoolRoutesToAllPodsButTheOwn(t *testing.T) {
 	}, pool.routes(addr("10.0.0.21")))
 }
 
-func TestSpecValidation(t *testing.T) {
+func TestSpec_Validate(t *testing.T) {
 	data := []byte("#cloud-config\n")
 	for name, c := range map[string]struct {
 		spec  Spec
 		valid bool
 	}{
-		"plain":         {Spec{Name: "demo-md-0", UserData: data}, true},
+		"valid":         {Spec{Name: "demo-md-0", UserData: data}, true},
 		"longest":       {Spec{Name: strings.Repeat("a", 63), UserData: data}, true},
 		"too long":      {Spec{Name: strings.Repeat("a", 64), UserData: data}, false},
 		"no name":       {Spec{UserData: data}, false},
@@ -73,7 +73,7 @@ func TestSpecValidation(t *testing.T) {
 	}
 }
 
-func TestOwnFilesSetAMachineApart(t *testing.T) {
+func TestMachineFiles(t *testing.T) {
 	r := record{Name: "demo-1", Address: addr("10.211.0.21")}
 	config := Config{Nameservers: []string{"192.0.2.1", "192.0.2.2"}, Pool: DefaultPool()}
 	root := t.TempDir()
@@ -95,7 +95,7 @@ func TestOwnFilesSetAMachineApart(t *testing.T) {
 	assert.Contains(t, string(conflist), `"subnet": "10.244.21.0/24"`)
 	info, err := os.Stat(filepath.Join(root, "var/lib/cloud/seed/nocloud/user-data"))
 	require.NoError(t, err)
-	assert.Equal(t, os.FileMode(0o600), info.Mode(), "user data holds a token")
+	assert.Equal(t, os.FileMode(0o600), info.Mode(), "user data contains a token")
 }
 
 func TestParseHierarchies(t *testing.T) {
@@ -104,11 +104,11 @@ func TestParseHierarchies(t *testing.T) {
 		want      []hierarchy
 		lines     string
 	}{
-		"version 2": {
+		"cgroup v2": {
 			mountinfo: "30 23 0:26 / /sys/fs/cgroup rw,nosuid shared:4 - cgroup2 none rw,nsdelegate\n",
 			want:      []hierarchy{{dir: ".", kind: "cgroup2", options: "rw"}},
 		},
-		"version 1 beside 2": {
+		"hybrid": {
 			mountinfo: `31 23 0:28 / /sys/fs/cgroup rw - tmpfs none rw,mode=755
 32 31 0:29 / /sys/fs/cgroup/cpu,cpuacct rw,relatime shared:9 - cgroup none rw,cpu,cpuacct
 40 31 0:37 / /sys/fs/cgroup/systemd rw,relatime - cgroup none rw,xattr,release_agent=/lib/agent,name=systemd
@@ -121,8 +121,8 @@ func TestParseHierarchies(t *testing.T) {
 			},
 			lines: "cpu,cpuacct cgroup cpu,cpuacct\nsystemd cgroup none,name=systemd\nunified cgroup2 rw",
 		},
-		"elsewhere": {mountinfo: "50 23 0:40 / /mnt/cgroup rw - cgroup none rw,cpu\n"},
-		"garbage":   {mountinfo: "cgroup\n\n - cgroup\n"},
+		"other mount point": {mountinfo: "50 23 0:40 / /mnt/cgroup rw - cgroup none rw,cpu\n"},
+		"malformed":         {mountinfo: "cgroup\n\n - cgroup\n"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			got := parseHierarchies(c.mountinfo)
@@ -132,7 +132,7 @@ func TestParseHierarchies(t *testing.T) {
 	}
 }
 
-func TestProcsCoverEveryHierarchy(t *testing.T) {
+func TestProcs_CoversEveryHierarchy(t *testing.T) {
 	groups := cgroups{name: "k0slab-machines/a", hierarchies: []hierarchy{{dir: "."}, {dir: "cpu"}}}
 	assert.Equal(t, []string{
 		"/sys/fs/cgroup/k0slab-machines/a/cgroup.procs",
@@ -140,13 +140,13 @@ func TestProcsCoverEveryHierarchy(t *testing.T) {
 	}, groups.procs())
 }
 
-func TestDeviceNamesFitTheKernel(t *testing.T) {
+func TestAttachment_VethNameFitsKernelLimit(t *testing.T) {
 	s := attachment(record{Name: strings.Repeat("a", 63), Address: addr("10.211.0.99")})
 	assert.Equal(t, "k0slab-m99", s.Veth)
 	assert.LessOrEqual(t, len(s.Veth), 15)
 }
 
-func TestClaimKeepsNameAddressAndOwner(t *testing.T) {
+func TestEnsureRecord_KeepsAddressAndOwner(t *testing.T) {
 	host := NewHost(Config{State: t.TempDir(), Run: t.TempDir(), Pool: DefaultPool()})
 	first, err := host.ensureRecord(Spec{Name: "a", Owner: "one", ControlPlane: true})
 	require.NoError(t, err)
@@ -165,7 +165,7 @@ func TestClaimKeepsNameAddressAndOwner(t *testing.T) {
 	require.ErrorIs(t, err, ErrNameInUse)
 }
 
-func TestStateIsReadBackByAnotherHost(t *testing.T) {
+func TestHost_ReadsStateAfterRestart(t *testing.T) {
 	config := Config{State: t.TempDir(), Run: t.TempDir(), Pool: DefaultPool()}
 	require.NoError(t, NewHost(config).save(record{Name: "b", Owner: "me", Address: addr("10.211.0.30")}))
 	require.NoError(t, NewHost(config).save(record{Name: "a", Address: addr("10.211.0.31")}))
@@ -184,14 +184,14 @@ func TestStateIsReadBackByAnotherHost(t *testing.T) {
 	require.ErrorIs(t, err, ErrNotFound)
 }
 
-func TestOrdersForAMachineThatIsNotThere(t *testing.T) {
+func TestHost_MissingMachine(t *testing.T) {
 	host := NewHost(Config{State: t.TempDir(), Run: t.TempDir()})
 	require.ErrorIs(t, host.Start(t.Context(), "x"), ErrNotFound)
 	require.ErrorIs(t, host.Stop(t.Context(), "x"), ErrNotFound)
 	require.ErrorIs(t, host.PowerCut(t.Context(), "x"), ErrNotFound)
 	require.NoError(t, host.Destroy(t.Context(), "x"))
 	_, err := host.Exec(t.Context(), "x", "true")
-	require.ErrorContains(t, err, "does not run")
+	require.ErrorContains(t, err, "is not running")
 }
 
 func addr(text string) netip.Addr { return netip.MustParseAddr(text) }

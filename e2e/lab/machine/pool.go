@@ -8,11 +8,11 @@ import (
 	"net/netip"
 )
 
-// ErrPoolExhausted means that as many machines exist as there are addresses.
-var ErrPoolExhausted = errors.New("all machine addresses are taken")
+// ErrPoolExhausted means that no free address is left.
+var ErrPoolExhausted = errors.New("all addresses are in use")
 
-// Pool is a range of addresses in one /24, and a /16 that gives each of them a subnet for its pods.
-// An address decides its subnet, so machines know the way to all pods before any other machine exists.
+// Pool is a range of machine addresses in a /24, and a /16 that is divided into pod subnets. The pod subnet is derived
+// from the address, so routes can be added for machines that do not exist yet.
 type Pool struct {
 	First, Last netip.Addr
 	Pods        netip.Prefix
@@ -32,14 +32,14 @@ func (p Pool) Free(taken []netip.Addr) (netip.Addr, error) {
 	return netip.Addr{}, ErrPoolExhausted
 }
 
-// PodSubnet is where the pods of the machine with this address live.
+// PodSubnet returns the pod subnet of the machine with the given address.
 func (p Pool) PodSubnet(machine netip.Addr) netip.Prefix {
 	pods := p.Pods.Addr().As4()
 	pods[2] = lastOctet(machine)
 	return netip.PrefixFrom(netip.AddrFrom4(pods), 24)
 }
 
-// routes are commands of ip(8) that lead to the pods of all machines but the given one.
+// routes returns ip(8) commands that add routes to the pod subnets of all other machines.
 func (p Pool) routes(from netip.Addr) []string {
 	var routes []string
 	for _, address := range p.addresses() {

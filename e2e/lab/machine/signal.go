@@ -17,17 +17,18 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/host"
 )
 
-// Signal is a signal for the processes of a machine that run one program.
+// Signal specifies a signal and the processes to send it to.
 type Signal struct {
-	// Name is the signal's, without SIG: STOP, CONT, KILL, TERM …
+	// Name is the signal name without the SIG prefix, such as STOP or KILL.
 	Name string `json:"name"`
-	// Process is the file name of the program.
+	// Process is the base name of the executable.
 	Process string `json:"process"`
-	// Argument is one of its arguments, if not every process of the program is meant: "k0s controller" also runs "k0s api".
+	// Argument, if set, selects only processes with this argument. For example, it distinguishes "k0s controller" from
+	// "k0s api".
 	Argument string `json:"argument,omitempty"`
 }
 
-// Signal sends a signal to processes of a machine and returns how many there were. None is ErrNotFound.
+// Signal signals the matching processes on a machine and returns their count. It returns ErrNotFound if none match.
 func (h *Host) Signal(name string, signal Signal) (int, error) {
 	number := unix.SignalNum("SIG" + signal.Name)
 	if number == 0 || signal.Process == "" {
@@ -50,7 +51,7 @@ func (h *Host) Signal(name string, signal Signal) (int, error) {
 func signalAll(pids []string, number syscall.Signal, signal Signal) (int, error) {
 	count := 0
 	for _, pid := range pids {
-		// 0 stands for a process of another pid namespace; as an argument it would mean this process and all its kin.
+		// Processes outside our PID namespace are listed as 0, and kill(0) would signal our own process group.
 		id, err := strconv.Atoi(pid)
 		if err != nil || id <= 0 || !matchesProcess(pid, signal) {
 			continue
@@ -58,14 +59,14 @@ func signalAll(pids []string, number syscall.Signal, signal Signal) (int, error)
 		if err := syscall.Kill(id, number); errors.Is(err, syscall.ESRCH) {
 			continue
 		} else if err != nil {
-			return count, fmt.Errorf("signalling process %s: %w", pid, err)
+			return count, fmt.Errorf("signaling process %s: %w", pid, err)
 		}
 		count++
 	}
 	return count, nil
 }
 
-// runs says whether a process runs the program of a signal. One that has just ended runs nothing.
+// matchesProcess reports whether signal selects the process. It returns false if the process has exited.
 func matchesProcess(pid string, signal Signal) bool {
 	cmdline, err := os.ReadFile(filepath.Join("/proc", pid, "cmdline"))
 	if err != nil {

@@ -13,18 +13,18 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestSignalsReachTheProgramThatIsMeant(t *testing.T) {
+func TestSignalAll_SignalsOnlyMatchingProcesses(t *testing.T) {
 	t.Parallel()
 	for name, c := range map[string]struct {
 		signal Signal
 		want   int
 	}{
-		"all of a program":  {Signal{Process: "sleep"}, 2},
-		"one by argument":   {Signal{Process: "sleep", Argument: "61.125"}, 1},
-		"part of argument":  {Signal{Process: "sleep", Argument: "61"}, 0},
-		"another program":   {Signal{Process: "sleeper"}, 0},
-		"the whole path":    {Signal{Process: "/bin/sleep"}, 0},
-		"program as an arg": {Signal{Process: "sleep", Argument: "sleep"}, 0},
+		"by name":          {Signal{Process: "sleep"}, 2},
+		"by argument":      {Signal{Process: "sleep", Argument: "61.125"}, 1},
+		"part of argument": {Signal{Process: "sleep", Argument: "61"}, 0},
+		"another program":  {Signal{Process: "sleeper"}, 0},
+		"full path":        {Signal{Process: "/bin/sleep"}, 0},
+		"name as argument": {Signal{Process: "sleep", Argument: "sleep"}, 0},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -33,7 +33,7 @@ func TestSignalsReachTheProgramThatIsMeant(t *testing.T) {
 			for _, process := range processes {
 				require.NoError(t, process.Start())
 				pid := strconv.Itoa(process.Process.Pid)
-				// A program has begun a moment before the kernel knows its arguments.
+				// /proc/<pid>/cmdline is briefly empty after Start returns.
 				require.Eventually(t, func() bool { return matchesProcess(pid, Signal{Process: "sleep"}) }, 10*time.Second, time.Millisecond)
 				pids = append(pids, pid)
 			}
@@ -43,7 +43,7 @@ func TestSignalsReachTheProgramThatIsMeant(t *testing.T) {
 
 			signaled := 0
 			for _, process := range processes {
-				_ = process.Process.Kill() // One that has got the signal has ended.
+				_ = process.Process.Kill() // A signaled process may have exited already.
 				_ = process.Wait()
 				if process.ProcessState.Sys().(syscall.WaitStatus).Signal() == syscall.SIGUSR1 {
 					signaled++
@@ -54,7 +54,7 @@ func TestSignalsReachTheProgramThatIsMeant(t *testing.T) {
 	}
 }
 
-func TestSignalsForNobody(t *testing.T) {
+func TestSignal_RejectsMissingTargetOrInvalidSignal(t *testing.T) {
 	t.Parallel()
 	host := NewHost(Config{State: t.TempDir(), Run: t.TempDir(), Pool: DefaultPool()})
 	_, err := host.Signal("x", Signal{Name: "STOP", Process: "etcd"})

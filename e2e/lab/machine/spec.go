@@ -12,48 +12,48 @@ import (
 var (
 	// ErrNotFound means that no machine has this name.
 	ErrNotFound = errors.New("no such machine")
-	// ErrTaken means that a machine with this name belongs to somebody else.
-	ErrNameInUse = errors.New("name is taken by a machine of another owner")
-	// ErrInvalid means that a machine cannot be made from what was given.
-	ErrInvalid = errors.New("invalid machine")
+	// ErrNameInUse means that a machine with this name has a different owner.
+	ErrNameInUse = errors.New("name is in use by a machine with a different owner")
+	// ErrInvalid means that a request failed validation.
+	ErrInvalid = errors.New("invalid request")
 )
 
-// Spec is what a machine is made from.
+// Spec is the desired state of a machine.
 type Spec struct {
-	// Name is its host name and, with the prefix k0slab-, that of its network namespace: a DNS label.
+	// Name is the hostname, and must be a DNS label. The network namespace is named k0slab-<name>.
 	Name string `json:"name"`
-	// Owner is whoever asked for it; only they can ask again.
+	// Owner identifies the creator. Ensure rejects requests for the same name from other owners.
 	Owner string `json:"owner,omitempty"`
-	// UserData is what cloud-init gets.
+	// UserData is passed to cloud-init.
 	UserData []byte `json:"userData,omitempty"`
-	// ControlPlane asks for a machine on which etcd writes to memory. What it wrote survives the loss of the machine's
-	// power, as on a disk, and goes with the machine.
+	// ControlPlane puts the etcd data directory on a tmpfs. Like a disk, the tmpfs survives a power cut and is deleted
+	// with the machine.
 	ControlPlane bool `json:"controlPlane,omitempty"`
 	// IsolatedInterface adds a first network interface that no other machine can reach.
 	IsolatedInterface bool `json:"isolatedInterface,omitempty"`
 }
 
-// State is what is known of a machine.
+// State is the observed state of a machine.
 type State struct {
 	Name    string     `json:"name"`
 	Owner   string     `json:"owner,omitempty"`
 	Address netip.Addr `json:"address"`
 	// IsolatedAddress is the address of the isolated interface, if there is one.
 	IsolatedAddress netip.Addr `json:"isolatedAddress,omitzero"`
-	// Running is false after Stop and PowerCut, and when the machine has switched itself off.
+	// Running is false after Stop, PowerCut or a shutdown from inside the machine.
 	Running bool `json:"running"`
 }
 
-// record is what the host remembers of a machine, written before anything else is made for it.
+// record is the stored form of a machine. It is written before any other resource is created.
 type record struct {
 	Name    string     `json:"name"`
 	Owner   string     `json:"owner,omitempty"`
 	Address netip.Addr `json:"address"`
 	// IsolatedAddress is the address of the isolated interface, if there is one.
 	IsolatedAddress netip.Addr `json:"isolatedAddress,omitzero"`
-	// ControlPlane is the wish that it was made from.
+	// ControlPlane is copied from the Spec.
 	ControlPlane bool `json:"controlPlane,omitempty"`
-	// Complete is set once the machine has been started for the first time; until then its making is resumed.
+	// Complete is true once the machine has been started. Until then, Ensure resumes creating it.
 	Complete bool `json:"complete"`
 }
 

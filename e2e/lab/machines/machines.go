@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package machines puts together what the lab's machines are made of, and runs the program that makes them: the
-// machine agent, which also serves k0s for download. The agent is a process of the host that outlives the lab command.
+// Package machines configures the machine agent and prepares the images and downloads for machines. The agent is a host
+// process that outlives the lab command.
 package machines
 
 import (
@@ -23,7 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/workerimages"
 )
 
-// DownloadAddress is where machines download k0s from, by the names that download.FileName gives.
+// DownloadAddress is the address of the k0s download server. See download.FileName for the file names.
 const DownloadAddress = layout.HostIP + ":8480"
 
 // AgentProgram is the name of the agent's binary and process.
@@ -31,18 +31,18 @@ const AgentProgram = "machine-agent"
 
 // AgentConfig is the content of the agent's configuration file.
 type AgentConfig struct {
-	// Machine says how machines are made.
+	// Machine contains the settings shared by all machines.
 	Machine machine.Config `json:"machine"`
-	// Balancers is the directory that holds one file per load balancer.
+	// Balancers is the state directory of the load balancers.
 	Balancers string `json:"balancers"`
-	// Socket is where the agent takes orders.
+	// Socket is the path of the API socket.
 	Socket string `json:"socket"`
-	// Address is where it serves Downloads, a map from name to file.
+	// Address is the listen address of the download server. Downloads maps download names to host paths.
 	Address   string            `json:"address"`
 	Downloads map[string]string `json:"downloads"`
 }
 
-// Socket is where the agent takes orders. It has a directory to itself, which the provider's pod mounts.
+// Socket returns the path of the agent's API socket. It is in a dedicated directory that the provider's pod mounts.
 func Socket(p layout.Paths) string { return filepath.Join(p.Run, "agent", "agent.sock") }
 
 // ConfigFile returns the path of the agent's configuration file.
@@ -62,13 +62,12 @@ func Prepare(ctx context.Context, p layout.Paths, root string, binaries []k0s.Bi
 	return writeConfig(p, config)
 }
 
-// compose says what every machine gets.
 func newAgentConfig(p layout.Paths, binary k0s.Binary, root, images string) AgentConfig {
 	config := machine.DefaultConfig(p)
 	config.Rootfs = root
 	config.Images = []string{images}
 	config.Programs = programs(p, binary)
-	// The agent is for the infrastructure provider of a management cluster that runs on machines.
+	// Mount the agent's socket for the infrastructure provider of a second management cluster, which runs on machines.
 	config.Mounts = map[string]string{workerimages.SharedDir: p.Programs(), filepath.Dir(Socket(p)): filepath.Dir(Socket(p))}
 	return AgentConfig{
 		Machine: config, Balancers: p.Balancers(), Socket: Socket(p), Address: DownloadAddress,
@@ -97,7 +96,7 @@ func writeConfig(p layout.Paths, config AgentConfig) error {
 	}
 	for _, dir := range []string{p.Config(), filepath.Dir(config.Socket)} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return fmt.Errorf("making a directory of the machine agent: %w", err)
+			return fmt.Errorf("creating a directory for the machine agent: %w", err)
 		}
 	}
 	if err := os.WriteFile(ConfigFile(p), content, 0o644); err != nil {
@@ -119,8 +118,8 @@ func ReadConfig(path string) (AgentConfig, error) {
 	return config, nil
 }
 
-// Agent is the agent as a program of the lab; binary is where it was built. It is started anew when it, its
-// configuration or one of the files it serves has changed, without any harm to the machines.
+// Agent returns the process spec of the machine agent. The agent is restarted when its binary, its configuration or a
+// served file changes. A restart does not affect machines.
 func Agent(p layout.Paths, binary string) process.Spec {
 	inputs := []string{binary, ConfigFile(p)}
 	if config, err := ReadConfig(ConfigFile(p)); err == nil {
@@ -129,7 +128,7 @@ func Agent(p layout.Paths, binary string) process.Spec {
 	return process.Spec{Name: AgentProgram, Args: []string{binary, "-config", ConfigFile(p)}, Inputs: inputs}
 }
 
-// Wait waits until the agent takes orders.
+// Wait waits up to ten seconds for the agent to serve requests.
 func Wait(ctx context.Context, p layout.Paths) error {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -147,7 +146,7 @@ func Wait(ctx context.Context, p layout.Paths) error {
 	}
 }
 
-// DestroyAll destroys every machine and returns their names. The agent must not run any more.
+// DestroyAll destroys all machines and returns their names. The agent must be stopped first.
 func DestroyAll(ctx context.Context, p layout.Paths) ([]string, error) {
 	host := machine.NewHost(machine.DefaultConfig(p))
 	states, err := host.List()

@@ -21,7 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine/agent"
 )
 
-func TestTheAgentReadsWhatPrepareWrites(t *testing.T) {
+func TestAgentConfig_RoundTrip(t *testing.T) {
 	p := layout.Paths{State: t.TempDir(), Run: t.TempDir(), Cache: "/cache"}
 	want := newAgentConfig(p, k0s.Binary{Path: "/k0s"}, "/rootfs", "/images.tar")
 	require.NoError(t, writeConfig(p, want))
@@ -29,10 +29,10 @@ func TestTheAgentReadsWhatPrepareWrites(t *testing.T) {
 	got, err := ReadConfig(ConfigFile(p))
 	require.NoError(t, err)
 	assert.Empty(t, cmp.Diff(want, got, cmpopts.EquateComparable(netip.Addr{}, netip.Prefix{})))
-	assert.DirExists(t, filepath.Dir(Socket(p)), "the provider's pod mounts it")
+	assert.DirExists(t, filepath.Dir(Socket(p)), "the provider's pod mounts the socket directory")
 }
 
-func TestReadConfigSaysWhatIsWrong(t *testing.T) {
+func TestReadConfig_RejectsMissingOrInvalidFile(t *testing.T) {
 	_, err := ReadConfig(filepath.Join(t.TempDir(), "none"))
 	require.ErrorIs(t, err, os.ErrNotExist)
 
@@ -42,7 +42,7 @@ func TestReadConfigSaysWhatIsWrong(t *testing.T) {
 	require.ErrorContains(t, err, "configuration")
 }
 
-func TestTheAgentStartsAnewWhenItsFilesChange(t *testing.T) {
+func TestAgent_ListsFilesAsInputs(t *testing.T) {
 	p := layout.Paths{State: t.TempDir(), Run: t.TempDir()}
 	require.NoError(t, writeConfig(p, AgentConfig{Socket: Socket(p), Downloads: map[string]string{"b": "/b", "a": "/a"}}))
 	spec := Agent(p, "/bin/machine-agent")
@@ -50,7 +50,7 @@ func TestTheAgentStartsAnewWhenItsFilesChange(t *testing.T) {
 	assert.Equal(t, []string{"/bin/machine-agent", "-config", ConfigFile(p)}, spec.Args)
 }
 
-func TestWaitForTheAgent(t *testing.T) {
+func TestWait_SucceedsOnceAgentServes(t *testing.T) {
 	p := layout.Paths{State: t.TempDir(), Run: t.TempDir()}
 	ctx, cancel := context.WithTimeout(t.Context(), 100*time.Millisecond)
 	defer cancel()
@@ -64,7 +64,7 @@ func TestWaitForTheAgent(t *testing.T) {
 	require.NoError(t, Wait(t.Context(), p))
 }
 
-func TestDestroyAllWithoutMachines(t *testing.T) {
+func TestDestroyAll_NoMachines(t *testing.T) {
 	names, err := DestroyAll(t.Context(), layout.Paths{State: t.TempDir(), Run: t.TempDir()})
 	require.NoError(t, err)
 	assert.Empty(t, names)

@@ -14,7 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// Other is a k0s that the lab serves beside the one in its manifests, and its checksum; empty if there is none.
+// NextK0s returns the version and checksum of the k0s binary served for upgrades, or empty strings if there is none.
 func NextK0s(p layout.Paths) (version, sum string, err error) {
 	config, err := ReadConfig(ConfigFile(p))
 	if err != nil {
@@ -30,8 +30,8 @@ func NextK0s(p layout.Paths) (version, sum string, err error) {
 	return "", "", nil
 }
 
-// Manifests reads the manifests of a directory, in the order of their names, and fills in what only a running lab
-// knows: ${ARCH} and ${K0S_SHA256}, the checksum of the k0s it serves. Another variable is an error.
+// Manifests concatenates the YAML files in dir in name order. It substitutes ${ARCH} and ${K0S_SHA256}, the checksum of
+// the served k0s binary, and returns an error for any other variable.
 func Manifests(p layout.Paths, dir string) (string, error) {
 	config, err := ReadConfig(ConfigFile(p))
 	if err != nil {
@@ -43,7 +43,7 @@ func Manifests(p layout.Paths, dir string) (string, error) {
 	}
 	files, err := filepath.Glob(filepath.Join(dir, "*.yaml"))
 	if err != nil || len(files) == 0 {
-		return "", fmt.Errorf("reading manifests: none in %s", dir)
+		return "", fmt.Errorf("no manifests found in %s", dir)
 	}
 	slices.Sort(files)
 	documents := make([]string, 0, len(files))

@@ -18,7 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-func TestClustersAreWholeAndNameTheK0sThatIsServed(t *testing.T) {
+func TestManifests_RendersCompleteClusters(t *testing.T) {
 	workers := []string{"MachineDeployment", "K0sWorkerConfigTemplate", "LabMachineTemplate"}
 	for dir, want := range map[string][]string{
 		"demo":     append([]string{"Cluster", "LabCluster", "K0smotronControlPlane"}, workers...),
@@ -43,8 +43,7 @@ func TestClustersAreWholeAndNameTheK0sThatIsServed(t *testing.T) {
 	}
 }
 
-// Both kinds of cluster have the same workers.
-func TestWorkersAreThoseOfTheDemo(t *testing.T) {
+func TestWorkerManifests_MatchDemo(t *testing.T) {
 	demo, err := os.ReadFile("../../testdata/demo/workers.yaml")
 	require.NoError(t, err)
 	machines, err := os.ReadFile("../../testdata/machines/workers.yaml")
@@ -52,10 +51,10 @@ func TestWorkersAreThoseOfTheDemo(t *testing.T) {
 	assert.Equal(t, string(demo), string(machines))
 }
 
-func TestManifestsAreComplete(t *testing.T) {
+func TestManifests_RejectsInvalidInput(t *testing.T) {
 	p := preparedLab(t)
 	_, err := Manifests(p, t.TempDir())
-	require.ErrorContains(t, err, "none in")
+	require.ErrorContains(t, err, "no manifests found in")
 
 	dir := t.TempDir()
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "a.yaml"), []byte("a: ${ARCH}\nb: ${SECRET}\n"), 0o600))
@@ -66,7 +65,7 @@ func TestManifestsAreComplete(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-// prepared is a lab that serves the text "k0s" as k0s.
+// preparedLab writes an agent configuration whose k0s binary contains the text "k0s".
 func preparedLab(t *testing.T) layout.Paths {
 	t.Helper()
 	p := layout.Paths{State: t.TempDir(), Run: t.TempDir()}

@@ -15,10 +15,10 @@ import (
 //go:embed config
 var configFiles embed.FS
 
-// PauseImage keeps the namespaces of every pod of the management cluster.
+// PauseImage is the pod sandbox image of the management cluster.
 const PauseImage = "lab.k0smotron.io/pause:v1"
 
-// settings is what the templates see.
+// settings is the input to the configuration templates.
 type settings struct {
 	State, Run, Config, PKI, Logs, CAFile, ContainerdSocket string
 	MgmtIP, NodeName, CgroupRoot                            string
@@ -36,7 +36,7 @@ func settingsOf(p layout.Paths) settings {
 	}
 }
 
-// configs maps the embedded files to where they go below Config.
+// configs maps the embedded templates to output paths relative to Paths.Config.
 func configs() map[string]string {
 	return map[string]string{
 		"audit-policy.yaml": "audit-policy.yaml",
@@ -47,7 +47,7 @@ func configs() map[string]string {
 	}
 }
 
-// render gives the configuration files of the cluster, keyed by path below Config.
+// render returns the configuration files, keyed by path relative to Paths.Config.
 func render(p layout.Paths) (map[string][]byte, error) {
 	rendered := map[string][]byte{}
 	for source, target := range configs() {

@@ -27,7 +27,7 @@ func identities() []identity {
 	}
 }
 
-// WriteCredentials makes every certificate, key and kubeconfig of the cluster that does not exist yet.
+// WriteCredentials creates any missing certificates, keys and kubeconfigs of the cluster.
 func WriteCredentials(p layout.Paths, c clock.PassiveClock) error {
 	authority, err := credentials.Load(p.PKI(), c)
 	if err != nil {
@@ -58,7 +58,8 @@ func WriteCredentials(p layout.Paths, c clock.PassiveClock) error {
 	return nil
 }
 
-// kubeconfig of one client; the administrator's is for people and lies in plain sight.
+// kubeconfig returns the path of a client's kubeconfig. The admin kubeconfig is at the top of the state directory,
+// where users can find it.
 func kubeconfig(p layout.Paths, name string) string {
 	if name == "admin" {
 		return p.Kubeconfig()

@@ -1,5 +1,5 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package mgmt runs the lab's management cluster: plain Kubernetes programs in a network namespace of their own,
-// as children of nobody, with one node that is this machine.
+// Package mgmt runs the lab's single-node management cluster. The Kubernetes components are detached host processes in
+// a dedicated network namespace.
 package mgmt

@@ -29,7 +29,7 @@ func paths(t *testing.T) layout.Paths {
 	}
 }
 
-func TestRenderedConfigurationIsWellFormed(t *testing.T) {
+func TestRender_ProducesWellFormedFiles(t *testing.T) {
 	t.Parallel()
 	p := paths(t)
 	rendered, err := render(p)
@@ -48,7 +48,7 @@ func TestRenderedConfigurationIsWellFormed(t *testing.T) {
 	}
 }
 
-func TestEveryRequestIsAudited(t *testing.T) {
+func TestAuditPolicy_LogsEveryRequest(t *testing.T) {
 	t.Parallel()
 	p := paths(t)
 	rendered, err := render(p)
@@ -61,7 +61,7 @@ func TestEveryRequestIsAudited(t *testing.T) {
 	assert.Contains(t, APIServer(p).Args, "--audit-log-path="+p.AuditLog())
 }
 
-func TestWriteIsRepeatable(t *testing.T) {
+func TestWriteConfigAndCredentials_AreIdempotent(t *testing.T) {
 	t.Parallel()
 	p := paths(t)
 	clock := testingclock.NewFakePassiveClock(time.Date(2026, 1, 1, 0, 0, 0, 0, time.UTC))
@@ -71,7 +71,7 @@ func TestWriteIsRepeatable(t *testing.T) {
 		return modTimes(t, p.State)
 	}
 	first := write()
-	assert.Equal(t, first, write(), "kube-proxy ends when its file is written, whatever is written")
+	assert.Equal(t, first, write(), "unchanged files must not be rewritten, or kube-proxy exits")
 	for _, spec := range Programs(p) {
 		for _, input := range spec.Inputs {
 			assert.Contains(t, first, input, spec.Name)
@@ -87,7 +87,7 @@ func TestWriteIsRepeatable(t *testing.T) {
 	assert.Equal(t, "https://10.211.0.2:6443", config.Clusters["k0smotron-lab"].Server)
 }
 
-// times are when the files below a directory were last written.
+// modTimes returns the modification times of the files under dir.
 func modTimes(t *testing.T, dir string) map[string]time.Time {
 	t.Helper()
 	found := map[string]time.Time{}
@@ -104,7 +104,7 @@ func modTimes(t *testing.T, dir string) map[string]time.Time {
 	return found
 }
 
-func TestWaitTellsWhatHasEnded(t *testing.T) {
+func TestWait_ReportsLogOfExitedProcess(t *testing.T) {
 	t.Parallel()
 	p := paths(t)
 	err := Wait(t.Context(), p, "etcd", func() error { return os.ErrNotExist })

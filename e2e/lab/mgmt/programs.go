@@ -10,10 +10,10 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
 )
 
-// etcdURL is on the loopback device of the management namespace, which nobody else reaches.
+// etcdURL is reachable only from the management cluster's network namespace.
 const etcdURL = "http://127.0.0.1:2379"
 
-// Etcd stores the cluster. It does not wait for the disk: a lab that dies is made anew.
+// Etcd returns the process spec of etcd. fsync is disabled because the lab is disposable.
 func Etcd(p layout.Paths) process.Spec {
 	return inMgmtNetns("etcd", []string{
 		p.Bin("etcd", layout.EtcdVersion, "etcd"),
@@ -32,7 +32,8 @@ func Etcd(p layout.Paths) process.Spec {
 	})
 }
 
-// APIServer listens on the address of the namespace alone, so that a load balancer address never answers for it.
+// APIServer returns the process spec of kube-apiserver. It binds only to MgmtIP so that it does not respond on the
+// addresses of LoadBalancer Services.
 func APIServer(p layout.Paths) process.Spec {
 	pki := func(file string) string { return filepath.Join(p.PKI(), file) }
 	policy := filepath.Join(p.Config(), "audit-policy.yaml")
@@ -63,7 +64,7 @@ func APIServer(p layout.Paths) process.Spec {
 	}, policy, pki("apiserver.crt"))
 }
 
-// ControllerManager signs certificates for machines too, as kubeadm's does.
+// ControllerManager returns the process spec of kube-controller-manager. As with kubeadm, CSR signing is enabled.
 func ControllerManager(p layout.Paths) process.Spec {
 	config := kubeconfig(p, "kube-controller-manager")
 	ca := filepath.Join(p.PKI(), "ca.crt")
@@ -84,7 +85,7 @@ func ControllerManager(p layout.Paths) process.Spec {
 	}, config)
 }
 
-// Scheduler places pods on the one node.
+// Scheduler returns the process spec of kube-scheduler.
 func Scheduler(p layout.Paths) process.Spec {
 	config := kubeconfig(p, "kube-scheduler")
 	return inMgmtNetns("kube-scheduler", []string{
@@ -98,13 +99,13 @@ func Scheduler(p layout.Paths) process.Spec {
 	}, config)
 }
 
-// Containerd is the lab's own, with its own root, state and socket.
+// Containerd returns the process spec of the lab's containerd, which has a dedicated root, state directory and socket.
 func Containerd(p layout.Paths) process.Spec {
 	config := filepath.Join(p.Config(), "containerd.toml")
 	return inMgmtNetns("containerd", inMountNamespace(p, "/usr/bin/containerd", "--config="+config), config)
 }
 
-// Kubelet makes this machine a node of the cluster.
+// Kubelet returns the process spec of the kubelet.
 func Kubelet(p layout.Paths) process.Spec {
 	config, kubeconfigPath := filepath.Join(p.Config(), "kubelet.yaml"), kubeconfig(p, "kubelet")
 	return inMgmtNetns("kubelet", inMountNamespace(p,
@@ -118,20 +119,20 @@ func Kubelet(p layout.Paths) process.Spec {
 	), config, kubeconfigPath)
 }
 
-// KubeProxy runs in iptables mode: ipvs is not in every kernel.
+// KubeProxy returns the process spec of kube-proxy. It uses iptables mode because some kernels lack IPVS.
 func KubeProxy(p layout.Paths) process.Spec {
 	config, kubeconfigPath := filepath.Join(p.Config(), "kube-proxy.yaml"), kubeconfig(p, "kube-proxy")
 	return inMgmtNetns("kube-proxy", []string{p.Kubernetes("kube-proxy"), "--config=" + config}, config, kubeconfigPath)
 }
 
-// Programs lists all programs of the cluster in the order in which they start.
+// Programs returns the process specs of all components in start order.
 func Programs(p layout.Paths) []process.Spec {
 	return []process.Spec{
 		Etcd(p), APIServer(p), Containerd(p), ControllerManager(p), Scheduler(p), Kubelet(p), KubeProxy(p),
 	}
 }
 
-// inMounts runs a program in the mount namespace that containerd and the kubelet share.
+// inMountNamespace prefixes a command so that it runs in the mount namespace of containerd and the kubelet.
 func inMountNamespace(p layout.Paths, args ...string) []string {
 	return append([]string{"nsenter", "--mount=" + p.MountNamespace(), "--"}, args...)
 }

@@ -15,13 +15,11 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
 )
 
-// pollInterval is how often something awaited is asked for.
 const pollInterval = 250 * time.Millisecond
 
-// Programs of this machine's lab.
 func processSet(p layout.Paths) process.Set { return process.Set{PIDs: p.Run, Logs: p.Logs()} }
 
-// Start starts the programs that do not run.
+// Start starts the given processes, or restarts them if their specs or input files have changed.
 func Start(ctx context.Context, p layout.Paths, specs ...process.Spec) error {
 	for _, spec := range specs {
 		if _, err := processSet(p).Ensure(ctx, spec); err != nil {
@@ -31,7 +29,7 @@ func Start(ctx context.Context, p layout.Paths, specs ...process.Spec) error {
 	return nil
 }
 
-// WaitAPIServer waits until the API server says it is ready.
+// WaitAPIServer waits until the API server is ready.
 func WaitAPIServer(ctx context.Context, p layout.Paths) error {
 	return Wait(ctx, p, "kube-apiserver", func() error {
 		_, err := Kubectl(ctx, p, "get", "--raw", "/readyz")
@@ -39,7 +37,7 @@ func WaitAPIServer(ctx context.Context, p layout.Paths) error {
 	})
 }
 
-// WaitContainerd waits until containerd answers.
+// WaitContainerd waits until containerd responds.
 func WaitContainerd(ctx context.Context, p layout.Paths) error {
 	return Wait(ctx, p, "containerd", func() error {
 		if _, err := os.Stat(p.ContainerdSocket()); err != nil {
@@ -49,7 +47,7 @@ func WaitContainerd(ctx context.Context, p layout.Paths) error {
 	})
 }
 
-// WaitNode waits until the node is ready for pods: it says so, and default/default exists, without which no pod starts.
+// WaitNode waits until the Node is Ready and the default ServiceAccount, which pods require, exists.
 func WaitNode(ctx context.Context, p layout.Paths) error {
 	return Wait(ctx, p, "kubelet", func() error {
 		output, err := Kubectl(ctx, p, "get", "node", layout.NodeName,
@@ -82,7 +80,7 @@ func Wait(ctx context.Context, p layout.Paths, program string, ready func() erro
 			return nil
 		}
 		if _, running := processSet(p).PID(program); !running {
-			return fmt.Errorf("waiting for %s: it has ended, see %s", program, processSet(p).LogFile(program))
+			return fmt.Errorf("%s exited before becoming ready; see %s", program, processSet(p).LogFile(program))
 		}
 		select {
 		case <-ctx.Done():
@@ -97,11 +95,11 @@ func Kubectl(ctx context.Context, p layout.Paths, args ...string) (string, error
 	return command.Output(ctx, p.Kubernetes("kubectl"), append([]string{"--kubeconfig=" + p.Kubeconfig()}, args...)...)
 }
 
-// unanswered is how the API server says that it did not reach a webhook, or does not trust it yet.
+// webhookUnavailable matches API server errors for a webhook that is unreachable or not yet trusted.
 var webhookUnavailable = regexp.MustCompile(`failed calling webhook|conversion webhook for .* failed`)
 
-// Apply applies manifests by server-side apply, again and again for two minutes while a webhook does not answer: after a
-// manager has started, some time passes until kube-proxy knows where it is, and the API server its certificate.
+// Apply applies manifests with server-side apply. It retries for two minutes while a webhook is unavailable, because
+// the Service endpoints and CA bundle take time to propagate after a manager starts.
 func Apply(ctx context.Context, p layout.Paths, manifests string) error {
 	for deadline := time.Now().Add(2 * time.Minute); ; {
 		err := command.RunWithStdin(ctx, strings.NewReader(manifests), p.Kubernetes("kubectl"), "--kubeconfig="+p.Kubeconfig(),

@@ -9,14 +9,15 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// rule is one of the lab's rules in the host's firewall.
+// rule is an iptables rule on the host.
 type rule struct {
 	table, chain string
 	match        []string
 }
 
-// rules let the segment reach the host, itself and, translated, whatever the host reaches. Bridged packets pass FORWARD
-// when bridge-nf-call-iptables is on, and a host with a container engine drops them there.
+// rules allows traffic within the lab network, to the host, and to external networks through NAT. The FORWARD rules are
+// needed because bridged packets traverse that chain with bridge-nf-call-iptables, and container engines set its policy
+// to DROP.
 func rules() []rule {
 	return []rule{
 		{"filter", "INPUT", []string{"-i", layout.Bridge, "-j", "ACCEPT"}},
@@ -26,7 +27,7 @@ func rules() []rule {
 	}
 }
 
-// arguments are those of iptables, marked as the lab's. verb is -C, -I or -D.
+// arguments returns the iptables arguments for the rule, with a comment that identifies the lab. verb is -C, -I or -D.
 func (r rule) arguments(verb string) []string {
 	arguments := []string{"-w", "-t", r.table, verb, r.chain, "-m", "comment", "--comment", "k0smotron-lab"}
 	return append(arguments, r.match...)
@@ -46,7 +47,7 @@ func ensureFirewall(ctx context.Context) error {
 
 func removeFirewall(ctx context.Context) {
 	for _, r := range rules() {
-		for command.Run(ctx, "iptables", r.arguments("-D")...) == nil { // until no such rule is left
+		for command.Run(ctx, "iptables", r.arguments("-D")...) == nil { // Repeat to delete duplicates.
 			continue
 		}
 	}

@@ -14,7 +14,7 @@ import (
 	"golang.org/x/sys/unix"
 )
 
-// ListenIn opens a TCP port of an address that a network namespace has. Whoever accepts from it may be anywhere.
+// ListenIn opens a TCP listener in a network namespace. The listener can be used from any namespace.
 func ListenIn(ctx context.Context, netns string, addr netip.AddrPort) (net.Listener, error) {
 	type result struct {
 		listener net.Listener
@@ -22,7 +22,7 @@ func ListenIn(ctx context.Context, netns string, addr netip.AddrPort) (net.Liste
 	}
 	results := make(chan result)
 	go func() {
-		// Never unlocked: the thread ends with this function, so nothing else ever runs in that namespace.
+		// Never unlock the thread. It then exits with this goroutine, so no other goroutine runs in the namespace.
 		runtime.LockOSThread()
 		listener, err := enterAndListen(ctx, netns, addr)
 		results <- result{listener, err}
@@ -31,7 +31,7 @@ func ListenIn(ctx context.Context, netns string, addr netip.AddrPort) (net.Liste
 	return opened.listener, opened.err
 }
 
-// listenHere takes the calling thread into the namespace.
+// enterAndListen moves the calling thread into the namespace and opens the listener.
 func enterAndListen(ctx context.Context, netns string, addr netip.AddrPort) (net.Listener, error) {
 	namespace, err := os.Open(filepath.Join(netnsDir, netns))
 	if err != nil {

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package network builds the one Ethernet segment that the host, the management cluster and the machines share.
-// Every operation may be repeated; Remove takes everything away again.
+// Package network sets up the bridge network that connects the host, the management cluster and the machines. All setup
+// and removal functions are idempotent.
 package network
 
 import (
@@ -20,27 +20,27 @@ import (
 // netnsDir is where ip(8) keeps namespaces.
 const netnsDir = "/run/netns"
 
-// Segment is one network namespace on the bridge.
+// Attachment describes a network namespace that is connected to the bridge.
 type Attachment struct {
-	// Netns is the name of the namespace; its device is called eth0.
+	// Netns is the name of the namespace. Its interface is named eth0.
 	Netns string
-	// Veth is the host's end of the pair, at most 15 characters.
+	// Veth is the name of the host end of the veth pair, at most 15 characters.
 	Veth string
-	// Address is the namespace's own.
+	// Address is the IP address of eth0.
 	Address string
 }
 
-// Mgmt is the segment of the management cluster.
+// Mgmt returns the attachment of the management cluster.
 func Mgmt() Attachment {
 	return Attachment{Netns: layout.MgmtNetns, Veth: layout.MgmtVeth, Address: layout.MgmtIP}
 }
 
-// Balancers is the segment of load balancers in front of machines.
+// Balancers returns the attachment of the control plane load balancers.
 func Balancers() Attachment {
 	return Attachment{Netns: layout.BalancerNetns, Veth: layout.BalancerVeth, Address: layout.BalancerIP}
 }
 
-// EnsureBridge makes the bridge, lets its traffic through the host's firewall and translates what goes further.
+// EnsureBridge creates the bridge and its firewall and NAT rules.
 func EnsureBridge(ctx context.Context) error {
 	if !linkExists(layout.Bridge) {
 		if err := command.Run(ctx, "ip", "link", "add", layout.Bridge, "type", "bridge"); err != nil {
@@ -57,56 +57,56 @@ func EnsureBridge(ctx context.Context) error {
 	return ensureFirewall(ctx)
 }
 
-// Ensure makes a namespace that reaches the bridge and, through the host, whatever the host forwards.
-func Ensure(ctx context.Context, s Attachment) error {
-	if _, err := os.Stat(filepath.Join(netnsDir, s.Netns)); errors.Is(err, os.ErrNotExist) {
-		if err := command.Run(ctx, "ip", "netns", "add", s.Netns); err != nil {
+// Ensure creates a network namespace, connects it to the bridge and adds a default route through the host.
+func Ensure(ctx context.Context, attachment Attachment) error {
+	if _, err := os.Stat(filepath.Join(netnsDir, attachment.Netns)); errors.Is(err, os.ErrNotExist) {
+		if err := command.Run(ctx, "ip", "netns", "add", attachment.Netns); err != nil {
 			return err
 		}
 	}
-	if !linkExists(s.Veth) {
+	if !linkExists(attachment.Veth) {
 		if err := command.Run(
 			ctx,
 			"ip",
 			"link",
 			"add",
-			s.Veth,
+			attachment.Veth,
 			"type",
 			"veth",
 			"peer",
 			"name",
 			"eth0",
 			"netns",
-			s.Netns,
+			attachment.Netns,
 		); err != nil {
 			return err
 		}
 	}
-	if err := batch(ctx, "", "link set "+s.Veth+" master "+layout.Bridge+" up"); err != nil {
+	if err := batch(ctx, "", "link set "+attachment.Veth+" master "+layout.Bridge+" up"); err != nil {
 		return err
 	}
-	return batch(ctx, s.Netns,
+	return batch(ctx, attachment.Netns,
 		"link set lo up",
-		fmt.Sprintf("address replace %s/%d dev eth0", s.Address, layout.PrefixLen),
+		fmt.Sprintf("address replace %s/%d dev eth0", attachment.Address, layout.PrefixLen),
 		"link set eth0 up",
 		"route replace default via "+layout.HostIP,
 	)
 }
 
-// EnsureRouting lets the management namespace forward between pods and the segment, and gives it all addresses that
-// load balancers may get. Until kube-proxy has a rule for one of them, connections to it are refused.
+// EnsureRouting enables forwarding in the management cluster's namespace and adds all LoadBalancer Service addresses to
+// it. Connections to an address are rejected until kube-proxy has a rule for it.
 func EnsureRouting(ctx context.Context) error {
 	if err := addAddresses(ctx, layout.MgmtNetns, LoadBalancerAddresses()); err != nil {
 		return err
 	}
-	// Bridged pod traffic must pass iptables, else the answer of a pod to a pod behind a Service is not translated back.
+	// Bridged traffic must traverse iptables so that replies from a pod behind a Service are translated back.
 	_ = command.Run(ctx, "modprobe", "br_netfilter")
 	sysctl := command.InNetns(layout.MgmtNetns, "sysctl", "-q", "-w",
 		"net.ipv4.ip_forward=1", "net.bridge.bridge-nf-call-iptables=1", "net.ipv4.conf.all.rp_filter=0")
 	return command.Run(ctx, sysctl[0], sysctl[1:]...)
 }
 
-// EnsureBalancers makes the segment of load balancers, with all addresses that they may get.
+// EnsureBalancers creates the network namespace of the control plane load balancers and adds all their addresses.
 func EnsureBalancers(ctx context.Context) error {
 	if err := Ensure(ctx, Balancers()); err != nil {
 		return err
@@ -138,7 +138,7 @@ func LoadBalancerAddresses() []netip.Addr {
 	return addressRange(layout.LoadBalancerFirst, layout.LoadBalancerLast)
 }
 
-// BalancerAddresses lists the pool of addresses for load balancers in front of machines.
+// BalancerAddresses returns the address pool for control plane load balancers.
 func BalancerAddresses() []netip.Addr { return addressRange(layout.BalancerFirst, layout.BalancerLast) }
 
 func addressRange(first, last string) []netip.Addr {
@@ -150,22 +150,22 @@ func addressRange(first, last string) []netip.Addr {
 	return pool
 }
 
-// Remove takes a segment away.
-func Remove(ctx context.Context, s Attachment) error {
-	if linkExists(s.Veth) {
-		if err := command.Run(ctx, "ip", "link", "delete", s.Veth); err != nil {
+// Remove deletes the veth pair and the network namespace.
+func Remove(ctx context.Context, attachment Attachment) error {
+	if linkExists(attachment.Veth) {
+		if err := command.Run(ctx, "ip", "link", "delete", attachment.Veth); err != nil {
 			return err
 		}
 	}
-	if _, err := os.Stat(filepath.Join(netnsDir, s.Netns)); err == nil {
-		if err := command.Run(ctx, "ip", "netns", "delete", s.Netns); err != nil {
+	if _, err := os.Stat(filepath.Join(netnsDir, attachment.Netns)); err == nil {
+		if err := command.Run(ctx, "ip", "netns", "delete", attachment.Netns); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-// RemoveBridge takes the bridge and its firewall rules away.
+// RemoveBridge deletes the bridge and its firewall rules.
 func RemoveBridge(ctx context.Context) error {
 	removeFirewall(ctx)
 	if linkExists(layout.Bridge) {
@@ -177,14 +177,14 @@ func RemoveBridge(ctx context.Context) error {
 	return nil
 }
 
-// removeNetnsMount takes back what ip(8) mounts with the first namespace, once there is none of anybody.
+// removeNetnsMount unmounts /run/netns if no namespaces remain. ip(8) creates this mount and never removes it.
 func removeNetnsMount(ctx context.Context) {
 	entries, err := os.ReadDir(netnsDir)
 	if err != nil || len(entries) > 0 {
 		return
 	}
 	if err := command.Run(ctx, "umount", netnsDir); err == nil {
-		_ = os.Remove(netnsDir) // busy if somebody else mounted something there
+		_ = os.Remove(netnsDir) // Fails if another mount exists there.
 	}
 }
 
@@ -193,7 +193,7 @@ func linkExists(name string) bool {
 	return err == nil
 }
 
-// batch runs many commands of ip(8) in one process, in a namespace or, if netns is empty, the host's.
+// batch runs ip(8) commands in a single process in netns, or on the host if netns is empty.
 func batch(ctx context.Context, netns string, commands ...string) error {
 	args := []string{"ip", "-batch", "-"}
 	if netns != "" {

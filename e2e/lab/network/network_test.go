@@ -27,7 +27,7 @@ func TestLoadBalancerAddresses(t *testing.T) {
 	}
 }
 
-func TestBalancerAddressesAreNobodyElses(t *testing.T) {
+func TestBalancerAddresses_DoNotOverlapOtherRanges(t *testing.T) {
 	t.Parallel()
 	pool := BalancerAddresses()
 	assert.Len(t, pool, 20)
@@ -35,18 +35,18 @@ func TestBalancerAddressesAreNobodyElses(t *testing.T) {
 	for _, address := range pool {
 		assert.True(t, subnet.Contains(address))
 		assert.NotContains(t, LoadBalancerAddresses(), address)
-		assert.Greater(t, address.As4()[3], byte(99), "those below are the machines'")
+		assert.Greater(t, address.As4()[3], byte(99), "addresses up to .99 are reserved for machines")
 		assert.NotContains(t, []string{layout.MgmtIP, layout.BalancerIP}, address.String())
 	}
 }
 
-func TestListenInANamespaceThatIsNotThere(t *testing.T) {
+func TestListenIn_MissingNamespace(t *testing.T) {
 	t.Parallel()
 	_, err := ListenIn(t.Context(), "k0slab-none", netip.MustParseAddrPort("127.0.0.1:0"))
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-func TestEveryRuleIsMarkedAndOfTheSegment(t *testing.T) {
+func TestRules_HaveLabCommentAndBridge(t *testing.T) {
 	t.Parallel()
 	require.NotEmpty(t, rules())
 	for _, r := range rules() {

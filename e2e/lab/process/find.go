@@ -15,19 +15,19 @@ import (
 	"time"
 )
 
-// variable is how a program of a Set, and all that it starts, is known without its pid file.
+// markerPrefix starts the environment entry that identifies lab processes and their descendants without a PID file.
 const markerPrefix = "K0SMOTRON_LAB="
 
-// Mark is what the environment of the programs in dir has, as KEY=value.
+// Marker returns the KEY=value environment entry of processes whose PID files are in dir.
 func Marker(dir string) string { return markerPrefix + dir }
 
-// Marked lists the ids of running processes that were started by a Set with its pid files in dir or below, or by a
-// program of such a Set. It sees other users' processes only as root.
+// Marked returns the PIDs of processes whose marker refers to dir or a subdirectory. Only root can find the processes
+// of other users.
 func Marked(dir string) ([]string, error) {
 	return list("environ", func(environ []byte) bool { return isMarked(environ, dir) })
 }
 
-// isMarked judges the content of /proc/<pid>/environ, whose variables end with zero bytes.
+// isMarked reports whether the NUL-separated content of /proc/<pid>/environ has a marker for dir or a subdirectory.
 func isMarked(environ []byte, dir string) bool {
 	marker := []byte(Marker(dir))
 	for entry := range bytes.SplitSeq(environ, []byte{0}) {
@@ -38,8 +38,8 @@ func isMarked(environ []byte, dir string) bool {
 	return false
 }
 
-// KillAll kills what find finds until it finds nothing more, and returns the ids of all it killed: processes may start
-// others while they are killed.
+// KillAll kills the processes that find returns, and returns their PIDs. It repeats for up to ten seconds until none
+// are left, because processes may fork concurrently.
 func KillAll(ctx context.Context, find func() ([]string, error)) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, 10*time.Second)
 	defer cancel()
@@ -59,7 +59,7 @@ func KillAll(ctx context.Context, find func() ([]string, error)) ([]string, erro
 		}
 		select {
 		case <-ctx.Done():
-			return killed, fmt.Errorf("waiting for killed processes %v to end: %w", pids, ctx.Err())
+			return killed, fmt.Errorf("waiting for killed processes %v to exit: %w", pids, ctx.Err())
 		case <-time.After(20 * time.Millisecond):
 		}
 	}
@@ -68,11 +68,11 @@ func KillAll(ctx context.Context, find func() ([]string, error)) ([]string, erro
 func kill(pid string) error {
 	number, err := strconv.Atoi(pid)
 	if err != nil {
-		return fmt.Errorf("reading process id: %w", err)
+		return fmt.Errorf("parsing PID: %w", err)
 	}
-	// 0 stands for a process of another pid namespace; as an argument it would mean this process and all its kin.
+	// Processes outside our PID namespace are listed as 0, and kill(0) would signal our own process group.
 	if number <= 0 || number == os.Getpid() {
-		return fmt.Errorf("killing process %d: it is not one that can be killed", number)
+		return fmt.Errorf("cannot kill PID %d: it refers to the current process or to multiple processes", number)
 	}
 	if err := syscall.Kill(number, syscall.SIGKILL); err != nil && !errors.Is(err, syscall.ESRCH) {
 		return fmt.Errorf("killing process %d: %w", number, err)
@@ -80,12 +80,12 @@ func kill(pid string) error {
 	return nil
 }
 
-// WithArgument lists the ids of running programs called name that have argument among their arguments.
+// WithArgument returns the PIDs of processes with the given executable name and argument.
 func WithArgument(name, argument string) ([]string, error) {
 	return list("cmdline", func(cmdline []byte) bool { return matches(cmdline, name, argument) })
 }
 
-// list gives the ids of the processes whose file below /proc/<pid> is as wanted.
+// list returns the PIDs for which the content of /proc/<pid>/<file> matches.
 func list(file string, match func(content []byte) bool) ([]string, error) {
 	files, err := filepath.Glob("/proc/[0-9]*/" + file)
 	if err != nil {
@@ -93,7 +93,7 @@ func list(file string, match func(content []byte) bool) ([]string, error) {
 	}
 	var pids []string
 	for _, path := range files {
-		content, err := os.ReadFile(path) // fails for a process that has just ended, or is another user's
+		content, err := os.ReadFile(path) // Fails if the process has exited or belongs to another user.
 		if err == nil && match(content) {
 			pids = append(pids, filepath.Base(filepath.Dir(path)))
 		}
@@ -101,7 +101,7 @@ func list(file string, match func(content []byte) bool) ([]string, error) {
 	return pids, nil
 }
 
-// matches judges the content of /proc/<pid>/cmdline, whose arguments end with zero bytes.
+// matches reports whether the NUL-separated content of /proc/<pid>/cmdline has the given executable name and argument.
 func matches(cmdline []byte, name, argument string) bool {
 	args := bytes.Split(cmdline, []byte{0})
 	return filepath.Base(string(args[0])) == name &&

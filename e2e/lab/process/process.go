@@ -1,9 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package process starts programs that outlive the lab command, and finds and ends them again.
-// A program is known by a pid file that also holds its start time, so that a reused pid is never mistaken for it,
-// and a digest of its command, so that a changed command is noticed. Pid files can get lost, so a program and all that
-// it starts also carry the directory of its pid file in their environment: see Marked.
+// Package process starts, finds and stops background processes that outlive the lab command. Each process has a PID
+// file with its start time, to detect PID reuse, and a digest of its spec, to detect changes. Because PID files can be
+// lost, processes also inherit a marker in their environment; see Marked.
 package process
 
 import (
@@ -23,19 +22,19 @@ import (
 	"time"
 )
 
-// Spec is a program to keep running.
+// Spec describes a background process.
 type Spec struct {
-	// Name is unique in the lab; pid file and log are called after it.
+	// Name is the base name of the PID file and log file. It must be unique in the Set.
 	Name string
 	Args []string
 	Env  []string
-	// Inputs are files the program reads once at its start: if one changes, the program is started anew.
+	// Inputs are files that the process reads at startup. Ensure restarts the process if any of them has changed.
 	Inputs []string
 }
 
-// Set is the programs of one lab.
+// Set manages a group of background processes.
 type Set struct {
-	// PIDs holds the pid files, Logs the output of the programs.
+	// PIDs and Logs are the directories for PID files and log files.
 	PIDs, Logs string
 }
 
@@ -47,7 +46,8 @@ type record struct {
 	Digest string `json:"digest"`
 }
 
-// Ensure starts the program unless the very same one runs already, and reports whether it did.
+// Ensure starts the process, or restarts it if its spec or inputs have changed. It reports whether it started a
+// process.
 func (s Set) Ensure(ctx context.Context, spec Spec) (bool, error) {
 	digest, err := spec.digest()
 	if err != nil {
@@ -67,8 +67,8 @@ func (s Set) Ensure(ctx context.Context, spec Spec) (bool, error) {
 	return true, nil
 }
 
-// collectSeldom lets programs in Go trade memory for processor time, of which the lab has less: at Go's default, 100,
-// garbage collection is a third of what kube-apiserver computes. Machines have it from their image.
+// gcSetting trades memory for CPU time, which is scarcer in the lab. With the default of 100, kube-apiserver spends a
+// third of its CPU time on garbage collection. The machine image sets the same value.
 const gcSetting = "GOGC=300"
 
 func (s Set) start(spec Spec, digest string) error {
@@ -82,7 +82,7 @@ func (s Set) start(spec Spec, digest string) error {
 		return err
 	}
 	defer log.Close()
-	cmd := exec.Command(spec.Args[0], spec.Args[1:]...) //nolint:noctx // it must outlive every context
+	cmd := exec.Command(spec.Args[0], spec.Args[1:]...) //nolint:noctx // The process must outlive the lab command.
 	cmd.Stdout, cmd.Stderr = log, log
 	cmd.Env = slices.Concat([]string{gcSetting}, os.Environ(), spec.Env, []string{Marker(s.PIDs)})
 	cmd.Dir = "/"
@@ -95,17 +95,16 @@ func (s Set) start(spec Spec, digest string) error {
 	if err != nil {
 		return err
 	}
-	go cmd.Wait() //nolint:errcheck // reaps it if it dies while the lab command still runs
+	go cmd.Wait() //nolint:errcheck // Only reaps the process if it exits before the lab command.
 	return writeAtomically(s.pidFile(spec.Name), content)
 }
 
-// timerSlack is how much later than asked a timer of the lab's programs may fire, in nanoseconds. Go's runtime sleeps for some
-// microseconds again and again after each wake-up. With slack, three controllers at rest switch threads 40 % less often, and take
-// a sixth less of the processors.
+// timerSlack is how long the kernel may delay timers of lab processes, in nanoseconds. It coalesces the Go runtime's
+// frequent short sleeps. For three idle controllers, it reduces context switches by 40% and CPU usage by a sixth.
 const timerSlack = "2000000"
 
-// startWithSlack starts a program that has timerSlack, as have all that it starts: machines and pods. Linux hands it down from the
-// thread that forks. Where it cannot be set, programs only cost more.
+// startWithSlack starts cmd with timerSlack, which the process and its descendants inherit from the forking thread. A
+// failure to set the slack is ignored because it affects only CPU usage.
 func startWithSlack(cmd *exec.Cmd) error {
 	runtime.LockOSThread()
 	defer runtime.UnlockOSThread()
@@ -115,7 +114,6 @@ func startWithSlack(cmd *exec.Cmd) error {
 	return cmd.Start()
 }
 
-// replace writes a file that nobody ever reads by half.
 func writeAtomically(path string, content []byte) error {
 	if err := os.WriteFile(path+".new", content, 0o644); err != nil {
 		return err
@@ -123,12 +121,12 @@ func writeAtomically(path string, content []byte) error {
 	return os.Rename(path+".new", path)
 }
 
-// LogFile is where the output of a program goes.
+// LogFile returns the path of the named process's log.
 func (s Set) LogFile(name string) string { return filepath.Join(s.Logs, name+".log") }
 
 func (s Set) pidFile(name string) string { return filepath.Join(s.PIDs, name+".pid") }
 
-// PID returns the process id of a program and whether it runs.
+// PID returns the PID of the named process and whether it is running.
 func (s Set) PID(name string) (int, bool) {
 	r, running := s.find(name)
 	return r.PID, running
@@ -147,7 +145,7 @@ func (s Set) find(name string) (record, bool) {
 	return r, alive && start == r.Start
 }
 
-// Names lists all programs that have a pid file, running or not.
+// Names returns the names of all processes that have a PID file, whether or not they are running.
 func (s Set) Names() ([]string, error) {
 	files, err := filepath.Glob(filepath.Join(s.PIDs, "*.pid"))
 	if err != nil {
@@ -161,7 +159,7 @@ func (s Set) Names() ([]string, error) {
 	return names, nil
 }
 
-// Stop ends a program: SIGTERM, and SIGKILL after grace. A program that does not run is no error.
+// Stop sends SIGTERM, followed by SIGKILL after grace. It succeeds if the process is not running.
 func (s Set) Stop(ctx context.Context, name string, grace time.Duration) error {
 	r, running := s.find(name)
 	if !running {
@@ -175,7 +173,7 @@ func (s Set) Stop(ctx context.Context, name string, grace time.Duration) error {
 			return fmt.Errorf("killing %s: %w", name, err)
 		}
 		if !s.waitForExit(ctx, name, 10*time.Second) {
-			return fmt.Errorf("stopping %s: process %d survives SIGKILL", name, r.PID)
+			return fmt.Errorf("stopping %s: process %d is still running after SIGKILL", name, r.PID)
 		}
 	}
 	return s.removePIDFile(name)
@@ -188,7 +186,7 @@ func (s Set) removePIDFile(name string) error {
 	return nil
 }
 
-// gone waits until the program has ended and reports whether it has.
+// waitForExit reports whether the process exits within the timeout.
 func (s Set) waitForExit(ctx context.Context, name string, timeout time.Duration) bool {
 	for deadline := time.Now().Add(timeout); time.Now().Before(deadline) && ctx.Err() == nil; time.Sleep(20 * time.Millisecond) {
 		if _, running := s.find(name); !running {
@@ -211,7 +209,7 @@ func (s Spec) digest() (string, error) {
 	return hex.EncodeToString(h.Sum(nil)), nil
 }
 
-// startTime reads when a process was started; false if there is none or only its zombie is left.
+// startTime returns the start time of a process, and false if the process does not exist or is a zombie.
 func startTime(pid int) (string, bool) {
 	content, err := os.ReadFile(fmt.Sprintf("/proc/%d/stat", pid))
 	if err != nil {

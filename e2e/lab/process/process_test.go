@@ -32,7 +32,7 @@ func sleeper(args ...string) Spec {
 	return Spec{Name: "sleeper", Args: append([]string{"sh", "-c", "echo started; exec sleep 60"}, args...)}
 }
 
-func TestEnsureStartsOnce(t *testing.T) {
+func TestEnsure_StartsOnce(t *testing.T) {
 	t.Parallel()
 	s := newSet(t)
 	started, err := s.Ensure(t.Context(), sleeper())
@@ -52,7 +52,7 @@ func TestEnsureStartsOnce(t *testing.T) {
 	}, 5*time.Second, 10*time.Millisecond)
 }
 
-func TestChildrenOfProgramsHaveTimerSlack(t *testing.T) {
+func TestEnsure_ChildrenInheritTimerSlack(t *testing.T) {
 	t.Parallel()
 	const file = "/proc/self/timerslack_ns"
 	if _, err := os.Stat(file); err != nil {
@@ -67,7 +67,7 @@ func TestChildrenOfProgramsHaveTimerSlack(t *testing.T) {
 	}, 5*time.Second, 10*time.Millisecond)
 }
 
-func TestEnsureStartsAnewWhatChanged(t *testing.T) {
+func TestEnsure_RestartsOnChange(t *testing.T) {
 	t.Parallel()
 	input := filepath.Join(t.TempDir(), "config")
 	changes := map[string]func() Spec{
@@ -102,9 +102,9 @@ func TestEnsureStartsAnewWhatChanged(t *testing.T) {
 func TestStop(t *testing.T) {
 	t.Parallel()
 	tests := map[string][]string{
-		"Obedient":  {"sh", "-c", "exec sleep 60"},
-		"Obstinate": {"sh", "-c", "trap '' TERM; while :; do sleep 0.1; done"},
-		"Ended":     {"true"},
+		"ExitsOnSIGTERM": {"sh", "-c", "exec sleep 60"},
+		"IgnoresSIGTERM": {"sh", "-c", "trap '' TERM; while :; do sleep 0.1; done"},
+		"AlreadyExited":  {"true"},
 	}
 	for name, args := range tests {
 		t.Run(name, func(t *testing.T) {
@@ -122,7 +122,7 @@ func TestStop(t *testing.T) {
 	}
 }
 
-func TestAReusedPIDIsNotMistaken(t *testing.T) {
+func TestSet_DetectsPIDReuse(t *testing.T) {
 	t.Parallel()
 	s := newSet(t)
 	require.NoError(t, os.MkdirAll(s.PIDs, 0o755))
@@ -131,10 +131,10 @@ func TestAReusedPIDIsNotMistaken(t *testing.T) {
 	require.NoError(t, os.WriteFile(s.pidFile("other"), content, 0o600))
 	_, running := s.PID("other")
 	assert.False(t, running)
-	require.NoError(t, s.Stop(t.Context(), "other", time.Second), "which must not end this test")
+	require.NoError(t, s.Stop(t.Context(), "other", time.Second), "Stop must not signal the test process")
 }
 
-func TestEnsureReportsWhatCannotStart(t *testing.T) {
+func TestEnsure_ReturnsStartError(t *testing.T) {
 	t.Parallel()
 	s := newSet(t)
 	_, err := s.Ensure(t.Context(), Spec{Name: "p", Args: []string{"/does/not/exist"}})
@@ -158,10 +158,10 @@ func TestWithArgument(t *testing.T) {
 	assert.Empty(t, found)
 }
 
-func TestMarkedFindsWhatLostItsPIDFile(t *testing.T) {
+func TestMarked_FindsProcessesWithoutPIDFile(t *testing.T) {
 	t.Parallel()
 	s := newSet(t)
-	// A program that starts another one, as containerd starts its shims.
+	// The shell starts child processes, as containerd starts shims.
 	_, err := s.Ensure(t.Context(), Spec{Name: "p", Args: []string{"sh", "-c", "sleep 61.75 & sleep 61.5"}})
 	require.NoError(t, err)
 	require.NoError(t, os.Remove(s.pidFile("p")))
@@ -172,7 +172,7 @@ func TestMarkedFindsWhatLostItsPIDFile(t *testing.T) {
 	}, 5*time.Second, 10*time.Millisecond)
 	above, err := Marked(filepath.Dir(s.PIDs))
 	require.NoError(t, err)
-	assert.Len(t, above, 3, "those of a directory below count")
+	assert.Len(t, above, 3, "markers for subdirectories must match")
 
 	killed, err := KillAll(t.Context(), find)
 	require.NoError(t, err)
@@ -196,7 +196,7 @@ func TestIsMarked(t *testing.T) {
 	}
 }
 
-func TestKillAllNeverKillsItself(t *testing.T) {
+func TestKillAll_NeverKillsCurrentProcess(t *testing.T) {
 	t.Parallel()
 	for _, pid := range []string{"0", "-1", strconv.Itoa(os.Getpid()), "self"} {
 		_, err := KillAll(t.Context(), func() ([]string, error) { return []string{pid}, nil })
@@ -204,11 +204,11 @@ func TestKillAllNeverKillsItself(t *testing.T) {
 	}
 }
 
-func TestKillAllGivesUp(t *testing.T) {
+func TestKillAll_TimesOut(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithTimeout(t.Context(), 50*time.Millisecond)
 	defer cancel()
-	// No process has this id: ids end at 4194304.
+	// This PID exceeds the kernel's limit of 4194304.
 	_, err := KillAll(ctx, func() ([]string, error) { return []string{"4194399"}, nil })
 	require.ErrorIs(t, err, context.DeadlineExceeded)
 }

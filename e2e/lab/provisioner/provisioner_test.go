@@ -37,7 +37,7 @@ func request(object client.Object) ctrl.Request {
 	return ctrl.Request{NamespacedName: client.ObjectKeyFromObject(object)}
 }
 
-func TestWantsVolume(t *testing.T) {
+func TestNeedsVolume(t *testing.T) {
 	t.Parallel()
 	now := metav1.Now()
 	tests := map[string]struct {
@@ -60,13 +60,13 @@ func TestWantsVolume(t *testing.T) {
 	}
 }
 
-func TestAVolumeLivesAndDies(t *testing.T) {
+func TestReconciler_ProvisionsAndDeletesVolume(t *testing.T) {
 	t.Parallel()
 	c := fake.NewClientBuilder().WithObjects(claim()).WithStatusSubresource(&corev1.PersistentVolume{}).Build()
 	r := &Reconciler{Client: c, Node: "node", Directory: t.TempDir()}
 	directory := filepath.Join(r.Directory, "pvc-1234")
 
-	for range 2 { // the second attempt finds what the first made
+	for range 2 { // Provisioning must be idempotent.
 		_, err := r.ReconcileClaim(t.Context(), request(claim()))
 		require.NoError(t, err)
 	}
@@ -80,7 +80,7 @@ func TestAVolumeLivesAndDies(t *testing.T) {
 
 	_, err := r.ReconcileVolume(t.Context(), request(volume))
 	require.NoError(t, err)
-	assert.DirExists(t, directory, "a bound volume stays")
+	assert.DirExists(t, directory, "a bound volume must be retained")
 
 	volume.Status.Phase = corev1.VolumeReleased
 	require.NoError(t, c.Status().Update(t.Context(), volume))
@@ -90,7 +90,7 @@ func TestAVolumeLivesAndDies(t *testing.T) {
 	assert.True(t, apierrors.IsNotFound(c.Get(t.Context(), client.ObjectKeyFromObject(volume), volume)))
 }
 
-func TestForeignAndRetainedVolumesStay(t *testing.T) {
+func TestShouldDelete_SkipsRetainedAndUnmanagedVolumes(t *testing.T) {
 	t.Parallel()
 	volume := BuildVolume(claim(), "node", "/d")
 	volume.Status.Phase = corev1.VolumeReleased

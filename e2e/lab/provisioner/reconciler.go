@@ -15,16 +15,16 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 )
 
-// Reconciler makes and deletes volumes.
+// Reconciler provisions and deletes PersistentVolumes.
 type Reconciler struct {
 	Client client.Client
-	// Node is the name of the node whose directories the volumes are.
+	// Node is the name of the node that stores the volumes.
 	Node string
-	// Directory holds one directory per volume, under the same path on the node and for this program.
+	// Directory is the parent of the volume directories. It must have the same path on the node and in this container.
 	Directory string
 }
 
-// Claim makes the volume that a claim waits for.
+// ReconcileClaim provisions a volume for a pending claim.
 func (r *Reconciler) ReconcileClaim(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	claim := &corev1.PersistentVolumeClaim{}
 	if err := r.Client.Get(ctx, request.NamespacedName, claim); err != nil {
@@ -44,7 +44,7 @@ func (r *Reconciler) ReconcileClaim(ctx context.Context, request ctrl.Request) (
 	return ctrl.Result{}, nil
 }
 
-// Volume deletes a volume, directory first, once its claim is gone.
+// ReconcileVolume deletes the directory of a released volume and then the PersistentVolume.
 func (r *Reconciler) ReconcileVolume(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	volume := &corev1.PersistentVolume{}
 	if err := r.Client.Get(ctx, request.NamespacedName, volume); err != nil {
@@ -59,12 +59,12 @@ func (r *Reconciler) ReconcileVolume(ctx context.Context, request ctrl.Request) 
 	return ctrl.Result{}, client.IgnoreNotFound(r.Client.Delete(ctx, volume))
 }
 
-// Register adds both loops to a manager.
+// Register adds the claim and volume controllers to a manager.
 func (r *Reconciler) Register(manager ctrl.Manager) error {
 	err := ctrl.NewControllerManagedBy(manager).For(&corev1.PersistentVolumeClaim{}).Named("claim").
 		Complete(reconcile.Func(r.ReconcileClaim))
 	if err != nil {
-		return fmt.Errorf("registering claim loop: %w", err)
+		return fmt.Errorf("registering the claim controller: %w", err)
 	}
 	return ctrl.NewControllerManagedBy(manager).For(&corev1.PersistentVolume{}).Named("volume").
 		Complete(reconcile.Func(r.ReconcileVolume))

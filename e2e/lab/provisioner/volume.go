@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package provisioner makes PersistentVolumes out of directories of the host, for the lab's default StorageClass.
-// They are `local` volumes, so the kubelet applies fsGroup to them as it does to a cloud's disks: a pod that forgets
-// to ask for its group cannot write, here as there.
+// Package provisioner provisions host directories as PersistentVolumes for the lab's default StorageClass. They are
+// `local` volumes, so the kubelet applies fsGroup as it does for cloud disks: a non-root pod without fsGroup cannot
+// write to them.
 package provisioner
 
 import (
@@ -10,33 +10,33 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// Name is the provisioner of the StorageClass and marks the volumes it made.
+// Name is the provisioner name in the StorageClass and on provisioned volumes.
 const Name = "lab.k0smotron.io/directory"
 
 const (
 	provisionedBy = "pv.kubernetes.io/provisioned-by"
-	// claimProvisioner is set on a claim by the controller manager once it wants a volume.
+	// claimProvisioner is the annotation that kube-controller-manager sets on a claim that needs provisioning.
 	claimProvisioner = "volume.kubernetes.io/storage-provisioner"
 )
 
-// VolumeName is the same for every attempt, so a repeated attempt finds what the first one made.
+// VolumeName returns a deterministic volume name for a claim, which makes provisioning idempotent.
 func VolumeName(claim *corev1.PersistentVolumeClaim) string {
 	return "pvc-" + string(claim.UID)
 }
 
-// WantsVolume says whether this claim waits for the lab.
+// NeedsVolume reports whether the claim is waiting for this provisioner.
 func NeedsVolume(claim *corev1.PersistentVolumeClaim) bool {
 	return claim.Spec.VolumeName == "" && claim.DeletionTimestamp == nil &&
 		claim.Annotations[claimProvisioner] == Name
 }
 
-// Disposable says whether a volume of the lab lost its claim for good.
+// ShouldDelete reports whether the volume belongs to this provisioner, is released, and has the Delete reclaim policy.
 func ShouldDelete(volume *corev1.PersistentVolume) bool {
 	return volume.Annotations[provisionedBy] == Name && volume.Status.Phase == corev1.VolumeReleased &&
 		volume.Spec.PersistentVolumeReclaimPolicy == corev1.PersistentVolumeReclaimDelete
 }
 
-// BuildVolume is the volume for a claim: directory is its place on node.
+// BuildVolume returns the PersistentVolume for a claim, backed by directory on node.
 func BuildVolume(claim *corev1.PersistentVolumeClaim, node, directory string) *corev1.PersistentVolume {
 	filesystem := corev1.PersistentVolumeFilesystem
 	return &corev1.PersistentVolume{

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package repository lays out the lab's local clusterctl repository and its configuration: our providers
-// and the lab's infrastructure provider from the source tree, Cluster API from its pinned module.
+// Package repository writes the lab's local clusterctl repository and configuration. The k0smotron and lab providers
+// come from the source tree, and Cluster API comes from its pinned module.
 package repository
 
 import (
@@ -36,16 +36,16 @@ const InfrastructureImage = "lab.k0smotron.io/infrastructure:v0.1.0"
 
 // Provider is one provider in the repository.
 type Provider struct {
-	// Name and Type are what clusterctl calls it.
+	// Name and Type identify the provider to clusterctl.
 	Name, Type string
-	// Label is its folder, Version the folder below, Components the file in it.
+	// The provider's manifest is at <Label>/<Version>/<Components> in the repository.
 	Label, Version, Components string
-	// Archive is its image, ready to import; its name has a hash of the content. Empty until the image is built.
+	// Archive is the path of the image archive, whose name includes a content hash. It is empty until the image is built.
 	Archive string
 }
 
-// FromSource renders our providers into the repository and builds their images, as a release does it, from the source tree
-// as it is now: nothing older is ever installed. What has not changed is not built again.
+// FromSource renders the k0smotron providers from the current source tree into the repository and builds their images,
+// using the release code. Unchanged images come from the cache.
 func FromSource(ctx context.Context, p layout.Paths) ([]Provider, error) {
 	released := dist.Providers()
 	built := make([]Provider, len(released))
@@ -79,8 +79,8 @@ func fromSource(ctx context.Context, p layout.Paths, released dist.Provider) (Pr
 	}, err
 }
 
-// Core renders Cluster API from the source of its module. Only the name of the image changes, that it is not pulled, and
-// that the kubelet looks every second whether the manager is ready, not every ten.
+// Core renders Cluster API from the source of its module. It changes only the image name and the fields in
+// managerPatch.
 func Core(ctx context.Context, p layout.Paths, module string) (Provider, error) {
 	provider := Provider{
 		Name: "cluster-api", Type: "CoreProvider", Label: "cluster-api", Version: layout.ClusterAPIVersion,
@@ -154,12 +154,12 @@ func Infrastructure(ctx context.Context, p layout.Paths) (Provider, error) {
 	return provider, provider.render(ctx, p, source, filepath.Join(root, "metadata.yaml"))
 }
 
-// Dir is the folder of the provider's version in the lab's repository.
+// Dir returns the directory of the provider's version in the repository.
 func (r Provider) Dir(p layout.Paths) string {
 	return filepath.Join(p.Repository(), r.Label, r.Version)
 }
 
-// kustomization is a base and what is laid over it.
+// kustomization is a kustomize base and overlay.
 type kustomization struct {
 	base    string
 	overlay map[string]any
@@ -167,7 +167,7 @@ type kustomization struct {
 
 func (r Provider) render(ctx context.Context, p layout.Paths, source kustomization, metadata string) error {
 	dir := filepath.Join(p.State, "kustomize", r.Label)
-	base, err := filepath.Rel(dir, source.base) // kustomize takes no absolute path
+	base, err := filepath.Rel(dir, source.base) // kustomize rejects absolute paths.
 	if err != nil {
 		return fmt.Errorf("rendering %s: %w", r.Label, err)
 	}
@@ -194,7 +194,7 @@ func (r Provider) render(ctx context.Context, p layout.Paths, source kustomizati
 	return layout.Write(filepath.Join(r.Dir(p), "metadata.yaml"), metadataYAML, 0o644)
 }
 
-// WriteConfig writes the clusterctl configuration that names exactly these providers.
+// WriteConfig writes a clusterctl configuration that lists the given providers.
 func WriteConfig(p layout.Paths, providers []Provider) error {
 	entries := make([]map[string]string, 0, len(providers))
 	for _, provider := range providers {
@@ -206,9 +206,9 @@ func WriteConfig(p layout.Paths, providers []Provider) error {
 	content, err := yaml.Marshal(map[string]any{
 		"providers":    entries,
 		"cert-manager": map[string]string{"externallyProvisioned": "true"},
-		// A variable of Cluster API's components: its controller also makes Clusters from ClusterClasses.
+		// Enables ClusterClass support in Cluster API.
 		"CLUSTER_TOPOLOGY": "true",
-		// Variables of ours: a machine of the lab that has not joined by then never will.
+		// A lab machine that has not joined within this time has failed.
 		"K0SMOTRON_JOIN_TIMEOUT": cmp.Or(os.Getenv("K0SMOTRON_JOIN_TIMEOUT"), "6m"),
 	})
 	if err != nil {
@@ -217,13 +217,13 @@ func WriteConfig(p layout.Paths, providers []Provider) error {
 	return layout.Write(p.ClusterctlConfig(), content, 0o644)
 }
 
-// Content tells apart what could be installed.
+// Fingerprint identifies a build of a provider.
 type Fingerprint struct {
-	// Components is a hash of the objects, Image the name of the archive, which has a hash in it.
+	// Components is the hash of the manifest. Image is the archive name, which includes a content hash.
 	Components, Image string
 }
 
-// Content is that of the provider as it would be installed now.
+// Fingerprint returns the fingerprint of the provider's current build.
 func (r Provider) Fingerprint(p layout.Paths) (Fingerprint, error) {
 	components, err := os.ReadFile(filepath.Join(r.Dir(p), r.Components))
 	if err != nil {
@@ -232,8 +232,8 @@ func (r Provider) Fingerprint(p layout.Paths) (Fingerprint, error) {
 	return Fingerprint{Components: fmt.Sprintf("%x", sha256.Sum256(components)), Image: filepath.Base(r.Archive)}, nil
 }
 
-// Names lists the names of the providers of one type, for one flag of clusterctl; "-" if there is none, since clusterctl
-// adds kubeadm's for a type that is not mentioned.
+// Names returns the sorted names of the providers of one type for a clusterctl flag. If there are none, it returns "-",
+// which prevents clusterctl from defaulting to kubeadm.
 func Names(providers []Provider, kind string) []string {
 	var names []string
 	for _, provider := range providers {

@@ -25,7 +25,7 @@ func write(t *testing.T, path, content string) {
 	require.NoError(t, layout.Write(path, []byte(content), 0o600))
 }
 
-func TestContentFollowsComponentsAndImage(t *testing.T) {
+func TestFingerprint_TracksComponentsAndImage(t *testing.T) {
 	t.Parallel()
 	p := paths(t)
 	provider := Provider{Label: "l", Version: "v1", Components: "c.yaml", Archive: "/images/a-1.tar"}
@@ -56,7 +56,7 @@ func TestNames(t *testing.T) {
 		{Name: "c", Type: "CoreProvider"},
 	}
 	assert.Equal(t, []string{"a", "z"}, Names(providers, "ControlPlaneProvider"))
-	assert.Equal(t, []string{"-"}, Names(providers, "BootstrapProvider"), "or clusterctl adds kubeadm's")
+	assert.Equal(t, []string{"-"}, Names(providers, "BootstrapProvider"), "clusterctl must not default to kubeadm")
 }
 
 func TestWriteConfig(t *testing.T) {
@@ -70,7 +70,7 @@ func TestWriteConfig(t *testing.T) {
 	var config map[string]any
 	require.NoError(t, yaml.Unmarshal(content, &config))
 	assert.Equal(t, map[string]any{
-		"cert-manager":     map[string]any{"externallyProvisioned": "true"}, // clusterctl wants strings
+		"cert-manager":     map[string]any{"externallyProvisioned": "true"}, // clusterctl requires strings.
 		"CLUSTER_TOPOLOGY": "true", "K0SMOTRON_JOIN_TIMEOUT": "6m",
 		"providers": []any{map[string]any{
 			"name": "lab", "type": "InfrastructureProvider",

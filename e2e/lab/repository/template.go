@@ -14,11 +14,11 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// templates are the cluster templates of the lab's infrastructure provider, each with the folder of testdata that it is
-// made of: clusters that `clusterctl generate cluster` makes are those that the demo and the scenarios make.
+// templates maps the lab provider's cluster templates to their source directories in testdata. As a result, `clusterctl
+// generate cluster` produces the same clusters as the demo and the scenarios.
 var templates = map[string]string{"cluster-template.yaml": "demo", "cluster-template-machines.yaml": "machines"}
 
-// writeTemplates writes the templates that clusterctl looks for beside the components of an infrastructure provider.
+// writeTemplates writes the cluster templates to the provider's repository directory.
 func writeTemplates(testdata, to string) error {
 	for name, dir := range templates {
 		template, err := clusterTemplate(filepath.Join(testdata, dir))
@@ -37,18 +37,18 @@ var (
 	replicas = regexp.MustCompile(`(?m)^( *)replicas: 1$`)
 )
 
-// clusterTemplate turns the manifests of a cluster into a template. What is a variable of them is one of the template, too.
+// clusterTemplate converts the manifests in dir to a clusterctl template, preserving existing variables.
 func clusterTemplate(dir string) ([]byte, error) {
 	files, err := filepath.Glob(filepath.Join(dir, "*.yaml"))
 	if err != nil || len(files) == 0 {
-		return nil, fmt.Errorf("making a cluster template: no manifests in %s", dir)
+		return nil, fmt.Errorf("generating a cluster template: no manifests in %s", dir)
 	}
 	slices.Sort(files)
 	documents := make([][]byte, 0, len(files))
 	for _, file := range files {
 		content, err := os.ReadFile(file)
 		if err != nil {
-			return nil, fmt.Errorf("making a cluster template: %w", err)
+			return nil, fmt.Errorf("generating a cluster template: %w", err)
 		}
 		count := "${CONTROL_PLANE_MACHINE_COUNT:=1}"
 		if bytes.Contains(content, []byte("kind: MachineDeployment")) {

@@ -15,7 +15,7 @@ import (
 
 const testdata = "../../testdata"
 
-func TestTemplatesAreMadeOfTheDemosClusters(t *testing.T) {
+func TestWriteTemplates_ParameterizesDemoClusters(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	require.NoError(t, writeTemplates(testdata, dir))
@@ -45,7 +45,7 @@ func TestTemplatesAreMadeOfTheDemosClusters(t *testing.T) {
 	}
 }
 
-func TestTheTemplateOnMachinesCountsControllers(t *testing.T) {
+func TestClusterTemplate_ParameterizesControlPlaneReplicas(t *testing.T) {
 	t.Parallel()
 	template, err := clusterTemplate(filepath.Join(testdata, "machines"))
 	require.NoError(t, err)
@@ -53,7 +53,7 @@ func TestTheTemplateOnMachinesCountsControllers(t *testing.T) {
 	assert.Contains(t, string(template), `sha256: "${K0S_SHA256}"`)
 }
 
-func TestATemplateNeedsManifests(t *testing.T) {
+func TestClusterTemplate_RequiresManifests(t *testing.T) {
 	t.Parallel()
 	_, err := clusterTemplate(t.TempDir())
 	require.ErrorContains(t, err, "no manifests")

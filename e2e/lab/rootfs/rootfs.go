@@ -1,10 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package rootfs builds the root file system that all machines of the lab share: Debian with systemd, the real
-// cloud-init, and what a k0s worker without embedded programs expects to find on its host.
+// Package rootfs builds the root file system that all lab machines share: Debian with systemd, cloud-init, and the host
+// dependencies of a k0s worker.
 //
-// It is built once and kept in the cache under a name that changes with everything it is made from.
-// Machines lay an overlay on it and never write to it.
+// The result is cached by a hash of its inputs. Machines use it as the read-only lower layer of an overlay.
 package rootfs
 
 import (
@@ -25,8 +24,8 @@ import (
 // suite is the Debian release.
 const suite = "bookworm"
 
-// packages are what debootstrap adds to a minimal Debian. It does not resolve virtual packages, so
-// python3-cffi-backend, which cloud-init needs by way of one, is named.
+// packages are installed on top of a minimal Debian. python3-cffi-backend is listed because cloud-init depends on it
+// through a virtual package, which debootstrap does not resolve.
 var packages = []string{
 	"systemd", "systemd-sysv", "dbus", "cloud-init", "python3-cffi-backend",
 	"iproute2", "iptables", "conntrack", "kmod", "mount", "netbase", "procps", "ca-certificates", "curl",
@@ -40,7 +39,7 @@ var (
 	setup string
 )
 
-// Name is the name of the root file system in the cache; it changes with everything the root file system is made from.
+// Name returns the name of the cache directory, which includes a hash of all inputs.
 func Name() (string, error) {
 	hash := sha256.New()
 	fmt.Fprintln(hash, suite, strings.Join(packages, ","), setup)
@@ -58,8 +57,8 @@ func Name() (string, error) {
 	return "rootfs-" + hex.EncodeToString(hash.Sum(nil))[:12], nil
 }
 
-// Ensure returns the directory of the root file system in the cache, building it first if it is not there.
-// Building needs root and a Debian mirror and takes some minutes; progress gets a line per step.
+// Ensure returns the directory of the cached root file system, building it if necessary. A build requires root and a
+// Debian mirror, takes several minutes, and prints its steps to progress.
 func Ensure(ctx context.Context, cache string, progress io.Writer) (string, error) {
 	name, err := Name()
 	if err != nil {
@@ -70,18 +69,18 @@ func Ensure(ctx context.Context, cache string, progress io.Writer) (string, erro
 		return dir, nil
 	}
 	if err := os.MkdirAll(cache, 0o755); err != nil {
-		return "", fmt.Errorf("making the cache: %w", err)
+		return "", fmt.Errorf("creating the cache directory: %w", err)
 	}
 	tempDir, err := os.MkdirTemp(cache, name+".building-")
 	if err != nil {
-		return "", fmt.Errorf("making room for the root file system: %w", err)
+		return "", fmt.Errorf("creating the build directory: %w", err)
 	}
 	defer os.RemoveAll(tempDir)
 	if err := build(ctx, tempDir, progress); err != nil {
 		return "", fmt.Errorf("building the root file system: %w", err)
 	}
 	if err := os.Rename(tempDir, dir); err != nil {
-		return "", fmt.Errorf("keeping the root file system: %w", err)
+		return "", fmt.Errorf("moving the root file system into the cache: %w", err)
 	}
 	return dir, nil
 }
@@ -92,7 +91,7 @@ func build(ctx context.Context, root string, progress io.Writer) error {
 	}
 	fmt.Fprintf(
 		progress,
-		"machine image: installing Debian %s with %d packages and what they need\n",
+		"machine image: installing Debian %s with %d packages and their dependencies\n",
 		suite,
 		len(packages),
 	)
@@ -100,7 +99,7 @@ func build(ctx context.Context, root string, progress io.Writer) error {
 	if err != nil {
 		return err
 	}
-	fmt.Fprintln(progress, "machine image: configuring it")
+	fmt.Fprintln(progress, "machine image: configuring")
 	if err := copyFiles(root); err != nil {
 		return err
 	}

@@ -14,7 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestNameIsStableAndFitForAPath(t *testing.T) {
+func TestName_IsStableDirectoryName(t *testing.T) {
 	first, err := Name()
 	require.NoError(t, err)
 	second, err := Name()
@@ -23,7 +23,7 @@ func TestNameIsStableAndFitForAPath(t *testing.T) {
 	assert.Regexp(t, `^rootfs-[0-9a-f]{12}$`, first)
 }
 
-func TestEnsureTakesWhatIsInTheCache(t *testing.T) {
+func TestEnsure_UsesCache(t *testing.T) {
 	name, err := Name()
 	require.NoError(t, err)
 	cache := t.TempDir()
@@ -34,7 +34,7 @@ func TestEnsureTakesWhatIsInTheCache(t *testing.T) {
 	assert.Equal(t, filepath.Join(cache, name), dir)
 }
 
-func TestEnsureLeavesNothingHalfBuilt(t *testing.T) {
+func TestEnsure_RemovesPartialBuild(t *testing.T) {
 	t.Setenv("PATH", t.TempDir())
 	cache := t.TempDir()
 
@@ -45,7 +45,7 @@ func TestEnsureLeavesNothingHalfBuilt(t *testing.T) {
 	assert.Empty(t, remaining)
 }
 
-func TestCopyFilesKeepsTheTree(t *testing.T) {
+func TestCopyFiles_PreservesTree(t *testing.T) {
 	root := t.TempDir()
 	require.NoError(t, copyFiles(root))
 
@@ -65,6 +65,6 @@ func TestCopyFilesKeepsTheTree(t *testing.T) {
 	assert.Equal(t, 4, copied)
 }
 
-func TestSetupIsASoundScript(t *testing.T) {
+func TestSetupScript_HasValidSyntax(t *testing.T) {
 	require.NoError(t, exec.Command("sh", "-n", "setup.sh").Run())
 }

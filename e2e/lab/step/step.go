@@ -15,9 +15,9 @@ import (
 
 // Step is one named piece of work.
 type Step struct {
-	// Name says what is done, as a person would: "starting etcd".
+	// Name describes the step, such as "starting etcd".
 	Name string
-	// Run does it. The text it returns, if any, is shown behind the name.
+	// Run performs the step and returns an optional note to print after the name.
 	Run func(ctx context.Context) (string, error)
 }
 
@@ -28,7 +28,7 @@ type Printer struct {
 	mu    sync.Mutex
 }
 
-// NewPrinter prints to out and takes times from c.
+// NewPrinter returns a Printer that writes to out and measures durations with c.
 func NewPrinter(out io.Writer, c clock.PassiveClock) *Printer {
 	return &Printer{out: out, clock: c}
 }
@@ -80,8 +80,8 @@ func (p *Printer) printf(format string, args ...any) {
 	fmt.Fprintf(p.out, format, args...)
 }
 
-// Parallel groups steps that may run at the same time; each prints its own line when it ends.
-// The first error ends the group and cancels the others.
+// Parallel runs the steps concurrently and prints a line as each finishes. The first error cancels the other steps and
+// is returned.
 func (p *Printer) Parallel(ctx context.Context, steps ...Step) error {
 	ctx, cancel := context.WithCancelCause(ctx)
 	defer cancel(nil)

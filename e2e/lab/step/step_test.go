@@ -14,7 +14,7 @@ import (
 	testingclock "k8s.io/utils/clock/testing"
 )
 
-func TestRunPrintsALineForEachAndStopsAtTheFirstFailure(t *testing.T) {
+func TestRun_PrintsStepsAndStopsAtFirstError(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	clock := testingclock.NewFakeClock(time.Unix(0, 0))
@@ -35,7 +35,7 @@ func TestRunPrintsALineForEachAndStopsAtTheFirstFailure(t *testing.T) {
 	assert.Equal(t, []string{"✗", "second", "0.0s"}, strings.Fields(lines[1]))
 }
 
-func TestParallelRunsTogetherAndReturnsTheFirstFailure(t *testing.T) {
+func TestParallel_RunsConcurrentlyAndReturnsFirstError(t *testing.T) {
 	t.Parallel()
 	var out strings.Builder
 	started := make(chan struct{})
@@ -43,7 +43,7 @@ func TestParallelRunsTogetherAndReturnsTheFirstFailure(t *testing.T) {
 	err := NewPrinter(&out, testingclock.NewFakeClock(time.Unix(0, 0))).Parallel(t.Context(),
 		Step{"waits", func(ctx context.Context) (string, error) {
 			close(started)
-			<-ctx.Done() // the other one's failure ends this one
+			<-ctx.Done() // Canceled when the other step fails.
 			return "", ctx.Err()
 		}},
 		Step{"fails", func(context.Context) (string, error) {

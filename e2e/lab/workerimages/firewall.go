@@ -15,34 +15,34 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 )
 
-// multicall is Debian's iptables: one program under many names, of the nftables flavour that Debian's own iptables is,
-// so that kube-proxy and the machine's kubelet write to the same tables.
+// multicall is Debian's iptables multi-call binary. It uses the nftables backend, like the machine, so that kube-proxy
+// and the kubelet write to the same tables.
 const multicall = "/usr/sbin/xtables-nft-multi"
 
-// names are those under which kube-proxy calls it.
+// iptablesNames are the commands that kube-proxy runs. Each is a symbolic link to multicall.
 var iptablesNames = []string{
 	"iptables", "iptables-save", "iptables-restore", "ip6tables", "ip6tables-save", "ip6tables-restore",
 }
 
-// library is a path that ldd prints, with where it would be loaded.
+// libraryPattern matches a library path followed by its load address in ldd output.
 var libraryPattern = regexp.MustCompile(`(?m)(/\S+) \(0x[0-9a-f]+\)$`)
 
-// firewallFiles are iptables, its extensions and the shared libraries of all of them, from a Debian root file system.
+// iptablesFiles returns iptables, its extensions and their shared libraries from a Debian root file system.
 func iptablesFiles(ctx context.Context, rootfs string) ([]image.File, error) {
 	extensions, err := runInChroot(ctx, rootfs, "sh", "-c", "echo /usr/lib/*/xtables")
 	if err != nil {
 		return nil, err
 	}
-	// The extension that chooses between the pods of a Service needs a library more.
+	// The statistic extension, which balances traffic across Service endpoints, needs an additional library.
 	listing, err := runInChroot(ctx, rootfs, "ldd", multicall, strings.TrimSpace(extensions)+"/libxt_statistic.so")
 	if err != nil {
 		return nil, err
 	}
 	libraries := slices.Compact(slices.Sorted(slices.Values(parseLibraries(listing))))
 	if len(libraries) == 0 {
-		return nil, errors.New("iptables needs no libraries, which cannot be")
+		return nil, errors.New("ldd reported no shared libraries for iptables")
 	}
-	// Links in a root file system may be absolute: only inside do they lead to the right place.
+	// Resolve symbolic links inside the chroot, because they may be absolute.
 	resolved, err := runInChroot(ctx, rootfs, append([]string{"readlink", "-f"}, libraries...)...)
 	if err != nil {
 		return nil, err

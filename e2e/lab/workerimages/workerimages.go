@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package workerimages builds the container images that a k0s cluster pulls onto its workers, under the names k0s
-// gives them, from programs of this machine. Machines of the lab import them and so need no registry.
+// Package workerimages builds the images that k0s runs on workers from local binaries, and tags them with k0s's default
+// names. Lab machines import them, so no registry is needed.
 //
-// kube-router and metrics-server cannot be built this way; the lab's test data switches them off.
+// kube-router and metrics-server cannot be built this way, so the lab's test manifests disable them.
 package workerimages
 
 import (
@@ -22,7 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// The names k0s v1.36.3 gives its images when spec.images of its configuration says nothing else.
+// The default image names of k0s v1.36.3.
 const (
 	Pause     = "quay.io/k0sproject/pause:3.10.2-0"
 	Agent     = "quay.io/k0sproject/apiserver-network-proxy-agent:v0.36.0-k0s.0"
@@ -30,20 +30,21 @@ const (
 	KubeProxy = "quay.io/k0sproject/kube-proxy:v1.36.3-1"
 )
 
-// Hello is what the demo runs on the new cluster. It is on the machines too, since they need no registry.
+// Hello is the image of the demo workload. It is also preloaded on machines.
 const Hello = "lab.k0smotron.io/hello:v1"
 
-// nobody runs what needs no rights. A number, since pods that must not run as root cannot check a name.
+// nonroot is the user of unprivileged containers. It is numeric because runAsNonRoot cannot verify a user name.
 const nonroot = "65532:65532"
 
-// Programs are the binaries the images are made from.
+// Programs contains the paths of the binaries in the images.
 type Programs struct {
 	Pause, Agent, CoreDNS, KubeProxy, Hello string
-	// Folder has all of them.
+	// Dir is a directory that contains all the binaries.
 	Dir string
 }
 
-// DefaultPrograms finds the programs where the lab's builds put them. kube-proxy is of the Kubernetes that k0s is.
+// DefaultPrograms returns the paths of the binaries in the lab's cache. kube-proxy matches the Kubernetes version of
+// k0s.
 func DefaultPrograms(paths layout.Paths) Programs {
 	return Programs{
 		Dir:       paths.Programs(),
@@ -55,8 +56,8 @@ func DefaultPrograms(paths layout.Paths) Programs {
 	}
 }
 
-// Ensure returns an archive of all images, building it in dir unless it is there. rootfs is the machines' root file
-// system, from which kube-proxy gets iptables.
+// Ensure returns the path of an archive with all images, building it in dir if necessary. The kube-proxy image includes
+// iptables from rootfs, the machines' root file system.
 func Ensure(ctx context.Context, dir, rootfs string, programs Programs) (string, error) {
 	iptables, err := iptablesFiles(ctx, rootfs)
 	if err != nil {
@@ -72,12 +73,11 @@ func Ensure(ctx context.Context, dir, rootfs string, programs Programs) (string,
 		return archive, nil
 	}
 	if err := os.MkdirAll(dir, 0o755); err != nil {
-		return "", fmt.Errorf("making room for worker images: %w", err)
+		return "", fmt.Errorf("creating the image directory: %w", err)
 	}
 	return archive, image.Write(archive, all...)
 }
 
-// describe says what is in each image.
 func imageSpecs(programs Programs, iptables []image.File) []image.Image {
 	return []image.Image{
 		program(Pause, "/pause", programs.Pause),
@@ -93,11 +93,11 @@ func imageSpecs(programs Programs, iptables []image.File) []image.Image {
 	}
 }
 
-// Shared is where machines, and all containers in them, see the folder with the lab's programs.
+// SharedDir is the mount point of the lab's binaries in every machine and in the containers that run there.
 const SharedDir = "/opt/lab"
 
-// Linked is an image for machines that has links in place of the programs from that folder. A machine writes every image three
-// times before it runs it, which would be a third of all that it costs.
+// WithLinkedBinaries returns img with the files from dir replaced by symbolic links into SharedDir. A machine writes
+// each image three times before running it, so full images would account for a third of the machine's cost.
 func WithLinkedBinaries(dir string, img image.Image) image.Image {
 	img.Files = slices.Clone(img.Files)
 	for i, file := range img.Files {
@@ -115,7 +115,7 @@ func program(name, path, source string) image.Image {
 	}
 }
 
-// archiveName changes when the images would.
+// archiveName returns a file name that includes a hash of the images.
 func archiveName(all []image.Image) (string, error) {
 	hash := sha256.New()
 	for _, img := range all {

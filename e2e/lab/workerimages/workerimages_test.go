@@ -22,20 +22,20 @@ const listing = `	linux-vdso.so.1 (0x00007ffdde9b6000)
 	/lib64/ld-linux-x86-64.so.2 (0x00007f5e4b12f000)
 `
 
-func TestParseLibrariesLeavesOutWhatIsNoFile(t *testing.T) {
+func TestParseLibraries_SkipsEntriesWithoutPath(t *testing.T) {
 	assert.Equal(t, []string{
 		"/lib/x86_64-linux-gnu/libmnl.so.0", "/lib/x86_64-linux-gnu/libc.so.6", "/lib64/ld-linux-x86-64.so.2",
 	}, parseLibraries(listing))
 	assert.Empty(t, parseLibraries("	not a dynamic executable\n"))
 }
 
-func TestAssembleTakesLibrariesFromWhereTheyReallyAre(t *testing.T) {
+func TestAssemble_UsesResolvedLibraryPaths(t *testing.T) {
 	files := assemble("/root", "/usr/lib/x/xtables", []string{"/lib64/ld.so"}, []string{"/usr/lib/x/ld-2.36.so"})
 	assert.Contains(t, files, image.File{Path: "/lib64/ld.so", Source: "/root/usr/lib/x/ld-2.36.so"})
 	assert.Contains(t, files, image.File{Path: "/usr/sbin/iptables-restore", Link: "xtables-nft-multi"})
 }
 
-func TestImagesCanBeImportedUnderK0sNames(t *testing.T) {
+func TestImageSpecs_UseK0sImageNames(t *testing.T) {
 	programs := fakePrograms(t)
 	archive := filepath.Join(t.TempDir(), "images.tar")
 	require.NoError(t, image.Write(archive, imageSpecs(programs, nil)...))
@@ -48,7 +48,7 @@ func TestImagesCanBeImportedUnderK0sNames(t *testing.T) {
 		Agent:     {[]string{"/proxy-agent"}, nonroot},
 		CoreDNS:   {[]string{"/coredns"}, nonroot},
 		Hello:     {[]string{"/hello"}, nonroot},
-		KubeProxy: {nil, ""}, // privileged, and its pod names the program
+		KubeProxy: {nil, ""}, // Runs as root, and the pod specifies the command.
 	} {
 		tag, err := name.NewTag(reference, name.StrictValidation)
 		require.NoError(t, err)
@@ -61,11 +61,11 @@ func TestImagesCanBeImportedUnderK0sNames(t *testing.T) {
 	}
 }
 
-func TestArchiveNameFollowsThePrograms(t *testing.T) {
+func TestArchiveName_DependsOnBinaryContent(t *testing.T) {
 	programs := fakePrograms(t)
 	first, err := archiveName(imageSpecs(programs, nil))
 	require.NoError(t, err)
-	later := time.Now().Add(time.Hour) // Every build touches it.
+	later := time.Now().Add(time.Hour) // Every build updates the modification time.
 	require.NoError(t, os.Chtimes(programs.Hello, later, later))
 	again, err := archiveName(imageSpecs(programs, nil))
 	require.NoError(t, err)
@@ -77,14 +77,14 @@ func TestArchiveNameFollowsThePrograms(t *testing.T) {
 	assert.NotEqual(t, first, changed)
 }
 
-func TestAProgramThatIsMissingIsNamed(t *testing.T) {
+func TestArchiveName_ReportsMissingBinary(t *testing.T) {
 	programs := fakePrograms(t)
 	programs.Agent = filepath.Join(t.TempDir(), "proxy-agent")
 	_, err := archiveName(imageSpecs(programs, nil))
 	require.ErrorContains(t, err, "proxy-agent: no such file")
 }
 
-func TestMachinesUseTheSamePauseImage(t *testing.T) {
+func TestPauseImage_MatchesContainerdConfig(t *testing.T) {
 	config, err := os.ReadFile("../rootfs/files/etc/k0s/containerd.toml")
 	require.NoError(t, err)
 	assert.Contains(t, string(config), `sandbox_image = "`+Pause+`"`)

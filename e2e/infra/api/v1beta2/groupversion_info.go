@@ -14,7 +14,7 @@ var (
 
 	schemeBuilder = runtime.NewSchemeBuilder(addKnownTypes)
 
-	// AddToScheme registers the kinds of this package. It never fails for a scheme without conflicting types.
+	// AddToScheme adds the types in this package to a scheme.
 	AddToScheme = schemeBuilder.AddToScheme
 )
 

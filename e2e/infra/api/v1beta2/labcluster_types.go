@@ -7,48 +7,49 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// ReadyCondition sums up an object of the lab: whether a Cluster or Machine can rely on it now.
+// ReadyCondition reports whether the infrastructure is currently usable.
 const ReadyCondition = "Ready"
 
-// Reasons of the Ready condition.
+// Reasons for the Ready condition.
 const (
-	// ReadyReason says that all is well.
+	// ReadyReason means that the infrastructure is usable.
 	ReadyReason = "Ready"
-	// WaitingForClusterReason says that the object has no Cluster yet, or one whose infrastructure is not ready.
+	// WaitingForClusterReason means that the Cluster does not exist or its infrastructure is not provisioned.
 	WaitingForClusterReason = "WaitingForCluster"
-	// WaitingForControlPlaneEndpointReason says that somebody else must give the Cluster an endpoint.
+	// WaitingForControlPlaneEndpointReason means that the Cluster has no control plane endpoint yet.
 	WaitingForControlPlaneEndpointReason = "WaitingForControlPlaneEndpoint"
-	// WaitingForMachineReason says that the LabMachine has no Machine yet.
+	// WaitingForMachineReason means that no Machine owns the LabMachine yet.
 	WaitingForMachineReason = "WaitingForMachine"
-	// WaitingForBootstrapDataReason says that the Machine has no bootstrap data yet.
+	// WaitingForBootstrapDataReason means that the Machine or MachinePool has no bootstrap data yet.
 	WaitingForBootstrapDataReason = "WaitingForBootstrapData"
-	// HostErrorReason says that the host could not do what it was asked.
+	// HostErrorReason means that reconciliation failed, usually because of an error from the machine agent on the host.
 	HostErrorReason = "HostError"
-	// NotRunningReason says that the machine is switched off.
+	// NotRunningReason means that the machine is powered off.
 	NotRunningReason = "NotRunning"
-	// GoneReason says that the machine was destroyed behind the provider's back.
+	// NotFoundReason means that the machine was destroyed outside of the provider.
 	NotFoundReason = "NotFound"
-	// DeletingReason says that the machine is being destroyed.
+	// DeletingReason means that the machine or load balancer is being deleted.
 	DeletingReason = "Deleting"
 )
 
-// ClusterFinalizer keeps a LabCluster until its load balancer is gone.
+// ClusterFinalizer blocks the deletion of a LabCluster until its load balancer is removed.
 const ClusterFinalizer = "lab.k0smotron.io/labcluster"
 
 // LabClusterSpec is the desired state of a LabCluster.
 //
-// +kubebuilder:validation:XValidation:rule="has(self.loadBalancer) == has(oldSelf.loadBalancer)",message="loadBalancer cannot be added or removed later: make another Cluster"
+// +kubebuilder:validation:XValidation:rule="has(self.loadBalancer) == has(oldSelf.loadBalancer)",message="loadBalancer cannot be added or removed after creation; create a new Cluster instead"
 type LabClusterSpec struct {
-	// controlPlaneEndpoint is where the control plane is reached. It is set by the provider when there is a load balancer.
+	// controlPlaneEndpoint is the address of the API server. The provider sets it if loadBalancer is set.
 	// +optional
 	ControlPlaneEndpoint clusterv1.APIEndpoint `json:"controlPlaneEndpoint,omitempty,omitzero"`
 
-	// loadBalancer asks for a TCP load balancer in front of the control plane's machines. Without one the endpoint comes
-	// from the control plane.
+	// loadBalancer configures a TCP load balancer for the control plane machines. If omitted, the control plane provider
+	// or the user must set the Cluster's endpoint. It cannot be added or removed after creation.
 	// +optional
 	LoadBalancer *LabLoadBalancer `json:"loadBalancer,omitempty"`
 
-	// failureDomains are what the machines of the cluster can be spread over. They fail together in name only.
+	// failureDomains lists the failure domains that Machines can be spread across. They are names only and provide no
+	// isolation.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -56,11 +57,11 @@ type LabClusterSpec struct {
 	FailureDomains []clusterv1.FailureDomain `json:"failureDomains,omitempty"`
 }
 
-// LabLoadBalancer is a TCP load balancer with an address of its own. It passes connections on to those control-plane
-// machines of the cluster that accept them.
+// LabLoadBalancer is a TCP load balancer with a dedicated IP address. It forwards connections to the reachable control
+// plane machines of the cluster.
 type LabLoadBalancer struct {
-	// ports are what it listens on, and what the machines do. The first is that of the control plane's endpoint. 9443,
-	// where k0s controllers join each other, is none of them.
+	// ports lists the TCP ports to forward to the same ports on the machines. The first is used for the control plane
+	// endpoint. Port 9443 (the k0s join API) is not allowed. Defaults to [6443]. Immutable.
 	// +optional
 	// +listType=set
 	// +kubebuilder:default={6443}
@@ -68,16 +69,16 @@ type LabLoadBalancer struct {
 	// +kubebuilder:validation:MaxItems=8
 	// +kubebuilder:validation:items:Minimum=1
 	// +kubebuilder:validation:items:Maximum=65535
-	// +kubebuilder:validation:XValidation:rule="!self.exists(port, port == 9443)",message="controllers join each other at port 9443 without a load balancer"
-	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="ports cannot change: make another Cluster"
+	// +kubebuilder:validation:XValidation:rule="!self.exists(port, port == 9443)",message="must not contain 9443: controllers connect to the k0s join API directly"
+	// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="ports is immutable; create a new Cluster instead"
 	Ports []int32 `json:"ports,omitempty"`
 }
 
-// LabClusterStatus is what is known of a cluster's infrastructure.
+// LabClusterStatus is the observed state of a LabCluster.
 type LabClusterStatus struct {
 	LabStatus `json:",inline"`
 
-	// failureDomains are those of the spec, where Cluster API looks for them.
+	// failureDomains is a copy of spec.failureDomains, as required by the Cluster API contract.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -85,31 +86,30 @@ type LabClusterStatus struct {
 	FailureDomains []clusterv1.FailureDomain `json:"failureDomains,omitempty"`
 }
 
-// LabStatus is what is known of any object of the lab.
+// LabStatus contains the status fields common to all lab kinds.
 type LabStatus struct {
-	// conditions holds Ready.
+	// conditions represents the current state of the object. The only condition type is Ready.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// initialization holds the progress that Cluster API looks at.
+	// initialization reports the progress of initial provisioning to Cluster API.
 	// +optional
 	Initialization LabInitialization `json:"initialization,omitempty,omitzero"`
 }
 
-// LabInitialization is the part of a status by which Cluster API sees the progress of an infrastructure object.
+// LabInitialization reports the progress of initial provisioning, as defined by the Cluster API contract.
 // +kubebuilder:validation:MinProperties=1
 type LabInitialization struct {
-	// provisioned is true from the moment the infrastructure is complete.
+	// provisioned is true once the infrastructure has been created. It never reverts to false.
 	// +optional
 	Provisioned *bool `json:"provisioned,omitempty"`
 }
 
-// LabCluster is the infrastructure of one cluster. With a load balancer it has an endpoint for the control plane; without
-// one it is nothing but the promise that it is there, and waits, as providers without load balancers do, until the Cluster
-// has got an endpoint from its control plane.
+// LabCluster is the infrastructure of a cluster. If spec.loadBalancer is set, it provides the control plane endpoint.
+// Otherwise it creates no resources and is marked as provisioned once the Cluster has an endpoint.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -151,22 +151,22 @@ type LabClusterList struct {
 
 // LabClusterTemplateSpec is the desired state of a LabClusterTemplate.
 type LabClusterTemplateSpec struct {
-	// template is what a LabCluster made from it looks like.
+	// template describes the LabClusters created from this template.
 	// +required
 	Template LabClusterTemplateResource `json:"template,omitempty,omitzero"`
 }
 
 // LabClusterTemplateResource describes a LabCluster.
 type LabClusterTemplateResource struct {
-	// metadata goes onto the LabCluster.
+	// metadata contains the labels and annotations of the LabCluster.
 	// +optional
 	ObjectMeta clusterv1.ObjectMeta `json:"metadata,omitempty,omitzero"`
-	// spec is that of the LabCluster.
+	// spec is the desired state of the LabCluster.
 	// +optional
 	Spec LabClusterSpec `json:"spec,omitempty,omitzero"`
 }
 
-// LabClusterTemplate is what Cluster API makes LabClusters from.
+// LabClusterTemplate is a template from which Cluster API creates LabClusters.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:categories=cluster-api,scope=Namespaced

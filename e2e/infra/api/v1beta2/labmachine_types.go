@@ -7,15 +7,15 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// MachineFinalizer keeps a LabMachine until its machine is destroyed.
+// MachineFinalizer blocks the deletion of a LabMachine or LabMachinePool until its machines are destroyed.
 const MachineFinalizer = "lab.k0smotron.io/labmachine"
 
-// ProviderIDPrefix starts the provider ID of every LabMachine; its name follows.
+// ProviderIDPrefix is prepended to the machine name to form the provider ID.
 const ProviderIDPrefix = "lab://"
 
 // LabMachineSpec is the desired state of a LabMachine.
 type LabMachineSpec struct {
-	// providerID is set by the provider when the machine exists.
+	// providerID identifies the machine as lab://<name>. The provider sets it after creating the machine.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
@@ -27,24 +27,24 @@ type LabMachineSpec struct {
 	IsolatedInterface *bool `json:"isolatedInterface,omitempty"`
 }
 
-// LabMachineStatus is what is known of a machine.
+// LabMachineStatus is the observed state of a LabMachine.
 type LabMachineStatus struct {
 	LabStatus `json:",inline"`
 
-	// addresses are where the machine can be reached, its host name among them.
+	// addresses lists the hostname and IP address of the machine.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=8
 	Addresses []clusterv1.MachineAddress `json:"addresses,omitempty"`
 
-	// failureDomain is the one that the Machine asked for.
+	// failureDomain is the failure domain specified by the Machine.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
 	FailureDomain string `json:"failureDomain,omitempty"`
 }
 
-// LabMachine is one machine of the lab: a container that boots Debian and runs cloud-init on the bootstrap data.
+// LabMachine is a systemd-nspawn container that boots Debian and runs cloud-init with the bootstrap data of a Machine.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -87,22 +87,22 @@ type LabMachineList struct {
 
 // LabMachineTemplateSpec is the desired state of a LabMachineTemplate.
 type LabMachineTemplateSpec struct {
-	// template is what a LabMachine made from it looks like.
+	// template describes the LabMachines created from this template.
 	// +required
 	Template LabMachineTemplateResource `json:"template,omitempty,omitzero"`
 }
 
 // LabMachineTemplateResource describes a LabMachine.
 type LabMachineTemplateResource struct {
-	// metadata goes onto the LabMachine.
+	// metadata contains the labels and annotations of the LabMachine.
 	// +optional
 	ObjectMeta clusterv1.ObjectMeta `json:"metadata,omitempty,omitzero"`
-	// spec is that of the LabMachine.
+	// spec is the desired state of the LabMachine.
 	// +optional
 	Spec LabMachineSpec `json:"spec,omitempty,omitzero"`
 }
 
-// LabMachineTemplate is what Cluster API makes LabMachines from.
+// LabMachineTemplate is a template from which Cluster API creates LabMachines.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:resource:categories=cluster-api,scope=Namespaced

@@ -4,9 +4,9 @@ package v1beta2
 
 import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-// LabMachinePoolSpec is the desired state of a LabMachinePool; how many machines there are says the MachinePool.
+// LabMachinePoolSpec is the desired state of a LabMachinePool. The owning MachinePool specifies the replica count.
 type LabMachinePoolSpec struct {
-	// providerIDList is set by the provider: the machines that exist.
+	// providerIDList lists the provider IDs of the machines in the pool. It is set by the provider.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=100
@@ -15,11 +15,11 @@ type LabMachinePoolSpec struct {
 	ProviderIDList []string `json:"providerIDList,omitempty"`
 }
 
-// LabMachinePoolStatus is what is known of the machines.
+// LabMachinePoolStatus is the observed state of a LabMachinePool.
 type LabMachinePoolStatus struct {
 	LabStatus `json:",inline"`
 
-	// ready is true once the machines exist: Cluster API still reads it of pools.
+	// ready is true once the machines have been created. Cluster API still requires this field for machine pools.
 	// +optional
 	Ready *bool `json:"ready,omitempty"`
 
@@ -29,7 +29,7 @@ type LabMachinePoolStatus struct {
 	Replicas *int32 `json:"replicas,omitempty"`
 }
 
-// LabMachinePool is a number of machines that boot with the same bootstrap data.
+// LabMachinePool is a group of machines that boot with the bootstrap data of a MachinePool.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Rendered, this is infrastructure-components.yaml of the provider that clusterctl calls "lab".
+# Renders infrastructure-components.yaml for the clusterctl provider "lab".
 namespace: infrastructure-lab
 namePrefix: infrastructure-lab-
 resources:

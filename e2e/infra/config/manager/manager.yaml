@@ -13,7 +13,7 @@ metadata:
     control-plane: controller-manager
 spec:
   replicas: 1
-  # One at a time, without leader election.
+  # The manager has no leader election, so pods must not overlap.
   strategy:
     type: Recreate
   selector:
@@ -47,7 +47,7 @@ spec:
             cpu: 10m
             memory: 32Mi
         securityContext:
-          # The socket of the host's machine agent is root's. Nothing else is needed of root.
+          # Root is required only to open the machine agent's socket.
           runAsUser: 0
           allowPrivilegeEscalation: false
           readOnlyRootFilesystem: true
@@ -59,6 +59,6 @@ spec:
       volumes:
       - name: agent
         hostPath:
-          # The directory, not the socket: the agent makes a new one when it is started anew.
+          # Mount the directory, because the agent recreates the socket when it restarts.
           path: /run/k0smotron-lab/agent
           type: Directory

@@ -19,7 +19,7 @@ rules:
 - apiGroups: [cluster.x-k8s.io]
   resources: [clusters, machines, machinepools]
   verbs: [get, list, watch]
-# Bootstrap data, one by one.
+# Bootstrap data Secrets are read by name and are not cached.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [get]

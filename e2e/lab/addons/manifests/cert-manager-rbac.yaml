@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# ServiceAccounts and roles of cert-manager v1.21.2's own chart (`helm template cert-manager -n cert-manager`), without
-# those of leader election, ACME and of people.
+# ServiceAccounts and roles from the cert-manager v1.21.2 chart (`helm template cert-manager -n cert-manager`), except
+# the roles for leader election, ACME and end users.
 apiVersion: v1
 kind: Namespace
 metadata: {name: cert-manager}

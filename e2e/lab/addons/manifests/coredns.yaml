@@ -57,7 +57,7 @@ spec:
       - name: coredns
         image: {{.Image}}
         imagePullPolicy: IfNotPresent
-        resources: {requests: {cpu: 100m}} # Without, it is the last to run on a busy host, and everybody waits for it.
+        resources: {requests: {cpu: 100m}} # Prevents CPU starvation on a busy host, which would delay every DNS client.
         args: [-conf, /etc/coredns/Corefile]
         ports:
         - {name: dns, containerPort: 53, protocol: UDP}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command hello is what the demo runs on the new cluster: it says where it runs, then waits to be stopped.
+// Command hello is the demo workload. It prints its pod and node names and waits for a termination signal.
 package main
 
 import (

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command lab-controller is what a cloud would bring to the lab's management cluster: addresses for Services of type
-// LoadBalancer and volumes for the default StorageClass.
+// Command lab-controller acts as the cloud provider of the lab's management cluster. It assigns addresses to
+// LoadBalancer Services and provisions volumes for the default StorageClass.
 package main
 
 import (

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command machine-agent makes the lab's machines and their load balancers for whoever asks at its socket, and serves k0s
-// to them.
+// Command machine-agent manages the lab's machines and load balancers through an API on a Unix socket. It also serves
+// k0s downloads to the machines.
 package main
 
 import (
@@ -65,7 +65,7 @@ func run(ctx context.Context, file string) error {
 	return group.Wait()
 }
 
-// listen opens a port of a load balancer where it is nobody else's.
+// listen uses the load balancers' network namespace to avoid port conflicts with the host.
 func listen(ctx context.Context, at netip.AddrPort) (net.Listener, error) {
 	return network.ListenIn(ctx, layout.BalancerNetns, at)
 }

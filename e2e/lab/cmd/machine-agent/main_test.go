@@ -21,7 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machines"
 )
 
-func TestTheAgentServesOrdersAndDownloads(t *testing.T) {
+func TestRun_ServesAPIAndDownloads(t *testing.T) {
 	dir := t.TempDir()
 	file := write(t, filepath.Join(dir, "k0s"), []byte("the program"))
 	config := machines.AgentConfig{
@@ -48,7 +48,7 @@ func TestTheAgentServesOrdersAndDownloads(t *testing.T) {
 	require.NoError(t, <-done)
 }
 
-func TestAConfigurationIsNeeded(t *testing.T) {
+func TestRun_RequiresConfigFile(t *testing.T) {
 	require.ErrorIs(t, run(t.Context(), filepath.Join(t.TempDir(), "none")), os.ErrNotExist)
 }
 

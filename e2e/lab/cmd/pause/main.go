@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command pause holds the namespaces of a pod: it waits to be told to end, and reaps orphans while it is process 1.
+// Command pause keeps the namespaces of a pod alive. It waits for a termination signal and, as PID 1, reaps orphaned
+// processes.
 package main
 
 import (
@@ -20,7 +21,7 @@ func main() {
 	}
 }
 
-// reap takes the status of every child that has ended; one signal can stand for many.
+// reap collects all exited children, because the kernel may coalesce SIGCHLD signals.
 func reap() {
 	for {
 		pid, err := syscall.Wait4(-1, nil, syscall.WNOHANG, nil)

@@ -16,14 +16,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// place is a directory in which programs leave something, and how many levels of it are looked at.
+// scanDir is a directory to scan for leftover files, up to a maximum depth.
 type scanDir struct {
 	dir   string
 	depth int
 }
 
-// places are where Kubernetes, containers, their networks and the tools around them put files. Files for a while are
-// not among them: who checks gives programs a TMPDIR of their own and looks whether that is empty.
+// scanDirs returns the directories that Kubernetes, container runtimes and related tools write to. /tmp is excluded:
+// the caller is expected to set a private TMPDIR and check that it is empty.
 func scanDirs() []scanDir {
 	all := []scanDir{
 		{"/", 1},
@@ -56,7 +56,7 @@ func scanDirs() []scanDir {
 	return all
 }
 
-// files lists what is in the places, and the lab's own directories.
+// files returns the paths in the given directories, plus the lab's State and Run directories if they exist.
 func files(p layout.Paths, from []scanDir) ([]string, error) {
 	var found []string
 	for _, location := range append(from, scanDir{p.State, 0}, scanDir{p.Run, 0}) {
@@ -74,7 +74,7 @@ func (p scanDir) list() ([]string, error) {
 	var found []string
 	err := filepath.WalkDir(p.dir, func(path string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, os.ErrNotExist) {
-			return nil // it was never there, or has gone meanwhile
+			return nil // The path is optional or was deleted during the scan.
 		}
 		if err != nil {
 			return err
@@ -88,12 +88,12 @@ func (p scanDir) list() ([]string, error) {
 		return nil
 	})
 	if err != nil {
-		return nil, fmt.Errorf("looking for files: %w", err)
+		return nil, fmt.Errorf("scanning for files: %w", err)
 	}
 	return found, nil
 }
 
-// levels is how far below the place a path is.
+// levels returns the depth of path relative to the scanned directory.
 func (p scanDir) levels(path string) int {
 	relative, err := filepath.Rel(p.dir, path)
 	if err != nil || relative == "." {
@@ -102,8 +102,8 @@ func (p scanDir) levels(path string) int {
 	return strings.Count(relative, "/") + 1
 }
 
-// Unpackaged drops those differences that are files of Debian packages, or that packages have systemd make: packages
-// stay.
+// WithoutPackageFiles filters out new files that belong to Debian packages or are created by systemd-tmpfiles, because
+// the lab does not uninstall packages.
 func WithoutPackageFiles(ctx context.Context, differences []string) ([]string, error) {
 	managed, err := temporaryFiles(ctx)
 	if err != nil {
@@ -115,7 +115,7 @@ func WithoutPackageFiles(ctx context.Context, differences []string) ([]string, e
 	}), nil
 }
 
-// temporaryFiles are those that the configuration of systemd-tmpfiles names.
+// temporaryFiles returns the paths that systemd-tmpfiles is configured to create.
 func temporaryFiles(ctx context.Context) ([]string, error) {
 	const tool = "systemd-tmpfiles"
 	if !hasTool(tool) {
@@ -128,7 +128,7 @@ func temporaryFiles(ctx context.Context) ([]string, error) {
 	return parseTemporaryFiles(configuration), nil
 }
 
-// parseTemporaryFiles reads lines "<type> <path> ..." and keeps those of types that make something.
+// parseTemporaryFiles parses "<type> <path> ..." lines and returns the paths whose type creates a file or directory.
 func parseTemporaryFiles(configuration string) []string {
 	var paths []string
 	for line := range strings.Lines(configuration) {

@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package footprint looks at what stands on a machine, and tells what of it a lab has left there.
+// Package footprint inspects the host for leaked resources.
 //
-// There are two questions. Of answers whether anything of a lab is there: what it is made of has names and places of its
-// own. Snapshot and Compare answer whether a machine is as it was before, whoever made the difference.
+// Leftovers finds lab resources by their names and paths. Snapshot and Compare detect changes to the host regardless of
+// their cause.
 package footprint
 
 import (
@@ -11,25 +11,25 @@ import (
 	"strings"
 )
 
-// Prefix begins the names of all network devices, network namespaces and cgroups of a lab.
+// Prefix is the name prefix of the lab's network devices, network namespaces and cgroups.
 const Prefix = "k0slab"
 
-// Machine is what stands on a machine.
+// HostState lists the resources that exist on the host.
 type HostState struct {
 	Processes []Process
-	// Mounts are those of all mount namespaces that a process is in.
+	// Mounts covers every mount namespace that contains a process.
 	Mounts []Mount
-	// Links are the names of network devices, Addresses lines "<address>/<bits> on <device>", Routes "<prefix> on <device>".
+	// Links are network device names. Addresses and Routes have the form "<CIDR> on <device>".
 	Links, Addresses, Routes []string
 	// Namespaces are the named network namespaces.
 	Namespaces []string
-	// Rules are those of the packet filter, as iptables-save prints them, each after its table.
+	// Rules are iptables rules in iptables-save format, prefixed with the table name.
 	Rules []string
-	// Cgroups are those below the root of a hierarchy.
+	// Cgroups are the top-level cgroups of all hierarchies.
 	Cgroups []string
-	// Files are the names in places where programs leave something; see places.
+	// Files are the paths found in scanDirs.
 	Files []string
-	// Settings are lines "<kernel parameter> = <value>".
+	// Sysctls have the form "<name> = <value>".
 	Sysctls []string
 }
 
@@ -37,20 +37,20 @@ type HostState struct {
 type Process struct {
 	PID  string
 	Args []string
-	// Marks are the variables of its environment by which who started it can be told.
+	// Markers are the environment variables that identify the lab or CI run that started the process.
 	Markers []string
-	// Uses are the files it holds.
+	// OpenFiles are the executable, working directory, root directory, stdout and stderr.
 	OpenFiles []OpenFile
-	// Cgroups are its groups, one per hierarchy.
+	// Cgroups has one entry per hierarchy.
 	Cgroups []string
-	// Kin is set for the process that looks, and for those that started it: they are no leftovers.
+	// SelfOrAncestor is true for the current process and its ancestors, which are never reported as leftovers.
 	SelfOrAncestor bool
 }
 
-// Use is a file that a process holds, and as what.
+// OpenFile is a path that a process uses. Role describes the use, such as "working directory".
 type OpenFile struct{ Role, Path string }
 
-// String names a process so that a person recognises it.
+// String returns the PID and the truncated command line.
 func (p Process) String() string {
 	line := strings.Join(p.Args, " ")
 	if runes := []rune(line); len(runes) > 100 {
@@ -62,13 +62,13 @@ func (p Process) String() string {
 // Mount is a mount point.
 type Mount struct {
 	Target, Type string
-	// Root is what of the mounted file system is there, Options are the mounted file system's.
+	// Root is the path within the file system that is mounted. Options are the superblock options.
 	Root, Options string
-	// In is whose mount namespace it is in: empty for the one of the process that looks.
+	// SeenBy describes a process in the mount's namespace. It is empty for the current namespace.
 	SeenBy string
 }
 
-// String names a mount.
+// String returns a one-line description of the mount.
 func (m Mount) String() string {
 	if m.SeenBy == "" {
 		return m.Target + " " + m.Type
@@ -76,7 +76,7 @@ func (m Mount) String() string {
 	return m.Target + " " + m.Type + ", seen by " + m.SeenBy
 }
 
-// Own keeps the names that are a lab's.
+// LabOwned returns the names that start with Prefix.
 func LabOwned(names []string) []string {
 	return slices.DeleteFunc(slices.Clone(names), func(name string) bool { return !strings.HasPrefix(name, Prefix) })
 }

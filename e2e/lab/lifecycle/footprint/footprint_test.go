@@ -21,41 +21,41 @@ func paths() layout.Paths {
 	return layout.Paths{State: "/var/lib/lab", Run: "/run/lab", Cache: "/root/.cache/lab", Repo: "/repo"}
 }
 
-func TestOfNamesWhatIsTheLabs(t *testing.T) {
+func TestLeftovers_ReportsLabResources(t *testing.T) {
 	t.Parallel()
 	tests := map[string]struct {
-		machine HostState
-		want    []string
+		state HostState
+		want  []string
 	}{
 		"Marked": {
 			HostState{Processes: []Process{{PID: "7", Args: []string{"etcd", "--x"}, Markers: []string{"K0SMOTRON_LAB=/run/lab"}}}},
-			[]string{"process 7 (etcd --x): the lab started it (K0SMOTRON_LAB=/run/lab)"},
+			[]string{"process 7 (etcd --x): started by the lab (K0SMOTRON_LAB=/run/lab)"},
 		},
 		"MarkedByTheAgent": {
 			HostState{Processes: []Process{{PID: "7", Markers: []string{"K0SMOTRON_LAB=/run/lab/machines"}}}},
-			[]string{"process 7 (): the lab started it (K0SMOTRON_LAB=/run/lab/machines)"},
+			[]string{"process 7 (): started by the lab (K0SMOTRON_LAB=/run/lab/machines)"},
 		},
 		"Cgroup": {
 			HostState{Processes: []Process{{PID: "7", Args: []string{"pause"}, Cgroups: []string{"/", "/k0slab-mgmt/pod1"}}}},
-			[]string{"process 7 (pause): it is in cgroup /k0slab-mgmt/pod1"},
+			[]string{"process 7 (pause): in cgroup /k0slab-mgmt/pod1"},
 		},
 		"Program": {
 			HostState{Processes: []Process{{PID: "7", OpenFiles: []OpenFile{{"program", "/var/lib/lab/containerd/x"}}}}},
-			[]string{"process 7 (): its program is /var/lib/lab/containerd/x"},
+			[]string{"process 7 (): program is /var/lib/lab/containerd/x"},
 		},
 		"OutputToARemovedFile": {
 			HostState{Processes: []Process{{PID: "7", OpenFiles: []OpenFile{{"output", "/var/lib/lab/logs/agent.log (deleted)"}}}}},
-			[]string{"process 7 (): its output is /var/lib/lab/logs/agent.log (deleted)"},
+			[]string{"process 7 (): output is /var/lib/lab/logs/agent.log (deleted)"},
 		},
 		"InARemovedDirectory": {
 			HostState{Processes: []Process{{PID: "7", OpenFiles: []OpenFile{{"working directory", "/run/lab (deleted)"}}}}},
-			[]string{"process 7 (): its working directory is /run/lab (deleted)"},
+			[]string{"process 7 (): working directory is /run/lab (deleted)"},
 		},
 		"MachineWithoutARecord": {
 			HostState{
 				Processes: []Process{{PID: "7", Args: []string{"systemd-nspawn", "--network-namespace-path=/run/netns/k0slab-a"}}},
 			},
-			[]string{"process 7 (systemd-nspawn --network-namespace-path=/run/netns/k0slab-a): it runs with " +
+			[]string{"process 7 (systemd-nspawn --network-namespace-path=/run/netns/k0slab-a): has argument " +
 				"--network-namespace-path=/run/netns/k0slab-a"},
 		},
 		"Mounts": {
@@ -79,8 +79,8 @@ func TestOfNamesWhatIsTheLabs(t *testing.T) {
 			[]string{
 				"network device k0slab0", "network device k0slab-m20", "network namespace k0slab-mgmt",
 				"address 10.211.0.1/24 on k0slab0", "route 10.211.0.0/24 on dummy0",
-				"packet filter rule filter -A INPUT -i k0slab0 -j ACCEPT",
-				"packet filter rule nat -A POSTROUTING -s 10.211.0.0/24 -j MASQUERADE",
+				"iptables rule filter -A INPUT -i k0slab0 -j ACCEPT",
+				"iptables rule nat -A POSTROUTING -s 10.211.0.0/24 -j MASQUERADE",
 			},
 		},
 		"Cgroups": {
@@ -95,12 +95,12 @@ func TestOfNamesWhatIsTheLabs(t *testing.T) {
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			assert.Equal(t, test.want, Leftovers(paths(), test.machine))
+			assert.Equal(t, test.want, Leftovers(paths(), test.state))
 		})
 	}
 }
 
-func TestOfLeavesTheRestAlone(t *testing.T) {
+func TestLeftovers_IgnoresUnrelatedResources(t *testing.T) {
 	t.Parallel()
 	assert.Empty(t, Leftovers(paths(), HostState{
 		Processes: []Process{
@@ -146,28 +146,28 @@ func TestSnapshotAndCompare(t *testing.T) {
 	}
 	assert.ElementsMatch(t, []string{
 		"new: mount /mnt tmpfs", "new: device cni0", "new: file /opt/cni", "new: file /etc/systemd/system/lab.service",
-		"new: setting net/ipv4/ip_forward = 1", "gone: setting net/ipv4/ip_forward = 0", "gone: rule nat :MINE",
+		"new: setting net/ipv4/ip_forward = 1", "removed: setting net/ipv4/ip_forward = 0", "removed: rule nat :MINE",
 		"new: cgroup kubepods",
 	}, Compare(Snapshot(before), Snapshot(after)))
 
 	netns := []string{"mount /run/netns ext4"}
 	assert.Equal(t, []string{"new: mount /run/netns ext4"}, Compare(nil, netns))
-	assert.Empty(t, Compare(netns, nil), "ip(8) leaves it after the last namespace")
+	assert.Empty(t, Compare(netns, nil), "the mount that ip(8) leaves behind may be removed")
 }
 
-func TestUnpackagedDropsWhatPackagesBring(t *testing.T) {
+func TestWithoutPackageFiles(t *testing.T) {
 	if _, err := exec.LookPath("dpkg-query"); err != nil {
 		t.Skip("this machine has no Debian packages")
 	}
 	t.Parallel()
 	leftovers, err := WithoutPackageFiles(t.Context(), []string{
-		"new: file /usr/bin", "new: file /opt/by-hand", "new: device cni0", "gone: file /usr/bin",
+		"new: file /usr/bin", "new: file /opt/by-hand", "new: device cni0", "removed: file /usr/bin",
 	})
 	require.NoError(t, err)
-	assert.Equal(t, []string{"new: file /opt/by-hand", "new: device cni0", "gone: file /usr/bin"}, leftovers)
+	assert.Equal(t, []string{"new: file /opt/by-hand", "new: device cni0", "removed: file /usr/bin"}, leftovers)
 }
 
-func TestParse(t *testing.T) {
+func TestParsers(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, []Mount{{Target: "/a b", Type: "overlay", Root: "/r", Options: "rw,lowerdir=/l", SeenBy: "x"}},
 		parseMounts("1 0 8:1 /r /a\\040b rw,nosuid shared:1 - overlay none rw,lowerdir=/l\nnonsense\n", "x"))
@@ -188,17 +188,17 @@ func TestParse(t *testing.T) {
 		t,
 		[]string{"3"},
 		ancestors("3", map[string]stat{"3": {parent: "3"}}),
-		"a reused id makes no endless line",
+		"a cycle caused by PID reuse must not loop forever",
 	)
 }
 
-func TestAProcessSaysWhatItIsInOneLine(t *testing.T) {
+func TestProcessString_TruncatesCommandLine(t *testing.T) {
 	t.Parallel()
 	long := Process{PID: "7", Args: []string{"k0s", strings.Repeat("ä", 200)}}.String()
 	assert.Equal(t, "process 7 (k0s "+strings.Repeat("ä", 96)+"…)", long)
 }
 
-func TestPlaces(t *testing.T) {
+func TestFiles_RespectsDepth(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	for _, sub := range []string{"a/b/c", "state"} {
@@ -210,8 +210,7 @@ func TestPlaces(t *testing.T) {
 	assert.Equal(t, []string{filepath.Join(dir, "a"), filepath.Join(dir, "a/b"), filepath.Join(dir, "state")}, found)
 }
 
-// What is read from this machine is judged as the tables above are.
-func TestGatherSeesAProcessOfALab(t *testing.T) {
+func TestGather_FindsLabProcess(t *testing.T) {
 	dir := t.TempDir()
 	p := layout.Paths{
 		State: filepath.Join(dir, "state"),
@@ -226,23 +225,23 @@ func TestGatherSeesAProcessOfALab(t *testing.T) {
 		_ = proc.Process.Kill()
 		_ = proc.Wait()
 	})
-	var machine HostState
+	var state HostState
 	require.Eventually(t, func() bool {
 		var err error
-		machine, err = Gather(t.Context(), p)
+		state, err = Gather(t.Context(), p)
 		require.NoError(t, err)
-		return len(MarkedProcesses(machine, RunIDEnvVar+"=mine")) == 1
+		return len(MarkedProcesses(state, RunIDEnvVar+"=mine")) == 1
 	}, 5*time.Second, 50*time.Millisecond)
-	leftovers := Leftovers(p, machine)
+	leftovers := Leftovers(p, state)
 	require.Len(
 		t,
-		filter(leftovers, func(line string) bool { return strings.Contains(line, "(sleep 62.5): the lab started it") }),
+		filter(leftovers, func(line string) bool { return strings.Contains(line, "(sleep 62.5): started by the lab") }),
 		1,
 	)
 	assert.Contains(t, leftovers, "directory "+p.State)
 
 	for _, line := range []string{"mount /proc proc", "device lo"} {
-		assert.Contains(t, Snapshot(machine), line)
+		assert.Contains(t, Snapshot(state), line)
 	}
-	assert.Empty(t, MarkedProcesses(machine, RunIDEnvVar+"=another's"))
+	assert.Empty(t, MarkedProcesses(state, RunIDEnvVar+"=other"))
 }

@@ -17,54 +17,54 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// Gather looks at this machine. It sees everything only as root.
+// Gather reads the state of the host. The result is complete only when running as root.
 func Gather(ctx context.Context, p layout.Paths) (HostState, error) {
-	var m HostState
+	var state HostState
 	for _, read := range []func() error{
-		func() (err error) { m.Processes, err = processes(); return err },
-		func() (err error) { m.Mounts, err = mounts(m.Processes); return err },
-		func() error { return readNetwork(p, &m) },
-		func() (err error) { m.Namespaces, err = NetworkNamespaces(); return err },
-		func() (err error) { m.Rules, err = rules(ctx); return err },
-		func() (err error) { m.Cgroups, err = Cgroups(); return err },
-		func() (err error) { m.Files, err = files(p, scanDirs()); return err },
-		func() (err error) { m.Sysctls, err = sysctls(); return err },
+		func() (err error) { state.Processes, err = processes(); return err },
+		func() (err error) { state.Mounts, err = mounts(state.Processes); return err },
+		func() error { return readNetwork(p, &state) },
+		func() (err error) { state.Namespaces, err = NetworkNamespaces(); return err },
+		func() (err error) { state.Rules, err = rules(ctx); return err },
+		func() (err error) { state.Cgroups, err = Cgroups(); return err },
+		func() (err error) { state.Files, err = files(p, scanDirs()); return err },
+		func() (err error) { state.Sysctls, err = sysctls(); return err },
 	} {
 		if err := read(); err != nil {
 			return HostState{}, err
 		}
 	}
-	return m, nil
+	return state, nil
 }
 
-func readNetwork(p layout.Paths, m *HostState) error {
-	facts, err := host.Gather(p)
+func readNetwork(p layout.Paths, state *HostState) error {
+	hostInfo, err := host.Gather(p)
 	if err != nil {
 		return err
 	}
-	for device, addresses := range facts.Links {
-		m.Links = append(m.Links, device)
+	for device, addresses := range hostInfo.Links {
+		state.Links = append(state.Links, device)
 		for _, address := range addresses {
-			m.Addresses = append(m.Addresses, fmt.Sprintf("%s on %s", address, device))
+			state.Addresses = append(state.Addresses, fmt.Sprintf("%s on %s", address, device))
 		}
 	}
-	for _, route := range facts.Routes {
-		m.Routes = append(m.Routes, fmt.Sprintf("%s on %s", route.To, route.Device))
+	for _, route := range hostInfo.Routes {
+		state.Routes = append(state.Routes, fmt.Sprintf("%s on %s", route.To, route.Device))
 	}
 	return nil
 }
 
-// NetworkDevices are the names of the network devices.
+// NetworkDevices returns the names of the host's network devices.
 func NetworkDevices() ([]string, error) { return names("/sys/class/net") }
 
-// NetworkNamespaces are the names of the named network namespaces.
+// NetworkNamespaces returns the named network namespaces.
 func NetworkNamespaces() ([]string, error) { return names("/run/netns") }
 
-// Cgroups are the names of the groups below the root of any hierarchy.
+// Cgroups returns the names of the top-level cgroups in all hierarchies.
 func Cgroups() ([]string, error) {
 	const mount = "/sys/fs/cgroup"
 	roots := []string{mount}
-	if _, err := os.Stat(filepath.Join(mount, "cgroup.controllers")); err != nil { // version 1: a folder per hierarchy
+	if _, err := os.Stat(filepath.Join(mount, "cgroup.controllers")); err != nil { // cgroup v1 has a directory per hierarchy.
 		hierarchies, err := names(mount)
 		if err != nil {
 			return nil, err
@@ -102,7 +102,7 @@ func names(dir string) ([]string, error) {
 	return found, nil
 }
 
-// rules reads the packet filter of a machine that has the tool for it; without the tool nobody made a rule with it.
+// rules returns the iptables rules, or nil if iptables is not installed.
 func rules(ctx context.Context) ([]string, error) {
 	const tool = "iptables-save"
 	if !hasTool(tool) {
@@ -120,8 +120,8 @@ func hasTool(name string) bool {
 	return err == nil
 }
 
-// parseRules keeps rules and chains that somebody made. The chains that the kernel brings stay, empty, in every table
-// that was ever used.
+// parseRules returns the rules and user-defined chains. It ignores built-in chains, which remain once a table has been
+// used.
 func parseRules(saved string) []string {
 	var found []string
 	table := ""
@@ -141,12 +141,12 @@ func parseRules(saved string) []string {
 	return found
 }
 
-// kernelParameters are those that a lab changes: to forward, and, by its kubelet, as every kubelet wants them.
+// labSysctls returns the sysctls that the lab or its kubelet changes.
 func labSysctls() []string {
 	return append([]string{"net/ipv4/ip_forward"}, KubeletSysctls()...)
 }
 
-// KubeletParameters are the kernel parameters that a kubelet sets at its start, below /proc/sys.
+// KubeletSysctls returns the sysctls that the kubelet sets at startup, as paths relative to /proc/sys.
 func KubeletSysctls() []string {
 	return []string{
 		"kernel/keys/root_maxbytes", "kernel/keys/root_maxkeys", "kernel/panic", "kernel/panic_on_oops",
@@ -159,7 +159,7 @@ func sysctls() ([]string, error) {
 	for _, parameter := range labSysctls() {
 		content, err := os.ReadFile(filepath.Join("/proc/sys", parameter))
 		if errors.Is(err, os.ErrNotExist) {
-			continue // this kernel was built without it
+			continue // Not supported by this kernel.
 		}
 		if err != nil {
 			return nil, fmt.Errorf("reading kernel parameter: %w", err)

@@ -13,26 +13,26 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
 )
 
-// Of names everything on a machine that is of the lab with these paths; nothing but its cache may be left of one.
-func Leftovers(p layout.Paths, m HostState) []string {
+// Leftovers describes every resource on the host that belongs to the lab, except the cache.
+func Leftovers(p layout.Paths, state HostState) []string {
 	var found []string
-	for _, proc := range m.Processes {
+	for _, proc := range state.Processes {
 		if reason := ownershipReason(p, proc); reason != "" && !proc.SelfOrAncestor {
 			found = append(found, fmt.Sprintf("%s: %s", proc, reason))
 		}
 	}
-	for _, mount := range m.Mounts {
+	for _, mount := range state.Mounts {
 		if isLabMount(p, mount) {
 			found = append(found, "mount "+mount.String())
 		}
 	}
-	found = append(found, withKind("network device", LabOwned(m.Links))...)
-	found = append(found, withKind("network namespace", LabOwned(m.Namespaces))...)
-	found = append(found, withKind("address", filter(m.Addresses, inSubnet))...)
-	found = append(found, withKind("route", filter(m.Routes, inSubnet))...)
-	found = append(found, withKind("packet filter rule", filter(m.Rules, isLabRule))...)
-	found = append(found, withKind("cgroup", LabOwned(m.Cgroups))...)
-	return append(found, withKind("directory", directories(p, m))...)
+	found = append(found, withKind("network device", LabOwned(state.Links))...)
+	found = append(found, withKind("network namespace", LabOwned(state.Namespaces))...)
+	found = append(found, withKind("address", filter(state.Addresses, inSubnet))...)
+	found = append(found, withKind("route", filter(state.Routes, inSubnet))...)
+	found = append(found, withKind("iptables rule", filter(state.Rules, isLabRule))...)
+	found = append(found, withKind("cgroup", LabOwned(state.Cgroups))...)
+	return append(found, withKind("directory", directories(p, state))...)
 }
 
 func withKind(kind string, names []string) []string {
@@ -47,32 +47,32 @@ func filter(lines []string, match func(string) bool) []string {
 	return slices.DeleteFunc(slices.Clone(lines), func(line string) bool { return !match(line) })
 }
 
-// belongs says why a process is the lab's, or nothing.
+// ownershipReason returns why a process belongs to the lab, or "" if it does not.
 func ownershipReason(p layout.Paths, proc Process) string {
 	for _, marker := range proc.Markers {
 		if own := process.Marker(p.Run); marker == own || strings.HasPrefix(marker, own+"/") {
-			return "the lab started it (" + marker + ")"
+			return "started by the lab (" + marker + ")"
 		}
 	}
 	for _, group := range proc.Cgroups {
 		if strings.HasPrefix(group, "/"+Prefix) {
-			return "it is in cgroup " + group
+			return "in cgroup " + group
 		}
 	}
 	for _, file := range proc.OpenFiles {
 		if atOrBelow(p.State, file.Path) || atOrBelow(p.Run, file.Path) {
-			return "its " + file.Role + " is " + file.Path
+			return file.Role + " is " + file.Path
 		}
 	}
 	for _, argument := range proc.Args {
 		if _, netns, found := strings.Cut(argument, "/run/netns/"); found && strings.HasPrefix(netns, Prefix) {
-			return "it runs with " + argument
+			return "has argument " + argument
 		}
 	}
 	return ""
 }
 
-// mountOf says whether a mount is the lab's. A mount on one of its directories itself is of whoever placed it there.
+// isLabMount reports whether a mount belongs to the lab. A mount directly on State, Run or Cache belongs to the user.
 func isLabMount(p layout.Paths, mount Mount) bool {
 	for _, dir := range []string{p.State, p.Run, p.Cache} {
 		if below(dir, mount.Target) || below(dir, mount.Root) || strings.Contains(mount.Options, dir+"/") {
@@ -84,12 +84,12 @@ func isLabMount(p layout.Paths, mount Mount) bool {
 
 func below(dir, path string) bool { return strings.HasPrefix(path, dir+"/") }
 
-// atOrBelow also knows the path of a file that has been removed, as the kernel shows it.
+// atOrBelow reports whether path is dir or inside dir. It accepts the " (deleted)" suffix that /proc adds.
 func atOrBelow(dir, path string) bool {
 	return below(dir, path) || strings.TrimSuffix(path, " (deleted)") == dir
 }
 
-// inSubnet judges a line that begins with an address or a prefix.
+// inSubnet reports whether line starts with a CIDR in the lab subnet.
 func inSubnet(line string) bool {
 	prefix, err := netip.ParsePrefix(strings.Fields(line)[0])
 	return err == nil && netip.MustParsePrefix(layout.Subnet).Contains(prefix.Addr())
@@ -100,14 +100,14 @@ func isLabRule(rule string) bool {
 	return strings.Contains(rule, Prefix) || strings.Contains(rule, "k0smotron-lab") || strings.Contains(rule, " "+network)
 }
 
-// directories are those of the lab that are still there, but for one that is a mount point of somebody else.
-func directories(p layout.Paths, m HostState) []string {
+// directories returns the lab directories that still exist, except those that the user mounted.
+func directories(p layout.Paths, state HostState) []string {
 	var found []string
 	for _, dir := range []string{p.State, p.Run} {
-		isMountPoint := slices.ContainsFunc(m.Mounts, func(mount Mount) bool {
+		isMountPoint := slices.ContainsFunc(state.Mounts, func(mount Mount) bool {
 			return mount.Target == dir && mount.SeenBy == ""
 		})
-		if slices.Contains(m.Files, dir) && !isMountPoint {
+		if slices.Contains(state.Files, dir) && !isMountPoint {
 			found = append(found, filepath.Clean(dir))
 		}
 	}

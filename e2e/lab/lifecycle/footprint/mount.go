@@ -8,7 +8,7 @@ import (
 	"strings"
 )
 
-// mounts reads the mounts of the process that looks, and of one process of every other mount namespace.
+// mounts returns the mounts in the current mount namespace and in the namespaces of procs.
 func mounts(procs []Process) ([]Mount, error) {
 	table, err := os.ReadFile("/proc/self/mountinfo")
 	if err != nil {
@@ -20,7 +20,7 @@ func mounts(procs []Process) ([]Mount, error) {
 	}
 	all, seen := parseMounts(string(table), ""), map[string]bool{own: true}
 	for _, proc := range procs {
-		// These fail for a process that has just ended, and for those of other users.
+		// These reads fail if the process has exited or belongs to another user.
 		namespace, err := os.Readlink("/proc/" + proc.PID + "/ns/mnt")
 		if err != nil || seen[namespace] {
 			continue
@@ -35,8 +35,8 @@ func mounts(procs []Process) ([]Mount, error) {
 	return all, nil
 }
 
-// parseMounts reads mountinfo: id, parent, device, root, target, options, optional fields, "-", type, source, options of
-// the file system; blanks are written as octal numbers.
+// parseMounts parses mountinfo. The fields are ID, parent, device, root, target, options, optional fields, "-", type,
+// source and superblock options. Whitespace is escaped in octal.
 func parseMounts(table, seenBy string) []Mount {
 	unescape := strings.NewReplacer(`\040`, " ", `\011`, "\t", `\012`, "\n", `\134`, `\`)
 	var found []Mount

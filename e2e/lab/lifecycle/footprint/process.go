@@ -14,13 +14,13 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
 )
 
-// Variable names the variable that .ci/run gives to everything it starts.
+// RunIDEnvVar is the environment variable with which .ci/run marks the processes that it starts.
 const RunIDEnvVar = "K0SMOTRON_CHECKS"
 
-// stat is what of /proc/<pid>/stat is needed.
+// stat contains selected fields of /proc/<pid>/stat.
 type stat struct{ state, parent string }
 
-// processes reads all processes but zombies, which hold nothing and wait for their parent alone.
+// processes returns all processes except zombies, which use no resources.
 func processes() ([]Process, error) {
 	files, err := filepath.Glob("/proc/[0-9]*/stat")
 	if err != nil {
@@ -28,7 +28,7 @@ func processes() ([]Process, error) {
 	}
 	stats := map[string]stat{}
 	for _, file := range files {
-		if content, err := os.ReadFile(file); err == nil { // it fails for a process that has just ended
+		if content, err := os.ReadFile(file); err == nil { // Fails if the process has exited.
 			stats[filepath.Base(filepath.Dir(file))] = parseStat(string(content))
 		}
 	}
@@ -45,7 +45,8 @@ func processes() ([]Process, error) {
 	return all, nil
 }
 
-// parseStat reads the state and the parent, which follow the program's name in parentheses, which may contain anything.
+// parseStat returns the state and parent PID. They follow the parenthesized command name, which may contain any
+// character.
 func parseStat(content string) stat {
 	_, rest, _ := cutLast(content, ") ")
 	fields := strings.Fields(rest)
@@ -63,7 +64,7 @@ func cutLast(text, separator string) (before, after string, found bool) {
 	return text[:index], text[index+len(separator):], true
 }
 
-// ancestors is a process, its parent, the parent of that and so on.
+// ancestors returns pid followed by the PIDs of its ancestors.
 func ancestors(pid string, stats map[string]stat) []string {
 	var line []string
 	for pid != "" && pid != "0" && !slices.Contains(line, pid) {
@@ -102,7 +103,7 @@ func markers(environ []byte) []string {
 	return found
 }
 
-// parseCgroups reads lines "<number>:<controllers>:<path>".
+// parseCgroups returns the paths from "<number>:<controllers>:<path>" lines.
 func parseCgroups(content string) []string {
 	var groups []string
 	for line := range strings.Lines(content) {

@@ -7,17 +7,17 @@ import (
 	"strings"
 )
 
-// Snapshot describes a machine in sorted lines, apart from what runs on it: processes come and go.
-func Snapshot(m HostState) []string {
+// Snapshot describes the host as sorted lines. It omits processes, which change constantly.
+func Snapshot(state HostState) []string {
 	var lines []string
-	for _, mount := range m.Mounts {
+	for _, mount := range state.Mounts {
 		if mount.SeenBy == "" {
 			lines = append(lines, "mount "+mount.String())
 		}
 	}
 	for kind, names := range map[string][]string{
-		"device": m.Links, "address": m.Addresses, "route": m.Routes, "netns": m.Namespaces, "rule": m.Rules,
-		"cgroup": m.Cgroups, "file": m.Files, "setting": m.Sysctls,
+		"device": state.Links, "address": state.Addresses, "route": state.Routes, "netns": state.Namespaces, "rule": state.Rules,
+		"cgroup": state.Cgroups, "file": state.Files, "setting": state.Sysctls,
 	} {
 		lines = append(lines, withKind(kind, names)...)
 	}
@@ -25,8 +25,7 @@ func Snapshot(m HostState) []string {
 	return slices.Compact(lines)
 }
 
-// Compare names what two snapshots of one machine do not have in common, but for what nobody misses or has to take
-// away.
+// Compare returns the differences between two snapshots, ignoring harmless changes.
 func Compare(before, after []string) []string {
 	var differences []string
 	for _, line := range after {
@@ -36,14 +35,13 @@ func Compare(before, after []string) []string {
 	}
 	for _, line := range before {
 		if !slices.Contains(after, line) && !isSystemManaged(line) && !mayDisappear(line) {
-			differences = append(differences, "gone: "+line)
+			differences = append(differences, "removed: "+line)
 		}
 	}
 	return differences
 }
 
-// tolerated says whether a line may come and go, because it is the doing of the machine's own services, or of the tools
-// that a package brings.
+// isSystemManaged reports whether a snapshot line describes a resource that system services or tools manage.
 func isSystemManaged(line string) bool {
 	if strings.HasPrefix(line, "cgroup ") {
 		return slices.ContainsFunc([]string{".slice", ".scope", ".service"}, func(unit string) bool {
@@ -51,29 +49,29 @@ func isSystemManaged(line string) bool {
 		})
 	}
 	if strings.HasPrefix(line, "file /etc/systemd/system/") && strings.HasSuffix(line, ".wants") {
-		return true // made when the first service of a package is enabled
+		return true // Created when a package enables a service.
 	}
 	if line == "file /run/systemd" {
-		return true // made by systemd's package; what a machine could leave in it has lines of its own
+		return true // Created by the systemd package. The relevant subdirectories are scanned separately.
 	}
 	return slices.ContainsFunc([]string{
-		"mount /run/user/", "mount /run/credentials/", "mount /proc/sys/fs/binfmt_misc", // systemd's, on demand
-		"file /run/xtables.lock", // the lock of iptables, which stays wherever it has run
-		"file /run/mount",        // what mount(8) remembers
+		"mount /run/user/", "mount /run/credentials/", "mount /proc/sys/fs/binfmt_misc", // mounted on demand by systemd
+		"file /run/xtables.lock", // never removed by iptables
+		"file /run/mount",        // state of mount(8)
 	}, func(prefix string) bool { return strings.HasPrefix(line, prefix) })
 }
 
-// outlived says whether a line may go, because it stays where nobody needs it any more: files, and the mount that ip(8)
-// makes for the first network namespace and leaves after the last.
+// mayDisappear reports whether the removal of a resource is harmless. This applies to files and to the /run/netns
+// mount, which ip(8) leaves behind after the last namespace is deleted.
 func mayDisappear(line string) bool {
 	return strings.HasPrefix(line, "file ") || strings.HasPrefix(line, "mount /run/netns ")
 }
 
-// Started names the processes whose environment has the mark of whoever asks, but for the process that looks and those
-// that it was started by.
-func MarkedProcesses(m HostState, marker string) []string {
+// MarkedProcesses describes the processes that have marker in their environment, except the current process and its
+// ancestors.
+func MarkedProcesses(state HostState, marker string) []string {
 	var found []string
-	for _, proc := range m.Processes {
+	for _, proc := range state.Processes {
 		if !proc.SelfOrAncestor && slices.Contains(proc.Markers, marker) {
 			found = append(found, "running: "+proc.String())
 		}

@@ -1,18 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package agent lets the lab's infrastructure provider, which runs in a pod, have machines made by the host, and lets
-// tests disturb them. It speaks HTTP over a unix socket: whoever may open the socket may do all of it.
+// Package agent implements the machine agent's HTTP API and its client. The infrastructure provider uses it to manage
+// machines on the host, and tests use it to inject faults. The only access control is the file mode of the Unix socket.
 //
-//	PUT    /machines/<name>          make and boot it, unless it exists; body: machine.Spec
-//	GET    /machines/<name>          its state
-//	DELETE /machines/<name>          destroy it
-//	POST   /machines/<name>/<order>  start, stop or power-cut
-//	POST   /machines/<name>/signal   send a signal to its processes of a name; body: machine.Signal; answer: how many
-//	GET    /machines                 the states of all
-//	PUT    /balancers/<name>         make it, unless it exists, and give it its back ends; body: balancer.Spec
-//	DELETE /balancers/<name>         remove it
-//	GET    /balancers                the states of all
-//	PUT    /faults                   make downloads fail; body: download.Faults
+//	PUT    /machines/<name>           create and boot a machine unless it exists; body: machine.Spec
+//	GET    /machines/<name>           get the state of a machine
+//	DELETE /machines/<name>           destroy a machine
+//	POST   /machines/<name>/<action>  start, stop or power-cut
+//	POST   /machines/<name>/signal    signal processes and return their count; body: machine.Signal
+//	GET    /machines                  list machines
+//	PUT    /balancers/<name>          create or update a load balancer; body: balancer.Spec
+//	DELETE /balancers/<name>          remove a load balancer
+//	GET    /balancers                 list load balancers
+//	PUT    /faults                    inject download faults; body: download.Faults
 package agent
 
 import (
@@ -30,7 +30,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
 
-// Machines is what the agent does for its clients; machine.Host does it.
+// Machines manages machines. It is implemented by machine.Host.
 type Machines interface {
 	Ensure(ctx context.Context, spec machine.Spec) (machine.State, error)
 	Get(name string) (machine.State, error)
@@ -39,7 +39,7 @@ type Machines interface {
 	Actions
 }
 
-// Orders are what can be done to a machine that exists.
+// Actions are the operations on an existing machine.
 type Actions interface {
 	Start(ctx context.Context, name string) error
 	Stop(ctx context.Context, name string) error
@@ -47,26 +47,26 @@ type Actions interface {
 	Signal(name string, signal machine.Signal) (int, error)
 }
 
-// Balancers makes load balancers; balancer.Keeper does it.
+// Balancers manages load balancers. It is implemented by balancer.Manager.
 type Balancers interface {
 	Ensure(ctx context.Context, spec balancer.Spec) (balancer.State, error)
 	List() ([]balancer.State, error)
 	Remove(name string) error
 }
 
-// FaultSetter is the download server, as far as the agent is concerned.
+// FaultSetter injects download faults. It is implemented by download.Server.
 type FaultSetter interface {
 	SetFaults(faults download.Faults)
 }
 
-// Services are what the agent hands requests on to.
+// Services are the implementations behind the API.
 type Services struct {
 	Machines  Machines
 	Balancers Balancers
 	Downloads FaultSetter
 }
 
-// NewHandler answers the requests of the agent's clients.
+// NewHandler returns the HTTP handler for the API.
 func NewHandler(services Services) http.Handler {
 	mux := http.NewServeMux()
 	handleMachines(mux, services.Machines)
@@ -87,7 +87,7 @@ func handleMachines(mux *http.ServeMux, machines Machines) {
 	mux.HandleFunc("PUT /machines/{name}", func(w http.ResponseWriter, r *http.Request) {
 		var spec machine.Spec
 		if err := json.NewDecoder(r.Body).Decode(&spec); err != nil || spec.Name != r.PathValue("name") {
-			respond(w, nil, fmt.Errorf("%w: the body is not a machine of this name", machine.ErrInvalid))
+			respond(w, nil, fmt.Errorf("%w: the body must be a machine spec whose name matches the path", machine.ErrInvalid))
 			return
 		}
 		state, err := machines.Ensure(r.Context(), spec)
@@ -107,8 +107,8 @@ func handleMachines(mux *http.ServeMux, machines Machines) {
 }
 
 func handleActions(mux *http.ServeMux, machines Actions) {
-	mux.HandleFunc("POST /machines/{name}/{order}", func(w http.ResponseWriter, r *http.Request) {
-		respond(w, struct{}{}, runAction(r.Context(), machines, r.PathValue("name"), r.PathValue("order")))
+	mux.HandleFunc("POST /machines/{name}/{action}", func(w http.ResponseWriter, r *http.Request) {
+		respond(w, struct{}{}, runAction(r.Context(), machines, r.PathValue("name"), r.PathValue("action")))
 	})
 	mux.HandleFunc("POST /machines/{name}/signal", func(w http.ResponseWriter, r *http.Request) {
 		var signal machine.Signal
@@ -125,7 +125,7 @@ func handleBalancers(mux *http.ServeMux, balancers Balancers) {
 	mux.HandleFunc("PUT /balancers/{name}", func(w http.ResponseWriter, r *http.Request) {
 		var spec balancer.Spec
 		if err := json.NewDecoder(r.Body).Decode(&spec); err != nil || spec.Name != r.PathValue("name") {
-			respond(w, nil, fmt.Errorf("%w: the body is not a load balancer of this name", machine.ErrInvalid))
+			respond(w, nil, fmt.Errorf("%w: the body must be a load balancer spec whose name matches the path", machine.ErrInvalid))
 			return
 		}
 		state, err := balancers.Ensure(r.Context(), spec)
@@ -140,7 +140,7 @@ func handleBalancers(mux *http.ServeMux, balancers Balancers) {
 	})
 }
 
-// The orders of POST /machines/<name>/<order>.
+// The actions of POST /machines/<name>/<action>.
 const (
 	actionStart    = "start"
 	actionStop     = "stop"
@@ -156,16 +156,16 @@ func runAction(ctx context.Context, machines Actions, name, action string) error
 	case actionPowerCut:
 		return machines.PowerCut(ctx, name)
 	default:
-		return fmt.Errorf("%w: there is no order %q", machine.ErrInvalid, action)
+		return fmt.Errorf("%w: unknown action %q", machine.ErrInvalid, action)
 	}
 }
 
-// problem is the body of an answer that is not the one asked for.
+// errorResponse is the response body of a failed request.
 type errorResponse struct {
 	Error string `json:"error"`
 }
 
-// statuses gives the errors that clients tell apart a number each.
+// errorsByStatus maps HTTP status codes to the sentinel errors that clients can check for.
 var errorsByStatus = map[int]error{
 	http.StatusNotFound:            machine.ErrNotFound,
 	http.StatusConflict:            machine.ErrNameInUse,
@@ -184,7 +184,7 @@ func respond(w http.ResponseWriter, body any, err error) {
 		status, content = http.StatusInternalServerError, nil
 	}
 	w.WriteHeader(status)
-	// The client has gone if this fails; it will ask again.
+	// A write error means that the client has disconnected.
 	_, _ = w.Write(content)
 }
 
@@ -197,22 +197,22 @@ func statusOf(err error) int {
 	return http.StatusInternalServerError
 }
 
-// Listen opens the agent's socket. One that an agent left behind when it was killed is taken over.
+// Listen opens the agent's socket with mode 0600, replacing any stale socket.
 func Listen(ctx context.Context, socket string) (net.Listener, error) {
 	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return nil, fmt.Errorf("clearing the agent's socket: %w", err)
+		return nil, fmt.Errorf("removing the stale agent socket: %w", err)
 	}
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "unix", socket)
 	if err != nil {
 		return nil, fmt.Errorf("opening the agent's socket: %w", err)
 	}
 	if err := os.Chmod(socket, 0o600); err != nil {
-		return nil, errors.Join(fmt.Errorf("keeping the agent's socket to root: %w", err), listener.Close())
+		return nil, errors.Join(fmt.Errorf("setting the mode of the agent socket: %w", err), listener.Close())
 	}
 	return listener, nil
 }
 
-// Serve answers requests until ctx ends.
+// Serve serves HTTP requests until ctx is canceled.
 func Serve(ctx context.Context, listener net.Listener, handler http.Handler) error {
 	server := &http.Server{Handler: handler, ReadHeaderTimeout: 10 * time.Second}
 	stop := context.AfterFunc(ctx, func() { _ = server.Close() })

@@ -20,7 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine/agent"
 )
 
-// machines remembers what it was asked and answers with err.
+// fakeMachines records calls and returns err.
 type fakeMachines struct {
 	calls        []string
 	spec         machine.Spec
@@ -61,7 +61,7 @@ func (m *fakeMachines) Signal(name string, signal machine.Signal) (int, error) {
 	return 2, m.record("signal", name)
 }
 
-// balancers answers for load balancers in the place of machines.
+// fakeBalancers records load balancer calls in the embedded fakeMachines.
 type fakeBalancers struct{ *fakeMachines }
 
 var balancerState = balancer.State{
@@ -82,7 +82,7 @@ func (b fakeBalancers) Remove(name string) error { return b.record("remove", nam
 
 func (m *fakeMachines) SetFaults(faults download.Faults) { m.faults = faults }
 
-func TestEveryRequestArrives(t *testing.T) {
+func TestClient_MachineRequests(t *testing.T) {
 	ctx := t.Context()
 	m := &fakeMachines{}
 	client := serve(t, m)
@@ -111,7 +111,7 @@ func TestEveryRequestArrives(t *testing.T) {
 	assert.Equal(t, download.Faults{FailNext: 2, BytesPerSecond: 3}, m.faults)
 }
 
-func TestRequestsForLoadBalancersArrive(t *testing.T) {
+func TestClient_LoadBalancerRequests(t *testing.T) {
 	ctx := t.Context()
 	m := &fakeMachines{}
 	client := serve(t, m)
@@ -130,7 +130,7 @@ func TestRequestsForLoadBalancersArrive(t *testing.T) {
 	assert.Equal(t, []string{"balance default.a", "balancers ", "remove default.a"}, m.calls)
 }
 
-func TestSignalsArrive(t *testing.T) {
+func TestClient_Signal(t *testing.T) {
 	m := &fakeMachines{}
 	client := serve(t, m)
 	signal := machine.Signal{Name: "STOP", Process: "k0s", Argument: "controller"}
@@ -141,19 +141,19 @@ func TestSignalsArrive(t *testing.T) {
 	assert.Equal(t, []string{"signal a"}, m.calls)
 }
 
-func TestErrorsKeepTheirMeaning(t *testing.T) {
+func TestClient_PreservesSentinelErrors(t *testing.T) {
 	for _, known := range []error{machine.ErrNotFound, machine.ErrNameInUse, machine.ErrInvalid, machine.ErrPoolExhausted} {
 		client := serve(t, &fakeMachines{err: known})
 		_, err := client.Get(t.Context(), "a")
 		require.ErrorIs(t, err, known)
 	}
-	client := serve(t, &fakeMachines{err: errors.New("out of luck")})
+	client := serve(t, &fakeMachines{err: errors.New("injected failure")})
 	err := client.Start(t.Context(), "a")
-	require.ErrorContains(t, err, "out of luck")
+	require.ErrorContains(t, err, "injected failure")
 	require.ErrorContains(t, err, "500")
 }
 
-func TestABodyMustBeOfTheMachineInThePath(t *testing.T) {
+func TestClient_RejectsNameWithSlash(t *testing.T) {
 	m := &fakeMachines{}
 	client := serve(t, m)
 	_, err := client.Ensure(t.Context(), machine.Spec{Name: "a/stop"})
@@ -161,12 +161,12 @@ func TestABodyMustBeOfTheMachineInThePath(t *testing.T) {
 	assert.Empty(t, m.calls)
 }
 
-func TestAnAgentThatIsAwayIsAnError(t *testing.T) {
+func TestClient_FailsIfAgentIsUnreachable(t *testing.T) {
 	_, err := agent.NewClient(filepath.Join(t.TempDir(), "none")).List(t.Context())
-	require.ErrorContains(t, err, "asking the machine agent")
+	require.ErrorContains(t, err, "calling the machine agent")
 }
 
-func TestTheSocketIsRootsAloneAndTakenOver(t *testing.T) {
+func TestListen_ReplacesStaleSocketWithMode0600(t *testing.T) {
 	socket := filepath.Join(t.TempDir(), "s")
 	require.NoError(t, os.WriteFile(socket, nil, 0o600))
 	listener, err := agent.Listen(t.Context(), socket)
@@ -177,7 +177,7 @@ func TestTheSocketIsRootsAloneAndTakenOver(t *testing.T) {
 	assert.Equal(t, os.FileMode(0o600), info.Mode().Perm())
 }
 
-func TestServeEndsWithItsContext(t *testing.T) {
+func TestServe_StopsOnCancel(t *testing.T) {
 	listener, err := agent.Listen(t.Context(), filepath.Join(t.TempDir(), "s"))
 	require.NoError(t, err)
 	ctx, cancel := context.WithCancel(t.Context())

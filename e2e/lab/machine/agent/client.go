@@ -16,12 +16,13 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
 
-// Client asks an agent. Its errors are those of machine.Host: ErrNotFound, ErrTaken, ErrInvalid, ErrPoolExhausted.
+// Client calls the machine agent. Its errors wrap the sentinel errors of package machine where applicable.
 type Client struct {
 	http *http.Client
 }
 
-// NewClient asks the agent behind a socket. It connects anew for every request, so the agent may come and go.
+// NewClient returns a client for the agent at socket. It opens a connection per request, so it tolerates agent
+// restarts.
 func NewClient(socket string) *Client {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "unix", socket)
@@ -29,7 +30,7 @@ func NewClient(socket string) *Client {
 	return &Client{http: &http.Client{Transport: &http.Transport{DialContext: dial, DisableKeepAlives: true}}}
 }
 
-// Ensure makes and boots a machine unless it exists, and returns its state.
+// Ensure creates and boots a machine unless it exists, and returns its state.
 func (c *Client) Ensure(ctx context.Context, spec machine.Spec) (machine.State, error) {
 	var state machine.State
 	return state, c.do(ctx, http.MethodPut, "/machines/"+spec.Name, spec, &state)
@@ -47,34 +48,35 @@ func (c *Client) List(ctx context.Context) ([]machine.State, error) {
 	return states, c.do(ctx, http.MethodGet, "/machines", nil, &states)
 }
 
-// Destroy removes a machine. One that does not exist is no error.
+// Destroy removes a machine. It succeeds if the machine does not exist.
 func (c *Client) Destroy(ctx context.Context, name string) error {
 	return c.do(ctx, http.MethodDelete, "/machines/"+name, nil, nil)
 }
 
-// Start boots a machine that does not run.
+// Start boots a stopped machine.
 func (c *Client) Start(ctx context.Context, name string) error {
 	return c.action(ctx, name, actionStart)
 }
 
-// Stop shuts a machine down.
+// Stop shuts a machine down gracefully.
 func (c *Client) Stop(ctx context.Context, name string) error {
 	return c.action(ctx, name, actionStop)
 }
 
-// PowerCut ends a machine at once.
+// PowerCut kills a machine immediately.
 func (c *Client) PowerCut(ctx context.Context, name string) error {
 	return c.action(ctx, name, actionPowerCut)
 }
 
-// Signal sends a signal to processes of a machine and returns how many there were, at least one.
+// Signal signals the matching processes on a machine and returns their count. It returns machine.ErrNotFound if none
+// match.
 func (c *Client) Signal(ctx context.Context, name string, signal machine.Signal) (int, error) {
 	var count int
 	err := c.do(ctx, http.MethodPost, "/machines/"+name+"/signal", signal, &count)
 	return count, err
 }
 
-// EnsureBalancer makes a load balancer unless it exists, gives it its back ends, and returns its state.
+// EnsureBalancer creates or updates a load balancer and returns its state.
 func (c *Client) EnsureBalancer(ctx context.Context, spec balancer.Spec) (balancer.State, error) {
 	var state balancer.State
 	err := c.do(ctx, http.MethodPut, "/balancers/"+spec.Name, spec, &state)
@@ -88,12 +90,12 @@ func (c *Client) ListBalancers(ctx context.Context) ([]balancer.State, error) {
 	return states, err
 }
 
-// RemoveBalancer removes a load balancer. One that does not exist is no error.
+// RemoveBalancer removes a load balancer. It succeeds if the load balancer does not exist.
 func (c *Client) RemoveBalancer(ctx context.Context, name string) error {
 	return c.do(ctx, http.MethodDelete, "/balancers/"+name, nil, nil)
 }
 
-// SetFaults makes downloads fail.
+// SetFaults replaces the faults injected into downloads.
 func (c *Client) SetFaults(ctx context.Context, faults download.Faults) error {
 	return c.do(ctx, http.MethodPut, "/faults", faults, nil)
 }
@@ -105,15 +107,15 @@ func (c *Client) action(ctx context.Context, name, action string) error {
 func (c *Client) do(ctx context.Context, method, path string, body, result any) error {
 	content, err := json.Marshal(body)
 	if err != nil {
-		return fmt.Errorf("asking the machine agent: %w", err)
+		return fmt.Errorf("calling the machine agent: %w", err)
 	}
 	request, err := http.NewRequestWithContext(ctx, method, "http://agent"+path, bytes.NewReader(content))
 	if err != nil {
-		return fmt.Errorf("asking the machine agent: %w", err)
+		return fmt.Errorf("calling the machine agent: %w", err)
 	}
 	response, err := c.http.Do(request)
 	if err != nil {
-		return fmt.Errorf("asking the machine agent: %w", err)
+		return fmt.Errorf("calling the machine agent: %w", err)
 	}
 	defer response.Body.Close()
 	if response.StatusCode != http.StatusOK {
@@ -123,7 +125,7 @@ func (c *Client) do(ctx context.Context, method, path string, body, result any) 
 		return nil
 	}
 	if err := json.NewDecoder(response.Body).Decode(result); err != nil {
-		return fmt.Errorf("reading the machine agent's answer: %w", err)
+		return fmt.Errorf("reading the machine agent's response: %w", err)
 	}
 	return nil
 }
@@ -135,7 +137,7 @@ func responseError(response *http.Response) error {
 		p.Error = string(content)
 	}
 	if known, exists := errorsByStatus[response.StatusCode]; exists {
-		return fmt.Errorf("the machine agent refuses: %w (%s)", known, p.Error)
+		return fmt.Errorf("the machine agent rejected the request: %w (%s)", known, p.Error)
 	}
-	return fmt.Errorf("the machine agent answers %s: %s", response.Status, p.Error)
+	return fmt.Errorf("the machine agent returned %s: %s", response.Status, p.Error)
 }

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Who asked for what, without bodies: requests per ServiceAccount are counted from this log.
+# Log every request without its body. Tests use this log to count requests per ServiceAccount.
 apiVersion: audit.k8s.io/v1
 kind: Policy
 omitStages: [RequestReceived]

@@ -9,6 +9,6 @@ clusterCIDR: {{.PodCIDR}}
 clientConnection: {kubeconfig: {{.Config}}/kube-proxy.kubeconfig}
 hostnameOverride: {{.NodeName}}
 oomScoreAdj: 0
-# The sysctls behind these belong to the whole host.
+# Do not change the conntrack sysctls, which affect the whole host.
 conntrack: {maxPerCore: 0, min: 0, tcpEstablishedTimeout: 0s, tcpCloseWaitTimeout: 0s}
 iptables: {minSyncPeriod: 0s}

@@ -17,7 +17,7 @@ cgroupDriver: cgroupfs
 cgroupRoot: {{.CgroupRoot}}
 cgroupsPerQOS: true
 enforceNodeAllocatable: []
-# Hosts of either cgroup version, with swap and with little disk left are all fine for a lab.
+# Support hosts with cgroup v1, swap or little free disk space.
 failCgroupV1: false
 failSwapOn: false
 evictionHard: {}
@@ -28,10 +28,9 @@ podLogsDir: /var/log/pods
 volumePluginDir: {{.State}}/kubelet/volume-plugins
 registerWithTaints: []
 shutdownGracePeriod: 0s
-# Scenarios kill managers many times. By default a container waits 10 s before its first restart, and then twice as long
-# each time.
+# Scenarios kill managers repeatedly. The default backoff starts at 10 s and doubles with each restart.
 crashLoopBackOff: {maxContainerRestartPeriod: 1s}
 nodeStatusUpdateFrequency: 10s
-# A lab starts many pods at once and waits for each.
+# Tests start many pods concurrently and wait for all of them.
 serializeImagePulls: false
 syncFrequency: 10s

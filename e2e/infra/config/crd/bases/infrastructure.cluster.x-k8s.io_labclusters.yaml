@@ -38,9 +38,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          LabCluster is the infrastructure of one cluster. With a load balancer it has an endpoint for the control plane; without
-          one it is nothing but the promise that it is there, and waits, as providers without load balancers do, until the Cluster
-          has got an endpoint from its control plane.
+          LabCluster is the infrastructure of a cluster. If spec.loadBalancer is set, it provides the control plane endpoint.
+          Otherwise it creates no resources and is marked as provisioned once the Cluster has an endpoint.
         properties:
           apiVersion:
             description: |-
@@ -63,8 +62,8 @@ spec:
             description: spec is the desired state.
             properties:
               controlPlaneEndpoint:
-                description: controlPlaneEndpoint is where the control plane is reached.
-                  It is set by the provider when there is a load balancer.
+                description: controlPlaneEndpoint is the address of the API server.
+                  The provider sets it if loadBalancer is set.
                 minProperties: 1
                 properties:
                   host:
@@ -80,8 +79,9 @@ spec:
                     type: integer
                 type: object
               failureDomains:
-                description: failureDomains are what the machines of the cluster can
-                  be spread over. They fail together in name only.
+                description: |-
+                  failureDomains lists the failure domains that Machines can be spread across. They are names only and provide no
+                  isolation.
                 items:
                   description: |-
                     FailureDomain is the Schema for Cluster API failure domains.
@@ -112,15 +112,15 @@ spec:
                 x-kubernetes-list-type: map
               loadBalancer:
                 description: |-
-                  loadBalancer asks for a TCP load balancer in front of the control plane's machines. Without one the endpoint comes
-                  from the control plane.
+                  loadBalancer configures a TCP load balancer for the control plane machines. If omitted, the control plane provider
+                  or the user must set the Cluster's endpoint. It cannot be added or removed after creation.
                 properties:
                   ports:
                     default:
                     - 6443
                     description: |-
-                      ports are what it listens on, and what the machines do. The first is that of the control plane's endpoint. 9443,
-                      where k0s controllers join each other, is none of them.
+                      ports lists the TCP ports to forward to the same ports on the machines. The first is used for the control plane
+                      endpoint. Port 9443 (the k0s join API) is not allowed. Defaults to [6443]. Immutable.
                     items:
                       format: int32
                       maximum: 65535
@@ -131,22 +131,23 @@ spec:
                     type: array
                     x-kubernetes-list-type: set
                     x-kubernetes-validations:
-                    - message: controllers join each other at port 9443 without a
-                        load balancer
+                    - message: 'must not contain 9443: controllers connect to the
+                        k0s join API directly'
                       rule: '!self.exists(port, port == 9443)'
-                    - message: 'ports cannot change: make another Cluster'
+                    - message: ports is immutable; create a new Cluster instead
                       rule: self == oldSelf
                 type: object
             type: object
             x-kubernetes-validations:
-            - message: 'loadBalancer cannot be added or removed later: make another
-                Cluster'
+            - message: loadBalancer cannot be added or removed after creation; create
+                a new Cluster instead
               rule: has(self.loadBalancer) == has(oldSelf.loadBalancer)
           status:
             description: status is the observed state.
             properties:
               conditions:
-                description: conditions holds Ready.
+                description: conditions represents the current state of the object.
+                  The only condition type is Ready.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -207,8 +208,8 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failureDomains:
-                description: failureDomains are those of the spec, where Cluster API
-                  looks for them.
+                description: failureDomains is a copy of spec.failureDomains, as required
+                  by the Cluster API contract.
                 items:
                   description: |-
                     FailureDomain is the Schema for Cluster API failure domains.
@@ -238,13 +239,13 @@ spec:
                 - name
                 x-kubernetes-list-type: map
               initialization:
-                description: initialization holds the progress that Cluster API looks
-                  at.
+                description: initialization reports the progress of initial provisioning
+                  to Cluster API.
                 minProperties: 1
                 properties:
                   provisioned:
-                    description: provisioned is true from the moment the infrastructure
-                      is complete.
+                    description: provisioned is true once the infrastructure has been
+                      created. It never reverts to false.
                     type: boolean
                 type: object
             type: object

@@ -21,7 +21,8 @@ spec:
   - name: v1beta2
     schema:
       openAPIV3Schema:
-        description: LabClusterTemplate is what Cluster API makes LabClusters from.
+        description: LabClusterTemplate is a template from which Cluster API creates
+          LabClusters.
         properties:
           apiVersion:
             description: |-
@@ -44,10 +45,12 @@ spec:
             description: spec is the desired state.
             properties:
               template:
-                description: template is what a LabCluster made from it looks like.
+                description: template describes the LabClusters created from this
+                  template.
                 properties:
                   metadata:
-                    description: metadata goes onto the LabCluster.
+                    description: metadata contains the labels and annotations of the
+                      LabCluster.
                     minProperties: 1
                     properties:
                       annotations:
@@ -70,12 +73,11 @@ spec:
                         type: object
                     type: object
                   spec:
-                    description: spec is that of the LabCluster.
+                    description: spec is the desired state of the LabCluster.
                     properties:
                       controlPlaneEndpoint:
-                        description: controlPlaneEndpoint is where the control plane
-                          is reached. It is set by the provider when there is a load
-                          balancer.
+                        description: controlPlaneEndpoint is the address of the API
+                          server. The provider sets it if loadBalancer is set.
                         minProperties: 1
                         properties:
                           host:
@@ -93,8 +95,9 @@ spec:
                             type: integer
                         type: object
                       failureDomains:
-                        description: failureDomains are what the machines of the cluster
-                          can be spread over. They fail together in name only.
+                        description: |-
+                          failureDomains lists the failure domains that Machines can be spread across. They are names only and provide no
+                          isolation.
                         items:
                           description: |-
                             FailureDomain is the Schema for Cluster API failure domains.
@@ -125,15 +128,15 @@ spec:
                         x-kubernetes-list-type: map
                       loadBalancer:
                         description: |-
-                          loadBalancer asks for a TCP load balancer in front of the control plane's machines. Without one the endpoint comes
-                          from the control plane.
+                          loadBalancer configures a TCP load balancer for the control plane machines. If omitted, the control plane provider
+                          or the user must set the Cluster's endpoint. It cannot be added or removed after creation.
                         properties:
                           ports:
                             default:
                             - 6443
                             description: |-
-                              ports are what it listens on, and what the machines do. The first is that of the control plane's endpoint. 9443,
-                              where k0s controllers join each other, is none of them.
+                              ports lists the TCP ports to forward to the same ports on the machines. The first is used for the control plane
+                              endpoint. Port 9443 (the k0s join API) is not allowed. Defaults to [6443]. Immutable.
                             items:
                               format: int32
                               maximum: 65535
@@ -144,16 +147,16 @@ spec:
                             type: array
                             x-kubernetes-list-type: set
                             x-kubernetes-validations:
-                            - message: controllers join each other at port 9443 without
-                                a load balancer
+                            - message: 'must not contain 9443: controllers connect
+                                to the k0s join API directly'
                               rule: '!self.exists(port, port == 9443)'
-                            - message: 'ports cannot change: make another Cluster'
+                            - message: ports is immutable; create a new Cluster instead
                               rule: self == oldSelf
                         type: object
                     type: object
                     x-kubernetes-validations:
-                    - message: 'loadBalancer cannot be added or removed later: make
-                        another Cluster'
+                    - message: loadBalancer cannot be added or removed after creation;
+                        create a new Cluster instead
                       rule: has(self.loadBalancer) == has(oldSelf.loadBalancer)
                 type: object
             required:

@@ -31,8 +31,8 @@ spec:
     name: v1beta2
     schema:
       openAPIV3Schema:
-        description: LabMachinePool is a number of machines that boot with the same
-          bootstrap data.
+        description: LabMachinePool is a group of machines that boot with the bootstrap
+          data of a MachinePool.
         properties:
           apiVersion:
             description: |-
@@ -55,8 +55,8 @@ spec:
             description: spec is the desired state.
             properties:
               providerIDList:
-                description: 'providerIDList is set by the provider: the machines
-                  that exist.'
+                description: providerIDList lists the provider IDs of the machines
+                  in the pool. It is set by the provider.
                 items:
                   maxLength: 512
                   minLength: 1
@@ -69,7 +69,8 @@ spec:
             description: status is the observed state.
             properties:
               conditions:
-                description: conditions holds Ready.
+                description: conditions represents the current state of the object.
+                  The only condition type is Ready.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -130,18 +131,18 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               initialization:
-                description: initialization holds the progress that Cluster API looks
-                  at.
+                description: initialization reports the progress of initial provisioning
+                  to Cluster API.
                 minProperties: 1
                 properties:
                   provisioned:
-                    description: provisioned is true from the moment the infrastructure
-                      is complete.
+                    description: provisioned is true once the infrastructure has been
+                      created. It never reverts to false.
                     type: boolean
                 type: object
               ready:
-                description: 'ready is true once the machines exist: Cluster API still
-                  reads it of pools.'
+                description: ready is true once the machines have been created. Cluster
+                  API still requires this field for machine pools.
                 type: boolean
               replicas:
                 description: replicas is the number of machines that exist.

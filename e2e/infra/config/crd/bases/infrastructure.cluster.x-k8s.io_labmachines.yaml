@@ -41,8 +41,8 @@ spec:
     name: v1beta2
     schema:
       openAPIV3Schema:
-        description: 'LabMachine is one machine of the lab: a container that boots
-          Debian and runs cloud-init on the bootstrap data.'
+        description: LabMachine is a systemd-nspawn container that boots Debian and
+          runs cloud-init with the bootstrap data of a Machine.
         properties:
           apiVersion:
             description: |-
@@ -70,7 +70,8 @@ spec:
                   The host name resolves to its address, and status.addresses reports it as the InternalIP.
                 type: boolean
               providerID:
-                description: providerID is set by the provider when the machine exists.
+                description: providerID identifies the machine as lab://<name>. The
+                  provider sets it after creating the machine.
                 maxLength: 512
                 minLength: 1
                 type: string
@@ -79,8 +80,7 @@ spec:
             description: status is the observed state.
             properties:
               addresses:
-                description: addresses are where the machine can be reached, its host
-                  name among them.
+                description: addresses lists the hostname and IP address of the machine.
                 items:
                   description: MachineAddress contains information for the node's
                     address.
@@ -108,7 +108,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               conditions:
-                description: conditions holds Ready.
+                description: conditions represents the current state of the object.
+                  The only condition type is Ready.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -169,18 +170,19 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               failureDomain:
-                description: failureDomain is the one that the Machine asked for.
+                description: failureDomain is the failure domain specified by the
+                  Machine.
                 maxLength: 256
                 minLength: 1
                 type: string
               initialization:
-                description: initialization holds the progress that Cluster API looks
-                  at.
+                description: initialization reports the progress of initial provisioning
+                  to Cluster API.
                 minProperties: 1
                 properties:
                   provisioned:
-                    description: provisioned is true from the moment the infrastructure
-                      is complete.
+                    description: provisioned is true once the infrastructure has been
+                      created. It never reverts to false.
                     type: boolean
                 type: object
             type: object

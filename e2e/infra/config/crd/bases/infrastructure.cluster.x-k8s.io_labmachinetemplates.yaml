@@ -21,7 +21,8 @@ spec:
   - name: v1beta2
     schema:
       openAPIV3Schema:
-        description: LabMachineTemplate is what Cluster API makes LabMachines from.
+        description: LabMachineTemplate is a template from which Cluster API creates
+          LabMachines.
         properties:
           apiVersion:
             description: |-
@@ -44,10 +45,12 @@ spec:
             description: spec is the desired state.
             properties:
               template:
-                description: template is what a LabMachine made from it looks like.
+                description: template describes the LabMachines created from this
+                  template.
                 properties:
                   metadata:
-                    description: metadata goes onto the LabMachine.
+                    description: metadata contains the labels and annotations of the
+                      LabMachine.
                     minProperties: 1
                     properties:
                       annotations:
@@ -70,7 +73,7 @@ spec:
                         type: object
                     type: object
                   spec:
-                    description: spec is that of the LabMachine.
+                    description: spec is the desired state of the LabMachine.
                     properties:
                       isolatedInterface:
                         description: |-
@@ -78,8 +81,8 @@ spec:
                           The host name resolves to its address, and status.addresses reports it as the InternalIP.
                         type: boolean
                       providerID:
-                        description: providerID is set by the provider when the machine
-                          exists.
+                        description: providerID identifies the machine as lab://<name>.
+                          The provider sets it after creating the machine.
                         maxLength: 512
                         minLength: 1
                         type: string

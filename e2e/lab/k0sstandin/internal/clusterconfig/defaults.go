@@ -9,7 +9,7 @@ import (
 	"strings"
 )
 
-// Names of the storage types and of the network provider that the stand-in leaves to others.
+// Values of spec.storage.type and spec.network.provider.
 const (
 	StorageEtcd    = "etcd"
 	StorageKine    = "kine"
@@ -33,7 +33,7 @@ func (s Spec) withDefaults(address string) Spec {
 	return s
 }
 
-// The names and tags are those of k0s v1.36.3+k0s.2, so that the lab's images serve both programs.
+// withDefaults uses the image names of k0s v1.36.3+k0s.2, so that the lab's images work with both k0s and the stand-in.
 func (i Images) withDefaults() Images {
 	const registry = "quay.io/k0sproject/"
 	i.DefaultPullPolicy = cmp.Or(i.DefaultPullPolicy, "IfNotPresent")
@@ -48,7 +48,7 @@ func (i Image) or(image, version string) Image {
 	return Image{Image: cmp.Or(i.Image, image), Version: cmp.Or(i.Version, version)}
 }
 
-// ExternalHost is the host of the external address, without a port.
+// ExternalHost returns the external address without the port.
 func (a API) ExternalHost() string {
 	if host, _, err := net.SplitHostPort(a.ExternalAddress); err == nil {
 		return host
@@ -56,7 +56,7 @@ func (a API) ExternalHost() string {
 	return a.ExternalAddress
 }
 
-// ExternalPort is the port that clients outside use.
+// ExternalPort returns the API server port for external clients.
 func (a API) ExternalPort() int {
 	if _, port, err := net.SplitHostPort(a.ExternalAddress); err == nil {
 		if number, err := strconv.Atoi(port); err == nil {
@@ -66,16 +66,16 @@ func (a API) ExternalPort() int {
 	return a.Port
 }
 
-// ExternalURL is where nodes and their pods reach the API server.
+// ExternalURL returns the API server URL for nodes and pods.
 func (a API) ExternalURL() string {
 	host := cmp.Or(a.ExternalHost(), a.Address)
 	return "https://" + net.JoinHostPort(host, strconv.Itoa(a.ExternalPort()))
 }
 
-// PodCIDRs are the pods' ranges as programs take them, the primary family first.
+// PodCIDRs returns the comma-separated pod CIDRs, primary address family first.
 func (n Network) PodCIDRs() string { return n.ranges(n.PodCIDR, n.DualStack.IPv6PodCIDR) }
 
-// ServiceCIDRs are the ranges of Services as programs take them, the primary family first.
+// ServiceCIDRs returns the comma-separated Service CIDRs, primary address family first.
 func (n Network) ServiceCIDRs() string { return n.ranges(n.ServiceCIDR, n.DualStack.IPv6ServiceCIDR) }
 
 func (n Network) ranges(v4, v6 string) string {
@@ -89,7 +89,7 @@ func (n Network) ranges(v4, v6 string) string {
 	}
 }
 
-// AgentAddress is the host and port that konnectivity agents dial.
+// AgentAddress returns the host and port that konnectivity agents dial.
 func (s Spec) AgentAddress() (host string, port int) {
 	host, port = cmp.Or(s.API.ExternalHost(), s.API.Address), s.Konnectivity.AgentPort
 	external := s.Konnectivity.ExternalAddress
@@ -104,12 +104,12 @@ func (s Spec) AgentAddress() (host string, port int) {
 	return strings.Trim(external, "[]"), port
 }
 
-// Joinable is whether another controller could use the same storage, which makes k0s elect a leader.
+// Joinable reports whether multiple controllers can share the storage. If so, k0s uses leader election.
 func (s Storage) Joinable() bool {
 	return s.Type == StorageEtcd || !strings.HasPrefix(s.Kine.DataSource, "sqlite") && s.Kine.DataSource != ""
 }
 
-// FeatureGatesFor lists the gates of one component as its --feature-gates value wants them.
+// FeatureGatesFor returns the --feature-gates value for a component.
 func (s Spec) FeatureGatesFor(component string) string {
 	var gates []string
 	for _, gate := range s.FeatureGates {

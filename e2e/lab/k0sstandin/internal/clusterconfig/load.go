@@ -12,10 +12,10 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// DefaultPath is read when no --config is given; it alone may be missing.
+// DefaultPath is the default for --config. Unlike other paths, it does not have to exist.
 const DefaultPath = "/etc/k0s/k0s.yaml"
 
-// Load reads and checks the file at path; address is the node's own, for what the file leaves open.
+// Load reads, defaults and validates the file at path. address is the default for the API and etcd peer addresses.
 func Load(path, address string) (Config, error) {
 	data, err := os.ReadFile(path)
 	if errors.Is(err, fs.ErrNotExist) && path == DefaultPath {
@@ -36,7 +36,7 @@ func Load(path, address string) (Config, error) {
 	return cfg, nil
 }
 
-// Parse decodes data, refusing every key that Config does not name.
+// Parse decodes data and rejects unknown keys.
 func Parse(data []byte) (Config, error) {
 	cfg := Config{APIVersion: APIVersion, Kind: Kind}
 	if err := yaml.UnmarshalStrict(data, &cfg); err != nil {
@@ -48,7 +48,7 @@ func Parse(data []byte) (Config, error) {
 	return cfg, nil
 }
 
-// ClusterWide is what the file says, without defaults, as far as it belongs into the object kube-system/k0s.
+// ClusterWide returns the settings from the file that belong in the ClusterConfig kube-system/k0s, without defaults.
 func (c Config) ClusterWide() Spec {
 	s := c.raw
 	s.API, s.Storage = API{}, Storage{}
@@ -56,7 +56,8 @@ func (c Config) ClusterWide() Spec {
 	return s
 }
 
-// WithClusterWide is s with everything cluster-wide replaced by the spec of the object kube-system/k0s.
+// WithClusterWide combines the node-local settings of s with object, the spec of the ClusterConfig kube-system/k0s, and
+// validates the result.
 func (s Spec) WithClusterWide(object any) (Spec, error) {
 	data, err := json.Marshal(object)
 	if err != nil {

@@ -9,14 +9,14 @@ import (
 	"strings"
 )
 
-// nodeLocal are the keys that have no place in the object kube-system/k0s.
+// nodeLocal lists the keys that are not allowed in the ClusterConfig object.
 var nodeLocal = []string{
 	"spec.api", "spec.storage", "spec.network.serviceCIDR", "spec.network.clusterDomain",
 	"spec.network.primaryAddressFamily",
 }
 
-// Schema is the OpenAPI schema of the object kube-system/k0s. It follows from Spec, so file and object agree on what
-// exists, and an apply with a misplaced key is refused by the API server.
+// Schema returns the OpenAPI schema of the ClusterConfig CRD. It is derived from Spec, so the API server rejects the
+// same unknown keys as Parse.
 func Schema() map[string]any {
 	return map[string]any{
 		"type": "object",

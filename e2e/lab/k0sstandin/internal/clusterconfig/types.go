@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package clusterconfig is the stand-in's reading of k0s's ClusterConfig: the keys that the lab's clusters use, read
-// strictly. A key that is not listed here is an error, also where k0s itself would overlook it, so that a wrong or
-// misplaced key never passes unnoticed.
+// Package clusterconfig parses the subset of the k0s ClusterConfig that the lab's clusters use. It rejects all other
+// keys, even those that k0s ignores, to catch misspelled or misplaced keys.
 package clusterconfig
 
 import "encoding/json"
 
-// Identity of the configuration, as file and as object in the cluster.
+// The type and name of the ClusterConfig object.
 const (
 	APIVersion = "k0s.k0sproject.io/v1beta1"
 	Kind       = "ClusterConfig"
@@ -25,13 +24,13 @@ type Config struct {
 	raw Spec
 }
 
-// Metadata is what a configuration file may say about its own name.
+// Metadata is the object metadata allowed in a configuration file.
 type Metadata struct {
 	Name      string `json:"name,omitempty"`
 	Namespace string `json:"namespace,omitempty"`
 }
 
-// Spec holds node-local settings (API, Storage and part of Network) beside settings of the whole cluster.
+// Spec contains both node-local settings (API, Storage and part of Network) and cluster-wide settings.
 type Spec struct {
 	API               API             `json:"api,omitzero"`
 	Storage           Storage         `json:"storage,omitzero"`
@@ -45,7 +44,7 @@ type Spec struct {
 	Telemetry         Telemetry       `json:"telemetry,omitzero"`
 }
 
-// API is how the API server of this node is reached.
+// API configures the API server of this node.
 type API struct {
 	Address           string            `json:"address,omitempty"`
 	OnlyBindToAddress bool              `json:"onlyBindToAddress,omitempty"`
@@ -57,21 +56,21 @@ type API struct {
 	RawArgs           []string          `json:"rawArgs,omitempty"`
 }
 
-// Storage is where the API server of this node keeps its objects.
+// Storage configures the datastore of the API server.
 type Storage struct {
 	Type string `json:"type,omitempty"`
 	Etcd Etcd   `json:"etcd,omitzero"`
 	Kine Kine   `json:"kine,omitzero"`
 }
 
-// Etcd is an etcd run here, or an external one.
+// Etcd configures a managed or external etcd cluster.
 type Etcd struct {
 	PeerAddress     string            `json:"peerAddress,omitempty"`
 	ExtraArgs       map[string]string `json:"extraArgs,omitempty"`
 	ExternalCluster *ExternalCluster  `json:"externalCluster,omitempty"`
 }
 
-// ExternalCluster is an etcd that somebody else runs.
+// ExternalCluster is an etcd cluster that k0s does not manage.
 type ExternalCluster struct {
 	Endpoints      []string `json:"endpoints"`
 	EtcdPrefix     string   `json:"etcdPrefix"`
@@ -80,19 +79,19 @@ type ExternalCluster struct {
 	ClientKeyFile  string   `json:"clientKeyFile,omitempty"`
 }
 
-// Kine is a database behind an etcd facade.
+// Kine configures kine, which serves the etcd API from a SQL database.
 type Kine struct {
 	DataSource string            `json:"dataSource,omitempty"`
 	ExtraArgs  map[string]string `json:"extraArgs,omitempty"`
 }
 
-// Component carries flags for one Kubernetes program.
+// Component contains additional flags for a Kubernetes component.
 type Component struct {
 	ExtraArgs map[string]string `json:"extraArgs,omitempty"`
 	RawArgs   []string          `json:"rawArgs,omitempty"`
 }
 
-// Network is the cluster's address plan.
+// Network configures cluster networking.
 type Network struct {
 	Provider             string    `json:"provider,omitempty"`
 	PodCIDR              string    `json:"podCIDR,omitempty"`
@@ -103,33 +102,33 @@ type Network struct {
 	KubeProxy            KubeProxy `json:"kubeProxy,omitzero"`
 }
 
-// DualStack adds IPv6 ranges to the IPv4 ones.
+// DualStack configures IPv6 CIDRs in addition to the IPv4 CIDRs.
 type DualStack struct {
 	Enabled         bool   `json:"enabled,omitempty"`
 	IPv6PodCIDR     string `json:"IPv6podCIDR,omitempty"`
 	IPv6ServiceCIDR string `json:"IPv6serviceCIDR,omitempty"`
 }
 
-// KubeProxy is whether and how kube-proxy runs.
+// KubeProxy configures kube-proxy.
 type KubeProxy struct {
 	Disabled bool   `json:"disabled,omitempty"`
 	Mode     string `json:"mode,omitempty"`
 }
 
-// Konnectivity is the tunnel from the control plane to the nodes.
+// Konnectivity configures the tunnel from the control plane to the nodes.
 type Konnectivity struct {
 	AgentPort       int    `json:"agentPort,omitempty"`
 	AdminPort       int    `json:"adminPort,omitempty"`
 	ExternalAddress string `json:"externalAddress,omitempty"`
 }
 
-// WorkerProfile is a fragment of a KubeletConfiguration under a name.
+// WorkerProfile is a named set of KubeletConfiguration overrides.
 type WorkerProfile struct {
 	Name   string          `json:"name"`
 	Values json.RawMessage `json:"values,omitempty"`
 }
 
-// Images overrides where add-ons come from.
+// Images overrides the add-on images.
 type Images struct {
 	DefaultPullPolicy string `json:"default_pull_policy,omitempty"`
 	Konnectivity      Image  `json:"konnectivity,omitzero"`
@@ -144,17 +143,17 @@ type Image struct {
 	Version string `json:"version,omitempty"`
 }
 
-// URI is the reference of the image.
+// URI returns the image reference.
 func (i Image) URI() string { return i.Image + ":" + i.Version }
 
-// FeatureGate switches a Kubernetes feature in the named components (all when none is named).
+// FeatureGate sets a Kubernetes feature gate for the listed components, or for all components if the list is empty.
 type FeatureGate struct {
 	Name       string   `json:"name"`
 	Enabled    bool     `json:"enabled"`
 	Components []string `json:"components,omitempty"`
 }
 
-// Telemetry is accepted and never sent.
+// Telemetry is accepted but has no effect.
 type Telemetry struct {
 	Enabled bool `json:"enabled,omitempty"`
 }

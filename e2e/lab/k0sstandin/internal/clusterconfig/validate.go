@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation"
 )
 
-// Validate checks the values as k0s does, without asking the cluster.
+// Validate performs the same static validation as k0s.
 func (s Spec) Validate() error {
 	return errors.Join(s.API.validate(), s.Storage.validate(), s.Network.validate(), s.Konnectivity.validate(),
 		validateProfiles(s.WorkerProfiles))
@@ -21,7 +21,7 @@ func (s Spec) Validate() error {
 func (a API) validate() error {
 	var errs []error
 	if address, err := netip.ParseAddr(a.Address); err != nil || address.IsUnspecified() {
-		errs = append(errs, fmt.Errorf("spec.api.address: %q is no usable IP address", a.Address))
+		errs = append(errs, fmt.Errorf("spec.api.address: %q is not a usable IP address", a.Address))
 	}
 	if a.ExternalAddress != "" {
 		errs = append(errs, validateHost("spec.api.externalAddress", a.ExternalHost()))
@@ -54,7 +54,7 @@ func (e ExternalCluster) validate() error {
 	}
 	tls := []string{e.CAFile, e.ClientCertFile, e.ClientKeyFile}
 	if set := slices.DeleteFunc(tls, func(file string) bool { return file == "" }); len(set) != 0 && len(set) != 3 {
-		errs = append(errs, errors.New(path+": caFile, clientCertFile and clientKeyFile belong together"))
+		errs = append(errs, errors.New(path+": caFile, clientCertFile and clientKeyFile must be set together"))
 	}
 	return errors.Join(errs...)
 }
@@ -100,7 +100,7 @@ func validateProfiles(profiles []WorkerProfile) error {
 		}
 		for _, locked := range []string{"clusterDNS", "clusterDomain", "staticPodURL"} {
 			if _, found := values[locked]; found {
-				errs = append(errs, fmt.Errorf("%s.values.%s: is set by k0s", path, locked))
+				errs = append(errs, fmt.Errorf("%s.values.%s: is managed by k0s and must not be set", path, locked))
 			}
 		}
 	}
@@ -128,5 +128,5 @@ func oneOf(path, value string, allowed ...string) error {
 	if slices.Contains(allowed, value) {
 		return nil
 	}
-	return fmt.Errorf("%s: %q is none of %q", path, value, allowed)
+	return fmt.Errorf("%s: unsupported value %q, must be one of %q", path, value, allowed)
 }

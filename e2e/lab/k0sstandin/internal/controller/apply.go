@@ -24,7 +24,7 @@ type applier struct {
 func (c *Controller) newApplier() (*applier, error) {
 	client, err := dynamic.NewForConfig(c.rest)
 	if err != nil {
-		return nil, fmt.Errorf("making client: %w", err)
+		return nil, fmt.Errorf("creating client: %w", err)
 	}
 	cached := memory.NewMemCacheClient(c.client.Discovery())
 	return &applier{client: client, mapper: restmapper.NewDeferredDiscoveryRESTMapper(cached)}, nil
@@ -34,7 +34,7 @@ func (a *applier) resource(object *unstructured.Unstructured) (dynamic.ResourceI
 	kind := object.GroupVersionKind()
 	mapping, err := a.mapper.RESTMapping(kind.GroupKind(), kind.Version)
 	if err != nil {
-		return nil, fmt.Errorf("looking for %s: %w", kind.Kind, err)
+		return nil, fmt.Errorf("finding the REST mapping for %s: %w", kind.Kind, err)
 	}
 	resource := a.client.Resource(mapping.Resource)
 	if mapping.Scope.Name() == meta.RESTScopeNameNamespace {

@@ -13,7 +13,6 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0sstandin/internal/clusterconfig"
 )
 
-// configDefinition is the CustomResourceDefinition of the cluster-wide configuration.
 func clusterConfigCRD() *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "apiextensions.k8s.io/v1", "kind": "CustomResourceDefinition",
@@ -32,8 +31,8 @@ func clusterConfigCRD() *unstructured.Unstructured {
 	}}
 }
 
-// report tells the verdict about the object as an Event, the only place where k0s tells it.
-func (f *configReconciler) report(ctx context.Context, object *unstructured.Unstructured, reconcileErr error) {
+// report emits an Event with the result of reconciling the ClusterConfig. k0s reports the result nowhere else.
+func (r *configReconciler) report(ctx context.Context, object *unstructured.Unstructured, reconcileErr error) {
 	hostname, _ := os.Hostname()
 	now := metav1.Now()
 	event := &corev1.Event{
@@ -49,9 +48,9 @@ func (f *configReconciler) report(ctx context.Context, object *unstructured.Unst
 	if reconcileErr != nil {
 		event.Type, event.Reason, event.Message = corev1.EventTypeWarning, "FailedReconciling", reconcileErr.Error()
 	}
-	if _, err := f.Controller.client.CoreV1().
+	if _, err := r.Controller.client.CoreV1().
 		Events(clusterconfig.Namespace).
 		Create(ctx, event, metav1.CreateOptions{}); err != nil {
-		f.Log.Warn("reporting on the cluster configuration", "error", err)
+		r.Log.Warn("Failed to create ClusterConfig Event", "error", err)
 	}
 }

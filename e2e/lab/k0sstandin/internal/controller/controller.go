@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package controller is `k0s controller` of the stand-in: a control plane of real programs, started in the order and
-// with the files that k0s uses.
+// Package controller implements `k0s controller` for the stand-in. It starts real control plane components in the same
+// order and with the same files as k0s.
 package controller
 
 import (
@@ -30,14 +30,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0sstandin/internal/process"
 )
 
-// Components are the names that --disable-components takes.
+// Components lists the valid values of --disable-components.
 var Components = []string{
 	"applier-manager", "autopilot", "control-api", "coredns", "csr-approver", "endpoint-reconciler", "helm",
 	"konnectivity-server", "kube-controller-manager", "kube-proxy", "kube-scheduler", "metrics-server",
 	"network-provider", "node-role", "system-rbac", "update-prober", "windows-node", "worker-config",
 }
 
-// readyLimit is how long a program may take until it is ready before everything is given up.
+// readyTimeout is the time a component has to become ready.
 const readyTimeout = 2 * time.Minute
 
 // Controller is one controller node.
@@ -48,7 +48,7 @@ type Controller struct {
 	DynamicConfig bool
 	// Verbosity is the log level by component.
 	Verbosity map[string]string
-	// Worker runs a kubelet on the same host from when the API server is ready; nil without one.
+	// Worker, if not nil, runs a kubelet on the same host once the API server is ready.
 	Worker func(context.Context) error
 	Log    *slog.Logger
 
@@ -65,7 +65,7 @@ const (
 	anonymousByFile anonymousRule = "file"
 )
 
-// Run starts the control plane and keeps it until ctx ends. What fails before the API server is ready ends it.
+// Run runs the control plane until ctx is canceled. Any failure before the API server is ready is fatal.
 func (c *Controller) Run(ctx context.Context) error {
 	if err := c.checkNames(); err != nil {
 		return err
@@ -74,7 +74,7 @@ func (c *Controller) Run(ctx context.Context) error {
 	if err := c.prepare(ctx); err != nil {
 		return err
 	}
-	// The programs must outlive ctx a little: they end in order, the API server after its clients.
+	// The processes must outlive ctx so that StopAll can stop the API server after its clients.
 	processCtx := context.WithoutCancel(ctx)
 	defer c.processes.StopAll()
 	for _, start := range []func(context.Context, context.Context) error{c.startStorage, c.startKonnectivity, c.startAPIServer} {
@@ -205,10 +205,10 @@ func (c *Controller) startAPIServer(ctx, processCtx context.Context) error {
 	c.rest.QPS, c.rest.Burst = 40, 400
 	client, err := rest.HTTPClientFor(c.rest)
 	if err != nil {
-		return fmt.Errorf("making client: %w", err)
+		return fmt.Errorf("creating client: %w", err)
 	}
 	if c.client, err = kubernetes.NewForConfigAndClient(c.rest, client); err != nil {
-		return fmt.Errorf("making client: %w", err)
+		return fmt.Errorf("creating client: %w", err)
 	}
 	api := c.Config.Spec.API
 	return c.waitHealthy(
@@ -219,7 +219,7 @@ func (c *Controller) startAPIServer(ctx, processCtx context.Context) error {
 	)
 }
 
-// anonymousRule looks whether the user's AuthenticationConfiguration says who is anonymous.
+// anonymousRule returns anonymousByFile if the user's AuthenticationConfiguration configures anonymous access.
 func (c *Controller) anonymousRule() (anonymousRule, error) {
 	path := c.Config.Spec.API.ExtraArgs["authentication-config"]
 	if path == "" {
@@ -246,7 +246,7 @@ func (c *Controller) start(ctx context.Context, name string, uid int, args []str
 	if err != nil {
 		return nil, err
 	}
-	c.Log.Info("starting", "component", name)
+	c.Log.Info("Starting component", "component", name)
 	if level, found := c.Verbosity[name]; found && name != "etcd" {
 		args = append(args, "--v="+level)
 	}
@@ -258,11 +258,11 @@ func (c *Controller) waitHealthy(ctx context.Context, name string, client *http.
 	err := process.WaitFor(ctx, readyTimeout, func(ctx context.Context) error {
 		request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, nil)
 		if err != nil {
-			return fmt.Errorf("making request: %w", err)
+			return fmt.Errorf("creating request: %w", err)
 		}
 		response, err := client.Do(request)
 		if err != nil {
-			return fmt.Errorf("asking: %w", err)
+			return fmt.Errorf("sending request: %w", err)
 		}
 		defer response.Body.Close()
 		if response.StatusCode != http.StatusOK {
@@ -273,20 +273,21 @@ func (c *Controller) waitHealthy(ctx context.Context, name string, client *http.
 	if err != nil {
 		return fmt.Errorf("%s health-check timed out: %w", name, err)
 	}
-	c.Log.Info("ready", "component", name)
+	c.Log.Info("Component is ready", "component", name)
 	return nil
 }
 
 func (c *Controller) enabled(component string) bool { return !slices.Contains(c.Disabled, component) }
 
-// writesEndpoints is whether the Endpoints of the kubernetes Service are the stand-in's to write.
+// writesEndpoints reports whether the stand-in, instead of the API server, manages the Endpoints of the kubernetes
+// Service.
 func (c *Controller) writesEndpoints() bool {
 	return c.Config.Spec.API.ExternalAddress != "" && c.enabled("endpoint-reconciler")
 }
 
 func ensureOwnedDir(path string, mode os.FileMode, owner int) error {
 	if err := os.MkdirAll(path, mode); err != nil {
-		return fmt.Errorf("making %s: %w", path, err)
+		return fmt.Errorf("creating %s: %w", path, err)
 	}
 	return errors.Join(os.Chmod(path, mode), os.Chown(path, owner, -1))
 }

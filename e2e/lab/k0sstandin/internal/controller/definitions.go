@@ -32,7 +32,6 @@ func objectSchema(properties map[string]any, required ...any) map[string]any {
 	return object
 }
 
-// memberDefinition is the CustomResourceDefinition of EtcdMembers.
 func etcdMemberCRD() *unstructured.Unstructured {
 	condition := objectSchema(map[string]any{
 		"type": enumSchema("Joined"), "status": enumSchema("True", "False", "Unknown"), "message": stringSchema(),
@@ -49,7 +48,7 @@ func etcdMemberCRD() *unstructured.Unstructured {
 	return clusterScopedCRD(memberResource, "EtcdMember", map[string]any{"spec": spec, "status": status})
 }
 
-// controlNodeDefinition is the CustomResourceDefinition of autopilot's ControlNodes.
+// controlNodeCRD returns the CRD for Autopilot's ControlNodes.
 func controlNodeCRD() *unstructured.Unstructured {
 	address := objectSchema(map[string]any{"type": stringSchema(), "address": stringSchema()}, "address", "type")
 	status := objectSchema(map[string]any{
@@ -58,7 +57,7 @@ func controlNodeCRD() *unstructured.Unstructured {
 	return clusterScopedCRD(controlNodeResource, "ControlNode", map[string]any{"status": status})
 }
 
-// clusterDefinition defines a kind that has no namespace, and a status of its own.
+// clusterScopedCRD returns the CRD for a cluster-scoped kind with a status subresource.
 func clusterScopedCRD(
 	resource schema.GroupVersionResource, kind string, properties map[string]any,
 ) *unstructured.Unstructured {

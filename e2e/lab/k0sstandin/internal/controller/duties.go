@@ -14,7 +14,7 @@ import (
 	applycorev1 "k8s.io/client-go/applyconfigurations/core/v1"
 )
 
-// approveOne approves one request for a kubelet's serving certificate: k0s takes one each time it looks.
+// approveNextCSR approves one pending kubelet serving CSR. k0s also approves only one per interval.
 func (c *Controller) approveNextCSR(ctx context.Context) error {
 	requests := c.client.CertificatesV1().CertificateSigningRequests()
 	list, err := requests.List(
@@ -41,7 +41,7 @@ func (c *Controller) approveNextCSR(ctx context.Context) error {
 	return nil
 }
 
-// writeEndpoints lets the kubernetes Service point to the external address, which is what pods can reach.
+// writeEndpoints points the kubernetes Service at the external address, because pods can reach that address.
 func (c *Controller) writeEndpoints(ctx context.Context) error {
 	api := c.Config.Spec.API
 	addresses, err := net.DefaultResolver.LookupIP(ctx, "ip4", api.ExternalHost())

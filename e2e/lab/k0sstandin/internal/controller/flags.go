@@ -13,7 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0sstandin/internal/clusterconfig"
 )
 
-// Flags are the flags of a Kubernetes program without their dashes.
+// Flags maps flag names, without leading dashes, to values.
 type Flags map[string]string
 
 func (f Flags) args(raw ...string) []string {
@@ -24,7 +24,7 @@ func (f Flags) args(raw ...string) []string {
 	return append(args, raw...)
 }
 
-// with is f overridden by what the user and the feature gates say.
+// with merges the user's extra arguments and feature gates into f and returns f.
 func (f Flags) with(extra map[string]string, gates string) Flags {
 	maps.Copy(f, extra)
 	if gates != "" {
@@ -33,13 +33,13 @@ func (f Flags) with(extra map[string]string, gates string) Flags {
 	return f
 }
 
-// Layout is where a controller keeps its files.
+// Layout contains the directories of a controller.
 type Layout struct {
 	DataDir string
 	RunDir  string
 }
 
-// AdminConfig is the kubeconfig of the cluster's administrator.
+// AdminConfig returns the path of the admin kubeconfig.
 func (l Layout) AdminConfig() string { return l.pki("admin.conf") }
 
 func (l Layout) pki(name string) string { return filepath.Join(l.DataDir, "pki", name) }
@@ -52,8 +52,8 @@ func (l Layout) egressConfig() string { return filepath.Join(l.DataDir, "konnect
 
 func (l Layout) kineSocket() string { return filepath.Join(l.RunDir, "kine", "kine.sock:2379") }
 
-// apiServerFlags are those of kube-apiserver, which tolerates no --anonymous-auth beside an AuthenticationConfiguration
-// that decides about anonymous requests.
+// apiServerFlags returns the kube-apiserver flags. It omits --anonymous-auth if the AuthenticationConfiguration
+// configures anonymous access, because kube-apiserver rejects that combination.
 func (c *Controller) apiServerFlags(anonymous anonymousRule) Flags {
 	api, layout := c.Config.Spec.API, c.Layout
 	flags := Flags{

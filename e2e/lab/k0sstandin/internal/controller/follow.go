@@ -30,7 +30,7 @@ var configResource = schema.GroupVersionResource{
 	Resource: "clusterconfigs",
 }
 
-// follower brings the cluster to what the cluster-wide configuration says.
+// configReconciler applies the cluster-wide configuration.
 type configReconciler struct {
 	*Controller
 	*applier
@@ -39,39 +39,39 @@ type configReconciler struct {
 	args     map[string][]string
 }
 
-// followConfig does so once for a configuration that comes from the file alone, and with every change of the object
-// kube-system/k0s otherwise.
+// runConfigReconciler applies a static configuration once. With dynamic configuration, it applies every change to the
+// ClusterConfig kube-system/k0s.
 func (c *Controller) runConfigReconciler(ctx, processCtx context.Context, isLeader func() bool) error {
 	applier, err := c.newApplier()
 	if err != nil {
 		return err
 	}
-	f := &configReconciler{
+	r := &configReconciler{
 		Controller: c, applier: applier, isLeader: isLeader,
 		running: map[string]*process.Process{}, args: map[string][]string{},
 	}
 	if !c.DynamicConfig {
-		f.retry(ctx, func() error { return f.reconcile(ctx, processCtx, c.Config.Spec) })
+		r.retry(ctx, func() error { return r.reconcile(ctx, processCtx, c.Config.Spec) })
 		return nil
 	}
-	f.retry(ctx, func() error { return f.ensureConfigObject(ctx) })
+	r.retry(ctx, func() error { return r.ensureConfigObject(ctx) })
 	for ctx.Err() == nil {
-		if err := f.watchConfig(ctx, processCtx); err != nil && ctx.Err() == nil {
-			c.Log.Warn("watching cluster configuration", "error", err)
-			f.pause(ctx)
+		if err := r.watchConfig(ctx, processCtx); err != nil && ctx.Err() == nil {
+			c.Log.Warn("Failed to watch or reconcile ClusterConfig", "error", err)
+			r.pause(ctx)
 		}
 	}
 	return nil
 }
 
-func (f *configReconciler) retry(ctx context.Context, work func() error) {
+func (r *configReconciler) retry(ctx context.Context, work func() error) {
 	for ctx.Err() == nil {
 		err := work()
 		if err == nil {
 			return
 		}
-		f.Log.Warn("trying again", "error", err)
-		f.pause(ctx)
+		r.Log.Warn("Retrying after error", "error", err)
+		r.pause(ctx)
 	}
 }
 
@@ -82,19 +82,19 @@ func (*configReconciler) pause(ctx context.Context) {
 	}
 }
 
-// ensureConfigObject makes the object from the file once; an existing one is never overwritten.
-func (f *configReconciler) ensureConfigObject(ctx context.Context) error {
-	if f.isLeader() {
-		if err := f.apply(ctx, []*unstructured.Unstructured{clusterConfigCRD()}); err != nil {
+// ensureConfigObject creates the ClusterConfig from the file. It never overwrites an existing object.
+func (r *configReconciler) ensureConfigObject(ctx context.Context) error {
+	if r.isLeader() {
+		if err := r.apply(ctx, []*unstructured.Unstructured{clusterConfigCRD()}); err != nil {
 			return err
 		}
 	}
-	objects := f.applier.client.Resource(configResource).Namespace(clusterconfig.Namespace)
+	objects := r.applier.client.Resource(configResource).Namespace(clusterconfig.Namespace)
 	_, err := objects.Get(ctx, clusterconfig.Name, metav1.GetOptions{})
-	if !apierrors.IsNotFound(err) || !f.isLeader() {
+	if !apierrors.IsNotFound(err) || !r.isLeader() {
 		return err
 	}
-	spec := f.Config.ClusterWide()
+	spec := r.Config.ClusterWide()
 	content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&spec)
 	if err != nil {
 		return fmt.Errorf("encoding cluster configuration: %w", err)
@@ -107,8 +107,8 @@ func (f *configReconciler) ensureConfigObject(ctx context.Context) error {
 	return err
 }
 
-func (f *configReconciler) watchConfig(ctx, processCtx context.Context) error {
-	changes, err := f.applier.client.Resource(configResource).
+func (r *configReconciler) watchConfig(ctx, processCtx context.Context) error {
+	changes, err := r.applier.client.Resource(configResource).
 		Namespace(clusterconfig.Namespace).
 		Watch(ctx, metav1.ListOptions{
 			FieldSelector: fields.OneTermEqualSelector("metadata.name", clusterconfig.Name).String(),
@@ -122,8 +122,8 @@ func (f *configReconciler) watchConfig(ctx, processCtx context.Context) error {
 		if !ok || change.Type == watch.Deleted {
 			continue
 		}
-		err := f.reconcileObject(ctx, processCtx, object)
-		f.report(ctx, object, err)
+		err := r.reconcileObject(ctx, processCtx, object)
+		r.report(ctx, object, err)
 		if err != nil {
 			return fmt.Errorf("reconciling: %w", err)
 		}
@@ -131,57 +131,57 @@ func (f *configReconciler) watchConfig(ctx, processCtx context.Context) error {
 	return nil
 }
 
-func (f *configReconciler) reconcileObject(ctx, processCtx context.Context, object *unstructured.Unstructured) error {
-	spec, err := f.Config.Spec.WithClusterWide(object.Object["spec"])
+func (r *configReconciler) reconcileObject(ctx, processCtx context.Context, object *unstructured.Unstructured) error {
+	spec, err := r.Config.Spec.WithClusterWide(object.Object["spec"])
 	if err != nil {
 		return err
 	}
-	return f.reconcile(ctx, processCtx, spec)
+	return r.reconcile(ctx, processCtx, spec)
 }
 
-func (f *configReconciler) reconcile(ctx, processCtx context.Context, spec clusterconfig.Spec) error {
+func (r *configReconciler) reconcile(ctx, processCtx context.Context, spec clusterconfig.Spec) error {
 	values, err := valuesOf(spec)
 	if err != nil {
 		return err
 	}
 	err = errors.Join(
-		f.restart(
+		r.restart(
 			processCtx,
 			"kube-scheduler",
 			pki.UID(pki.UserScheduler),
-			f.schedulerFlags(spec).args(spec.Scheduler.RawArgs...),
+			r.schedulerFlags(spec).args(spec.Scheduler.RawArgs...),
 		),
-		f.restart(
+		r.restart(
 			processCtx,
 			"kube-controller-manager",
 			pki.UID(pki.UserAPIServer),
-			f.controllerManagerFlags(spec).args(spec.ControllerManager.RawArgs...),
+			r.controllerManagerFlags(spec).args(spec.ControllerManager.RawArgs...),
 		),
 	)
-	if err != nil || !f.isLeader() {
+	if err != nil || !r.isLeader() {
 		return err
 	}
-	for _, addon := range f.addons(spec) {
+	for _, addon := range r.addons(spec) {
 		objects, err := render(addon.name, values)
 		if err != nil {
 			return err
 		}
-		write := f.apply
+		write := r.apply
 		if !addon.enabled {
-			write = f.remove
+			write = r.remove
 		}
 		if err := write(ctx, objects); err != nil {
 			return err
 		}
 	}
-	return f.publishProfiles(ctx, spec, values)
+	return r.publishProfiles(ctx, spec, values)
 }
 
-// publishProfiles waits for the API server's Endpoints, without which k0s publishes no profile.
-func (f *configReconciler) publishProfiles(ctx context.Context, spec clusterconfig.Spec, v values) error {
+// publishProfiles applies the worker profile ConfigMaps. Like k0s, it first waits for the API server's Endpoints.
+func (r *configReconciler) publishProfiles(ctx context.Context, spec clusterconfig.Spec, v values) error {
 	var servers []string
 	err := process.WaitFor(ctx, readyTimeout, func(ctx context.Context) error {
-		endpoints, err := f.Controller.client.CoreV1().
+		endpoints, err := r.Controller.client.CoreV1().
 			Endpoints(metav1.NamespaceDefault).
 			Get(ctx, "kubernetes", metav1.GetOptions{})
 		if err != nil {
@@ -197,7 +197,7 @@ func (f *configReconciler) publishProfiles(ctx context.Context, spec clusterconf
 	if err != nil {
 		return err
 	}
-	profiles, err := f.profileObjects(spec, servers)
+	profiles, err := r.profileObjects(spec, servers)
 	if err != nil {
 		return err
 	}
@@ -205,21 +205,21 @@ func (f *configReconciler) publishProfiles(ctx context.Context, spec clusterconf
 	if err != nil {
 		return err
 	}
-	return f.apply(ctx, append(rbac, profiles...))
+	return r.apply(ctx, append(rbac, profiles...))
 }
 
-// restart runs the program with args, unless it does so already or is disabled.
-func (f *configReconciler) restart(ctx context.Context, name string, uid int, args []string) error {
-	if !f.enabled(name) || slices.Equal(f.args[name], args) {
+// restart starts or restarts a component, unless it is disabled or already running with args.
+func (r *configReconciler) restart(ctx context.Context, name string, uid int, args []string) error {
+	if !r.enabled(name) || slices.Equal(r.args[name], args) {
 		return nil
 	}
-	if old := f.running[name]; old != nil {
-		f.processes.Stop(old)
+	if old := r.running[name]; old != nil {
+		r.processes.Stop(old)
 	}
-	program, err := f.Controller.start(ctx, name, uid, args)
+	program, err := r.Controller.start(ctx, name, uid, args)
 	if err != nil {
 		return err
 	}
-	f.running[name], f.args[name] = program, args
+	r.running[name], r.args[name] = program, args
 	return nil
 }

@@ -12,7 +12,7 @@ import (
 	"strings"
 )
 
-// OwnAddress is the address by which others reach this host: the first one that is no loopback and belongs to no pod.
+// NodeAddress returns the first IPv4 address that is not on a loopback or pod interface, or 127.0.0.1 if there is none.
 func NodeAddress() (string, error) {
 	interfaces, err := net.Interfaces()
 	if err != nil {
@@ -40,7 +40,7 @@ func isPodInterface(nic string) bool {
 		slices.Contains([]string{"vxlan.calico", "kube-bridge", "dummyvip0"}, nic)
 }
 
-// hosts are all names and addresses that the API server's certificate covers.
+// hosts returns the SANs of the API server certificate.
 func (c *Controller) hosts(ctx context.Context) ([]string, error) {
 	spec := c.Config.Spec
 	service, err := nthAddress(spec.Network.ServiceCIDR, 1)
@@ -73,7 +73,7 @@ func (c *Controller) hosts(ctx context.Context) ([]string, error) {
 	return slices.Compact(hosts), nil
 }
 
-// addressIn is the n-th address of a network.
+// nthAddress returns the address at offset n in a CIDR.
 func nthAddress(cidr string, n int) (string, error) {
 	prefix, err := netip.ParsePrefix(cidr)
 	if err != nil {

@@ -16,11 +16,11 @@ import (
 	"k8s.io/client-go/tools/leaderelection/resourcelock"
 )
 
-// leaderLease is the name that k0s has always used for the lock of its leader.
+// leaderLease is the name of the Lease that k0s uses for leader election.
 const leaderLease = "k0s-endpoint-reconciler"
 
-// lead does what is left once the API server is ready: the controller's own lease, the leader's duties, the programs
-// that follow the cluster-wide configuration, and the status socket.
+// runControllers runs everything that requires a ready API server: the Leases, the leader's periodic tasks, the
+// configuration reconciler, the embedded worker and the status socket.
 func (c *Controller) runControllers(ctx, processCtx context.Context) error {
 	hostname, err := os.Hostname()
 	if err != nil {
@@ -67,8 +67,8 @@ func (c *Controller) elect(
 		LeaseDuration: 60 * time.Second, RenewDeadline: 15 * time.Second, RetryPeriod: 5 * time.Second,
 		ReleaseOnCancel: true,
 		Callbacks: leaderelection.LeaderCallbacks{
-			OnStartedLeading: func(context.Context) { c.Log.Info("holding lease", "lease", lease) },
-			OnStoppedLeading: func() { c.Log.Info("lease given up", "lease", lease) },
+			OnStartedLeading: func(context.Context) { c.Log.Info("Acquired lease", "lease", lease) },
+			OnStoppedLeading: func() { c.Log.Info("Stopped leading", "lease", lease) },
 		},
 	})
 	if err != nil {
@@ -89,12 +89,12 @@ func (c *Controller) whenLeader(isLeader func() bool, task func(context.Context)
 			return
 		}
 		if err := task(ctx); err != nil && ctx.Err() == nil {
-			c.Log.Warn("leader's duty failed", "error", err)
+			c.Log.Warn("Leader task failed", "error", err)
 		}
 	}
 }
 
-// every does the work after each period, for the first time after the first one, as k0s does.
+// every returns a function that calls work periodically. As in k0s, the first call happens after one period.
 func every(ctx context.Context, period time.Duration, work func(context.Context)) func() error {
 	return func() error {
 		ticker := time.NewTicker(period)

@@ -20,7 +20,7 @@ import (
 //go:embed manifests/*.yaml
 var manifests embed.FS
 
-// values are what the manifests are rendered from.
+// values is the input to the manifest templates.
 type values struct {
 	Minor         string
 	Profiles      []string
@@ -47,7 +47,7 @@ func valuesOf(spec clusterconfig.Spec) (values, error) {
 	}, nil
 }
 
-// addon is one set of objects, wanted or not.
+// addon is a manifest whose objects are applied if it is enabled and deleted otherwise.
 type addon struct {
 	name    string
 	enabled bool
@@ -63,7 +63,7 @@ func (c *Controller) addons(spec clusterconfig.Spec) []addon {
 	}
 }
 
-// render is the objects of one manifest.
+// render returns the objects of the named manifest.
 func render(name string, v values) ([]*unstructured.Unstructured, error) {
 	parsed, err := template.ParseFS(manifests, "manifests/"+name+".yaml")
 	if err != nil {

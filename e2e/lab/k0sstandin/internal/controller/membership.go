@@ -22,7 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0sstandin/internal/version"
 )
 
-// Labels of an EtcdMember: the lease of its controller, and the life of it that may be asked to shut down.
+// EtcdMember labels. They identify the controller's Lease and the k0s invocation that a shutdown request applies to.
 const (
 	leaseLabel           = "k0s.k0sproject.io/controller-lease"
 	shutdownOnLeaveLabel = "k0s.k0sproject.io/shutdown-on-leave"
@@ -32,20 +32,20 @@ const (
 // hostnameVariable is the environment variable that names the ControlNode.
 const hostnameVariable = "AUTOPILOT_HOSTNAME"
 
-// onlyController is what k0s says to the last one that is told to leave.
+// onlyControllerMessage is the message that k0s reports when spec.leave is set for the last controller.
 const onlyControllerMessage = "The only active controller cannot leave the etcd cluster" +
 	"; either bring another controller online or clear spec.leave"
 
-// membership tells the cluster who this controller is.
+// membership maintains the EtcdMember and ControlNode objects of this controller.
 type membership struct {
 	client dynamic.Interface
 	etcd   interface {
 		members(ctx context.Context) ([]etcdMember, error)
 	}
 	log *slog.Logger
-	// member is the name of the member of etcd; it is empty where etcd is not the controller's own.
+	// member is the etcd member name. It is empty unless k0s manages etcd.
 	member, peerAddress string
-	// controlNode is the name of the ControlNode; it is empty where autopilot is disabled.
+	// controlNode is the ControlNode name. It is empty if Autopilot is disabled.
 	controlNode, apiAddress string
 	hostname, invocation    string
 }
@@ -68,7 +68,7 @@ func (c *Controller) newMembership(client dynamic.Interface, hostname string) (*
 	return m, nil
 }
 
-// nodeName is how k0s writes a name, if there is one, else the host's.
+// nodeName returns name, or hostname if name is blank, in lowercase as k0s does.
 func nodeName(name, hostname string) string {
 	if name = strings.TrimSpace(name); name == "" {
 		name = hostname
@@ -76,7 +76,7 @@ func nodeName(name, hostname string) string {
 	return strings.ToLower(name)
 }
 
-// tellMembership makes the objects that stand for this controller, and keeps them true while it leads.
+// runMembership registers this controller, and resyncs the EtcdMembers periodically while it is the leader.
 func (c *Controller) runMembership(ctx context.Context, hostname string, isLeader func() bool) error {
 	applier, err := c.newApplier()
 	if err != nil {
@@ -86,8 +86,8 @@ func (c *Controller) runMembership(ctx context.Context, hostname string, isLeade
 	if err != nil {
 		return err
 	}
-	f := &configReconciler{Controller: c, applier: applier, isLeader: isLeader}
-	f.retry(ctx, func() error {
+	reconciler := &configReconciler{Controller: c, applier: applier, isLeader: isLeader}
+	reconciler.retry(ctx, func() error {
 		if isLeader() {
 			if err := applier.apply(ctx, m.definitions()); err != nil {
 				return err
@@ -109,7 +109,7 @@ func (m *membership) definitions() []*unstructured.Unstructured {
 	return definitions
 }
 
-// register makes the objects, or renews those of an earlier life.
+// register creates the ControlNode and EtcdMember, or updates them after a restart.
 func (m *membership) register(ctx context.Context) error {
 	if m.controlNode != "" {
 		if err := m.registerNode(ctx); err != nil {
@@ -181,7 +181,7 @@ func (m *membership) registerMember(ctx context.Context) error {
 	return err
 }
 
-// ownID is the id of the member of etcd that runs here.
+// ownID returns the ID of the local etcd member.
 func (m *membership) ownID(ctx context.Context) (string, error) {
 	all, err := m.etcd.members(ctx)
 	if err != nil {
@@ -189,12 +189,12 @@ func (m *membership) ownID(ctx context.Context) (string, error) {
 	}
 	own := slices.IndexFunc(all, func(member etcdMember) bool { return strings.EqualFold(member.Name, m.member) })
 	if own < 0 {
-		return "", fmt.Errorf("etcd has no member of this name, but %v", all)
+		return "", fmt.Errorf("not found in the etcd member list %v", all)
 	}
 	return all[own].hexID()
 }
 
-// resync brings all EtcdMembers to what etcd says.
+// resync updates the status of all EtcdMembers from the etcd member list.
 func (m *membership) resync(ctx context.Context) error {
 	if m.member == "" {
 		return nil
@@ -237,7 +237,7 @@ func (m *membership) knownIDs(ctx context.Context) (map[string]bool, error) {
 	return known, nil
 }
 
-// reconcile changes the status of one EtcdMember as k0s does where there is one controller.
+// reconcile updates the status of an EtcdMember as k0s does in a single-controller cluster.
 func (m *membership) reconcile(member *unstructured.Unstructured, known map[string]bool) {
 	status := statusOf(member)
 	leave, _, _ := unstructured.NestedBool(member.Object, "spec", "leave")
@@ -262,7 +262,7 @@ func statusOf(member *unstructured.Unstructured) map[string]any {
 	return status
 }
 
-// setJoined sets the one condition there is. Its time changes only with its value.
+// setJoined sets Joined, the only EtcdMember condition. The transition time changes only when the status does.
 func setJoined(status map[string]any, value, message string) {
 	since := metav1.Now().UTC().Format(time.RFC3339)
 	if conditions, ok := status["conditions"].([]any); ok && len(conditions) > 0 {
@@ -277,7 +277,7 @@ func setJoined(status map[string]any, value, message string) {
 	}}
 }
 
-// ensure creates an object, or changes the one that is there.
+// ensure creates desired, or applies change to the existing object.
 func ensure(
 	ctx context.Context, resource dynamic.ResourceInterface, desired *unstructured.Unstructured,
 	change func(existing *unstructured.Unstructured),

@@ -20,7 +20,7 @@ import (
 	"k8s.io/client-go/dynamic/fake"
 )
 
-// quorum is an etcd that knows these members, or fails.
+// fakeEtcd returns a fixed member list or error.
 type fakeEtcd struct {
 	all []etcdMember
 	err error
@@ -36,11 +36,11 @@ func newTestMembership(etcd *fakeEtcd) *membership {
 	return &membership{
 		client: fake.NewSimpleDynamicClientWithCustomListKinds(runtime.NewScheme(), kinds), etcd: etcd,
 		log: slog.New(slog.DiscardHandler), member: "demo-abc", peerAddress: "10.211.0.20", controlNode: "demo-abc",
-		apiAddress: "10.211.0.20", hostname: "Host-1", invocation: "life-1",
+		apiAddress: "10.211.0.20", hostname: "Host-1", invocation: "invocation-1",
 	}
 }
 
-func TestMembershipIsWhatK0sWrites(t *testing.T) {
+func TestRegister_CreatesSameObjectsAsK0s(t *testing.T) {
 	t.Parallel()
 	m := newTestMembership(&fakeEtcd{all: []etcdMember{{ID: "9372538179322589801", Name: "demo-abc"}}})
 	require.NoError(t, m.register(t.Context()))
@@ -48,7 +48,7 @@ func TestMembershipIsWhatK0sWrites(t *testing.T) {
 	member := get(t, m, memberResource)
 	assert.Equal(t, map[string]string{
 		"k0s.k0sproject.io/controller-lease":  "k0s-ctrl-host-1",
-		"k0s.k0sproject.io/shutdown-on-leave": "life-1",
+		"k0s.k0sproject.io/shutdown-on-leave": "invocation-1",
 	}, member.GetLabels())
 	assert.Equal(t, map[string]any{"leave": false}, member.Object["spec"])
 	status := statusOf(member)
@@ -65,41 +65,41 @@ func TestMembershipIsWhatK0sWrites(t *testing.T) {
 	}, statusOf(node)["addresses"])
 }
 
-// A controller that starts again is the same member with another life, and has not been told to leave.
-func TestMembershipIsRenewed(t *testing.T) {
+// After a restart, the EtcdMember has a new invocation ID and any leave request is cleared.
+func TestRegister_UpdatesMemberAfterRestart(t *testing.T) {
 	t.Parallel()
 	m := newTestMembership(&fakeEtcd{all: []etcdMember{{ID: "10", Name: "demo-abc"}}})
 	require.NoError(t, m.register(t.Context()))
 	member := get(t, m, memberResource)
 	labels := member.GetLabels()
-	labels["mine"], labels[shutdownLabel] = "kept", "life-1"
+	labels["custom"], labels[shutdownLabel] = "kept", "invocation-1"
 	member.SetLabels(labels)
 	member.Object["spec"] = map[string]any{"leave": true}
 	_, err := m.client.Resource(memberResource).Update(t.Context(), member, metav1.UpdateOptions{})
 	require.NoError(t, err)
 
-	m.invocation = "life-2"
+	m.invocation = "invocation-2"
 	require.NoError(t, m.register(t.Context()))
 	member = get(t, m, memberResource)
 	assert.Equal(
 		t,
-		map[string]string{leaseLabel: "k0s-ctrl-host-1", shutdownOnLeaveLabel: "life-2", "mine": "kept"},
+		map[string]string{leaseLabel: "k0s-ctrl-host-1", shutdownOnLeaveLabel: "invocation-2", "custom": "kept"},
 		member.GetLabels(),
 	)
 	assert.Equal(t, map[string]any{"leave": false}, member.Object["spec"])
 }
 
-func TestMembershipNeedsItsMember(t *testing.T) {
+func TestRegister_RequiresEtcdMember(t *testing.T) {
 	t.Parallel()
 	m := newTestMembership(&fakeEtcd{all: []etcdMember{{ID: "10", Name: "another"}}})
-	require.ErrorContains(t, m.register(t.Context()), "no member of this name")
+	require.ErrorContains(t, m.register(t.Context()), "not found in the etcd member list")
 	m.etcd = &fakeEtcd{err: errors.New("no leader")}
 	require.ErrorContains(t, m.register(t.Context()), "no leader")
 	m.etcd = &fakeEtcd{all: []etcdMember{{ID: "x", Name: "demo-abc"}}}
-	require.ErrorContains(t, m.register(t.Context()), "reading the id")
+	require.ErrorContains(t, m.register(t.Context()), "parsing the ID")
 }
 
-func TestWithoutEtcdAndAutopilotThereIsNothingToTell(t *testing.T) {
+func TestMembership_DoesNothingWithoutEtcdAndAutopilot(t *testing.T) {
 	t.Parallel()
 	m := newTestMembership(nil)
 	m.member, m.controlNode = "", ""
@@ -108,14 +108,14 @@ func TestWithoutEtcdAndAutopilotThereIsNothingToTell(t *testing.T) {
 	require.NoError(t, m.resync(t.Context()))
 }
 
-func TestResyncSaysWhatEtcdSays(t *testing.T) {
+func TestResync_ReflectsEtcdMemberList(t *testing.T) {
 	t.Parallel()
 	etcd := &fakeEtcd{all: []etcdMember{{ID: "10", Name: "demo-abc"}}}
 	m := newTestMembership(etcd)
 	require.NoError(t, m.register(t.Context()))
 	before := get(t, m, memberResource)
 	require.NoError(t, m.resync(t.Context()))
-	assert.Equal(t, before, get(t, m, memberResource), "all is as it should be")
+	assert.Equal(t, before, get(t, m, memberResource), "an up-to-date EtcdMember must not change")
 
 	before.Object["spec"] = map[string]any{"leave": true}
 	_, err := m.client.Resource(memberResource).Update(t.Context(), before, metav1.UpdateOptions{})
@@ -133,13 +133,13 @@ func TestResyncSaysWhatEtcdSays(t *testing.T) {
 	assert.Equal(t, "No such member ID", joinedCondition(t, member)["message"])
 }
 
-func TestNamesAreWrittenAsK0sDoes(t *testing.T) {
+func TestNodeName_NormalizesName(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, "demo-abc", nodeName(" Demo-ABC ", "host"))
 	assert.Equal(t, "host", nodeName("", "Host"))
 }
 
-func TestEtcdIsAskedThroughItsGateway(t *testing.T) {
+func TestEtcdAPI_ListsMembers(t *testing.T) {
 	t.Parallel()
 	response, status := `{"header":{},"members":[{"ID":"10","name":"a"},{"ID":"11","name":"b","isLearner":true}]}`, http.StatusOK
 	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
@@ -167,7 +167,7 @@ func TestEtcdIsAskedThroughItsGateway(t *testing.T) {
 	require.ErrorContains(t, err, "503")
 }
 
-func TestDefinitionsNameWhatK0sDefines(t *testing.T) {
+func TestDefinitions_MatchK0sNamesAndScope(t *testing.T) {
 	t.Parallel()
 	var names []string
 	for _, definition := range newTestMembership(nil).definitions() {
@@ -177,7 +177,7 @@ func TestDefinitionsNameWhatK0sDefines(t *testing.T) {
 		scope, _, err := unstructured.NestedString(definition.Object, "spec", "scope")
 		require.NoError(t, err)
 		assert.Equal(t, "Cluster", scope)
-		assert.NotPanics(t, func() { definition.DeepCopy() }, "it is made of what JSON has")
+		assert.NotPanics(t, func() { definition.DeepCopy() }, "the CRD must contain only JSON-compatible types")
 	}
 	assert.ElementsMatch(t, []string{"etcdmember", "controlnode"}, names)
 }

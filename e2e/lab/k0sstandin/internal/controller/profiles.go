@@ -16,7 +16,7 @@ import (
 
 const defaultProfile = "default"
 
-// profileName is the ConfigMap in which a worker of this minor finds its profile.
+// profileName returns the name of the ConfigMap for a worker profile and this Kubernetes minor version.
 func profileName(profile string) string {
 	return "worker-config-" + profile + "-" + version.KubernetesMinor
 }
@@ -30,7 +30,7 @@ func profileNames(spec clusterconfig.Spec) []string {
 	return slices.Compact(names)
 }
 
-// profileObjects are the ConfigMaps of all worker profiles; servers are the API servers as their Endpoints say.
+// profileObjects returns the ConfigMaps of all worker profiles. servers lists the API server addresses.
 func (c *Controller) profileObjects(spec clusterconfig.Spec, servers []string) ([]*unstructured.Unstructured, error) {
 	profiles := map[string]json.RawMessage{defaultProfile: nil}
 	for _, profile := range spec.WorkerProfiles {

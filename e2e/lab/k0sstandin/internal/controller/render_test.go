@@ -84,7 +84,7 @@ func TestAnonymousRule(t *testing.T) {
 	require.ErrorIs(t, err, os.ErrNotExist)
 }
 
-func TestLeaderElectionFollowsStorage(t *testing.T) {
+func TestLeaderElection_DependsOnStorage(t *testing.T) {
 	for spec, want := range map[string]string{
 		"{}": "true",
 		`{storage: {type: kine, kine: {dataSource: "sqlite://file:/db"}}}`: "false",
@@ -96,7 +96,7 @@ func TestLeaderElectionFollowsStorage(t *testing.T) {
 	}
 }
 
-func TestAddonsRender(t *testing.T) {
+func TestAddons_Render(t *testing.T) {
 	c := newController(
 		t,
 		"{api: {externalAddress: 'lb.example:30001'}, konnectivity: {externalAddress: 'lb.example:30002'}, network: {kubeProxy: {disabled: true}}}",
@@ -140,7 +140,7 @@ func TestProfileObjects(t *testing.T) {
 	assert.Equal(t, []any{"10.96.0.10"}, kubelet["clusterDNS"])
 }
 
-func TestAddressIn(t *testing.T) {
+func TestNthAddress(t *testing.T) {
 	address, err := nthAddress("10.96.0.0/12", 10)
 	require.NoError(t, err)
 	assert.Equal(t, "10.96.0.10", address)

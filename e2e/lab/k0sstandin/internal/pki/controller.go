@@ -17,7 +17,7 @@ import (
 	shared "github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Users of the programs that a controller starts.
+// System users of the control plane components.
 const (
 	UserAPIServer    = "kube-apiserver"
 	UserScheduler    = "kube-scheduler"
@@ -25,7 +25,7 @@ const (
 	UserEtcd         = "etcd"
 )
 
-// UID is the id of a user, or root's when the system does not know the user.
+// UID returns the ID of the named user, or 0 if the user does not exist.
 func UID(name string) int {
 	found, err := user.Lookup(name)
 	if err != nil {
@@ -38,13 +38,13 @@ func UID(name string) int {
 	return id
 }
 
-// Controller is what the certificates of one controller depend on.
+// Controller contains the API server URL and SANs for a controller's kubeconfigs and certificates.
 type Controller struct {
 	Server string
 	Hosts  []string
 }
 
-// leaf is a certificate of the controller, and the kubeconfig that is made of it, if any.
+// leaf describes a certificate and, optionally, a kubeconfig that embeds it.
 type leaf struct {
 	name, commonName, organization string
 	user                           string
@@ -59,7 +59,7 @@ func (l leaf) request() Request {
 	}
 }
 
-// EnsureController issues everything a controller needs besides etcd's own certificates.
+// EnsureController issues all controller certificates and kubeconfigs, except the etcd certificates.
 func (s Store) EnsureController(c Controller) error {
 	if err := initDir(s.Dir, DirMode); err != nil {
 		return err
@@ -127,7 +127,7 @@ func (s Store) ensureWithKubeconfig(authority shared.CA, leaf leaf, server strin
 	)
 }
 
-// EnsureEtcd issues the certificates of an etcd that runs here and answers to peers at peerAddress.
+// EnsureEtcd issues the certificates for a local etcd member with the given peer address.
 func (s Store) EnsureEtcd(peerAddress string) error {
 	if err := initDir(s.Path("etcd"), EtcdDirMode); err != nil {
 		return err
@@ -151,7 +151,7 @@ func (s Store) EnsureEtcd(peerAddress string) error {
 
 func initDir(path string, mode fs.FileMode) error {
 	if err := os.MkdirAll(path, mode); err != nil {
-		return fmt.Errorf("making %s: %w", path, err)
+		return fmt.Errorf("creating %s: %w", path, err)
 	}
 	return os.Chmod(path, mode)
 }

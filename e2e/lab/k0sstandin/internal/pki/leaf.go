@@ -12,7 +12,7 @@ import (
 	shared "github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Request is one leaf.
+// Request describes a leaf certificate to issue.
 type Request struct {
 	Name         string
 	CommonName   string
@@ -32,7 +32,7 @@ func (r Request) leaf() shared.Leaf {
 	return leaf
 }
 
-// EnsureLeaf issues the leaf, unless one is there whose issuer k0s does not manage.
+// EnsureLeaf issues a leaf certificate. An existing certificate is kept if k0s does not manage its issuer.
 func (s Store) EnsureLeaf(authority shared.CA, request Request) (shared.Pair, error) {
 	if kept, ok := s.unmanaged(authority, request.Name); ok {
 		return kept, nil
@@ -47,7 +47,7 @@ func (s Store) EnsureLeaf(authority shared.CA, request Request) (shared.Pair, er
 	return pair, err
 }
 
-// unmanaged is a leaf of an issuer whose name k0s does not know: it is left alone for ever.
+// unmanaged returns the named certificate and true if its issuer is not a k0s CA. k0s never renews such certificates.
 func (s Store) unmanaged(authority shared.CA, name string) (shared.Pair, bool) {
 	cert, certErr := os.ReadFile(s.Path(name + ".crt"))
 	key, keyErr := os.ReadFile(s.Path(name + ".key"))

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package pki keeps the certificates below <data-dir>/pki as k0s does: authorities that are there are used, missing ones
-// are made, and every leaf is issued anew at each start.
+// Package pki manages the certificates in <data-dir>/pki as k0s does. It reuses existing CAs, creates missing CAs, and
+// reissues leaf certificates at every start.
 package pki
 
 import (
@@ -18,7 +18,7 @@ import (
 	shared "github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Modes of what lies below the directory.
+// File modes in the PKI directory.
 const (
 	DirMode     fs.FileMode = 0o751
 	EtcdDirMode fs.FileMode = 0o711
@@ -33,11 +33,10 @@ type Store struct {
 	Clock clock.PassiveClock
 }
 
-// Path is the path of a file in the store.
+// Path returns the path of a file in the store.
 func (s Store) Path(name string) string { return filepath.Join(s.Dir, filepath.FromSlash(name)) }
 
-// CheckModes refuses what would make k0s unsafe or fail later: keys that others can read, keys that are links, and
-// authorities with only one half.
+// CheckModes returns an error if a private key is not a regular file or is more permissive than KeyMode.
 func (s Store) CheckModes() error {
 	return filepath.WalkDir(s.Dir, func(path string, entry fs.DirEntry, err error) error {
 		if errors.Is(err, fs.ErrNotExist) {
@@ -54,13 +53,13 @@ func (s Store) CheckModes() error {
 			return fmt.Errorf("%s: a key must be a regular file, not %s", path, info.Mode())
 		}
 		if extraBits := info.Mode().Perm() &^ KeyMode; extraBits != 0 {
-			return fmt.Errorf("%s: mode %04o lets more than %04o", path, info.Mode().Perm(), KeyMode)
+			return fmt.Errorf("%s: mode %04o is more permissive than %04o", path, info.Mode().Perm(), KeyMode)
 		}
 		return nil
 	})
 }
 
-// EnsureAuthority reads an authority, or makes it when one of its files is missing.
+// EnsureAuthority reads a CA, or generates a new CA if its certificate or key is missing.
 func (s Store) EnsureAuthority(purpose shared.Purpose) (shared.CA, error) {
 	pair, err := s.ensurePair(purpose)
 	if err != nil {
@@ -73,7 +72,7 @@ func (s Store) EnsureAuthority(purpose shared.Purpose) (shared.CA, error) {
 	return ca, nil
 }
 
-// EnsureServiceAccountKeys makes the pair that signs ServiceAccount tokens, unless it is there.
+// EnsureServiceAccountKeys generates the ServiceAccount signing key pair unless it exists.
 func (s Store) EnsureServiceAccountKeys(owner int) error {
 	if _, err := s.ensurePair(shared.ServiceAccount); err != nil {
 		return err

@@ -22,11 +22,11 @@ import (
 	shared "github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// needRoot leaves out, for other users, what gives files to k0s's users; checks of a pull request run as root.
+// requireRoot skips tests that change file ownership unless they run as root. Pull request checks run as root.
 func requireRoot(t *testing.T) {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Skip("giving files to other users needs root")
+		t.Skip("changing file ownership requires root")
 	}
 }
 
@@ -54,7 +54,7 @@ func TestEnsureController(t *testing.T) {
 	store := newStore(t)
 	require.NoError(t, store.EnsureController(controller))
 	require.NoError(t, store.EnsureEtcd("etcd.example"))
-	require.NoError(t, store.CheckModes(), "what the stand-in makes passes its own check")
+	require.NoError(t, store.CheckModes(), "generated keys must pass the mode check")
 
 	server := certificate(t, store.Path("server.crt"))
 	assert.Equal(t, []string{"kubernetes"}, server.DNSNames)
@@ -75,7 +75,7 @@ func TestEnsureController(t *testing.T) {
 	}
 }
 
-func TestRestartRenewsLeavesAndKeepsAuthorities(t *testing.T) {
+func TestRestart_RenewsLeafCertificatesAndKeepsCAs(t *testing.T) {
 	requireRoot(t)
 	store := newStore(t)
 	serials := func() map[string]string {
@@ -94,17 +94,17 @@ func TestRestartRenewsLeavesAndKeepsAuthorities(t *testing.T) {
 	require.Len(t, after, len(before))
 	for path, serial := range before {
 		if strings.HasSuffix(path, "ca.crt") {
-			assert.Equal(t, serial, after[path], "%s is an authority", path)
+			assert.Equal(t, serial, after[path], "CA %s must be kept", path)
 		} else {
-			assert.NotEqual(t, serial, after[path], "%s is a leaf", path)
+			assert.NotEqual(t, serial, after[path], "leaf certificate %s must be reissued", path)
 		}
 	}
 }
 
-func TestLeafOfForeignIssuerIsKept(t *testing.T) {
+func TestEnsureLeaf_KeepsExternallyIssuedCertificate(t *testing.T) {
 	requireRoot(t)
 	store := newStore(t)
-	certificate, key, err := cert.GenerateSelfSignedCertKey("somebody else", nil, nil)
+	certificate, key, err := cert.GenerateSelfSignedCertKey("external issuer", nil, nil)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(store.Path("leaf.crt"), certificate, 0o600))
 	require.NoError(t, os.WriteFile(store.Path("leaf.key"), key, 0o600))
@@ -112,15 +112,15 @@ func TestLeafOfForeignIssuerIsKept(t *testing.T) {
 	require.NoError(t, err)
 	kept, err := store.EnsureLeaf(cluster, pki.Request{Name: "leaf", CommonName: "leaf"})
 	require.NoError(t, err)
-	assert.Equal(t, shared.Pair{Cert: certificate, Key: key}, kept, "k0s would never renew it")
+	assert.Equal(t, shared.Pair{Cert: certificate, Key: key}, kept, "k0s does not renew certificates from other issuers")
 }
 
-func TestAuthorityMustSign(t *testing.T) {
+func TestEnsureAuthority_RejectsNonCACertificate(t *testing.T) {
 	requireRoot(t)
 	store := newStore(t)
 	authority, err := store.EnsureAuthority(shared.KubernetesCA)
 	require.NoError(t, err)
-	_, err = store.EnsureLeaf(authority, pki.Request{Name: "front-proxy-ca", CommonName: "no authority"})
+	_, err = store.EnsureLeaf(authority, pki.Request{Name: "front-proxy-ca", CommonName: "leaf"})
 	require.NoError(t, err)
 	_, err = store.EnsureAuthority(shared.FrontProxyCA)
 	require.ErrorContains(t, err, "is not a CA")
@@ -133,7 +133,7 @@ func TestCheckModes(t *testing.T) {
 	}{
 		"owner only":      {func(path string) error { return os.WriteFile(path, nil, 0o600) }, ""},
 		"owner and group": {func(path string) error { return os.Chmod(path, 0o640) }, ""},
-		"everybody":       {func(path string) error { return os.Chmod(path, 0o644) }, "mode 0644"},
+		"world-readable":  {func(path string) error { return os.Chmod(path, 0o644) }, "mode 0644"},
 		"executable":      {func(path string) error { return os.Chmod(path, 0o700) }, "mode 0700"},
 		"link":            {func(path string) error { return os.Rename(path, path+".real") }, ""},
 	} {

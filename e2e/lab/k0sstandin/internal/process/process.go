@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package process runs the programs that k0s is made of and keeps them running.
+// Package process supervises the component processes of the stand-in.
 package process
 
 import (
@@ -23,7 +23,7 @@ const (
 	stopTimeout  = 20 * time.Second
 )
 
-// Process is one program. Its output goes to Output, every line as it comes.
+// Process is a supervised process. Its stdout and stderr are streamed to Output.
 type Process struct {
 	Name   string
 	Path   string
@@ -53,7 +53,8 @@ func isFile(path string) bool {
 	return err == nil && info.Mode().IsRegular()
 }
 
-// Start runs the program and starts it again five seconds after each exit. Only a first start that fails is an error.
+// Start starts the process and restarts it five seconds after each exit. It returns an error only if the first start
+// fails.
 func (p *Process) Start(ctx context.Context) error {
 	ctx, p.cancel = context.WithCancel(ctx)
 	p.done = make(chan struct{})
@@ -65,7 +66,7 @@ func (p *Process) Start(ctx context.Context) error {
 	return nil
 }
 
-// Stop asks the program to end and waits until it has.
+// Stop sends SIGTERM, then SIGKILL after a timeout, and waits for the process to exit.
 func (p *Process) Stop() {
 	if p.cancel != nil {
 		p.cancel()
@@ -73,8 +74,8 @@ func (p *Process) Stop() {
 	}
 }
 
-// supervise keeps to one thread: the kernel ends a child whose parent thread ends, which is how no program outlives a
-// killed stand-in.
+// supervise locks its OS thread because Pdeathsig fires when the parent thread exits. Pdeathsig ensures that no
+// component outlives a killed stand-in.
 func (p *Process) supervise(ctx context.Context, started chan<- error) {
 	runtime.LockOSThread()
 	defer close(p.done)
@@ -91,20 +92,20 @@ func (p *Process) supervise(ctx context.Context, started chan<- error) {
 			case <-time.After(respawnAfter):
 			}
 			if command, err = p.exec(ctx); err != nil {
-				p.logf("starting again: %v", err)
+				p.logf("failed to restart: %v", err)
 			}
 			retry = err != nil
 		}
 	}
 }
 
-// wait returns when the program ended; true means that it was told to.
+// wait blocks until the process exits, and reports whether it was stopped because ctx was canceled.
 func (p *Process) wait(ctx context.Context, command *exec.Cmd) bool {
 	exited := make(chan error, 1)
 	go func() { exited <- command.Wait() }()
 	select {
 	case err := <-exited:
-		p.logf("ended: %v", err)
+		p.logf("exited: %v", err)
 		return false
 	case <-ctx.Done():
 	}
@@ -120,7 +121,7 @@ func (p *Process) wait(ctx context.Context, command *exec.Cmd) bool {
 }
 
 func (p *Process) exec(ctx context.Context) (*exec.Cmd, error) {
-	// The end of ctx does not kill the program: it is asked to end first.
+	// Canceling ctx must not send SIGKILL, because wait stops the process gracefully.
 	command := exec.CommandContext(context.WithoutCancel(ctx), p.Path, p.Args...)
 	command.Dir = p.Dir
 	command.Stdout, command.Stderr = p.Output, p.Output
@@ -135,13 +136,13 @@ func (p *Process) logf(format string, args ...any) {
 	fmt.Fprintf(p.Output, "k0s stand-in: %s "+format+"\n", append([]any{p.Name}, args...)...)
 }
 
-// Group is the programs of one node; they end in the reverse order of their start.
+// Group contains the processes of a node.
 type Group struct {
 	mu      sync.Mutex
 	running []*Process
 }
 
-// Start starts p as the youngest of the group.
+// Start starts p and adds it to the group.
 func (g *Group) Start(ctx context.Context, p *Process) error {
 	if err := p.Start(ctx); err != nil {
 		return err
@@ -152,7 +153,7 @@ func (g *Group) Start(ctx context.Context, p *Process) error {
 	return nil
 }
 
-// Stop ends p and forgets it.
+// Stop stops p and removes it from the group.
 func (g *Group) Stop(p *Process) {
 	p.Stop()
 	g.mu.Lock()
@@ -160,7 +161,7 @@ func (g *Group) Stop(p *Process) {
 	g.running = slices.DeleteFunc(g.running, func(other *Process) bool { return other == p })
 }
 
-// StopAll ends all programs, the youngest first.
+// StopAll stops all processes in reverse start order.
 func (g *Group) StopAll() {
 	g.mu.Lock()
 	running := g.running
@@ -171,7 +172,7 @@ func (g *Group) StopAll() {
 	}
 }
 
-// WaitFor asks check every 100 ms until it answers nil or limit has passed.
+// WaitFor calls check every 100 ms until it succeeds. On timeout, the error includes the last failure.
 func WaitFor(ctx context.Context, timeout time.Duration, check func(context.Context) error) error {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()

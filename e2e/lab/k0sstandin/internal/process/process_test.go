@@ -35,7 +35,7 @@ func (o *output) String() string {
 	return o.text.String()
 }
 
-func TestStopAsksAndWaits(t *testing.T) {
+func TestStopAll_StopsGracefully(t *testing.T) {
 	out := &output{}
 	script := `trap "echo stopped; exit 0" TERM; echo started; while :; do sleep 0.1; done`
 	program := &process.Process{
@@ -53,7 +53,7 @@ func TestStopAsksAndWaits(t *testing.T) {
 	assert.Contains(t, out.String(), "stopped")
 }
 
-func TestFirstStartMustSucceed(t *testing.T) {
+func TestStart_ReturnsFirstStartError(t *testing.T) {
 	program := &process.Process{
 		Name:   "p",
 		Path:   filepath.Join(t.TempDir(), "missing"),
@@ -64,7 +64,7 @@ func TestFirstStartMustSucceed(t *testing.T) {
 	program.Stop()
 }
 
-func TestFindPrefersStaged(t *testing.T) {
+func TestFind_PrefersBinDir(t *testing.T) {
 	bin := t.TempDir()
 	_, err := process.Find(bin, "surely-not-on-path")
 	require.ErrorContains(t, err, "surely-not-on-path")
@@ -74,7 +74,7 @@ func TestFindPrefersStaged(t *testing.T) {
 	assert.Equal(t, filepath.Join(bin, "sh"), path)
 }
 
-func TestWaitForTellsTheLastReason(t *testing.T) {
+func TestWaitFor_ReturnsLastError(t *testing.T) {
 	reason := errors.New("not yet")
 	err := process.WaitFor(t.Context(), 150*time.Millisecond, func(context.Context) error { return reason })
 	require.ErrorIs(t, err, reason)

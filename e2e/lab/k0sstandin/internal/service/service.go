@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package service installs and steers the systemd unit of a controller or worker.
+// Package service installs, starts and stops the systemd unit of a controller or worker.
 package service
 
 import (
@@ -15,13 +15,13 @@ import (
 	"text/template"
 )
 
-// UnitDir is where systemd looks for units of the machine's administrator.
+// UnitDir is the directory for locally installed systemd units.
 const UnitDir = "/etc/systemd/system"
 
 //go:embed k0s.service.tmpl
 var unitTemplate string
 
-// Unit is the service of one role.
+// Unit describes the systemd service of a controller or worker.
 type Unit struct {
 	Role        string
 	Executable  string
@@ -29,10 +29,10 @@ type Unit struct {
 	Environment []string
 }
 
-// Name is the unit's name, without the suffix.
+// Name returns the unit name without the .service suffix.
 func (u Unit) Name() string { return "k0s" + u.Role }
 
-// Text is the content of the unit file.
+// Text renders the unit file.
 func (u Unit) Text() (string, error) {
 	parsed, err := template.New("unit").Funcs(template.FuncMap{"quote": quote}).Parse(unitTemplate)
 	if err != nil {
@@ -45,7 +45,7 @@ func (u Unit) Text() (string, error) {
 	return text.String(), nil
 }
 
-// quote protects an argument from systemd's own splitting and expansion.
+// quote escapes an argument to prevent word splitting and expansion by systemd.
 func quote(argument string) string {
 	argument = strings.NewReplacer(`\`, `\\`, `"`, `\"`, "%", "%%", "$", "$$").Replace(argument)
 	if strings.ContainsAny(argument, " \t'") || argument == "" {
@@ -54,12 +54,12 @@ func quote(argument string) string {
 	return argument
 }
 
-// Existing says what to do with a unit that is already there.
+// ConflictPolicy specifies how Install handles an existing unit.
 type ConflictPolicy string
 
-// What to do with an existing unit.
+// With KeepExisting, Install returns an error if the unit exists. With ReplaceExisting, it overwrites the unit.
 const (
-	KeepExisting    ConflictPolicy = "refuse"
+	KeepExisting    ConflictPolicy = "keep"
 	ReplaceExisting ConflictPolicy = "replace"
 )
 
@@ -79,7 +79,7 @@ func Install(ctx context.Context, unit Unit, existing ConflictPolicy) error {
 	return errors.Join(systemctl(ctx, "enable", unit.Name()), systemctl(ctx, "daemon-reload"))
 }
 
-// Start starts the installed unit, which must not run.
+// Start starts the installed unit. It returns an error if the unit is already running.
 func Start(ctx context.Context) error {
 	name, err := installed()
 	if err != nil {
@@ -91,7 +91,7 @@ func Start(ctx context.Context) error {
 	return systemctl(ctx, "start", name)
 }
 
-// Stop stops the installed unit, which must run.
+// Stop stops the installed unit. It returns an error if the unit is not running.
 func Stop(ctx context.Context) error {
 	name, err := installed()
 	if err != nil {

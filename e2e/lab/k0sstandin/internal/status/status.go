@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package status is the socket by which a running stand-in says what it is.
+// Package status implements the server and client for the k0s status socket.
 package status
 
 import (
@@ -19,7 +19,7 @@ import (
 // Socket is the name of the socket in the run directory.
 const Socket = "status.sock"
 
-// Info is what a running process tells about itself, under the names that k0s uses, and that it is not k0s.
+// Info is the status of a running instance. All fields except StandIn have the same names as in k0s.
 type Info struct {
 	Version   string
 	StandIn   bool
@@ -29,7 +29,7 @@ type Info struct {
 	Args      []string
 }
 
-// Serve answers on the socket until ctx ends.
+// Serve serves info on the socket at path until ctx is canceled.
 func Serve(ctx context.Context, path string, info Info) error {
 	info.Version, info.StandIn = version.Version, true
 	if err := os.RemoveAll(path); err != nil {
@@ -53,7 +53,7 @@ func Serve(ctx context.Context, path string, info Info) error {
 	return nil
 }
 
-// Get asks the process behind the socket.
+// Get reads the status from the socket at path.
 func Get(ctx context.Context, path string) (Info, error) {
 	dial := func(ctx context.Context, _, _ string) (net.Conn, error) {
 		return (&net.Dialer{}).DialContext(ctx, "unix", path)
@@ -61,7 +61,7 @@ func Get(ctx context.Context, path string) (Info, error) {
 	client := &http.Client{Transport: &http.Transport{DialContext: dial}, Timeout: 10 * time.Second}
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, "http://k0s/status", nil)
 	if err != nil {
-		return Info{}, fmt.Errorf("making request: %w", err)
+		return Info{}, fmt.Errorf("creating request: %w", err)
 	}
 	response, err := client.Do(request)
 	if err != nil {

@@ -14,7 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0sstandin/internal/status"
 )
 
-func TestStatusSaysThatItIsTheStandIn(t *testing.T) {
+func TestServe_IdentifiesStandIn(t *testing.T) {
 	path := filepath.Join(t.TempDir(), status.Socket)
 	_, err := status.Get(t.Context(), path)
 	require.ErrorContains(t, err, "can't get")

@@ -26,8 +26,8 @@ import (
 	"k8s.io/client-go/util/keyutil"
 )
 
-// bootstrap obtains the kubelet's identity: what an earlier run left, or a bootstrap kubeconfig, the
-// controller here, or the token.
+// bootstrap obtains the kubelet's client certificate unless kubelet.conf exists. It authenticates with the bootstrap
+// kubeconfig, the local admin kubeconfig or the join token, in that order of preference.
 func (w *Worker) bootstrap(ctx context.Context) error {
 	if _, err := os.Stat(w.kubeconfigPath()); err == nil {
 		return nil
@@ -41,7 +41,7 @@ func (w *Worker) bootstrap(ctx context.Context) error {
 		if last = w.requestCertificate(ctx, config); last == nil {
 			return nil
 		}
-		w.Log.Warn("bootstrapping the kubelet's identity", "attempt", attempt+1, "error", last)
+		w.Log.Warn("Failed to obtain kubelet client certificate", "attempt", attempt+1, "error", last)
 		select {
 		case <-ctx.Done():
 			return ctx.Err()
@@ -78,7 +78,7 @@ func (w *Worker) token() (string, error) {
 		return "", fmt.Errorf("reading token file: %w", err)
 	}
 	if extraBits := info.Mode().Perm() &^ 0o600; extraBits != 0 {
-		return "", fmt.Errorf("token file %s: mode %04o lets more than 0600", w.TokenFile, info.Mode().Perm())
+		return "", fmt.Errorf("token file %s: mode %04o is more permissive than 0600", w.TokenFile, info.Mode().Perm())
 	}
 	data, err := os.ReadFile(w.TokenFile)
 	if err != nil {
@@ -90,7 +90,7 @@ func (w *Worker) token() (string, error) {
 	return string(data), nil
 }
 
-// requestCertificate asks for the kubelet's client certificate and writes kubelet.conf, which names the token's server.
+// requestCertificate requests the kubelet's client certificate and writes kubelet.conf with the server from bootstrap.
 func (w *Worker) requestCertificate(ctx context.Context, bootstrap *clientcmdapi.Config) error {
 	restConfig, err := clientcmd.NewDefaultClientConfig(*bootstrap, nil).ClientConfig()
 	if err != nil {
@@ -120,11 +120,11 @@ func (w *Worker) requestCertificate(ctx context.Context, bootstrap *clientcmdapi
 func submitCSR(ctx context.Context, config *rest.Config, node string) (certPEM, keyPEM []byte, err error) {
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return nil, nil, fmt.Errorf("making client: %w", err)
+		return nil, nil, fmt.Errorf("creating client: %w", err)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, nil, fmt.Errorf("making key: %w", err)
+		return nil, nil, fmt.Errorf("generating key: %w", err)
 	}
 	if keyPEM, err = keyutil.MarshalPrivateKeyToPEM(key); err != nil {
 		return nil, nil, fmt.Errorf("encoding key: %w", err)
@@ -132,7 +132,7 @@ func submitCSR(ctx context.Context, config *rest.Config, node string) (certPEM, 
 	subject := pkix.Name{CommonName: "system:node:" + node, Organization: []string{"system:nodes"}}
 	request, err := x509.CreateCertificateRequest(rand.Reader, &x509.CertificateRequest{Subject: subject}, key)
 	if err != nil {
-		return nil, nil, fmt.Errorf("making request: %w", err)
+		return nil, nil, fmt.Errorf("creating request: %w", err)
 	}
 	usages := []certificatesv1.KeyUsage{certificatesv1.UsageDigitalSignature, certificatesv1.UsageClientAuth}
 	signer := certificatesv1.KubeAPIServerClientKubeletSignerName

@@ -26,29 +26,29 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0sstandin/internal/version"
 )
 
-// Flags are flags of the kubelet without their dashes.
+// Flags maps kubelet flag names, without leading dashes, to values.
 type Flags map[string]string
 
-// ParseFlags splits what --kubelet-extra-args carries: flags separated by blanks, each with its value behind "=".
+// ParseFlags parses the value of --kubelet-extra-args, a space-separated list of --name=value flags.
 func ParseFlags(text string) (Flags, error) {
 	flags := Flags{}
 	for field := range strings.FieldsSeq(text) {
 		name, value, _ := strings.Cut(strings.TrimLeft(field, "-"), "=")
 		if !strings.HasPrefix(field, "--") || name == "" {
-			return nil, fmt.Errorf("kubelet argument %q is no flag", field)
+			return nil, fmt.Errorf("kubelet argument %q is not a flag", field)
 		}
 		flags[name] = value
 	}
 	return flags, nil
 }
 
-// profile is what the cluster says about its nodes.
+// profile is the content of a worker profile ConfigMap.
 type profile struct {
 	Kubelet    map[string]any
 	PauseImage clusterconfig.Image
 }
 
-// loadProfile reads the profile of this minor with the node's own identity.
+// loadProfile reads the worker profile with the kubelet's credentials.
 func (w *Worker) loadProfile(ctx context.Context) (profile, error) {
 	config, err := clientcmd.BuildConfigFromFlags("", w.kubeconfigPath())
 	if err != nil {
@@ -56,7 +56,7 @@ func (w *Worker) loadProfile(ctx context.Context) (profile, error) {
 	}
 	client, err := kubernetes.NewForConfig(config)
 	if err != nil {
-		return profile{}, fmt.Errorf("making client: %w", err)
+		return profile{}, fmt.Errorf("creating client: %w", err)
 	}
 	name := "worker-config-" + w.Profile + "-" + version.KubernetesMinor
 	var data map[string]string

@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package worker is `k0s worker` of the stand-in: a node of real containerd and kubelet that joins with a token.
+// Package worker implements `k0s worker` for the stand-in. It joins with a token and runs a real containerd and
+// kubelet.
 package worker
 
 import (
@@ -16,10 +17,10 @@ import (
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
 )
 
-// bootstrapUser is the only user that a worker's token may carry.
+// bootstrapUser is the required user name in a worker join token.
 const bootstrapUser = "kubelet-bootstrap"
 
-// DecodeToken is the kubeconfig inside a join token.
+// DecodeToken decodes and validates the kubeconfig in a worker join token.
 func DecodeToken(token string) (*clientcmdapi.Config, error) {
 	zipped, err := base64.StdEncoding.DecodeString(strings.TrimSpace(token))
 	if err != nil {
@@ -50,7 +51,7 @@ func checkToken(config *clientcmdapi.Config) error {
 	}
 	cluster, found := config.Clusters[current.Cluster]
 	if !found || cluster.Server == "" || len(cluster.CertificateAuthorityData) == 0 {
-		return errors.New("join token names no server with its certificate authority")
+		return errors.New("join token has no server URL or no CA certificate")
 	}
 	if user, found := config.AuthInfos[bootstrapUser]; !found || user.Token == "" {
 		return errors.New("join token has no bearer token")

@@ -19,7 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/k0sstandin/internal/status"
 )
 
-// containerdConfig is written by the node's owner when the default will not do.
+// containerdConfig is generated unless the user provides the file.
 const containerdConfig = "/etc/k0s/containerd.toml"
 
 // Worker is one worker node.
@@ -28,8 +28,8 @@ type Worker struct {
 	RunDir    string
 	Token     string
 	TokenFile string
-	// Admin is the kubeconfig of the controller on the same host, with which the worker joins; that controller says what runs
-	// here. Empty on a host of its own.
+	// AdminKubeconfig is set only for a worker embedded in a controller. The worker then joins with this kubeconfig, and
+	// the controller serves the status socket.
 	AdminKubeconfig string
 	Profile         string
 	NodeName        string
@@ -37,16 +37,16 @@ type Worker struct {
 	Taints          []string
 	ExtraArgs       Flags
 	RootDir         string
-	// CloudProvider is "external" when a cloud controller manager initialises nodes.
+	// CloudProvider is "external" when a cloud controller manager initializes nodes.
 	CloudProvider string
 	Log           *slog.Logger
 }
 
-// Run joins the cluster and keeps containerd and the kubelet running until ctx ends.
+// Run joins the cluster and runs containerd and the kubelet until ctx is canceled.
 func (w *Worker) Run(ctx context.Context) error {
 	for _, dir := range []string{w.DataDir, w.RunDir, filepath.Join(w.RunDir, "kubelet"), w.RootDir, w.imagesDir()} {
 		if err := os.MkdirAll(dir, 0o755); err != nil {
-			return fmt.Errorf("making %s: %w", dir, err)
+			return fmt.Errorf("creating %s: %w", dir, err)
 		}
 	}
 	if err := w.bootstrap(ctx); err != nil {
@@ -66,7 +66,7 @@ func (w *Worker) Run(ctx context.Context) error {
 	if err := w.startKubelet(processCtx, &processes, loaded); err != nil {
 		return err
 	}
-	w.Log.Info("worker has started", "node", w.NodeName)
+	w.Log.Info("Worker started", "node", w.NodeName)
 	if w.AdminKubeconfig != "" {
 		<-ctx.Done()
 		return nil
@@ -108,7 +108,7 @@ func (w *Worker) startContainerd(ctx, processCtx context.Context, processes *pro
 	})
 }
 
-// writeContainerdConfig writes a configuration for containerd 2, unless the node has its own.
+// writeContainerdConfig writes a configuration for containerd 2, unless a user-managed file exists.
 func writeContainerdConfig(profile profile) error {
 	const header = "# k0s_managed=true\n"
 	current, err := os.ReadFile(containerdConfig)
@@ -116,7 +116,7 @@ func writeContainerdConfig(profile profile) error {
 		return nil
 	}
 	if err := os.MkdirAll("/etc/k0s/containerd.d", 0o755); err != nil {
-		return fmt.Errorf("making containerd's drop-in directory: %w", err)
+		return fmt.Errorf("creating the containerd drop-in directory: %w", err)
 	}
 	text := header + `version = 3
 imports = ["/etc/k0s/containerd.d/*.toml"]
@@ -126,15 +126,15 @@ sandbox = "` + profile.PauseImage.URI() + `"
 	return os.WriteFile(containerdConfig, []byte(text), 0o644)
 }
 
-// importImages loads all archives in the images directory; one that cannot be loaded is reported and left out.
+// importImages imports all archives in the images directory. It logs and skips archives that fail to import.
 func (w *Worker) importImages(ctx context.Context) {
 	archives, err := filepath.Glob(filepath.Join(w.imagesDir(), "*"))
 	if err != nil {
-		w.Log.Warn("looking for image archives", "error", err)
+		w.Log.Warn("Failed to list image archives", "error", err)
 	}
 	ctr, err := process.Find(filepath.Join(w.DataDir, "bin"), "ctr")
 	if err != nil && len(archives) > 0 {
-		w.Log.Error("importing images", "error", err)
+		w.Log.Error("Failed to import images", "error", err)
 		return
 	}
 	for _, archive := range archives {
@@ -150,7 +150,7 @@ func (w *Worker) importImages(ctx context.Context) {
 			archive,
 		)
 		if output, err := command.CombinedOutput(); err != nil {
-			w.Log.Error("importing images", "archive", archive, "error", err, "output", string(output))
+			w.Log.Error("Failed to import images", "archive", archive, "error", err, "output", string(output))
 		}
 	}
 }
@@ -159,7 +159,7 @@ func pemRequest(der []byte) []byte {
 	return pem.EncodeToMemory(&pem.Block{Type: "CERTIFICATE REQUEST", Bytes: der})
 }
 
-// NodeName is the kubelet's --hostname-override, or the host's own name in lower case.
+// NodeName returns the kubelet's --hostname-override, or the lowercase hostname.
 func NodeName(extra Flags) (string, error) {
 	if name := extra["hostname-override"]; name != "" {
 		return name, nil
@@ -169,7 +169,7 @@ func NodeName(extra Flags) (string, error) {
 		return "", fmt.Errorf("reading hostname: %w", err)
 	}
 	if name = strings.ToLower(strings.TrimSpace(name)); name == "" {
-		return "", errors.New("the host has no name")
+		return "", errors.New("the hostname is empty")
 	}
 	return name, nil
 }

@@ -42,17 +42,17 @@ func TestDecodeToken(t *testing.T) {
 	assert.Equal(t, "https://lb.example:6443", config.Clusters["k0s"].Server)
 }
 
-func TestDecodeTokenRefuses(t *testing.T) {
+func TestDecodeToken_RejectsInvalidToken(t *testing.T) {
 	valid := kubeconfigOf("kubelet-bootstrap")
 	without := func(text string) string { return string(bytes.ReplaceAll([]byte(valid), []byte(text), nil)) }
 	for name, test := range map[string]struct{ token, message string }{
 		"controller's token": {encode(t, kubeconfigOf("controller-bootstrap")), "wrong token type controller-bootstrap"},
 		"not base64":         {"%", "decoding join token"},
 		"not gzip":           {base64.StdEncoding.EncodeToString([]byte(valid)), "unpacking join token"},
-		"cut off":            {encode(t, valid)[:64], "unpacking join token"},
+		"truncated":          {encode(t, valid)[:64], "unpacking join token"},
 		"not a kubeconfig":   {encode(t, "["), "loading kubeconfig"},
 		"no context":         {encode(t, without("current-context: k0s")), "no current context"},
-		"no authority":       {encode(t, without(", certificate-authority-data: Q0E=")), "no server"},
+		"no CA":              {encode(t, without(", certificate-authority-data: Q0E=")), "no server"},
 		"no token":           {encode(t, without("token: abcdef.0123456789abcdef")), "no bearer token"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -62,7 +62,7 @@ func TestDecodeTokenRefuses(t *testing.T) {
 	}
 }
 
-func TestTokenFileMode(t *testing.T) {
+func TestToken_RequiresPrivateFile(t *testing.T) {
 	path := filepath.Join(t.TempDir(), "token")
 	require.NoError(t, os.WriteFile(path, []byte("x"), 0o600))
 	token, err := (&Worker{TokenFile: path}).token()
@@ -81,7 +81,7 @@ func TestParseFlags(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, Flags{"node-ip": "10.0.0.1", "v": "2", "bare": ""}, flags)
 	_, err = ParseFlags("--v 2")
-	require.ErrorContains(t, err, `"2" is no flag`)
+	require.ErrorContains(t, err, `"2" is not a flag`)
 }
 
 func TestParseTaints(t *testing.T) {

@@ -1,10 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command footprint tells what stands on this machine, or what has come and gone since it told that before.
-//
-//	footprint           prints what stands
-//	footprint <file>    compares with what it printed then, and names every difference, what is left of a lab, and what
-//	                    still runs of all that was started with the caller's value of K0SMOTRON_CHECKS
+// Command footprint detects resources that were leaked on the host. Without arguments, it prints a snapshot of the
+// host. Given a file with an earlier snapshot, it fails if the host differs from the snapshot, lab resources remain, or
+// processes with the caller's K0SMOTRON_CHECKS value are still running.
 package main
 
 import (
@@ -23,7 +21,7 @@ import (
 
 type command struct {
 	out io.Writer
-	// patience is how long processes that have been told to end may take.
+	// gracePeriod is how long to wait for terminating processes to exit.
 	gracePeriod time.Duration
 }
 
@@ -48,42 +46,42 @@ func (c command) run(ctx context.Context, args []string) error {
 	case 1:
 		content, err := os.ReadFile(args[0])
 		if err != nil {
-			return fmt.Errorf("reading what stood before: %w", err)
+			return fmt.Errorf("reading the earlier snapshot: %w", err)
 		}
 		return c.compare(ctx, paths, strings.Split(strings.TrimSpace(string(content)), "\n"))
 	default:
-		return fmt.Errorf("want at most one file, got %d", len(args))
+		return fmt.Errorf("expected at most one file, got %d", len(args))
 	}
 }
 
 func (c command) show(ctx context.Context, paths layout.Paths) error {
-	machine, err := footprint.Gather(ctx, paths)
+	state, err := footprint.Gather(ctx, paths)
 	if err != nil {
 		return err
 	}
-	_, err = fmt.Fprintln(c.out, strings.Join(footprint.Snapshot(machine), "\n"))
+	_, err = fmt.Fprintln(c.out, strings.Join(footprint.Snapshot(state), "\n"))
 	return err
 }
 
 func (c command) compare(ctx context.Context, paths layout.Paths, before []string) error {
 	for deadline := time.Now().Add(c.gracePeriod); ; {
-		machine, err := footprint.Gather(ctx, paths)
+		state, err := footprint.Gather(ctx, paths)
 		if err != nil {
 			return err
 		}
-		leftovers, err := footprint.WithoutPackageFiles(ctx, footprint.Compare(before, footprint.Snapshot(machine)))
+		leftovers, err := footprint.WithoutPackageFiles(ctx, footprint.Compare(before, footprint.Snapshot(state)))
 		if err != nil {
 			return err
 		}
-		leftovers = append(leftovers, footprint.Leftovers(paths, machine)...)
+		leftovers = append(leftovers, footprint.Leftovers(paths, state)...)
 		if value := os.Getenv(footprint.RunIDEnvVar); value != "" {
-			leftovers = append(leftovers, footprint.MarkedProcesses(machine, footprint.RunIDEnvVar+"="+value)...)
+			leftovers = append(leftovers, footprint.MarkedProcesses(state, footprint.RunIDEnvVar+"="+value)...)
 		}
 		if len(leftovers) == 0 {
 			return nil
 		}
 		if time.Now().After(deadline) {
-			return fmt.Errorf("this machine is not as it was before:\n  %s", strings.Join(leftovers, "\n  "))
+			return fmt.Errorf("the host has changed since the snapshot:\n  %s", strings.Join(leftovers, "\n  "))
 		}
 		select {
 		case <-ctx.Done():

@@ -12,7 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-func TestRunTellsWhatIsGone(t *testing.T) {
+func TestRun_ReportsRemovedDevice(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
 	c := command{out: &out}
@@ -22,10 +22,10 @@ func TestRunTellsWhatIsGone(t *testing.T) {
 	file := filepath.Join(t.TempDir(), "before")
 	before := strings.ReplaceAll(out.String(), "device lo\n", "device lo\ndevice dummy-of-a-test\n")
 	require.NoError(t, os.WriteFile(file, []byte(before), 0o600))
-	require.ErrorContains(t, c.run(t.Context(), []string{file}), "gone: device dummy-of-a-test")
+	require.ErrorContains(t, c.run(t.Context(), []string{file}), "removed: device dummy-of-a-test")
 }
 
-func TestRunWantsOneFile(t *testing.T) {
+func TestRun_RejectsInvalidArguments(t *testing.T) {
 	t.Parallel()
 	require.ErrorContains(t, command{}.run(t.Context(), []string{"a", "b"}), "at most one file")
 	require.ErrorIs(t, command{}.run(t.Context(), []string{filepath.Join(t.TempDir(), "none")}), os.ErrNotExist)

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# What a kubelet needs to ask for its first certificate and to renew it.
+# Allows kubelets to request and renew their client certificates.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRoleBinding
 metadata: {name: kubelet-bootstrap}
