@@ -22,58 +22,56 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// Containers of the pods of a backup.
+// Container names in backup pods.
 const (
 	// ContainerSnapshot takes the snapshot.
 	ContainerSnapshot = "snapshot"
-	// ContainerProve checks what a control plane finds in it.
+	// ContainerVerify verifies the snapshot through a temporary API server.
 	ContainerVerify = "verify"
-	// ContainerKeep puts it into a bucket, ContainerNote notes there that it is proven. With a volume there are none.
+	// ContainerUpload and ContainerMarkVerified exist only if the backup location is a bucket.
 	ContainerUpload       = snapshots.BucketUpload
 	ContainerMarkVerified = snapshots.BucketMarkVerified
 )
 
 const (
 	volumeSnapshots = "snapshots"
-	volumeProof     = "proof"
+	volumeWork      = "work"
 
 	snapshotsPath = "/snapshots"
-	proofPath     = "/proof"
+	workPath      = "/work"
 
-	// reportPath is where a container leaves what its status tells.
+	// reportPath is the file that the kubelet copies into the container's termination message.
 	reportPath = "/dev/termination-log"
 
-	// keptSnapshots is how many stay unless the user says so.
-	keptSnapshots = 7
+	// defaultKeep is the default of spec.backup.keep.
+	defaultKeep = 7
 )
 
-// BackupTime bounds a backup: the largest database is written, restored and read in less.
+// BackupTimeout is the deadline of a backup Job. It is enough to save, restore and read the largest database.
 const BackupTimeout = time.Hour
 
-// Backup takes snapshots of a cluster, and proves each: etcd is started from it beside an API server as the one that runs, both
-// reachable in their pod alone, and everything that was there has to be found.
+// Backup builds the Jobs that take and verify etcd snapshots. To verify a snapshot, the Job restores it, starts a private
+// etcd and API server with the control plane's configuration, and checks that all data is present and readable.
 type Backup struct {
-	// Names are those of the control plane.
 	Names Names
-	// Settings are the user's.
+	// Settings is spec.backup.
 	Settings controlplanev1.BackupSpec
-	// Owner is the control plane.
-	Owner types.UID
-	// Identity is that of the cluster.
+	// Owner is the UID of the control plane.
+	Owner    types.UID
 	Identity Identity
-	// Image is that of the helpers.
+	// Image is the provider image, which contains the helper commands.
 	Image string
-	// K0s and Etcd are what runs.
+	// K0s and Etcd are the pod templates of the running control plane.
 	K0s, Etcd corev1.PodTemplateSpec
 }
 
-// CronJob takes snapshots by the schedule.
+// CronJob returns the CronJob for scheduled backups.
 func (b Backup) CronJob() *batchv1.CronJob {
 	return &batchv1.CronJob{
 		ObjectMeta: b.Names.meta(RoleBackup, b.Names.Backup()),
 		Spec: batchv1.CronJobSpec{
 			Schedule: b.Settings.Schedule,
-			// What is missed while the management cluster is down is made up for.
+			// Catch up on a run that was missed during a short outage of the management cluster.
 			StartingDeadlineSeconds:    new(int64(BackupTimeout.Seconds())),
 			ConcurrencyPolicy:          batchv1.ForbidConcurrent,
 			SuccessfulJobsHistoryLimit: new(int32(1)),
@@ -83,7 +81,7 @@ func (b Backup) CronJob() *batchv1.CronJob {
 	}
 }
 
-// Job takes one snapshot now. id tells it from others.
+// Job returns the Job for an on-demand backup. Its name is derived from id.
 func (b Backup) Job(id string) *batchv1.Job {
 	job := &batchv1.Job{
 		ObjectMeta: b.Names.meta(RoleBackup, b.Names.Backup()+"-"+shortHash([]byte(id))), Spec: b.job(),
@@ -98,28 +96,28 @@ func (b Backup) job() batchv1.JobSpec {
 	}
 }
 
-// template starts from the template of k0s: whatever it needs to read the data is there.
+// template derives the backup pod from the k0s pod, which has all the files and sidecars needed to read the data.
 func (b Backup) template() corev1.PodTemplateSpec {
 	template := *b.K0s.DeepCopy()
-	template.Labels = b.Names.Selector(RoleBackup) // Those of the user may be in the selector of a Service.
+	template.Labels = b.Names.Selector(RoleBackup) // Drop the user's labels: a Service might select them.
 	metav1.SetMetaDataAnnotation(&template.ObjectMeta, contract.SnapshotsAnnotation, b.Settings.Name())
 	pod := &template.Spec
-	pod.Affinity, pod.TopologySpreadConstraints = nil, nil // They are about the pods that serve.
+	pod.Affinity, pod.TopologySpreadConstraints = nil, nil // These apply only to serving pods.
 	pod.RestartPolicy, pod.TerminationGracePeriodSeconds = corev1.RestartPolicyNever, new(int64(1))
 	if pod.SecurityContext == nil {
 		pod.SecurityContext = &corev1.PodSecurityContext{}
 	}
 	// With any other group the API server could not read mounted Secrets. The non-root containers get it as a supplemental group.
 	pod.SecurityContext.FSGroup = new(int64(componentGroup))
-	// The API server asks for etcd where it always does, and finds the copy.
+	// Redirect the API server's configured etcd host to the restored copy in this pod.
 	pod.HostAliases = append(pod.HostAliases, corev1.HostAlias{IP: "127.0.0.1", Hostnames: []string{b.Names.EtcdHost()}})
 	k0s := b.k0sContainer()
-	keepOthersFiles(pod, k0s)
+	isolateClaims(pod, k0s)
 	pod.Volumes = append(pod.Volumes,
 		corev1.Volume{Name: volumeCertificates, VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
 			SecretName: b.Names.EtcdServer(), DefaultMode: new(int32(0o440)),
 		}}},
-		emptyDir(volumeProof, corev1.StorageMediumDefault),
+		emptyDir(volumeWork, corev1.StorageMediumDefault),
 	)
 	pod.Volumes = append(pod.Volumes, snapshotsVolumes(b.Settings.SnapshotLocation)...)
 	helpers := pod.InitContainers
@@ -128,13 +126,13 @@ func (b Backup) template() corev1.PodTemplateSpec {
 		pod.InitContainers = append(pod.InitContainers, b.bucketContainer(snapshots.BucketUpload))
 	}
 	pod.InitContainers = append(pod.InitContainers, b.restoreContainer(), b.etcdContainer())
-	for _, container := range b.K0s.Spec.Containers { // A plugin with keys, for example.
+	for _, container := range b.K0s.Spec.Containers { // Keep the user's sidecars, such as a KMS plugin.
 		if container.Name != ContainerK0s && container.Name != containerHealth {
-			pod.InitContainers = append(pod.InitContainers, beside(*container.DeepCopy()))
+			pod.InitContainers = append(pod.InitContainers, asNativeSidecar(*container.DeepCopy()))
 		}
 	}
 	pod.InitContainers = append(pod.InitContainers, k0s)
-	pod.Containers = []corev1.Container{b.proveContainer()}
+	pod.Containers = []corev1.Container{b.verifyContainer()}
 	if b.Settings.Bucket.URL != "" {
 		pod.InitContainers = append(pod.InitContainers, pod.Containers...)
 		pod.Containers = []corev1.Container{b.bucketContainer(snapshots.BucketMarkVerified, "--keep="+b.keep())}
@@ -142,19 +140,19 @@ func (b Backup) template() corev1.PodTemplateSpec {
 	return template
 }
 
-// bucketContainer runs a subcommand for the snapshot that was taken.
+// bucketContainer returns a container that runs a bucket subcommand on the new snapshot.
 func (b Backup) bucketContainer(command string, args ...string) corev1.Container {
-	container := bucketContainer(command, b.Image, b.Settings.Bucket, append([]string{"--work=" + proofPath}, args...)...)
-	container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: volumeProof, MountPath: proofPath})
+	container := bucketContainer(command, b.Image, b.Settings.Bucket, append([]string{"--work=" + workPath}, args...)...)
+	container.VolumeMounts = append(container.VolumeMounts, corev1.VolumeMount{Name: volumeWork, MountPath: workPath})
 	return container
 }
 
-// keep is how many proven snapshots stay.
-func (b Backup) keep() string { return strconv.Itoa(int(cmp.Or(b.Settings.Keep, keptSnapshots))) }
+// keep returns the number of verified snapshots to retain.
+func (b Backup) keep() string { return strconv.Itoa(int(cmp.Or(b.Settings.Keep, defaultKeep))) }
 
-// keepOthersFiles gives a container empty folders in the place of claims that it may write: the one that it is a copy of writes
-// there, for example what it audits.
-func keepOthersFiles(pod *corev1.PodSpec, container corev1.Container) {
+// isolateClaims replaces the PVCs that container can write to with emptyDir volumes, so that it cannot overwrite files of
+// the serving pods, such as audit logs. All other PVCs become read-only.
+func isolateClaims(pod *corev1.PodSpec, container corev1.Container) {
 	for i := range pod.Volumes {
 		volume := &pod.Volumes[i]
 		writes := slices.ContainsFunc(container.VolumeMounts, func(m corev1.VolumeMount) bool {
@@ -165,7 +163,7 @@ func keepOthersFiles(pod *corev1.PodSpec, container corev1.Container) {
 		case writes:
 			*volume = emptyDir(volume.Name, corev1.StorageMediumDefault)
 		default:
-			volume.PersistentVolumeClaim.ReadOnly = true // Else the kubelet gives its files to the group of this pod.
+			volume.PersistentVolumeClaim.ReadOnly = true // Otherwise the kubelet applies this pod's fsGroup to the files.
 		}
 	}
 }
@@ -179,22 +177,22 @@ func containerOf(containers []corev1.Container, name string) corev1.Container {
 	return corev1.Container{Name: name}
 }
 
-// asEtcd lets a container run as the user of etcd, who owns what it writes.
-func asEtcd() *corev1.SecurityContext {
+// asEtcdUser returns a restricted security context with the UID and GID of etcd.
+func asEtcdUser() *corev1.SecurityContext {
 	security := restricted()
 	security.RunAsNonRoot, security.RunAsUser, security.RunAsGroup = new(true), new(int64(nonRoot)), new(int64(nonRoot))
 	return security
 }
 
 func (b Backup) snapshotContainer() corev1.Container {
-	// The name without its end leads to the etcd that runs: see HostAliases.
+	// Omit ".svc" to bypass the pod's host alias and reach the live etcd.
 	host := b.Names.EtcdService() + "." + b.Names.Namespace
 	snapshot := helper(ContainerSnapshot, b.Image, "--endpoint="+etcd.URL(host, etcd.ClientPort),
 		"--certificates="+etcd.CertificatesPath, "--pki="+filesPath+"/pki", "--storage="+identityPath+"/"+KeyStorage,
 		"--prefix="+b.Identity.KeyPrefix(b.Names), "--volume="+snapshotsPath,
-		"--dir="+b.Names.Snapshots(b.Owner), "--work="+proofPath,
+		"--dir="+b.Names.Snapshots(b.Owner), "--work="+workPath,
 		"--report="+reportPath)
-	snapshot.SecurityContext = asEtcd()
+	snapshot.SecurityContext = asEtcdUser()
 	snapshot.VolumeMounts = backupMounts()
 	return snapshot
 }
@@ -205,43 +203,43 @@ func backupMounts() []corev1.VolumeMount {
 		{Name: volumeFiles, MountPath: filesPath, ReadOnly: true},
 		{Name: volumeIdentity, MountPath: identityPath, ReadOnly: true},
 		{Name: volumeSnapshots, MountPath: snapshotsPath},
-		{Name: volumeProof, MountPath: proofPath},
+		{Name: volumeWork, MountPath: workPath},
 	}
 }
 
-// restoreContainer runs the tool that belongs to the etcd that runs.
+// restoreContainer restores the snapshot with etcdutl from the running etcd image.
 func (b Backup) restoreContainer() corev1.Container {
-	runs := containerOf(b.Etcd.Spec.Containers, ContainerEtcd)
-	return etcdutl(runs.Image, runs.Resources.Limits,
-		[]string{proofPath + "/snapshot.db", "--data-dir=" + proofPath + "/" + path.Base(etcd.DataDir)},
+	running := containerOf(b.Etcd.Spec.Containers, ContainerEtcd)
+	return etcdutl(running.Image, running.Resources.Limits,
+		[]string{workPath + "/snapshot.db", "--data-dir=" + workPath + "/" + path.Base(etcd.DataDir)},
 		[]corev1.VolumeMount{
-			{Name: volumeSnapshots, MountPath: snapshotsPath, ReadOnly: true}, {Name: volumeProof, MountPath: proofPath},
+			{Name: volumeSnapshots, MountPath: snapshotsPath, ReadOnly: true}, {Name: volumeWork, MountPath: workPath},
 		})
 }
 
-// etcdutl restores a snapshot, with the limits of the etcd that will read it.
+// etcdutl returns a container that restores a snapshot. limits should match the etcd container that will load the data.
 func etcdutl(image string, limits corev1.ResourceList, args []string, mounts []corev1.VolumeMount) corev1.Container {
 	return corev1.Container{
 		Name: string(RoleRestore), Image: image, Command: []string{"etcdutl", "snapshot", "restore"}, Args: args,
 		Resources:                corev1.ResourceRequirements{Requests: resources("10m", "32Mi"), Limits: limits},
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
-		SecurityContext:          asEtcd(),
+		SecurityContext:          asEtcdUser(),
 		VolumeMounts:             mounts,
 	}
 }
 
 func (b Backup) etcdContainer() corev1.Container {
-	container := beside(containerOf(b.Etcd.Spec.Containers, ContainerEtcd))
-	container.SecurityContext = asEtcd()
+	container := asNativeSidecar(containerOf(b.Etcd.Spec.Containers, ContainerEtcd))
+	container.SecurityContext = asEtcdUser()
 	container.Env = slices.DeleteFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == etcd.EnvForceNewCluster })
-	container.VolumeMounts = []corev1.VolumeMount{{Name: volumeProof, MountPath: etcd.VolumePath}, certificatesMount()}
+	container.VolumeMounts = []corev1.VolumeMount{{Name: volumeWork, MountPath: etcd.VolumePath}, certificatesMount()}
 	return container
 }
 
-// k0sContainer runs an API server and nothing else that could do anything with the data.
+// k0sContainer runs only the API server, so that no controller acts on the restored data.
 func (b Backup) k0sContainer() corev1.Container {
 	serving := containerOf(b.K0s.Spec.Containers, ContainerK0s)
-	container := beside(serving)
+	container := asNativeSidecar(serving)
 	// It unpacks and runs its own API server. The requests are capped so that backups of large control planes remain schedulable.
 	for _, name := range []corev1.ResourceName{corev1.ResourceMemory, corev1.ResourceEphemeralStorage} {
 		if request, set := serving.Resources.Requests[name]; set {
@@ -259,7 +257,7 @@ func (b Backup) k0sContainer() corev1.Container {
 	return container
 }
 
-// allComponents are the components of k0s that can be switched off.
+// allComponents returns the k0s components that can be disabled.
 func allComponents() []string {
 	return []string{
 		"applier-manager",
@@ -282,8 +280,9 @@ func allComponents() []string {
 	}
 }
 
-// beside lets a container run until the others of its pod are done. It asks for little: a backup must find a place.
-func beside(container corev1.Container) corev1.Container {
+// asNativeSidecar converts a container to a native sidecar without probes or ports. Its requests are small so that the
+// backup pod can be scheduled on a busy cluster.
+func asNativeSidecar(container corev1.Container) corev1.Container {
 	container.RestartPolicy = new(corev1.ContainerRestartPolicyAlways)
 	container.StartupProbe, container.LivenessProbe, container.ReadinessProbe, container.Lifecycle = nil, nil, nil, nil
 	container.Ports = nil
@@ -293,18 +292,18 @@ func beside(container corev1.Container) corev1.Container {
 	return container
 }
 
-func (b Backup) proveContainer() corev1.Container {
+func (b Backup) verifyContainer() corev1.Container {
 	api := 0
 	for _, port := range containerOf(b.K0s.Spec.Containers, ContainerK0s).Ports {
 		if port.Name == PortAPI {
 			api = int(port.ContainerPort)
 		}
 	}
-	prove := helper(ContainerVerify, b.Image, "--endpoint="+etcd.URL("127.0.0.1", etcd.ClientPort),
+	verify := helper(ContainerVerify, b.Image, "--endpoint="+etcd.URL("127.0.0.1", etcd.ClientPort),
 		"--certificates="+etcd.CertificatesPath, "--api-port="+strconv.Itoa(api), "--pki="+filesPath+"/pki",
-		"--storage="+identityPath+"/"+KeyStorage, "--work="+proofPath, "--volume="+snapshotsPath,
+		"--storage="+identityPath+"/"+KeyStorage, "--work="+workPath, "--volume="+snapshotsPath,
 		"--keep="+b.keep())
-	prove.SecurityContext = asEtcd()
-	prove.VolumeMounts = backupMounts()
-	return prove
+	verify.SecurityContext = asEtcdUser()
+	verify.VolumeMounts = backupMounts()
+	return verify
 }

@@ -13,34 +13,34 @@ const (
 	volumeCredentials = "credentials"
 	credentialsPath   = "/credentials"
 
-	// keyEncryption is that of the Secret with which snapshots are encrypted.
+	// keyEncryption is the entry in the bucket Secret that contains the age keys.
 	keyEncryption = "encryption-key"
 )
 
-// snapshotsVolumes are the volume with the snapshots, and what a bucket needs. Of a bucket a pod sees only what it was asked for.
-func snapshotsVolumes(place controlplanev1.SnapshotLocation) []corev1.Volume {
-	if place.Bucket.URL == "" {
+// snapshotsVolumes returns the snapshot PVC or, for a bucket, a scratch volume and the credentials.
+func snapshotsVolumes(location controlplanev1.SnapshotLocation) []corev1.Volume {
+	if location.Bucket.URL == "" {
 		return []corev1.Volume{{Name: volumeSnapshots, VolumeSource: corev1.VolumeSource{
-			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: place.ClaimName},
+			PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: location.ClaimName},
 		}}}
 	}
 	return []corev1.Volume{
 		emptyDir(volumeSnapshots, corev1.StorageMediumDefault),
 		{Name: volumeCredentials, VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
-			SecretName: place.Bucket.SecretName, DefaultMode: new(int32(0o440)),
-			Optional: new(true), // The variable below says what is missing.
+			SecretName: location.Bucket.SecretName, DefaultMode: new(int32(0o440)),
+			Optional: new(true), // A missing Secret is reported more clearly through the container's secretKeyRef.
 		}}},
 	}
 }
 
-// bucketContainer runs a subcommand with the bucket.
+// bucketContainer returns a container that runs a subcommand of the bucket binary.
 func bucketContainer(command, image string, bucket controlplanev1.BucketSpec, args ...string) corev1.Container {
 	container := helper(command, image, append([]string{
 		"--url=" + bucket.URL, "--credentials=" + credentialsPath, "--volume=" + snapshotsPath,
 	}, args...)...)
 	container.Command = []string{"/bucket", command}
-	container.SecurityContext = asEtcd()
-	container.Resources.Limits = resources("1", "512Mi") // Parts are sent side by side.
+	container.SecurityContext = asEtcdUser()
+	container.Resources.Limits = resources("1", "512Mi") // Multipart uploads buffer several parts.
 	container.Env = []corev1.EnvVar{{
 		Name: snapshots.EnvEncryptionKey,
 		ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{

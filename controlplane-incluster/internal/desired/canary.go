@@ -14,23 +14,23 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// anewAnnotation keeps [Etcd.Anew] of what is tried.
-const anewAnnotation = "k0smotron.io/force-rollout"
+// forceRolloutAnnotation records [Etcd.ForceRollout] on the canary.
+const forceRolloutAnnotation = "k0smotron.io/force-rollout"
 
-// Canary starts the template of a StatefulSet beside the etcd that works, on an empty volume and without clients. A template
-// that cannot be scheduled where the volume of etcd is, has no image or refuses its flags is found out there.
+// Canary returns a Deployment that tests the pod template of set with an empty volume and no clients. It detects
+// missing images, invalid flags, and templates that cannot be scheduled on a node with access to volume.
 func (e Etcd) Canary(set *appsv1.StatefulSet, volume *corev1.PersistentVolume) *appsv1.Deployment {
-	template := beginning(set.Spec.Template, itself, "new")
+	template := withInitialCluster(set.Spec.Template, singleMemberCluster, "new")
 	maps.Copy(template.Labels, e.Names.Selector(RoleEtcdCanary))
-	template.Spec.InitContainers = nil // The guard would refuse the empty volume.
+	template.Spec.InitContainers = nil // The check-data container would reject the empty volume.
 	template.Spec.Volumes = append(template.Spec.Volumes, emptyDir(volumeData, corev1.StorageMediumDefault))
 	if volume != nil && volume.Spec.NodeAffinity != nil && volume.Spec.NodeAffinity.Required != nil {
-		runWhere(&template.Spec, volume.Spec.NodeAffinity.Required)
+		requireNodes(&template.Spec, volume.Spec.NodeAffinity.Required)
 	}
 	meta := e.Names.meta(RoleEtcdCanary, e.Names.EtcdCanary())
 	meta.Annotations = map[string]string{
 		contract.RenderingAnnotation: set.Annotations[contract.RenderingAnnotation],
-		anewAnnotation:               strconv.FormatBool(e.ForceRollout),
+		forceRolloutAnnotation:       strconv.FormatBool(e.ForceRollout),
 	}
 	return &appsv1.Deployment{
 		ObjectMeta: meta,
@@ -44,21 +44,21 @@ func (e Etcd) Canary(set *appsv1.StatefulSet, volume *corev1.PersistentVolume) *
 	}
 }
 
-// runWhere keeps a pod on the nodes that fit one of the terms, besides what it asks for itself.
-func runWhere(pod *corev1.PodSpec, where *corev1.NodeSelector) {
+// requireNodes intersects the pod's required node affinity with selector.
+func requireNodes(pod *corev1.PodSpec, selector *corev1.NodeSelector) {
 	if pod.Affinity == nil {
 		pod.Affinity = &corev1.Affinity{}
 	}
 	if pod.Affinity.NodeAffinity == nil {
 		pod.Affinity.NodeAffinity = &corev1.NodeAffinity{}
 	}
-	asked := pod.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
-	if asked == nil {
-		asked = &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{}}}
+	requested := pod.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
+	if requested == nil {
+		requested = &corev1.NodeSelector{NodeSelectorTerms: []corev1.NodeSelectorTerm{{}}}
 	}
 	both := &corev1.NodeSelector{}
-	for _, own := range asked.NodeSelectorTerms {
-		for _, term := range where.NodeSelectorTerms {
+	for _, own := range requested.NodeSelectorTerms {
+		for _, term := range selector.NodeSelectorTerms {
 			both.NodeSelectorTerms = append(both.NodeSelectorTerms, corev1.NodeSelectorTerm{
 				MatchExpressions: slices.Concat(own.MatchExpressions, term.MatchExpressions),
 				MatchFields:      slices.Concat(own.MatchFields, term.MatchFields),
@@ -68,13 +68,13 @@ func runWhere(pod *corev1.PodSpec, where *corev1.NodeSelector) {
 	pod.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution = both
 }
 
-// TriesAnew tells whether a canary was made because the user asked for a rollout, which is over for k0s by the time that the
-// canary is ready.
+// CanaryForcesRollout reports whether a canary was created for spec.rollout.after. The canary records this because the
+// k0s pods may finish their rollout before the canary is ready.
 func CanaryForcesRollout(canary *appsv1.Deployment) bool {
-	return canary.Annotations[anewAnnotation] == "true"
+	return canary.Annotations[forceRolloutAnnotation] == "true"
 }
 
-// Proven tells whether a canary is ready with the template of a StatefulSet.
+// CanaryReady reports whether canary is ready with the pod template of set. canary may be nil.
 func CanaryReady(canary *appsv1.Deployment, set *appsv1.StatefulSet) bool {
 	return canary != nil && sameRendering(canary, set) && canary.Status.ObservedGeneration == canary.Generation &&
 		canary.Status.UpdatedReplicas == 1 && canary.Status.ReadyReplicas == 1

@@ -12,33 +12,33 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
-// TestCanaryRunsWhereTheVolumeIs: a node on which etcd could start, but without its data, proves nothing.
-func TestCanaryRunsWhereTheVolumeIs(t *testing.T) {
+// A canary that runs on a node without access to the volume would not show that the real pod can be scheduled.
+func TestCanary_UsesVolumeNodeAffinity(t *testing.T) {
 	t.Parallel()
 	term := func(key string) corev1.NodeSelectorTerm {
 		return corev1.NodeSelectorTerm{MatchExpressions: []corev1.NodeSelectorRequirement{{Key: key, Operator: "Exists"}}}
 	}
-	where := func(terms ...corev1.NodeSelectorTerm) *corev1.NodeSelector {
+	selector := func(terms ...corev1.NodeSelectorTerm) *corev1.NodeSelector {
 		return &corev1.NodeSelector{NodeSelectorTerms: terms}
 	}
-	asked := func(etcd desired.Etcd) *corev1.NodeSelector {
+	requested := func(etcd desired.Etcd) *corev1.NodeSelector {
 		etcd.Names = tiger
 		set, _, err := etcd.StatefulSet(desired.Provider{}, desired.EtcdMember{})
 		require.NoError(t, err)
 		volume := &corev1.PersistentVolume{}
-		volume.Spec.NodeAffinity = &corev1.VolumeNodeAffinity{Required: where(term("zone-a"), term("zone-b"))}
+		volume.Spec.NodeAffinity = &corev1.VolumeNodeAffinity{Required: selector(term("zone-a"), term("zone-b"))}
 		canary := etcd.Canary(set, volume).Spec.Template.Spec
 		return canary.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution
 	}
-	assert.Equal(t, where(term("zone-a"), term("zone-b")), asked(desired.Etcd{}))
+	assert.Equal(t, selector(term("zone-a"), term("zone-b")), requested(desired.Etcd{}))
 
-	wishes := desired.Etcd{}
-	wishes.Pods.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
-		RequiredDuringSchedulingIgnoredDuringExecution: where(term("fast")),
+	withAffinity := desired.Etcd{}
+	withAffinity.Pods.Affinity = &corev1.Affinity{NodeAffinity: &corev1.NodeAffinity{
+		RequiredDuringSchedulingIgnoredDuringExecution: selector(term("fast")),
 	}}
 	both := func(key string) corev1.NodeSelectorTerm {
 		return corev1.NodeSelectorTerm{MatchExpressions: append(term("fast").MatchExpressions, term(key).MatchExpressions...)}
 	}
-	assert.Equal(t, where(both("zone-a"), both("zone-b")), asked(wishes))
-	assert.Equal(t, where(term("fast")), wishes.Pods.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
+	assert.Equal(t, selector(both("zone-a"), both("zone-b")), requested(withAffinity))
+	assert.Equal(t, selector(term("fast")), withAffinity.Pods.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
 }

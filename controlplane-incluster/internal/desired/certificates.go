@@ -11,7 +11,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// PairSecret is the Secret that Cluster API expects for a pair. Its name is part of the contract and never cut.
+// PairSecret returns the Cluster API Secret for a key pair. Its name is part of the contract and is never truncated.
 func PairSecret(names Names, purpose pki.Purpose, pair pki.Pair) *corev1.Secret {
 	secret := &corev1.Secret{Type: clusterv1.ClusterSecretType, Data: map[string][]byte{
 		pki.CertKey: pair.Cert, pki.PrivateKeyKey: pair.Key,
@@ -21,15 +21,15 @@ func PairSecret(names Names, purpose pki.Purpose, pair pki.Pair) *corev1.Secret 
 	return secret
 }
 
-// EtcdCertificate is a certificate of a member of etcd, and where it is kept.
+// EtcdCertificate describes an etcd server or peer certificate.
 type EtcdCertificate struct {
-	// Leaf is what it should look like.
+	// Leaf specifies the subject, SANs and usages.
 	Leaf pki.Leaf
-	// CertKey and PrivateKeyKey are its keys in the Secret, and its files in the pod.
+	// CertKey and PrivateKeyKey are the keys in the Secret, and the file names in the pod.
 	CertKey, PrivateKeyKey string
 }
 
-// EtcdCertificates are the certificates of the members: the same for all, so that another member changes nothing.
+// EtcdCertificates returns the server and peer certificates. All members share them, so scaling needs no new certificate.
 func EtcdCertificates(names Names) []EtcdCertificate {
 	client, members := names.EtcdService(), names.EtcdMemberHost("*")
 	hosts := []string{client, client + "." + names.Namespace, names.EtcdHost(), members, "localhost", "127.0.0.1"}
@@ -39,7 +39,7 @@ func EtcdCertificates(names Names) []EtcdCertificate {
 	}
 }
 
-// EtcdServerSecret is the Secret that the members mount.
+// EtcdServerSecret returns the certificate Secret that etcd members mount. It adds the CA certificate to data.
 func EtcdServerSecret(names Names, ca pki.CA, data map[string][]byte) *corev1.Secret {
 	data[etcd.FileCA] = ca.PEM
 	return &corev1.Secret{

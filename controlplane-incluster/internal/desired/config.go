@@ -16,8 +16,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-// Config computes the configuration of k0s: the part that its pods start with, and the part that is applied to the running
-// cluster. What is wrong with the user's document comes back as k0sconfig.ConfigErrors.
+// Config computes the node-local and the cluster-wide k0s configuration. Invalid values in spec.k0sConfig are returned as
+// k0sconfig.ConfigErrors.
 func (k K0s) Config() (k0sconfig.Config, error) {
 	user, err := k0sconfig.Parse(k.Settings.K0sConfig.Raw)
 	if err != nil {
@@ -43,37 +43,37 @@ func (k K0s) Config() (k0sconfig.Config, error) {
 	return config, errors.Join(CheckFiles(config.NodeLocal, k.Settings.Mounts), CheckCharts(k.Release, config.ClusterWide))
 }
 
-// firstWithCharts is the first minor of k0s that keeps the Helm charts of a cluster when it starts without its old files, as it
-// does in every new pod. Those before uninstall them, and install them again without their data.
-const firstWithCharts = 36
+// minMinorForCharts is the first k0s minor version that keeps Helm charts installed when it starts with an empty data
+// directory, as every new pod does. Earlier versions uninstall and reinstall the charts, which loses their data.
+const minMinorForCharts = 36
 
-// CheckCharts refuses Helm charts that a restart of the control plane would uninstall.
+// CheckCharts rejects Helm charts if this k0s release would uninstall them when the control plane restarts.
 func CheckCharts(release Release, clusterWide map[string]any) error {
 	charts, _, _ := unstructured.NestedSlice(clusterWide, "spec", "extensions", "helm", "charts")
-	if len(charts) == 0 || release.Version.Minor() >= firstWithCharts {
+	if len(charts) == 0 || release.Version.Minor() >= minMinorForCharts {
 		return nil
 	}
 	return k0sconfig.ConfigErrors{{
 		Path: "spec.extensions.helm.charts", Value: fmt.Sprintf("%d charts", len(charts)),
-		Message: "would be uninstalled at each restart of a control plane of " + release.Version.String(),
-		Fix:     fmt.Sprintf("upgrade to v1.%d first, or install the charts yourself", firstWithCharts),
+		Message: "would be uninstalled at each restart of the control plane with k0s " + release.Version.String(),
+		Fix:     fmt.Sprintf("upgrade to v1.%d first, or install the charts yourself", minMinorForCharts),
 	}}
 }
 
-// uncached are kinds of which a cluster has a handful, which seldom change, and which no node watches. The watch cache of each would
-// take half a MiB.
-const uncached = "podtemplates#0,replicationcontrollers#0,priorityclasses.scheduling.k8s.io#0,ingressclasses.networking.k8s.io#0," +
+// uncachedResources disables the watch cache for resources that have few objects, rarely change and are not watched by
+// nodes. Each cache would use about 0.5 MiB.
+const uncachedResources = "podtemplates#0,replicationcontrollers#0,priorityclasses.scheduling.k8s.io#0,ingressclasses.networking.k8s.io#0," +
 	"storageclasses.storage.k8s.io#0,volumeattributesclasses.storage.k8s.io#0," +
 	"deviceclasses.resource.k8s.io#0,resourceclaimtemplates.resource.k8s.io#0," +
 	"flowschemas.flowcontrol.apiserver.k8s.io#0,prioritylevelconfigurations.flowcontrol.apiserver.k8s.io#0," +
-	"mutatingadmissionpolicies" + admission + ",mutatingadmissionpolicybindings" + admission +
-	",validatingadmissionpolicies" + admission + ",validatingadmissionpolicybindings" + admission +
-	",mutatingwebhookconfigurations" + admission + ",validatingwebhookconfigurations" + admission
+	"mutatingadmissionpolicies" + admissionSuffix + ",mutatingadmissionpolicybindings" + admissionSuffix +
+	",validatingadmissionpolicies" + admissionSuffix + ",validatingadmissionpolicybindings" + admissionSuffix +
+	",mutatingwebhookconfigurations" + admissionSuffix + ",validatingwebhookconfigurations" + admissionSuffix
 
-const admission = ".admissionregistration.k8s.io#0"
+const admissionSuffix = ".admissionregistration.k8s.io#0"
 
-// apiServerFlags let connections into the cluster go through the container "health", unless the user has konnectivity
-// switched off, and spare watch caches in front of an etcd of our own, unless the user has a wish about them.
+// apiServerFlags routes the API server's egress through the health sidecar, unless konnectivity is disabled. With managed
+// etcd it also disables some watch caches, unless the user has configured watch-cache-sizes.
 func (k K0s) apiServerFlags(user map[string]any) map[string]string {
 	const caches = "watch-cache-sizes"
 	flags := map[string]string{}
@@ -81,8 +81,8 @@ func (k K0s) apiServerFlags(user map[string]any) map[string]string {
 		flags["egress-selector-config-file"] = pkiDir + "/" + fileEgress
 	}
 	api, _, _ := unstructured.NestedFieldNoCopy(user, "spec", "api")
-	if k.place() == "" && !strings.Contains(fmt.Sprint(api), caches) { // In extraArgs or in rawArgs.
-		flags[caches] = uncached
+	if k.externalDatastore() == "" && !strings.Contains(fmt.Sprint(api), caches) { // In extraArgs or in rawArgs.
+		flags[caches] = uncachedResources
 	}
 	return flags
 }
@@ -109,11 +109,11 @@ func (k K0s) storage() k0sconfig.Storage {
 	}}
 }
 
-// immutable is a value of spec.network that can never change, with what k0s takes when it is not set.
-type immutable struct{ key, fallback string }
+// immutableField is an immutable key of spec.network with its k0s default.
+type immutableField struct{ key, fallback string }
 
-func immutableNetwork() []immutable {
-	return []immutable{
+func immutableNetwork() []immutableField {
+	return []immutableField{
 		{"podCIDR", "10.244.0.0/16"},
 		{"serviceCIDR", "10.96.0.0/12"},
 		{"clusterDomain", "cluster.local"},
@@ -121,24 +121,24 @@ func immutableNetwork() []immutable {
 	}
 }
 
-// NetworkChange is the error for the first of the immutable network values that differs between two configurations.
+// CheckNetworkChange returns an error for the first immutable network field that differs between two k0s configurations.
 func CheckNetworkChange(before, after map[string]any) error {
 	for _, value := range immutableNetwork() {
-		was, is := networkValue(before, value), networkValue(after, value)
-		if was != is {
+		oldValue, newValue := networkValue(before, value), networkValue(after, value)
+		if oldValue != newValue {
 			return fmt.Errorf(
 				"spec.network.%s of the k0s configuration cannot change from %s to %s, because every node and pod "+
-					"uses it; set it back, or create a new Cluster and move the workload",
+					"uses it; revert the change, or create a new Cluster and migrate the workloads",
 				value.key,
-				was,
-				is,
+				oldValue,
+				newValue,
 			)
 		}
 	}
 	return nil
 }
 
-func networkValue(config map[string]any, value immutable) string {
+func networkValue(config map[string]any, value immutableField) string {
 	spec, _ := config["spec"].(map[string]any)
 	network, _ := spec["network"].(map[string]any)
 	set, _ := network[value.key].(string)
@@ -148,7 +148,7 @@ func networkValue(config map[string]any, value immutable) string {
 	return set
 }
 
-// fileFlags are the flags of kube-apiserver that name a file which must be there when it starts.
+// fileFlags returns the kube-apiserver flags whose value is a file that must exist at startup.
 func fileFlags() []string {
 	return []string{
 		"admission-control-config-file", "audit-policy-file", "audit-webhook-config-file", "authentication-config",
@@ -158,11 +158,11 @@ func fileFlags() []string {
 	}
 }
 
-// CheckFiles refuses flags of kube-apiserver that name a file which no mount brings into the pod: it would not start.
+// CheckFiles rejects kube-apiserver flags that refer to a file outside of mounts, because the API server would not start.
 func CheckFiles(nodeLocal map[string]any, mounts []controlplanev1.Mount) error {
 	args, _, err := unstructured.NestedMap(nodeLocal, "spec", "api", "extraArgs")
 	if err != nil {
-		return nil //nolint:nilerr // The check of the configuration has refused it.
+		return nil //nolint:nilerr // k0sconfig already reports malformed extraArgs.
 	}
 	var problems k0sconfig.ConfigErrors
 	for _, flag := range fileFlags() {
@@ -175,8 +175,8 @@ func CheckFiles(nodeLocal map[string]any, mounts []controlplanev1.Mount) error {
 			continue
 		}
 		problems = append(problems, k0sconfig.Problem{
-			Path: "spec.api.extraArgs." + flag, Value: file, Message: "is a file that is not in the control plane pods",
-			Fix: "bring its folder there with spec.mounts of the control plane, from a Secret or a ConfigMap",
+			Path: "spec.api.extraArgs." + flag, Value: file, Message: "is not mounted in the control plane pods",
+			Fix: "mount its directory from a Secret or ConfigMap with spec.mounts of the control plane",
 		})
 	}
 	if len(problems) == 0 {
@@ -185,5 +185,5 @@ func CheckFiles(nodeLocal map[string]any, mounts []controlplanev1.Mount) error {
 	return problems
 }
 
-// Network is that of a Cluster; the zero value is what k0s takes.
+// Network is the network configuration of a Cluster. The zero value selects the k0s defaults.
 type Network = clusterv1.ClusterNetwork

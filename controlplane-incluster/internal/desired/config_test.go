@@ -12,7 +12,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
-func TestNetworkChange(t *testing.T) {
+func TestCheckNetworkChange(t *testing.T) {
 	t.Parallel()
 	config := func(values map[string]any) map[string]any {
 		return map[string]any{"spec": map[string]any{"network": values}}
@@ -21,17 +21,17 @@ func TestNetworkChange(t *testing.T) {
 		before, after map[string]any
 		want          string
 	}{
-		"Nothing":          {},
-		"DefaultSpeltOut":  {after: config(map[string]any{"podCIDR": "10.244.0.0/16", "provider": "kuberouter"})},
-		"DefaultDropped":   {before: config(map[string]any{"serviceCIDR": "10.96.0.0/12"})},
-		"Pods":             {after: config(map[string]any{"podCIDR": "10.1.0.0/16"}), want: "spec.network.podCIDR"},
-		"Services":         {before: config(map[string]any{"serviceCIDR": "10.1.0.0/16"}), want: "spec.network.serviceCIDR"},
-		"Domain":           {after: config(map[string]any{"clusterDomain": "a.b"}), want: "from cluster.local to a.b"},
-		"Provider":         {after: config(map[string]any{"provider": "calico"}), want: "spec.network.provider"},
-		"SomethingElse":    {after: config(map[string]any{"kubeProxy": map[string]any{"disabled": true}})},
-		"NotEvenAnObject":  {before: map[string]any{"spec": 7}, after: map[string]any{"spec": []any{}}},
-		"NotEvenTextInIt":  {after: config(map[string]any{"podCIDR": 7})},
-		"SeveralNameFirst": {after: config(map[string]any{"provider": "calico", "podCIDR": "10.1.0.0/16"}), want: "podCIDR"},
+		"Unchanged":          {},
+		"ExplicitDefault":    {after: config(map[string]any{"podCIDR": "10.244.0.0/16", "provider": "kuberouter"})},
+		"DefaultDropped":     {before: config(map[string]any{"serviceCIDR": "10.96.0.0/12"})},
+		"Pods":               {after: config(map[string]any{"podCIDR": "10.1.0.0/16"}), want: "spec.network.podCIDR"},
+		"Services":           {before: config(map[string]any{"serviceCIDR": "10.1.0.0/16"}), want: "spec.network.serviceCIDR"},
+		"Domain":             {after: config(map[string]any{"clusterDomain": "a.b"}), want: "from cluster.local to a.b"},
+		"Provider":           {after: config(map[string]any{"provider": "calico"}), want: "spec.network.provider"},
+		"MutableField":       {after: config(map[string]any{"kubeProxy": map[string]any{"disabled": true}})},
+		"SpecIsNotAnObject":  {before: map[string]any{"spec": 7}, after: map[string]any{"spec": []any{}}},
+		"ValueIsNotAString":  {after: config(map[string]any{"podCIDR": 7})},
+		"ReportsFirstChange": {after: config(map[string]any{"provider": "calico", "podCIDR": "10.1.0.0/16"}), want: "podCIDR"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -47,7 +47,7 @@ func TestNetworkChange(t *testing.T) {
 	}
 }
 
-func TestConfigurationProblems(t *testing.T) {
+func TestConfig_RejectsInvalidDocuments(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct{ document, want string }{
 		"NotYAML":        {"{", "spec.k0sConfig"},
@@ -66,8 +66,7 @@ func TestConfigurationProblems(t *testing.T) {
 	}
 }
 
-// TestCharts: releases that uninstall charts in every new pod get none.
-func TestCharts(t *testing.T) {
+func TestConfig_RejectsChartsOnOldReleases(t *testing.T) {
 	t.Parallel()
 	k0s := readInput(t, "kine-clusterip").k0s(t)
 	k0s.Settings.K0sConfig.Raw = []byte(`{"spec":{"extensions":{"helm":{"charts":[{"name":"a","chartname":"b/a"}]}}}}`)
@@ -79,19 +78,19 @@ func TestCharts(t *testing.T) {
 	require.ErrorContains(t, err, "would be uninstalled at each restart")
 }
 
-func TestFlags(t *testing.T) {
+func TestRevision_MergesControlPlaneFlags(t *testing.T) {
 	t.Parallel()
-	const ours = "--disable-components=autopilot,control-api,update-prober"
+	const defaults = "--disable-components=autopilot,control-api,update-prober"
 	cases := map[string]struct{ flags, want []string }{
-		"None": {want: []string{ours}},
+		"None": {want: []string{defaults}},
 		"MoreDisabled": {
 			flags: []string{"--disable-components=coredns,kube-proxy", "--disable-components=metrics-server"},
 			want:  []string{"--disable-components=autopilot,control-api,coredns,kube-proxy,metrics-server,update-prober"},
 		},
-		"DisabledTwice": {flags: []string{"--disable-components=autopilot"}, want: []string{ours}},
+		"DisabledTwice": {flags: []string{"--disable-components=autopilot"}, want: []string{defaults}},
 		"OrderIsKept": {
 			flags: []string{"--debug", "--logging=etcd=debug", "--a=b"},
-			want:  []string{ours, "--debug", "--logging=etcd=debug", "--a=b"},
+			want:  []string{defaults, "--debug", "--logging=etcd=debug", "--a=b"},
 		},
 	}
 	for name, tc := range cases {

@@ -17,20 +17,20 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 )
 
-// Source tells where the address of an endpoint comes from.
+// Source is the origin of an endpoint's address.
 type Source string
 
-// The sources.
+// Endpoint sources.
 const (
-	// SourceUser: spec.externalAddress or spec.controlPlaneEndpoint names it. Whoever wrote it sees to it.
+	// SourceUser is spec.externalAddress or spec.controlPlaneEndpoint. The user must route the address to the Service.
 	SourceUser Source = "User"
-	// SourceService: it is the address of the Service.
+	// SourceService is the cluster IP or load balancer address of the Service.
 	SourceService Source = "Service"
-	// SourceNode: it is the address of a node of the management cluster.
+	// SourceNode is the address of a management cluster node.
 	SourceNode Source = "Node"
 )
 
-// Endpoint is where a control plane is reached from outside.
+// Endpoint is the address that machines and clients use to reach a control plane.
 type Endpoint struct {
 	// Host is a DNS name or an IP address.
 	Host string `json:"host"`
@@ -38,113 +38,113 @@ type Endpoint struct {
 	Port int32 `json:"port"`
 	// KonnectivityPort is the port for konnectivity agents at the same host.
 	KonnectivityPort int32 `json:"konnectivityPort"`
-	// Source tells where the host comes from.
+	// Source is the origin of Host.
 	Source Source `json:"source"`
 }
 
-// URL is the address of the API server.
+// URL returns the URL of the API server.
 func (e Endpoint) URL() string {
 	return "https://" + net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 }
 
-// EndpointFacts are what an endpoint is decided from.
+// EndpointInput is the input of [DecideEndpoint].
 type EndpointInput struct {
-	// Published is the endpoint that the cluster was initialised with; zero before.
+	// Published is the endpoint that was recorded at initialization. It is zero until then.
 	Published Endpoint
-	// Fixed is spec.controlPlaneEndpoint.
+	// Spec is spec.controlPlaneEndpoint.
 	Spec clusterv1.APIEndpoint
-	// ExternalAddress is the user's wish.
+	// ExternalAddress is spec.externalAddress.
 	ExternalAddress string
-	// Service is the live Service; nil while there is none.
+	// Service is the live Service, or nil if it does not exist.
 	Service *corev1.Service
 	// Nodes are the nodes of the management cluster; only needed for NodePort.
 	Nodes []corev1.Node
 }
 
-// EndpointDecision is where a control plane is reached, and what is wrong with that.
+// EndpointDecision is the result of [DecideEndpoint].
 type EndpointDecision struct {
-	// Endpoint is the answer. It has no host while something is awaited.
+	// Endpoint is the selected endpoint. Its host is empty while WaitingFor is set.
 	Endpoint Endpoint
-	// Awaited says what is missing for an answer.
+	// WaitingFor describes a missing prerequisite, as a phrase that follows "waiting for".
 	WaitingFor string
-	// Problem says why the endpoint does not lead here although it is known, and how to mend that.
+	// Problem explains why the published endpoint no longer routes to the control plane, and how to fix it.
 	Problem string
-	// Note says what a user should know about it.
+	// Note is a caveat to show to the user.
 	Note string
-	// Hint says where to look when nothing answers there.
+	// Hint is advice to show if the endpoint does not respond.
 	Hint string
 }
 
-// DecideEndpoint decides where a control plane is reached. What was published stays for ever; before, it is what the user
-// names, and then what the Service gives.
-func DecideEndpoint(facts EndpointInput) EndpointDecision {
-	published := facts.Published
+// DecideEndpoint selects the control plane endpoint. A published endpoint never changes. Before publication, the user's
+// address takes precedence over the address of the Service.
+func DecideEndpoint(in EndpointInput) EndpointDecision {
+	published := in.Published
 	if published.Host != "" && published.Source != SourceUser {
-		return EndpointDecision{Endpoint: published, Problem: facts.lost(), Hint: facts.hint()}
+		return EndpointDecision{Endpoint: published, Problem: in.mismatch(), Hint: in.hint()}
 	}
-	if facts.Service == nil {
+	if in.Service == nil {
 		return EndpointDecision{WaitingFor: "the Service of the control plane"}
 	}
-	api, konnectivity := servedPort(facts.Service, PortAPI), servedPort(facts.Service, PortKonnectivity)
+	api, konnectivity := servedPort(in.Service, PortAPI), servedPort(in.Service, PortKonnectivity)
 	if api == 0 || konnectivity == 0 {
-		return EndpointDecision{WaitingFor: "the management cluster to allocate node ports for Service " + facts.Service.Name}
+		return EndpointDecision{WaitingFor: "the management cluster to allocate node ports for Service " + in.Service.Name}
 	}
-	decision := facts.host()
+	decision := in.host()
 	decision.Endpoint.Port = cmp.Or(decision.Endpoint.Port, api)
 	decision.Endpoint.KonnectivityPort = konnectivity
 	if published.Source == SourceUser && published.KonnectivityPort != konnectivity {
 		decision.Endpoint.KonnectivityPort = published.KonnectivityPort
-		decision.Note = fmt.Sprintf("konnectivity agents use port %d of %s, and Service %s listens on %d: something of "+
-			"yours has to lead from the one to the other, or logs, exec and webhooks fail",
-			published.KonnectivityPort, published.Host, facts.Service.Name, konnectivity)
+		decision.Note = fmt.Sprintf("konnectivity agents use port %d of %s, but Service %s listens on %d; forward the "+
+			"agents' port to the Service port, or logs, exec and webhooks will fail",
+			published.KonnectivityPort, published.Host, in.Service.Name, konnectivity)
 	}
 	return decision
 }
 
-func (f EndpointInput) host() EndpointDecision {
+func (in EndpointInput) host() EndpointDecision {
 	switch {
-	case f.Spec.Host != "":
-		return EndpointDecision{Endpoint: Endpoint{Host: f.Spec.Host, Port: f.Spec.Port, Source: SourceUser}}
-	case f.ExternalAddress != "":
-		host, port := splitAddress(f.ExternalAddress)
+	case in.Spec.Host != "":
+		return EndpointDecision{Endpoint: Endpoint{Host: in.Spec.Host, Port: in.Spec.Port, Source: SourceUser}}
+	case in.ExternalAddress != "":
+		host, port := splitAddress(in.ExternalAddress)
 		return EndpointDecision{Endpoint: Endpoint{Host: host, Port: port, Source: SourceUser}}
 	}
-	switch controlplanev1.ServiceType(f.Service.Spec.Type) {
+	switch controlplanev1.ServiceType(in.Service.Spec.Type) {
 	case controlplanev1.ServiceTypeLoadBalancer:
-		if hosts := LoadBalancerHosts(f.Service); len(hosts) > 0 {
+		if hosts := LoadBalancerHosts(in.Service); len(hosts) > 0 {
 			return EndpointDecision{Endpoint: Endpoint{Host: hosts[0], Source: SourceService}}
 		}
-		return EndpointDecision{WaitingFor: "the management cluster to give Service " + f.Service.Name +
-			" of type LoadBalancer an address; it needs a load balancer controller for that. On k3s, each control " +
+		return EndpointDecision{WaitingFor: "an address for LoadBalancer Service " + in.Service.Name +
+			"; check that the management cluster has a load balancer controller. On k3s, each control " +
 			"plane also needs its own service.apiPort and service.konnectivityPort"}
 	case controlplanev1.ServiceTypeNodePort:
-		if host := nodeFor(f.Service, readyHosts(f.Nodes)); host != "" {
+		if host := nodeFor(in.Service, readyHosts(in.Nodes)); host != "" {
 			return EndpointDecision{Endpoint: Endpoint{Host: host, Source: SourceNode}}
 		}
 		return EndpointDecision{WaitingFor: "a Ready node of the management cluster with an InternalIP"}
 	default:
 		return EndpointDecision{
-			Endpoint: Endpoint{Host: f.Service.Spec.ClusterIP, Source: SourceService},
-			Note: "The control plane is reached at the cluster IP of its Service: machines must be in the network of the " +
-				"management cluster. Set service.type or externalAddress for others.",
+			Endpoint: Endpoint{Host: in.Service.Spec.ClusterIP, Source: SourceService},
+			Note: "The endpoint is the cluster IP of the Service, so machines must be in the network of the " +
+				"management cluster. For other machines, create the control plane with service.type or externalAddress.",
 		}
 	}
 }
 
-// lost tells why a published endpoint that is ours does not lead here any more.
-func (f EndpointInput) lost() string {
-	published, service := f.Published, f.Service
+// mismatch explains why a published Service or node address no longer routes to the control plane, or returns "".
+func (in EndpointInput) mismatch() string {
+	published, service := in.Published, in.Service
 	switch {
 	case service == nil:
-		return "" // It is about to be made again.
-	case published.Source == SourceNode && !slices.Contains(readyHosts(f.Nodes), published.Host):
-		return "no Ready node of the management cluster has the address " + published.Host + " of the endpoint: machines " +
-			"cannot reach the control plane until a node has it again; use a LoadBalancer or externalAddress for an address " +
-			"that outlives a node"
+		return "" // The Service is about to be recreated.
+	case published.Source == SourceNode && !slices.Contains(readyHosts(in.Nodes), published.Host):
+		return "no Ready node of the management cluster has the endpoint address " + published.Host + ", so machines " +
+			"cannot reach the control plane; assign the address to a node again. In new clusters, use a LoadBalancer or " +
+			"externalAddress to avoid depending on one node"
 	case published.Source == SourceNode:
 		return ""
 	case servedPort(service, PortAPI) != published.Port:
-		return fmt.Sprintf("machines use port %d of %s, and Service %s listens on %d: set service.apiPort back to %d",
+		return fmt.Sprintf("machines use port %d of %s, but Service %s listens on %d; set service.apiPort back to %d",
 			published.Port, published.Host, service.Name, servedPort(service, PortAPI), published.Port)
 	}
 	hosts := []string{service.Spec.ClusterIP}
@@ -152,34 +152,34 @@ func (f EndpointInput) lost() string {
 		hosts = LoadBalancerHosts(service)
 	}
 	if len(hosts) == 0 || slices.Contains(hosts, published.Host) {
-		return "" // A load balancer without an address is about to give one, and until then the old one may work.
+		return "" // While the load balancer is pending, the old address may still work.
 	}
-	return f.wayBack(strings.Join(hosts, ", "))
+	return in.restoreAddressAdvice(strings.Join(hosts, ", "))
 }
 
-// hint is for a load balancer that gives no address.
-func (f EndpointInput) hint() string {
-	if f.Service == nil || f.Service.Spec.Type != corev1.ServiceTypeLoadBalancer || len(LoadBalancerHosts(f.Service)) > 0 {
+// hint returns advice if the LoadBalancer Service has no address.
+func (in EndpointInput) hint() string {
+	if in.Service == nil || in.Service.Spec.Type != corev1.ServiceTypeLoadBalancer || len(LoadBalancerHosts(in.Service)) > 0 {
 		return ""
 	}
-	return f.wayBack("none")
+	return in.restoreAddressAdvice("no address")
 }
 
-// wayBack says how the Service gets its old address again.
-func (f EndpointInput) wayBack(has string) string {
-	if net.ParseIP(f.Published.Host) == nil {
+// restoreAddressAdvice explains how to make the published address work again.
+func (in EndpointInput) restoreAddressAdvice(current string) string {
+	if net.ParseIP(in.Published.Host) == nil {
 		return fmt.Sprintf(
-			"machines use the name %s, and Service %s has %s: a load balancer that was replaced does not get its "+
-				"name back; on the machines, let the old name lead to the new address (/etc/hosts), or create a new Cluster, with a "+
-				"DNS name of yours as externalAddress",
-			f.Published.Host,
-			f.Service.Name,
-			has,
+			"machines use the host name %s, but Service %s has %s. A replaced load balancer cannot get its old "+
+				"name back; map the old name to the new address in /etc/hosts on the machines, or create a new Cluster with "+
+				"your own DNS name as externalAddress",
+			in.Published.Host,
+			in.Service.Name,
+			current,
 		)
 	}
-	return fmt.Sprintf("machines use the address %s, and Service %s has %s: make %s free if something else has taken it, "+
-		"then delete the Service; it is made again and asks for the old address",
-		f.Published.Host, f.Service.Name, has, f.Published.Host)
+	return fmt.Sprintf("machines use the address %s, but Service %s has %s; release %s if it is in use elsewhere, "+
+		"then delete the Service so that it is recreated with the old address",
+		in.Published.Host, in.Service.Name, current, in.Published.Host)
 }
 
 // splitAddress splits an external address into host and port; the port is 0 when there is none.
@@ -195,7 +195,7 @@ func splitAddress(address string) (host string, port int32) {
 	return name, int32(number)
 }
 
-// servedPort is the port of a Service as clients outside of its cluster see it.
+// servedPort returns the externally visible number of a Service port, or 0 if it is not allocated.
 func servedPort(service *corev1.Service, name string) int32 {
 	for _, port := range service.Spec.Ports {
 		if port.Name != name {
@@ -209,7 +209,7 @@ func servedPort(service *corev1.Service, name string) int32 {
 	return 0
 }
 
-// BalancerHosts are the addresses that a load balancer gives to a Service, which may be nil.
+// LoadBalancerHosts returns the load balancer addresses of service, which may be nil.
 func LoadBalancerHosts(service *corev1.Service) []string {
 	if service == nil {
 		return nil
@@ -223,7 +223,7 @@ func LoadBalancerHosts(service *corev1.Service) []string {
 	return hosts
 }
 
-// nodeFor picks the same host for a Service as long as that is among the hosts, and spreads Services over them.
+// nodeFor picks a host by rendezvous hashing, which spreads Services across hosts and keeps each choice stable.
 func nodeFor(service *corev1.Service, hosts []string) string {
 	if len(hosts) == 0 {
 		return ""
@@ -235,7 +235,7 @@ func nodeFor(service *corev1.Service, hosts []string) string {
 	return slices.MaxFunc(hosts, func(a, b string) int { return strings.Compare(weight(a), weight(b)) })
 }
 
-// readyHosts are the internal addresses of Ready nodes.
+// readyHosts returns the internal IPs of Ready nodes.
 func readyHosts(nodes []corev1.Node) []string {
 	var hosts []string
 	for i := range nodes {
@@ -249,7 +249,7 @@ func readyHosts(nodes []corev1.Node) []string {
 	return hosts
 }
 
-// NodeReady tells whether the kubelet of a node reports that it works.
+// NodeReady reports whether the node's Ready condition is True.
 func NodeReady(node *corev1.Node) bool {
 	return slices.ContainsFunc(node.Status.Conditions, func(c corev1.NodeCondition) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue

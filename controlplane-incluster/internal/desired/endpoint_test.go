@@ -19,8 +19,8 @@ import (
 
 var tiger = desired.Names{Namespace: namespace, Cluster: "tiger"}
 
-// TestNodePortsComeBack: a Service that was deleted gets the ports again to which a load balancer of the user's leads.
-func TestNodePortsComeBack(t *testing.T) {
+// The user's load balancer forwards to the old node ports, so a recreated Service must request them.
+func TestService_RestoresPublishedNodePorts(t *testing.T) {
 	t.Parallel()
 	published := desired.Endpoint{
 		Host:             "api.example.com",
@@ -28,21 +28,21 @@ func TestNodePortsComeBack(t *testing.T) {
 		KonnectivityPort: 31235,
 		Source:           desired.SourceUser,
 	}
-	ports := func(address string, wished controlplanev1.ServiceSpec, live *corev1.Service) []int32 {
-		wished.Type = controlplanev1.ServiceTypeNodePort
-		settings := controlplanev1.ControlPlaneSettings{Service: wished, ExternalAddress: address}
-		made := desired.Service(tiger, settings, published, live).Spec.Ports
-		return []int32{made[0].NodePort, made[1].NodePort}
+	ports := func(address string, spec controlplanev1.ServiceSpec, live *corev1.Service) []int32 {
+		spec.Type = controlplanev1.ServiceTypeNodePort
+		settings := controlplanev1.ControlPlaneSettings{Service: spec, ExternalAddress: address}
+		rendered := desired.Service(tiger, settings, published, live).Spec.Ports
+		return []int32{rendered[0].NodePort, rendered[1].NodePort}
 	}
 	none := controlplanev1.ServiceSpec{}
 	assert.Equal(t, []int32{31234, 31235}, ports("api.example.com", none, nil))
-	assert.Equal(t, []int32{31234, 31235}, ports("api.example.com", none, service(none, 31234, 31235)), "and keeps them")
-	assert.Equal(t, []int32{0, 0}, ports("api.example.com", none, service(none, 30001, 30002)), "what lives is left alone")
-	assert.Equal(t, []int32{0, 31235}, ports("api.example.com:31234", none, nil), "the port is that of a load balancer")
+	assert.Equal(t, []int32{31234, 31235}, ports("api.example.com", none, service(none, 31234, 31235)), "restored ports must be kept")
+	assert.Equal(t, []int32{0, 0}, ports("api.example.com", none, service(none, 30001, 30002)), "existing ports must not change")
+	assert.Equal(t, []int32{0, 31235}, ports("api.example.com:31234", none, nil), "the address's port is not a node port")
 	assert.Equal(t, []int32{30500, 31235}, ports("api.example.com", controlplanev1.ServiceSpec{APIPort: 30500}, nil))
 }
 
-// service is a Service as the management cluster has allocated it.
+// service returns a Service with an allocated cluster IP and node ports.
 func service(settings controlplanev1.ServiceSpec, nodePorts ...int32) *corev1.Service {
 	s := desired.Service(tiger, controlplanev1.ControlPlaneSettings{Service: settings}, desired.Endpoint{}, nil)
 	s.Spec.ClusterIP = "10.96.0.7"
@@ -52,7 +52,7 @@ func service(settings controlplanev1.ServiceSpec, nodePorts ...int32) *corev1.Se
 	return s
 }
 
-func balanced(ingress ...corev1.LoadBalancerIngress) *corev1.Service {
+func loadBalancer(ingress ...corev1.LoadBalancerIngress) *corev1.Service {
 	s := service(controlplanev1.ServiceSpec{Type: "LoadBalancer", APIPort: 443, KonnectivityPort: 8132})
 	s.Status.LoadBalancer.Ingress = ingress
 	return s
@@ -82,113 +82,112 @@ func TestDecideEndpoint(t *testing.T) {
 	}
 	balancer := published("1.2.3.4", 443, desired.SourceService)
 	cases := map[string]struct {
-		facts   desired.EndpointInput
-		want    desired.Endpoint
-		awaited string
-		problem string
-		note    string
+		in         desired.EndpointInput
+		want       desired.Endpoint
+		waitingFor string
+		problem    string
+		note       string
 	}{
 		"LoadBalancerIP": {
-			facts: desired.EndpointInput{Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"})}, want: balancer,
+			in: desired.EndpointInput{Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.4"})}, want: balancer,
 		},
 		"LoadBalancerHostname": {
-			facts: desired.EndpointInput{Service: balanced(
+			in: desired.EndpointInput{Service: loadBalancer(
 				corev1.LoadBalancerIngress{}, corev1.LoadBalancerIngress{Hostname: "lb.example.org", IP: "1.2.3.4"})},
 			want: published("lb.example.org", 443, desired.SourceService),
 		},
 		"LoadBalancerPending": {
-			facts:   desired.EndpointInput{Service: balanced()},
-			awaited: "give Service tiger-api of type LoadBalancer an address",
+			in:         desired.EndpointInput{Service: loadBalancer()},
+			waitingFor: "an address for LoadBalancer Service tiger-api",
 		},
-		"NoService": {awaited: "the Service"},
+		"NoService": {waitingFor: "the Service"},
 		"NodePortNotAllocated": {
-			facts:   desired.EndpointInput{Service: service(controlplanev1.ServiceSpec{Type: "NodePort"}), Nodes: nodes},
-			awaited: "allocate node ports",
+			in:         desired.EndpointInput{Service: service(controlplanev1.ServiceSpec{Type: "NodePort"}), Nodes: nodes},
+			waitingFor: "allocate node ports",
 		},
 		"ReadyNode": {
-			facts: desired.EndpointInput{Service: nodePort, Nodes: nodes},
-			want:  desired.Endpoint{Host: "10.0.0.2", Port: 31234, KonnectivityPort: 31567, Source: desired.SourceNode},
+			in:   desired.EndpointInput{Service: nodePort, Nodes: nodes},
+			want: desired.Endpoint{Host: "10.0.0.2", Port: 31234, KonnectivityPort: 31567, Source: desired.SourceNode},
 		},
-		"NoNode": {facts: desired.EndpointInput{Service: nodePort, Nodes: nodes[:1]}, awaited: "a Ready node"},
+		"NoNode": {in: desired.EndpointInput{Service: nodePort, Nodes: nodes[:1]}, waitingFor: "a Ready node"},
 		"ClusterIP": {
-			facts: desired.EndpointInput{Service: service(controlplanev1.ServiceSpec{})},
-			want:  published("10.96.0.7", 6443, desired.SourceService),
-			note:  "network of the management cluster",
+			in:   desired.EndpointInput{Service: service(controlplanev1.ServiceSpec{})},
+			want: published("10.96.0.7", 6443, desired.SourceService),
+			note: "network of the management cluster",
 		},
 		"ExternalHost": {
-			facts: desired.EndpointInput{Service: nodePort, ExternalAddress: "a.example.org"},
-			want:  desired.Endpoint{Host: "a.example.org", Port: 31234, KonnectivityPort: 31567, Source: desired.SourceUser},
+			in:   desired.EndpointInput{Service: nodePort, ExternalAddress: "a.example.org"},
+			want: desired.Endpoint{Host: "a.example.org", Port: 31234, KonnectivityPort: 31567, Source: desired.SourceUser},
 		},
 		"ExternalHostAndPort": {
-			facts: desired.EndpointInput{Service: balanced(), ExternalAddress: "[2001:db8::1]:6444"},
-			want:  published("2001:db8::1", 6444, desired.SourceUser),
+			in:   desired.EndpointInput{Service: loadBalancer(), ExternalAddress: "[2001:db8::1]:6444"},
+			want: published("2001:db8::1", 6444, desired.SourceUser),
 		},
-		"FixedWins": {
-			facts: desired.EndpointInput{
-				Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"}), ExternalAddress: "a.example.org",
+		"SpecEndpointTakesPrecedence": {
+			in: desired.EndpointInput{
+				Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.4"}), ExternalAddress: "a.example.org",
 				Spec: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6444},
 			},
 			want: published("a.example.org", 6444, desired.SourceUser),
 		},
-		"PublishedAndThere": {
-			facts: desired.EndpointInput{Published: balancer, Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.4"})},
-			want:  balancer,
+		"PublishedAddressUnchanged": {
+			in:   desired.EndpointInput{Published: balancer, Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.4"})},
+			want: balancer,
 		},
-		"PublishedAddressMoved": {
-			facts: desired.EndpointInput{Published: balancer, Service: balanced(corev1.LoadBalancerIngress{IP: "1.2.3.5"})},
-			want:  balancer, problem: "machines use the address 1.2.3.4, and Service tiger-api has 1.2.3.5",
+		"PublishedAddressChanged": {
+			in:   desired.EndpointInput{Published: balancer, Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.5"})},
+			want: balancer, problem: "machines use the address 1.2.3.4, but Service tiger-api has 1.2.3.5",
 		},
-		"PublishedNameMoved": {
-			facts: desired.EndpointInput{
+		"PublishedNameChanged": {
+			in: desired.EndpointInput{
 				Published: published("a.example.org", 443, desired.SourceService),
-				Service:   balanced(corev1.LoadBalancerIngress{Hostname: "b.example.org"}),
+				Service:   loadBalancer(corev1.LoadBalancerIngress{Hostname: "b.example.org"}),
 			},
 			want:    published("a.example.org", 443, desired.SourceService),
-			problem: "let the old name lead to the new address",
+			problem: "map the old name to the new address",
 		},
-		"PublishedPortMoved": {
-			facts: desired.EndpointInput{
+		"PublishedPortChanged": {
+			in: desired.EndpointInput{
 				Published: published("10.96.0.7", 443, desired.SourceService), Service: service(controlplanev1.ServiceSpec{}),
 			},
 			want:    published("10.96.0.7", 443, desired.SourceService),
 			problem: "set service.apiPort back to 443",
 		},
-		"PublishedPortsOfTheUserStay": {
-			facts: desired.EndpointInput{
+		"PublishedUserPortsAreKept": {
+			in: desired.EndpointInput{
 				Published: published("a.example.org", 6443, desired.SourceUser), Service: nodePort,
 				Spec: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6443}, ExternalAddress: "a.example.org",
 			},
 			want: published("a.example.org", 6443, desired.SourceUser),
-			note: "agents use port 8132 of a.example.org, and Service tiger-api listens on 31567",
+			note: "agents use port 8132 of a.example.org, but Service tiger-api listens on 31567",
 		},
-		"PublishedServiceIsGone": {facts: desired.EndpointInput{Published: balancer}, want: balancer},
-		"PublishedNodeIsMissed": {
-			facts: desired.EndpointInput{
+		"PublishedServiceIsGone": {in: desired.EndpointInput{Published: balancer}, want: balancer},
+		"PublishedNodeNotReady": {
+			in: desired.EndpointInput{
 				Service: nodePort, Nodes: nodes, Published: published("10.0.0.1", 31234, desired.SourceNode),
 			},
 			want:    published("10.0.0.1", 31234, desired.SourceNode),
-			problem: "no Ready node of the management cluster has the address 10.0.0.1",
+			problem: "no Ready node of the management cluster has the endpoint address 10.0.0.1",
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			decision := desired.DecideEndpoint(tc.facts)
+			decision := desired.DecideEndpoint(tc.in)
 			for _, text := range []struct{ got, want string }{
-				{decision.WaitingFor, tc.awaited}, {decision.Problem, tc.problem}, {decision.Note, tc.note},
+				{decision.WaitingFor, tc.waitingFor}, {decision.Problem, tc.problem}, {decision.Note, tc.note},
 			} {
 				assert.Contains(t, text.got, text.want)
 				assert.Equal(t, text.want == "", text.got == "", text.got)
 			}
-			if tc.awaited == "" {
+			if tc.waitingFor == "" {
 				assert.Empty(t, cmp.Diff(tc.want, decision.Endpoint))
 			}
 		})
 	}
 }
 
-// TestNodesAreShared: many control planes do not all depend on one node, and each stays with its own.
-func TestNodesAreShared(t *testing.T) {
+func TestDecideEndpoint_SpreadsAcrossNodesStably(t *testing.T) {
 	t.Parallel()
 	nodes := []corev1.Node{
 		node("a", "10.0.0.1", corev1.ConditionTrue), node("b", "10.0.0.2", corev1.ConditionTrue),
@@ -206,7 +205,7 @@ func TestNodesAreShared(t *testing.T) {
 	assert.Len(t, used, 3)
 }
 
-func TestURL(t *testing.T) {
+func TestEndpoint_URL(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, "https://a.example.org:443", desired.Endpoint{Host: "a.example.org", Port: 443}.URL())
 	assert.Equal(t, "https://[2001:db8::1]:6443", desired.Endpoint{Host: "2001:db8::1", Port: 6443}.URL())

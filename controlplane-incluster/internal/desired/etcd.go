@@ -21,64 +21,64 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-// Containers of the pods of etcd.
+// Container names in etcd pods.
 const (
 	// ContainerEtcd runs the member.
 	ContainerEtcd = "etcd"
-	// ContainerGuard decides whether it may start.
+	// ContainerCheckData is the init container that prevents etcd from starting after a data loss.
 	ContainerCheckData = "check-data"
 )
 
 const (
 	volumeCertificates = "certificates"
 
-	// provenAnnotation names the rendering with which a member has worked.
-	provenAnnotation = "k0smotron.io/etcd-known-good-template"
+	// knownGoodAnnotation is the hash of the last pod template with which a member was ready.
+	knownGoodAnnotation = "k0smotron.io/etcd-known-good-template"
 
-	// joinsAnnotation is what a member found when it was made: the list of the members that it joined.
-	joinsAnnotation = "k0smotron.io/etcd-initial-cluster"
+	// initialClusterAnnotation records the member list at the time a member joined.
+	initialClusterAnnotation = "k0smotron.io/etcd-initial-cluster"
 
-	// caExpiryAnnotation lets pods of etcd start anew when the certificate of their CA has been renewed.
+	// caExpiryAnnotation restarts the etcd pods when the etcd CA certificate is renewed.
 	caExpiryAnnotation = "k0smotron.io/etcd-ca-expiry"
 
-	// itself is the list of members of one that starts a cluster.
-	itself = "$(" + etcd.EnvName + ")=$(" + etcd.EnvPeerURL + ")"
+	// singleMemberCluster is the initial member list of the first member of a cluster.
+	singleMemberCluster = "$(" + etcd.EnvName + ")=$(" + etcd.EnvPeerURL + ")"
 
-	// nonRoot is the user, group and volume group of etcd; the image brings none.
+	// nonRoot is the UID, GID and fsGroup of etcd. The etcd image does not define a non-root user.
 	nonRoot = 65532
 )
 
-// Etcd is the etcd of one control plane. It does not depend on the k0s release, so changing that never restarts it.
+// Etcd builds the objects of a managed etcd cluster. They do not depend on the k0s version, so upgrading k0s never
+// restarts etcd.
 type Etcd struct {
-	// Names are those of the control plane.
 	Names Names
-	// Settings are the user's.
+	// Settings is spec.storage.etcd.
 	Settings controlplanev1.EtcdSpec
-	// Pods says where and how the pods run.
+	// Pods contains the scheduling settings, metadata and patches for the pods.
 	Pods controlplanev1.PodSettings
-	// Members is how many members are wanted.
+	// Members is the desired number of members.
 	Members int
-	// Claim is the smallest volume as it is; nil while there is none.
+	// Claim is the smallest existing member PVC, or nil if there is none.
 	Claim *corev1.PersistentVolumeClaim
-	// CAExpiry is when the certificate ends with which etcd checks its clients. It reads that once.
+	// CAExpiry is the expiry time of the etcd CA certificate, which etcd loads only at startup.
 	CAExpiry time.Time
-	// Served is the image that has served the data; empty while there is no data.
+	// CurrentImage is the image that last served the data. It is empty for a new cluster.
 	CurrentImage string
-	// Anew asks for the template of this release of the provider, whatever runs.
+	// ForceRollout applies this provider version's pod template even if the settings have not changed.
 	ForceRollout bool
-	// GivenUp tells that somebody wants a new, empty cluster in the place of one whose data are lost.
+	// Reinitialize is true if the user has requested a new, empty etcd cluster after a data loss.
 	Reinitialize bool
 }
 
-// Image is what the member runs: what the user names, or the etcd of this release. The error tells why the user's choice
-// cannot follow what has served. A new minor cannot be taken back, so a release of ours that brings one changes nothing
-// until somebody asks for it.
+// Image returns the etcd image from the spec, or the provider's default. If the spec requests an unsupported version
+// change, it returns the current image and an error. A minor upgrade cannot be reverted, so a default image with a newer
+// minor version is used only with ForceRollout.
 func (e Etcd) Image() (string, error) {
-	if wanted := e.Settings.Image; wanted != "" {
-		if err := etcd.CheckUpgrade(e.CurrentImage, wanted); err != nil {
+	if requested := e.Settings.Image; requested != "" {
+		if err := etcd.CheckUpgrade(e.CurrentImage, requested); err != nil {
 			return e.CurrentImage, fmt.Errorf("spec.storage.etcd.image: %w", err)
 		}
-		return wanted, nil
+		return requested, nil
 	}
 	if ahead := etcd.MinorsAhead(e.CurrentImage, etcd.Image); ahead == 0 || (ahead == 1 && e.ForceRollout) {
 		return etcd.Image, nil
@@ -86,8 +86,8 @@ func (e Etcd) Image() (string, error) {
 	return e.CurrentImage, nil
 }
 
-// EtcdImages are the image that has served the data of a StatefulSet, and the one that it runs next.
-func EtcdImages(set *appsv1.StatefulSet) (served, next string) {
+// EtcdImages returns the image that last served a member's data and the image in its pod template.
+func EtcdImages(set *appsv1.StatefulSet) (current, next string) {
 	next = etcdImage(set.Spec.Template)
 	if set.Status.ReadyReplicas > 0 && !EtcdRollingOut(set) {
 		return next, next
@@ -104,14 +104,14 @@ func etcdImage(template corev1.PodTemplateSpec) string {
 	return ""
 }
 
-// EtcdRollsOut tells whether the pod of a StatefulSet is being replaced.
+// EtcdRollingOut reports whether the pod of a StatefulSet is being replaced.
 func EtcdRollingOut(set *appsv1.StatefulSet) bool {
 	return set.Status.ObservedGeneration > 0 && (set.Status.ObservedGeneration < set.Generation ||
 		set.Status.CurrentRevision != set.Status.UpdateRevision)
 }
 
-// Service leads clients to the members that are ready. Where there is only one, it is asked in any case: only it knows whether it
-// can answer.
+// Service returns the etcd client Service, which routes to ready members. A single member receives traffic even when it
+// is not ready, because there is no alternative and its readiness may be stale.
 func (e Etcd) Service() *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: e.Names.meta(RoleEtcd, e.Names.EtcdService()),
@@ -124,7 +124,7 @@ func (e Etcd) Service() *corev1.Service {
 	}
 }
 
-// Peers gives the members their names, which they need before they can become ready.
+// PeerService returns the headless Service for the members' DNS names, which must resolve before the pods are ready.
 func (e Etcd) PeerService() *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: e.Names.meta(RoleEtcdPeers, e.Names.EtcdPeers()),
@@ -141,23 +141,23 @@ func etcdPort(name string, port int32) corev1.ServicePort {
 	return corev1.ServicePort{Name: name, Port: port, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromString(name)}
 }
 
-// EtcdSeat is what differs between the members.
+// EtcdMember contains the per-member inputs of [Etcd.StatefulSet].
 type EtcdMember struct {
-	// Number tells them apart.
+	// Ordinal is the number in the names of the member's objects.
 	Ordinal int
-	// Joins lists the members of the cluster that it joins, itself included, as etcd writes them: name=URL,…. It has to be true
-	// when the member starts for the first time. Afterwards, and for the one that starts the cluster, it is empty.
+	// InitialCluster lists all members, including this one, as name=URL,…. It must match etcd's member list when the member
+	// first starts. It is empty after that start, and for the first member of a cluster.
 	InitialCluster string
-	// Live is its StatefulSet; nil while there is none.
+	// Live is the member's existing StatefulSet, or nil.
 	Live *appsv1.StatefulSet
 }
 
-// StatefulSet runs one member. While it was rendered from the same settings, the live one keeps its template, whatever a newer
-// release of this provider would render; the second answer tells that this is so.
-func (e Etcd) StatefulSet(provider Provider, seat EtcdMember) (*appsv1.StatefulSet, bool, error) {
-	live := seat.Live
+// StatefulSet returns the StatefulSet of one member. If the settings are unchanged, it keeps the live pod template, so that
+// a provider upgrade does not restart etcd. The boolean reports whether a newer template was deferred for that reason.
+func (e Etcd) StatefulSet(provider Provider, member EtcdMember) (*appsv1.StatefulSet, bool, error) {
+	live := member.Live
 	claim := e.claim(live)
-	quota := etcd.Quota(e.room(claim))
+	quota := etcd.Quota(e.usableSize(claim))
 	inputs, err := k0sconfig.Hash("1", []any{e.Settings.Image, e.Settings.Resources, e.Pods, quota, e.caExpiry()})
 	if err != nil {
 		return nil, false, fmt.Errorf("hashing the settings of etcd: %w", err)
@@ -165,21 +165,22 @@ func (e Etcd) StatefulSet(provider Provider, seat EtcdMember) (*appsv1.StatefulS
 	template := e.template(provider, quota)
 	rendering, err := json.Marshal(template)
 	if err != nil {
-		return nil, false, fmt.Errorf("writing the template of the etcd pods: %w", err)
+		return nil, false, fmt.Errorf("encoding the etcd pod template: %w", err)
 	}
-	meta := e.Names.meta(RoleEtcd, e.Names.EtcdStatefulSet(seat.Ordinal))
+	meta := e.Names.meta(RoleEtcd, e.Names.EtcdStatefulSet(member.Ordinal))
 	meta.Annotations = map[string]string{
 		contract.InputsHashAnnotation: inputs, contract.RenderingAnnotation: string(rendering),
 		contract.ServedImageAnnotation: cmp.Or(e.CurrentImage, etcdImage(template)),
 	}
-	if live != nil && seat.InitialCluster == "" && !e.Reinitialize {
-		seat.InitialCluster = live.Annotations[joinsAnnotation] // It only counts where there are no data: its pod need not start anew.
+	if live != nil && member.InitialCluster == "" && !e.Reinitialize {
+		// etcd ignores the list once it has data. Keep the old value to avoid a restart.
+		member.InitialCluster = live.Annotations[initialClusterAnnotation]
 	}
-	if seat.InitialCluster != "" {
-		meta.Annotations[joinsAnnotation] = seat.InitialCluster
+	if member.InitialCluster != "" {
+		meta.Annotations[initialClusterAnnotation] = member.InitialCluster
 	}
-	if proven := e.proven(live); proven != "" {
-		meta.Annotations[provenAnnotation] = proven
+	if knownGoodHash := e.knownGoodHash(live); knownGoodHash != "" {
+		meta.Annotations[knownGoodAnnotation] = knownGoodHash
 	}
 	set := &appsv1.StatefulSet{
 		ObjectMeta: meta,
@@ -191,7 +192,7 @@ func (e Etcd) StatefulSet(provider Provider, seat EtcdMember) (*appsv1.StatefulS
 			PodManagementPolicy:  appsv1.ParallelPodManagement,
 			UpdateStrategy:       appsv1.StatefulSetUpdateStrategy{Type: appsv1.RollingUpdateStatefulSetStrategyType},
 			Selector:             &metav1.LabelSelector{MatchLabels: e.Names.Selector(RoleEtcd)},
-			Template:             joining(template, seat.InitialCluster),
+			Template:             withExistingCluster(template, member.InitialCluster),
 			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{claim},
 		},
 	}
@@ -202,29 +203,30 @@ func (e Etcd) StatefulSet(provider Provider, seat EtcdMember) (*appsv1.StatefulS
 	return set, true, e.KeepTemplate(live, set)
 }
 
-// proven names what a member has worked with last. With one member nothing is decided by that.
-func (e Etcd) proven(live *appsv1.StatefulSet) string {
+// knownGoodHash returns the hash of the last template with which a member was ready. Single-member clusters do not use it.
+func (e Etcd) knownGoodHash(live *appsv1.StatefulSet) string {
 	switch {
 	case live == nil || e.Members <= 1:
 		return ""
 	case live.Status.ReadyReplicas > 0 && !EtcdRollingOut(live):
 		return shortHash([]byte(live.Annotations[contract.RenderingAnnotation]))
 	default:
-		return live.Annotations[provenAnnotation]
+		return live.Annotations[knownGoodAnnotation]
 	}
 }
 
-// HasProven tells whether a member has worked with what another one is rendered with.
-func HasRunTemplateOf(one, other *appsv1.StatefulSet) bool {
-	return one.Annotations[provenAnnotation] == shortHash([]byte(other.Annotations[contract.RenderingAnnotation]))
+// HasRunTemplateOf reports whether member was last ready with the pod template of other.
+func HasRunTemplateOf(member, other *appsv1.StatefulSet) bool {
+	return member.Annotations[knownGoodAnnotation] == shortHash([]byte(other.Annotations[contract.RenderingAnnotation]))
 }
 
-// IsLeaving tells whether it is recorded that the member of a StatefulSet leaves etcd.
+// IsLeaving reports whether the member of a StatefulSet is marked for removal from etcd.
 func IsLeaving(set *appsv1.StatefulSet) bool {
 	return set.Annotations[contract.LeavingAnnotation] != ""
 }
 
-// StartAsRecorded starts a member as its live StatefulSet says: not at all, as the only one, or as usual.
+// ApplyStartMode adjusts set to the start mode that a quorum recovery has recorded on live: stopped, forcing a new
+// cluster, or normal. live may be nil.
 func ApplyStartMode(live, set *appsv1.StatefulSet) {
 	if live == nil {
 		return
@@ -233,7 +235,8 @@ func ApplyStartMode(live, set *appsv1.StatefulSet) {
 	case contract.EtcdStopped, contract.EtcdAbandoned:
 		set.Spec.Replicas = new(int32(0))
 	case contract.EtcdForceNewCluster:
-		set.Spec.Template = beginning(set.Spec.Template, itself, "new") // A learner begins with what it has learned.
+		// A former learner has no write-ahead log at this point and bootstraps a new cluster from its database.
+		set.Spec.Template = withInitialCluster(set.Spec.Template, singleMemberCluster, "new")
 		for _, containers := range [][]corev1.Container{set.Spec.Template.Spec.InitContainers, set.Spec.Template.Spec.Containers} {
 			for i := range containers {
 				if c := &containers[i]; c.Name == ContainerCheckData || c.Name == ContainerEtcd {
@@ -244,25 +247,25 @@ func ApplyStartMode(live, set *appsv1.StatefulSet) {
 	}
 }
 
-// StartsAlone tells whether a pod starts its member as the only one.
+// ForcesNewCluster reports whether a pod starts etcd with --force-new-cluster.
 func ForcesNewCluster(pod *corev1.Pod) bool {
 	return slices.ContainsFunc(pod.Spec.Containers, func(c corev1.Container) bool {
 		return slices.ContainsFunc(c.Env, func(e corev1.EnvVar) bool { return e.Name == etcd.EnvForceNewCluster })
 	})
 }
 
-// joining lets a member join those that are listed. It is read once, while there is no data.
-func joining(template corev1.PodTemplateSpec, joins string) corev1.PodTemplateSpec {
-	if joins == "" {
+// withExistingCluster configures a member to join the listed members. etcd uses the list only if it has no data yet.
+func withExistingCluster(template corev1.PodTemplateSpec, initialCluster string) corev1.PodTemplateSpec {
+	if initialCluster == "" {
 		return template
 	}
-	return beginning(template, joins, "existing")
+	return withInitialCluster(template, initialCluster, "existing")
 }
 
-// beginning tells the containers of a member which cluster it begins with.
-func beginning(template corev1.PodTemplateSpec, members, state string) corev1.PodTemplateSpec {
-	begins := template.DeepCopy()
-	for _, containers := range [][]corev1.Container{begins.Spec.InitContainers, begins.Spec.Containers} {
+// withInitialCluster returns a copy of template with the given initial member list and cluster state.
+func withInitialCluster(template corev1.PodTemplateSpec, members, state string) corev1.PodTemplateSpec {
+	result := template.DeepCopy()
+	for _, containers := range [][]corev1.Container{result.Spec.InitContainers, result.Spec.Containers} {
 		for i := range containers {
 			for j := range containers[i].Env {
 				switch variable := &containers[i].Env[j]; variable.Name {
@@ -274,34 +277,34 @@ func beginning(template corev1.PodTemplateSpec, members, state string) corev1.Po
 			}
 		}
 	}
-	return *begins
+	return *result
 }
 
-// SameTemplate tells whether a StatefulSet has the template that the live one was rendered with.
+// SameTemplate reports whether set has the pod template that is recorded on live, or none is recorded.
 func SameTemplate(live, set *appsv1.StatefulSet) bool {
 	return live.Annotations[contract.RenderingAnnotation] == "" || sameRendering(live, set)
 }
 
-// KeepTemplate gives a StatefulSet the template of a live one, which may be that of another member.
+// KeepTemplate copies the recorded pod template from live to set. live may belong to another member.
 func (e Etcd) KeepTemplate(live, set *appsv1.StatefulSet) error {
 	template := corev1.PodTemplateSpec{}
 	for _, record := range []string{contract.InputsHashAnnotation, contract.RenderingAnnotation} {
 		set.Annotations[record] = live.Annotations[record]
 	}
 	if err := json.Unmarshal([]byte(set.Annotations[contract.RenderingAnnotation]), &template); err != nil {
-		return fmt.Errorf("reading the template of the etcd pods: %w", err)
+		return fmt.Errorf("decoding the etcd pod template: %w", err)
 	}
-	set.Spec.Template = joining(template, set.Annotations[joinsAnnotation])
+	set.Spec.Template = withExistingCluster(template, set.Annotations[initialClusterAnnotation])
 	set.Annotations[contract.ServedImageAnnotation] = cmp.Or(e.CurrentImage, etcdImage(set.Spec.Template))
 	return nil
 }
 
 func (e Etcd) template(provider Provider, quota int64) corev1.PodTemplateSpec {
 	template := podTemplate(e.Names, RoleEtcd, e.Pods, corev1.PodSpec{
-		// Nothing acknowledged is lost without an orderly end, which takes as long as the API server's watches last.
+		// A graceful shutdown would wait for the API server's watches. Killing etcd loses no acknowledged writes.
 		TerminationGracePeriodSeconds: new(int64(3)),
 		SecurityContext:               etcdSecurity(),
-		InitContainers:                []corev1.Container{e.guardContainer(provider.Image)},
+		InitContainers:                []corev1.Container{e.checkDataContainer(provider.Image)},
 		Containers:                    []corev1.Container{e.container(quota), maintainContainer(provider.Image)},
 		Volumes: []corev1.Volume{
 			{Name: volumeCertificates, VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
@@ -326,27 +329,27 @@ func etcdSecurity() *corev1.PodSecurityContext {
 	}
 }
 
-// token tells the etcds of one network apart.
+// token returns the initial cluster token.
 func (e Etcd) token() string { return e.Names.Namespace + "-" + e.Names.Cluster }
 
 func (e Etcd) caExpiry() string { return e.CAExpiry.UTC().Format(time.RFC3339) }
 
-// guardContainer lets etcd start on an empty volume only while the cluster has no data to lose, or the member is a new one.
-func (e Etcd) guardContainer(image string) corev1.Container {
-	guard := helper(ContainerCheckData, image, "--data="+etcd.DataDir, "--storage="+identityPath+"/"+KeyStorage,
+// checkDataContainer allows etcd to start on an empty volume only if the cluster or the member is new.
+func (e Etcd) checkDataContainer(image string) corev1.Container {
+	container := helper(ContainerCheckData, image, "--data="+etcd.DataDir, "--storage="+identityPath+"/"+KeyStorage,
 		"--members="+etcd.URL(e.Names.EtcdHost(), etcd.ClientPort), "--pki="+etcd.CertificatesPath,
 		"--peer-url=$("+etcd.EnvPeerURL+")", "--state=$("+etcd.EnvInitialClusterState+")")
-	guard.Env = e.environment()
-	guard.SecurityContext = restricted()
-	guard.VolumeMounts = []corev1.VolumeMount{
+	container.Env = e.environment()
+	container.SecurityContext = restricted()
+	container.VolumeMounts = []corev1.VolumeMount{
 		{Name: volumeData, MountPath: etcd.VolumePath},
 		{Name: volumeIdentity, MountPath: identityPath, ReadOnly: true},
 		certificatesMount(),
 	}
-	return guard
+	return container
 }
 
-// environment is what a member is told about itself. The last two are for the one that starts the cluster: see joining.
+// environment returns the per-member settings. withExistingCluster overrides the last two for members that join.
 func (e Etcd) environment() []corev1.EnvVar {
 	host := e.Names.EtcdMemberHost("$(" + etcd.EnvName + ")")
 	return []corev1.EnvVar{
@@ -355,12 +358,12 @@ func (e Etcd) environment() []corev1.EnvVar {
 		}}},
 		{Name: etcd.EnvPeerURL, Value: etcd.URL(host, etcd.PeerPort)},
 		{Name: etcd.EnvClientURL, Value: etcd.URL(host, etcd.ClientPort)},
-		{Name: etcd.EnvInitialCluster, Value: itself},
+		{Name: etcd.EnvInitialCluster, Value: singleMemberCluster},
 		{Name: etcd.EnvInitialClusterState, Value: "new"},
 	}
 }
 
-// maintainContainer defragments the database, and tells how full it is.
+// maintainContainer returns the sidecar that defragments the database and reports its usage.
 func maintainContainer(image string) corev1.Container {
 	maintain := sidecar("maintain", image, "--endpoint="+etcd.URL("127.0.0.1", etcd.ClientPort),
 		"--pki="+etcd.CertificatesPath, fmt.Sprintf("--listen=:%d", etcd.MaintenancePort))
@@ -375,7 +378,7 @@ func certificatesMount() corev1.VolumeMount {
 }
 
 func (e Etcd) container(quota int64) corev1.Container {
-	image, _ := e.Image() // What is wrong with a choice is told where it is decided.
+	image, _ := e.Image() // The caller reports an invalid image in a condition.
 	start := etcd.Config{Token: e.token(), Quota: quota}
 	return corev1.Container{
 		Name:    ContainerEtcd,
@@ -389,13 +392,13 @@ func (e Etcd) container(quota int64) corev1.Container {
 			containerPort("metrics", etcd.MetricsPort),
 		},
 		Resources: resourcesOr(e.Settings.Resources, "100m", "128Mi"),
-		// A big database is read for minutes at a start, and stands still while it is defragmented.
+		// A large database takes minutes to load, and etcd does not respond during defragmentation.
 		StartupProbe:             probe("/livez", etcd.MetricsPort, 1, 300),
 		LivenessProbe:            probe("/livez", etcd.MetricsPort, 10, 18),
 		ReadinessProbe:           probe("/readyz", etcd.MetricsPort, 2, 3),
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
 		SecurityContext:          restricted(),
-		// Meanwhile the container "maintain" lets another member lead, and the Service stops to send clients here.
+		// Give the maintain sidecar time to transfer leadership, and the Service time to remove this endpoint.
 		Lifecycle: &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: 1}}},
 		VolumeMounts: []corev1.VolumeMount{
 			{Name: volumeData, MountPath: etcd.VolumePath},

@@ -18,39 +18,37 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestEtcdKeepsItsTemplate while its settings are the same, whatever a newer release would render.
-func TestEtcdKeepsItsTemplate(t *testing.T) {
+func TestStatefulSet_KeepsTemplateOnProviderUpgrade(t *testing.T) {
 	t.Parallel()
-	build := func(wanted desired.Etcd, image string, live *appsv1.StatefulSet) (*appsv1.StatefulSet, bool) {
-		wanted.Names = tiger
-		set, pending, err := wanted.StatefulSet(desired.Provider{Image: image}, desired.EtcdMember{Live: live})
+	build := func(spec desired.Etcd, image string, live *appsv1.StatefulSet) (*appsv1.StatefulSet, bool) {
+		spec.Names = tiger
+		set, pending, err := spec.StatefulSet(desired.Provider{Image: image}, desired.EtcdMember{Live: live})
 		require.NoError(t, err)
 		return set, pending
 	}
-	guard := func(set *appsv1.StatefulSet) string { return set.Spec.Template.Spec.InitContainers[0].Image }
+	initImage := func(set *appsv1.StatefulSet) string { return set.Spec.Template.Spec.InitContainers[0].Image }
 	live, pending := build(desired.Etcd{}, "old", nil)
 	assert.False(t, pending)
 
 	kept, pending := build(desired.Etcd{}, "new", live)
 	assert.True(t, pending)
-	assert.Equal(t, "old", guard(kept))
+	assert.Equal(t, "old", initImage(kept))
 	assert.Equal(t, live.Annotations, kept.Annotations)
 
-	anew, pending := build(desired.Etcd{ForceRollout: true}, "new", live)
+	forced, pending := build(desired.Etcd{ForceRollout: true}, "new", live)
 	assert.False(t, pending)
-	assert.Equal(t, "new", guard(anew))
+	assert.Equal(t, "new", initImage(forced))
 
 	renewed, pending := build(desired.Etcd{CAExpiry: testenv.Now}, "new", live)
 	assert.False(t, pending)
-	assert.NotEqual(t, live.Spec.Template.Annotations, renewed.Spec.Template.Annotations, "etcd reads its CA once")
+	assert.NotEqual(t, live.Spec.Template.Annotations, renewed.Spec.Template.Annotations, "a renewed CA must restart etcd")
 
 	changed, pending := build(desired.Etcd{Settings: controlplanev1.EtcdSpec{Image: "mine"}}, "new", live)
 	assert.False(t, pending)
-	assert.Equal(t, "new", guard(changed))
+	assert.Equal(t, "new", initImage(changed))
 }
 
-// TestNamesAreInCertificates: everything that is dialled is in the certificate that answers.
-func TestNamesAreInCertificates(t *testing.T) {
+func TestEtcdCertificates_CoverDialedHosts(t *testing.T) {
 	t.Parallel()
 	issuer := pki.Issuer{Clock: testenv.Clock(), Random: rand.Reader}
 	pair, err := issuer.Pair(pki.EtcdCA)
@@ -61,27 +59,26 @@ func TestNamesAreInCertificates(t *testing.T) {
 	require.NoError(t, err)
 	flags := strings.Join(set.Spec.Template.Spec.Containers[0].Args, "\n")
 	member := tiger.EtcdMemberHost(tiger.EtcdMember(2))
-	dialled := []string{tiger.EtcdHost(), member}
-	for i, wanted := range desired.EtcdCertificates(tiger) {
-		issued, err := issuer.Issue(ca, wanted.Leaf)
+	dialed := []string{tiger.EtcdHost(), member}
+	for i, spec := range desired.EtcdCertificates(tiger) {
+		issued, err := issuer.Issue(ca, spec.Leaf)
 		require.NoError(t, err)
 		certificate, err := pki.ParseCertificate(issued.Cert)
 		require.NoError(t, err)
-		assert.NoError(t, certificate.VerifyHostname(dialled[i]))
+		assert.NoError(t, certificate.VerifyHostname(dialed[i]))
 		assert.NoError(t, certificate.VerifyHostname(member))
-		assert.Contains(t, flags, "/"+wanted.CertKey)
-		assert.Contains(t, flags, "/"+wanted.PrivateKeyKey)
+		assert.Contains(t, flags, "/"+spec.CertKey)
+		assert.Contains(t, flags, "/"+spec.PrivateKeyKey)
 	}
 }
 
-// TestAMemberThatJoins is told whom, whatever template it gets, and another rendering of the same keeps that.
-func TestAMemberThatJoins(t *testing.T) {
+func TestStatefulSet_KeepsInitialClusterOfJoiningMember(t *testing.T) {
 	t.Parallel()
 	rendering := desired.Etcd{Names: tiger, Members: 3}
 	first, _, err := rendering.StatefulSet(provider, desired.EtcdMember{})
 	require.NoError(t, err)
-	const joins = "tiger-etcd-0=https://a:2380,tiger-etcd-1-0=https://b:2380"
-	second, _, err := rendering.StatefulSet(desired.Provider{Image: "new"}, desired.EtcdMember{Ordinal: 1, InitialCluster: joins})
+	const initialCluster = "tiger-etcd-0=https://a:2380,tiger-etcd-1-0=https://b:2380"
+	second, _, err := rendering.StatefulSet(desired.Provider{Image: "new"}, desired.EtcdMember{Ordinal: 1, InitialCluster: initialCluster})
 	require.NoError(t, err)
 	environment := func(set *appsv1.StatefulSet) map[string]string {
 		values := map[string]string{}
@@ -99,7 +96,7 @@ func TestAMemberThatJoins(t *testing.T) {
 		require.NoError(t, err)
 		return again
 	}()} {
-		assert.Equal(t, joins, environment(set)[etcd.EnvInitialCluster])
+		assert.Equal(t, initialCluster, environment(set)[etcd.EnvInitialCluster])
 		assert.Equal(t, "existing", environment(set)[etcd.EnvInitialClusterState])
 	}
 	fewer, _, err := rendering.StatefulSet(
@@ -111,35 +108,34 @@ func TestAMemberThatJoins(t *testing.T) {
 		t,
 		environment(fewer)[etcd.EnvInitialCluster],
 		"tiger-etcd-0",
-		"it has left before this one has started",
+		"member 0 was removed before member 1 started",
 	)
 }
 
-// TestEtcdImage: a minor comes alone and in order, or not at all.
 func TestEtcdImage(t *testing.T) {
 	t.Parallel()
 	const older, newer = "mirror.example.org/etcd:v3.5.30", "mirror.example.org/etcd:v3.7.1"
 	cases := map[string]struct {
-		served, wanted string
-		anew           bool
-		want, problem  string
+		current, spec string
+		forced        bool
+		want, problem string
 	}{
-		"NewCluster":         {want: etcd.Image},
-		"NewClusterWithMine": {wanted: older, want: older},
-		"NewPatch":           {served: "quay.io/coreos/etcd:v3.6.2", want: etcd.Image},
-		"NewMinorWaits":      {served: older, want: older},
-		"NewMinorIsAskedFor": {served: older, anew: true, want: etcd.Image},
-		"TwoMinorsWait":      {served: "etcd:v3.4.1", anew: true, want: "etcd:v3.4.1"},
-		"NeverBackByItself":  {served: newer, anew: true, want: newer},
-		"Upgrade":            {served: etcd.Image, wanted: newer, want: newer},
-		"Downgrade":          {served: newer, wanted: etcd.Image, want: newer, problem: "name a release of v3.7 or later"},
-		"Skip":               {served: older, wanted: newer, want: older, problem: "name a release of v3.6 first"},
+		"NewCluster":                {want: etcd.Image},
+		"NewClusterWithUserImage":   {spec: older, want: older},
+		"NewPatch":                  {current: "quay.io/coreos/etcd:v3.6.2", want: etcd.Image},
+		"NewMinorIsDeferred":        {current: older, want: older},
+		"NewMinorWithForcedRollout": {current: older, forced: true, want: etcd.Image},
+		"DefaultNeverSkipsAMinor":   {current: "etcd:v3.4.1", forced: true, want: "etcd:v3.4.1"},
+		"DefaultNeverDowngrades":    {current: newer, forced: true, want: newer},
+		"Upgrade":                   {current: etcd.Image, spec: newer, want: newer},
+		"Downgrade":                 {current: newer, spec: etcd.Image, want: newer, problem: "use v3.7 or later"},
+		"Skip":                      {current: older, spec: newer, want: older, problem: "upgrade to v3.6 first"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			image, err := desired.Etcd{
-				Settings: controlplanev1.EtcdSpec{Image: tc.wanted}, CurrentImage: tc.served, ForceRollout: tc.anew,
+				Settings: controlplanev1.EtcdSpec{Image: tc.spec}, CurrentImage: tc.current, ForceRollout: tc.forced,
 			}.Image()
 			assert.Equal(t, tc.want, image)
 			if tc.problem == "" {

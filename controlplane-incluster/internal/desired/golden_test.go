@@ -27,8 +27,7 @@ const namespace = "zoo"
 
 var provider = desired.Provider{Image: "registry.example.org/manager:v0.1.0"}
 
-// input is what one case is rendered from: a Cluster and a K0smotronControlPlane, the Service as the management cluster
-// allocated it, and for kine the data source.
+// input is the format of in.yaml.
 type input struct {
 	Cluster      *clusterv1.Cluster                    `json:"cluster"`
 	ControlPlane *controlplanev1.K0smotronControlPlane `json:"controlPlane"`
@@ -56,7 +55,7 @@ func (in input) service() *corev1.Service {
 	return service
 }
 
-// k0s has texts for keys and certificates, so that what is rendered from them is always the same.
+// k0s uses placeholder keys and certificates to keep the output deterministic.
 func (in input) k0s(t *testing.T) desired.K0s {
 	t.Helper()
 	spec := in.ControlPlane.Spec
@@ -93,17 +92,17 @@ func (in input) revision(t *testing.T) (*desired.Revision, k0sconfig.Config) {
 	return revision.Renewed(credentials, testenv.Now), config
 }
 
-// TestGolden renders every folder of testdata. in.yaml holds the objects that a user and the management cluster make;
-// want.yaml all objects that are computed from them but Secrets; k0s.yaml and cluster-wide.yaml the configuration of k0s.
+// TestGolden renders in.yaml in each testdata directory. want.yaml contains the expected objects except Secrets.
+// k0s.yaml and cluster-wide.yaml contain the expected k0s configuration.
 func TestGolden(t *testing.T) {
 	t.Parallel()
-	folders, err := os.ReadDir("testdata")
+	dirs, err := os.ReadDir("testdata")
 	require.NoError(t, err)
-	require.NotEmpty(t, folders)
-	for _, folder := range folders {
-		t.Run(folder.Name(), func(t *testing.T) {
+	require.NotEmpty(t, dirs)
+	for _, dir := range dirs {
+		t.Run(dir.Name(), func(t *testing.T) {
 			t.Parallel()
-			in := readInput(t, folder.Name())
+			in := readInput(t, dir.Name())
 			revision, config := in.revision(t)
 			secret, err := revision.Secret(in.names())
 			require.NoError(t, err)
@@ -118,7 +117,7 @@ func TestGolden(t *testing.T) {
 				etcd := desired.Etcd{Names: in.names(), Settings: spec.Storage.Etcd, Pods: spec.PodSettings}
 				set, _, err := etcd.StatefulSet(provider, desired.EtcdMember{})
 				require.NoError(t, err)
-				set.Annotations = nil // The template once more.
+				set.Annotations = nil // They duplicate the pod template.
 				all = append(all, etcd.Service(), etcd.PeerService(), set)
 				if spec.Backup.Name() != "" {
 					backup := desired.Backup{
@@ -138,7 +137,7 @@ func TestGolden(t *testing.T) {
 			}
 			clusterWide, err := config.ClusterWideYAML()
 			require.NoError(t, err)
-			path := filepath.Join("testdata", folder.Name())
+			path := filepath.Join("testdata", dir.Name())
 			testenv.GoldenObjects(t, testenv.MustScheme(controlplanev1.AddToScheme), filepath.Join(path, "want.yaml"), all...)
 			testenv.Golden(t, filepath.Join(path, "k0s.yaml"), secret.Data["k0s.yaml"])
 			testenv.Golden(t, filepath.Join(path, "cluster-wide.yaml"), clusterWide)
@@ -146,8 +145,8 @@ func TestGolden(t *testing.T) {
 	}
 }
 
-// TestLimitsForAQuota: a namespace with a quota takes no pod in which one container does not say what it needs.
-func TestLimitsForAQuota(t *testing.T) {
+// A ResourceQuota rejects a pod if any container lacks requests or limits.
+func TestPods_HaveRequestsAndLimits(t *testing.T) {
 	t.Parallel()
 	some := corev1.ResourceList{
 		corev1.ResourceCPU:    resource.MustParse("1"),

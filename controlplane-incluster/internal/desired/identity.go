@@ -16,38 +16,38 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// KeyStorage is the key of the Secret from which pods learn whose data they must find: the UID of the namespace
-// kube-system, which is made with a storage and never again. It is missing while there is no data to find.
+// KeyStorage is the key in the identity Secret for the storage ID: the UID of the kube-system namespace, which is created
+// exactly once per datastore. The key is absent until the cluster is initialized.
 const KeyStorage = "storage"
 
-// KeyOwner is the key with the UID of the control plane, by which an etcd that others use, too, knows it until it has data.
+// KeyOwner is the key for the UID of the control plane. It identifies a new cluster in a shared external etcd.
 const KeyOwner = "owner"
 
-// keyIdentity is a second copy of the whole record.
+// keyIdentity is the key for a backup copy of the complete Identity.
 const keyIdentity = "identity.json"
 
-// Identity is what makes a cluster this one and no other. It is recorded on the control plane when the cluster is
-// initialised, and compared ever after: whatever does not fit it is neither served nor rolled out.
+// Identity uniquely identifies a cluster. It is recorded on the control plane at initialization. Data or certificates that
+// do not match it are never served or rolled out.
 type Identity struct {
 	// Cluster is the [contract.ClusterMark] of the Cluster.
 	Cluster string `json:"cluster"`
 	// Storage is the UID of the namespace kube-system.
 	Storage string `json:"storage"`
-	// Prefix is what the keys of a cluster begin with that was restored from one of another name; empty: its own.
+	// Prefix is the etcd key prefix of a cluster that was restored under a new name. It is empty otherwise.
 	Prefix string `json:"prefix,omitempty"`
 	// CAs are the fingerprints of the public keys of all pairs.
 	CAs map[pki.Purpose]string `json:"cas"`
-	// Endpoint is what machines and kubeconfigs know.
+	// Endpoint is the address that machines and kubeconfigs use.
 	Endpoint Endpoint `json:"endpoint"`
 }
 
-// IsZero tells that the cluster has never been initialised.
+// IsZero reports whether the cluster has never been initialized.
 func (i Identity) IsZero() bool { return i.Storage == "" }
 
-// KeyPrefix is what the keys of the cluster begin with in its storage.
+// KeyPrefix returns the cluster's key prefix in etcd.
 func (i Identity) KeyPrefix(names Names) string { return cmp.Or(i.Prefix, "/"+names.Cluster) }
 
-// readIdentity reads what [Identity.String] wrote; nothing is the zero Identity.
+// readIdentity parses the output of [Identity.String]. An empty string yields the zero Identity.
 func readIdentity(text string) (Identity, error) {
 	identity := Identity{}
 	if text == "" {
@@ -59,16 +59,16 @@ func readIdentity(text string) (Identity, error) {
 	return identity, nil
 }
 
-// String is the identity as it is recorded.
+// String returns the identity as JSON.
 func (i Identity) String() string {
 	text, err := json.Marshal(i)
-	if err != nil { // Strings and numbers can always be written.
+	if err != nil { // Encoding strings and numbers cannot fail.
 		return ""
 	}
 	return string(text)
 }
 
-// IdentitySecret tells pods which cluster they belong to.
+// IdentitySecret returns the Secret from which pods read the cluster's identity.
 func IdentitySecret(names Names, identity Identity, owner types.UID) *corev1.Secret {
 	secret := &corev1.Secret{
 		ObjectMeta: names.meta(RoleIdentity, names.Identity()), Type: clusterv1.ClusterSecretType,
@@ -80,8 +80,8 @@ func IdentitySecret(names Names, identity Identity, owner types.UID) *corev1.Sec
 	return secret
 }
 
-// RecordedIdentity is the identity that is recorded on a control plane, or the copy in the Secret for pods when that is
-// lost. One that came with a manifest copied from another Cluster does not count.
+// RecordedIdentity returns the identity in the control plane's annotation. If the annotation is missing or was copied from
+// another Cluster, it returns the copy in secret, which may be nil.
 func RecordedIdentity(mark string, controlPlane metav1.Object, secret *corev1.Secret) (Identity, error) {
 	identity, err := readIdentity(controlPlane.GetAnnotations()[contract.IdentityAnnotation])
 	if err == nil && identity.Cluster != mark {
@@ -92,16 +92,16 @@ func RecordedIdentity(mark string, controlPlane metav1.Object, secret *corev1.Se
 		identity, err = readIdentity(copied)
 	}
 	if identity.Storage == controlPlane.GetAnnotations()[contract.ReinitializeAnnotation] {
-		identity.Storage = "" // CAs and endpoint stay: machines know them.
+		identity.Storage = "" // Keep the CAs and the endpoint, which existing machines depend on.
 	}
 	return identity, err
 }
 
-// Fingerprints are those of the keys of several pairs.
+// Fingerprints returns the public key fingerprint of each pair.
 func Fingerprints(pairs map[pki.Purpose]pki.Pair) map[pki.Purpose]string {
-	prints := make(map[pki.Purpose]string, len(pairs))
+	fingerprints := make(map[pki.Purpose]string, len(pairs))
 	for purpose, pair := range pairs {
-		prints[purpose] = pair.Fingerprint()
+		fingerprints[purpose] = pair.Fingerprint()
 	}
-	return prints
+	return fingerprints
 }

@@ -37,7 +37,7 @@ const (
 	identityPath = "/identity"
 	runDir       = "/run"
 
-	// egressSocket is where the container "health" leads connections of the API server into the cluster.
+	// egressSocket is where the health sidecar accepts API server connections to the workload cluster.
 	egressSocket = runDir + "/egress.sock"
 	egressConfig = `apiVersion: apiserver.k8s.io/v1beta1
 kind: EgressSelectorConfiguration
@@ -49,8 +49,8 @@ egressSelections:
       uds:
         udsName: ` + egressSocket + "\n"
 
-	// endpointManifest tells pods of the cluster where the API server is. A network that replaces kube-proxy needs that before
-	// any Service works. Name and keys are those of k0sproject's k0smotron.
+	// endpointManifest publishes the API server address in the workload cluster. A CNI that replaces kube-proxy needs it
+	// before Services work. The name and keys match k0sproject's k0smotron.
 	endpointManifest = `apiVersion: v1
 kind: ConfigMap
 metadata: {namespace: kube-system, name: control-plane-endpoint}
@@ -59,44 +59,41 @@ data: {apiServerHost: %q, apiServerPort: "%d"}
 
 	// ContainerK0s is the name of the container that runs k0s.
 	ContainerK0s = "k0s"
-	// containerHealth is the name of the one that tells whether it works.
+	// containerHealth is the name of the sidecar that serves the probes of the k0s container.
 	containerHealth = "health"
 
-	// hostname is that of all pods. k0s counts controllers by their names, and when the number changes it restarts the agents on
-	// all nodes: webhooks and logs would be away in every rollout. Pods lend each other their agents instead.
+	// hostname is shared by all pods. k0s counts controllers by host name and restarts all konnectivity agents when the
+	// count changes, which would interrupt webhooks and logs in every rollout. The pods share agents through sidecar.Egress.
 	hostname = "k0s"
 
-	// healthPort is where the container "health" answers the kubelet.
+	// healthPort is where the health sidecar serves the kubelet's probes.
 	healthPort = 9444
 
 	flagDisableComponents = "--disable-components="
 )
 
-// K0s is what the pods that run k0s are rendered from.
+// K0s contains the inputs for rendering the k0s pods.
 type K0s struct {
-	// Names are those of the control plane.
-	Names Names
-	// Settings are the user's.
+	Names    Names
 	Settings controlplanev1.ControlPlaneSettings
 	// Release is the image and the k0s release in it.
-	Release Release
-	// Endpoint is where the control plane is reached.
+	Release  Release
 	Endpoint Endpoint
-	// Network holds the ranges of the workload cluster.
+	// Network contains the CIDRs and service domain of the workload cluster.
 	Network Network
-	// Pairs are the CAs and the keys of ServiceAccounts.
+	// Pairs are the CAs and the ServiceAccount signing key.
 	Pairs map[pki.Purpose]pki.Pair
-	// DataSource is that of kine; empty with etcd.
+	// DataSource is the kine data source URL. It is empty with etcd.
 	DataSource string
-	// External is an etcd that runs elsewhere; zero with another one.
+	// External is set only for an external etcd.
 	External ExternalEtcd
-	// Prefix is what its keys in etcd begin with. It never changes.
+	// Prefix is the cluster's key prefix in etcd. It never changes.
 	Prefix string
-	// Relayed tells that the etcd of this provider has several members to choose from.
+	// Relayed is true if the API server reaches a multi-member managed etcd through the health sidecar.
 	Relayed bool
 }
 
-// ExternalEtcd is one that runs elsewhere.
+// ExternalEtcd is an etcd cluster that the provider does not manage.
 type ExternalEtcd struct {
 	// Endpoints are the URLs of its members.
 	Endpoints []string
@@ -104,43 +101,43 @@ type ExternalEtcd struct {
 	CA []byte
 }
 
-// Provider is what a release of this provider brings into pods. Changing it changes nothing that runs.
+// Provider contains the pod settings that come from the provider installation. Changing them does not trigger a rollout.
 type Provider struct {
-	// Image is the image of this provider, whose subcommands help in the pods.
+	// Image is the provider image, which the init containers and sidecars run.
 	Image string
-	// Env are environment variables of every k0s container, for example the proxies of the site.
+	// Env is added to every k0s container, for example to configure an HTTP proxy.
 	Env []corev1.EnvVar
 }
 
-// Inputs is the hash of what the pods are rendered from, whichever release renders them. A new setting is among them
-// without being named here; private keys keep the rest from being guessed.
+// InputsHash returns a hash of the inputs that does not depend on the provider version. New spec fields are included
+// automatically. The inputs contain private keys, so the hash cannot be used to guess credentials.
 func (k K0s) InputsHash() (string, error) {
 	settings := k.Settings
-	// These reach the pods through the endpoint, or not at all.
+	// Exclude settings that do not affect the pods, or that affect them only through the other inputs.
 	settings.Service, settings.ExternalAddress, settings.Storage = controlplanev1.ServiceSpec{}, "", controlplanev1.StorageSpec{}
 	settings.KubeconfigSecretMetadata, settings.Backup = clusterv1.ObjectMeta{}, controlplanev1.BackupSpec{}
 	settings.Persistence = nil
-	hash, err := k0sconfig.Hash("1", []any{settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.place() + k.relayedTo()})
+	hash, err := k0sconfig.Hash("1", []any{settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.externalDatastore() + k.relayHost()})
 	if err != nil {
 		return "", fmt.Errorf("hashing the settings of the control plane: %w", err)
 	}
 	return hash, nil
 }
 
-// place is where the data are, unless that is an etcd of this provider.
-func (k K0s) place() string {
+// externalDatastore returns a string that identifies the kine database or external etcd, or "" for managed etcd.
+func (k K0s) externalDatastore() string {
 	return k.DataSource + strings.Join(k.External.Endpoints, ",") + string(k.External.CA)
 }
 
-// relayedTo is where the container "health" leads connections to etcd; empty where they go there directly.
-func (k K0s) relayedTo() string {
+// relayHost returns the host to which the health sidecar relays etcd connections, or "" if there is no relay.
+func (k K0s) relayHost() string {
 	if !k.Relayed {
 		return ""
 	}
 	return k.Names.EtcdHost()
 }
 
-// Revision renders everything that the pods run with, but for what is issued: see [Revision.Renewed].
+// Revision renders the pod template and its files, except for the etcd client certificate, which [Revision.Renewed] adds.
 func (k K0s) Revision(provider Provider, config k0sconfig.Config) (*Revision, error) {
 	text, err := config.NodeLocalYAML()
 	if err != nil {
@@ -160,8 +157,8 @@ func (k K0s) Revision(provider Provider, config k0sconfig.Config) (*Revision, er
 	return &Revision{Files: files, Template: k.template(provider, config)}, nil
 }
 
-// Deployment runs the revision in a Secret. A new pod is ready before an old one stops: whatever is wrong with it, the old
-// one goes on serving.
+// Deployment returns the k0s Deployment for a revision Secret. An old pod stops only after a new pod is ready, so a failed
+// rollout leaves the previous revision serving.
 func Deployment(names Names, replicas int32, secret *corev1.Secret) (*appsv1.Deployment, error) {
 	revision, err := ReadRevision(secret)
 	if err != nil {
@@ -170,7 +167,7 @@ func Deployment(names Names, replicas int32, secret *corev1.Secret) (*appsv1.Dep
 	template := revision.Template
 	template.Spec.Volumes = append(template.Spec.Volumes, corev1.Volume{
 		Name: volumeFiles, VolumeSource: corev1.VolumeSource{Secret: &corev1.SecretVolumeSource{
-			SecretName: secret.Name, DefaultMode: new(int32(0o400)), Items: revision.placed(),
+			SecretName: secret.Name, DefaultMode: new(int32(0o400)), Items: revision.volumeItems(),
 		}},
 	})
 	return &appsv1.Deployment{
@@ -190,7 +187,7 @@ func Deployment(names Names, replicas int32, secret *corev1.Secret) (*appsv1.Dep
 	}, nil
 }
 
-// RevisionName is the name of the Secret that a Deployment or a pod of k0s runs with; empty when it names none.
+// RevisionName returns the name of the revision Secret that a k0s pod mounts, or "".
 func RevisionName(spec corev1.PodSpec) string {
 	for _, volume := range spec.Volumes {
 		if volume.Name == volumeFiles && volume.Secret != nil {
@@ -200,8 +197,8 @@ func RevisionName(spec corev1.PodSpec) string {
 	return ""
 }
 
-// Budget lets one pod of a role at a time go, and any pod that does not work anyway: neither must keep its node from being
-// drained. For a single pod it says nothing, so none is made for that, and one that is left does no harm.
+// PodDisruptionBudget returns a budget that allows evicting one healthy pod of a role at a time, and any unhealthy pod, so
+// that it never blocks a drain permanently. With a single pod the budget has no effect and is harmless.
 func PodDisruptionBudget(names Names, role Role, name string) *policyv1.PodDisruptionBudget {
 	return &policyv1.PodDisruptionBudget{
 		ObjectMeta: names.meta(role, name),
@@ -217,11 +214,11 @@ func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemp
 	volumes, mounts := k.userVolumes()
 	k0s := k.container(provider, config.Ports)
 	k0s.VolumeMounts = append(k0s.VolumeMounts, mounts...)
-	first := []corev1.Container{k.placeContainer(provider.Image, config)}
+	initContainers := []corev1.Container{k.copyFilesContainer(provider.Image, config)}
 	if len(k.External.Endpoints) > 0 {
-		first = append(first, k.claimContainer(provider.Image))
+		initContainers = append(initContainers, k.claimPrefixContainer(provider.Image))
 	}
-	return podTemplate(k.Names, RoleControlPlane, leavingDeadNodes(k.Settings.PodSettings), corev1.PodSpec{
+	return podTemplate(k.Names, RoleControlPlane, withFastFailover(k.Settings.PodSettings), corev1.PodSpec{
 		Hostname: hostname,
 		// kube-apiserver takes up to 20 s to stop, every other process up to 5 s.
 		TerminationGracePeriodSeconds: new(int64(45)),
@@ -231,7 +228,7 @@ func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemp
 			FSGroupChangePolicy: new(corev1.FSGroupChangeOnRootMismatch),
 			SeccompProfile:      &corev1.SeccompProfile{Type: corev1.SeccompProfileTypeRuntimeDefault},
 		},
-		InitContainers: first,
+		InitContainers: initContainers,
 		Containers:     []corev1.Container{k0s, k.healthContainer(provider.Image, config.Ports)},
 		Volumes: append([]corev1.Volume{
 			emptyDir(volumeData, corev1.StorageMediumDefault),
@@ -242,9 +239,9 @@ func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemp
 	})
 }
 
-// leavingDeadNodes lets pods that hold no data start elsewhere soon after their node has gone silent, and not after the five
-// minutes that Kubernetes waits, unless the user says how long.
-func leavingDeadNodes(settings controlplanev1.PodSettings) controlplanev1.PodSettings {
+// withFastFailover evicts the stateless k0s pods from a failed node after 10 seconds instead of the default five minutes.
+// The user's tolerations for the same taints take precedence.
+func withFastFailover(settings controlplanev1.PodSettings) controlplanev1.PodSettings {
 	settings.Tolerations = slices.Clone(settings.Tolerations)
 	for _, taint := range []string{corev1.TaintNodeNotReady, corev1.TaintNodeUnreachable} {
 		if !slices.ContainsFunc(settings.Tolerations, func(t corev1.Toleration) bool { return t.Key == taint }) {
@@ -269,18 +266,18 @@ func (k K0s) container(provider Provider, ports k0sconfig.Ports) corev1.Containe
 		},
 		Env:       k0sEnv(provider.Env),
 		Resources: withEphemeralStorage(resourcesOr(k.Settings.Resources, "200m", "512Mi")),
-		// Five minutes to start, asked every second so that a quick start is seen at once.
+		// Allow five minutes for startup, but probe every second to detect a fast start.
 		StartupProbe:             probe("/livez", healthPort, 1, 300),
 		LivenessProbe:            probe("/livez", healthPort, 10, 6),
 		ReadinessProbe:           probe("/readyz", healthPort, 2, 3),
 		TerminationMessagePolicy: corev1.TerminationMessageFallbackToLogsOnError,
-		// It serves on until no node sends new connections any more.
+		// Keep serving until all nodes have removed this pod from the Service.
 		Lifecycle: &corev1.Lifecycle{PreStop: &corev1.LifecycleHandler{Sleep: &corev1.SleepAction{Seconds: 3}}},
-		// k0s runs as root with the least it needs: it starts every component as a user of its own.
+		// k0s needs root and these capabilities to run each component as a separate user.
 		SecurityContext: rootWith(
-			"CHOWN",        // gives each component its keys
-			"DAC_OVERRIDE", // writes into folders that it has given away
-			"FOWNER",       // sets the modes of keys it has given away, at every start
+			"CHOWN",        // assigns key files to component users
+			"DAC_OVERRIDE", // writes to directories owned by component users
+			"FOWNER",       // resets the modes of their key files at every start
 			"KILL",         // stops components that run as other users
 			"SETGID",       // starts components under their group
 			"SETUID",       // starts components under their user
@@ -293,7 +290,7 @@ func (k K0s) container(provider Provider, ports k0sconfig.Ports) corev1.Containe
 	}
 }
 
-// args are the flags of k0s controller: ours, then the user's.
+// args returns the flags for k0s controller, with the user's flags last.
 func (k K0s) args() []string {
 	rest := slices.DeleteFunc(slices.Clone(k.Settings.ControlPlaneFlags), func(flag string) bool {
 		return strings.HasPrefix(flag, flagDisableComponents)
@@ -307,12 +304,12 @@ func (k K0s) args() []string {
 
 func (k K0s) disabled() []string { return DisabledComponents(k.Settings) }
 
-// Disabled are the components of k0s that do not run: ours, and those that the user names.
+// DisabledComponents returns the sorted k0s components that the provider or the user disables.
 func DisabledComponents(settings controlplanev1.ControlPlaneSettings) []string {
 	disabled := []string{
-		"autopilot",     // replaces the k0s binary in place; here the image decides what runs
-		"control-api",   // joins controllers with tokens; here pods are added
-		"update-prober", // asks the internet for updates that the user decides about
+		"autopilot",     // updates the k0s binary in place, but the image determines the version
+		"control-api",   // joins controllers with tokens, which pods do not need
+		"update-prober", // polls the internet for k0s updates
 	}
 	for _, flag := range settings.ControlPlaneFlags {
 		if components, found := strings.CutPrefix(flag, flagDisableComponents); found {
@@ -323,19 +320,19 @@ func DisabledComponents(settings controlplanev1.ControlPlaneSettings) []string {
 	return slices.Compact(disabled)
 }
 
-// placeContainer copies certificates and configuration to where k0s looks for them: k0s changes owners and modes of its
-// keys, which it could not on a Secret volume.
-func (k K0s) placeContainer(image string, config k0sconfig.Config) corev1.Container {
-	place := sidecar("copy-files", image, "--from="+filesPath, "--to="+dataDir, "--hold-manifests="+strings.Join(k.stacks(config), ","))
-	place.VolumeMounts = []corev1.VolumeMount{
+// copyFilesContainer copies certificates and configuration into the k0s data directory. k0s changes the owners and modes
+// of its keys, which is not possible on a Secret volume.
+func (k K0s) copyFilesContainer(image string, config k0sconfig.Config) corev1.Container {
+	container := sidecar("copy-files", image, "--from="+filesPath, "--to="+dataDir, "--hold-manifests="+strings.Join(k.stacks(config), ","))
+	container.VolumeMounts = []corev1.VolumeMount{
 		{Name: volumeFiles, MountPath: filesPath, ReadOnly: true},
 		{Name: volumeData, MountPath: dataDir},
 	}
-	return place
+	return container
 }
 
-// claimContainer sees to it that no two clusters have their data in one place.
-func (k K0s) claimContainer(image string) corev1.Container {
+// claimPrefixContainer prevents two clusters from using the same key prefix in an external etcd.
+func (k K0s) claimPrefixContainer(image string) corev1.Container {
 	const certificates = filesPath + "/pki/"
 	claim := helper(
 		"claim-prefix",
@@ -359,7 +356,7 @@ func (k K0s) claimContainer(image string) corev1.Container {
 	return claim
 }
 
-// stacks are the folders into which k0s writes the manifests of what it runs in the cluster.
+// stacks returns the directories to which k0s writes the manifests of its enabled components.
 func (k K0s) stacks(config k0sconfig.Config) []string {
 	stacks := map[string][]string{
 		"coredns": {
@@ -384,14 +381,14 @@ func (k K0s) stacks(config k0sconfig.Config) []string {
 	return slices.Sorted(slices.Values(slices.Concat(slices.Collect(maps.Values(stacks))...)))
 }
 
-// healthContainer tells the kubelet, which has no certificate for the workload cluster, whether the API server is ready
-// and serves the data of this cluster. It also leads the connections of the API server into the cluster and to etcd, and lets k0s
-// apply its manifests once they are written.
+// healthContainer returns the sidecar that checks the API server's health and storage ID on behalf of the kubelet, which
+// has no credentials for the workload cluster. It also proxies the API server's connections to nodes and to etcd, and
+// releases each manifest directory once k0s has written it.
 func (k K0s) healthContainer(image string, ports k0sconfig.Ports) corev1.Container {
 	health := sidecar(containerHealth, image, "--listen=:"+strconv.Itoa(healthPort), "--api-port="+strconv.Itoa(ports.API),
 		"--pki="+filesPath+"/pki", "--storage="+identityPath+"/"+KeyStorage,
 		"--egress="+egressSocket, "--peers="+k.Names.host(k.Names.Peers()), "--manifests="+manifestsDir,
-		"--etcd="+k.relayedTo())
+		"--etcd="+k.relayHost())
 	health.VolumeMounts = []corev1.VolumeMount{
 		{Name: volumeData, MountPath: manifestsDir, SubPath: filepath.Base(manifestsDir)},
 		{Name: volumeRun, MountPath: runDir},
@@ -401,7 +398,7 @@ func (k K0s) healthContainer(image string, ports k0sconfig.Ports) corev1.Contain
 	return health
 }
 
-// userVolumes are the volumes that the user adds, with their places in the k0s container.
+// userVolumes returns the volumes and mounts for spec.mounts and spec.manifests.
 func (k K0s) userVolumes() ([]corev1.Volume, []corev1.VolumeMount) {
 	var volumes []corev1.Volume
 	var mounts []corev1.VolumeMount

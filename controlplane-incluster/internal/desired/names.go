@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package desired builds every object of a hosted control plane, a file for each. Nothing in it reads or writes anything:
-// settings and facts in, objects out. What becomes of them is decided in package controller, in files of the same names.
+// Package desired builds the child objects of a hosted control plane from its spec and observed state. It performs no I/O.
 package desired
 
 import (
@@ -18,47 +17,47 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// Role is the part that an object plays: the value of the role label, and the end of its name.
+// Role is the purpose of a child object. It is the value of the role label and the suffix of the object's name.
 type Role string
 
-// The roles.
+// Roles of child objects.
 const (
 	// RoleAPI is the Service in front of the API servers.
 	RoleAPI Role = "api"
-	// RoleControlPlane is what runs k0s.
+	// RoleControlPlane is the k0s Deployment and its pods.
 	RoleControlPlane Role = "controlplane"
-	// RolePeers is the Service by which the pods that run k0s find each other.
+	// RolePeers is the headless Service through which the k0s pods discover each other.
 	RolePeers Role = "peers"
-	// RoleRevision is a Secret with all that the k0s pods mount.
+	// RoleRevision is a Secret that stores a [Revision].
 	RoleRevision Role = "k0s"
-	// RoleIdentity is the Secret that tells pods which cluster they belong to.
+	// RoleIdentity is the Secret that stores the cluster's [Identity].
 	RoleIdentity Role = "identity"
-	// RoleEtcd is what runs etcd, and the Service for its clients.
+	// RoleEtcd is the etcd members and their client Service.
 	RoleEtcd Role = "etcd"
-	// RoleEtcdCanary is what tries a changed etcd.
+	// RoleEtcdCanary is the Deployment that tests a new etcd pod template.
 	RoleEtcdCanary Role = "etcd-canary"
-	// RoleEtcdPeers is the Service that gives the members of etcd their names.
+	// RoleEtcdPeers is the headless Service for the DNS names of etcd members.
 	RoleEtcdPeers Role = "etcd-peers"
-	// RoleBackup is what takes snapshots of etcd and proves them.
+	// RoleBackup is the CronJob and Jobs that take and verify etcd snapshots.
 	RoleBackup Role = "backup"
-	// RoleRestore is what fills the volume of a member of etcd from a snapshot.
+	// RoleRestore is the Job that restores a snapshot into the volume of an etcd member.
 	RoleRestore Role = "restore"
-	// RoleEtcdServer is the Secret with the certificates of the members.
+	// RoleEtcdServer is the Secret with the etcd server and peer certificates.
 	RoleEtcdServer Role = "etcd-server"
 )
 
 const (
-	// deploymentNameLimit leaves room for what the names of ReplicaSet and pod add, so that a pod's name is its host name.
+	// deploymentNameLimit leaves room for the ReplicaSet and pod suffixes within 63 characters.
 	deploymentNameLimit = 46
-	// hashLength is how many hex digits keep two names apart: 40 bits, as in names that are cut.
+	// hashLength is the number of hex digits in a name's hash suffix (40 bits), the same as in truncated names.
 	hashLength = 10
-	// seatDigits leaves room for the number of a member of etcd.
-	seatDigits = 3
+	// ordinalLength is the space reserved for the ordinal suffix of an etcd member.
+	ordinalLength = 3
 )
 
-// Names are the names and labels of a control plane's objects.
+// Names derives the names and labels of a control plane's child objects.
 type Names struct {
-	// Namespace is that of the control plane and all of its objects.
+	// Namespace is the namespace of the control plane and its child objects.
 	Namespace string
 	// Cluster is the name of the Cluster.
 	Cluster string
@@ -67,85 +66,87 @@ type Names struct {
 // Service is the name of the Service in front of the API servers.
 func (n Names) Service() string { return n.name(RoleAPI, contract.NameLimit) }
 
-// ServiceHosts are its DNS names in the management cluster.
+// ServiceHosts returns the DNS names of the API Service in the management cluster.
 func (n Names) ServiceHosts() []string {
 	return []string{n.Service(), n.Service() + "." + n.Namespace, n.host(n.Service())}
 }
 
-// Deployment is the name of the Deployment of k0s, and of its PodDisruptionBudget.
+// Deployment is the name of the k0s Deployment and its PodDisruptionBudget.
 func (n Names) Deployment() string { return n.name(RoleControlPlane, deploymentNameLimit) }
 
-// Peers is the name of the Service by which the pods that run k0s find each other.
+// Peers is the name of the headless Service for the k0s pods.
 func (n Names) Peers() string { return n.name(RolePeers, contract.NameLimit) }
 
-// Identity is the name of the Secret that tells pods which cluster they belong to.
+// Identity is the name of the identity Secret.
 func (n Names) Identity() string { return n.secret(RoleIdentity) }
 
-// EtcdServer is the name of the Secret with the certificates of the members of etcd.
+// EtcdServer is the name of the Secret with the etcd server and peer certificates.
 func (n Names) EtcdServer() string { return n.secret(RoleEtcdServer) }
 
-// Etcd is the name of the PodDisruptionBudget of etcd, and the beginning of the names of its members.
-func (n Names) Etcd() string { return n.name(RoleEtcd, contract.StatefulSetNameLimit-seatDigits) }
+// Etcd is the name of the etcd PodDisruptionBudget and the prefix of member names.
+func (n Names) Etcd() string { return n.name(RoleEtcd, contract.StatefulSetNameLimit-ordinalLength) }
 
-// EtcdCanary is the name of the Deployment that tries a changed etcd.
+// EtcdCanary is the name of the Deployment that tests a new etcd pod template.
 func (n Names) EtcdCanary() string { return n.name(RoleEtcdCanary, deploymentNameLimit) }
 
-// Backup is the name of the CronJob that takes snapshots, and the beginning of the names of its Jobs.
+// Backup is the name of the backup CronJob and the prefix of backup Job names.
 func (n Names) Backup() string { return n.name(RoleBackup, deploymentNameLimit) }
 
-// Snapshots is the folder with the snapshots of a control plane. Another one has another, also if it was restored from these.
+// Snapshots is the directory for a control plane's snapshots. It includes the UID, so a control plane that is restored
+// under the same name does not share the directory of the original.
 func (n Names) Snapshots(owner types.UID) string {
 	return n.Cluster + "-" + string(owner[:min(8, len(owner))])
 }
 
 // Restore is the name of the Job that restores a snapshot into a claim.
 func (n Names) Restore(claim types.UID, from controlplanev1.RestoreSpec) string {
-	what := fmt.Sprint(claim, from.ClaimName+from.Bucket.URL, from.Snapshot)
-	return n.name(RoleRestore, deploymentNameLimit) + "-" + shortHash([]byte(what))
+	key := fmt.Sprint(claim, from.ClaimName+from.Bucket.URL, from.Snapshot)
+	return n.name(RoleRestore, deploymentNameLimit) + "-" + shortHash([]byte(key))
 }
 
-// EtcdSeat is the name of the StatefulSet of one member of etcd. That of the first has no number.
-func (n Names) EtcdStatefulSet(seat int) string {
-	if seat == 0 {
+// EtcdStatefulSet is the name of an etcd member's StatefulSet. Ordinal 0 has no suffix.
+func (n Names) EtcdStatefulSet(ordinal int) string {
+	if ordinal == 0 {
 		return n.Etcd()
 	}
-	return n.Etcd() + "-" + strconv.Itoa(seat)
+	return n.Etcd() + "-" + strconv.Itoa(ordinal)
 }
 
-// EtcdMember is the name of a member of etcd: that of its pod.
-func (n Names) EtcdMember(seat int) string { return n.EtcdStatefulSet(seat) + "-0" }
+// EtcdMember is the name of an etcd member and of its pod.
+func (n Names) EtcdMember(ordinal int) string { return n.EtcdStatefulSet(ordinal) + "-0" }
 
 // EtcdClaim is the name of the PersistentVolumeClaim with the data of a member.
-func (n Names) EtcdClaim(seat int) string { return volumeData + "-" + n.EtcdMember(seat) }
+func (n Names) EtcdClaim(ordinal int) string { return volumeData + "-" + n.EtcdMember(ordinal) }
 
-// SeatOf finds the seat of the member to which a StatefulSet, pod, claim or peer address belongs.
+// EtcdOrdinal extracts the member ordinal from a StatefulSet name, pod name, PVC name or peer URL. It returns false if
+// the name does not belong to this control plane's etcd.
 func (n Names) EtcdOrdinal(name string) (int, bool) {
 	name = strings.TrimPrefix(strings.TrimPrefix(name, "https://"), volumeData+"-")
 	name, _, _ = strings.Cut(name, ".")
-	rest, ours := strings.CutPrefix(name, n.Etcd())
-	if !ours {
+	rest, found := strings.CutPrefix(name, n.Etcd())
+	if !found {
 		return 0, false
 	}
 	if rest == "" || rest == "-0" {
 		return 0, true
 	}
-	seat, err := strconv.Atoi(strings.TrimSuffix(strings.TrimPrefix(rest, "-"), "-0"))
-	return seat, err == nil && seat > 0 && strings.HasPrefix(rest, "-")
+	ordinal, err := strconv.Atoi(strings.TrimSuffix(strings.TrimPrefix(rest, "-"), "-0"))
+	return ordinal, err == nil && ordinal > 0 && strings.HasPrefix(rest, "-")
 }
 
-// EtcdService is the name of the Service for the clients of etcd.
+// EtcdService is the name of the etcd client Service.
 func (n Names) EtcdService() string { return n.name(RoleEtcd, contract.NameLimit) }
 
-// EtcdPeers is the name of the Service that gives the members their names.
+// EtcdPeers is the name of the headless Service for etcd members.
 func (n Names) EtcdPeers() string { return n.name(RoleEtcdPeers, contract.NameLimit) }
 
-// EtcdHost is the DNS name for the clients of etcd.
+// EtcdHost is the DNS name of the etcd client Service.
 func (n Names) EtcdHost() string { return n.host(n.EtcdService()) }
 
 // EtcdMemberHost is the DNS name of a member.
 func (n Names) EtcdMemberHost(member string) string { return member + "." + n.host(n.EtcdPeers()) }
 
-// Selector is the least that tells the pods of a role from all others. It never changes, because selectors cannot.
+// Selector returns the minimal labels that select the pods of a role. Do not change them: workload selectors are immutable.
 func (n Names) Selector(role Role) map[string]string {
 	selector := contract.ClusterLabels(n.Cluster)
 	selector[contract.RoleLabel] = string(role)
@@ -158,12 +159,11 @@ func (n Names) meta(role Role, name string) metav1.ObjectMeta {
 
 func (n Names) host(service string) string { return service + "." + n.Namespace + ".svc" }
 
-// secret is the name of a Secret. It may be long, so it is never cut.
+// secret returns a Secret name. Secret names can be long enough that they never need truncation.
 func (n Names) secret(role Role) string { return n.Cluster + "-" + string(role) }
 
-// name is good for a Service and a host. The name of a Cluster may begin with a digit and hold dots, which theirs may not:
-// then a letter is put before it and dashes for the dots, and the hash of the name behind it keeps it apart from a Cluster
-// that is really called so.
+// name returns a valid Service and host name. A Cluster name that starts with a digit or contains dots gets a prefix,
+// dashes instead of dots, and a hash that prevents collisions with other Cluster names.
 func (n Names) name(role Role, limit int) string {
 	cluster := n.Cluster
 	if strings.Contains(cluster, ".") || strings.TrimLeft(cluster, "0123456789") != cluster {

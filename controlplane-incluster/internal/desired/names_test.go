@@ -11,9 +11,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
-// TestEveryClusterNameIsGood: whatever a Cluster may be called, its Services and pods can be, and no two share a name.
-// Names of Secrets are never cut.
-func TestEveryClusterNameIsGood(t *testing.T) {
+func TestNames_AreValidAndUnique(t *testing.T) {
 	t.Parallel()
 	owners := map[string]string{}
 	for _, cluster := range []string{
@@ -34,25 +32,24 @@ func TestEveryClusterNameIsGood(t *testing.T) {
 		}
 		assert.Equal(t, cluster+"-identity", names.Identity())
 	}
-	assert.Equal(t, "tiger-api", tiger.Service(), "most names stay as they are")
+	assert.Equal(t, "tiger-api", tiger.Service(), "valid names must not be rewritten")
 	assert.Equal(t, "data-tiger-etcd-0", tiger.EtcdClaim(0))
 }
 
-// TestSeats: a member is found again by the names of all that belongs to it.
-func TestSeats(t *testing.T) {
+func TestNames_EtcdOrdinal(t *testing.T) {
 	t.Parallel()
-	for _, seat := range []int{0, 1, 12} {
+	for _, ordinal := range []int{0, 1, 12} {
 		for _, name := range []string{
-			tiger.EtcdStatefulSet(seat), tiger.EtcdMember(seat), tiger.EtcdClaim(seat),
-			"https://" + tiger.EtcdMemberHost(tiger.EtcdMember(seat)) + ":2380",
+			tiger.EtcdStatefulSet(ordinal), tiger.EtcdMember(ordinal), tiger.EtcdClaim(ordinal),
+			"https://" + tiger.EtcdMemberHost(tiger.EtcdMember(ordinal)) + ":2380",
 		} {
-			got, ours := tiger.EtcdOrdinal(name)
-			assert.True(t, ours, name)
-			assert.Equal(t, seat, got, name)
+			got, found := tiger.EtcdOrdinal(name)
+			assert.True(t, found, name)
+			assert.Equal(t, ordinal, got, name)
 		}
 	}
 	for _, name := range []string{"", "tiger", "tiger-etcd-x-0", "lion-etcd-0", "tiger-etcdx", "https://10.0.0.1:2380"} {
-		_, ours := tiger.EtcdOrdinal(name)
-		assert.False(t, ours, name)
+		_, found := tiger.EtcdOrdinal(name)
+		assert.False(t, found, name)
 	}
 }

@@ -136,7 +136,7 @@ func (p *patcher) service(original *corev1.Service) (*corev1.Service, error) {
 }
 
 func patchError(index int, patch controlplanev1.Patch, err error) error {
-	return fmt.Errorf("spec.patches[%d].patch.content does not fit a %s: %w", index, patch.Target.Kind, err)
+	return fmt.Errorf("spec.patches[%d].patch.content cannot be applied to a %s: %w", index, patch.Target.Kind, err)
 }
 
 // patchContent returns the content of a patch as JSON.

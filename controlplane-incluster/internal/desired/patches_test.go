@@ -25,7 +25,7 @@ func settingsWith(t *testing.T, patches string) controlplanev1.ControlPlaneSetti
 	return settings
 }
 
-// TestPatches: patches as people write them for the StatefulSets of the existing k0smotron reach the pods of k0s and etcd.
+// Patches written for the StatefulSets of k0sproject's k0smotron must apply to the k0s and etcd pods.
 func TestPatches(t *testing.T) {
 	t.Parallel()
 	const strategic = `
@@ -69,18 +69,17 @@ func TestPatches(t *testing.T) {
 	assert.Equal(t, "data", set.Spec.Template.Spec.Hostname)
 }
 
-// TestPatchesThatDoNotFit are refused with their place.
-func TestPatchesThatDoNotFit(t *testing.T) {
+func TestCheckPatches_RejectsInvalidPatches(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ patch, want string }{
-		"NoYAML":      {`{content: "spec: ["}`, "patches[0].patch.content does not fit"},
-		"NoSuchPlace": {`{type: json, content: '[{op: remove, path: /spec/no}]'}`, "patches[0].patch.content does not fit a Deployment"},
+		"InvalidYAML": {`{content: "spec: ["}`, "patches[0].patch.content cannot be applied"},
+		"MissingPath": {`{type: json, content: '[{op: remove, path: /spec/no}]'}`, "patches[0].patch.content cannot be applied to a Deployment"},
 		"UnknownField": {
 			`{type: merge, content: 'spec: {template: {spec: {nodeSelectors: {a: b}}}}'}`, `unknown field "nodeSelectors"`,
 		},
-		"TakesK0sAway": {`{type: merge, content: 'spec: {template: {spec: {containers: []}}}'}`, "remove the required container k0s"},
-		"NoImage":      {`{content: 'spec: {template: {spec: {containers: [{name: typo}]}}}'}`, `"typo" without an image`},
-		"Duplicate":    {`{content: 'spec: {template: {spec: {initContainers: [{name: k0s}]}}}'}`, "second container"},
+		"RemovesK0s": {`{type: merge, content: 'spec: {template: {spec: {containers: []}}}'}`, "remove the required container k0s"},
+		"NoImage":    {`{content: 'spec: {template: {spec: {containers: [{name: typo}]}}}'}`, `"typo" without an image`},
+		"Duplicate":  {`{content: 'spec: {template: {spec: {initContainers: [{name: k0s}]}}}'}`, "second container"},
 		"NoVolume": {
 			`{content: 'spec: {template: {spec: {containers: [{name: k0s, volumeMounts: [{name: kmc-a, mountPath: /a}]}]}}}'}`,
 			`unknown volume "kmc-a"`,
@@ -94,7 +93,7 @@ func TestPatchesThatDoNotFit(t *testing.T) {
 	}
 }
 
-func TestTheOperatorsVariablesWin(t *testing.T) {
+func TestRevision_ProviderEnvOverridesDefaults(t *testing.T) {
 	t.Parallel()
 	own := []corev1.EnvVar{{Name: "GOGC", Value: "100"}, {Name: "GODEBUG", Value: "fips140=on"}}
 	revision, err := desired.K0s{Names: tiger}.Revision(desired.Provider{Env: own}, k0sconfig.Config{})

@@ -15,24 +15,24 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 )
 
-// How much garbage, in percent of what they use, programs keep before they collect it; Go's own default is 100. An idle
-// control plane takes a third less memory with these, and is a tenth slower where it is short of CPU.
+// GOGC values. Compared with Go's default of 100, an idle control plane uses a third less memory, and a CPU-bound control
+// plane is a tenth slower.
 const (
-	// garbage is for what clients wait for: the API server, etcd or kine, and konnectivity.
-	garbage = "21"
-	// backgroundGarbage is for k0s, the scheduler and the controller manager, which work at a limited rate.
-	backgroundGarbage = "12"
+	// servingGOGC is for components in the request path: the API server, etcd or kine, and konnectivity.
+	servingGOGC = "21"
+	// backgroundGOGC is for k0s, the scheduler and the controller manager, which are rate limited.
+	backgroundGOGC = "12"
 )
 
 // componentGroup is the only group of the components that k0s starts. In the official image each component has its own user,
 // so keys, sockets and volumes are shared through this group.
 const componentGroup = 0
 
-// thrift keeps no samples for heap profiles, which nobody can fetch.
-const thrift = "memprofilerate=0"
+// disableHeapProfile is the GODEBUG setting that turns off heap sampling. The profiles are not exposed anyway.
+const disableHeapProfile = "memprofilerate=0"
 
-// podTemplate puts what the user says about where and how pods run around the containers of a role. Labels of ours win:
-// they are selectors.
+// podTemplate applies the user's pod settings and patches to spec. The provider's labels take precedence because selectors
+// depend on them.
 func podTemplate(
 	names Names,
 	role Role,
@@ -45,7 +45,7 @@ func podTemplate(
 	}
 	maps.Copy(labels, names.Selector(role))
 	for i := range spec.Containers {
-		spec.Containers[i].Env = withDefault(withDefault(spec.Containers[i].Env, "GOGC", garbage), "GODEBUG", thrift)
+		spec.Containers[i].Env = withDefault(withDefault(spec.Containers[i].Env, "GOGC", servingGOGC), "GODEBUG", disableHeapProfile)
 	}
 	spec.AutomountServiceAccountToken, spec.EnableServiceLinks = new(false), new(false)
 	spec.NodeSelector, spec.Affinity, spec.Tolerations = settings.NodeSelector, settings.Affinity, settings.Tolerations
@@ -56,27 +56,27 @@ func podTemplate(
 		}
 	}
 	spec.PriorityClassName, spec.ImagePullSecrets = settings.PriorityClassName, settings.ImagePullSecrets
-	// Kubernetes keeps the name twice, so one that was set is not forgotten by leaving it out.
+	// Always set the name. If it were omitted, the API server would restore it from the deprecated serviceAccount field.
 	spec.ServiceAccountName = cmp.Or(settings.ServiceAccount, "default")
 	template := corev1.PodTemplateSpec{
 		ObjectMeta: metav1.ObjectMeta{Labels: labels, Annotations: settings.PodMetadata.Annotations}, Spec: spec,
 	}
 	patched, err := (&patcher{patches: settings.Patches}).template(role, template)
 	if err != nil {
-		return template // CheckPatches tells, and then nothing is rolled out.
+		return template // CheckPatches reports the error, which blocks the rollout.
 	}
 	return patched
 }
 
-// k0sEnv adds our GOGC to the operator's variables, unless they have one. k0s hands a variable to all that it runs, and one that
-// begins with the name of a component to that alone.
+// k0sEnv adds GOGC defaults unless the operator has set GOGC. k0s passes its environment to all components, and passes a
+// variable prefixed with a component name only to that component.
 func k0sEnv(env []corev1.EnvVar) []corev1.EnvVar {
 	if isSet(env, "GOGC") {
 		return env
 	}
-	env = withDefault(env, "GOGC", backgroundGarbage)
+	env = withDefault(env, "GOGC", backgroundGOGC)
 	for _, component := range []string{"KUBE-APISERVER", "KINE", "KONNECTIVITY"} {
-		env = withDefault(env, component+"_GOGC", garbage)
+		env = withDefault(env, component+"_GOGC", servingGOGC)
 	}
 	return env
 }
@@ -85,7 +85,7 @@ func isSet(env []corev1.EnvVar, name string) bool {
 	return slices.ContainsFunc(env, func(variable corev1.EnvVar) bool { return variable.Name == name })
 }
 
-// withDefault adds a variable that the operator has not set: one that is there twice cannot be applied.
+// withDefault adds a variable unless it is already set. Server-side apply rejects duplicate names.
 func withDefault(env []corev1.EnvVar, name, value string) []corev1.EnvVar {
 	if isSet(env, name) {
 		return env
@@ -100,8 +100,8 @@ func spreadOver(topology string, selector map[string]string) corev1.TopologySpre
 	}
 }
 
-// helper is a container that runs a subcommand of this provider. The files that it reads belong to root. It has limits,
-// because some namespaces ask that of every container.
+// helper returns a container that runs a subcommand of the manager binary. It runs as root to read root-owned files, and
+// has limits because a ResourceQuota may require them.
 func helper(command, image string, args ...string) corev1.Container {
 	return corev1.Container{
 		Name:    command,
@@ -117,14 +117,14 @@ func helper(command, image string, args ...string) corev1.Container {
 	}
 }
 
-// sidecar is a helper that every control plane has all the time, and that is a small program for that reason.
+// sidecar is like helper but runs the sidecar binary, which uses less memory.
 func sidecar(command, image string, args ...string) corev1.Container {
 	container := helper(command, image, args...)
 	container.Command = []string{"/sidecar", command}
 	return container
 }
 
-// rootWith lets a container run as root with some capabilities and nothing else.
+// rootWith returns a security context for root with only the given capabilities.
 func rootWith(capabilities ...corev1.Capability) *corev1.SecurityContext {
 	security := restricted()
 	security.RunAsUser, security.RunAsNonRoot = new(int64(0)), new(false)
@@ -133,7 +133,7 @@ func rootWith(capabilities ...corev1.Capability) *corev1.SecurityContext {
 	return security
 }
 
-// restricted is what the restricted Pod Security Standard asks of a container.
+// restricted returns the container settings for the restricted Pod Security Standard, with a read-only root file system.
 func restricted() *corev1.SecurityContext {
 	return &corev1.SecurityContext{
 		AllowPrivilegeEscalation: new(false),
@@ -170,10 +170,10 @@ func probe(path string, port, period, failures int32) *corev1.Probe {
 	}
 }
 
-// resourcesOr are the user's, or requests of ours where the user asks for nothing.
-func resourcesOr(wanted corev1.ResourceRequirements, cpu, memory string) corev1.ResourceRequirements {
-	if len(wanted.Requests) > 0 || len(wanted.Limits) > 0 {
-		return wanted
+// resourcesOr returns the user's requirements if any are set, and the given default requests otherwise.
+func resourcesOr(user corev1.ResourceRequirements, cpu, memory string) corev1.ResourceRequirements {
+	if len(user.Requests) > 0 || len(user.Limits) > 0 {
+		return user
 	}
 	return corev1.ResourceRequirements{Requests: resources(cpu, memory)}
 }

@@ -14,7 +14,7 @@ import (
 // k0sImage is the repository of the k0s image.
 const k0sImage = "ghcr.io/k0sproject/k0s"
 
-// Release is what runs in a pod.
+// Release is a k0s image and its version.
 type Release struct {
 	// Image is the k0s image with its tag.
 	Image string
@@ -22,39 +22,39 @@ type Release struct {
 	Version k0sversion.Version
 }
 
-// ReleaseOf decides what runs for a version, an image and a build as users write them. An image with a tag decides about the
-// build; without one it is that of the version, or else the one that is named alone.
+// ReleaseOf resolves spec.version, spec.image and spec.k0sBuild. The build number is taken from the image tag, the version
+// or build, in that order. It returns an error if a value is malformed or the image tag conflicts with the version.
 func ReleaseOf(version, image string, build *int32) (Release, error) {
-	wanted, err := k0sversion.Parse(version)
+	requested, err := k0sversion.Parse(version)
 	if err != nil {
 		return Release{}, fmt.Errorf("spec.version: %w", err)
 	}
-	wanted = wanted.WithBuild(build)
+	requested = requested.WithBuild(build)
 	if image == "" {
 		image = k0sImage
 	}
 	tag := tagOf(image)
 	if tag == "" {
-		return Release{Image: image + ":" + wanted.ImageTag(), Version: wanted}, nil
+		return Release{Image: image + ":" + requested.ImageTag(), Version: requested}, nil
 	}
 	running, err := k0sversion.Parse(tag)
 	if err != nil {
 		return Release{}, fmt.Errorf("spec.image: %w", err)
 	}
-	if !running.SameKubernetes(wanted) {
-		return Release{}, fmt.Errorf("spec.image: %s is not a build of %s", tag, wanted.Kubernetes())
+	if !running.SameKubernetes(requested) {
+		return Release{}, fmt.Errorf("spec.image: %s is not a build of %s", tag, requested.Kubernetes())
 	}
-	if running.Compare(wanted) < 0 { // Cluster API would wait for the newer one, and make no worker until then.
+	if running.Compare(requested) < 0 { // Cluster API would wait for the newer build and create no workers.
 		return Release{}, fmt.Errorf(
-			"spec.image: %s is an older build than %s: change the tag, or leave it out",
+			"spec.image: %s is an older build than %s; update or remove the tag",
 			tag,
-			wanted.Release(),
+			requested.Release(),
 		)
 	}
 	return Release{Image: image, Version: running}, nil
 }
 
-// VersionOfImage is the version that the tag of an image names; empty when it names none.
+// VersionOfImage returns the k0s version in an image tag, or "" if the tag is not a version.
 func VersionOfImage(image string) string {
 	version, err := k0sversion.Parse(tagOf(image))
 	if err != nil {
@@ -63,7 +63,7 @@ func VersionOfImage(image string) string {
 	return version.Release()
 }
 
-// RunningRelease tells the k0s release in a pod.
+// RunningRelease returns the k0s version of a pod, or an error if it cannot be read from the k0s container's image tag.
 func RunningRelease(pod *corev1.Pod) (k0sversion.Version, error) {
 	for i := range pod.Spec.Containers {
 		if pod.Spec.Containers[i].Name == ContainerK0s {
@@ -73,9 +73,9 @@ func RunningRelease(pod *corev1.Pod) (k0sversion.Version, error) {
 	return k0sversion.Version{}, fmt.Errorf("pod %s has no container %s", pod.Name, ContainerK0s)
 }
 
-// tagOf is what stands after the last colon, unless that belongs to the port of a registry.
+// tagOf returns the tag of an image, or "" if it has none.
 func tagOf(image string) string {
-	image, _, _ = strings.Cut(image, "@") // Admission may have added a digest to that of a pod.
+	image, _, _ = strings.Cut(image, "@") // An admission webhook may have added a digest to the pod's image.
 	colon := strings.LastIndex(image, ":")
 	if colon < 0 || strings.Contains(image[colon:], "/") {
 		return ""

@@ -22,13 +22,13 @@ func TestReleaseOf(t *testing.T) {
 		"Default": {
 			version: "v1.36.3+k0s.2", wantImage: "ghcr.io/k0sproject/k0s:v1.36.3-k0s.2", wantRelease: "v1.36.3+k0s.2",
 		},
-		"OfImageTag": {
+		"VersionInTagFormat": {
 			version: "v1.36.3-k0s.2", wantImage: "ghcr.io/k0sproject/k0s:v1.36.3-k0s.2", wantRelease: "v1.36.3+k0s.2",
 		},
 		"NoBuildMeansZero": {
 			version: "v1.36.3", wantImage: "ghcr.io/k0sproject/k0s:v1.36.3-k0s.0", wantRelease: "v1.36.3+k0s.0",
 		},
-		"BuildAlone": {
+		"BuildOnly": {
 			version: "v1.36.3+k0s", build: new(int32(2)), wantImage: "ghcr.io/k0sproject/k0s:v1.36.3-k0s.2",
 			wantRelease: "v1.36.3+k0s.2",
 		},
@@ -53,8 +53,8 @@ func TestReleaseOf(t *testing.T) {
 			version: "v1.36.3+k0s.2", image: "k0s:v1.36.3-k0s.1",
 			wantError: "spec.image: v1.36.3-k0s.1 is an older build than v1.36.3+k0s.2",
 		},
-		"TagOfNothing": {version: "v1.36.3", image: "k0s:latest", wantError: "spec.image"},
-		"BadVersion":   {version: "latest", wantError: "spec.version"},
+		"TagIsNotAVersion": {version: "v1.36.3", image: "k0s:latest", wantError: "spec.image"},
+		"BadVersion":       {version: "latest", wantError: "spec.version"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -69,7 +69,7 @@ func TestReleaseOf(t *testing.T) {
 			assert.Equal(t, tc.wantRelease, release.Version.Release())
 			running, err := desired.RunningRelease(pod(release.Image))
 			require.NoError(t, err)
-			assert.Equal(t, tc.wantRelease, running.Release(), "what runs is read from the image again")
+			assert.Equal(t, tc.wantRelease, running.Release(), "the version must round-trip through the image tag")
 		})
 	}
 }
@@ -78,7 +78,7 @@ func pod(image string) *corev1.Pod {
 	return &corev1.Pod{Spec: corev1.PodSpec{Containers: []corev1.Container{{Name: "health"}, {Name: "k0s", Image: image}}}}
 }
 
-func TestRunningReleaseIsNotKnown(t *testing.T) {
+func TestRunningRelease_FailsWithoutVersionTag(t *testing.T) {
 	t.Parallel()
 	for _, image := range []string{"", "k0s", "mirror:5000/k0s", "k0s@sha256:abc"} {
 		_, err := desired.RunningRelease(pod(image))

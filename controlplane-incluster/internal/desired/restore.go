@@ -16,40 +16,40 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 )
 
-// restoringPath is where data are restored to, in the volume that is to have them.
+// restoringPath is the staging directory for restored data on the member's volume.
 const restoringPath = etcd.VolumePath + "/restoring"
 
-// Restore brings a snapshot into the volume of a member that does not run yet.
+// Restore describes the restore of a snapshot into the volume of a member that has not started yet.
 type Restore struct {
-	// Seat is the number of the member.
+	// Ordinal identifies the member.
 	Ordinal int
-	// Claim identifies its volume.
+	// Claim is the UID of the member's PVC.
 	Claim types.UID
 	// From is the snapshot.
 	From controlplanev1.RestoreSpec
-	// Storage identifies the data that the cluster had; empty for a new cluster, which takes any.
+	// Storage is the storage ID that the snapshot must have. It is empty for a new cluster, which accepts any snapshot.
 	Storage string
-	// Now is the time at which that is decided.
+	// Now determines the cluster token and the revision bump.
 	Now time.Time
 }
 
-// EtcdClaim is the volume of a member that is filled before its StatefulSet starts.
-func (e Etcd) EtcdClaim(seat int) *corev1.PersistentVolumeClaim {
+// EtcdClaim returns a member's PVC, so that a restore can populate it before the StatefulSet starts.
+func (e Etcd) EtcdClaim(ordinal int) *corev1.PersistentVolumeClaim {
 	claim := e.claim(nil)
-	claim.Namespace, claim.Name = e.Names.Namespace, e.Names.EtcdClaim(seat)
+	claim.Namespace, claim.Name = e.Names.Namespace, e.Names.EtcdClaim(ordinal)
 	return &claim
 }
 
-// RestoreJob does it. Data appear whole or not at all.
+// RestoreJob returns the Job that restores a snapshot. The data directory is created atomically.
 func (e Etcd) RestoreJob(provider Provider, r Restore) *batchv1.Job {
 	settings := e.Pods
-	settings.Patches = nil // They are for other pods.
+	settings.Patches = nil // Patches apply only to k0s and etcd pods.
 	data := []corev1.VolumeMount{{Name: volumeData, MountPath: etcd.VolumePath}}
 	remove := helper("remove", provider.Image, "--dir="+restoringPath)
-	place := helper("install-data", provider.Image, "--from="+restoringPath, "--to="+etcd.DataDir, "--storage="+r.Storage,
+	install := helper("install-data", provider.Image, "--from="+restoringPath, "--to="+etcd.DataDir, "--storage="+r.Storage,
 		"--snapshot="+r.From.Snapshot)
-	remove.SecurityContext, place.SecurityContext = asEtcd(), asEtcd()
-	remove.VolumeMounts, place.VolumeMounts = data, data
+	remove.SecurityContext, install.SecurityContext = asEtcdUser(), asEtcdUser()
+	remove.VolumeMounts, install.VolumeMounts = data, data
 	initContainers := []corev1.Container{remove, e.restoreContainer(r, data)}
 	if bucket := r.From.Bucket; bucket.URL != "" {
 		initContainers = slices.Insert(initContainers, 1,
@@ -59,7 +59,7 @@ func (e Etcd) RestoreJob(provider Provider, r Restore) *batchv1.Job {
 		RestartPolicy:   corev1.RestartPolicyNever,
 		SecurityContext: etcdSecurity(),
 		InitContainers:  initContainers,
-		Containers:      []corev1.Container{place},
+		Containers:      []corev1.Container{install},
 		Volumes: append(snapshotsVolumes(r.From.SnapshotLocation), corev1.Volume{
 			Name: volumeData, VolumeSource: corev1.VolumeSource{
 				PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: e.Names.EtcdClaim(r.Ordinal)},
@@ -70,13 +70,13 @@ func (e Etcd) RestoreJob(provider Provider, r Restore) *batchv1.Job {
 		ObjectMeta: e.Names.meta(RoleRestore, e.Names.Restore(r.Claim, r.From)),
 		Spec: batchv1.JobSpec{
 			BackoffLimit: new(int32(2)), Template: template,
-			TTLSecondsAfterFinished: new(int32(600)), // One that failed is tried again.
+			TTLSecondsAfterFinished: new(int32(600)), // A failed Job is recreated after it expires.
 		},
 	}
 }
 
 func (e Etcd) restoreContainer(r Restore, data []corev1.VolumeMount) corev1.Container {
-	image, _ := e.Image() // What is wrong with a choice is told where it is decided.
+	image, _ := e.Image() // The caller reports an invalid image in a condition.
 	member := e.Names.EtcdMember(r.Ordinal)
 	peer := etcd.URL(e.Names.EtcdMemberHost(member), etcd.PeerPort)
 	return etcdutl(image, e.Settings.Resources.Limits, []string{
@@ -85,11 +85,8 @@ func (e Etcd) restoreContainer(r Restore, data []corev1.VolumeMount) corev1.Cont
 		"--name=" + member,
 		"--initial-cluster=" + member + "=" + peer,
 		"--initial-advertise-peer-urls=" + peer,
-		fmt.Sprintf(
-			"--initial-cluster-token=%s-%d",
-			e.token(),
-			r.Now.UnixMilli(),
-		), // Members that were given up have another.
+		// A unique token prevents abandoned members from joining the restored cluster.
+		fmt.Sprintf("--initial-cluster-token=%s-%d", e.token(), r.Now.UnixMilli()),
 		fmt.Sprintf("--bump-revision=%d", snapshots.RevisionBump(r.From.Snapshot, r.Now)),
 		"--mark-compacted",
 	}, append([]corev1.VolumeMount{{Name: volumeSnapshots, MountPath: snapshotsPath, ReadOnly: true}}, data...))

@@ -17,7 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Files of a revision. All but the first two are below the pki directory of k0s.
+// File names in a revision. All except the first two are copied to the k0s pki directory.
 const (
 	fileConfig         = "k0s.yaml"
 	fileEndpoint       = "endpoint.yaml"
@@ -27,32 +27,32 @@ const (
 	fileEgress         = "egress.conf"
 )
 
-// Keys of a revision that are no files of k0s.
+// Keys in a revision Secret that are not mounted.
 const (
 	keyTemplate = "template.json"
 	keyIssued   = "issued"
-	// keyEtcdCAKey is in no pod. It is kept to restore the Secret of the CA.
+	// keyEtcdCAKey is stored only to restore the etcd CA Secret if that is deleted.
 	keyEtcdCAKey = "etcd-ca.key"
 )
 
-// Revision is all that a k0s pod runs with: the template of the pod and every file in it. It is kept in one immutable
-// Secret that is named by its content and that the pod names. So a pod that starts again, on whatever node and whenever,
-// is the same as before, and what is wanted next cannot touch what runs.
+// Revision is the pod template of k0s together with all files that the pod mounts. It is stored in an immutable Secret
+// whose name contains a content hash. A restarted pod therefore gets exactly the same files, and a spec change cannot
+// affect running pods.
 type Revision struct {
-	// Issued is when its certificates were issued. k0s issues its own at every start, so those are never older.
+	// Issued is when the revision's certificates were issued. The certificates that k0s issues at startup are never older.
 	Issued time.Time
-	// Files are the files of k0s by name, and the key of the etcd CA.
+	// Files maps file names to their content. It includes the etcd CA key.
 	Files map[string][]byte
-	// Template is that of the pod, without the name of the Secret.
+	// Template is the pod template, without the volume for the revision Secret.
 	Template corev1.PodTemplateSpec
-	// written is the template as it was read: another release of ours may write the same one in other words, and the name of the
-	// revision, and with it every pod, would change.
-	written []byte
+	// rawTemplate is the template as stored. Another provider version may encode the same template differently, which would
+	// change the revision's name and restart the pods.
+	rawTemplate []byte
 }
 
-// ReadRevision reads the Secret of a revision.
+// ReadRevision decodes a revision Secret. It returns an error if the template or the timestamp is malformed.
 func ReadRevision(secret *corev1.Secret) (*Revision, error) {
-	revision := &Revision{Files: maps.Clone(secret.Data), written: secret.Data[keyTemplate]}
+	revision := &Revision{Files: maps.Clone(secret.Data), rawTemplate: secret.Data[keyTemplate]}
 	delete(revision.Files, keyTemplate)
 	delete(revision.Files, keyIssued)
 	issued, err := time.Parse(time.RFC3339, string(secret.Data[keyIssued]))
@@ -66,13 +66,13 @@ func ReadRevision(secret *corev1.Secret) (*Revision, error) {
 	return revision, nil
 }
 
-// Secret is the Secret of the revision.
+// Secret encodes the revision as an immutable Secret.
 func (r *Revision) Secret(names Names) (*corev1.Secret, error) {
-	template := r.written
+	template := r.rawTemplate
 	if template == nil {
 		var err error
 		if template, err = json.Marshal(r.Template); err != nil {
-			return nil, fmt.Errorf("writing the template of the control plane pods: %w", err)
+			return nil, fmt.Errorf("encoding the control plane pod template: %w", err)
 		}
 	}
 	data := maps.Clone(r.Files)
@@ -83,7 +83,6 @@ func (r *Revision) Secret(names Names) (*corev1.Secret, error) {
 	}, nil
 }
 
-// contentHash names a revision.
 func contentHash(data map[string][]byte) string {
 	parts := make([][]byte, 0, 2*len(data))
 	for _, key := range slices.Sorted(maps.Keys(data)) {
@@ -92,7 +91,7 @@ func contentHash(data map[string][]byte) string {
 	return shortHash(slices.Concat(parts...))
 }
 
-// Pair is a pair that the revision runs with; zero when it has none.
+// Pair returns the revision's key pair for purpose, or the zero Pair. r may be nil.
 func (r *Revision) Pair(purpose pki.Purpose) pki.Pair {
 	if r == nil {
 		return pki.Pair{}
@@ -101,7 +100,7 @@ func (r *Revision) Pair(purpose pki.Purpose) pki.Pair {
 	return pki.Pair{Cert: r.Files[cert], Key: r.Files[key]}
 }
 
-// EtcdClient is the certificate that the API server shows to etcd; zero when there is none.
+// EtcdClient returns the API server's etcd client certificate, or the zero Pair. r may be nil.
 func (r *Revision) EtcdClient() pki.Pair {
 	if r == nil {
 		return pki.Pair{}
@@ -109,12 +108,12 @@ func (r *Revision) EtcdClient() pki.Pair {
 	return pki.Pair{Cert: r.Files[fileEtcdClientCert], Key: r.Files[fileEtcdClientKey]}
 }
 
-// Relayed tells that the pods reach etcd through a relay.
+// Relayed reports whether the pods reach etcd through the health sidecar. r may be nil.
 func (r *Revision) Relayed() bool {
 	return r != nil && bytes.Contains(r.Files[fileConfig], []byte(relayURL()))
 }
 
-// Renewed is the same revision with other certificates. The zero Pair takes the one for etcd away.
+// Renewed returns a copy with a new issue time and etcd client certificate. A zero etcdClient removes the certificate.
 func (r *Revision) Renewed(etcdClient pki.Pair, issued time.Time) *Revision {
 	renewed := *r
 	renewed.Files, renewed.Issued = maps.Clone(r.Files), issued
@@ -126,17 +125,17 @@ func (r *Revision) Renewed(etcdClient pki.Pair, issued time.Time) *Revision {
 	return &renewed
 }
 
-// Config is the node-local configuration of k0s.
+// Config parses the revision's node-local k0s configuration.
 func (r *Revision) Config() (map[string]any, error) { return k0sconfig.Parse(r.Files[fileConfig]) }
 
-// LeafLife is how long the certificates live that k0s issues itself: a year, unless its configuration says otherwise.
+// LeafValidity returns the validity period of the certificates that k0s issues: one year, unless configured otherwise.
 func (r *Revision) LeafValidity() time.Duration {
 	if !bytes.Contains(r.Files[fileConfig], []byte("certificatesExpireAfter")) {
-		return pki.LeafValidity // Every pass asks several times.
+		return pki.LeafValidity // Skip parsing, because every reconcile calls this several times.
 	}
 	config, err := r.Config()
 	if err != nil {
-		return pki.LeafValidity // k0s does not run with it.
+		return pki.LeafValidity // k0s cannot start with this configuration anyway.
 	}
 	return k0sconfig.CertificateValidity(config)
 }
@@ -149,13 +148,13 @@ func pairFiles(purpose pki.Purpose) (cert, key string) {
 	return files.Cert, files.Key
 }
 
-// placed are the files that k0s gets, each with its path below the data directory.
-func (r *Revision) placed() []corev1.KeyToPath {
+// volumeItems maps the revision's files to their paths relative to the k0s data directory.
+func (r *Revision) volumeItems() []corev1.KeyToPath {
 	var items []corev1.KeyToPath
 	for _, name := range slices.Sorted(maps.Keys(r.Files)) {
 		switch name {
 		case keyEtcdCAKey:
-		case fileEndpoint: // No stack of a user has a name with an underscore.
+		case fileEndpoint: // The underscore prevents a collision with names in spec.manifests.
 			items = append(items, corev1.KeyToPath{Key: name, Path: "manifests/k0smotron_endpoint/" + name})
 		case fileConfig:
 			items = append(items, corev1.KeyToPath{Key: name, Path: name})

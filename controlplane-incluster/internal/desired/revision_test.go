@@ -16,8 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestRevisionIsKeptWhole: what is read from its Secret is what was written, down to the name.
-func TestRevisionIsKeptWhole(t *testing.T) {
+func TestRevision_RoundTripsThroughSecret(t *testing.T) {
 	t.Parallel()
 	in := readInput(t, "etcd-loadbalancer")
 	revision, _ := in.revision(t)
@@ -40,14 +39,13 @@ func TestRevisionIsKeptWhole(t *testing.T) {
 	for _, volume := range deployment.Spec.Template.Spec.Volumes {
 		if volume.Secret != nil {
 			for _, item := range volume.Secret.Items {
-				assert.NotEqual(t, "etcd-ca.key", item.Key, "the key of the etcd CA is in no pod")
+				assert.NotEqual(t, "etcd-ca.key", item.Key, "the etcd CA key must not be mounted")
 			}
 		}
 	}
 }
 
-// TestOtherContentIsAnotherRevision, and other certificates are, too.
-func TestOtherContentIsAnotherRevision(t *testing.T) {
+func TestRevision_NameDependsOnContent(t *testing.T) {
 	t.Parallel()
 	in := readInput(t, "etcd-loadbalancer")
 	name := func(revision *desired.Revision) string {
@@ -63,14 +61,13 @@ func TestOtherContentIsAnotherRevision(t *testing.T) {
 		`{"spec":{"api":{"extraArgs":{"audit-log-path":"-"}},"network":{"provider":"custom"}}}`,
 	)
 	clusterWide, _ := in.revision(t)
-	assert.Equal(t, name(revision), name(clusterWide), "cluster-wide values are in no pod")
+	assert.Equal(t, name(revision), name(clusterWide), "cluster-wide values must not change the revision")
 	in.ControlPlane.Spec.ControlPlaneFlags = nil
 	other, _ := in.revision(t)
 	assert.NotEqual(t, name(revision), name(other))
 }
 
-// TestInputs: what the user asks for counts, and what a release of this provider makes of it does not.
-func TestInputs(t *testing.T) {
+func TestInputsHash_CoversPodSettings(t *testing.T) {
 	t.Parallel()
 	hash := func(change func(*desired.K0s)) string {
 		k0s := readInput(t, "kine-clusterip").k0s(t)
@@ -94,8 +91,7 @@ func TestInputs(t *testing.T) {
 	assert.Equal(t, before, hash(func(k *desired.K0s) { k.Settings.Service.Annotations = map[string]string{"a": "b"} }))
 }
 
-// TestLeafLife: the user may say how long the certificates live that k0s issues.
-func TestLeafLife(t *testing.T) {
+func TestRevision_LeafValidity(t *testing.T) {
 	t.Parallel()
 	for config, want := range map[string]time.Duration{
 		"":                         pki.LeafValidity,
@@ -111,7 +107,7 @@ func TestLeafLife(t *testing.T) {
 	}
 }
 
-func TestIdentity(t *testing.T) {
+func TestRecordedIdentity(t *testing.T) {
 	t.Parallel()
 	identity := desired.Identity{
 		Cluster: "tiger", Storage: "uid",
@@ -122,11 +118,11 @@ func TestIdentity(t *testing.T) {
 	assert.Equal(t, "uid", string(secret.Data[desired.KeyStorage]))
 	read, err := desired.RecordedIdentity("tiger", in.ControlPlane, secret)
 	require.NoError(t, err)
-	assert.Equal(t, identity, read, "from the copy, when the control plane has lost it")
+	assert.Equal(t, identity, read, "must fall back to the Secret without the annotation")
 	in.ControlPlane.Annotations = map[string]string{"k0smotron.io/identity": identity.String()}
 	read, err = desired.RecordedIdentity("lion", in.ControlPlane, nil)
 	require.NoError(t, err)
-	assert.Zero(t, read, "a manifest that was copied from another cluster")
+	assert.Zero(t, read, "must ignore an annotation copied from another cluster")
 	in.ControlPlane.Annotations = map[string]string{"k0smotron.io/identity": "{"}
 	_, err = desired.RecordedIdentity("tiger", in.ControlPlane, secret)
 	require.Error(t, err)
@@ -134,6 +130,6 @@ func TestIdentity(t *testing.T) {
 		t,
 		desired.IdentitySecret(in.names(), desired.Identity{}, "uid").Data,
 		desired.KeyStorage,
-		"nothing to find yet",
+		"an uninitialized cluster has no storage ID",
 	)
 }

@@ -27,8 +27,8 @@ const (
 	loadBalancerKonnectivityPort = 30132
 )
 
-// Service is the Service in front of the API servers. Once an endpoint is published, a Service that is lost is made again
-// with the address and the node ports that machines know. live is what exists; nil when nothing does.
+// Service returns the Service for the API server and konnectivity. A deleted Service is recreated with the published
+// address and node ports, which machines depend on. live is the existing Service, or nil.
 func Service(
 	names Names, spec controlplanev1.ControlPlaneSettings, published Endpoint, live *corev1.Service,
 ) *corev1.Service {
@@ -62,22 +62,22 @@ func Service(
 			keepNodePorts(service, spec.ExternalAddress, published, live)
 		}
 	case corev1.ServiceTypeLoadBalancer:
-		service.Spec.LoadBalancerIP = kept(published, live, func(s *corev1.Service) string { return s.Spec.LoadBalancerIP })
+		service.Spec.LoadBalancerIP = requestedAddress(published, live, func(s *corev1.Service) string { return s.Spec.LoadBalancerIP })
 	default:
-		service.Spec.ClusterIP = kept(published, live, func(s *corev1.Service) string { return s.Spec.ClusterIP })
+		service.Spec.ClusterIP = requestedAddress(published, live, func(s *corev1.Service) string { return s.Spec.ClusterIP })
 	}
 	patched, err := (&patcher{patches: spec.Patches}).service(service)
 	if err != nil {
-		return service // CheckPatches tells.
+		return service // CheckPatches reports the error.
 	}
 	return patched
 }
 
-// firstNodePort is the first port that Kubernetes gives to nodes by default.
+// firstNodePort is the start of the default node port range.
 const firstNodePort = 30000
 
-// keepNodePorts asks for the node ports to which the user's address leads when a Service is made again. What the user names
-// counts, and an address with a port says nothing about that of the Service.
+// keepNodePorts requests the published node ports for a recreated Service, because the user's address forwards to them.
+// Ports in the spec take precedence. If address includes a port, the published API port is not the node port.
 func keepNodePorts(service *corev1.Service, address string, published Endpoint, live *corev1.Service) {
 	known := []int32{published.Port, published.KonnectivityPort}
 	if _, port := splitAddress(address); port != 0 {
@@ -85,14 +85,14 @@ func keepNodePorts(service *corev1.Service, address string, published Endpoint, 
 	}
 	for i := range service.Spec.Ports {
 		port := &service.Spec.Ports[i]
-		lost := live == nil || i < len(live.Spec.Ports) && live.Spec.Ports[i].NodePort == known[i]
-		if port.NodePort == 0 && known[i] >= firstNodePort && lost {
+		reusable := live == nil || i < len(live.Spec.Ports) && live.Spec.Ports[i].NodePort == known[i]
+		if port.NodePort == 0 && known[i] >= firstNodePort && reusable {
 			port.NodePort = known[i]
 		}
 	}
 }
 
-// Peers gives the pods that run k0s the addresses of each other, also of those that are starting or stopping.
+// PeerService returns the headless Service through which k0s pods discover each other, including unready pods.
 func PeerService(names Names) *corev1.Service {
 	return &corev1.Service{
 		ObjectMeta: names.meta(RolePeers, names.Peers()),
@@ -104,13 +104,13 @@ func PeerService(names Names) *corev1.Service {
 	}
 }
 
-// kept is the address that a Service asks for: the published one when it is made again, and then as long as it lives. What
-// lives without asking is left alone: some load balancers take a change for a new wish.
-func kept(published Endpoint, live *corev1.Service, asked func(*corev1.Service) string) string {
+// requestedAddress returns the published IP if the Service is being recreated or already requests that IP. It does not add
+// a request to an existing Service, because some load balancers treat that change as a new allocation.
+func requestedAddress(published Endpoint, live *corev1.Service, requested func(*corev1.Service) string) string {
 	if _, err := netip.ParseAddr(published.Host); err != nil || published.Source != SourceService {
 		return ""
 	}
-	if live == nil || asked(live) == published.Host {
+	if live == nil || requested(live) == published.Host {
 		return published.Host
 	}
 	return ""

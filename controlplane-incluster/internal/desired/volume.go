@@ -11,17 +11,17 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// etcdVolumeSize gives the database a quota of 2 GiB, as in clusters made with kubeadm.
+// etcdVolumeSize is the default volume size. It results in a 2 GiB quota, the same as in kubeadm clusters.
 const etcdVolumeSize = "5Gi"
 
-// claim is what the StatefulSet makes a volume from. Kubernetes does not let that change, so live keeps its own.
+// claim returns the volume claim template. The template is immutable, so an existing StatefulSet keeps its size and class.
 func (e Etcd) claim(live *appsv1.StatefulSet) corev1.PersistentVolumeClaim {
 	size := e.Settings.Persistence.Size
 	if size.IsZero() {
 		size = resource.MustParse(etcdVolumeSize)
 	}
 	if e.Claim != nil && size.Cmp(sizeOf(e.Claim)) < 0 {
-		size = sizeOf(e.Claim) // The volumes have been grown by hand, and the smallest bounds the database.
+		size = sizeOf(e.Claim) // Match manually expanded volumes, because the smallest volume limits the database.
 	}
 	claim := corev1.PersistentVolumeClaim{
 		ObjectMeta: metav1.ObjectMeta{Name: volumeData, Labels: e.Names.Selector(RoleEtcd)},
@@ -41,9 +41,9 @@ func (e Etcd) claim(live *appsv1.StatefulSet) corev1.PersistentVolumeClaim {
 	return claim
 }
 
-// room is the size of the volume: what is asked for, as soon as the storage has granted it. One that is larger than asked
-// for counts as asked, or its arrival would restart etcd.
-func (e Etcd) room(template corev1.PersistentVolumeClaim) resource.Quantity {
+// usableSize returns the requested volume size, or the current capacity during an expansion. Capacity beyond the request
+// is ignored; otherwise binding an oversized volume would change the quota and restart etcd.
+func (e Etcd) usableSize(template corev1.PersistentVolumeClaim) resource.Quantity {
 	if e.Claim == nil {
 		return sizeOf(&template)
 	}
@@ -53,19 +53,19 @@ func (e Etcd) room(template corev1.PersistentVolumeClaim) resource.Quantity {
 	return sizeOf(e.Claim)
 }
 
-// Larger is a claim as the spec asks for it, when that is more than it is; else nil. A volume never shrinks.
+// ExpandedClaim returns a copy of claim with the size from the spec, or nil if claim is unbound or already large enough.
 func (e Etcd) ExpandedClaim(claim *corev1.PersistentVolumeClaim) *corev1.PersistentVolumeClaim {
-	wanted := e.Settings.Persistence.Size
-	if claim.Status.Phase != corev1.ClaimBound || wanted.Cmp(sizeOf(claim)) <= 0 {
+	requested := e.Settings.Persistence.Size
+	if claim.Status.Phase != corev1.ClaimBound || requested.Cmp(sizeOf(claim)) <= 0 {
 		return nil
 	}
 	larger := claim.DeepCopy()
-	larger.Spec.Resources.Requests[corev1.ResourceStorage] = wanted
+	larger.Spec.Resources.Requests[corev1.ResourceStorage] = requested
 	return larger
 }
 
-// EtcdVolumeGrows tells whether a claim waits for more room. When only the file system is left, it does not: some drivers
-// grow that when the volume is mounted again, so the restart for the larger quota is what it waits for.
+// EtcdVolumeResizing reports whether a PVC is waiting for its volume to be expanded. A pending file system resize does not
+// count: some drivers perform it only on remount, which happens when etcd restarts with the larger quota.
 func EtcdVolumeResizing(claim *corev1.PersistentVolumeClaim) bool {
 	granted, has := claim.Status.Capacity[corev1.ResourceStorage]
 	return has && granted.Cmp(sizeOf(claim)) < 0 &&

@@ -11,118 +11,135 @@ import (
 	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
-// MostMembers is the largest size of a cluster. More members make each write slower, and none safer.
+// MaxMembers is the maximum size of an etcd cluster. More members would slow down every write for little benefit.
 const MaxMembers = 5
 
-// patience is how long a member may be down before another one takes its place, while others work with the same settings.
-const patience = 5 * time.Minute
+// memberReplaceTimeout is how long a member with a known-good pod template may be down before it is replaced.
+const memberReplaceTimeout = 5 * time.Minute
 
-// doubt is how long a pod must not have been ready for its member to count as down.
-const doubt = time.Minute
+// memberDownGracePeriod is how long a pod must be unready before its member counts as down.
+const memberDownGracePeriod = time.Minute
 
-// Seat is a place for a member: a StatefulSet of one pod with a volume of its own, and what etcd says of it. A seat is used
-// once: whoever comes after a member that is lost gets another number.
+// recoverFromAnnotation repeats contract.RecoverFromAnnotation. Importing that package would link a Kubernetes client
+// into the sidecar binary.
+const recoverFromAnnotation = "k0smotron.io/etcd-recover-from"
+
+// MemberState combines the Kubernetes objects of one member (a single-pod StatefulSet and its PVC) with its entry in
+// etcd's member list. A replacement member always gets new objects.
 type MemberState struct {
-	// Number tells the seats of a cluster apart.
+	// Ordinal is the number in the names of the member's objects.
 	Ordinal int
-	// Exists tells that there is a StatefulSet or a volume for it.
+	// Exists is true if the member has a StatefulSet or a PVC.
 	Exists bool
-	// ID is that of its member in etcd's own list; 0 when that has none.
+	// ID is the etcd member ID, or 0 if the member is not in etcd's member list.
 	ID uint64
-	// Learner tells that the member does not vote yet, Started that its etcd has run once, Leads that it is the leader.
-	Learner, Started, Leader bool
-	// Works tells that the member votes and answers, by what the management cluster says of its pod.
+	// Learner is true if the member does not vote yet.
+	Learner bool
+	// Started is true if the member's etcd process has run at least once.
+	Started bool
+	// Leader is true if the member is the etcd leader.
+	Leader bool
+	// Healthy is true if the member votes and its pod is ready.
 	Healthy bool
-	// DownSince is since when its pod is not ready, or, before it votes, since when its etcd does not run; zero when that is not
-	// known.
+	// DownSince is when the pod became unready or, for a learner, when etcd stopped running. It is zero if unknown.
 	DownSince time.Time
-	// Lost is why its data are gone for good; empty while they may come back.
+	// LostReason explains why the member's data is permanently lost, as a phrase that follows "etcd member N". It is
+	// empty if the member may still recover.
 	LostReason string
-	// Leaving tells that it is recorded that the member leaves: what is left of it afterwards can go, once it Rests. A pod on a node
-	// that is silent never does, and others must not wait for it.
-	Leaving, PodGone bool
-	// Outdated tells that its pod has other settings than are wanted, Proven that a member has worked with those it has.
-	Outdated, KnownGood bool
-	// Survives tells that a person has given up all others. Stopped tells that its pod is kept from running for that, and Alone
-	// that its etcd is started as the only member, whomever it remembers. GivenUp tells that etcd has gone on without it.
-	Survivor, Stopped, ForceNewCluster, Abandoned bool
-	// Empty tells that its pod has found no data where there should be some.
+	// Leaving is true if the intent to remove the member has been recorded.
+	Leaving bool
+	// PodGone is true if the member's pod has terminated, so that its PVC can be deleted. A pod on an unreachable node
+	// never terminates, which must not block changes to other members.
+	PodGone bool
+	// Outdated is true if the member's pod template differs from the desired template.
+	Outdated bool
+	// KnownGood is true if any member has been ready with this member's pod template.
+	KnownGood bool
+	// Survivor is true if the user has requested a quorum recovery from this member.
+	Survivor bool
+	// Stopped is true if the member is scaled to zero for a quorum recovery from another member.
+	Stopped bool
+	// ForceNewCluster is true if the member starts as a single-member cluster, discarding its stored member list.
+	ForceNewCluster bool
+	// Abandoned is true if a quorum recovery has completed without this member.
+	Abandoned bool
+	// Empty is true if the member's pod found an empty volume where data was expected.
 	Empty bool
 }
 
-// votes tells that a majority counts with the member.
-func (s *MemberState) votes() bool { return s.ID != 0 && !s.Learner }
+// isVoter reports whether the member counts toward quorum.
+func (s *MemberState) isVoter() bool { return s.ID != 0 && !s.Learner }
 
-// Cluster is what is known of the members of one etcd.
+// Cluster is the observed membership of one etcd cluster.
 type Cluster struct {
-	// Now is the time of the pass.
+	// Now is the time of the observation.
 	Now time.Time
-	// Members is how many are wanted.
+	// Replicas is the desired number of members.
 	Replicas int
-	// Listed tells that etcd has just listed its members, which only a quorum can.
+	// Listed is true if etcd has just returned its member list, which requires quorum.
 	Listed bool
-	// Seats are all that exist or that etcd lists, by number.
+	// Members contains every member that has objects or is in etcd's member list, sorted by ordinal.
 	Members []MemberState
-	// Free is the number of the next new seat. Nothing is left of one that had it before.
+	// NextOrdinal is the ordinal for the next new member. No existing object uses it.
 	NextOrdinal int
 }
 
-// Kind is what a Step does.
+// Kind is the operation that a Step performs.
 type Kind string
 
-// The kinds.
+// Step kinds.
 const (
-	// Rest does nothing, because all is as wanted.
+	// None means that the membership matches the desired state.
 	None Kind = "None"
-	// Wait does nothing, because something must happen first.
+	// Wait means that no change is possible yet. The message gives the cause.
 	Wait Kind = "Wait"
-	// Add makes a member of a seat that is new: it learns before it votes.
+	// Add adds a new member as a learner.
 	Add Kind = "Add"
-	// Promote lets a learner vote. etcd refuses that as long as it has not caught up.
+	// Promote turns a learner into a voter. etcd rejects the request until the learner has caught up.
 	Promote Kind = "Promote"
-	// Yield lets another member lead.
+	// TransferLeadership moves the leadership from this member to another one.
 	TransferLeadership Kind = "TransferLeadership"
-	// Remove removes a member, after that was recorded.
+	// Remove records the intent to remove a member, then removes it from etcd.
 	Remove Kind = "Remove"
-	// Keep takes that record back, because the member stays.
+	// CancelRemoval clears the recorded intent to remove a member.
 	CancelRemoval Kind = "CancelRemoval"
-	// Clear deletes what is left of a seat whose member was removed, its volume included.
+	// DeleteResources deletes the StatefulSet and PVC of a member that has been removed from etcd.
 	DeleteResources Kind = "DeleteResources"
-	// Roll gives a pod the settings that are wanted.
+	// Roll restarts a member with the desired pod template.
 	Roll Kind = "Roll"
-	// Stop keeps a member that is given up from running.
+	// Stop scales a member to zero during a quorum recovery.
 	Stop Kind = "Stop"
-	// Isolate starts the one that is left as the only member.
+	// ForceNewCluster restarts the survivor of a quorum recovery as a single-member cluster.
 	ForceNewCluster Kind = "ForceNewCluster"
-	// Settle starts it as usual again.
+	// StartNormally reverts Stop or ForceNewCluster.
 	StartNormally Kind = "StartNormally"
 )
 
-// Step is the one thing that is done next.
+// Step is a single membership change.
 type Step struct {
 	Kind Kind
-	// Seat is the number of the seat that it is done to.
+	// Ordinal identifies the affected member.
 	Ordinal int
-	// Message says why, for people.
+	// Message explains the step to the user.
 	Message string
 }
 
-// Next decides what is done next about the members of an etcd. One thing is changed at a time, and nothing while etcd does
-// not answer: silence is no evidence. Whoever still works is replaced before it goes.
+// Next returns the next membership change. It changes one member at a time, and replaces a healthy member before
+// removing it. While etcd does not respond, no member is added or removed, because unreachable members may be alive.
 func (c *Cluster) Next() Step {
-	if !c.Listed || c.awaitsSurvivor() {
-		for _, check := range []func() (Step, bool){c.goOn, c.mend, c.takeBack} {
+	if !c.Listed || c.recoveryPending() {
+		for _, check := range []func() (Step, bool){c.recoverFromSurvivor, c.rollMisconfiguredMember, c.cancelRecovery} {
 			if next, decided := check(); decided {
 				return next
 			}
 		}
 		return Step{
 			Kind:    Wait,
-			Message: "etcd has not told who its members are: none is added, replaced or changed until it does",
+			Message: "cannot list etcd members; membership changes are paused until etcd responds",
 		}
 	}
 	for _, check := range []func() (Step, bool){
-		c.settle, c.clear, c.bury, c.promote, c.learn, c.grow, c.replace, c.shrink, c.keep, c.roll, c.strangers,
+		c.finishRecovery, c.deleteRemovedMember, c.removeFailedMember, c.promoteLearner, c.checkLearners, c.addMember, c.removeReplacedMember, c.scaleDown, c.cancelRemoval, c.rollMember, c.reportOrphanedMember,
 	} {
 		if next, decided := check(); decided {
 			return next
@@ -131,46 +148,47 @@ func (c *Cluster) Next() Step {
 	return Step{Kind: None}
 }
 
-// awaitsSurvivor tells that a person has given up all members but one, and no quorum of those that are listed works yet: then the
-// list is an old one.
-func (c *Cluster) awaitsSurvivor() bool {
-	return slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.Survivor }) && !c.without(&MemberState{Ordinal: -1}).HasQuorum()
+// recoveryPending reports whether the user has requested a quorum recovery and the listed members have no healthy
+// majority yet. In that case the member list is stale.
+func (c *Cluster) recoveryPending() bool {
+	return slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.Survivor }) && !c.votesWithout(&MemberState{Ordinal: -1}).HasQuorum()
 }
 
-// goOn starts etcd from one member when a person has given up the others. They are stopped first: if they came back, they would
-// be a quorum of their own.
-func (c *Cluster) goOn() (Step, bool) {
-	at := slices.IndexFunc(c.Members, func(s MemberState) bool { return s.Survivor })
-	if at < 0 {
+// recoverFromSurvivor restarts etcd from the member that the user selected. The other members are stopped first,
+// because they could come back and form a second quorum.
+func (c *Cluster) recoverFromSurvivor() (Step, bool) {
+	index := slices.IndexFunc(c.Members, func(s MemberState) bool { return s.Survivor })
+	if index < 0 {
 		return Step{}, false
 	}
-	if c.ready().HasQuorum() {
+	if c.podVotes().HasQuorum() {
 		return Step{
 			Kind:    Wait,
-			Message: "most members work, so none is given up, although the manager does not reach them",
+			Message: "skipping the requested quorum recovery: a majority of etcd pods is ready, although the manager cannot reach them",
 		}, true
 	}
 	for i := range c.Members {
 		switch s := &c.Members[i]; {
-		case i == at, s.Stopped:
+		case i == index, s.Stopped:
 		case s.Exists:
-			return step(Stop, s, fmt.Sprintf("is given up and stopped, so that etcd goes on from member %d", c.Members[at].Ordinal))
-		case s.ID != 0 && !s.Started: // This very pass makes its StatefulSet.
-			return step(Wait, s, "has just been added, and is stopped as soon as it exists")
+			return step(Stop, s, fmt.Sprintf("is being stopped to recover quorum from member %d", c.Members[index].Ordinal))
+		case s.ID != 0 && !s.Started: // The current reconcile creates its StatefulSet.
+			return step(Wait, s, "was just added and will be stopped as soon as its StatefulSet exists")
 		}
 	}
-	if survivor := &c.Members[at]; !survivor.ForceNewCluster || survivor.Stopped {
-		return step(ForceNewCluster, survivor, "goes on as the only one")
+	if survivor := &c.Members[index]; !survivor.ForceNewCluster || survivor.Stopped {
+		return step(ForceNewCluster, survivor, "is being restarted as a single-member cluster to recover quorum")
 	}
-	if c.Members[at].Empty {
-		return step(Wait, &c.Members[at], "has no data to go on from: name another one, or none, and the others start again")
+	if c.Members[index].Empty {
+		return step(Wait, &c.Members[index], "cannot be used for quorum recovery because its volume is empty; set annotation "+
+			recoverFromAnnotation+" to another pod, or remove it to restart the stopped members")
 	}
-	return step(Wait, &c.Members[at], "is starting as the only one")
+	return step(Wait, &c.Members[index], "is starting as a single-member cluster")
 }
 
-// takeBack starts the members again that were stopped for one that nobody names any more. Not beside one that has begun alone: it may
-// have written since, and they would be a quorum of their own.
-func (c *Cluster) takeBack() (Step, bool) {
+// cancelRecovery restarts the stopped members after the user withdraws a recovery request. They remain stopped if the
+// survivor was already started on its own: it may have accepted writes, and they would form a second quorum.
+func (c *Cluster) cancelRecovery() (Step, bool) {
 	var last *MemberState
 	for i := range c.Members {
 		switch s := &c.Members[i]; {
@@ -178,7 +196,8 @@ func (c *Cluster) takeBack() (Step, bool) {
 			return step(
 				Wait,
 				s,
-				"was started as the only one, and may have the newest data: bring it back, or name one to go on from",
+				"was started as a single-member cluster and may have the newest data; get its pod running again, or set annotation "+
+					recoverFromAnnotation+" to the pod to recover from",
 			)
 		case s.Stopped && !s.Abandoned, s.ForceNewCluster && last == nil:
 			last = s
@@ -187,11 +206,11 @@ func (c *Cluster) takeBack() (Step, bool) {
 	if last == nil {
 		return Step{}, false
 	}
-	return step(StartNormally, last, "is started as usual again, because no member is given up any more")
+	return step(StartNormally, last, "is being restarted normally because the quorum recovery was canceled")
 }
 
-// ready counts the members by their pods alone.
-func (c *Cluster) ready() quorum.Votes {
+// podVotes counts members by pod readiness, without using etcd's member list.
+func (c *Cluster) podVotes() quorum.Votes {
 	votes := quorum.Votes{}
 	for i := range c.Members {
 		if s := &c.Members[i]; s.Exists {
@@ -204,86 +223,88 @@ func (c *Cluster) ready() quorum.Votes {
 	return votes
 }
 
-// settle ends that: as soon as etcd answers, it has a quorum. Before a member is added the survivor must be started as usual, or
-// its next start would forget that one.
-func (c *Cluster) settle() (Step, bool) {
+// finishRecovery completes a quorum recovery once etcd responds. The survivor must be restarted normally before a member
+// is added, or its next restart would discard the new member.
+func (c *Cluster) finishRecovery() (Step, bool) {
 	for i := range c.Members {
 		if s := &c.Members[i]; s.Survivor || s.ForceNewCluster || s.Stopped && s.ID != 0 {
-			return step(StartNormally, s, "is started as usual again, because etcd answers")
+			return step(StartNormally, s, "is being restarted normally because etcd has quorum again")
 		}
 	}
 	return Step{}, false
 }
 
-// mend gives new settings to a member that has not worked with those that it has: they may be why etcd does not answer. All
-// others keep what has worked.
-func (c *Cluster) mend() (Step, bool) {
+// rollMisconfiguredMember updates a member that is down with a pod template that has never worked, because that
+// template may be why etcd does not respond. Members with a known-good template are not touched.
+func (c *Cluster) rollMisconfiguredMember() (Step, bool) {
 	for i := range c.Members {
 		if s := &c.Members[i]; s.Exists && s.Outdated && !s.KnownGood && c.isDown(s) {
-			return step(Roll, s, "does not work, and gets new settings")
+			return step(Roll, s, "is down and is being restarted with the updated configuration")
 		}
 	}
 	return Step{}, false
 }
 
-// isDown tells that a member has not worked for so long that it is no error of what we see.
+// isDown reports whether a member has been unhealthy for long enough to rule out a stale observation.
 func (c *Cluster) isDown(s *MemberState) bool {
-	return !s.Healthy && !s.DownSince.IsZero() && c.Now.Sub(s.DownSince) >= doubt
+	return !s.Healthy && !s.DownSince.IsZero() && c.Now.Sub(s.DownSince) >= memberDownGracePeriod
 }
 
-// clear ends what is left of members that were removed. What etcd has gone on without stays: it may hold the newest data.
-func (c *Cluster) clear() (Step, bool) {
+// deleteRemovedMember deletes the objects of a member that was removed from etcd. Members abandoned in a quorum
+// recovery are retained, because they may have the newest data.
+func (c *Cluster) deleteRemovedMember() (Step, bool) {
 	for i := range c.Members {
 		if s := &c.Members[i]; s.Leaving && s.ID == 0 && s.PodGone && !s.Abandoned {
-			return step(DeleteResources, s, "has left etcd: its volume is deleted")
+			return step(DeleteResources, s, "has been removed; deleting its volume")
 		}
 	}
 	return Step{}, false
 }
 
-// bury removes members that are lost and do not answer. etcd takes no new member as long as one that votes is down.
-func (c *Cluster) bury() (Step, bool) {
+// removeFailedMember removes a voter that is lost and unhealthy. This precedes the replacement, because etcd rejects
+// new members while a voter is down.
+func (c *Cluster) removeFailedMember() (Step, bool) {
 	for i := range c.Members {
-		if s := &c.Members[i]; s.votes() && !s.Healthy && c.lost(s) != "" {
-			return c.remove(s, c.lost(s))
+		if s := &c.Members[i]; s.isVoter() && !s.Healthy && c.lostReason(s) != "" {
+			return c.remove(s, c.lostReason(s))
 		}
 	}
 	return Step{}, false
 }
 
-// promote lets learners vote as soon as more members may fail then, and at once where no voter stays. With an even number of votes
-// no more may fail than with one less. Nobody waits for a learner that never starts, and what is too many goes instead.
-func (c *Cluster) promote() (Step, bool) {
+// promoteLearner promotes a started learner if promoting all started learners would increase the fault tolerance, or if
+// all voters are lost. An even number of voters tolerates no more failures than one voter fewer. Learners that have not
+// started do not delay the promotion, and no learner is promoted while there are too many members.
+func (c *Cluster) promoteLearner() (Step, bool) {
 	voters, ready := 0, []*MemberState(nil)
 	for i := range c.Members {
 		switch s := &c.Members[i]; {
-		case c.lost(s) != "":
-		case s.votes():
+		case c.lostReason(s) != "":
+		case s.isVoter():
 			voters++
 		case s.ID != 0 && s.Started:
 			ready = append(ready, s)
 		}
 	}
-	now, then := quorum.Votes{Voting: voters}, quorum.Votes{Voting: voters + len(ready)}
-	if then.FaultTolerance() == now.FaultTolerance() || c.staying() > c.Replicas {
+	now, promoted := quorum.Votes{Voting: voters}, quorum.Votes{Voting: voters + len(ready)}
+	if promoted.FaultTolerance() == now.FaultTolerance() || c.viableMembers() > c.Replicas {
 		return Step{}, false
 	}
-	return step(Promote, ready[0], "has started, and votes as soon as it has caught up")
+	return step(Promote, ready[0], "has started and will be promoted to a voter once it has caught up")
 }
 
-// learn waits for the start of a member that was added. One that cannot start makes room for another, and goes when nobody wants it
-// any more.
-func (c *Cluster) learn() (Step, bool) {
+// checkLearners removes learners that are lost or no longer needed, and waits for the others to start.
+func (c *Cluster) checkLearners() (Step, bool) {
 	for i := range c.Members {
 		s := &c.Members[i]
 		if s.ID == 0 || !s.Learner {
 			continue
 		}
-		if why := c.lost(s); why != "" {
-			return c.remove(s, why)
+		if reason := c.lostReason(s); reason != "" {
+			return c.remove(s, reason)
 		}
-		if c.staying() > c.Replicas {
-			return c.remove(s, "is not needed any more")
+		if c.viableMembers() > c.Replicas {
+			return c.remove(s, "is no longer needed")
 		}
 		if !s.Started {
 			return step(Wait, s, "is starting")
@@ -292,46 +313,47 @@ func (c *Cluster) learn() (Step, bool) {
 	return Step{}, false
 }
 
-// staying counts the members that are not lost.
-func (c *Cluster) staying() int {
-	stay := 0
+// viableMembers counts the listed members that are not lost.
+func (c *Cluster) viableMembers() int {
+	viable := 0
 	for i := range c.Members {
-		if s := &c.Members[i]; s.ID != 0 && c.lost(s) == "" {
-			stay++
+		if s := &c.Members[i]; s.ID != 0 && c.lostReason(s) == "" {
+			viable++
 		}
 	}
-	return stay
+	return viable
 }
 
-// grow adds learners for all places that no member fills who stays. While a voter is down etcd refuses that, and others come
-// first: new settings may mend it.
-func (c *Cluster) grow() (Step, bool) {
-	stay := c.staying()
-	if stay >= c.Replicas || slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.votes() && !s.Healthy }) {
+// addMember adds a learner if there are too few viable members. etcd rejects new members while a voter is down, so in
+// that case the later checks run instead: an updated pod template may fix the voter.
+func (c *Cluster) addMember() (Step, bool) {
+	viable := c.viableMembers()
+	if viable >= c.Replicas || slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.isVoter() && !s.Healthy }) {
 		return Step{}, false
 	}
 	return Step{
 		Kind:    Add,
 		Ordinal: c.NextOrdinal,
-		Message: fmt.Sprintf("%d of %d members exist: another one is added", stay, c.Replicas),
+		Message: fmt.Sprintf("%d of %d etcd members exist; adding a member", viable, c.Replicas),
 	}, true
 }
 
-// replace removes members that work and are lost all the same. By now their successors vote.
-func (c *Cluster) replace() (Step, bool) {
+// removeReplacedMember removes a voter that is still healthy but lost, for example because its PVC was deleted. The
+// earlier checks have already added and promoted its replacement.
+func (c *Cluster) removeReplacedMember() (Step, bool) {
 	for i := range c.Members {
-		if s := &c.Members[i]; s.votes() && c.lost(s) != "" {
-			return c.remove(s, c.lost(s))
+		if s := &c.Members[i]; s.isVoter() && c.lostReason(s) != "" {
+			return c.remove(s, c.lostReason(s))
 		}
 	}
 	return Step{}, false
 }
 
-// shrink removes what is too many: first what does not work, then what is outdated, the leader last.
-func (c *Cluster) shrink() (Step, bool) {
+// scaleDown removes a surplus voter, in the order of byDisruption.
+func (c *Cluster) scaleDown() (Step, bool) {
 	var voters []*MemberState
 	for i := range c.Members {
-		if s := &c.Members[i]; s.votes() {
+		if s := &c.Members[i]; s.isVoter() {
 			voters = append(voters, s)
 		}
 	}
@@ -339,23 +361,24 @@ func (c *Cluster) shrink() (Step, bool) {
 		return Step{}, false
 	}
 	return c.remove(
-		slices.MinFunc(voters, byUse),
-		fmt.Sprintf("is one of %d members, and %d are wanted", len(voters), c.Replicas),
+		slices.MinFunc(voters, byDisruption),
+		fmt.Sprintf("is no longer needed (%d members, %d desired)", len(voters), c.Replicas),
 	)
 }
 
-// keep is for members that were to leave, and did not before others went.
-func (c *Cluster) keep() (Step, bool) {
+// cancelRemoval retains a member that was marked for removal but is needed again.
+func (c *Cluster) cancelRemoval() (Step, bool) {
 	for i := range c.Members {
 		if s := &c.Members[i]; s.Leaving && s.ID != 0 {
-			return step(CancelRemoval, s, "stays")
+			return step(CancelRemoval, s, "is needed again; canceling its removal")
 		}
 	}
 	return Step{}, false
 }
 
-// byUse puts first what can be done without most easily.
-func byUse(a, b *MemberState) int {
+// byDisruption sorts members by the impact of stopping them: unhealthy before healthy, followers before the leader,
+// outdated before up to date, and then by descending ordinal.
+func byDisruption(a, b *MemberState) int {
 	return cmp.Or(
 		compareBool(a.Healthy, b.Healthy), compareBool(a.Leader, b.Leader), compareBool(!a.Outdated, !b.Outdated),
 		cmp.Compare(b.Ordinal, a.Ordinal),
@@ -373,13 +396,13 @@ func compareBool(a, b bool) int {
 	}
 }
 
-// roll brings new settings to one member after the other, first to one that does not work: it may be the settings. The next
-// one follows when that works.
-func (c *Cluster) roll() (Step, bool) {
+// rollMember updates outdated members one at a time, waiting for each to become healthy. A member that is down is
+// updated first, because its pod template may be the cause.
+func (c *Cluster) rollMember() (Step, bool) {
 	var outdated, down []*MemberState
 	for i := range c.Members {
 		s := &c.Members[i]
-		if !s.votes() {
+		if !s.isVoter() {
 			continue
 		}
 		if s.Outdated {
@@ -391,68 +414,69 @@ func (c *Cluster) roll() (Step, bool) {
 	}
 	if len(outdated) == 0 {
 		if len(down) > 0 {
-			return step(Wait, down[0], "does not work")
+			return step(Wait, down[0], "is not healthy")
 		}
 		return Step{}, false
 	}
-	s := slices.MinFunc(outdated, byUse)
-	votes := c.without(s)
+	s := slices.MinFunc(outdated, byDisruption)
+	votes := c.votesWithout(s)
 	switch {
 	case c.isDown(s):
 	case len(down) > 0:
-		return step(Wait, down[0], "does not work, and the others keep their settings until it does")
+		return step(Wait, down[0], "is not healthy; the rollout is paused until it recovers")
 	case s.Leader && votes.Healthy > 0:
-		return step(TransferLeadership, s, "leads, and gets new settings after another member has taken over")
+		return step(TransferLeadership, s, "is the leader; transferring leadership before restarting it")
 	}
-	return step(Roll, s, "gets new settings")
+	return step(Roll, s, "is being restarted with the updated configuration")
 }
 
-// strangers are left alone: what they hold may be the only copy of something, as after a restore.
-func (c *Cluster) strangers() (Step, bool) {
+// reportOrphanedMember reports objects that belong to no listed member. They are never deleted automatically, because
+// the volume may contain the only copy of some data, for example after a restore.
+func (c *Cluster) reportOrphanedMember() (Step, bool) {
 	for i := range c.Members {
 		if s := &c.Members[i]; s.Exists && s.ID == 0 && (!s.Leaving || s.Abandoned) {
 			return step(
 				Wait,
 				s,
-				"is none of this etcd. If nobody needs its data, delete its StatefulSet, and then its PersistentVolumeClaim",
+				"is not in the etcd member list; if its data is not needed, delete its StatefulSet, then its PersistentVolumeClaim",
 			)
 		}
 	}
 	return Step{}, false
 }
 
-// lost tells why a member does not come back; empty while it may. One that is down with settings that work elsewhere has lost
-// its node or its data.
-func (c *Cluster) lost(s *MemberState) string {
+// lostReason returns why a member must be replaced, or "" if it may recover. A member that stays down with a known-good
+// pod template is assumed to have lost its node or its data.
+func (c *Cluster) lostReason(s *MemberState) string {
 	switch {
 	case s.LostReason != "":
 		return s.LostReason
 	case !s.Exists && s.Started:
-		return "has no StatefulSet and no volume any more"
-	case !s.Healthy && s.KnownGood && !s.DownSince.IsZero() && c.Now.Sub(s.DownSince) >= patience:
-		return fmt.Sprintf("has been down for %s with settings that have worked", patience)
+		return "has lost its StatefulSet and its volume"
+	case !s.Healthy && s.KnownGood && !s.DownSince.IsZero() && c.Now.Sub(s.DownSince) >= memberReplaceTimeout:
+		return fmt.Sprintf("has been down for %s with a known-good configuration", memberReplaceTimeout)
 	default:
 		return ""
 	}
 }
 
-// remove removes a member if the others can do without it.
-func (c *Cluster) remove(s *MemberState, why string) (Step, bool) {
-	switch votes := c.without(s); {
-	case s.votes() && !votes.HasQuorum():
-		return step(Wait, s, fmt.Sprintf("%s, and stays: %d of the %d others work, and %d must", why, votes.Healthy,
+// remove removes a member if the remaining members keep quorum. A leader transfers its leadership first.
+func (c *Cluster) remove(s *MemberState, reason string) (Step, bool) {
+	switch votes := c.votesWithout(s); {
+	case s.isVoter() && !votes.HasQuorum():
+		return step(Wait, s, fmt.Sprintf("%s, but removing it would break quorum (%d of %d other members healthy, %d required)", reason, votes.Healthy,
 			votes.Voting, votes.Needed()))
 	case s.Leader:
-		return step(TransferLeadership, s, why+", and leads: another member takes over first")
+		return step(TransferLeadership, s, reason+"; transferring leadership before removing it")
 	}
-	return step(Remove, s, why+": it is removed")
+	return step(Remove, s, reason+"; removing it")
 }
 
-// without are the votes of all other members.
-func (c *Cluster) without(s *MemberState) quorum.Votes {
+// votesWithout counts all voters except s.
+func (c *Cluster) votesWithout(s *MemberState) quorum.Votes {
 	votes := quorum.Votes{}
 	for i := range c.Members {
-		if other := &c.Members[i]; other.Ordinal != s.Ordinal && other.votes() {
+		if other := &c.Members[i]; other.Ordinal != s.Ordinal && other.isVoter() {
 			votes.Voting++
 			if other.Healthy {
 				votes.Healthy++
@@ -462,6 +486,6 @@ func (c *Cluster) without(s *MemberState) quorum.Votes {
 	return votes
 }
 
-func step(kind Kind, s *MemberState, what string) (Step, bool) {
-	return Step{Kind: kind, Ordinal: s.Ordinal, Message: fmt.Sprintf("member %d %s", s.Ordinal, what)}, true
+func step(kind Kind, s *MemberState, detail string) (Step, bool) {
+	return Step{Kind: kind, Ordinal: s.Ordinal, Message: fmt.Sprintf("etcd member %d %s", s.Ordinal, detail)}, true
 }

@@ -9,52 +9,53 @@ import (
 	"k8s.io/apimachinery/pkg/util/version"
 )
 
-// Image is the etcd that all supported k0s releases bundle.
+// Image is the default etcd image. Its version matches the etcd in all supported k0s releases.
 const Image = "quay.io/coreos/etcd:v3.6.14"
 
-// oldest is the first minor that has the flags and health checks that members are run with.
-const oldest = "3.6.0"
+// minVersion is the first etcd release with all the flags and health endpoints that the provider uses.
+const minVersion = "3.6.0"
 
-// CheckImage tells why an image cannot run a member. One whose tag names no release is not judged.
+// CheckImage returns an error if the etcd version of image is too old. A tag that is not a version is accepted.
 func CheckImage(image string) error {
-	if release := releaseOf(image); release != nil && release.LessThan(version.MustParseGeneric(oldest)) {
+	if release := imageVersion(image); release != nil && release.LessThan(version.MustParseGeneric(minVersion)) {
 		return fmt.Errorf(
-			"etcd v%s is too old: name an image of v%s or newer, or leave it out for %s",
+			"etcd v%s is too old; use v%s or later, or remove the field to use %s",
 			release,
-			oldest,
+			minVersion,
 			Image,
 		)
 	}
 	return nil
 }
 
-// CheckUpgrade tells why data that one image has served cannot be given to another: etcd goes one minor at a time, and never
-// back. An image whose tag names no release is not judged.
-func CheckUpgrade(served, next string) error {
-	from, to := releaseOf(served), releaseOf(next)
-	ahead := MinorsAhead(served, next)
+// CheckUpgrade returns an error if the image change skips or downgrades a minor version, which etcd does not support.
+// Tags that are not versions are accepted.
+func CheckUpgrade(current, next string) error {
+	from, to := imageVersion(current), imageVersion(next)
+	ahead := MinorsAhead(current, next)
 	switch {
 	case ahead < 0:
-		return fmt.Errorf("etcd v%s cannot read what v%s has written: name a release of v%d.%d or later",
+		return fmt.Errorf("etcd v%s cannot read data written by v%s; use v%d.%d or later",
 			to, from, from.Major(), from.Minor())
 	case ahead > 1:
-		return fmt.Errorf("etcd goes one minor at a time, and v%s is in use: name a release of v%d.%d first",
+		return fmt.Errorf("etcd must be upgraded one minor version at a time, and v%s is in use; upgrade to v%d.%d first",
 			from, from.Major(), from.Minor()+1)
 	}
 	return nil
 }
 
-// MinorsAhead is how many minors the etcd of an image is ahead of that of another; 0 as well when a tag does not tell.
-func MinorsAhead(served, next string) int {
-	from, to := releaseOf(served), releaseOf(next)
+// MinorsAhead returns the minor version of next minus the minor version of current. It returns 0 if either tag is not a
+// version or the major versions differ.
+func MinorsAhead(current, next string) int {
+	from, to := imageVersion(current), imageVersion(next)
 	if from == nil || to == nil || from.Major() != to.Major() {
 		return 0
 	}
 	return int(to.Minor()) - int(from.Minor())
 }
 
-// releaseOf reads the tag of an image; nil when it names no release.
-func releaseOf(image string) *version.Version {
+// imageVersion parses the tag of an image. It returns nil if the tag is not a version.
+func imageVersion(image string) *version.Version {
 	name, _, _ := strings.Cut(image, "@")
 	_, tag, _ := strings.Cut(name[strings.LastIndex(name, "/")+1:], ":")
 	release, err := version.ParseGeneric(tag)

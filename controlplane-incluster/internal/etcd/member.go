@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package etcd knows what a member of the etcd of a hosted control plane is started with. The pods around it are built in
-// package objects.
+// Package etcd contains the configuration and the membership decisions for the etcd cluster of a hosted control plane.
+// It performs no I/O. Package desired builds the pods.
 package etcd
 
 import (
@@ -16,30 +16,30 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 )
 
-// Ports of a member. Metrics and health are served there without TLS, because probes have no client certificate.
+// Ports of a member. MetricsPort serves metrics and health checks without TLS, because probes have no client certificate.
 const (
 	ClientPort  = 2379
 	PeerPort    = 2380
 	MetricsPort = 2381
-	// MaintenancePort is where the helper beside the member tells how its database is.
+	// MaintenancePort is where the maintain sidecar serves the member's [Report].
 	MaintenancePort = 2382
-	// HTTPPort takes what is not gRPC off the client port, and nobody uses it. On a port for both, etcd serves gRPC through its
-	// HTTP server, where writes of Kubernetes are a sixth slower, and large lists hold up watches.
+	// HTTPPort has no clients; it exists to make ClientPort gRPC-only. On a shared port, etcd routes gRPC through its HTTP
+	// server, which slows down Kubernetes writes by a sixth and lets large lists delay watches.
 	HTTPPort = 2383
 )
 
-// Places in the pod.
+// Paths in the etcd pod.
 const (
 	// VolumePath is where the volume is mounted.
 	VolumePath = "/var/lib/etcd"
-	// DataDir is below it, so that etcd can give the directory its own mode.
+	// DataDir is a subdirectory of the volume, so that etcd can set its permissions.
 	DataDir = VolumePath + "/data"
 	// CertificatesPath is where the certificates are mounted. etcd reads them again for every connection, so a renewal
 	// needs no restart.
 	CertificatesPath = "/etc/etcd/pki"
 )
 
-// Names of the files with certificates, which are also the keys of their Secret.
+// Certificate file names, which are also the keys in the certificate Secret.
 const (
 	FileCA         = "ca.crt"
 	FileServerCert = "server.crt"
@@ -48,28 +48,29 @@ const (
 	FilePeerKey    = "peer.key"
 )
 
-// Start is what the members of an etcd cluster are started with. What differs between them comes from their environment.
+// Config is the configuration shared by all members. Per-member settings are passed as environment variables.
 type Config struct {
-	// Token tells the etcd clusters of one network apart.
+	// Token is the initial cluster token, which distinguishes etcd clusters on the same network.
 	Token string
-	// Quota is the largest size of the database in bytes.
+	// Quota is the maximum database size in bytes.
 	Quota int64
 }
 
-// Member is one that etcd lists.
+// Member is an entry in etcd's member list.
 type Member struct {
-	// ID is what etcd calls it.
+	// ID is the etcd member ID.
 	ID uint64 `json:"id"`
-	// Name is that of its pod; empty until it has started.
+	// Name is the pod name. It is empty until the member has started.
 	Name string `json:"name,omitempty"`
-	// PeerURL is where the others reach it.
+	// PeerURL is the URL that the other members connect to.
 	PeerURL string `json:"peerURL"`
-	// Learner tells that it does not vote yet, Leads that it is the leader.
+	// Learner is true if the member does not vote yet.
 	Learner bool `json:"learner,omitempty"`
-	Leader  bool `json:"leads,omitempty"`
+	// Leader is true if the member is the etcd leader.
+	Leader bool `json:"leader,omitempty"`
 }
 
-// MembersOf reads a list of etcd.
+// MembersOf converts an etcd member list and sorts it by ID.
 func MembersOf(list []*etcdserverpb.Member, leader uint64) []Member {
 	members := make([]Member, 0, len(list))
 	for _, m := range list {
@@ -81,37 +82,36 @@ func MembersOf(list []*etcdserverpb.Member, leader uint64) []Member {
 	return members
 }
 
-// SameMembers tells whether two lists name the same members in the same parts, whoever leads.
+// SameMembers reports whether two sorted lists have the same voters and learners. Leadership is ignored.
 func SameMembers(a, b []Member) bool {
 	return slices.EqualFunc(a, b, func(a, b Member) bool { return a.ID == b.ID && a.Learner == b.Learner })
 }
 
-// Variables of the environment that etcd reads as flags.
+// Environment variables that etcd reads as flags.
 const (
-	// VariableName is the name of the member.
+	// EnvName is the name of the member.
 	EnvName = "ETCD_NAME"
-	// VariablePeerURL is where the others reach it, whichever node it runs on.
+	// EnvPeerURL is the URL that the other members connect to. It does not depend on the node.
 	EnvPeerURL = "ETCD_INITIAL_ADVERTISE_PEER_URLS"
-	// VariableClientURL is where clients reach it.
+	// EnvClientURL is the URL advertised to clients.
 	EnvClientURL = "ETCD_ADVERTISE_CLIENT_URLS"
-	// VariableCluster lists the members that there are when this one starts for the first time, itself included, as
-	// name=URL,….
+	// EnvInitialCluster lists all members at the time of this member's first start, including itself, as name=URL,….
 	EnvInitialCluster = "ETCD_INITIAL_CLUSTER"
-	// VariableState is "new" for the member that starts a cluster, and "existing" for one that joins.
+	// EnvInitialClusterState is "new" for the member that starts a cluster, and "existing" for one that joins.
 	EnvInitialClusterState = "ETCD_INITIAL_CLUSTER_STATE"
-	// VariableAlone makes a member forget all others when it starts.
+	// EnvForceNewCluster makes a member drop all other members from its member list at startup.
 	EnvForceNewCluster = "ETCD_FORCE_NEW_CLUSTER"
 )
 
-// NoDataExit is how a pod tells that the volume of its member is empty, and should not be.
+// ExitCodeNoData is the exit code of the check-data container when the volume is unexpectedly empty.
 const ExitCodeNoData = 3
 
-// URL is the address of a port of etcd.
+// URL returns the HTTPS URL for host and port.
 func URL(host string, port int) string {
 	return "https://" + net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// Flags are the arguments of etcd 3.6.
+// Flags returns the command-line arguments for etcd 3.6.
 func (s Config) Flags() []string {
 	return []string{
 		"--data-dir=" + DataDir,
@@ -128,7 +128,7 @@ func (s Config) Flags() []string {
 		"--peer-trusted-ca-file=" + CertificatesPath + "/" + FileCA,
 		"--peer-cert-file=" + CertificatesPath + "/" + FilePeerCert,
 		"--peer-key-file=" + CertificatesPath + "/" + FilePeerKey,
-		// The CA is that of this cluster alone, and the addresses of pods change faster than DNS.
+		// Pod IPs change faster than DNS records. Skipping the check is safe because no other cluster uses this CA.
 		"--peer-skip-client-san-verification=true",
 		fmt.Sprintf("--max-learners=%d", MaxMembers-1),
 		fmt.Sprintf("--quota-backend-bytes=%d", s.Quota),
@@ -139,14 +139,14 @@ func (s Config) Flags() []string {
 	}
 }
 
-// MostQuota is the largest size that etcd recommends.
+// MaxQuota is the largest database size that etcd recommends, in bytes.
 const MaxQuota = 8 << 30
 
-// logSize is what the write-ahead log may take: etcd keeps up to seven files of 64 MiB.
-const logSize = 512 << 20
+// walSize is the space reserved for the write-ahead log. etcd keeps up to seven files of 64 MiB.
+const walSize = 512 << 20
 
-// Quota is the largest size of a database on a volume: 40 %, or less on a small one, so that a defragmentation, which writes a
-// second copy, and the write-ahead log find room beside it.
+// Quota returns the database quota in bytes for a volume: 40% of its size (less on small volumes), up to MaxQuota. The
+// remainder is for the write-ahead log and for defragmentation, which writes a second copy of the database.
 func Quota(volume resource.Quantity) int64 {
-	return min(volume.Value()/5*2, (volume.Value()-logSize)/2, MaxQuota)
+	return min(volume.Value()/5*2, (volume.Value()-walSize)/2, MaxQuota)
 }

@@ -9,10 +9,10 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// TestQuota: the database never grows so large that the volume fills up before etcd notices, or that it cannot be
-// defragmented, which writes a second copy.
+// The quota must be reached before the volume fills up, and must leave space for the copy that defragmentation writes.
 func TestQuota(t *testing.T) {
 	t.Parallel()
 	for size, want := range map[string]int64{
@@ -22,8 +22,8 @@ func TestQuota(t *testing.T) {
 	}
 }
 
-// TestLearnersThatAreTooMany go, and are not waited for until they vote: they may never catch up.
-func TestLearnersThatAreTooMany(t *testing.T) {
+// Surplus learners may never catch up, so their removal must not wait for a promotion.
+func TestNext_RemovesSurplusLearners(t *testing.T) {
 	t.Parallel()
 	cluster := etcd.Cluster{Replicas: 1, Listed: true, NextOrdinal: 3, Members: []etcd.MemberState{
 		{Ordinal: 0, ID: 1, Exists: true, Started: true, Healthy: true, Leader: true},
@@ -32,4 +32,12 @@ func TestLearnersThatAreTooMany(t *testing.T) {
 	}}
 	next := cluster.Next()
 	assert.Equal(t, etcd.Remove, next.Kind, next.Message)
+}
+
+func TestNext_EmptySurvivorNamesRecoveryAnnotation(t *testing.T) {
+	t.Parallel()
+	cluster := etcd.Cluster{Replicas: 3, Members: []etcd.MemberState{
+		{Exists: true, Survivor: true, ForceNewCluster: true, Empty: true},
+	}}
+	assert.Contains(t, cluster.Next().Message, contract.RecoverFromAnnotation)
 }

@@ -20,22 +20,22 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
-// TestHistories plays random histories of members, volumes, nodes, managers and people. SIMULATION_RUNS sets their number; SIMULATION_SEED
-// plays the one with that seed and prints it.
-func TestHistories(t *testing.T) {
+// TestSimulation runs the membership decisions against random faults and user actions. SIMULATION_RUNS sets the number of
+// runs. SIMULATION_SEED replays a single run and prints its trace.
+func TestSimulation(t *testing.T) {
 	t.Parallel()
-	if seed := number(t, "SIMULATION_SEED", 0); seed != 0 {
+	if seed := envUint(t, "SIMULATION_SEED", 0); seed != 0 {
 		var lines []string
-		w := play(seed, func(line string) {
+		sim := simulate(seed, func(line string) {
 			if len(lines) == 0 || lines[len(lines)-1][8:] != line[8:] {
 				lines = append(lines, line)
 			}
 		})
-		t.Logf("history %d:\n%s", seed, strings.Join(lines, "\n"))
-		require.Empty(t, w.violation)
+		t.Logf("seed %d:\n%s", seed, strings.Join(lines, "\n"))
+		require.Empty(t, sim.violation)
 		return
 	}
-	count := number(t, "SIMULATION_RUNS", exhaustive.Simulations())
+	count := envUint(t, "SIMULATION_RUNS", exhaustive.Simulations())
 	if testing.Short() {
 		count = min(count, 1_000)
 	}
@@ -46,13 +46,13 @@ func TestHistories(t *testing.T) {
 	for range runtime.GOMAXPROCS(0) {
 		wait.Go(func() {
 			for seed := next.Add(1); seed <= count && failed.Load() == 0; seed = next.Add(1) {
-				w := play(seed, nil)
-				if w.violation != "" {
+				sim := simulate(seed, nil)
+				if sim.violation != "" {
 					failed.CompareAndSwap(0, seed)
 				}
 				mutex.Lock()
-				for what := range w.seen {
-					seen[what]++
+				for event := range sim.seen {
+					seen[event]++
 				}
 				mutex.Unlock()
 			}
@@ -60,204 +60,204 @@ func TestHistories(t *testing.T) {
 	}
 	wait.Wait()
 	if seed := failed.Load(); seed != 0 {
-		t.Fatalf("history %d fails: %s; SIMULATION_SEED=%d plays it alone", seed, play(seed, nil).violation, seed)
+		t.Fatalf("simulation failed: %s; replay it with SIMULATION_SEED=%d", simulate(seed, nil).violation, seed)
 	}
-	for _, what := range slices.Sorted(maps.Keys(seen)) {
-		t.Logf("%8d  %s", seen[what], what)
+	for _, event := range slices.Sorted(maps.Keys(seen)) {
+		t.Logf("%8d  %s", seen[event], event)
 	}
-	for _, what := range []string{
-		"Rest", "Wait", "Add", "Promote", "Yield", "Remove", "Clear", "Roll", "crash", "size", "settings", "bad settings",
-		"a node dies", "a node comes back", "a volume is lost", "a StatefulSet is deleted", "quorum lost for good",
-		"all claims are deleted", "a quota", "gives no member up", "Stop", "Isolate", "Settle",
+	for _, event := range []string{
+		"None", "Wait", "Add", "Promote", "TransferLeadership", "Remove", "DeleteResources", "Roll", "crash", "size", "settings",
+		"bad settings", "a node dies", "a node comes back", "a volume is lost", "a StatefulSet is deleted", "quorum permanently lost",
+		"all claims are deleted", "quota exhausted", "user cancels recovery", "Stop", "ForceNewCluster", "StartNormally",
 	} {
-		assert.NotZero(t, seen[what], "no history contained: %s", what)
+		assert.NotZero(t, seen[event], "no run covered %q", event)
 	}
 }
 
-// TestHistories_RegressionSeeds runs every seed that has ever failed. Add the seed when you fix a failure.
-func TestHistories_RegressionSeeds(t *testing.T) {
+// TestSimulation_RegressionSeeds runs every seed that has ever failed. Add the seed when you fix a failure.
+func TestSimulation_RegressionSeeds(t *testing.T) {
 	t.Parallel()
 	for _, seed := range []uint64{34_076} {
-		assert.Empty(t, play(seed, nil).violation, "SIMULATION_SEED=%d", seed)
+		assert.Empty(t, simulate(seed, nil).violation, "SIMULATION_SEED=%d", seed)
 	}
 }
 
-func number(t *testing.T, name string, otherwise uint64) uint64 {
+func envUint(t *testing.T, name string, fallback uint64) uint64 {
 	t.Helper()
 	text, set := os.LookupEnv(name)
 	if !set {
-		return otherwise
+		return fallback
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	require.NoError(t, err, name)
 	return n
 }
 
-// play plays a history, and then lets the world stand still until it has come to rest.
-func play(seed uint64, trace func(string)) *world {
-	w := newWorld(seed, trace)
-	for range 20 + w.random.IntN(60) {
-		w.happen()
-		if w.violation != "" {
-			return w
+// simulate applies random events and then checks that the cluster converges.
+func simulate(seed uint64, trace func(string)) *simulator {
+	sim := newSimulator(seed, trace)
+	for range 20 + sim.random.IntN(60) {
+		sim.applyRandomEvent()
+		if sim.violation != "" {
+			return sim
 		}
 	}
-	w.standStill()
-	return w
+	sim.converge()
+	return sim
 }
 
-func (w *world) happen() {
-	some := w.places[w.random.IntN(len(w.places))]
-	switch w.random.IntN(26) {
+func (sim *simulator) applyRandomEvent() {
+	target := sim.replicas[sim.random.IntN(len(sim.replicas))]
+	switch sim.random.IntN(26) {
 	case 0:
-		w.wanted = []int{1, 3, 5}[w.random.IntN(3)]
-		w.happened("size", some)
+		sim.desired = []int{1, 3, 5}[sim.random.IntN(3)]
+		sim.recordEvent("size", target)
 	case 1:
-		w.wish = settings{generation: w.wish.generation + 1}
-		w.happened("settings", some)
+		sim.desiredSettings = settings{generation: sim.desiredSettings.generation + 1}
+		sim.recordEvent("settings", target)
 	case 2:
-		w.wish = settings{generation: w.wish.generation + 1, bad: true}
-		w.happened("bad settings", some)
+		sim.desiredSettings = settings{generation: sim.desiredSettings.generation + 1, bad: true}
+		sim.recordEvent("bad settings", target)
 	case 3:
-		if some.node {
-			some.node, some.diedAt = false, w.now
-			w.happened("a node dies", some)
+		if target.node {
+			target.node, target.diedAt = false, sim.now
+			sim.recordEvent("a node dies", target)
 		}
 	case 4, 5:
-		if !some.node {
-			some.node = true
-			w.restart(some, 2*tick)
-			w.happened("a node comes back", some)
+		if !target.node {
+			target.node = true
+			sim.restart(target, 2*tick)
+			sim.recordEvent("a node comes back", target)
 		}
 	case 6:
-		if some.volume && w.random.IntN(3) == 0 {
-			some.index = -1
-			w.happened("a volume is lost", some)
+		if target.volume && sim.random.IntN(3) == 0 {
+			target.index = -1
+			sim.recordEvent("a volume is lost", target)
 		}
 	case 7:
-		if m := w.memberOf(some); m != nil && m.started && w.random.IntN(3) == 0 {
-			w.restart(some, 2*tick) // The next pass makes it again, and the volume stays.
-			w.happened("a StatefulSet is deleted", some)
+		if m := sim.memberOf(target); m != nil && m.started && sim.random.IntN(3) == 0 {
+			sim.restart(target, 2*tick) // The next reconcile recreates it with the same volume.
+			sim.recordEvent("a StatefulSet is deleted", target)
 		}
 	case 8:
-		if w.now >= some.startsAt {
-			some.startsAt = w.now + tick
-			w.happened("a container is restarted", some)
+		if sim.now >= target.startsAt {
+			target.startsAt = sim.now + tick
+			sim.recordEvent("a container is restarted", target)
 		}
 	case 9:
-		if w.random.IntN(6) == 0 {
-			for _, p := range w.places {
+		if sim.random.IntN(6) == 0 {
+			for _, p := range sim.replicas {
 				p.deleted = true
 			}
-			w.happened("all claims are deleted", some)
+			sim.recordEvent("all claims are deleted", target)
 		}
 	case 10:
-		if w.quota {
-			w.raiseQuota()
-		} else if w.random.IntN(3) == 0 {
-			w.quota = true
-			w.happened("a quota", some)
+		if sim.quota {
+			sim.raiseQuota()
+		} else if sim.random.IntN(3) == 0 {
+			sim.quota = true
+			sim.recordEvent("quota exhausted", target)
 		}
 	case 11, 12:
-		for range 1 + w.random.IntN(60) {
-			w.tick()
+		for range 1 + sim.random.IntN(60) {
+			sim.tick()
 		}
 	default:
-		w.pass(w.random.IntN(12) - 8)
-		w.tick()
+		sim.reconcile(sim.random.IntN(12) - 8)
+		sim.tick()
 	}
 }
 
-func (w *world) happened(what string, p *place) {
-	w.saw(what)
-	w.changes++
-	w.log("%s: seat %d; %d members wanted, settings %+v", what, p.number, w.wanted, w.wish)
+func (sim *simulator) recordEvent(event string, p *replica) {
+	sim.cover(event)
+	sim.changes++
+	sim.log("%s: member %d; %d members desired, settings %+v", event, p.ordinal, sim.desired, sim.desiredSettings)
 }
 
-// standStill ends all faults but those that are for good, corrects bad settings and waits.
-func (w *world) standStill() {
-	w.log("the world stands still")
-	if w.wish.bad {
-		w.wish = settings{generation: w.wish.generation + 1}
+// converge clears all transient faults, corrects bad settings and checks the final state.
+func (sim *simulator) converge() {
+	sim.log("fault injection stops")
+	if sim.desiredSettings.bad {
+		sim.desiredSettings = settings{generation: sim.desiredSettings.generation + 1}
 	}
-	w.rest()
-	if w.quota {
-		w.judgeStuck()
-		w.raiseQuota()
-		w.rest()
+	sim.runUntilStable()
+	if sim.quota {
+		sim.checkUnderQuota()
+		sim.raiseQuota()
+		sim.runUntilStable()
 	}
-	if w.violation == "" && !w.holds() {
-		w.saw("quorum lost for good") // What has died for good has taken it along.
-		if w.random.IntN(2) == 0 {
-			w.hesitates()
+	if sim.violation == "" && !sim.hasQuorum() {
+		sim.cover("quorum permanently lost")
+		if sim.random.IntN(2) == 0 {
+			sim.requestAndCancelRecovery()
 		}
-		if !w.holds() && !w.goesOn() {
+		if !sim.hasQuorum() && !sim.requestRecovery() {
 			return
 		}
-		w.rest()
-		w.tidies()
-		w.rest()
+		sim.runUntilStable()
+		sim.deleteOrphans()
+		sim.runUntilStable()
 	}
-	if w.violation == "" {
-		w.judge()
+	if sim.violation == "" {
+		sim.checkConverged()
 	}
 }
 
-// rest waits until nothing changes any more.
-func (w *world) rest() {
-	w.made = 0
-	end := w.now + deadline
-	for quiet := 0; quiet < rest && w.violation == ""; quiet += tick {
-		before := w.changes
-		w.pass(-1)
-		w.tick()
-		if w.changes != before {
+// runUntilStable reconciles until nothing has changed for stablePeriod.
+func (sim *simulator) runUntilStable() {
+	sim.volumesCreated = 0
+	end := sim.now + deadline
+	for quiet := 0; quiet < stablePeriod && sim.violation == ""; quiet += tick {
+		before := sim.changes
+		sim.reconcile(-1)
+		sim.tick()
+		if sim.changes != before {
 			quiet = 0
 		}
-		if w.now > end {
-			w.violate("the world does not come to rest")
+		if sim.now > end {
+			sim.violate("the cluster does not converge")
 		}
 	}
 }
 
-// judgeStuck looks at a cluster that may not have all members that are wanted: what it has is used.
-func (w *world) judgeStuck() {
-	if !w.holds() {
+// checkUnderQuota checks that a cluster that cannot create volumes still promotes and removes its existing learners.
+func (sim *simulator) checkUnderQuota() {
+	if !sim.hasQuorum() {
 		return
 	}
-	for _, m := range w.members {
-		if m.learner && len(w.members) > w.wanted &&
-			!slices.ContainsFunc(w.members, func(o *member) bool { return o.place.deleted }) {
-			w.violate("member %d is not wanted and stays", m.place.number)
+	for _, m := range sim.members {
+		if m.learner && len(sim.members) > sim.desired &&
+			!slices.ContainsFunc(sim.members, func(o *member) bool { return o.replica.deleted }) {
+			sim.violate("surplus learner %d was not removed", m.replica.ordinal)
 		}
-		if m.learner && w.runs(m) &&
-			!slices.ContainsFunc(w.members, func(o *member) bool { return !o.learner && !o.place.deleted }) {
-			w.violate("member %d does not vote, and no voter may start again", m.place.number)
-		}
-	}
-}
-
-// raiseQuota lets all volumes be made.
-func (w *world) raiseQuota() {
-	w.quota = false
-	for _, p := range w.places {
-		if p.refused && !p.deleted {
-			p.refused, p.startsAt, p.changed = false, w.now+2*tick, w.now
+		if m.learner && sim.runs(m) &&
+			!slices.ContainsFunc(sim.members, func(o *member) bool { return !o.learner && !o.replica.deleted }) {
+			sim.violate("learner %d was not promoted although the PVCs of all voters are deleted", m.replica.ordinal)
 		}
 	}
 }
 
-func (w *world) judge() {
-	if w.made > 2*etcd.MaxMembers {
-		w.violate("%d volumes are made in a still world", w.made)
+// raiseQuota allows volumes to be created again.
+func (sim *simulator) raiseQuota() {
+	sim.quota = false
+	for _, p := range sim.replicas {
+		if p.blocked && !p.deleted {
+			p.blocked, p.startsAt, p.changed = false, sim.now+2*tick, sim.now
+		}
 	}
-	voting, working := w.votes()
-	if voting != w.wanted || working != w.wanted || len(w.places) != w.wanted || len(w.members) != w.wanted {
-		w.violate("stuck: %d of %d members work, %d seats, %d wanted", working, voting, len(w.places), w.wanted)
+}
+
+func (sim *simulator) checkConverged() {
+	if sim.volumesCreated > 2*etcd.MaxMembers {
+		sim.violate("%d volumes were created after the last fault", sim.volumesCreated)
 	}
-	for _, p := range w.places {
-		if p.wanted != w.wish {
-			w.violate("stuck: member %d has old settings", p.number)
+	voting, healthy := sim.votes()
+	if voting != sim.desired || healthy != sim.desired || len(sim.replicas) != sim.desired || len(sim.members) != sim.desired {
+		sim.violate("stuck: %d of %d voters healthy, %d StatefulSets, %d desired", healthy, voting, len(sim.replicas), sim.desired)
+	}
+	for _, p := range sim.replicas {
+		if p.desired != sim.desiredSettings {
+			sim.violate("stuck: member %d has old settings", p.ordinal)
 		}
 	}
 }

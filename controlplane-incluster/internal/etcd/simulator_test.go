@@ -11,220 +11,221 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 )
 
-// The world is a model of everything around the decisions about members: pods on nodes that die, volumes, what etcd does, a
-// manager that is killed between any two writes, and people. It observes by itself what must never happen. Times are seconds.
+// Simulated durations, in seconds.
 const (
 	tick = 10
-	// detection is within what time a death is seen in the management cluster.
-	detection = 50
-	// rest is how long nothing has to change for the world to have come to rest, and deadline within what time it has to.
-	rest, deadline = 1800, 12 * 3600
+	// detectionDelay is the maximum time until a pod's status reflects a failure.
+	detectionDelay = 50
+	// The cluster has converged when nothing changes for stablePeriod, which must happen within deadline.
+	stablePeriod, deadline = 1800, 12 * 3600
 )
 
 var epoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 
 func at(seconds int) time.Time { return epoch.Add(time.Duration(seconds) * time.Second) }
 
-// settings are what a pod of etcd is started with. With bad ones it does not start.
+// settings represents a pod template. A pod with bad settings never starts.
 type settings struct {
 	generation int
 	bad        bool
 }
 
-// place is a seat as it really is.
-type place struct {
-	number          int
-	exists, leaving bool
-	stopped, alone  bool
-	// givenUp tells that etcd has gone on without it.
-	givenUp          bool
-	settings, wanted settings
-	// node tells that its node runs, volume that its volume exists, index is the last entry on it; -1: it is empty.
+// replica is the actual state of a member's StatefulSet, pod and volume.
+type replica struct {
+	ordinal                  int
+	exists, leaving          bool
+	stopped, forceNewCluster bool
+	// abandoned is true if a quorum recovery has completed without this replica.
+	abandoned         bool
+	settings, desired settings
+	// node is true if the node is up, and volume if the volume exists. index is the last stored Raft entry, or -1 if empty.
 	node, volume bool
 	index        int
-	// deleted tells that somebody has deleted its claim: its pod runs on, and the next one does not get the volume. refused tells that
-	// there is no pod for that, or because of a quota.
-	deleted, refused bool
-	// startsAt is when its pod has started, after it was made or restarted; changed is when it last began or ended to answer.
+	// deleted is true if the PVC was deleted: the current pod keeps running, but a new pod cannot mount the volume.
+	// blocked is true if a deleted PVC or a quota prevents the pod from starting.
+	deleted, blocked bool
+	// startsAt is when the pod finishes starting. changed is when responsive last changed.
 	startsAt, changed, diedAt int
-	answered                  bool
+	responsive                bool
 }
 
-// member is one in etcd's own list.
+// member is an entry in etcd's member list.
 type member struct {
 	id               uint64
-	place            *place
+	replica          *replica
 	learner, started bool
 }
 
-type world struct {
-	random  *rand.Rand
-	now     int
-	wanted  int
-	wish    settings
-	places  []*place
-	members []*member
-	leader  *member
-	nextID  uint64
-	// acknowledged is the last entry that a client was told of.
-	acknowledged int
-	changes      int
-	made         int
-	violation    string
-	trace        func(string)
-	seen         map[string]bool
-	proven       map[settings]bool
-	// survivor is the seat that a person wants etcd to go on from; -1: none. remains has until when something is left of a seat
-	// that was cleared: a pod on a node that does not answer holds its volume.
+// simulator models the environment of the membership decisions: nodes, volumes, etcd, users, and a manager that can crash
+// between any two writes. It checks the safety invariants independently of the code under test.
+type simulator struct {
+	random          *rand.Rand
+	now             int
+	desired         int
+	desiredSettings settings
+	replicas        []*replica
+	members         []*member
+	leader          *member
+	nextID          uint64
+	// acknowledged is the last Raft entry that was acknowledged to a client.
+	acknowledged   int
+	changes        int
+	volumesCreated int
+	violation      string
+	trace          func(string)
+	seen           map[string]bool
+	knownGood      map[settings]bool
+	// survivor is the ordinal that the user selected for quorum recovery, or -1. remains maps the ordinal of a deleted
+	// replica to the time when its objects disappear; a pod on an unreachable node delays the deletion of its volume.
 	survivor int
 	remains  map[int]int
-	// quota tells that no more volumes may be made.
+	// quota is true while a resource quota prevents new volumes.
 	quota bool
 }
 
-func newWorld(seed uint64, trace func(string)) *world {
-	w := &world{
-		random: rand.New(rand.NewPCG(seed, 1)),
-		trace:  trace,
-		nextID: 1,
-		seen:   map[string]bool{},
-		proven: map[settings]bool{}, survivor: -1, remains: map[int]int{},
+func newSimulator(seed uint64, trace func(string)) *simulator {
+	sim := &simulator{
+		random:    rand.New(rand.NewPCG(seed, 1)),
+		trace:     trace,
+		nextID:    1,
+		seen:      map[string]bool{},
+		knownGood: map[settings]bool{}, survivor: -1, remains: map[int]int{},
 	}
-	w.wanted = []int{1, 3, 3, 5}[w.random.IntN(4)]
-	first := w.place(0)
+	sim.desired = []int{1, 3, 3, 5}[sim.random.IntN(4)]
+	first := sim.replica(0)
 	first.exists, first.volume, first.index = true, true, 0
-	w.members = []*member{{id: 1, place: first, started: true}}
+	sim.members = []*member{{id: 1, replica: first, started: true}}
 	for range 30 {
-		w.tick()
+		sim.tick()
 	}
-	return w
+	return sim
 }
 
-func (w *world) place(number int) *place {
-	for _, p := range w.places {
-		if p.number == number {
+func (sim *simulator) replica(ordinal int) *replica {
+	for _, p := range sim.replicas {
+		if p.ordinal == ordinal {
 			return p
 		}
 	}
-	p := &place{
-		number:   number,
+	p := &replica{
+		ordinal:  ordinal,
 		node:     true,
 		index:    -1,
-		settings: w.wish,
-		wanted:   w.wish,
-		startsAt: w.now + tick,
-		changed:  w.now,
+		settings: sim.desiredSettings,
+		desired:  sim.desiredSettings,
+		startsAt: sim.now + tick,
+		changed:  sim.now,
 	}
-	w.places = append(w.places, p)
+	sim.replicas = append(sim.replicas, p)
 	return p
 }
 
-func (w *world) memberOf(p *place) *member {
-	for _, m := range w.members {
-		if m.place == p {
+func (sim *simulator) memberOf(p *replica) *member {
+	for _, m := range sim.members {
+		if m.replica == p {
 			return m
 		}
 	}
 	return nil
 }
 
-// runs tells that the etcd of a member answers the others. The guard keeps one from starting that had data and has none.
-func (w *world) runs(m *member) bool {
-	p := m.place
-	return p.exists && !p.refused && !p.stopped && p.node && p.volume && !p.settings.bad && w.now >= p.startsAt &&
+// runs reports whether a member responds to its peers. The check-data container blocks a member that lost its data.
+func (sim *simulator) runs(m *member) bool {
+	p := m.replica
+	return p.exists && !p.blocked && !p.stopped && p.node && p.volume && !p.settings.bad && sim.now >= p.startsAt &&
 		(p.index >= 0 || !m.started)
 }
 
-// restart makes the pod of a member anew.
-func (w *world) restart(p *place, after int) {
-	p.startsAt, p.refused = w.now+after, p.refused || p.deleted
+// restart recreates a member's pod.
+func (sim *simulator) restart(p *replica, after int) {
+	p.startsAt, p.blocked = sim.now+after, p.blocked || p.deleted
 }
 
-func (w *world) votes() (voting, working int) {
-	for _, m := range w.members {
+func (sim *simulator) votes() (voting, healthy int) {
+	for _, m := range sim.members {
 		if m.learner {
 			continue
 		}
 		voting++
-		if w.runs(m) {
-			working++
+		if sim.runs(m) {
+			healthy++
 		}
 	}
-	return voting, working
+	return voting, healthy
 }
 
-func (w *world) holds() bool {
-	voting, working := w.votes()
-	return working >= voting/2+1
+func (sim *simulator) hasQuorum() bool {
+	voting, healthy := sim.votes()
+	return healthy >= voting/2+1
 }
 
-func (w *world) tick() {
-	w.now += tick
-	for _, p := range w.places {
-		if m := w.memberOf(p); m != nil && p.alone && p.startsAt == w.now && w.runs(m) {
-			w.members, m.learner = []*member{m}, false
-			w.acknowledged = p.index // A person wants that.
+func (sim *simulator) tick() {
+	sim.now += tick
+	for _, p := range sim.replicas {
+		if m := sim.memberOf(p); m != nil && p.forceNewCluster && p.startsAt == sim.now && sim.runs(m) {
+			sim.members, m.learner = []*member{m}, false
+			sim.acknowledged = p.index // By requesting the recovery, the user accepts the loss of later writes.
 		}
-		m := w.memberOf(p)
-		answers := m != nil && w.runs(m)
-		if answers != p.answered {
-			p.answered, p.changed = answers, w.now
+		m := sim.memberOf(p)
+		responds := m != nil && sim.runs(m)
+		if responds != p.responsive {
+			p.responsive, p.changed = responds, sim.now
 		}
-		if answers && !m.learner && w.holds() {
-			w.proven[p.settings] = true
+		if responds && !m.learner && sim.hasQuorum() {
+			sim.knownGood[p.settings] = true
 		}
 	}
-	if !w.holds() {
-		w.leader = nil
+	if !sim.hasQuorum() {
+		sim.leader = nil
 		return
 	}
-	if w.leader == nil || !w.runs(w.leader) || !slices.Contains(w.members, w.leader) {
-		w.elect()
+	if sim.leader == nil || !sim.runs(sim.leader) || !slices.Contains(sim.members, sim.leader) {
+		sim.elect()
 	}
-	w.write()
+	sim.write()
 }
 
-func (w *world) elect() {
-	w.leader = nil
-	for _, m := range w.members {
-		if !m.learner && w.runs(m) && (w.leader == nil || m.place.index > w.leader.place.index) {
-			w.leader = m
+func (sim *simulator) elect() {
+	sim.leader = nil
+	for _, m := range sim.members {
+		if !m.learner && sim.runs(m) && (sim.leader == nil || m.replica.index > sim.leader.replica.index) {
+			sim.leader = m
 		}
 	}
-	if w.leader.place.index < w.acknowledged {
-		w.violate("acknowledged writes are lost: the new leader has %d of %d", w.leader.place.index, w.acknowledged)
+	if sim.leader.replica.index < sim.acknowledged {
+		sim.violate("acknowledged writes are lost: the new leader has %d of %d", sim.leader.replica.index, sim.acknowledged)
 	}
 }
 
-// write takes a few entries. The slowest members of a majority get them later.
-func (w *world) write() {
-	voting, _ := w.votes()
-	w.acknowledged += 5
-	w.leader.place.index = w.acknowledged
+// write commits a few entries on a majority. The remaining members lag behind.
+func (sim *simulator) write() {
+	voting, _ := sim.votes()
+	sim.acknowledged += 5
+	sim.leader.replica.index = sim.acknowledged
 	needed := voting / 2
-	for _, at := range w.random.Perm(len(w.members)) {
-		m := w.members[at]
-		if m == w.leader || !w.runs(m) {
+	for _, at := range sim.random.Perm(len(sim.members)) {
+		m := sim.members[at]
+		if m == sim.leader || !sim.runs(m) {
 			continue
 		}
 		m.started = true
 		switch {
 		case m.learner:
-			m.place.index = min(max(m.place.index, 0)+w.acknowledged/4+1, w.acknowledged)
+			m.replica.index = min(max(m.replica.index, 0)+sim.acknowledged/4+1, sim.acknowledged)
 		case needed > 0:
 			needed--
-			m.place.index = w.acknowledged
+			m.replica.index = sim.acknowledged
 		default:
-			m.place.index = max(m.place.index, w.acknowledged-5)
+			m.replica.index = max(m.replica.index, sim.acknowledged-5)
 		}
 	}
 }
 
-// lost is why the data of a member are gone for good, as the manager sees it.
-func (w *world) lost(p *place, m *member) string {
+// lostReason returns the manager's view of why a member's data is permanently lost.
+func (sim *simulator) lostReason(p *replica, m *member) string {
 	switch {
-	case !p.node && w.now-p.diedAt > 300:
-		return "is on a node that does not answer"
+	case !p.node && sim.now-p.diedAt > 300:
+		return "is on an unreachable node"
 	case p.deleted:
 		return "has a PersistentVolumeClaim that was deleted"
 	case m.started && p.exists && p.node && (!p.volume || p.index < 0):
@@ -234,188 +235,188 @@ func (w *world) lost(p *place, m *member) string {
 	}
 }
 
-// picture is what the manager sees.
-func (w *world) picture() *etcd.Cluster {
-	c := &etcd.Cluster{Now: at(w.now), Replicas: w.wanted, Listed: w.holds()}
-	for _, p := range w.places {
-		seat := etcd.MemberState{
-			Ordinal: p.number, Exists: p.exists, Leaving: p.leaving, Outdated: p.wanted != w.wish, Healthy: p.answered && w.holds(),
-			PodGone: p.node || w.now-p.diedAt > 300, Survivor: p.number == w.survivor, Stopped: p.stopped, ForceNewCluster: p.alone,
-			Abandoned: p.givenUp, Empty: p.exists && p.node && !p.stopped && (!p.volume || p.index < 0) && w.now >= p.startsAt,
+// observe returns the manager's view of the cluster, which may be stale.
+func (sim *simulator) observe() *etcd.Cluster {
+	c := &etcd.Cluster{Now: at(sim.now), Replicas: sim.desired, Listed: sim.hasQuorum()}
+	for _, p := range sim.replicas {
+		observed := etcd.MemberState{
+			Ordinal: p.ordinal, Exists: p.exists, Leaving: p.leaving, Outdated: p.desired != sim.desiredSettings, Healthy: p.responsive && sim.hasQuorum(),
+			PodGone: p.node || sim.now-p.diedAt > 300, Survivor: p.ordinal == sim.survivor, Stopped: p.stopped, ForceNewCluster: p.forceNewCluster,
+			Abandoned: p.abandoned, Empty: p.exists && p.node && !p.stopped && (!p.volume || p.index < 0) && sim.now >= p.startsAt,
 		}
-		if w.now-p.changed < detection && w.random.IntN(2) == 0 {
-			seat.Healthy = !p.answered // Not seen yet.
+		if sim.now-p.changed < detectionDelay && sim.random.IntN(2) == 0 {
+			observed.Healthy = !p.responsive // The pod status is stale.
 		}
-		if !seat.Healthy && (!p.refused || p.deleted) {
-			seat.DownSince = at(p.changed)
+		if !observed.Healthy && (!p.blocked || p.deleted) {
+			observed.DownSince = at(p.changed)
 		}
-		seat.KnownGood = w.proven[p.wanted]
-		if m := w.memberOf(p); m != nil && c.Listed {
-			seat.ID, seat.Learner, seat.Started, seat.Leader = m.id, m.learner, m.started, m == w.leader
-			seat.Healthy = seat.Healthy && !m.learner // It is not ready before it votes.
-			seat.LostReason = w.lost(p, m)
+		observed.KnownGood = sim.knownGood[p.desired]
+		if m := sim.memberOf(p); m != nil && c.Listed {
+			observed.ID, observed.Learner, observed.Started, observed.Leader = m.id, m.learner, m.started, m == sim.leader
+			observed.Healthy = observed.Healthy && !m.learner // Learners are never ready.
+			observed.LostReason = sim.lostReason(p, m)
 		}
-		c.Members = append(c.Members, seat)
+		c.Members = append(c.Members, observed)
 	}
 	slices.SortFunc(c.Members, func(a, b etcd.MemberState) int { return a.Ordinal - b.Ordinal })
-	for w.remains[c.NextOrdinal] > w.now || slices.ContainsFunc(c.Members, func(s etcd.MemberState) bool { return s.Ordinal == c.NextOrdinal }) {
+	for sim.remains[c.NextOrdinal] > sim.now || slices.ContainsFunc(c.Members, func(s etcd.MemberState) bool { return s.Ordinal == c.NextOrdinal }) {
 		c.NextOrdinal++
 	}
 	return c
 }
 
-// pass is one pass of the manager. crash is before which of its writes it dies; -1 lets it live.
-func (w *world) pass(crash int) {
+// reconcile runs one reconcile. The manager crashes before the write with index crash; -1 means no crash.
+func (sim *simulator) reconcile(crash int) {
 	writes := 0
-	write := func(what string, do func()) {
+	write := func(event string, do func()) {
 		if writes == crash {
-			w.saw("crash")
-			crash = -2 // All others are left out, too.
+			sim.cover("crash")
+			crash = -2 // Skip all remaining writes.
 		}
 		if crash == -2 {
 			return
 		}
 		writes++
 		do()
-		w.changes++
-		w.log("writes: %s", what)
+		sim.changes++
+		sim.log("writes: %s", event)
 	}
-	c := w.picture()
+	c := sim.observe()
 	if c.Listed {
-		for _, m := range w.members {
-			if p := m.place; !p.exists && !m.started {
-				write(fmt.Sprintf("makes seat %d", p.number), func() {
-					p.exists, p.volume, p.index, p.startsAt, p.changed = true, true, -1, w.now+2*tick, w.now
-					p.settings, p.wanted = w.leader.place.wanted, w.leader.place.wanted // What works elsewhere.
-					p.refused = w.quota
-					w.made++
+		for _, m := range sim.members {
+			if p := m.replica; !p.exists && !m.started {
+				write(fmt.Sprintf("creates StatefulSet %d", p.ordinal), func() {
+					p.exists, p.volume, p.index, p.startsAt, p.changed = true, true, -1, sim.now+2*tick, sim.now
+					p.settings, p.desired = sim.leader.replica.desired, sim.leader.replica.desired // Use a known-good template.
+					p.blocked = sim.quota
+					sim.volumesCreated++
 				})
 			}
 		}
 	}
 	step := c.Next()
-	w.saw(string(step.Kind))
-	w.log("%s: %s", step.Kind, step.Message)
-	w.do(step, write)
+	sim.cover(string(step.Kind))
+	sim.log("%s: %s", step.Kind, step.Message)
+	sim.do(step, write)
 }
 
-func (w *world) do(step etcd.Step, write func(string, func())) {
+func (sim *simulator) do(step etcd.Step, write func(string, func())) {
 	if step.Kind == etcd.None || step.Kind == etcd.Wait {
 		return
 	}
 	if step.Kind == etcd.Add {
-		write("adds a learner", func() { w.add(step.Ordinal) })
+		write("adds a learner", func() { sim.add(step.Ordinal) })
 		return
 	}
-	p := w.place(step.Ordinal)
-	m := w.memberOf(p)
+	p := sim.replica(step.Ordinal)
+	m := sim.memberOf(p)
 	switch step.Kind {
 	case etcd.Promote:
-		if w.holds() && m.place.index >= w.acknowledged*9/10 {
-			write("promotes", func() { m.learner = false; p.answered, p.changed = w.runs(m), w.now })
+		if sim.hasQuorum() && m.replica.index >= sim.acknowledged*9/10 {
+			write("promotes", func() { m.learner = false; p.responsive, p.changed = sim.runs(m), sim.now })
 		}
 	case etcd.TransferLeadership:
 		write("moves the leadership", func() {
-			for _, o := range w.members {
-				if o != m && !o.learner && w.runs(o) {
-					o.place.index = w.acknowledged
-					w.leader = o
+			for _, o := range sim.members {
+				if o != m && !o.learner && sim.runs(o) {
+					o.replica.index = sim.acknowledged
+					sim.leader = o
 				}
 			}
 		})
 	case etcd.Remove:
-		write("records that it leaves", func() { p.leaving = true })
-		write("removes the member", func() { w.remove(m) })
+		write("marks the member for removal", func() { p.leaving = true })
+		write("removes the member", func() { sim.remove(m) })
 	case etcd.CancelRemoval:
-		write("records that it stays", func() { p.leaving = false })
+		write("cancels the removal", func() { p.leaving = false })
 	case etcd.DeleteResources:
 		write("deletes the volume", func() {
-			if w.memberOf(p) != nil {
-				w.violate("the volume of member %d is deleted", p.number)
+			if sim.memberOf(p) != nil {
+				sim.violate("the volume of member %d is deleted", p.ordinal)
 			}
 			if !p.node {
-				w.remains[p.number] = w.now + 100*tick
+				sim.remains[p.ordinal] = sim.now + 100*tick
 			}
-			w.places = slices.DeleteFunc(w.places, func(o *place) bool { return o == p })
+			sim.replicas = slices.DeleteFunc(sim.replicas, func(o *replica) bool { return o == p })
 		})
 	case etcd.Stop:
-		write("stops it", func() { p.stopped, p.alone = true, false })
+		write("stops the member", func() { p.stopped, p.forceNewCluster = true, false })
 	case etcd.ForceNewCluster:
-		write("starts it alone", func() {
-			if slices.ContainsFunc(w.members, func(o *member) bool { return o != m && o.place.exists && !o.place.stopped }) {
-				w.violate("members may come back that were given up")
+		write("forces a new cluster", func() {
+			if slices.ContainsFunc(sim.members, func(o *member) bool { return o != m && o.replica.exists && !o.replica.stopped }) {
+				sim.violate("a new cluster was forced before all other members were stopped")
 			}
-			p.stopped, p.alone = false, true
-			w.restart(p, 2*tick)
+			p.stopped, p.forceNewCluster = false, true
+			sim.restart(p, 2*tick)
 		})
 	case etcd.StartNormally:
-		for _, o := range w.places {
-			if w.holds() && o.stopped && !o.givenUp && w.memberOf(o) == nil {
-				write("gives it up for good", func() { o.givenUp = true })
+		for _, o := range sim.replicas {
+			if sim.hasQuorum() && o.stopped && !o.abandoned && sim.memberOf(o) == nil {
+				write("abandons a member", func() { o.abandoned = true })
 			}
 		}
-		write("starts it as usual", func() {
-			if p.givenUp && w.memberOf(p) == nil {
-				w.violate("member %d comes back that was given up", p.number)
+		write("starts the member normally", func() {
+			if p.abandoned && sim.memberOf(p) == nil {
+				sim.violate("abandoned member %d was restarted", p.ordinal)
 			}
-			if p.stopped || p.alone {
-				w.restart(p, 2*tick)
+			if p.stopped || p.forceNewCluster {
+				sim.restart(p, 2*tick)
 			}
-			p.stopped, p.alone = false, false
+			p.stopped, p.forceNewCluster = false, false
 		})
-		write("takes the wish back", func() { w.survivor = -1 })
+		write("clears the recovery request", func() { sim.survivor = -1 })
 	case etcd.Roll:
-		held := w.holds()
-		write("gives it new settings", func() {
-			p.wanted, p.settings = w.wish, w.wish
-			w.restart(p, tick)
+		hadQuorum := sim.hasQuorum()
+		write("updates the pod template", func() {
+			p.desired, p.settings = sim.desiredSettings, sim.desiredSettings
+			sim.restart(p, tick)
 		})
-		if voting, _ := w.votes(); held && voting > 1 && !w.holds() && !w.excused(p) {
-			w.violate("etcd has no quorum while member %d gets new settings", p.number)
+		if voting, _ := sim.votes(); hadQuorum && voting > 1 && !sim.hasQuorum() && !sim.hasUndetectedFailure(p) {
+			sim.violate("updating member %d broke quorum", p.ordinal)
 		}
 	default:
-		w.violate("nobody knows how to do %s", step.Kind)
+		sim.violate("unknown step %s", step.Kind)
 	}
 }
 
-// add is what etcd does: it takes nobody as long as one that votes is down, and not more learners than its flags say.
-func (w *world) add(number int) {
-	if voting, working := w.votes(); working < voting || len(w.members)-voting >= etcd.MaxMembers-1 {
-		w.saw("etcd refuses")
+// add models etcd's MemberAdd, which fails while a voter is down or the learner limit is reached.
+func (sim *simulator) add(ordinal int) {
+	if voting, healthy := sim.votes(); healthy < voting || len(sim.members)-voting >= etcd.MaxMembers-1 {
+		sim.cover("etcd rejects a change")
 		return
 	}
-	if w.remains[number] > w.now {
-		w.violate("seat %d is taken, and something is left of another one with its number", number)
+	if sim.remains[ordinal] > sim.now {
+		sim.violate("ordinal %d was reused while objects of its previous member exist", ordinal)
 	}
-	w.nextID++
-	w.members = append(w.members, &member{id: w.nextID, place: w.place(number), learner: true})
+	sim.nextID++
+	sim.members = append(sim.members, &member{id: sim.nextID, replica: sim.replica(ordinal), learner: true})
 }
 
-// remove is what etcd does: it refuses what would cost the quorum of the members that it reaches.
-func (w *world) remove(m *member) {
-	voting, working := w.votes()
-	if m == nil || !w.holds() || !m.learner && w.runs(m) && working-1 < (voting-1)/2+1 {
-		w.saw("etcd refuses")
+// remove models etcd's MemberRemove, which fails if the remaining reachable members would not have quorum.
+func (sim *simulator) remove(m *member) {
+	voting, healthy := sim.votes()
+	if m == nil || !sim.hasQuorum() || !m.learner && sim.runs(m) && healthy-1 < (voting-1)/2+1 {
+		sim.cover("etcd rejects a change")
 		return
 	}
-	w.members = slices.DeleteFunc(w.members, func(o *member) bool { return o == m })
-	if len(w.members) == 0 || !w.holds() && !w.excused(m.place) {
-		w.violate("etcd has no quorum after member %d was removed", m.place.number)
+	sim.members = slices.DeleteFunc(sim.members, func(o *member) bool { return o == m })
+	if len(sim.members) == 0 || !sim.hasQuorum() && !sim.hasUndetectedFailure(m.replica) {
+		sim.violate("etcd has no quorum after member %d was removed", m.replica.ordinal)
 	}
 }
 
-// excused: another one has died too shortly before for anybody to know.
-func (w *world) excused(but *place) bool {
-	return slices.ContainsFunc(w.members, func(m *member) bool {
-		return m.place != but && !m.learner && !w.runs(m) && (m.place.answered || w.now-m.place.changed <= detection+tick)
+// hasUndetectedFailure reports whether another voter failed too recently for the manager to have noticed.
+func (sim *simulator) hasUndetectedFailure(except *replica) bool {
+	return slices.ContainsFunc(sim.members, func(m *member) bool {
+		return m.replica != except && !m.learner && !sim.runs(m) && (m.replica.responsive || sim.now-m.replica.changed <= detectionDelay+tick)
 	})
 }
 
-// goesOn is what a person does when etcd has lost its quorum for good: it goes on from the newest data.
-func (w *world) goesOn() bool {
-	var newest *place
-	for _, m := range w.members {
-		p := m.place
+// requestRecovery models a user who recovers from the member with the newest data. It returns false if none has data.
+func (sim *simulator) requestRecovery() bool {
+	var newest *replica
+	for _, m := range sim.members {
+		p := m.replica
 		if p.exists && p.node && p.volume && p.index >= 0 && (newest == nil || p.index > newest.index) {
 			newest = p
 		}
@@ -423,57 +424,57 @@ func (w *world) goesOn() bool {
 	if newest == nil {
 		return false
 	}
-	w.survivor = newest.number
-	newest.deleted, newest.refused, newest.startsAt = false, false, w.now+2*tick // The volume gets another claim.
-	w.happened("goes on from one member", newest)
+	sim.survivor = newest.ordinal
+	newest.deleted, newest.blocked, newest.startsAt = false, false, sim.now+2*tick // The user rebinds the volume.
+	sim.recordEvent("user requests recovery", newest)
 	return true
 }
 
-// hesitates is what a person does who gives members up too early: another one is named, until the nodes are back.
-func (w *world) hesitates() {
-	named := w.places[w.random.IntN(len(w.places))]
-	if !named.exists {
+// requestAndCancelRecovery models a user who requests a recovery from a random member and cancels it when the nodes return.
+func (sim *simulator) requestAndCancelRecovery() {
+	selected := sim.replicas[sim.random.IntN(len(sim.replicas))]
+	if !selected.exists {
 		return
 	}
-	w.survivor = named.number
-	w.happened("gives members up too early", named)
-	for range w.random.IntN(8) {
-		w.pass(w.random.IntN(12) - 8)
-		w.tick()
+	sim.survivor = selected.ordinal
+	sim.recordEvent("user requests recovery prematurely", selected)
+	for range sim.random.IntN(8) {
+		sim.reconcile(sim.random.IntN(12) - 8)
+		sim.tick()
 	}
-	w.survivor = -1
-	for _, p := range w.places {
+	sim.survivor = -1
+	for _, p := range sim.replicas {
 		if !p.node {
 			p.node = true
-			w.restart(p, 2*tick)
+			sim.restart(p, 2*tick)
 		}
 	}
-	w.happened("gives no member up", w.places[0])
-	w.rest()
-	for _, p := range w.places {
-		begun := slices.ContainsFunc(w.places, func(o *place) bool { return o.alone && o.volume && o.index >= 0 })
-		if p.stopped && !p.givenUp && !begun {
-			w.violate("member %d stays stopped, and nobody has given it up", p.number)
+	sim.recordEvent("user cancels recovery", sim.replicas[0])
+	sim.runUntilStable()
+	for _, p := range sim.replicas {
+		recoveryStarted := slices.ContainsFunc(sim.replicas, func(o *replica) bool { return o.forceNewCluster && o.volume && o.index >= 0 })
+		if p.stopped && !p.abandoned && !recoveryStarted {
+			sim.violate("member %d is still stopped after the recovery was canceled", p.ordinal)
 		}
 	}
 }
 
-// tidies is what a person does who reads that a seat is none of this etcd.
-func (w *world) tidies() {
-	w.places = slices.DeleteFunc(w.places, func(p *place) bool { return w.memberOf(p) == nil })
+// deleteOrphans models a user who deletes the objects of members that are reported as not in the member list.
+func (sim *simulator) deleteOrphans() {
+	sim.replicas = slices.DeleteFunc(sim.replicas, func(p *replica) bool { return sim.memberOf(p) == nil })
 }
 
-func (w *world) saw(what string) { w.seen[what] = true }
+func (sim *simulator) cover(event string) { sim.seen[event] = true }
 
-func (w *world) log(format string, args ...any) {
-	if w.trace != nil {
-		w.trace(fmt.Sprintf("%6ds  ", w.now) + fmt.Sprintf(format, args...))
+func (sim *simulator) log(format string, args ...any) {
+	if sim.trace != nil {
+		sim.trace(fmt.Sprintf("%6ds  ", sim.now) + fmt.Sprintf(format, args...))
 	}
 }
 
-func (w *world) violate(format string, args ...any) {
-	if w.violation == "" {
-		w.violation = fmt.Sprintf(format, args...)
-		w.log("VIOLATION: %s", w.violation)
+func (sim *simulator) violate(format string, args ...any) {
+	if sim.violation == "" {
+		sim.violation = fmt.Sprintf(format, args...)
+		sim.log("VIOLATION: %s", sim.violation)
 	}
 }

@@ -4,29 +4,29 @@ package etcd
 
 import "slices"
 
-// Usage is how much room the database of a member takes, in bytes.
+// Usage is the disk usage of a member's database, in bytes.
 type Usage struct {
-	// File is the size of its file. It only shrinks when it is defragmented, and etcd takes no writes when it reaches Quota.
+	// File is the size of the database file. Only defragmentation shrinks it.
 	File int64
-	// InUse is how much of the file holds data. The rest is used again, but not given back.
+	// InUse is the part of the file that contains data. etcd reuses the remainder but does not release it.
 	InUse int64
-	// Quota is the largest size of the file.
+	// Quota is the file size at which etcd starts to reject writes.
 	Quota int64
 }
 
-// Fragmented tells whether a defragmentation pays, for which the member stands still for some seconds: it halves a file that
-// is worth it, or keeps one from reaching the quota.
+// Fragmented reports whether defragmentation is worth blocking the member for a few seconds: it would either halve a
+// large file or keep the file from reaching the quota.
 func (u Usage) Fragmented() bool {
 	const small = 100 << 20
 	free := u.File - u.InUse
 	return (u.File > small && free > u.File/2) || (u.File > u.Quota/10*8 && free > u.Quota/10)
 }
 
-// HasRoom tells whether a member that takes no writes any more may take them again, and will for a while.
+// HasFreeSpace reports whether the file is far enough below the quota to clear a NOSPACE alarm.
 func (u Usage) HasFreeSpace() bool { return u.File < u.Quota/10*9 }
 
-// Full is how full the database is: 90 or 80 percent, or 0 when that is nobody's concern. before is the last answer: it only
-// goes down when 5 percent are free again, or a database at a limit would be told up and down all the time.
+// FullPercent returns the warning threshold that the database has reached: 90, 80 or 0 (percent of the quota). before is
+// the previous result. To prevent flapping, a threshold is cleared only when usage drops 5 points below it.
 func (u Usage) FullPercent(before int) int {
 	percent := int(u.InUse / max(u.Quota/100, 1))
 	for _, level := range []int{90, 80} {
@@ -37,29 +37,29 @@ func (u Usage) FullPercent(before int) int {
 	return 0
 }
 
-// Alarms of etcd.
+// etcd alarms.
 const (
-	// AlarmNoSpace is raised when the database has reached its quota. Only deletions are taken.
+	// AlarmNoSpace is raised when the database reaches its quota. etcd then accepts only reads and deletions.
 	AlarmNoSpace = "NOSPACE"
-	// AlarmCorrupt is raised when the data of a member is damaged. Nothing is served.
+	// AlarmCorrupt is raised when a member's data is corrupted. etcd then rejects all requests.
 	AlarmCorrupt = "CORRUPT"
 )
 
-// Report is what there is to tell about the database of a member. It is empty when all is well, or nothing is known.
+// Report is the database and membership status that a member's sidecar serves. The zero value means unknown.
 type Report struct {
-	// Alarm is one of the alarms above.
+	// Alarm is AlarmNoSpace, AlarmCorrupt or empty.
 	Alarm string `json:"alarm,omitempty"`
-	// Full is as in [Usage.Full].
+	// FullPercent is the result of [Usage.FullPercent].
 	FullPercent int `json:"full,omitempty"`
-	// Members are those that etcd lists. None: it has no quorum, or could not be asked.
+	// Members is etcd's member list. It is empty if etcd has no quorum or is unreachable.
 	Members []Member `json:"members,omitempty"`
-	// Index is how far the log of a member goes that has no quorum.
+	// Index is the member's Raft index. It is set only if etcd has no quorum.
 	Index uint64 `json:"index,omitempty"`
-	// Newest is where the member answers whose log goes furthest, when there is no quorum. Nobody sends it.
+	// Newest is the address of the member with the highest Raft index if etcd has no quorum. The manager computes it.
 	Newest string `json:"-"`
 }
 
-// Changing tells that a member is on its way in.
+// HasLearner reports whether a member is still joining.
 func (r Report) HasLearner() bool {
 	return slices.ContainsFunc(r.Members, func(m Member) bool { return m.Learner })
 }

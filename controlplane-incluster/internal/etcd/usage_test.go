@@ -14,38 +14,37 @@ func TestUsage(t *testing.T) {
 	t.Parallel()
 	const mebibyte = 1 << 20
 	cases := map[string]struct {
-		file, inUse, quota  int64
-		fragmented, hasRoom bool
-		full                int
+		file, inUse, quota       int64
+		fragmented, hasFreeSpace bool
+		full                     int
 	}{
-		"New":               {file: 1, inUse: 1, quota: 2048, hasRoom: true},
-		"SmallAndFree":      {file: 90, inUse: 9, quota: 2048, hasRoom: true},
-		"HalfFree":          {file: 900, inUse: 400, quota: 2048, fragmented: true, hasRoom: true},
-		"NotHalfFree":       {file: 900, inUse: 500, quota: 2048, hasRoom: true},
-		"FileNearsTheQuota": {file: 1700, inUse: 1400, quota: 2048, fragmented: true, hasRoom: true},
-		"DataNearsTheQuota": {file: 1800, inUse: 1750, quota: 2048, hasRoom: true, full: 80},
+		"New":               {file: 1, inUse: 1, quota: 2048, hasFreeSpace: true},
+		"SmallAndFree":      {file: 90, inUse: 9, quota: 2048, hasFreeSpace: true},
+		"HalfFree":          {file: 900, inUse: 400, quota: 2048, fragmented: true, hasFreeSpace: true},
+		"NotHalfFree":       {file: 900, inUse: 500, quota: 2048, hasFreeSpace: true},
+		"FileNearsTheQuota": {file: 1700, inUse: 1400, quota: 2048, fragmented: true, hasFreeSpace: true},
+		"DataNearsTheQuota": {file: 1800, inUse: 1750, quota: 2048, hasFreeSpace: true, full: 80},
 		"FullOfFreePages":   {file: 2050, inUse: 200, quota: 2048, fragmented: true},
 		"FullOfData":        {file: 2050, inUse: 2040, quota: 2048, full: 90},
-		"LargerQuota":       {file: 2050, inUse: 2040, quota: 4096, hasRoom: true},
+		"LargerQuota":       {file: 2050, inUse: 2040, quota: 4096, hasFreeSpace: true},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			usage := etcd.Usage{File: tc.file * mebibyte, InUse: tc.inUse * mebibyte, Quota: tc.quota * mebibyte}
 			assert.Equal(t, tc.fragmented, usage.Fragmented())
-			assert.Equal(t, tc.hasRoom, usage.HasFreeSpace())
+			assert.Equal(t, tc.hasFreeSpace, usage.HasFreeSpace())
 			assert.Equal(t, tc.full, usage.FullPercent(0))
 			if usage.Fragmented() {
 				usage.File = usage.InUse
-				assert.False(t, usage.Fragmented(), "once is enough")
+				assert.False(t, usage.Fragmented(), "one defragmentation must be enough")
 				assert.True(t, usage.HasFreeSpace())
 			}
 		})
 	}
 }
 
-// TestFullDoesNotFlap while a database stays around a limit.
-func TestFullDoesNotFlap(t *testing.T) {
+func TestFullPercent_DoesNotFlap(t *testing.T) {
 	t.Parallel()
 	full := 0
 	for _, step := range []struct {

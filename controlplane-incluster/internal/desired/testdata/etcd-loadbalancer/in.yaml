@@ -1,4 +1,4 @@
-# The demo: another build of the same Kubernetes, a load balancer, etcd.
+# Managed etcd behind a load balancer, with the k0s build selected by the image tag.
 cluster:
   metadata: {name: tiger}
   spec:

@@ -1,4 +1,4 @@
-# A database, and machines in the network of the management cluster.
+# kine with a ClusterIP Service.
 cluster: {metadata: {name: tiger}}
 controlPlane:
   metadata: {name: tiger}

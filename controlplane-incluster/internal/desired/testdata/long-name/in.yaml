@@ -1,4 +1,4 @@
-# 63 characters, everything set, a load balancer with a host name.
+# A 63-character name, most optional fields, and a load balancer with a host name.
 cluster: {metadata: {name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit}}
 controlPlane:
   metadata: {name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit}
