@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command controlplane-incluster is the manager of the in-cluster control plane provider. With a subcommand of package pod
-// it is a helper in the pods of a control plane instead.
+// Command controlplane-incluster is the manager of the hosted control plane provider. It also provides the subcommands of
+// package pod, which run in init containers and Jobs.
 package main
 
 import (

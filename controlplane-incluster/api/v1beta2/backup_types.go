@@ -9,92 +9,96 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// SnapshotLocation is where snapshots are kept: a volume or a bucket.
+// SnapshotLocation is the PersistentVolumeClaim or bucket that stores snapshots.
 type SnapshotLocation struct {
-	// claimName is the PersistentVolumeClaim in the same namespace that keeps them. It is yours: several control planes may share
-	// it, and it stays when they are deleted.
+	// claimName is the name of an existing PersistentVolumeClaim in the same namespace that stores the snapshots. Several
+	// control planes can share the claim, and the provider never deletes it. Mutually exclusive with bucket.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	ClaimName string `json:"claimName,omitempty"`
 
-	// bucket keeps them outside of the management cluster, encrypted. Several control planes may share it.
+	// bucket is an object storage bucket that stores the snapshots in encrypted form. Several control planes can share
+	// the bucket. Mutually exclusive with claimName.
 	// +optional
 	Bucket BucketSpec `json:"bucket,omitempty,omitzero"`
 }
 
-// Name is that of the claim, or the URL of the bucket; empty when there is no place.
+// Name returns the bucket URL or the claim name, or "" if neither is set.
 func (p SnapshotLocation) Name() string { return cmp.Or(p.Bucket.URL, p.ClaimName) }
 
-// BucketSpec is a bucket of S3, Google Cloud or Azure, or of anything that speaks as they do.
+// BucketSpec identifies a bucket in Amazon S3, Google Cloud Storage, Azure Blob Storage or a compatible service.
 type BucketSpec struct {
-	// url names it: s3://name?region=eu-central-1, gs://name or azblob://container. &endpoint=https://... is an S3 of your own, and
-	// &prefix=folder/ a part of a bucket.
+	// url is the bucket URL: s3://name?region=eu-central-1, gs://name or azblob://container. Add the query parameter
+	// endpoint=https://... for an S3-compatible service, and prefix=directory/ to use only part of the bucket.
 	// +required
 	// +kubebuilder:validation:MinLength=6
 	// +kubebuilder:validation:MaxLength=1024
-	// +kubebuilder:validation:XValidation:rule="self.matches('^(s3|gs|azblob)://[^/$?]+([?][^$]*)?$')",message="url must be s3://name, gs://name or azblob://container, with options after a question mark, such as s3://backups?region=eu-central-1&prefix=clusters/"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^(s3|gs|azblob)://[^/$?]+([?][^$]*)?$')",message="url must be s3://name, gs://name or azblob://container, with optional query parameters, for example s3://backups?region=eu-central-1&prefix=clusters/"
 	URL string `json:"url,omitempty"`
 
-	// secretName is a Secret in the same namespace. Its key encryption-key holds what age-keygen writes: with it snapshots are
-	// encrypted and restored, so keep a copy elsewhere. Its other keys are the variables with which the tools of the cloud sign in,
-	// such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and files that such a variable names below /credentials.
+	// secretName is the name of a Secret in the same namespace. Its encryption-key entry must contain the output of
+	// age-keygen. Keep a copy of that key elsewhere, because snapshots cannot be restored without it. Entries with
+	// uppercase names, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, are passed to the cloud SDK as environment
+	// variables. All entries are also mounted as files under /credentials.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	SecretName string `json:"secretName,omitempty"`
 }
 
-// BackupSpec says where snapshots of the cluster are kept, and when they are taken.
-// +kubebuilder:validation:XValidation:rule="has(self.claimName) != has(self.bucket)",message="backup needs claimName or bucket, one of them"
+// BackupSpec configures the location, schedule and retention of etcd snapshots.
+// +kubebuilder:validation:XValidation:rule="has(self.claimName) != has(self.bucket)",message="backup must have exactly one of claimName and bucket"
 type BackupSpec struct {
 	SnapshotLocation `json:",inline"`
 
-	// schedule is when snapshots are taken, as in a CronJob: five fields, or a word such as @daily. Unset: only when somebody sets
-	// the annotation k0smotron.io/backup.
+	// schedule is the backup schedule in CronJob format, for example "0 3 * * *" or "@daily". If omitted, snapshots are
+	// taken only when requested with the k0smotron.io/backup annotation.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=128
 	Schedule string `json:"schedule,omitempty"`
 
-	// keep is how many snapshots stay. An older one is deleted when a newer one is proven, never before. Unset means 7.
+	// keep is the number of verified snapshots to retain. An old snapshot is deleted only after a newer one has been
+	// verified. Defaults to 7.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1000
 	Keep int32 `json:"keep,omitempty"`
 }
 
-// RestoreSpec names a snapshot.
-// +kubebuilder:validation:XValidation:rule="has(self.claimName) != has(self.bucket)",message="restoreFrom needs claimName or bucket, one of them"
+// RestoreSpec identifies the snapshot to restore.
+// +kubebuilder:validation:XValidation:rule="has(self.claimName) != has(self.bucket)",message="restoreFrom must have exactly one of claimName and bucket"
 type RestoreSpec struct {
 	SnapshotLocation `json:",inline"`
 
-	// snapshot is its path there, as status.backup of the control plane names it that it was taken of.
+	// snapshot is the path of the snapshot in the volume or bucket, as shown in status.backup of the source control plane.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
-	// +kubebuilder:validation:XValidation:rule="!self.startsWith('/') && !self.contains('..') && !self.contains('$')",message="snapshot must be a path below the volume, such as tiger-5f0e3c52/20261220T101500Z-48213.db"
+	// +kubebuilder:validation:XValidation:rule="!self.startsWith('/') && !self.contains('..') && !self.contains('$')",message="snapshot must be a relative path without '..' or '$', for example tiger-5f0e3c52/20261220T101500Z-48213.db"
 	Snapshot string `json:"snapshot,omitempty"`
 }
 
-// BackupStatus tells about the snapshots of the cluster.
+// BackupStatus reports the most recent etcd snapshots.
 // +kubebuilder:validation:MinProperties=1
 type BackupStatus struct {
-	// place is where they are: the name of the PersistentVolumeClaim, or the URL of the bucket.
+	// location is the name of the PersistentVolumeClaim or the URL of the bucket that stores the snapshots.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
 	Location string `json:"location,omitempty"`
 
-	// unverifiedSince is when the first snapshot was due of those after the last proven one. Unset: none is late.
+	// unverifiedSince is the time when the first backup after the last verified snapshot was due. It is omitted if no
+	// backup is outstanding.
 	// +optional
 	UnverifiedSince metav1.Time `json:"unverifiedSince,omitempty,omitzero"`
 
-	// lastSnapshot is the newest one.
+	// lastSnapshot is the most recent snapshot, whether or not it has been verified.
 	// +optional
 	LastSnapshot SnapshotStatus `json:"lastSnapshot,omitempty,omitzero"`
 
-	// lastVerified is the newest one from which a control plane has started that found everything that was there.
+	// lastVerified is the most recent snapshot that passed a test restore.
 	// +optional
 	LastVerified SnapshotStatus `json:"lastVerified,omitempty,omitzero"`
 }
@@ -102,17 +106,17 @@ type BackupStatus struct {
 // SnapshotStatus describes a snapshot.
 // +kubebuilder:validation:MinProperties=1
 type SnapshotStatus struct {
-	// name is its path in that place.
+	// name is the path of the snapshot in the volume or bucket.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
 	Name string `json:"name,omitempty"`
 
-	// time is when it was taken.
+	// time is when the snapshot was taken.
 	// +optional
 	Time metav1.Time `json:"time,omitempty,omitzero"`
 
-	// size is that of its file.
+	// size is the size of the snapshot file.
 	// +optional
 	Size resource.Quantity `json:"size,omitempty,omitzero"`
 }

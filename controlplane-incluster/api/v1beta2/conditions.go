@@ -4,112 +4,111 @@ package v1beta2
 
 import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-// Conditions of a K0smotronControlPlane. Where the meaning is that of KubeadmControlPlane, so is the name.
+// Condition types of a K0smotronControlPlane. They match KubeadmControlPlane wherever the meaning is the same.
 const (
-	// AvailableCondition is True while the control plane works: it has been initialised, its certificates exist, its
-	// storage is healthy and its API server is ready.
+	// AvailableCondition is True if the control plane is initialized, its certificates exist, its datastore is healthy
+	// and its API server is ready.
 	AvailableCondition = clusterv1.AvailableCondition
 
-	// InitializedCondition is True once the API server has answered through its endpoint.
+	// InitializedCondition is True once the API server has responded through the control plane endpoint.
 	InitializedCondition = "Initialized"
 
-	// CertificatesAvailableCondition is True while every certificate of the control plane exists and fits.
+	// CertificatesAvailableCondition is True if all certificates exist and match the cluster's identity.
 	CertificatesAvailableCondition = "CertificatesAvailable"
 
-	// EtcdClusterHealthyCondition is True while the storage answers and takes writes. With kine it tells about the data
-	// source.
+	// EtcdClusterHealthyCondition is True if the datastore responds and accepts writes. It also applies to kine.
 	EtcdClusterHealthyCondition = "EtcdClusterHealthy"
 
 	// ControlPlaneComponentsHealthyCondition is True while the control plane pods are ready.
 	ControlPlaneComponentsHealthyCondition = "ControlPlaneComponentsHealthy"
 
-	// EndpointReadyCondition is True while the address that machines use is known and, as far as a ready pod can tell, the
-	// API server answers there.
+	// EndpointReadyCondition is True if the control plane endpoint is known and, once a pod is ready, the API server
+	// responds through it.
 	EndpointReadyCondition = "EndpointReady"
 
-	// ConfigurationAppliedCondition is True while the configuration of k0s is what the spec asks for. It ends with k0s's
-	// own verdict about the cluster-wide part.
+	// ConfigurationAppliedCondition is True if the k0s configuration matches the spec and k0s has reconciled its
+	// cluster-wide part.
 	ConfigurationAppliedCondition = "ConfigurationApplied"
 
-	// BackedUpCondition is True while a control plane has started from the newest snapshot. There is none without spec.backup.
+	// BackedUpCondition is True if the most recent snapshot passed a test restore. It is present only with spec.backup.
 	BackedUpCondition = "BackedUp"
 
 	// RollingOutCondition is True while a pod is being replaced because its inputs changed.
 	RollingOutCondition = clusterv1.RollingOutCondition
 
-	// ScalingUpCondition is True while there are fewer pods than wanted.
+	// ScalingUpCondition is True while there are fewer pods than desired.
 	ScalingUpCondition = clusterv1.ScalingUpCondition
 
-	// ScalingDownCondition is True while there are more pods than wanted.
+	// ScalingDownCondition is True while there are more pods than desired.
 	ScalingDownCondition = clusterv1.ScalingDownCondition
 
-	// DeletingCondition is True while the control plane is being deleted; the message names what is awaited.
+	// DeletingCondition is True while the control plane is being deleted. The message names any blocking objects.
 	DeletingCondition = clusterv1.DeletingCondition
 
 	// PausedCondition is True while reconciliation is paused.
 	PausedCondition = clusterv1.PausedCondition
 )
 
-// Reasons of the conditions above.
+// Condition reasons of a K0smotronControlPlane.
 const (
-	// AvailableReason: the thing exists and works.
+	// AvailableReason means that the control plane or its certificates are usable.
 	AvailableReason = clusterv1.AvailableReason
-	// NotAvailableReason: the thing is missing or does not work; the message says what and how to fix it.
+	// NotAvailableReason means that the control plane or its certificates are not usable.
 	NotAvailableReason = clusterv1.NotAvailableReason
-	// InternalErrorReason: a call failed; it is tried again.
+	// InternalErrorReason means that a request failed and will be retried.
 	InternalErrorReason = clusterv1.InternalErrorReason
-	// InitializedReason: the API server has answered through its endpoint.
+	// InitializedReason means that the API server has responded through the endpoint.
 	InitializedReason = "Initialized"
-	// NotInitializedReason: the API server has not answered through its endpoint yet.
+	// NotInitializedReason means that the API server has not yet responded through the endpoint.
 	NotInitializedReason = "NotInitialized"
-	// HealthyReason: the component is ready.
+	// HealthyReason means that the component is ready.
 	HealthyReason = "Healthy"
-	// NotHealthyReason: the component is not ready.
+	// NotHealthyReason means that the component is not ready.
 	NotHealthyReason = "NotHealthy"
-	// NearlyFullReason: the storage works, and needs more room soon.
+	// NearlyFullReason means that etcd is healthy but its database is close to the quota.
 	NearlyFullReason = "NearlyFull"
-	// HibernatedReason: nothing runs, because spec.replicas is 0.
+	// HibernatedReason means that all pods are stopped because spec.replicas is 0.
 	HibernatedReason = "Hibernated"
-	// MovingReason: nothing runs, because the control plane goes to another management cluster.
+	// MovingReason means that the control plane is stopped for a move to another management cluster.
 	MovingReason = "Moving"
-	// WaitingReason: something outside of the control plane is awaited.
+	// WaitingReason means that a prerequisite is missing. The message names it.
 	WaitingReason = "Waiting"
-	// InvalidConfigurationReason: the spec asks for something that cannot be; the message names field, value and fix.
+	// InvalidConfigurationReason means that the spec cannot be applied. The message names the field, value and fix.
 	InvalidConfigurationReason = "InvalidConfiguration"
-	// EndpointKnownReason: the address is known and used.
+	// EndpointKnownReason means that the endpoint has been determined and is in use.
 	EndpointKnownReason = "EndpointKnown"
-	// EndpointUnreachableReason: the address that machines use does not lead here any more.
+	// EndpointUnreachableReason means that the endpoint no longer routes to the control plane.
 	EndpointUnreachableReason = "EndpointUnreachable"
-	// ReconciledReason: k0s has taken the configuration.
+	// ReconciledReason means that k0s has applied the configuration.
 	ReconciledReason = "Reconciled"
-	// NotReconciledReason: k0s has refused the configuration.
+	// NotReconciledReason means that k0s has rejected the configuration.
 	NotReconciledReason = "NotReconciled"
-	// ReconciliationUnknownReason: k0s has not told its verdict yet.
+	// ReconciliationUnknownReason means that k0s has not reported a result yet.
 	ReconciliationUnknownReason = "ReconciliationUnknown"
-	// ProvenReason: a control plane has started from the newest snapshot and found everything that was there.
+	// SnapshotVerifiedReason means that the most recent snapshot passed a test restore.
 	SnapshotVerifiedReason = "SnapshotVerified"
-	// NotProvenReason: there is a snapshot, but no control plane starts from it.
+	// SnapshotNotVerifiedReason means that the test restore of the most recent snapshot failed or never ran.
 	SnapshotNotVerifiedReason = "SnapshotNotVerified"
-	// NoSnapshotReason: no snapshot could be taken.
+	// NoSnapshotReason means that a snapshot is overdue or could not be taken.
 	NoSnapshotReason = "NoSnapshot"
-	// RestoringReason: the data are being brought back from a snapshot.
+	// RestoringReason means that etcd is being restored from a snapshot.
 	RestoringReason = "Restoring"
-	// RollingOutReason: a pod is being replaced.
+	// RollingOutReason means that a pod is being replaced.
 	RollingOutReason = clusterv1.RollingOutReason
-	// NotRollingOutReason: every pod runs what was asked for.
+	// NotRollingOutReason means that no pod is being replaced.
 	NotRollingOutReason = clusterv1.NotRollingOutReason
-	// ScalingUpReason: there are fewer pods than wanted.
+	// ScalingUpReason means that there are fewer pods than desired.
 	ScalingUpReason = clusterv1.ScalingUpReason
-	// NotScalingUpReason: no pod is missing.
+	// NotScalingUpReason means that there are at least as many pods as desired.
 	NotScalingUpReason = clusterv1.NotScalingUpReason
-	// ScalingDownReason: there are more pods than wanted.
+	// ScalingDownReason means that there are more pods than desired.
 	ScalingDownReason = clusterv1.ScalingDownReason
-	// NotScalingDownReason: there is no pod too many.
+	// NotScalingDownReason means that there are at most as many pods as desired.
 	NotScalingDownReason = clusterv1.NotScalingDownReason
-	// NotDeletingReason: the object is not being deleted.
+	// NotDeletingReason means that the control plane is not being deleted.
 	NotDeletingReason = clusterv1.NotDeletingReason
-	// WaitingForWorkersDeletionReason: Machines are left, and they need the API server.
+	// WaitingForWorkersDeletionReason means that worker Machines still exist. Deleting them requires the API server.
 	WaitingForWorkersDeletionReason = "WaitingForWorkersDeletion"
-	// DeletionCompletedReason: nothing is left to delete.
+	// DeletionCompletedReason means that all cleanup has finished.
 	DeletionCompletedReason = clusterv1.DeletionCompletedReason
 )

@@ -23,7 +23,7 @@ func definition(t *testing.T, plural string) *apiextensionsv1.CustomResourceDefi
 	return crds.Read(t, "../../config/crd/bases")[plural]
 }
 
-// TestContract: where Cluster API reads and writes, there are the fields it expects, of the types it expects.
+// TestContract checks the paths and types of the fields that Cluster API reads and writes.
 func TestContract(t *testing.T) {
 	t.Parallel()
 	controlPlane := definition(t, "k0smotroncontrolplanes")
@@ -38,7 +38,6 @@ func TestContract(t *testing.T) {
 	assert.Equal(t, []string{"k0smcp"}, controlPlane.Spec.Names.ShortNames)
 }
 
-// TestTemplateHasNoTopologyFields: version and replicas of what is made from a template come from the topology.
 func TestTemplateHasNoTopologyFields(t *testing.T) {
 	t.Parallel()
 	template := crds.Fields(definition(t, "k0smotroncontrolplanetemplates"))["spec.template"]
@@ -46,27 +45,27 @@ func TestTemplateHasNoTopologyFields(t *testing.T) {
 	for _, field := range []string{"replicas", "controlPlaneEndpoint"} {
 		assert.NotContains(t, template.Properties["spec"].Properties, field)
 	}
-	whole := crds.Fields(definition(t, "k0smotroncontrolplanes"))["spec"]
+	controlPlane := crds.Fields(definition(t, "k0smotroncontrolplanes"))["spec"]
 	for name := range template.Properties["spec"].Properties {
-		assert.Contains(t, whole.Properties, name, "what a template has, a control plane has")
+		assert.Contains(t, controlPlane.Properties, name, "every template field must exist on the control plane")
 	}
 }
 
-// TestDefaults: a default in the schema would be the user's word for ever after, and a template's would be written into
-// what is made from it. Replicas alone have one, because the scale subresource reads the field itself.
+// A schema default is stored as if the user had set it, and a template's defaults are copied to its control planes. Only
+// replicas has one, because the scale subresource reads the stored field.
 func TestDefaults(t *testing.T) {
 	t.Parallel()
 	for plural, want := range map[string]map[string]string{
 		"k0smotroncontrolplanes": {"spec.replicas": "1"}, "k0smotroncontrolplanetemplates": {},
 	} {
 		found := crds.Defaults(definition(t, plural))
-		maps.DeleteFunc(found, func(_, value string) bool { return value == `""` }) // The names in core's references.
+		maps.DeleteFunc(found, func(_, value string) bool { return value == `""` }) // From corev1.LocalObjectReference.
 		assert.Equal(t, want, found)
 	}
 }
 
-// TestEmptyFieldsAreLeftOut: server-side apply must not claim what nobody set.
-func TestEmptyFieldsAreLeftOut(t *testing.T) {
+// Server-side apply would take ownership of any empty field that is serialized.
+func TestMarshal_OmitsEmptyFields(t *testing.T) {
 	t.Parallel()
 	object := &controlplanev1.K0smotronControlPlane{}
 	object.Spec.Version = "v1.36.3+k0s.2"
@@ -78,7 +77,7 @@ func TestEmptyFieldsAreLeftOut(t *testing.T) {
 	assert.NotContains(t, fields, "status")
 }
 
-func TestZeroIsTold(t *testing.T) {
+func TestMarshal_KeepsZeroReplicaCounts(t *testing.T) {
 	t.Parallel()
 	object := &controlplanev1.K0smotronControlPlane{}
 	object.Status.ReadyReplicas = new(int32(0))
@@ -104,7 +103,7 @@ func TestAccessors(t *testing.T) {
 	assert.Equal(t, int64(7), object.Status.ObservedGeneration)
 }
 
-// TestConditionNames: those that Cluster API mirrors are named as it expects.
+// Cluster API looks up these conditions by name.
 func TestConditionNames(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, "Available", controlplanev1.AvailableCondition)

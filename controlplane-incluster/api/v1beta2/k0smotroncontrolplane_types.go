@@ -9,67 +9,67 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// ControlPlaneFinalizer keeps a K0smotronControlPlane until no Machine of its Cluster is left, because draining and
-// deleting Nodes needs the API server it runs.
+// ControlPlaneFinalizer blocks the deletion of a K0smotronControlPlane until all Machines of its Cluster are deleted,
+// because draining and deleting Nodes requires the API server.
 const ControlPlaneFinalizer = "k0smotron.io/k0smotroncontrolplane"
 
 // K0smotronControlPlaneSpec is the desired state of a hosted control plane.
 //
-// +kubebuilder:validation:XValidation:rule=`!has(self.image) || !self.image.matches('^.+:[^/]*$') || (self.image.substring(self.image.lastIndexOf(':') + 1) + '-').startsWith((self.version.startsWith('v') ? "" : 'v') + self.version.split('+')[0] + '-')`,message="image names another Kubernetes release than version: only another k0s build of the same vX.Y.Z may be given as tag; to upgrade, change version and the tag of image in one edit, or leave the tag out",fieldPath=".image"
-// +kubebuilder:validation:XValidation:rule=`!has(self.externalAddress) || !has(self.controlPlaneEndpoint) || !has(self.controlPlaneEndpoint.host) || self.externalAddress.replace('[', "").replace(']', "") == self.controlPlaneEndpoint.host || (has(self.controlPlaneEndpoint.port) && self.externalAddress.replace('[', "").replace(']', "").startsWith(self.controlPlaneEndpoint.host + ':') && self.externalAddress.matches(':[0-9]{1,5}$') && int(self.externalAddress.substring(self.externalAddress.lastIndexOf(':') + 1)) == self.controlPlaneEndpoint.port)`,message="externalAddress differs from controlPlaneEndpoint: the endpoint is fixed once it is set, because every machine and kubeconfig uses it; set externalAddress to the same host (and port) or remove it",fieldPath=".externalAddress"
-// +kubebuilder:validation:XValidation:rule="!has(self.controlPlaneEndpoint) || (has(self.controlPlaneEndpoint.host) && has(self.controlPlaneEndpoint.port))",message="controlPlaneEndpoint needs both host and port; leave it out to have it filled in",fieldPath=".controlPlaneEndpoint"
-// +kubebuilder:validation:XValidation:rule="!has(oldSelf.controlPlaneEndpoint) || (has(self.controlPlaneEndpoint) && self.controlPlaneEndpoint == oldSelf.controlPlaneEndpoint)",message="controlPlaneEndpoint is fixed once it is set, because every machine and kubeconfig uses it; to move a cluster point the same DNS name elsewhere, or create a new Cluster",fieldPath=".controlPlaneEndpoint"
-// +kubebuilder:validation:XValidation:rule="has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint) || (has(self.service) && has(self.service.type) ? self.service.type : 'ClusterIP') == (has(oldSelf.service) && has(oldSelf.service.type) ? oldSelf.service.type : 'ClusterIP')",message="service.type can only change while externalAddress is set: machines reach this control plane under the address of its Service; create a new Cluster with an externalAddress of its own and move the workload",fieldPath=".service"
-// +kubebuilder:validation:XValidation:rule="has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint) || (has(self.service) && has(self.service.apiPort) ? self.service.apiPort : has(self.service) && has(self.service.type) && self.service.type == 'LoadBalancer' ? 30443 : 6443) == (has(oldSelf.service) && has(oldSelf.service.apiPort) ? oldSelf.service.apiPort : has(oldSelf.service) && has(oldSelf.service.type) && oldSelf.service.type == 'LoadBalancer' ? 30443 : 6443) || (has(self.controlPlaneEndpoint) && (has(self.service) && has(self.service.apiPort) ? self.service.apiPort : has(self.service) && has(self.service.type) && self.service.type == 'LoadBalancer' ? 30443 : 6443) == self.controlPlaneEndpoint.port)",message="service.apiPort can only change while externalAddress is set: machines reach this control plane at the port of its Service",fieldPath=".service"
-// +kubebuilder:validation:XValidation:rule="has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint) || (has(self.service) && has(self.service.konnectivityPort) ? self.service.konnectivityPort : has(self.service) && has(self.service.type) && self.service.type == 'LoadBalancer' ? 30132 : 8132) == (has(oldSelf.service) && has(oldSelf.service.konnectivityPort) ? oldSelf.service.konnectivityPort : has(oldSelf.service) && has(oldSelf.service.type) && oldSelf.service.type == 'LoadBalancer' ? 30132 : 8132)",message="service.konnectivityPort can only change while externalAddress is set: the agents on all machines dial the port of the Service",fieldPath=".service"
-// +kubebuilder:validation:XValidation:rule="!has(self.restoreFrom) || !has(self.storage) || !has(self.storage.type) || self.storage.type == 'etcd'",message="restoreFrom needs storage.type etcd: a database outside is restored where it runs",fieldPath=".restoreFrom"
+// +kubebuilder:validation:XValidation:rule=`!has(self.image) || !self.image.matches('^.+:[^/]*$') || (self.image.substring(self.image.lastIndexOf(':') + 1) + '-').startsWith((self.version.startsWith('v') ? "" : 'v') + self.version.split('+')[0] + '-')`,message="the image tag must have the same vX.Y.Z as version; change version and the tag together, or remove the tag",fieldPath=".image"
+// +kubebuilder:validation:XValidation:rule=`!has(self.externalAddress) || !has(self.controlPlaneEndpoint) || !has(self.controlPlaneEndpoint.host) || self.externalAddress.replace('[', "").replace(']', "") == self.controlPlaneEndpoint.host || (has(self.controlPlaneEndpoint.port) && self.externalAddress.replace('[', "").replace(']', "").startsWith(self.controlPlaneEndpoint.host + ':') && self.externalAddress.matches(':[0-9]{1,5}$') && int(self.externalAddress.substring(self.externalAddress.lastIndexOf(':') + 1)) == self.controlPlaneEndpoint.port)`,message="externalAddress must match controlPlaneEndpoint, which is immutable because every machine and kubeconfig uses it; set externalAddress to the same host (and port) or remove it",fieldPath=".externalAddress"
+// +kubebuilder:validation:XValidation:rule="!has(self.controlPlaneEndpoint) || (has(self.controlPlaneEndpoint.host) && has(self.controlPlaneEndpoint.port))",message="controlPlaneEndpoint requires both host and port; omit it to let the provider set it",fieldPath=".controlPlaneEndpoint"
+// +kubebuilder:validation:XValidation:rule="!has(oldSelf.controlPlaneEndpoint) || (has(self.controlPlaneEndpoint) && self.controlPlaneEndpoint == oldSelf.controlPlaneEndpoint)",message="controlPlaneEndpoint is immutable once set, because every machine and kubeconfig uses it; to change the address, update the DNS record or create a new Cluster",fieldPath=".controlPlaneEndpoint"
+// +kubebuilder:validation:XValidation:rule="has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint) || (has(self.service) && has(self.service.type) ? self.service.type : 'ClusterIP') == (has(oldSelf.service) && has(oldSelf.service.type) ? oldSelf.service.type : 'ClusterIP')",message="service.type can only change while externalAddress is set, because machines use the address of the Service; create a new Cluster with an externalAddress and migrate the workloads",fieldPath=".service"
+// +kubebuilder:validation:XValidation:rule="has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint) || (has(self.service) && has(self.service.apiPort) ? self.service.apiPort : has(self.service) && has(self.service.type) && self.service.type == 'LoadBalancer' ? 30443 : 6443) == (has(oldSelf.service) && has(oldSelf.service.apiPort) ? oldSelf.service.apiPort : has(oldSelf.service) && has(oldSelf.service.type) && oldSelf.service.type == 'LoadBalancer' ? 30443 : 6443) || (has(self.controlPlaneEndpoint) && (has(self.service) && has(self.service.apiPort) ? self.service.apiPort : has(self.service) && has(self.service.type) && self.service.type == 'LoadBalancer' ? 30443 : 6443) == self.controlPlaneEndpoint.port)",message="service.apiPort can only change while externalAddress is set, because machines connect to this port of the Service; keep the current port",fieldPath=".service"
+// +kubebuilder:validation:XValidation:rule="has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint) || (has(self.service) && has(self.service.konnectivityPort) ? self.service.konnectivityPort : has(self.service) && has(self.service.type) && self.service.type == 'LoadBalancer' ? 30132 : 8132) == (has(oldSelf.service) && has(oldSelf.service.konnectivityPort) ? oldSelf.service.konnectivityPort : has(oldSelf.service) && has(oldSelf.service.type) && oldSelf.service.type == 'LoadBalancer' ? 30132 : 8132)",message="service.konnectivityPort can only change while externalAddress is set, because the konnectivity agents connect to this port of the Service; keep the current port",fieldPath=".service"
+// +kubebuilder:validation:XValidation:rule="!has(self.restoreFrom) || !has(self.storage) || !has(self.storage.type) || self.storage.type == 'etcd'",message="restoreFrom requires storage.type etcd; restore an external datastore with its own tools",fieldPath=".restoreFrom"
 type K0smotronControlPlaneSpec struct {
-	// replicas is the number of pods that run k0s. A change of version or configuration needs no more than one, because the new
-	// pod starts first; more than one serve on when a node is lost. With 0 the control plane hibernates: nothing runs, etcd included,
-	// and data, address and certificates stay.
+	// replicas is the number of k0s pods. One replica is enough for rollouts without downtime, because the new pod starts
+	// before the old one stops. Use more replicas to tolerate a node failure. 0 hibernates the control plane: all pods,
+	// including etcd, are stopped, and the data, endpoint and certificates are retained. Defaults to 1.
 	// +optional
 	// +kubebuilder:default=1
 	// +kubebuilder:validation:Minimum=0
 	Replicas *int32 `json:"replicas,omitempty"` //nolint:kubeapilinter // The scale subresource reads the field itself.
 
-	// version is the k0s version: vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N. Without a build number the image with +k0s.0
-	// is used, unless image names another build. At most one minor version above what runs, and never a lower minor.
+	// version is the k0s version: vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N. The build number N defaults to 0 unless image or
+	// k0sBuild specifies it. The minor version can be raised by one at a time and cannot be lower than the running version.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=64
 	// +kubebuilder:validation:XValidation:rule="self.matches('^v?1[.][0-9]{1,3}[.][0-9]{1,3}([+-]k0s([.][0-9]{1,4})?)?$')",message="version must be vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N, for example v1.36.3+k0s.2"
 	Version string `json:"version,omitempty"`
 
-	// controlPlaneEndpoint is where machines and clients reach the API server. When it is not set, it is filled once,
-	// when the address is known, in the certificate and answering. When it is set, it is taken as it is.
+	// controlPlaneEndpoint is the address that machines and clients use to reach the API server. If omitted, the provider
+	// sets it as soon as the API server responds at its address. Immutable once set.
 	// +optional
 	ControlPlaneEndpoint clusterv1.APIEndpoint `json:"controlPlaneEndpoint,omitempty,omitzero"`
 
-	// rollout asks for a rollout although nothing else has changed.
+	// rollout triggers a rollout without any other change to the spec.
 	// +optional
 	Rollout RolloutSpec `json:"rollout,omitempty,omitzero"`
 
-	// restoreFrom is the snapshot with which a new cluster begins, with its CAs. It means nothing once the cluster is initialized.
+	// restoreFrom is a snapshot from which a new cluster takes its data and CAs. It is ignored after initialization.
 	// +optional
 	RestoreFrom RestoreSpec `json:"restoreFrom,omitempty,omitzero"`
 
 	ControlPlaneSettings `json:",inline"`
 }
 
-// RolloutSpec asks for a rollout.
+// RolloutSpec triggers a rollout.
 // +kubebuilder:validation:MinProperties=1
 type RolloutSpec struct {
-	// after is a moment: what was rolled out before is rolled out anew once it has passed, as the release of this provider
-	// that runs then renders it, and with new certificates.
+	// after triggers a rollout once this time has passed, if the last rollout was earlier. The new pods get renewed
+	// certificates and the pod template of the installed provider version.
 	// +optional
 	After metav1.Time `json:"after,omitempty,omitzero"`
 }
 
-// K0smotronControlPlaneInitializationStatus tells how far the first start has come.
+// K0smotronControlPlaneInitializationStatus reports the progress of the initial provisioning.
 // +kubebuilder:validation:MinProperties=1
 type K0smotronControlPlaneInitializationStatus struct {
-	// controlPlaneInitialized is true once the API server has answered through the address that machines use.
-	// It never goes back.
+	// controlPlaneInitialized is true once the API server has responded through the control plane endpoint. It is never
+	// reset.
 	// +optional
 	ControlPlaneInitialized *bool `json:"controlPlaneInitialized,omitempty"`
 }
@@ -77,18 +77,18 @@ type K0smotronControlPlaneInitializationStatus struct {
 // K0smotronControlPlaneStatus is the observed state of a hosted control plane.
 // +kubebuilder:validation:MinProperties=1
 type K0smotronControlPlaneStatus struct {
-	// conditions tell the state of the parts of this control plane.
+	// conditions report the current state of the control plane and its components.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// initialization tells how far the first start has come.
+	// initialization reports the progress of the initial provisioning.
 	// +optional
 	Initialization K0smotronControlPlaneInitializationStatus `json:"initialization,omitempty,omitzero"`
 
-	// selector selects the control plane pods, for the scale subresource.
+	// selector is the label selector for the control plane pods, in string form, for the scale subresource.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=4096
@@ -99,22 +99,22 @@ type K0smotronControlPlaneStatus struct {
 	// +kubebuilder:validation:Minimum=0
 	Replicas *int32 `json:"replicas,omitempty"`
 
-	// readyReplicas is the number of control plane pods whose API server answers.
+	// readyReplicas is the number of control plane pods with a ready API server.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	ReadyReplicas *int32 `json:"readyReplicas,omitempty"`
 
-	// availableReplicas is the number of control plane pods that have been ready long enough to count.
+	// availableReplicas is the number of control plane pods that are available to serve requests.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	AvailableReplicas *int32 `json:"availableReplicas,omitempty"`
 
-	// upToDateReplicas is the number of control plane pods that run what the spec asks for.
+	// upToDateReplicas is the number of control plane pods that match the current spec.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	UpToDateReplicas *int32 `json:"upToDateReplicas,omitempty"`
 
-	// versions lists the versions that run, the oldest first, in the form of spec.version.
+	// versions lists the running k0s versions, oldest first, in the format of spec.version.
 	// +optional
 	// +listType=map
 	// +listMapKey=version
@@ -122,21 +122,22 @@ type K0smotronControlPlaneStatus struct {
 	// +kubebuilder:validation:MaxItems=100
 	Versions []clusterv1.StatusVersion `json:"versions,omitempty"`
 
-	// version is the oldest version that runs, in the form of spec.version.
+	// version is the oldest running k0s version, in the format of spec.version.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
 	Version string `json:"version,omitempty"`
 
-	// externalManagedControlPlane is always true: no Machine stands behind this control plane.
+	// externalManagedControlPlane is always true. It indicates to Cluster API that the control plane has no Machines or Nodes.
 	// +optional
 	ExternalManagedControlPlane *bool `json:"externalManagedControlPlane,omitempty"`
 
-	// certificatesExpiryDate is when the first of the certificates in use expires. They are renewed long before.
+	// certificatesExpiryDate is the earliest expiry time of the certificates in use. The provider renews leaf certificates
+	// automatically before they expire.
 	// +optional
 	CertificatesExpiryDate metav1.Time `json:"certificatesExpiryDate,omitempty,omitzero"`
 
-	// backup tells about the snapshots of the cluster.
+	// backup reports the most recent etcd snapshots.
 	// +optional
 	Backup BackupStatus `json:"backup,omitempty,omitzero"`
 
@@ -155,16 +156,16 @@ type K0smotronControlPlaneStatus struct {
 // +kubebuilder:resource:path=k0smotroncontrolplanes,scope=Namespaced,categories=cluster-api,shortName=k0smcp
 // +kubebuilder:metadata:labels={"cluster.x-k8s.io/v1beta2=v1beta2","clusterctl.cluster.x-k8s.io="}
 // +kubebuilder:printcolumn:name="Cluster",type="string",JSONPath=".metadata.labels['cluster\\.x-k8s\\.io/cluster-name']",description="Cluster"
-// +kubebuilder:printcolumn:name="Initialized",type="boolean",JSONPath=".status.initialization.controlPlaneInitialized",description="The API server has answered through its endpoint"
-// +kubebuilder:printcolumn:name="Available",type="string",JSONPath=".status.conditions[?(@.type=='Available')].status",description="The control plane works"
-// +kubebuilder:printcolumn:name="Version",type="string",JSONPath=".status.version",description="k0s version that runs"
-// +kubebuilder:printcolumn:name="Endpoint",type="string",JSONPath=".spec.controlPlaneEndpoint.host",description="Host machines and clients use"
-// +kubebuilder:printcolumn:name="Port",type="integer",JSONPath=".spec.controlPlaneEndpoint.port",description="Port machines and clients use"
+// +kubebuilder:printcolumn:name="Initialized",type="boolean",JSONPath=".status.initialization.controlPlaneInitialized",description="Whether the API server has responded through the endpoint"
+// +kubebuilder:printcolumn:name="Available",type="string",JSONPath=".status.conditions[?(@.type=='Available')].status",description="Whether the control plane is available"
+// +kubebuilder:printcolumn:name="Version",type="string",JSONPath=".status.version",description="Running k0s version"
+// +kubebuilder:printcolumn:name="Endpoint",type="string",JSONPath=".spec.controlPlaneEndpoint.host",description="Host of the control plane endpoint"
+// +kubebuilder:printcolumn:name="Port",type="integer",JSONPath=".spec.controlPlaneEndpoint.port",description="Port of the control plane endpoint"
 // +kubebuilder:printcolumn:name="Desired",type="integer",JSONPath=".spec.replicas",description="Desired pods",priority=10
 // +kubebuilder:printcolumn:name="Ready",type="integer",JSONPath=".status.readyReplicas",description="Ready pods",priority=10
-// +kubebuilder:printcolumn:name="Up-to-date",type="integer",JSONPath=".status.upToDateReplicas",description="Pods that run what the spec asks for",priority=10
+// +kubebuilder:printcolumn:name="Up-to-date",type="integer",JSONPath=".status.upToDateReplicas",description="Pods that match the current spec",priority=10
 // +kubebuilder:printcolumn:name="Paused",type="string",JSONPath=".status.conditions[?(@.type=='Paused')].status",description="Reconciliation is paused",priority=10
-// +kubebuilder:printcolumn:name="Message",type="string",JSONPath=".status.conditions[?(@.type=='Available')].message",description="What is awaited",priority=10
+// +kubebuilder:printcolumn:name="Message",type="string",JSONPath=".status.conditions[?(@.type=='Available')].message",description="Message of the Available condition",priority=10
 // +kubebuilder:printcolumn:name="Age",type="date",JSONPath=".metadata.creationTimestamp",description="Time since creation"
 type K0smotronControlPlane struct {
 	metav1.TypeMeta `json:",inline"`
@@ -197,13 +198,13 @@ func (c *K0smotronControlPlane) SetObservedGeneration(generation int64) {
 	c.Status.ObservedGeneration = generation
 }
 
-// Initialized tells whether the API server has ever answered through its endpoint.
+// Initialized reports whether the API server has ever responded through the endpoint.
 func (c *K0smotronControlPlane) Initialized() bool {
 	initialized := c.Status.Initialization.ControlPlaneInitialized
 	return initialized != nil && *initialized
 }
 
-// CertificatesExpire is when the first certificate in use expires; the zero time while that is not known.
+// CertificatesExpire returns the earliest expiry time of the certificates in use, or the zero time if it is unknown.
 func (c *K0smotronControlPlane) CertificatesExpire() time.Time {
 	return c.Status.CertificatesExpiryDate.Time
 }
@@ -218,6 +219,6 @@ type K0smotronControlPlaneList struct {
 	// +optional
 	metav1.ListMeta `json:"metadata,omitempty"`
 
-	// items are the objects of the list.
+	// items is the list of K0smotronControlPlanes.
 	Items []K0smotronControlPlane `json:"items"`
 }

@@ -19,27 +19,27 @@ type K0smotronControlPlaneTemplateResourceSpec struct {
 	ControlPlaneSettings `json:",inline"`
 }
 
-// K0smotronControlPlaneTemplateResource describes the K0smotronControlPlane made from a template. The topology
-// controller of Cluster API adds replicas and version.
+// K0smotronControlPlaneTemplateResource describes the K0smotronControlPlanes created from a template. The Cluster API
+// topology controller adds replicas and version.
 type K0smotronControlPlaneTemplateResource struct {
-	// metadata are labels and annotations of the object made from the template.
+	// metadata contains the labels and annotations for control planes created from this template.
 	// +optional
 	ObjectMeta clusterv1.ObjectMeta `json:"metadata,omitempty,omitzero"`
 
-	// spec holds the settings of the object made from the template.
+	// spec contains the settings for control planes created from this template.
 	// +optional
 	Spec K0smotronControlPlaneTemplateResourceSpec `json:"spec,omitempty,omitzero"`
 }
 
 // K0smotronControlPlaneTemplateSpec is the desired state of a K0smotronControlPlaneTemplate.
 type K0smotronControlPlaneTemplateSpec struct {
-	// template is what K0smotronControlPlanes are made from.
+	// template describes the K0smotronControlPlanes to create.
 	// +required
 	Template K0smotronControlPlaneTemplateResource `json:"template,omitempty,omitzero"`
 }
 
-// K0smotronControlPlaneTemplate is what a ClusterClass makes K0smotronControlPlanes from. It may be changed; the
-// topology controller brings changes to the Clusters of the class.
+// K0smotronControlPlaneTemplate is the template from which a ClusterClass creates K0smotronControlPlanes. It is mutable,
+// and the topology controller propagates changes to all Clusters of the class.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:storageversion
@@ -68,6 +68,6 @@ type K0smotronControlPlaneTemplateList struct {
 	// +optional
 	metav1.ListMeta `json:"metadata,omitempty"`
 
-	// items are the objects of the list.
+	// items is the list of K0smotronControlPlaneTemplates.
 	Items []K0smotronControlPlaneTemplate `json:"items"`
 }

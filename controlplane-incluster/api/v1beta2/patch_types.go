@@ -2,37 +2,38 @@
 
 package v1beta2
 
-// Patch changes objects that this provider makes, where no field does. It is tried when it is written.
+// Patch modifies objects that the provider generates. Patches are validated at admission.
 type Patch struct {
-	// target says which objects are changed.
+	// target selects the objects to patch.
 	// +required
 	Target PatchTarget `json:"target,omitempty,omitzero"`
 
-	// patch is the change.
+	// patch is the change to apply to the selected objects.
 	// +required
 	Patch PatchContent `json:"patch,omitempty,omitzero"`
 }
 
-// PatchTarget names objects.
+// PatchTarget selects generated objects by kind and component.
 type PatchTarget struct {
-	// kind is Service for the Service in front of the API servers, or Deployment or StatefulSet for what runs the pods: both
-	// mean the same. The other kinds are accepted for compatibility with k0sproject's k0smotron and have no effect.
+	// kind is the kind of object to patch. Service selects the API server's Service. Deployment and StatefulSet are
+	// interchangeable and select the pod templates. The other kinds are accepted for compatibility with k0sproject's
+	// k0smotron and have no effect.
 	// +required
 	Kind PatchKind `json:"kind,omitempty"`
 
-	// component is control-plane or cluster for k0s, or etcd for etcd. Defaults to both. The other components are accepted
-	// for compatibility with k0sproject's k0smotron and have no effect.
+	// component limits the patch to k0s ("control-plane" or "cluster") or to etcd ("etcd"). Defaults to both. The other
+	// values are accepted for compatibility with k0sproject's k0smotron and have no effect.
 	// +optional
 	Component PatchComponent `json:"component,omitempty"`
 }
 
-// PatchContent is a change of an object.
+// PatchContent is a patch document and its format.
 type PatchContent struct {
-	// type is strategic, merge (RFC 7386) or json (RFC 6902). Unset means strategic.
+	// type is the patch format: strategic, merge (RFC 7386) or json (RFC 6902). Defaults to strategic.
 	// +optional
 	Type PatchType `json:"type,omitempty"`
 
-	// content is the patch as YAML or JSON. Of a Deployment or StatefulSet only the template of the pods counts.
+	// content is the patch as YAML or JSON. For a Deployment or StatefulSet, only changes to spec.template take effect.
 	// +required
 	// +kubebuilder:validation:MinLength=2
 	// +kubebuilder:validation:MaxLength=65536
@@ -43,7 +44,7 @@ type PatchContent struct {
 // +kubebuilder:validation:Enum=Deployment;StatefulSet;Service;ConfigMap;Secret;CronJob;Ingress
 type PatchKind string
 
-// The kinds.
+// Kinds that can be patched.
 const (
 	PatchDeployment  PatchKind = "Deployment"
 	PatchStatefulSet PatchKind = "StatefulSet"
@@ -54,18 +55,18 @@ const (
 // +kubebuilder:validation:Enum=control-plane;cluster;etcd;cluster-config;entrypoint;telemetry;monitoring;ingress;kubeconfig
 type PatchComponent string
 
-// The components.
+// Components that can be patched.
 const (
 	PatchComponentControlPlane PatchComponent = "control-plane"
 	PatchComponentCluster      PatchComponent = "cluster"
 	PatchComponentEtcd         PatchComponent = "etcd"
 )
 
-// PatchType is the form of a patch.
+// PatchType is the format of a patch.
 // +kubebuilder:validation:Enum=strategic;merge;json
 type PatchType string
 
-// The forms.
+// Patch formats.
 const (
 	PatchTypeStrategic PatchType = "strategic"
 	PatchTypeMerge     PatchType = "merge"

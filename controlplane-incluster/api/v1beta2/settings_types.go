@@ -9,31 +9,31 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// ServiceType is how the control plane is reached from outside of its pods.
+// ServiceType is the type of the Service that exposes the control plane.
 // +kubebuilder:validation:Enum=ClusterIP;NodePort;LoadBalancer
 type ServiceType string
 
-// The service types.
+// Service types.
 const (
 	// ServiceTypeClusterIP serves machines in the same network as the management cluster.
 	ServiceTypeClusterIP ServiceType = "ClusterIP"
 	// ServiceTypeNodePort opens ports on every node of the management cluster.
 	ServiceTypeNodePort ServiceType = "NodePort"
-	// ServiceTypeLoadBalancer asks the management cluster for an address.
+	// ServiceTypeLoadBalancer requests an address from the management cluster's load balancer.
 	ServiceTypeLoadBalancer ServiceType = "LoadBalancer"
 )
 
-// StorageType is where the API server keeps its data.
+// StorageType is the type of the API server's datastore.
 // +kubebuilder:validation:Enum=etcd;kine;external
 type StorageType string
 
-// The storage types.
+// Storage types.
 const (
-	// StorageTypeEtcd is an etcd run by this provider on a PersistentVolumeClaim.
+	// StorageTypeEtcd is an etcd cluster that the provider manages, with a PersistentVolumeClaim per member.
 	StorageTypeEtcd StorageType = "etcd"
 	// StorageTypeKine is a database reached through kine.
 	StorageTypeKine StorageType = "kine"
-	// StorageTypeExternal is an etcd that runs elsewhere, which many control planes may share.
+	// StorageTypeExternal is a user-managed etcd cluster, which several control planes can share.
 	StorageTypeExternal StorageType = "external"
 )
 
@@ -42,34 +42,35 @@ const KineDataSourceKey = "K0SMOTRON_KINE_DATASOURCE_URL"
 
 // ControlPlaneSettings are the settings that a K0smotronControlPlane and its template share.
 //
-// +kubebuilder:validation:XValidation:rule="(has(self.storage) && has(self.storage.type) ? self.storage.type : 'etcd') == (has(oldSelf.storage) && has(oldSelf.storage.type) ? oldSelf.storage.type : 'etcd')",message="storage.type is immutable: data is not carried over; to change it create a new Cluster with the storage you want and move the workload",fieldPath=".storage"
-// +kubebuilder:validation:XValidation:rule=`(has(self.storage) && has(self.storage.etcd) && has(self.storage.etcd.persistence) && has(self.storage.etcd.persistence.storageClass) ? self.storage.etcd.persistence.storageClass : "") == (has(oldSelf.storage) && has(oldSelf.storage.etcd) && has(oldSelf.storage.etcd.persistence) && has(oldSelf.storage.etcd.persistence.storageClass) ? oldSelf.storage.etcd.persistence.storageClass : "")`,message="storage.etcd.persistence.storageClass is immutable: the data is on a volume of the old class; restore a backup into a new Cluster",fieldPath=".storage"
-// +kubebuilder:validation:XValidation:rule=`(has(self.service) && has(self.service.type) ? self.service.type : "") != 'LoadBalancer' || (has(oldSelf.service) && has(oldSelf.service.type) ? oldSelf.service.type : "") != 'LoadBalancer' || (has(self.service) && has(self.service.loadBalancerClass) ? self.service.loadBalancerClass : "") == (has(oldSelf.service) && has(oldSelf.service.loadBalancerClass) ? oldSelf.service.loadBalancerClass : "")`,message="service.loadBalancerClass is immutable: Kubernetes hands a Service to one load balancer for life; create a new Cluster",fieldPath=".service"
-// +kubebuilder:validation:XValidation:rule="!has(self.backup) || !has(self.storage) || !has(self.storage.type) || self.storage.type == 'etcd'",message="backup needs storage.type etcd: a database outside is backed up where it runs",fieldPath=".backup"
+// +kubebuilder:validation:XValidation:rule="(has(self.storage) && has(self.storage.type) ? self.storage.type : 'etcd') == (has(oldSelf.storage) && has(oldSelf.storage.type) ? oldSelf.storage.type : 'etcd')",message="storage.type is immutable because data is not migrated between datastores; create a new Cluster and migrate the workloads",fieldPath=".storage"
+// +kubebuilder:validation:XValidation:rule=`(has(self.storage) && has(self.storage.etcd) && has(self.storage.etcd.persistence) && has(self.storage.etcd.persistence.storageClass) ? self.storage.etcd.persistence.storageClass : "") == (has(oldSelf.storage) && has(oldSelf.storage.etcd) && has(oldSelf.storage.etcd.persistence) && has(oldSelf.storage.etcd.persistence.storageClass) ? oldSelf.storage.etcd.persistence.storageClass : "")`,message="storage.etcd.persistence.storageClass is immutable because existing volumes cannot change their class; restore a backup into a new Cluster",fieldPath=".storage"
+// +kubebuilder:validation:XValidation:rule=`(has(self.service) && has(self.service.type) ? self.service.type : "") != 'LoadBalancer' || (has(oldSelf.service) && has(oldSelf.service.type) ? oldSelf.service.type : "") != 'LoadBalancer' || (has(self.service) && has(self.service.loadBalancerClass) ? self.service.loadBalancerClass : "") == (has(oldSelf.service) && has(oldSelf.service.loadBalancerClass) ? oldSelf.service.loadBalancerClass : "")`,message="service.loadBalancerClass is immutable because Kubernetes does not allow changing it on a Service; create a new Cluster",fieldPath=".service"
+// +kubebuilder:validation:XValidation:rule="!has(self.backup) || !has(self.storage) || !has(self.storage.type) || self.storage.type == 'etcd'",message="backup requires storage.type etcd; back up an external datastore with its own tools",fieldPath=".backup"
 // +kubebuilder:validation:XValidation:rule="!has(self.persistence) || !has(self.storage) || !has(self.storage.kine) || !has(self.storage.kine.dataSourceURL) || !self.storage.kine.dataSourceURL.matches('^(sqlite|file:)')",message="persistence cannot store the SQLite database in storage.kine.dataSourceURL because k0s pods have no persistent volume; remove storage.type and storage.kine to use etcd, or use an external database",fieldPath=".persistence"
 type ControlPlaneSettings struct {
-	// image is the k0s image: a repository, to which the tag of version is added, or repository:tag with another k0s
-	// build of the same vX.Y.Z. Unset means ghcr.io/k0sproject/k0s.
+	// image is the k0s image repository, optionally with a tag. Without a tag, the tag is derived from version. A tag must
+	// be a k0s build of the same Kubernetes version, for example v1.36.3-k0s.2. Defaults to ghcr.io/k0sproject/k0s.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
-	// +kubebuilder:validation:XValidation:rule="!self.contains('@')",message="image must not hold a digest: write repository or repository:tag"
-	// +kubebuilder:validation:XValidation:rule="!self.matches('^.+:[^/]*$') || self.matches(':v1[.][0-9]{1,3}[.][0-9]{1,3}-k0s[.][0-9]{1,4}$')",message="image has a tag that names no k0s build: write repository alone, or a tag like v1.36.3-k0s.2"
+	// +kubebuilder:validation:XValidation:rule="!self.contains('@')",message="image must not contain a digest; use repository or repository:tag"
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^.+:[^/]*$') || self.matches(':v1[.][0-9]{1,3}[.][0-9]{1,3}-k0s[.][0-9]{1,4}$')",message="the image tag must be a k0s version; remove the tag, or use a tag such as v1.36.3-k0s.2"
 	Image string `json:"image,omitempty"`
 
-	// k0sBuild is the build of k0s, N of vX.Y.Z+k0s.N, where neither version nor image names one. It is for ClusterClasses: the
-	// version of a topology is that of Kubernetes. Unset: 0, the first build.
+	// k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if neither version nor image specifies one. It is intended
+	// for ClusterClasses, where the topology specifies only a Kubernetes version. Defaults to 0.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=9999
 	K0sBuild *int32 `json:"k0sBuild,omitempty"`
 
-	// service says how the control plane is reached.
+	// service configures the Service that exposes the API server and konnectivity.
 	// +optional
 	Service ServiceSpec `json:"service,omitempty,omitzero"`
 
-	// externalAddress is the address of the API server that you want, host or host:port, when the Service does not give it:
-	// a DNS name, or a load balancer made by hand. It leads to the endpoint of the Cluster and is in the certificate.
+	// externalAddress is the address (host or host:port) to use as the control plane endpoint instead of the Service's
+	// address, for example a DNS name or an external load balancer. You must route it to the Service. It is added to the API
+	// server certificate, and must match controlPlaneEndpoint once that is set.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=260
@@ -77,7 +78,7 @@ type ControlPlaneSettings struct {
 	// +kubebuilder:validation:XValidation:rule="self.contains('/') || self.matches('^([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|[[][0-9A-Fa-f:.]+[]])(:[0-9]{1,5})?$') || self.matches('^[0-9A-Fa-f:]+$')",message="externalAddress must be a DNS name or an IP address, with an optional port; an IPv6 address with a port is written [address]:port"
 	ExternalAddress string `json:"externalAddress,omitempty"`
 
-	// storage says where the API server keeps its data. Unset means an etcd run by this provider.
+	// storage configures the API server's datastore. Defaults to an etcd cluster that the provider manages.
 	// +optional
 	Storage StorageSpec `json:"storage,omitempty,omitzero"`
 
@@ -86,38 +87,38 @@ type ControlPlaneSettings struct {
 	// +optional
 	Persistence *PersistenceSpec `json:"persistence,omitempty"`
 
-	// backup takes snapshots of etcd, and proves each by starting a control plane from it.
+	// backup configures etcd snapshots. Each snapshot is verified with a test restore. Requires storage.type etcd.
 	// +optional
 	Backup BackupSpec `json:"backup,omitempty,omitzero"`
 
-	// k0sConfig is a k0s ClusterConfig (apiVersion k0s.k0sproject.io/v1beta1) whose values are kept. Addresses,
-	// ports, storage and the ranges of the Cluster are filled in; a value that contradicts them is refused.
-	// Node-local values restart the pod, cluster-wide values are applied to the running cluster.
+	// k0sConfig is a k0s ClusterConfig (apiVersion k0s.k0sproject.io/v1beta1). The provider fills in addresses, ports,
+	// storage and the Cluster's network ranges, and rejects values that conflict with them. Changes to node-local fields
+	// trigger a rollout; changes to cluster-wide fields are applied to the running cluster.
 	// +optional
 	// +kubebuilder:pruning:PreserveUnknownFields
 	// +kubebuilder:validation:Type=object
 	K0sConfig runtime.RawExtension `json:"k0sConfig,omitempty,omitzero"`
 
-	// resources are the resources of the k0s container. Defaults to requests of 200m CPU and 512Mi memory. 512Mi of
-	// ephemeral-storage is also requested unless a request or a limit for it is specified.
+	// resources are the requests and limits of the k0s container. Defaults to requests of 200m CPU and 512Mi memory.
+	// 512Mi of ephemeral-storage is also requested unless a request or a limit for it is specified.
 	// +optional
 	Resources corev1.ResourceRequirements `json:"resources,omitempty,omitzero"`
 
-	// controlPlaneFlags are more flags of k0s controller, one --flag or --flag=value each. Flags that a field sets or
-	// that this provider needs are refused. --disable-components adds to the components that are always disabled.
+	// controlPlaneFlags are additional flags for "k0s controller", each in the form --flag or --flag=value. Worker flags and
+	// flags that the provider sets are rejected. --disable-components extends the provider's list of disabled components.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	// +kubebuilder:validation:items:MinLength=1
 	// +kubebuilder:validation:items:MaxLength=4096
-	// +kubebuilder:validation:XValidation:rule="self.all(f, f.matches('^--[a-z][-a-z0-9]*(=.*)?$'))",message="controlPlaneFlags must be written --flag or --flag=value, one each"
-	// +kubebuilder:validation:XValidation:rule="self.all(f, !f.matches('^--(config|data-dir|status-socket|enable-dynamic-config|token-file|init-only)(=.*)?$'))",message="controlPlaneFlags must not repeat --config, --data-dir, --status-socket, --enable-dynamic-config, --token-file or --init-only: this provider sets them; use k0sConfig for configuration"
-	// +kubebuilder:validation:XValidation:rule="self.all(f, !f.matches('^--(enable-worker|no-taints|single|profile|labels|taints|kubelet-extra-args|kubelet-root-dir|cri-socket|iptables-mode)(=.*)?$'))",message="controlPlaneFlags must not make a worker of the control plane: pods of the workload run on Machines"
+	// +kubebuilder:validation:XValidation:rule="self.all(f, f.matches('^--[a-z][-a-z0-9]*(=.*)?$'))",message="each item of controlPlaneFlags must have the form --flag or --flag=value"
+	// +kubebuilder:validation:XValidation:rule="self.all(f, !f.matches('^--(config|data-dir|status-socket|enable-dynamic-config|token-file|init-only)(=.*)?$'))",message="controlPlaneFlags must not contain --config, --data-dir, --status-socket, --enable-dynamic-config, --token-file or --init-only, which the provider manages; use k0sConfig for configuration"
+	// +kubebuilder:validation:XValidation:rule="self.all(f, !f.matches('^--(enable-worker|no-taints|single|profile|labels|taints|kubelet-extra-args|kubelet-root-dir|cri-socket|iptables-mode)(=.*)?$'))",message="controlPlaneFlags must not contain worker flags such as --enable-worker; run workloads on worker Machines instead"
 	ControlPlaneFlags []string `json:"controlPlaneFlags,omitempty"`
 
-	// mounts are files for the k0s container from Secrets, ConfigMaps and claims, for example an audit policy that a flag
-	// of the API server names.
+	// mounts are Secrets, ConfigMaps and PersistentVolumeClaims to mount in the k0s container, for example to provide an
+	// audit policy file to the API server.
 	// +optional
 	// +listType=map
 	// +listMapKey=path
@@ -125,7 +126,8 @@ type ControlPlaneSettings struct {
 	// +kubebuilder:validation:MaxItems=32
 	Mounts []Mount `json:"mounts,omitempty"`
 
-	// manifests are applied to the workload cluster by k0s, and removed from it when they are removed here.
+	// manifests are volumes with Kubernetes manifests that k0s applies to the workload cluster. Resources that are removed
+	// from the manifests are deleted from the workload cluster.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -133,31 +135,30 @@ type ControlPlaneSettings struct {
 	// +kubebuilder:validation:MaxItems=32
 	Manifests []Manifest `json:"manifests,omitempty"`
 
-	// kubeconfigSecretMetadata are labels and annotations of the Secret <cluster>-kubeconfig, for tools that find it by them.
+	// kubeconfigSecretMetadata contains labels and annotations to add to the <cluster>-kubeconfig Secret.
 	// +optional
 	KubeconfigSecretMetadata clusterv1.ObjectMeta `json:"kubeconfigSecretMetadata,omitempty,omitzero"`
 
 	PodSettings `json:",inline"`
 }
 
-// Mount is a volume and its place in the k0s container.
+// Mount is a volume to mount in the k0s container.
 //
-// +kubebuilder:validation:XValidation:rule="(has(self.secret) ? 1 : 0) + (has(self.configMap) ? 1 : 0) + (has(self.persistentVolumeClaim) ? 1 : 0) == 1",message="a mount has exactly one of secret, configMap and persistentVolumeClaim"
+// +kubebuilder:validation:XValidation:rule="(has(self.secret) ? 1 : 0) + (has(self.configMap) ? 1 : 0) + (has(self.persistentVolumeClaim) ? 1 : 0) == 1",message="a mount must have exactly one of secret, configMap and persistentVolumeClaim"
 type Mount struct {
-	// path is where the volume is mounted.
+	// path is the absolute path at which the volume is mounted.
 	// +required
 	// +kubebuilder:validation:MinLength=2
 	// +kubebuilder:validation:MaxLength=1024
 	// +kubebuilder:validation:XValidation:rule="self.matches('^(/[A-Za-z0-9._-]+)+$') && !self.contains('..')",message="path must be an absolute path"
-	// +kubebuilder:validation:XValidation:rule="!(self in ['/run', '/tmp', '/var', '/var/lib', '/var/lib/k0s', '/var/lib/k0s/pki', '/var/lib/k0s/bin'])",message="path would hide files of k0s: name a folder of your own, for example below /var/lib/k0s"
+	// +kubebuilder:validation:XValidation:rule="!(self in ['/run', '/tmp', '/var', '/var/lib', '/var/lib/k0s', '/var/lib/k0s/pki', '/var/lib/k0s/bin'])",message="path would hide files that k0s needs; use a dedicated directory, for example under /var/lib/k0s"
 	Path string `json:"path,omitempty"`
 
-	// readOnly is true for a claim that k0s must not write. Secrets and ConfigMaps are never written.
+	// readOnly mounts a PersistentVolumeClaim read-only. Secrets and ConfigMaps are always read-only. Defaults to false.
 	// +optional
-	ReadOnly *bool `json:"readOnly,omitempty"` //nolint:kubeapilinter // As in a pod.
+	ReadOnly *bool `json:"readOnly,omitempty"` //nolint:kubeapilinter // Matches corev1.VolumeMount.
 
-	// secret is a Secret in the same namespace. Components run as users of their own: give files that they read the mode
-	// 0444, which is defaultMode 292.
+	// secret is a Secret in the same namespace.
 	// +optional
 	Secret *corev1.SecretVolumeSource `json:"secret,omitempty"`
 
@@ -165,20 +166,20 @@ type Mount struct {
 	// +optional
 	ConfigMap *corev1.ConfigMapVolumeSource `json:"configMap,omitempty"`
 
-	// persistentVolumeClaim is a claim in the same namespace.
+	// persistentVolumeClaim is a PersistentVolumeClaim in the same namespace.
 	// +optional
 	PersistentVolumeClaim *corev1.PersistentVolumeClaimVolumeSource `json:"persistentVolumeClaim,omitempty"`
 }
 
-// Manifest is a Secret, a ConfigMap or a claim whose files, named *.yaml, k0s applies to the workload cluster.
+// Manifest is a Secret, ConfigMap or PersistentVolumeClaim whose *.yaml files k0s applies to the workload cluster.
 //
-// +kubebuilder:validation:XValidation:rule="[has(self.secret), has(self.configMap), has(self.persistentVolumeClaim)].exists_one(x, x)",message="a manifest has exactly one of secret, configMap and persistentVolumeClaim"
+// +kubebuilder:validation:XValidation:rule="[has(self.secret), has(self.configMap), has(self.persistentVolumeClaim)].exists_one(x, x)",message="a manifest must have exactly one of secret, configMap and persistentVolumeClaim"
 type Manifest struct {
-	// name is the name of the stack of manifests in k0s.
+	// name is the name of the k0s manifest stack, which is a directory under /var/lib/k0s/manifests.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="name must be lower-case letters, digits and dashes"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')",message="name must consist of lowercase letters, digits and dashes, and must not start or end with a dash"
 	Name string `json:"name,omitempty"`
 
 	// secret is a Secret in the same namespace.
@@ -189,60 +190,63 @@ type Manifest struct {
 	// +optional
 	ConfigMap *corev1.ConfigMapVolumeSource `json:"configMap,omitempty"`
 
-	// persistentVolumeClaim is a claim in the same namespace. An old and a new pod read it at the same time, also on two nodes.
+	// persistentVolumeClaim is a PersistentVolumeClaim in the same namespace. During a rollout, the old and new pods mount
+	// it at the same time, possibly on different nodes.
 	// +optional
 	PersistentVolumeClaim *corev1.PersistentVolumeClaimVolumeSource `json:"persistentVolumeClaim,omitempty"`
 }
 
-// PodSettings say where and how the pods of k0s and etcd run.
+// PodSettings configures the scheduling and metadata of the k0s and etcd pods.
 type PodSettings struct {
-	// podMetadata are labels and annotations of the pods.
+	// podMetadata contains labels and annotations to add to the k0s and etcd pods.
 	// +optional
 	PodMetadata clusterv1.ObjectMeta `json:"podMetadata,omitempty,omitzero"`
 
-	// nodeSelector selects the nodes on which the pods may run.
+	// nodeSelector restricts the k0s and etcd pods to nodes with these labels.
 	// +optional
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
 
-	// affinity draws the pods to nodes and other pods, or away from them.
+	// affinity contains the scheduling affinity rules for the k0s and etcd pods.
 	// +optional
 	Affinity *corev1.Affinity `json:"affinity,omitempty"`
 
-	// tolerations let the pods run on nodes with taints.
+	// tolerations allow the k0s and etcd pods to run on tainted nodes.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=64
 	Tolerations []corev1.Toleration `json:"tolerations,omitempty"`
 
-	// topologySpreadConstraints spread the pods. Unset means over nodes and zones, as far as that is possible.
+	// topologySpreadConstraints control how the k0s and etcd pods are spread. Defaults to a best-effort spread across nodes
+	// and zones.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=16
 	TopologySpreadConstraints []corev1.TopologySpreadConstraint `json:"topologySpreadConstraints,omitempty"`
 
-	// priorityClassName is the priority class of the pods.
+	// priorityClassName is the PriorityClass of the k0s and etcd pods.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	PriorityClassName string `json:"priorityClassName,omitempty"`
 
-	// imagePullSecrets are Secrets in the same namespace with logins to registries.
+	// imagePullSecrets are Secrets in the same namespace with registry credentials for the pods' images.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=16
 	ImagePullSecrets []corev1.LocalObjectReference `json:"imagePullSecrets,omitempty"`
 
-	// serviceAccount is the ServiceAccount of the pods, for policies that go by it. Its token is not mounted.
+	// serviceAccount is the name of the pods' ServiceAccount, for use with admission or network policies. Its token is not
+	// mounted. Defaults to "default".
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	ServiceAccount string `json:"serviceAccount,omitempty"`
 
-	// patches change the pods and the Service where no field does: the last resort, because what they change may look
-	// different in the next release.
+	// patches modify the generated pod templates and Service. Use them only for settings that have no dedicated field,
+	// because the generated objects can change between provider releases.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1
@@ -254,143 +258,142 @@ type PodSettings struct {
 //
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="!has(self.apiPort) || !has(self.konnectivityPort) || self.apiPort != self.konnectivityPort",message="service.apiPort and service.konnectivityPort must differ",fieldPath=".konnectivityPort"
-// +kubebuilder:validation:XValidation:rule="!has(self.loadBalancerClass) || (has(self.type) && self.type == 'LoadBalancer')",message="service.loadBalancerClass needs service.type LoadBalancer",fieldPath=".loadBalancerClass"
+// +kubebuilder:validation:XValidation:rule="!has(self.loadBalancerClass) || (has(self.type) && self.type == 'LoadBalancer')",message="service.loadBalancerClass requires service.type LoadBalancer",fieldPath=".loadBalancerClass"
 type ServiceSpec struct {
-	// type is the type of the Service. Unset means ClusterIP, which serves machines in the same network.
+	// type is the type of the Service. Defaults to ClusterIP, which is reachable only from the management cluster's network.
+	// Once the endpoint is set, the type can be changed only if externalAddress is set.
 	// +optional
 	Type ServiceType `json:"type,omitempty"`
 
-	// apiPort is the port of the API server: the port of the Service and, for NodePort, the node port you want.
-	// Defaults to 30443 for LoadBalancer and to 6443 otherwise; the node port is then allocated.
+	// apiPort is the Service port of the API server. Defaults to 30443 for LoadBalancer and to 6443 otherwise. For NodePort,
+	// it is also the node port; if it is omitted, Kubernetes allocates the node port.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=65535
 	APIPort int32 `json:"apiPort,omitempty"`
 
-	// konnectivityPort is the port that the konnectivity agents of the machines dial: the port of the Service and, for
-	// NodePort, the node port you want. Defaults to 30132 for LoadBalancer and to 8132 otherwise; the node port is then
-	// allocated.
+	// konnectivityPort is the Service port for the konnectivity agents on the machines. Defaults to 30132 for LoadBalancer
+	// and to 8132 otherwise. For NodePort, it is also the node port; if it is omitted, Kubernetes allocates the node port.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=65535
 	KonnectivityPort int32 `json:"konnectivityPort,omitempty"`
 
-	// annotations are set on the Service, for the load balancer of the management cluster.
+	// annotations are added to the Service, for example to configure its load balancer.
 	// +optional
 	Annotations map[string]string `json:"annotations,omitempty"`
 
-	// loadBalancerClass picks a load balancer implementation of the management cluster.
+	// loadBalancerClass selects the load balancer implementation. Requires type LoadBalancer. Immutable.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=317
 	LoadBalancerClass string `json:"loadBalancerClass,omitempty"`
 }
 
-// StorageSpec says where the API server keeps its data.
+// StorageSpec configures the API server's datastore.
 //
 // +kubebuilder:validation:MinProperties=1
-// +kubebuilder:validation:XValidation:rule="(has(self.type) && self.type == 'kine') == has(self.kine)",message="storage.kine and storage.type kine belong together: set both or none",fieldPath=".kine"
-// +kubebuilder:validation:XValidation:rule="(has(self.type) && self.type == 'external') == has(self.external)",message="storage.external and storage.type external belong together: set both or none",fieldPath=".external"
-// +kubebuilder:validation:XValidation:rule="!has(self.etcd) || !has(self.type) || self.type == 'etcd'",message="storage.etcd needs storage.type etcd",fieldPath=".etcd"
+// +kubebuilder:validation:XValidation:rule="(has(self.type) && self.type == 'kine') == has(self.kine)",message="storage.kine is required if storage.type is kine, and forbidden otherwise",fieldPath=".kine"
+// +kubebuilder:validation:XValidation:rule="(has(self.type) && self.type == 'external') == has(self.external)",message="storage.external is required if storage.type is external, and forbidden otherwise",fieldPath=".external"
+// +kubebuilder:validation:XValidation:rule="!has(self.etcd) || !has(self.type) || self.type == 'etcd'",message="storage.etcd requires storage.type etcd",fieldPath=".etcd"
 type StorageSpec struct {
-	// type is the kind of storage. Unset means etcd. It is immutable.
+	// type is the datastore type: etcd (managed by the provider), kine or external. Defaults to etcd. Immutable.
 	// +optional
 	Type StorageType `json:"type,omitempty"`
 
-	// etcd configures the etcd run by this provider.
+	// etcd configures the etcd cluster that the provider manages. Allowed only if type is etcd.
 	// +optional
 	Etcd EtcdSpec `json:"etcd,omitempty,omitzero"`
 
-	// kine configures a database reached through kine.
+	// kine configures a database that the API server accesses through kine. Required if type is kine.
 	// +optional
 	Kine KineSpec `json:"kine,omitempty,omitzero"`
 
-	// external names an etcd that runs elsewhere.
+	// external configures the connection to a user-managed etcd cluster. Required if type is external.
 	// +optional
 	External ExternalEtcdSpec `json:"external,omitempty,omitzero"`
 }
 
-// ExternalEtcdSpec names an etcd that runs elsewhere. The keys of a cluster begin with /<namespace>/<cluster>/ there.
+// ExternalEtcdSpec identifies a user-managed etcd cluster. Each cluster uses the key prefix /<namespace>/<cluster>/.
 type ExternalEtcdSpec struct {
-	// endpoints are the URLs of its members, such as https://etcd-0.example.org:2379.
+	// endpoints are the client URLs of the etcd members, for example https://etcd-0.example.org:2379.
 	// +required
 	// +listType=set
 	// +kubebuilder:validation:MinItems=1
 	// +kubebuilder:validation:MaxItems=16
 	// +kubebuilder:validation:items:MaxLength=512
-	// +kubebuilder:validation:XValidation:rule="self.all(e, e.matches('^https://[^/,$ ]+$'))",message="endpoints must be https://host:port each, without a path"
+	// +kubebuilder:validation:XValidation:rule="self.all(e, e.matches('^https://[^/,$ ]+$'))",message="each endpoint must have the form https://host:port, without a path"
 	Endpoints []string `json:"endpoints,omitempty"`
 
-	// secretName is a Secret in the same namespace with ca.crt, the certificate of the CA of etcd, and tls.crt and tls.key, a
-	// certificate with which this cluster signs in there. When it is renewed, the control plane is rolled out with it.
+	// secretName is the name of a Secret in the same namespace that contains the etcd CA certificate (ca.crt) and a client
+	// certificate (tls.crt and tls.key). Renewing the client certificate triggers a rollout.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	SecretName string `json:"secretName,omitempty"`
 }
 
-// EtcdSpec configures the etcd run by this provider.
+// EtcdSpec configures the etcd cluster that the provider manages.
 //
 // +kubebuilder:validation:MinProperties=1
 type EtcdSpec struct {
-	// image is the etcd image, 3.6 or newer. Unset means the etcd release that k0s bundled when the cluster was made, with
-	// newer patches. etcd goes one minor at a time and never back. Changing the k0s image does not restart etcd.
+	// image is the etcd image, version 3.6 or later. Defaults to the provider's etcd image; an existing cluster moves to a
+	// newer default minor version only through spec.rollout.after. Minor versions cannot be skipped or downgraded.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=512
 	Image string `json:"image,omitempty"`
 
-	// replicas is the number of members of etcd, each with a volume of its own: 1, 3 or 5. With 3, one may fail, with 5 two. Unset
-	// means 3 where spec.replicas is more than 1, and 1 otherwise.
+	// replicas is the number of etcd members: 1, 3 or 5. Three members tolerate one failure, and five tolerate two.
+	// Defaults to 3 if spec.replicas is greater than 1, and to 1 otherwise.
 	// +optional
 	// +kubebuilder:validation:Enum=1;3;5
 	Replicas *int32 `json:"replicas,omitempty"`
 
-	// persistence describes the volume of each member.
+	// persistence configures the volume of each etcd member.
 	// +optional
 	Persistence EtcdPersistenceSpec `json:"persistence,omitempty,omitzero"`
 
-	// autoDeletePVCs is false to keep the PersistentVolumeClaim, with all data, when the control plane is deleted. Unset means
-	// that it is deleted, too.
+	// autoDeletePVCs controls whether the etcd PersistentVolumeClaims are deleted together with the Cluster. Set it to
+	// false to retain the data. Defaults to true.
 	// +optional
-	AutoDeletePVCs *bool `json:"autoDeletePVCs,omitempty"` //nolint:kubeapilinter // The existing k0smotron has it.
+	AutoDeletePVCs *bool `json:"autoDeletePVCs,omitempty"` //nolint:kubeapilinter // The type must match k0sproject's k0smotron.
 
-	// resources are the resources of the etcd container.
+	// resources are the requests and limits of the etcd container. Defaults to requests of 100m CPU and 128Mi memory.
 	// +optional
 	Resources corev1.ResourceRequirements `json:"resources,omitempty,omitzero"`
 }
 
-// EtcdPersistenceSpec describes the volume of etcd.
+// EtcdPersistenceSpec configures the volume of each etcd member.
 // +kubebuilder:validation:MinProperties=1
 type EtcdPersistenceSpec struct {
-	// storageClass is the StorageClass of the volume. Unset means the default class of the management cluster. It is
-	// immutable.
+	// storageClass is the StorageClass of the volumes. Defaults to the management cluster's default class. Immutable.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	StorageClass string `json:"storageClass,omitempty"`
 
-	// size is the size of the volume. Unset means 5Gi. 40 % of it, less on a small one, and at most 8Gi, is the quota of the database. A larger
-	// size grows the volume where its StorageClass allows that; a smaller one changes nothing.
+	// size is the size of each volume, at least 1Gi. Defaults to 5Gi. The etcd database quota is 40% of the size (less on
+	// small volumes), up to 8Gi. Increasing the size expands the volumes if the StorageClass allows it. Volumes never shrink.
 	// +optional
-	// +kubebuilder:validation:XValidation:rule="quantity(string(self)).isGreaterThan(quantity('1023Mi'))",message="size must be at least 1Gi: the log of etcd takes half of that"
+	// +kubebuilder:validation:XValidation:rule="quantity(string(self)).isGreaterThan(quantity('1023Mi'))",message="size must be at least 1Gi because the etcd write-ahead log needs up to 512Mi"
 	Size resource.Quantity `json:"size,omitempty,omitzero"`
 }
 
 // KineSpec configures a database reached through kine.
 //
 // +kubebuilder:validation:MinProperties=1
-// +kubebuilder:validation:XValidation:rule="!has(self.dataSourceURL)",message="dataSourceURL holds credentials, and they belong in a Secret: put the URL under the key K0SMOTRON_KINE_DATASOURCE_URL of a Secret in the same namespace and name that Secret in dataSourceSecretName",fieldPath=".dataSourceURL"
-// +kubebuilder:validation:XValidation:rule="has(self.dataSourceURL) || has(self.dataSourceSecretName)",message="dataSourceSecretName is required: the name of a Secret in the same namespace with the key K0SMOTRON_KINE_DATASOURCE_URL",fieldPath=".dataSourceSecretName"
+// +kubebuilder:validation:XValidation:rule="!has(self.dataSourceURL)",message="dataSourceURL is not supported because it contains credentials; store the URL under the key K0SMOTRON_KINE_DATASOURCE_URL of a Secret in the same namespace and set dataSourceSecretName",fieldPath=".dataSourceURL"
+// +kubebuilder:validation:XValidation:rule="has(self.dataSourceURL) || has(self.dataSourceSecretName)",message="dataSourceSecretName is required; set it to the name of a Secret in the same namespace with the key K0SMOTRON_KINE_DATASOURCE_URL",fieldPath=".dataSourceSecretName"
 type KineSpec struct {
-	// dataSourceURL is always refused; it is known only so that the refusal can say what to write instead.
+	// dataSourceURL is not supported, because the URL contains credentials. Use dataSourceSecretName instead.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=4096
 	DataSourceURL string `json:"dataSourceURL,omitempty"`
 
-	// dataSourceSecretName is the name of a Secret in the same namespace. Its key K0SMOTRON_KINE_DATASOURCE_URL holds
-	// the data source, for example postgres://user:password@host:5432/database.
+	// dataSourceSecretName is the name of a Secret in the same namespace. Its K0SMOTRON_KINE_DATASOURCE_URL entry must
+	// contain the data source URL, for example postgres://user:password@host:5432/database.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command bucket carries snapshots between the volume of a pod and a bucket. It is a program of its own in the image of the
-// manager: the clients of three clouds would be in the memory of every control plane otherwise.
+// Command bucket uploads and downloads etcd snapshots. It is a separate binary in the provider image, so that the cloud
+// SDKs do not increase the memory usage of the other binaries.
 package main
 
 import (

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command sidecar runs beside k0s and etcd in the pods of a control plane. It is a program of its own in the image of the manager,
-// which takes twice as much memory before it has done anything.
+// Command sidecar runs in every k0s and etcd pod. It is a separate binary in the provider image because the manager binary
+// uses twice as much memory at startup.
 package main
 
 import (

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# What the manager needs in its own namespace alone: the election of a leader, and its own pod, which tells the image
-# that the init containers of control plane pods run.
+# Permissions in the manager's own namespace: leader election, and reading its own pod to find the image for the init
+# containers and sidecars of control plane pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

@@ -21,33 +21,33 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 )
 
-// patience bounds what is done with a bucket: some libraries try for ever.
-const patience = 30 * time.Minute
+// commandTimeout limits a subcommand, because some cloud SDKs retry forever.
+const commandTimeout = 30 * time.Minute
 
-// variable is how the libraries of the clouds name what they read.
-var variable = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
+// envVarName matches the Secret keys that are exported as environment variables.
+var envVarName = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
 
 // Run runs a subcommand with its arguments.
 func Run(ctx context.Context, args []string) error {
 	if len(args) == 0 {
 		return errors.New(
-			"name a command: " + snapshots.BucketUpload + ", " + snapshots.BucketMarkVerified + " or " + snapshots.BucketDownload,
+			"specify a subcommand: " + snapshots.BucketUpload + ", " + snapshots.BucketMarkVerified + " or " + snapshots.BucketDownload,
 		)
 	}
 	flags := pflag.NewFlagSet(args[0], pflag.ContinueOnError)
 	url := flags.String("url", "", "URL of the bucket.")
-	credentials := flags.String("credentials", "", "Folder with a file for each variable with which to sign in.")
-	volume := flags.String("volume", "", "Folder that keeps snapshots in this pod.")
-	work := flags.String("work", "", "Folder that tells which snapshot was taken.")
-	name := flags.String("snapshot", "", "Snapshot to fetch.")
-	keep := flags.Int("keep", 0, "How many proven snapshots stay.")
+	credentials := flags.String("credentials", "", "Directory with one file per credential environment variable.")
+	volume := flags.String("volume", "", "Local directory for snapshots.")
+	work := flags.String("work", "", "Directory with the snapshot metadata.")
+	name := flags.String("snapshot", "", "Snapshot to download.")
+	keep := flags.Int("keep", 0, "Number of verified snapshots to retain.")
 	if err := flags.Parse(args[1:]); err != nil {
 		return err
 	}
-	if err := signIn(*credentials); err != nil {
+	if err := exportCredentials(*credentials); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, patience)
+	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
 	defer cancel()
 	opened, err := blob.OpenBucket(ctx, *url)
 	if err != nil {
@@ -61,29 +61,29 @@ func Run(ctx context.Context, args []string) error {
 	if args[0] == snapshots.BucketDownload {
 		return store.Download(ctx, *volume, *name)
 	}
-	taken, err := snapshots.ReadInfo(*work)
+	info, err := snapshots.ReadInfo(*work)
 	switch {
 	case err != nil:
 		return err
 	case args[0] == snapshots.BucketUpload:
-		return store.Upload(ctx, *volume, taken.Name)
+		return store.Upload(ctx, *volume, info.Name)
 	case args[0] == snapshots.BucketMarkVerified:
-		return store.MarkVerified(ctx, taken.Name, *keep)
+		return store.MarkVerified(ctx, info.Name, *keep)
 	}
-	return errors.New("there is no command " + args[0])
+	return errors.New("unknown subcommand " + args[0])
 }
 
-// signIn gives the libraries of the clouds the variables that a Secret holds.
-func signIn(dir string) error {
+// exportCredentials sets environment variables for the cloud SDKs from the files of a mounted Secret.
+func exportCredentials(dir string) error {
 	files, err := os.ReadDir(dir)
 	if err != nil {
 		return fmt.Errorf("reading credentials: %w", err)
 	}
 	for _, file := range files {
-		if !variable.MatchString(file.Name()) {
+		if !envVarName.MatchString(file.Name()) {
 			continue
 		}
-		value, err := os.ReadFile(filepath.Join(dir, file.Name())) //nolint:gosec // The pod's template names the folder.
+		value, err := os.ReadFile(filepath.Join(dir, file.Name())) //nolint:gosec // The path comes from the pod template.
 		if err == nil {
 			err = os.Setenv(file.Name(), string(value))
 		}

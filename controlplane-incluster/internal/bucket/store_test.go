@@ -38,25 +38,24 @@ func nameAt(hour int) string {
 	return "lion/" + snapshots.Name(testenv.Now.Add(time.Duration(hour)*time.Hour), 7)
 }
 
-// take leaves a snapshot where a backup does.
-func take(t *testing.T, name, content string) (folder string) {
+// writeSnapshot creates a snapshot file in a new temporary directory.
+func writeSnapshot(t *testing.T, name, content string) (dir string) {
 	t.Helper()
-	folder = t.TempDir()
-	require.NoError(t, os.MkdirAll(filepath.Join(folder, "lion"), 0o755))
-	require.NoError(t, os.WriteFile(filepath.Join(folder, name), []byte(content), 0o600))
-	return folder
+	dir = t.TempDir()
+	require.NoError(t, os.MkdirAll(filepath.Join(dir, "lion"), 0o755))
+	require.NoError(t, os.WriteFile(filepath.Join(dir, name), []byte(content), 0o600))
+	return dir
 }
 
-// TestSnapshotsAreEncrypted: what the bucket has is useless without the key, and a restore says what is wrong with it.
-func TestSnapshotsAreEncrypted(t *testing.T) {
+func TestStore_EncryptsSnapshots(t *testing.T) {
 	t.Parallel()
 	objects, old, name := memblob.OpenBucket(nil), newKey(t), nameAt(0)
 	secret := string(bytes.Repeat([]byte("a secret "), 50_000))
-	folder := take(t, name, secret)
-	require.NoError(t, newStore(t, objects, old).Upload(t.Context(), folder, name))
-	read, err := os.ReadFile(filepath.Join(folder, name))
+	dir := writeSnapshot(t, name, secret)
+	require.NoError(t, newStore(t, objects, old).Upload(t.Context(), dir, name))
+	read, err := os.ReadFile(filepath.Join(dir, name))
 	require.NoError(t, err)
-	assert.Equal(t, secret, string(read), "what the proof reads")
+	assert.Equal(t, secret, string(read), "the local file must be the decrypted download")
 
 	stored, err := objects.ReadAll(t.Context(), name+".age")
 	require.NoError(t, err)
@@ -65,52 +64,51 @@ func TestSnapshotsAreEncrypted(t *testing.T) {
 	key := newKey(t)
 	empty := t.TempDir()
 	require.ErrorContains(t, newStore(t, objects, key).Download(t.Context(), empty, name), "is encrypted with another key")
-	require.NoError(t, newStore(t, objects, key+old).Download(t.Context(), empty, name+".age"), "keys can be replaced")
+	require.NoError(t, newStore(t, objects, key+old).Download(t.Context(), empty, name+".age"), "a previous key must still decrypt")
 	next := nameAt(1)
 	require.NoError(t, objects.WriteAll(t.Context(), name+".verified", nil, nil))
 	require.ErrorContains(
 		t,
-		newStore(t, objects, key).Upload(t.Context(), take(t, next, "data"), next),
+		newStore(t, objects, key).Upload(t.Context(), writeSnapshot(t, next, "data"), next),
 		"is encrypted with another key",
-		"the old one would be lost, and nobody would notice",
+		"an upload must fail if older snapshots have become unreadable",
 	)
 
 	require.NoError(t, objects.WriteAll(t.Context(), name+".age", stored[:len(stored)/2], nil))
 	empty = t.TempDir()
 	require.ErrorContains(t, newStore(t, objects, old).Download(t.Context(), empty, name), "may be damaged")
 	assert.NoFileExists(t, filepath.Join(empty, name))
-	require.ErrorContains(t, newStore(t, objects, old).Download(t.Context(), empty, nameAt(1)), "there is no snapshot")
+	require.ErrorContains(t, newStore(t, objects, old).Download(t.Context(), empty, nameAt(1)), "does not exist in the bucket")
 }
 
-// TestOldSnapshotsGo: as in a volume.
-func TestOldSnapshotsGo(t *testing.T) {
+func TestStore_DeletesExpiredSnapshots(t *testing.T) {
 	t.Parallel()
 	objects := memblob.OpenBucket(nil)
 	store := newStore(t, objects, newKey(t))
 	require.NoError(t, objects.WriteAll(t.Context(), "lion/mine.db", nil, nil))
 	for hour := range 4 {
-		require.NoError(t, store.Upload(t.Context(), take(t, nameAt(hour), "data"), nameAt(hour)))
+		require.NoError(t, store.Upload(t.Context(), writeSnapshot(t, nameAt(hour), "data"), nameAt(hour)))
 		require.NoError(t, store.MarkVerified(t.Context(), nameAt(hour), 2))
 	}
 	for hour := 4; hour < 7; hour++ {
-		require.NoError(t, store.Upload(t.Context(), take(t, nameAt(hour), "data"), nameAt(hour)))
+		require.NoError(t, store.Upload(t.Context(), writeSnapshot(t, nameAt(hour), "data"), nameAt(hour)))
 	}
 	var left []string
-	list, failed := objects.List(nil).All(t.Context())
+	list, listErr := objects.List(nil).All(t.Context())
 	for object := range list {
 		left = append(left, object.Key)
 	}
-	require.NoError(t, failed())
+	require.NoError(t, listErr())
 	assert.Equal(t, []string{
 		nameAt(2) + ".age", nameAt(2) + ".verified", nameAt(3) + ".age", nameAt(3) + ".verified",
 		nameAt(5) + ".age", nameAt(6) + ".age", "lion/mine.db",
 	}, left)
 }
 
-func TestWrongKey(t *testing.T) {
+func TestNew_RejectsInvalidKeys(t *testing.T) {
 	t.Parallel()
 	for _, keys := range []string{"", "secret", "age1nxmcu2kdr3y93p8k7j0ekwvgqe9wnkepaglmwavzzrxqv4d9d5zqdy3hzd"} {
 		_, err := bucket.New(memblob.OpenBucket(nil), keys)
-		assert.EqualError(t, err, "encryption-key must hold what age-keygen writes, a line that begins with AGE-SECRET-KEY-1")
+		assert.EqualError(t, err, "encryption-key must contain the output of age-keygen: a line that starts with AGE-SECRET-KEY-1")
 	}
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package compat_test walks a control plane from its creation to its deletion under every supported release of Cluster
-// API: what the provider reads fits, and core finds what it writes.
+// Package compat_test creates and deletes a control plane with the CRDs of every supported Cluster API release, and checks
+// the contract fields that Cluster API reads.
 package compat_test
 
 import (
@@ -49,31 +49,31 @@ func TestMain(m *testing.M) {
 	}, func(e *testenv.Environment) { env = e }))
 }
 
-// answering is a hosted cluster that is well.
-type answering struct{}
+// healthyCluster is a fake workload cluster that passes every probe.
+type healthyCluster struct{}
 
-func (answering) Answer(controller.Access) controller.Answer {
+func (healthyCluster) Answer(controller.Access) controller.Answer {
 	return controller.Answer{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}, Storage: "uid"}
 }
 
-func (answering) ApplyConfig(context.Context, controller.Access, *unstructured.Unstructured) (bool, error) {
+func (healthyCluster) ApplyConfig(context.Context, controller.Access, *unstructured.Unstructured) (bool, error) {
 	return true, nil
 }
 
-func (answering) Ask(client.ObjectKey) {}
+func (healthyCluster) Ask(client.ObjectKey) {}
 
-func (answering) Opinion(context.Context, controller.Access) (clusterconfig.Status, error) {
+func (healthyCluster) Opinion(context.Context, controller.Access) (clusterconfig.Status, error) {
 	return clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}, nil
 }
 
-func (answering) Forget(client.ObjectKey) {}
+func (healthyCluster) Forget(client.ObjectKey) {}
 
 type noNodeEvents struct{}
 
 func (noNodeEvents) WatchNodes() error { return nil }
 
-// world is one Cluster. The test is core, the controllers of Kubernetes and the load balancer.
-type world struct {
+// fixture is one Cluster. It simulates Cluster API, the workload controllers and the load balancer.
+type fixture struct {
 	*testing.T
 
 	cluster    *clusterv1.Cluster
@@ -83,17 +83,17 @@ type world struct {
 func TestControlPlaneUnderEachRelease(t *testing.T) {
 	env.EachRelease(t, func(t *testing.T) {
 		t.Helper()
-		w := newWorld(t)
-		w.comeUp()
-		w.fitsTheContract()
-		w.goDown()
+		w := newFixture(t)
+		w.provision()
+		w.checkContract()
+		w.deleteControlPlane()
 	})
 }
 
-func newWorld(t *testing.T) *world {
+func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	clock := testenv.Clock()
-	w := &world{T: t, cluster: testenv.Cluster(env.Namespace(t), func(cluster *clusterv1.Cluster) {
+	w := &fixture{T: t, cluster: testenv.Cluster(env.Namespace(t), func(cluster *clusterv1.Cluster) {
 		cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = []string{"10.10.0.0/16"}
 		cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
 			APIGroup: controlplanev1.GroupVersion.Group, Kind: "K0smotronControlPlane", Name: testenv.ClusterName,
@@ -111,29 +111,29 @@ func newWorld(t *testing.T) *world {
 	w.create(testenv.OwnedBy(controlPlane, w.cluster, clusterv1.GroupVersion.WithKind("Cluster")))
 	w.reconciler = &controller.Reconciler{
 		Client: env.Client, Live: env.Client, Applier: apply.New(env.Client, fieldOwner),
-		Hosted: answering{}, Nodes: noNodeEvents{}, Issuer: pki.Issuer{Clock: clock, Random: rand.Reader}, Clock: clock,
+		Hosted: healthyCluster{}, Nodes: noNodeEvents{}, Issuer: pki.Issuer{Clock: clock, Random: rand.Reader}, Clock: clock,
 		Provider: desired.Provider{Image: "registry.example.org/manager:v0.1.0"},
 	}
 	return w
 }
 
-// create is strict: a field that the release does not know is an error.
-func (w *world) create(object client.Object) {
+// create uses strict field validation to detect fields that the Cluster API release does not have.
+func (w *fixture) create(object client.Object) {
 	w.Helper()
 	require.NoError(w.T, client.WithFieldValidation(env.Client, metav1.FieldValidationStrict).Create(w.Context(), object))
 }
 
-func (w *world) reconcile() {
+func (w *fixture) reconcile() {
 	w.Helper()
 	_, err := w.reconciler.Reconcile(w.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(w.cluster)})
 	require.NoError(w.T, err)
 }
 
-func (w *world) comeUp() {
+func (w *fixture) provision() {
 	w.Helper()
 	names := desired.Names{Namespace: w.cluster.Namespace, Cluster: w.cluster.Name}
 	w.reconcile()
-	w.giveAddress(names.Service())
+	w.assignAddress(names.Service())
 	w.reconcile()
 	w.runEtcd(names.Etcd())
 	w.runK0s(names.Deployment())
@@ -142,7 +142,7 @@ func (w *world) comeUp() {
 	}
 }
 
-func (w *world) giveAddress(name string) {
+func (w *fixture) assignAddress(name string) {
 	w.Helper()
 	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: w.cluster.Namespace, Name: name}}
 	env.Get(w.T, service)
@@ -150,8 +150,8 @@ func (w *world) giveAddress(name string) {
 	require.NoError(w.T, env.Client.Status().Update(w.Context(), service))
 }
 
-// runEtcd is the StatefulSet controller.
-func (w *world) runEtcd(name string) {
+// runEtcd simulates the StatefulSet controller.
+func (w *fixture) runEtcd(name string) {
 	w.Helper()
 	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: w.cluster.Namespace, Name: name}}
 	env.Get(w.T, set)
@@ -162,8 +162,8 @@ func (w *world) runEtcd(name string) {
 	require.NoError(w.T, env.Client.Status().Update(w.Context(), set))
 }
 
-// runK0s is the Deployment controller and the kubelet.
-func (w *world) runK0s(name string) {
+// runK0s simulates the Deployment controller and the kubelet.
+func (w *fixture) runK0s(name string) {
 	w.Helper()
 	deployment := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: w.cluster.Namespace, Name: name}}
 	env.Get(w.T, deployment)
@@ -181,9 +181,9 @@ func (w *world) runK0s(name string) {
 	})
 }
 
-// fitsTheContract follows the Cluster's reference as core does: by the label of our CRD, to fields that core knows by
-// their paths alone. Releases before 1.14 read status.version, later ones status.versions.
-func (w *world) fitsTheContract() {
+// checkContract resolves the control plane through the CRD's contract label and reads its fields by path, as Cluster API
+// does. Releases before 1.14 read status.version, and later releases read status.versions.
+func (w *fixture) checkContract() {
 	w.Helper()
 	env.Get(w.T, w.cluster)
 	controlPlane, err := external.GetObjectFromContractVersionedRef(
@@ -201,7 +201,7 @@ func (w *world) fitsTheContract() {
 		"status.availableReplicas":                      int64(1),
 		"status.upToDateReplicas":                       int64(1),
 	} {
-		assert.Equal(w.T, want, at(controlPlane, path), path)
+		assert.Equal(w.T, want, fieldAt(controlPlane, path), path)
 	}
 	for conditionType, want := range map[string]string{
 		"Available": "True", "RollingOut": "False", "ScalingUp": "False", "ScalingDown": "False",
@@ -209,7 +209,7 @@ func (w *world) fitsTheContract() {
 		assert.Equal(w.T, want, condition(w.T, controlPlane, conditionType), conditionType)
 	}
 
-	// What core makes of it; the release must take it, and we must not mind.
+	// Update the Cluster as Cluster API would. This must not cause a write to the control plane.
 	w.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: address, Port: 30443}
 	require.NoError(w.T, env.Client.Update(w.Context(), w.cluster))
 	w.cluster.Status.Initialization.ControlPlaneInitialized = new(true)
@@ -221,8 +221,8 @@ func (w *world) fitsTheContract() {
 	assert.Equal(w.T, controlPlane.GetResourceVersion(), kept.GetResourceVersion(), "nothing is left to write")
 }
 
-// goDown deletes the control plane, which waits for the last Machine.
-func (w *world) goDown() {
+// deleteControlPlane checks that deletion waits for the last Machine and then completes.
+func (w *fixture) deleteControlPlane() {
 	w.Helper()
 	machine := testenv.Machine(w.cluster.Namespace, "worker")
 	w.create(machine)
@@ -242,11 +242,11 @@ func (w *world) goDown() {
 		require.NoError(w.T, err)
 		w.removePods()
 	}
-	require.Fail(w.T, "the control plane stays", "%v", controlPlane.Status.Conditions)
+	require.Fail(w.T, "the control plane was not deleted", "%v", controlPlane.Status.Conditions)
 }
 
-// removePods is the garbage collector.
-func (w *world) removePods() {
+// removePods simulates the garbage collector.
+func (w *fixture) removePods() {
 	w.Helper()
 	for _, kind := range []client.Object{&appsv1.Deployment{}, &appsv1.StatefulSet{}, &corev1.Pod{}} {
 		require.NoError(w.T, env.Client.DeleteAllOf(
@@ -254,7 +254,7 @@ func (w *world) removePods() {
 	}
 }
 
-func at(object *unstructured.Unstructured, path string) any {
+func fieldAt(object *unstructured.Unstructured, path string) any {
 	value, _, err := unstructured.NestedFieldNoCopy(object.Object, strings.Split(path, ".")...)
 	if err != nil {
 		return err
@@ -262,7 +262,7 @@ func at(object *unstructured.Unstructured, path string) any {
 	return value
 }
 
-// condition is the status of a condition.
+// condition returns the status of a condition, or nil if it is absent.
 func condition(t *testing.T, object *unstructured.Unstructured, conditionType string) any {
 	t.Helper()
 	conditions, _, err := unstructured.NestedSlice(object.Object, "status", "conditions")

@@ -16,35 +16,36 @@ import (
 	"go.uber.org/zap"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
-func claimCommand(flags *pflag.FlagSet) func(context.Context) error {
+func claimPrefixCommand(flags *pflag.FlagSet) func(context.Context) error {
 	claim := PrefixClaim{}
 	flags.StringSliceVar(&claim.Endpoints, "endpoints", nil, "URLs of etcd.")
-	flags.StringVar(&claim.CA, "ca", "", "File with the certificate of its CA.")
-	flags.StringVar(&claim.Cert, "cert", "", "File with a certificate for it.")
-	flags.StringVar(&claim.Key, "key", "", "File with the key of that.")
-	flags.StringVar(&claim.Prefix, "prefix", "", "What the keys of the cluster begin with.")
-	flags.StringVar(&claim.Storage, "storage", "", "File that names the storage of the cluster, once there is one.")
-	flags.StringVar(&claim.Owner, "owner", "", "File that names the control plane.")
+	flags.StringVar(&claim.CA, "ca", "", "Path of the etcd CA certificate.")
+	flags.StringVar(&claim.Cert, "cert", "", "Path of the client certificate.")
+	flags.StringVar(&claim.Key, "key", "", "Path of the client key.")
+	flags.StringVar(&claim.Prefix, "prefix", "", "Key prefix of the cluster in etcd.")
+	flags.StringVar(&claim.Storage, "storage", "", "File with the storage ID; absent before initialization.")
+	flags.StringVar(&claim.Owner, "owner", "", "File with the UID of the control plane.")
 	return claim.Acquire
 }
 
-// Claim is a part of the keys of an etcd that others use, too. Two clusters in one part would destroy each other.
+// PrefixClaim reserves a key prefix in a shared etcd. Two clusters with the same prefix would corrupt each other's data.
 type PrefixClaim struct {
-	// Endpoints are the URLs of etcd; CA, Cert and Key the files for it.
+	// Endpoints are the etcd client URLs. CA, Cert and Key are the paths of the TLS files.
 	Endpoints     []string
 	CA, Cert, Key string
-	// Prefix is what the keys begin with.
+	// Prefix is the cluster's key prefix.
 	Prefix string
-	// Storage is the file that names the storage of the cluster, once there is one, Owner that which names its control plane.
+	// Storage is the file with the storage ID, which exists after initialization. Owner is the file with the control plane UID.
 	Storage, Owner string
 }
 
-// Take takes the part if nothing is there. Once the cluster has data, they have to be there: an API server must not even begin to write
-// among those of another one.
+// Acquire reserves an unused prefix for a new cluster. For an initialized cluster, it checks that the prefix contains that
+// cluster's data. It returns an error otherwise, so that the API server never starts on another cluster's data.
 func (c *PrefixClaim) Acquire(ctx context.Context) error {
-	known, err := sidecar.StorageID(c.Storage)
+	storageID, err := sidecar.StorageID(c.Storage)
 	if err != nil {
 		return err
 	}
@@ -53,67 +54,66 @@ func (c *PrefixClaim) Acquire(ctx context.Context) error {
 		return err
 	}
 	defer func() { _ = client.Close() }()
-	ctx, cancel := context.WithTimeout(ctx, questionTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if first := strings.TrimSuffix(c.Prefix, "/") + "/"; known == "" {
-		err = c.begin(ctx, client, first)
+	if prefix := strings.TrimSuffix(c.Prefix, "/") + "/"; storageID == "" {
+		err = c.reserve(ctx, client, prefix)
 	} else {
-		err = c.goOn(ctx, client, first, known)
+		err = c.verifyData(ctx, client, prefix, storageID)
 	}
 	return err
 }
 
-// begin takes a part in which there is nothing.
-func (c *PrefixClaim) begin(ctx context.Context, client clientv3.KV, first string) error {
+// reserve writes the owner key if the prefix is empty. It also succeeds if this control plane already owns the prefix.
+func (c *PrefixClaim) reserve(ctx context.Context, client clientv3.KV, prefix string) error {
 	owner, err := os.ReadFile(c.Owner)
 	if err != nil {
-		return fmt.Errorf("reading who this control plane is: %w", err)
+		return fmt.Errorf("reading the control plane UID: %w", err)
 	}
-	key := path.Join(first, "k0smotron.io/owner")
-	answer, err := client.Txn(ctx).
-		If(clientv3.Compare(clientv3.CreateRevision(first), "=", 0).WithPrefix()).
+	key := path.Join(prefix, "k0smotron.io/owner")
+	response, err := client.Txn(ctx).
+		If(clientv3.Compare(clientv3.CreateRevision(prefix), "=", 0).WithPrefix()).
 		Then(clientv3.OpPut(key, string(owner))).
 		Else(clientv3.OpGet(key)).Commit()
 	if err != nil {
-		return fmt.Errorf("asking etcd at %s whether anybody uses %s: %w", strings.Join(c.Endpoints, " and "), first, err)
+		return fmt.Errorf("reserving prefix %s in etcd at %s: %w", prefix, strings.Join(c.Endpoints, ", "), err)
 	}
-	if answer.Succeeded {
+	if response.Succeeded {
 		return nil
 	}
-	if found := answer.Responses[0].GetResponseRange().Kvs; len(found) == 1 && string(found[0].Value) == string(owner) {
+	if found := response.Responses[0].GetResponseRange().Kvs; len(found) == 1 && string(found[0].Value) == string(owner) {
 		return nil
 	}
 	return fmt.Errorf(
-		"there are data below %s in this etcd already, and two clusters in one place destroy each other. Are they those of "+
-			"this cluster? See \"An etcd of your own\" in the documentation of storage; the UID is %s. Else give this Cluster another name",
-		first,
-		owner,
+		"etcd prefix %s already contains data; use another Cluster name, or, if the data belongs to this cluster "+
+			"(control plane UID %s), see %s",
+		prefix, owner, docs.EtcdPrefixInUse,
 	)
 }
 
-// goOn looks for the data of the cluster.
-func (c *PrefixClaim) goOn(ctx context.Context, client clientv3.KV, first, known string) error {
-	answer, err := client.Get(ctx, first+"namespaces/kube-system")
+// verifyData checks that the kube-system namespace under the prefix has the expected UID.
+func (c *PrefixClaim) verifyData(ctx context.Context, client clientv3.KV, prefix, storageID string) error {
+	response, err := client.Get(ctx, prefix+"namespaces/kube-system")
 	if err != nil {
-		return fmt.Errorf("asking etcd at %s for the data below %s: %w", strings.Join(c.Endpoints, " and "), first, err)
+		return fmt.Errorf("reading prefix %s from etcd at %s: %w", prefix, strings.Join(c.Endpoints, ", "), err)
 	}
-	if len(answer.Kvs) == 0 {
-		return fmt.Errorf("this etcd has no data below %s, but the cluster has had some: set the endpoints back", first)
+	if len(response.Kvs) == 0 {
+		return fmt.Errorf("etcd prefix %s has no data, but the cluster is initialized; revert spec.storage.external.endpoints", prefix)
 	}
-	// One that is encrypted says nothing here. The API server is asked once it can read it.
-	if value := answer.Kvs[0].Value; !bytes.Contains(value, []byte(known)) && !bytes.HasPrefix(value, []byte("k8s:enc:")) {
-		return fmt.Errorf("the data below %s in this etcd are those of another cluster: set the endpoints back", first)
+	// An encrypted namespace cannot be checked here. The health sidecar checks it later through the API server.
+	if value := response.Kvs[0].Value; !bytes.Contains(value, []byte(storageID)) && !bytes.HasPrefix(value, []byte("k8s:enc:")) {
+		return fmt.Errorf("etcd prefix %s contains the data of another cluster; revert spec.storage.external.endpoints", prefix)
 	}
 	return nil
 }
 
 func (c *PrefixClaim) connect() (*clientv3.Client, error) {
 	files := transport.TLSInfo{CertFile: c.Cert, KeyFile: c.Key, TrustedCAFile: c.CA}
-	secure, err := files.ClientConfig()
+	tlsConfig, err := files.ClientConfig()
 	if err != nil {
 		return nil, fmt.Errorf("reading the certificate for etcd: %w", err)
 	}
-	client, err := clientv3.New(clientv3.Config{Endpoints: c.Endpoints, TLS: secure, Logger: zap.NewNop()})
+	client, err := clientv3.New(clientv3.Config{Endpoints: c.Endpoints, TLS: tlsConfig, Logger: zap.NewNop()})
 	if err != nil {
 		return nil, fmt.Errorf("connecting to etcd: %w", err)
 	}

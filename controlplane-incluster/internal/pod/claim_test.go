@@ -15,13 +15,12 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/etcds"
 )
 
-// TestClaim: of two clusters that would have their data in one place, the second is not started.
-func TestClaim(t *testing.T) {
+func TestPrefixClaim_RejectsPrefixOfAnotherCluster(t *testing.T) {
 	t.Parallel()
 	member := etcds.StartSingle(t, 32<<20)
 	dir := t.TempDir()
 	storage := filepath.Join(dir, "storage")
-	take := func(owner, prefix string) error {
+	acquire := func(owner, prefix string) error {
 		file := filepath.Join(dir, owner)
 		require.NoError(t, os.WriteFile(file, []byte(owner), 0o600))
 		claim := pod.PrefixClaim{
@@ -31,17 +30,17 @@ func TestClaim(t *testing.T) {
 		}
 		return claim.Acquire(t.Context())
 	}
-	require.NoError(t, take("one", "/zoo/tiger"))
-	require.NoError(t, take("one", "/zoo/tiger"), "a pod may start again")
-	require.NoError(t, take("two", "/zoo/tig"), "that is another place")
-	require.ErrorContains(t, take("two", "/zoo/tiger"), "there are data below /zoo/tiger/")
+	require.NoError(t, acquire("one", "/zoo/tiger"))
+	require.NoError(t, acquire("one", "/zoo/tiger"), "the claim must be idempotent")
+	require.NoError(t, acquire("two", "/zoo/tig"), "a shorter name is a different prefix")
+	require.ErrorContains(t, acquire("two", "/zoo/tiger"), "/zoo/tiger/ already contains data")
 	_, err := member.Client.Put(t.Context(), "/old/namespaces/kube-system", "..uid-of-old..")
 	require.NoError(t, err)
-	require.ErrorContains(t, take("two", "/old"), "there are data below /old/")
+	require.ErrorContains(t, acquire("two", "/old"), "/old/ already contains data")
 
 	require.NoError(t, os.WriteFile(storage, []byte("uid-of-old"), 0o600))
-	require.NoError(t, take("two", "/old"), "the data tell whose they are")
-	require.ErrorContains(t, take("two", "/elsewhere"), "has no data below /elsewhere/")
+	require.NoError(t, acquire("two", "/old"), "a matching storage ID needs no owner key")
+	require.ErrorContains(t, acquire("two", "/elsewhere"), "/elsewhere/ has no data")
 	require.NoError(t, os.WriteFile(storage, []byte("uid-of-new"), 0o600))
-	assert.ErrorContains(t, take("two", "/old"), "are those of another cluster")
+	assert.ErrorContains(t, acquire("two", "/old"), "the data of another cluster")
 }

@@ -22,14 +22,15 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
 var errNoData = errors.New(
-	"the volume of etcd is empty, but the cluster has had data: nothing is started, so that workloads run on; " +
-		"bring the volume back or restore a snapshot into it, see \"When the data is gone\" in the documentation of storage",
+	"the etcd volume is empty, but the cluster had data; etcd will not start, to protect running workloads. " +
+		"Reattach the volume or restore a snapshot; see " + docs.EtcdVolumeEmpty,
 )
 
-// ExitCode is how the program ends with an error. One of the guard's is told apart: no other means that data are lost.
+// ExitCode returns the process exit code for err: etcd.ExitCodeNoData if the cluster's data is missing, and 1 otherwise.
 func ExitCode(err error) int {
 	if errors.Is(err, errNoData) || errors.Is(err, errNoCluster) {
 		return etcd.ExitCodeNoData
@@ -37,41 +38,41 @@ func ExitCode(err error) int {
 	return 1
 }
 
-func guardCommand(flags *pflag.FlagSet) func(context.Context) error {
+func checkDataCommand(flags *pflag.FlagSet) func(context.Context) error {
 	guard := Guard{}
 	flags.StringVar(&guard.Data, "data", "", "Data directory of etcd.")
-	flags.StringVar(&guard.Storage, "storage", "", "File that names the storage of the cluster, once there is one.")
-	flags.StringVar(&guard.Members, "members", "", "URL at which the other members of etcd answer.")
-	flags.StringVar(&guard.PKI, "pki", "", "Folder with the certificates of this member.")
+	flags.StringVar(&guard.Storage, "storage", "", "File with the storage ID; absent before initialization.")
+	flags.StringVar(&guard.Members, "members", "", "Client URL of the other etcd members.")
+	flags.StringVar(&guard.PKI, "pki", "", "Directory with the etcd certificates.")
 	flags.StringVar(&guard.State, "state", "", "Whether this member starts a cluster (new) or joins one (existing).")
-	flags.StringVar(&guard.PeerURL, "peer-url", "", "URL at which this member is reached by the others.")
+	flags.StringVar(&guard.PeerURL, "peer-url", "", "Peer URL of this member.")
 	guard.ForceNewCluster = os.Getenv(etcd.EnvForceNewCluster) != ""
 	return guard.Check
 }
 
-// Guard refuses an etcd without data to a cluster that had some. An empty etcd would serve an empty cluster under the same
-// name and CA, and the kubelets that find no pods there would stop every workload; and a member that has forgotten what it has
-// agreed to could cost the others what they have written.
+// Guard prevents etcd from starting on an empty volume once the cluster has data. An empty etcd would serve an empty
+// cluster with the same address and CA, and the kubelets would stop all workloads. A member that has lost its Raft log
+// could also cause the other members to lose committed writes.
 type Guard struct {
-	// Data is the data directory of etcd, Storage the file that names the storage of the cluster, once there is one.
+	// Data is the etcd data directory. Storage is the file with the storage ID, which exists after initialization.
 	Data, Storage string
-	// Members is where other members answer, PKI the folder with the certificates for that.
+	// Members is the client URL of the other members. PKI is the directory with the certificates for that connection.
 	Members, PKI string
-	// PeerURL is how etcd knows this member, State whether it starts a cluster (new) or joins one (existing).
+	// PeerURL identifies this member in the member list. State is the initial cluster state: "new" or "existing".
 	PeerURL, State string
-	// Alone tells that it starts without the others.
+	// ForceNewCluster is true if the member starts as a single-member cluster for a quorum recovery.
 	ForceNewCluster bool
 }
 
-// Check tells why etcd must not start. A member that etcd has added and that has never started may.
+// Check returns an error if etcd must not start. A newly added member that has never started may have an empty volume.
 func (g *Guard) Check(ctx context.Context) error {
-	known, err := sidecar.StorageID(g.Storage)
-	if err != nil || known == "" {
+	storageID, err := sidecar.StorageID(g.Storage)
+	if err != nil || storageID == "" {
 		return err
 	}
 	database := filepath.Join(g.Data, "member", "snap", "db")
 	if _, err := os.Stat(database); err == nil && g.ForceNewCluster {
-		return g.beginAlone(database)
+		return g.prepareForceNewCluster(database)
 	} else if err == nil || !errors.Is(err, fs.ErrNotExist) {
 		return err
 	}
@@ -81,9 +82,9 @@ func (g *Guard) Check(ctx context.Context) error {
 	isNew, err := g.isNew(ctx)
 	if err != nil {
 		return fmt.Errorf(
-			"the volume of etcd is empty, and no other member answers that could tell whether this one is new; if "+
-				"none will, see \"When the data is gone\" in the documentation of storage: %w",
-			err,
+			"the etcd volume is empty, and no other member responds to confirm that this member is new; if "+
+				"the other members cannot be recovered, see %s (%w)",
+			docs.EtcdVolumeEmpty, err,
 		)
 	}
 	if !isNew {
@@ -92,8 +93,9 @@ func (g *Guard) Check(ctx context.Context) error {
 	return nil
 }
 
-// beginAlone lets a member go on with the data that it has. Of a learner's list etcd would remove all that vote, and panic.
-func (g *Guard) beginAlone(path string) error {
+// prepareForceNewCluster strips the Raft state from a learner's database so that it can bootstrap a new cluster.
+// Otherwise --force-new-cluster would remove all voters from the member list and panic.
+func (g *Guard) prepareForceNewCluster(path string) error {
 	if err := checkCluster(path, ""); err != nil {
 		return err
 	}
@@ -105,15 +107,15 @@ func (g *Guard) beginAlone(path string) error {
 	return database.Update(func(tx *bbolt.Tx) error {
 		members := tx.Bucket([]byte("members"))
 		if members == nil {
-			return nil // It was prepared before, and etcd has not started since.
+			return nil // A previous run has already prepared the database.
 		}
-		if !g.learns(members) {
-			return nil // It has a log of what it has agreed to, which names revisions as they are.
+		if !g.isLearner(members) {
+			return nil // A voter replays its write-ahead log, which refers to the unmodified revisions.
 		}
 		if err := skipRevisions(tx); err != nil {
 			return err
 		}
-		// First, because afterwards nothing tells that it was a learner.
+		// Delete the log before the transaction commits, because a retry could no longer detect a learner.
 		if err := os.RemoveAll(filepath.Join(g.Data, "member", "wal")); err != nil {
 			return err
 		}
@@ -127,20 +129,20 @@ func (g *Guard) beginAlone(path string) error {
 	})
 }
 
-// skipRevisions does what etcdutl does when it restores a snapshot: the API servers may have seen what this member has not.
+// skipRevisions bumps and compacts the revision like etcdutl, because API servers may have seen later revisions.
 func skipRevisions(tx *bbolt.Tx) error {
 	keys := tx.Bucket([]byte("key"))
 	last, _ := keys.Cursor().Last()
 	before := binary.BigEndian.Uint64(last)
-	skipped := snapshots.RevisionsToSkip(int64(before), clock.RealClock{}.Now()) //nolint:gosec // etcd counts with this type.
-	revision := make([]byte, 17)                                                 // Two numbers with a line between them.
+	skipped := snapshots.RevisionsToSkip(int64(before), clock.RealClock{}.Now()) //nolint:gosec // etcd revisions are int64.
+	revision := make([]byte, 17)                                                 // The format is <main>_<sub>, 8 bytes each.
 	binary.BigEndian.PutUint64(revision, before+uint64(skipped))                 //nolint:gosec // It is never negative.
 	revision[8] = '_'
 	return errors.Join(keys.Put(revision, nil), tx.Bucket([]byte("meta")).Put([]byte("scheduledCompactRev"), revision))
 }
 
-// learns tells whether a list of members in a database has this one as a learner.
-func (g *Guard) learns(members *bbolt.Bucket) bool {
+// isLearner reports whether the stored member list contains this member as a learner.
+func (g *Guard) isLearner(members *bbolt.Bucket) bool {
 	err := members.ForEach(func(_, value []byte) error {
 		member := struct {
 			PeerURLs  []string `json:"peerURLs"`
@@ -160,7 +162,7 @@ func (g *Guard) isNew(ctx context.Context) (bool, error) {
 		return false, err
 	}
 	defer func() { _ = client.Close() }()
-	ctx, cancel := context.WithTimeout(ctx, questionTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	list, err := client.MemberList(ctx)
 	if err != nil {

@@ -17,19 +17,18 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/etcds"
 )
 
-// TestGuard: an etcd without data starts for a new cluster, and never for one that has had data.
-func TestGuard(t *testing.T) {
+func TestGuard_RejectsEmptyVolumeAfterInitialization(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		storage string
 		files   []string
 		want    string
 	}{
-		"NewCluster":      {},
-		"FirstStartAgain": {files: []string{"member/snap/db"}},
-		"Restart":         {storage: "uid\n", files: []string{"member/snap/db", "member/wal/0.wal"}},
-		"VolumeLost":      {storage: "uid", want: "bring the volume back or restore a snapshot"},
-		"NearlyEmpty":     {storage: "uid", files: []string{"lost+found/a"}, want: "empty"},
+		"NewCluster":                  {},
+		"RestartBeforeInitialization": {files: []string{"member/snap/db"}},
+		"Restart":                     {storage: "uid\n", files: []string{"member/snap/db", "member/wal/0.wal"}},
+		"VolumeLost":                  {storage: "uid", want: "Reattach the volume or restore a snapshot"},
+		"NearlyEmpty":                 {storage: "uid", files: []string{"lost+found/a"}, want: "empty"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -56,11 +55,10 @@ func TestGuard(t *testing.T) {
 		})
 	}
 	guard := pod.Guard{Data: t.TempDir(), Storage: t.TempDir()}
-	require.Error(t, guard.Check(t.Context()), "an identity that cannot be read is no new cluster")
+	require.Error(t, guard.Check(t.Context()), "an unreadable storage ID must not count as a new cluster")
 }
 
-// TestGuardLetsNewMembersStart: one that etcd has added and that has never started has no data to miss. One that had some does.
-func TestGuardLetsNewMembersStart(t *testing.T) {
+func TestGuard_AllowsNewMembers(t *testing.T) {
 	t.Parallel()
 	first := etcds.StartSingle(t, 32<<20)
 	second := etcds.New(t, "second", first)
@@ -73,21 +71,21 @@ func TestGuardLetsNewMembersStart(t *testing.T) {
 		PKI:     first.PKI,
 		PeerURL: second.PeerURL,
 	}
-	require.ErrorContains(t, guard.Check(t.Context()), "the volume of etcd is empty", "nobody knows it")
+	require.ErrorContains(t, guard.Check(t.Context()), "the etcd volume is empty", "the member has not been added")
 
 	_, err := first.Client.MemberAddAsLearner(t.Context(), []string{second.PeerURL})
 	require.NoError(t, err)
-	require.Error(t, guard.Check(t.Context()), "it would start a cluster of its own")
+	require.Error(t, guard.Check(t.Context()), "the member would bootstrap a separate cluster")
 	guard.State = "existing"
 	require.NoError(t, guard.Check(t.Context()))
 
 	second.Start(32<<20, "m="+first.PeerURL+",second="+second.PeerURL)
 	require.Eventually(t, func() bool { return guard.Check(t.Context()) != nil }, 30*time.Second, 100*time.Millisecond,
-		"it has started, and its data are gone")
+		"a member that has started before must have data")
 }
 
-// TestALearnerGoesOnAlone: it has learned all, and the only voter is lost. Once it has begun, it starts as every other member.
-func TestALearnerGoesOnAlone(t *testing.T) {
+// The only voter is lost after a learner has caught up. The learner must start a new cluster and then restart normally.
+func TestGuard_RecoversFromLearner(t *testing.T) {
 	t.Parallel()
 	const quota = 32 << 20
 	first := etcds.StartSingle(t, quota)
@@ -99,7 +97,7 @@ func TestALearnerGoesOnAlone(t *testing.T) {
 	require.NoError(t, os.WriteFile(storage, []byte("uid"), 0o600))
 	guard := pod.Guard{Data: second.Data, Storage: storage, PeerURL: second.PeerURL, State: "new", ForceNewCluster: true}
 	second.Stop()
-	require.ErrorContains(t, guard.Check(t.Context()), "holds no Kubernetes cluster", "it has learned nothing yet")
+	require.ErrorContains(t, guard.Check(t.Context()), "contains no Kubernetes cluster", "the learner has no cluster data yet")
 
 	const key = "/registry/namespaces/kube-system"
 	_, err = first.Client.Put(t.Context(), key, "uid")
@@ -109,23 +107,23 @@ func TestALearnerGoesOnAlone(t *testing.T) {
 		got, err := second.Client.Get(t.Context(), key, clientv3.WithSerializable())
 		return err == nil && got.Count == 1
 	}, 30*time.Second, 100*time.Millisecond)
-	seen, err := first.Client.Put(t.Context(), "/registry/later", "than the learner may know")
+	seen, err := first.Client.Put(t.Context(), "/registry/later", "possibly not replicated")
 	require.NoError(t, err)
 	first.Stop()
-	for _, alone := range []bool{true, true, false} {
+	for _, force := range []bool{true, true, false} {
 		second.Stop()
-		guard.ForceNewCluster = alone
-		for range 2 { // etcd need not start after the first.
+		guard.ForceNewCluster = force
+		for range 2 { // The check must be idempotent.
 			require.NoError(t, guard.Check(t.Context()))
 		}
-		second.Start(quota, "", map[bool]string{true: etcd.EnvForceNewCluster + "=true"}[alone])
+		second.Start(quota, "", map[bool]string{true: etcd.EnvForceNewCluster + "=true"}[force])
 		got, err := second.Client.Get(t.Context(), key)
 		require.NoError(t, err)
 		require.EqualValues(t, 1, got.Count)
 		require.Greater(t, got.Header.Revision, seen.Header.Revision+int64(time.Second/time.Microsecond))
 	}
 	watched := <-second.Client.Watch(t.Context(), key, clientv3.WithRev(seen.Header.Revision))
-	require.ErrorIs(t, watched.Err(), rpctypes.ErrCompacted, "whoever watches reads all again")
+	require.ErrorIs(t, watched.Err(), rpctypes.ErrCompacted, "watchers must be forced to relist")
 	listed, err := second.Client.MemberList(t.Context())
 	require.NoError(t, err)
 	require.Len(t, listed.Members, 1)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package pod holds the subcommands of the manager that guard, save and restore the data of a control plane from inside of its
-// pods. They run once, beside every k0s and etcd image, and need no shell. What runs all the time is in package sidecar.
+// Package pod implements the one-shot subcommands that check, back up and restore a control plane's data. They run in init
+// containers and Jobs, and need no shell or tools from the k0s and etcd images. Package sidecar has the long-running ones.
 package pod
 
 import (
@@ -17,22 +17,22 @@ import (
 )
 
 const (
-	// questionTime bounds one question to etcd.
-	questionTime = 4 * time.Second
-	// partSuffix marks a file that is not whole yet.
+	// requestTimeout limits one etcd request.
+	requestTimeout = 4 * time.Second
+	// partSuffix marks a partially written file.
 	partSuffix = ".part"
-	modeFolder = 0o755
+	modeDir    = 0o755
 	modeFile   = 0o600
 )
 
 func commands() sidecar.Commands {
 	return sidecar.Commands{
-		"check-data": guardCommand, "claim-prefix": claimCommand,
-		"snapshot": snapshotCommand, "verify": proveCommand, "remove": removeCommand, "install-data": restoredCommand,
+		"check-data": checkDataCommand, "claim-prefix": claimPrefixCommand,
+		"snapshot": snapshotCommand, "verify": verifyCommand, "remove": removeCommand, "install-data": installDataCommand,
 	}
 }
 
-// IsCommand tells whether the arguments of the program call a subcommand.
+// IsCommand reports whether args starts with a subcommand of this package.
 func IsCommand(args []string) bool { return commands().Has(args) }
 
 // Run runs a subcommand with its arguments.
@@ -40,17 +40,17 @@ func Run(ctx context.Context, args []string) error { return commands().Run(ctx, 
 
 func readPair(dir string, purpose pki.Purpose) (pki.Pair, error) {
 	files := purpose.Files()
-	cert, certErr := os.ReadFile(filepath.Join(dir, files.Cert)) //nolint:gosec // The pod's template names the folder.
+	cert, certErr := os.ReadFile(filepath.Join(dir, files.Cert)) //nolint:gosec // The path comes from the pod template.
 	key, keyErr := os.ReadFile(filepath.Join(dir, files.Key))    //nolint:gosec // As above.
 	if err := errors.Join(certErr, keyErr); err != nil {
-		return pki.Pair{}, fmt.Errorf("reading the pair %q of the cluster: %w", purpose, err)
+		return pki.Pair{}, fmt.Errorf("reading key pair %q: %w", purpose, err)
 	}
 	return pki.Pair{Cert: cert, Key: key}, nil
 }
 
-// sync makes the names in a folder durable.
-func sync(path string) error {
-	dir, err := os.Open(path) //nolint:gosec // The pod's template names the folder.
+// syncDir flushes a directory's entries to disk.
+func syncDir(path string) error {
+	dir, err := os.Open(path) //nolint:gosec // The path comes from the pod template.
 	if err != nil {
 		return err
 	}

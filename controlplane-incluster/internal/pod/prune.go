@@ -13,28 +13,28 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 )
 
-// removeUnproven makes room for the next snapshot.
-func removeUnproven(dir string, now time.Time) error {
+// removeUnverified deletes abandoned partial files and all unverified snapshots except the most recent one.
+func removeUnverified(dir string, now time.Time) error {
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	failed := snapshots.Failed(files)
 	for _, file := range files {
 		if filepath.Ext(file) != partSuffix {
 			continue
 		}
-		if info, err := os.Stat(file); err == nil && now.Sub(info.ModTime()) > snapshotTime {
-			failed = append(failed, file) // Nobody writes it any more.
+		if info, err := os.Stat(file); err == nil && now.Sub(info.ModTime()) > snapshotTimeout {
+			failed = append(failed, file) // Its writer has timed out.
 		}
 	}
 	return errors.Join(err, remove(failed))
 }
 
-// markProven notes that a snapshot is proven, and deletes the oldest proven ones but keep.
-func markProven(path string, keep int) error {
+// markVerified marks a snapshot as verified and deletes all but the newest keep verified snapshots.
+func markVerified(path string, keep int) error {
 	if _, err := os.Stat(path); err != nil {
-		return fmt.Errorf("the snapshot was deleted while it was proven: %w", err)
+		return fmt.Errorf("the snapshot was deleted during verification: %w", err)
 	}
 	if err := os.WriteFile(path+snapshots.VerifiedSuffix, nil, modeFile); err != nil {
-		return fmt.Errorf("noting that the snapshot is proven: %w", err)
+		return fmt.Errorf("marking the snapshot as verified: %w", err)
 	}
 	files, err := filepath.Glob(filepath.Join(filepath.Dir(path), "*"))
 	return errors.Join(err, remove(snapshots.Expired(files, path, keep)))

@@ -15,8 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestPruning: proven snapshots go when newer ones are proven, failures do not fill the volume, and files of others stay.
-func TestPruning(t *testing.T) {
+func TestPrune_DeletesOnlyExpiredAndFailedSnapshots(t *testing.T) {
 	t.Parallel()
 	dir := t.TempDir()
 	name := func(hour int) string {
@@ -27,22 +26,22 @@ func TestPruning(t *testing.T) {
 			require.NoError(t, os.WriteFile(path, nil, 0o600))
 		}
 	}
-	write(filepath.Join(dir, "mine.db"), name(9)+snapshots.VerifiedSuffix, name(9)) // By a clock that is ahead.
+	write(filepath.Join(dir, "mine.db"), name(9)+snapshots.VerifiedSuffix, name(9)) // From a node with clock skew.
 	for hour := range 4 {
 		write(name(hour))
-		require.NoError(t, markProven(name(hour), 2))
+		require.NoError(t, markVerified(name(hour), 2))
 	}
 	old := filepath.Join(dir, "old"+partSuffix)
 	write(name(4), name(5), old, filepath.Join(dir, "new"+partSuffix))
 	require.NoError(t, os.Chtimes(old, testenv.Now, testenv.Now.Add(-time.Hour)))
 	require.NoError(t, os.Chtimes(filepath.Join(dir, "new"+partSuffix), testenv.Now, testenv.Now))
-	require.NoError(t, removeUnproven(dir, testenv.Now))
+	require.NoError(t, removeUnverified(dir, testenv.Now))
 
 	files, err := filepath.Glob(filepath.Join(dir, "*"))
 	require.NoError(t, err)
-	unproven, proven := snapshots.Sorted(files)
-	assert.Equal(t, []string{name(5)}, unproven)
-	assert.Equal(t, []string{name(2), name(3), name(9)}, proven)
+	unverified, verified := snapshots.Sorted(files)
+	assert.Equal(t, []string{name(5)}, unverified)
+	assert.Equal(t, []string{name(2), name(3), name(9)}, verified)
 	assert.FileExists(t, filepath.Join(dir, "mine.db"))
 	assert.FileExists(t, filepath.Join(dir, "new"+partSuffix))
 	assert.NoFileExists(t, old)

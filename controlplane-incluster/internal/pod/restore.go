@@ -20,58 +20,59 @@ import (
 )
 
 func removeCommand(flags *pflag.FlagSet) func(context.Context) error {
-	folder := flags.String("dir", "", "Folder that is removed with all that is in it.")
-	return func(context.Context) error { return os.RemoveAll(*folder) }
+	dir := flags.String("dir", "", "Directory to delete recursively.")
+	return func(context.Context) error { return os.RemoveAll(*dir) }
 }
 
-func restoredCommand(flags *pflag.FlagSet) func(context.Context) error {
-	from := flags.String("from", "", "Folder with restored data.")
+func installDataCommand(flags *pflag.FlagSet) func(context.Context) error {
+	from := flags.String("from", "", "Directory with the restored data.")
 	to := flags.String("to", "", "Data directory of etcd, which does not exist yet.")
-	storage := flags.String("storage", "", "UID of the namespace kube-system that the data must have; empty: any.")
-	snapshot := flags.String("snapshot", "", "Name of the snapshot that they come from.")
+	storage := flags.String("storage", "", "Required UID of the kube-system namespace; empty accepts any UID.")
+	snapshot := flags.String("snapshot", "", "Name of the source snapshot.")
 	return func(context.Context) error {
 		return RestoredData{From: *from, To: *to, Storage: *storage, Snapshot: *snapshot}.Install()
 	}
 }
 
-// Restored are data of etcd that were restored.
+// RestoredData is an etcd data directory that etcdutl has restored to a staging location.
 type RestoredData struct {
-	// From is the folder with them, To the data directory of etcd.
+	// From is the staging directory. To is the etcd data directory.
 	From, To string
-	// Storage identifies the data that the cluster must have; empty: any.
+	// Storage is the storage ID that the data must have. If it is empty, any cluster's data is accepted.
 	Storage string
-	// Snapshot is the name of the one that they come from.
+	// Snapshot is the name of the source snapshot.
 	Snapshot string
 }
 
-// Place lets etcd find them if they are those of the cluster: machines that find no pods of theirs stop them. It can be repeated, and
-// then leaves alone what etcd may have written since.
+// Install moves the data to the etcd data directory. It rejects another cluster's data, which would make the kubelets stop
+// all workloads. It is idempotent and never overwrites an existing data directory.
 func (r RestoredData) Install() error {
 	name := r.To + "-from"
-	_, missing := os.Stat(r.To)
-	//nolint:gosec // The pod's template names the folder.
-	if placed, err := os.ReadFile(name); err == nil && string(placed) == r.Snapshot && missing == nil {
+	_, statErr := os.Stat(r.To)
+	//nolint:gosec // The path comes from the pod template.
+	if installed, err := os.ReadFile(name); err == nil && string(installed) == r.Snapshot && statErr == nil {
 		return os.RemoveAll(r.From)
 	}
-	if !errors.Is(missing, fs.ErrNotExist) {
-		return errors.New("the volume holds other data already: delete its PersistentVolumeClaim to begin again")
+	if !errors.Is(statErr, fs.ErrNotExist) {
+		return errors.New("the volume already contains other data; delete its PersistentVolumeClaim to restart the restore")
 	}
 	if err := checkCluster(filepath.Join(r.From, "member", "snap", "db"), r.Storage); err != nil {
 		return err
 	}
 	if err := errors.Join(os.WriteFile(name, []byte(r.Snapshot), modeFile), os.Rename(r.From, r.To)); err != nil {
-		return fmt.Errorf("putting the restored data in their place: %w", err)
+		return fmt.Errorf("installing the restored data: %w", err)
 	}
-	return sync(filepath.Dir(r.To))
+	return syncDir(filepath.Dir(r.To))
 }
 
 var (
-	// errFound ends a search.
+	// errFound stops an iteration early.
 	errFound     = errors.New("found")
-	errNoCluster = errors.New("the database holds no Kubernetes cluster: name another one")
+	errNoCluster = errors.New("the database contains no Kubernetes cluster; choose another snapshot or member")
 )
 
-// checkCluster looks for the namespace kube-system in a database of etcd: it is among the first things that were written.
+// checkCluster checks that an etcd database has a kube-system namespace with the UID storage. The scan is usually short,
+// because that namespace is one of the first keys written.
 func checkCluster(path, storage string) error {
 	database, err := bbolt.Open(path, modeFile, &bbolt.Options{ReadOnly: true, Timeout: time.Minute})
 	if err != nil {
@@ -89,7 +90,7 @@ func checkCluster(path, storage string) error {
 			if err := pair.Unmarshal(value); err != nil {
 				return fmt.Errorf("reading the database: %w", err)
 			}
-			// Where the namespace is encrypted, the record that comes with our snapshots tells.
+			// If the namespace is encrypted, the snapshots.Record provides the storage ID.
 			if !bytes.HasSuffix(pair.Key, []byte("/namespaces/kube-system")) && string(pair.Key) != snapshots.RecordKey {
 				return nil
 			}
@@ -108,7 +109,7 @@ func checkCluster(path, storage string) error {
 		return errNoCluster
 	}
 	return errors.New(
-		"the snapshot is that of another cluster, and the machines of this one would stop all that runs on them: name one " +
-			"of this cluster, or begin a new Cluster from it with spec.restoreFrom",
+		"the snapshot belongs to another cluster, and restoring it would stop all workloads; choose a snapshot " +
+			"of this cluster, or create a new Cluster with spec.restoreFrom",
 	)
 }

@@ -25,81 +25,81 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// fileSnapshot leads the proof to the snapshot that was taken.
+// fileSnapshot is a symlink in the work directory that points the restore container to the new snapshot.
 const fileSnapshot = "snapshot.db"
 
 const (
-	// snapshotTime bounds how long etcd sends one.
-	snapshotTime = 15 * time.Minute
+	// snapshotTimeout limits the transfer of a snapshot from etcd.
+	snapshotTimeout = 15 * time.Minute
 )
 
 func snapshotCommand(flags *pflag.FlagSet) func(context.Context) error {
 	s := Snapshotter{Clock: clock.RealClock{}}
 	flags.StringVar(&s.Endpoint, "endpoint", "", "URL of etcd.")
-	flags.StringVar(&s.Certificates, "certificates", "", "Folder with a certificate for it.")
-	flags.StringVar(&s.PKI, "pki", "", "Folder with the CAs of the cluster.")
-	flags.StringVar(&s.Storage, "storage", "", "File that names the storage of the cluster.")
-	flags.StringVar(&s.Prefix, "prefix", "", "What the keys of the cluster begin with.")
-	flags.StringVar(&s.Volume, "volume", "", "Folder that keeps snapshots.")
-	flags.StringVar(&s.Dir, "dir", "", "Folder in it for those of this cluster.")
-	flags.StringVar(&s.Work, "work", "", "Folder for the proof that follows.")
-	report := flags.String("report", "", "File that tells the manager what was taken.")
+	flags.StringVar(&s.Certificates, "certificates", "", "Directory with the etcd certificates.")
+	flags.StringVar(&s.PKI, "pki", "", "Directory with the cluster's CAs.")
+	flags.StringVar(&s.Storage, "storage", "", "File with the storage ID.")
+	flags.StringVar(&s.Prefix, "prefix", "", "Key prefix of the cluster in etcd.")
+	flags.StringVar(&s.Volume, "volume", "", "Directory that stores the snapshots.")
+	flags.StringVar(&s.Dir, "dir", "", "Subdirectory for this cluster's snapshots.")
+	flags.StringVar(&s.Work, "work", "", "Scratch directory shared with the verification containers.")
+	report := flags.String("report", "", "File to which the snapshot metadata is written for the manager.")
 	return func(ctx context.Context) error {
-		taken, err := s.Take(ctx)
+		info, err := s.Take(ctx)
 		if err != nil {
 			return err
 		}
-		return writeJSON(*report, taken)
+		return writeJSON(*report, info)
 	}
 }
 
 // Snapshotter takes snapshots of a cluster.
 type Snapshotter struct {
-	// Endpoint is where etcd answers, Certificates the folder with a certificate for it.
+	// Endpoint is the etcd client URL. Certificates is the directory with the etcd certificates.
 	Endpoint, Certificates string
-	// PKI is the folder with the CAs of the cluster, Storage the file that names its storage, Prefix what its keys begin with.
+	// PKI is the directory with the cluster's CAs. Storage is the file with the storage ID. Prefix is the etcd key prefix.
 	PKI, Storage, Prefix string
-	// Volume keeps snapshots, in a Folder for each cluster.
+	// Volume is the directory that stores all snapshots. Dir is this cluster's subdirectory.
 	Volume, Dir string
-	// Work is where the proof finds what it needs.
+	// Work is the scratch directory shared with the verification containers.
 	Work string
-	// Clock names the snapshots.
+	// Clock provides the timestamp in snapshot names.
 	Clock clock.PassiveClock
 }
 
-// Take takes a snapshot that holds all that a restore needs. It appears whole or not at all.
+// Take saves a snapshot that includes the cluster's [snapshots.Record]. The file is created atomically.
 func (s *Snapshotter) Take(ctx context.Context) (snapshots.Info, error) {
 	config, err := sidecar.EtcdConfig(s.Endpoint, s.Certificates)
 	if err != nil {
 		return snapshots.Info{}, err
 	}
-	taken, err := s.prepare(ctx, config)
+	info, err := s.prepare(ctx, config)
 	if err != nil {
 		return snapshots.Info{}, err
 	}
 	dir := filepath.Join(s.Volume, s.Dir)
-	if err := errors.Join(os.MkdirAll(dir, modeFolder), removeUnproven(dir, s.Clock.Now())); err != nil {
-		return snapshots.Info{}, fmt.Errorf("making room for a snapshot: %w", err)
+	if err := errors.Join(os.MkdirAll(dir, modeDir), removeUnverified(dir, s.Clock.Now())); err != nil {
+		return snapshots.Info{}, fmt.Errorf("preparing the snapshot directory: %w", err)
 	}
-	taken.Name = filepath.Join(s.Dir, snapshots.Name(s.Clock.Now(), taken.Revision))
-	if taken.Size, err = s.save(ctx, config, filepath.Join(s.Volume, taken.Name)); err != nil {
+	info.Name = filepath.Join(s.Dir, snapshots.Name(s.Clock.Now(), info.Revision))
+	if info.Size, err = s.save(ctx, config, filepath.Join(s.Volume, info.Name)); err != nil {
 		return snapshots.Info{}, err
 	}
-	return taken, taken.Write(s.Work)
+	return info, info.Write(s.Work)
 }
 
-// save takes the snapshot beside etcd and then copies it: as long as etcd sends one, it cannot be defragmented, and the volume that
-// keeps them may be slow. What the proof reads is the copy.
+// save streams the snapshot to local disk and then copies it to path. The backup volume may be slow, and etcd cannot be
+// defragmented while it streams a snapshot. Verification reads the copy.
 func (s *Snapshotter) save(ctx context.Context, config clientv3.Config, path string) (int64, error) {
-	ctx, cancel := context.WithTimeout(ctx, snapshotTime)
+	ctx, cancel := context.WithTimeout(ctx, snapshotTimeout)
 	defer cancel()
 	local, link := filepath.Join(s.Work, "sent.db"), filepath.Join(s.Work, fileSnapshot)
 	if _, err := snapshot.SaveWithVersion(ctx, zap.NewNop(), config, local); err != nil {
 		return 0, fmt.Errorf("taking a snapshot: %w", err)
 	}
-	size, err := copyWhole(local, path)
+	size, err := copyAtomically(local, path)
 	if err != nil {
-		return 0, fmt.Errorf("keeping the snapshot: %w", err)
+		return 0, fmt.Errorf("storing the snapshot: %w", err)
 	}
 	if err := os.Remove(link); err != nil && !errors.Is(err, fs.ErrNotExist) {
 		return 0, err
@@ -107,15 +107,15 @@ func (s *Snapshotter) save(ctx context.Context, config clientv3.Config, path str
 	return size, errors.Join(os.Remove(local), os.Symlink(path, link))
 }
 
-// copyWhole copies a file so that it appears whole or not at all.
-func copyWhole(from, to string) (int64, error) {
-	source, err := os.Open(from) //nolint:gosec // Our own file.
+// copyAtomically copies a file through a temporary name and returns its size in bytes.
+func copyAtomically(from, to string) (int64, error) {
+	source, err := os.Open(from) //nolint:gosec // This process created the file.
 	if err != nil {
 		return 0, err
 	}
 	defer func() { _ = source.Close() }()
 	part := to + partSuffix
-	//nolint:gosec // The pod's template names the folder.
+	//nolint:gosec // The path comes from the pod template.
 	file, err := os.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, modeFile)
 	if err != nil {
 		return 0, err
@@ -124,10 +124,10 @@ func copyWhole(from, to string) (int64, error) {
 	if err := errors.Join(err, file.Sync(), file.Close()); err != nil {
 		return 0, errors.Join(err, os.Remove(part))
 	}
-	return size, errors.Join(os.Rename(part, to), sync(filepath.Dir(to)))
+	return size, errors.Join(os.Rename(part, to), syncDir(filepath.Dir(to)))
 }
 
-// prepare puts what a restore needs among the data, and counts them.
+// prepare writes the cluster's record to etcd and counts the keys.
 func (s *Snapshotter) prepare(ctx context.Context, config clientv3.Config) (snapshots.Info, error) {
 	client, err := clientv3.New(config)
 	if err != nil {
@@ -158,23 +158,23 @@ func (s *Snapshotter) record(ctx context.Context, client clientv3.KV) error {
 	}
 	text, err := json.Marshal(record)
 	if err != nil {
-		return fmt.Errorf("writing the record of the cluster: %w", err)
+		return fmt.Errorf("encoding the cluster record: %w", err)
 	}
 	stored, err := client.Get(ctx, snapshots.RecordKey)
 	if err == nil && (len(stored.Kvs) == 0 || !bytes.Equal(stored.Kvs[0].Value, text)) {
 		_, err = client.Put(ctx, snapshots.RecordKey, string(text))
 	}
 	if err != nil {
-		return fmt.Errorf("keeping the record of the cluster in etcd: %w", err)
+		return fmt.Errorf("storing the cluster record in etcd: %w", err)
 	}
 	return nil
 }
 
-// count counts all keys as they were at a revision; 0 is the newest.
+// count counts all keys at a revision. Revision 0 is the latest.
 func count(ctx context.Context, client clientv3.KV, revision int64) (snapshots.Info, error) {
 	all, err := client.Get(ctx, "\x00", clientv3.WithFromKey(), clientv3.WithCountOnly(), clientv3.WithRev(revision))
 	if err != nil {
-		return snapshots.Info{}, fmt.Errorf("counting what is in etcd: %w", err)
+		return snapshots.Info{}, fmt.Errorf("counting etcd keys: %w", err)
 	}
 	return snapshots.Info{Revision: all.Header.Revision, Keys: all.Count}, nil
 }

@@ -20,8 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// TestSnapshot: it holds the CAs, too, and the proof after it is told what was there.
-func TestSnapshot(t *testing.T) {
+func TestSnapshot_WritesRecordAndMetadata(t *testing.T) {
 	t.Parallel()
 	member := etcds.StartSingle(t, 32<<20)
 	_, err := member.Client.Put(t.Context(), "/tiger/registry/a", "1")
@@ -39,7 +38,7 @@ func TestSnapshot(t *testing.T) {
 	}
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "storage"), []byte("uid"), 0o600))
 	report := filepath.Join(dir, "report")
-	for range 2 { // The second one in its place: the clock may stand still.
+	for range 2 { // The second snapshot may get the same name.
 		require.NoError(t, pod.Run(t.Context(), []string{
 			"snapshot",
 			"--endpoint=" + member.Endpoint,
@@ -68,7 +67,7 @@ func TestSnapshot(t *testing.T) {
 
 	stored, err := member.Client.Get(t.Context(), snapshots.RecordKey)
 	require.NoError(t, err)
-	assert.EqualValues(t, 1, stored.Kvs[0].Version, "written once")
+	assert.EqualValues(t, 1, stored.Kvs[0].Version, "an unchanged record must not be rewritten")
 	record := snapshots.Record{}
 	require.NoError(t, json.Unmarshal(stored.Kvs[0].Value, &record))
 	assert.Equal(t, "uid", record.Storage)
@@ -76,8 +75,7 @@ func TestSnapshot(t *testing.T) {
 	assert.NotContains(t, record.Pairs, pki.EtcdCA)
 }
 
-// TestRestored: etcd finds the data of its own cluster, and no others.
-func TestRestored(t *testing.T) {
+func TestInstall_AcceptsOnlyOwnClusterData(t *testing.T) {
 	t.Parallel()
 	member := etcds.StartSingle(t, 32<<20)
 	dir := t.TempDir()
@@ -91,19 +89,19 @@ func TestRestored(t *testing.T) {
 		require.NoError(t, os.WriteFile(filepath.Join(from, "member", "snap", "db"), content, 0o600))
 		return pod.RestoredData{From: from, To: filepath.Join(dir, "data"), Storage: storage, Snapshot: "lion/1.db"}.Install()
 	}
-	require.ErrorContains(t, restore(""), "holds no Kubernetes cluster")
+	require.ErrorContains(t, restore(""), "contains no Kubernetes cluster")
 	_, err := member.Client.Put(t.Context(), "/lion/namespaces/kube-system", "..uid-of-lion..")
 	require.NoError(t, err)
-	require.ErrorContains(t, restore("uid-of-tiger"), "is that of another cluster")
+	require.ErrorContains(t, restore("uid-of-tiger"), "belongs to another cluster")
 	assert.NoDirExists(t, filepath.Join(dir, "data"))
 	require.NoError(t, restore("uid-of-lion"))
 	assert.FileExists(t, filepath.Join(dir, "data", "member", "snap", "db"))
 	require.NoError(t, os.RemoveAll(filepath.Join(dir, "data")))
-	require.NoError(t, restore(""), "a new cluster takes any")
+	require.NoError(t, restore(""), "a new cluster accepts any snapshot")
 	since := filepath.Join(dir, "data", "since")
 	require.NoError(t, os.WriteFile(since, nil, 0o600))
-	require.NoError(t, restore(""), "the Job may run again")
+	require.NoError(t, restore(""), "the install must be idempotent")
 	assert.FileExists(t, since)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "data-from"), []byte("lion/2.db"), 0o600))
-	require.ErrorContains(t, restore(""), "holds other data already")
+	require.ErrorContains(t, restore(""), "already contains other data")
 }

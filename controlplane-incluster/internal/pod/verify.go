@@ -28,83 +28,84 @@ import (
 )
 
 const (
-	// proofTime bounds a proof. A big database is read for minutes at a start.
-	proofTime = 15 * time.Minute
-	// proofPause is the pause between two looks whether the API server is ready.
-	proofPause = 500 * time.Millisecond
-	// page is how many objects are read at once.
-	page = 500
+	// verifyTimeout allows for a large database, which takes minutes to load.
+	verifyTimeout = 15 * time.Minute
+	// readyPollInterval is the interval between readiness checks of the API server.
+	readyPollInterval = 500 * time.Millisecond
+	// pageSize is the number of objects per list request.
+	pageSize = 500
 )
 
-func proveCommand(flags *pflag.FlagSet) func(context.Context) error {
-	p := Verifier{}
-	flags.StringVar(&p.Endpoint, "endpoint", "", "URL of the etcd that holds the snapshot.")
-	flags.StringVar(&p.Certificates, "certificates", "", "Folder with a certificate for it.")
+func verifyCommand(flags *pflag.FlagSet) func(context.Context) error {
+	v := Verifier{}
+	flags.StringVar(&v.Endpoint, "endpoint", "", "Client URL of the restored etcd.")
+	flags.StringVar(&v.Certificates, "certificates", "", "Directory with the etcd certificates.")
 	port := flags.Int("api-port", 0, "Port of the API server that was started from the snapshot.")
-	pkiDir := flags.String("pki", "", "Folder with the CA of the cluster.")
-	storage := flags.String("storage", "", "File that names the storage of the cluster.")
-	flags.StringVar(&p.Work, "work", "", "Folder that tells which snapshot it is.")
-	flags.StringVar(&p.Volume, "volume", "", "Folder that keeps snapshots.")
-	flags.IntVar(&p.Keep, "keep", 0, "How many of them stay.")
+	pkiDir := flags.String("pki", "", "Directory with the cluster CA.")
+	storage := flags.String("storage", "", "File with the storage ID.")
+	flags.StringVar(&v.Work, "work", "", "Directory with the snapshot metadata.")
+	flags.StringVar(&v.Volume, "volume", "", "Directory that stores the snapshots.")
+	flags.IntVar(&v.Keep, "keep", 0, "Number of verified snapshots to retain.")
 	return func(ctx context.Context) error {
 		var err error
-		if p.Health, err = sidecar.NewHealth(*pkiDir, *port, *storage); err != nil {
+		if v.Health, err = sidecar.NewHealth(*pkiDir, *port, *storage); err != nil {
 			return err
 		}
-		if p.Admin, err = localAdmin(*pkiDir, *port); err != nil {
+		if v.Admin, err = localAdmin(*pkiDir, *port); err != nil {
 			return err
 		}
-		ctx, cancel := context.WithTimeout(ctx, proofTime)
+		ctx, cancel := context.WithTimeout(ctx, verifyTimeout)
 		defer cancel()
-		return p.Check(ctx)
+		return v.Check(ctx)
 	}
 }
 
-// Proof checks that a control plane which was started from a snapshot has everything that was there.
+// Verifier checks that a temporary control plane restored from a snapshot has all the data.
 type Verifier struct {
-	// Endpoint is where its etcd answers, Certificates the folder with a certificate for it.
+	// Endpoint is the client URL of the restored etcd. Certificates is the directory with its certificates.
 	Endpoint, Certificates string
-	// Admin is a kubeconfig for its API server.
+	// Admin is a kubeconfig for the temporary API server.
 	Admin []byte
-	// Health tells whether that serves the data of the cluster.
+	// Health checks the readiness and storage ID of that API server.
 	Health *sidecar.Health
-	// Work tells which snapshot it is, Volume keeps all of them.
+	// Work is the directory with the snapshot's metadata. Volume is the directory that stores all snapshots.
 	Work, Volume string
-	// Keep is how many stay.
+	// Keep is the number of verified snapshots to retain.
 	Keep int
 }
 
-// Check tells what is wrong with the snapshot. Older ones that are too many go when nothing is.
-func (p *Verifier) Check(ctx context.Context) error {
-	taken, err := snapshots.ReadInfo(p.Work)
+// Check returns an error if the snapshot is incomplete or unreadable. Otherwise it marks the snapshot as verified and
+// deletes expired snapshots.
+func (v *Verifier) Check(ctx context.Context) error {
+	info, err := snapshots.ReadInfo(v.Work)
 	if err != nil {
 		return err
 	}
 	for _, check := range []func(context.Context) error{
-		p.awaitAPI, func(ctx context.Context) error { return p.compare(ctx, taken) }, p.readAll,
+		v.waitForAPIServer, func(ctx context.Context) error { return v.compareKeyCount(ctx, info) }, v.readAll,
 	} {
 		if err := check(ctx); err != nil {
 			return err
 		}
 	}
-	return markProven(filepath.Join(p.Volume, taken.Name), p.Keep)
+	return markVerified(filepath.Join(v.Volume, info.Name), v.Keep)
 }
 
-// awaitAPI waits until the API server serves the data of the cluster.
-func (p *Verifier) awaitAPI(ctx context.Context) error {
+// waitForAPIServer waits until the API server is ready and serves this cluster's data.
+func (v *Verifier) waitForAPIServer(ctx context.Context) error {
 	for {
-		err := p.Health.Ready(context.WithoutCancel(ctx)) // The last answer is what people read.
+		err := v.Health.Ready(context.WithoutCancel(ctx)) // Report the real failure instead of a context error.
 		if err == nil {
 			return nil
 		}
 		if ctx.Err() != nil || errors.Is(err, sidecar.ErrStorageMismatch) {
-			return fmt.Errorf("an API server that was started from the snapshot does not become ready: %w", err)
+			return fmt.Errorf("the API server did not become ready with the restored snapshot: %w", err)
 		}
-		<-time.After(proofPause)
+		<-time.After(readyPollInterval)
 	}
 }
 
-// localAdmin is a kubeconfig for the API server of this pod, with a certificate that is made here and never leaves the process.
+// localAdmin returns an admin kubeconfig for the API server in this pod. Its private key never leaves the process.
 func localAdmin(pkiDir string, port int) ([]byte, error) {
 	pair, err := readPair(pkiDir, pki.KubernetesCA)
 	if err != nil {
@@ -118,23 +119,23 @@ func localAdmin(pkiDir string, port int) ([]byte, error) {
 		kubeconfig.Admin{Cluster: "local", Server: fmt.Sprintf("https://127.0.0.1:%d", port)})
 }
 
-// compare counts what was there when the snapshot was taken.
-func (p *Verifier) compare(ctx context.Context, taken snapshots.Info) error {
-	client, err := sidecar.ConnectToEtcd(p.Endpoint, p.Certificates)
+// compareKeyCount compares the number of restored keys with the number recorded when the snapshot was taken.
+func (v *Verifier) compareKeyCount(ctx context.Context, info snapshots.Info) error {
+	client, err := sidecar.ConnectToEtcd(v.Endpoint, v.Certificates)
 	if err != nil {
 		return err
 	}
 	defer func() { _ = client.Close() }()
-	found, err := count(ctx, clientv3.NewKV(client), taken.Revision)
-	if err == nil && found.Keys != taken.Keys {
-		err = fmt.Errorf("the snapshot has %d keys of revision %d, and %d were there", found.Keys, taken.Revision, taken.Keys)
+	found, err := count(ctx, clientv3.NewKV(client), info.Revision)
+	if err == nil && found.Keys != info.Keys {
+		err = fmt.Errorf("the snapshot has %d keys at revision %d, expected %d", found.Keys, info.Revision, info.Keys)
 	}
 	return err
 }
 
 // readAll reads every object through the API server.
-func (p *Verifier) readAll(ctx context.Context) error {
-	config, err := kubeconfig.RESTConfig(p.Admin)
+func (v *Verifier) readAll(ctx context.Context) error {
+	config, err := kubeconfig.RESTConfig(v.Admin)
 	if err != nil {
 		return fmt.Errorf("connecting to the API server: %w", err)
 	}
@@ -148,8 +149,8 @@ func (p *Verifier) readAll(ctx context.Context) error {
 		return fmt.Errorf("connecting to the API server: %w", err)
 	}
 	kinds, err := discoverer.ServerPreferredResources()
-	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) { // Those are served by pods, and none runs here.
-		return fmt.Errorf("asking for the kinds of objects: %w", err)
+	if err != nil && !discovery.IsGroupDiscoveryFailedError(err) { // Aggregated API servers do not run here.
+		return fmt.Errorf("discovering API resources: %w", err)
 	}
 	for _, list := range kinds {
 		if err := readGroup(ctx, reader, list); err != nil {
@@ -162,7 +163,7 @@ func (p *Verifier) readAll(ctx context.Context) error {
 func readGroup(ctx context.Context, reader metadata.Interface, list *metav1.APIResourceList) error {
 	group, err := schema.ParseGroupVersion(list.GroupVersion)
 	if err != nil {
-		return fmt.Errorf("reading the kinds of objects: %w", err)
+		return fmt.Errorf("parsing the discovered API version: %w", err)
 	}
 	for _, kind := range list.APIResources {
 		if !slices.Contains(kind.Verbs, "list") {
@@ -175,9 +176,9 @@ func readGroup(ctx context.Context, reader metadata.Interface, list *metav1.APIR
 	return nil
 }
 
-// readKind reads all objects of a kind, as far as that needs no pod of the workload cluster.
+// readKind lists all objects of a resource. It skips resources that need an aggregated API server or a conversion webhook.
 func readKind(ctx context.Context, reader metadata.Interface, kind schema.GroupVersionResource) error {
-	options := metav1.ListOptions{Limit: page}
+	options := metav1.ListOptions{Limit: pageSize}
 	for {
 		list, err := reader.Resource(kind).List(ctx, options)
 		if apierrors.IsServiceUnavailable(err) || err != nil && strings.Contains(err.Error(), "conversion webhook") {

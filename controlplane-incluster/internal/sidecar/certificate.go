@@ -13,16 +13,16 @@ import (
 	"path/filepath"
 )
 
-// certified trusts the CA in a folder, and shows a certificate of it. The key is made here and ends with the process, so the
-// certificate needs no end of its own.
-func certified(pkiDir string, subject pkix.Name) (*tls.Config, error) {
+// newTLSConfig returns a mutual TLS configuration with a new certificate signed by the CA in pkiDir. The key exists only in
+// memory, so the certificate can be valid for as long as the CA.
+func newTLSConfig(pkiDir string, subject pkix.Name) (*tls.Config, error) {
 	ca, err := tls.LoadX509KeyPair(filepath.Join(pkiDir, "ca.crt"), filepath.Join(pkiDir, "ca.key"))
 	if err != nil {
 		return nil, fmt.Errorf("reading the CA of the cluster: %w", err)
 	}
 	key, err := ecdsa.GenerateKey(elliptic.P256(), rand.Reader)
 	if err != nil {
-		return nil, fmt.Errorf("making a key for %s: %w", subject.CommonName, err)
+		return nil, fmt.Errorf("generating a key for %s: %w", subject.CommonName, err)
 	}
 	leaf, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
 		Subject: subject, DNSNames: []string{subject.CommonName}, NotBefore: ca.Leaf.NotBefore, NotAfter: ca.Leaf.NotAfter,

@@ -14,7 +14,7 @@ import (
 	"github.com/spf13/pflag"
 )
 
-// Modes of what is placed: those that k0s gives its own files.
+// These modes match the modes that k0s uses for its own files.
 const (
 	modeTop  fs.FileMode = 0o755
 	modePKI  fs.FileMode = 0o751
@@ -22,29 +22,28 @@ const (
 	modeCert fs.FileMode = 0o644
 	modeYAML fs.FileMode = 0o600
 
-	// partSuffix marks a file that is not whole yet.
+	// partSuffix marks a partially written file.
 	partSuffix = ".part"
 )
 
-func placeCommand(flags *pflag.FlagSet) func(context.Context) error {
-	from := flags.String("from", "", "Folder with the files to place.")
-	to := flags.String("to", "", "Folder to place them in.")
-	manifests := flags.StringSlice("hold-manifests", nil, "Folders of manifests that k0s applies once it has written them.")
+func copyFilesCommand(flags *pflag.FlagSet) func(context.Context) error {
+	from := flags.String("from", "", "Source directory.")
+	to := flags.String("to", "", "Destination directory.")
+	manifests := flags.StringSlice("hold-manifests", nil, "Manifest directories that k0s must not apply while empty.")
 	return func(context.Context) error {
 		if err := CopyFiles(*from, *to); err != nil {
 			return err
 		}
-		return await(filepath.Join(*to, "manifests"), *manifests)
+		return holdManifests(filepath.Join(*to, "manifests"), *manifests)
 	}
 }
 
-// Place copies every file below from to the same place below to. It can be repeated any number of times.
+// CopyFiles copies a directory tree. It is idempotent, and returns an error if the source is empty.
 //
-// k0s wants to own its keys: at every start it sets owners and modes of what it finds, which a Secret volume does not let
-// it do. So the files are copied, with the modes that k0s itself gives them. Each file appears whole or not at all: it is
-// written beside its place and renamed, also over a file that k0s has given to another user by then.
+// k0s sets the owners and modes of its keys at every start, which is not possible on a Secret volume. Each file is written
+// under a temporary name and then renamed. That is atomic, and works even if k0s has changed the old file's owner.
 func CopyFiles(from, to string) error {
-	if err := folder(to, modeTop); err != nil {
+	if err := ensureDir(to, modeTop); err != nil {
 		return err
 	}
 	source, err := os.OpenRoot(from)
@@ -57,22 +56,21 @@ func CopyFiles(from, to string) error {
 		return fmt.Errorf("listing %s: %w", from, err)
 	}
 	if len(names) == 0 {
-		return fmt.Errorf("nothing to place in %s", from)
+		return fmt.Errorf("no files to copy in %s", from)
 	}
 	for _, name := range names {
 		content, err := source.ReadFile(name)
 		if err != nil {
 			return fmt.Errorf("reading %s: %w", name, err)
 		}
-		if err := place(filepath.Join(to, name), content, modeOf(name)); err != nil {
-			return fmt.Errorf("placing %s: %w", name, err)
+		if err := writeAtomically(filepath.Join(to, name), content, modeOf(name)); err != nil {
+			return fmt.Errorf("copying %s: %w", name, err)
 		}
 	}
 	return nil
 }
 
-// filesIn lists the files of a Secret volume by the names users see. Those are links into a hidden folder, which is left
-// out.
+// filesIn lists the files of a Secret volume, skipping the kubelet's hidden ".." directories that the files link to.
 func filesIn(volume fs.FS, dir string) ([]string, error) {
 	entries, err := fs.ReadDir(volume, dir)
 	if err != nil {
@@ -112,9 +110,8 @@ func modeOf(name string) fs.FileMode {
 	}
 }
 
-// place makes one file appear whole.
-func place(path string, content []byte, mode fs.FileMode) error {
-	if err := folder(filepath.Dir(path), modePKI); err != nil {
+func writeAtomically(path string, content []byte, mode fs.FileMode) error {
+	if err := ensureDir(filepath.Dir(path), modePKI); err != nil {
 		return err
 	}
 	part := path + partSuffix
@@ -124,12 +121,12 @@ func place(path string, content []byte, mode fs.FileMode) error {
 	if err := write(part, content, mode); err != nil {
 		return err
 	}
-	return os.Rename(part, path) // Nothing waits for the disk: after a power cut all is placed again.
+	return os.Rename(part, path) // No fsync is needed: the init container runs again after a power failure.
 }
 
-// write creates a file that nobody could open before it had its mode.
+// write creates a file that only its owner can read until the final mode is set.
 func write(path string, content []byte, mode fs.FileMode) error {
-	//nolint:gosec // The caller names the folders.
+	//nolint:gosec // The path comes from the pod template.
 	file, err := os.OpenFile(path, os.O_WRONLY|os.O_CREATE|os.O_EXCL, 0o600)
 	if err != nil {
 		return err
@@ -138,17 +135,17 @@ func write(path string, content []byte, mode fs.FileMode) error {
 	return errors.Join(writeErr, file.Chmod(mode), file.Close())
 }
 
-// folder makes a folder, and those above it. One that exists keeps its mode: k0s sets it at every start.
-func folder(path string, mode fs.FileMode) error {
+// ensureDir creates a directory and its parents. An existing directory keeps its mode, which k0s sets at every start.
+func ensureDir(path string, mode fs.FileMode) error {
 	err := os.Mkdir(path, mode)
 	if errors.Is(err, fs.ErrExist) {
 		return nil
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		err = errors.Join(folder(filepath.Dir(path), modeTop), os.Mkdir(path, mode))
+		err = errors.Join(ensureDir(filepath.Dir(path), modeTop), os.Mkdir(path, mode))
 	}
 	if err != nil {
 		return err
 	}
-	return os.Chmod(path, mode) // whatever the umask says
+	return os.Chmod(path, mode) // Override the umask.
 }

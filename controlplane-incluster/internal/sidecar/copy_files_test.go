@@ -15,7 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 )
 
-// files are what a control plane pod is given, and the mode that each must have.
+// files maps the files of a k0s pod to their expected modes.
 var files = map[string]fs.FileMode{
 	"k0s.yaml":                      0o600,
 	"pki/ca.crt":                    0o644,
@@ -29,7 +29,7 @@ var files = map[string]fs.FileMode{
 	"pki/apiserver-etcd-client.key": 0o640,
 }
 
-// volume makes a projected volume as the kubelet does: files in a hidden folder, links to it, and links to those.
+// volume creates the kubelet's Secret volume layout: a timestamped directory, a ..data link, and top-level links.
 func volume(t *testing.T, suffix string) string {
 	t.Helper()
 	dir := t.TempDir()
@@ -50,8 +50,8 @@ func fill(t *testing.T, dir, version, suffix string) {
 	}
 }
 
-// placed checks that everything is there, with its mode, and nothing else.
-func placed(t *testing.T, to, suffix string) {
+// assertCopied checks that a directory contains exactly the expected files, contents and modes.
+func assertCopied(t *testing.T, to, suffix string) {
 	t.Helper()
 	seen := 0
 	require.NoError(t, filepath.WalkDir(to, func(path string, entry fs.DirEntry, err error) error {
@@ -74,11 +74,11 @@ func placed(t *testing.T, to, suffix string) {
 	assert.Len(t, files, seen)
 }
 
-func TestFirstStart(t *testing.T) {
+func TestCopyFiles_SetsModes(t *testing.T) {
 	t.Parallel()
 	to := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, sidecar.CopyFiles(volume(t, ""), to))
-	placed(t, to, "")
+	assertCopied(t, to, "")
 	for path, mode := range map[string]fs.FileMode{"": 0o755, "pki": 0o751} {
 		info, err := os.Stat(filepath.Join(to, path))
 		require.NoError(t, err)
@@ -86,21 +86,20 @@ func TestFirstStart(t *testing.T) {
 	}
 }
 
-// TestUmask: modes do not depend on it. It belongs to the whole process, so this test runs alone.
-func TestUmask(t *testing.T) { // See above.
+// This test cannot run in parallel, because the umask is process-wide.
+func TestCopyFiles_IgnoresUmask(t *testing.T) {
 	before := syscall.Umask(0o077)
 	t.Cleanup(func() { syscall.Umask(before) })
 	to := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, sidecar.CopyFiles(volume(t, ""), to))
-	placed(t, to, "")
+	assertCopied(t, to, "")
 	info, err := os.Stat(filepath.Join(to, "pki"))
 	require.NoError(t, err)
 	assert.Equal(t, fs.FileMode(0o751), info.Mode().Perm())
 }
 
-// TestRestart: k0s has been here. It has given keys to users of its own, tightened modes and added files; what we placed
-// is replaced by what is current, and what k0s added stays.
-func TestRestart(t *testing.T) {
+// After k0s has changed owners and modes and added files, a second run must update the copies and keep the additions.
+func TestCopyFiles_ReplacesFilesOnRestart(t *testing.T) {
 	t.Parallel()
 	to := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, sidecar.CopyFiles(volume(t, ""), to))
@@ -112,33 +111,31 @@ func TestRestart(t *testing.T) {
 		}
 	}
 	added := filepath.Join(to, "pki", "server.key")
-	require.NoError(t, os.WriteFile(added, []byte("of k0s"), 0o600))
+	require.NoError(t, os.WriteFile(added, []byte("written by k0s"), 0o600))
 
 	require.NoError(t, sidecar.CopyFiles(volume(t, " renewed"), to))
 	content, err := os.ReadFile(added)
 	require.NoError(t, err)
-	assert.Equal(t, "of k0s", string(content))
+	assert.Equal(t, "written by k0s", string(content))
 	require.NoError(t, os.Remove(added))
-	placed(t, to, " renewed")
+	assertCopied(t, to, " renewed")
 	if os.Geteuid() == 0 {
 		info, err := os.Stat(filepath.Join(to, "pki/ca.key"))
 		require.NoError(t, err)
-		assert.Zero(t, info.Sys().(*syscall.Stat_t).Uid, "k0s finds its files as at the first start")
+		assert.Zero(t, info.Sys().(*syscall.Stat_t).Uid, "the new copy must be owned by root")
 	}
 }
 
-// TestInterrupted: a crash in the middle leaves a part behind, which is no obstacle and nothing that k0s reads.
-func TestInterrupted(t *testing.T) {
+func TestCopyFiles_RemovesPartialFiles(t *testing.T) {
 	t.Parallel()
 	to := filepath.Join(t.TempDir(), "data")
 	require.NoError(t, os.MkdirAll(filepath.Join(to, "pki"), 0o751))
 	require.NoError(t, os.WriteFile(filepath.Join(to, "pki/ca.key.part"), []byte("half"), 0o600))
 	require.NoError(t, sidecar.CopyFiles(volume(t, ""), to))
-	placed(t, to, "")
+	assertCopied(t, to, "")
 }
 
-// TestFolderKeepsItsMode: k0s sets the modes of folders at every start.
-func TestFolderKeepsItsMode(t *testing.T) {
+func TestCopyFiles_KeepsModeOfExistingDirectory(t *testing.T) {
 	t.Parallel()
 	to := t.TempDir()
 	require.NoError(t, os.Chmod(to, 0o700))
@@ -148,7 +145,7 @@ func TestFolderKeepsItsMode(t *testing.T) {
 	assert.Equal(t, fs.FileMode(0o700), info.Mode().Perm())
 }
 
-func TestProblems(t *testing.T) {
+func TestCopyFiles_Errors(t *testing.T) {
 	t.Parallel()
 	outside := filepath.Join(t.TempDir(), "secret")
 	require.NoError(t, os.WriteFile(outside, []byte("not ours"), 0o600))
@@ -157,9 +154,9 @@ func TestProblems(t *testing.T) {
 		to   func(t *testing.T) string
 		want string
 	}{
-		"NothingToPlace": {from: emptyFolder, to: emptyFolder, want: "nothing to place"},
+		"EmptySource": {from: emptyDir, to: emptyDir, want: "no files to copy"},
 		"NoSource": {
-			from: func(*testing.T) string { return "/does/not/exist" }, to: emptyFolder, want: "/does/not/exist",
+			from: func(*testing.T) string { return "/does/not/exist" }, to: emptyDir, want: "/does/not/exist",
 		},
 		"TargetIsAFile": {
 			from: func(t *testing.T) string { t.Helper(); return volume(t, "") },
@@ -169,7 +166,7 @@ func TestProblems(t *testing.T) {
 				require.NoError(t, os.WriteFile(file, nil, 0o600))
 				return file
 			},
-			want: "placing",
+			want: "copying",
 		},
 		"LinkOutOfTheVolume": {
 			from: func(t *testing.T) string {
@@ -178,7 +175,7 @@ func TestProblems(t *testing.T) {
 				require.NoError(t, os.Symlink(outside, filepath.Join(dir, "k0s.yaml")))
 				return dir
 			},
-			to: emptyFolder, want: "k0s.yaml",
+			to: emptyDir, want: "k0s.yaml",
 		},
 	}
 	for name, tc := range cases {
@@ -189,7 +186,7 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-func emptyFolder(t *testing.T) string {
+func emptyDir(t *testing.T) string {
 	t.Helper()
 	return t.TempDir()
 }

@@ -21,54 +21,54 @@ import (
 )
 
 const (
-	// EgressPort is where the pods of a control plane lend each other their agents.
+	// EgressPort is the port on which a k0s pod accepts egress connections from its peers.
 	EgressPort = 9445
 
-	// egressName is whom they know each other by.
+	// egressName is the name in the certificates that peers present to each other.
 	egressName = "k0smotron-egress"
-	// egressPatience is how long a connection waits for an agent. Webhooks have 10 s, unless they say otherwise.
-	egressPatience = 8 * time.Second
-	// egressPause is the pause between two looks for an agent.
-	egressPause = 100 * time.Millisecond
-	// peerTime bounds a question to another pod.
-	peerTime = time.Second
+	// agentTimeout is how long a connection waits for an agent. It is below the default webhook timeout of 10 seconds.
+	agentTimeout = 8 * time.Second
+	// pollInterval is the interval between checks for an agent or a listener.
+	pollInterval = 100 * time.Millisecond
+	// peerTimeout limits a request to another pod.
+	peerTimeout = time.Second
 )
 
-// Places of k0s in the pod.
+// Addresses of the konnectivity server that k0s runs.
 const (
 	konnectivitySocket = "/run/k0s/konnectivity-server/konnectivity-server.sock"
 	konnectivityHealth = "localhost:8092"
-	// agentsURL answers 200 while the konnectivity server has an agent.
+	// agentsURL returns 200 while the konnectivity server has an agent.
 	agentsURL = "http://" + konnectivityHealth + "/readyz"
 )
 
-// Egress leads connections of the API server into its cluster, to webhooks and kubelets. They go through the agents of a
-// konnectivity server. Each agent connects to one server only, so that of a pod may have none. A connection takes the server
-// of this pod when it has an agent, else that of another pod, and else it waits a little: an upgrade fails no webhook.
+// Egress proxies connections from the API server to webhooks and kubelets through konnectivity. Each agent connects to only
+// one konnectivity server, so the local server may have none. Egress uses the local server if it has an agent, then tries
+// the other pods, and otherwise waits briefly. This keeps webhooks working during a rollout.
 type Egress struct {
 	// Socket is where the konnectivity server of this pod listens.
 	Socket string
-	// AgentsURL answers 200 while that server has an agent.
+	// AgentsURL returns 200 while that server has an agent.
 	AgentsURL string
-	// Peers is a DNS name of all pods of the control plane.
+	// Peers is a DNS name that resolves to all k0s pods of the control plane.
 	Peers string
-	// Host is the address at which the others reach this pod; empty for all that it has.
+	// Host is the address to listen on for peers. Empty means all addresses.
 	Host string
-	// Port is the port of every pod's Egress for the others.
+	// Port is the port on which every pod listens for peers.
 	Port int
-	// PKI is the folder with the CA of the cluster. Its key signs the certificate that the pods show each other.
+	// PKI is the directory with the cluster CA, which signs the peer certificates.
 	PKI string
 }
 
-// Serve leads connections from the API server of this pod, which come in at the socket, and those of other pods. It ends
-// with ctx, which is no error.
+// Serve proxies connections from the local API server, accepted on socket, and from peers. It returns nil when ctx is
+// canceled.
 func (e Egress) Serve(ctx context.Context, socket string) error {
-	config, err := certified(e.PKI, pkix.Name{CommonName: egressName})
+	config, err := newTLSConfig(e.PKI, pkix.Name{CommonName: egressName})
 	if err != nil {
 		return err
 	}
 	config.ServerName = egressName
-	// Every client of the cluster has a certificate of its CA.
+	// Check the name as well, because every client of the cluster has a certificate from this CA.
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		return state.PeerCertificates[0].VerifyHostname(egressName)
 	}
@@ -79,8 +79,8 @@ func (e Egress) Serve(ctx context.Context, socket string) error {
 	if err != nil {
 		return fmt.Errorf("listening for the API server: %w", err)
 	}
-	// kube-apiserver runs as a user of its own.
-	if err := os.Chmod(socket, 0o666); err != nil { //nolint:gosec // Whoever is in the pod may use it.
+	// kube-apiserver runs as a different user.
+	if err := os.Chmod(socket, 0o666); err != nil { //nolint:gosec // The socket is visible only inside the pod.
 		return errors.Join(err, api.Close())
 	}
 	peers, err := listener.Listen(ctx, net.JoinHostPort(e.Host, strconv.Itoa(e.Port)), maxConnections)
@@ -88,12 +88,12 @@ func (e Egress) Serve(ctx context.Context, socket string) error {
 		return errors.Join(fmt.Errorf("listening for other pods: %w", err), api.Close())
 	}
 	context.AfterFunc(ctx, func() { _ = errors.Join(api.Close(), peers.Close()) })
-	ended := make(chan error, 2)
-	go func() { ended <- accept(api, func(conn net.Conn) { e.fromAPIServer(ctx, conn, config) }) }()
+	done := make(chan error, 2)
+	go func() { done <- accept(api, func(conn net.Conn) { e.fromAPIServer(ctx, conn, config) }) }()
 	go func() {
-		ended <- accept(peers, func(conn net.Conn) { e.fromPeer(ctx, tls.Server(conn, config), peers) })
+		done <- accept(peers, func(conn net.Conn) { e.fromPeer(ctx, tls.Server(conn, config), peers) })
 	}()
-	if err := <-ended; ctx.Err() == nil {
+	if err := <-done; ctx.Err() == nil {
 		return fmt.Errorf("accepting connections into the cluster: %w", err)
 	}
 	return nil
@@ -110,36 +110,36 @@ func accept(incoming net.Listener, handle func(net.Conn)) error {
 }
 
 func (e Egress) fromAPIServer(ctx context.Context, conn net.Conn, config *tls.Config) {
-	ctx, cancel := context.WithTimeout(ctx, egressPatience)
+	ctx, cancel := context.WithTimeout(ctx, agentTimeout)
 	defer cancel()
 	for {
-		server := e.local(ctx)
+		server := e.dialLocal(ctx)
 		if server == nil {
-			server = e.another(ctx, config)
+			server = e.dialPeer(ctx, config)
 		}
 		if server != nil {
-			join(conn, server)
+			proxy(conn, server)
 			return
 		}
 		select {
 		case <-ctx.Done():
 			_ = conn.Close()
 			return
-		case <-time.After(egressPause):
+		case <-time.After(pollInterval):
 		}
 	}
 }
 
-// fromPeer lends the agents of this pod, if it has any: one byte says so.
+// fromPeer connects a peer to the local konnectivity server if it has an agent, and confirms that by sending one byte.
 func (e Egress) fromPeer(ctx context.Context, conn *tls.Conn, peers *listener.Listener) {
-	handshake, cancel := context.WithTimeout(ctx, 2*peerTime)
+	handshake, cancel := context.WithTimeout(ctx, 2*peerTimeout)
 	defer cancel()
 	if err := conn.HandshakeContext(handshake); err != nil {
 		_ = conn.Close()
 		return
 	}
 	peers.Exempt(conn.NetConn())
-	server := e.local(ctx)
+	server := e.dialLocal(ctx)
 	if server == nil {
 		_ = conn.Close()
 		return
@@ -148,12 +148,12 @@ func (e Egress) fromPeer(ctx context.Context, conn *tls.Conn, peers *listener.Li
 		_ = errors.Join(conn.Close(), server.Close())
 		return
 	}
-	join(conn, server)
+	proxy(conn, server)
 }
 
-// local connects to the konnectivity server of this pod; nil when it has no agent.
-func (e Egress) local(ctx context.Context) net.Conn {
-	ctx, cancel := context.WithTimeout(ctx, peerTime)
+// dialLocal connects to the local konnectivity server. It returns nil if the server has no agent.
+func (e Egress) dialLocal(ctx context.Context) net.Conn {
+	ctx, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	request, err := http.NewRequestWithContext(ctx, http.MethodGet, e.AgentsURL, http.NoBody)
 	if err != nil {
@@ -174,22 +174,22 @@ func (e Egress) local(ctx context.Context) net.Conn {
 	return conn
 }
 
-// another connects to the konnectivity server of another pod; nil when none has an agent.
-func (e Egress) another(ctx context.Context, config *tls.Config) net.Conn {
-	// A DNS packet that is lost costs the resolver five seconds; who asks for a log does not wait that long.
-	lookup, cancel := context.WithTimeout(ctx, peerTime)
+// dialPeer connects to the konnectivity server of another pod. It returns nil if no peer has an agent.
+func (e Egress) dialPeer(ctx context.Context, config *tls.Config) net.Conn {
+	// Without a timeout, a lost DNS packet would stall the request for five seconds.
+	lookup, cancel := context.WithTimeout(ctx, peerTimeout)
 	defer cancel()
 	addresses, err := net.DefaultResolver.LookupHost(lookup, e.Peers)
 	if err != nil {
 		return nil
 	}
-	dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: peerTime}, Config: config}
+	dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: peerTimeout}, Config: config}
 	for _, address := range addresses {
 		conn, err := dialer.DialContext(ctx, "tcp", net.JoinHostPort(address, strconv.Itoa(e.Port)))
 		if err != nil {
 			continue
 		}
-		_ = conn.SetReadDeadline(clock.RealClock{}.Now().Add(2 * peerTime))
+		_ = conn.SetReadDeadline(clock.RealClock{}.Now().Add(2 * peerTimeout))
 		if _, err := io.ReadFull(conn, make([]byte, 1)); err == nil {
 			_ = conn.SetReadDeadline(time.Time{})
 			return conn
@@ -199,13 +199,13 @@ func (e Egress) another(ctx context.Context, config *tls.Config) net.Conn {
 	return nil
 }
 
-// join carries bytes both ways until one side ends.
-func join(a, b net.Conn) {
-	carry := func(to, from net.Conn) {
-		// Not spliced: each direction would hold a pipe of 1 MiB, of which the kernel gives a user 64 on the whole node.
+// proxy copies data in both directions until either connection closes.
+func proxy(a, b net.Conn) {
+	forward := func(to, from net.Conn) {
+		// The wrappers prevent splice(2), which uses a 1 MiB pipe per direction. The kernel allows 64 of them per user.
 		_, _ = io.CopyBuffer(struct{ io.Writer }{to}, struct{ io.Reader }{from}, make([]byte, 16<<10))
 		_ = errors.Join(to.Close(), from.Close())
 	}
-	go carry(a, b)
-	carry(b, a)
+	go forward(a, b)
+	forward(b, a)
 }

@@ -20,7 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// konnectivity plays the konnectivity server of a pod: it says its name to whoever connects.
+// konnectivity is a fake konnectivity server that writes its name to each connection.
 type konnectivity struct {
 	socket, url string
 	hasAgent    atomic.Bool
@@ -54,9 +54,7 @@ func newKonnectivity(t *testing.T, name string) *konnectivity {
 	return k
 }
 
-// TestEgress: connections of the API server take the agents of their own pod, else those of another one, and wait when there
-// are none.
-func TestEgress(t *testing.T) {
+func TestEgress_PrefersLocalAgentThenPeersThenWaits(t *testing.T) {
 	t.Parallel()
 	_, dir := newCA(t)
 	port := freePort(t, "127.0.0.2")
@@ -84,7 +82,7 @@ func TestEgress(t *testing.T) {
 	}
 
 	older.hasAgent.Store(true)
-	assert.Equal(t, "older", reached(), "the own pod has no agent yet")
+	assert.Equal(t, "older", reached(), "the local pod has no agent yet")
 	testenv.Flood(t, net.JoinHostPort("127.0.0.2", strconv.Itoa(port)))
 	assert.Equal(t, "older", reached(), "unauthenticated connections do not block peers")
 	assert.Less(t, older.connections.Load(), int32(10), "unauthenticated connections do not reach konnectivity")

@@ -23,40 +23,40 @@ import (
 const (
 	// maxResponseSize exceeds the size of the largest object that an API server accepts.
 	maxResponseSize = 4 << 20
-	// questionTime bounds one question to the API server. The kubelet waits longer.
-	questionTime = 4 * time.Second
-	// startHold is how long the kubelet is kept waiting for an API server that starts: nearly until it asks again. The API server is
-	// asked every startPause meanwhile.
-	startHold, startPause = 900 * time.Millisecond, 50 * time.Millisecond
+	// requestTimeout limits one request to the API server or etcd. It is shorter than the probe timeout.
+	requestTimeout = 4 * time.Second
+	// A startup probe is held open for startupWait, just under the probe period. During that time, the API server is
+	// checked every startupPollInterval.
+	startupWait, startupPollInterval = 900 * time.Millisecond, 50 * time.Millisecond
 )
 
-// ErrOtherStorage is that an API server serves other data than those of this cluster. That is no matter of time.
-var ErrStorageMismatch = errors.New("the storage is not that of this cluster")
+// ErrStorageMismatch means that the API server is not serving this cluster's data. Retrying does not help.
+var ErrStorageMismatch = errors.New("the datastore does not belong to this cluster")
 
 var errNotFound = errors.New("404 Not Found")
 
 func healthCommand(flags *pflag.FlagSet) func(context.Context) error {
-	listen := flags.String("listen", "", "Address on which the kubelet asks.")
+	listen := flags.String("listen", "", "Listen address for the kubelet's probes.")
 	port := flags.Int("api-port", 0, "Port of the API server in this pod.")
-	pkiDir := flags.String("pki", "", "Folder with the CA of the cluster.")
-	storage := flags.String("storage", "", "File that names the storage of the cluster, once there is one.")
-	socket := flags.String("egress", "", "Socket at which the API server asks for connections into the cluster.")
+	pkiDir := flags.String("pki", "", "Directory with the cluster CA.")
+	storage := flags.String("storage", "", "File with the storage ID; absent before initialization.")
+	socket := flags.String("egress", "", "Socket for the API server's egress connections.")
 	peers := flags.String("peers", "", "DNS name of all pods of the control plane.")
-	members := flags.String("etcd", "", "DNS name of the members of etcd to relay to; empty for no relay.")
-	manifests := flags.String("manifests", "", "Folder with the folders of manifests that k0s applies.")
+	members := flags.String("etcd", "", "DNS name of the etcd Service; empty disables the relay.")
+	manifests := flags.String("manifests", "", "Manifest directory of k0s.")
 	return func(ctx context.Context) error {
 		health, err := NewHealth(*pkiDir, *port, *storage)
 		if err != nil {
 			return err
 		}
-		ctx, stop := outlive(ctx, fmt.Sprintf("127.0.0.1:%d", *port))
+		ctx, stop := untilPortCloses(ctx, fmt.Sprintf("127.0.0.1:%d", *port))
 		defer stop()
-		// k0s stops the konnectivity server last. Until then its agents go nowhere else, and the other pods need them.
-		ctx, stopLending := outlive(ctx, konnectivityHealth)
-		defer stopLending()
+		// k0s stops the konnectivity server last. Its agents stay connected until then, so peers still need this proxy.
+		ctx, stopEgress := untilPortCloses(ctx, konnectivityHealth)
+		defer stopEgress()
 		egress := Egress{Socket: konnectivitySocket, AgentsURL: agentsURL, Peers: *peers, Port: EgressPort, PKI: *pkiDir}
-		return together(health.fatal,
-			func() error { return release(ctx, *manifests) },
+		return runAll(health.fatal,
+			func() error { return releaseManifests(ctx, *manifests) },
 			func() error { return egress.Serve(ctx, *socket) },
 			func() error { return relayTo(ctx, *members) },
 			func() error { return listenAndServe(ctx, *listen, health) },
@@ -64,66 +64,66 @@ func healthCommand(flags *pflag.FlagSet) func(context.Context) error {
 	}
 }
 
-// together runs parts until all have ended, or until the first error, for which none is awaited.
-func together(fatal <-chan error, parts ...func() error) (err error) {
-	ended := make(chan error, len(parts))
+// runAll runs parts concurrently until all have returned. On the first error, it returns without waiting for the rest.
+func runAll(fatal <-chan error, parts ...func() error) (err error) {
+	done := make(chan error, len(parts))
 	for _, part := range parts {
-		go func() { ended <- part() }()
+		go func() { done <- part() }()
 	}
 	for left := len(parts); left > 0 && err == nil; left-- {
 		select {
-		case err = <-ended:
+		case err = <-done:
 		case err = <-fatal:
 		}
 	}
 	return err
 }
 
-// outlive is a context that ends after its parent, when nothing listens at an address any more: until then that program
-// still needs this one.
-func outlive(parent context.Context, address string) (context.Context, context.CancelFunc) {
+// untilPortCloses returns a context that is canceled once parent is done and address no longer accepts connections. It
+// keeps the sidecar running while the process that depends on it shuts down.
+func untilPortCloses(parent context.Context, address string) (context.Context, context.CancelFunc) {
 	ctx, cancel := context.WithCancel(context.WithoutCancel(parent))
 	context.AfterFunc(parent, func() {
 		defer cancel()
 		for {
-			conn, err := (&net.Dialer{Timeout: questionTime}).DialContext(ctx, "tcp", address)
+			conn, err := (&net.Dialer{Timeout: requestTimeout}).DialContext(ctx, "tcp", address)
 			if err != nil {
 				return
 			}
 			_ = conn.Close()
-			<-time.After(egressPause)
+			<-time.After(pollInterval)
 		}
 	})
 	return ctx, cancel
 }
 
-// Health answers the kubelet's questions about the API server in this pod: is it alive, and is it ready to serve this
-// cluster.
+// Health serves the liveness and readiness probes for the API server in this pod.
 type Health struct {
 	client *http.Client
 	server string
-	// storageFile names the storage of the cluster; it is missing or empty until there is one.
+	// storageFile contains the storage ID. It is missing or empty until the cluster is initialized.
 	storageFile string
 	started     atomic.Bool
-	// fatal ends the process: its last words are what people see in the status of the pod.
+	// fatal makes the process exit, so that the error appears as the container's termination message.
 	fatal chan error
 
 	liveness, readiness coalescer[struct{}]
 }
 
-// NewHealth asks the API server at a port of this pod, with a certificate of the CA in a folder.
+// NewHealth returns a Health for the API server on a local port. It returns an error if it cannot issue a client
+// certificate from the CA in pkiDir.
 func NewHealth(pkiDir string, port int, storageFile string) (*Health, error) {
-	config, err := certified(pkiDir, pkix.Name{CommonName: "k0smotron-health", Organization: []string{"system:masters"}})
+	config, err := newTLSConfig(pkiDir, pkix.Name{CommonName: "k0smotron-health", Organization: []string{"system:masters"}})
 	if err != nil {
 		return nil, err
 	}
 	return &Health{
-		client: &http.Client{Timeout: questionTime, Transport: &http.Transport{TLSClientConfig: config}},
+		client: &http.Client{Timeout: requestTimeout, Transport: &http.Transport{TLSClientConfig: config}},
 		server: fmt.Sprintf("https://127.0.0.1:%d", port), storageFile: storageFile, fatal: make(chan error, 1),
 	}, nil
 }
 
-// ServeHTTP answers /livez and /readyz.
+// ServeHTTP serves /livez and /readyz.
 func (h *Health) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	var err error
 	switch r.URL.Path {
@@ -145,13 +145,13 @@ func (h *Health) ServeHTTP(w http.ResponseWriter, r *http.Request) {
 	}
 }
 
-// alive leaves etcd out: restarting k0s does not repair it. The first yes waits a little for readiness: the kubelet asks about that
-// right afterwards, and else only seconds later.
+// alive checks liveness without etcd, because restarting k0s cannot fix etcd. During startup it waits briefly for
+// readiness: the kubelet probes readiness right after the first success, and then not again for seconds.
 func (h *Health) alive(ctx context.Context) error {
-	hold, cancel := context.WithTimeout(ctx, startHold)
+	waitCtx, cancel := context.WithTimeout(ctx, startupWait)
 	defer cancel()
-	for !h.started.Load() && hold.Err() == nil && h.Ready(hold) != nil {
-		<-time.After(startPause)
+	for !h.started.Load() && waitCtx.Err() == nil && h.Ready(waitCtx) != nil {
+		<-time.After(startupPollInterval)
 	}
 	_, err := h.get(ctx, "/livez?exclude=etcd")
 	if err == nil {
@@ -160,12 +160,13 @@ func (h *Health) alive(ctx context.Context) error {
 	return err
 }
 
-// Ready tells why the API server does not serve the data of this cluster; ErrOtherStorage when it never will.
+// Ready returns nil if the API server is ready and serves this cluster's data. It returns ErrStorageMismatch if the storage
+// ID differs.
 func (h *Health) Ready(ctx context.Context) error {
 	if _, err := h.get(ctx, "/readyz"); err != nil {
 		return err
 	}
-	known, err := StorageID(h.storageFile)
+	expectedID, err := StorageID(h.storageFile)
 	if err != nil {
 		return err
 	}
@@ -178,12 +179,12 @@ func (h *Health) Ready(ctx context.Context) error {
 	if err == nil {
 		err = json.Unmarshal(body, &namespace)
 	}
-	answered := err == nil || errors.Is(err, errNotFound)
-	if known == "" || namespace.Metadata.UID == known || !answered {
+	responded := err == nil || errors.Is(err, errNotFound)
+	if expectedID == "" || namespace.Metadata.UID == expectedID || !responded {
 		return err
 	}
-	return fmt.Errorf("%w: its namespace kube-system has UID %q instead of %q; nothing is served from it: "+
-		"set the storage back, or restore a backup into it", ErrStorageMismatch, namespace.Metadata.UID, known)
+	return fmt.Errorf("%w: namespace kube-system has UID %q instead of %q; "+
+		"revert the storage settings, or restore a backup into the datastore", ErrStorageMismatch, namespace.Metadata.UID, expectedID)
 }
 
 func (h *Health) get(ctx context.Context, path string) ([]byte, error) {
@@ -201,15 +202,15 @@ func (h *Health) get(ctx context.Context, path string) ([]byte, error) {
 	case http.StatusOK:
 		return body, err
 	case http.StatusNotFound:
-		return nil, fmt.Errorf("%s answers %w", path, errNotFound)
+		return nil, fmt.Errorf("%s returned %w", path, errNotFound)
 	default:
-		return nil, fmt.Errorf("%s answers %s", path, response.Status)
+		return nil, fmt.Errorf("%s returned %s", path, response.Status)
 	}
 }
 
-// StorageID is the identity of the cluster's storage; empty while there is none.
+// StorageID reads the expected UID of the kube-system namespace from file. It returns "" if the file does not exist.
 func StorageID(file string) (string, error) {
-	content, err := os.ReadFile(file) //nolint:gosec // The pod's template names the file.
+	content, err := os.ReadFile(file) //nolint:gosec // The path comes from the pod template.
 	if errors.Is(err, fs.ErrNotExist) {
 		return "", nil
 	}

@@ -25,13 +25,13 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// apiServer answers as it is told.
+// apiServer is a fake API server with fixed status codes and a fixed kube-system UID.
 type apiServer struct {
 	alive, ready, storage int
 	id                    string
 }
 
-// newCA makes one, and a folder with it.
+// newCA generates a CA and returns it with the directory that contains its files.
 func newCA(t *testing.T) (pki.CA, string) {
 	t.Helper()
 	pair, err := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}.Pair(pki.KubernetesCA)
@@ -44,7 +44,7 @@ func newCA(t *testing.T) (pki.CA, string) {
 	return ca, dir
 }
 
-// start serves those who show a certificate of the CA in a folder.
+// start runs the server with mutual TLS and returns the CA directory and the port.
 func (a apiServer) start(t *testing.T) (dir string, port int) {
 	t.Helper()
 	ca, dir := newCA(t)
@@ -78,59 +78,57 @@ func TestHealth(t *testing.T) {
 		path, known string
 		server      apiServer
 		want        int
-		words       string
+		wantBody    string
 	}{
-		"Alive":       {path: "/livez", server: apiServer{alive: 200}, want: 200},
-		"Dead":        {path: "/livez", server: apiServer{ready: 200}, want: 503},
-		"Ready":       {path: "/readyz", known: "a", server: apiServer{ready: 200, storage: 200, id: "a"}, want: 200},
-		"FirstStart":  {path: "/readyz", server: apiServer{ready: 200, storage: 200, id: "a"}, want: 200},
-		"Starting":    {path: "/readyz", known: "a", server: apiServer{alive: 200}, want: 503},
-		"NoNamespace": {path: "/readyz", server: apiServer{ready: 200, storage: 404}, want: 503},
-		"NoAnswer":    {path: "/readyz", known: "a", server: apiServer{ready: 200}, want: 503},
+		"Alive":          {path: "/livez", server: apiServer{alive: 200}, want: 200},
+		"Dead":           {path: "/livez", server: apiServer{ready: 200}, want: 503},
+		"Ready":          {path: "/readyz", known: "a", server: apiServer{ready: 200, storage: 200, id: "a"}, want: 200},
+		"FirstStart":     {path: "/readyz", server: apiServer{ready: 200, storage: 200, id: "a"}, want: 200},
+		"Starting":       {path: "/readyz", known: "a", server: apiServer{alive: 200}, want: 503},
+		"NoNamespace":    {path: "/readyz", server: apiServer{ready: 200, storage: 404}, want: 503},
+		"NamespaceError": {path: "/readyz", known: "a", server: apiServer{ready: 200}, want: 503},
 		"OtherStorage": {
-			path:   "/readyz",
-			known:  "a",
-			server: apiServer{ready: 200, storage: 200, id: "b"},
-			want:   503,
-			words:  "not that",
+			path:     "/readyz",
+			known:    "a",
+			server:   apiServer{ready: 200, storage: 200, id: "b"},
+			want:     503,
+			wantBody: "does not belong",
 		},
 		"EmptyStorage": {
-			path:   "/readyz",
-			known:  "a",
-			server: apiServer{ready: 200, storage: 404},
-			want:   503,
-			words:  "not that",
+			path:     "/readyz",
+			known:    "a",
+			server:   apiServer{ready: 200, storage: 404},
+			want:     503,
+			wantBody: "does not belong",
 		},
-		"Nonsense": {path: "/", server: apiServer{alive: 200, ready: 200}, want: 404},
+		"UnknownPath": {path: "/", server: apiServer{alive: 200, ready: 200}, want: 404},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			file := filepath.Join(t.TempDir(), "storage")
 			require.NoError(t, os.WriteFile(file, []byte(tc.known), 0o600))
-			answer := httptest.NewRecorder()
+			response := httptest.NewRecorder()
 			dir, port := tc.server.start(t)
 			health, err := sidecar.NewHealth(dir, port, file)
 			require.NoError(t, err)
-			health.ServeHTTP(answer, httptest.NewRequest(http.MethodGet, tc.path, http.NoBody))
-			assert.Equal(t, tc.want, answer.Code)
-			assert.Contains(t, answer.Body.String(), tc.words)
+			health.ServeHTTP(response, httptest.NewRequest(http.MethodGet, tc.path, http.NoBody))
+			assert.Equal(t, tc.want, response.Code)
+			assert.Contains(t, response.Body.String(), tc.wantBody)
 		})
 	}
 }
 
-// TestHealthCommand asks a server that wants a certificate of the cluster's CA, and ends with its reason when that server
-// turns out to serve another cluster.
-func TestHealthCommand(t *testing.T) {
+func TestHealthCommand_ExitsOnStorageMismatch(t *testing.T) {
 	t.Parallel()
 	dir, port := apiServer{ready: 200, storage: 200, id: "theirs"}.start(t)
 	listener, err := net.Listen("tcp", "127.0.0.1:0")
 	require.NoError(t, err)
 	address := listener.Addr().String()
 	require.NoError(t, listener.Close())
-	ended := make(chan error, 1)
+	done := make(chan error, 1)
 	go func() {
-		ended <- sidecar.Run(t.Context(), []string{
+		done <- sidecar.Run(t.Context(), []string{
 			"health", "--listen=" + address, "--api-port=" + strconv.Itoa(port), "--pki=" + dir, "--storage=" + filepath.Join(dir, "storage"),
 			"--egress=" + filepath.Join(dir, "egress.sock"), "--peers=127.0.0.1", "--manifests=" + dir, "--etcd=",
 		})
@@ -146,5 +144,5 @@ func TestHealthCommand(t *testing.T) {
 	require.Eventually(t, ready, 10*time.Second, 20*time.Millisecond)
 	require.NoError(t, os.WriteFile(filepath.Join(dir, "storage"), []byte("ours"), 0o600))
 	assert.False(t, ready())
-	require.ErrorContains(t, <-ended, "not that of this cluster")
+	require.ErrorContains(t, <-done, "does not belong to this cluster")
 }

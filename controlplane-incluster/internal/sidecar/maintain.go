@@ -29,39 +29,39 @@ import (
 )
 
 const (
-	// lookPeriod is the pause between two looks at the database.
-	lookPeriod = 10 * time.Second
-	// listTime bounds the question who the members are: without a quorum there is no answer.
-	listTime = time.Second
-	// looksPerTidying makes an hour between two defragmentations.
-	looksPerTidying = 360
-	// workTime bounds what is done after a look. The largest database is defragmented in less.
-	workTime = 10 * time.Minute
+	// statusInterval is the interval between database status checks.
+	statusInterval = 10 * time.Second
+	// listTimeout limits a member list request, which blocks without quorum.
+	listTimeout = time.Second
+	// checksPerDefrag limits routine defragmentation to once per hour.
+	checksPerDefrag = 360
+	// maintenanceTimeout is long enough to defragment the largest database.
+	maintenanceTimeout = 10 * time.Minute
 )
 
 func maintainCommand(flags *pflag.FlagSet) func(context.Context) error {
-	endpoint := flags.String("endpoint", "", "URL of the member of etcd in this pod.")
-	pkiDir := flags.String("pki", "", "Folder with its certificates.")
-	listen := flags.String("listen", "", "Address on which the manager asks how the database is.")
+	endpoint := flags.String("endpoint", "", "Client URL of the etcd member in this pod.")
+	pkiDir := flags.String("pki", "", "Directory with the etcd certificates.")
+	listen := flags.String("listen", "", "Listen address for status requests from the manager.")
 	return func(ctx context.Context) error {
 		maintainer, err := NewMaintainer(*endpoint, *pkiDir)
 		if err != nil {
 			return err
 		}
 		defer maintainer.close()
-		go maintainer.work(ctx)
-		return together(nil, func() error { return listenAndServe(ctx, *listen, maintainer) }, func() error {
+		go maintainer.run(ctx)
+		return runAll(nil, func() error { return listenAndServe(ctx, *listen, maintainer) }, func() error {
 			<-ctx.Done()
 			if err := maintainer.TransferLeadership(context.WithoutCancel(ctx)); err != nil {
-				klog.FromContext(ctx).Info("The other members will elect a leader", "problem", err.Error())
+				klog.FromContext(ctx).Info("Failed to transfer etcd leadership before shutdown", "err", err.Error())
 			}
 			return nil
 		})
 	}
 }
 
-// Maintainer looks after the database of one member of etcd: it is defragmented when that pays, and once a full one has room
-// again, it takes writes again.
+// Maintainer defragments the database of one etcd member when needed, clears the NOSPACE alarm once space is available,
+// and reports the member's status over HTTP.
 type Maintainer struct {
 	client   *clientv3.Client
 	member   clientv3.Maintenance
@@ -80,7 +80,7 @@ func NewMaintainer(endpoint, pkiDir string) (*Maintainer, error) {
 	if err != nil {
 		return nil, fmt.Errorf("connecting to etcd: %w", err)
 	}
-	// Its own client would make a new connection for each question.
+	// The default maintenance client would open a new connection for each request.
 	remote := etcdserverpb.NewMaintenanceClient(client.ActiveConnection())
 	maintainer := &Maintainer{
 		client: client, member: clientv3.NewMaintenanceFromMaintenanceClient(remote, client), tls: config.TLS,
@@ -89,7 +89,8 @@ func NewMaintainer(endpoint, pkiDir string) (*Maintainer, error) {
 	return maintainer, nil
 }
 
-// ConnectToEtcd shows the certificate of a member, which is made for that, too, and reads it again for each connection.
+// ConnectToEtcd returns an etcd client that authenticates with the member's server certificate. The certificate is reloaded
+// for each connection.
 func ConnectToEtcd(endpoint, pkiDir string) (*clientv3.Client, error) {
 	config, err := EtcdConfig(endpoint, pkiDir)
 	if err != nil {
@@ -102,7 +103,7 @@ func ConnectToEtcd(endpoint, pkiDir string) (*clientv3.Client, error) {
 	return client, nil
 }
 
-// EtcdConfig is what ConnectToEtcd connects with.
+// EtcdConfig returns the client configuration that ConnectToEtcd uses.
 func EtcdConfig(endpoint, pkiDir string) (clientv3.Config, error) {
 	certificates := transport.TLSInfo{
 		CertFile:      filepath.Join(pkiDir, etcd.FileServerCert),
@@ -116,22 +117,22 @@ func EtcdConfig(endpoint, pkiDir string) (clientv3.Config, error) {
 	return clientv3.Config{Endpoints: []string{endpoint}, TLS: tlsConfig, Logger: zap.NewNop()}, nil
 }
 
-// Report is what the last look has found.
+// Report returns the result of the last successful Check.
 func (m *Maintainer) Report() etcd.Report { return *m.report.Load() }
 
 func (m *Maintainer) close() { _ = m.client.Close() }
 
-// work begins at a random moment of the hour, so that members that were started together are not defragmented together.
-func (m *Maintainer) work(ctx context.Context) {
-	ticker := time.NewTicker(lookPeriod)
+// run starts at a random offset in the hourly cycle, so that members started together do not defragment at the same time.
+func (m *Maintainer) run(ctx context.Context) {
+	ticker := time.NewTicker(statusInterval)
 	defer ticker.Stop()
-	for look := rand.N(looksPerTidying); ctx.Err() == nil; look++ { //nolint:gosec // It is no secret.
+	for check := rand.N(checksPerDefrag); ctx.Err() == nil; check++ { //nolint:gosec // Jitter needs no secure source.
 		err := m.Check(ctx)
-		if err == nil && look%looksPerTidying == 0 {
+		if err == nil && check%checksPerDefrag == 0 {
 			err = m.Defragment(ctx)
 		}
 		if err != nil {
-			klog.FromContext(ctx).Info("Maintaining etcd", "problem", err.Error())
+			klog.FromContext(ctx).Info("Failed to maintain etcd", "err", err.Error())
 		}
 		select {
 		case <-ctx.Done():
@@ -140,11 +141,11 @@ func (m *Maintainer) work(ctx context.Context) {
 	}
 }
 
-// Resign lets another member lead, if this one does, so that nobody waits for an election when its pod ends. etcd itself gets to
-// that only after the last watch of an API server has ended. A member that is down would hold up all writes for as long as an
-// election takes, so only one is asked that answers a handshake: one that is starting takes connections, too.
+// TransferLeadership hands over the leadership if this member has it, which avoids an election when the pod terminates.
+// etcd does this itself only after the last API server watch has closed. A transfer to a member that is down would block
+// writes, so the target must complete a TLS handshake first; a member that is still starting also accepts TCP connections.
 func (m *Maintainer) TransferLeadership(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, listTime)
+	ctx, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	status, err := m.status(ctx)
 	if err != nil || status.Leader != status.Header.MemberId {
@@ -158,7 +159,7 @@ func (m *Maintainer) TransferLeadership(ctx context.Context) error {
 		if other.Leader || other.Learner {
 			continue
 		}
-		dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: listTime / 3}, Config: m.tls}
+		dialer := &tls.Dialer{NetDialer: &net.Dialer{Timeout: listTimeout / 3}, Config: m.tls}
 		if conn, err := dialer.DialContext(ctx, "tcp", strings.TrimPrefix(other.PeerURL, "https://")); err == nil {
 			_, err = m.member.MoveLeader(ctx, other.ID)
 			return errors.Join(err, conn.Close())
@@ -167,9 +168,9 @@ func (m *Maintainer) TransferLeadership(ctx context.Context) error {
 	return nil
 }
 
-// Tidy defragments the database if that pays.
+// Defragment defragments the database if [etcd.Usage.Fragmented] is true.
 func (m *Maintainer) Defragment(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, workTime)
+	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 	defer cancel()
 	status, err := m.status(ctx)
 	if err != nil || !usageOf(status).Fragmented() {
@@ -179,13 +180,13 @@ func (m *Maintainer) Defragment(ctx context.Context) error {
 	return err
 }
 
-// Look learns how the database is, and makes room in a full one.
+// Check updates the report. If the NOSPACE alarm is active, it first tries to reclaim space.
 func (m *Maintainer) Check(ctx context.Context) error {
-	ctx, cancel := context.WithTimeout(ctx, workTime)
+	ctx, cancel := context.WithTimeout(ctx, maintenanceTimeout)
 	defer cancel()
 	status, err := m.status(ctx)
 	if err == nil && alarmOf(status) == etcd.AlarmNoSpace {
-		status, err = m.makeRoom(ctx, status.Header)
+		status, err = m.reclaimSpace(ctx, status.Header)
 	}
 	if err != nil {
 		return err
@@ -194,9 +195,9 @@ func (m *Maintainer) Check(ctx context.Context) error {
 	return nil
 }
 
-// makeRoom does what a person would do who has deleted something from a full database. Its history is dropped, too: the API
-// server, which does that at other times, cannot, because it would have to write.
-func (m *Maintainer) makeRoom(
+// reclaimSpace compacts and defragments a full database, and disarms the alarm if enough space is free. The API server
+// cannot compact a full database, because its compactor needs to write.
+func (m *Maintainer) reclaimSpace(
 	ctx context.Context, at *etcdserverpb.ResponseHeader,
 ) (*clientv3.StatusResponse, error) {
 	_, err := m.client.Compact(ctx, at.Revision, clientv3.WithCompactPhysical())
@@ -216,7 +217,7 @@ func (m *Maintainer) makeRoom(
 	return m.status(ctx)
 }
 
-// disarm takes the alarm of this member back, and those of members that are gone, as after a restore: nobody else would.
+// disarm clears the NOSPACE alarms of this member and of members that no longer exist, for example after a restore.
 func (m *Maintainer) disarm(ctx context.Context, own uint64) error {
 	alarms, err := m.member.AlarmList(ctx)
 	if err != nil {
@@ -227,10 +228,10 @@ func (m *Maintainer) disarm(ctx context.Context, own uint64) error {
 		return err
 	}
 	for _, alarm := range alarms.Alarms {
-		others := alarm.MemberID != own && slices.ContainsFunc(list.Members, func(member *etcdserverpb.Member) bool {
+		ofOtherMember := alarm.MemberID != own && slices.ContainsFunc(list.Members, func(member *etcdserverpb.Member) bool {
 			return member.ID == alarm.MemberID
 		})
-		if others || alarm.Alarm != etcdserverpb.AlarmType_NOSPACE {
+		if ofOtherMember || alarm.Alarm != etcdserverpb.AlarmType_NOSPACE {
 			continue
 		}
 		if _, err := m.member.AlarmDisarm(ctx, (*clientv3.AlarmMember)(alarm)); err != nil {
@@ -241,7 +242,7 @@ func (m *Maintainer) disarm(ctx context.Context, own uint64) error {
 }
 
 func (m *Maintainer) status(ctx context.Context) (*clientv3.StatusResponse, error) {
-	ctx, cancel := context.WithTimeout(ctx, questionTime)
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	return m.member.Status(ctx, "")
 }
@@ -250,7 +251,7 @@ func usageOf(status *clientv3.StatusResponse) etcd.Usage {
 	return etcd.Usage{File: status.DbSize, InUse: status.DbSizeInUse, Quota: status.DbSizeQuota}
 }
 
-// alarmOf reads the alarms out of the status: a question for them alone would be a write in etcd.
+// alarmOf reads the alarm from the status, because AlarmList would cause a Raft write.
 func alarmOf(status *clientv3.StatusResponse) string {
 	problems := strings.Join(status.Errors, " ")
 	for _, alarm := range []string{etcd.AlarmCorrupt, etcd.AlarmNoSpace} {
@@ -261,7 +262,7 @@ func alarmOf(status *clientv3.StatusResponse) string {
 	return ""
 }
 
-// ServeHTTP tells the manager how the database is, and who the members are, if a quorum of them works.
+// ServeHTTP serves the current [etcd.Report] as JSON.
 func (m *Maintainer) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	report, err := m.requests.do(request.Context(), func(ctx context.Context) (etcd.Report, error) {
 		current := m.Report()
@@ -274,17 +275,17 @@ func (m *Maintainer) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	}
 	w.Header().Set("Content-Type", "application/json")
 	if err := json.NewEncoder(w).Encode(report); err != nil {
-		klog.Background().V(4).Info("Telling how the database is", "problem", err.Error())
+		klog.Background().V(4).Info("Failed to write etcd report", "err", err.Error())
 	}
 }
 
 func (m *Maintainer) members(ctx context.Context) ([]etcd.Member, uint64) {
-	list, cancel := context.WithTimeout(ctx, listTime)
+	list, cancel := context.WithTimeout(ctx, listTimeout)
 	defer cancel()
 	listed, err := m.client.MemberList(list)
-	status, silent := m.status(ctx)
+	status, statusErr := m.status(ctx)
 	switch {
-	case silent != nil:
+	case statusErr != nil:
 		return nil, 0
 	case err == nil:
 		return etcd.MembersOf(listed.Members, status.Leader), 0

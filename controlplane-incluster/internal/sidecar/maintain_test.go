@@ -20,7 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/etcds"
 )
 
-// member is a real etcd.
+// member wraps a real etcd process.
 type member struct {
 	*etcds.Member
 
@@ -38,7 +38,7 @@ func (m member) write(key string) error {
 	return err
 }
 
-// fill writes until etcd refuses, and answers how many values it has, with those from before.
+// fill writes keys starting at index before until etcd is full, and returns the next index.
 func (m member) fill(before int) int {
 	m.t.Helper()
 	for i := before; i < before+1000; i++ {
@@ -63,15 +63,13 @@ func reported(t *testing.T, url string) etcd.Report {
 	return report
 }
 
-// TestFullDatabase fills a real etcd to its alarm. It stays as long as there is no room; after a deletion etcd takes writes
-// again without a person.
-func TestFullDatabase(t *testing.T) {
+func TestMaintainer_ClearsAlarmOnceSpaceIsFree(t *testing.T) {
 	t.Parallel()
 	m := startMember(t, 32<<20)
 	maintainer, err := sidecar.NewMaintainer(m.Endpoint, m.PKI)
 	require.NoError(t, err)
 	written := 0
-	for maintainer.Report().Alarm == "" { // Many small commits leave room that a defragmentation finds.
+	for maintainer.Report().Alarm == "" { // Repeat until defragmentation no longer frees enough space.
 		written = m.fill(written)
 		require.NoError(t, maintainer.Check(t.Context()))
 	}
@@ -85,11 +83,11 @@ func TestFullDatabase(t *testing.T) {
 	assert.Equal(t, etcd.Report{}, maintainer.Report())
 	require.NoError(t, m.write("more"))
 
-	// A larger volume helps as well.
+	// A larger quota also clears the alarm.
 	m.fill(0)
 	m.Stop()
 	m.StartSingle(64 << 20)
-	require.ErrorIs(t, m.write("more"), rpctypes.ErrNoSpace, "the alarm is kept with the data")
+	require.ErrorIs(t, m.write("more"), rpctypes.ErrNoSpace, "the alarm persists across restarts")
 	maintainer, err = sidecar.NewMaintainer(m.Endpoint, m.PKI)
 	require.NoError(t, err)
 	require.NoError(t, maintainer.Check(t.Context()))
@@ -97,8 +95,7 @@ func TestFullDatabase(t *testing.T) {
 	require.NoError(t, m.write("more"))
 }
 
-// TestTidy gives back what is free of a file that nears the quota.
-func TestTidy(t *testing.T) {
+func TestMaintainer_DefragmentsNearQuota(t *testing.T) {
 	t.Parallel()
 	m := startMember(t, 32<<20)
 	maintainer, err := sidecar.NewMaintainer(m.Endpoint, m.PKI)
@@ -110,7 +107,7 @@ func TestTidy(t *testing.T) {
 	}
 	const full = 27 << 20
 	revision := int64(0)
-	for size() < full { // As long as small commits leave room that can be given back.
+	for size() < full { // Repeat until defragmentation no longer shrinks the file.
 		for size() < full {
 			put, err := m.Client.Put(t.Context(), "key", strings.Repeat("x", 1<<16))
 			require.NoError(t, err)
@@ -127,8 +124,7 @@ func TestTidy(t *testing.T) {
 	}, 10*time.Second, 100*time.Millisecond)
 }
 
-// TestMaintainCommand tells how the database is, also when it begins before etcd does.
-func TestMaintainCommand(t *testing.T) {
+func TestMaintainCommand_ServesReport(t *testing.T) {
 	t.Parallel()
 	m := startMember(t, 16<<20)
 	address := "127.0.0.1:" + etcds.FreePorts(t, 1)[0]
@@ -141,11 +137,11 @@ func TestMaintainCommand(t *testing.T) {
 	require.Eventually(t, func() bool {
 		report := reported(t, "http://"+address)
 		known := len(report.Members) == 1 && report.Members[0].Leader && report.Members[0].Name == "m"
-		return known && (report.Alarm == etcd.AlarmNoSpace || report.FullPercent > 0) // A defragmentation may have made some room.
+		return known && (report.Alarm == etcd.AlarmNoSpace || report.FullPercent > 0) // Defragmentation may clear the alarm.
 	}, 30*time.Second, 50*time.Millisecond)
 }
 
-func TestResign(t *testing.T) {
+func TestMaintainer_TransfersLeadership(t *testing.T) {
 	t.Parallel()
 	first := startMember(t, 32<<20)
 	maintainer, err := sidecar.NewMaintainer(first.Endpoint, first.PKI)
@@ -154,16 +150,16 @@ func TestResign(t *testing.T) {
 	added, err := first.Client.MemberAddAsLearner(t.Context(), []string{second.PeerURL})
 	require.NoError(t, err)
 	second.Start(32<<20, "m="+first.PeerURL+",n="+second.PeerURL)
-	require.NoError(t, maintainer.TransferLeadership(t.Context()), "a learner is not asked to lead")
+	require.NoError(t, maintainer.TransferLeadership(t.Context()), "learners must be skipped")
 	require.Eventually(t, func() bool {
 		_, err := first.Client.MemberPromote(t.Context(), added.Member.ID)
 		return err == nil
 	}, time.Minute, 100*time.Millisecond)
 
-	// It gives up soon, which a busy machine may bring about.
+	// Retry, because the transfer has a short timeout that a busy machine can exceed.
 	require.Eventually(t, func() bool {
-		resigned := maintainer.TransferLeadership(t.Context())
+		transferErr := maintainer.TransferLeadership(t.Context())
 		status, err := first.Client.Status(t.Context(), first.Endpoint)
-		return resigned == nil && err == nil && status.Leader == added.Member.ID
+		return transferErr == nil && err == nil && status.Leader == added.Member.ID
 	}, 20*time.Second, 100*time.Millisecond)
 }

@@ -16,24 +16,24 @@ import (
 	"k8s.io/utils/clock"
 )
 
-// k0s applies every folder of manifests a second after its API server is up, and deletes from the cluster what the folder
-// does not hold. In a new pod the folders are still empty then: it writes them a moment later, and what it has deleted, such as
-// kube-proxy, CoreDNS or the network, may never come back (https://github.com/k0sproject/k0s/issues/8214). So each folder
-// gets a manifest that cannot be read, with which nothing is applied and nothing deleted, until k0s has written its own.
-const awaited = "not-written-yet.yaml"
+// holdFile is an unreadable manifest that prevents k0s from applying or pruning its directory.
+//
+// k0s applies each manifest directory a second after the API server starts, and prunes resources that are missing from it.
+// In a new pod, k0s has not written its own manifests by then, so it would delete kube-proxy, CoreDNS or the CNI and might
+// never recreate them (https://github.com/k0sproject/k0s/issues/8214).
+const holdFile = "not-written-yet.yaml"
 
-// manifestsPause is how long k0s takes at most between two files of one folder, and how often is looked.
-const manifestsPause = time.Second
+// manifestsSettleTime is the longest gap between k0s's writes to one directory. It is also the polling interval.
+const manifestsSettleTime = time.Second
 
-// await keeps k0s from applying folders of manifests before it has written them. A folder that was written before is left as
-// it is.
-func await(manifests string, folders []string) error {
-	if err := folder(manifests, modeTop); err != nil {
+// holdManifests adds a holdFile to each directory that contains no manifests yet.
+func holdManifests(manifests string, dirs []string) error {
+	if err := ensureDir(manifests, modeTop); err != nil {
 		return err
 	}
-	for _, name := range folders {
+	for _, name := range dirs {
 		path := filepath.Join(manifests, name)
-		if err := folder(path, modeTop); err != nil {
+		if err := ensureDir(path, modeTop); err != nil {
 			return err
 		}
 		written, err := lastWritten(path)
@@ -43,17 +43,17 @@ func await(manifests string, folders []string) error {
 		if !written.IsZero() {
 			continue
 		}
-		if err := os.Symlink("nowhere", filepath.Join(path, awaited)); err != nil && !errors.Is(err, fs.ErrExist) {
+		if err := os.Symlink("nowhere", filepath.Join(path, holdFile)); err != nil && !errors.Is(err, fs.ErrExist) {
 			return fmt.Errorf("keeping %s from being applied: %w", path, err)
 		}
 	}
 	return nil
 }
 
-// release lets k0s apply each folder of manifests once it has written it, and ends with the last one.
-func release(ctx context.Context, manifests string) error {
+// releaseManifests removes each holdFile once k0s has written its directory. It returns when none is left.
+func releaseManifests(ctx context.Context, manifests string) error {
 	for {
-		held, err := filepath.Glob(filepath.Join(manifests, "*", awaited))
+		held, err := filepath.Glob(filepath.Join(manifests, "*", holdFile))
 		if err != nil || len(held) == 0 {
 			return err
 		}
@@ -65,31 +65,31 @@ func release(ctx context.Context, manifests string) error {
 		select {
 		case <-ctx.Done():
 			return nil
-		case <-time.After(manifestsPause):
+		case <-time.After(manifestsSettleTime):
 		}
 	}
 }
 
-// releaseWritten lets k0s apply the folder of what holds it, if it has been written for a while.
+// releaseWritten removes the holdFile at path if the manifests in its directory have stopped changing.
 func releaseWritten(path string) error {
 	written, err := lastWritten(filepath.Dir(path))
-	if err == nil && !written.IsZero() && (clock.RealClock{}).Since(written) > manifestsPause {
+	if err == nil && !written.IsZero() && (clock.RealClock{}).Since(written) > manifestsSettleTime {
 		err = os.Remove(path)
 	}
 	if errors.Is(err, fs.ErrNotExist) {
-		return nil // k0s removes the folder of what is switched off.
+		return nil // k0s removes the directory of a disabled component.
 	}
 	return err
 }
 
-// lastWritten is when k0s wrote the newest manifest of a folder; zero when there is none.
-func lastWritten(folder string) (time.Time, error) {
-	entries, err := os.ReadDir(folder)
+// lastWritten returns the modification time of the newest manifest in dir, or the zero time if there is none.
+func lastWritten(dir string) (time.Time, error) {
+	entries, err := os.ReadDir(dir)
 	if err != nil {
 		return time.Time{}, err
 	}
 	entries = slices.DeleteFunc(entries, func(entry fs.DirEntry) bool {
-		return entry.Name() == awaited || strings.HasPrefix(entry.Name(), ".") || filepath.Ext(entry.Name()) != ".yaml"
+		return entry.Name() == holdFile || strings.HasPrefix(entry.Name(), ".") || filepath.Ext(entry.Name()) != ".yaml"
 	})
 	var newest time.Time
 	for _, entry := range entries {

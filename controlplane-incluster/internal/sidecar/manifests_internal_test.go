@@ -13,47 +13,46 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// TestManifestsAreAwaited: k0s can apply no folder before it has written it, and each one soon after.
-func TestManifestsAreAwaited(t *testing.T) {
+func TestManifests_AreHeldUntilWritten(t *testing.T) {
 	t.Parallel()
 	manifests := filepath.Join(t.TempDir(), "manifests")
-	held := func(folder string) bool {
-		_, err := os.Lstat(filepath.Join(manifests, folder, awaited))
+	held := func(dir string) bool {
+		_, err := os.Lstat(filepath.Join(manifests, dir, holdFile))
 		return err == nil
 	}
-	write := func(folder, name string, at time.Time) {
-		path := filepath.Join(manifests, folder, name)
+	write := func(dir, name string, at time.Time) {
+		path := filepath.Join(manifests, dir, name)
 		require.NoError(t, os.WriteFile(path, nil, 0o600))
 		require.NoError(t, os.Chtimes(path, at, at))
 	}
-	folders := []string{"coredns", "kubeproxy", "off"}
-	require.NoError(t, await(manifests, folders))
-	for _, folder := range folders {
-		assert.True(t, held(folder), folder)
-		_, err := os.Stat(filepath.Join(manifests, folder, awaited))
-		require.ErrorIs(t, err, os.ErrNotExist, "what k0s finds cannot be read")
+	dirs := []string{"coredns", "kubeproxy", "off"}
+	require.NoError(t, holdManifests(manifests, dirs))
+	for _, dir := range dirs {
+		assert.True(t, held(dir), dir)
+		_, err := os.Stat(filepath.Join(manifests, dir, holdFile))
+		require.ErrorIs(t, err, os.ErrNotExist, "the hold file must be unreadable")
 	}
 
 	synctest.Test(t, func(t *testing.T) {
-		ended := make(chan error, 1)
-		go func() { ended <- release(t.Context(), manifests) }()
-		time.Sleep(5 * manifestsPause)
+		done := make(chan error, 1)
+		go func() { done <- releaseManifests(t.Context(), manifests) }()
+		time.Sleep(5 * manifestsSettleTime)
 		synctest.Wait()
 		assert.True(t, held("coredns"), "nothing is written yet")
 
 		write("coredns", "coredns.yaml", time.Now())
 		write("kubeproxy", ".half.yaml", time.Now())
-		time.Sleep(3 * manifestsPause)
+		time.Sleep(3 * manifestsSettleTime)
 		synctest.Wait()
 		assert.False(t, held("coredns"))
-		assert.True(t, held("kubeproxy"), "a file that is still being written is none")
+		assert.True(t, held("kubeproxy"), "temporary files must be ignored")
 
 		write("kubeproxy", "kube-proxy.yaml", time.Now())
-		require.NoError(t, os.RemoveAll(filepath.Join(manifests, "off"))) // as k0s does with what is switched off
-		require.NoError(t, <-ended, "it ends with the last one")
+		require.NoError(t, os.RemoveAll(filepath.Join(manifests, "off"))) // k0s does this for disabled components.
+		require.NoError(t, <-done, "must return after releasing the last directory")
 		assert.False(t, held("kubeproxy"))
 	})
 
-	require.NoError(t, await(manifests, folders[:2]), "a pod that starts again")
-	assert.False(t, held("coredns"), "its manifests are there already")
+	require.NoError(t, holdManifests(manifests, dirs[:2]), "pod restart")
+	assert.False(t, held("coredns"), "a directory with manifests must not be held")
 }

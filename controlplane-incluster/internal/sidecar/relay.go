@@ -24,45 +24,45 @@ import (
 )
 
 const (
-	// memberSilence is how long the node of a member may acknowledge nothing. That is its kernel, however busy etcd is; members
-	// give up a leader sooner.
-	memberSilence = 2 * time.Second
-	// firstAttempt is how long the first attempt to reach a member may take. Each further one gets as much more.
-	firstAttempt = 100 * time.Millisecond
-	// greetings is how many times as long the answer of etcd may take as that of its kernel.
-	greetings = 5
-	// lastAttempt ends 12 s after the first where no member takes connections. The API server waits 20 s.
-	lastAttempt = 15 * firstAttempt
+	// ackTimeout is how long a member's node may leave TCP segments unacknowledged. The kernel acknowledges them even if
+	// etcd is busy, and etcd's own election timeout is shorter.
+	ackTimeout = 2 * time.Second
+	// initialDialTimeout is the timeout of the first connection attempt, and the increment for each retry.
+	initialDialTimeout = 100 * time.Millisecond
+	// handshakeFactor is the timeout for etcd's first TLS response, as a multiple of the dial timeout.
+	handshakeFactor = 5
+	// maxDialTimeout stops the retries after 12 seconds in total. The API server waits 20 seconds.
+	maxDialTimeout = 15 * initialDialTimeout
 )
 
-// relayTo stands in this pod for the members of etcd behind a name, if there is one.
+// relayTo relays the local etcd client port to host. It does nothing if host is empty.
 func relayTo(ctx context.Context, host string) error {
 	if host == "" {
 		return nil
 	}
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", fmt.Sprintf("127.0.0.1:%d", etcd.ClientPort))
 	if err != nil {
-		return fmt.Errorf("listening in the place of etcd: %w", err)
+		return fmt.Errorf("listening on the etcd relay port: %w", err)
 	}
 	return (&Relay{Host: host, Port: etcd.ClientPort, Lookup: net.DefaultResolver.LookupNetIP}).Serve(ctx, listener)
 }
 
-// Relay leads the connections of an API server to the members of etcd, and away from one whose node has gone silent. By itself an
-// API server holds on to such a member for 10 to 40 s, and then the Service leads it there again: Kubernetes takes a minute to notice.
-// TLS is between the API server and etcd; the relay has no key.
+// Relay proxies API server connections to etcd and fails over quickly when a member's node becomes unreachable. Without
+// it, the API server keeps a dead connection for 10 to 40 seconds, and the Service may route it to the same member for a
+// minute. The relay does not terminate TLS.
 type Relay struct {
-	// Host and Port are those of the Service, which takes a member by chance for each connection.
+	// Host and Port identify the etcd Service, which picks a random member for each connection.
 	Host string
 	Port uint16
-	// Lookup asks DNS.
+	// Lookup resolves Host.
 	Lookup func(ctx context.Context, network, host string) ([]netip.Addr, error)
 
-	// known is what DNS has said last: one of its servers may have been on that node, too.
-	known atomic.Pointer[netip.Addr]
+	// lastAddress caches the last DNS result, because a DNS server may be on the failed node as well.
+	lastAddress atomic.Pointer[netip.Addr]
 }
 
-// Serve relays all connections of a listener. It ends after ctx, which is no error, with the last of them: an API server that has
-// stopped to listen still finishes its requests.
+// Serve relays connections from listener. After ctx is canceled, it waits for open connections to close and returns nil,
+// so that a terminating API server can finish its requests.
 func (r *Relay) Serve(ctx context.Context, listener net.Listener) error {
 	context.AfterFunc(ctx, func() { _ = listener.Close() })
 	var open sync.WaitGroup
@@ -75,35 +75,35 @@ func (r *Relay) Serve(ctx context.Context, listener net.Listener) error {
 		case err != nil:
 			return fmt.Errorf("accepting connections to etcd: %w", err)
 		}
-		open.Go(func() { r.lead(ctx, conn) })
+		open.Go(func() { r.relay(ctx, conn) })
 	}
 }
 
-func (r *Relay) lead(ctx context.Context, conn net.Conn) {
+func (r *Relay) relay(ctx context.Context, conn net.Conn) {
 	hello, err := firstRecord(conn)
 	if err != nil {
-		_ = conn.Close() // The API server has changed its mind.
+		_ = conn.Close() // The API server closed the connection.
 		return
 	}
-	for patience := firstAttempt; ; patience += firstAttempt {
-		next := time.After(patience)
-		member, err := r.reach(ctx, patience)
+	for timeout := initialDialTimeout; ; timeout += initialDialTimeout {
+		next := time.After(timeout)
+		member, err := r.dial(ctx, timeout)
 		if err == nil {
-			err = greet(conn, member, hello, greetings*patience)
+			err = forwardHello(conn, member, hello, handshakeFactor*timeout)
 		}
 		if err == nil {
-			join(conn, member)
+			proxy(conn, member)
 			return
 		}
-		if patience >= lastAttempt || ctx.Err() != nil {
-			klog.FromContext(ctx).Info("No member of etcd is reached", "problem", errors.Join(err, conn.Close()).Error())
+		if timeout >= maxDialTimeout || ctx.Err() != nil {
+			klog.FromContext(ctx).Info("Failed to reach any etcd member", "err", errors.Join(err, conn.Close()).Error())
 			return
 		}
 		<-next
 	}
 }
 
-// firstRecord reads the record with which a client of TLS begins: RFC 8446, section 5.1.
+// firstRecord reads the client's first TLS record (RFC 8446, section 5.1).
 func firstRecord(conn io.Reader) ([]byte, error) {
 	header := make([]byte, 5)
 	if _, err := io.ReadFull(conn, header); err != nil {
@@ -114,52 +114,52 @@ func firstRecord(conn io.Reader) ([]byte, error) {
 	return slices.Concat(header, body), err
 }
 
-// greet hands that record to a member, and the beginning of its answer back. Without one the member is given up: etcd takes
-// connections before it serves them. A new member does so for up to 7 s after it is ready, if the entry in which it has told its
-// name has reached it in a snapshot: it waits for that entry all the same. An API server would wait with it.
-func greet(conn, member net.Conn, hello []byte, patience time.Duration) error {
-	answer := make([]byte, 1)
-	err := member.SetReadDeadline(clock.RealClock{}.Now().Add(patience))
+// forwardHello sends the ClientHello to a member and relays the first byte of the response. It fails on a timeout, because
+// etcd accepts connections before it serves them. A new member can stall like this for 7 seconds after becoming ready, if
+// it received the Raft entry that publishes its name as part of a snapshot.
+func forwardHello(conn, member net.Conn, hello []byte, timeout time.Duration) error {
+	response := make([]byte, 1)
+	err := member.SetReadDeadline(clock.RealClock{}.Now().Add(timeout))
 	if err == nil {
 		_, err = member.Write(hello)
 	}
 	if err == nil {
-		_, err = io.ReadFull(member, answer)
+		_, err = io.ReadFull(member, response)
 	}
 	if err != nil {
 		return errors.Join(err, member.Close())
 	}
-	_, _ = conn.Write(answer) // If the API server has gone, so does the connection in a moment.
+	_, _ = conn.Write(response) // If this fails, proxy closes both connections.
 	return member.SetReadDeadline(time.Time{})
 }
 
-// reach connects to a member. DNS gets all the time that it needs only until it has answered once.
-func (r *Relay) reach(ctx context.Context, patience time.Duration) (net.Conn, error) {
-	lookup, cancel := context.WithTimeout(ctx, patience)
+// dial connects to a member. The timeout also applies to the DNS lookup once a cached address is available.
+func (r *Relay) dial(ctx context.Context, timeout time.Duration) (net.Conn, error) {
+	lookup, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
-	if r.known.Load() == nil {
+	if r.lastAddress.Load() == nil {
 		lookup = ctx
 	}
 	if found, err := r.Lookup(lookup, "ip", r.Host); err == nil {
-		r.known.Store(&found[0])
-	} else if r.known.Load() == nil {
+		r.lastAddress.Store(&found[0])
+	} else if r.lastAddress.Load() == nil {
 		return nil, err
 	}
 	dialer := &net.Dialer{
-		Timeout: patience, Control: endInSilence,
-		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: memberSilence, Interval: time.Second},
+		Timeout: timeout, Control: setUserTimeout,
+		KeepAliveConfig: net.KeepAliveConfig{Enable: true, Idle: ackTimeout, Interval: time.Second},
 	}
-	return dialer.DialContext(ctx, "tcp", netip.AddrPortFrom(*r.known.Load(), r.Port).String())
+	return dialer.DialContext(ctx, "tcp", netip.AddrPortFrom(*r.lastAddress.Load(), r.Port).String())
 }
 
-// endInSilence has the kernel end a connection after memberSilence: TCP_USER_TIMEOUT in tcp(7).
-func endInSilence(_, _ string, socket syscall.RawConn) (err error) {
+// setUserTimeout sets TCP_USER_TIMEOUT to ackTimeout; see tcp(7).
+func setUserTimeout(_, _ string, socket syscall.RawConn) (err error) {
 	if runtime.GOOS != "linux" {
-		return nil // Only tests run elsewhere.
+		return nil // Only tests run on other systems.
 	}
 	const userTimeout = 18
 	controlErr := socket.Control(func(fd uintptr) {
-		err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, userTimeout, int(memberSilence.Milliseconds()))
+		err = syscall.SetsockoptInt(int(fd), syscall.IPPROTO_TCP, userTimeout, int(ackTimeout.Milliseconds()))
 	})
 	return errors.Join(controlErr, err)
 }

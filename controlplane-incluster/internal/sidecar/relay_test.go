@@ -17,9 +17,9 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 )
 
-// The first attempt leads to a member that is gone, the second to one that does not serve yet, the third to one that ends, and by then
-// DNS does not answer. What a silent node does to a connection that exists, only the lab can show.
-func TestRelay(t *testing.T) {
+// The first attempt cannot connect, the second gets no response, and the third is closed by the member. From the third
+// attempt on, DNS times out. Only the e2e tests cover a node failure during an established connection.
+func TestRelay_RetriesUntilAMemberResponds(t *testing.T) {
 	t.Parallel()
 	listen := func() net.Listener {
 		listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -41,16 +41,16 @@ func TestRelay(t *testing.T) {
 			case 3:
 			default:
 				_, _ = io.CopyN(conn, conn, 1)
-				time.Sleep(time.Second) // Once it has begun to answer, it may be silent for longer than a first attempt takes.
+				time.Sleep(time.Second) // The handshake timeout must not apply after the first byte.
 				_, _ = io.CopyN(conn, conn, int64(len(hello)-1))
 			}
 			_ = conn.Close()
 		}
 	}()
-	var asked atomic.Int32
+	var lookups atomic.Int32
 	address := netip.MustParseAddrPort(member.Addr().String())
 	relay := &sidecar.Relay{Port: address.Port(), Lookup: func(ctx context.Context, _, _ string) ([]netip.Addr, error) {
-		switch asked.Add(1) {
+		switch lookups.Add(1) {
 		case 1:
 			return []netip.Addr{address.Addr().Next()}, nil
 		case 2:
@@ -67,9 +67,9 @@ func TestRelay(t *testing.T) {
 		require.NoError(t, conn.SetDeadline(time.Now().Add(time.Minute)))
 		_, err = io.WriteString(conn, hello)
 		require.NoError(t, err)
-		said, err := io.ReadAll(conn)
+		received, err := io.ReadAll(conn)
 		require.NoError(t, err)
-		assert.Equal(t, hello, string(said))
+		assert.Equal(t, hello, string(received))
 		require.NoError(t, conn.Close())
 	}
 }

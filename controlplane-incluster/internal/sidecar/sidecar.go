@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package sidecar holds the subcommands that run beside every k0s and every member of etcd. They need no shell. Each control plane
-// pays for them with memory and with the time that they take to start, so nothing here imports a client of Kubernetes.
+// Package sidecar implements the subcommands that run in every k0s and etcd pod. Their memory usage and startup time affect
+// every control plane, so this package must not import a Kubernetes client.
 package sidecar
 
 import (
@@ -20,23 +20,23 @@ import (
 // maxConnections limits the unauthenticated connections on each port.
 const maxConnections = 128
 
-// Commands are subcommands by name. Each defines its flags, all of which are needed, and answers what to run with them.
+// Commands maps subcommand names to functions that register flags and return the command to run. All flags are required.
 type Commands map[string]func(flags *pflag.FlagSet) func(ctx context.Context) error
 
 // Run runs a subcommand of this package with its arguments.
 func Run(ctx context.Context, args []string) error {
 	return Commands{
-		"copy-files": placeCommand, "health": healthCommand, "maintain": maintainCommand,
+		"copy-files": copyFilesCommand, "health": healthCommand, "maintain": maintainCommand,
 	}.Run(ctx, args)
 }
 
-// Has tells whether the arguments of a program call one of the subcommands.
+// Has reports whether args starts with one of the subcommands.
 func (c Commands) Has(args []string) bool { return len(args) > 0 && c[args[0]] != nil }
 
 // Run runs a subcommand with its arguments.
 func (c Commands) Run(ctx context.Context, args []string) error {
 	if !c.Has(args) {
-		return fmt.Errorf("name one of the subcommands %v", slices.Sorted(maps.Keys(c)))
+		return fmt.Errorf("specify one of the subcommands %v", slices.Sorted(maps.Keys(c)))
 	}
 	flags := pflag.NewFlagSet(args[0], pflag.ContinueOnError)
 	run := c[args[0]](flags)
@@ -48,7 +48,7 @@ func (c Commands) Run(ctx context.Context, args []string) error {
 	var missing error
 	flags.VisitAll(func(flag *pflag.Flag) {
 		if !flag.Changed {
-			missing = errors.Join(missing, fmt.Errorf("%s needs --%s: %s", args[0], flag.Name, flag.Usage))
+			missing = errors.Join(missing, fmt.Errorf("%s requires --%s: %s", args[0], flag.Name, flag.Usage))
 		}
 	})
 	if missing != nil {
@@ -57,7 +57,7 @@ func (c Commands) Run(ctx context.Context, args []string) error {
 	return run(ctx)
 }
 
-// listenAndServe answers HTTP requests until ctx ends, which is no error.
+// listenAndServe serves HTTP requests. It returns nil when ctx is canceled.
 func listenAndServe(ctx context.Context, address string, handler http.Handler) error {
 	limited, err := listener.Listen(ctx, address, maxConnections)
 	if err != nil {
@@ -74,7 +74,7 @@ func listenAndServe(ctx context.Context, address string, handler http.Handler) e
 	server.SetKeepAlivesEnabled(false) // The kubelet and the manager connect for each request.
 	context.AfterFunc(ctx, func() { _ = server.Close() })
 	if err := server.Serve(limited); !errors.Is(err, http.ErrServerClosed) {
-		return fmt.Errorf("answering at %s: %w", address, err)
+		return fmt.Errorf("serving HTTP on %s: %w", address, err)
 	}
 	return nil
 }

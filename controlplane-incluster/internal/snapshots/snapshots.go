@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package snapshots is what all who take, prove, keep and restore snapshots of etcd have to agree on: names, what comes with the data,
-// and which ones are deleted.
+// Package snapshots defines the file names, metadata and retention rules of etcd snapshots.
 package snapshots
 
 import (
@@ -18,131 +17,131 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// ProvenSuffix is that of an empty file beside a snapshot that is proven.
+// VerifiedSuffix is the suffix of the empty marker file for a verified snapshot.
 const VerifiedSuffix = ".verified"
 
-// The program for buckets, which is beside the manager in its image: its subcommands, and the variable with the key for encryption.
+// Subcommands and environment of the bucket binary.
 const (
-	// BucketKeep puts the snapshot that was just taken into the bucket.
+	// BucketUpload uploads a new snapshot.
 	BucketUpload = "upload"
-	// BucketProven notes that it is proven.
+	// BucketMarkVerified marks an uploaded snapshot as verified.
 	BucketMarkVerified = "mark-verified"
-	// BucketFetch gets one for a restore.
+	// BucketDownload downloads a snapshot for a restore.
 	BucketDownload = "download"
-	// BucketKey is the variable.
+	// EnvEncryptionKey is the environment variable with the age keys.
 	EnvEncryptionKey = "ENCRYPTION_KEY"
 )
 
 const (
 	suffix = ".db"
-	// nameOfTime sorts as the times do.
-	nameOfTime = "20060102T150405Z"
-	// fileTaken tells in a pod which snapshot was taken there.
-	fileTaken = "snapshot.json"
+	// timeLayout sorts chronologically.
+	timeLayout = "20060102T150405Z"
+	// fileInfo passes the Info between the containers of a backup pod.
+	fileInfo = "snapshot.json"
 )
 
-// RecordKey is where an etcd keeps the [Record] of its cluster: outside of all that an API server reads.
+// RecordKey is the etcd key of the cluster's [Record]. It is outside the API server's prefix.
 const RecordKey = "k0smotron.io/cluster"
 
-// Record is what a cluster needs besides its data. It is kept among them, so that a snapshot is enough to bring the cluster back.
+// Record is the identity and key material of a cluster. It is stored in etcd so that a snapshot is sufficient for a restore.
 type Record struct {
 	// Storage identifies the data: the UID of the namespace kube-system.
 	Storage string `json:"storage"`
-	// Prefix is what the keys of the cluster begin with.
+	// Prefix is the cluster's etcd key prefix.
 	Prefix string `json:"prefix"`
-	// Pairs are the CAs and the keys of ServiceAccounts. That of etcd is not among them: nobody else knows it.
+	// Pairs are the CAs and the ServiceAccount signing key. The etcd CA is omitted because no external client depends on it.
 	Pairs map[pki.Purpose]pki.Pair `json:"pairs"`
 }
 
-// Taken describes a snapshot.
+// Info describes a snapshot.
 type Info struct {
-	// Name is its path where it is kept.
+	// Name is the path in the volume or bucket.
 	Name string `json:"name"`
-	// Size is that of its file in bytes.
+	// Size is the file size in bytes.
 	Size int64 `json:"size"`
-	// Revision is one that it holds, and Keys is how many keys there were then.
+	// Revision is an etcd revision contained in the snapshot. Keys is the number of keys at that revision.
 	Revision int64 `json:"revision"`
 	Keys     int64 `json:"keys"`
 }
 
-// Write leaves it for the containers that follow.
+// Write saves the Info in dir for the later containers of the pod.
 func (t Info) Write(dir string) error {
 	text, err := json.Marshal(t)
 	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, fileTaken), text, 0o600)
+		err = os.WriteFile(filepath.Join(dir, fileInfo), text, 0o600)
 	}
 	if err != nil {
-		return fmt.Errorf("telling which snapshot was taken: %w", err)
+		return fmt.Errorf("writing snapshot metadata: %w", err)
 	}
 	return nil
 }
 
-// ReadTaken reads what Write has left.
+// ReadInfo reads the file that [Info.Write] created in dir.
 func ReadInfo(dir string) (Info, error) {
 	taken := Info{}
-	text, err := os.ReadFile(filepath.Join(dir, fileTaken)) //nolint:gosec // The pod's template names the folder.
+	text, err := os.ReadFile(filepath.Join(dir, fileInfo)) //nolint:gosec // The path comes from the pod template.
 	if err == nil {
 		err = json.Unmarshal(text, &taken)
 	}
 	if err != nil {
-		return Info{}, fmt.Errorf("reading which snapshot was taken: %w", err)
+		return Info{}, fmt.Errorf("reading snapshot metadata: %w", err)
 	}
 	return taken, nil
 }
 
-// Name is that of the file for a snapshot: its time and its revision. Names sort as the times do.
+// Name returns the file name for a snapshot. Names sort chronologically.
 func Name(taken time.Time, revision int64) string {
-	return fmt.Sprintf("%s-%d%s", taken.UTC().Format(nameOfTime), revision, suffix)
+	return fmt.Sprintf("%s-%d%s", taken.UTC().Format(timeLayout), revision, suffix)
 }
 
-// Revision is that in such a name. Others, such as those that a user gives, are false.
+// Revision extracts the etcd revision from a file name. It returns false if the name was not generated by [Name].
 func Revision(file string) (int64, bool) {
 	name, isSnapshot := strings.CutSuffix(path.Base(file), suffix)
 	taken, revision, _ := strings.Cut(name, "-")
-	_, wrong := time.Parse(nameOfTime, taken)
+	_, timeErr := time.Parse(timeLayout, taken)
 	number, err := strconv.ParseInt(revision, 10, 64)
-	return number, isSnapshot && wrong == nil && err == nil
+	return number, isSnapshot && timeErr == nil && err == nil
 }
 
-// Sorted finds the snapshots that we have taken among all files of a folder, the oldest first.
-func Sorted(files []string) (unproven, proven []string) {
+// Sorted returns the unverified and verified snapshots among files, oldest first. Other files are ignored.
+func Sorted(files []string) (unverified, verified []string) {
 	files = slices.Sorted(slices.Values(files))
 	for _, file := range files {
-		_, ours := Revision(file)
-		_, isProven := slices.BinarySearch(files, file+VerifiedSuffix)
+		_, isSnapshot := Revision(file)
+		_, isVerified := slices.BinarySearch(files, file+VerifiedSuffix)
 		switch {
-		case !ours:
-		case isProven:
-			proven = append(proven, file)
+		case !isSnapshot:
+		case isVerified:
+			verified = append(verified, file)
 		default:
-			unproven = append(unproven, file)
+			unverified = append(unverified, file)
 		}
 	}
-	return unproven, proven
+	return unverified, verified
 }
 
-// Surplus are the proven ones that go when one more is: the oldest but keep, never one that is newer than this.
-func Expired(files []string, proven string, keep int) []string {
+// Expired returns the verified snapshots beyond the newest keep. Snapshots newer than verified are ignored.
+func Expired(files []string, verified string, keep int) []string {
 	_, all := Sorted(files)
-	all = slices.DeleteFunc(all, func(other string) bool { return other > proven })
+	all = slices.DeleteFunc(all, func(other string) bool { return other > verified })
 	return all[:max(0, len(all)-keep)]
 }
 
-// Failed are those that were never proven, but for the last one: so failures do not fill the place.
+// Failed returns all unverified snapshots except the newest. They are deleted so that failures do not fill the storage.
 func Failed(files []string) []string {
-	unproven, _ := Sorted(files)
-	return unproven[:max(0, len(unproven)-1)]
+	unverified, _ := Sorted(files)
+	return unverified[:max(0, len(unverified)-1)]
 }
 
-// Bump is how many revisions a snapshot skips when it is restored.
+// RevisionBump returns the value of etcdutl's --bump-revision for restoring a snapshot.
 func RevisionBump(file string, now time.Time) int64 {
-	taken, _ := Revision(strings.TrimSuffix(file, ".age")) // As it is called in a bucket.
+	taken, _ := Revision(strings.TrimSuffix(file, ".age")) // Names in a bucket have this suffix.
 	return RevisionsToSkip(taken, now)
 }
 
-// Skip is how many revisions data skip that may be old. Whoever watches the cluster has seen later ones than they have, and would
-// hear nothing until they come again. So it goes on from the time in microseconds: nobody writes more than one revision in each, and
-// this may be done more than once, with any old data.
+// RevisionsToSkip returns how far to advance the revision of restored data. Clients may have seen later revisions, and
+// their watches would miss events. The new revision is the Unix time in microseconds, which exceeds every earlier revision
+// even after repeated restores, because etcd never writes more than one revision per microsecond.
 func RevisionsToSkip(last int64, now time.Time) int64 {
-	return max(now.UnixMicro()-last, time.Second.Microseconds()) // Clocks may go back.
+	return max(now.UnixMicro()-last, time.Second.Microseconds()) // The clock may have moved backward.
 }

@@ -14,17 +14,16 @@ import (
 
 func TestSnapshotRevision(t *testing.T) {
 	t.Parallel()
-	revision, ours := snapshots.Revision("lion/" + snapshots.Name(testenv.Now, 48213))
-	assert.True(t, ours)
+	revision, isSnapshot := snapshots.Revision("lion/" + snapshots.Name(testenv.Now, 48213))
+	assert.True(t, isSnapshot)
 	assert.EqualValues(t, 48213, revision)
 	for _, name := range []string{"mine.db", "20261220T101500Z.db", "20261220T101500Z-7.db.verified", "20261220T101500Z-7", "today-7.db"} {
-		_, ours := snapshots.Revision(name)
-		assert.False(t, ours, name)
+		_, isSnapshot := snapshots.Revision(name)
+		assert.False(t, isSnapshot, name)
 	}
 }
 
-// TestRevisionsOnlyGrow: an old snapshot, a newer one and the old one again are restored, and nobody sees a revision twice.
-func TestRevisionsOnlyGrow(t *testing.T) {
+func TestRevisionBump_NeverReusesRevisions(t *testing.T) {
 	t.Parallel()
 	const written = 1_000_000
 	now, seen := testenv.Now, int64(written)

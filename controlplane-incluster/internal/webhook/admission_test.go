@@ -19,7 +19,7 @@ import (
 // minimal is the shortest spec that is accepted.
 const minimal = "version: v1.36.3+k0s.2\n"
 
-// object is a control plane with the given spec, as a user writes it.
+// object returns a control plane with the given YAML spec.
 func object(t *testing.T, namespace, spec string) *unstructured.Unstructured {
 	t.Helper()
 	var fields map[string]any
@@ -48,30 +48,30 @@ func update(t *testing.T, before, after string) error {
 	return env.Client.Update(t.Context(), o)
 }
 
-// TestCreate has a case for every rule about a single object.
+// TestCreate covers every validation rule that applies on creation.
 func TestCreate(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		spec string
-		// want are words of the refusal: the field, and the fix. None: it is accepted.
+		// want lists substrings of the expected error. It is nil if the object must be accepted.
 		want []string
 	}{
-		"Minimal":             {spec: minimal},
-		"NoVersion":           {spec: "image: example.org/k0s", want: []string{"spec.version"}},
-		"VersionOfTheImage":   {spec: "image: example.org/k0s:v1.36.3-k0s.2"},
-		"VersionWithoutBuild": {spec: "version: v1.36.3+k0s"},
-		"VersionPlain":        {spec: "version: v1.36.3"},
-		"VersionOfImageTag":   {spec: "version: v1.36.3-k0s.2"},
-		"VersionNonsense":     {spec: "version: latest", want: []string{"spec.version", "v1.36.3+k0s.2"}},
-		"VersionTooOld":       {spec: "version: v1.34.14+k0s.0", want: []string{"spec.version", "v1.35.5"}},
-		"VersionOtherBuild":   {spec: "version: v1.36.3+other.1", want: []string{"spec.version"}},
-		"OneReplica":          {spec: minimal + "replicas: 1"},
-		"ThreeReplicas":       {spec: minimal + "replicas: 3"},
-		"Hibernates":          {spec: minimal + "replicas: 0"},
-		"LessThanNoReplica":   {spec: minimal + "replicas: -1", want: []string{"spec.replicas"}},
-		"ImageRepository":     {spec: minimal + "image: registry.example.org:5000/k0s"},
-		"ImageOtherBuild":     {spec: "version: v1.36.3+k0s\nimage: example.org/k0s:v1.36.3-k0s.2"},
-		"ImageOfBareVersion":  {spec: "version: 1.36.3\nimage: example.org/k0s:v1.36.3-k0s.2"},
+		"Minimal":                    {spec: minimal},
+		"NoVersion":                  {spec: "image: example.org/k0s", want: []string{"spec.version"}},
+		"VersionFromImage":           {spec: "image: example.org/k0s:v1.36.3-k0s.2"},
+		"VersionWithoutBuild":        {spec: "version: v1.36.3+k0s"},
+		"VersionPlain":               {spec: "version: v1.36.3"},
+		"VersionInTagFormat":         {spec: "version: v1.36.3-k0s.2"},
+		"VersionMalformed":           {spec: "version: latest", want: []string{"spec.version", "v1.36.3+k0s.2"}},
+		"VersionTooOld":              {spec: "version: v1.34.14+k0s.0", want: []string{"spec.version", "v1.35.5"}},
+		"VersionOtherBuild":          {spec: "version: v1.36.3+other.1", want: []string{"spec.version"}},
+		"OneReplica":                 {spec: minimal + "replicas: 1"},
+		"ThreeReplicas":              {spec: minimal + "replicas: 3"},
+		"Hibernates":                 {spec: minimal + "replicas: 0"},
+		"NegativeReplicas":           {spec: minimal + "replicas: -1", want: []string{"spec.replicas"}},
+		"ImageRepository":            {spec: minimal + "image: registry.example.org:5000/k0s"},
+		"ImageOtherBuild":            {spec: "version: v1.36.3+k0s\nimage: example.org/k0s:v1.36.3-k0s.2"},
+		"ImageWithUnprefixedVersion": {spec: "version: 1.36.3\nimage: example.org/k0s:v1.36.3-k0s.2"},
 		"ImageOtherPatch": {
 			spec: minimal + "image: example.org/k0s:v1.36.4-k0s.0",
 			want: []string{"spec.image", "same vX.Y.Z"},
@@ -79,13 +79,13 @@ func TestCreate(t *testing.T) {
 		"ImageLongerPatch": {spec: minimal + "image: example.org/k0s:v1.36.33-k0s.0", want: []string{"spec.image"}},
 		"ImageLatest": {
 			spec: minimal + "image: example.org/k0s:latest",
-			want: []string{"spec.image", "no k0s build"},
+			want: []string{"spec.image", "must be a k0s version"},
 		},
 		"ImageDigest": {
 			spec: minimal + "image: example.org/k0s@sha256:abc",
 			want: []string{"spec.image", "digest"},
 		},
-		"EndpointWhole": {spec: minimal + "controlPlaneEndpoint: {host: a.example.org, port: 443}"},
+		"EndpointComplete": {spec: minimal + "controlPlaneEndpoint: {host: a.example.org, port: 443}"},
 		"EndpointWithoutPort": {
 			spec: minimal + "controlPlaneEndpoint: {host: a.example.org}",
 			want: []string{"both host and port"},
@@ -97,26 +97,26 @@ func TestCreate(t *testing.T) {
 			spec: minimal + "externalAddress: https://a.example.org",
 			want: []string{"spec.externalAddress", "without scheme"},
 		},
-		"AddressNonsense": {
+		"AddressMalformed": {
 			spec: minimal + "externalAddress: a b",
 			want: []string{"spec.externalAddress", "DNS name"},
 		},
-		"AddressOfEndpoint": {
+		"AddressMatchesEndpoint": {
 			spec: minimal + "externalAddress: a.example.org:443\ncontrolPlaneEndpoint: {host: a.example.org, port: 443}",
 		},
-		"AddressHostOfEndpoint": {
+		"AddressHostMatchesEndpoint": {
 			spec: minimal + "externalAddress: a.example.org\ncontrolPlaneEndpoint: {host: a.example.org, port: 443}",
 		},
-		"AddressIPv6OfEndpoint": {
+		"AddressIPv6MatchesEndpoint": {
 			spec: minimal + "externalAddress: \"[2001:db8::1]:443\"\ncontrolPlaneEndpoint: {host: \"2001:db8::1\", port: 443}",
 		},
-		"AddressNotOfEndpoint": {
+		"AddressDiffersFromEndpoint": {
 			spec: minimal + "externalAddress: b.example.org\ncontrolPlaneEndpoint: {host: a.example.org, port: 443}",
-			want: []string{"spec.externalAddress", "differs"},
+			want: []string{"spec.externalAddress", "must match controlPlaneEndpoint"},
 		},
-		"AddressPortOfOther": {
+		"AddressPortDiffers": {
 			spec: minimal + "externalAddress: a.example.org:444\ncontrolPlaneEndpoint: {host: a.example.org, port: 443}",
-			want: []string{"spec.externalAddress", "differs"},
+			want: []string{"spec.externalAddress", "must match controlPlaneEndpoint"},
 		},
 		"ServiceUnknownType": {
 			spec: minimal + "service: {type: ExternalName}",
@@ -128,22 +128,22 @@ func TestCreate(t *testing.T) {
 		},
 		"ServicePortRange": {spec: minimal + "service: {apiPort: 70000}", want: []string{"spec.service.apiPort"}},
 		"ServiceClass":     {spec: minimal + "service: {type: LoadBalancer, loadBalancerClass: example.org/a}"},
-		"ServiceClassOfNodePort": {
+		"ServiceClassWithNodePort": {
 			spec: minimal + "service: {type: NodePort, loadBalancerClass: example.org/a}",
 			want: []string{"loadBalancerClass", "LoadBalancer"},
 		},
 		"BackupInBucket": {
 			spec: minimal + `backup: {bucket: {url: "s3://backups?region=eu-central-1&prefix=a/", secretName: a}}`,
 		},
-		"BackupNowhere": {
+		"BackupWithoutLocation": {
 			spec: minimal + `backup: {schedule: "@daily"}`,
 			want: []string{"spec.backup", "claimName or bucket"},
 		},
-		"BackupTwice": {
+		"BackupWithTwoLocations": {
 			spec: minimal + "backup: {claimName: a, bucket: {url: gs://a, secretName: a}}",
-			want: []string{"spec.backup", "one of them"},
+			want: []string{"spec.backup", "exactly one of"},
 		},
-		"BackupInAFile": {
+		"BackupFileURL": {
 			spec: minimal + "backup: {bucket: {url: file:///etc, secretName: a}}",
 			want: []string{"spec.backup.bucket.url", "s3://name"},
 		},
@@ -158,7 +158,7 @@ func TestCreate(t *testing.T) {
 			spec: minimal + `storage: {type: external, external: {endpoints: ["https://etcd:2379"], secretName: a}}`,
 		},
 		"StorageExternalMissing": {
-			spec: minimal + "storage: {type: external}", want: []string{"spec.storage", "belong together"},
+			spec: minimal + "storage: {type: external}", want: []string{"spec.storage", "and forbidden otherwise"},
 		},
 		"StorageExternalPlain": {
 			spec: minimal + `storage: {type: external, external: {endpoints: ["http://etcd:2379"], secretName: a}}`,
@@ -167,13 +167,13 @@ func TestCreate(t *testing.T) {
 		"StorageKine": {spec: minimal + "storage: {type: kine, kine: {dataSourceSecretName: db}}"},
 		"StorageKineMissing": {
 			spec: minimal + "storage: {type: kine}",
-			want: []string{"spec.storage", "belong together"},
+			want: []string{"spec.storage", "and forbidden otherwise"},
 		},
-		"StorageKineOfEtcd": {
+		"StorageKineWithTypeEtcd": {
 			spec: minimal + "storage: {type: etcd, kine: {dataSourceSecretName: db}}",
-			want: []string{"spec.storage", "belong together"},
+			want: []string{"spec.storage", "and forbidden otherwise"},
 		},
-		"StorageEtcdOfKine": {
+		"StorageEtcdWithTypeKine": {
 			spec: minimal + "storage: {type: kine, etcd: {image: a}, kine: {dataSourceSecretName: db}}",
 			want: []string{"spec.storage", "storage.type etcd"},
 		},
@@ -190,16 +190,16 @@ func TestCreate(t *testing.T) {
 			spec: minimal + "storage: {etcd: {image: \"example.org/etcd:v3.5.13\"}}",
 			want: []string{"spec.storage.etcd.image", "too old"},
 		},
-		"StorageSizeNumber": {spec: minimal + "storage: {etcd: {persistence: {size: 1073741824}}}"},
-		"MountOfNothing":    {spec: minimal + "mounts: [{path: /etc/a}]", want: []string{"spec.mounts[0]", "exactly one"}},
+		"StorageSizeNumber":  {spec: minimal + "storage: {etcd: {persistence: {size: 1073741824}}}"},
+		"MountWithoutSource": {spec: minimal + "mounts: [{path: /etc/a}]", want: []string{"spec.mounts[0]", "exactly one"}},
 		"MountOverK0s": {
 			spec: minimal + "mounts: [{path: /var/lib/k0s/pki, secret: {secretName: a}}]",
-			want: []string{"spec.mounts[0].path", "folder of your own"},
+			want: []string{"spec.mounts[0].path", "dedicated directory"},
 		},
 		"Manifests": {
 			spec: minimal + "manifests: [{name: cni, configMap: {name: cni}}, {name: big, persistentVolumeClaim: {claimName: big}}]",
 		},
-		"ManifestOfNothing": {
+		"ManifestWithoutSource": {
 			spec: minimal + "manifests: [{name: cni}]",
 			want: []string{"spec.manifests[0]", "exactly one"},
 		},
@@ -212,15 +212,15 @@ func TestCreate(t *testing.T) {
 			spec: minimal + "controlPlaneFlags: [\"--logging kubelet=1\"]",
 			want: []string{"controlPlaneFlags", "--flag=value"},
 		},
-		"FlagsOurs": {
+		"FlagsReserved": {
 			spec: minimal + "controlPlaneFlags: [\"--config=/etc/k0s.yaml\"]",
 			want: []string{"controlPlaneFlags", "use k0sConfig"},
 		},
-		"FlagsOursWithoutValue": {
+		"FlagsReservedWithoutValue": {
 			spec: minimal + "controlPlaneFlags: [--enable-dynamic-config]",
-			want: []string{"controlPlaneFlags", "must not repeat"},
+			want: []string{"controlPlaneFlags", "must not contain --config"},
 		},
-		"FlagsOfWorker": {
+		"FlagsForWorkers": {
 			spec: minimal + "controlPlaneFlags: [--enable-worker]",
 			want: []string{"controlPlaneFlags", "Machines"},
 		},
@@ -246,8 +246,7 @@ func TestCreate(t *testing.T) {
 	}
 }
 
-// TestLeadingV: the one value that is filled in.
-func TestLeadingV(t *testing.T) {
+func TestCreate_AddsVersionPrefix(t *testing.T) {
 	t.Parallel()
 	o, err := create(t, "version: 1.36.3+k0s.2")
 	require.NoError(t, err)
@@ -255,11 +254,10 @@ func TestLeadingV(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, "v1.36.3+k0s.2", version)
 	assert.Equal(t, map[string]any{"version": "v1.36.3+k0s.2", "replicas": int64(1)}, o.Object["spec"],
-		"nothing else is filled in but what the schema does")
+		"only version and replicas may be defaulted")
 }
 
-// TestTemplate: the settings of a template follow the same rules.
-func TestTemplate(t *testing.T) {
+func TestTemplate_ValidatesSettings(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		spec string
@@ -268,7 +266,7 @@ func TestTemplate(t *testing.T) {
 		"Empty":        {spec: "{}"},
 		"Settings":     {spec: "{service: {type: LoadBalancer}, storage: {etcd: {persistence: {size: 2Gi}}}}"},
 		"InlineSource": {spec: `{storage: {type: kine, kine: {dataSourceURL: "a"}}}`, want: "dataSourceSecretName"},
-		"OurFlag":      {spec: "{controlPlaneFlags: [--single]}", want: "controlPlaneFlags"},
+		"WorkerFlag":   {spec: "{controlPlaneFlags: [--single]}", want: "controlPlaneFlags"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -285,8 +283,7 @@ func TestTemplate(t *testing.T) {
 	}
 }
 
-// TestUnchangedConfigIsNotJudged: what waits to be deleted must be able to lose its finalizers.
-func TestUnchangedConfigIsNotJudged(t *testing.T) {
+func TestUpdate_AllowsFinalizerRemoval(t *testing.T) {
 	t.Parallel()
 	o, err := create(t, minimal)
 	require.NoError(t, err)

@@ -22,7 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// applied is a control plane as a user, or the topology controller, applies it: without replicas.
+// applied returns a minimal apply configuration without replicas.
 func applied(namespace string) *unstructured.Unstructured {
 	object := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"version": "v1.36.3+k0s.2"}}}
 	object.SetGroupVersionKind(controlplanev1.GroupVersion.WithKind("K0smotronControlPlane"))
@@ -39,35 +39,32 @@ func apply(t *testing.T, object *unstructured.Unstructured, options ...client.Ap
 	return written
 }
 
-// TestReplicasDefault: who leaves them out has one, owns nothing of it, and never has to write again for its sake.
-func TestReplicasDefault(t *testing.T) {
+func TestApply_DefaultReplicasCauseNoDiff(t *testing.T) {
 	t.Parallel()
-	wish := applied(env.Namespace(t))
-	first := apply(t, wish)
+	request := applied(env.Namespace(t))
+	first := apply(t, request)
 	replicas, _, err := unstructured.NestedInt64(first.Object, "spec", "replicas")
 	require.NoError(t, err)
 	assert.Equal(t, int64(1), replicas)
 	for _, entry := range first.GetManagedFields() {
-		assert.NotContains(t, entry.FieldsV1.GetRawString(), "f:replicas", "it is nobody's")
+		assert.NotContains(t, entry.FieldsV1.GetRawString(), "f:replicas", "no field manager may own the default")
 	}
-	assert.Equal(t, first.Object, apply(t, wish, client.DryRunAll).Object)
-	assert.Equal(t, first.Object, apply(t, wish).Object)
+	assert.Equal(t, first.Object, apply(t, request, client.DryRunAll).Object)
+	assert.Equal(t, first.Object, apply(t, request).Object)
 }
 
-// TestNullsAreNoChange: whoever takes defaults away with null, as for a chart, can apply the same again and again.
-func TestNullsAreNoChange(t *testing.T) {
+func TestApply_NullsCauseNoDiff(t *testing.T) {
 	t.Parallel()
-	wish := applied(env.Namespace(t))
+	request := applied(env.Namespace(t))
 	config := map[string]any{"metadata": map[string]any{"creationTimestamp": nil}, "spec": map[string]any{
 		"api": nil, "network": map[string]any{"provider": "custom", "calico": nil},
 	}}
-	require.NoError(t, unstructured.SetNestedMap(wish.Object, config, "spec", "k0sConfig"))
-	first := apply(t, wish)
-	assert.Equal(t, first.Object, apply(t, wish).Object)
+	require.NoError(t, unstructured.SetNestedMap(request.Object, config, "spec", "k0sConfig"))
+	first := apply(t, request)
+	assert.Equal(t, first.Object, apply(t, request).Object)
 }
 
-// TestScale: the scale subresource reads and writes the number of pods, and refuses none as the field does.
-func TestScale(t *testing.T) {
+func TestScaleSubresource(t *testing.T) {
 	t.Parallel()
 	object := &controlplanev1.K0smotronControlPlane{}
 	key := client.ObjectKeyFromObject(apply(t, applied(env.Namespace(t))))
@@ -85,18 +82,17 @@ func TestScale(t *testing.T) {
 	assert.True(t, apierrors.IsInvalid(err), "%v", err)
 }
 
-// TestRestoreOverData: a wish for a snapshot is refused while there is something to lose.
-func TestRestoreOverData(t *testing.T) {
+func TestRestore_RejectedWhileEtcdIsHealthy(t *testing.T) {
 	t.Parallel()
 	object := &controlplanev1.K0smotronControlPlane{}
 	key := client.ObjectKeyFromObject(apply(t, applied(env.Namespace(t))))
 	require.NoError(t, env.Client.Get(t.Context(), key, object))
-	wish := func() error {
-		wished := object.DeepCopy()
-		wished.Annotations = map[string]string{contract.RestoreAnnotation: "tiger/1.db"}
-		return env.Client.Patch(t.Context(), wished, client.MergeFrom(object))
+	request := func() error {
+		updated := object.DeepCopy()
+		updated.Annotations = map[string]string{contract.RestoreAnnotation: "tiger/1.db"}
+		return env.Client.Patch(t.Context(), updated, client.MergeFrom(object))
 	}
-	require.ErrorContains(t, wish(), "spec.backup")
+	require.ErrorContains(t, request(), "spec.backup")
 	env.Change(t, object, func() { object.Spec.Backup.ClaimName = "snapshots" })
 	etcd := func(status metav1.ConditionStatus) {
 		env.ChangeStatus(t, object, func() {
@@ -107,24 +103,22 @@ func TestRestoreOverData(t *testing.T) {
 		})
 	}
 	etcd(metav1.ConditionTrue)
-	require.ErrorContains(t, wish(), "etcd works")
+	require.ErrorContains(t, request(), "EtcdClusterHealthy is True")
 	etcd(metav1.ConditionFalse)
-	require.NoError(t, wish())
+	require.NoError(t, request())
 }
 
-// TestMoveWithoutBucket: the control plane would stop, and its data could not go anywhere.
-func TestMoveWithoutBucket(t *testing.T) {
+func TestMove_RequiresBucket(t *testing.T) {
 	t.Parallel()
 	object := apply(t, applied(env.Namespace(t)))
 	object.SetAnnotations(map[string]string{contract.MoveAnnotation: ""})
 	require.ErrorContains(t, env.Client.Update(t.Context(), object), "spec.backup.bucket")
-	born := applied(env.Namespace(t))
-	born.SetAnnotations(object.GetAnnotations())
-	require.ErrorContains(t, env.Client.Create(t.Context(), born), "spec.backup.bucket")
+	created := applied(env.Namespace(t))
+	created.SetAnnotations(object.GetAnnotations())
+	require.ErrorContains(t, env.Client.Create(t.Context(), created), "spec.backup.bucket")
 }
 
-// TestWishesAtTheWrongTime: each would be fulfilled at the cost of what serves, or of the data.
-func TestWishesAtTheWrongTime(t *testing.T) {
+func TestUpdate_RejectsUnsafeRequestsByCondition(t *testing.T) {
 	t.Parallel()
 	type plane = *controlplanev1.K0smotronControlPlane
 	annotated := func(key, value string) func(plane) {
@@ -136,21 +130,21 @@ func TestWishesAtTheWrongTime(t *testing.T) {
 	for name, test := range map[string]struct {
 		state       metav1.Condition
 		annotations map[string]string
-		wish        func(plane)
-		refusal     string
+		request     func(plane)
+		wantError   string
 	}{
-		"MoveInARollout": {
-			state: metav1.Condition{Type: controlplanev1.RollingOutCondition, Status: metav1.ConditionTrue, Reason: "Test"},
-			wish:  annotated(contract.MoveAnnotation, ""), refusal: "RollingOut is True",
+		"MoveDuringRollout": {
+			state:   metav1.Condition{Type: controlplanev1.RollingOutCondition, Status: metav1.ConditionTrue, Reason: "Test"},
+			request: annotated(contract.MoveAnnotation, ""), wantError: "RollingOut is True",
 		},
-		"AnotherBucketInAMove": {
+		"BucketChangeDuringMove": {
 			state:       stopped(controlplanev1.MovingReason),
 			annotations: map[string]string{contract.MoveAnnotation: "", contract.MovedDataAnnotation: "tiger/last.db"},
-			wish:        func(c plane) { c.Spec.Backup.Bucket.URL = "s3://other" }, refusal: "announce the move again",
+			request:     func(c plane) { c.Spec.Backup.Bucket.URL = "s3://other" }, wantError: "set it again after the change",
 		},
 		"RestoreInHibernation": {
-			state: stopped(controlplanev1.HibernatedReason),
-			wish:  annotated(contract.RestoreAnnotation, "tiger/1.db"), refusal: "let it run again",
+			state:   stopped(controlplanev1.HibernatedReason),
+			request: annotated(contract.RestoreAnnotation, "tiger/1.db"), wantError: "start it again",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -164,17 +158,16 @@ func TestWishesAtTheWrongTime(t *testing.T) {
 			})
 			test.state.LastTransitionTime = metav1.NewTime(testenv.Now)
 			env.ChangeStatus(t, object, func() { object.Status.Conditions = []metav1.Condition{test.state} })
-			wished := object.DeepCopy()
-			test.wish(wished)
-			require.ErrorContains(t, env.Client.Update(t.Context(), wished), test.refusal)
+			updated := object.DeepCopy()
+			test.request(updated)
+			require.ErrorContains(t, env.Client.Update(t.Context(), updated), test.wantError)
 			env.ChangeStatus(t, object, func() { object.Status.Conditions[0].Type = "Other" })
-			env.Change(t, object, func() { test.wish(object) })
+			env.Change(t, object, func() { test.request(object) })
 		})
 	}
 }
 
-// TestColumns: what kubectl prints before anything has happened.
-func TestColumns(t *testing.T) {
+func TestPrinterColumns_ShowDefaultReplicas(t *testing.T) {
 	t.Parallel()
 	object := apply(t, applied(env.Namespace(t)))
 	table := tableOf(t, object)
@@ -185,10 +178,10 @@ func TestColumns(t *testing.T) {
 			return
 		}
 	}
-	assert.Fail(t, "there is no column Desired")
+	assert.Fail(t, "the Desired column is missing")
 }
 
-// tableOf asks as kubectl does.
+// tableOf lists the control planes in the object's namespace as a Table, as kubectl does.
 func tableOf(t *testing.T, object client.Object) *metav1.Table {
 	t.Helper()
 	c, err := rest.HTTPClientFor(env.Config)

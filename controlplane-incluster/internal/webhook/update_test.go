@@ -14,7 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestUpdate has a case for every rule about a change.
+// TestUpdate covers every validation rule that compares the old and the new object.
 func TestUpdate(t *testing.T) {
 	t.Parallel()
 	const endpoint = "\ncontrolPlaneEndpoint: {host: a.example.org, port: 443}"
@@ -22,11 +22,11 @@ func TestUpdate(t *testing.T) {
 		before, after string
 		want          []string
 	}{
-		"Patch":       {before: "version: v1.36.3+k0s.2", after: "version: v1.36.4+k0s.0"},
-		"PatchBack":   {before: "version: v1.36.3+k0s.2", after: "version: v1.36.2+k0s.0"},
-		"MinorUp":     {before: "version: v1.35.7+k0s.0", after: "version: v1.36.3+k0s.2"},
-		"EndpointSet": {before: minimal, after: minimal + endpoint},
-		"ImageOfAnotherBuild": {
+		"Patch":          {before: "version: v1.36.3+k0s.2", after: "version: v1.36.4+k0s.0"},
+		"PatchDowngrade": {before: "version: v1.36.3+k0s.2", after: "version: v1.36.2+k0s.0"},
+		"MinorUp":        {before: "version: v1.35.7+k0s.0", after: "version: v1.36.3+k0s.2"},
+		"EndpointSet":    {before: minimal, after: minimal + endpoint},
+		"ImageWithOlderBuild": {
 			before: "version: v1.36.3+k0s.2",
 			after:  "version: v1.36.3+k0s.2\nimage: example.org/k0s:v1.36.3-k0s.0",
 			want:   []string{"spec.version"},
@@ -36,24 +36,24 @@ func TestUpdate(t *testing.T) {
 			after:  minimal + "controlPlaneEndpoint: {host: b.example.org, port: 443}",
 			want:   []string{"controlPlaneEndpoint", "new Cluster"},
 		},
-		"EndpointRemoved": {before: minimal + endpoint, after: minimal, want: []string{"controlPlaneEndpoint", "fixed"}},
-		"AddressAfterwards": {
+		"EndpointRemoved": {before: minimal + endpoint, after: minimal, want: []string{"controlPlaneEndpoint", "immutable"}},
+		"AddressAfterEndpoint": {
 			before: minimal + endpoint,
 			after:  minimal + endpoint + "\nexternalAddress: b.example.org",
 			want:   []string{"externalAddress"},
 		},
-		"ServiceTypeEarly": {before: minimal, after: minimal + "service: {type: NodePort}"},
-		"ServiceTypeLate": {
+		"ServiceTypeBeforeEndpoint": {before: minimal, after: minimal + "service: {type: NodePort}"},
+		"ServiceTypeAfterEndpoint": {
 			before: minimal + endpoint,
 			after:  minimal + endpoint + "\nservice: {type: NodePort}",
 			want:   []string{"service.type", "externalAddress"},
 		},
-		"ServiceTypeNamed": {
+		"ServiceTypeWithExternalAddress": {
 			before: minimal + endpoint + "\nexternalAddress: a.example.org",
 			after:  minimal + endpoint + "\nexternalAddress: a.example.org\nservice: {type: NodePort}",
 		},
-		"PortEarly": {before: minimal, after: minimal + "service: {apiPort: 7443}"},
-		"PortLate": {
+		"PortBeforeEndpoint": {before: minimal, after: minimal + "service: {apiPort: 7443}"},
+		"PortAfterEndpoint": {
 			before: minimal + "controlPlaneEndpoint: {host: 10.0.0.1, port: 6443}",
 			after:  minimal + "controlPlaneEndpoint: {host: 10.0.0.1, port: 6443}\nservice: {apiPort: 7443}",
 			want:   []string{"service.apiPort", "externalAddress"},
@@ -67,16 +67,16 @@ func TestUpdate(t *testing.T) {
 			after:  minimal + endpoint + "\nservice: {type: LoadBalancer}",
 			want:   []string{"service.apiPort", "service.konnectivityPort"},
 		},
-		"PortBack": {
+		"PortRevertedToEndpoint": {
 			before: minimal + "controlPlaneEndpoint: {host: 10.0.0.1, port: 443}\nservice: {apiPort: 7443}",
 			after:  minimal + "controlPlaneEndpoint: {host: 10.0.0.1, port: 443}\nservice: {apiPort: 443}",
 		},
-		"PortOfKonnectivity": {
+		"KonnectivityPort": {
 			before: minimal + endpoint,
 			after:  minimal + endpoint + "\nservice: {konnectivityPort: 9132}",
 			want:   []string{"service.konnectivityPort", "externalAddress"},
 		},
-		"PortBehindABalancer": {
+		"PortWithExternalAddress": {
 			before: minimal + endpoint + "\nexternalAddress: a.example.org",
 			after:  minimal + endpoint + "\nexternalAddress: a.example.org\nservice: {apiPort: 7443}",
 		},
@@ -90,7 +90,7 @@ func TestUpdate(t *testing.T) {
 			after:  minimal + "storage: {type: kine, kine: {dataSourceSecretName: db}}",
 			want:   []string{"storage.type", "new Cluster"},
 		},
-		"StorageTypeSpelled": {before: minimal, after: minimal + "storage: {type: etcd}"},
+		"StorageTypeExplicitDefault": {before: minimal, after: minimal + "storage: {type: etcd}"},
 		"StorageTypeDropped": {
 			before: minimal + "storage: {type: kine, kine: {dataSourceSecretName: db}}",
 			after:  minimal,
@@ -105,10 +105,10 @@ func TestUpdate(t *testing.T) {
 			after:  minimal + "storage: {etcd: {persistence: {storageClass: fast}}}",
 			want:   []string{"storageClass", "backup"},
 		},
-		"StorageSize":      {before: minimal, after: minimal + "storage: {etcd: {persistence: {size: 9Gi}}}"},
-		"StorageSizeTaken": {before: minimal + "storage: {etcd: {persistence: {size: 9Gi}}}", after: minimal},
-		"EtcdImage":        {before: minimal, after: minimal + "storage: {etcd: {image: example.org/etcd:v3.6.14}}"},
-		"ConfigValue":      {before: minimal, after: minimal + "k0sConfig: {spec: {telemetry: {enabled: false}}}"},
+		"StorageSize":        {before: minimal, after: minimal + "storage: {etcd: {persistence: {size: 9Gi}}}"},
+		"StorageSizeRemoved": {before: minimal + "storage: {etcd: {persistence: {size: 9Gi}}}", after: minimal},
+		"EtcdImage":          {before: minimal, after: minimal + "storage: {etcd: {image: example.org/etcd:v3.6.14}}"},
+		"ConfigValue":        {before: minimal, after: minimal + "k0sConfig: {spec: {telemetry: {enabled: false}}}"},
 		"ConfigFileMissing": {
 			before: minimal,
 			after:  minimal + "k0sConfig: {spec: {api: {extraArgs: {audit-policy-file: /var/lib/k0s/audit/policy.yaml}}}}",
@@ -130,7 +130,7 @@ func TestUpdate(t *testing.T) {
 			after:  minimal + "k0sConfig: {spec: {network: {podCIDR: 10.1.0.0/16}}}",
 			want:   []string{"spec.k0sConfig", "podCIDR", "10.244.0.0/16"},
 		},
-		"ConfigPodsSpelled": {before: minimal, after: minimal + "k0sConfig: {spec: {network: {podCIDR: 10.244.0.0/16}}}"},
+		"ConfigPodsExplicitDefault": {before: minimal, after: minimal + "k0sConfig: {spec: {network: {podCIDR: 10.244.0.0/16}}}"},
 		"ConfigServices": {
 			before: minimal + "k0sConfig: {spec: {network: {serviceCIDR: 10.1.0.0/16}}}",
 			after:  minimal + "k0sConfig: {spec: {network: {serviceCIDR: 10.2.0.0/16}}}",
@@ -165,8 +165,7 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
-// TestBalancerWarning: a change that may cost the address is allowed, and told.
-func TestBalancerWarning(t *testing.T) {
+func TestUpdate_WarnsAboutLoadBalancerAnnotations(t *testing.T) {
 	t.Parallel()
 	warnings := func(host, external string) []string {
 		before := controlPlane("v1.36.3+k0s.2", "")
@@ -180,35 +179,34 @@ func TestBalancerWarning(t *testing.T) {
 	}
 	assert.Len(t, warnings("a.example.org", ""), 1)
 	assert.Empty(t, warnings("a.example.org", "a.example.org"))
-	assert.Empty(t, warnings("", ""), "nothing knows an address yet")
+	assert.Empty(t, warnings("", ""), "no endpoint is published yet")
 }
 
-// TestVersionIsJudgedByWhatRuns: what never ran can be taken back, and what runs sets the limits.
-func TestVersionIsJudgedByWhatRuns(t *testing.T) {
+func TestUpdate_ValidatesAgainstRunningVersions(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		running       []string
 		before, after string
 		want          string
 	}{
-		"NothingRuns": {before: "v1.37.1+k0s.0", after: "v1.35.7+k0s.0"},
-		"TakenBack":   {running: []string{"v1.36.3+k0s.2"}, before: "v1.37.0+k0s.0", after: "v1.36.3+k0s.2"},
-		"NextMinor":   {running: []string{"v1.35.7+k0s.0"}, before: "v1.35.7+k0s.0", after: "v1.36.3+k0s.2"},
+		"NothingRuns":           {before: "v1.37.1+k0s.0", after: "v1.35.7+k0s.0"},
+		"RevertedBeforeRollout": {running: []string{"v1.36.3+k0s.2"}, before: "v1.37.0+k0s.0", after: "v1.36.3+k0s.2"},
+		"NextMinor":             {running: []string{"v1.35.7+k0s.0"}, before: "v1.35.7+k0s.0", after: "v1.36.3+k0s.2"},
 		"TwoQuickEdits": {
 			running: []string{"v1.35.7+k0s.0"},
 			before:  "v1.36.3+k0s.2",
 			after:   "v1.37.1+k0s.0",
 			want:    "v1.36 first",
 		},
-		"Down": {
+		"Downgrade": {
 			running: []string{"v1.36.3+k0s.2"},
 			before:  "v1.36.3+k0s.2",
 			after:   "v1.35.7+k0s.0",
 			want:    "downgraded",
 		},
-		"DownInARollout":  {running: []string{"v1.35.7", "v1.36.3"}, before: "v1.36.3", after: "v1.35.7", want: "downgraded"},
-		"TooOld":          {before: "v1.36.3+k0s.2", after: "v1.36.0+k0s.0", want: "use v1.36.1 or later"},
-		"OtherPatchAndUp": {running: []string{"v1.36.3+k0s.2"}, before: "v1.36.3+k0s.2", after: "v1.36.2+k0s.0"},
+		"DowngradeDuringRollout": {running: []string{"v1.35.7", "v1.36.3"}, before: "v1.36.3", after: "v1.35.7", want: "downgraded"},
+		"TooOld":                 {before: "v1.36.3+k0s.2", after: "v1.36.0+k0s.0", want: "use v1.36.1 or later"},
+		"PatchDowngrade":         {running: []string{"v1.36.3+k0s.2"}, before: "v1.36.3+k0s.2", after: "v1.36.2+k0s.0"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -8,13 +8,12 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestManifestsOfUpstream: what people bring from the existing k0smotron is accepted, or refused once with everything that has to
-// change.
-func TestManifestsOfUpstream(t *testing.T) {
+// Manifests for k0sproject's k0smotron must be accepted, or rejected with a single error that lists all required changes.
+func TestUpstreamManifests(t *testing.T) {
 	t.Parallel()
 	env.Upstream(t, map[string]testenv.Manifest{
 		"openstack": { // The version comes from the tag of the image.
-			Rejection: []string{"spec.version", "v1.35.5", "spec.storage.etcd.image", "leave it out"},
+			Rejection: []string{"spec.version", "v1.35.5", "spec.storage.etcd.image", "remove the field"},
 			Fix: func(spec map[string]any) {
 				spec["image"] = "ghcr.io/k0sproject/k0s:v1.36.3-k0s.2"
 				delete(spec["storage"].(map[string]any)["etcd"].(map[string]any), "image")

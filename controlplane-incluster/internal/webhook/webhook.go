@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package webhook does at admission what the schema cannot say: it completes spec.version, and checks what stands in
-// documents, images and patches. Everything that is wrong is told at once.
+// Package webhook implements the admission logic that CRD validation cannot express. It defaults spec.version and validates
+// the k0s configuration, images, patches and annotations. All errors are returned in one response.
 package webhook
 
 import (
@@ -49,7 +49,7 @@ func SetupWithManager(mgr ctrl.Manager) error {
 	return nil
 }
 
-// ControlPlane judges K0smotronControlPlanes. It keeps no state.
+// ControlPlane defaults and validates K0smotronControlPlanes.
 type ControlPlane struct{}
 
 var (
@@ -57,8 +57,8 @@ var (
 	_ admission.Validator[*controlplanev1.K0smotronControlPlane] = ControlPlane{}
 )
 
-// Default adds the leading v of the version, which the contract asks of providers. Where only the image names a version, it
-// takes that.
+// Default adds the "v" prefix to spec.version, as the Cluster API contract requires. If the version is empty, it is taken
+// from the image tag.
 func (ControlPlane) Default(_ context.Context, controlPlane *controlplanev1.K0smotronControlPlane) error {
 	spec := &controlPlane.Spec
 	if version := spec.Version; version != "" && !strings.HasPrefix(version, "v") {
@@ -70,21 +70,20 @@ func (ControlPlane) Default(_ context.Context, controlPlane *controlplanev1.K0sm
 	return nil
 }
 
-// ValidateCreate checks everything.
+// ValidateCreate validates a new control plane and warns about settings that have no effect.
 func (ControlPlane) ValidateCreate(
 	_ context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
 ) (admission.Warnings, error) {
-	_, problems := effective(controlPlane)
-	warnings, patchProblems := checkPatches(controlPlane)
+	_, errs := effectiveConfig(controlPlane)
+	warnings, patchErrs := checkPatches(controlPlane)
 	warnings = append(warnings, persistenceWarning(controlPlane.Spec.ControlPlaneSettings)...)
 	none := &controlplanev1.K0smotronControlPlane{}
-	problems = slices.Concat(problems, versionChange(none, controlPlane.Spec.Version), moveProblems(none, controlPlane),
-		etcdProblems(controlPlane), patchProblems)
-	return warnings, invalid(controlPlane, problems)
+	errs = slices.Concat(errs, validateVersion(none, controlPlane.Spec.Version), validateMovable(none, controlPlane),
+		validateEtcdImage(controlPlane), patchErrs)
+	return warnings, invalid(controlPlane, errs)
 }
 
-// etcdProblems judges the image of etcd.
-func etcdProblems(controlPlane *controlplanev1.K0smotronControlPlane) field.ErrorList {
+func validateEtcdImage(controlPlane *controlplanev1.K0smotronControlPlane) field.ErrorList {
 	image := controlPlane.Spec.Storage.Etcd.Image
 	if err := etcd.CheckImage(image); err != nil {
 		return field.ErrorList{field.Invalid(field.NewPath("spec", "storage", "etcd", "image"), image, err.Error())}
@@ -113,102 +112,104 @@ func persistenceWarning(settings controlplanev1.ControlPlaneSettings) admission.
 	}
 }
 
-// ValidateUpdate checks what changes, and that what can never change does not. What stays as it is passes: it must be possible
-// to delete an object that a newer release would refuse.
+// ValidateUpdate validates changed fields and enforces immutability. Unchanged fields are not validated, so that an object
+// that a newer provider version would reject can still have its finalizer removed.
 func (ControlPlane) ValidateUpdate(
 	_ context.Context, before, after *controlplanev1.K0smotronControlPlane,
 ) (admission.Warnings, error) {
-	var problems field.ErrorList
+	var errs field.ErrorList
 	same := string(before.Spec.K0sConfig.Raw) == string(after.Spec.K0sConfig.Raw) &&
 		before.Spec.Version == after.Spec.Version && before.Spec.Image == after.Spec.Image &&
 		reflect.DeepEqual(before.Spec.K0sBuild, after.Spec.K0sBuild) &&
 		reflect.DeepEqual(before.Spec.Mounts, after.Spec.Mounts)
 	if !same {
-		var wanted k0sconfig.Config
-		if wanted, problems = effective(after); len(problems) == 0 {
-			problems = append(networkChange(before, wanted), versionChange(before, after.Spec.Version)...)
+		var requested k0sconfig.Config
+		if requested, errs = effectiveConfig(after); len(errs) == 0 {
+			errs = append(validateNetworkChange(before, requested), validateVersion(before, after.Spec.Version)...)
 		}
 	}
 	if before.Spec.Storage.Etcd.Image != after.Spec.Storage.Etcd.Image {
-		problems = append(problems, etcdProblems(after)...)
+		errs = append(errs, validateEtcdImage(after)...)
 	}
 	warnings := endpointWarning(before, after)
 	if !reflect.DeepEqual(before.Spec.Persistence, after.Spec.Persistence) {
 		warnings = append(warnings, persistenceWarning(after.Spec.ControlPlaneSettings)...)
 	}
 	if !reflect.DeepEqual(before.Spec.Patches, after.Spec.Patches) {
-		patchWarnings, patchProblems := checkPatches(after)
-		warnings, problems = append(warnings, patchWarnings...), append(problems, patchProblems...)
+		patchWarnings, patchErrs := checkPatches(after)
+		warnings, errs = append(warnings, patchWarnings...), append(errs, patchErrs...)
 	}
-	problems = slices.Concat(problems, restoreProblems(before, after), moveProblems(before, after),
-		movingProblems(before, after))
-	return warnings, invalid(after, problems)
+	errs = slices.Concat(errs, validateRestore(before, after), validateMovable(before, after),
+		validateMoveUpdate(before, after))
+	return warnings, invalid(after, errs)
 }
 
-// moveProblems refuses to stop a control plane whose data could not go along.
-func moveProblems(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
-	stranded := func(controlPlane *controlplanev1.K0smotronControlPlane) bool {
-		_, announced := controlPlane.Annotations[contract.MoveAnnotation]
-		return announced && controlPlane.Spec.Backup.Bucket.URL == ""
+// validateMovable rejects a move request if the control plane's data cannot be transferred.
+func validateMovable(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
+	movesWithoutBucket := func(controlPlane *controlplanev1.K0smotronControlPlane) bool {
+		_, moving := controlPlane.Annotations[contract.MoveAnnotation]
+		return moving && controlPlane.Spec.Backup.Bucket.URL == ""
 	}
-	if stranded(before) || !stranded(after) {
+	if movesWithoutBucket(before) || !movesWithoutBucket(after) {
 		return nil
 	}
-	why := "its data are moved through a bucket that both management clusters reach: name that in spec.backup.bucket"
+	message := "moving a control plane requires a bucket that both management clusters can reach; set spec.backup.bucket"
 	if kind := after.Spec.Storage.Type; kind != "" && kind != controlplanev1.StorageTypeEtcd {
-		why = "a control plane with spec.storage.type " + string(kind) + " cannot be moved"
+		message = "a control plane with spec.storage.type " + string(kind) + " cannot be moved"
 	}
-	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation), why)}
+	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation), message)}
 }
 
-// movingProblems refuses what would leave a control plane that has stopped for a move with no way on, or back.
-func movingProblems(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
-	_, was := before.Annotations[contract.MoveAnnotation]
-	_, is := after.Annotations[contract.MoveAnnotation]
+// validateMoveUpdate rejects changes that would make a move impossible to complete or to cancel.
+func validateMoveUpdate(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
+	_, wasMoving := before.Annotations[contract.MoveAnnotation]
+	_, moving := after.Annotations[contract.MoveAnnotation]
 	switch {
-	case is && !was && conditions.IsTrue(before, controlplanev1.RollingOutCondition):
+	case moving && !wasMoving && conditions.IsTrue(before, controlplanev1.RollingOutCondition):
 		return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation),
-			"RollingOut is True, and the pods that serve would not come back: wait for its end, or take the change back")}
-	case is && before.Annotations[contract.MovedDataAnnotation] != "" &&
-		says(before, controlplanev1.AvailableCondition, controlplanev1.MovingReason) &&
+			"cannot start a move while RollingOut is True, because the old pods could not be restarted; wait for the "+
+				"rollout to finish, or revert the change that triggered it")}
+	case moving && before.Annotations[contract.MovedDataAnnotation] != "" &&
+		hasReason(before, controlplanev1.AvailableCondition, controlplanev1.MovingReason) &&
 		before.Spec.Backup.Name() != after.Spec.Backup.Name():
-		return field.ErrorList{field.Forbidden(field.NewPath("spec", "backup"), "the data that are moved are in "+
-			before.Spec.Backup.Name()+": take the annotation "+contract.MoveAnnotation+" away first, and announce the move again")}
+		return field.ErrorList{field.Forbidden(field.NewPath("spec", "backup"), "the location cannot change while the snapshot "+
+			"for a move is in "+before.Spec.Backup.Name()+"; remove the annotation "+contract.MoveAnnotation+
+			" first, and set it again after the change")}
 	}
 	return nil
 }
 
-// says tells whether a condition has one of some reasons.
-func says(controlPlane *controlplanev1.K0smotronControlPlane, conditionType string, reasons ...string) bool {
+// hasReason reports whether a condition has one of the given reasons.
+func hasReason(controlPlane *controlplanev1.K0smotronControlPlane, conditionType string, reasons ...string) bool {
 	condition := conditions.Get(controlPlane, conditionType)
 	return condition != nil && slices.Contains(reasons, condition.Reason)
 }
 
-// restoreProblems refuses to restore a snapshot over data that are there.
-func restoreProblems(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
+// validateRestore rejects a restore request unless the etcd data may be lost.
+func validateRestore(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
 	const annotation = contract.RestoreAnnotation
-	wanted := after.Annotations[annotation]
-	if wanted == "" || wanted == before.Annotations[annotation] {
+	requested := after.Annotations[annotation]
+	if requested == "" || requested == before.Annotations[annotation] {
 		return nil
 	}
 	path := field.NewPath("metadata", "annotations").Key(annotation)
 	switch {
 	case after.Spec.Backup.Name() == "":
-		return field.ErrorList{field.Invalid(path, wanted, "say in spec.backup where the snapshots are")}
-	case says(before, controlplanev1.AvailableCondition, controlplanev1.HibernatedReason, controlplanev1.MovingReason):
-		return field.ErrorList{field.Forbidden(path, "the control plane is stopped, and its data may be well: let it run "+
-			"again, and ask when EtcdClusterHealthy says that they are lost")}
+		return field.ErrorList{field.Invalid(path, requested, "a restore requires the snapshot location; set spec.backup")}
+	case hasReason(before, controlplanev1.AvailableCondition, controlplanev1.HibernatedReason, controlplanev1.MovingReason):
+		return field.ErrorList{field.Forbidden(path, "the control plane is stopped, and its data may be intact; start it "+
+			"again, and request a restore only if EtcdClusterHealthy reports data loss")}
 	case conditions.IsTrue(before, controlplanev1.EtcdClusterHealthyCondition):
 		return field.ErrorList{
-			field.Forbidden(path, "etcd works, says EtcdClusterHealthy, and nothing is restored over its data; if it has just "+
-				"been lost, wait until that says so, which it does not while the Cluster is paused; to have an older state, begin "+
-				"a new Cluster from the snapshot with spec.restoreFrom"),
+			field.Forbidden(path, "EtcdClusterHealthy is True, and a restore never overwrites existing data. If the data was "+
+				"just lost, wait for the condition to change (it is not updated while the Cluster is paused). To return to an "+
+				"earlier state, create a new Cluster with spec.restoreFrom"),
 		}
 	}
 	return nil
 }
 
-// endpointWarning tells before it is too late that machines know one address only, and that it may change with the load balancer.
+// endpointWarning warns about Service annotation changes that could change the address that machines depend on.
 func endpointWarning(before, after *controlplanev1.K0smotronControlPlane) admission.Warnings {
 	service, host := before.Spec.Service, before.Spec.ControlPlaneEndpoint.Host
 	if host == "" || before.Spec.ExternalAddress != "" || service.Type != controlplanev1.ServiceTypeLoadBalancer ||
@@ -216,84 +217,84 @@ func endpointWarning(before, after *controlplanev1.K0smotronControlPlane) admiss
 		return nil
 	}
 	return admission.Warnings{
-		"spec.service.annotations: some load balancers are replaced when these change, and get another address; machines know " +
-			host + " alone, and would be cut off",
+		"spec.service.annotations: this change may replace the load balancer and its address; machines are configured with " +
+			host + " and would lose their connection",
 	}
 }
 
-// versionChange judges a version by those that run.
-func versionChange(before *controlplanev1.K0smotronControlPlane, version string) field.ErrorList {
-	wanted, err := k0sversion.Parse(version)
+// validateVersion checks a new version against the running versions.
+func validateVersion(before *controlplanev1.K0smotronControlPlane, version string) field.ErrorList {
+	requested, err := k0sversion.Parse(version)
 	if err != nil || before.Spec.Version == version {
 		return nil
 	}
-	if err := k0sversion.CheckChange(before.Status.Versions, wanted); err != nil {
+	if err := k0sversion.CheckChange(before.Status.Versions, requested); err != nil {
 		return field.ErrorList{field.Invalid(field.NewPath("spec", "version"), version, err.Error())}
 	}
 	return nil
 }
 
-// ValidateDelete lets everything go.
+// ValidateDelete allows every deletion.
 func (ControlPlane) ValidateDelete(
 	context.Context, *controlplanev1.K0smotronControlPlane,
 ) (admission.Warnings, error) {
 	return nil, nil
 }
 
-func path() *field.Path { return field.NewPath("spec", "k0sConfig") }
+func configPath() *field.Path { return field.NewPath("spec", "k0sConfig") }
 
-// effective computes the configuration from what is known at admission: addresses and ranges come later, and the
-// controller checks against them.
-func effective(controlPlane *controlplanev1.K0smotronControlPlane) (k0sconfig.Config, field.ErrorList) {
-	var problems field.ErrorList
+// effectiveConfig computes the k0s configuration without the endpoint and the Cluster's network ranges, which are unknown
+// at admission. The controller validates against those later.
+func effectiveConfig(controlPlane *controlplanev1.K0smotronControlPlane) (k0sconfig.Config, field.ErrorList) {
+	var errs field.ErrorList
 	release, err := desired.ReleaseOf(controlPlane.Spec.Version, controlPlane.Spec.Image, controlPlane.Spec.K0sBuild)
 	if err != nil {
-		problems = append(problems, field.Invalid(field.NewPath("spec", "version"), controlPlane.Spec.Version, err.Error()))
+		errs = append(errs, field.Invalid(field.NewPath("spec", "version"), controlPlane.Spec.Version, err.Error()))
 	}
 	user, err := k0sconfig.Parse(controlPlane.Spec.K0sConfig.Raw)
 	if err != nil {
-		return k0sconfig.Config{}, append(problems, field.Invalid(path(), "(document)", err.Error()))
+		return k0sconfig.Config{}, append(errs, field.Invalid(configPath(), "(document)", err.Error()))
 	}
 	config, err := k0sconfig.Effective(user, k0sconfig.Inputs{Version: release.Version})
 	if err != nil {
-		return config, append(problems, problemsOf(err)...)
+		return config, append(errs, fieldErrors(err)...)
 	}
-	files := problemsOf(desired.CheckFiles(config.NodeLocal, controlPlane.Spec.Mounts))
-	charts := problemsOf(desired.CheckCharts(release, config.ClusterWide))
-	return config, slices.Concat(problems, files, charts)
+	files := fieldErrors(desired.CheckFiles(config.NodeLocal, controlPlane.Spec.Mounts))
+	charts := fieldErrors(desired.CheckCharts(release, config.ClusterWide))
+	return config, slices.Concat(errs, files, charts)
 }
 
-// problemsOf turns what is wrong with the user's document into errors with the path of each.
-func problemsOf(err error) field.ErrorList {
-	var problems k0sconfig.ConfigErrors
-	if !errors.As(err, &problems) {
+// fieldErrors converts k0s configuration errors to field errors under spec.k0sConfig.
+func fieldErrors(err error) field.ErrorList {
+	var errs k0sconfig.ConfigErrors
+	if !errors.As(err, &errs) {
 		if err != nil {
-			return field.ErrorList{field.Invalid(path(), "(document)", err.Error())}
+			return field.ErrorList{field.Invalid(configPath(), "(document)", err.Error())}
 		}
 		return nil
 	}
-	list := make(field.ErrorList, 0, len(problems))
-	for _, problem := range problems {
-		list = append(list, field.Invalid(path().Child(problem.Path), problem.Value, problem.Message+"; "+problem.Fix))
+	list := make(field.ErrorList, 0, len(errs))
+	for _, problem := range errs {
+		list = append(list, field.Invalid(configPath().Child(problem.Path), problem.Value, problem.Message+"; "+problem.Fix))
 	}
 	return list
 }
 
-func networkChange(before *controlplanev1.K0smotronControlPlane, wanted k0sconfig.Config) field.ErrorList {
-	was, problems := effective(before)
-	if len(problems) > 0 {
-		return nil // It was not usable before, so nothing runs with it.
+func validateNetworkChange(before *controlplanev1.K0smotronControlPlane, requested k0sconfig.Config) field.ErrorList {
+	previous, errs := effectiveConfig(before)
+	if len(errs) > 0 {
+		return nil // The old configuration was invalid, so it was never rolled out.
 	}
-	if err := desired.CheckNetworkChange(was.NodeLocal, wanted.NodeLocal); err != nil {
-		return field.ErrorList{field.Forbidden(path().Child("spec", "network"), err.Error())}
+	if err := desired.CheckNetworkChange(previous.NodeLocal, requested.NodeLocal); err != nil {
+		return field.ErrorList{field.Forbidden(configPath().Child("spec", "network"), err.Error())}
 	}
 	return nil
 }
 
-func invalid(controlPlane *controlplanev1.K0smotronControlPlane, problems field.ErrorList) error {
-	if len(problems) == 0 {
+func invalid(controlPlane *controlplanev1.K0smotronControlPlane, errs field.ErrorList) error {
+	if len(errs) == 0 {
 		return nil
 	}
 	kind := controlplanev1.GroupVersion.WithKind("K0smotronControlPlane").GroupKind()
-	return apierrors.NewInvalid(kind, controlPlane.Name, problems)
+	return apierrors.NewInvalid(kind, controlPlane.Name, errs)
 }

@@ -28,7 +28,7 @@ func TestDefault(t *testing.T) {
 		"1.36.3":        "v1.36.3",
 		"1.36.3+k0s.2":  "v1.36.3+k0s.2",
 		"v1.36.3+k0s.2": "v1.36.3+k0s.2",
-		"latest":        "vlatest", // refused by the schema all the same
+		"latest":        "vlatest", // The schema rejects this later.
 		"":              "",
 	} {
 		c := controlPlane(version, "")
@@ -36,7 +36,7 @@ func TestDefault(t *testing.T) {
 		require.NoError(t, webhook.ControlPlane{}.Default(t.Context(), c))
 		assert.Equal(t, want, c.Spec.Version)
 		others.Spec.Version = want
-		assert.Empty(t, cmp.Diff(others, c), "nothing else is filled in")
+		assert.Empty(t, cmp.Diff(others, c), "no other field may be defaulted")
 	}
 	c := controlPlane("", "")
 	c.Spec.Image = "example.org:5000/k0s:v1.36.3-k0s.2"
@@ -44,8 +44,7 @@ func TestDefault(t *testing.T) {
 	assert.Equal(t, "v1.36.3+k0s.2", c.Spec.Version, "from the tag of the image")
 }
 
-// TestProblemsNameThePlace: each thing that is wrong comes with its path, and all come at once.
-func TestProblemsNameThePlace(t *testing.T) {
+func TestCreate_ReportsAllErrorsWithPaths(t *testing.T) {
 	t.Parallel()
 	_, err := webhook.ControlPlane{}.ValidateCreate(t.Context(),
 		controlPlane("v1.36.3+k0s.2", `{"kind":"Pod","spec":{"nonsense":1,"api":7}}`))
@@ -63,11 +62,11 @@ func TestProblemsNameThePlace(t *testing.T) {
 	}
 }
 
-func TestBadDocuments(t *testing.T) {
+func TestCreate_RejectsMalformedValues(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct{ version, config, want string }{
 		"NotYAML":   {version: "v1.36.3+k0s.2", config: "{", want: "spec.k0sConfig"},
-		"NotAnMap":  {version: "v1.36.3+k0s.2", config: "[]", want: "spec.k0sConfig"},
+		"NotAMap":   {version: "v1.36.3+k0s.2", config: "[]", want: "spec.k0sConfig"},
 		"Version":   {version: "v9", config: "{}", want: "spec.version"},
 		"WrongKind": {version: "v1.36.3+k0s.2", config: `{"kind":"Pod"}`, want: "kind"},
 	}
@@ -80,24 +79,22 @@ func TestBadDocuments(t *testing.T) {
 	}
 }
 
-// TestWhatWasBadMayBecomeGood: an object that an older release let in can be put right, also where its ranges change,
-// because nothing runs with a configuration that cannot be used.
-func TestWhatWasBadMayBecomeGood(t *testing.T) {
+// An invalid configuration that an older provider admitted was never rolled out, so its fix may change immutable fields.
+func TestUpdate_AllowsFixingInvalidConfig(t *testing.T) {
 	t.Parallel()
 	bad := controlPlane("v1.36.3+k0s.2", `{"spec":{"nonsense":1}}`)
 	good := controlPlane("v1.36.3+k0s.2", `{"spec":{"network":{"podCIDR":"10.1.0.0/16"}}}`)
 	_, err := webhook.ControlPlane{}.ValidateUpdate(t.Context(), bad, good)
 	require.NoError(t, err)
 	_, err = webhook.ControlPlane{}.ValidateUpdate(t.Context(), bad, bad.DeepCopy())
-	require.NoError(t, err, "and stays as it is until then")
+	require.NoError(t, err, "an unchanged invalid configuration must be accepted")
 	_, err = webhook.ControlPlane{}.ValidateUpdate(t.Context(), good, bad)
 	require.Error(t, err)
 	_, err = webhook.ControlPlane{}.ValidateDelete(t.Context(), bad)
 	require.NoError(t, err)
 }
 
-// TestUpgradeJudgesAgain: a configuration that the next version does not know is refused with the upgrade.
-func TestUpgradeJudgesAgain(t *testing.T) {
+func TestUpdate_RevalidatesConfigOnVersionChange(t *testing.T) {
 	t.Parallel()
 	const config = `{"spec":{"network":{"kubeProxy":{"healthzBindAddress":"0.0.0.0:10256"}}}}`
 	_, err := webhook.ControlPlane{}.ValidateCreate(t.Context(), controlPlane("v1.36.3+k0s.2", config))

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package etcds runs real members of etcd on this machine for tests, started with the flags of their pods.
+// Package etcds runs local etcd processes for tests, with the same flags as in production pods.
 package etcds
 
 import (
@@ -25,19 +25,19 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// host is where the members reach each other.
+// host is the host name in peer URLs.
 const host = "localhost"
 
-// Member is one member of an etcd.
+// Member is a local etcd process.
 type Member struct {
-	// Name is its name, PeerURL where the others reach it, Endpoint where clients do.
+	// Name, PeerURL and Endpoint are the member name, peer URL and client URL.
 	Name, PeerURL, Endpoint string
-	// Client reaches it as the API server does.
+	// Client uses the same kind of certificate as the API server.
 	Client *clientv3.Client
-	// PKI is the folder with the certificates of all members, CA what has signed them.
+	// PKI is the directory with the certificates, which CA has signed.
 	PKI string
 	CA  pki.CA
-	// Data is its data directory.
+	// Data is the data directory.
 	Data string
 
 	t     *testing.T
@@ -45,13 +45,13 @@ type Member struct {
 	stop  func()
 }
 
-// New is a member that has not started yet. It has the certificates of another one, or new ones.
-func New(t *testing.T, name string, like *Member) *Member {
+// New returns a member that is not started. It shares the certificates of peer, or gets new ones if peer is nil.
+func New(t *testing.T, name string, peer *Member) *Member {
 	t.Helper()
 	m := &Member{Name: name, t: t, Data: t.TempDir(), ports: FreePorts(t, 4), stop: func() {}}
 	m.Endpoint, m.PeerURL = "https://127.0.0.1:"+m.ports[0], "https://"+host+":"+m.ports[1]
-	if like != nil {
-		m.PKI, m.CA = like.PKI, like.CA
+	if peer != nil {
+		m.PKI, m.CA = peer.PKI, peer.CA
 		return m
 	}
 	m.PKI = t.TempDir()
@@ -59,12 +59,12 @@ func New(t *testing.T, name string, like *Member) *Member {
 	return m
 }
 
-// Start runs etcd on the data that there are. joins lists the members that it joins; empty for one that starts a cluster.
-// more are variables for etcd.
-func (m *Member) Start(quota int64, joins string, more ...string) {
+// Start runs etcd on the member's data directory. initialCluster lists the members to join, or is empty for a new cluster.
+// env contains additional environment variables.
+func (m *Member) Start(quota int64, initialCluster string, env ...string) {
 	m.t.Helper()
 	binary := filepath.Join(os.Getenv("KUBEBUILDER_ASSETS"), "etcd")
-	require.FileExists(m.t, binary, "run `make test`, or set KUBEBUILDER_ASSETS to a folder with etcd")
+	require.FileExists(m.t, binary, "run `make test`, or set KUBEBUILDER_ASSETS to a directory with etcd")
 	replace := strings.NewReplacer(
 		etcd.DataDir, m.Data, etcd.CertificatesPath, m.PKI, "0.0.0.0", "127.0.0.1",
 		strconv.Itoa(etcd.ClientPort), m.ports[0], strconv.Itoa(etcd.PeerPort), m.ports[1],
@@ -75,15 +75,15 @@ func (m *Member) Start(quota int64, joins string, more ...string) {
 		flags[i] = replace.Replace(flags[i])
 	}
 	state := "existing"
-	if joins == "" {
-		state, joins = "new", m.Name+"="+m.PeerURL
+	if initialCluster == "" {
+		state, initialCluster = "new", m.Name+"="+m.PeerURL
 	}
 	output := &bytes.Buffer{}
 	process := exec.CommandContext(m.t.Context(), binary, flags...)
 	process.Stdout, process.Stderr = output, output
 	process.Env = append(os.Environ(), etcd.EnvName+"="+m.Name, etcd.EnvPeerURL+"="+m.PeerURL,
-		etcd.EnvClientURL+"="+m.Endpoint, etcd.EnvInitialCluster+"="+joins, etcd.EnvInitialClusterState+"="+state)
-	process.Env = append(process.Env, more...)
+		etcd.EnvClientURL+"="+m.Endpoint, etcd.EnvInitialCluster+"="+initialCluster, etcd.EnvInitialClusterState+"="+state)
+	process.Env = append(process.Env, env...)
 	require.NoError(m.t, process.Start())
 	m.stop = sync.OnceFunc(func() {
 		_ = process.Process.Kill()
@@ -96,10 +96,10 @@ func (m *Member) Start(quota int64, joins string, more ...string) {
 	m.connect()
 }
 
-// Stop kills it.
+// Stop kills the etcd process.
 func (m *Member) Stop() { m.stop() }
 
-// Alone is a new etcd of one member, which answers.
+// StartSingle starts a new single-member cluster and waits until it serves reads.
 func StartSingle(t *testing.T, quota int64) *Member {
 	t.Helper()
 	m := New(t, "m", nil)
@@ -107,7 +107,7 @@ func StartSingle(t *testing.T, quota int64) *Member {
 	return m
 }
 
-// StartAlone runs the only member on the data that there are, and waits until it answers.
+// StartSingle starts m as a single-member cluster with its existing data and waits until it serves reads.
 func (m *Member) StartSingle(quota int64) {
 	m.t.Helper()
 	m.Start(quota, "")
@@ -132,7 +132,7 @@ func (m *Member) connect() {
 	}, 30*time.Second, 50*time.Millisecond)
 }
 
-// issue makes the certificates of the members, and one of the API server.
+// issue generates the CA and the server, peer and client certificates.
 func (m *Member) issue() {
 	m.t.Helper()
 	issuer := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}
@@ -153,7 +153,7 @@ func (m *Member) issue() {
 	}
 }
 
-// FreePorts are ports of this machine that nobody listens at.
+// FreePorts returns unused local TCP ports.
 func FreePorts(t *testing.T, count int) []string {
 	t.Helper()
 	ports := make([]string, 0, count)

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package host stands in for what runs pods in a management cluster and is in no test environment: the load balancer, the
-// controllers of Deployments and StatefulSets, and the kubelet.
+// Package host simulates the management cluster components that envtest lacks: the load balancer, the Deployment and
+// StatefulSet controllers, and the kubelet.
 package host
 
 import (
@@ -19,24 +19,24 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// Host runs the pods of one control plane. Every pod is ready at once, unless Starts says otherwise.
+// Host simulates the pods of one control plane. Pods become ready immediately unless CanStart returns false.
 type Host struct {
 	// Client reads and writes the management cluster.
 	Client client.Client
-	// Names are those of the control plane.
+	// Names identifies the control plane.
 	Names desired.Names
-	// Address is what the load balancer gives.
+	// Address is the IP that the load balancer assigns.
 	Address string
-	// Starts tells whether a pod finds what it needs. One of etcd that does not has no data. Optional.
+	// CanStart is optional and reports whether a pod becomes ready. An etcd pod that does not reports an empty volume.
 	CanStart func(pod *corev1.Pod) bool
 }
 
-// Turn lets everybody do what is to be done. It writes nothing when that is nothing.
+// Sync runs each simulated component once. It performs no writes if everything is up to date.
 func (h Host) Sync(ctx context.Context) error {
-	return errors.Join(h.giveAddress(ctx), h.runDeployment(ctx), h.runStatefulSets(ctx))
+	return errors.Join(h.assignAddress(ctx), h.runDeployment(ctx), h.runStatefulSets(ctx))
 }
 
-func (h Host) giveAddress(ctx context.Context) error {
+func (h Host) assignAddress(ctx context.Context) error {
 	service := &corev1.Service{}
 	err := h.Client.Get(ctx, client.ObjectKey{Namespace: h.Names.Namespace, Name: h.Names.Service()}, service)
 	if err != nil || len(service.Status.LoadBalancer.Ingress) > 0 {
@@ -46,33 +46,33 @@ func (h Host) giveAddress(ctx context.Context) error {
 	return h.Client.Status().Update(ctx, service)
 }
 
-// runDeployment lets one pod run what the Deployment names, and no other.
+// runDeployment keeps at most one pod, with the Deployment's current revision.
 func (h Host) runDeployment(ctx context.Context) error {
 	deployment, pod := &appsv1.Deployment{}, &corev1.Pod{}
 	key := client.ObjectKey{Namespace: h.Names.Namespace, Name: h.Names.Deployment()}
 	if err := h.Client.Get(ctx, key, deployment); err != nil {
 		return client.IgnoreNotFound(err)
 	}
-	wanted, template := min(1, *deployment.Spec.Replicas), deployment.Spec.Template
+	replicas, template := min(1, *deployment.Spec.Replicas), deployment.Spec.Template
 	err := h.Client.Get(ctx, key, pod)
-	if err == nil && (wanted == 0 || desired.RevisionName(pod.Spec) != desired.RevisionName(template.Spec)) {
+	if err == nil && (replicas == 0 || desired.RevisionName(pod.Spec) != desired.RevisionName(template.Spec)) {
 		err = h.Client.Delete(ctx, pod, client.GracePeriodSeconds(0))
 	}
 	if client.IgnoreNotFound(err) != nil {
 		return err
 	}
-	ready, err := h.run(ctx, key.Name, wanted, template)
-	if err != nil || deployment.Status.Replicas == wanted && deployment.Status.ReadyReplicas == ready {
+	ready, err := h.run(ctx, key.Name, replicas, template)
+	if err != nil || deployment.Status.Replicas == replicas && deployment.Status.ReadyReplicas == ready {
 		return err
 	}
 	deployment.Status = appsv1.DeploymentStatus{
-		ObservedGeneration: deployment.Generation, Replicas: wanted, ReadyReplicas: ready, AvailableReplicas: ready,
-		UpdatedReplicas: wanted,
+		ObservedGeneration: deployment.Generation, Replicas: replicas, ReadyReplicas: ready, AvailableReplicas: ready,
+		UpdatedReplicas: replicas,
 	}
 	return h.Client.Status().Update(ctx, deployment)
 }
 
-// runStatefulSets gives each its only pod, with its volumes.
+// runStatefulSets creates the pod and PVCs of each etcd StatefulSet.
 func (h Host) runStatefulSets(ctx context.Context) error {
 	sets := &appsv1.StatefulSetList{}
 	if err := h.Client.List(ctx, sets, client.InNamespace(h.Names.Namespace),
@@ -88,39 +88,39 @@ func (h Host) runStatefulSets(ctx context.Context) error {
 }
 
 func (h Host) runStatefulSet(ctx context.Context, set *appsv1.StatefulSet) error {
-	pod, wanted, template := set.Name+"-0", *set.Spec.Replicas, set.Spec.Template.DeepCopy()
+	pod, replicas, template := set.Name+"-0", *set.Spec.Replicas, set.Spec.Template.DeepCopy()
 	for i := range set.Spec.VolumeClaimTemplates {
 		claim := set.Spec.VolumeClaimTemplates[i].DeepCopy()
 		volume := corev1.Volume{Name: claim.Name}
 		claim.Namespace, claim.Name = set.Namespace, claim.Name+"-"+pod
-		if wanted > set.Status.Replicas {
+		if replicas > set.Status.Replicas {
 			if err := h.Client.Create(ctx, claim); err != nil && !apierrors.IsAlreadyExists(err) {
-				return fmt.Errorf("making volume %s: %w", claim.Name, err)
+				return fmt.Errorf("creating PVC %s: %w", claim.Name, err)
 			}
 		}
 		volume.PersistentVolumeClaim = &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.Name}
 		template.Spec.Volumes = append(template.Spec.Volumes, volume)
 	}
-	ready, err := h.run(ctx, pod, wanted, *template)
-	if err != nil || set.Status.Replicas == wanted && set.Status.ReadyReplicas == ready &&
+	ready, err := h.run(ctx, pod, replicas, *template)
+	if err != nil || set.Status.Replicas == replicas && set.Status.ReadyReplicas == ready &&
 		set.Status.ObservedGeneration == set.Generation {
 		return err
 	}
 	set.Status = appsv1.StatefulSetStatus{
-		ObservedGeneration: set.Generation, Replicas: wanted, ReadyReplicas: ready, AvailableReplicas: ready,
-		UpdatedReplicas: wanted,
+		ObservedGeneration: set.Generation, Replicas: replicas, ReadyReplicas: ready, AvailableReplicas: ready,
+		UpdatedReplicas: replicas,
 	}
 	return h.Client.Status().Update(ctx, set)
 }
 
-// run makes a pod or ends it, and tells how many are ready.
-func (h Host) run(ctx context.Context, name string, wanted int32, template corev1.PodTemplateSpec) (int32, error) {
+// run creates or deletes a pod and returns the number of ready pods, 0 or 1.
+func (h Host) run(ctx context.Context, name string, replicas int32, template corev1.PodTemplateSpec) (int32, error) {
 	pod := &corev1.Pod{}
 	err := h.Client.Get(ctx, client.ObjectKey{Namespace: h.Names.Namespace, Name: name}, pod)
 	switch {
-	case wanted == 0 && err == nil:
+	case replicas == 0 && err == nil:
 		return 0, h.Client.Delete(ctx, pod, client.GracePeriodSeconds(0))
-	case wanted == 0:
+	case replicas == 0:
 		return 0, client.IgnoreNotFound(err)
 	case apierrors.IsNotFound(err):
 		pod.Namespace, pod.Name, pod.Labels, pod.Spec = h.Names.Namespace, name, template.Labels, template.Spec

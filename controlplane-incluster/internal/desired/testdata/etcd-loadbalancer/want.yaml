@@ -194,12 +194,12 @@ spec:
       - args:
         - --from=/files
         - --to=/var/lib/k0s
-        - --await=kubeproxy
+        - --hold-manifests=kubeproxy
         command:
         - /sidecar
-        - place
+        - copy-files
         image: registry.example.org/manager:v0.1.0
-        name: place
+        name: copy-files
         resources:
           limits:
             cpu: "1"
@@ -294,7 +294,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-b641ee172f
+          secretName: tiger-k0s-fd15a3e35d
 status: {}
 ---
 apiVersion: policy/v1
@@ -534,7 +534,7 @@ spec:
         - --state=$(ETCD_INITIAL_CLUSTER_STATE)
         command:
         - /manager
-        - guard
+        - check-data
         env:
         - name: ETCD_NAME
           valueFrom:
@@ -550,7 +550,7 @@ spec:
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
         image: registry.example.org/manager:v0.1.0
-        name: guard
+        name: check-data
         resources:
           limits:
             cpu: "1"
@@ -657,11 +657,11 @@ spec:
             - --url=s3://backups?region=eu-central-1
             - --credentials=/credentials
             - --volume=/snapshots
-            - --work=/proof
+            - --work=/work
             - --keep=7
             command:
             - /bucket
-            - proven
+            - mark-verified
             env:
             - name: ENCRYPTION_KEY
               valueFrom:
@@ -669,7 +669,7 @@ spec:
                   key: encryption-key
                   name: backups
             image: registry.example.org/manager:v0.1.0
-            name: proven
+            name: mark-verified
             resources:
               limits:
                 cpu: "1"
@@ -693,8 +693,8 @@ spec:
             - mountPath: /credentials
               name: credentials
               readOnly: true
-            - mountPath: /proof
-              name: proof
+            - mountPath: /work
+              name: work
           enableServiceLinks: false
           hostAliases:
           - hostnames:
@@ -705,12 +705,12 @@ spec:
           - args:
             - --from=/files
             - --to=/var/lib/k0s
-            - --await=kubeproxy
+            - --hold-manifests=kubeproxy
             command:
             - /sidecar
-            - place
+            - copy-files
             image: registry.example.org/manager:v0.1.0
-            name: place
+            name: copy-files
             resources:
               limits:
                 cpu: "1"
@@ -741,8 +741,8 @@ spec:
             - --storage=/identity/storage
             - --prefix=/tiger
             - --volume=/snapshots
-            - --folder=tiger-5f0e3c52
-            - --work=/proof
+            - --dir=tiger-5f0e3c52
+            - --work=/work
             - --report=/dev/termination-log
             command:
             - /manager
@@ -778,16 +778,16 @@ spec:
               readOnly: true
             - mountPath: /snapshots
               name: snapshots
-            - mountPath: /proof
-              name: proof
+            - mountPath: /work
+              name: work
           - args:
             - --url=s3://backups?region=eu-central-1
             - --credentials=/credentials
             - --volume=/snapshots
-            - --work=/proof
+            - --work=/work
             command:
             - /bucket
-            - keep
+            - upload
             env:
             - name: ENCRYPTION_KEY
               valueFrom:
@@ -795,7 +795,7 @@ spec:
                   key: encryption-key
                   name: backups
             image: registry.example.org/manager:v0.1.0
-            name: keep
+            name: upload
             resources:
               limits:
                 cpu: "1"
@@ -819,11 +819,11 @@ spec:
             - mountPath: /credentials
               name: credentials
               readOnly: true
-            - mountPath: /proof
-              name: proof
+            - mountPath: /work
+              name: work
           - args:
-            - /proof/snapshot.db
-            - --data-dir=/proof/data
+            - /work/snapshot.db
+            - --data-dir=/work/data
             command:
             - etcdutl
             - snapshot
@@ -848,8 +848,8 @@ spec:
             - mountPath: /snapshots
               name: snapshots
               readOnly: true
-            - mountPath: /proof
-              name: proof
+            - mountPath: /work
+              name: work
           - args:
             - --data-dir=/var/lib/etcd/data
             - --listen-client-urls=https://0.0.0.0:2379
@@ -910,7 +910,7 @@ spec:
             terminationMessagePolicy: FallbackToLogsOnError
             volumeMounts:
             - mountPath: /var/lib/etcd
-              name: proof
+              name: work
             - mountPath: /etc/etcd/pki
               name: certificates
               readOnly: true
@@ -971,14 +971,14 @@ spec:
             - --api-port=6443
             - --pki=/files/pki
             - --storage=/identity/storage
-            - --work=/proof
+            - --work=/work
             - --volume=/snapshots
             - --keep=7
             command:
             - /manager
-            - prove
+            - verify
             image: registry.example.org/manager:v0.1.0
-            name: prove
+            name: verify
             resources:
               limits:
                 cpu: "1"
@@ -1008,8 +1008,8 @@ spec:
               readOnly: true
             - mountPath: /snapshots
               name: snapshots
-            - mountPath: /proof
-              name: proof
+            - mountPath: /work
+              name: work
           restartPolicy: Never
           securityContext:
             fsGroup: 0
@@ -1067,13 +1067,13 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: tiger-k0s-b641ee172f
+              secretName: tiger-k0s-fd15a3e35d
           - name: certificates
             secret:
               defaultMode: 288
               secretName: tiger-etcd-server
           - emptyDir: {}
-            name: proof
+            name: work
           - emptyDir: {}
             name: snapshots
           - name: credentials
@@ -1111,14 +1111,14 @@ spec:
         - --snapshot=lion/20261220T101500Z-48213.db
         command:
         - /manager
-        - restored
+        - install-data
         env:
         - name: GOGC
           value: "21"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
-        name: restored
+        name: install-data
         resources:
           limits:
             cpu: "1"
@@ -1142,7 +1142,7 @@ spec:
       enableServiceLinks: false
       initContainers:
       - args:
-        - --folder=/var/lib/etcd/restoring
+        - --dir=/var/lib/etcd/restoring
         command:
         - /manager
         - remove
@@ -1175,7 +1175,7 @@ spec:
         - --snapshot=lion/20261220T101500Z-48213.db
         command:
         - /bucket
-        - fetch
+        - download
         env:
         - name: ENCRYPTION_KEY
           valueFrom:
@@ -1183,7 +1183,7 @@ spec:
               key: encryption-key
               name: backups
         image: registry.example.org/manager:v0.1.0
-        name: fetch
+        name: download
         resources:
           limits:
             cpu: "1"

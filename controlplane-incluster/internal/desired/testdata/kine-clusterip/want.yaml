@@ -192,12 +192,12 @@ spec:
       - args:
         - --from=/files
         - --to=/var/lib/k0s
-        - --await=coredns,kubeproxy,kuberouter,metricserver
+        - --hold-manifests=coredns,kubeproxy,kuberouter,metricserver
         command:
         - /sidecar
-        - place
+        - copy-files
         image: registry.example.org/manager:v0.1.0
-        name: place
+        name: copy-files
         resources:
           limits:
             cpu: "1"
@@ -286,7 +286,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-db9ff65f0e
+          secretName: tiger-k0s-2d69f35b62
 status: {}
 ---
 apiVersion: policy/v1

@@ -206,12 +206,12 @@ spec:
       - args:
         - --from=/files
         - --to=/var/lib/k0s
-        - --await=coredns,kubeproxy,kuberouter,metricserver
+        - --hold-manifests=coredns,kubeproxy,kuberouter,metricserver
         command:
         - /sidecar
-        - place
+        - copy-files
         image: registry.example.org/manager:v0.1.0
-        name: place
+        name: copy-files
         resources:
           limits:
             cpu: "1"
@@ -326,7 +326,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d5ecb6f26d
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-7b208e7774
 status: {}
 ---
 apiVersion: policy/v1
@@ -570,7 +570,7 @@ spec:
         - --state=$(ETCD_INITIAL_CLUSTER_STATE)
         command:
         - /manager
-        - guard
+        - check-data
         env:
         - name: ETCD_NAME
           valueFrom:
@@ -586,7 +586,7 @@ spec:
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
         image: registry.example.org/manager:v0.1.0
-        name: guard
+        name: check-data
         resources:
           limits:
             cpu: "1"
@@ -703,14 +703,14 @@ spec:
             - --api-port=6443
             - --pki=/files/pki
             - --storage=/identity/storage
-            - --work=/proof
+            - --work=/work
             - --volume=/snapshots
             - --keep=3
             command:
             - /manager
-            - prove
+            - verify
             image: registry.example.org/manager:v0.1.0
-            name: prove
+            name: verify
             resources:
               limits:
                 cpu: "1"
@@ -740,8 +740,8 @@ spec:
               readOnly: true
             - mountPath: /snapshots
               name: snapshots
-            - mountPath: /proof
-              name: proof
+            - mountPath: /work
+              name: work
           enableServiceLinks: false
           hostAliases:
           - hostnames:
@@ -754,12 +754,12 @@ spec:
           - args:
             - --from=/files
             - --to=/var/lib/k0s
-            - --await=coredns,kubeproxy,kuberouter,metricserver
+            - --hold-manifests=coredns,kubeproxy,kuberouter,metricserver
             command:
             - /sidecar
-            - place
+            - copy-files
             image: registry.example.org/manager:v0.1.0
-            name: place
+            name: copy-files
             resources:
               limits:
                 cpu: "1"
@@ -790,8 +790,8 @@ spec:
             - --storage=/identity/storage
             - --prefix=/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
             - --volume=/snapshots
-            - --folder=a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-5f0e3c52
-            - --work=/proof
+            - --dir=a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-5f0e3c52
+            - --work=/work
             - --report=/dev/termination-log
             command:
             - /manager
@@ -827,11 +827,11 @@ spec:
               readOnly: true
             - mountPath: /snapshots
               name: snapshots
-            - mountPath: /proof
-              name: proof
+            - mountPath: /work
+              name: work
           - args:
-            - /proof/snapshot.db
-            - --data-dir=/proof/data
+            - /work/snapshot.db
+            - --data-dir=/work/data
             command:
             - etcdutl
             - snapshot
@@ -856,8 +856,8 @@ spec:
             - mountPath: /snapshots
               name: snapshots
               readOnly: true
-            - mountPath: /proof
-              name: proof
+            - mountPath: /work
+              name: work
           - args:
             - --data-dir=/var/lib/etcd/data
             - --listen-client-urls=https://0.0.0.0:2379
@@ -918,7 +918,7 @@ spec:
             terminationMessagePolicy: FallbackToLogsOnError
             volumeMounts:
             - mountPath: /var/lib/etcd
-              name: proof
+              name: work
             - mountPath: /etc/etcd/pki
               name: certificates
               readOnly: true
@@ -1060,13 +1060,13 @@ spec:
                 path: pki/sa.key
               - key: sa.pub
                 path: pki/sa.pub
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d5ecb6f26d
+              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-7b208e7774
           - name: certificates
             secret:
               defaultMode: 288
               secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-etcd-server
           - emptyDir: {}
-            name: proof
+            name: work
           - name: snapshots
             persistentVolumeClaim:
               claimName: snapshots
@@ -1103,14 +1103,14 @@ spec:
         - --snapshot=lion/20261220T101500Z-48213.db
         command:
         - /manager
-        - restored
+        - install-data
         env:
         - name: GOGC
           value: "21"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
-        name: restored
+        name: install-data
         resources:
           limits:
             cpu: "1"
@@ -1136,7 +1136,7 @@ spec:
       - name: login
       initContainers:
       - args:
-        - --folder=/var/lib/etcd/restoring
+        - --dir=/var/lib/etcd/restoring
         command:
         - /manager
         - remove

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Values of the wrong type, as templates and YAML make them.
+# Values of the wrong type, as produced by common templating and YAML mistakes.
 apiVersion: controlplane.cluster.x-k8s.io/v1beta2
 kind: K0smotronControlPlane
 metadata: {name: otter, namespace: default}
