@@ -12,23 +12,23 @@ patches:
     - op: add
       path: /webhooks/0/matchConditions
       value:
-      - name: version-lacks-its-leading-v
+      - name: version-has-no-v-prefix
         expression: has(object.spec) && !object.spec.?version.orValue('').startsWith('v')
 - target: {kind: ValidatingWebhookConfiguration}
   patch: |-
     - op: add
       path: /webhooks/0/matchConditions
       value:
-      - name: spec-or-wish-is-new
+      - name: spec-or-request-changed
         expression: >-
           request.operation == 'CREATE' || object.spec != oldObject.spec ||
-          ['k0smotron.io/move', 'k0smotron.io/restore'].exists(wish, object.metadata.?annotations[?wish].hasValue() &&
-          object.metadata.?annotations[?wish] != oldObject.metadata.?annotations[?wish])
+          ['k0smotron.io/move', 'k0smotron.io/restore'].exists(key, object.metadata.?annotations[?key].hasValue() &&
+          object.metadata.?annotations[?key] != oldObject.metadata.?annotations[?key])
     - op: test
       path: /webhooks/1/name
       value: validate.k0smotroncontrolplanetemplate.controlplane.cluster.x-k8s.io
     - op: add
       path: /webhooks/1/matchConditions
       value:
-      - name: spec-is-new
+      - name: spec-changed
         expression: request.operation == 'CREATE' || object.spec != oldObject.spec

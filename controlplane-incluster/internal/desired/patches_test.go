@@ -113,10 +113,10 @@ func TestCheckPatches_LimitsExpansion(t *testing.T) {
 	const containers = "/spec/template/spec/containers"
 	copies := strings.Repeat("- {op: copy, from: "+containers+"/0, path: "+containers+"/-}\n", 20)
 	for want, patches := range map[string]string{
-		"accumulated size increase": patch("json", doubling.String()),
-		"the patched object needs":  strings.Repeat(patch("json", copies), 32),
-		"the document expands":      patch("merge", testenv.YAMLBomb()),
-		"the patch needs":           patch("strategic", "a: ["+strings.Repeat("{},", 10_000)+"]"),
+		"accumulated size increase":               patch("json", doubling.String()),
+		"the patched object: size limit exceeded": strings.Repeat(patch("json", copies), 32),
+		"the document expands":                    patch("merge", testenv.YAMLBomb()),
+		"the patch: size limit exceeded":          patch("strategic", "a: ["+strings.Repeat("{},", 10_000)+"]"),
 	} {
 		assert.ErrorContains(t, patchError(settingsWith(t, patches)), want)
 	}
