@@ -20,7 +20,7 @@ webhooks:
   failurePolicy: Fail
   matchConditions:
   - expression: has(object.spec) && !object.spec.?version.orValue('').startsWith('v')
-    name: version-lacks-its-leading-v
+    name: version-has-no-v-prefix
   name: default.k0smotroncontrolplane.controlplane.cluster.x-k8s.io
   rules:
   - apiGroups:

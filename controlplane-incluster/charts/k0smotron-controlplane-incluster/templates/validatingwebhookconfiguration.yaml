@@ -20,9 +20,9 @@ webhooks:
   failurePolicy: Fail
   matchConditions:
   - expression: request.operation == 'CREATE' || object.spec != oldObject.spec ||
-      ['k0smotron.io/move', 'k0smotron.io/restore'].exists(wish, object.metadata.?annotations[?wish].hasValue()
-      && object.metadata.?annotations[?wish] != oldObject.metadata.?annotations[?wish])
-    name: spec-or-wish-is-new
+      ['k0smotron.io/move', 'k0smotron.io/restore'].exists(key, object.metadata.?annotations[?key].hasValue()
+      && object.metadata.?annotations[?key] != oldObject.metadata.?annotations[?key])
+    name: spec-or-request-changed
   name: validate.k0smotroncontrolplane.controlplane.cluster.x-k8s.io
   rules:
   - apiGroups:
@@ -45,7 +45,7 @@ webhooks:
   failurePolicy: Ignore
   matchConditions:
   - expression: request.operation == 'CREATE' || object.spec != oldObject.spec
-    name: spec-is-new
+    name: spec-changed
   name: validate.k0smotroncontrolplanetemplate.controlplane.cluster.x-k8s.io
   rules:
   - apiGroups:

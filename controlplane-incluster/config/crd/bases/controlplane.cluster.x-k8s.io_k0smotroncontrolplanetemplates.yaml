@@ -30,8 +30,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          K0smotronControlPlaneTemplate is what a ClusterClass makes K0smotronControlPlanes from. It may be changed; the
-          topology controller brings changes to the Clusters of the class.
+          K0smotronControlPlaneTemplate is the template from which a ClusterClass creates K0smotronControlPlanes. It is mutable,
+          and the topology controller propagates changes to all Clusters of the class.
         properties:
           apiVersion:
             description: |-
@@ -54,11 +54,11 @@ spec:
             description: spec is the desired state.
             properties:
               template:
-                description: template is what K0smotronControlPlanes are made from.
+                description: template describes the K0smotronControlPlanes to create.
                 properties:
                   metadata:
-                    description: metadata are labels and annotations of the object
-                      made from the template.
+                    description: metadata contains the labels and annotations for
+                      control planes created from this template.
                     minProperties: 1
                     properties:
                       annotations:
@@ -81,12 +81,12 @@ spec:
                         type: object
                     type: object
                   spec:
-                    description: spec holds the settings of the object made from the
-                      template.
+                    description: spec contains the settings for control planes created
+                      from this template.
                     properties:
                       affinity:
-                        description: affinity draws the pods to nodes and other pods,
-                          or away from them.
+                        description: affinity contains the scheduling affinity rules
+                          for the k0s and etcd pods.
                         properties:
                           nodeAffinity:
                             description: Describes node affinity scheduling rules
@@ -1010,32 +1010,33 @@ spec:
                             type: object
                         type: object
                       backup:
-                        description: backup takes snapshots of etcd, and proves each
-                          by starting a control plane from it.
+                        description: backup configures etcd snapshots. Each snapshot
+                          is verified with a test restore. Requires storage.type etcd.
                         properties:
                           bucket:
-                            description: bucket keeps them outside of the management
-                              cluster, encrypted. Several control planes may share
-                              it.
+                            description: |-
+                              bucket is an object storage bucket that stores the snapshots in encrypted form. Several control planes can share
+                              the bucket. Mutually exclusive with claimName.
                             properties:
                               secretName:
                                 description: |-
-                                  secretName is a Secret in the same namespace. Its key encryption-key holds what age-keygen writes: with it snapshots are
-                                  encrypted and restored, so keep a copy elsewhere. Its other keys are the variables with which the tools of the cloud sign in,
-                                  such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, and files that such a variable names below /credentials.
+                                  secretName is the name of a Secret in the same namespace. Its encryption-key entry must contain the output of
+                                  age-keygen. Keep a copy of that key elsewhere, because snapshots cannot be restored without it. Entries with
+                                  uppercase names, such as AWS_ACCESS_KEY_ID and AWS_SECRET_ACCESS_KEY, are passed to the cloud SDK as environment
+                                  variables. All entries are also mounted as files under /credentials.
                                 maxLength: 253
                                 minLength: 1
                                 type: string
                               url:
                                 description: |-
-                                  url names it: s3://name?region=eu-central-1, gs://name or azblob://container. &endpoint=https://... is an S3 of your own, and
-                                  &prefix=folder/ a part of a bucket.
+                                  url is the bucket URL: s3://name?region=eu-central-1, gs://name or azblob://container. Add the query parameter
+                                  endpoint=https://... for an S3-compatible service, and prefix=directory/ to use only part of the bucket.
                                 maxLength: 1024
                                 minLength: 6
                                 type: string
                                 x-kubernetes-validations:
                                 - message: url must be s3://name, gs://name or azblob://container,
-                                    with options after a question mark, such as s3://backups?region=eu-central-1&prefix=clusters/
+                                    with optional query parameters, for example s3://backups?region=eu-central-1&prefix=clusters/
                                   rule: self.matches('^(s3|gs|azblob)://[^/$?]+([?][^$]*)?$')
                             required:
                             - secretName
@@ -1043,34 +1044,34 @@ spec:
                             type: object
                           claimName:
                             description: |-
-                              claimName is the PersistentVolumeClaim in the same namespace that keeps them. It is yours: several control planes may share
-                              it, and it stays when they are deleted.
+                              claimName is the name of an existing PersistentVolumeClaim in the same namespace that stores the snapshots. Several
+                              control planes can share the claim, and the provider never deletes it. Mutually exclusive with bucket.
                             maxLength: 253
                             minLength: 1
                             type: string
                           keep:
-                            description: keep is how many snapshots stay. An older
-                              one is deleted when a newer one is proven, never before.
-                              Unset means 7.
+                            description: |-
+                              keep is the number of verified snapshots to retain. An old snapshot is deleted only after a newer one has been
+                              verified. Defaults to 7.
                             format: int32
                             maximum: 1000
                             minimum: 1
                             type: integer
                           schedule:
                             description: |-
-                              schedule is when snapshots are taken, as in a CronJob: five fields, or a word such as @daily. Unset: only when somebody sets
-                              the annotation k0smotron.io/backup.
+                              schedule is the backup schedule in CronJob format, for example "0 3 * * *" or "@daily". If omitted, snapshots are
+                              taken only when requested with the k0smotron.io/backup annotation.
                             maxLength: 128
                             minLength: 1
                             type: string
                         type: object
                         x-kubernetes-validations:
-                        - message: backup needs claimName or bucket, one of them
+                        - message: backup must have exactly one of claimName and bucket
                           rule: has(self.claimName) != has(self.bucket)
                       controlPlaneFlags:
                         description: |-
-                          controlPlaneFlags are more flags of k0s controller, one --flag or --flag=value each. Flags that a field sets or
-                          that this provider needs are refused. --disable-components adds to the components that are always disabled.
+                          controlPlaneFlags are additional flags for "k0s controller", each in the form --flag or --flag=value. Worker flags and
+                          flags that the provider sets are rejected. --disable-components extends the provider's list of disabled components.
                         items:
                           maxLength: 4096
                           minLength: 1
@@ -1080,21 +1081,23 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                         x-kubernetes-validations:
-                        - message: controlPlaneFlags must be written --flag or --flag=value,
-                            one each
+                        - message: each item of controlPlaneFlags must have the form
+                            --flag or --flag=value
                           rule: self.all(f, f.matches('^--[a-z][-a-z0-9]*(=.*)?$'))
-                        - message: 'controlPlaneFlags must not repeat --config, --data-dir,
+                        - message: controlPlaneFlags must not contain --config, --data-dir,
                             --status-socket, --enable-dynamic-config, --token-file
-                            or --init-only: this provider sets them; use k0sConfig
-                            for configuration'
+                            or --init-only, which the provider manages; use k0sConfig
+                            for configuration
                           rule: self.all(f, !f.matches('^--(config|data-dir|status-socket|enable-dynamic-config|token-file|init-only)(=.*)?$'))
-                        - message: 'controlPlaneFlags must not make a worker of the
-                            control plane: pods of the workload run on Machines'
+                        - message: controlPlaneFlags must not contain worker flags
+                            such as --enable-worker; run workloads on worker Machines
+                            instead
                           rule: self.all(f, !f.matches('^--(enable-worker|no-taints|single|profile|labels|taints|kubelet-extra-args|kubelet-root-dir|cri-socket|iptables-mode)(=.*)?$'))
                       externalAddress:
                         description: |-
-                          externalAddress is the address of the API server that you want, host or host:port, when the Service does not give it:
-                          a DNS name, or a load balancer made by hand. It leads to the endpoint of the Cluster and is in the certificate.
+                          externalAddress is the address (host or host:port) to use as the control plane endpoint instead of the Service's
+                          address, for example a DNS name or an external load balancer. You must route it to the Service. It is added to the API
+                          server certificate, and must match controlPlaneEndpoint once that is set.
                         maxLength: 260
                         minLength: 1
                         type: string
@@ -1109,21 +1112,21 @@ spec:
                             || self.matches('^[0-9A-Fa-f:]+$')
                       image:
                         description: |-
-                          image is the k0s image: a repository, to which the tag of version is added, or repository:tag with another k0s
-                          build of the same vX.Y.Z. Unset means ghcr.io/k0sproject/k0s.
+                          image is the k0s image repository, optionally with a tag. Without a tag, the tag is derived from version. A tag must
+                          be a k0s build of the same Kubernetes version, for example v1.36.3-k0s.2. Defaults to ghcr.io/k0sproject/k0s.
                         maxLength: 512
                         minLength: 1
                         type: string
                         x-kubernetes-validations:
-                        - message: 'image must not hold a digest: write repository
-                            or repository:tag'
+                        - message: image must not contain a digest; use repository
+                            or repository:tag
                           rule: '!self.contains(''@'')'
-                        - message: 'image has a tag that names no k0s build: write
-                            repository alone, or a tag like v1.36.3-k0s.2'
+                        - message: the image tag must be a k0s version; remove the
+                            tag, or use a tag such as v1.36.3-k0s.2
                           rule: '!self.matches(''^.+:[^/]*$'') || self.matches('':v1[.][0-9]{1,3}[.][0-9]{1,3}-k0s[.][0-9]{1,4}$'')'
                       imagePullSecrets:
                         description: imagePullSecrets are Secrets in the same namespace
-                          with logins to registries.
+                          with registry credentials for the pods' images.
                         items:
                           description: |-
                             LocalObjectReference contains enough information to let you locate the
@@ -1146,23 +1149,22 @@ spec:
                         x-kubernetes-list-type: atomic
                       k0sBuild:
                         description: |-
-                          k0sBuild is the build of k0s, N of vX.Y.Z+k0s.N, where neither version nor image names one. It is for ClusterClasses: the
-                          version of a topology is that of Kubernetes. Unset: 0, the first build.
+                          k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if neither version nor image specifies one. It is intended
+                          for ClusterClasses, where the topology specifies only a Kubernetes version. Defaults to 0.
                         format: int32
                         maximum: 9999
                         minimum: 0
                         type: integer
                       k0sConfig:
                         description: |-
-                          k0sConfig is a k0s ClusterConfig (apiVersion k0s.k0sproject.io/v1beta1) whose values are kept. Addresses,
-                          ports, storage and the ranges of the Cluster are filled in; a value that contradicts them is refused.
-                          Node-local values restart the pod, cluster-wide values are applied to the running cluster.
+                          k0sConfig is a k0s ClusterConfig (apiVersion k0s.k0sproject.io/v1beta1). The provider fills in addresses, ports,
+                          storage and the Cluster's network ranges, and rejects values that conflict with them. Changes to node-local fields
+                          trigger a rollout; changes to cluster-wide fields are applied to the running cluster.
                         type: object
                         x-kubernetes-preserve-unknown-fields: true
                       kubeconfigSecretMetadata:
-                        description: kubeconfigSecretMetadata are labels and annotations
-                          of the Secret <cluster>-kubeconfig, for tools that find
-                          it by them.
+                        description: kubeconfigSecretMetadata contains labels and
+                          annotations to add to the <cluster>-kubeconfig Secret.
                         minProperties: 1
                         properties:
                           annotations:
@@ -1185,12 +1187,12 @@ spec:
                             type: object
                         type: object
                       manifests:
-                        description: manifests are applied to the workload cluster
-                          by k0s, and removed from it when they are removed here.
+                        description: |-
+                          manifests are volumes with Kubernetes manifests that k0s applies to the workload cluster. Resources that are removed
+                          from the manifests are deleted from the workload cluster.
                         items:
-                          description: Manifest is a Secret, a ConfigMap or a claim
-                            whose files, named *.yaml, k0s applies to the workload
-                            cluster.
+                          description: Manifest is a Secret, ConfigMap or PersistentVolumeClaim
+                            whose *.yaml files k0s applies to the workload cluster.
                           properties:
                             configMap:
                               description: configMap is a ConfigMap in the same namespace.
@@ -1261,19 +1263,19 @@ spec:
                               type: object
                               x-kubernetes-map-type: atomic
                             name:
-                              description: name is the name of the stack of manifests
-                                in k0s.
+                              description: name is the name of the k0s manifest stack,
+                                which is a directory under /var/lib/k0s/manifests.
                               maxLength: 63
                               minLength: 1
                               type: string
                               x-kubernetes-validations:
-                              - message: name must be lower-case letters, digits and
-                                  dashes
+                              - message: name must consist of lowercase letters, digits
+                                  and dashes, and must not start or end with a dash
                                 rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?$')
                             persistentVolumeClaim:
-                              description: persistentVolumeClaim is a claim in the
-                                same namespace. An old and a new pod read it at the
-                                same time, also on two nodes.
+                              description: |-
+                                persistentVolumeClaim is a PersistentVolumeClaim in the same namespace. During a rollout, the old and new pods mount
+                                it at the same time, possibly on different nodes.
                               properties:
                                 claimName:
                                   description: |-
@@ -1355,7 +1357,7 @@ spec:
                           - name
                           type: object
                           x-kubernetes-validations:
-                          - message: a manifest has exactly one of secret, configMap
+                          - message: a manifest must have exactly one of secret, configMap
                               and persistentVolumeClaim
                             rule: '[has(self.secret), has(self.configMap), has(self.persistentVolumeClaim)].exists_one(x,
                               x)'
@@ -1367,11 +1369,10 @@ spec:
                         x-kubernetes-list-type: map
                       mounts:
                         description: |-
-                          mounts are files for the k0s container from Secrets, ConfigMaps and claims, for example an audit policy that a flag
-                          of the API server names.
+                          mounts are Secrets, ConfigMaps and PersistentVolumeClaims to mount in the k0s container, for example to provide an
+                          audit policy file to the API server.
                         items:
-                          description: Mount is a volume and its place in the k0s
-                            container.
+                          description: Mount is a volume to mount in the k0s container.
                           properties:
                             configMap:
                               description: configMap is a ConfigMap in the same namespace.
@@ -1442,20 +1443,21 @@ spec:
                               type: object
                               x-kubernetes-map-type: atomic
                             path:
-                              description: path is where the volume is mounted.
+                              description: path is the absolute path at which the
+                                volume is mounted.
                               maxLength: 1024
                               minLength: 2
                               type: string
                               x-kubernetes-validations:
                               - message: path must be an absolute path
                                 rule: self.matches('^(/[A-Za-z0-9._-]+)+$') && !self.contains('..')
-                              - message: 'path would hide files of k0s: name a folder
-                                  of your own, for example below /var/lib/k0s'
+                              - message: path would hide files that k0s needs; use
+                                  a dedicated directory, for example under /var/lib/k0s
                                 rule: '!(self in [''/run'', ''/tmp'', ''/var'', ''/var/lib'',
                                   ''/var/lib/k0s'', ''/var/lib/k0s/pki'', ''/var/lib/k0s/bin''])'
                             persistentVolumeClaim:
-                              description: persistentVolumeClaim is a claim in the
-                                same namespace.
+                              description: persistentVolumeClaim is a PersistentVolumeClaim
+                                in the same namespace.
                               properties:
                                 claimName:
                                   description: |-
@@ -1471,13 +1473,12 @@ spec:
                               - claimName
                               type: object
                             readOnly:
-                              description: readOnly is true for a claim that k0s must
-                                not write. Secrets and ConfigMaps are never written.
+                              description: readOnly mounts a PersistentVolumeClaim
+                                read-only. Secrets and ConfigMaps are always read-only.
+                                Defaults to false.
                               type: boolean
                             secret:
-                              description: |-
-                                secret is a Secret in the same namespace. Components run as users of their own: give files that they read the mode
-                                0444, which is defaultMode 292.
+                              description: secret is a Secret in the same namespace.
                               properties:
                                 defaultMode:
                                   description: |-
@@ -1543,7 +1544,7 @@ spec:
                           - path
                           type: object
                           x-kubernetes-validations:
-                          - message: a mount has exactly one of secret, configMap
+                          - message: a mount must have exactly one of secret, configMap
                               and persistentVolumeClaim
                             rule: '(has(self.secret) ? 1 : 0) + (has(self.configMap)
                               ? 1 : 0) + (has(self.persistentVolumeClaim) ? 1 : 0)
@@ -1557,30 +1558,32 @@ spec:
                       nodeSelector:
                         additionalProperties:
                           type: string
-                        description: nodeSelector selects the nodes on which the pods
-                          may run.
+                        description: nodeSelector restricts the k0s and etcd pods
+                          to nodes with these labels.
                         type: object
                       patches:
                         description: |-
-                          patches change the pods and the Service where no field does: the last resort, because what they change may look
-                          different in the next release.
+                          patches modify the generated pod templates and Service. Use them only for settings that have no dedicated field,
+                          because the generated objects can change between provider releases.
                         items:
-                          description: Patch changes objects that this provider makes,
-                            where no field does. It is tried when it is written.
+                          description: Patch modifies objects that the provider generates.
+                            Patches are validated at admission.
                           properties:
                             patch:
-                              description: patch is the change.
+                              description: patch is the change to apply to the selected
+                                objects.
                               properties:
                                 content:
                                   description: content is the patch as YAML or JSON.
-                                    Of a Deployment or StatefulSet only the template
-                                    of the pods counts.
+                                    For a Deployment or StatefulSet, only changes
+                                    to spec.template take effect.
                                   maxLength: 65536
                                   minLength: 2
                                   type: string
                                 type:
-                                  description: type is strategic, merge (RFC 7386)
-                                    or json (RFC 6902). Unset means strategic.
+                                  description: 'type is the patch format: strategic,
+                                    merge (RFC 7386) or json (RFC 6902). Defaults
+                                    to strategic.'
                                   enum:
                                   - strategic
                                   - merge
@@ -1590,12 +1593,12 @@ spec:
                               - content
                               type: object
                             target:
-                              description: target says which objects are changed.
+                              description: target selects the objects to patch.
                               properties:
                                 component:
                                   description: |-
-                                    component is control-plane or cluster for k0s, or etcd for etcd. Defaults to both. The other components are accepted
-                                    for compatibility with k0sproject's k0smotron and have no effect.
+                                    component limits the patch to k0s ("control-plane" or "cluster") or to etcd ("etcd"). Defaults to both. The other
+                                    values are accepted for compatibility with k0sproject's k0smotron and have no effect.
                                   enum:
                                   - control-plane
                                   - cluster
@@ -1609,8 +1612,9 @@ spec:
                                   type: string
                                 kind:
                                   description: |-
-                                    kind is Service for the Service in front of the API servers, or Deployment or StatefulSet for what runs the pods: both
-                                    mean the same. The other kinds are accepted for compatibility with k0sproject's k0smotron and have no effect.
+                                    kind is the kind of object to patch. Service selects the API server's Service. Deployment and StatefulSet are
+                                    interchangeable and select the pod templates. The other kinds are accepted for compatibility with k0sproject's
+                                    k0smotron and have no effect.
                                   enum:
                                   - Deployment
                                   - StatefulSet
@@ -1653,8 +1657,8 @@ spec:
                             type: string
                         type: object
                       podMetadata:
-                        description: podMetadata are labels and annotations of the
-                          pods.
+                        description: podMetadata contains labels and annotations to
+                          add to the k0s and etcd pods.
                         minProperties: 1
                         properties:
                           annotations:
@@ -1677,15 +1681,15 @@ spec:
                             type: object
                         type: object
                       priorityClassName:
-                        description: priorityClassName is the priority class of the
-                          pods.
+                        description: priorityClassName is the PriorityClass of the
+                          k0s and etcd pods.
                         maxLength: 253
                         minLength: 1
                         type: string
                       resources:
                         description: |-
-                          resources are the resources of the k0s container. Defaults to requests of 200m CPU and 512Mi memory. 512Mi of
-                          ephemeral-storage is also requested unless a request or a limit for it is specified.
+                          resources are the requests and limits of the k0s container. Defaults to requests of 200m CPU and 512Mi memory.
+                          512Mi of ephemeral-storage is also requested unless a request or a limit for it is specified.
                         properties:
                           claims:
                             description: |-
@@ -1744,41 +1748,42 @@ spec:
                             type: object
                         type: object
                       service:
-                        description: service says how the control plane is reached.
+                        description: service configures the Service that exposes the
+                          API server and konnectivity.
                         minProperties: 1
                         properties:
                           annotations:
                             additionalProperties:
                               type: string
-                            description: annotations are set on the Service, for the
-                              load balancer of the management cluster.
+                            description: annotations are added to the Service, for
+                              example to configure its load balancer.
                             type: object
                           apiPort:
                             description: |-
-                              apiPort is the port of the API server: the port of the Service and, for NodePort, the node port you want.
-                              Defaults to 30443 for LoadBalancer and to 6443 otherwise; the node port is then allocated.
+                              apiPort is the Service port of the API server. Defaults to 30443 for LoadBalancer and to 6443 otherwise. For NodePort,
+                              it is also the node port; if it is omitted, Kubernetes allocates the node port.
                             format: int32
                             maximum: 65535
                             minimum: 1
                             type: integer
                           konnectivityPort:
                             description: |-
-                              konnectivityPort is the port that the konnectivity agents of the machines dial: the port of the Service and, for
-                              NodePort, the node port you want. Defaults to 30132 for LoadBalancer and to 8132 otherwise; the node port is then
-                              allocated.
+                              konnectivityPort is the Service port for the konnectivity agents on the machines. Defaults to 30132 for LoadBalancer
+                              and to 8132 otherwise. For NodePort, it is also the node port; if it is omitted, Kubernetes allocates the node port.
                             format: int32
                             maximum: 65535
                             minimum: 1
                             type: integer
                           loadBalancerClass:
-                            description: loadBalancerClass picks a load balancer implementation
-                              of the management cluster.
+                            description: loadBalancerClass selects the load balancer
+                              implementation. Requires type LoadBalancer. Immutable.
                             maxLength: 317
                             minLength: 1
                             type: string
                           type:
-                            description: type is the type of the Service. Unset means
-                              ClusterIP, which serves machines in the same network.
+                            description: |-
+                              type is the type of the Service. Defaults to ClusterIP, which is reachable only from the management cluster's network.
+                              Once the endpoint is set, the type can be changed only if externalAddress is set.
                             enum:
                             - ClusterIP
                             - NodePort
@@ -1792,39 +1797,42 @@ spec:
                           rule: '!has(self.apiPort) || !has(self.konnectivityPort)
                             || self.apiPort != self.konnectivityPort'
                         - fieldPath: .loadBalancerClass
-                          message: service.loadBalancerClass needs service.type LoadBalancer
+                          message: service.loadBalancerClass requires service.type
+                            LoadBalancer
                           rule: '!has(self.loadBalancerClass) || (has(self.type) &&
                             self.type == ''LoadBalancer'')'
                       serviceAccount:
-                        description: serviceAccount is the ServiceAccount of the pods,
-                          for policies that go by it. Its token is not mounted.
+                        description: |-
+                          serviceAccount is the name of the pods' ServiceAccount, for use with admission or network policies. Its token is not
+                          mounted. Defaults to "default".
                         maxLength: 253
                         minLength: 1
                         type: string
                       storage:
-                        description: storage says where the API server keeps its data.
-                          Unset means an etcd run by this provider.
+                        description: storage configures the API server's datastore.
+                          Defaults to an etcd cluster that the provider manages.
                         minProperties: 1
                         properties:
                           etcd:
-                            description: etcd configures the etcd run by this provider.
+                            description: etcd configures the etcd cluster that the
+                              provider manages. Allowed only if type is etcd.
                             minProperties: 1
                             properties:
                               autoDeletePVCs:
                                 description: |-
-                                  autoDeletePVCs is false to keep the PersistentVolumeClaim, with all data, when the control plane is deleted. Unset means
-                                  that it is deleted, too.
+                                  autoDeletePVCs controls whether the etcd PersistentVolumeClaims are deleted together with the Cluster. Set it to
+                                  false to retain the data. Defaults to true.
                                 type: boolean
                               image:
                                 description: |-
-                                  image is the etcd image, 3.6 or newer. Unset means the etcd release that k0s bundled when the cluster was made, with
-                                  newer patches. etcd goes one minor at a time and never back. Changing the k0s image does not restart etcd.
+                                  image is the etcd image, version 3.6 or later. Defaults to the provider's etcd image; an existing cluster moves to a
+                                  newer default minor version only through spec.rollout.after. Minor versions cannot be skipped or downgraded.
                                 maxLength: 512
                                 minLength: 1
                                 type: string
                               persistence:
-                                description: persistence describes the volume of each
-                                  member.
+                                description: persistence configures the volume of
+                                  each etcd member.
                                 minProperties: 1
                                 properties:
                                   size:
@@ -1832,26 +1840,26 @@ spec:
                                     - type: integer
                                     - type: string
                                     description: |-
-                                      size is the size of the volume. Unset means 5Gi. 40 % of it, less on a small one, and at most 8Gi, is the quota of the database. A larger
-                                      size grows the volume where its StorageClass allows that; a smaller one changes nothing.
+                                      size is the size of each volume, at least 1Gi. Defaults to 5Gi. The etcd database quota is 40% of the size (less on
+                                      small volumes), up to 8Gi. Increasing the size expands the volumes if the StorageClass allows it. Volumes never shrink.
                                     pattern: ^(\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))(([KMGTPE]i)|[numkMGTPE]|([eE](\+|-)?(([0-9]+(\.[0-9]*)?)|(\.[0-9]+))))?$
                                     x-kubernetes-int-or-string: true
                                     x-kubernetes-validations:
-                                    - message: 'size must be at least 1Gi: the log
-                                        of etcd takes half of that'
+                                    - message: size must be at least 1Gi because the
+                                        etcd write-ahead log needs up to 512Mi
                                       rule: quantity(string(self)).isGreaterThan(quantity('1023Mi'))
                                   storageClass:
-                                    description: |-
-                                      storageClass is the StorageClass of the volume. Unset means the default class of the management cluster. It is
-                                      immutable.
+                                    description: storageClass is the StorageClass
+                                      of the volumes. Defaults to the management cluster's
+                                      default class. Immutable.
                                     maxLength: 253
                                     minLength: 1
                                     type: string
                                 type: object
                               replicas:
                                 description: |-
-                                  replicas is the number of members of etcd, each with a volume of its own: 1, 3 or 5. With 3, one may fail, with 5 two. Unset
-                                  means 3 where spec.replicas is more than 1, and 1 otherwise.
+                                  replicas is the number of etcd members: 1, 3 or 5. Three members tolerate one failure, and five tolerate two.
+                                  Defaults to 3 if spec.replicas is greater than 1, and to 1 otherwise.
                                 enum:
                                 - 1
                                 - 3
@@ -1859,8 +1867,9 @@ spec:
                                 format: int32
                                 type: integer
                               resources:
-                                description: resources are the resources of the etcd
-                                  container.
+                                description: resources are the requests and limits
+                                  of the etcd container. Defaults to requests of 100m
+                                  CPU and 128Mi memory.
                                 properties:
                                   claims:
                                     description: |-
@@ -1921,11 +1930,12 @@ spec:
                                 type: object
                             type: object
                           external:
-                            description: external names an etcd that runs elsewhere.
+                            description: external configures the connection to a user-managed
+                              etcd cluster. Required if type is external.
                             properties:
                               endpoints:
-                                description: endpoints are the URLs of its members,
-                                  such as https://etcd-0.example.org:2379.
+                                description: endpoints are the client URLs of the
+                                  etcd members, for example https://etcd-0.example.org:2379.
                                 items:
                                   maxLength: 512
                                   type: string
@@ -1934,13 +1944,13 @@ spec:
                                 type: array
                                 x-kubernetes-list-type: set
                                 x-kubernetes-validations:
-                                - message: endpoints must be https://host:port each,
+                                - message: each endpoint must have the form https://host:port,
                                     without a path
                                   rule: self.all(e, e.matches('^https://[^/,$ ]+$'))
                               secretName:
                                 description: |-
-                                  secretName is a Secret in the same namespace with ca.crt, the certificate of the CA of etcd, and tls.crt and tls.key, a
-                                  certificate with which this cluster signs in there. When it is renewed, the control plane is rolled out with it.
+                                  secretName is the name of a Secret in the same namespace that contains the etcd CA certificate (ca.crt) and a client
+                                  certificate (tls.crt and tls.key). Renewing the client certificate triggers a rollout.
                                 maxLength: 253
                                 minLength: 1
                                 type: string
@@ -1949,20 +1959,20 @@ spec:
                             - secretName
                             type: object
                           kine:
-                            description: kine configures a database reached through
-                              kine.
+                            description: kine configures a database that the API server
+                              accesses through kine. Required if type is kine.
                             minProperties: 1
                             properties:
                               dataSourceSecretName:
                                 description: |-
-                                  dataSourceSecretName is the name of a Secret in the same namespace. Its key K0SMOTRON_KINE_DATASOURCE_URL holds
-                                  the data source, for example postgres://user:password@host:5432/database.
+                                  dataSourceSecretName is the name of a Secret in the same namespace. Its K0SMOTRON_KINE_DATASOURCE_URL entry must
+                                  contain the data source URL, for example postgres://user:password@host:5432/database.
                                 maxLength: 253
                                 minLength: 1
                                 type: string
                               dataSourceURL:
-                                description: dataSourceURL is always refused; it is
-                                  known only so that the refusal can say what to write
+                                description: dataSourceURL is not supported, because
+                                  the URL contains credentials. Use dataSourceSecretName
                                   instead.
                                 maxLength: 4096
                                 minLength: 1
@@ -1970,18 +1980,19 @@ spec:
                             type: object
                             x-kubernetes-validations:
                             - fieldPath: .dataSourceURL
-                              message: 'dataSourceURL holds credentials, and they
-                                belong in a Secret: put the URL under the key K0SMOTRON_KINE_DATASOURCE_URL
-                                of a Secret in the same namespace and name that Secret
-                                in dataSourceSecretName'
+                              message: dataSourceURL is not supported because it contains
+                                credentials; store the URL under the key K0SMOTRON_KINE_DATASOURCE_URL
+                                of a Secret in the same namespace and set dataSourceSecretName
                               rule: '!has(self.dataSourceURL)'
                             - fieldPath: .dataSourceSecretName
-                              message: 'dataSourceSecretName is required: the name
-                                of a Secret in the same namespace with the key K0SMOTRON_KINE_DATASOURCE_URL'
+                              message: dataSourceSecretName is required; set it to
+                                the name of a Secret in the same namespace with the
+                                key K0SMOTRON_KINE_DATASOURCE_URL
                               rule: has(self.dataSourceURL) || has(self.dataSourceSecretName)
                           type:
-                            description: type is the kind of storage. Unset means
-                              etcd. It is immutable.
+                            description: 'type is the datastore type: etcd (managed
+                              by the provider), kine or external. Defaults to etcd.
+                              Immutable.'
                             enum:
                             - etcd
                             - kine
@@ -1990,19 +2001,20 @@ spec:
                         type: object
                         x-kubernetes-validations:
                         - fieldPath: .kine
-                          message: 'storage.kine and storage.type kine belong together:
-                            set both or none'
+                          message: storage.kine is required if storage.type is kine,
+                            and forbidden otherwise
                           rule: (has(self.type) && self.type == 'kine') == has(self.kine)
                         - fieldPath: .external
-                          message: 'storage.external and storage.type external belong
-                            together: set both or none'
+                          message: storage.external is required if storage.type is
+                            external, and forbidden otherwise
                           rule: (has(self.type) && self.type == 'external') == has(self.external)
                         - fieldPath: .etcd
-                          message: storage.etcd needs storage.type etcd
+                          message: storage.etcd requires storage.type etcd
                           rule: '!has(self.etcd) || !has(self.type) || self.type ==
                             ''etcd'''
                       tolerations:
-                        description: tolerations let the pods run on nodes with taints.
+                        description: tolerations allow the k0s and etcd pods to run
+                          on tainted nodes.
                         items:
                           description: |-
                             The pod this Toleration is attached to tolerates any taint that matches
@@ -2045,8 +2057,9 @@ spec:
                         type: array
                         x-kubernetes-list-type: atomic
                       topologySpreadConstraints:
-                        description: topologySpreadConstraints spread the pods. Unset
-                          means over nodes and zones, as far as that is possible.
+                        description: |-
+                          topologySpreadConstraints control how the k0s and etcd pods are spread. Defaults to a best-effort spread across nodes
+                          and zones.
                         items:
                           description: TopologySpreadConstraint specifies how to spread
                             matching pods among the given topology.
@@ -2232,25 +2245,23 @@ spec:
                     type: object
                     x-kubernetes-validations:
                     - fieldPath: .storage
-                      message: 'storage.type is immutable: data is not carried over;
-                        to change it create a new Cluster with the storage you want
-                        and move the workload'
+                      message: storage.type is immutable because data is not migrated
+                        between datastores; create a new Cluster and migrate the workloads
                       rule: '(has(self.storage) && has(self.storage.type) ? self.storage.type
                         : ''etcd'') == (has(oldSelf.storage) && has(oldSelf.storage.type)
                         ? oldSelf.storage.type : ''etcd'')'
                     - fieldPath: .storage
-                      message: 'storage.etcd.persistence.storageClass is immutable:
-                        the data is on a volume of the old class; restore a backup
-                        into a new Cluster'
+                      message: storage.etcd.persistence.storageClass is immutable
+                        because existing volumes cannot change their class; restore
+                        a backup into a new Cluster
                       rule: '(has(self.storage) && has(self.storage.etcd) && has(self.storage.etcd.persistence)
                         && has(self.storage.etcd.persistence.storageClass) ? self.storage.etcd.persistence.storageClass
                         : "") == (has(oldSelf.storage) && has(oldSelf.storage.etcd)
                         && has(oldSelf.storage.etcd.persistence) && has(oldSelf.storage.etcd.persistence.storageClass)
                         ? oldSelf.storage.etcd.persistence.storageClass : "")'
                     - fieldPath: .service
-                      message: 'service.loadBalancerClass is immutable: Kubernetes
-                        hands a Service to one load balancer for life; create a new
-                        Cluster'
+                      message: service.loadBalancerClass is immutable because Kubernetes
+                        does not allow changing it on a Service; create a new Cluster
                       rule: '(has(self.service) && has(self.service.type) ? self.service.type
                         : "") != ''LoadBalancer'' || (has(oldSelf.service) && has(oldSelf.service.type)
                         ? oldSelf.service.type : "") != ''LoadBalancer'' || (has(self.service)
@@ -2258,8 +2269,8 @@ spec:
                         : "") == (has(oldSelf.service) && has(oldSelf.service.loadBalancerClass)
                         ? oldSelf.service.loadBalancerClass : "")'
                     - fieldPath: .backup
-                      message: 'backup needs storage.type etcd: a database outside
-                        is backed up where it runs'
+                      message: backup requires storage.type etcd; back up an external
+                        datastore with its own tools
                       rule: '!has(self.backup) || !has(self.storage) || !has(self.storage.type)
                         || self.storage.type == ''etcd'''
                     - fieldPath: .persistence
