@@ -7,40 +7,40 @@ import (
 	"strings"
 )
 
-// Case names the test that holds k0s to a fact.
+// Case is the name of a test that verifies assumptions about k0s.
 type Case string
 
 // All cases. Each is run by the tests with the build tag k0scontract.
 const (
-	CaseWorkerInstalls   Case = "a worker is installed"
-	CaseWorkerJoins      Case = "a worker joins"
-	CaseControllerRuns   Case = "a controller runs as its pod says"
-	CaseProbesAnswer     Case = "the API server tells administrators about its health"
-	CaseFlagsAreChecked  Case = "unknown flags and components end with exit code 1"
-	CaseConfigIsChecked  Case = "unknown configuration keys end with exit code 1"
-	CaseConfigTakesPlace Case = "configuration takes effect"
-	CaseClusterWide      Case = "cluster-wide configuration takes effect without a restart"
-	CaseFilesAreUsed     Case = "placed files are used and stay safe"
-	CaseDisabled         Case = "disabled components do not run"
-	CaseRestartRenews    Case = "a restart renews every leaf certificate"
-	CaseKineIsStarted    Case = "kine is started with the data source"
+	CaseWorkerInstalls    Case = "a worker is installed"
+	CaseWorkerJoins       Case = "a worker joins"
+	CaseControllerRuns    Case = "a controller runs with the pod's flags and security context"
+	CaseHealthEndpoints   Case = "the API server serves health endpoints to administrators"
+	CaseFlagsAreChecked   Case = "unknown flags and components cause exit code 1"
+	CaseConfigIsChecked   Case = "unknown configuration keys cause exit code 1"
+	CaseConfigTakesEffect Case = "configuration takes effect"
+	CaseClusterWide       Case = "cluster-wide configuration takes effect without a restart"
+	CaseFilesAreUsed      Case = "k0s uses the pod's files and keeps keys private"
+	CaseDisabled          Case = "disabled components do not run"
+	CaseRestartRenews     Case = "a restart renews every leaf certificate"
+	CaseKineIsStarted     Case = "kine is started with the data source"
 
 	CaseControllerInstalls Case = "a controller is installed"
-	CaseMachineController  Case = "a controller runs as its machine says, and tells who it is"
-	CaseMachineFiles       Case = "files of a machine are used and stay safe"
-	CaseControllerJoins    Case = "a controller joins by its token"
+	CaseMachineController  Case = "a controller runs from user data and publishes its identity"
+	CaseMachineFiles       Case = "k0s uses the machine's files and keeps keys private"
+	CaseControllerJoins    Case = "a controller joins with its token"
 )
 
-// rule gives facts of a kind their case. An empty pattern fits all names; one that ends in "*" fits by its beginning.
+// rule assigns assumptions to a test case. A pattern matches a name exactly, or as a prefix if it ends in "*".
 type rule struct {
 	kind     Kind
 	patterns []string
-	cases    Case
+	testCase Case
 }
 
 func rules() []rule { return slices.Concat(machineRules(), hostedRules()) }
 
-// machineRules are those of user data that makes controllers.
+// machineRules covers the user data of controllers.
 func machineRules() []rule {
 	return []rule{
 		{KindCommand, []string{"install controller"}, CaseControllerInstalls},
@@ -94,7 +94,7 @@ func hostedRules() []rule {
 			"pki/egress.conf", "manifests/k0smotron_endpoint/endpoint.yaml",
 		}, CaseFilesAreUsed},
 		{KindPort, []string{"api", "konnectivity"}, CaseControllerRuns},
-		{KindProbe, []string{"/livez", "/readyz"}, CaseProbesAnswer},
+		{KindProbe, []string{"/livez", "/readyz"}, CaseHealthEndpoints},
 		{KindCapability, []string{"CHOWN", "DAC_OVERRIDE", "FOWNER", "KILL", "SETGID", "SETUID"}, CaseControllerRuns},
 		{KindSandbox, []string{
 			"read-only root file system", "no new privileges", "writable /var/lib/k0s", "writable /run", "writable /tmp",
@@ -116,7 +116,7 @@ func hostedRules() []rule {
 				"storage.type",
 				"storage.etcd.externalCluster.*",
 			},
-			CaseConfigTakesPlace,
+			CaseConfigTakesEffect,
 		},
 		{KindKey, []string{"storage.kine.dataSource"}, CaseKineIsStarted},
 		{KindClusterKey, []string{
@@ -127,19 +127,19 @@ func hostedRules() []rule {
 	}
 }
 
-// CaseOf is the case that holds k0s to a fact, if there is one.
-func CaseOf(fact Fact) (Case, bool) {
+// CaseOf returns the test case that verifies an assumption, or false if there is none.
+func CaseOf(assumption Assumption) (Case, bool) {
 	for _, rule := range rules() {
 		for _, pattern := range rule.patterns {
-			if rule.kind == fact.Kind && fits(pattern, fact.Name) {
-				return rule.cases, true
+			if rule.kind == assumption.Kind && matches(pattern, assumption.Name) {
+				return rule.testCase, true
 			}
 		}
 	}
 	return "", false
 }
 
-func fits(pattern, name string) bool {
-	beginning, open := strings.CutSuffix(pattern, "*")
-	return pattern == name || open && strings.HasPrefix(name, beginning)
+func matches(pattern, name string) bool {
+	prefix, wildcard := strings.CutSuffix(pattern, "*")
+	return pattern == name || wildcard && strings.HasPrefix(name, prefix)
 }

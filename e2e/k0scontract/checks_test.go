@@ -20,9 +20,9 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-func TestChecks(t *testing.T) {
+func TestInvalidInputIsRejected(t *testing.T) {
 	n := newNode(t, "checks", nil, nil)
-	ran(CaseFlagsAreChecked)
+	markRun(CaseFlagsAreChecked)
 	t.Run(string(CaseFlagsAreChecked), func(t *testing.T) {
 		for _, arguments := range [][]string{
 			{"controller", "--bogus"},
@@ -37,23 +37,23 @@ func TestChecks(t *testing.T) {
 			assert.Equal(t, 1, code, "k0s %v: %s", arguments, output)
 		}
 	})
-	ran(CaseConfigIsChecked)
+	markRun(CaseConfigIsChecked)
 	t.Run(string(CaseConfigIsChecked), func(t *testing.T) {
 		for name, hosted := range goldenHosted(t) {
 			golden := hosted.Config[configFile]
 			assert.Zero(t, n.validate(t, golden), name)
-			for _, place := range []string{"", "spec", "spec.konnectivity"} {
-				assert.Equal(t, 1, n.validate(t, with(t, golden, place, "bogus", "x")), "%s: unknown key in %q", name, place)
+			for _, parent := range []string{"", "spec", "spec.konnectivity"} {
+				assert.Equal(t, 1, n.validate(t, withKey(t, golden, parent, "bogus", "x")), "%s: unknown key in %q", name, parent)
 			}
-			for place, value := range map[string]string{"spec.storage": "tape", "spec.network": "string"} {
-				key := map[string]string{"spec.storage": "type", "spec.network": "provider"}[place]
-				assert.Equal(t, 1, n.validate(t, with(t, golden, place, key, value)), "%s: %s.%s: %s", name, place, key, value)
+			for parent, value := range map[string]string{"spec.storage": "tape", "spec.network": "string"} {
+				key := map[string]string{"spec.storage": "type", "spec.network": "provider"}[parent]
+				assert.Equal(t, 1, n.validate(t, withKey(t, golden, parent, key, value)), "%s: %s.%s: %s", name, parent, key, value)
 			}
 		}
 	})
 }
 
-// validate is the exit code of k0s for a configuration file.
+// validate returns the exit code of "k0s config validate" for a configuration.
 func (n *node) validate(t *testing.T, content string) int {
 	t.Helper()
 	n.write(t, "etc/k0s/k0s.yaml", content, 0o600)
@@ -61,13 +61,13 @@ func (n *node) validate(t *testing.T, content string) int {
 	return code
 }
 
-// with is a YAML document with one more key.
-func with(t *testing.T, document, place, key, value string) string {
+// withKey returns a YAML document with key set in the object at the dotted path parent.
+func withKey(t *testing.T, document, parent, key, value string) string {
 	t.Helper()
 	var root map[string]any
 	require.NoError(t, yaml.Unmarshal([]byte(document), &root))
 	object := root
-	for step := range strings.SplitSeq(place, ".") {
+	for step := range strings.SplitSeq(parent, ".") {
 		if step == "" {
 			continue
 		}
@@ -82,18 +82,18 @@ func with(t *testing.T, document, place, key, value string) string {
 	return string(changed)
 }
 
-// TestWorkerInstalls runs the one k0s command of every golden user data.
+// TestWorkerInstalls runs "k0s install" with the arguments from each golden worker user data file.
 func TestWorkerInstalls(t *testing.T) {
 	for name, user := range goldenWorkers(t) {
 		t.Run(name, func(t *testing.T) {
-			ran(CaseWorkerInstalls)
+			markRun(CaseWorkerInstalls)
 			n := newNode(t, "worker", nil, nil)
 			n.assertInstalls(t, user)
 		})
 	}
 }
 
-// assertInstalls runs the one k0s command of a machine, and looks at the unit that it makes.
+// assertInstalls runs "k0s install" and checks the resulting systemd unit.
 func (n *node) assertInstalls(t *testing.T, user UserData) {
 	t.Helper()
 	code, output := n.exitCode(t, append([]string{"k0s"}, user.Arguments...)...)
@@ -106,31 +106,31 @@ func (n *node) assertInstalls(t *testing.T, user UserData) {
 			assert.Contains(t, unit, "Environment=", flag)
 			assert.Contains(t, unit, strings.TrimPrefix(flag, "--env="))
 		default:
-			assert.Contains(t, unit, flagName(flag)+"=", "the unit repeats %s", flag)
+			assert.Contains(t, unit, flagName(flag)+"=", "the unit must contain %s", flag)
 		}
 	}
 	for _, line := range []string{"Restart=always", "KillMode=process"} {
 		assert.Contains(t, unit, line)
 	}
 	code, output = n.exitCode(t, append([]string{"k0s"}, user.Arguments...)...)
-	assert.Zero(t, code, "with --force a second time succeeds: %s", output)
+	assert.Zero(t, code, "reinstalling with --force must succeed: %s", output)
 	code, _ = n.exitCode(t, "k0s", "install", user.Role())
-	assert.Equal(t, 1, code, "without --force a second time fails")
+	assert.Equal(t, 1, code, "reinstalling without --force must fail")
 }
 
-// TestWorkerJoins lets a worker get its identity with a token of ours, and refuses tokens that are not a worker's.
+// TestWorkerJoins checks that k0s joins with a worker token from package jointoken and rejects other tokens.
 func TestWorkerJoins(t *testing.T) {
 	hosted := goldenHosted(t)["etcd-loadbalancer"]
 	require.NotNil(t, hosted)
 	user := goldenWorkers(t)["minimal"]
 	c := prepareControlPlane(t, hosted)
 	c.startK0s(t)
-	ran(CaseWorkerJoins)
+	markRun(CaseWorkerJoins)
 	t.Run(string(CaseWorkerJoins), func(t *testing.T) {
 		for name, content := range map[string]string{
-			"of a controller": c.token(t, jointoken.Controller), "broken": "%", "empty": "",
+			"controller": c.token(t, jointoken.Controller), "broken": "%", "empty": "",
 		} {
-			w := newNode(t, "refused", nil, c.node)
+			w := newNode(t, "rejected", nil, c.node)
 			w.write(t, "etc/k0s/join-token", content, 0o600)
 			code, output := w.exitCode(
 				t,
@@ -139,19 +139,19 @@ func TestWorkerJoins(t *testing.T) {
 				"--ignore-pre-flight-checks",
 				"--token-file=/etc/k0s/join-token",
 			)
-			assert.Equal(t, 1, code, "a token %s: %s", name, output)
+			assert.Equal(t, 1, code, "%s token: %s", name, output)
 		}
 		token := user.Parameters["token_file"]
 		w := newNode(t, "joins", nil, c.node)
 		w.write(t, token, c.token(t, jointoken.Worker), user.Files[token].Mode)
 		w.start(t, "worker", "k0s", "worker", "--ignore-pre-flight-checks", "--token-file="+token)
 		require.Eventually(t, func() bool { return w.run(t.Context(), "test", "-s", user.Parameters["joined_file"]) == nil },
-			patience, time.Second, "the kubelet gets its identity")
-		assert.Contains(t, w.read(t, user.Parameters["joined_file"]), "server: "+c.url(), "the token's server stays")
+			waitTimeout, time.Second, "the kubelet must get its kubeconfig")
+		assert.Contains(t, w.read(t, user.Parameters["joined_file"]), "server: "+c.url(), "must use the token's server")
 	})
 }
 
-// token is a join token that is known to the cluster.
+// token creates a bootstrap token in the cluster and returns the encoded join token.
 func (c *controlPlane) token(t *testing.T, role jointoken.Role) string {
 	t.Helper()
 	token, err := jointoken.New(rand.Reader)

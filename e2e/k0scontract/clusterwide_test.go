@@ -34,14 +34,14 @@ func (c *controlPlane) caseClusterWide(t *testing.T) {
 	require.Eventually(
 		t,
 		func() bool { _, err := objects.Get(t.Context(), "k0s", metav1.GetOptions{}); return err == nil },
-		patience,
+		waitTimeout,
 		time.Second,
-		"k0s makes the object",
+		"k0s must create the ClusterConfig",
 	)
 
 	applied, err := objects.Apply(t.Context(), "k0s", &unstructured.Unstructured{Object: content}, options)
 	require.NoError(t, err)
-	// A second write makes sure that k0s has something to judge, whatever it had put there itself.
+	// The first apply may be a no-op. Change a value to force k0s to reconcile.
 	changed := applied.DeepCopy()
 	unstructured.RemoveNestedField(changed.Object, "metadata")
 	changed.SetName("k0s")
@@ -53,26 +53,26 @@ func (c *controlPlane) caseClusterWide(t *testing.T) {
 	)
 	applied, err = objects.Apply(t.Context(), "k0s", changed, options)
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return c.verdict(t, applied.GetResourceVersion()) == "SuccessfulReconcile" },
-		patience, time.Second, "k0s tells its verdict in an Event")
+	require.Eventually(t, func() bool { return c.reconcileResult(t, applied.GetResourceVersion()) == "SuccessfulReconcile" },
+		waitTimeout, time.Second, "k0s must report the result in an Event")
 	require.Eventually(t, func() bool {
 		return strings.Contains(c.commandLine(t.Context(), "kube-controller-manager"), "--node-cidr-mask-size=25\n")
-	}, patience, time.Second, "flags of the controller manager follow")
+	}, waitTimeout, time.Second, "the controller manager must get the new flag")
 	assert.Equal(t, before, c.commandLine(t.Context(), "kube-apiserver"))
 
 	if disabled, _, _ := unstructured.NestedBool(content, "spec", "network", "kubeProxy", "disabled"); disabled {
 		require.Eventually(t, func() bool {
 			_, err := c.kube(t).AppsV1().DaemonSets("kube-system").Get(t.Context(), "kube-proxy", metav1.GetOptions{})
 			return apierrors.IsNotFound(err)
-		}, patience, time.Second, "kube-proxy goes when it is disabled")
+		}, waitTimeout, time.Second, "kube-proxy must be deleted when disabled")
 	}
 	unknown := changed.DeepCopy()
 	require.NoError(t, unstructured.SetNestedField(unknown.Object, "x", "spec", "network", "bogus"))
 	_, err = objects.Apply(t.Context(), "k0s", unknown, options)
-	require.Error(t, err, "server-side apply refuses what the definition does not know")
+	require.Error(t, err, "server-side apply must reject unknown fields")
 }
 
-func (c *controlPlane) verdict(t *testing.T, resourceVersion string) string {
+func (c *controlPlane) reconcileResult(t *testing.T, resourceVersion string) string {
 	t.Helper()
 	events, err := c.kube(t).CoreV1().Events("kube-system").List(t.Context(), metav1.ListOptions{
 		FieldSelector: "involvedObject.kind=ClusterConfig,involvedObject.name=k0s",

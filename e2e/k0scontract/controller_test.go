@@ -25,12 +25,12 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// testedMinor is the minor of the k0s that the lab runs.
+// testedMinor is the k0s minor version that the lab runs.
 const testedMinor = "v1.36"
 
-const patience = 90 * time.Second
+const waitTimeout = 90 * time.Second
 
-// TestController runs every golden control plane as its pod does.
+// TestController runs k0s with the arguments, files and security context of each golden hosted control plane.
 func TestController(t *testing.T) {
 	hosted := goldenHosted(t)
 	for _, name := range slices.Sorted(maps.Keys(hosted)) {
@@ -46,8 +46,8 @@ func TestController(t *testing.T) {
 				run  func(*testing.T)
 			}{
 				{CaseControllerRuns, c.caseControllerRuns},
-				{CaseProbesAnswer, c.caseProbesAnswer},
-				{CaseConfigTakesPlace, c.caseConfigTakesPlace},
+				{CaseHealthEndpoints, c.caseHealthEndpoints},
+				{CaseConfigTakesEffect, c.caseConfigTakesEffect},
 				{CaseDisabled, c.caseDisabled},
 				{CaseFilesAreUsed, c.caseFilesAreUsed},
 				{CaseClusterWide, c.caseClusterWide},
@@ -74,7 +74,7 @@ func (c *controlPlane) caseControllerRuns(t *testing.T) {
 		}
 	}
 	_, err := c.dynamic(t).Resource(clusterConfigs).Namespace("kube-system").List(t.Context(), metav1.ListOptions{})
-	for begin := time.Now(); err != nil && time.Since(begin) < patience; time.Sleep(time.Second) {
+	for begin := time.Now(); err != nil && time.Since(begin) < waitTimeout; time.Sleep(time.Second) {
 		_, err = c.dynamic(t).Resource(clusterConfigs).Namespace("kube-system").List(t.Context(), metav1.ListOptions{})
 	}
 	require.NoError(t, err, "--enable-dynamic-config serves ClusterConfigs")
@@ -85,24 +85,24 @@ func (c *controlPlane) caseControllerRuns(t *testing.T) {
 	assert.Equal(t, "controller", status.Role)
 }
 
-// caseProbesAnswer asks what the container "health" asks.
-func (c *controlPlane) caseProbesAnswer(t *testing.T) {
+// caseHealthEndpoints sends the same requests as the health sidecar.
+func (c *controlPlane) caseHealthEndpoints(t *testing.T) {
 	t.Helper()
 	const alive, ready = "/livez?exclude=etcd", "/readyz"
 	admin := c.client(asAdmin)
 	assert.Equal(t, http.StatusOK, c.status(admin, alive))
 	assert.Equal(t, http.StatusOK, c.status(admin, ready))
-	assert.Equal(t, http.StatusUnauthorized, c.status(c.client(asAnonymous), ready), "nobody is anonymous")
+	assert.Equal(t, http.StatusUnauthorized, c.status(c.client(asAnonymous), ready), "anonymous access must be disabled")
 
 	require.NoError(t, c.run(t.Context(), "sh", "-c", "kill -STOP $(cat /run/etcd.node.pid)"))
 	assert.Eventually(t, func() bool { return c.status(admin, ready) != http.StatusOK },
-		patience, time.Second, "without etcd nothing is ready")
-	assert.Equal(t, http.StatusOK, c.status(admin, alive), "liveness leaves etcd out")
+		waitTimeout, time.Second, "readiness must fail without etcd")
+	assert.Equal(t, http.StatusOK, c.status(admin, alive), "liveness must not depend on etcd")
 	require.NoError(t, c.run(t.Context(), "sh", "-c", "kill -CONT $(cat /run/etcd.node.pid)"))
-	require.Eventually(t, func() bool { return c.status(admin, ready) == http.StatusOK }, patience, time.Second)
+	require.Eventually(t, func() bool { return c.status(admin, ready) == http.StatusOK }, waitTimeout, time.Second)
 }
 
-func (c *controlPlane) caseConfigTakesPlace(t *testing.T) {
+func (c *controlPlane) caseConfigTakesEffect(t *testing.T) {
 	t.Helper()
 	spec := c.config.Spec
 	apiServer := c.commandLine(t.Context(), "kube-apiserver")
@@ -127,18 +127,18 @@ func (c *controlPlane) caseConfigTakesPlace(t *testing.T) {
 				c.commandLine(t.Context(), "kube-controller-manager"),
 				"--cluster-cidr="+spec.Network.PodCIDR+"\n",
 			)
-		}, patience, time.Second, "podCIDR")
+		}, waitTimeout, time.Second, "podCIDR")
 	}
 	server := c.certificate(t, "server.crt")
-	names := append(slices.Clone(server.DNSNames), textsOf(server)...)
+	names := append(slices.Clone(server.DNSNames), ipSANs(server)...)
 	for _, name := range append(slices.Clone(spec.API.SANs), hostOf(spec.API.ExternalAddress)) {
 		assert.Contains(t, names, name, "certificate of the API server")
 	}
-	c.checkWorkersView(t)
+	c.checkWorkerSettings(t)
 }
 
-// checkWorkersView looks at what the configuration means for workers and their pods.
-func (c *controlPlane) checkWorkersView(t *testing.T) {
+// checkWorkerSettings checks the effect of the configuration on kubelets, pods and konnectivity agents.
+func (c *controlPlane) checkWorkerSettings(t *testing.T) {
 	t.Helper()
 	spec, kube := c.config.Spec, c.kube(t)
 	var kubelet string
@@ -150,7 +150,7 @@ func (c *controlPlane) checkWorkersView(t *testing.T) {
 			kubelet = profile.Data["kubeletConfiguration"]
 		}
 		return err == nil
-	}, patience, time.Second, "worker profile")
+	}, waitTimeout, time.Second, "worker profile")
 	if spec.Network.ClusterDomain != "" {
 		assert.Contains(t, kubelet, `"clusterDomain":"`+spec.Network.ClusterDomain+`"`)
 	}
@@ -174,7 +174,7 @@ func (c *controlPlane) checkWorkersView(t *testing.T) {
 		}
 		args := agent.Spec.Template.Spec.Containers[0].Args
 		return slices.Contains(args, "--proxy-server-host="+host) && slices.Contains(args, "--proxy-server-port="+agentPort)
-	}, patience, time.Second, "konnectivity agents")
+	}, waitTimeout, time.Second, "konnectivity agents")
 	if spec.Network.Provider == "custom" {
 		_, err = kube.AppsV1().DaemonSets("kube-system").Get(t.Context(), "kube-router", metav1.GetOptions{})
 		assert.True(t, apierrors.IsNotFound(err), "provider custom")
@@ -203,7 +203,7 @@ func (c *controlPlane) caseDisabled(t *testing.T) {
 			case "update-prober":
 				assert.NotContains(t, string(readFile(t, c.k0s.output.Name())), "starting UpdateProber")
 			default:
-				t.Errorf("nothing tells whether %s is disabled", component)
+				t.Errorf("no check exists for disabled component %s", component)
 			}
 		}
 	}
@@ -221,9 +221,9 @@ func (c *controlPlane) caseFilesAreUsed(t *testing.T) {
 	assert.Equal(t, string(c.pairs[pki.KubernetesCA].Cert), authority.Data["client-ca-file"])
 	apiServer := c.commandLine(t.Context(), "kube-apiserver")
 	assert.Contains(t, apiServer, "--service-account-signing-key-file=/var/lib/k0s/pki/sa.key\n")
-	assert.Contains(t, apiServer, "--egress-selector-config-file=/var/lib/k0s/pki/egress.conf\n", "ours, not that of k0s")
+	assert.Contains(t, apiServer, "--egress-selector-config-file=/var/lib/k0s/pki/egress.conf\n", "must override the k0s default")
 	for file, content := range c.files {
-		assert.Equal(t, string(content), c.read(t, "/var/lib/k0s/"+file), "%s stays as it was placed", file)
+		assert.Equal(t, string(content), c.read(t, "/var/lib/k0s/"+file), "k0s must not modify %s", file)
 		mode := strings.TrimSpace(c.output(t, "stat", "-c", "%a", "/var/lib/k0s/"+file))
 		switch {
 		case strings.HasSuffix(file, ".key"):
@@ -241,7 +241,7 @@ func (c *controlPlane) caseFilesAreUsed(t *testing.T) {
 			t,
 			"kube-apiserver\n",
 			c.output(t, "stat", "-c", "%U", "/var/lib/k0s/pki/"+key),
-			"k0s gives %s away",
+			"k0s must change the owner of %s",
 			key,
 		)
 	}
@@ -250,7 +250,7 @@ func (c *controlPlane) caseFilesAreUsed(t *testing.T) {
 func (c *controlPlane) caseRestartRenews(t *testing.T) {
 	t.Helper()
 	before := c.serials(t)
-	require.Zero(t, c.k0s.stop(t), "exit code of a controller that was asked to stop")
+	require.Zero(t, c.k0s.stop(t), "exit code after SIGTERM")
 	for _, program := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "konnectivity-server"} {
 		require.Eventually(
 			t,
@@ -260,19 +260,19 @@ func (c *controlPlane) caseRestartRenews(t *testing.T) {
 			program,
 		)
 	}
-	c.place(t)
+	c.copyFiles(t)
 	t.Logf("ready again after %s", c.startK0s(t).Round(100*time.Millisecond))
 	after := c.serials(t)
 	require.Len(t, after, len(before))
 	require.Greater(t, len(after), len(c.files)/2)
 	for file, serial := range before {
-		if _, placed := c.files["pki/"+file]; placed {
-			assert.Equal(t, serial, after[file], "%s was placed", file)
+		if _, provided := c.files["pki/"+file]; provided {
+			assert.Equal(t, serial, after[file], "provided certificate %s must not change", file)
 		} else {
-			assert.NotEqual(t, serial, after[file], "%s is a leaf", file)
+			assert.NotEqual(t, serial, after[file], "leaf certificate %s must be renewed", file)
 		}
 	}
-	c.k0s.stop(t) // k0s ends with 1 when it is asked to stop while it still starts its last components.
+	c.k0s.stop(t) // Ignore the exit code, which is 1 if k0s is still starting components.
 }
 
 func (c *controlPlane) caseKineIsStarted(t *testing.T) {
@@ -283,11 +283,11 @@ func (c *controlPlane) caseKineIsStarted(t *testing.T) {
 	require.Eventually(t, func() bool {
 		arguments, err := c.command(t.Context(), "cat", "/tmp/kine.arguments").Output()
 		return err == nil && strings.Contains(string(arguments), "--endpoint="+c.config.Spec.Storage.Kine.DataSource+"\n")
-	}, patience, 200*time.Millisecond, "kine gets the data source")
+	}, waitTimeout, 200*time.Millisecond, "kine gets the data source")
 	k0s.stop(t)
 }
 
-// serials are the serial numbers of all certificates below the pki directory.
+// serials returns the serial numbers of all certificates in the pki directory, by path.
 func (c *controlPlane) serials(t *testing.T) map[string]string {
 	t.Helper()
 	found := map[string]string{}
@@ -314,7 +314,7 @@ func (c *controlPlane) output(t *testing.T, arguments ...string) string {
 	return string(output)
 }
 
-func textsOf(certificate *x509.Certificate) []string {
+func ipSANs(certificate *x509.Certificate) []string {
 	var texts []string
 	for _, address := range certificate.IPAddresses {
 		texts = append(texts, address.String())

@@ -29,7 +29,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// nodeConfig is what the tests want to know of a k0s.yaml.
+// nodeConfig is the subset of k0s.yaml that the tests read.
 type nodeConfig struct {
 	Spec struct {
 		API struct {
@@ -73,14 +73,14 @@ type controlPlane struct {
 	hosted *Hosted
 	config nodeConfig
 	pairs  map[pki.Purpose]pki.Pair
-	// files are the contents of the placed files, by path below the data directory.
+	// files contains the files provided to k0s, by path relative to the data directory.
 	files map[string][]byte
 	k0s   *service
 
 	tls *tls.Config
 }
 
-// prepareControlPlane makes the node of a golden control plane with everything in its place but k0s.
+// prepareControlPlane creates a node with etcd and all files, but does not start k0s.
 func prepareControlPlane(t *testing.T, hosted *Hosted) *controlPlane {
 	t.Helper()
 	c := &controlPlane{hosted: hosted, pairs: map[pki.Purpose]pki.Pair{}}
@@ -98,12 +98,12 @@ func prepareControlPlane(t *testing.T, hosted *Hosted) *controlPlane {
 	require.NoError(t, err)
 	c.startEtcd(t, issuer, etcdCA)
 	c.collectFiles(t, client)
-	c.place(t)
-	c.trust(t, issuer)
+	c.copyFiles(t)
+	c.configureAdminTLS(t, issuer)
 	return c
 }
 
-// hosts are the names in the golden configuration, which only the sandbox can resolve.
+// hosts returns /etc/hosts entries for the host names in the golden configuration.
 func (c *controlPlane) hosts() map[string]string {
 	hosts := map[string]string{}
 	for _, endpoint := range c.config.Spec.Storage.Etcd.ExternalCluster.Endpoints {
@@ -139,7 +139,7 @@ func (c *controlPlane) startEtcd(t *testing.T, issuer pki.Issuer, ca pki.CA) {
 		"--listen-client-urls=https://127.0.0.1:2379", "--advertise-client-urls=https://127.0.0.1:2379")
 }
 
-// collectFiles makes what the volume with the files holds, as the golden pod describes it.
+// collectFiles generates the content of the golden pod's revision volume.
 func (c *controlPlane) collectFiles(t *testing.T, etcdClient pki.Pair) {
 	t.Helper()
 	contents := map[string][]byte{
@@ -166,10 +166,10 @@ func (c *controlPlane) collectFiles(t *testing.T, etcdClient pki.Pair) {
 	}
 }
 
-// place does what the init container does, under its restrictions.
-func (c *controlPlane) place(t *testing.T) {
+// copyFiles runs the copy-files init container's command with its security context.
+func (c *controlPlane) copyFiles(t *testing.T) {
 	t.Helper()
-	c.write(t, "bin/sidecar", string(readFile(t, placer(t))), 0o755)
+	c.write(t, "bin/sidecar", string(readFile(t, sidecarBinary(t))), 0o755)
 	container := c.hosted.Pod.InitContainers[0]
 	var arguments []string
 	for _, argument := range slices.Concat(container.Command, container.Args)[1:] {
@@ -182,7 +182,7 @@ func (c *controlPlane) place(t *testing.T) {
 	require.NoError(t, c.run(t.Context(), append(command, arguments...)...))
 }
 
-// restrictions are the prefix of a command that runs under the security context of a container.
+// restrictions returns a setpriv command prefix that applies a container's security context.
 func restrictions(t *testing.T, container corev1.Container) []string {
 	t.Helper()
 	security := container.SecurityContext
@@ -200,7 +200,7 @@ func restrictions(t *testing.T, container corev1.Container) []string {
 	return append(prefix, "--")
 }
 
-func (c *controlPlane) trust(t *testing.T, issuer pki.Issuer) {
+func (c *controlPlane) configureAdminTLS(t *testing.T, issuer pki.Issuer) {
 	t.Helper()
 	ca, err := pki.ParseCA(c.pairs[pki.KubernetesCA])
 	require.NoError(t, err)
@@ -246,14 +246,14 @@ func (c *controlPlane) client(who identity) *http.Client {
 	}}
 }
 
-// status is the HTTP status of a path of the API server, 0 when it does not answer.
+// status returns the HTTP status code for an API server path, or 0 if the request fails.
 func (c *controlPlane) status(client *http.Client, at string) int {
-	answer, err := client.Get(c.url() + at)
+	response, err := client.Get(c.url() + at)
 	if err != nil {
 		return 0
 	}
-	defer answer.Body.Close()
-	return answer.StatusCode
+	defer response.Body.Close()
+	return response.StatusCode
 }
 
 func (c *controlPlane) url() string {
@@ -280,7 +280,7 @@ func (c *controlPlane) dynamic(t *testing.T) dynamic.Interface {
 	return client
 }
 
-// commandLine is how a program runs on the node, one argument a line, or "" when it does not run.
+// commandLine returns the arguments of a running program, one per line, or "" if it is not running.
 func (c *controlPlane) commandLine(ctx context.Context, program string) string {
 	script := `for p in /proc/[0-9]*; do if [ "$(basename "$(readlink $p/exe)")" = "$1" ]; then tr '\0' '\n' <$p/cmdline; exit; fi; done`
 	output, err := c.command(ctx, "sh", "-c", script, "sh", program).Output()

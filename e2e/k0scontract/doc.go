@@ -1,13 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package k0scontract holds k0s to what the providers rely on.
+// Package k0scontract verifies the providers' assumptions about k0s.
 //
-// What they rely on is not listed by hand: it is read from their golden files. Every flag, configuration key, file, port,
-// probe and capability that occurs in one becomes a [Fact], and every fact needs a case, so a new kind of output without
-// a case fails a test that needs neither root nor k0s. The cases themselves run against a k0s in a sandbox of its own:
+// The assumptions are extracted from the providers' golden files: each flag, configuration key, file, port, probe and
+// capability becomes an [Assumption]. A unit test fails if an assumption has no test [Case]. The cases run k0s in a sandbox:
 //
 //	make k0s-contract
 //
-// which is `go test -tags k0scontract ./k0scontract`, needs root and takes the k0s that the lab would take (K0S_BINARY, the
-// official release, or the lab's stand-in).
+// This runs `go test -tags k0scontract ./k0scontract` and requires root. It uses the same k0s binary as the lab:
+// K0S_BINARY, the official release, or the lab's stand-in.
 package k0scontract

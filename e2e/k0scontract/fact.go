@@ -7,10 +7,10 @@ import (
 	"slices"
 )
 
-// Kind is what sort of thing the providers rely on.
+// Kind is the category of an assumption.
 type Kind string
 
-// All kinds of facts.
+// Kinds of assumptions.
 const (
 	// KindFlag is a flag of a k0s command, named "<command> --<flag>".
 	KindFlag Kind = "flag"
@@ -22,39 +22,39 @@ const (
 	KindFile Kind = "file"
 	// KindPort is a port on which k0s listens, named by its purpose.
 	KindPort Kind = "port"
-	// KindProbe is a path that answers probes, or "tcp".
+	// KindProbe is the HTTP path of a probe, or "tcp".
 	KindProbe Kind = "probe"
 	// KindCapability is a Linux capability that k0s gets; all others are dropped.
 	KindCapability Kind = "capability"
 	// KindSandbox is another restriction under which k0s runs.
 	KindSandbox Kind = "restriction"
-	// KindUnit is a unit that `k0s install` makes.
+	// KindUnit is a systemd unit that `k0s install` creates.
 	KindUnit Kind = "unit"
 	// KindComponent is a name for --disable-components.
 	KindComponent Kind = "component"
-	// KindCommand is a command whose exit code decides what happens next.
+	// KindCommand is a k0s command whose exit code a provider depends on.
 	KindCommand Kind = "command"
 )
 
-// Fact is one thing that the providers rely on.
-type Fact struct {
+// Assumption is a k0s feature that a provider depends on.
+type Assumption struct {
 	Kind Kind
 	Name string
 }
 
-// Source is a golden file with what it makes the providers rely on.
+// Source is a golden file and the assumptions found in it.
 type Source struct {
 	// Path is relative to the root of the repository.
-	Path  string
-	Facts []Fact
+	Path        string
+	Assumptions []Assumption
 }
 
-// Facts are the facts of all sources, sorted, each once.
-func Facts(sources []Source) []Fact {
-	var all []Fact
+// Assumptions returns the sorted, deduplicated assumptions of all sources.
+func Assumptions(sources []Source) []Assumption {
+	var all []Assumption
 	for _, source := range sources {
-		all = append(all, source.Facts...)
+		all = append(all, source.Assumptions...)
 	}
-	slices.SortFunc(all, func(a, b Fact) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(all, func(a, b Assumption) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
 	return slices.Compact(all)
 }

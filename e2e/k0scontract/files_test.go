@@ -13,7 +13,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// repository leads to the providers by links inside of this module: Go's test cache looks at nothing outside of it.
+// repository contains symlinks to the providers, because Go's test cache tracks only paths inside this module.
 const repository = "../testdata/repository"
 
 func readFile(t *testing.T, path string) []byte {
@@ -28,7 +28,7 @@ func readRepo(t *testing.T, path string) []byte {
 	return readFile(t, filepath.Join(repository, path))
 }
 
-// goldenHosted are the golden control planes that a k0s of the tested minor runs, by the name of their folder.
+// goldenHosted returns the golden control planes for testedMinor, by directory name.
 func goldenHosted(t *testing.T) map[string]*Hosted {
 	t.Helper()
 	files, err := GoldenFiles(repository)
@@ -38,24 +38,24 @@ func goldenHosted(t *testing.T) map[string]*Hosted {
 		if filepath.Base(file) != objectsFile {
 			continue
 		}
-		folder := filepath.Dir(filepath.Join(repository, file))
-		hosted, err := LoadHosted(folder)
-		require.NoError(t, err, folder)
+		dir := filepath.Dir(filepath.Join(repository, file))
+		hosted, err := LoadHosted(dir)
+		require.NoError(t, err, dir)
 		if hosted != nil && hosted.Minor() == testedMinor {
-			found[filepath.Base(folder)] = hosted
+			found[filepath.Base(dir)] = hosted
 		}
 	}
 	require.NotEmpty(t, found)
 	return found
 }
 
-// goldenWorkers are the golden user data of workers, by the name of their folder.
+// goldenWorkers returns the golden user data of workers, by directory name.
 func goldenWorkers(t *testing.T) map[string]UserData {
 	t.Helper()
 	return goldenUserData(t, "worker")
 }
 
-// goldenControllers are the golden user data of controllers that a k0s of the tested minor runs.
+// goldenControllers returns the golden user data of controllers for testedMinor.
 func goldenControllers(t *testing.T) map[string]UserData {
 	t.Helper()
 	found := goldenUserData(t, "controller")
@@ -66,7 +66,7 @@ func goldenControllers(t *testing.T) map[string]UserData {
 	return found
 }
 
-// goldenUserData are the golden user data of machines of a role, by the name of their folder.
+// goldenUserData returns the golden user data for a role, by directory name.
 func goldenUserData(t *testing.T, role string) map[string]UserData {
 	t.Helper()
 	files, err := GoldenFiles(repository)

@@ -11,15 +11,15 @@ import (
 	"strings"
 )
 
-// providers are the folders whose golden files are read.
+// providers returns the directories to search for golden files.
 func providers() []string { return []string{"bootstrap", "controlplane-incluster"} }
 
-// GoldenFiles are the golden outputs of the providers, relative to the root of the repository.
+// GoldenFiles returns all testdata files of the providers, relative to the repository root.
 func GoldenFiles(root string) ([]string, error) {
 	var files []string
 	for _, provider := range providers() {
-		folder := os.DirFS(filepath.Join(root, provider))
-		err := fs.WalkDir(folder, ".", func(path string, entry fs.DirEntry, err error) error {
+		dir := os.DirFS(filepath.Join(root, provider))
+		err := fs.WalkDir(dir, ".", func(path string, entry fs.DirEntry, err error) error {
 			if err == nil && entry.Type().IsRegular() && slices.Contains(strings.Split(path, "/"), "testdata") {
 				files = append(files, filepath.Join(provider, path))
 			}
@@ -32,7 +32,7 @@ func GoldenFiles(root string) ([]string, error) {
 	return files, nil
 }
 
-// Collect reads all golden outputs. Inputs of golden tests, and outputs that never reach k0s, make no source.
+// Collect extracts the assumptions from all golden files. It skips files that do not affect k0s.
 func Collect(root string) ([]Source, error) {
 	files, err := GoldenFiles(root)
 	if err != nil {
@@ -40,39 +40,39 @@ func Collect(root string) ([]Source, error) {
 	}
 	var sources []Source
 	for _, file := range files {
-		facts, err := factsOf(filepath.Join(root, file))
+		assumptions, err := assumptionsOf(filepath.Join(root, file))
 		if err != nil {
 			return nil, fmt.Errorf("reading %s: %w", file, err)
 		}
-		if len(facts) > 0 {
-			sources = append(sources, Source{Path: file, Facts: facts})
+		if len(assumptions) > 0 {
+			sources = append(sources, Source{Path: file, Assumptions: assumptions})
 		}
 	}
 	return sources, nil
 }
 
-func factsOf(path string) ([]Fact, error) {
+func assumptionsOf(path string) ([]Assumption, error) {
 	data, err := os.ReadFile(path)
 	if err != nil {
 		return nil, fmt.Errorf("reading golden file: %w", err)
 	}
 	switch {
 	case filepath.Base(path) == configFile:
-		return ConfigFacts(KindKey, data)
+		return ConfigAssumptions(KindKey, data)
 	case filepath.Base(path) == clusterWideFile:
-		return ConfigFacts(KindClusterKey, data)
+		return ConfigAssumptions(KindClusterKey, data)
 	case strings.HasPrefix(string(data), cloudConfig):
 		parsed, err := ParseUserData(data)
 		if err != nil {
 			return nil, err
 		}
-		return parsed.Facts()
+		return parsed.Assumptions()
 	case strings.Contains(string(data), "\nkind: Deployment\n"):
 		hosted, err := ParseHosted(data)
 		if err != nil || hosted == nil {
 			return nil, err
 		}
-		return hosted.Facts(), nil
+		return hosted.Assumptions(), nil
 	default:
 		return nil, nil
 	}

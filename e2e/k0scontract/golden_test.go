@@ -13,7 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/k0scontract"
 )
 
-// repository leads to the providers of this repository.
+// repository contains symlinks to the providers.
 const repository = "../testdata/repository"
 
 func TestEveryGoldenOutputHasACase(t *testing.T) {
@@ -21,9 +21,9 @@ func TestEveryGoldenOutputHasACase(t *testing.T) {
 	require.NoError(t, err)
 	require.NotEmpty(t, sources)
 	for _, source := range sources {
-		for _, fact := range source.Facts {
-			if _, found := k0scontract.CaseOf(fact); !found {
-				t.Errorf("%s relies on %s %q, which no case of the k0s contract covers", source.Path, fact.Kind, fact.Name)
+		for _, assumption := range source.Assumptions {
+			if _, found := k0scontract.CaseOf(assumption); !found {
+				t.Errorf("%s relies on %s %q, which no case of the k0s contract covers", source.Path, assumption.Kind, assumption.Name)
 			}
 		}
 	}
@@ -33,8 +33,8 @@ func TestBothProvidersAreRead(t *testing.T) {
 	sources, err := k0scontract.Collect(repository)
 	require.NoError(t, err)
 	seen := map[k0scontract.Kind]bool{}
-	for _, fact := range k0scontract.Facts(sources) {
-		seen[fact.Kind] = true
+	for _, assumption := range k0scontract.Assumptions(sources) {
+		seen[assumption.Kind] = true
 	}
 	assert.True(t, seen[k0scontract.KindUnit], "no user data was found")
 	assert.True(t, seen[k0scontract.KindCapability], "no control plane pod was found")
@@ -42,7 +42,7 @@ func TestBothProvidersAreRead(t *testing.T) {
 }
 
 func TestNewOutputHasNoCase(t *testing.T) {
-	for _, fact := range []k0scontract.Fact{
+	for _, assumption := range []k0scontract.Assumption{
 		{Kind: k0scontract.KindFlag, Name: "controller --brand-new"},
 		{Kind: k0scontract.KindKey, Name: "api.brandNew"},
 		{Kind: k0scontract.KindProbe, Name: "/healthz"},
@@ -51,14 +51,14 @@ func TestNewOutputHasNoCase(t *testing.T) {
 		{Kind: k0scontract.KindFlag, Name: "install controller --brand-new"},
 		{Kind: k0scontract.KindCapability, Name: "SYS_ADMIN"},
 	} {
-		_, found := k0scontract.CaseOf(fact)
-		assert.False(t, found, "%v", fact)
+		_, found := k0scontract.CaseOf(assumption)
+		assert.False(t, found, "%v", assumption)
 	}
-	covered, found := k0scontract.CaseOf(k0scontract.Fact{
+	covered, found := k0scontract.CaseOf(k0scontract.Assumption{
 		Kind: k0scontract.KindKey, Name: "storage.etcd.externalCluster.endpoints",
 	})
 	assert.True(t, found)
-	assert.Equal(t, k0scontract.CaseConfigTakesPlace, covered)
+	assert.Equal(t, k0scontract.CaseConfigTakesEffect, covered)
 }
 
 const userData = `#cloud-config
@@ -78,19 +78,19 @@ write_files:
     token_file=/etc/k0s/join-token
 `
 
-func TestUserDataFacts(t *testing.T) {
+func TestUserData_WorkerAssumptions(t *testing.T) {
 	parsed, err := k0scontract.ParseUserData([]byte(userData))
 	require.NoError(t, err)
 	assert.Equal(t, "worker", parsed.Role())
-	facts, err := parsed.Facts()
+	assumptions, err := parsed.Assumptions()
 	require.NoError(t, err)
-	assert.ElementsMatch(t, []k0scontract.Fact{
+	assert.ElementsMatch(t, []k0scontract.Assumption{
 		{Kind: k0scontract.KindCommand, Name: "install worker"},
 		{Kind: k0scontract.KindUnit, Name: "k0sworker.service"},
 		{Kind: k0scontract.KindFile, Name: "kubelet.conf"},
 		{Kind: k0scontract.KindFlag, Name: "install worker --token-file"},
 		{Kind: k0scontract.KindFile, Name: "join-token 0600 root:root"},
-	}, facts)
+	}, assumptions)
 }
 
 const controllerData = `#cloud-config
@@ -122,14 +122,14 @@ write_files:
     download_url=http://lab/k0s-v1.36.3%2Bk0s.2-amd64
 `
 
-func TestControllerDataFacts(t *testing.T) {
+func TestUserData_ControllerAssumptions(t *testing.T) {
 	parsed, err := k0scontract.ParseUserData([]byte(controllerData))
 	require.NoError(t, err)
 	assert.Equal(t, "controller", parsed.Role())
 	assert.Equal(t, "v1.36", parsed.Minor())
-	facts, err := parsed.Facts()
+	assumptions, err := parsed.Assumptions()
 	require.NoError(t, err)
-	assert.ElementsMatch(t, []k0scontract.Fact{
+	assert.ElementsMatch(t, []k0scontract.Assumption{
 		{Kind: k0scontract.KindCommand, Name: "install controller"},
 		{Kind: k0scontract.KindCommand, Name: "status"},
 		{Kind: k0scontract.KindUnit, Name: "k0scontroller.service"},
@@ -146,11 +146,11 @@ func TestControllerDataFacts(t *testing.T) {
 		{Kind: k0scontract.KindKey, Name: "storage.type"},
 		{Kind: k0scontract.KindKey, Name: "storage.etcd.extraArgs.name"},
 		{Kind: k0scontract.KindKey, Name: "storage.etcd.extraArgs.max-learners"},
-	}, facts)
-	for _, fact := range facts {
-		if fact.Kind != k0scontract.KindComponent {
-			_, found := k0scontract.CaseOf(fact)
-			assert.True(t, found, "%v has a case", fact)
+	}, assumptions)
+	for _, assumption := range assumptions {
+		if assumption.Kind != k0scontract.KindComponent {
+			_, found := k0scontract.CaseOf(assumption)
+			assert.True(t, found, "%v has a case", assumption)
 		}
 	}
 }
@@ -180,11 +180,11 @@ spec:
         secret: {secretName: a, items: [{key: ca.key, path: pki/ca.key}]}
 `
 
-func TestHostedFacts(t *testing.T) {
+func TestHosted_Assumptions(t *testing.T) {
 	hosted, err := k0scontract.ParseHosted([]byte(objects))
 	require.NoError(t, err)
 	require.NotNil(t, hosted)
-	assert.ElementsMatch(t, []k0scontract.Fact{
+	assert.ElementsMatch(t, []k0scontract.Assumption{
 		{Kind: k0scontract.KindCommand, Name: "controller"},
 		{Kind: k0scontract.KindFlag, Name: "controller --disable-components"},
 		{Kind: k0scontract.KindComponent, Name: "a"},
@@ -194,20 +194,20 @@ func TestHostedFacts(t *testing.T) {
 		{Kind: k0scontract.KindCapability, Name: "KILL"},
 		{Kind: k0scontract.KindSandbox, Name: "read-only root file system"},
 		{Kind: k0scontract.KindSandbox, Name: "writable /run"},
-	}, hosted.Facts())
+	}, hosted.Assumptions())
 }
 
-func TestConfigFacts(t *testing.T) {
-	facts, err := k0scontract.ConfigFacts(
+func TestConfigAssumptions(t *testing.T) {
+	assumptions, err := k0scontract.ConfigAssumptions(
 		k0scontract.KindKey,
 		[]byte("spec: {api: {port: 6443, extraArgs: {a: b}}, telemetry: {enabled: false}}"),
 	)
 	require.NoError(t, err)
-	assert.Equal(t, []k0scontract.Fact{
+	assert.Equal(t, []k0scontract.Assumption{
 		{Kind: k0scontract.KindKey, Name: "api.extraArgs"},
 		{Kind: k0scontract.KindKey, Name: "api.port"},
 		{Kind: k0scontract.KindKey, Name: "telemetry.enabled"},
-	}, facts)
+	}, assumptions)
 }
 
 func TestUnreadableGoldenFileIsAnError(t *testing.T) {

@@ -27,7 +27,7 @@ const (
 	clusterWideFile = "cluster-wide.yaml"
 )
 
-// Hosted is a control plane in pods as far as k0s is concerned.
+// Hosted is the part of a hosted control plane that affects k0s.
 type Hosted struct {
 	// Pod is the template of the pods that run k0s.
 	Pod corev1.PodSpec
@@ -37,9 +37,9 @@ type Hosted struct {
 	Config map[string]string
 }
 
-// LoadHosted reads the golden files of one control plane from a folder. A folder that has no container for k0s is nil.
-func LoadHosted(folder string) (*Hosted, error) {
-	data, err := os.ReadFile(filepath.Join(folder, objectsFile))
+// LoadHosted reads the golden files of one control plane. It returns nil if they contain no k0s container.
+func LoadHosted(dir string) (*Hosted, error) {
+	data, err := os.ReadFile(filepath.Join(dir, objectsFile))
 	if err != nil {
 		return nil, fmt.Errorf("reading objects: %w", err)
 	}
@@ -49,7 +49,7 @@ func LoadHosted(folder string) (*Hosted, error) {
 	}
 	hosted.Config = map[string]string{}
 	for _, name := range []string{configFile, clusterWideFile} {
-		content, err := os.ReadFile(filepath.Join(folder, name))
+		content, err := os.ReadFile(filepath.Join(dir, name))
 		if err != nil {
 			return nil, fmt.Errorf("reading configuration: %w", err)
 		}
@@ -58,14 +58,14 @@ func LoadHosted(folder string) (*Hosted, error) {
 	return hosted, nil
 }
 
-// ParseHosted looks for the pods that run k0s in a stream of objects.
+// ParseHosted finds the k0s Deployment in a YAML stream. It returns nil if there is none.
 func ParseHosted(data []byte) (*Hosted, error) {
 	decoder := utilyaml.NewYAMLOrJSONDecoder(bytes.NewReader(data), 4096)
 	for {
 		var document map[string]any
 		err := decoder.Decode(&document)
 		if errors.Is(err, io.EOF) {
-			return nil, nil //nolint:nilnil // absence is no error
+			return nil, nil //nolint:nilnil // Not every file has a k0s Deployment.
 		}
 		if err != nil {
 			return nil, fmt.Errorf("reading objects: %w", err)
@@ -100,7 +100,7 @@ func (h *Hosted) container() corev1.Container {
 	return h.Pod.Containers[slices.IndexFunc(h.Pod.Containers, isK0s)]
 }
 
-// Minor is the minor version of the k0s release in the image's tag, as "v1.36".
+// Minor returns the k0s minor version in the image tag, for example "v1.36".
 func (h *Hosted) Minor() string {
 	container := h.container()
 	_, tag, _ := strings.Cut(filepath.Base(container.Image), ":")
@@ -108,14 +108,14 @@ func (h *Hosted) Minor() string {
 	return strings.Join(parts[:min(2, len(parts))], ".")
 }
 
-// Arguments are the command of k0s, without the program itself.
+// Arguments returns the k0s command line without the program name.
 func (h *Hosted) Arguments() []string {
 	container := h.container()
 	words := slices.Concat(container.Command, container.Args)
 	return words[min(1, len(words)):]
 }
 
-// Files are the paths, below the data directory, of what is placed before k0s starts.
+// Files returns the files provided to k0s, relative to its data directory.
 func (h *Hosted) Files() []string {
 	var files []string
 	for _, volume := range h.Pod.Volumes {
@@ -129,82 +129,82 @@ func (h *Hosted) Files() []string {
 	return files
 }
 
-// Facts are what the pods of this control plane rely on.
-func (h *Hosted) Facts() []Fact {
+// Assumptions returns the k0s features that the pod template depends on.
+func (h *Hosted) Assumptions() []Assumption {
 	container := h.container()
 	command, flags := splitCommand(h.Arguments())
-	facts := []Fact{{KindCommand, command}}
+	assumptions := []Assumption{{KindCommand, command}}
 	for _, flag := range flags {
-		facts = append(facts, Fact{KindFlag, command + " " + flagName(flag)})
-		facts = append(facts, componentFacts(flag)...)
+		assumptions = append(assumptions, Assumption{KindFlag, command + " " + flagName(flag)})
+		assumptions = append(assumptions, componentAssumptions(flag)...)
 	}
 	for _, path := range h.Files() {
-		facts = append(facts, Fact{KindFile, path})
+		assumptions = append(assumptions, Assumption{KindFile, path})
 	}
 	for _, port := range container.Ports {
-		facts = append(facts, Fact{KindPort, port.Name})
+		assumptions = append(assumptions, Assumption{KindPort, port.Name})
 	}
-	return slices.Concat(facts, probeFacts(container), securityFacts(container))
+	return slices.Concat(assumptions, probeAssumptions(container), securityAssumptions(container))
 }
 
-func probeFacts(container corev1.Container) []Fact {
-	var facts []Fact
+func probeAssumptions(container corev1.Container) []Assumption {
+	var assumptions []Assumption
 	for _, probe := range []*corev1.Probe{container.StartupProbe, container.LivenessProbe, container.ReadinessProbe} {
 		switch {
 		case probe == nil:
 		case probe.HTTPGet != nil:
-			facts = append(facts, Fact{KindProbe, probe.HTTPGet.Path})
+			assumptions = append(assumptions, Assumption{KindProbe, probe.HTTPGet.Path})
 		case probe.TCPSocket != nil:
-			facts = append(facts, Fact{KindProbe, "tcp"})
+			assumptions = append(assumptions, Assumption{KindProbe, "tcp"})
 		default:
-			facts = append(facts, Fact{KindProbe, "of another kind"})
+			assumptions = append(assumptions, Assumption{KindProbe, "other"})
 		}
 	}
-	return facts
+	return assumptions
 }
 
-func securityFacts(container corev1.Container) []Fact {
+func securityAssumptions(container corev1.Container) []Assumption {
 	security := container.SecurityContext
 	if security == nil {
-		return []Fact{{KindSandbox, "none"}}
+		return []Assumption{{KindSandbox, "none"}}
 	}
-	var facts []Fact
+	var assumptions []Assumption
 	if security.Capabilities != nil {
 		for _, capability := range security.Capabilities.Add {
-			facts = append(facts, Fact{KindCapability, string(capability)})
+			assumptions = append(assumptions, Assumption{KindCapability, string(capability)})
 		}
 	}
 	if security.ReadOnlyRootFilesystem != nil && *security.ReadOnlyRootFilesystem {
-		facts = append(facts, Fact{KindSandbox, "read-only root file system"})
+		assumptions = append(assumptions, Assumption{KindSandbox, "read-only root file system"})
 	}
 	if security.AllowPrivilegeEscalation != nil && !*security.AllowPrivilegeEscalation {
-		facts = append(facts, Fact{KindSandbox, "no new privileges"})
+		assumptions = append(assumptions, Assumption{KindSandbox, "no new privileges"})
 	}
 	for _, mount := range container.VolumeMounts {
-		if !strings.HasPrefix(mount.Name, "mount-") && !strings.HasPrefix(mount.Name, "manifest-") { // Those are the user's.
-			facts = append(facts, Fact{KindSandbox, "writable " + mount.MountPath})
+		if !strings.HasPrefix(mount.Name, "mount-") && !strings.HasPrefix(mount.Name, "manifest-") { // Skip user mounts.
+			assumptions = append(assumptions, Assumption{KindSandbox, "writable " + mount.MountPath})
 		}
 	}
-	return facts
+	return assumptions
 }
 
-// ConfigFacts are the keys of a configuration.
-func ConfigFacts(kind Kind, data []byte) ([]Fact, error) {
+// ConfigAssumptions returns one assumption for each key in a k0s configuration.
+func ConfigAssumptions(kind Kind, data []byte) ([]Assumption, error) {
 	var document struct {
 		Spec map[string]any `json:"spec"`
 	}
 	if err := yaml.Unmarshal(data, &document); err != nil {
 		return nil, fmt.Errorf("reading configuration: %w", err)
 	}
-	var facts []Fact
+	var assumptions []Assumption
 	for _, key := range leaves("", document.Spec) {
-		facts = append(facts, Fact{kind, key})
+		assumptions = append(assumptions, Assumption{kind, key})
 	}
-	return facts, nil
+	return assumptions, nil
 }
 
-// leaves are the paths of all values in an object. What users name freely ends a path: flags, and profiles' values. The
-// flags of etcd are named, too: some of them are ours.
+// leaves returns the dotted paths of all values. Lists and extraArgs count as single values because users choose their
+// content. The exception is etcd's extraArgs, some of which the providers set.
 func leaves(prefix string, object map[string]any) []string {
 	var paths []string
 	for _, key := range slices.Sorted(maps.Keys(object)) {

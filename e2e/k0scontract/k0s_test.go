@@ -25,13 +25,13 @@ var found struct {
 	err    error
 }
 
-// testedK0s is the k0s that is held to the contract: the one the lab would take.
+// testedK0s returns the k0s binary under test, which is the one that the lab uses.
 func testedK0s(t *testing.T, paths layout.Paths) k0s.Binary {
 	t.Helper()
 	framework.TrackInputs(t)
 	found.once.Do(func() {
 		found.binary, found.err = k0s.Find(t.Context(), paths)
-		fmt.Println("held to the contract:", found.binary.Origin)
+		fmt.Println("k0s under test:", found.binary.Origin)
 	})
 	require.NoError(t, found.err)
 	return found.binary
@@ -44,16 +44,16 @@ var built struct {
 	err    error
 }
 
-// placer is the manager, whose subcommand places files in the pod.
-func placer(t *testing.T) string {
+// sidecarBinary builds the hosted provider's sidecar once and returns its path.
+func sidecarBinary(t *testing.T) string {
 	t.Helper()
-	// Go's test cache knows of the subcommand by this.
+	// Reading the directory makes Go's test cache depend on the sidecar's source.
 	_, err := os.ReadDir(filepath.Join(repository, "controlplane-incluster", "internal", "sidecar"))
 	require.NoError(t, err)
 	built.once.Do(func() {
-		// Not a directory of this test: others use the program too. Go's own directory of the run goes with it.
+		// Several tests share the binary, so store it next to the test binary, which go test cleans up.
 		dir := filepath.Dir(os.Args[0])
-		built.path = filepath.Join(dir, "manager")
+		built.path = filepath.Join(dir, "sidecar")
 		build := exec.Command(
 			"go",
 			"build",

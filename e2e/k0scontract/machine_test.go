@@ -32,11 +32,11 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// dataDir is the only data directory that a node has.
+// dataDir is the only k0s data directory that the sandbox supports.
 const dataDir = "/var/lib/k0s"
 
-// standsIn is whether the k0s that is tested is the lab's stand-in.
-func standsIn(t *testing.T) bool {
+// isStandIn reports whether the k0s under test is the lab's stand-in.
+func isStandIn(t *testing.T) bool {
 	t.Helper()
 	paths, err := layout.Default(repoRoot(t))
 	require.NoError(t, err)
@@ -47,62 +47,62 @@ func (u UserData) has(flag string) bool {
 	return slices.ContainsFunc(u.flags(), func(argument string) bool { return flagName(argument) == flag })
 }
 
-// TestControllerInstalls runs the one k0s command of every golden user data of a controller.
+// TestControllerInstalls runs "k0s install" with the arguments from each golden controller user data file.
 func TestControllerInstalls(t *testing.T) {
-	ran(CaseControllerInstalls)
+	markRun(CaseControllerInstalls)
 	for name, user := range goldenControllers(t) {
 		t.Run(name, func(t *testing.T) {
 			n := newNode(t, "controller", nil, nil)
-			for at, file := range user.Files {
-				if strings.HasPrefix(at, "/etc/") {
-					n.write(t, at, file.Content, file.Mode)
+			for target, file := range user.Files {
+				if strings.HasPrefix(target, "/etc/") {
+					n.write(t, target, file.Content, file.Mode)
 				}
 			}
-			if standsIn(t) && user.has("--token-file") {
+			if isStandIn(t) && user.has("--token-file") {
 				code, output := n.exitCode(t, append([]string{"k0s"}, user.Arguments...)...)
 				assert.Equal(t, 1, code)
-				assert.Contains(t, output, "K0S_BINARY", "the stand-in says what to do")
-				t.Skip("skipped: the stand-in joins no cluster")
+				assert.Contains(t, output, "K0S_BINARY", "the stand-in must explain its limitation")
+				t.Skip("skipped: the stand-in cannot join a cluster")
 			}
 			n.assertInstalls(t, user)
-			for at, file := range user.Files {
-				if strings.HasPrefix(at, unitDir) {
-					assert.Equal(t, file.Content, n.read(t, at), "installing k0s leaves %s as it is", at)
+			for target, file := range user.Files {
+				if strings.HasPrefix(target, unitDir) {
+					assert.Equal(t, file.Content, n.read(t, target), "installing k0s must not modify %s", target)
 				}
 			}
 		})
 	}
 }
 
-// TestMachineController runs every golden first controller as its machine does.
+// TestMachineController runs k0s with the golden user data of each initial controller.
 func TestMachineController(t *testing.T) {
-	ran(CaseMachineController)
-	ran(CaseMachineFiles)
+	markRun(CaseMachineController)
+	markRun(CaseMachineFiles)
 	for name, user := range goldenControllers(t) {
 		t.Run(name, func(t *testing.T) {
 			if user.has("--enable-worker") || user.has("--token-file") || path.Dir(user.Parameters["pki_dir"]) != dataDir {
-				t.Skip("skipped: not a first controller without a kubelet")
+				t.Skip("skipped: requires an initial controller without a kubelet")
 			}
 			c := prepareMachine(t, user)
 			if c.config.Spec.Storage.Type == "kine" || len(c.config.Spec.Storage.Etcd.ExternalCluster.Endpoints) > 0 {
-				t.Skip("skipped: its state is not on the machine; pods with such storage are tested")
+				t.Skip("skipped: TestController covers external datastores")
 			}
 			code, _ := c.exitCode(t, "k0s", "status")
-			assert.Equal(t, 1, code, "before it runs k0s has no status")
+			assert.Equal(t, 1, code, "k0s status must fail before k0s runs")
 			c.startMachine(t, user)
-			life := c.life(t)
+			invocationID := c.invocationID(t)
 			runCase(t, CaseMachineController, func(t *testing.T) { t.Helper(); c.caseMachineController(t, user) })
 			runCase(t, CaseMachineFiles, func(t *testing.T) { t.Helper(); c.caseMachineFiles(t, user) })
 			require.Zero(t, c.k0s.stop(t))
 			c.startMachine(t, user)
-			require.Eventually(t, func() bool { return c.life(t) != life }, patience, time.Second,
-				"each start is another life of the member")
-			c.k0s.stop(t) // k0s ends with 1 when it is asked to stop while it still starts its last components.
+			require.Eventually(t, func() bool { return c.invocationID(t) != invocationID }, waitTimeout, time.Second,
+				"each start must publish a new invocation ID")
+			c.k0s.stop(t) // Ignore the exit code, which is 1 if k0s is still starting components.
 		})
 	}
 }
 
-// prepareMachine makes a node with the files of a machine. Its host name is not the Machine's, from which all names come.
+// prepareMachine creates a node with the files from user data. Its host name deliberately differs from the Machine name.
 func prepareMachine(t *testing.T, user UserData) *controlPlane {
 	t.Helper()
 	c := &controlPlane{pairs: map[pki.Purpose]pki.Pair{}}
@@ -112,9 +112,9 @@ func prepareMachine(t *testing.T, user UserData) *controlPlane {
 	}
 	issuer := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}
 	c.node = newNode(t, "another-name", c.hosts(), nil)
-	for at, file := range user.Files {
-		if strings.HasPrefix(at, "/etc/") {
-			c.write(t, at, file.Content, file.Mode)
+	for target, file := range user.Files {
+		if strings.HasPrefix(target, "/etc/") {
+			c.write(t, target, file.Content, file.Mode)
 		}
 	}
 	for _, purpose := range pki.Purposes() {
@@ -122,16 +122,16 @@ func prepareMachine(t *testing.T, user UserData) *controlPlane {
 		require.NoError(t, err)
 		c.pairs[purpose] = pair
 		for name, content := range map[string][]byte{purpose.Files().Cert: pair.Cert, purpose.Files().Key: pair.Key} {
-			if file, placed := user.Files[user.Parameters["pki_dir"]+"/"+name]; placed {
+			if file, provided := user.Files[user.Parameters["pki_dir"]+"/"+name]; provided {
 				c.write(t, path.Join("data/pki", name), string(content), file.Mode)
 			}
 		}
 	}
-	c.trust(t, issuer)
+	c.configureAdminTLS(t, issuer)
 	return c
 }
 
-// startMachine starts k0s with the flags and the environment that its unit has and waits until it says that it runs.
+// startMachine starts k0s with the flags and environment of its systemd unit and waits for "k0s status" to succeed.
 func (c *controlPlane) startMachine(t *testing.T, user UserData) {
 	t.Helper()
 	command, arguments := []string{"env"}, []string{"k0s", "controller"}
@@ -146,11 +146,11 @@ func (c *controlPlane) startMachine(t *testing.T, user UserData) {
 	require.Eventually(t, func() bool { return c.status(c.client(asAdmin), "/readyz") == http.StatusOK },
 		2*time.Minute, 100*time.Millisecond, "the API server did not become ready")
 	require.Eventually(t, func() bool { return c.run(t.Context(), "k0s", "status") == nil },
-		patience, time.Second, "k0s has a status once it runs")
+		waitTimeout, time.Second, "k0s status must succeed once k0s runs")
 }
 
-// life is which life of its member of etcd the controller has told.
-func (c *controlPlane) life(t *testing.T) string {
+// invocationID returns the ID of the current k0s process, as published on its EtcdMember.
+func (c *controlPlane) invocationID(t *testing.T) string {
 	t.Helper()
 	member := c.object(t, members, c.config.Spec.Storage.Etcd.ExtraArgs["name"])
 	return member.GetLabels()["k0s.k0sproject.io/shutdown-on-leave"]
@@ -163,7 +163,7 @@ var (
 	}
 )
 
-// object waits until an object that has no namespace is there.
+// object waits for a cluster-scoped object to have a status and returns it.
 func (c *controlPlane) object(
 	t *testing.T,
 	resource schema.GroupVersionResource,
@@ -171,11 +171,11 @@ func (c *controlPlane) object(
 ) *unstructured.Unstructured {
 	t.Helper()
 	var object *unstructured.Unstructured
-	require.Eventually(t, func() (there bool) {
+	require.Eventually(t, func() (exists bool) {
 		var err error
 		object, err = c.dynamic(t).Resource(resource).Get(t.Context(), name, metav1.GetOptions{})
 		return err == nil && object.Object["status"] != nil
-	}, patience, time.Second, "%s %s", resource.Resource, name)
+	}, waitTimeout, time.Second, "%s %s", resource.Resource, name)
 	return object
 }
 
@@ -187,7 +187,7 @@ func (c *controlPlane) caseMachineController(t *testing.T, user UserData) {
 	for flag, value := range arguments {
 		assert.Contains(t, etcd, "--"+flag+"="+value+"\n")
 	}
-	require.NoError(t, c.run(t.Context(), "test", "-s", user.Parameters["joined_file"]), "etcd's data are where we look")
+	require.NoError(t, c.run(t.Context(), "test", "-s", user.Parameters["joined_file"]), "the etcd database must exist")
 
 	member := c.object(t, members, arguments["name"])
 	conditions, _, err := unstructured.NestedSlice(member.Object, "status", "conditions")
@@ -210,22 +210,22 @@ func (c *controlPlane) caseMachineController(t *testing.T, user UserData) {
 			assert.Equal(t, strings.TrimSpace(c.output(t, "k0s", "version")), version)
 		}
 	}
-	if !standsIn(t) {
+	if !isStandIn(t) {
 		connection, err := c.dial(t.Context(), "tcp", "127.0.0.1:9443")
-		require.NoError(t, err, "others join here")
+		require.NoError(t, err, "the join API must listen")
 		require.NoError(t, connection.Close())
 	}
 }
 
-// assertRenewed checks that a controller's lease is held by this life of it, and renewed within the time after which the
-// provider calls it unhealthy.
-func (c *controlPlane) assertRenewed(t *testing.T, name, life string) {
+// assertRenewed checks that the current k0s process holds the controller lease, and renews it before the provider would
+// consider the controller unhealthy.
+func (c *controlPlane) assertRenewed(t *testing.T, name, invocationID string) {
 	t.Helper()
 	leases := c.kube(t).CoordinationV1().Leases("kube-node-lease")
 	first, err := leases.Get(t.Context(), name, metav1.GetOptions{})
 	require.NoError(t, err)
 	require.NotNil(t, first.Spec.HolderIdentity)
-	assert.Equal(t, life, *first.Spec.HolderIdentity)
+	assert.Equal(t, invocationID, *first.Spec.HolderIdentity)
 	require.Eventually(t, func() bool {
 		now, err := leases.Get(t.Context(), name, metav1.GetOptions{})
 		return err == nil && now.Spec.RenewTime.After(first.Spec.RenewTime.Time)
@@ -238,27 +238,27 @@ func (c *controlPlane) caseMachineFiles(t *testing.T, user UserData) {
 		for name, content := range map[string][]byte{
 			purpose.Files().Cert: c.pairs[purpose].Cert, purpose.Files().Key: c.pairs[purpose].Key,
 		} {
-			at := user.Parameters["pki_dir"] + "/" + name
-			if _, placed := user.Files[at]; placed {
-				assert.Equal(t, string(content), c.read(t, at), "k0s uses %s and makes none of its own", at)
+			target := user.Parameters["pki_dir"] + "/" + name
+			if _, provided := user.Files[target]; provided {
+				assert.Equal(t, string(content), c.read(t, target), "k0s must not replace %s", target)
 			}
 		}
 	}
-	open := c.output(t, "find", dataDir+"/pki", "-name", "*.key", "-perm", "/037")
-	assert.Empty(t, open, "keys that others can read")
+	exposed := c.output(t, "find", dataDir+"/pki", "-name", "*.key", "-perm", "/037")
+	assert.Empty(t, exposed, "keys that others can read")
 	assert.Equal(t, "600\n", c.output(t, "stat", "-c", "%a", configPath))
-	for _, agreed := range []string{"server.crt", "k0s-api.crt", "etcd/peer.crt"} {
-		assert.Contains(t, c.serials(t), agreed)
+	for _, name := range []string{"server.crt", "k0s-api.crt", "etcd/peer.crt"} {
+		assert.Contains(t, c.serials(t), name)
 	}
 }
 
-// TestControllerJoins looks whether k0s asks the member that the token names, with the token.
+// TestControllerJoins checks that k0s sends the token to the join API at the token's URL.
 func TestControllerJoins(t *testing.T) {
-	ran(CaseControllerJoins)
+	markRun(CaseControllerJoins)
 	for name, user := range goldenControllers(t) {
 		t.Run(name, func(t *testing.T) {
 			if !user.has("--token-file") || user.has("--enable-worker") || path.Dir(user.Parameters["pki_dir"]) != dataDir {
-				t.Skip("skipped: not a joining controller without a kubelet")
+				t.Skip("skipped: requires a joining controller without a kubelet")
 			}
 			c := prepareMachine(t, user)
 			token, err := jointoken.New(rand.Reader)
@@ -268,26 +268,26 @@ func TestControllerJoins(t *testing.T) {
 			}.Encode()
 			require.NoError(t, err)
 			c.write(t, joinPath, text, user.Files[joinPath].Mode)
-			asked := c.serveJoins(t)
-			if standsIn(t) {
+			requests := c.serveJoins(t)
+			if isStandIn(t) {
 				code, output := c.exitCode(t, "k0s", "controller", "--config="+configPath, "--token-file="+joinPath)
 				assert.Equal(t, 1, code)
-				assert.Contains(t, output, "K0S_BINARY", "the stand-in says what to do")
+				assert.Contains(t, output, "K0S_BINARY", "the stand-in must explain its limitation")
 				return
 			}
 			c.k0s = c.start(t, "k0s", "k0s", "controller", "--config="+configPath, "--token-file="+joinPath,
 				"--ignore-pre-flight-checks")
 			select {
-			case request := <-asked:
+			case request := <-requests:
 				assert.Equal(t, "GET /v1beta1/ca Bearer "+token.String(), request)
-			case <-time.After(patience):
-				assert.Fail(t, "k0s did not ask to join")
+			case <-time.After(waitTimeout):
+				assert.Fail(t, "k0s sent no join request")
 			}
 		})
 	}
 }
 
-// serveJoins refuses whoever asks to join at port 9443 of the node, and tells what was asked.
+// serveJoins runs a fake join API on port 9443. It fails every request and sends it to the returned channel.
 func (c *controlPlane) serveJoins(t *testing.T) <-chan string {
 	t.Helper()
 	ca, err := pki.ParseCA(c.pairs[pki.KubernetesCA])
@@ -297,12 +297,12 @@ func (c *controlPlane) serveJoins(t *testing.T) <-chan string {
 	require.NoError(t, err)
 	certificate, err := tls.X509KeyPair(leaf.Cert, leaf.Key)
 	require.NoError(t, err)
-	asked := make(chan string, 100)
+	requests := make(chan string, 100)
 	server := &http.Server{
 		ReadHeaderTimeout: 10 * time.Second,
 		Handler: http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-			asked <- r.Method + " " + r.URL.Path + " " + r.Header.Get("Authorization")
-			http.Error(w, "not today", http.StatusInternalServerError)
+			requests <- r.Method + " " + r.URL.Path + " " + r.Header.Get("Authorization")
+			http.Error(w, "fake join API", http.StatusInternalServerError)
 		}),
 	}
 	listener := tls.NewListener(c.listen(t, "127.0.0.1:9443"), &tls.Config{
@@ -310,11 +310,11 @@ func (c *controlPlane) serveJoins(t *testing.T) <-chan string {
 	})
 	go func() { _ = server.Serve(listener) }()
 	t.Cleanup(func() { _ = server.Close() })
-	return asked
+	return requests
 }
 
-// listen opens a port inside of the node's network.
-func (n *node) listen(t *testing.T, at string) net.Listener {
+// listen opens a port in the node's network namespace.
+func (n *node) listen(t *testing.T, target string) net.Listener {
 	t.Helper()
 	type result struct {
 		listener net.Listener
@@ -322,7 +322,7 @@ func (n *node) listen(t *testing.T, at string) net.Listener {
 	}
 	done := make(chan result, 1)
 	go func() {
-		// The thread is given up with the goroutine: it must not return to others in a foreign network.
+		// Never unlock the thread, so that Go discards it instead of reusing it in the wrong network namespace.
 		runtime.LockOSThread()
 		namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", n.pid))
 		if err == nil {
@@ -333,7 +333,7 @@ func (n *node) listen(t *testing.T, at string) net.Listener {
 			done <- result{err: err}
 			return
 		}
-		listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", at)
+		listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", target)
 		done <- result{listener, err}
 	}()
 	r := <-done

@@ -13,13 +13,13 @@ import (
 
 var casesRun = map[Case]bool{}
 
-// TestMain fails a whole run in which a case was not run.
+// TestMain fails an unfiltered run if any case was not run.
 func TestMain(m *testing.M) {
 	code := m.Run()
 	if filter := flag.Lookup("test.run").Value.String(); filter == "" && code == 0 {
 		for _, rule := range rules() {
-			if !casesRun[rule.cases] {
-				fmt.Printf("FAIL: no test ran the case %q\n", rule.cases)
+			if !casesRun[rule.testCase] {
+				fmt.Printf("FAIL: no test ran the case %q\n", rule.testCase)
 				code = 1
 			}
 		}
@@ -27,10 +27,10 @@ func TestMain(m *testing.M) {
 	os.Exit(code)
 }
 
-func ran(name Case) { casesRun[name] = true }
+func markRun(name Case) { casesRun[name] = true }
 
 func runCase(t *testing.T, name Case, test func(*testing.T)) {
 	t.Helper()
-	ran(name)
+	markRun(name)
 	t.Run(string(name), test)
 }

@@ -1,14 +1,14 @@
 #!/bin/sh
 # SPDX-License-Identifier: Apache-2.0
 #
-# Turns fresh namespaces into a host of its own and keeps them until it is killed.
+# Sets up new namespaces as an isolated host and keeps them alive until it is killed.
 #
-#   node.sh <folder> <name> <address>
+#   node.sh <dir> <name> <address>
 #
-# The folder holds etc, bin and data, which become /etc, /usr/local/bin and /var/lib/k0s. All else is read-only, as in
-# a pod, but for /run and /tmp.
+# The subdirectories etc, bin and data of <dir> are mounted at /etc, /usr/local/bin and /var/lib/k0s. As in a pod,
+# everything else is read-only except /run and /tmp.
 set -eu
-folder=$1 name=$2 address=$3
+dir=$1 name=$2 address=$3
 
 mount --make-rprivate /
 hostname "$name"
@@ -19,11 +19,11 @@ if ! ip link show eth0 >/dev/null 2>&1; then
 	ip link set peer0 up
 	ip link set eth0 up
 fi
-mount --bind "$folder/etc" /etc
-mount --bind "$folder/bin" /usr/local/bin
+mount --bind "$dir/etc" /etc
+mount --bind "$dir/bin" /usr/local/bin
 mount -t tmpfs tmpfs /var/lib
 mkdir /var/lib/k0s
-mount --bind "$folder/data" /var/lib/k0s
+mount --bind "$dir/data" /var/lib/k0s
 mount -t tmpfs tmpfs /run
 mount -t tmpfs tmpfs /tmp
 mkdir -p /run/systemd/system

@@ -31,13 +31,13 @@ import (
 //go:embed node.sh
 var nodeScript string
 
-// node is a host of its own: network, file systems, processes and name are not those of this machine.
+// node is a sandbox with its own network, mount, PID and UTS namespaces.
 type node struct {
-	folder string
-	pid    int
+	dir string
+	pid int
 }
 
-// passwd knows the users of the k0s image, so that k0s gives files and processes to them.
+// passwd contains the users of the k0s image, so that k0s runs each component as its own user.
 const passwd = `root:x:0:0:root:/root:/bin/sh
 etcd:x:901:0::/var/lib/k0s:/bin/false
 kube-apiserver:x:902:0::/var/lib/k0s:/bin/false
@@ -45,23 +45,22 @@ kube-scheduler:x:903:0::/var/lib/k0s:/bin/false
 konnectivity-server:x:904:0::/var/lib/k0s:/bin/false
 `
 
-// address is the node's own; external stands for the address of a load balancer, which nobody needs to reach here.
+// address is the node's IP. external represents a load balancer address and does not need to be reachable.
 const (
 	address  = "10.99.0.2"
 	external = "10.211.0.200"
 )
 
-// newNode makes a node that knows hosts by their addresses. Another node's network is shared when beside is given.
-func newNode(t *testing.T, name string, hosts map[string]string, beside *node) *node {
+// newNode creates a node with hosts in its /etc/hosts. If peer is not nil, the node shares its network namespace.
+func newNode(t *testing.T, name string, hosts map[string]string, peer *node) *node {
 	t.Helper()
 	if os.Geteuid() != 0 {
-		t.Fatal("this test makes namespaces and mounts and must run as root")
+		t.Fatal("this test creates namespaces and mounts and must run as root")
 	}
-	n := &node{folder: t.TempDir()}
+	n := &node{dir: t.TempDir()}
 	for _, dir := range []string{"etc/systemd/system", "bin", "data"} {
-		require.NoError(t, os.MkdirAll(filepath.Join(n.folder, dir), 0o755))
+		require.NoError(t, os.MkdirAll(filepath.Join(n.dir, dir), 0o755))
 	}
-	// Users of the node must be able to reach its folder's content through the mounts, not through the path.
 	n.write(t, "etc/passwd", passwd, 0o644)
 	known := "127.0.0.1 localhost\n" + address + " " + name + "\n"
 	for host, at := range hosts {
@@ -82,13 +81,13 @@ func newNode(t *testing.T, name string, hosts map[string]string, beside *node) *
 		"-c",
 		nodeScript,
 		"node.sh",
-		n.folder,
+		n.dir,
 		name,
 		address,
 	}
 	command := exec.Command("unshare", append([]string{"--net"}, arguments...)...)
-	if beside != nil {
-		target := []string{"--target", strconv.Itoa(beside.pid), "--net", "--", "unshare"}
+	if peer != nil {
+		target := []string{"--target", strconv.Itoa(peer.pid), "--net", "--", "unshare"}
 		command = exec.Command("nsenter", append(target, arguments...)...)
 	}
 	var output bytes.Buffer
@@ -102,7 +101,7 @@ func newNode(t *testing.T, name string, hosts map[string]string, beside *node) *
 	return n
 }
 
-// findPID looks for the first process of the node, the child of unshare.
+// findPID records the PID of the node's init process, the child of unshare, and reports whether it exists.
 func (n *node) findPID(parent int) bool {
 	children, err := os.ReadFile(fmt.Sprintf("/proc/%d/task/%d/children", parent, parent))
 	if err != nil {
@@ -118,14 +117,14 @@ func (n *node) findPID(parent int) bool {
 
 func (n *node) write(t *testing.T, path, content string, mode os.FileMode) {
 	t.Helper()
-	full := filepath.Join(n.folder, path)
+	full := filepath.Join(n.dir, path)
 	require.NoError(t, os.MkdirAll(filepath.Dir(full), 0o755))
-	require.NoError(t, os.RemoveAll(full)) // A program is a link to the one that all of this machine use.
+	require.NoError(t, os.RemoveAll(full)) // Do not write through a hard link to a shared binary.
 	require.NoError(t, os.WriteFile(full, []byte(content), mode))
 	require.NoError(t, os.Chmod(full, mode))
 }
 
-// installPrograms puts k0s and what it runs into the node's /usr/local/bin, and a systemctl that only notes its calls.
+// installPrograms installs k0s, its components and a fake systemctl in the node's /usr/local/bin.
 func (n *node) installPrograms(t *testing.T) {
 	t.Helper()
 	paths, err := layout.Default(repoRoot(t))
@@ -135,8 +134,8 @@ func (n *node) installPrograms(t *testing.T) {
 	programs["k0s"] = binary.Path
 	programs["etcd"] = paths.Bin("etcd", layout.EtcdVersion, "etcd")
 	for name, source := range programs {
-		require.FileExists(t, source, "what k0s runs is missing; build it with: make programs")
-		target := filepath.Join(n.folder, "bin", name)
+		require.FileExists(t, source, "a k0s component is missing; build it with: make programs")
+		target := filepath.Join(n.dir, "bin", name)
 		if err := os.Link(source, target); err != nil {
 			content, err := os.ReadFile(source)
 			require.NoError(t, err)
@@ -162,7 +161,7 @@ func (n *node) run(ctx context.Context, arguments ...string) error {
 	return nil
 }
 
-// exitCode runs a command that only has to look at its input, and tells its exit code and what it printed.
+// exitCode runs a short command and returns its exit code and output.
 func (n *node) exitCode(t *testing.T, arguments ...string) (int, string) {
 	t.Helper()
 	ctx, cancel := context.WithTimeout(t.Context(), 30*time.Second)
@@ -186,10 +185,10 @@ type service struct {
 	name    string
 	command *exec.Cmd
 	output  *os.File
-	ended   chan error
+	done    chan error
 }
 
-// start runs a program in the background, under the restrictions given as a prefix of the command.
+// start runs a program in the background until the test ends.
 func (n *node) start(t *testing.T, name string, arguments ...string) *service {
 	t.Helper()
 	output, err := os.CreateTemp(t.TempDir(), name)
@@ -198,11 +197,11 @@ func (n *node) start(t *testing.T, name string, arguments ...string) *service {
 	command := n.command(context.WithoutCancel(t.Context()), append([]string{"sh", "-c", script, "sh"}, arguments...)...)
 	command.Stdout, command.Stderr = output, output
 	require.NoError(t, command.Start())
-	s := &service{node: n, name: name, command: command, output: output, ended: make(chan error, 1)}
-	go func() { s.ended <- command.Wait() }()
+	s := &service{node: n, name: name, command: command, output: output, done: make(chan error, 1)}
+	go func() { s.done <- command.Wait() }()
 	t.Cleanup(func() {
-		// When a case stops the program, nsenter stops itself, too, and only a signal of ours wakes it: while it
-		// stands, its dead child keeps the node from ending. A process that has ended is no error here.
+		// When a test sends SIGSTOP to the program, nsenter stops too and no longer reaps its child, which would block the
+		// node's shutdown. Kill fails harmlessly if the process has already exited.
 		_ = command.Process.Kill()
 		if t.Failed() {
 			t.Logf("last output of %s:\n%s", name, s.tail())
@@ -211,12 +210,12 @@ func (n *node) start(t *testing.T, name string, arguments ...string) *service {
 	return s
 }
 
-// stop asks the program to end and returns its exit code.
+// stop sends SIGTERM and returns the exit code.
 func (s *service) stop(t *testing.T) int {
 	t.Helper()
 	require.NoError(t, s.node.run(t.Context(), "sh", "-c", "kill -TERM $(cat /run/"+s.name+".node.pid)"))
 	select {
-	case err := <-s.ended:
+	case err := <-s.done:
 		if exit, failed := errors.AsType[*exec.ExitError](err); failed {
 			return exit.ExitCode()
 		}
@@ -229,15 +228,15 @@ func (s *service) stop(t *testing.T) int {
 }
 
 func (s *service) tail() string {
-	const most = 6000
+	const maxBytes = 6000
 	content, err := os.ReadFile(s.output.Name())
 	if err != nil {
 		return err.Error()
 	}
-	return string(content[max(0, len(content)-most):])
+	return string(content[max(0, len(content)-maxBytes):])
 }
 
-// dial opens a connection inside of the node's network.
+// dial opens a connection in the node's network namespace.
 func (n *node) dial(ctx context.Context, network, address string) (net.Conn, error) {
 	type result struct {
 		connection net.Conn
@@ -245,7 +244,7 @@ func (n *node) dial(ctx context.Context, network, address string) (net.Conn, err
 	}
 	done := make(chan result, 1)
 	go func() {
-		// The thread is given up with the goroutine: it must not return to others in a foreign network.
+		// Never unlock the thread, so that Go discards it instead of reusing it in the wrong network namespace.
 		runtime.LockOSThread()
 		namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", n.pid))
 		if err == nil {
@@ -256,7 +255,7 @@ func (n *node) dial(ctx context.Context, network, address string) (net.Conn, err
 			done <- result{err: fmt.Errorf("entering the node's network: %w", err)}
 			return
 		}
-		// An address without a name is dialled by this thread alone.
+		// An IP address needs no DNS lookup, so the dial stays on this thread.
 		connection, err := (&net.Dialer{Timeout: 5 * time.Second}).DialContext(ctx, network, address)
 		done <- result{connection, err}
 	}()
@@ -264,7 +263,7 @@ func (n *node) dial(ctx context.Context, network, address string) (net.Conn, err
 	return r.connection, r.err
 }
 
-// read is the content of a file of the node.
+// read returns the content of a file on the node.
 func (n *node) read(t *testing.T, path string) string {
 	t.Helper()
 	var out bytes.Buffer

@@ -15,7 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/cloudconfig"
 )
 
-// Paths in user data that say what the bootstrap script does with k0s.
+// Paths of the files in user data that configure k0s.
 const (
 	argumentsPath  = "/etc/k0smotron/k0s-arguments"
 	parametersPath = "/etc/k0smotron/parameters"
@@ -24,14 +24,14 @@ const (
 	unitDir        = "/etc/systemd/system/"
 )
 
-// cloudConfig is how user data begins.
+// cloudConfig is the header of user data.
 const cloudConfig = "#cloud-config"
 
-// UserData is a machine's user data as far as k0s is concerned.
+// UserData is the part of a machine's user data that affects k0s.
 type UserData struct {
-	// Arguments are those of the one k0s command that the bootstrap script runs.
+	// Arguments are the arguments that the bootstrap script passes to k0s.
 	Arguments []string
-	// Parameters are what the script knows about k0s: its unit, the files that tell progress.
+	// Parameters are the bootstrap script's settings, such as the unit name and the file that indicates a join.
 	Parameters map[string]string
 	// Files are all files, by path.
 	Files map[string]File
@@ -56,7 +56,7 @@ func ParseUserData(data []byte) (UserData, error) {
 		if err != nil {
 			return UserData{}, fmt.Errorf("reading permissions of %s: %w", file.Path, err)
 		}
-		owner := cmp.Or(file.Owner, "root:root") // what cloud-init does by itself
+		owner := cmp.Or(file.Owner, "root:root") // The default of cloud-init.
 		parsed.Files[file.Path] = File{Content: file.Content, Mode: fs.FileMode(mode), Owner: owner}
 	}
 	arguments, found := parsed.Files[argumentsPath]
@@ -71,7 +71,7 @@ func ParseUserData(data []byte) (UserData, error) {
 	return parsed, nil
 }
 
-// Role is what the machine becomes: worker or controller.
+// Role returns "worker" or "controller".
 func (u UserData) Role() string { return u.Arguments[len(u.Arguments)-len(u.flags())-1] }
 
 func (u UserData) flags() []string {
@@ -82,38 +82,38 @@ func (u UserData) flags() []string {
 // release is a k0s version in a URL or in the name of a file.
 var release = regexp.MustCompile(`v1\.\d+\.`)
 
-// Minor is the minor version of the k0s that the machine downloads, as "v1.36"; empty if the user data does not tell.
+// Minor returns the minor version of the k0s download, for example "v1.36", or "" if it is unknown.
 func (u UserData) Minor() string {
 	return strings.TrimSuffix(release.FindString(u.Parameters["download_url"]+" "+u.Parameters["checksums_name"]), ".")
 }
 
-// Facts are what this user data relies on.
-func (u UserData) Facts() ([]Fact, error) {
+// Assumptions returns the k0s features that the user data depends on.
+func (u UserData) Assumptions() ([]Assumption, error) {
 	command, flags := splitCommand(u.Arguments)
-	facts := []Fact{{KindCommand, command}, {KindUnit, u.Parameters["unit"]}}
+	assumptions := []Assumption{{KindCommand, command}, {KindUnit, u.Parameters["unit"]}}
 	if u.Parameters["check_status"] != "" {
-		facts = append(facts, Fact{KindCommand, "status"})
+		assumptions = append(assumptions, Assumption{KindCommand, "status"})
 	}
 	if file := u.Parameters["joined_file"]; file != "" {
-		facts = append(facts, Fact{KindFile, u.belowData(file)})
+		assumptions = append(assumptions, Assumption{KindFile, u.relativeToDataDir(file)})
 	}
 	for _, flag := range flags {
-		facts = append(facts, Fact{KindFlag, command + " " + flagName(flag)})
-		facts = append(facts, componentFacts(flag)...)
+		assumptions = append(assumptions, Assumption{KindFlag, command + " " + flagName(flag)})
+		assumptions = append(assumptions, componentAssumptions(flag)...)
 	}
-	for at, file := range u.Files {
-		facts = append(facts, u.fileFacts(at, file)...)
+	for filePath, file := range u.Files {
+		assumptions = append(assumptions, u.fileAssumptions(filePath, file)...)
 	}
 	config, isController := u.Files[configPath]
 	if !isController {
-		return facts, nil
+		return assumptions, nil
 	}
-	keys, err := ConfigFacts(KindKey, []byte(config.Content))
-	return append(facts, keys...), err
+	keys, err := ConfigAssumptions(KindKey, []byte(config.Content))
+	return append(assumptions, keys...), err
 }
 
-// belowData is a path below k0s's data directory; of a worker's, where that does not matter, only the last part.
-func (u UserData) belowData(file string) string {
+// relativeToDataDir returns a path relative to the k0s data directory. For workers it returns only the base name.
+func (u UserData) relativeToDataDir(file string) string {
 	below, found := strings.CutPrefix(file, path.Dir(u.Parameters["pki_dir"])+"/")
 	if !found || u.Parameters["pki_dir"] == "" {
 		return path.Base(file)
@@ -121,36 +121,36 @@ func (u UserData) belowData(file string) string {
 	return below
 }
 
-// fileFacts are those of a file that k0s, or the system manager for k0s, reads.
-func (u UserData) fileFacts(at string, file File) []Fact {
-	named := func(name string) []Fact {
-		return []Fact{{KindFile, fmt.Sprintf("%s %04o %s", name, file.Mode, file.Owner)}}
+// fileAssumptions returns the assumptions for a file that k0s or systemd reads, and nil for other files.
+func (u UserData) fileAssumptions(filePath string, file File) []Assumption {
+	named := func(name string) []Assumption {
+		return []Assumption{{KindFile, fmt.Sprintf("%s %04o %s", name, file.Mode, file.Owner)}}
 	}
 	pki := u.Parameters["pki_dir"]
 	switch {
-	case at == joinPath || at == u.Parameters["token_file"] || at == configPath:
-		return named(path.Base(at))
-	case pki != "" && strings.HasPrefix(at, pki+"/"):
-		return named(u.belowData(at))
-	case strings.HasPrefix(at, unitDir+u.Parameters["unit"]+".d/"):
-		return []Fact{{KindUnit, strings.TrimPrefix(at, unitDir)}}
+	case filePath == joinPath || filePath == u.Parameters["token_file"] || filePath == configPath:
+		return named(path.Base(filePath))
+	case pki != "" && strings.HasPrefix(filePath, pki+"/"):
+		return named(u.relativeToDataDir(filePath))
+	case strings.HasPrefix(filePath, unitDir+u.Parameters["unit"]+".d/"):
+		return []Assumption{{KindUnit, strings.TrimPrefix(filePath, unitDir)}}
 	}
 	return nil
 }
 
-func componentFacts(flag string) []Fact {
+func componentAssumptions(flag string) []Assumption {
 	list, found := strings.CutPrefix(flag, "--disable-components=")
 	if !found {
 		return nil
 	}
-	var facts []Fact
+	var assumptions []Assumption
 	for component := range strings.SplitSeq(list, ",") {
-		facts = append(facts, Fact{KindComponent, component})
+		assumptions = append(assumptions, Assumption{KindComponent, component})
 	}
-	return facts
+	return assumptions
 }
 
-// splitCommand parts the words of a command from its flags.
+// splitCommand separates the subcommand from its flags.
 func splitCommand(arguments []string) (command string, flags []string) {
 	first := slices.IndexFunc(arguments, func(argument string) bool { return strings.HasPrefix(argument, "-") })
 	if first < 0 {

@@ -24,18 +24,18 @@ import (
 )
 
 const (
-	// manyObjects are in the cluster when a snapshot is taken.
+	// manyObjects is the number of ConfigMaps in the cluster when a snapshot is taken.
 	manyObjects = 10_000
-	// backupTime and restoreTime are how long it may take then.
+	// backupTime and restoreTime are the maximum durations for a cluster of that size.
 	backupTime  = 30 * time.Second
 	restoreTime = time.Minute
-	// wakeTime is how soon a control plane that has hibernated answers.
+	// wakeTime is the maximum time for a hibernated control plane to become available.
 	wakeTime = 20 * time.Second
 )
 
-// TestBackup: a snapshot is taken and proven while clients write, and brings the cluster back three times: where its data were lost
-// and after a move, both while its workload runs on, and as another cluster. clusterctl takes every cluster of the namespace along, so
-// this is the first test of the package.
+// TestBackup takes and verifies snapshots while a client writes. It restores them after a data loss, as a new cluster and
+// in a move, without interrupting the workload. It must be the first test of the package, because clusterctl moves every
+// cluster in the namespace.
 func TestBackup(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
@@ -45,7 +45,7 @@ func TestBackup(t *testing.T) {
 	cluster.WaitForAvailable(t, 6*time.Minute)
 	workload(t, cluster.Name, "apply", "--filename=testdata/workload.yaml")
 	workload(t, cluster.Name, "rollout", "status", "deployment/hello", "--timeout=2m", "--request-timeout=0")
-	fill(t, cluster)
+	createObjects(t, cluster)
 
 	t.Run("Hibernated", func(t *testing.T) { hibernate(t, cluster) })
 	snapshot := backUp(t, cluster)
@@ -54,67 +54,67 @@ func TestBackup(t *testing.T) {
 	lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge",
 		"--patch", `{"spec":{"backup":{"claimName":null,"bucket":`+bucket+`}}}`)
 	snapshot = backUp(t, cluster)
-	t.Run("Another", func(t *testing.T) {
-		another := lab.Create(t, "reborn", withoutWorkers(),
+	t.Run("RestoredAsNewCluster", func(t *testing.T) {
+		clone := lab.Create(t, "clone", withoutWorkers(),
 			framework.Patch("K0smotronControlPlane", fmt.Sprintf(
 				`{spec: {restoreFrom: {bucket: %s, snapshot: %s}}}`, bucket, snapshot)))
-		took := another.WaitForCondition(t, available(another), 5*time.Minute)
-		t.Logf("%s: available after %.0f s", another.Name, took.Seconds())
+		took := clone.WaitForCondition(t, available(clone), 5*time.Minute)
+		t.Logf("%s: available after %.0f s", clone.Name, took.Seconds())
 		assert.LessOrEqual(t, took, restoreTime)
-		hasAll(t, another)
+		waitForAllObjects(t, clone)
 		ca := func(of framework.Cluster) string {
 			return lab.Kubectl(t, "get", "secret", of.Name+"-ca", "--allow-missing-template-keys=false", "-o",
 				`jsonpath={.data.tls\.crt}`)
 		}
-		assert.Equal(t, ca(cluster), ca(another))
-		another.Delete(t) // Also where clusters are kept: it would hold the move back.
+		assert.Equal(t, ca(cluster), ca(clone))
+		clone.Delete(t) // Delete it even if clusters are kept, because it would block the move.
 	})
 	foreign, err := os.ReadFile(lab.BucketFile(snapshot))
 	require.NoError(t, err)
-	cluster.Step(t, "Moved", moved)
-	if !t.Failed() && !framework.KeepClusters() { // Others have the lab for themselves next.
+	cluster.Step(t, "Moved", testMove)
+	if !t.Failed() && !framework.KeepClusters() { // The next scenarios need exclusive use of the lab.
 		lab.Kubectl(t, "delete", "cluster", cluster.Name, "--wait=false")
 	}
-	if !framework.LongRun() { // The patient go on measuring, and TestElsewhere needs the bucket.
+	if !framework.LongRun() { // Long runs keep measuring, and TestCrossClusterMove needs the bucket.
 		lab.Parallel(t, 4*time.Minute)
 	}
-	t.Run("Broken", func(t *testing.T) { breakSnapshots(t, bucket, foreign) })
+	t.Run("BrokenSnapshots", func(t *testing.T) { breakSnapshots(t, bucket, foreign) })
 }
 
-// moved: a cluster goes to another management cluster with its data, while its workload runs on. This one stands for both: when the
-// objects come back, nothing is left here of the control plane but a volume with old data.
-func moved(t *testing.T, cluster framework.Cluster) {
-	writeOne(t, cluster)
-	o := &ordeal{Cluster: cluster, machine: cluster.Machine(t)}
-	o.process = o.hello(t)
-	began := time.Now()
+// testMove moves a cluster and its data while the workload keeps running. One management cluster acts as both source and
+// target: when the objects are restored, only a volume with stale data remains of the control plane.
+func testMove(t *testing.T, cluster framework.Cluster) {
+	writeMarker(t, cluster)
+	f := &faultFixture{Cluster: cluster, machine: cluster.Machine(t)}
+	f.process = f.workloadProcess(t)
+	start := time.Now()
 	lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/move=")
 	lab.Kubectl(t, "wait", "k0smotroncontrolplane", cluster.Name, "--timeout=5m",
 		`--for=jsonpath={.metadata.annotations.k0smotron\.io/moved-data}`)
-	t.Logf("the data are in the bucket after %.0f s", time.Since(began).Seconds())
+	t.Logf("the final snapshot was uploaded after %.0f s", time.Since(start).Seconds())
 	lab.MoveAndRestore(t, func() {
 		framework.Eventually(t, time.Minute, func() error {
 			left := lab.Kubectl(t, "get", "deployments,statefulsets,pods", "-o", "name",
 				"--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)
 			if strings.TrimSpace(left) != "" {
-				return fmt.Errorf("there is still %s", left)
+				return fmt.Errorf("objects remain: %s", left)
 			}
 			return nil
 		})
 	})
 	cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
-	t.Logf("available again after %.0f s", time.Since(began).Seconds())
-	assert.True(t, writeOne(t, cluster), "what was written last is there")
-	hasAll(t, cluster)
+	t.Logf("available again after %.0f s", time.Since(start).Seconds())
+	assert.True(t, writeMarker(t, cluster), "the last write must survive the move")
+	waitForAllObjects(t, cluster)
 	cluster.WaitForAvailable(t, 5*time.Minute)
-	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
+	assert.Equal(t, f.process, f.workloadProcess(t), "the workload must not restart")
 }
 
-// hibernate lets the control plane sleep while its workload runs on.
+// hibernate scales the control plane to zero and back, and checks that the workload keeps running.
 func hibernate(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
-	o := &ordeal{Cluster: cluster, machine: cluster.Machine(t)}
-	o.process = o.hello(t)
+	f := &faultFixture{Cluster: cluster, machine: cluster.Machine(t)}
+	f.process = f.workloadProcess(t)
 	lab.Kubectl(t, "scale", "k0smotroncontrolplane", cluster.Name, "--replicas=0")
 	framework.Eventually(t, 2*time.Minute, func() error {
 		pods := lab.Kubectl(t, "get", "pods", "--selector=cluster.x-k8s.io/cluster-name="+cluster.Name, "-o", "name")
@@ -124,32 +124,32 @@ func hibernate(t *testing.T, cluster framework.Cluster) {
 		return nil
 	})
 	framework.Sleep(5*time.Second, 5*time.Minute)
-	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
+	assert.Equal(t, f.process, f.workloadProcess(t), "the workload must not restart")
 	lab.Kubectl(t, "scale", "k0smotroncontrolplane", cluster.Name, "--replicas=1")
 	took := cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 	t.Logf("%d objects: awake after %.0f s", manyObjects, took.Seconds())
 	assert.LessOrEqual(t, took, wakeTime)
 	cluster.WaitForAvailable(t, 5*time.Minute)
-	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
+	assert.Equal(t, f.process, f.workloadProcess(t), "the workload must not restart")
 }
 
 func available(cluster framework.Cluster) framework.Condition {
 	return framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"}
 }
 
-// fill makes many objects.
-func fill(t *testing.T, cluster framework.Cluster) {
+// createObjects creates manyObjects ConfigMaps.
+func createObjects(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
-	makers := errgroup.Group{}
+	writers := errgroup.Group{}
 	to, each := cluster.Workload(t), manyObjects/20
-	for maker := range 20 {
-		makers.Go(func() error {
+	for writer := range 20 {
+		writers.Go(func() error {
 			for number := range each {
 				object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{
-					Namespace: metav1.NamespaceDefault, Name: fmt.Sprintf("object-%d-%d", maker, number),
+					Namespace: metav1.NamespaceDefault, Name: fmt.Sprintf("object-%d-%d", writer, number),
 					Labels: map[string]string{"many": ""},
 				}, Data: map[string]string{"text": strings.Repeat("x", 500)}}
-				// A cluster that is kept from the last time has them.
+				// They already exist if the cluster was kept from a previous run.
 				if err := to.Create(t.Context(), object); client.IgnoreAlreadyExists(err) != nil {
 					return err
 				}
@@ -157,11 +157,11 @@ func fill(t *testing.T, cluster framework.Cluster) {
 			return nil
 		})
 	}
-	require.NoError(t, makers.Wait())
+	require.NoError(t, writers.Wait())
 }
 
-// hasAll waits until all of them can be read: an API server that has just come back reads them from etcd first.
-func hasAll(t *testing.T, cluster framework.Cluster) {
+// waitForAllObjects waits until all ConfigMaps can be listed. A restarted API server must first load them from etcd.
+func waitForAllObjects(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
 	framework.Eventually(t, time.Minute, func() error {
 		found := &corev1.ConfigMapList{}
@@ -173,21 +173,21 @@ func hasAll(t *testing.T, cluster framework.Cluster) {
 	})
 }
 
-// backUp has a snapshot taken in time, of which a client that writes notices nothing.
+// backUp takes a snapshot and checks that it finishes in time and does not interrupt writes.
 func backUp(t *testing.T, cluster framework.Cluster) string {
 	t.Helper()
-	writer, asked := cluster.StartWriter(t), time.Now()
-	snapshot, taken := proven(t, cluster)
+	writer, start := cluster.StartWriter(t), time.Now()
+	snapshot, taken := takeVerifiedSnapshot(t, cluster)
 	longest := writer.Stop(t)
-	t.Logf("%s: a snapshot after %.0f s, proven after %.0f s; nothing could be written for %.1f s",
-		cluster.Name, taken.Seconds(), time.Since(asked).Seconds(), longest.Seconds())
+	t.Logf("%s: a snapshot after %.0f s, verified after %.0f s; longest write outage %.1f s",
+		cluster.Name, taken.Seconds(), time.Since(start).Seconds(), longest.Seconds())
 	assert.LessOrEqual(t, taken, backupTime)
 	assert.LessOrEqual(t, longest, time.Second)
 	return snapshot
 }
 
-// proven asks for a snapshot and waits until it is proven. taken is how soon it was there.
-func proven(t *testing.T, cluster framework.Cluster) (snapshot string, taken time.Duration) {
+// takeVerifiedSnapshot requests a snapshot and waits for its verification. taken excludes the verification time.
+func takeVerifiedSnapshot(t *testing.T, cluster framework.Cluster) (snapshot string, taken time.Duration) {
 	t.Helper()
 	last := func(which string) string {
 		name, _, err := unstructured.NestedString(
@@ -205,7 +205,7 @@ func proven(t *testing.T, cluster framework.Cluster) (snapshot string, taken tim
 	})
 	framework.Eventually(t, 5*time.Minute, func() error {
 		if last("lastVerified") != last("lastSnapshot") {
-			return errors.New("it is not proven")
+			return errors.New("the snapshot is not verified yet")
 		}
 		return nil
 	})
@@ -214,24 +214,24 @@ func proven(t *testing.T, cluster framework.Cluster) (snapshot string, taken tim
 	return last("lastVerified"), taken
 }
 
-// restoreLostData takes the volume of etcd away.
+// restoreLostData deletes the etcd volume and restores the snapshot.
 func restoreLostData(t *testing.T, cluster framework.Cluster, snapshot string) {
 	t.Helper()
 	machine := cluster.Machine(t)
-	o := &ordeal{Cluster: cluster, machine: machine}
-	o.process = o.hello(t)
+	f := &faultFixture{Cluster: cluster, machine: machine}
+	f.process = f.workloadProcess(t)
 	claim := "persistentvolumeclaim/data-" + cluster.Name + "-etcd-0"
 	lab.Kubectl(t, "delete", claim, "--wait=false")
 	lab.Kubectl(t, "patch", claim, "--type=merge", "--patch", `{"metadata":{"finalizers":null}}`)
 	lab.Kubectl(t, "delete", "pod", cluster.Name+"-etcd-0")
 	healthy := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "EtcdClusterHealthy"}
-	cluster.WaitForMessage(t, healthy.With("False"), "the volume of etcd is empty", time.Minute)
+	cluster.WaitForMessage(t, healthy.With("False"), "the etcd volume is empty", time.Minute)
 
 	lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/restore="+snapshot)
 	took := cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 	t.Logf("available again after %.0f s", took.Seconds())
 	assert.LessOrEqual(t, took, restoreTime)
-	hasAll(t, cluster)
+	waitForAllObjects(t, cluster)
 	cluster.WaitForAvailable(t, 5*time.Minute)
-	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
+	assert.Equal(t, f.process, f.workloadProcess(t), "the workload must not restart")
 }

@@ -18,72 +18,72 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
-// brokenSnapshot is what a bucket may return in the place of a snapshot.
+// brokenSnapshot is unusable content that a bucket returns for a snapshot.
 type brokenSnapshot struct {
 	name    string
 	content []byte
-	// proof and restore are what people read of it.
-	proof, restore string
+	// verify and restore are substrings of the expected condition messages.
+	verify, restore string
 }
 
-// threeMembers is a cluster whose etcd has that many, with something written to it.
+// threeMembers creates a cluster with three etcd members and writes the marker object.
 func threeMembers(t *testing.T, bucket string) framework.Cluster {
 	t.Helper()
-	cluster := lab.Create(t, "quorum", quick(), withoutWorkers(),
+	cluster := lab.Create(t, "quorum", fastStart(), withoutWorkers(),
 		framework.Patch("K0smotronControlPlane", `{spec: {backup: {bucket: `+bucket+`}, storage: {etcd: {replicas: 3}}}}`))
 	cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
-	etcdHas(t, cluster, 3)
-	writeOne(t, cluster)
+	scaleEtcd(t, cluster, 3)
+	writeMarker(t, cluster)
 	return cluster
 }
 
-// breakSnapshots: a snapshot that is cut short, encrypted with another key, or another cluster's is found by the proof, and refused
-// where etcd has lost most of its three members for good. The last proven one brings the cluster back, as docs/backup.md says.
+// breakSnapshots checks that verification and restore both reject a snapshot that is truncated, encrypted with another key,
+// or from another cluster. It then recovers from a permanent quorum loss with the last verified snapshot.
 func breakSnapshots(t *testing.T, bucket string, foreign []byte) {
 	t.Helper()
 	cluster := threeMembers(t, bucket)
 	var good string
 	if framework.LongRun() {
 		good = backUp(t, cluster)
-	} else { // Others run beside it.
-		good, _ = proven(t, cluster)
+	} else { // Skip the timing checks, because other scenarios run in parallel.
+		good, _ = takeVerifiedSnapshot(t, cluster)
 	}
 	broken := brokenSnapshots(t, good, foreign)
 
-	door, gives := framework.StartTamperingProxy(t, bucket)
-	keepIn := func(bucket string) {
+	proxy, serve := framework.StartTamperingProxy(t, bucket)
+	useBucket := func(bucket string) {
 		lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge",
 			"--patch", `{"spec":{"backup":{"bucket":`+bucket+`}}}`)
 	}
-	keepIn(door)
-	for _, one := range broken {
-		gives(one.content)
+	useBucket(proxy)
+	for _, tc := range broken {
+		serve(tc.content)
 		lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/backup=")
 		cluster.WaitForMessage(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "False"},
-			one.proof, 5*time.Minute)
+			tc.verify, 5*time.Minute)
 	}
-	keepIn(bucket)
+	useBucket(bucket)
 
 	loseQuorum(t, cluster)
 	restore := func(snapshot string) {
 		lab.Kubectl(t, "annotate", "--overwrite", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/restore="+snapshot)
 	}
-	for _, one := range broken {
-		snapshot := path.Join(path.Dir(good), one.name+".db")
-		require.NoError(t, os.WriteFile(lab.BucketFile(snapshot), one.content, 0o600))
+	for _, tc := range broken {
+		snapshot := path.Join(path.Dir(good), tc.name+".db")
+		require.NoError(t, os.WriteFile(lab.BucketFile(snapshot), tc.content, 0o600))
 		restore(snapshot)
-		cluster.WaitForMessage(t, etcdHealthy(cluster).With("False"), one.restore, 5*time.Minute)
+		cluster.WaitForMessage(t, etcdHealthy(cluster).With("False"), tc.restore, 5*time.Minute)
 	}
 	restore(good)
 	cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
-	assert.True(t, writeOne(t, cluster), "what was written is there")
-	clearGivenUp(t, cluster)
-	etcdHas(t, cluster, 3)
+	assert.True(t, writeMarker(t, cluster), "the marker must be restored")
+	deleteAbandonedMembers(t, cluster)
+	scaleEtcd(t, cluster, 3)
 }
 
 func brokenSnapshots(t *testing.T, good string, foreign []byte) []brokenSnapshot {
 	t.Helper()
-	sound, err := os.ReadFile(lab.BucketFile(good))
+	intact, err := os.ReadFile(lab.BucketFile(good))
 	require.NoError(t, err)
 	key, err := age.GenerateX25519Identity()
 	require.NoError(t, err)
@@ -92,8 +92,8 @@ func brokenSnapshots(t *testing.T, good string, foreign []byte) []brokenSnapshot
 	require.NoError(t, err)
 	require.NoError(t, writer.Close())
 	return []brokenSnapshot{
-		{"cut", sound[:len(sound)/2], "may be damaged", "may be damaged"},
+		{"truncated", intact[:len(intact)/2], "may be damaged", "may be damaged"},
 		{"key", encrypted.Bytes(), "is encrypted with another key", "is encrypted with another key"},
-		{"foreign", foreign, "is not that of this cluster", "is that of another cluster"},
+		{"foreign", foreign, "does not belong to this cluster", "belongs to another cluster"},
 	}
 }

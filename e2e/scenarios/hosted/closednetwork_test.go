@@ -24,8 +24,8 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machines"
 )
 
-// A machine that reaches its control plane and a proxy, and nothing else, becomes a worker: k0s is a blob of a registry, the
-// images of its pods are a bundle of a mirror, and the machine knows the authority of both from the config.
+// TestClosedNetwork joins a worker that can reach only its control plane and a proxy. It downloads k0s from an OCI registry
+// and an image bundle from a mirror, and trusts both through caBundle.
 func TestClosedNetwork(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.Parallel(t, time.Minute)
@@ -39,12 +39,12 @@ func TestClosedNetwork(t *testing.T) {
 	cluster := lab.Create(
 		t,
 		"closed",
-		quick(),
-		with(
+		fastStart(),
+		withManifests(
 			fmt.Sprintf("{apiVersion: v1, kind: ConfigMap, metadata: {name: closed-mirror, namespace: %s}, data: {ca.crt: %s}}",
 				framework.Namespace, strconv.Quote(mirror.authority)),
 		),
-		// Machines of the lab have the images from the beginning: this one begins without.
+		// Lab machines have preloaded images, which preK0sCommands deletes.
 		framework.Patch("K0sWorkerConfigTemplate", fmt.Sprintf(`{spec: {template: {spec: {
 			downloadURL: "oci://mirror.example.com/k0s/k0s@%s",
 			downloadOptions: null,
@@ -54,43 +54,43 @@ func TestClosedNetwork(t *testing.T) {
 			preK0sCommands: ["rm /var/lib/k0s/images/*"],
 		}}}}`, digest, sumOf(t, images), mirror.address)),
 	)
-	machine := closeOff(t, cluster, mirror.address)
+	machine := restrictEgress(t, cluster, mirror.address)
 	cluster.WaitForAvailable(t, 10*time.Minute)
 
 	for _, pods := range []string{"daemonset/kube-proxy", "deployment/coredns"} {
 		workload(t, cluster.Name, "--namespace=kube-system", "rollout", "status", pods, "--timeout=3m", "--request-timeout=0")
 	}
 	_, err = lab.Exec(t, machine, "curl", "--silent", "--show-error", "--noproxy", "*", "http://"+machines.DownloadAddress)
-	require.ErrorContains(t, err, "Failed to connect", "where other machines have k0s from")
+	require.ErrorContains(t, err, "Failed to connect", "the default download server must be unreachable")
 	bundles, err := lab.Exec(t, machine, "ls", "/var/lib/k0s/images")
 	require.NoError(t, err)
-	assert.Equal(t, "k0smotron-1.tar\n", bundles, "all that k0s could import")
+	assert.Equal(t, "k0smotron-1.tar\n", bundles, "the downloaded bundle must be the only image source")
 }
 
-// closeOff leaves two ways out to the one machine of a cluster, before it has booted: to its control plane, and to an address.
-func closeOff(t *testing.T, cluster framework.Cluster, address string) (machine string) {
+// restrictEgress limits the cluster's only machine to the control plane and address, before the machine boots.
+func restrictEgress(t *testing.T, cluster framework.Cluster, address string) (machine string) {
 	t.Helper()
 	var controlPlane string
 	framework.Eventually(t, 5*time.Minute, func() error {
 		controlPlane = lab.Kubectl(t, "get", "cluster", cluster.Name, "-o", "jsonpath={.spec.controlPlaneEndpoint.host}")
-		made := cluster.List(t, "Machine")
-		if controlPlane == "" || len(made) == 0 {
+		created := cluster.List(t, "Machine")
+		if controlPlane == "" || len(created) == 0 {
 			return errors.New("there is no endpoint or no Machine yet")
 		}
-		machine = made[0].GetName()
+		machine = created[0].GetName()
 		return nil
 	})
 	host, port, err := net.SplitHostPort(address)
 	require.NoError(t, err)
 	rules := "*filter\n"
-	for _, chain := range []string{"OUTPUT", "FORWARD"} { // What the machine sends, and what its pods do.
+	for _, chain := range []string{"OUTPUT", "FORWARD"} { // Traffic from the host and from its pods.
 		out := "--append " + chain + " --out-interface eth0 "
 		rules += out + "--destination " + controlPlane + " --jump ACCEPT\n" +
 			out + "--destination " + host + " --protocol tcp --dport " + port + " --jump ACCEPT\n" +
 			out + "--jump REJECT\n"
 	}
 	restore := command.InNetns("k0slab-"+machine, "iptables-restore", "--noflush")
-	framework.Eventually(t, 8*time.Minute, func() error { // Its network is there a moment before it is switched on.
+	framework.Eventually(t, 8*time.Minute, func() error { // The network namespace appears just before boot.
 		return command.RunWithStdin(t.Context(), strings.NewReader(rules+"COMMIT\n"), restore[0], restore[1:]...)
 	})
 	return machine

@@ -19,10 +19,10 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
-// A database that is full says so, and takes writes again when somebody has deleted what filled it.
+// TestFullDatabase checks that a full etcd is reported, and accepts writes again after objects are deleted.
 func TestFullDatabase(t *testing.T) {
 	lab.Parallel(t, 90*time.Second)
-	cluster := lab.Create(t, "full", quick(), withoutWorkers(),
+	cluster := lab.Create(t, "full", fastStart(), withoutWorkers(),
 		framework.Patch("K0smotronControlPlane", `{spec: {storage: {etcd: {persistence: {size: 1Gi}}}}}`))
 	available := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"}
 	cluster.WaitForCondition(t, available, 5*time.Minute)
@@ -34,17 +34,17 @@ func TestFullDatabase(t *testing.T) {
 			Data:       map[string]string{"ballast": strings.Repeat("x", 1<<19)},
 		})
 	}
-	// A defragmentation gives some room back, and that has to fill up, too.
+	// Keep writing after the first rejection, because defragmentation frees some space.
 	const full = "the database is full"
-	saysFull := func() bool { // On a busy host etcd is also not ready for a moment, which is not what is awaited.
+	reportsFull := func() bool { // Match the message, because load alone can briefly make etcd unhealthy.
 		now, _ := progress.Condition(cluster.Get(t, controlPlane, cluster.Name), healthy.Type)
 		return strings.Contains(now.Message, full)
 	}
 	const exceeded = "database space exceeded"
 	var err error
 	var ballast []string
-	refused := func() bool { return err != nil && strings.Contains(err.Error(), exceeded) } // A write can also time out.
-	for i := 0; i < 1000 && (!refused() || !saysFull()); i++ {
+	rejected := func() bool { return err != nil && strings.Contains(err.Error(), exceeded) } // A write can also time out.
+	for i := 0; i < 1000 && (!rejected() || !reportsFull()); i++ {
 		ballast = append(ballast, fmt.Sprintf("ballast-%d", i))
 		if err = write(ballast[i]); err != nil {
 			time.Sleep(time.Second)
@@ -54,7 +54,7 @@ func TestFullDatabase(t *testing.T) {
 	cluster.WaitForMessage(t, healthy.With("False"), full, 40*time.Second)
 
 	deadline := time.Now().Add(time.Minute)
-	for _, name := range ballast { // A request for all would read them all first, which takes longer than the client waits.
+	for _, name := range ballast { // DeleteAllOf would read all objects first and time out.
 		object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
 		framework.Eventually(t, time.Until(deadline), func() error {
 			return client.IgnoreNotFound(workload.Delete(t.Context(), object))

@@ -19,170 +19,170 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
-// away is how long nothing can be written in a move, or when the node of the only pod of k0s is lost.
-const away = 90 * time.Second
+// maxFailoverOutage is the longest acceptable write outage during a move or after losing the node of the only k0s pod.
+const maxFailoverOutage = 90 * time.Second
 
-// TestElsewhere: a cluster moves to a second management cluster, lives there while one node after the other loses its power, and comes
-// back under power cuts. A client writes all the time, and the workload runs on. Most of it waits for the clocks of Kubernetes, and all
-// of it wants the lab for itself.
-func TestElsewhere(t *testing.T) {
+// TestCrossClusterMove moves a cluster to a second management cluster, cuts the power of each node there, and moves it back
+// during more power cuts. A client writes and a workload runs throughout. The test mostly waits for Kubernetes timeouts and
+// needs exclusive use of the lab.
+func TestCrossClusterMove(t *testing.T) {
 	if !framework.LongRun() {
 		t.Skip("skipped: it takes a quarter of an hour; LONG=1 runs it")
 	}
 	lab.RequireRealK0s(t)
-	there := lab.CreateSecondary(t)
-	there.AddDisks(t, there.Nodes...)
-	o := newOrdeal(
+	secondary := lab.CreateSecondary(t)
+	secondary.AddDisks(t, secondary.Nodes...)
+	f := newFaultFixture(
 		t,
-		"travels",
+		"moving",
 		framework.Patch("K0smotronControlPlane", `{spec: {backup: {bucket: `+lab.StartBucket(t)+`}}}`),
 	)
 	lab.Kubectl(t, "label", "secret", "snapshots", "clusterctl.cluster.x-k8s.io/move=")
-	address := lab.Kubectl(t, "get", "k0smotroncontrolplane", o.Name, "-o", "jsonpath={.spec.controlPlaneEndpoint.host}")
-	visit := visit{ordeal: o, there: there}
+	address := lab.Kubectl(t, "get", "k0smotroncontrolplane", f.Name, "-o", "jsonpath={.spec.controlPlaneEndpoint.host}")
+	move := moveFixture{faultFixture: f, secondary: secondary}
 
-	visit.announce(t)
-	visit.moveTo(t, there.Lab)
-	giveBack := there.TakeOverAddress(t, address)
-	visit.isBack(t, "moved", away)
+	move.requestMove(t)
+	move.moveTo(t, secondary.Lab)
+	releaseAddress := secondary.TakeOverAddress(t, address)
+	move.waitForRecovery(t, "moved", maxFailoverOutage)
 
-	visit.onlyMemberLosesItsNode(t)
-	visit.membersLoseTheirNodes(t)
-	visit.nodeIsLostForGood(t)
+	move.powerCycleSingleMember(t)
+	move.powerCycleEachMember(t)
+	move.failNodePermanently(t)
 
-	visit.announce(t)
-	time.Sleep(byChance(t, 25*time.Second))
-	there.PowerCut(t, append([]string{there.ManagerNode}, there.Nodes...)...)()
-	visit.cutOffMove(t)
-	visit.moveTo(t, lab)
-	giveBack()
-	time.Sleep(byChance(t, 8*time.Second))
+	move.requestMove(t)
+	time.Sleep(randomDelay(t, 25*time.Second))
+	secondary.PowerCut(t, append([]string{secondary.ManagerNode}, secondary.Nodes...)...)()
+	move.interruptMove(t)
+	move.moveTo(t, lab)
+	releaseAddress()
+	time.Sleep(randomDelay(t, 8*time.Second))
 	lab.KillManager(t, framework.ControlPlaneManager)
-	own := "--selector=cluster.x-k8s.io/cluster-name=" + o.Name
+	own := "--selector=cluster.x-k8s.io/cluster-name=" + f.Name
 	lab.Kubectl(t, "delete", "pods", own, "--grace-period=0", "--force")
-	visit.isBack(t, "moved back, with power cuts before, in and after clusterctl", 15*time.Minute)
-	assert.Empty(t, there.Kubectl(t, "get", "deployments,statefulsets", own, "-o", "name"), "what could serve beside it")
-	o.writer.Stop(t)
+	move.waitForRecovery(t, "moved back, with power cuts before, during and after clusterctl", 15*time.Minute)
+	assert.Empty(t, secondary.Kubectl(t, "get", "deployments,statefulsets", own, "-o", "name"), "no second copy may remain")
+	f.writer.Stop(t)
 }
 
-// visit is the ordeal of a cluster in another management cluster.
-type visit struct {
-	*ordeal
+// moveFixture is a faultFixture with a second management cluster.
+type moveFixture struct {
+	*faultFixture
 
-	there framework.SecondaryLab
+	secondary framework.SecondaryLab
 }
 
-func byChance(t *testing.T, most time.Duration) time.Duration {
+func randomDelay(t *testing.T, limit time.Duration) time.Duration {
 	t.Helper()
-	after := rand.N(most)
+	after := rand.N(limit)
 	t.Logf("the power is cut after %.1f s", after.Seconds())
 	return after
 }
 
-func (v visit) announce(t *testing.T) {
+func (m moveFixture) requestMove(t *testing.T) {
 	t.Helper()
-	v.Lab().Kubectl(t, "annotate", "k0smotroncontrolplane", v.Name, "k0smotron.io/move=")
+	m.Lab().Kubectl(t, "annotate", "k0smotroncontrolplane", m.Name, "k0smotron.io/move=")
 }
 
-func (v visit) awaitData(t *testing.T) {
+func (m moveFixture) waitForFinalSnapshot(t *testing.T) {
 	t.Helper()
-	v.Lab().Kubectl(t, "wait", "k0smotroncontrolplane", v.Name, "--timeout=15m",
+	m.Lab().Kubectl(t, "wait", "k0smotroncontrolplane", m.Name, "--timeout=15m",
 		`--for=jsonpath={.metadata.annotations.k0smotron\.io/moved-data}`)
 }
 
-func (v visit) clusterctl(ctx context.Context, to *framework.Lab) error {
-	_, err := v.Lab().Clusterctl(ctx, "move", "--namespace="+framework.Namespace, "--to-kubeconfig="+to.Paths.Kubeconfig())
+func (m moveFixture) clusterctl(ctx context.Context, to *framework.Lab) error {
+	_, err := m.Lab().Clusterctl(ctx, "move", "--namespace="+framework.Namespace, "--to-kubeconfig="+to.Paths.Kubeconfig())
 	return err
 }
 
-func (v visit) moveTo(t *testing.T, to *framework.Lab) {
+func (m moveFixture) moveTo(t *testing.T, to *framework.Lab) {
 	t.Helper()
-	v.awaitData(t)
-	require.NoError(t, v.clusterctl(t.Context(), to))
-	v.Cluster = v.In(to)
+	m.waitForFinalSnapshot(t)
+	require.NoError(t, m.clusterctl(t.Context(), to))
+	m.Cluster = m.In(to)
 }
 
-// cutOffMove kills clusterctl when the control plane is in both management clusters.
-func (v visit) cutOffMove(t *testing.T) {
+// interruptMove kills clusterctl while the control plane exists in both management clusters.
+func (m moveFixture) interruptMove(t *testing.T) {
 	t.Helper()
-	v.awaitData(t)
+	m.waitForFinalSnapshot(t)
 	ctx, kill := context.WithCancel(t.Context())
 	defer kill()
-	ended := make(chan error, 1)
-	go func() { ended <- v.clusterctl(ctx, lab) }()
-	lab.Kubectl(t, "wait", "k0smotroncontrolplane", v.Name, "--for=create", "--timeout=3m")
+	done := make(chan error, 1)
+	go func() { done <- m.clusterctl(ctx, lab) }()
+	lab.Kubectl(t, "wait", "k0smotroncontrolplane", m.Name, "--for=create", "--timeout=3m")
 	kill()
-	require.Error(t, <-ended)
-	v.Unpause(t) // As docs/move.md says.
+	require.Error(t, <-done)
+	m.Unpause(t) // The documented step after an interrupted move.
 }
 
-// isBack waits until all is well, and takes down how long nothing could be written.
-func (v visit) isBack(t *testing.T, what string, most time.Duration) {
+// waitForRecovery waits until the cluster is healthy and records the write outage.
+func (m moveFixture) waitForRecovery(t *testing.T, name string, limit time.Duration) {
 	t.Helper()
-	took := framework.Eventually(t, 2*recovery, func() error { return v.asBefore(t, nil) })
-	assert.Equal(t, v.process, v.hello(t), "the process of the workload, and when it started")
-	v.takeDown(t, happening{what: what, most: most}, took)
-	v.seen = nil
+	took := framework.Eventually(t, 2*recoveryTimeout, func() error { return m.checkRecovered(t, nil) })
+	assert.Equal(t, m.process, m.workloadProcess(t), "the workload must not restart")
+	m.recordResult(t, fault{name: name, maxOutage: limit}, took)
+	m.seen = nil
 }
 
-// runK0sOn moves the pod of k0s to a node, where nothing holds it afterwards.
-func (v visit) runK0sOn(t *testing.T, node string) {
+// runK0sOn reschedules the k0s pod to a node without pinning it there.
+func (m moveFixture) runK0sOn(t *testing.T, node string) {
 	t.Helper()
 	others := "--selector=kubernetes.io/hostname!=" + node
-	v.there.Kubectl(t, "cordon", others)
-	v.there.Kubectl(t, "delete", "pods", "--selector="+podsOf(v.Cluster))
-	v.isBack(t, "the pod of k0s deleted", away)
-	v.there.Kubectl(t, "uncordon", others)
+	m.secondary.Kubectl(t, "cordon", others)
+	m.secondary.Kubectl(t, "delete", "pods", "--selector="+podsOf(m.Cluster))
+	m.waitForRecovery(t, "k0s pod deleted", maxFailoverOutage)
+	m.secondary.Kubectl(t, "uncordon", others)
 }
 
-func (v visit) nodesOfEtcd(t *testing.T) []string {
+func (m moveFixture) nodesOfEtcd(t *testing.T) []string {
 	t.Helper()
-	return strings.Fields(v.there.Kubectl(t, "get", "pods", "--selector", etcdOf(v.Cluster), "-o",
+	return strings.Fields(m.secondary.Kubectl(t, "get", "pods", "--selector", etcdOf(m.Cluster), "-o",
 		"jsonpath={.items[*].spec.nodeName}"))
 }
 
-func (v visit) onlyMemberLosesItsNode(t *testing.T) {
+func (m moveFixture) powerCycleSingleMember(t *testing.T) {
 	t.Helper()
-	node := v.nodesOfEtcd(t)[0]
-	switchOn := v.there.PowerCut(t, node)
-	v.WaitForCondition(t, available(v.Cluster).With("False"), away)
-	v.WaitForMessage(t, etcdHealthy(v.Cluster).With("False"), node, away)
+	node := m.nodesOfEtcd(t)[0]
+	switchOn := m.secondary.PowerCut(t, node)
+	m.WaitForCondition(t, available(m.Cluster).With("False"), maxFailoverOutage)
+	m.WaitForMessage(t, etcdHealthy(m.Cluster).With("False"), node, maxFailoverOutage)
 	switchOn()
-	v.isBack(t, "the node of the only member without power, and switched on again", 0)
+	m.waitForRecovery(t, "node of the only etcd member power-cycled", 0)
 }
 
-func (v visit) membersLoseTheirNodes(t *testing.T) {
+func (m moveFixture) powerCycleEachMember(t *testing.T) {
 	t.Helper()
-	etcdHas(t, v.Cluster, 3)
-	v.isBack(t, "three members", memberGone)
-	v.runK0sOn(t, v.there.ManagerNode)
-	for i, node := range v.nodesOfEtcd(t) {
+	scaleEtcd(t, m.Cluster, 3)
+	m.waitForRecovery(t, "three members", maxMemberOutage)
+	m.runK0sOn(t, m.secondary.ManagerNode)
+	for i, node := range m.nodesOfEtcd(t) {
 		if i > 0 {
-			time.Sleep(30 * time.Second) // So long DNS has the old address of the member before: that would be two failures.
+			time.Sleep(30 * time.Second) // Wait out the previous member's DNS TTL to avoid two simultaneous failures.
 		}
-		switchOn := v.there.PowerCut(t, node)
-		v.WaitForMessage(t, etcdHealthy(v.Cluster).With("True"), node, away)
+		switchOn := m.secondary.PowerCut(t, node)
+		m.WaitForMessage(t, etcdHealthy(m.Cluster).With("True"), node, maxFailoverOutage)
 		switchOn()
-		etcdHas(t, v.Cluster, 3)
-		v.isBack(t, "the node of one of three members without power, and switched on again", memberGone)
+		scaleEtcd(t, m.Cluster, 3)
+		m.waitForRecovery(t, "node of one of three etcd members power-cycled", maxMemberOutage)
 	}
 }
 
-// nodeIsLostForGood with a member and the pod of k0s: both are replaced before anybody does anything.
-func (v visit) nodeIsLostForGood(t *testing.T) {
+// failNodePermanently checks that an etcd member and the k0s pod on a lost node are replaced automatically.
+func (m moveFixture) failNodePermanently(t *testing.T) {
 	t.Helper()
-	node := v.there.Nodes[0]
-	v.runK0sOn(t, node)
-	v.there.AddDisks(t, v.there.ManagerNode)
-	switchOn := v.there.PowerCut(t, node)
+	node := m.secondary.Nodes[0]
+	m.runK0sOn(t, node)
+	m.secondary.AddDisks(t, m.secondary.ManagerNode)
+	switchOn := m.secondary.PowerCut(t, node)
 	framework.Eventually(t, 10*time.Minute, func() error {
-		if !slices.Contains(v.nodesOfEtcd(t), v.there.ManagerNode) {
-			return errors.Join(errors.New("there is no new member"), v.look(t))
+		if !slices.Contains(m.nodesOfEtcd(t), m.secondary.ManagerNode) {
+			return errors.Join(errors.New("there is no new member"), m.checkConditions(t))
 		}
 		return nil
 	})
-	v.there.Kubectl(t, "taint", "node", node, "node.kubernetes.io/out-of-service=:NoExecute") // Its pods and claims go.
-	etcdHas(t, v.Cluster, 3)
+	m.secondary.Kubectl(t, "taint", "node", node, "node.kubernetes.io/out-of-service=:NoExecute") // Releases its pods and PVCs.
+	scaleEtcd(t, m.Cluster, 3)
 	switchOn()
-	v.isBack(t, "the node of a member and of k0s lost until both are replaced", away)
+	m.waitForRecovery(t, "node with an etcd member and the k0s pod lost", maxFailoverOutage)
 }

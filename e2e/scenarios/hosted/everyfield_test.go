@@ -14,30 +14,30 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// effect is what fields of a K0sWorkerConfig do, and where that is seen.
+// effect is the observable result of setting some K0sWorkerConfig fields.
 type effect struct {
 	// fields are paths below spec, without the indexes of lists.
 	fields string
-	// seen is the place, look what is asked there.
-	seen place
-	look string
-	// says is part of the answer. Names in ${} are filled in.
-	says string
+	// source is where to observe the result. query is the command or JSONPath to evaluate there.
+	source effectSource
+	query  string
+	// want is a substring of the expected output. ${} placeholders are substituted.
+	want string
 }
 
-type place int
+type effectSource int
 
 const (
-	// onMachine runs a command for sh.
-	onMachine place = iota
-	// onNode and onSecret print a path of the Node, and of the Secret with the bootstrap data.
+	// onMachine runs a shell command on the machine.
+	onMachine effectSource = iota
+	// onNode and onSecret evaluate a JSONPath on the Node and on the bootstrap data Secret.
 	onNode
 	onSecret
-	// byMirror is what the mirror was asked for.
+	// byMirror reads the mirror's request log.
 	byMirror
 )
 
-// effects are those of testdata/every-field.yaml.
+// effects lists the expected results of testdata/every-field.yaml.
 var effects = []effect{
 	{"version k0sBuild k0sInstallDir", onMachine, "/opt/k0s/k0s version", "v1.36.3+k0s.2"},
 	{
@@ -99,37 +99,37 @@ var effects = []effect{
 	{"files.contentFrom.configMapRef", onMachine, "cat /srv/public", "from a ConfigMap"},
 }
 
-// withoutEffect are the fields that the worker does not have, and why.
-var withoutEffect = map[string]string{
-	"caBundle.contentFrom":                       "excludes caBundle.content; TestClosedNetwork has it",
-	"customUserDataRef":                          "is always refused",
+// untestedFields maps the fields that every-field.yaml omits to the reason.
+var untestedFields = map[string]string{
+	"caBundle.contentFrom":                       "excludes caBundle.content; TestClosedNetwork covers it",
+	"customUserDataRef":                          "is always rejected",
 	"diskSetup.filesystems.replaceFS":            "is for the temporary disks of Azure",
-	"diskSetup.partitions":                       "needs a disk, which a container has not",
-	"ignition":                                   "is always refused",
+	"diskSetup.partitions":                       "needs a real disk",
+	"ignition":                                   "is always rejected",
 	"nodeAddress":                                "needs a second interface; TestVirtualIP covers it",
-	"postStartCommands":                          "is always refused",
+	"postStartCommands":                          "is always rejected",
 	"preInstalledK0s":                            "excludes downloadURL",
-	"preStartCommands":                           "is always refused",
+	"preStartCommands":                           "is always rejected",
 	"provisioner.customUserDataRef.configMapRef": "excludes secretRef",
 	"provisioner.ignition":                       "the machines of the lab read cloud-config",
-	"tunneling":                                  "is always refused",
+	"tunneling":                                  "is always rejected",
 }
 
-// shape is as much of a schema as names fields.
-type shape struct {
-	Properties map[string]shape
-	Items      *shape
+// fieldSchema is the part of an OpenAPI schema that lists fields.
+type fieldSchema struct {
+	Properties map[string]fieldSchema
+	Items      *fieldSchema
 }
 
-// specOf is the schema of spec in the CRD of a provider.
-func specOf(t *testing.T, provider, crd string) shape {
+// specOf returns the schema of spec in a provider's CRD.
+func specOf(t *testing.T, provider, crd string) fieldSchema {
 	t.Helper()
 	text, err := os.ReadFile("../../testdata/repository/" + provider + "/config/crd/bases/" + crd + ".yaml")
 	require.NoError(t, err)
 	var parsed struct {
 		Spec struct {
 			Versions []struct {
-				Schema struct{ OpenAPIV3Schema shape }
+				Schema struct{ OpenAPIV3Schema fieldSchema }
 			}
 		}
 	}
@@ -137,8 +137,8 @@ func specOf(t *testing.T, provider, crd string) shape {
 	return parsed.Spec.Versions[0].Schema.OpenAPIV3Schema.Properties["spec"]
 }
 
-// leaves are the paths of all fields without fields of their own.
-func (s shape) leaves(path string) []string {
+// leaves returns the paths of all fields that have no subfields.
+func (s fieldSchema) leaves(path string) []string {
 	if s.Items != nil {
 		return s.Items.leaves(path)
 	}
@@ -152,17 +152,17 @@ func (s shape) leaves(path string) []string {
 	return found
 }
 
-// TestEveryFieldIsLookedAt: whoever adds a field for machines shows what it does on a real one, or says why that cannot be.
-func TestEveryFieldIsLookedAt(t *testing.T) {
-	known := slices.Collect(maps.Keys(withoutEffect))
+// Every K0sWorkerConfig field must be tested on a real machine or be listed in untestedFields.
+func TestEveryWorkerFieldIsCovered(t *testing.T) {
+	known := slices.Collect(maps.Keys(untestedFields))
 	for _, effect := range effects {
 		known = append(known, strings.Fields(effect.fields)...)
 	}
 	used := map[string]bool{}
 	for _, leaf := range specOf(t, "bootstrap", "bootstrap.cluster.x-k8s.io_k0sworkerconfigs").leaves("") {
-		// A reference is one thing, whatever it is made of.
+		// Listing a field also covers its subfields.
 		i := slices.IndexFunc(known, func(field string) bool { return strings.HasPrefix(leaf+".", field+".") })
-		if assert.GreaterOrEqual(t, i, 0, "spec.%s is in neither effects nor withoutEffect", leaf) {
+		if assert.GreaterOrEqual(t, i, 0, "spec.%s is in neither effects nor untestedFields", leaf) {
 			used[known[i]] = true
 		}
 	}

@@ -23,7 +23,7 @@ import (
 
 const everyField = "testdata/every-field.yaml"
 
-// A worker with every field at once joins, and each of them does what it says.
+// TestEveryField joins a worker that sets all compatible fields and checks the effect of each.
 func TestEveryField(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.Parallel(t, time.Minute)
@@ -43,7 +43,7 @@ func TestEveryField(t *testing.T) {
 	manifests, err := os.ReadFile(everyField)
 	require.NoError(t, err)
 
-	cluster := lab.Create(t, "fields", quick(), with(strings.NewReplacer(values...).Replace(string(manifests))),
+	cluster := lab.Create(t, "fields", fastStart(), withManifests(strings.NewReplacer(values...).Replace(string(manifests))),
 		framework.Patch("MachineDeployment",
 			`{spec: {template: {spec: {bootstrap: {configRef: {name: fields-every}}}}}}`),
 		framework.Patch("K0smotronControlPlane", `[{op: add, path: /spec/k0sConfig/spec/workerProfiles/-, value: {
@@ -54,11 +54,11 @@ func TestEveryField(t *testing.T) {
 	filled := strings.NewReplacer(append(values, "${MACHINE}", machine)...)
 	for _, effect := range effects {
 		t.Run(effect.fields, func(t *testing.T) {
-			want := filled.Replace(effect.says)
-			framework.Eventually(t, time.Minute, func() error { // Commands and imports go on when the Node is ready.
-				got, err := effect.see(t, cluster, machine, mirror)
+			want := filled.Replace(effect.want)
+			framework.Eventually(t, time.Minute, func() error { // Commands and imports may finish after the Node is ready.
+				got, err := effect.observe(t, cluster, machine, mirror)
 				if err == nil && !strings.Contains(got, want) {
-					err = fmt.Errorf("%s says %q, not %q", effect.look, got, want)
+					err = fmt.Errorf("%s returned %q, want %q", effect.query, got, want)
 				}
 				return err
 			})
@@ -66,19 +66,19 @@ func TestEveryField(t *testing.T) {
 	}
 }
 
-// see looks at an effect where it is seen.
-func (e effect) see(t *testing.T, cluster framework.Cluster, machine string, mirror *mirror) (string, error) {
+// observe returns the output of the effect's query.
+func (e effect) observe(t *testing.T, cluster framework.Cluster, machine string, mirror *mirror) (string, error) {
 	t.Helper()
-	switch e.seen {
+	switch e.source {
 	case onMachine:
-		return lab.Exec(t, machine, "sh", "-c", e.look)
+		return lab.Exec(t, machine, "sh", "-c", e.query)
 	case onNode:
-		return workload(t, cluster.Name, "get", "node", machine, "-o", "jsonpath="+e.look), nil
+		return workload(t, cluster.Name, "get", "node", machine, "-o", "jsonpath="+e.query), nil
 	case onSecret:
 		secret := lab.Kubectl(t, "get", "machine", machine, "-o", "jsonpath={.spec.bootstrap.dataSecretName}")
-		return lab.Kubectl(t, "get", "secret", secret, "-o", "jsonpath="+e.look), nil
+		return lab.Kubectl(t, "get", "secret", secret, "-o", "jsonpath="+e.query), nil
 	case byMirror:
-		return mirror.wasAsked(), nil
+		return mirror.requestLog(), nil
 	}
-	return "", fmt.Errorf("there is no place %d", e.seen)
+	return "", fmt.Errorf("unknown source %d", e.source)
 }

@@ -23,176 +23,176 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 )
 
-// claims is the part with the only volume of etcd.
-const claims = "persistentvolumeclaims etcd"
+// etcdClaimGroup is the key of the etcd PVC in childGroups.
+const etcdClaimGroup = "persistentvolumeclaims etcd"
 
-// happenings are those that are more than the deletion of an object.
-func (o *ordeal) happenings(t *testing.T) []happening {
+// faults returns the faults other than a simple deletion of child objects.
+func (f *faultFixture) faults(t *testing.T) []fault {
 	t.Helper()
-	pods := "--selector=k0smotron.io/role,cluster.x-k8s.io/cluster-name=" + o.Name
-	return []happening{
+	pods := "--selector=k0smotron.io/role,cluster.x-k8s.io/cluster-name=" + f.Name
+	return []fault{
 		{
-			what: "all pods killed at once",
-			does: func(t *testing.T) { lab.Kubectl(t, "delete", "pods", pods, "--grace-period=0", "--force") },
+			name:   "all pods killed",
+			inject: func(t *testing.T) { lab.Kubectl(t, "delete", "pods", pods, "--grace-period=0", "--force") },
 		},
 		{
-			what: "the node drained, and no other there",
-			does: func(t *testing.T) {
+			name: "only node drained",
+			inject: func(t *testing.T) {
 				t.Cleanup(func() { lab.Kubectl(t, "uncordon", layout.NodeName) })
 				lab.Kubectl(t, "drain", layout.NodeName, "--pod-selector="+strings.TrimPrefix(pods, "--selector="),
 					"--delete-emptydir-data", "--timeout=2m")
 			},
-			says: "cannot be scheduled", mend: "a node on which pods may run",
-			mends: func(t *testing.T) { lab.Kubectl(t, "uncordon", layout.NodeName) },
+			want: "cannot be scheduled", fixName: "uncordon the node",
+			fix: func(t *testing.T) { lab.Kubectl(t, "uncordon", layout.NodeName) },
 		},
 		{
-			what: "no manager while all pods are deleted",
-			does: func(t *testing.T) {
+			name: "all pods deleted while the manager is down",
+			inject: func(t *testing.T) {
 				start := lab.StopManager(t, framework.ControlPlaneManager)
 				lab.Kubectl(t, "delete", "pods", pods)
-				o.writer.LongestOutage(t, recovery)
+				f.writer.LongestOutage(t, recoveryTimeout)
 				start()
 			},
 		},
-		o.addressTaken(t),
-		o.imageGone(t),
-		o.claimDeleted(t),
+		f.addressTaken(t),
+		f.imageGone(t),
+		f.claimDeleted(t),
 	}
 }
 
-// addressTaken: somebody else has the address by the time the Service is made again.
-func (o *ordeal) addressTaken(t *testing.T) happening {
+// addressTaken assigns the endpoint address to another Service before the API Service is recreated.
+func (f *faultFixture) addressTaken(t *testing.T) fault {
 	t.Helper()
-	address := lab.Kubectl(t, "get", "k0smotroncontrolplane", o.Name, "-o", "jsonpath={.spec.controlPlaneEndpoint.host}")
+	address := lab.Kubectl(t, "get", "k0smotroncontrolplane", f.Name, "-o", "jsonpath={.spec.controlPlaneEndpoint.host}")
 	free := func(t *testing.T) { lab.Kubectl(t, "delete", "service", "thief", "--ignore-not-found") }
-	return happening{
-		what: "the address taken by another Service",
-		does: func(t *testing.T) {
-			// The manager runs on, and so do the connections that it has.
-			lab.Kubectl(t, "patch", "cluster", o.Name, "--type=merge", "--patch", `{"spec":{"paused":true}}`)
-			defer o.Unpause(t)
-			o.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: o.Name, Type: "Paused", Status: "True"}, noticed)
-			lab.Kubectl(t, "delete", "service", o.Name+"-api")
+	return fault{
+		name: "address taken by another Service",
+		inject: func(t *testing.T) {
+			// Pause the Cluster instead of stopping the manager, so that the manager keeps its open connections.
+			lab.Kubectl(t, "patch", "cluster", f.Name, "--type=merge", "--patch", `{"spec":{"paused":true}}`)
+			defer f.Unpause(t)
+			f.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: f.Name, Type: "Paused", Status: "True"}, reportTimeout)
+			lab.Kubectl(t, "delete", "service", f.Name+"-api")
 			t.Cleanup(func() { free(t) })
 			require.NoError(t, mgmt.Apply(t.Context(), lab.Paths, fmt.Sprintf(`{apiVersion: v1, kind: Service,
 				metadata: {name: thief, namespace: %s},
 				spec: {type: LoadBalancer, loadBalancerIP: %s, ports: [{port: 80}]}}`, framework.Namespace, address)))
 			lab.Kubectl(t, "wait", "service/thief", "--for=jsonpath={.status.loadBalancer.ingress}", "--timeout=1m")
 		},
-		says: "make " + address + " free", mend: "make it free, delete the Service",
-		mends: func(t *testing.T) {
+		want: "release " + address, fixName: "release the address, delete the Service",
+		fix: func(t *testing.T) {
 			free(t)
-			lab.Kubectl(t, "delete", "service", o.Name+"-api")
+			lab.Kubectl(t, "delete", "service", f.Name+"-api")
 		},
 	}
 }
 
-// imageGone: a pod has to start again, and neither its node nor a registry has the image.
-func (o *ordeal) imageGone(t *testing.T) happening {
+// imageGone restarts the k0s pod while its image is neither on the node nor in a registry.
+func (f *faultFixture) imageGone(t *testing.T) fault {
 	t.Helper()
 	const kept = "lab.k0smotron.io/kept:v1"
-	image := lab.Kubectl(t, "get", "pods", "--selector="+podsOf(o.Cluster), "-o",
+	image := lab.Kubectl(t, "get", "pods", "--selector="+podsOf(f.Cluster), "-o",
 		`jsonpath={.items[0].spec.containers[?(@.name=="k0s")].image}`)
-	back := func(t *testing.T) { images(t, "tag", "--force", kept, image) }
-	return happening{
-		what: "the image gone, and the pod deleted",
-		does: func(t *testing.T) {
+	revert := func(t *testing.T) { images(t, "tag", "--force", kept, image) }
+	return fault{
+		name: "pod deleted while its image is unavailable",
+		inject: func(t *testing.T) {
 			images(t, "tag", "--force", image, kept)
 			images(t, "remove", image)
-			lab.Kubectl(t, "delete", "pods", "--selector="+podsOf(o.Cluster))
+			lab.Kubectl(t, "delete", "pods", "--selector="+podsOf(f.Cluster))
 		},
-		says: "ImagePullBackOff", mend: "the image in the registry", mends: back,
+		want: "ImagePullBackOff", fixName: "restore the image", fix: revert,
 	}
 }
 
-// images does something to those of the management cluster's node.
+// images runs "ctr images" on the management cluster's node.
 func images(t *testing.T, args ...string) {
 	t.Helper()
 	args = append([]string{"--address", lab.Paths.ContainerdSocket(), "--namespace", "k8s.io", "images"}, args...)
 	require.NoError(t, command.Run(t.Context(), "ctr", args...))
 }
 
-// claimDeleted: the claim of etcd goes as soon as its pod does.
-func (o *ordeal) claimDeleted(t *testing.T) happening {
+// claimDeleted deletes the etcd PVC while its pod is running.
+func (f *faultFixture) claimDeleted(t *testing.T) fault {
 	t.Helper()
-	return happening{
-		what: "the claim of etcd deleted",
-		does: func(t *testing.T) {
-			lab.Kubectl(t, "delete", "persistentvolumeclaim", "data-"+o.Name+"-etcd-0", "--wait=false")
+	return fault{
+		name: "etcd PVC deleted",
+		inject: func(t *testing.T) {
+			lab.Kubectl(t, "delete", "persistentvolumeclaim", "data-"+f.Name+"-etcd-0", "--wait=false")
 		},
-		says: "is being deleted", mend: "a new claim for the volume, as documented",
-		mends: func(t *testing.T) { o.documented(t, "When the claim was deleted") },
+		want: "is being deleted", fixName: "rebind the volume as documented",
+		fix: func(t *testing.T) { f.runRunbook(t, "When the claim was deleted") },
 	}
 }
 
-// documented does what the page about storage says below a heading.
-func (o *ordeal) documented(t *testing.T, heading string) {
+// runRunbook runs the commands under a heading of the troubleshooting page.
+func (f *faultFixture) runRunbook(t *testing.T, heading string) {
 	t.Helper()
 	commands := page.Commands(t, filepath.Join(lab.Paths.Repo, "docs", "troubleshooting", "hosted.md"), heading)
 	require.NoError(t, command.Run(t.Context(), "env", "KUBECONFIG="+lab.Paths.Kubeconfig(),
 		"PATH="+filepath.Dir(lab.Paths.Kubernetes("kubectl"))+":"+os.Getenv("PATH"),
-		"sh", "-ec", strings.ReplaceAll(commands, "<cluster>", o.Name)))
+		"sh", "-ec", strings.ReplaceAll(commands, "<cluster>", f.Name)))
 }
 
-// getsWrong gives a field a wrong value. Either that is refused, or a condition says what is wrong, and the value is put back.
-func (o *ordeal) getsWrong(t *testing.T, w wrong) {
+// setWrongValue checks that a wrong value is either rejected at admission, or reported in a condition and can be reverted.
+func (f *faultFixture) setWrongValue(t *testing.T, w wrongValue) {
 	t.Helper()
-	what := "`" + w.field + ": " + strings.Join(strings.Fields(w.value), " ") + "`"
+	name := "`" + w.field + ": " + strings.Join(strings.Fields(w.value), " ") + "`"
 	patch := []string{
-		"--namespace", framework.Namespace, "patch", "k0smotroncontrolplane", o.Name, "--type=merge",
+		"--namespace", framework.Namespace, "patch", "k0smotroncontrolplane", f.Name, "--type=merge",
 		"--patch", `{"spec":{"` + w.field + `":` + w.value + `}}`,
 	}
 	_, err := mgmt.Kubectl(t.Context(), lab.Paths, append(patch, "--dry-run=server")...)
 	if err != nil {
-		t.Run(what, func(t *testing.T) {
-			require.NotEmpty(t, w.says, err.Error())
-			assert.ErrorContains(t, err, w.says)
-			o.row(what, "refused: "+strings.Join(strings.Fields(err.Error()), " "), "nothing", "0 s", "0.0 s")
+		t.Run(name, func(t *testing.T) {
+			require.NotEmpty(t, w.want, err.Error())
+			assert.ErrorContains(t, err, w.want)
+			f.row(name, "rejected: "+strings.Join(strings.Fields(err.Error()), " "), "nothing", "0 s", "0.0 s")
 		})
 		return
 	}
-	spec, err := json.Marshal(o.Get(t, controlPlane, o.Name).Object["spec"])
+	spec, err := json.Marshal(f.Get(t, controlPlane, f.Name).Object["spec"])
 	require.NoError(t, err)
-	back := func(t *testing.T) {
-		lab.Kubectl(t, "patch", "k0smotroncontrolplane", o.Name, "--type=json", "--patch",
+	revert := func(t *testing.T) {
+		lab.Kubectl(t, "patch", "k0smotroncontrolplane", f.Name, "--type=json", "--patch",
 			`[{"op":"replace","path":"/spec","value":`+string(spec)+`}]`)
 	}
-	most := blink
-	if w.says == "" {
-		most = 0 // It is rolled out, and the only member of etcd with it.
+	maxOutage := maxBriefOutage
+	if w.want == "" {
+		maxOutage = 0 // A harmless value is rolled out, which may restart the only etcd member.
 	}
-	o.survives(t, happening{
-		what: what,
-		does: func(t *testing.T) {
-			t.Cleanup(func() { back(t) })
+	f.runFault(t, fault{
+		name: name,
+		inject: func(t *testing.T) {
+			t.Cleanup(func() { revert(t) })
 			lab.Kubectl(t, patch[2:]...)
 		},
-		says: w.says, mend: "the old value", mends: back, most: most,
+		want: w.want, fixName: "revert the value", fix: revert, maxOutage: maxOutage,
 	})
 }
 
-// losesData: the volume of etcd is gone for good. No empty cluster is served under the same name, workloads run on, and only
-// the documented act starts anew.
-func (o *ordeal) losesData(t *testing.T) {
-	o.seen = nil
-	claim := "persistentvolumeclaim/data-" + o.Name + "-etcd-0"
+// testDataLoss permanently deletes the etcd volume. Workloads must keep running, and no empty cluster may be served until
+// the user follows the runbook to reinitialize it.
+func (f *faultFixture) testDataLoss(t *testing.T) {
+	f.seen = nil
+	claim := "persistentvolumeclaim/data-" + f.Name + "-etcd-0"
 	lab.Kubectl(t, "delete", claim, "--wait=false")
 	lab.Kubectl(t, "patch", claim, "--type=merge", "--patch", `{"metadata":{"finalizers":null}}`)
-	lab.Kubectl(t, "delete", "pod", o.Name+"-etcd-0")
-	framework.Eventually(t, noticed, func() error { return o.told(t, "the volume of etcd is empty") })
-	output, err := command.Output(t.Context(), lab.Paths.Kubernetes("kubectl"), "--kubeconfig", o.kubeconfig,
+	lab.Kubectl(t, "delete", "pod", f.Name+"-etcd-0")
+	framework.Eventually(t, reportTimeout, func() error { return f.checkReported(t, "the etcd volume is empty") })
+	output, err := command.Output(t.Context(), lab.Paths.Kubernetes("kubectl"), "--kubeconfig", f.kubeconfig,
 		"--request-timeout=5s", "get", "namespaces")
 	require.Error(t, err, output)
-	assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
+	assert.Equal(t, f.process, f.workloadProcess(t), "the workload must not restart")
 
-	o.documented(t, "A new start")
-	took := o.WaitForCondition(
+	f.runRunbook(t, "A new start")
+	took := f.WaitForCondition(
 		t,
-		framework.Condition{Kind: controlPlane, Name: o.Name, Type: "Available", Status: "True"},
-		recovery,
+		framework.Condition{Kind: controlPlane, Name: f.Name, Type: "Available", Status: "True"},
+		recoveryTimeout,
 	)
-	o.row("the volume of etcd lost", o.saw("the volume of etcd is empty"), "a new start as documented, new machines",
+	f.row("etcd volume lost", f.findSeen("the etcd volume is empty"), "reinitialize, replace the machines",
 		fmt.Sprintf("%.0f s", took.Seconds()), "-")
-	lab.Kubectl(t, "wait", "machine", o.machine, "--for=delete", "--timeout=5m")
-	o.WaitForAvailable(t, 5*time.Minute)
+	lab.Kubectl(t, "wait", "machine", f.machine, "--for=delete", "--timeout=5m")
+	f.WaitForAvailable(t, 5*time.Minute)
 }

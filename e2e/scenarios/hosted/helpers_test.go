@@ -23,9 +23,9 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 )
 
-// quick has a control plane collect garbage seldom, which halves what its start costs. It is for scenarios that are not
-// about its speed or memory. The patient have the provider's own settings.
-func quick() framework.Change {
+// fastStart raises GOGC, which halves the CPU cost of starting a control plane. Use it in scenarios that do not measure
+// speed or memory. Long runs keep the provider's defaults.
+func fastStart() framework.Change {
 	if framework.LongRun() {
 		return framework.Patch(controlPlane, `{}`)
 	}
@@ -39,7 +39,7 @@ func withoutWorkers() framework.Change {
 	return framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`)
 }
 
-// authorities are the hosted cluster's CAs and its key for ServiceAccounts, each with the uid of its Secret.
+// authorities returns the UID and content hash of each CA Secret and of the ServiceAccount key Secret.
 func authorities(t *testing.T, cluster string) map[string]string {
 	t.Helper()
 	found := map[string]string{}
@@ -59,20 +59,20 @@ func assertNoToken(t *testing.T, cluster string) {
 	t.Helper()
 	framework.Eventually(t, time.Minute, func() error {
 		if left := tokens(t, cluster); len(left) > 0 {
-			return fmt.Errorf("tokens of machines that have joined: %v", left)
+			return fmt.Errorf("tokens not yet revoked: %v", left)
 		}
 		return nil
 	})
 }
 
-// tokens are the names of the join tokens in the cluster.
+// tokens returns the names of the bootstrap token Secrets in the workload cluster.
 func tokens(t *testing.T, cluster string) []string {
 	t.Helper()
 	return strings.Fields(workload(t, cluster, "--namespace", "kube-system", "get", "secrets",
 		"--field-selector", "type=bootstrap.kubernetes.io/token", "-o", "jsonpath={.items[*].metadata.name}"))
 }
 
-// workload runs kubectl against the cluster itself.
+// workload runs kubectl against the workload cluster.
 func workload(t *testing.T, cluster string, args ...string) string {
 	t.Helper()
 	args = append([]string{"--kubeconfig", kubeconfig(t, cluster), "--request-timeout=20s"}, args...)
@@ -81,7 +81,7 @@ func workload(t *testing.T, cluster string, args ...string) string {
 	return output
 }
 
-// kubeconfig is a file with the kubeconfig of the cluster, which is there until the test ends.
+// kubeconfig writes the cluster's kubeconfig to a temporary file and returns its path.
 func kubeconfig(t *testing.T, cluster string) string {
 	t.Helper()
 	encoded := lab.Kubectl(t, "get", "secret", cluster+"-kubeconfig", "-o", "jsonpath={.data.value}")

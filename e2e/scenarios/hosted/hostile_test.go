@@ -30,7 +30,7 @@ import (
 func TestHostileInput(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	framework.TrackInputs(t, "controlplane-machines")
-	cluster := lab.Create(t, "hostile", quick(), withoutWorkers())
+	cluster := lab.Create(t, "hostile", fastStart(), withoutWorkers())
 	available := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"}
 	cluster.WaitForCondition(t, available, 5*time.Minute)
 	restarts := func() string {

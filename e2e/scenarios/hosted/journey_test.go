@@ -25,34 +25,34 @@ import (
 
 const controlPlane = "K0smotronControlPlane"
 
-// One cluster lives through what clusters live through, in this order; one step can be run alone.
+// TestJourney takes one cluster through its lifecycle. Each step can also run on its own.
 func TestJourney(t *testing.T) {
 	cluster := lab.Create(t, page.Cluster)
 	cluster.WaitForAvailable(t, 6*time.Minute)
-	cluster.Step(t, "WhatYouSee", whatYouSee)
+	cluster.Step(t, "ExampleOutput", checkExampleOutput)
 	cluster.Step(t, "EndpointForPods", endpointForPods)
-	cluster.Step(t, "Idle", idles)
-	cluster.Step(t, "NewRelease", newRelease)
-	cluster.Step(t, "Upgrade", upgrades)
-	cluster.Step(t, "Replicas", replicas)
-	cluster.Step(t, "ControlPlaneGone", controlPlaneGone)
-	// What follows disturbs no other cluster, and is disturbed by none. It begins early: a cluster that waits takes processor time.
+	cluster.Step(t, "Idle", testIdle)
+	cluster.Step(t, "ProviderUpgrade", testProviderUpgrade)
+	cluster.Step(t, "Upgrade", testUpgrade)
+	cluster.Step(t, "Replicas", testReplicas)
+	cluster.Step(t, "PodKilled", testPodKilled)
+	// The remaining steps can run in parallel with other scenarios. They start early because an idle cluster also uses CPU.
 	lab.Parallel(t, 5*time.Minute)
 	cluster.Step(t, "OwnersAndFinalizers", func(t *testing.T, cluster framework.Cluster) {
 		capichecks.Run(t, lab, cluster, controlPlane)
 		cluster.WaitForAvailable(t, 2*time.Minute)
 	})
-	// Afterwards a template is left that nobody refers to, and Cluster API forgets its owner.
-	cluster.Step(t, "Workers", workersGrow)
-	cluster.Step(t, "Gone", func(t *testing.T, cluster framework.Cluster) {
+	// This must follow the owner checks: it leaves an unreferenced template, whose owner Cluster API does not restore.
+	cluster.Step(t, "Workers", testWorkerScaling)
+	cluster.Step(t, "Delete", func(t *testing.T, cluster framework.Cluster) {
 		cluster.Delete(t)
 		cluster.WaitForCleanup(t)
 	})
 }
 
-// whatYouSee keeps docs/what-you-see.md true.
-func whatYouSee(t *testing.T, cluster framework.Cluster) {
-	// The token is revoked, and the conditions that tell so written, when the node has joined.
+// checkExampleOutput compares docs/hosted/example-output.md with the real kubectl output.
+func checkExampleOutput(t *testing.T, cluster framework.Cluster) {
+	// Wait for the token revocation and the condition updates that follow the join.
 	cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
 	machine := cluster.Machine(t)
 	describe := func(kind, name string) string {
@@ -72,7 +72,7 @@ func whatYouSee(t *testing.T, cluster framework.Cluster) {
 	)
 }
 
-// endpointForPods: a network that replaces kube-proxy finds the API server.
+// endpointForPods checks the ConfigMap from which a kube-proxy replacement reads the API server address.
 func endpointForPods(t *testing.T, cluster framework.Cluster) {
 	lab.RequireRealK0s(t)
 	assert.Equal(t,
@@ -81,20 +81,20 @@ func endpointForPods(t *testing.T, cluster framework.Cluster) {
 			"jsonpath={.data['apiServerHost','apiServerPort']}"))
 }
 
-// idles: a cluster that is as it should be costs nothing, also when the managers look at every object again.
-func idles(t *testing.T, cluster framework.Cluster) {
+// testIdle checks that a healthy cluster causes no writes, even during a resync.
+func testIdle(t *testing.T, cluster framework.Cluster) {
 	cluster.AssertIdle(t, framework.BootstrapManager, framework.ControlPlaneManager)
 }
 
-// upgrades: another build of k0s takes over, and a client that tries twice notices nothing, although all that it writes needs
-// the answer of a webhook in the cluster. Logs can be read all the time.
-func upgrades(t *testing.T, cluster framework.Cluster) {
+// testUpgrade rolls out another k0s build. Writes, which pass through a webhook in the workload cluster and are retried once,
+// and log requests must continue without interruption.
+func testUpgrade(t *testing.T, cluster framework.Cluster) {
 	release, _ := lab.UpgradeTarget(t)
 	before := lab.Kubectl(t, "get", "pods", "--selector", podsOf(cluster), "-o", "name")
 	system := cluster.SystemWorkloads(t)
 	cluster.InstallWriteWebhook(t)
 	writer, stopReading := cluster.StartWriter(t), cluster.StartLogReader(t)
-	time.Sleep(2 * time.Second) // Something is written before.
+	time.Sleep(2 * time.Second) // Let the writer complete some writes first.
 	lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch", fmt.Sprintf(
 		`{"spec":{"image":"ghcr.io/k0sproject/k0s:%s","rollout":{"after":%q}}}`,
 		strings.ReplaceAll(release, "+", "-"), time.Now().UTC().Format(time.RFC3339)))
@@ -111,9 +111,8 @@ func upgrades(t *testing.T, cluster framework.Cluster) {
 	assert.Equal(t, system, cluster.SystemWorkloads(t))
 }
 
-// replicas: a second pod of k0s comes, the first one is deleted, and there is one again. Neither a client behind a webhook nor
-// one that reads logs notices.
-func replicas(t *testing.T, cluster framework.Cluster) {
+// testReplicas scales to two k0s pods, deletes the first and scales back, without interrupting webhooks or log requests.
+func testReplicas(t *testing.T, cluster framework.Cluster) {
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
 	scale := func(count int) {
@@ -123,7 +122,7 @@ func replicas(t *testing.T, cluster framework.Cluster) {
 			ready := lab.Kubectl(t, "get", "pods", "--selector", podsOf(cluster), "-o",
 				`jsonpath={.items[*].status.conditions[?(@.type=="Ready")].status}`)
 			if ready+" " != strings.Repeat("True ", count) {
-				return fmt.Errorf("of %d pods are ready: %s", count, ready)
+				return fmt.Errorf("want %d ready pods, got Ready statuses %q", count, ready)
 			}
 			return nil
 		})
@@ -136,14 +135,13 @@ func replicas(t *testing.T, cluster framework.Cluster) {
 	lab.Kubectl(t, "delete", first)
 	scale(2)
 	scale(1)
-	assert.LessOrEqual(t, writer.Stop(t), blink)
-	assert.LessOrEqual(t, stopReading(), blink)
+	assert.LessOrEqual(t, writer.Stop(t), maxBriefOutage)
+	assert.LessOrEqual(t, stopReading(), maxBriefOutage)
 	assert.Equal(t, system, cluster.SystemWorkloads(t))
 }
 
-// controlPlaneGone: conditions tell at once that the control plane is gone, and that it is back. What k0s runs in the cluster
-// stays.
-func controlPlaneGone(t *testing.T, cluster framework.Cluster) {
+// testPodKilled checks that conditions promptly report the outage and the recovery, and that system workloads are retained.
+func testPodKilled(t *testing.T, cluster framework.Cluster) {
 	own := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available"}
 	inCluster := framework.Condition{Kind: "Cluster", Name: cluster.Name, Type: "ControlPlaneAvailable"}
 	system := cluster.SystemWorkloads(t)
@@ -161,9 +159,8 @@ func podsOf(cluster framework.Cluster) string {
 	return "k0smotron.io/role=controlplane,cluster.x-k8s.io/cluster-name=" + cluster.Name
 }
 
-// workersGrow: there are three workers instead of one, of another release of k0s if there is one, with labels and taints.
-// Then there is one again.
-func workersGrow(t *testing.T, cluster framework.Cluster) {
+// testWorkerScaling rolls out three workers with labels, taints and, if available, another k0s version, then scales to one.
+func testWorkerScaling(t *testing.T, cluster framework.Cluster) {
 	release, sum := lab.UpgradeTarget(t)
 	const next = page.Cluster + "-workers-2"
 	cluster.Copy(t, "k0sworkerconfigtemplate", cluster.Name+"-workers", next, fmt.Sprintf(`{"spec":{"template":{"spec":{
@@ -172,12 +169,12 @@ func workersGrow(t *testing.T, cluster framework.Cluster) {
 		"nodeTaints": [{"key": "example.com/busy", "value": "yes", "effect": "PreferNoSchedule"}],
 		"downloadOptions": {"checksums": [{"arch": %q, "sha256": %q}]}
 	}}}}`, release, layout.Arch(), sum))
-	change(t, cluster, `{"spec":{"replicas":3,"template":{"spec":{"bootstrap":{"configRef":{"name":"`+next+`"}}}}}}`)
+	patchWorkers(t, cluster, `{"spec":{"replicas":3,"template":{"spec":{"bootstrap":{"configRef":{"name":"`+next+`"}}}}}}`)
 	cluster.WaitForAvailable(t, 8*time.Minute)
 
 	nodes := &corev1.NodeList{}
 	require.NoError(t, cluster.Workload(t).List(t.Context(), nodes))
-	var joined, made []string
+	var joined, created []string
 	for _, node := range nodes.Items {
 		joined = append(joined, node.Name)
 		assert.Equal(t, "fast", node.Labels["example.com/disk"], node.Name)
@@ -185,18 +182,18 @@ func workersGrow(t *testing.T, cluster framework.Cluster) {
 			corev1.Taint{Key: "example.com/busy", Value: "yes", Effect: corev1.TaintEffectPreferNoSchedule}, node.Name)
 	}
 	for _, machine := range cluster.List(t, "Machine") {
-		made = append(made, machine.GetName())
+		created = append(created, machine.GetName())
 	}
-	assert.Len(t, made, 3)
-	assert.ElementsMatch(t, made, joined, "Machines and Nodes")
+	assert.Len(t, created, 3)
+	assert.ElementsMatch(t, created, joined, "Machines and Nodes")
 
-	change(t, cluster, `{"spec":{"replicas":1}}`)
-	awaitMachines(t, cluster, 1)
+	patchWorkers(t, cluster, `{"spec":{"replicas":1}}`)
+	waitForMachines(t, cluster, 1)
 	assertNoToken(t, cluster.Name)
 }
 
-// change patches the workers and waits until Cluster API has taken notice.
-func change(t *testing.T, cluster framework.Cluster, patch string) {
+// patchWorkers patches the MachineDeployment and waits until Cluster API has observed the change.
+func patchWorkers(t *testing.T, cluster framework.Cluster, patch string) {
 	t.Helper()
 	name := cluster.Name + "-workers"
 	lab.Kubectl(t, "patch", "machinedeployment", name, "--type=merge", "--patch", patch)
@@ -204,17 +201,17 @@ func change(t *testing.T, cluster framework.Cluster, patch string) {
 		workers := cluster.Get(t, "MachineDeployment", name)
 		observed, _, err := unstructured.NestedInt64(workers.Object, "status", "observedGeneration")
 		if err == nil && observed != workers.GetGeneration() {
-			err = errors.New("the MachineDeployment was not looked at yet")
+			err = errors.New("the MachineDeployment has not been reconciled yet")
 		}
 		return err
 	})
 }
 
-func awaitMachines(t *testing.T, cluster framework.Cluster, count int) {
+func waitForMachines(t *testing.T, cluster framework.Cluster, count int) {
 	t.Helper()
 	framework.Eventually(t, 3*time.Minute, func() error {
-		if there := len(cluster.List(t, "Machine")); there != count {
-			return fmt.Errorf("there are %d Machines, not %d", there, count)
+		if found := len(cluster.List(t, "Machine")); found != count {
+			return fmt.Errorf("there are %d Machines, not %d", found, count)
 		}
 		return nil
 	})

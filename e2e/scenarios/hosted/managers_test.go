@@ -15,9 +15,9 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
-// Managers that die after each of their actions, from the first object to the last, leave no orphan, no second token and no
-// second CA. The Cluster only names a class and a version, and works with its worker.
-func TestManagersDie(t *testing.T) {
+// TestManagerCrashes kills the managers after every write while a ClusterClass-based cluster is created and deleted. This
+// must not leave orphaned objects or create a second token or CA.
+func TestManagerCrashes(t *testing.T) {
 	managers := []string{framework.ControlPlaneManager, framework.BootstrapManager}
 	cluster := lab.CreateFromClass(t, "die")
 	first := map[string]string{}
@@ -48,7 +48,7 @@ func TestManagersDie(t *testing.T) {
 		}
 		return nil
 	}, managers...)
-	// The class has the name of the cluster, and takes its templates along.
+	// The ClusterClass has the same name as the cluster. Deleting it also deletes its templates.
 	lab.Kubectl(t, "delete", "clusterclass", cluster.Name)
 	cluster.WaitForCleanup(t)
 }

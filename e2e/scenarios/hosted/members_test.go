@@ -18,36 +18,36 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// memberGone is how long nothing can be written when one of three members of etcd goes.
-const memberGone = 5 * time.Second
+// maxMemberOutage is the longest acceptable write outage when one of three etcd members fails.
+const maxMemberOutage = 5 * time.Second
 
-// etcd grows and shrinks while a client writes all the time. Of three members each may go, with its volume, and nobody has to do
-// anything. It runs alone: beside others, what it measures is how long a pod waits for a processor.
-func TestMembersOfEtcd(t *testing.T) {
+// TestEtcdMembership scales etcd and deletes each member's pod and volume while a client writes. It runs alone, because CPU
+// contention with other scenarios would distort the measured outages.
+func TestEtcdMembership(t *testing.T) {
 	cluster := lab.Create(t, "members", withoutWorkers())
 	cluster.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
 		5*time.Minute)
-	during := func(what string, do func()) {
+	during := func(name string, do func()) {
 		t.Helper()
-		writer, began := cluster.StartWriter(t), time.Now()
-		time.Sleep(2 * time.Second) // Something is written before.
+		writer, start := cluster.StartWriter(t), time.Now()
+		time.Sleep(2 * time.Second) // Let the writer complete some writes first.
 		do()
 		longest := writer.Stop(t)
-		t.Logf("%s: %.0f s, nothing could be written for %.1f s", what, time.Since(began).Seconds(), longest.Seconds())
-		assert.LessOrEqual(t, longest, memberGone, "%s", what)
+		t.Logf("%s: %.0f s, longest write outage %.1f s", name, time.Since(start).Seconds(), longest.Seconds())
+		assert.LessOrEqual(t, longest, maxMemberOutage, "%s", name)
 	}
-	during("1 to 3", func() { etcdHas(t, cluster, 3) })
+	during("1 to 3", func() { scaleEtcd(t, cluster, 3) })
 	during("upgrade of k0s and etcd", func() { upgradeBoth(t, cluster) })
 	for _, pod := range etcdObjects(t, cluster, "pods") {
 		during(pod+" killed", func() {
 			lab.Kubectl(t, "delete", pod, "--grace-period=0", "--force")
-			etcdHas(t, cluster, 3)
+			scaleEtcd(t, cluster, 3)
 		})
 	}
 	for i, claim := range etcdObjects(t, cluster, "persistentvolumeclaims") {
 		during(claim+" deleted", func() {
 			lab.Kubectl(t, "delete", claim, "--wait=false")
-			if i > 0 { // The first goes on working until another one has its data; the others cannot start again.
+			if i > 0 { // The first member runs until it is replaced. The others are killed and cannot restart.
 				pod := strings.Replace(claim, "persistentvolumeclaim/data-", "pod/", 1)
 				lab.Kubectl(t, "delete", pod, "--grace-period=0", "--force")
 			}
@@ -57,16 +57,16 @@ func TestMembersOfEtcd(t *testing.T) {
 				}
 				return nil
 			})
-			etcdHas(t, cluster, 3)
+			scaleEtcd(t, cluster, 3)
 		})
 	}
-	mostMembersLost(t, cluster)
+	recoverQuorum(t, cluster)
 	for _, count := range []int{5, 3, 1} {
-		during(fmt.Sprintf("to %d", count), func() { etcdHas(t, cluster, count) })
+		during(fmt.Sprintf("to %d", count), func() { scaleEtcd(t, cluster, count) })
 	}
 }
 
-// upgradeBoth asks for other images. The lab has one release of etcd, which stands for the next patch under its name.
+// upgradeBoth changes the k0s and etcd images. The lab has only one etcd release, so it is retagged as a newer patch.
 func upgradeBoth(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
 	const next = k0s.EtcdImageName + ":v3.6.99"
@@ -93,22 +93,22 @@ func upgradeBoth(t *testing.T, cluster framework.Cluster) {
 		}
 		return cluster.CheckCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "RollingOut", Status: "False"})
 	})
-	etcdHas(t, cluster, 3)
+	scaleEtcd(t, cluster, 3)
 }
 
-// mostMembersLost: two of three lose their volumes for good, and a person has etcd go on from the third.
-func mostMembersLost(t *testing.T, cluster framework.Cluster) {
+// recoverQuorum deletes the volumes of two of three members and recovers from the third.
+func recoverQuorum(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
 	writer := cluster.StartWriter(t)
 	sets := loseQuorum(t, cluster)
 	lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/etcd-recover-from="+sets[2]+"-0")
 	cluster.WaitForCondition(t, etcdHealthy(cluster).With("True"), 3*time.Minute)
-	clearGivenUp(t, cluster)
-	etcdHas(t, cluster, 3)
-	t.Logf("nothing could be written for %.1f s", writer.Stop(t).Seconds())
+	deleteAbandonedMembers(t, cluster)
+	scaleEtcd(t, cluster, 3)
+	t.Logf("longest write outage %.1f s", writer.Stop(t).Seconds())
 }
 
-// loseQuorum takes their volumes from the first two of three members, and returns the names of all three StatefulSets.
+// loseQuorum deletes the volumes of the first two of three members and returns the names of all three StatefulSets.
 func loseQuorum(t *testing.T, cluster framework.Cluster) (sets []string) {
 	t.Helper()
 	claims := etcdObjects(t, cluster, "persistentvolumeclaims")
@@ -117,15 +117,15 @@ func loseQuorum(t *testing.T, cluster framework.Cluster) (sets []string) {
 		sets = append(sets, strings.TrimSuffix(strings.TrimPrefix(claim, "persistentvolumeclaim/data-"), "-0"))
 	}
 	lab.Kubectl(t, "delete", claims[0], claims[1], "--wait=false")
-	for _, set := range sets[:2] { // One after the other: the third has then agreed to all that was written.
+	for _, set := range sets[:2] { // Delete them sequentially, so that the third member has every committed write.
 		lab.Kubectl(t, "delete", "pod", set+"-0", "--grace-period=0", "--force")
 	}
 	cluster.WaitForMessage(t, etcdHealthy(cluster).With("False"), "When most members are gone", 2*time.Minute)
 	return sets
 }
 
-// clearGivenUp deletes the members that etcd has gone on without, and what is left of their volumes, as the condition says.
-func clearGivenUp(t *testing.T, cluster framework.Cluster) {
+// deleteAbandonedMembers deletes the StatefulSets and PVCs that a recovery has abandoned, as the condition advises.
+func deleteAbandonedMembers(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
 	sets := strings.Fields(lab.Kubectl(t, "get", "statefulsets", "--selector", etcdOf(cluster), "-o",
 		`jsonpath={.items[?(@.spec.replicas==0)].metadata.name}`))
@@ -140,8 +140,8 @@ func etcdHealthy(cluster framework.Cluster) framework.Condition {
 	return framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "EtcdClusterHealthy"}
 }
 
-// etcdHas wishes for that many members and waits until they work and nothing is left of others.
-func etcdHas(t *testing.T, cluster framework.Cluster, count int) {
+// scaleEtcd sets the number of members and waits until exactly that many are ready and no other PVCs remain.
+func scaleEtcd(t *testing.T, cluster framework.Cluster, count int) {
 	t.Helper()
 	cluster.Lab().Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch",
 		fmt.Sprintf(`{"spec":{"storage":{"etcd":{"replicas":%d}}}}`, count))

@@ -20,18 +20,18 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/download"
 )
 
-// mirror is a site that nobody finds but its proxy: to that, every name is the mirror's.
+// mirror is an HTTPS file server that is reachable only through its proxy. The proxy routes every host name to it.
 type mirror struct {
-	// address is that of the proxy, host and port. It also answers who asks it for a file of its own.
+	// address is the proxy's host and port. The proxy also serves the files directly over HTTP.
 	address string
-	// authority has signed the certificate of mirror.example.com, in PEM.
+	// authority is the PEM-encoded CA certificate for mirror.example.com.
 	authority string
 
-	mu    sync.Mutex
-	asked []string
+	mu       sync.Mutex
+	requests []string
 }
 
-// newMirror serves files, from paths to files of this host, until the test ends.
+// newMirror starts a mirror for the duration of the test. files maps URL paths to local files.
 func newMirror(t *testing.T, files map[string]string) *mirror {
 	t.Helper()
 	m := &mirror{}
@@ -43,11 +43,11 @@ func newMirror(t *testing.T, files map[string]string) *mirror {
 		}
 		http.ServeFile(w, r, file)
 	}
-	site := httptest.NewTLSServer(http.HandlerFunc(serve)) // Of this host alone: no machine gets there by itself.
+	site := httptest.NewTLSServer(http.HandlerFunc(serve)) // Listens on loopback, which machines cannot reach.
 	t.Cleanup(site.Close)
 	proxy := framework.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		m.mu.Lock()
-		m.asked = append(m.asked, r.Method+" "+r.RequestURI)
+		m.requests = append(m.requests, r.Method+" "+r.RequestURI)
 		m.mu.Unlock()
 		if r.Method != http.MethodConnect {
 			serve(w, r)
@@ -61,40 +61,40 @@ func newMirror(t *testing.T, files map[string]string) *mirror {
 	return m
 }
 
-// tunnel connects a client of the proxy with an address, until one of the two has enough.
+// tunnel handles a CONNECT request by proxying to address until either side closes.
 func tunnel(w http.ResponseWriter, r *http.Request, address string) error {
 	server, err := (&net.Dialer{}).DialContext(r.Context(), "tcp", address)
 	if err != nil {
 		return err
 	}
 	defer server.Close()
-	client, early, err := http.NewResponseController(w).Hijack()
+	client, buffered, err := http.NewResponseController(w).Hijack()
 	if err != nil {
 		return err
 	}
 	defer client.Close()
 	if _, err := io.WriteString(client, "HTTP/1.1 200 OK\r\n\r\n"); err != nil {
-		return nil // The client has gone: nobody is there to be told.
+		return nil // The client has disconnected.
 	}
-	ended := make(chan struct{}, 2)
-	for _, way := range []struct {
+	done := make(chan struct{}, 2)
+	for _, direction := range []struct {
 		to   io.Writer
 		from io.Reader
-	}{{server, early}, {client, server}} {
+	}{{server, buffered}, {client, server}} {
 		go func() {
-			_, _ = io.Copy(way.to, way.from) // It ends with an error where the other way has ended first.
-			ended <- struct{}{}
+			_, _ = io.Copy(direction.to, direction.from) // An error is expected if the other direction closes first.
+			done <- struct{}{}
 		}()
 	}
-	<-ended
+	<-done
 	return nil
 }
 
-// wasAsked is every request of the proxy, one on a line.
-func (m *mirror) wasAsked() string {
+// requestLog returns the proxy's requests, one per line.
+func (m *mirror) requestLog() string {
 	m.mu.Lock()
 	defer m.mu.Unlock()
-	return strings.Join(m.asked, "\n")
+	return strings.Join(m.requests, "\n")
 }
 
 func sumOf(t *testing.T, file string) string {
@@ -104,7 +104,7 @@ func sumOf(t *testing.T, file string) string {
 	return sum
 }
 
-// with adds manifests to those of a cluster, with which they also end.
-func with(more string) framework.Change {
+// withManifests adds objects that are created and deleted together with the cluster.
+func withManifests(more string) framework.Change {
 	return func(manifests string) (string, error) { return manifests + "---\n" + more, nil }
 }

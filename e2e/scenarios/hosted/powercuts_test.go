@@ -21,26 +21,26 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machines"
 )
 
-// A machine joins although its downloads fail and its power is cut in every step of the bootstrap script.
+// TestPowerCuts checks that a machine joins despite failed downloads and a power cut in each step of the bootstrap script.
 func TestPowerCuts(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.Parallel(t, 2*time.Minute)
 	const name = "powercuts"
-	disturb(t, download.Faults{Query: name, FailNext: 2, BytesPerSecond: 20 << 20})
-	cluster := lab.Create(t, name, quick(), framework.Patch("K0sWorkerConfigTemplate", fmt.Sprintf(
+	injectDownloadFaults(t, download.Faults{Query: name, FailNext: 2, BytesPerSecond: 20 << 20})
+	cluster := lab.Create(t, name, fastStart(), framework.Patch("K0sWorkerConfigTemplate", fmt.Sprintf(
 		`{spec: {template: {spec: {downloadURL: "http://%s/k0s-{version}-{arch}?%s"}}}}`, machines.DownloadAddress, name)))
-	machine := bootstrapping(t, cluster)
+	machine := waitForBootstrapStart(t, cluster)
 	before := authorities(t, name)
 	require.Len(t, before, 4)
 
 	// The first two downloads fail, the third is slow.
 	for _, moment := range []struct {
-		says  string
+		want  string
 		times int
 	}{{"downloading", 3}, {"install: started", 1}, {"join: started", 1}} {
-		waitForLog(t, machine, moment.says, moment.times)
+		waitForLog(t, machine, moment.want, moment.times)
 		require.NoError(t, lab.Agent.PowerCut(t.Context(), machine))
-		assert.LessOrEqual(t, len(tokens(t, name)), 1, "one config, one token")
+		assert.LessOrEqual(t, len(tokens(t, name)), 1, "a reboot must not create another token")
 		require.NoError(t, lab.Agent.Start(t.Context(), machine))
 	}
 
@@ -57,7 +57,7 @@ func TestPowerCuts(t *testing.T) {
 	cluster.WaitForCleanup(t)
 }
 
-func disturb(t *testing.T, faults download.Faults) {
+func injectDownloadFaults(t *testing.T, faults download.Faults) {
 	t.Helper()
 	require.NoError(t, lab.Agent.SetFaults(t.Context(), faults))
 	t.Cleanup(func() {
@@ -65,16 +65,16 @@ func disturb(t *testing.T, faults download.Faults) {
 	})
 }
 
-// bootstrapping waits until the one machine of a cluster has begun to turn itself into a node, and returns its name.
-func bootstrapping(t *testing.T, cluster framework.Cluster) string {
+// waitForBootstrapStart waits until the cluster's only machine has started its bootstrap script and returns its name.
+func waitForBootstrapStart(t *testing.T, cluster framework.Cluster) string {
 	t.Helper()
 	var name string
 	framework.Eventually(t, 4*time.Minute, func() error {
-		made := cluster.List(t, "Machine")
-		if len(made) != 1 {
-			return fmt.Errorf("there are %d machines", len(made))
+		created := cluster.List(t, "Machine")
+		if len(created) != 1 {
+			return fmt.Errorf("there are %d machines", len(created))
 		}
-		name = made[0].GetName()
+		name = created[0].GetName()
 		_, err := os.Stat(logOf(name))
 		return err
 	})
@@ -86,7 +86,7 @@ func waitForLog(t *testing.T, machine, text string, times int) {
 	framework.Eventually(t, 3*time.Minute, func() error {
 		content, err := os.ReadFile(logOf(machine))
 		if found := strings.Count(string(content), text); err == nil && found < times {
-			return fmt.Errorf("%q is %d times in the log of %s, not %d:\n%s", text, found, machine, times, content)
+			return fmt.Errorf("%q appears %d times in the log of %s, not %d:\n%s", text, found, machine, times, content)
 		}
 		return err
 	})
@@ -94,7 +94,7 @@ func waitForLog(t *testing.T, machine, text string, times int) {
 
 func logOf(machine string) string { return inMachine(machine, "var/log/k0smotron-bootstrap.log") }
 
-// inMachine is where the host keeps what a machine wrote to its disk.
+// inMachine returns the host path of a file that a machine has written.
 func inMachine(machine, path string) string {
 	return filepath.Join(lab.Paths.State, "machines", machine, "upper", path)
 }

@@ -19,15 +19,15 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
-// untouched is what a change of a control plane's resources does not reach: its storage, its CAs and its machines.
+// untouched matches the objects that a change to spec.resources must not affect: etcd, CAs and machines.
 var untouched = regexp.MustCompile(
 	`^pods\./[^/]+-etcd-\d+$|^statefulsets\.apps/[^/]+-etcd$|^persistentvolumeclaims\.|` +
 		`^secrets\./[^/]+-(ca|etcd|proxy|sa)$|^machine|^k0sworkerconfig|^labmachine`,
 )
 
-// newRelease: one of ours changes nothing that runs, whatever it renders. An environment variable more in every pod stands
-// for what is new in it. A condition says so, and the user's next change brings it.
-func newRelease(t *testing.T, cluster framework.Cluster) {
+// testProviderUpgrade checks that a new pod template from a provider upgrade is reported, but not rolled out until the next
+// spec change. An additional environment variable simulates the new provider version.
+func testProviderUpgrade(t *testing.T, cluster framework.Cluster) {
 	const variable = "LAB_RELEASE"
 	before := cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
 	rollingOut := framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "RollingOut", Status: "False"}
@@ -42,7 +42,7 @@ func newRelease(t *testing.T, cluster framework.Cluster) {
 	})
 	cluster.WaitForMessage(t, rollingOut, "renders k0s in another way; what runs stays as it is", time.Minute)
 	after := cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
-	require.Empty(t, cmp.Diff(before.WithoutStatus(), after.WithoutStatus()), "what the new release changed")
+	require.Empty(t, cmp.Diff(before.WithoutStatus(), after.WithoutStatus()), "a provider upgrade must not change any object")
 	require.Empty(t, env())
 
 	lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch",
@@ -62,7 +62,7 @@ func newRelease(t *testing.T, cluster framework.Cluster) {
 	changed := cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
 	status, _ := progress.Condition(cluster.Get(t, rollingOut.Kind, rollingOut.Name), rollingOut.Type)
 	assert.Equal(t, "False", status.Status)
-	assert.Empty(t, status.Message, "no rendering waits any more")
+	assert.Empty(t, status.Message, "no template change may be pending")
 
 	compared, have := 0, changed.WithoutStatus()
 	for key, was := range before.WithoutStatus() {
@@ -71,5 +71,5 @@ func newRelease(t *testing.T, cluster framework.Cluster) {
 			assert.Empty(t, cmp.Diff(was, have[key]), key)
 		}
 	}
-	assert.GreaterOrEqual(t, compared, 12, "objects that must not notice")
+	assert.GreaterOrEqual(t, compared, 12, "too few objects were compared")
 }

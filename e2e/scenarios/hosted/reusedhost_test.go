@@ -28,7 +28,7 @@ func TestReusedHost(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
 	lab.Parallel(t, 3*time.Minute)
-	cluster := lab.Create(t, "reused", quick(), framework.Patch("MachineDeployment", `{spec: {replicas: 2}}`),
+	cluster := lab.Create(t, "reused", fastStart(), framework.Patch("MachineDeployment", `{spec: {replicas: 2}}`),
 		framework.Patch("K0sWorkerConfigTemplate", `{spec: {template: {spec: {
 			preK0sCommands: ["cloud-init status --wait; ls /srv/proceed"],
 			files: [{path: /srv/appended, content: "once", append: true}]}}}}`))

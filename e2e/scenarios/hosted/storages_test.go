@@ -29,39 +29,39 @@ import (
 // caFile is where kine finds the CA of PostgreSQL.
 const caFile = "/var/lib/k0s/kine-ca/ca.crt"
 
-// TestDatabases: a control plane works with every database of kine, and keeps its data when its pod is gone.
+// TestDatabases checks that a control plane works with each kine backend and keeps its data across a pod replacement.
 func TestDatabases(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
 	lab.Parallel(t, 3*time.Minute)
 	withEveryDatabase(t, func(t *testing.T, cluster framework.Cluster, database *framework.Database) {
-		writeOne(t, cluster)
+		writeMarker(t, cluster)
 		if cluster.Name == "postgres" { // That replaces the pod, too.
 			t.Run("password changed", func(t *testing.T) { changePassword(t, cluster, database) })
 		} else {
 			lab.Kubectl(t, "delete", "pods", "--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)
 			cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 		}
-		assert.True(t, writeOne(t, cluster), "what was written is still there")
+		assert.True(t, writeMarker(t, cluster), "the marker must survive the pod replacement")
 	})
 }
 
-// TestCostOfStorages prints the table of docs/storage.md, with the provider's own settings. Run it alone for that.
-func TestCostOfStorages(t *testing.T) {
+// TestStorageCost prints the datastore comparison table for the documentation. Run it alone for accurate numbers.
+func TestStorageCost(t *testing.T) {
 	if !framework.LongRun() {
 		t.Skip("skipped: it only measures; LONG=1 runs it")
 	}
 	lab.RequireRealK0s(t)
 	var rows []string
 	t.Cleanup(func() {
-		t.Log("\n| storage | pods | memory | a write takes |\n|---|---|---|---|\n" + strings.Join(rows, "\n"))
+		t.Log("\n| storage | pods | memory | write latency |\n|---|---|---|---|\n" + strings.Join(rows, "\n"))
 	})
 	for _, members := range []int{1, 3} {
 		t.Run(fmt.Sprintf("etcd %d", members), func(t *testing.T) {
 			cluster := lab.Create(t, fmt.Sprintf("etcd%d", members), withoutWorkers(), framework.Patch("K0smotronControlPlane",
 				fmt.Sprintf(`{spec: {storage: {etcd: {replicas: %d}}}}`, members)))
 			cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
-			etcdHas(t, cluster, members)
+			scaleEtcd(t, cluster, members)
 			rows = append(rows, costs(t, cluster, fmt.Sprintf("etcd, %d members", members)))
 		})
 	}
@@ -70,7 +70,7 @@ func TestCostOfStorages(t *testing.T) {
 	})
 }
 
-// withEveryDatabase does something with a control plane that keeps its data there, and is named after it.
+// withEveryDatabase runs a subtest for each kine backend, with a cluster named after the backend.
 func withEveryDatabase(t *testing.T, do func(*testing.T, framework.Cluster, *framework.Database)) {
 	t.Helper()
 	if _, err := os.Stat(k0s.Kine(lab.Paths)); err != nil {
@@ -84,7 +84,7 @@ func withEveryDatabase(t *testing.T, do func(*testing.T, framework.Cluster, *fra
 		t.Run(name, func(t *testing.T) {
 			database := start(t)
 			secret := setSource(t, name, database)
-			cluster := lab.Create(t, name, quick(), withoutWorkers(), framework.Patch("K0smotronControlPlane", fmt.Sprintf(
+			cluster := lab.Create(t, name, fastStart(), withoutWorkers(), framework.Patch("K0smotronControlPlane", fmt.Sprintf(
 				`{spec: {storage: {type: kine, etcd: null, kine: {dataSourceSecretName: %s}}, mounts: [
 					{path: /var/lib/k0s/kine-ca, secret: {secretName: %s, defaultMode: 420, items: [{key: ca.crt, path: ca.crt}]}}]}}`,
 				secret, secret)))
@@ -94,7 +94,7 @@ func withEveryDatabase(t *testing.T, do func(*testing.T, framework.Cluster, *fra
 	}
 }
 
-// TestSharedEtcd: two control planes have their data in one etcd, in which none can read the other's.
+// TestSharedEtcd checks that two control planes in one external etcd do not see each other's data.
 func TestSharedEtcd(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.Parallel(t, 2*time.Minute)
@@ -104,20 +104,20 @@ func TestSharedEtcd(t *testing.T) {
 	for _, user := range users {
 		secret := user + "-etcd-client"
 		applySecret(t, secret, etcd.Certificate(t, user))
-		cluster := lab.Create(t, user, quick(), withoutWorkers(), framework.Patch("K0smotronControlPlane", fmt.Sprintf(
+		cluster := lab.Create(t, user, fastStart(), withoutWorkers(), framework.Patch("K0smotronControlPlane", fmt.Sprintf(
 			`{spec: {storage: {type: external, etcd: null, external: {endpoints: [%q], secretName: %s}}}}`,
 			etcd.Endpoint, secret)))
 		cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
-		assert.False(t, writeOne(t, cluster), "no other cluster is seen")
+		assert.False(t, writeMarker(t, cluster), "the other cluster's marker must not be visible")
 		clusters = append(clusters, cluster)
 	}
 	first := clusters[0]
 	lab.Kubectl(t, "delete", "pods", "--selector=cluster.x-k8s.io/cluster-name="+first.Name)
 	first.WaitForCondition(t, available(first), 5*time.Minute)
-	assert.True(t, writeOne(t, first), "what was written is still there")
+	assert.True(t, writeMarker(t, first), "the marker must survive the pod replacement")
 }
 
-// setSource keeps the data source in a Secret, whose name it returns.
+// setSource stores the data source in a Secret and returns its name.
 func setSource(t *testing.T, cluster string, database *framework.Database) string {
 	t.Helper()
 	name := cluster + "-database"
@@ -143,7 +143,7 @@ func applySecret(t *testing.T, name string, data map[string]string) {
 	lab.Apply(t, string(manifest))
 }
 
-// changePassword is what a company asks for every some months.
+// changePassword rotates the database password and waits for the resulting rollout.
 func changePassword(t *testing.T, cluster framework.Cluster, database *framework.Database) {
 	t.Helper()
 	database.SetPassword(t, "second")
@@ -160,37 +160,37 @@ func changePassword(t *testing.T, cluster framework.Cluster, database *framework
 	cluster.WaitForCondition(t, available(cluster), time.Minute)
 }
 
-// writeOne writes an object, always the same, and answers whether it was there already.
-func writeOne(t *testing.T, cluster framework.Cluster) (existed bool) {
+// writeMarker creates a fixed ConfigMap and reports whether it already existed.
+func writeMarker(t *testing.T, cluster framework.Cluster) (existed bool) {
 	t.Helper()
 	object := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceDefault, Name: "before"}}
-	framework.Eventually(t, time.Minute, func() error { // The condition is as old as the last look.
+	framework.Eventually(t, time.Minute, func() error { // The Available condition may be stale.
 		err := cluster.Workload(t).Get(t.Context(), client.ObjectKeyFromObject(object), &corev1.ConfigMap{})
 		existed = !apierrors.IsNotFound(err)
 		return client.IgnoreNotFound(err)
 	})
-	framework.Eventually(t, time.Minute, func() error { // A write that has timed out may have been made.
+	framework.Eventually(t, time.Minute, func() error { // A write that has timed out may have succeeded.
 		return client.IgnoreAlreadyExists(cluster.Workload(t).Create(t.Context(), object))
 	})
 	return existed
 }
 
-// costs measures what a control plane takes that has nothing to do, and how long a write takes.
+// costs measures idle memory and write latency, and returns them as a table row.
 func costs(t *testing.T, cluster framework.Cluster, storage string) string {
 	t.Helper()
 	const writes = 200
-	workload, began := cluster.Workload(t), time.Now()
+	workload, start := cluster.Workload(t), time.Now()
 	for i := range writes {
 		require.NoError(t, workload.Create(t.Context(), &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{
 			Namespace: metav1.NamespaceDefault, Name: fmt.Sprintf("write-%d", i),
 		}}))
 	}
-	took := time.Since(began) / writes
-	time.Sleep(20 * time.Second) // The kubelet looks that often.
+	took := time.Since(start) / writes
+	time.Sleep(20 * time.Second) // Wait for the kubelet to refresh its metrics.
 	pods, memory := 0, 0.0
 	text := lab.Kubectl(t, "get", "--raw", "/api/v1/nodes/"+layout.NodeName+"/proxy/metrics/resource")
-	ours := regexp.MustCompile(`(?m)^pod_memory_working_set_bytes\{.*pod="` + cluster.Name + `-.*\} (\S+)`)
-	for _, found := range ours.FindAllStringSubmatch(text, -1) {
+	pattern := regexp.MustCompile(`(?m)^pod_memory_working_set_bytes\{.*pod="` + cluster.Name + `-.*\} (\S+)`)
+	for _, found := range pattern.FindAllStringSubmatch(text, -1) {
 		bytes, err := strconv.ParseFloat(found[1], 64)
 		require.NoError(t, err)
 		pods, memory = pods+1, memory+bytes

@@ -2,7 +2,7 @@
 
 //go:build e2e
 
-// Package hosted is what must hold of clusters whose control plane runs as pods in the management cluster.
+// Package hosted contains the end-to-end scenarios for hosted control planes.
 package hosted
 
 import (

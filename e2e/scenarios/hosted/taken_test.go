@@ -27,160 +27,160 @@ import (
 )
 
 const (
-	// noticed is how soon a condition says what is wrong.
-	noticed = 30 * time.Second
-	// recovery is how soon everything is as before.
-	recovery = 4 * time.Minute
-	// blink is how long the API may be away when somebody only gets a field wrong.
-	blink = 5 * time.Second
+	// reportTimeout is the maximum time until a condition reports a fault.
+	reportTimeout = 30 * time.Second
+	// recoveryTimeout is the maximum time until the cluster is healthy again.
+	recoveryTimeout = 4 * time.Minute
+	// maxBriefOutage is the longest acceptable write outage for changes that should not disrupt the API.
+	maxBriefOutage = 5 * time.Second
 )
 
-// TestTaken takes away everything that a hosted control plane is made of, while a client writes and a Deployment runs. Nothing
-// that was acknowledged is lost, the workload does not notice, a condition says what is wrong if somebody has to do something,
-// and that mends it.
-func TestTaken(t *testing.T) {
+// TestSurvivesFaults deletes or breaks each part of a hosted control plane while a client writes and a Deployment runs. No
+// acknowledged write may be lost, and the workload must keep running. If user action is needed, a condition must report the
+// fault, and following its advice must fix it.
+func TestSurvivesFaults(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
-	o := newOrdeal(t, "taken")
-	for _, happening := range o.happenings(t) { // The node, the managers and the image are not this cluster's alone.
-		o.survives(t, happening)
+	f := newFaultFixture(t, "faults")
+	for _, fault := range f.faults(t) { // These affect the whole lab and cannot run in parallel.
+		f.runFault(t, fault)
 	}
 	lab.Parallel(t, 7*time.Minute)
-	for _, part := range slices.Sorted(maps.Keys(o.parts(t))) {
-		if part != claims { // It has a happening of its own.
-			o.survives(t, happening{what: part + " deleted", does: func(t *testing.T) { o.delete(t, part) }})
+	for _, group := range slices.Sorted(maps.Keys(f.childGroups(t))) {
+		if group != etcdClaimGroup { // Covered by claimDeleted.
+			f.runFault(t, fault{name: group + " deleted", inject: func(t *testing.T) { f.delete(t, group) }})
 		}
 	}
-	o.writer.Stop(t)
-	t.Run("everything lost", o.losesData)
+	f.writer.Stop(t)
+	t.Run("etcd data lost", f.testDataLoss)
 }
 
-// TestWrongValues changes every field of spec to something wrong and back, with the same demands.
+// TestWrongValues sets each spec field to a wrong value and reverts it, with the same checks as TestSurvivesFaults.
 func TestWrongValues(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
 	lab.Parallel(t, 6*time.Minute)
-	// Its pods come first when they share the processors with those of other scenarios: how soon they fail is measured.
-	o := newOrdeal(t, "wrong", framework.Patch(controlPlane, `{spec: {resources: {requests: {cpu: 300m}}}}`))
+	// The test measures how quickly pods fail, so give them a larger CPU share than the pods of other scenarios.
+	f := newFaultFixture(t, "wrong", framework.Patch(controlPlane, `{spec: {resources: {requests: {cpu: 300m}}}}`))
 	for _, wrong := range wrongValues {
-		o.getsWrong(t, wrong)
+		f.setWrongValue(t, wrong)
 	}
-	o.writer.Stop(t)
+	f.writer.Stop(t)
 }
 
-// happening is something that is done to a cluster.
-type happening struct {
-	what string
-	does func(t *testing.T)
-	// says is part of what a condition says. Nothing: nobody has to do anything.
-	says string
-	// mend is what a person does then, and mends does it.
-	mend  string
-	mends func(t *testing.T)
-	// most is how long the API may be away; 0 is as long as the recovery takes.
-	most time.Duration
+// fault is a disruption to inject into a cluster.
+type fault struct {
+	name   string
+	inject func(t *testing.T)
+	// want is a substring of the expected condition message. It is empty if no user action is needed.
+	want string
+	// fixName describes the required user action, and fix performs it.
+	fixName string
+	fix     func(t *testing.T)
+	// maxOutage limits the write outage. 0 means no limit other than recoveryTimeout.
+	maxOutage time.Duration
 }
 
-// ordeal is a cluster to which things happen.
-type ordeal struct {
+// faultFixture is a cluster with a workload and a continuous writer.
+type faultFixture struct {
 	framework.Cluster
 
 	writer *framework.Writer
-	// kubeconfig is a copy that a user has.
+	// kubeconfig is the path of a copy made before any fault. It must remain valid.
 	kubeconfig string
-	// machine runs the workload, process is how it is known there.
+	// machine runs the workload. process is the workload's PID and start time.
 	machine, process string
-	// system is what k0s runs in the cluster.
+	// system contains the UIDs of the k0s system workloads.
 	system map[string]types.UID
-	// kinds are those of its parts.
+	// kinds are the kinds of the control plane's child objects.
 	kinds map[string]schema.GroupVersionKind
-	// well are all conditions when everything is well.
-	well map[string]progress.Status
-	// seen are the conditions that said something else since the last happening began.
+	// baseline contains the conditions of the healthy control plane.
+	baseline map[string]progress.Status
+	// seen lists the conditions that have differed from baseline since the current fault was injected.
 	seen []string
 	rows []string
 }
 
-// newOrdeal makes a cluster, runs a Deployment in it and begins to write to it. The log ends with a table of what happened.
-func newOrdeal(t *testing.T, name string, changes ...framework.Change) *ordeal {
+// newFaultFixture creates the cluster and starts the workload and the writer. It logs a result table when the test ends.
+func newFaultFixture(t *testing.T, name string, changes ...framework.Change) *faultFixture {
 	t.Helper()
-	cluster := lab.Create(t, name, append(changes, quick())...)
+	cluster := lab.Create(t, name, append(changes, fastStart())...)
 	cluster.WaitForAvailable(t, 6*time.Minute)
-	o := &ordeal{Cluster: cluster, kubeconfig: kubeconfig(t, cluster.Name), machine: cluster.Machine(t)}
+	f := &faultFixture{Cluster: cluster, kubeconfig: kubeconfig(t, cluster.Name), machine: cluster.Machine(t)}
 	workload(t, cluster.Name, "apply", "--filename=testdata/workload.yaml")
 	workload(t, cluster.Name, "rollout", "status", "deployment/hello", "--timeout=2m", "--request-timeout=0")
-	o.kinds = kindsOfParts(cluster.WaitForNoWrites(t, 5*time.Second, 3*time.Minute))
-	o.well = conditions(o.Get(t, controlPlane, o.Name))
-	o.process = o.hello(t)
-	require.NotEmpty(t, o.process)
-	o.system = cluster.SystemWorkloads(t)
-	o.writer = cluster.StartWriter(t)
-	framework.Eventually(t, 2*time.Minute, func() error { return o.asBefore(t, nil) })
-	t.Cleanup(func() { t.Log("what happened to the cluster:\n" + o.table()) })
-	return o
+	f.kinds = childKinds(cluster.WaitForNoWrites(t, 5*time.Second, 3*time.Minute))
+	f.baseline = conditions(f.Get(t, controlPlane, f.Name))
+	f.process = f.workloadProcess(t)
+	require.NotEmpty(t, f.process)
+	f.system = cluster.SystemWorkloads(t)
+	f.writer = cluster.StartWriter(t)
+	framework.Eventually(t, 2*time.Minute, func() error { return f.checkRecovered(t, nil) })
+	t.Cleanup(func() { t.Log("fault results:\n" + f.table()) })
+	return f
 }
 
-// survives lets something happen, does what a condition says, waits until everything is as before, and takes down a row.
-func (o *ordeal) survives(t *testing.T, h happening) {
+// runFault injects a fault, applies its fix, waits for recovery and records the result.
+func (f *faultFixture) runFault(t *testing.T, tc fault) {
 	t.Helper()
-	passed := t.Run(h.what, func(t *testing.T) {
-		before := o.parts(t)
-		o.seen = nil
-		h.does(t)
-		if h.says != "" {
-			took := framework.Eventually(t, noticed, func() error { return o.told(t, h.says) })
-			t.Logf("after %.0f s a condition says: %s", took.Seconds(), o.saw(h.says))
-		} else if h.mends != nil {
-			framework.Eventually(t, recovery, func() error { return o.asBefore(t, before) })
+	passed := t.Run(tc.name, func(t *testing.T) {
+		before := f.childGroups(t)
+		f.seen = nil
+		tc.inject(t)
+		if tc.want != "" {
+			took := framework.Eventually(t, reportTimeout, func() error { return f.checkReported(t, tc.want) })
+			t.Logf("after %.0f s a condition reported: %s", took.Seconds(), f.findSeen(tc.want))
+		} else if tc.fix != nil {
+			framework.Eventually(t, recoveryTimeout, func() error { return f.checkRecovered(t, before) })
 		}
-		if h.mends != nil {
-			h.mends(t)
+		if tc.fix != nil {
+			tc.fix(t)
 		}
-		took := framework.Eventually(t, recovery, func() error { return o.asBefore(t, before) })
-		assert.Equal(t, o.process, o.hello(t), "the process of the workload, and when it started")
-		assert.Equal(t, o.system, o.SystemWorkloads(t), "what k0s runs in the cluster")
-		o.takeDown(t, h, took)
+		took := framework.Eventually(t, recoveryTimeout, func() error { return f.checkRecovered(t, before) })
+		assert.Equal(t, f.process, f.workloadProcess(t), "the workload must not restart")
+		assert.Equal(t, f.system, f.SystemWorkloads(t), "system workloads must not be recreated")
+		f.recordResult(t, tc, took)
 	})
-	if !passed { // Others tell more when the cluster works.
-		framework.Eventually(t, recovery, func() error { return o.asBefore(t, nil) })
+	if !passed { // Recover first, so that the remaining subtests are meaningful.
+		framework.Eventually(t, recoveryTimeout, func() error { return f.checkRecovered(t, nil) })
 	}
 }
 
-func (o *ordeal) takeDown(t *testing.T, h happening, took time.Duration) {
+func (f *faultFixture) recordResult(t *testing.T, tc fault, took time.Duration) {
 	t.Helper()
-	gap := o.writer.LongestOutage(t, recovery)
-	if h.most > 0 {
-		assert.LessOrEqual(t, gap, h.most, "nothing could be written")
+	gap := f.writer.LongestOutage(t, recoveryTimeout)
+	if tc.maxOutage > 0 {
+		assert.LessOrEqual(t, gap, tc.maxOutage, "longest write outage")
 	}
-	o.row(h.what, o.saw(h.says), cmp.Or(h.mend, "nothing"),
+	f.row(tc.name, f.findSeen(tc.want), cmp.Or(tc.fixName, "nothing"),
 		fmt.Sprintf("%.0f s", took.Seconds()), fmt.Sprintf("%.1f s", gap.Seconds()))
-	t.Log(o.rows[len(o.rows)-1])
+	t.Log(f.rows[len(f.rows)-1])
 }
 
-func (o *ordeal) row(cells ...string) {
-	o.rows = append(o.rows, "| "+strings.ReplaceAll(strings.Join(cells, " ¦ "), "|", `\|`)+" |")
+func (f *faultFixture) row(cells ...string) {
+	f.rows = append(f.rows, "| "+strings.ReplaceAll(strings.Join(cells, " ¦ "), "|", `\|`)+" |")
 }
 
-// saw is the first thing that a condition said and that has a text in it.
-func (o *ordeal) saw(text string) string {
-	for _, said := range o.seen {
-		if strings.Contains(said, text) {
-			return said
+// findSeen returns the first recorded condition that contains text, or "nothing".
+func (f *faultFixture) findSeen(text string) string {
+	for _, condition := range f.seen {
+		if strings.Contains(condition, text) {
+			return condition
 		}
 	}
 	return "nothing"
 }
 
-func (o *ordeal) table() string {
+func (f *faultFixture) table() string {
 	return strings.ReplaceAll(strings.Join(append([]string{
-		"| what happened | what the user saw | what it took | all as before after | no write for |",
+		"| fault | message | user action | recovery time | write outage |",
 		"|---|---|---|---|---|",
-	}, o.rows...), "\n"), " ¦ ", " | ")
+	}, f.rows...), "\n"), " ¦ ", " | ")
 }
 
-// kindsOfParts are those of the objects that the control plane is made of, by the names that kubectl knows. Objects of Cluster API
-// are none of them: who deletes a Machine wants it to go. Nor are the records of Kubernetes' own controllers.
-func kindsOfParts(objects framework.Objects) map[string]schema.GroupVersionKind {
+// childKinds returns the kinds of the control plane's child objects by resource name. It excludes Cluster API objects,
+// whose deletion is a deliberate action, and ControllerRevisions.
+func childKinds(objects framework.Objects) map[string]schema.GroupVersionKind {
 	kinds := map[string]schema.GroupVersionKind{}
 	for key, object := range objects {
 		kind, _, _ := strings.Cut(key, "/")
@@ -191,34 +191,34 @@ func kindsOfParts(objects framework.Objects) map[string]schema.GroupVersionKind 
 	return kinds
 }
 
-// parts are the objects of the control plane by kind and role: some change their names.
-type parts map[string][]metav1.PartialObjectMetadata
+// childGroups groups child objects by kind and role, because some get a new name when they are recreated.
+type childGroups map[string][]metav1.PartialObjectMetadata
 
-// parts are those that there are now. What a machine has booted with is none of them.
-func (o *ordeal) parts(t *testing.T) parts {
+// childGroups returns the current child objects, excluding bootstrap data.
+func (f *faultFixture) childGroups(t *testing.T) childGroups {
 	t.Helper()
-	found := parts{}
-	for name, kind := range o.kinds {
-		for _, object := range o.Metadata(t, kind) {
+	found := childGroups{}
+	for name, kind := range f.kinds {
+		for _, object := range f.Metadata(t, kind) {
 			owner := metav1.GetControllerOf(&object)
 			if owner != nil && owner.Kind == "K0sWorkerConfig" || object.DeletionTimestamp != nil {
 				continue
 			}
-			part := name + " " + cmp.Or(object.Labels["k0smotron.io/role"], object.Name)
-			found[part] = append(found[part], object)
+			group := name + " " + cmp.Or(object.Labels["k0smotron.io/role"], object.Name)
+			found[group] = append(found[group], object)
 		}
 	}
 	return found
 }
 
-// delete deletes all objects of a part, and waits until they are gone.
-func (o *ordeal) delete(t *testing.T, part string) {
+// delete deletes all objects in a group and waits until they are gone.
+func (f *faultFixture) delete(t *testing.T, group string) {
 	t.Helper()
-	kind, _, _ := strings.Cut(part, " ")
-	for _, object := range o.parts(t)[part] {
+	kind, _, _ := strings.Cut(group, " ")
+	for _, object := range f.childGroups(t)[group] {
 		lab.Kubectl(t, "delete", kind, object.GetName(), "--wait=false", "--ignore-not-found")
 		framework.Eventually(t, time.Minute, func() error {
-			if slices.ContainsFunc(o.parts(t)[part], func(now metav1.PartialObjectMetadata) bool {
+			if slices.ContainsFunc(f.childGroups(t)[group], func(now metav1.PartialObjectMetadata) bool {
 				return now.GetUID() == object.GetUID()
 			}) {
 				return errors.New(object.GetName() + " is still there")
@@ -228,66 +228,66 @@ func (o *ordeal) delete(t *testing.T, part string) {
 	}
 }
 
-// told says that no condition has said something.
-func (o *ordeal) told(t *testing.T, text string) error {
+// checkReported returns an error unless a condition has contained text.
+func (f *faultFixture) checkReported(t *testing.T, text string) error {
 	t.Helper()
-	now := o.look(t)
-	if o.saw(text) == "nothing" {
-		return errors.Join(fmt.Errorf("no condition says %q, but %q", text, o.seen), now)
+	now := f.checkConditions(t)
+	if f.findSeen(text) == "nothing" {
+		return errors.Join(fmt.Errorf("no condition contains %q; seen: %q", text, f.seen), now)
 	}
 	return nil
 }
 
-// look takes down what conditions say when not everything is well, and returns the first that is not as it should be.
-func (o *ordeal) look(t *testing.T) error {
+// checkConditions records conditions that differ from baseline. It returns an error if a status differs or is stale.
+func (f *faultFixture) checkConditions(t *testing.T) error {
 	t.Helper()
-	object := o.Get(t, controlPlane, o.Name)
+	object := f.Get(t, controlPlane, f.Name)
 	var first error
 	for kind, now := range conditions(object) {
-		said := kind + "=" + now.Status + ": " + now.Message
-		if now.Status != o.well[kind].Status && first == nil {
-			first = errors.New(said)
+		condition := kind + "=" + now.Status + ": " + now.Message
+		if now.Status != f.baseline[kind].Status && first == nil {
+			first = errors.New(condition)
 		}
 		// Available only repeats the others.
-		if now != o.well[kind] && now.Message != "" && kind != "Available" && !slices.Contains(o.seen, said) {
-			o.seen = append(o.seen, said)
+		if now != f.baseline[kind] && now.Message != "" && kind != "Available" && !slices.Contains(f.seen, condition) {
+			f.seen = append(f.seen, condition)
 		}
 	}
 	observed, _, _ := unstructured.NestedInt64(object.Object, "status", "observedGeneration")
 	if first == nil && observed != object.GetGeneration() {
-		first = errors.New("nobody has looked at the spec yet")
+		first = errors.New("the current generation has not been observed yet")
 	}
 	return first
 }
 
-// asBefore says what is not as it was before something happened: conditions, objects, and what a user can do.
-func (o *ordeal) asBefore(t *testing.T, before parts) error {
+// checkRecovered returns an error unless the conditions are healthy, all groups in before exist and pod logs are readable.
+func (f *faultFixture) checkRecovered(t *testing.T, before childGroups) error {
 	t.Helper()
-	if err := o.look(t); err != nil {
+	if err := f.checkConditions(t); err != nil {
 		return err
 	}
-	if err := o.CheckCondition(t, framework.Condition{Kind: "Cluster", Name: o.Name, Type: "Available", Status: "True"}); err != nil {
+	if err := f.CheckCondition(t, framework.Condition{Kind: "Cluster", Name: f.Name, Type: "Available", Status: "True"}); err != nil {
 		return err
 	}
-	now := o.parts(t)
-	for part := range before {
-		if len(now[part]) == 0 {
-			return errors.New("there is no longer anything of " + part)
+	now := f.childGroups(t)
+	for group := range before {
+		if len(now[group]) == 0 {
+			return errors.New("not recreated yet: " + group)
 		}
 	}
 	// The log comes through konnectivity.
-	log, err := command.Output(t.Context(), lab.Paths.Kubernetes("kubectl"), "--kubeconfig", o.kubeconfig,
+	log, err := command.Output(t.Context(), lab.Paths.Kubernetes("kubectl"), "--kubeconfig", f.kubeconfig,
 		"--request-timeout=5s", "logs", "deployment/hello")
 	if err == nil && !strings.Contains(log, "hello from") {
-		err = errors.New("the log of the workload is " + log)
+		err = errors.New("unexpected workload log: " + log)
 	}
 	return err
 }
 
-// hello names the processes of the workload by number and start.
-func (o *ordeal) hello(t *testing.T) string {
+// workloadProcess returns the PID and start time of each workload process.
+func (f *faultFixture) workloadProcess(t *testing.T) string {
 	t.Helper()
-	processes, err := lab.Exec(t, o.machine, "sh", "-c",
+	processes, err := lab.Exec(t, f.machine, "sh", "-c",
 		`for p in /proc/[0-9]*; do [ "$(cat $p/comm 2>/dev/null)" != hello ] || cut -d' ' -f1,22 $p/stat; done`)
 	require.NoError(t, err)
 	return processes

@@ -10,33 +10,32 @@ import (
 	"github.com/stretchr/testify/assert"
 )
 
-// wrong is a value that somebody gives a field of spec by mistake, while the cluster runs.
-type wrong struct {
-	// field is of spec, value is a merge patch for it.
+// wrongValue is a mistaken edit to the spec of a running control plane.
+type wrongValue struct {
+	// field is a top-level spec field, and value is a merge patch for it.
 	field, value string
-	// says is part of what the user reads: at once, when the value is refused, else within 30 s in a condition. Nothing: the
-	// value does no harm.
-	says string
+	// want is a substring of the expected admission error or condition message. It is empty if the value is harmless.
+	want string
 }
 
-// wrongValues has every field of spec. The image of the demo has a tag, so version takes that away, too.
-var wrongValues = []wrong{
+// wrongValues covers every spec field. Version changes also clear image, because the demo manifest pins a tag.
+var wrongValues = []wrongValue{
 	{"replicas", `-1`, "spec.replicas"},
 	{"version", `"v1.37.0+k0s", "image": null`, "ImagePullBackOff"},
 	{"version", `"v1.30.0+k0s", "image": null`, "spec.version"},
-	{"controlPlaneEndpoint", `{"host": "192.0.2.1"}`, "fixed once it is set"},
+	{"controlPlaneEndpoint", `{"host": "192.0.2.1"}`, "immutable once set"},
 	{"rollout", `{"after": "tomorrow"}`, "spec.rollout.after"},
 	{"k0sBuild", `99, "version": "v1.36.3+k0s", "image": null`, "ImagePullBackOff"},
 	{"image", `"ghcr.io/k0sproject/k0s:v1.36.3-k0s.99"`, "ImagePullBackOff"},
 	{"service", `{"type": "NodePort"}`, "service.type can only change while externalAddress is set"},
 	{"service", `{"apiPort": 7443}`, "service.apiPort can only change while externalAddress is set"},
-	{"externalAddress", `"192.0.2.1"`, "differs from controlPlaneEndpoint"},
+	{"externalAddress", `"192.0.2.1"`, "must match controlPlaneEndpoint"},
 	{"storage", `{"type": "kine", "kine": {"dataSourceSecretName": "nowhere"}}`, "storage.type is immutable"},
 	{"storage", `{"etcd": {"image": "quay.io/coreos/etcd:v3.6.404"}}`, "ImagePullBackOff"},
 	{"storage", `{"etcd": {"replicas": 2}}`, "spec.storage.etcd.replicas"},
 	{"storage", `{"etcd": {"resources": {"requests": {"memory": "1Ti"}}}}`, "Insufficient memory"},
 	{"backup", `{"claimName": "nowhere", "schedule": "every day"}`, "spec.backup.schedule"},
-	{"restoreFrom", `{"claimName": "nowhere", "snapshot": "nowhere.db"}`, ""}, // The cluster has begun.
+	{"restoreFrom", `{"claimName": "nowhere", "snapshot": "nowhere.db"}`, ""}, // Ignored after initialization.
 	{"k0sConfig", `{"spec": {"api": {"extraArgs": {"no-such-flag": "1"}}}}`, "no-such-flag"},
 	{"k0sConfig", `{"spec": {"api": {"extraArgs": {"audit-policy-file": "/nowhere"}}}}`, "/nowhere"},
 	{"k0sConfig", `{"spec": {"scheduler": {"extraArgs": {"no-such-flag": "1"}}}}`, "kube-scheduler: not running"},
@@ -69,11 +68,11 @@ var wrongValues = []wrong{
 		"no PriorityClass with name nowhere was found",
 	},
 	{"priorityClassName", `"nowhere"`, "no PriorityClass with name nowhere was found"},
-	{"imagePullSecrets", `[{"name": "nowhere"}]`, ""}, // The images are there, or need no login.
+	{"imagePullSecrets", `[{"name": "nowhere"}]`, ""}, // The images need no credentials.
 	{"serviceAccount", `"nowhere"`, `serviceaccount "nowhere" not found`},
+	{"persistence", `{"type": "nowhere"}`, ""}, // Accepted for compatibility and ignored.
 }
 
-// TestEveryFieldHasAWrongValue: whoever adds a field to spec thinks about what happens when somebody gets it wrong.
 func TestEveryFieldHasAWrongValue(t *testing.T) {
 	fields := specOf(t, "controlplane-incluster", "controlplane.cluster.x-k8s.io_k0smotroncontrolplanes").Properties
 
@@ -85,6 +84,6 @@ func TestEveryFieldHasAWrongValue(t *testing.T) {
 		t,
 		slices.Sorted(maps.Keys(fields)),
 		slices.Sorted(maps.Keys(covered)),
-		"fields of spec, and those in wrongValues",
+		"every spec field needs an entry in wrongValues",
 	)
 }

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# A worker with every field that can be combined with the others. What each of them does is looked at by everyfield_test.go.
-# Only the proxy at ${MIRROR} knows what mirror.example.com is.
+# A worker with all fields that can be combined. everyfield_test.go lists the expected effects.
+# mirror.example.com is reachable only through the proxy at ${MIRROR}.
 apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
 kind: K0sWorkerConfigTemplate
 metadata:
@@ -63,7 +63,7 @@ spec:
       mounts:
       - [tmpfs, /srv/scratch, tmpfs, size=16m]
       bootCommands:
-      # A container has no disk: a file is all that a file system needs.
+      # Lab machines are containers without disks, so create the file system in a file.
       - truncate --size=64M /dev/lab-disk
       proxy:
         httpProxy: http://${MIRROR}
@@ -93,7 +93,7 @@ stringData:
   user-data: |
     #cloud-config
     hostname: otter
-    # The machine image has nothing that keeps the time: its configuration is written for the default of Debian all the same.
+    # The machine image has no NTP client. Make cloud-init write the configuration for Debian's default client anyway.
     ntp: {config: {check_exe: sh, packages: [], service_name: dbus}}
     runcmd:
     - echo mine >/srv/mine

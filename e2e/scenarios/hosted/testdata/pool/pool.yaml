@@ -35,7 +35,7 @@ spec:
       sha256: "${K0S_SHA256}"
   args:
   - --ignore-pre-flight-checks
-  # The lab has no cloud controller manager, which would say it.
+  # The lab has no cloud controller manager to set the provider ID.
   - --kubelet-extra-args=--provider-id=lab://{{ v1.local_hostname }}
 ---
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
