@@ -45,7 +45,11 @@ type MachineReconciler struct {
 // SetupWithManager registers the reconciler and watches LabMachines, Machines and Clusters.
 func (r *MachineReconciler) SetupWithManager(mgr ctrl.Manager) error {
 	kind := infrav1.GroupVersion.WithKind("LabMachine")
-	clusterToLabMachines, err := util.ClusterToTypedObjectsMapper(mgr.GetClient(), &infrav1.LabMachineList{}, mgr.GetScheme())
+	clusterToLabMachines, err := util.ClusterToTypedObjectsMapper(
+		mgr.GetClient(),
+		&infrav1.LabMachineList{},
+		mgr.GetScheme(),
+	)
 	if err != nil {
 		return fmt.Errorf("mapping Clusters to LabMachines: %w", err)
 	}

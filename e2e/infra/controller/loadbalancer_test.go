@@ -64,8 +64,15 @@ func TestLoadBalancer_TargetsControlPlaneMachines(t *testing.T) {
 	booting := controlPlaneMachine("demo-3")
 	worker := controlPlaneMachine("demo-worker", "10.211.0.26")
 	delete(worker.Labels, clusterv1.MachineControlPlaneLabel)
-	f := newLoadBalancerFixture(t, controlPlaneMachine("demo-0", "10.211.0.100"), controlPlaneMachine("demo-1", "10.211.0.23"),
-		deleted, foreign, booting, worker)
+	f := newLoadBalancerFixture(
+		t,
+		controlPlaneMachine("demo-0", "10.211.0.100"),
+		controlPlaneMachine("demo-1", "10.211.0.23"),
+		deleted,
+		foreign,
+		booting,
+		worker,
+	)
 	f.reconcileClusterTimes(t, 2)
 	assert.Equal(t, []netip.Addr{netip.MustParseAddr("10.211.0.23"), netip.MustParseAddr("10.211.0.100")},
 		f.balancers.spec.Backends)

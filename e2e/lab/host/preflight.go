@@ -39,7 +39,10 @@ type Route struct {
 // unless they conflict with the lab.
 func Check(info Info) error {
 	if info.OS != "linux" {
-		return fmt.Errorf("the lab requires Linux (network namespaces, cgroups, systemd-nspawn), but the host runs %s", info.OS)
+		return fmt.Errorf(
+			"the lab requires Linux (network namespaces, cgroups, systemd-nspawn), but the host runs %s",
+			info.OS,
+		)
 	}
 	var errs []error
 	if info.UID != 0 {

@@ -49,8 +49,8 @@ func MachineComponents(p layout.Paths) map[string]string {
 	return components
 }
 
-// passwd lists the users of the official k0s image. k0s runs a component as root if its user does not exist.
-const passwd = `root:x:0:0:root:/root:/sbin/nologin
+// imageUsers lists the users of the official k0s image. k0s runs a component as root if its user does not exist.
+const imageUsers = `root:x:0:0:root:/root:/sbin/nologin
 etcd:x:100:65533::/var/lib/k0s:/sbin/nologin
 kube-apiserver:x:101:65533::/var/lib/k0s:/sbin/nologin
 kube-scheduler:x:102:65533::/var/lib/k0s:/sbin/nologin
@@ -62,7 +62,7 @@ konnectivity-server:x:103:65533::/var/lib/k0s:/sbin/nologin
 func Image(p layout.Paths, binary Binary) image.Image {
 	files := []image.File{
 		{Path: binDir + "k0s", Source: binary.Path, Mode: 0o755},
-		{Path: "/etc/passwd", Content: []byte(passwd)},
+		{Path: "/etc/passwd", Content: []byte(imageUsers)},
 	}
 	if binary.StandIn {
 		components := Components(p)

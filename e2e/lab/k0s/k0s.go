@@ -82,7 +82,12 @@ func Next(ctx context.Context) (next Binary, found bool, err error) {
 		return Binary{}, false, fmt.Errorf("getting the version of %s=%s: %w", NextBinaryEnvVar, path, err)
 	}
 	if version == Version {
-		return Binary{}, false, fmt.Errorf("%s=%s is k0s %s, the lab's default version; use a different version", NextBinaryEnvVar, path, version)
+		return Binary{}, false, fmt.Errorf(
+			"%s=%s is k0s %s, the lab's default version; use a different version",
+			NextBinaryEnvVar,
+			path,
+			version,
+		)
 	}
 	return Binary{Path: path, Version: version, Origin: "k0s " + version + " from " + NextBinaryEnvVar}, true, nil
 }

@@ -40,7 +40,12 @@ func (o *controllerOptions) register(flags *pflag.FlagSet) {
 	)
 	flags.StringSliceVar(&o.disabled, "disable-components", nil, "components to disable")
 	flags.BoolVar(&o.dynamicConfig, "enable-dynamic-config", false, "take cluster-wide configuration from the cluster")
-	flags.BoolVar(&o.ignoreChecks, "ignore-pre-flight-checks", false, "has no effect: the stand-in runs no preflight checks")
+	flags.BoolVar(
+		&o.ignoreChecks,
+		"ignore-pre-flight-checks",
+		false,
+		"has no effect: the stand-in runs no preflight checks",
+	)
 	flags.BoolVar(&o.enableWorker, "enable-worker", false, "also run a kubelet")
 	flags.BoolVar(&o.noTaints, "no-taints", false, "do not taint the node; requires --enable-worker")
 	o.worker.registerNode(flags)
@@ -89,7 +94,12 @@ type workerOptions struct {
 func (o *workerOptions) register(flags *pflag.FlagSet) {
 	registerDataDir(flags, &o.dataDir)
 	flags.StringVar(&o.tokenFile, "token-file", "", "file with the join token")
-	flags.BoolVar(&o.ignoreChecks, "ignore-pre-flight-checks", false, "has no effect: the stand-in runs no preflight checks")
+	flags.BoolVar(
+		&o.ignoreChecks,
+		"ignore-pre-flight-checks",
+		false,
+		"has no effect: the stand-in runs no preflight checks",
+	)
 	o.registerNode(flags)
 }
 

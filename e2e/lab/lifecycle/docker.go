@@ -19,7 +19,9 @@ import (
 // AddDocker adds a Docker engine and Cluster API's Docker provider (CAPD) to the lab. Call it after Up. It is idempotent.
 func (l *Lab) AddDocker(ctx context.Context) error {
 	if l.k0s.StandIn {
-		return errors.New("the Docker provider requires a real k0s: set " + k0s.BinaryEnvVar + " or allow access to github.com")
+		return errors.New(
+			"the Docker provider requires a real k0s: set " + k0s.BinaryEnvVar + " or allow access to github.com",
+		)
 	}
 	return l.withLock(ctx, func(ctx context.Context) error {
 		return l.Printer.Run(ctx,
@@ -81,6 +83,10 @@ func (l *Lab) dockerProvider(ctx context.Context) ([]repository.Provider, error)
 	if err != nil {
 		return nil, err
 	}
-	provider.Archive, err = l.managerImage(repository.DockerImage, l.Paths.Bin("capd", layout.ClusterAPIVersion, "capd-manager"), "")
+	provider.Archive, err = l.managerImage(
+		repository.DockerImage,
+		l.Paths.Bin("capd", layout.ClusterAPIVersion, "capd-manager"),
+		"",
+	)
 	return []repository.Provider{provider}, err
 }

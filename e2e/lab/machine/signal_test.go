@@ -34,7 +34,12 @@ func TestSignalAll_SignalsOnlyMatchingProcesses(t *testing.T) {
 				require.NoError(t, process.Start())
 				pid := strconv.Itoa(process.Process.Pid)
 				// /proc/<pid>/cmdline is briefly empty after Start returns.
-				require.Eventually(t, func() bool { return matchesProcess(pid, Signal{Process: "sleep"}) }, 10*time.Second, time.Millisecond)
+				require.Eventually(
+					t,
+					func() bool { return matchesProcess(pid, Signal{Process: "sleep"}) },
+					10*time.Second,
+					time.Millisecond,
+				)
 				pids = append(pids, pid)
 			}
 			count, err := signalAll(pids, syscall.SIGUSR1, c.signal)

@@ -68,7 +68,10 @@ func newAgentConfig(p layout.Paths, binary k0s.Binary, root, images string) Agen
 	config.Images = []string{images}
 	config.Programs = programs(p, binary)
 	// Mount the agent's socket for the infrastructure provider of a second management cluster, which runs on machines.
-	config.Mounts = map[string]string{workerimages.SharedDir: p.Programs(), filepath.Dir(Socket(p)): filepath.Dir(Socket(p))}
+	config.Mounts = map[string]string{
+		workerimages.SharedDir:  p.Programs(),
+		filepath.Dir(Socket(p)): filepath.Dir(Socket(p)),
+	}
 	return AgentConfig{
 		Machine: config, Balancers: p.Balancers(), Socket: Socket(p), Address: DownloadAddress,
 		Downloads: map[string]string{download.FileName(k0s.Version, layout.Arch()): binary.Path},

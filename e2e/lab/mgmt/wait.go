@@ -102,8 +102,18 @@ var webhookUnavailable = regexp.MustCompile(`failed calling webhook|conversion w
 // the Service endpoints and CA bundle take time to propagate after a manager starts.
 func Apply(ctx context.Context, p layout.Paths, manifests string) error {
 	for deadline := time.Now().Add(2 * time.Minute); ; {
-		err := command.RunWithStdin(ctx, strings.NewReader(manifests), p.Kubernetes("kubectl"), "--kubeconfig="+p.Kubeconfig(),
-			"apply", "--server-side", "--force-conflicts", "--field-manager=k0smotron-lab", "-f", "-")
+		err := command.RunWithStdin(
+			ctx,
+			strings.NewReader(manifests),
+			p.Kubernetes("kubectl"),
+			"--kubeconfig="+p.Kubeconfig(),
+			"apply",
+			"--server-side",
+			"--force-conflicts",
+			"--field-manager=k0smotron-lab",
+			"-f",
+			"-",
+		)
 		if err == nil || !webhookUnavailable.MatchString(err.Error()) || time.Now().After(deadline) {
 			return err
 		}

@@ -125,11 +125,14 @@ func DockerProvider() Provider {
 func Docker(ctx context.Context, p layout.Paths, coreModule, testModule, socket string) (Provider, error) {
 	provider := DockerProvider()
 	// Mount the directory: a mount of the socket itself becomes stale when the engine restarts.
-	socketPatch := fmt.Sprintf(`{apiVersion: apps/v1, kind: Deployment, metadata: {name: manager}, spec: {template: {spec: {
+	socketPatch := fmt.Sprintf(
+		`{apiVersion: apps/v1, kind: Deployment, metadata: {name: manager}, spec: {template: {spec: {
 		volumes: [{name: dockersock, hostPath: {path: %[1]q, type: Directory}}],
 		containers: [{name: manager, env: [{name: DOCKER_HOST, value: %[2]q}], volumeMounts: [
 			{mountPath: /var/run/docker.sock, $patch: delete}, {mountPath: %[1]q, name: dockersock}]}]}}}}`,
-		filepath.Dir(socket), "unix://"+socket)
+		filepath.Dir(socket),
+		"unix://"+socket,
+	)
 	source := kustomization{
 		base: filepath.Join(testModule, "infrastructure", "docker", "config", "default"),
 		overlay: map[string]any{

@@ -28,7 +28,9 @@ func TestLeftovers_ReportsLabResources(t *testing.T) {
 		want  []string
 	}{
 		"Marked": {
-			HostState{Processes: []Process{{PID: "7", Args: []string{"etcd", "--x"}, Markers: []string{"K0SMOTRON_LAB=/run/lab"}}}},
+			HostState{
+				Processes: []Process{{PID: "7", Args: []string{"etcd", "--x"}, Markers: []string{"K0SMOTRON_LAB=/run/lab"}}},
+			},
 			[]string{"process 7 (etcd --x): started by the lab (K0SMOTRON_LAB=/run/lab)"},
 		},
 		"MarkedByTheAgent": {
@@ -44,7 +46,9 @@ func TestLeftovers_ReportsLabResources(t *testing.T) {
 			[]string{"process 7 (): program is /var/lib/lab/containerd/x"},
 		},
 		"OutputToARemovedFile": {
-			HostState{Processes: []Process{{PID: "7", OpenFiles: []OpenFile{{"output", "/var/lib/lab/logs/agent.log (deleted)"}}}}},
+			HostState{
+				Processes: []Process{{PID: "7", OpenFiles: []OpenFile{{"output", "/var/lib/lab/logs/agent.log (deleted)"}}}},
+			},
 			[]string{"process 7 (): output is /var/lib/lab/logs/agent.log (deleted)"},
 		},
 		"InARemovedDirectory": {
@@ -62,7 +66,12 @@ func TestLeftovers_ReportsLabResources(t *testing.T) {
 			HostState{Mounts: []Mount{
 				{Target: "/var/lib/lab/kubelet/pods/1", Type: "tmpfs"},
 				{Target: "/root/.cache/lab/rootfs/proc", Type: "proc"},
-				{Target: "/", Type: "overlay", Options: "rw,lowerdir=/root/.cache/lab/rootfs,upperdir=/x", SeenBy: "process 8 (init)"},
+				{
+					Target:  "/",
+					Type:    "overlay",
+					Options: "rw,lowerdir=/root/.cache/lab/rootfs,upperdir=/x",
+					SeenBy:  "process 8 (init)",
+				},
 				{Target: "/var/lib/kubelet", Type: "ext4", Root: "/run/lab/places/var-lib-kubelet"},
 			}},
 			[]string{

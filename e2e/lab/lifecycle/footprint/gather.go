@@ -64,7 +64,8 @@ func NetworkNamespaces() ([]string, error) { return names("/run/netns") }
 func Cgroups() ([]string, error) {
 	const mount = "/sys/fs/cgroup"
 	roots := []string{mount}
-	if _, err := os.Stat(filepath.Join(mount, "cgroup.controllers")); err != nil { // cgroup v1 has a directory per hierarchy.
+	// cgroup v1 has a directory per hierarchy.
+	if _, err := os.Stat(filepath.Join(mount, "cgroup.controllers")); err != nil {
 		hierarchies, err := names(mount)
 		if err != nil {
 			return nil, err

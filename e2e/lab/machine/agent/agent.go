@@ -125,7 +125,11 @@ func handleBalancers(mux *http.ServeMux, balancers Balancers) {
 	mux.HandleFunc("PUT /balancers/{name}", func(w http.ResponseWriter, r *http.Request) {
 		var spec balancer.Spec
 		if err := json.NewDecoder(r.Body).Decode(&spec); err != nil || spec.Name != r.PathValue("name") {
-			respond(w, nil, fmt.Errorf("%w: the body must be a load balancer spec whose name matches the path", machine.ErrInvalid))
+			respond(
+				w,
+				nil,
+				fmt.Errorf("%w: the body must be a load balancer spec whose name matches the path", machine.ErrInvalid),
+			)
 			return
 		}
 		state, err := balancers.Ensure(r.Context(), spec)

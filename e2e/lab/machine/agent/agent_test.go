@@ -47,9 +47,11 @@ func (m *fakeMachines) Get(name string) (machine.State, error) { return state, m
 func (m *fakeMachines) List() ([]machine.State, error) {
 	return []machine.State{state}, m.record("list", "")
 }
+
 func (m *fakeMachines) Destroy(_ context.Context, name string) error {
 	return m.record("destroy", name)
 }
+
 func (m *fakeMachines) Start(_ context.Context, name string) error { return m.record("start", name) }
 func (m *fakeMachines) Stop(_ context.Context, name string) error  { return m.record("stop", name) }
 func (m *fakeMachines) PowerCut(_ context.Context, name string) error {
