@@ -14,10 +14,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 )
 
-// Adopt makes owner the controller of an object that has none, or whose controller was owner under another UID or by
-// another version of its API: what is restored from a backup keeps its name and gets a new UID, and Cluster API expects
-// references to follow the version. It costs a request only then. An object with another controller is a
-// *controllerutil.AlreadyOwnedError and is not changed.
+// Adopt makes owner the controller of an object that has no controller. It also updates a reference to owner that has
+// an old UID, as after a restore, or an old API version, as Cluster API requires. It sends a request only if the
+// reference changes. It returns a *controllerutil.AlreadyOwnedError if the object has a different controller.
 func (a *Applier) Adopt(ctx context.Context, owner, object client.Object) error {
 	gvk, err := apiutil.GVKForObject(owner, a.client.Scheme())
 	if err != nil {
@@ -35,9 +34,8 @@ func (a *Applier) Adopt(ctx context.Context, owner, object client.Object) error 
 	})
 }
 
-// AddOwner makes owner one of the owners of an object, beside those that it has, whoever they are: several Clusters may
-// use one template, and it ends with the last of them. A reference to owner by another version of its API, or under the
-// UID from before a restore, is replaced. It costs a request only when something changes.
+// AddOwner adds a non-controller owner reference, for objects such as templates that several Clusters can share. It
+// replaces a reference to owner that has an old UID or API version. It sends a request only if the references change.
 func (a *Applier) AddOwner(ctx context.Context, owner, object client.Object) error {
 	gvk, err := apiutil.GVKForObject(owner, a.client.Scheme())
 	if err != nil {
@@ -53,7 +51,7 @@ func (a *Applier) AddOwner(ctx context.Context, owner, object client.Object) err
 	})
 }
 
-// Disown lets an object outlive one of its owners. It costs a request only when owner is one.
+// Disown removes the reference to owner, if there is one, so that the object is not garbage collected with owner.
 func (a *Applier) Disown(ctx context.Context, owner, object client.Object) error {
 	others := slices.DeleteFunc(slices.Clone(object.GetOwnerReferences()), func(ref metav1.OwnerReference) bool {
 		return ref.UID == owner.GetUID()
@@ -67,7 +65,7 @@ func (a *Applier) Disown(ctx context.Context, owner, object client.Object) error
 	})
 }
 
-// reown writes the owners of an object as change makes them, if it is still as it was read.
+// patchOwners patches the owner references that change sets. It returns a conflict if object is stale.
 func (a *Applier) reown(ctx context.Context, object client.Object, change func(to client.Object) error) error {
 	from, err := a.header(object, object)
 	if err != nil {
@@ -86,12 +84,11 @@ func (a *Applier) reown(ctx context.Context, object client.Object, change func(t
 	return nil
 }
 
-// isNow tells whether a reference is to owner as it is now, by the version of the API in use.
+// isCurrentReference reports whether ref has the current UID and API version of owner.
 func isNow(ref metav1.OwnerReference, gvk schema.GroupVersionKind, owner client.Object) bool {
 	return ref.UID == owner.GetUID() && ref.APIVersion == gvk.GroupVersion().String()
 }
 
-// groupOf is the API group of an owner, whatever the version.
 func groupOf(ref metav1.OwnerReference) string {
 	return schema.FromAPIVersionAndKind(ref.APIVersion, ref.Kind).Group
 }

@@ -10,9 +10,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Annotate gives an object one annotation, for what is recorded on an object that somebody else writes too. It costs a
-// request only when the annotation has another value. The patch is bound to the object's resourceVersion; object then
-// gets the annotation and the new resourceVersion.
+// Annotate sets one annotation on an object that other controllers also write. It sends a request only if the value
+// changes, and returns a conflict if object is stale. On success, object has the annotation and the new
+// resourceVersion.
 func (a *Applier) Annotate(ctx context.Context, object client.Object, key, value string) error {
 	if current, set := object.GetAnnotations()[key]; set && current == value {
 		return nil
@@ -25,8 +25,7 @@ func (a *Applier) Annotate(ctx context.Context, object client.Object, key, value
 	return a.patchAnnotations(ctx, object, annotations)
 }
 
-// RemoveAnnotation takes an annotation off an object. It costs a request only when it is there; an object that is gone is
-// no error.
+// RemoveAnnotation removes an annotation if it is set. It ignores NotFound errors.
 func (a *Applier) RemoveAnnotation(ctx context.Context, object client.Object, key string) error {
 	if _, set := object.GetAnnotations()[key]; !set {
 		return nil
@@ -36,7 +35,7 @@ func (a *Applier) RemoveAnnotation(ctx context.Context, object client.Object, ke
 	return client.IgnoreNotFound(a.patchAnnotations(ctx, object, rest))
 }
 
-// ReplaceAnnotation puts one annotation in the place of another, in one write: nobody sees the object with both or with none.
+// ReplaceAnnotation atomically removes the annotation old and sets the annotation key.
 func (a *Applier) ReplaceAnnotation(ctx context.Context, object client.Object, old, key, value string) error {
 	annotations := maps.Clone(object.GetAnnotations())
 	if annotations == nil {

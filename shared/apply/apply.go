@@ -1,12 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package apply is the only writer of Kubernetes objects.
+// Package apply performs the controllers' writes to Kubernetes objects, except for Events.
 //
-// Children are written by server-side apply with one field owner, forced, and only when something is different: the
-// write is skipped while the live object, as the cache shows it, carries the hash of exactly this desired object and
-// still has all of its fields. The hash tells removed fields, the comparison tells drift; defaults of the server are
-// neither. What is written once and never again (CAs) is created; finalizers, single fields of foreign specs and the
-// status are patched narrowly, each under the resourceVersion it was computed from.
+// Child objects are written with forced server-side apply. A write is skipped if the cached object has the hash of the
+// desired object and still contains all desired fields. The hash detects removed fields, the comparison detects drift,
+// and both ignore server defaults. Objects that must never be overwritten, such as CAs, are written with Create.
+// Finalizers, annotations, individual spec fields and the status are patched with optimistic locking.
 package apply
 
 import (
@@ -25,28 +24,28 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 )
 
-// Applier writes objects of one API server as one field owner. What it remembers only saves time, unless it is Limited.
+// Applier writes objects to one API server as one field owner.
 type Applier struct {
 	client     client.Client
 	fieldOwner string
 	limit      *limit
-	// same holds the comparisons that have lately found nothing to write.
+	// upToDate contains the keys of recent comparisons that found no difference.
 	same *lru.Cache
 	// lastWrites maps the UIDs of recently written objects to a lastWrite.
 	lastWrites *lru.Cache
 	observer   Observer
 }
 
-// New returns the Applier of a field owner. The client's reads should come from a cache: Apply reads every object it is
-// given. The cache must hold the objects that are applied (restricted caches hold Secrets and ConfigMaps only with the
-// label cluster.x-k8s.io/cluster-name).
+// New returns an Applier for a field owner. Apply reads every object before writing it, so the client should have a
+// cache that contains those objects. The managers cache only Secrets and ConfigMaps that have the label
+// cluster.x-k8s.io/cluster-name.
 func New(c client.Client, fieldOwner string) *Applier {
 	return &Applier{client: c, fieldOwner: fieldOwner, same: lru.New(remembered), lastWrites: lru.New(remembered)}
 }
 
-// Apply makes the objects as wanted, in the given order, and makes owner their controller; owner may be nil. nil objects
-// are skipped: what is not wanted any more goes with Delete. On return every object holds its live state, with the server's
-// defaults and allocations, whether or not it was written. Labels are part of the object and are not added.
+// Apply creates or updates the objects in order, with owner as their controller unless owner is nil. It skips nil
+// objects and adds no labels. On success, each object contains its live state, including server defaults, even if no
+// write was necessary.
 func (a *Applier) Apply(ctx context.Context, owner client.Object, objects ...client.Object) error {
 	for _, object := range objects {
 		if isNil(object) {
@@ -59,25 +58,25 @@ func (a *Applier) Apply(ctx context.Context, owner client.Object, objects ...cli
 	return nil
 }
 
-// ApplyTo is Apply for an object that exists, as the caller has read it: live. It never makes one: when live is gone
-// meanwhile, the API server answers with a conflict; when another object has taken its name, with an invalid metadata.uid.
+// ApplyExisting is like Apply, but only updates the object that the caller read as live. It returns a conflict if that
+// object has been deleted, and an Invalid error for metadata.uid if it has been recreated.
 func (a *Applier) ApplyExisting(ctx context.Context, live, object client.Object) error {
 	return a.ApplyExistingOwned(ctx, nil, live, object)
 }
 
-// ApplyAgain is ApplyTo for an object that has an owner. What somebody deletes on purpose stays deleted, also while the cache still
-// shows it.
+// ApplyExistingOwned is like ApplyExisting and also makes owner the controller. It does not recreate a deleted object
+// that is still in the cache.
 func (a *Applier) ApplyExistingOwned(ctx context.Context, owner, live, object client.Object) error {
 	return a.applyOne(ctx, owner, object, live.GetUID())
 }
 
-// HasApplied tells whether this field owner has ever applied the object.
+// HasApplied reports whether this field owner has ever applied the object.
 func (a *Applier) HasApplied(live client.Object) bool {
 	_, has := live.GetAnnotations()[Annotation(a.fieldOwner)]
 	return has
 }
 
-// applyOne writes to no other object than the one with a UID, unless that is empty.
+// applyOne applies one object. A non-empty uid is a precondition for the write.
 func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid types.UID) error {
 	live, err := a.read(ctx, object)
 	if err != nil {
@@ -94,7 +93,7 @@ func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid
 	err = a.write(ctx, object, func() (bool, error) {
 		err := a.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(want),
 			client.FieldOwner(a.fieldOwner), client.ForceOwnership)
-		// Where admission rewrites a field of ours, every pass applies, and nothing changes.
+		// If an admission webhook rewrites a desired field, every reconcile sends a request that changes nothing.
 		return live == nil || live.GetResourceVersion() != want.GetResourceVersion(), err
 	})
 	if err != nil {
@@ -107,7 +106,7 @@ func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid
 	return nil
 }
 
-// read is the live state of an object; nil when there is none.
+// read returns the current state of an object, or nil if it does not exist.
 func (a *Applier) read(ctx context.Context, object client.Object) (client.Object, error) {
 	gvk, err := apiutil.GVKForObject(object, a.client.Scheme())
 	if err != nil {
@@ -126,7 +125,7 @@ func (a *Applier) read(ctx context.Context, object client.Object) (client.Object
 	return nil, err
 }
 
-// empty is an object to read into, of the same Go type as like.
+// empty returns a new object with the same Go type as like.
 func (a *Applier) empty(like client.Object, gvk schema.GroupVersionKind) (client.Object, error) {
 	if _, ok := like.(*unstructured.Unstructured); ok {
 		object := &unstructured.Unstructured{}
@@ -144,7 +143,7 @@ func (a *Applier) empty(like client.Object, gvk schema.GroupVersionKind) (client
 	return object, nil
 }
 
-// own makes owner the controller of object. No owner is fine.
+// setController makes owner the controller of object, unless owner is nil.
 func (a *Applier) own(owner, object client.Object) error {
 	if isNil(owner) {
 		return nil
@@ -155,7 +154,7 @@ func (a *Applier) own(owner, object client.Object) error {
 	return nil
 }
 
-// assign hands the answer of the API server over to an object of any Go type.
+// assign copies a response from the API server into a typed or unstructured object.
 func assign(from *unstructured.Unstructured, to client.Object) error {
 	if target, ok := to.(*unstructured.Unstructured); ok {
 		target.Object = from.Object
@@ -167,7 +166,7 @@ func assign(from *unstructured.Unstructured, to client.Object) error {
 	return nil
 }
 
-// content is the object as JSON values. It is shared with an unstructured object and must not be changed.
+// content returns the object as JSON values. The result may share memory with object and must not be modified.
 func content(object runtime.Object) (map[string]any, error) {
 	if u, ok := object.(*unstructured.Unstructured); ok {
 		return u.Object, nil
@@ -179,13 +178,12 @@ func content(object runtime.Object) (map[string]any, error) {
 	return converted, nil
 }
 
-// describe names an object in errors. The name is left out where a condition would flap with it; kind and name are
-// stable for all children of ours.
+// describe returns "<kind> <name>" for error messages.
 func describe(object *unstructured.Unstructured) string {
 	return object.GetKind() + " " + object.GetName()
 }
 
-// isNil also finds a nil pointer inside the interface: a build function that returns a typed nil means "not wanted".
+// isNil also detects typed nil pointers, which builders return for objects that are not needed.
 func isNil(object client.Object) bool {
 	if object == nil {
 		return true
@@ -194,5 +192,5 @@ func isNil(object client.Object) bool {
 	return value.Kind() == reflect.Pointer && value.IsNil()
 }
 
-// ErrExists is returned by Create when an object of that name is already there.
+// ErrExists is returned by Create if an object with the same name already exists.
 var ErrExists = errors.New("object already exists")

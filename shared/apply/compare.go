@@ -17,10 +17,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// remembered is how many comparisons an Applier keeps: those of the clusters that are looked at again and again just now.
+// cacheSize is the number of recent comparisons and writes that an Applier keeps.
 const remembered = 1024
 
-// difference is what has to be sent for live, which may be nil, to become as object is; nil when it is so already.
+// difference returns the apply configuration to send, or nil if live is up to date. live is nil for a missing object.
 func (a *Applier) difference(owner, object, live client.Object, uid types.UID) (*unstructured.Unstructured, error) {
 	var none *unstructured.Unstructured
 	key := comparison(owner, object, live, uid)
@@ -32,7 +32,7 @@ func (a *Applier) difference(owner, object, live client.Object, uid types.UID) (
 		return nil, err
 	}
 	if uid != "" {
-		want.SetUID(uid) // After the hash, which is about wishes.
+		want.SetUID(uid) // Set after hashing, because the UID is not part of the desired state.
 	}
 	if live == nil {
 		return want, nil
@@ -46,10 +46,10 @@ func (a *Applier) difference(owner, object, live client.Object, uid types.UID) (
 	return none, nil
 }
 
-// comparison names all that decides whether an object is written, in much less time than it takes to find that out. It is
-// empty for other kinds than those of Kubernetes itself, and when no API server has made live.
+// comparisonKey hashes all inputs of a comparison, which is much faster than comparing. It returns "" for custom
+// resources and for a live object without a UID.
 func comparison(owner, object, live client.Object, uid types.UID) string {
-	// Other kinds have this method, too, but it is that of their metadata.
+	// Custom resources inherit Marshal from ObjectMeta, but that method encodes only their metadata.
 	builtIn, ok := object.(interface{ Marshal() ([]byte, error) })
 	ok = ok && strings.HasPrefix(reflect.TypeOf(object).Elem().PkgPath(), "k8s.io/api/")
 	if !ok || live == nil || live.GetUID() == "" {
@@ -68,27 +68,27 @@ func comparison(owner, object, live client.Object, uid types.UID) string {
 	return string(hash.Sum(nil))
 }
 
-// unchanged says whether live is what applying want again would leave: it has every field of want, among them the
-// annotation with the hash of want. Fields that only live has are the server's defaults or somebody else's.
+// unchanged reports whether live contains every desired field, including the hash annotation. Additional fields in live
+// are server defaults or belong to other field owners.
 func unchanged(want *unstructured.Unstructured, live client.Object) (bool, error) {
 	fields, err := content(live)
 	if err != nil {
 		return false, err
 	}
 	desired := maps.Clone(want.Object)
-	delete(desired, "apiVersion") // The cache leaves both out of typed objects.
+	delete(desired, "apiVersion") // Typed objects from the cache have no apiVersion or kind.
 	delete(desired, "kind")
 	return contains(fields, desired, "") && !selectsMore(want, live), nil
 }
 
-// selectsMore tells that somebody has added a label to the selector of a Service, which then leads nowhere.
+// hasExtraSelector reports whether a label was added to a Service's selector, which would remove its endpoints.
 func selectsMore(want *unstructured.Unstructured, live client.Object) bool {
 	service, ok := live.(*corev1.Service)
 	wanted, set, _ := unstructured.NestedStringMap(want.Object, "spec", "selector")
 	return ok && set && len(service.Spec.Selector) > len(wanted)
 }
 
-// contains says whether live has everything that want has. field is the name of the field both values are in.
+// contains reports whether want is a subset of live. field is the name of the field that has these values.
 func contains(live, want any, field string) bool {
 	switch w := want.(type) {
 	case map[string]any:
@@ -119,8 +119,8 @@ func containsObject(live any, want map[string]any, field string) bool {
 	return true
 }
 
-// containsList compares element by element. A longer live list is accepted only where elements have an identity, as
-// server-side apply merges such lists and others may add to them.
+// containsList compares lists by element. The live list may be longer only if its elements have a merge key, because
+// other field owners can add elements to such a list.
 func containsList(live any, want []any, field string) bool {
 	l, ok := live.([]any)
 	if !ok {
@@ -154,7 +154,7 @@ func containsByIdentity(live, want []any, field string) bool {
 	return true
 }
 
-// containsInSet accepts scalars in any order for the one set of scalars that children have.
+// containsInSet ignores the order of finalizers, which are the only set of scalars in child objects.
 func containsInSet(live []any, want any, field string) bool {
 	return field == "finalizers" && slices.Contains(live, want)
 }
@@ -173,7 +173,7 @@ func containsElement(live []any, want map[string]any, field string) bool {
 	return false
 }
 
-// identity is the field that tells the elements of a merged list apart; empty for lists that are written as a whole.
+// mergeKey returns the field that identifies a list element, or "" for an element of an atomic list.
 func identity(element map[string]any) string {
 	for _, key := range []string{"uid", "name", "mountPath", "containerPort", "port", "type", "ip"} {
 		if _, ok := element[key]; ok {
@@ -183,7 +183,7 @@ func identity(element map[string]any) string {
 	return ""
 }
 
-// isQuantityField names the fields below which the server rewrites quantities ("1000m" becomes "1").
+// isQuantityField reports whether the API server normalizes the quantities in a field, such as "1000m" to "1".
 func isQuantityField(field string) bool {
 	switch field {
 	case "requests", "limits", "capacity", "hard", "sizeLimit":
@@ -198,7 +198,7 @@ func sameQuantity(a, b string) bool {
 	return errA == nil && errB == nil && qa.Cmp(qb) == 0
 }
 
-// sameNumber compares numbers whose Go types differ only by the decoder they came from.
+// sameNumber compares numbers regardless of their Go type, which depends on the decoder.
 func sameNumber(a, b any) bool {
 	na, okA := number(a)
 	nb, okB := number(b)

@@ -22,10 +22,9 @@ type Conditioned interface {
 	GetConditions() []metav1.Condition
 }
 
-// ApplyConditions writes conditions into the status of an object whose other conditions are somebody else's. All of them
-// go into one request, and there is none while the object, as the caller read it, has them. Conditions that this field
-// owner wrote before and that are not among them are removed with the next write. lastTransitionTime is kept while the
-// status is the same; otherwise it is what the caller says. An object that is gone is no error.
+// ApplyConditions applies conditions to an object whose other conditions belong to other controllers. It sends one
+// request, or none if object already has the conditions. A request also removes conditions that this field owner no
+// longer lists. The caller's lastTransitionTime is used only when the status changes. NotFound errors are ignored.
 func (a *Applier) ApplyConditions(ctx context.Context, object Conditioned, conditions ...metav1.Condition) error {
 	wanted := make([]any, 0, len(conditions))
 	changed := false
@@ -75,7 +74,7 @@ func find(conditions []metav1.Condition, conditionType string) *metav1.Condition
 	return nil
 }
 
-// same leaves times out: they follow from the status.
+// sameCondition ignores lastTransitionTime, which changes only with the status.
 func same(a, b metav1.Condition) bool {
 	return a.Status == b.Status && a.Reason == b.Reason && a.Message == b.Message &&
 		a.ObservedGeneration == b.ObservedGeneration

@@ -16,14 +16,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 )
 
-// AnnotationPrefix is the domain of the annotation that holds the hash of what was applied; its name is the field owner,
-// so that two owners of parts of one object do not overwrite each other's.
+// AnnotationPrefix is the prefix of the annotation that contains the hash of the last applied object. The field owner
+// follows the prefix, so that each owner of an object has a separate hash.
 const AnnotationPrefix = "applied.k0smotron.io/"
 
-// Annotation is the key under which a field owner records the hash of what it applied.
+// Annotation returns the key of a field owner's hash annotation.
 func Annotation(fieldOwner string) string { return AnnotationPrefix + fieldOwner }
 
-// intent is the desired object as it is sent: only the fields that its builder set, owner and hash included.
+// intent returns the apply configuration: the fields that the builder set, the owner reference and the hash annotation.
 func (a *Applier) intent(owner, object client.Object) (*unstructured.Unstructured, error) {
 	gvk, err := apiutil.GVKForObject(object, a.client.Scheme())
 	if err != nil {
@@ -57,7 +57,7 @@ func (a *Applier) intent(owner, object client.Object) (*unstructured.Unstructure
 	return want, nil
 }
 
-// foldStringData does what the API server does on write: it never shows stringData again.
+// foldStringData moves a Secret's stringData into data, as the API server does, so that it can be compared.
 func foldStringData(object client.Object) {
 	secret, ok := object.(*corev1.Secret)
 	if !ok || len(secret.StringData) == 0 {
@@ -72,8 +72,7 @@ func foldStringData(object client.Object) {
 	secret.StringData = nil
 }
 
-// strip drops what a builder cannot mean to own: the status, what the server keeps in metadata, and the empty values
-// that Go types leave behind.
+// strip removes fields that a builder must not own: the status, server-managed metadata and empty values.
 func strip(want *unstructured.Unstructured, fieldOwner string) {
 	delete(want.Object, "status")
 	for _, field := range []string{
@@ -86,8 +85,8 @@ func strip(want *unstructured.Unstructured, fieldOwner string) {
 	dropEmpty(want.Object)
 }
 
-// dropEmpty removes nulls everywhere and empty structs where Go's encoder writes them for fields that were never set.
-// Other empty objects have a meaning (emptyDir, podSelector) and stay.
+// dropEmpty removes nulls, and the empty structs that encoding/json writes for unset fields. It keeps empty objects
+// that have a meaning, such as emptyDir and podSelector.
 func dropEmpty(value any) {
 	switch v := value.(type) {
 	case map[string]any:
@@ -117,7 +116,7 @@ func isEmptyObject(value any) bool {
 	return ok && len(object) == 0
 }
 
-// hashOf is the sha256 of the canonical JSON of the object: keys sorted, as encoding/json writes maps.
+// hashOf returns the SHA-256 of the object's JSON. The result is stable because encoding/json sorts map keys.
 func hashOf(want *unstructured.Unstructured) (string, error) {
 	encoded, err := json.Marshal(want.Object)
 	if err != nil {

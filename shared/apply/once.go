@@ -12,9 +12,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 )
 
-// Create writes an object that must never be overwritten, with owner (which may be nil) as its controller. When the
-// name is taken the error is ErrExists and nothing is changed: the caller reads what is there. On success object holds
-// the live state.
+// Create creates an object that must never be overwritten, with owner as its controller unless owner is nil. It returns
+// ErrExists if the name is in use. On success, object contains the live state.
 func (a *Applier) Create(ctx context.Context, owner, object client.Object) error {
 	if err := a.own(owner, object); err != nil {
 		return err
@@ -33,8 +32,8 @@ func (a *Applier) Create(ctx context.Context, owner, object client.Object) error
 	return nil
 }
 
-// Delete deletes exactly this object: one of the same name but another UID is left alone. An object that is gone, is
-// nil, or is being deleted already costs no request and is no error.
+// Delete deletes an object, with its UID as a precondition if the UID is set. It does nothing if the object is nil, is
+// already being deleted or no longer exists.
 func (a *Applier) Delete(ctx context.Context, object client.Object) error {
 	if isNil(object) || !object.GetDeletionTimestamp().IsZero() {
 		return nil
@@ -54,7 +53,7 @@ func (a *Applier) Delete(ctx context.Context, object client.Object) error {
 	return nil
 }
 
-// name is "<kind> <name>", for errors and as a key among the objects of one namespace.
+// name returns "<kind> <name>" for error messages.
 func (a *Applier) name(object client.Object) string { return a.kind(object) + " " + object.GetName() }
 
 func (a *Applier) kind(object client.Object) string {

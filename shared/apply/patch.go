@@ -15,9 +15,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 )
 
-// PatchStatus makes the live status that of after, given that it was that of before. No difference: no request. The
-// patch holds only what differs and is bound to after's resourceVersion: a newer live object is a conflict, as the
-// status was computed from facts that no longer hold. after gets the new resourceVersion and nothing else.
+// PatchStatus patches the difference between the statuses of before and after, if there is one. It returns a conflict
+// if the live object is newer than after, because the status was computed from stale data. On success, it updates only
+// the resourceVersion of after.
 func (a *Applier) PatchStatus(ctx context.Context, before, after client.Object) error {
 	from, to, err := a.sections(before, after, "status")
 	if err != nil || reflect.DeepEqual(from.Object, to.Object) {
@@ -31,9 +31,9 @@ func (a *Applier) PatchStatus(ctx context.Context, before, after client.Object) 
 	return nil
 }
 
-// PatchSpec writes the difference between two specs of one object, for the few fields of a spec that the contract lets a
-// provider fill (spec.controlPlaneEndpoint, a Node's spec.providerID). No difference: no request. The patch is bound
-// to after's resourceVersion. Metadata and status are not looked at; after gets the new resourceVersion and generation.
+// PatchSpec patches the difference between the specs of before and after, if there is one. It is for the few spec
+// fields that a provider sets, such as spec.controlPlaneEndpoint and a Node's spec.providerID. It returns a conflict if
+// after is stale. On success, it updates the resourceVersion and generation of after.
 func (a *Applier) PatchSpec(ctx context.Context, before, after client.Object) error {
 	from, to, err := a.sections(before, after, "spec")
 	if err != nil || reflect.DeepEqual(from.Object, to.Object) {
@@ -46,8 +46,8 @@ func (a *Applier) PatchSpec(ctx context.Context, before, after client.Object) er
 	return nil
 }
 
-// Edit writes what change does to the finalizers, the annotations and the spec of object, all or nothing. No difference: no
-// request. The patch is bound to the object's resourceVersion. After an error object is as it was.
+// Edit calls change and atomically patches any resulting changes to the finalizers, annotations and spec of object. It
+// returns a conflict if object is stale. On error, it reverts the changes to object.
 func (a *Applier) Edit(ctx context.Context, object client.Object, change func()) (err error) {
 	before, ok := object.DeepCopyObject().(client.Object)
 	if !ok {
@@ -76,8 +76,8 @@ func (a *Applier) Edit(ctx context.Context, object client.Object, change func())
 	return nil
 }
 
-// EnsureFinalizer adds a finalizer. It costs a request only when it is missing; object then gets the new
-// resourceVersion. An object that is being deleted gets no new finalizer.
+// EnsureFinalizer adds a finalizer and updates the resourceVersion of object. It does nothing if the finalizer is
+// present or the object is being deleted.
 func (a *Applier) EnsureFinalizer(ctx context.Context, object client.Object, finalizer string) error {
 	if controllerutil.ContainsFinalizer(object, finalizer) || !object.GetDeletionTimestamp().IsZero() {
 		return nil
@@ -85,7 +85,7 @@ func (a *Applier) EnsureFinalizer(ctx context.Context, object client.Object, fin
 	return a.patchFinalizers(ctx, object, append(slices.Clone(object.GetFinalizers()), finalizer))
 }
 
-// RemoveFinalizer removes a finalizer. It costs a request only when it is there; an object that is gone is no error.
+// RemoveFinalizer removes a finalizer if it is present. It ignores NotFound errors.
 func (a *Applier) RemoveFinalizer(ctx context.Context, object client.Object, finalizer string) error {
 	if !controllerutil.ContainsFinalizer(object, finalizer) {
 		return nil
@@ -110,7 +110,7 @@ func (a *Applier) patchFinalizers(ctx context.Context, object client.Object, fin
 	return nil
 }
 
-// sections cuts both states down to one field, under the identity of after.
+// sections reduces both objects to one top-level field. Both results have the resourceVersion of the second object.
 func (a *Applier) sections(before, after client.Object, field string) (from, to *unstructured.Unstructured, err error) {
 	from, err = a.header(before, after)
 	if err != nil {
@@ -150,13 +150,12 @@ func copyField(from client.Object, to *unstructured.Unstructured, field string) 
 	return nil
 }
 
-// lockedMerge is the merge patch from a state, bound to its resourceVersion.
+// lockedMerge returns a merge patch with optimistic locking.
 func lockedMerge(from client.Object) client.Patch {
 	return client.MergeFromWithOptions(from, client.MergeFromWithOptimisticLock{})
 }
 
-// follow lets an object go on under the version that a patch made of it, without taking over anything else: the caller
-// may hold a status that is not written yet.
+// copyVersion copies only the resourceVersion and generation, because object may have a status that is not written yet.
 func follow(object, written client.Object) {
 	object.SetResourceVersion(written.GetResourceVersion())
 	object.SetGeneration(written.GetGeneration())

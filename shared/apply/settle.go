@@ -13,14 +13,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 )
 
-// settling is how often a cache is looked at, and for how long: 0.6 s in all, the pauses being 14.
+// cacheBackoff polls the cache 15 times in about 0.6 seconds.
 func settling() wait.Backoff {
 	return wait.Backoff{Duration: time.Millisecond, Factor: 1.5, Steps: 15}
 }
 
-// Settle waits until reads show object at least in the version that it has here, or no more at all. A pass that starts from
-// an older one computes what is known already, and collides with what was written. There is no error: a cache that lags
-// for longer, or cannot be read, costs just that.
+// WaitForCache waits until the cache has the object's resourceVersion or a newer one, or no longer has the object.
+// Timeouts and read errors are ignored: at worst, the next reconcile reads a stale object and retries after a conflict.
 func (a *Applier) WaitForCache(ctx context.Context, object client.Object) {
 	a.settle(ctx, object, true)
 }

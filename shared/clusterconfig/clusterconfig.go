@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package clusterconfig writes the cluster-wide configuration of a running k0s cluster, the ClusterConfig
-// kube-system/k0s, and reads what k0s says about it.
+// Package clusterconfig applies the cluster-wide configuration (ClusterConfig kube-system/k0s) to a running k0s cluster
+// and reads whether k0s accepted it.
 package clusterconfig
 
 import (
@@ -23,7 +23,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
-// Where k0s keeps the cluster-wide configuration.
 const (
 	configName      = "k0s"
 	configNamespace = "kube-system"
@@ -33,35 +32,35 @@ const (
 	reasonNotReconciled = "FailedReconciling"
 )
 
-// Verdict is what k0s says about its configuration.
+// Outcome is the result of k0s reconciling its configuration.
 type Outcome string
 
 const (
-	// VerdictUnknown means that it has said nothing yet.
+	// OutcomeUnknown means that k0s has not reported a result yet.
 	OutcomeUnknown Outcome = ""
-	// VerdictReconciled means that it is in effect.
+	// OutcomeReconciled means that the configuration is in effect.
 	OutcomeReconciled Outcome = "Reconciled"
-	// VerdictRefused means that it is not.
+	// OutcomeRejected means that k0s failed to reconcile the configuration.
 	OutcomeRejected Outcome = "Refused"
 )
 
-// Taken is how it is recorded that k0s has taken the configuration with a fingerprint. Its verdict is an event, which is
-// gone after an hour, and a condition does not survive a move.
+// MarkReconciled returns the annotation value for a configuration that k0s has accepted. An annotation is necessary
+// because k0s's Event expires after an hour and conditions do not survive clusterctl move.
 func MarkReconciled(fingerprint string) string { return fingerprint + ":reconciled" }
 
-// Opinion is a verdict with what k0s says about it.
+// Status describes how k0s handled the last applied configuration.
 type Status struct {
-	// Verdict is the verdict.
+	// Outcome is taken from the latest Event on the ClusterConfig.
 	Outcome Outcome
-	// Message is k0s's own text.
+	// Message is the sanitized message of that Event.
 	Message string
-	// Applied is when the configuration was applied last.
+	// Applied is the time at which the configuration was last applied.
 	Applied time.Time
 }
 
-// Access is a running cluster.
+// Access reads and writes the ClusterConfig of one workload cluster.
 type Access struct {
-	// Client reads and writes the cluster, without a cache: who owns which field must be seen as it is.
+	// Client must not use a cache, because Apply depends on current managedFields.
 	Client client.Client
 	// FieldOwner is the name under which the configuration is applied.
 	FieldOwner string
@@ -69,8 +68,8 @@ type Access struct {
 	Observer apply.Observer
 }
 
-// Apply applies the cluster-wide configuration: fields that are no longer in it are removed again. It answers false while
-// k0s does not serve its kind yet.
+// Apply applies the cluster-wide configuration and removes previously applied fields that config omits. It returns
+// false if k0s has not installed the ClusterConfig CRD yet.
 func (a Access) Apply(ctx context.Context, config *unstructured.Unstructured) (bool, error) {
 	err := a.ownAlone(ctx, config)
 	if err == nil {
@@ -85,7 +84,7 @@ func (a Access) Apply(ctx context.Context, config *unstructured.Unstructured) (b
 	return true, nil
 }
 
-// Opinion tells what k0s says about the configuration that we applied last.
+// Status returns the status that k0s reports for the last applied configuration.
 func (a Access) Status(ctx context.Context, group schema.GroupVersion) (Status, error) {
 	config := &unstructured.Unstructured{}
 	config.SetGroupVersionKind(group.WithKind(configKind))
@@ -105,7 +104,7 @@ func (a Access) Status(ctx context.Context, group schema.GroupVersion) (Status, 
 	return opinion, nil
 }
 
-// lastWrite is when a field owner last changed an object.
+// lastWrite returns the time at which a field owner last changed an object.
 func lastWrite(object client.Object, fieldOwner string) time.Time {
 	var last time.Time
 	for _, entry := range object.GetManagedFields() {
@@ -116,7 +115,7 @@ func lastWrite(object client.Object, fieldOwner string) time.Time {
 	return last
 }
 
-// latest is the newest verdict that is not older than since.
+// latest returns the status from the newest Event that is not older than since.
 func latest(events []corev1.Event, since time.Time) Status {
 	verdicts := slices.DeleteFunc(slices.Clone(events), func(event corev1.Event) bool {
 		return verdictOf(event.Reason) == OutcomeUnknown || happened(&event).Before(since.Truncate(time.Second))
@@ -128,15 +127,14 @@ func latest(events []corev1.Event, since time.Time) Status {
 	return Status{Outcome: verdictOf(last.Reason), Message: limits.Line(strings.TrimSpace(last.Message))}
 }
 
-// inOrder compares when events happened. Their times are full seconds, in which k0s can change its mind: then the one
-// written last has the word.
+// compareEvents orders Events by time. Timestamps are in whole seconds, so the resourceVersion breaks ties.
 func inOrder(a, b corev1.Event) int {
 	if order := happened(&a).Truncate(time.Second).Compare(happened(&b).Truncate(time.Second)); order != 0 {
 		return order
 	}
 	order, err := resourceversion.CompareResourceVersion(a.ResourceVersion, b.ResourceVersion)
 	if err != nil {
-		return 0 // Not of an API server.
+		return 0 // Only Events that did not come from an API server lack a valid resourceVersion.
 	}
 	return order
 }
@@ -152,7 +150,7 @@ func verdictOf(reason string) Outcome {
 	}
 }
 
-// happened is the last time of an event, whichever of the two event interfaces wrote it.
+// lastSeen returns the time of the last occurrence, for both core/v1 and events.k8s.io Events.
 func happened(event *corev1.Event) time.Time {
 	times := []time.Time{event.LastTimestamp.Time, event.EventTime.Time}
 	if event.Series != nil {

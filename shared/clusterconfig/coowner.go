@@ -19,9 +19,9 @@ import (
 // k0sManager is the field manager of k0s: the name of its binary.
 const k0sManager = "k0s"
 
-// ownAlone makes us the only owner of what we applied before. k0s creates the object from its file, which holds some of
-// our values too, and never writes it again; but as long as it owns them as well, leaving them out removes nothing. What
-// k0s owns and we do not stays its own, and so does what others have set.
+// takeSoleOwnership removes k0s as a co-owner of the fields that FieldOwner has applied. k0s creates the object from
+// its configuration file, which contains some of the same values, and never writes it again. While k0s co-owns a field,
+// omitting the field from an apply does not remove it. Ownership of all other fields is unchanged.
 func (a Access) ownAlone(ctx context.Context, config *unstructured.Unstructured) error {
 	live := &unstructured.Unstructured{}
 	live.SetGroupVersionKind(config.GroupVersionKind())
@@ -34,17 +34,17 @@ func (a Access) ownAlone(ctx context.Context, config *unstructured.Unstructured)
 	}
 	patch, err := json.Marshal([]map[string]any{
 		{"op": "replace", "path": "/metadata/managedFields", "value": entries},
-		// Of a newer object we know nothing: that is a conflict.
+		// Fail with a conflict if the object has changed since it was read.
 		{"op": "replace", "path": "/metadata/resourceVersion", "value": live.GetResourceVersion()},
 	})
 	if err != nil {
 		return fmt.Errorf("encoding managedFields: %w", err)
 	}
-	//nolint:forbidigo // Who owns a field is no part of an object that could be applied.
+	//nolint:forbidigo // managedFields cannot be changed with server-side apply.
 	return a.Client.Patch(ctx, live, client.RawPatch(types.JSONPatchType, patch))
 }
 
-// withoutCoOwner takes the fields that owner has applied out of those that k0s has written. nil when there are none.
+// withoutCoOwner returns entries with owner's fields removed from the k0s entry, or nil if the two share no fields.
 func withoutCoOwner(entries []metav1.ManagedFieldsEntry, owner string) ([]metav1.ManagedFieldsEntry, error) {
 	ours, err := fieldsOf(entries, owner, metav1.ManagedFieldsOperationApply)
 	if err != nil {
@@ -64,15 +64,16 @@ func withoutCoOwner(entries []metav1.ManagedFieldsEntry, owner string) ([]metav1
 	return result, nil
 }
 
-// by finds the entry of a manager. It has one for each operation, because the object has one version and no status.
+// matchEntry matches the entry for a manager and operation. The entry is unique because ClusterConfig has one version
+// and no status subresource.
 func by(manager string, operation metav1.ManagedFieldsOperationType) func(metav1.ManagedFieldsEntry) bool {
 	return func(entry metav1.ManagedFieldsEntry) bool {
 		return entry.Manager == manager && entry.Operation == operation
 	}
 }
 
-// without takes ours out of theirs, from the leaves on: a parent in which something is left remains theirs, or it would go
-// with what is in it when we leave it out.
+// subtractFields removes applied from k0sFields, starting at the leaves. k0s must keep a parent that still has
+// children. Otherwise, omitting the parent from an apply would delete those children.
 func without(theirs, ours *fieldpath.Set) *fieldpath.Set {
 	for {
 		shared := theirs.Leaves().Intersection(ours)
@@ -83,7 +84,7 @@ func without(theirs, ours *fieldpath.Set) *fieldpath.Set {
 	}
 }
 
-// fieldsOf are the fields of a manager; none when it has no entry.
+// fieldsOf returns the fields that a manager owns, or an empty set if the manager has no entry.
 func fieldsOf(
 	entries []metav1.ManagedFieldsEntry, manager string, operation metav1.ManagedFieldsOperationType,
 ) (*fieldpath.Set, error) {

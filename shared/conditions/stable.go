@@ -4,8 +4,9 @@ package conditions
 
 import "regexp"
 
-// Stable is a message without what changes from try to try: local ports, times, UIDs, resource versions. A condition that
-// carried them would flap, and every flap would be a write and an event. It is also without the credentials of a URL.
+// Stable removes the parts of an error message that differ between retries, such as local ports, times, UIDs and
+// resource versions. In a condition, they would cause a status write after every retry. It also removes credentials
+// from URLs.
 func Stable(message string) string {
 	for _, v := range volatile() {
 		message = regexp.MustCompile(v.pattern).ReplaceAllString(message, v.with)
@@ -15,7 +16,6 @@ func Stable(message string) string {
 
 type replacement struct{ pattern, with string }
 
-// volatile are the parts of error texts that differ from try to try though nothing has changed.
 func volatile() []replacement {
 	return []replacement{
 		{`://[^\s"']*@`, "://…@"},

@@ -6,12 +6,12 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// ControlPlaneInitialized says whether the Cluster's API server has been reached once. It never goes back.
+// ControlPlaneInitialized reports whether the Cluster's API server has ever been reachable. It never reverts to false.
 func ControlPlaneInitialized(cluster *clusterv1.Cluster) bool {
 	return deref(cluster.Status.Initialization.ControlPlaneInitialized)
 }
 
-// InfrastructureProvisioned says whether the infrastructure provider has finished the Cluster's infrastructure.
+// InfrastructureProvisioned reports whether the Cluster's infrastructure is provisioned.
 func InfrastructureProvisioned(cluster *clusterv1.Cluster) bool {
 	return deref(cluster.Status.Initialization.InfrastructureProvisioned)
 }

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package contract is the one place that knows what Cluster API and our three providers have agreed on: owners and
-// pause, contract fields of foreign kinds read from unstructured objects, the names, labels and annotations of children,
-// and the Secret <cluster>-k0s-join through which a control plane tells bootstrap how to join.
+// Package contract defines the conventions that Cluster API and the three providers share: owners, pausing, contract
+// fields of infrastructure objects, names, labels and annotations. It also defines the Secret <cluster>-k0s-join, in
+// which a control plane provider publishes join information for the bootstrap provider.
 //
-// Lookups answer with a *conditions.WaitError where the object is expected to appear.
+// Lookup functions do not block. They return a *conditions.WaitError for an object that does not exist yet.
 package contract

@@ -15,8 +15,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
-// InfraMachine returns the infrastructure object of a Machine in the newest version that serves the contract. It waits
-// while the object does not exist.
+// InfraMachine returns the infrastructure object of a Machine, in the newest API version that implements the contract.
+// It returns a *conditions.WaitError if the object does not exist.
 func InfraMachine(
 	ctx context.Context, c client.Reader, machine *clusterv1.Machine,
 ) (*unstructured.Unstructured, error) {
@@ -32,7 +32,7 @@ func InfraMachine(
 	return obj, nil
 }
 
-// ProviderID is spec.providerID of an infrastructure Machine; empty while the provider has not reported one.
+// ProviderID returns spec.providerID of an infrastructure Machine, or "" if it is not set yet.
 func ProviderID(infraMachine *unstructured.Unstructured) (string, error) {
 	id, _, err := unstructured.NestedString(infraMachine.Object, "spec", "providerID")
 	if err != nil {
@@ -41,7 +41,7 @@ func ProviderID(infraMachine *unstructured.Unstructured) (string, error) {
 	return id, nil
 }
 
-// Provisioned is status.initialization.provisioned of an infrastructure object.
+// Provisioned returns status.initialization.provisioned of an infrastructure object.
 func Provisioned(infra *unstructured.Unstructured) (bool, error) {
 	provisioned, _, err := unstructured.NestedBool(infra.Object, "status", "initialization", "provisioned")
 	if err != nil {
@@ -51,7 +51,7 @@ func Provisioned(infra *unstructured.Unstructured) (bool, error) {
 	return provisioned, nil
 }
 
-// Addresses are status.addresses of an infrastructure Machine, in its order.
+// Addresses returns status.addresses of an infrastructure Machine, in the original order.
 func Addresses(infraMachine *unstructured.Unstructured) ([]clusterv1.MachineAddress, error) {
 	list, _, err := unstructured.NestedSlice(infraMachine.Object, "status", "addresses")
 	if err != nil {

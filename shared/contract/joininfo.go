@@ -18,8 +18,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
-// joinInfoVersion is the schema version of the join Secret. Keys are only ever added under the same version: a reader
-// ignores keys it does not know and refuses a version it does not know.
+// joinInfoVersion is the schema version of the join Secret. Within a version, keys are only added. Readers ignore
+// unknown keys and reject unknown versions.
 const joinInfoVersion = "1"
 
 // Keys of the join Secret.
@@ -35,25 +35,25 @@ const (
 // InvalidJoinInfo is the reason when the join Secret cannot be used.
 const InvalidJoinInfo = "InvalidJoinInfo"
 
-// k0sAPIPort is the port of k0s's own join API on a controller, used where no join Secret says otherwise.
+// k0sAPIPort is the port of the k0s join API for clusters without a join Secret.
 const k0sAPIPort = 9443
 
-// JoinFile is a file that a joiner needs before k0s starts.
+// JoinFile is a file that a joining machine needs before k0s starts.
 type JoinFile struct {
 	// Path is absolute.
 	Path string `json:"path"`
-	// Content is written as it is.
+	// Content is written unchanged.
 	Content string `json:"content"`
 	// Permissions is an octal file mode ("0600").
 	Permissions string `json:"permissions,omitempty"`
 }
 
-// JoinInfo is what a joiner must know about a control plane. The control-plane provider publishes it before it reports
-// the control plane initialized.
+// JoinInfo describes how machines join a control plane. The control plane provider publishes it before reporting that
+// the control plane is initialized.
 type JoinInfo struct {
-	// WorkerURL is the API server as workers reach it, with scheme and port.
+	// WorkerURL is the API server URL that workers use, including the scheme and port.
 	WorkerURL string
-	// ControllerURL is k0s's join API as controllers reach it; empty when no controller can join.
+	// ControllerURL is the URL of the k0s join API. It is empty if controllers cannot join.
 	ControllerURL string
 	// CA is the PEM bundle that signs both URLs' certificates.
 	CA []byte
@@ -89,7 +89,7 @@ func JoinInfoSecret(cluster client.ObjectKey, info JoinInfo) (*corev1.Secret, er
 	}, nil
 }
 
-// ParseJoinInfo reads the Secret <cluster>-k0s-join. It ignores keys it does not know.
+// ParseJoinInfo parses the Secret <cluster>-k0s-join. It ignores unknown keys.
 func ParseJoinInfo(secret *corev1.Secret) (JoinInfo, error) {
 	if version := string(secret.Data[keyVersion]); version != joinInfoVersion {
 		return JoinInfo{}, fmt.Errorf(
@@ -116,9 +116,9 @@ func ParseJoinInfo(secret *corev1.Secret) (JoinInfo, error) {
 	return info, nil
 }
 
-// GetJoinInfo returns how to join the cluster. Without a join Secret the control plane is not one of ours: then it is the
-// Cluster's endpoint with the CA of <cluster>-ca. Call it only once the control plane is initialized: before that, the
-// Secret may be missing because it is not written yet.
+// GetJoinInfo returns the join information for a cluster. If there is no join Secret, it assumes a third-party control
+// plane and uses the Cluster's endpoint and the CA in <cluster>-ca. Call it only after the control plane is
+// initialized, because the Secret may not exist before then.
 func GetJoinInfo(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (JoinInfo, error) {
 	secret := &corev1.Secret{}
 	key := client.ObjectKey{Namespace: cluster.Namespace, Name: JoinInfoName(cluster.Name)}

@@ -8,8 +8,8 @@ import (
 	"strings"
 )
 
-// MachineNameValue is the value of MachineNameLabel for a Machine: its name, cut and hashed above the limit of label
-// values. The machine registers it, and whoever looks for the Node of a Machine asks for it.
+// MachineNameValue returns the value of MachineNameLabel for a Machine. A name that is too long for a label value is
+// truncated and gets a hash suffix.
 func MachineNameValue(machine string) string {
 	if len(machine) <= NameLimit {
 		return machine

@@ -11,21 +11,20 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Limits of child names by kind.
+// Maximum lengths of child object names.
 const (
-	// NameLimit fits Services, Pods' host names and label values.
+	// NameLimit applies to Service names, pod hostnames and label values.
 	NameLimit = 63
 	// StatefulSetNameLimit leaves room for the ordinal and the revision hash that the controller appends to the names
 	// of pods and the label controller-revision-hash.
 	StatefulSetNameLimit = 52
 )
 
-// hashLength is how many hex digits keep two cut names apart: 40 bits.
+// hashLength is the number of hex digits (40 bits) that distinguish truncated names.
 const hashLength = 10
 
-// ChildName is the name of the child of a cluster that plays a role: <cluster>-<role>. Above limit the cluster's part
-// is cut and a hash of the full name put in its place, so that the role stays readable and two long cluster names with
-// the same start never meet.
+// ChildName returns "<cluster>-<role>". If that is longer than limit, the cluster name is truncated and followed by a
+// hash of the full name. The role remains readable, and long names with a common prefix do not collide.
 func ChildName(cluster, role string, limit int) string {
 	name := cluster + "-" + role
 	if len(name) <= limit {
@@ -39,24 +38,25 @@ func ChildName(cluster, role string, limit int) string {
 	return strings.TrimRight(cluster[:limit-len(tail)], "-.") + tail
 }
 
-// ClusterMark is in records about a Cluster, on its control plane. It tells them from those that came with a manifest copied from
-// another namespace, or made from that of another Cluster by replacing names. clusterctl move keeps it.
+// ClusterHash returns a short hash of a Cluster's namespace and name. Annotations that record a cluster's identity
+// include it, so that annotations copied from another cluster's manifest can be detected. clusterctl move does not
+// change it.
 func ClusterHash(cluster client.ObjectKey) string {
 	return fmt.Sprintf("%.4x", sha256.Sum256([]byte(cluster.String())))
 }
 
-// Names of the Secrets that the contract fixes; they are never cut.
+// The contract defines these Secret names, so they are never truncated.
 const (
 	suffixKubeconfig = "-kubeconfig"
 	suffixJoinInfo   = "-k0s-join"
 	suffixCA         = "-ca"
 )
 
-// KubeconfigName is the name of the Secret with the cluster's admin kubeconfig.
+// KubeconfigName returns the name of the Secret that contains the cluster's admin kubeconfig.
 func KubeconfigName(cluster string) string { return cluster + suffixKubeconfig }
 
-// JoinInfoName is the name of the Secret that tells joiners how to join.
+// JoinInfoName returns the name of the Secret that contains the cluster's JoinInfo.
 func JoinInfoName(cluster string) string { return cluster + suffixJoinInfo }
 
-// CAName is the name of the Secret with the cluster's CA.
+// CAName returns the name of the Secret that contains the cluster's CA.
 func CAName(cluster string) string { return cluster + suffixCA }

@@ -15,19 +15,19 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
-// Reasons of waits for owners.
+// Condition reasons for missing prerequisites.
 const (
 	// WaitingForMachine means that no Machine owns the object yet.
 	WaitingForMachine = "WaitingForMachine"
 	// WaitingForCluster means that the Cluster of the object is not known yet.
 	WaitingForCluster = "WaitingForCluster"
-	// WaitingForInfrastructure means that the infrastructure provider has to act first.
+	// WaitingForInfrastructure means that the infrastructure is not provisioned yet.
 	WaitingForInfrastructure = "WaitingForInfrastructure"
-	// WaitingForControlPlane means that the control plane has to come up first.
+	// WaitingForControlPlane means that the control plane is not ready yet.
 	WaitingForControlPlane = "WaitingForControlPlane"
 )
 
-// OwnerMachine returns the Machine that owns obj. It waits while core has not set the owner reference.
+// OwnerMachine returns the Machine that owns obj, or a *conditions.WaitError if there is none yet.
 func OwnerMachine(ctx context.Context, c client.Reader, obj client.Object) (*clusterv1.Machine, error) {
 	ref := ownerOf(obj, "Machine")
 	if ref == nil {
@@ -41,8 +41,8 @@ func OwnerMachine(ctx context.Context, c client.Reader, obj client.Object) (*clu
 	return machine, nil
 }
 
-// OwnerCluster returns the Cluster that owns obj, whether or not as controller. It waits while core has not set the
-// owner reference.
+// OwnerCluster returns the Cluster that owns obj, or a *conditions.WaitError if there is none yet. The Cluster does not
+// have to be the controller.
 func OwnerCluster(ctx context.Context, c client.Reader, obj client.Object) (*clusterv1.Cluster, error) {
 	ref := ownerOf(obj, clusterv1.ClusterKind)
 	if ref == nil {
@@ -52,8 +52,8 @@ func OwnerCluster(ctx context.Context, c client.Reader, obj client.Object) (*clu
 	return GetCluster(ctx, c, client.ObjectKey{Namespace: obj.GetNamespace(), Name: ref.Name})
 }
 
-// LabelledCluster returns the Cluster that obj names in the label cluster.x-k8s.io/cluster-name. It waits while the
-// label or the Cluster is missing.
+// LabeledCluster returns the Cluster named by the label cluster.x-k8s.io/cluster-name on obj. It returns a
+// *conditions.WaitError if the label or the Cluster is missing.
 func LabeledCluster(ctx context.Context, c client.Reader, obj client.Object) (*clusterv1.Cluster, error) {
 	name := obj.GetLabels()[clusterv1.ClusterNameLabel]
 	if name == "" {
@@ -62,7 +62,7 @@ func LabeledCluster(ctx context.Context, c client.Reader, obj client.Object) (*c
 	return GetCluster(ctx, c, client.ObjectKey{Namespace: obj.GetNamespace(), Name: name})
 }
 
-// GetCluster returns the Cluster; it waits while there is none.
+// GetCluster returns the Cluster, or a *conditions.WaitError if it does not exist.
 func GetCluster(ctx context.Context, c client.Reader, key client.ObjectKey) (*clusterv1.Cluster, error) {
 	cluster := &clusterv1.Cluster{}
 	if err := c.Get(ctx, key, cluster); err != nil {
@@ -71,7 +71,7 @@ func GetCluster(ctx context.Context, c client.Reader, key client.ObjectKey) (*cl
 	return cluster, nil
 }
 
-// ownerOf finds an owner among core's kinds in any of their API versions.
+// ownerOf returns the owner reference to a core Cluster API kind in any API version, or nil.
 func ownerOf(obj client.Object, kind string) *metav1.OwnerReference {
 	for _, ref := range obj.GetOwnerReferences() {
 		gv, err := schema.ParseGroupVersion(ref.APIVersion)

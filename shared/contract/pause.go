@@ -7,8 +7,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// PauseCauses say why nothing may be touched: Cluster.spec.paused is set, or the object carries the annotation
-// cluster.x-k8s.io/paused, or DeleteForMoveAnnotation. None: it is not paused. cluster may be nil while it is not known.
+// PauseCauses returns the reasons why reconciliation is paused, or nil if it is not. It checks the Cluster's
+// spec.paused, the annotation cluster.x-k8s.io/paused and DeleteForMoveAnnotation. cluster may be nil.
 func PauseCauses(cluster *clusterv1.Cluster, object metav1.Object) []string {
 	var causes []string
 	if cluster != nil && cluster.Spec.Paused != nil && *cluster.Spec.Paused {
@@ -17,7 +17,7 @@ func PauseCauses(cluster *clusterv1.Cluster, object metav1.Object) []string {
 	if _, annotated := object.GetAnnotations()[clusterv1.PausedAnnotation]; annotated {
 		causes = append(causes, "this object has the annotation "+clusterv1.PausedAnnotation)
 	}
-	// What is known of the Cluster may be older than its pause.
+	// The cached Cluster may not show yet that clusterctl has paused it.
 	if _, moved := object.GetAnnotations()[DeleteForMoveAnnotation]; moved {
 		causes = append(causes, "clusterctl has moved this object and is deleting this copy")
 	}

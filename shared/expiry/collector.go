@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package expiry tells monitoring what the status of control planes tells people: when the first certificate in use
-// expires, and what else a provider adds. It reads when it is scraped, and so keeps nothing that could outlive its control
-// plane. Before the cache has started it tells nothing.
+// Package expiry exports certificate expiry and other status fields of control planes as Prometheus metrics. It reads
+// from the cache on every scrape, so no series outlives its control plane. It exports nothing until the cache has
+// started.
 package expiry
 
 import (
@@ -18,13 +18,13 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// timeout bounds the read of the cache, which waits until it is filled.
+// timeout limits how long a scrape waits for the cache to sync.
 const timeout = 5 * time.Second
 
-// ControlPlane is one whose status tells when its first certificate expires.
+// ControlPlane is a control plane that reports certificate expiry in its status.
 type ControlPlane interface {
 	client.Object
-	// CertificatesExpire is when that is; the zero time while it is not known.
+	// CertificatesExpire returns the earliest expiry time, or the zero time if it is unknown.
 	CertificatesExpire() time.Time
 }
 
@@ -36,11 +36,11 @@ type Collector struct {
 	gauges  []described
 }
 
-// Gauge is a number in the status of a control plane.
+// Gauge is a metric derived from the status of a control plane.
 type Gauge struct {
-	// Name and Help are as Prometheus wants them.
+	// Name and Help describe the metric to Prometheus.
 	Name, Help string
-	// Of reads it; false while there is none.
+	// Value returns the current value, or false if there is none.
 	Value func(ControlPlane) (float64, bool)
 }
 
@@ -52,8 +52,8 @@ type described struct {
 
 var _ prometheus.Collector = &Collector{}
 
-// NewCollector returns a collector that lists control planes from a cache until ctx ends. newList makes the list to read
-// them into.
+// NewCollector returns a collector that lists control planes from a cache until ctx is canceled. newList returns an
+// empty list of the control plane kind.
 func NewCollector(
 	ctx context.Context, reader client.Reader, newList func() client.ObjectList, more ...Gauge,
 ) *Collector {
@@ -74,7 +74,7 @@ func NewCollector(
 	return collector
 }
 
-// Timestamp is a time as Prometheus writes it; false for the zero time.
+// Timestamp returns a time in seconds since the Unix epoch, or false for the zero time.
 func Timestamp(at time.Time) (float64, bool) { return float64(at.Unix()), !at.IsZero() }
 
 // Describe implements prometheus.Collector.

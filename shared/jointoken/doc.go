@@ -1,23 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package jointoken makes the tokens with which machines join a k0s cluster.
+// Package jointoken creates the tokens that machines use to join a k0s cluster.
 //
-// A join token is not issued by k0s. It is a bootstrap token (an id and a
-// secret) wrapped in a kubeconfig, packed as base64(gzip(YAML)), and it works
-// as soon as a Secret with the same id and secret lies in the workload
-// cluster. Whoever can write that Secret can make tokens without running a
-// k0s binary:
+// A join token is a Kubernetes bootstrap token (an ID and a secret) in a kubeconfig, encoded as base64(gzip(YAML)). It
+// is valid while the workload cluster has a matching Secret, so no k0s binary is needed to create one:
 //
-//	New          id and secret from crypto/rand
-//	BootstrapSecret   what the workload cluster must know about them
-//	Join.Encode  what the machine gets
+//	New              generates the ID and the secret
+//	BootstrapSecret  builds the Secret for the workload cluster
+//	Join.Encode      builds the token file for the machine
 //
-// The two roles differ in three places, and k0s checks all of them: the name
-// of the user in the kubeconfig, the port (kube-apiserver for workers, the
-// join API for controllers) and the usage keys of the Secret. A token of one
-// role is refused where the other is expected; but kube-apiserver accepts both,
-// so that every machine can report what keeps it from joining.
+// Worker and controller tokens differ in the kubeconfig's user name, the port (kube-apiserver or the k0s join API) and
+// the Secret's usage keys. k0s checks all three and rejects a token with the wrong role. kube-apiserver accepts both
+// roles, so that any machine can report a bootstrap failure.
 //
-// A token carries no expiry; the Secret does. Deleting the Secret revokes the
-// token at once.
+// The expiry time is stored in the Secret, not in the token. Deleting the Secret revokes the token immediately.
 package jointoken

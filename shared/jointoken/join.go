@@ -21,16 +21,15 @@ import (
 // clusterName is the name k0s gives to the cluster and the context.
 const clusterName = "k0s"
 
-// maxKubeconfig bounds what Decode unpacks; a real one has about 2 KiB.
+// maxKubeconfig limits the decompressed size in bytes. A typical kubeconfig has about 2 KiB.
 const maxKubeconfig = 1 << 20
 
-// Join is everything a machine needs to know to join.
+// Join is the content of a join token.
 type Join struct {
-	// Role is what the machine joins as.
+	// Role is the role of the joining machine.
 	Role Role
-	// URL is where it joins: https://host:6443 (kube-apiserver) for workers,
-	// https://host:9443 (join API) for controllers. A worker keeps this address
-	// for life.
+	// URL is https://host:6443 (kube-apiserver) for workers and https://host:9443 (the k0s join API) for controllers. A
+	// worker continues to use this address after it has joined.
 	URL string
 	// CA is the PEM certificate of the cluster CA.
 	CA []byte
@@ -38,8 +37,7 @@ type Join struct {
 	Token Token
 }
 
-// Encode packs the join into one line for --token-file. Equal joins give equal
-// lines.
+// Encode returns the single line that k0s reads from --token-file. The output is deterministic.
 func (j Join) Encode() (string, error) {
 	if err := j.check(); err != nil {
 		return "", fmt.Errorf("encoding join token: %w", err)
@@ -55,9 +53,8 @@ func (j Join) Encode() (string, error) {
 	return base64.StdEncoding.EncodeToString(packed), nil
 }
 
-// Decode unpacks a line written by Encode or by `k0s token create`. It accepts
-// exactly one cluster, context and user, because k0s picks the role from any
-// context it finds.
+// Decode parses the output of Encode or `k0s token create`. It requires exactly one cluster, context and user, because
+// k0s derives the role from an arbitrary context.
 func Decode(text string) (Join, error) {
 	packed, err := base64.StdEncoding.DecodeString(text)
 	if err != nil {
@@ -81,7 +78,7 @@ func Decode(text string) (Join, error) {
 	return join, nil
 }
 
-// check refuses what k0s would refuse, later and on the machine.
+// check rejects a token that k0s would later reject on the machine.
 func (j Join) check() error {
 	if j.Role != Worker && j.Role != Controller {
 		return fmt.Errorf("role %q is neither %s nor %s", j.Role, Worker, Controller)
@@ -106,7 +103,7 @@ func checkURL(text string) error {
 	return nil
 }
 
-// notPrintable finds what a URL does not contain and YAML may change.
+// notPrintable matches characters that are invalid in a URL and may not survive YAML encoding.
 func notPrintable(character rune) bool { return character <= ' ' || character >= 0x7f }
 
 func compress(plain []byte) ([]byte, error) {

@@ -7,15 +7,14 @@ import (
 	"fmt"
 )
 
-// The user names by which k0s tells the roles apart.
+// k0s derives the role from these user names.
 const (
 	workerUser     = "kubelet-bootstrap"
 	controllerUser = "controller-bootstrap"
 )
 
-// kubeconfig is the part of a kubeconfig that a join token carries. It is
-// spelled out here, and not taken from client-go, so that what k0s reads has
-// one fixed shape whatever client-go adds to its own types.
+// kubeconfig is the subset of a kubeconfig that a join token contains. client-go's types are not used, so that a
+// client-go upgrade cannot change the token format.
 type kubeconfig struct {
 	APIVersion     string         `json:"apiVersion"`
 	Kind           string         `json:"kind"`
@@ -23,7 +22,7 @@ type kubeconfig struct {
 	Contexts       []namedContext `json:"contexts"`
 	CurrentContext string         `json:"current-context"`
 	Users          []namedUser    `json:"users"`
-	// Preferences is empty. Older k0s writes it, we only tolerate it.
+	// Preferences is accepted because older k0s versions write it. It is always empty.
 	Preferences *struct{} `json:"preferences,omitempty"`
 }
 
@@ -68,7 +67,7 @@ func (j Join) kubeconfig() kubeconfig {
 	}
 }
 
-// join is what the kubeconfig says, if it is the shape of a join token.
+// join validates the kubeconfig and converts it to a Join.
 func (k kubeconfig) join() (Join, error) {
 	if err := k.check(); err != nil {
 		return Join{}, err
@@ -85,7 +84,7 @@ func (k kubeconfig) join() (Join, error) {
 	return join, join.check()
 }
 
-// check refuses everything but one context that ties one cluster to one user.
+// check requires exactly one context, which references the only cluster and the only user.
 func (k kubeconfig) check() error {
 	if k.APIVersion != "v1" || k.Kind != "Config" {
 		return fmt.Errorf("the token contains %s %s, not a v1 Config", k.APIVersion, k.Kind)

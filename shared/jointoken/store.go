@@ -20,8 +20,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// DefaultTTL is how long a token is valid unless it is extended. It bounds how long a token outlives a config whose
-// workload cluster could not be reached for revoking it.
+// DefaultTTL is how long a token is valid unless it is extended. It limits the exposure of a token that cannot be
+// revoked because the workload cluster is unreachable.
 const DefaultTTL = 15 * time.Minute
 
 // Keys of the Secret <config>-token.
@@ -32,29 +32,29 @@ const (
 	keyExpiration = "expiration"
 )
 
-// Record is the one token of a config, as the management cluster remembers it.
+// Record is a bootstrap config's token as stored in the management cluster.
 type Record struct {
-	// Token is what the machine gets.
+	// Token authenticates the machine.
 	Token Token
-	// Role is what the machine joins as.
+	// Role is the role of the joining machine.
 	Role Role
-	// Expires is how long the token is to be valid in the workload cluster.
+	// Expires is the expiry time to set in the workload cluster.
 	Expires time.Time
 }
 
-// Store keeps the tokens of bootstrap configs. A token is recorded in the management cluster, in the Secret
-// <config>-token, before the workload cluster learns of it: whatever happens in between, the next pass finds the record and
-// goes on with the same token, and no second one is ever made.
+// Store manages the tokens of bootstrap configs. It records each token in the Secret <config>-token in the management
+// cluster before creating it in the workload cluster. An interrupted reconcile therefore resumes with the same token
+// instead of creating a second one.
 type Store struct {
 	// Reader reads the management cluster from the cache.
 	Reader client.Reader
-	// Live reads the management cluster itself; it is asked only when the cache turns out to be behind.
+	// Live reads the management cluster without a cache. It is used only when the cache is stale.
 	Live client.Reader
 	// Management writes to the management cluster.
 	Management *apply.Applier
-	// FieldOwner is under which name tokens are written to workload clusters.
+	// FieldOwner is the field owner for writes to workload clusters.
 	FieldOwner string
-	// Clock says when a token expires.
+	// Clock is used to compute expiry times.
 	Clock clock.PassiveClock
 	// Random is the source of tokens: crypto/rand.Reader.
 	Random io.Reader
@@ -65,16 +65,16 @@ type Store struct {
 	Observer apply.Observer
 }
 
-// RecordName is the name of the Secret in which a config's token is recorded.
+// RecordName returns the name of the Secret in which a config's token is recorded.
 func RecordName(config string) string { return config + "-token" }
 
-// Find returns the recorded token of a config, or false when it has none: not yet, or no longer after Revoke.
+// Find returns the recorded token of a config. It returns false if no token was recorded or the token was revoked.
 func (s Store) Find(ctx context.Context, config client.Object) (Record, bool, error) {
 	return find(ctx, s.Reader, config)
 }
 
-// Record returns the recorded token of a config and makes one when there is none. The record belongs to config and
-// goes with it. It is labelled with the name of config's Cluster.
+// Record returns the recorded token of a config, generating one if necessary. The Secret is owned by config and labeled
+// with the cluster name.
 func (s Store) Record(ctx context.Context, config client.Object, cluster string, role Role) (Record, error) {
 	record, found, err := find(ctx, s.Reader, config)
 	if err != nil || found {
@@ -96,8 +96,8 @@ func (s Store) Record(ctx context.Context, config client.Object, cluster string,
 	return record, err
 }
 
-// Ensure makes the workload cluster accept the token as recorded; call it with what Extend returned. It costs one read,
-// and a write only when something is missing there.
+// Ensure creates or updates the token's Secret in the workload cluster. Call it with the record that Extend returned.
+// It performs one read, and one write if the Secret differs.
 func (s Store) Ensure(ctx context.Context, workload client.Client, record Record) error {
 	secret := BootstrapSecret(record.Token, record.Role, record.Expires)
 	if err := apply.New(workload, s.FieldOwner).WithObserver(s.Observer).Apply(ctx, nil, secret); err != nil {
@@ -106,8 +106,8 @@ func (s Store) Ensure(ctx context.Context, workload client.Client, record Record
 	return nil
 }
 
-// Extend keeps the token of a config that has not joined yet valid: when less than half of its time is left, a later
-// expiry is recorded. It returns the record that holds now; Ensure tells the workload cluster.
+// Extend records a later expiry time if less than half of the TTL remains, and returns the current record. Call Ensure
+// afterward to update the workload cluster.
 func (s Store) Extend(
 	ctx context.Context, config client.Object, cluster string, record Record,
 ) (Record, error) {
@@ -121,13 +121,13 @@ func (s Store) Extend(
 	return record, nil
 }
 
-// ExtendAfter is how long the token needs no extension; never negative.
+// ExtendAfter returns the time until the token must be extended, or 0 if the extension is due.
 func (s Store) ExtendAfter(record Record) time.Duration {
 	return max(0, record.Expires.Sub(s.Clock.Now())-s.ttl()/2)
 }
 
-// Revoke makes the workload cluster forget the token, and then the record. Afterwards Find says false. When the workload
-// cluster cannot be reached, the caller may give up: the token expires by itself.
+// Revoke deletes the token from the workload cluster and then deletes the record. If the workload cluster is
+// unreachable, the caller need not retry because the token expires.
 func (s Store) Revoke(
 	ctx context.Context, workload client.Client, config client.Object, record Record,
 ) error {
@@ -139,8 +139,8 @@ func (s Store) Revoke(
 	}})
 }
 
-// Invalidate makes the workload cluster forget the token and keeps the record, for whoever is not the config's own
-// controller: that one goes on finding what it has to revoke.
+// Invalidate deletes the token from the workload cluster but keeps the record. Other controllers use it instead of
+// Revoke, because the bootstrap controller still needs the record.
 func (s Store) Invalidate(ctx context.Context, workload client.Client, record Record) error {
 	if err := apply.New(workload, s.FieldOwner).WithObserver(s.Observer).Delete(ctx, tokenSecret(record)); err != nil {
 		return fmt.Errorf("revoking join token %s: %w", record.Token.ID, err)
@@ -148,7 +148,7 @@ func (s Store) Invalidate(ctx context.Context, workload client.Client, record Re
 	return nil
 }
 
-// IsValid asks the workload cluster whether it knows the token.
+// IsValid reports whether the token's Secret exists in the workload cluster.
 func (Store) IsValid(ctx context.Context, workload client.Reader, record Record) (bool, error) {
 	secret := tokenSecret(record)
 	err := workload.Get(ctx, client.ObjectKeyFromObject(secret), secret)
@@ -172,7 +172,7 @@ func (s Store) ttl() time.Duration {
 	return s.TTL
 }
 
-// expiry is cut to seconds, as it is written.
+// expiry returns the next expiry time, truncated to the precision with which it is stored.
 func (s Store) expiry() time.Time { return s.Clock.Now().Add(s.ttl()).UTC().Truncate(time.Second) }
 
 func (Store) secret(config client.Object, cluster string, record Record) *corev1.Secret {

@@ -10,10 +10,10 @@ import (
 	"strings"
 )
 
-// check finds one kind of problem in a document of the right shape.
+// check finds one kind of problem in a document whose structure has been validated.
 type check func(document map[string]any, facts Inputs) []Problem
 
-// checks are all of them. The order does not matter: problems are sorted.
+// checks returns all checks. Their order does not matter because the problems are sorted.
 func checks() []check {
 	return []check{
 		versionProblems,
@@ -34,7 +34,7 @@ func contradictionProblems(document map[string]any, facts Inputs) []Problem {
 	return contradictions(document, ownedValues(facts, listenPorts(facts, chosenPorts(document))))
 }
 
-// portPlaces are where a user may write a port.
+// portFields returns the paths of the port fields that users can set.
 func portPlaces() []string {
 	return []string{"spec.api.port", "spec.api.k0sApiPort", "spec.konnectivity.agentPort", "spec.konnectivity.adminPort"}
 }
@@ -50,8 +50,7 @@ func portProblems(document map[string]any, _ Inputs) []Problem {
 	return problems
 }
 
-// endpointProblems are hosts and ports in the facts that are none. Unknown is
-// the empty host and port 0.
+// endpointProblems reports invalid hosts and ports in the inputs. An empty host and port 0 mean unknown and are valid.
 func endpointProblems(_ map[string]any, facts Inputs) []Problem {
 	return append(
 		facts.API.problems(at("spec.api.externalAddress"), at("spec.api.port")),
@@ -89,7 +88,7 @@ func notAPort(place string, value any) Problem {
 	}
 }
 
-// chosenPorts are those the user wrote; 0 where there is none.
+// userPorts returns the ports that the user set, with 0 for unset ports.
 func chosenPorts(document map[string]any) Ports {
 	return Ports{
 		API:          int(lookupAs[int64](document, at("spec.api.port"))),
@@ -97,7 +96,7 @@ func chosenPorts(document map[string]any) Ports {
 	}
 }
 
-// loadBalancingProblems say what k0s would say at its start.
+// loadBalancingProblems reports a combination that k0s would reject at startup.
 func loadBalancingProblems(document map[string]any, facts Inputs) []Problem {
 	place := at("spec.network.nodeLocalLoadBalancing.enabled")
 	_, external := lookup(document, at("spec.api.externalAddress"))
@@ -110,8 +109,7 @@ func loadBalancingProblems(document map[string]any, facts Inputs) []Problem {
 	}}
 }
 
-// storageProblems refuse what would have no effect, or a contradicting one,
-// beside the storage that is ours.
+// storageProblems reports settings that conflict with the provider-managed datastore or have no effect with it.
 func storageProblems(document map[string]any, facts Inputs) []Problem {
 	storage := facts.Storage
 	switch {
@@ -153,7 +151,7 @@ func unwanted(document map[string]any, why string, places ...string) []Problem {
 	return problems
 }
 
-// argumentSections are the sections with extraArgs.
+// argumentSections returns the sections that have extraArgs.
 func argumentSections() []string {
 	return []string{
 		"spec.api", "spec.controllerManager", "spec.scheduler", "spec.storage.etcd", "spec.storage.kine",
@@ -161,8 +159,7 @@ func argumentSections() []string {
 	}
 }
 
-// argumentProblems name the frequent mistake of writing a flag's value as a
-// number or a boolean. k0s wants strings and does not start otherwise.
+// argumentProblems reports extraArgs values that are not strings, a common mistake that prevents k0s from starting.
 func argumentProblems(document map[string]any, _ Inputs) []Problem {
 	var problems []Problem
 	for _, section := range argumentSections() {
@@ -180,10 +177,9 @@ func argumentProblems(document map[string]any, _ Inputs) []Problem {
 	return problems
 }
 
-// serverFlagProblems refuse flags of kube-apiserver that would undo ours: the
-// same flag in rawArgs, which comes last and wins; and those with which it does
-// not start: --authorization-config, and --anonymous-auth beside an
-// authentication configuration.
+// serverFlagProblems reports kube-apiserver flags in rawArgs that would override provider-managed flags. It also
+// reports flags that prevent startup: --authorization-config, and --anonymous-auth combined with
+// --authentication-config.
 func serverFlagProblems(document map[string]any, facts Inputs) []Problem {
 	taken := slices.Sorted(maps.Keys(facts.APIServerExtraArgs))
 	var problems []Problem

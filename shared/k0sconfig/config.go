@@ -14,19 +14,18 @@ import (
 // Config is an effective k0s configuration in its two parts. Both are complete
 // ClusterConfig documents in plain JSON types.
 type Config struct {
-	// NodeLocal is for the k0s.yaml of every controller. It may hold credentials
-	// (kine's data source): keep it in a Secret. Changing it means restarting
-	// controllers.
+	// NodeLocal is the k0s.yaml of every controller. Store it in a Secret, because kine's data source may contain
+	// credentials. A change requires restarting the controllers.
 	NodeLocal map[string]any
 	// ClusterWide is the object kube-system/k0s in the workload cluster, ready for
 	// server-side apply. Changing it restarts nothing.
 	ClusterWide map[string]any
-	// Ports are where k0s listens with NodeLocal.
+	// Ports are the ports on which k0s listens with this configuration.
 	Ports Ports
 }
 
-// Begin makes the configuration of the controller that starts the cluster: k0s
-// reads the settings of kubelets once, before anybody can apply ClusterWide.
+// ForFirstController returns the configuration with the worker profiles added to NodeLocal. k0s reads the kubelet
+// settings once at startup, before ClusterWide can be applied to a new cluster.
 func (c Config) ForFirstController() Config {
 	profiles, found := lookup(c.ClusterWide, workerProfiles())
 	if found {
@@ -38,9 +37,8 @@ func (c Config) ForFirstController() Config {
 
 func workerProfiles() path { return at("spec.workerProfiles") }
 
-// Effective merges the user's ClusterConfig document with the facts. The
-// document may be nil and is never changed. What cannot be used comes back as
-// [ConfigErrors], all at once and each with its path, value and fix.
+// Effective merges the user's ClusterConfig document, which may be nil, with the inputs. It does not modify the
+// document. All invalid settings are returned together as [ConfigErrors].
 func Effective(user map[string]any, facts Inputs) (Config, error) {
 	if facts.Version.IsZero() {
 		return Config{}, errors.New("computing k0s configuration: the k0s version is not known")
@@ -61,7 +59,7 @@ func Effective(user map[string]any, facts Inputs) (Config, error) {
 	}, nil
 }
 
-// problemsOf looks at the shape first: the other checks rely on it.
+// problemsOf validates the structure first, because the other checks depend on it.
 func problemsOf(document map[string]any, facts Inputs) []Problem {
 	problems := shapeProblems(document)
 	if len(problems) > 0 {
@@ -73,7 +71,7 @@ func problemsOf(document map[string]any, facts Inputs) []Problem {
 	return ordered(problems)
 }
 
-// merge puts the facts into a document that does not contradict them.
+// merge sets the provider-managed values in a validated document.
 func merge(document map[string]any, facts Inputs, ports Ports) map[string]any {
 	if document == nil {
 		document = map[string]any{}
@@ -87,7 +85,7 @@ func merge(document map[string]any, facts Inputs, ports Ports) map[string]any {
 	return document
 }
 
-// unitedSANs are the user's names and ours, sorted, each once.
+// mergedSANs returns the sorted union of the user's and the provider's SANs.
 func unitedSANs(document map[string]any, facts Inputs) []any {
 	sans := slices.DeleteFunc(slices.Clone(facts.SANs), func(san string) bool { return san == "" })
 	for _, san := range lookupAs[[]any](document, at("spec.api.sans")) {
@@ -99,10 +97,10 @@ func unitedSANs(document map[string]any, facts Inputs) []any {
 	return anyList(slices.Compact(sans))
 }
 
-// NodeLocalYAML is the content of k0s.yaml.
+// NodeLocalYAML returns the content of k0s.yaml.
 func (c Config) NodeLocalYAML() ([]byte, error) { return toYAML(c.NodeLocal) }
 
-// ClusterWideYAML is the ClusterConfig object as YAML.
+// ClusterWideYAML returns the ClusterConfig object as YAML.
 func (c Config) ClusterWideYAML() ([]byte, error) { return toYAML(c.ClusterWide) }
 
 func toYAML(document map[string]any) ([]byte, error) {

@@ -13,9 +13,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
-// Parse reads a user's ClusterConfig document, YAML or JSON, into plain JSON
-// types with whole numbers as int64. Nothing at all is an empty document; keys
-// that stand twice are refused.
+// Parse decodes a YAML or JSON ClusterConfig into plain JSON types, with integers as int64. Empty input is an empty
+// document. Duplicate keys are rejected.
 func Parse(document []byte) (map[string]any, error) {
 	if len(document) == 0 {
 		return map[string]any{}, nil
@@ -34,9 +33,8 @@ func Parse(document []byte) (map[string]any, error) {
 	return parsed, nil
 }
 
-// copyOf is a deep copy in plain JSON types, with whole numbers as int64: what
-// the API machinery calls unstructured. It fails on what JSON cannot say. Keys
-// that are null are left out: to k0s they are not there.
+// copyOf returns a deep copy in plain JSON types, with integers as int64. It omits null values, which k0s treats as
+// unset, and fails on values that JSON cannot encode.
 func copyOf(document map[string]any) (map[string]any, error) {
 	written, err := json.Marshal(document)
 	if err != nil {
@@ -50,7 +48,7 @@ func copyOf(document map[string]any) (map[string]any, error) {
 	return plain, nil
 }
 
-// dropNulls stops at lists: what is in them is not ours to judge.
+// dropNulls does not descend into lists, whose elements are passed to k0s unchanged.
 func dropNulls(object map[string]any) {
 	for key, value := range object {
 		switch value := value.(type) {
@@ -62,11 +60,10 @@ func dropNulls(object map[string]any) {
 	}
 }
 
-// path is a place in a document, key by key. Keys may contain dots.
+// path is the sequence of keys that leads to a field. Keys may contain dots.
 type path []string
 
-// at writes a path as it is shown to users. No key of ours has a dot in it;
-// others are added with [path.child].
+// at parses a dotted path. Use [path.child] to append a key that may contain dots.
 func at(dotted string) path { return strings.Split(dotted, ".") }
 
 func (p path) child(key string) path { return append(slices.Clone(p), key) }
@@ -75,7 +72,7 @@ func (p path) parent() path { return p[:len(p)-1] }
 
 func (p path) last() string { return p[len(p)-1] }
 
-// String is the path as it is shown; an empty key is shown as "".
+// String returns the dotted path, with "" for an empty key.
 func (p path) String() string {
 	shown := slices.Clone(p)
 	for i, key := range shown {
@@ -86,7 +83,7 @@ func (p path) String() string {
 	return strings.Join(shown, ".")
 }
 
-// lookup is the value at a path, and whether there is one.
+// lookup returns the value at a path and whether it is set.
 func lookup(document map[string]any, place path) (any, bool) {
 	var value any = document
 	for _, key := range place {
@@ -99,15 +96,14 @@ func lookup(document map[string]any, place path) (any, bool) {
 	return value, value != nil
 }
 
-// lookupAs is the value at a path if it has the wanted type, else that type's
-// zero value.
+// lookupAs returns the value at a path, or the zero value if it is unset or not a T.
 func lookupAs[T any](document map[string]any, place path) T {
 	value, _ := lookup(document, place)
 	typed, _ := value.(T)
 	return typed
 }
 
-// put sets the value at a path and makes the objects on the way to it.
+// put sets the value at a path and creates missing parent objects.
 func put(document map[string]any, place path, value any) {
 	object := document
 	for _, key := range place.parent() {
@@ -121,8 +117,7 @@ func put(document map[string]any, place path, value any) {
 	object[place.last()] = value
 }
 
-// drop removes the value at a path, and the objects above it that are empty
-// then.
+// drop removes the value at a path and any parent objects that become empty.
 func drop(document map[string]any, place path) {
 	if len(place) == 0 {
 		return

@@ -4,64 +4,58 @@ package k0sconfig
 
 import "github.com/k0smotron/k0smotron/shared/k0sversion"
 
-// Facts are what a provider knows about the cluster. They are ours: a user's
-// value that contradicts one is refused. A fact left at its zero value is
-// unknown, and then the user's value stands.
+// Inputs contains the values that the provider manages. A conflicting value in the user's configuration is rejected. If
+// a field has its zero value, the user's value applies.
 type Inputs struct {
-	// Version is the k0s release that will read the configuration. Always needed.
+	// Version is the k0s release that will read the configuration. It is required.
 	Version k0sversion.Version
 	// API is where clients and workers reach kube-apiserver.
 	API Endpoint
-	// Konnectivity is where the agents on workers reach the konnectivity server.
-	// Without a host of its own it is that of the API.
+	// Konnectivity is the endpoint that konnectivity agents connect to. Its host defaults to the host of API.
 	Konnectivity Endpoint
-	// SANs are names and addresses that the API's certificate must carry besides
-	// those the user lists and those k0s adds itself.
+	// SANs are added to the API server certificate, in addition to those from the user and from k0s.
 	SANs []string
 	// PodCIDRs and ServiceCIDRs are the blocks of Cluster.spec.clusterNetwork:
 	// none, one IPv4 block, or one IPv4 and one IPv6 block.
 	PodCIDRs, ServiceCIDRs []string
 	// ServiceDomain is Cluster.spec.clusterNetwork.serviceDomain.
 	ServiceDomain string
-	// Storage is where the cluster's state lives.
+	// Storage is the cluster's datastore.
 	Storage Storage
-	// EtcdMember is the name of this controller's etcd member, where k0s runs
-	// etcd. It differs between controllers, so it belongs to a single one's
-	// configuration and not to the cluster's.
+	// EtcdMember is the name of this controller's member in a k0s-managed etcd. Set it only when rendering the
+	// configuration for a single controller.
 	EtcdMember string
 	// NodeAddress is the address of this controller's API server and etcd member.
 	NodeAddress string
-	// EtcdJoins tells that this controller joins others.
+	// EtcdJoins is true if this controller joins an existing etcd cluster.
 	EtcdJoins bool
 	// APIServerExtraArgs are flags of kube-apiserver, without dashes.
 	APIServerExtraArgs map[string]string
 }
 
-// Endpoint is an address under which something is reached from outside, and the
-// port on which k0s listens behind it.
+// Endpoint is the external address of a server and the port on which k0s listens behind that address.
 type Endpoint struct {
 	// ExternalHost is a host name or an IP address, without a port.
 	ExternalHost string
 	// ExternalPort is the port at that host; 0 means the port k0s listens on.
 	ExternalPort int
-	// Port is where k0s should listen; 0 leaves it to the user, then to the
-	// default.
+	// Port is the port on which k0s listens. If it is 0, the user's value or the default applies.
 	Port int
 }
 
-// known tells whether anything was said about the endpoint.
+// known reports whether any field is set.
 func (e Endpoint) known() bool { return e != Endpoint{} }
 
-// Storage is where the cluster's state lives. At most one is set. None means
-// that k0s runs etcd itself, or what the user configured.
+// Storage selects the datastore. At most one field is set. If neither is, the user's configuration applies, which
+// defaults to a k0s-managed etcd.
 type Storage struct {
-	// ExternalEtcd is an etcd that k0s uses and does not run.
+	// ExternalEtcd is an etcd cluster that k0s does not manage.
 	ExternalEtcd *ExternalEtcd
 	// Kine is a database behind kine.
 	Kine *Kine
 }
 
-// ExternalEtcd says how kube-apiserver reaches an etcd.
+// ExternalEtcd describes how kube-apiserver connects to etcd.
 type ExternalEtcd struct {
 	// Endpoints are client URLs, https://host:2379.
 	Endpoints []string
@@ -72,9 +66,9 @@ type ExternalEtcd struct {
 	CAFile, ClientCertFile, ClientKeyFile string
 }
 
-// Kine says which database kine uses.
+// Kine describes the database that kine uses.
 type Kine struct {
-	// DataSource is kine's URL of the database. It holds credentials, so what is
-	// rendered from it belongs in a Secret, and errors never repeat it.
+	// DataSource is the database URL. It contains credentials, so it must be stored only in Secrets and omitted from
+	// errors.
 	DataSource string
 }

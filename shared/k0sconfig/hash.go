@@ -9,11 +9,8 @@ import (
 	"fmt"
 )
 
-// Hash is a fingerprint of any JSON value, "<schema>-<sha256 in hex>": the
-// inputs from which something was rendered, recorded on it. It depends on the
-// content alone, not on the order of keys or of struct fields. Raise the schema
-// when the meaning of the inputs changes, so that hashes of different meaning
-// never match by accident.
+// Hash returns "<schema>-<hex SHA-256>" for any JSON-encodable value. The order of map keys and struct fields does not
+// affect it. Change schema when the meaning of the inputs changes, so that old hashes no longer match.
 func Hash(schema string, inputs any) (string, error) {
 	plain, err := plainJSON(inputs)
 	if err != nil {
@@ -26,8 +23,7 @@ func Hash(schema string, inputs any) (string, error) {
 	return fmt.Sprintf("%s-%x", schema, sha256.Sum256(canonical)), nil
 }
 
-// plainJSON turns structs into maps, whose keys are written in order. Numbers
-// keep their digits.
+// plainJSON converts structs to maps, whose keys are encoded in sorted order. Numbers keep their precision.
 func plainJSON(value any) (any, error) {
 	written, err := json.Marshal(value)
 	if err != nil {

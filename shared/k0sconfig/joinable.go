@@ -11,10 +11,9 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 )
 
-// Joinable refuses a ClusterConfig document with which a single machine keeps
-// the state of the cluster: k0s lets no other controller join it then, so the
-// machine can never be replaced. The error is a [ConfigErrors]. Of the data
-// source it shows the scheme alone: the rest may hold credentials.
+// Joinable returns [ConfigErrors] if a ClusterConfig stores the cluster's data on a single machine. No other controller
+// could join, so that machine could never be replaced. The error shows only the scheme of the data source, because the
+// rest may contain credentials.
 func Joinable(document map[string]any) error {
 	if lookupAs[string](document, at("spec.storage.type")) != "kine" {
 		return nil
@@ -22,8 +21,7 @@ func Joinable(document map[string]any) error {
 	return CheckShared(lookupAs[string](document, at("spec.storage.kine.dataSource")))
 }
 
-// CheckShared refuses a data source of kine that only one machine or pod can
-// reach, or that cannot be read.
+// CheckShared rejects a kine data source that is malformed, or local to one machine or pod.
 func CheckShared(source string) error {
 	scheme, _, isURL := strings.Cut(source, "://")
 	problem := Problem{
@@ -48,18 +46,17 @@ func CheckShared(source string) error {
 	return ConfigErrors{problem}
 }
 
-// Database is where a data source of kine keeps its data: the database, with the schema of PostgreSQL or the bucket of NATS,
-// and without what else two clients of it may write differently.
+// Database returns an identifier for the database in a kine data source. It includes the PostgreSQL schema or NATS
+// bucket, and omits credentials and other connection options.
 func Database(source string) string {
 	scheme, rest, _ := strings.Cut(source, "://")
 	place, options, _ := strings.Cut(rest[strings.LastIndex(rest, "@")+1:], "?")
-	values, _ := url.ParseQuery(options) // CheckShared has judged them.
+	values, _ := url.ParseQuery(options) // CheckShared has validated the data source.
 	return scheme + "://" + place + "?" + values.Get("search_path") + values.Get("bucket")
 }
 
-// CheckForMachines judges a ClusterConfig document from which several machines
-// are made, and that many may read: see [CheckDataSource]. The addresses of
-// one machine, which `k0s config create` writes, belong to no other.
+// CheckForMachines validates a ClusterConfig that several machines share. In addition to [CheckDataSource], it rejects
+// invalid VRRP settings and the machine-specific addresses that `k0s config create` writes.
 func CheckForMachines(document map[string]any, dataSourceInSecret bool) error {
 	var problems ConfigErrors
 	_ = errors.As(CheckDataSource(document, dataSourceInSecret), &problems)
@@ -78,10 +75,9 @@ func CheckForMachines(document map[string]any, dataSourceInSecret bool) error {
 	return problems
 }
 
-// CheckDataSource judges the storage of a ClusterConfig document that many may
-// read. inSecret tells that the data source of kine comes from a Secret: then
-// it must not be in the document, too. Otherwise the document has to be
-// [Joinable], and must hold no password.
+// CheckDataSource validates the storage settings of a ClusterConfig that is not kept secret. If inSecret is true, the
+// kine data source comes from a Secret and the document must not set it. Otherwise the document must be [Joinable] and
+// must not contain a password.
 func CheckDataSource(document map[string]any, inSecret bool) error {
 	place := at("spec.storage.kine.dataSource")
 	source := lookupAs[string](document, place)
@@ -103,32 +99,31 @@ func CheckDataSource(document map[string]any, inSecret bool) error {
 	return ConfigErrors{problem}
 }
 
-// password finds one in the URL of a database, whose rest need not be one for
-// Go: before the host, or in the options, where PostgreSQL takes two.
+// password matches a password before the host or in PostgreSQL's password and sslpassword options. url.Parse is not
+// used because some valid data sources are not valid URLs.
 var password = regexp.MustCompile(`^[^/]*://[^/@:]*:[^@]+@|\?(.*&)?(ssl)?password=[^&]`)
 
-// WithDataSource is a ClusterConfig document with a data source for kine.
+// WithDataSource returns a copy of a ClusterConfig document with the kine data source set.
 func WithDataSource(document map[string]any, source string) map[string]any {
 	document = runtime.DeepCopyJSON(document)
 	put(document, at("spec.storage.kine.dataSource"), source)
 	return document
 }
 
-// onOneMachine is why a storage is refused.
+// onOneMachine explains why a local datastore is rejected.
 const onOneMachine = ": the cluster's data would be stored on one machine, which no other controller can join, " +
 	"and would be lost when that machine is replaced, even with one replica"
 
-// embedsServer tells whether kine runs the NATS server itself. It does unless
-// the first of the servers, which are separated by commas, comes with the
-// parameter noEmbed, whatever its value. k0s reads the list as one URL, and
-// lets nobody join unless it sees the parameter in that.
+// embedsServer reports whether kine or k0s treats the NATS server as embedded. kine checks the first URL of the
+// comma-separated list for the noEmbed parameter, with any value. k0s parses the whole list as one URL, and does not
+// let controllers join unless that URL has the parameter.
 func embedsServer(source string) bool {
 	first, _, _ := strings.Cut(source, ",")
 	return !hasNoEmbed(first) || !hasNoEmbed(source)
 }
 
-// isUnreadable tells whether kine, which prints what it cannot read with its password, would refuse a URL of PostgreSQL. The
-// data sources of others are none, or several.
+// isMalformed reports whether kine would fail to parse a PostgreSQL URL, in which case it logs the URL with the
+// password. Other data sources are not checked because they are not single URLs.
 func isUnreadable(scheme, source string) bool {
 	_, err := url.Parse(source)
 	return err != nil && (scheme == "postgres" || scheme == "postgresql")

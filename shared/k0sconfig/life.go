@@ -8,9 +8,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// CertificatesLife is how long the certificates live that a k0s with this
-// ClusterConfig document issues when it starts: a year, or less where
-// spec.api.ca.certificatesExpireAfter says so.
+// CertificateValidity returns the validity period of the certificates that k0s issues at startup: one year, or
+// spec.api.ca.certificatesExpireAfter if that is shorter.
 func CertificateValidity(document map[string]any) time.Duration {
 	life, err := time.ParseDuration(lookupAs[string](document, at("spec.api.ca.certificatesExpireAfter")))
 	if err != nil || life <= 0 {

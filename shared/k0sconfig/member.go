@@ -8,27 +8,23 @@ import (
 	"strings"
 )
 
-// nameFlag names an etcd member; k0s also takes it for the name with which the
-// controller joins.
+// nameFlag sets the etcd member name. k0s also uses that name when the controller joins.
 const nameFlag = "name"
 
-// ManagesEtcd tells whether k0s runs etcd with this ClusterConfig document: the
-// controllers are members of it then, and the state is theirs.
+// ManagesEtcd reports whether k0s runs an etcd member on each controller with this ClusterConfig.
 func ManagesEtcd(document map[string]any) bool {
 	kind := lookupAs[string](document, at("spec.storage.type"))
 	_, external := lookup(document, at("spec.storage.etcd.externalCluster"))
 	return (kind == "" || kind == "etcd") && !external
 }
 
-// JoinPort is where controllers with this ClusterConfig document wait for
-// others that join.
+// JoinPort returns the port of the k0s join API for this ClusterConfig.
 func JoinPort(document map[string]any) int {
 	return cmp.Or(int(lookupAs[int64](document, at("spec.api.k0sApiPort"))), DefaultJoinPort)
 }
 
-// DataFile is the file that a controller with this ClusterConfig document has
-// once it holds a copy of the state of the cluster, relative to the data
-// directory. It is empty where the state lies elsewhere.
+// DataFile returns the file, relative to the data directory, whose presence shows that a controller has a copy of the
+// cluster's data. It returns "" for an external datastore.
 func DataFile(document map[string]any) string {
 	if ManagesEtcd(document) {
 		return "etcd/member/snap/db"
@@ -47,8 +43,8 @@ func memberValues(facts Inputs) []owned {
 		source: "the name of the Machine, which identifies the etcd member",
 	}}
 	if facts.EtcdJoins {
-		// etcd makes the file by which k0s takes it for a member before it has reached the others. Started again after that, k0s
-		// names none, and etcd would found another, empty cluster.
+		// etcd creates its database file before it contacts the other members. If k0s restarts at that point, it assumes that
+		// the join is complete and passes no peers. Without this flag, etcd would then create a new, empty cluster.
 		values = append(values, owned{
 			place: etcdArgs().child("initial-cluster-state"), value: "existing",
 			source: "the provider, which prevents a joining controller from creating a new etcd cluster",
@@ -69,7 +65,7 @@ func addressValues(facts Inputs) []owned {
 	return values
 }
 
-// memberProblems refuse the name in rawArgs, which come last and win.
+// memberProblems rejects --name in rawArgs, which would override extraArgs.
 func memberProblems(document map[string]any, facts Inputs) []Problem {
 	if facts.EtcdMember == "" {
 		return nil

@@ -12,18 +12,17 @@ const (
 	servicesSource = "Cluster.spec.clusterNetwork.services.cidrBlocks"
 )
 
-// blocks are the CIDR blocks of one network by family, as k0s takes them: the
-// IPv4 block is the main one, the IPv6 block stands beside it in dualStack.
+// blocks contains the CIDR blocks of one network. k0s expects the IPv4 block in spec.network and the IPv6 block in
+// spec.network.dualStack.
 type blocks struct {
 	v4, v6 string
-	// v6First tells that the IPv6 block was listed first.
+	// v6First is true if the IPv6 block was listed first.
 	v6First bool
 }
 
 func (b blocks) dual() bool { return b.v4 != "" && b.v6 != "" }
 
-// blocksOf sorts CIDR blocks by family. It leaves out what [networkProblems]
-// refuses.
+// blocksOf groups CIDR blocks by address family. It skips invalid blocks, which [networkProblems] reports.
 func blocksOf(cidrs []string) blocks {
 	var sorted blocks
 	for i, cidr := range cidrs {
@@ -66,7 +65,7 @@ func networkValues(facts Inputs) []owned {
 	return set
 }
 
-// primaryFamily is the family of the block listed first, where there are two.
+// primaryFamily returns the family of the first block of a dual-stack network, or "" for a single-stack network.
 func primaryFamily(services blocks) string {
 	switch {
 	case !services.dual():
@@ -78,7 +77,7 @@ func primaryFamily(services blocks) string {
 	}
 }
 
-// networkProblems are what k0s cannot do with the networks of the Cluster.
+// networkProblems reports Cluster networks that k0s does not support.
 func networkProblems(document map[string]any, facts Inputs) []Problem {
 	problems := append(blockProblems(podsSource, facts.PodCIDRs), blockProblems(servicesSource, facts.ServiceCIDRs)...)
 	if len(problems) > 0 {
@@ -93,7 +92,7 @@ func networkProblems(document map[string]any, facts Inputs) []Problem {
 	return append(problems, dualStackProblems(document, facts)...)
 }
 
-// dualStackProblems refuse a second family that the Cluster does not know of.
+// dualStackProblems rejects dualStack if the Cluster specifies single-stack networks.
 func dualStackProblems(document map[string]any, facts Inputs) []Problem {
 	place := at("spec.network.dualStack.enabled")
 	stated := len(facts.PodCIDRs)+len(facts.ServiceCIDRs) > 0

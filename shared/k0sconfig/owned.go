@@ -9,20 +9,19 @@ import (
 	"slices"
 )
 
-// owned is a value that a fact decides.
+// managedValue is a configuration value that the provider sets.
 type owned struct {
 	place path
 	value any
-	// source is where the fact comes from, for the message.
+	// source describes the origin of the value in error messages.
 	source string
-	// agrees tells whether a user's value says the same; nil compares.
+	// equivalent, if set, reports whether a user's value is another form of the same value.
 	agrees func(user any) bool
-	// secret values are not shown.
+	// secret omits the values from error messages.
 	secret bool
 }
 
-// ownedValues are all values that facts decide. They are set in the document
-// after it was checked against them.
+// managedValues returns all values that the inputs determine.
 func ownedValues(facts Inputs, ports Ports) []owned {
 	return slices.Concat(
 		endpointValues(facts, ports),
@@ -104,7 +103,7 @@ func apiServerValues(facts Inputs) []owned {
 
 func apiServerArgs() path { return at("spec.api.extraArgs") }
 
-// contradictions are the user's values that say something else than a fact.
+// contradictions reports user values that differ from managed values.
 func contradictions(document map[string]any, values []owned) []Problem {
 	var problems []Problem
 	for _, value := range values {

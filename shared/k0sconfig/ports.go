@@ -9,25 +9,23 @@ import (
 )
 
 const (
-	// DefaultAPIPort is where kube-apiserver listens unless told otherwise.
+	// DefaultAPIPort is the default port of kube-apiserver.
 	DefaultAPIPort = 6443
-	// DefaultKonnectivityPort is where the konnectivity server waits for agents
-	// unless told otherwise.
+	// DefaultKonnectivityPort is the default port for konnectivity agents.
 	DefaultKonnectivityPort = 8132
-	// DefaultJoinPort is where k0s's own API waits for controllers that join
-	// unless told otherwise.
+	// DefaultJoinPort is the default port of the k0s join API.
 	DefaultJoinPort = 9443
 )
 
-// Ports are those on which k0s listens.
+// Ports contains the ports on which k0s listens.
 type Ports struct {
-	// API is kube-apiserver's.
+	// API is the port of kube-apiserver.
 	API int
-	// Konnectivity is the one for agents.
+	// Konnectivity is the port that konnectivity agents connect to.
 	Konnectivity int
 }
 
-// listenPorts are where k0s will listen. 0 in what the user chose is no choice.
+// listenPorts selects each port from the inputs, the user's configuration or the default, in that order.
 func listenPorts(facts Inputs, chosen Ports) Ports {
 	return Ports{
 		API:          cmp.Or(facts.API.Port, chosen.API, DefaultAPIPort),
@@ -35,8 +33,8 @@ func listenPorts(facts Inputs, chosen Ports) Ports {
 	}
 }
 
-// externalAddress is spec.api.externalAddress: the bare host where the ports
-// agree, host:port else. Empty when it is unknown.
+// externalAddress returns spec.api.externalAddress, or "" if it is unknown. It includes the external port only if that
+// differs from the listening port.
 func externalAddress(facts Inputs, ports Ports) string {
 	if external := facts.API.ExternalPort; external != 0 && external != ports.API && facts.API.ExternalHost != "" {
 		return hostPort(facts.API.ExternalHost, external)
@@ -44,8 +42,7 @@ func externalAddress(facts Inputs, ports Ports) string {
 	return facts.API.ExternalHost
 }
 
-// konnectivityAddress is spec.konnectivity.externalAddress; empty when it is
-// unknown.
+// konnectivityAddress returns spec.konnectivity.externalAddress, or "" if it is unknown.
 func konnectivityAddress(facts Inputs, ports Ports) string {
 	host := facts.konnectivityHost()
 	if !facts.Konnectivity.known() || host == "" {

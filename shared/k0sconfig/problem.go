@@ -9,31 +9,29 @@ import (
 	"strings"
 )
 
-// Problem is one thing that cannot be used as it stands.
+// Problem describes one invalid setting.
 type Problem struct {
-	// Path is where it stands: in the user's document, such as spec.api.port, or
-	// in a fact, such as Cluster.spec.clusterNetwork.pods.cidrBlocks.
+	// Path is a field of the user's document, such as spec.api.port, or the source of an input, such as
+	// Cluster.spec.clusterNetwork.pods.cidrBlocks.
 	Path string
-	// Value is what stands there, as JSON. It is empty for whole sections and
-	// for what may be secret.
+	// Value is the invalid value as JSON. It is empty for objects, lists and values that may be secret.
 	Value string
-	// Message says what is wrong with it.
+	// Message describes why the value is invalid.
 	Message string
-	// Fix says what to do.
+	// Fix describes how to correct the value.
 	Fix string
 }
 
-// String is the problem in one line.
+// String formats the problem as one line.
 func (p Problem) String() string {
 	return strings.Join(slices.DeleteFunc([]string{p.Path + ":", p.Value, p.Message + ";", p.Fix},
 		func(part string) bool { return part == "" }), " ")
 }
 
-// ConfigErrors are all problems that were found, ordered by path: the error of
-// [Effective].
+// ConfigErrors is a list of problems. [Effective] sorts it by path.
 type ConfigErrors []Problem
 
-// Error lists the problems, one a line.
+// Error returns one line per problem.
 func (p ConfigErrors) Error() string {
 	lines := make([]string, 0, len(p))
 	for _, problem := range p {
@@ -42,12 +40,12 @@ func (p ConfigErrors) Error() string {
 	return strings.Join(lines, "\n")
 }
 
-// ordered is the same list by path, so that messages are stable.
+// sortByPath sorts problems so that error messages are stable.
 func ordered(problems []Problem) []Problem {
 	return slices.SortedStableFunc(slices.Values(problems), func(a, b Problem) int { return cmp.Compare(a.Path, b.Path) })
 }
 
-// shown is how a value appears in a problem.
+// formatValue returns a scalar as JSON, and "" for other values.
 func shown(value any) string {
 	switch value.(type) {
 	case map[string]any, []any, nil:

@@ -16,8 +16,7 @@ const (
 	namespace  = "kube-system"
 )
 
-// objects are the places where we look for keys: there must be an object, if
-// anything. k0s checks the rest.
+// objectFields returns the fields that this package reads as objects. k0s validates the types of other fields.
 func objects() []string {
 	places := []string{
 		"metadata", "spec", "spec.storage", "spec.storage.etcd.externalCluster", "spec.network", "spec.network.dualStack",
@@ -30,12 +29,12 @@ func objects() []string {
 	return places
 }
 
-// lists are the places where there must be a list, if anything.
+// listFields returns the fields that this package reads as lists.
 func lists() []string {
 	return []string{"spec.workerProfiles", "spec.featureGates", "spec.api.sans", "spec.api.rawArgs"}
 }
 
-// sections are the keys of spec that k0s knows.
+// sections returns the valid keys of spec.
 func sections() []string {
 	return []string{
 		"api", "controllerManager", "extensions", "featureGates", "images", "installConfig", "konnectivity",
@@ -43,8 +42,7 @@ func sections() []string {
 	}
 }
 
-// shapeProblems are what keeps the rest of this package from reading the
-// document.
+// shapeProblems reports structural errors that prevent further validation.
 func shapeProblems(document map[string]any) []Problem {
 	return slices.Concat(
 		headProblems(document),
@@ -56,7 +54,7 @@ func shapeProblems(document map[string]any) []Problem {
 	)
 }
 
-// headProblems hold the document against what it must be to be applied.
+// headerProblems checks apiVersion, kind, name and namespace.
 func headProblems(document map[string]any) []Problem {
 	var problems []Problem
 	for place, wanted := range map[string]string{
@@ -98,7 +96,7 @@ func unknownKeys(document map[string]any, place path, known []string) []Problem 
 	return problems
 }
 
-// newKeys are those that k0s learned in v1.36.
+// keysAddedIn136 returns the keys that require k0s v1.36.
 func newKeys() []string {
 	return []string{
 		"spec.metricsServer", "spec.network.calico.patches", "spec.network.coreDNS",
@@ -107,7 +105,7 @@ func newKeys() []string {
 	}
 }
 
-// versionProblems are the user's keys that this version of k0s does not know.
+// versionProblems reports keys that the selected k0s version does not support.
 func versionProblems(document map[string]any, facts Inputs) []Problem {
 	if facts.Version.Minor() >= 36 {
 		return nil

@@ -2,16 +2,15 @@
 
 package k0sconfig
 
-// nodeLocalSections are the sections of spec that stand in the file as a whole.
-// konnectivity is read from the file by the server and from the cluster for the
-// agents; featureGates is read from the file for kube-apiserver only.
+// nodeLocalSections returns the sections of spec that are copied to k0s.yaml in full. k0s configures the konnectivity
+// server from the file and the agents from the ClusterConfig object. It reads featureGates from the file only for
+// kube-apiserver.
 func nodeLocalSections() []string {
 	return []string{"api", "storage", "installConfig", "konnectivity", "featureGates"}
 }
 
-// nodeLocalNetwork are the keys of spec.network that stand in the file: those
-// that k0s reads nowhere else, and those that can never change and must be the
-// same wherever they are read.
+// nodeLocalNetwork returns the keys of spec.network that are copied to k0s.yaml. Each is either read only from the
+// file, or immutable and required to match the ClusterConfig object.
 func nodeLocalNetwork() []string {
 	return []string{
 		"clusterDomain", "controlPlaneLoadBalancing", "dualStack", "podCIDR", "primaryAddressFamily", "provider",
@@ -19,8 +18,7 @@ func nodeLocalNetwork() []string {
 	}
 }
 
-// stripped is what k0s leaves out of the object in the cluster; written there,
-// it would only pretend to have an effect.
+// fileOnlyFields returns the fields that k0s ignores in the ClusterConfig object.
 func stripped() []string {
 	return []string{
 		"spec.api", "spec.storage", "spec.installConfig", "spec.network.serviceCIDR", "spec.network.clusterDomain",
@@ -38,8 +36,8 @@ func nodeLocal(document map[string]any) map[string]any {
 	}
 }
 
-// fileNetwork is spec.network of the file. Calico's mode joins it for two
-// address families, because k0s checks the file for it.
+// fileNetwork returns spec.network for k0s.yaml. For dual-stack clusters it includes the Calico mode, which k0s
+// validates in the file.
 func fileNetwork(document map[string]any) map[string]any {
 	network := picked(lookupAs[map[string]any](document, at("spec.network")), nodeLocalNetwork())
 	mode, set := lookup(document, at("spec.network.calico.mode"))
@@ -49,7 +47,7 @@ func fileNetwork(document map[string]any) map[string]any {
 	return network
 }
 
-// clusterWide takes the document over: it must not be used afterwards.
+// clusterWide builds the ClusterConfig object. It modifies document, which the caller must not use afterward.
 func clusterWide(document map[string]any) map[string]any {
 	for _, place := range stripped() {
 		drop(document, at(place))
@@ -64,7 +62,7 @@ func clusterWide(document map[string]any) map[string]any {
 	}
 }
 
-// picked are the wanted keys of an object, those that have a value.
+// pick returns the entries of object that have one of the given keys and a non-nil value.
 func picked(object map[string]any, wanted []string) map[string]any {
 	some := map[string]any{}
 	for _, key := range wanted {

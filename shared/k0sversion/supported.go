@@ -4,13 +4,13 @@ package k0sversion
 
 import "fmt"
 
-// oldest are the first supported releases of the two oldest supported minors; everything later is supported. They are the
-// first that add etcd members as learners and name the leases of controllers after them.
+// oldest returns the minimum patch releases of the two oldest supported minor versions. They are the first releases
+// that add etcd members as learners and name each controller's Lease after the controller.
 func oldest() []Version {
 	return []Version{{minor: 35, patch: 5, text: "v1.35.5"}, {minor: 36, patch: 1, text: "v1.36.1"}}
 }
 
-// CheckSupported refuses a release that is too old, and names the oldest one that will do.
+// CheckSupported returns an error that names the minimum version if v is too old.
 func CheckSupported(v Version) error {
 	needed := oldest()[0]
 	for _, release := range oldest() {

@@ -10,8 +10,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// CheckChange says whether a control plane on which versions run may be asked for another one: it has to be supported, and
-// to follow each of those. Whatever was asked for and never ran can be taken back.
+// CheckChange returns an error unless the new version is supported and is a valid upgrade from every running version.
+// The previous spec is not considered, so a version that never ran can be reverted.
 func CheckChange(running []clusterv1.StatusVersion, to Version) error {
 	errs := []error{CheckSupported(to)}
 	for _, status := range running {
@@ -22,10 +22,8 @@ func CheckChange(running []clusterv1.StatusVersion, to Version) error {
 	return errors.Join(errs...)
 }
 
-// CheckUpgrade says whether a control plane may go from one version to the
-// other: never to a lower minor, and at most one minor up at a time, because
-// Kubernetes components support a skew of one. Patches and builds may move
-// both ways within a minor. The error names the version to go to first.
+// CheckUpgrade rejects minor version downgrades and upgrades that skip a minor version, because Kubernetes components
+// support a skew of one minor version. Patch and build numbers may change in either direction.
 func CheckUpgrade(from, to Version) error {
 	switch {
 	case to.minor < from.minor:
@@ -37,11 +35,9 @@ func CheckUpgrade(from, to Version) error {
 	}
 }
 
-// Reported is the running version in the form in which the spec states its
-// own, as it belongs in status. Without a build number in the spec it is left
-// out (Cluster API compares the strings, and an extra build number would read
-// as a pending upgrade); with one the build that runs is reported, never the
-// wished one.
+// Reported formats the running version for the status, in the same format as spec. It includes the running build number
+// only if spec has a build number. Cluster API compares the two strings and would treat a different format as a pending
+// upgrade.
 func Reported(spec, running Version) string {
 	text := running.Kubernetes()
 	if _, written := spec.Build(); written {

@@ -13,22 +13,20 @@ import (
 // noBuild is the build of a version that was written without one.
 const noBuild = -1
 
-// shape is what we accept: the release number without leading zeros, then
-// nothing, "+k0s" or "+k0s.N"; image tags have "-" in the place of "+".
+// versionPattern matches a version without leading zeros and an optional "+k0s" or "+k0s.N". Image tags use "-" instead
+// of "+".
 var shape = regexp.MustCompile(
 	`^v1\.(0|[1-9]\d{0,8})\.(0|[1-9]\d{0,8})(?:[+-]k0s(?:\.(0|[1-9]\d{0,8}))?)?$`)
 
-// Version is one k0s version as somebody wrote it. It is a value: two versions
-// are == when they were written the same way; use [Version.Compare] to ask
-// whether they mean the same release. The zero value is no version at all.
+// Version is a k0s version that retains its original format. == also compares the format; use [Version.Compare] to
+// compare releases. The zero value means that no version is set.
 type Version struct {
 	minor, patch, build int
 	text                string
 }
 
-// Parse reads vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N, also as image tags have them
-// (vX.Y.Z-k0s.N), of any age: see [CheckSupported]. The message of the error
-// says how the version has to be written, so it can be shown to users as it is.
+// Parse parses vX.Y.Z, vX.Y.Z+k0s, vX.Y.Z+k0s.N or vX.Y.Z-k0s.N. It accepts unsupported releases; see [CheckSupported].
+// The error describes the expected format and can be shown to users.
 func Parse(text string) (Version, error) {
 	parts := shape.FindStringSubmatch(text)
 	if parts == nil {
@@ -45,25 +43,25 @@ func Parse(text string) (Version, error) {
 	return v, nil
 }
 
-// number reads digits that shape has let through.
+// number converts digits that versionPattern has already validated.
 func number(digits string) int {
 	value, _ := strconv.Atoi(digits)
 	return value
 }
 
-// String is the version as it was written.
+// String returns the version in its original format.
 func (v Version) String() string { return v.text }
 
-// IsZero tells that this is no version, for example because none was given.
+// IsZero reports whether the version is unset.
 func (v Version) IsZero() bool { return v == Version{} }
 
-// Minor is Y of v1.Y.Z.
+// Minor returns Y of v1.Y.Z.
 func (v Version) Minor() int { return v.minor }
 
-// Build is N of +k0s.N, and whether it was written at all.
+// Build returns N of +k0s.N and whether it was specified.
 func (v Version) Build() (int, bool) { return max(v.build, 0), v.build != noBuild && !v.IsZero() }
 
-// WithBuild is the version with a build number, unless it was written with one, or none is given.
+// WithBuild adds a build number. It returns v unchanged if v already has one or build is nil.
 func (v Version) WithBuild(build *int32) Version {
 	if _, written := v.Build(); written || build == nil || v.IsZero() {
 		return v
@@ -73,26 +71,22 @@ func (v Version) WithBuild(build *int32) Version {
 	return v
 }
 
-// Kubernetes is the bundled Kubernetes release, such as v1.36.3.
+// Kubernetes returns the bundled Kubernetes version, such as v1.36.3.
 func (v Version) Kubernetes() string { return fmt.Sprintf("v1.%d.%d", v.minor, v.patch) }
 
-// Kubelet is what kubelets and API servers of this release call themselves,
-// such as v1.36.3+k0s. It never carries a build number.
+// Kubelet returns the version that kubelets and API servers report, such as v1.36.3+k0s. It has no build number.
 func (v Version) Kubelet() string { return v.Kubernetes() + "+k0s" }
 
-// Release is the exact k0s release, such as v1.36.3+k0s.2. A missing build
-// number is the first one, +k0s.0.
+// Release returns the exact k0s release, such as v1.36.3+k0s.2. The build number defaults to 0.
 func (v Version) Release() string {
 	build, _ := v.Build()
 	return v.Kubelet() + "." + strconv.Itoa(build)
 }
 
-// ImageTag is the release as the tag of a container image, such as
-// v1.36.3-k0s.2.
+// ImageTag returns the release as a container image tag, such as v1.36.3-k0s.2.
 func (v Version) ImageTag() string { return strings.Replace(v.Release(), "+", "-", 1) }
 
-// Compare orders releases: -1 when v is older than other, 1 when it is newer,
-// 0 when both mean the same release however they were written.
+// Compare returns -1 if v is older than other, 1 if it is newer, and 0 for the same release in any format.
 func (v Version) Compare(other Version) int {
 	build, _ := v.Build()
 	otherBuild, _ := other.Build()
@@ -103,19 +97,18 @@ func (v Version) Compare(other Version) int {
 	)
 }
 
-// SameKubernetes tells whether both bundle the same Kubernetes release, so
-// that one may stand in for the other as another build.
+// SameKubernetes reports whether both versions bundle the same Kubernetes release.
 func (v Version) SameKubernetes(other Version) bool {
 	return v.minor == other.minor && v.patch == other.patch
 }
 
-// MarshalText writes the version as it was written, but always with "+": it
-// takes part in fingerprints, and the form of image tags is no other release.
+// MarshalText returns the original format, with "+" instead of "-". Versions are hashed, and changing only the
+// separator must not change the hash.
 func (v Version) MarshalText() ([]byte, error) {
 	return []byte(strings.Replace(v.text, "-", "+", 1)), nil
 }
 
-// UnmarshalText reads what MarshalText wrote; nothing is no version.
+// UnmarshalText parses a version. Empty input produces the zero value.
 func (v *Version) UnmarshalText(text []byte) error {
 	if len(text) == 0 {
 		*v = Version{}

@@ -15,7 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Admin is what an admin kubeconfig is about.
+// Admin identifies the cluster for an admin kubeconfig.
 type Admin struct {
 	// Cluster is the name of the Cluster; the entries are named after it.
 	Cluster string
@@ -26,8 +26,8 @@ type Admin struct {
 func (a Admin) user() string    { return a.Cluster + "-admin" }
 func (a Admin) context() string { return a.user() + "@" + a.Cluster }
 
-// Build issues an admin certificate from the cluster CA and wraps it in a
-// kubeconfig. Every call issues a new certificate: ask [RenewalOf] first.
+// Build returns a kubeconfig with a new admin certificate from the cluster CA. Use [RenewalOf] to check whether a new
+// kubeconfig is needed.
 func Build(issuer pki.Issuer, ca pki.CA, admin Admin) ([]byte, error) {
 	if admin.Cluster == "" || admin.Server == "" {
 		return nil, errors.New("building kubeconfig: cluster name and server are required")
@@ -48,7 +48,7 @@ func Build(issuer pki.Issuer, ca pki.CA, admin Admin) ([]byte, error) {
 	return written, nil
 }
 
-// Content is what a kubeconfig's current context leads to.
+// Content is the cluster and user of a kubeconfig's current context.
 type Content struct {
 	// Server is the URL of kube-apiserver.
 	Server string

@@ -11,21 +11,20 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Standing is what a renewal is judged by.
+// RenewalInput is the input of [RenewalOf].
 type RenewalInput struct {
 	// Now is the time of the decision.
 	Now time.Time
 	// CA is the cluster CA.
 	CA pki.CA
-	// Admin is what the kubeconfig should be about.
+	// Admin is the desired cluster name and server.
 	Admin Admin
-	// Current is the kubeconfig at hand; empty when there is none.
+	// Current is the existing kubeconfig, or empty if there is none.
 	Current []byte
 }
 
-// RenewalOf decides whether the current kubeconfig is still good: it leads to
-// the wanted server, trusts the cluster CA, and more than half of its
-// certificate's life is left.
+// RenewalOf decides whether a new kubeconfig must be issued. The current one is kept if it has the desired server,
+// trusts the cluster CA, and has a certificate with more than half of its validity left.
 func RenewalOf(standing RenewalInput) pki.Renewal {
 	if len(standing.Current) == 0 {
 		return pki.Renewal{Reason: pki.RenewalMissing, Message: "the kubeconfig does not exist"}
@@ -46,9 +45,8 @@ func RenewalOf(standing RenewalInput) pki.Renewal {
 	return certificateRenewal(standing, content)
 }
 
-// certificateRenewal judges the client certificate, first by the rules of all
-// our leaves, then by the earlier time at which a kubeconfig is renewed. One
-// that lives as long as the CA is left alone: a new one would not live longer.
+// certificateRenewal applies the rules for all leaf certificates and then the earlier renewal time of kubeconfigs. A
+// certificate that expires with the CA is kept, because a new one would not be valid for longer.
 func certificateRenewal(standing RenewalInput, content Content) pki.Renewal {
 	leaf := pki.RenewalInput{Now: standing.Now, CA: standing.CA, Desired: pki.Admin(), Current: content.Client}
 	if renewal := pki.RenewalOf(leaf); renewal.Due() {
@@ -64,8 +62,7 @@ func certificateRenewal(standing RenewalInput, content Content) pki.Renewal {
 	return pki.Renewal{Reason: "Expiring", Message: "less than half of the client certificate's validity remains"}
 }
 
-// RenewalTime is when half of the certificate's life is over: when to look at
-// the kubeconfig again. For one that lives as long as the CA it is its end.
+// RenewalTime returns the midpoint of the client certificate's validity, or its expiry time if it expires with the CA.
 func RenewalTime(content Content) (time.Time, error) {
 	certificate, err := pki.ParseCertificate(content.Client.Cert)
 	if err != nil {

@@ -25,19 +25,19 @@ const SecretKey = "value"
 type Store struct {
 	// Reader reads the management cluster from the cache.
 	Reader client.Reader
-	// Live reads the management cluster itself; it is asked only when a kubeconfig is about to be issued.
+	// Live reads the management cluster without a cache. It is used only before issuing a kubeconfig.
 	Live client.Reader
 	// Writer writes to the management cluster.
 	Writer *apply.Applier
-	// Issuer signs.
+	// Issuer issues the client certificate.
 	Issuer pki.Issuer
 }
 
-// Kept is a kubeconfig as it lies in its Secret.
+// Result is the result of [Store.Ensure].
 type Result struct {
-	// Kubeconfig is the content.
+	// Kubeconfig is the kubeconfig in the Secret.
 	Kubeconfig []byte
-	// RenewAt is when to look at it again.
+	// RenewAt is the time of the next renewal.
 	RenewAt time.Time
 	// Secret is the live state of the Secret.
 	Secret *corev1.Secret
@@ -45,8 +45,8 @@ type Result struct {
 	Renewal pki.Renewal
 }
 
-// Ensure returns the admin kubeconfig of a cluster, and sees to its Secret, which belongs to owner. While the kubeconfig at
-// hand is good it stays; otherwise a new one is issued from the cluster CA. A Secret that is as wanted is not written.
+// Ensure returns the admin kubeconfig of a cluster and stores it in a Secret controlled by owner. It issues a new
+// kubeconfig if [RenewalOf] requires one, and writes the Secret only if it differs.
 func (s Store) Ensure(
 	ctx context.Context, owner client.Object, cluster client.ObjectKey, ca pki.CA, server string,
 ) (Result, error) {
@@ -62,7 +62,7 @@ func (s Store) Ensure(
 	return kept(secret, kubeconfig, renewal)
 }
 
-// good is the kubeconfig at hand, or a new one when that is due.
+// getOrIssue returns the existing kubeconfig, or a new one and the reason for issuing it.
 func (s Store) good(ctx context.Context, cluster client.ObjectKey, standing RenewalInput) ([]byte, pki.Renewal, error) {
 	var renewal pki.Renewal
 	for _, reader := range []client.Reader{s.Reader, s.Live} {
@@ -79,7 +79,7 @@ func (s Store) good(ctx context.Context, cluster client.ObjectKey, standing Rene
 	return issued, renewal, err
 }
 
-// Secret is the Secret <cluster>-kubeconfig.
+// Secret builds the Secret <cluster>-kubeconfig.
 func Secret(cluster client.ObjectKey, kubeconfig []byte) *corev1.Secret {
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
@@ -100,7 +100,7 @@ func kept(secret *corev1.Secret, kubeconfig []byte, renewal pki.Renewal) (Result
 	return Result{Kubeconfig: kubeconfig, RenewAt: renewAt, Secret: secret, Renewal: renewal}, err
 }
 
-// current returns the kubeconfig at hand, empty when there is none.
+// current returns the stored kubeconfig, or nil if there is none.
 func current(ctx context.Context, reader client.Reader, cluster client.ObjectKey) ([]byte, error) {
 	secret := &corev1.Secret{}
 	key := client.ObjectKey{Namespace: cluster.Namespace, Name: contract.KubeconfigName(cluster.Name)}

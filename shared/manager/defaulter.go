@@ -11,8 +11,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 )
 
-// ServeDefaulter registers a defaulter at a path. An object that cannot be read, because a value has the wrong type,
-// passes as it is: the schema is asked next and names all such values, where a decoder stops at the first.
+// ServeDefaulter registers a defaulting webhook at path. An object that cannot be decoded is admitted unchanged. Schema
+// validation runs next and reports every value with the wrong type, while the decoder reports only the first.
 func ServeDefaulter[T runtime.Object](mgr ctrl.Manager, path string, defaulter admission.Defaulter[T]) {
 	handler := admission.WithDefaulter(mgr.GetScheme(), defaulter).Handler
 	mgr.GetWebhookServer().Register(path, &admission.Webhook{Handler: admission.HandlerFunc(

@@ -16,7 +16,7 @@ const (
 	logText = "text"
 )
 
-// Logger returns the logger the options ask for: one line per entry on standard error.
+// Logger returns a logger with the configured format and verbosity. It writes to standard error.
 func (o *Options) Logger() (logr.Logger, error) {
 	config := zap.NewProductionConfig()
 	switch o.LogFormat {
@@ -41,8 +41,8 @@ func (o *Options) Logger() (logr.Logger, error) {
 	return zapr.NewLoggerWithOptions(logger, zapr.LogInfoLevel("v")), nil
 }
 
-// encodeLevel names every level: zap has no names for those below debug, which are our verbosities above 1. The exact
-// verbosity stands beside it as "v".
+// encodeLevel logs every verbosity above 1 as "debug", because zap has no names for them. The field "v" contains the
+// exact verbosity.
 func encodeLevel(level zapcore.Level, encoder zapcore.PrimitiveArrayEncoder) {
 	zapcore.LowercaseLevelEncoder(max(level, zapcore.DebugLevel), encoder)
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package manager holds what the mains of our providers share: flags, logging, the restricted cache, secured metrics,
-// health, leader election, and the check that no other provider owns our kinds.
+// Package manager sets up the controller manager for all providers: flags, logging, the cache, metrics, health checks,
+// leader election and the CRD ownership check.
 package manager
 
 import (
@@ -29,40 +29,40 @@ import (
 // version is the release, set by -ldflags "-X github.com/k0smotron/k0smotron/shared/manager.version=v1.2.3".
 var version = "v0.0.0-dev"
 
-// Version is the release this binary was built as.
+// Version returns the release version of this binary.
 func Version() string { return version }
 
-// Provider is what differs between our managers.
+// Provider contains the provider-specific settings of a manager.
 type Provider struct {
-	// Name is the provider's name, its field owner and user agent: "k0smotron-bootstrap".
+	// Name is used as the field owner and user agent, for example "k0smotron-bootstrap".
 	Name string
 	// LeaderElectionID names the Lease in the manager's namespace.
 	LeaderElectionID string
 	// Label is the value of the label cluster.x-k8s.io/provider on the provider's CRDs: "bootstrap-k0smotron".
 	Label string
-	// Scheme knows every kind that the provider reads and writes, and CRDs: see NewScheme. It is not changed.
+	// Scheme must contain CRDs and every kind that the provider uses; see NewScheme. The manager does not modify it.
 	Scheme *runtime.Scheme
 	// CRDs are the provider's own CRDs.
 	CRDs []CRD
-	// Webhooks says that the provider serves admission webhooks: the manager is ready only when they are.
+	// Webhooks enables the webhook server. The manager is not ready until that server has started.
 	Webhooks bool
-	// Cache restricts kinds further; Secrets and ConfigMaps are restricted already.
+	// Cache restricts which objects are cached. Secrets and ConfigMaps are restricted by default.
 	Cache map[client.Object]cache.ByObject
-	// Uncached are kinds that the provider writes and may not watch. A read from the cache would wait for them for ever.
+	// Uncached lists kinds that the provider has no permission to watch. A cached read of such a kind would block forever.
 	Uncached []client.Object
-	// Packed are kinds that the cache keeps in little memory. Reads give whole objects; handlers of events and indexes see name,
-	// namespace, labels and owners alone.
+	// Packed lists kinds that the cache stores compressed. Reads return complete objects, but event handlers and indexers
+	// see only the name, namespace, labels and owner references.
 	Packed []Packable
-	// BootstrapData says that the provider reads the bootstrap data of machines. For others the cache does not keep them: they
-	// are most of what the Secrets of a Cluster hold.
+	// BootstrapData keeps the content of bootstrap data Secrets in the cache. It is dropped by default because it accounts
+	// for most of the size of a Cluster's Secrets.
 	BootstrapData bool
-	// Controllers are the defaults of all controllers.
+	// Controllers contains the default options for all controllers.
 	Controllers config.Controller
 }
 
-// Run runs a manager until ctx ends. setup adds the controllers; it is called only when the provider's CRDs are its
-// own. Otherwise the manager serves health alone, is not ready, says who owns the kinds, and returns an error, so that it
-// is started again, as soon as that changes.
+// Run runs a manager until ctx is canceled. It calls setup to add the controllers only if the provider owns its CRDs.
+// Otherwise the manager logs the cause, remains unready and rechecks every 30 seconds. When that check succeeds, Run
+// returns an error so that the container restarts.
 func Run(
 	ctx context.Context, cluster *rest.Config, provider Provider, options *Options,
 	setup func(ctx context.Context, mgr ctrl.Manager) error,
@@ -131,7 +131,7 @@ func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manage
 	return probed, addChecks(probed, provider)
 }
 
-// UserAgent is how a provider names itself to API servers.
+// UserAgent returns the user agent for a provider's API requests.
 func UserAgent(provider string) string { return provider + "/" + version }
 
 func addChecks(mgr ctrl.Manager, provider Provider) error {
@@ -148,8 +148,8 @@ func addChecks(mgr ctrl.Manager, provider Provider) error {
 	return nil
 }
 
-// cache keeps Secrets and ConfigMaps out that belong to no Cluster, and drops managedFields: nothing of ours reads
-// them, and they are half of many objects.
+// cache returns options that exclude Secrets and ConfigMaps without a cluster name label. They also strip
+// managedFields, which the controllers do not read from the cache and which can be half of an object's size.
 func (o *Options) cache(provider Provider) cache.Options {
 	ofClusters := cache.ByObject{Label: HasLabel(clusterv1.ClusterNameLabel)}
 	secrets := ofClusters
@@ -172,8 +172,8 @@ func (o *Options) cache(provider Provider) cache.Options {
 	return settings
 }
 
-// withoutBootstrapData also drops managedFields, as of every object. Cluster API's contract: the Secret with the data of a machine
-// names their format.
+// withoutBootstrapData strips managedFields and the content of bootstrap data Secrets, which it recognizes by the key
+// "format" from the Cluster API contract.
 func withoutBootstrapData(object any) (any, error) {
 	if secret, ok := object.(*corev1.Secret); ok && secret.Data["format"] != nil {
 		secret.Data = nil
@@ -181,10 +181,10 @@ func withoutBootstrapData(object any) (any, error) {
 	return cache.TransformStripManagedFields()(object)
 }
 
-// HasLabel selects objects with a label, whatever its value; the key must be valid.
+// HasLabel selects objects that have a label with any value. An invalid key selects nothing.
 func HasLabel(key string) labels.Selector {
 	requirement, err := labels.NewRequirement(key, selection.Exists, nil)
-	if err != nil { // A key that is no key is on no object.
+	if err != nil {
 		return labels.Nothing()
 	}
 	return labels.NewSelector().Add(*requirement)

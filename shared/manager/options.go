@@ -10,41 +10,41 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller"
 )
 
-// Options are the settings that all our managers share, as flags named like Cluster API's.
+// Options contains the settings that all managers share. The flags have the same names as in Cluster API.
 type Options struct {
-	// LeaderElect lets only one of several replicas act.
+	// LeaderElect enables leader election.
 	LeaderElect bool
 	// LeaseDuration, RenewDeadline and RetryPeriod are the timing of the leader election.
 	LeaseDuration, RenewDeadline, RetryPeriod time.Duration
-	// LeaderElectionNamespace holds the Lease; empty means the manager's own namespace.
+	// LeaderElectionNamespace is the namespace of the Lease. Defaults to the manager's namespace.
 	LeaderElectionNamespace string
 	// DiagnosticsAddress is where metrics are served.
 	DiagnosticsAddress string
 	// InsecureDiagnostics serves metrics over HTTP without authentication.
 	InsecureDiagnostics bool
-	// ProfilerAddress is where pprof is served, to anybody; empty means nowhere.
+	// ProfilerAddress is where pprof is served without authentication. If it is empty, pprof is disabled.
 	ProfilerAddress string
 	// HealthAddress is where /healthz and /readyz are served.
 	HealthAddress string
 	// WebhookPort is where webhooks are served, if the provider has any.
 	WebhookPort int
-	// WebhookCertDir holds tls.crt and tls.key of the webhook server.
+	// WebhookCertDir contains tls.crt and tls.key for the webhook server.
 	WebhookCertDir string
 	// WatchFilter limits the manager to objects with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
 	// Namespace limits the manager to one namespace; empty means all.
 	Namespace string
-	// KubeAPIQPS and KubeAPIBurst limit the requests to the management API server.
+	// KubeAPIQPS limits the request rate to the management API server.
 	KubeAPIQPS float32
-	// KubeAPIBurst is the number of requests allowed at once.
+	// KubeAPIBurst is the maximum burst of requests above KubeAPIQPS.
 	KubeAPIBurst int
-	// ClusterCacheQPS and ClusterCacheBurst limit the requests to one workload API server.
+	// ClusterCacheQPS limits the request rate to each workload API server.
 	ClusterCacheQPS float32
-	// ClusterCacheBurst is the number of requests allowed at once.
+	// ClusterCacheBurst is the maximum burst of requests above ClusterCacheQPS.
 	ClusterCacheBurst int
-	// SyncPeriod is how often every object is looked at again without an event.
+	// SyncPeriod is the interval at which every object is reconciled even if it has not changed.
 	SyncPeriod time.Duration
-	// LogLevel is the verbosity; 0 says only what an operator must know.
+	// LogLevel is the log verbosity, from 0 to 10.
 	LogLevel int8
 	// LogFormat is "json" or "text".
 	LogFormat string
@@ -75,7 +75,7 @@ func NewOptions(kinds ...string) *Options {
 
 const defaultConcurrency = 10
 
-// Concurrency is the number of objects of a kind that are to reconcile concurrently.
+// Concurrency returns controller options with the configured number of concurrent reconciles for a kind.
 func (o *Options) Concurrency(kind string) controller.Options {
 	n := defaultConcurrency
 	if value, ok := o.concurrency[kind]; ok {
@@ -84,7 +84,7 @@ func (o *Options) Concurrency(kind string) controller.Options {
 	return controller.Options{MaxConcurrentReconciles: n}
 }
 
-// AddFlags adds a flag for every option; the present values are the defaults.
+// AddFlags adds a flag for every option, with the current value as the default.
 func (o *Options) AddFlags(fs *pflag.FlagSet) {
 	o.addElectionFlags(fs)
 	o.addServerFlags(fs)

@@ -23,28 +23,28 @@ import (
 type CRD struct {
 	// Name is "<plural>.<group>".
 	Name string
-	// Versions are all versions it serves.
+	// Versions lists the served versions.
 	Versions []string
 }
 
-// recheckPeriod is how often a manager that stands by looks whether the kinds have become its own.
+// recheckPeriod is the interval at which a failed ownership check is repeated.
 const recheckPeriod = 30 * time.Second
 
-// Ownership checks that a provider's CRDs are its own. Two managers that reconcile one kind destroy clusters, and another
-// product defines kinds with the same names and groups.
+// Ownership checks that the installed CRDs belong to this provider. Upstream k0smotron defines the same kinds, and two
+// managers that reconcile one kind can destroy clusters.
 type Ownership struct {
 	reader   client.Reader
 	provider Provider
 	clock    clock.WithTicker
 }
 
-// NewOwnership returns the check for a provider. The reader must read live; its scheme must know CRDs.
+// NewOwnership returns the check for a provider. reader must be uncached, and its scheme must contain CRDs.
 func NewOwnership(reader client.Reader, provider Provider, c clock.WithTicker) *Ownership {
 	return &Ownership{reader: reader, provider: provider, clock: c}
 }
 
-// Check returns nil when all CRDs of the provider are installed, carry its label and serve the versions it knows; else an
-// error that names every CRD in the way and the fix.
+// Check verifies that the provider's CRDs are installed, have its label and serve the expected versions. The error
+// names each failing CRD and the fix.
 func (o *Ownership) Check(ctx context.Context) error {
 	problems := make([]error, 0, len(o.provider.CRDs))
 	for _, crd := range o.provider.CRDs {
@@ -84,10 +84,10 @@ func servedVersions(crd *apiextensionsv1.CustomResourceDefinition) []string {
 	return served
 }
 
-// errOwnershipChanged ends a manager that stood by: its next start sets the controllers up.
+// errOwnershipChanged stops a manager that started without controllers, so that it restarts with them.
 var errOwnershipChanged = errors.New("the CRDs now belong to this provider; exiting to restart with controllers enabled")
 
-// standBy makes the manager not ready with reason and lets it end once the check passes.
+// standBy fails the readiness check with reason, and stops the manager once the ownership check succeeds.
 func standBy(mgr ctrl.Manager, ownership *Ownership, reason error) error {
 	err := mgr.AddReadyzCheck("ownership", func(*http.Request) error { return reason })
 	if err != nil {
@@ -99,13 +99,13 @@ func standBy(mgr ctrl.Manager, ownership *Ownership, reason error) error {
 	return nil
 }
 
-// awaiting is the runnable of a manager that stands by. Every replica runs it, leader or not.
+// ownershipPoller repeats a failed ownership check on every replica.
 type awaiting struct{ *Ownership }
 
 // NeedLeaderElection implements manager.LeaderElectionRunnable.
 func (awaiting) NeedLeaderElection() bool { return false }
 
-// Start ends with an error once the check passes.
+// Start returns errOwnershipChanged once the check succeeds.
 func (o awaiting) Start(ctx context.Context) error {
 	ticker := o.clock.NewTicker(recheckPeriod)
 	defer ticker.Stop()

@@ -18,8 +18,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Packable is a kind of Kubernetes itself. As compressed protobuf, one with a pod in it takes a fifth of the memory of its Go
-// values, and the garbage collector has nothing to follow.
+// Packable is a built-in Kubernetes kind that can be cached as compressed protobuf. In that form, an object with a pod
+// spec uses about a fifth of the memory and has few pointers for the garbage collector to scan.
 type Packable interface {
 	client.Object
 	Marshal() ([]byte, error)
@@ -27,11 +27,11 @@ type Packable interface {
 	Reset()
 }
 
-// packedType marks the entry of managedFields that holds a packed object. Our caches keep no other.
+// packedType marks the managedFields entry that contains the compressed object. The cache strips all other entries.
 const packedType = "Packed"
 
-// packing is a transform that packs objects of some kinds after another one. What selects an object, and what leads from it to
-// its owner, stays readable.
+// packTransform extends a transform so that it also compresses objects of the given kinds. The metadata that selectors
+// and owner lookups need remains uncompressed.
 func packing(kinds []Packable, first toolscache.TransformFunc) toolscache.TransformFunc {
 	return func(in any) (any, error) {
 		if !slices.ContainsFunc(kinds, func(kind Packable) bool { return reflect.TypeOf(kind) == reflect.TypeOf(in) }) {
@@ -41,7 +41,7 @@ func packing(kinds []Packable, first toolscache.TransformFunc) toolscache.Transf
 		if packOf(object) != "" {
 			return object, nil
 		}
-		if _, err := first(object); err != nil { // Ours change it in place.
+		if _, err := first(object); err != nil { // The transforms in this package modify the object in place.
 			return nil, err
 		}
 		data, err := object.Marshal()
@@ -60,7 +60,7 @@ func packing(kinds []Packable, first toolscache.TransformFunc) toolscache.Transf
 	}
 }
 
-// packOf is empty unless the object is packed.
+// packedData returns the compressed object, or "" if the object is not packed.
 func packOf(object Packable) string {
 	if entries := object.GetManagedFields(); len(entries) == 1 && entries[0].FieldsType == packedType {
 		return entries[0].Manager
@@ -83,7 +83,7 @@ func unpack(read runtime.Object) error {
 	return object.Unmarshal(data)
 }
 
-// unpacking is a cache whose readers get whole objects.
+// unpackingCache decompresses objects when they are read.
 type unpacking struct{ cache.Cache }
 
 func newUnpacking(config *rest.Config, options cache.Options) (cache.Cache, error) {

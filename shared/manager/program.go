@@ -22,20 +22,20 @@ import (
 
 // Program is the command that runs a provider's manager.
 type Program struct {
-	// Provider says what the provider is.
+	// Provider contains the provider-specific settings.
 	Provider Provider
-	// Options are the settings that all managers share; the flags change them.
+	// Options contains the shared settings, which flags override.
 	Options *Options
-	// AddFlags adds the provider's own flags; nil when it has none.
+	// AddFlags, if set, adds provider-specific flags.
 	AddFlags func(*pflag.FlagSet)
-	// Check refuses values of the provider's own flags; nil when all are good.
+	// Check, if set, validates the provider-specific flags.
 	Check func() error
 	// Setup adds the controllers.
 	Setup func(ctx context.Context, mgr ctrl.Manager) error
 }
 
-// Main reads the flags, finds the management cluster as kubectl does, or as a pod, and runs the manager until ctx ends.
-// A call for help is no error.
+// Main parses the flags, loads the kubeconfig or in-cluster configuration, and runs the manager until ctx is canceled.
+// It returns nil for --help.
 func (p Program) Main(ctx context.Context, args []string) error {
 	flags := pflag.NewFlagSet(p.Provider.Name, pflag.ContinueOnError)
 	p.Options.AddFlags(flags)
@@ -60,11 +60,11 @@ func (p Program) Main(ctx context.Context, args []string) error {
 	return Run(ctx, config, p.Provider, p.Options, p.Setup)
 }
 
-// gcPercent is GOGC unless the environment has one. The heap of a manager is its caches, and it rests most of the time: Go's
-// default would keep as much again for garbage.
+// gcPercent is the default for GOGC. A manager is mostly idle and its heap is mostly caches, so Go's default of 100
+// would let the heap double for little benefit.
 const gcPercent = 50
 
-// IgnoreHelp returns the error of parsing flags, unless help was asked for and given.
+// IgnoreHelp returns nil for pflag.ErrHelp, and err otherwise.
 func IgnoreHelp(err error) error {
 	if errors.Is(err, pflag.ErrHelp) {
 		return nil
@@ -72,7 +72,7 @@ func IgnoreHelp(err error) error {
 	return err
 }
 
-// NewScheme knows Kubernetes, CRDs, Cluster API and the provider's own kinds.
+// NewScheme returns a scheme with the built-in kinds, CRDs, Cluster API's core kinds and the provider's kinds.
 func NewScheme(add ...func(*runtime.Scheme) error) (*runtime.Scheme, error) {
 	scheme := runtime.NewScheme()
 	known := []func(*runtime.Scheme) error{
@@ -86,7 +86,7 @@ func NewScheme(add ...func(*runtime.Scheme) error) (*runtime.Scheme, error) {
 	return scheme, nil
 }
 
-// CRDs are those of some kinds, by their plural names, of which the provider serves one version.
+// CRDs describes the CRDs with the given plural names, each of which serves a single version.
 func CRDs(served schema.GroupVersion, plurals ...string) []CRD {
 	crds := make([]CRD, 0, len(plurals))
 	for _, plural := range plurals {

@@ -1,13 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package pki holds the certificates a k0s control plane needs: what they are
-// for, what they are called, how they are issued, when they are renewed, and
-// what is wrong with a pair that a user supplied.
+// Package pki issues, stores, verifies and renews the certificates of a k0s control plane.
 //
 // # Pairs and purposes
 //
-// Four pairs are made once, before the cluster is initialised, and never
-// again, because the cluster is lost with them. A [Purpose] names each:
+// Four key pairs are generated before a cluster is initialized. They are never regenerated, because that would
+// invalidate all of the cluster's credentials. Each has a [Purpose]:
 //
 //	Purpose           Secret            files for k0s                 common name
 //	KubernetesCA      <cluster>-ca      ca.crt, ca.key                kubernetes-ca
@@ -15,24 +13,18 @@
 //	FrontProxyCA      <cluster>-proxy   front-proxy-ca.crt, .key      kubernetes-front-proxy-ca
 //	ServiceAccount    <cluster>-sa      sa.pub, sa.key                none: a bare key pair
 //
-// The common names are not taste. At every start k0s re-issues the leaf
-// certificates whose issuer bears one of exactly these names (or that of the
-// cluster CA); leaves of any other issuer are left alone until they expire.
+// The common names matter. On every start, k0s reissues the leaf certificates whose issuer has one of these names or
+// the name of the cluster CA. It never renews certificates from other issuers.
 //
-// # Leaves
+// # Leaf certificates
 //
-// k0s issues its own leaves. We issue what lies outside k0s: the certificates
-// of an etcd that we run, the client certificate with which kube-apiserver
-// reaches it, and the client certificate of the admin kubeconfig. A [Leaf]
-// says what a certificate should look like, an [Issuer] signs it, and
-// [RenewalOf] decides whether the one at hand is still good.
+// k0s issues its own leaf certificates. The providers issue the rest: the certificates of a hosted etcd, the etcd
+// client certificate of kube-apiserver, and the admin client certificate. A [Leaf] describes a certificate, an [Issuer]
+// signs it, and [RenewalOf] decides when to replace it.
 //
 // # Keys
 //
-// What we generate is ECDSA on P-256. k0s, kube-apiserver and etcd were run
-// with such CAs and such ServiceAccount keys and behave as with RSA; a key
-// takes microseconds instead of the hundreds of milliseconds that RSA-2048
-// can take, so a control plane with all its certificates costs no noticeable
-// time; and the PEM is small. Users may bring RSA (2048 bits or more) or ECDSA:
-// [Verify] accepts both.
+// Generated keys use ECDSA P-256, which has been tested with k0s, kube-apiserver and etcd. These keys are small and
+// take microseconds to generate, while RSA-2048 can take hundreds of milliseconds. For user-provided keys, [Verify]
+// accepts ECDSA and RSA with at least 2048 bits.
 package pki

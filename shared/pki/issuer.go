@@ -18,28 +18,24 @@ import (
 )
 
 const (
-	// CALife is how long a CA that we generate lives.
+	// CAValidity is the validity period of a generated CA.
 	CAValidity = 10 * 365 * 24 * time.Hour
-	// LeafLife is how long a leaf lives, unless its CA ends before.
+	// LeafValidity is the validity period of a leaf certificate, unless its CA expires sooner.
 	LeafValidity = 365 * 24 * time.Hour
-	// backdating keeps a fresh certificate valid on machines whose clock is a
-	// little behind ours.
+	// backdating allows for clock skew between the manager and other machines.
 	backdating = 5 * time.Minute
 )
 
-// Issuer makes key pairs and certificates. It holds no state; what it needs
-// from the world is given to it.
+// Issuer generates key pairs and certificates. It is stateless.
 type Issuer struct {
-	// Clock says when validity begins.
+	// Clock determines the start of the validity period.
 	Clock clock.PassiveClock
-	// Random is the source of serial numbers and keys, crypto/rand.Reader
-	// outside tests. (Since Go 1.26 the standard library draws keys and
-	// signatures from its own source, whatever reader it is given.)
+	// Random is the source of serial numbers, and must be crypto/rand.Reader outside tests. Since Go 1.26, the standard
+	// library ignores it for keys and signatures.
 	Random io.Reader
 }
 
-// Pair generates the pair of a purpose: a self-signed CA under the name k0s
-// expects, or the ServiceAccount keys.
+// Pair generates a self-signed CA with the common name that k0s expects, or the ServiceAccount key pair.
 func (i Issuer) Pair(purpose Purpose) (Pair, error) {
 	key, keyPEM, err := i.newKey()
 	if err != nil {
@@ -90,7 +86,7 @@ func (i Issuer) selfSign(purpose Purpose, key crypto.Signer) ([]byte, error) {
 	return i.sign(template, template, key.Public(), key)
 }
 
-// sign completes the template with what all our certificates have in common.
+// sign sets the serial number and start time on template and returns the signed PEM certificate.
 func (i Issuer) sign(
 	template, parent *x509.Certificate,
 	public crypto.PublicKey,
@@ -110,7 +106,7 @@ func (i Issuer) sign(
 	return encode(typeCertificate, der), nil
 }
 
-// serialNumber has 127 random bits and is never 0, as the standard asks.
+// serialNumber returns a random number with 127 bits of entropy. RFC 5280 requires it to be positive.
 func (i Issuer) serialNumber() (*big.Int, error) {
 	limit := new(big.Int).Lsh(big.NewInt(1), 127)
 	drawn, err := rand.Int(i.Random, limit)

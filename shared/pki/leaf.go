@@ -9,38 +9,35 @@ import (
 	"slices"
 )
 
-// Leaf says what a certificate we issue should look like.
+// Leaf describes a certificate to issue.
 type Leaf struct {
-	// CommonName is who the certificate speaks for.
+	// CommonName is the name of the subject.
 	CommonName string
-	// Organization are groups, in the sense of Kubernetes.
+	// Organization lists the subject's Kubernetes groups.
 	Organization []string
-	// SANs are the host names and IP addresses it serves, in any order.
+	// SANs lists host names and IP addresses, in any order.
 	SANs []string
-	// Usages are what its bearer may do with it.
+	// Usages lists the extended key usages.
 	Usages []x509.ExtKeyUsage
 }
 
-// EtcdServer is the certificate of etcd's client port. It carries the client
-// usage too, because etcd's gateway dials its own port with it.
+// EtcdServer describes the serving certificate for etcd's client port. It also allows client authentication, because
+// etcd's gRPC gateway uses it to connect to that port.
 func EtcdServer(sans ...string) Leaf {
 	return Leaf{CommonName: "etcd-server", SANs: sans, Usages: bothUsages()}
 }
 
-// EtcdPeer is the certificate between etcd members: each is server and client
-// to the others.
+// EtcdPeer describes the certificate that an etcd member uses as both server and client of other members.
 func EtcdPeer(member string, sans ...string) Leaf {
 	return Leaf{CommonName: member, Organization: []string{"etcd-peer"}, SANs: sans, Usages: bothUsages()}
 }
 
-// EtcdClient is the certificate with which kube-apiserver reaches etcd, named
-// as k0s names its own.
+// EtcdClient describes the etcd client certificate of kube-apiserver, with the common name that k0s uses.
 func EtcdClient() Leaf {
 	return Leaf{CommonName: "apiserver-etcd-client", Usages: clientUsage()}
 }
 
-// Admin is the certificate of the admin kubeconfig: a member of
-// system:masters, which no RBAC rule can lock out.
+// Admin describes the certificate in the admin kubeconfig. Its group, system:masters, bypasses RBAC.
 func Admin() Leaf {
 	return Leaf{CommonName: "kubernetes-admin", Organization: []string{"system:masters"}, Usages: clientUsage()}
 }
@@ -51,7 +48,7 @@ func bothUsages() []x509.ExtKeyUsage {
 	return []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 }
 
-// splitSANs sorts the names into the two kinds that a certificate knows.
+// splitSANs separates DNS names from IP addresses.
 func splitSANs(sans []string) (names []string, addresses []net.IP) {
 	for _, san := range sorted(sans) {
 		if address, err := netip.ParseAddr(san); err == nil {
@@ -63,7 +60,7 @@ func splitSANs(sans []string) (names []string, addresses []net.IP) {
 	return names, addresses
 }
 
-// sansOf are the names of a certificate in the form in which a Leaf lists them.
+// sansOf returns the normalized SANs of a certificate.
 func sansOf(certificate *x509.Certificate) []string {
 	sans := slices.Clone(certificate.DNSNames)
 	for _, address := range certificate.IPAddresses {
@@ -72,8 +69,7 @@ func sansOf(certificate *x509.Certificate) []string {
 	return sorted(sans)
 }
 
-// sorted is a set of names: ordered, each once, empty ones left out, IP
-// addresses in the one form in which a certificate can hold them.
+// normalizeSANs sorts SANs, removes duplicates and empty values, and converts IP addresses to canonical form.
 func sorted(sans []string) []string {
 	set := make([]string, 0, len(sans))
 	for _, san := range sans {

@@ -22,11 +22,11 @@ type Pair struct {
 	Key []byte
 }
 
-// IsZero tells that there is no pair at all.
+// IsZero reports whether both the certificate and the key are empty.
 func (p Pair) IsZero() bool { return len(p.Cert) == 0 && len(p.Key) == 0 }
 
-// Fingerprint is the SHA-256 of the public key, in hex: a CA that is renewed
-// with its key is the same CA. It is empty when the private key cannot be read.
+// Fingerprint returns the hex SHA-256 of the public key, so it does not change when a CA is renewed with the same key.
+// It returns "" if the private key cannot be parsed.
 func (p Pair) Fingerprint() string {
 	key, err := ParseKey(p.Key)
 	if err != nil {
@@ -39,18 +39,17 @@ func (p Pair) Fingerprint() string {
 	return fmt.Sprintf("%x", sha256.Sum256(public))
 }
 
-// CA is a certificate authority whose key we hold.
+// CA is a certificate authority and its private key.
 type CA struct {
 	// Certificate is the parsed certificate of the CA.
 	Certificate *x509.Certificate
-	// PEM is the same certificate as it is handed to clients.
+	// PEM is the encoded certificate, for distribution to clients.
 	PEM []byte
 
 	key crypto.Signer
 }
 
-// ParseCA reads a pair as a certificate authority. It checks that both halves
-// can be read and belong together; [Verify] tells users more.
+// ParseCA parses a CA and checks that its certificate and key match. Use [Verify] for user-provided CAs.
 func ParseCA(pair Pair) (CA, error) {
 	certificate, err := ParseCertificate(pair.Cert)
 	if err != nil {
@@ -69,8 +68,7 @@ func ParseCA(pair Pair) (CA, error) {
 	return CA{Certificate: certificate, PEM: pair.Cert, key: key}, nil
 }
 
-// ParseCertificate reads exactly one PEM certificate. Bundles are refused: the
-// library with which k0s reads its CAs does not take them.
+// ParseCertificate parses exactly one PEM certificate. It rejects bundles because k0s cannot load them.
 func ParseCertificate(text []byte) (*x509.Certificate, error) {
 	block, err := onlyBlock(text)
 	if err != nil {
@@ -101,7 +99,7 @@ func ParseKey(text []byte) (crypto.Signer, error) {
 	}
 }
 
-// ParsePublicKey reads one PEM public key in PKIX form, as k0s wants sa.pub.
+// ParsePublicKey parses one PEM public key in PKIX form, which k0s requires for sa.pub.
 func ParsePublicKey(text []byte) (crypto.PublicKey, error) {
 	block, err := onlyBlock(text)
 	if err != nil {
@@ -113,7 +111,7 @@ func ParsePublicKey(text []byte) (crypto.PublicKey, error) {
 	return x509.ParsePKIXPublicKey(block.Bytes)
 }
 
-// PEM block types we read and write.
+// PEM block types.
 const (
 	typeCertificate = "CERTIFICATE"
 	typePublicKey   = "PUBLIC KEY"
@@ -139,9 +137,8 @@ func parsePKCS8(der []byte) (crypto.Signer, error) {
 	}
 }
 
-// onlyBlock is the one PEM block of the text. Others beside it are refused,
-// because they would be dropped silently; except the parameters that openssl
-// writes before an EC key, which repeat what the key says.
+// onlyBlock returns the only PEM block in text. Additional blocks are an error because they would be ignored. The
+// exception is the redundant EC PARAMETERS block that openssl writes before an EC key.
 func onlyBlock(text []byte) (*pem.Block, error) {
 	var only *pem.Block
 	for block, rest := pem.Decode(text); block != nil; block, rest = pem.Decode(rest) {
@@ -159,7 +156,6 @@ func onlyBlock(text []byte) (*pem.Block, error) {
 	return only, nil
 }
 
-// belongs tells whether the private key is the other half of the public one.
 func belongs(key crypto.Signer, public crypto.PublicKey) bool {
 	own, ok := key.Public().(interface {
 		Equal(other crypto.PublicKey) bool

@@ -2,32 +2,29 @@
 
 package pki
 
-// Purpose is what a long-lived pair of a cluster is for. Its text is the
-// suffix of the Secret that Cluster API expects: <cluster>-<purpose>.
+// Purpose identifies one of a cluster's long-lived key pairs, which Cluster API expects in Secret <cluster>-<purpose>.
 type Purpose string
 
 const (
-	// KubernetesCA signs everything that talks to kube-apiserver.
+	// KubernetesCA signs the serving and client certificates of kube-apiserver.
 	KubernetesCA Purpose = "ca"
 	// EtcdCA signs the servers, peers and clients of etcd.
 	EtcdCA Purpose = "etcd"
 	// FrontProxyCA signs the aggregation layer's client certificate.
 	FrontProxyCA Purpose = "proxy"
-	// ServiceAccount is the key pair that signs ServiceAccount tokens. It has
-	// no certificate; the public key stands where the others have theirs.
+	// ServiceAccount is the key pair that signs ServiceAccount tokens. It has a public key instead of a certificate.
 	ServiceAccount Purpose = "sa"
 )
 
-// Purposes are all of them, in the order in which they are made and reported.
+// Purposes returns all purposes, in the order in which their pairs are created and reported.
 func Purposes() []Purpose {
 	return []Purpose{KubernetesCA, EtcdCA, FrontProxyCA, ServiceAccount}
 }
 
-// IsCA tells a certificate authority from the bare ServiceAccount key pair.
+// IsCA reports whether the pair is a certificate authority.
 func (p Purpose) IsCA() bool { return p != ServiceAccount }
 
-// CommonName is the name under which k0s knows the CA; empty for
-// ServiceAccount.
+// CommonName returns the common name that k0s expects for the CA, or "" for ServiceAccount.
 func (p Purpose) CommonName() string {
 	switch p {
 	case KubernetesCA:
@@ -41,16 +38,15 @@ func (p Purpose) CommonName() string {
 	}
 }
 
-// Files are the two files of a pair, relative to the pki folder of the k0s
-// data directory.
+// Files contains the paths of a pair, relative to <k0s data directory>/pki.
 type Files struct {
-	// Cert is the certificate, for ServiceAccount the public key.
+	// Cert is the certificate, or the public key for ServiceAccount.
 	Cert string
 	// Key is the private key.
 	Key string
 }
 
-// Files are the names under which k0s looks for the pair.
+// Files returns the paths from which k0s loads the pair.
 func (p Purpose) Files() Files {
 	switch p {
 	case EtcdCA:

@@ -11,12 +11,11 @@ import (
 	"time"
 )
 
-// Renewal is the answer to whether a leaf has to be issued anew.
+// Renewal describes whether and why a certificate must be issued.
 type Renewal struct {
-	// Reason is the name of the check that failed, in CamelCase; empty when
-	// nothing has to be done.
+	// Reason is the CamelCase name of the failed check. It is empty if no renewal is due.
 	Reason string
-	// Message says the same to a person.
+	// Message explains the reason to the user.
 	Message string
 }
 
@@ -26,32 +25,32 @@ const RenewalMissing = "Missing"
 // Due reports whether a new certificate must be issued.
 func (r Renewal) Due() bool { return r.Reason != "" }
 
-// Standing is what a renewal is judged by.
+// RenewalInput is the input of [RenewalOf].
 type RenewalInput struct {
 	// Now is the time of the decision.
 	Now time.Time
-	// CA is the authority the leaf should come from.
+	// CA is the expected issuer.
 	CA CA
-	// Wanted is what the leaf should look like.
+	// Desired describes the expected certificate.
 	Desired Leaf
-	// Current is the pair at hand; zero when there is none.
+	// Current is the existing pair, or the zero value if there is none.
 	Current Pair
 }
 
-// facts is the standing after reading the current pair.
+// parsedInput adds the parsed current pair to a RenewalInput.
 type facts struct {
 	RenewalInput
 	certificate *x509.Certificate
 	key         crypto.Signer
 }
 
-// check is one reason to renew: it returns a message when it applies.
+// check detects one reason for a renewal.
 type check struct {
 	reason  string
 	applies func(facts) (message string, applies bool)
 }
 
-// checks in the order in which a person would want to hear of them.
+// checks returns the checks, with the most informative reason first.
 func checks() []check {
 	return []check{
 		{"OtherKey", otherKey},
@@ -63,8 +62,7 @@ func checks() []check {
 	}
 }
 
-// RenewalOf decides whether the current leaf still is what is wanted. The
-// first check that fails gives the reason.
+// RenewalOf decides whether a new leaf certificate must be issued. The first check that fails determines the reason.
 func RenewalOf(standing RenewalInput) Renewal {
 	if standing.Current.IsZero() {
 		return Renewal{Reason: RenewalMissing, Message: "the certificate does not exist"}
@@ -118,8 +116,7 @@ func otherUsages(f facts) (string, bool) {
 	return "the certificate has the wrong extended key usages", !sameSet(f.certificate.ExtKeyUsage, f.Desired.Usages)
 }
 
-// expiring leaves a certificate alone that lives as long as its CA: a new one
-// would not live longer.
+// expiring ignores a certificate that expires with its CA, because a new one would not be valid for longer.
 func expiring(f facts) (string, bool) {
 	return fmt.Sprintf(
 			"the certificate expires at %s; less than a third of its validity remains",
@@ -129,8 +126,7 @@ func expiring(f facts) (string, bool) {
 			f.certificate.NotAfter.Before(f.CA.Certificate.NotAfter)
 }
 
-// RenewalTime is the moment after which less than a third of a certificate's
-// life is left: when to look at it again.
+// RenewalTime returns the time at which a third of the certificate's validity remains.
 func RenewalTime(certificate *x509.Certificate) time.Time {
 	life := certificate.NotAfter.Sub(certificate.NotBefore)
 	return certificate.NotAfter.Add(-life / 3)

@@ -17,37 +17,37 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// Store keeps the pairs of clusters in the Secrets that Cluster API expects. Users may put a Secret there first, also one
-// of type kubernetes.io/tls; it stays theirs. A pair that exists is never overwritten.
+// Store manages key pairs in the Secrets that Cluster API expects. Users can create these Secrets in advance, including
+// with type kubernetes.io/tls. An existing pair is never overwritten.
 type Store struct {
-	// Reader reads the management cluster from the cache, which holds only Secrets labelled with their Cluster.
+	// Reader reads the management cluster from the cache, which contains only Secrets with a cluster name label.
 	Reader client.Reader
-	// Live reads the management cluster itself; it is asked only when the cache has no Secret where one must be.
+	// Live reads the management cluster without a cache. It is used only when an expected Secret is not cached.
 	Live client.Reader
-	// Writer writes to the management cluster.
+	// Writer writes to the management cluster. Its apply.Observer is notified of each Secret that is created.
 	Writer *apply.Applier
-	// Issuer makes new pairs.
+	// Issuer generates new pairs.
 	Issuer Issuer
 }
 
-// MissingError says that a pair is gone although the cluster was initialised with it. It is never made anew: that would
-// cut off every machine and every token.
+// MissingError reports that a pair of an initialized cluster is missing. The pair is not regenerated, because that
+// would invalidate the credentials of every machine and every token.
 type MissingError struct {
 	// Secret is the name of the Secret that is missing.
 	Secret string
 }
 
-// Error is a sentence for a condition.
+// Error returns a message for a condition.
 func (e *MissingError) Error() string {
 	return "secret " + e.Secret + " is missing and cannot be regenerated because the cluster was initialized with it; " +
 		"restore it from a backup"
 }
 
-// SecretName is the name of the Secret of a pair. The contract fixes it: it is never cut.
+// SecretName returns the name of the pair's Secret. The contract defines the name, so it is never truncated.
 func (p Purpose) SecretName(cluster string) string { return cluster + "-" + string(p) }
 
-// Existing returns the pairs of an initialised cluster. A missing one is a *MissingError; one that cannot be used is an
-// error that wraps an *InvalidError and names the Secret.
+// Existing returns the pairs of an initialized cluster. It returns a *MissingError for a missing pair, and a wrapped
+// *InvalidError for an unusable pair.
 func (s Store) Existing(
 	ctx context.Context, cluster client.ObjectKey, purposes ...Purpose,
 ) (map[Purpose]Pair, error) {
@@ -65,8 +65,8 @@ func (s Store) Existing(
 	return pairs, s.verify(cluster, purposes, pairs)
 }
 
-// Ensure returns the pairs of a cluster that is not initialised yet and makes those that are missing; they belong to
-// owner. A pair that cannot be used is an error that wraps an *InvalidError and names the Secret.
+// Ensure returns the pairs of a cluster that is not initialized yet, and creates missing pairs with owner as their
+// controller. It returns a wrapped *InvalidError for an unusable pair.
 func (s Store) Ensure(
 	ctx context.Context, owner client.Object, cluster client.ObjectKey, purposes ...Purpose,
 ) (map[Purpose]Pair, error) {
@@ -86,9 +86,9 @@ func (s Store) Ensure(
 	return pairs, s.verify(cluster, purposes, pairs)
 }
 
-// Adopt makes owner the controller of the Secrets of pairs that have none, as after a restore, and lets one of ours follow
-// the version of its API. As with Cluster API's own control plane, the type tells whose a Secret is: one of another type
-// than Cluster API's stays the user's. It reads from the cache and costs a request only when something changes.
+// Adopt makes owner the controller of Secrets that have no controller, as after a restore, and updates outdated
+// references to owner. Like KubeadmControlPlane, it adopts only Secrets of type cluster.x-k8s.io/secret and treats
+// others as user-managed. It sends a request only if a reference changes.
 func (s Store) Adopt(ctx context.Context, owner client.Object, cluster client.ObjectKey, purposes ...Purpose) error {
 	for _, purpose := range purposes {
 		secret := &corev1.Secret{}
@@ -117,7 +117,7 @@ func (s Store) find(ctx context.Context, cluster client.ObjectKey, purpose Purpo
 	return s.live(ctx, cluster, purpose)
 }
 
-// live is find without the cache. What it finds is in the cache the next time.
+// live reads a pair from the API server and labels its Secret so that it is cached from now on.
 func (s Store) live(ctx context.Context, cluster client.ObjectKey, purpose Purpose) (Pair, error) {
 	secret := &corev1.Secret{}
 	found, err := get(ctx, s.Live, cluster, purpose, secret)
@@ -127,17 +127,17 @@ func (s Store) live(ctx context.Context, cluster client.ObjectKey, purpose Purpo
 	return pairOf(secret), s.label(ctx, secret, cluster.Name)
 }
 
-// label makes a Secret that a user supplied visible to the cache. Nothing else about it is touched.
+// label adds the cluster name label to a user-provided Secret, which makes it visible to the cache.
 func (s Store) label(ctx context.Context, secret *corev1.Secret, cluster string) error {
 	if secret.Labels[clusterv1.ClusterNameLabel] == cluster {
-		return nil // It is only too new for the cache.
+		return nil // The cache is stale.
 	}
 	return s.Writer.Apply(ctx, nil, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
 		Namespace: secret.Namespace, Name: secret.Name, Labels: contract.ClusterLabels(cluster),
 	}})
 }
 
-// create makes a pair. When there is a Secret that the cache does not hold, because it is too new or a user's, that counts.
+// create generates and stores a pair. If an uncached Secret already exists, it returns the pair from that Secret.
 func (s Store) create(
 	ctx context.Context, owner client.Object, cluster client.ObjectKey, purpose Purpose,
 ) (Pair, error) {
@@ -163,7 +163,7 @@ func (s Store) create(
 	return pair, err
 }
 
-// verify judges all pairs, also our own: a Secret can be edited at any time.
+// verify also checks generated pairs, because a Secret can be edited at any time.
 func (s Store) verify(cluster client.ObjectKey, purposes []Purpose, pairs map[Purpose]Pair) error {
 	for _, purpose := range purposes {
 		if err := Verify(purpose, pairs[purpose], s.Issuer.Clock.Now()); err != nil {
@@ -173,8 +173,8 @@ func (s Store) verify(cluster client.ObjectKey, purposes []Purpose, pairs map[Pu
 	return verifyFrontProxy(cluster, pairs)
 }
 
-// verifyFrontProxy checks the one name that matters beside the cluster CA's: k0s issues a leaf from this CA and renews it
-// only under a name it knows. The leaves of the etcd CA are ours.
+// verifyFrontProxy checks the common name of the front proxy CA, because k0s renews a certificate only if it recognizes
+// the issuer's name. The etcd CA is not checked, because the provider issues the certificates of a hosted etcd.
 func verifyFrontProxy(cluster client.ObjectKey, pairs map[Purpose]Pair) error {
 	proxy, ca := pairs[FrontProxyCA], pairs[KubernetesCA]
 	if proxy.IsZero() || ca.IsZero() {
@@ -195,7 +195,7 @@ func verifyFrontProxy(cluster client.ObjectKey, pairs map[Purpose]Pair) error {
 	return nil
 }
 
-// get reads the Secret of a pair; false when there is none.
+// get reads the Secret of a pair and reports whether it exists.
 func get(
 	ctx context.Context, reader client.Reader, cluster client.ObjectKey, purpose Purpose, secret *corev1.Secret,
 ) (bool, error) {

@@ -11,28 +11,28 @@ import (
 	"time"
 )
 
-// Keys of the Secrets in which pairs are kept, as Cluster API has them.
+// Secret keys, as defined by Cluster API.
 const (
-	// CertKey holds the certificate or the ServiceAccount's public key.
+	// CertKey contains the certificate or the ServiceAccount public key.
 	CertKey = "tls.crt"
-	// PrivateKeyKey holds the private key.
+	// PrivateKeyKey contains the private key.
 	PrivateKeyKey = "tls.key"
 )
 
-// InvalidError says what is wrong with a pair that a user supplied.
+// InvalidError describes an unusable user-provided pair.
 type InvalidError struct {
-	// Key is the Secret key to look at.
+	// Key is the Secret key with the invalid value.
 	Key string
-	// Problem is what is wrong with it.
+	// Problem describes why the value is invalid.
 	Problem string
-	// Fix is what to do about it.
+	// Fix describes how to correct the value.
 	Fix string
 }
 
-// Error is the sentence for conditions; callers put the Secret's name in front.
+// Error returns a message for a condition. Callers prefix it with the Secret's name.
 func (e *InvalidError) Error() string { return fmt.Sprintf("key %s: %s; %s", e.Key, e.Problem, e.Fix) }
 
-// supplied is a pair after reading it.
+// parsedPair is the input of the validations.
 type supplied struct {
 	purpose     Purpose
 	now         time.Time
@@ -41,8 +41,7 @@ type supplied struct {
 	certificate *x509.Certificate
 }
 
-// Verify judges a pair that a user supplied, so that a mistake is told before
-// k0s starts with it. The error is an [*InvalidError].
+// Verify validates a user-provided pair before k0s starts with it. The error is an [*InvalidError].
 func Verify(purpose Purpose, pair Pair, now time.Time) error {
 	read, invalid := readSupplied(purpose, pair, now)
 	if invalid != nil {
@@ -56,8 +55,7 @@ func Verify(purpose Purpose, pair Pair, now time.Time) error {
 	return nil
 }
 
-// examinations are the things a pair of the purpose must satisfy. Each answers
-// nil or what is wrong.
+// validations returns the checks that apply to a purpose.
 func examinations(purpose Purpose) []func(supplied) *InvalidError {
 	if purpose.IsCA() {
 		return []func(supplied) *InvalidError{strongEnough, halvesMatch, signsCertificates, validNow}
@@ -65,9 +63,8 @@ func examinations(purpose Purpose) []func(supplied) *InvalidError {
 	return []func(supplied) *InvalidError{strongEnough, halvesMatch}
 }
 
-// VerifyName tells whether k0s will renew what it issues from a supplied CA: the
-// CA must have k0s's own name for it, or the name of the cluster CA. Leaves of
-// other CAs are left to expire, which shows a year later. The error is an
+// VerifyName checks that a user-provided CA has the common name that k0s expects, or that of the cluster CA. With any
+// other name, k0s does not renew the CA's leaf certificates, and they expire after a year. The error is an
 // [*InvalidError].
 func VerifyName(purpose Purpose, certificate, clusterCA *x509.Certificate) error {
 	is := certificate.Subject.CommonName
@@ -124,8 +121,7 @@ func readCertificate(read supplied, pair Pair) (supplied, *InvalidError) {
 }
 
 const (
-	// minRSABits and minECBits are the smallest keys that TLS stacks of today
-	// accept from a CA.
+	// minRSABits and minECBits are the smallest CA key sizes that current TLS libraries accept.
 	minRSABits = 2048
 	minECBits  = 256
 

@@ -1,16 +1,17 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package quorum is the arithmetic of etcd for all who add and remove its members.
+// Package quorum calculates etcd quorum for both control plane providers.
 package quorum
 
-// Votes are the members of an etcd that vote, and those of them that are known to work.
+// Votes counts the voting members of an etcd cluster, and how many of them are known to be healthy.
 type Votes struct{ Voting, Healthy int }
 
-// Hold tells that more than half of the votes are given: only then etcd takes a write, and changes its members.
+// HasQuorum reports whether more than half of the voting members are healthy. etcd requires quorum for writes and
+// membership changes.
 func (v Votes) HasQuorum() bool { return v.Healthy >= v.Needed() }
 
-// Needed is how many votes a write takes.
+// Needed returns the number of healthy members required for quorum.
 func (v Votes) Needed() int { return v.Voting/2 + 1 }
 
-// Spare is how many members may fail; negative where there is none.
+// FaultTolerance returns how many of the voting members can fail without losing quorum, or -1 if there are no members.
 func (v Votes) FaultTolerance() int { return v.Voting - v.Needed() }

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 )
 
-// LikeCache sees what a manager's cache holds: Secrets only with the name of their Cluster.
+// LikeCache returns a client whose Get hides Secrets without a cluster name label, like a manager's cache.
 func LikeCache(c client.WithWatch) client.WithWatch {
 	return interceptor.NewClient(c, interceptor.Funcs{Get: func(
 		ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption,

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// ClusterConfig is a cluster-wide configuration of k0s.
+// ClusterConfig returns a k0s ClusterConfig with the given spec.
 func ClusterConfig(spec map[string]any) *unstructured.Unstructured {
 	return &unstructured.Unstructured{Object: map[string]any{
 		"apiVersion": "k0s.k0sproject.io/v1beta1", "kind": "ClusterConfig",
@@ -16,7 +16,7 @@ func ClusterConfig(spec map[string]any) *unstructured.Unstructured {
 	}}
 }
 
-// ClusterConfigCRD is the kind of ClusterConfig, which k0s makes when it starts.
+// ClusterConfigCRD returns a minimal version of the CRD that k0s installs at startup.
 func ClusterConfigCRD() *apiextensionsv1.CustomResourceDefinition {
 	return &apiextensionsv1.CustomResourceDefinition{
 		ObjectMeta: metav1.ObjectMeta{Name: "clusterconfigs.k0s.k0sproject.io"},

@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Create creates objects and, where one has a status and the kind a status subresource, writes that too.
+// Create creates objects, including their status.
 func Create(ctx context.Context, c client.Client, objects ...client.Object) error {
 	for _, object := range objects {
 		if err := createOne(ctx, c, object); err != nil {
@@ -38,7 +38,7 @@ func createOne(ctx context.Context, c client.Client, object client.Object) error
 	}
 	wished.SetUID(object.GetUID())
 	wished.SetName(object.GetName())
-	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error { // A manager may have written to it already.
+	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error { // A running manager may update the object first.
 		if err := c.Get(ctx, client.ObjectKeyFromObject(wished), object); err != nil {
 			return err
 		}
@@ -46,7 +46,7 @@ func createOne(ctx context.Context, c client.Client, object client.Object) error
 		return c.Status().Update(ctx, wished)
 	})
 	if apierrors.IsNotFound(err) {
-		return nil // No status subresource: Create has written it.
+		return nil // The kind has no status subresource, so Create wrote the status.
 	}
 	if err != nil {
 		return fmt.Errorf("writing status of %T %s: %w", object, object.GetName(), err)
@@ -66,10 +66,10 @@ func hasStatus(object client.Object) bool {
 	return ok && len(status) > 0
 }
 
-// Refused checks that admission refused an object, with the words.
+// AssertRejected asserts that err is an admission error that contains all of the substrings.
 func AssertRejected(t testing.TB, err error, words ...string) {
 	t.Helper()
-	require.Error(t, err, "accepted")
+	require.Error(t, err, "the object should be rejected")
 	assert.True(t, apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err), "%v", err)
 	for _, word := range words {
 		assert.ErrorContains(t, err, word)

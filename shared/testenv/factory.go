@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// ClusterName is the name of the Cluster that factories make and refer to.
+// ClusterName is the name of the Cluster that all test objects belong to.
 const ClusterName = "tiger"
 
 // Kinds of the test infrastructure. They follow the contract and accept any field.
@@ -34,10 +34,10 @@ var InfraGroupVersion = schema.GroupVersion{Group: "infrastructure.cluster.x-k8s
 // Now is the time at which tests start.
 var Now = time.Date(2030, time.January, 1, 12, 0, 0, 0, time.UTC)
 
-// Clock is a clock that stands at Now until it is moved.
+// Clock returns a fake clock set to Now.
 func Clock() *clocktesting.FakeClock { return clocktesting.NewFakeClock(Now) }
 
-// Cluster is a Cluster named ClusterName without endpoint, not yet initialized; overrides state what matters to the test.
+// Cluster returns an uninitialized Cluster named ClusterName without an endpoint, modified by overrides.
 func Cluster(namespace string, overrides ...func(*clusterv1.Cluster)) *clusterv1.Cluster {
 	cluster := &clusterv1.Cluster{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: ClusterName},
@@ -50,7 +50,7 @@ func Cluster(namespace string, overrides ...func(*clusterv1.Cluster)) *clusterv1
 	return override(cluster, overrides)
 }
 
-// Initialized is an override: the control plane is initialized and reachable at the endpoint.
+// Initialized returns an override that sets the endpoint and marks the Cluster as provisioned and initialized.
 func Initialized(host string, port int32) func(*clusterv1.Cluster) {
 	return func(cluster *clusterv1.Cluster) {
 		cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: host, Port: port}
@@ -59,10 +59,10 @@ func Initialized(host string, port int32) func(*clusterv1.Cluster) {
 	}
 }
 
-// Paused is an override: Cluster.spec.paused is set.
+// Paused is an override that sets spec.paused.
 func Paused(cluster *clusterv1.Cluster) { cluster.Spec.Paused = new(true) }
 
-// Machine is a Machine of the Cluster with test infrastructure of the same name.
+// Machine returns a Machine that references a TestMachine with the same name.
 func Machine(namespace, name string, overrides ...func(*clusterv1.Machine)) *clusterv1.Machine {
 	machine := &clusterv1.Machine{
 		ObjectMeta: metav1.ObjectMeta{
@@ -80,7 +80,7 @@ func Machine(namespace, name string, overrides ...func(*clusterv1.Machine)) *clu
 	return override(machine, overrides)
 }
 
-// BootstrappedBy is an override: the Machine refers to a bootstrap config instead of a data Secret.
+// BootstrappedBy returns an override that references a bootstrap config instead of a data Secret.
 func BootstrappedBy(kind, name string) func(*clusterv1.Machine) {
 	return func(machine *clusterv1.Machine) {
 		machine.Spec.Bootstrap = clusterv1.Bootstrap{ConfigRef: clusterv1.ContractVersionedObjectReference{
@@ -89,7 +89,7 @@ func BootstrappedBy(kind, name string) func(*clusterv1.Machine) {
 	}
 }
 
-// Secret is a Secret that belongs to the Cluster.
+// Secret returns a Secret with the cluster name label.
 func Secret(namespace, name string, data map[string]string) *corev1.Secret {
 	secret := &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
@@ -105,7 +105,7 @@ func Secret(namespace, name string, data map[string]string) *corev1.Secret {
 	return secret
 }
 
-// InfraMachine is the test infrastructure of a Machine; an empty providerID is left out.
+// InfraMachine returns a TestMachine, which is provisioned unless providerID is empty.
 func InfraMachine(namespace, name, providerID string) *unstructured.Unstructured {
 	machine := infra(InfraMachineKind, namespace, name)
 	if providerID != "" {
@@ -115,12 +115,12 @@ func InfraMachine(namespace, name, providerID string) *unstructured.Unstructured
 	return machine
 }
 
-// InfraCluster is the test infrastructure of the Cluster.
+// InfraCluster returns the TestCluster that the Cluster references.
 func InfraCluster(namespace string) *unstructured.Unstructured {
 	return infra(InfraClusterKind, namespace, ClusterName)
 }
 
-// InfraMachineTemplate is a template of test infrastructure with the given spec of its machines.
+// InfraMachineTemplate returns a TestMachineTemplate with the given machine spec.
 func InfraMachineTemplate(namespace, name string, machineSpec map[string]any) *unstructured.Unstructured {
 	template := infra(InfraMachineTemplateKind, namespace, name)
 	template.Object["spec"] = map[string]any{"template": map[string]any{"spec": machineSpec}}
@@ -136,7 +136,7 @@ func infra(kind, namespace, name string) *unstructured.Unstructured {
 	return object
 }
 
-// OwnedBy makes owner an owner of object, as core does with Machines and bootstrap configs. owner needs a UID.
+// OwnedBy adds an owner reference to object. owner must have a UID.
 func OwnedBy[O client.Object](object O, owner client.Object, gvk schema.GroupVersionKind) O {
 	object.SetOwnerReferences(append(object.GetOwnerReferences(), metav1.OwnerReference{
 		APIVersion: gvk.GroupVersion().String(), Kind: gvk.Kind, Name: owner.GetName(), UID: owner.GetUID(),
@@ -144,7 +144,7 @@ func OwnedBy[O client.Object](object O, owner client.Object, gvk schema.GroupVer
 	return object
 }
 
-// InfrastructureCRDs are the CRDs of the test infrastructure.
+// InfrastructureCRDs returns the CRDs of the test infrastructure.
 func InfrastructureCRDs() []*apiextensionsv1.CustomResourceDefinition {
 	return []*apiextensionsv1.CustomResourceDefinition{
 		infraCRD(InfraMachineKind, "testmachines"),

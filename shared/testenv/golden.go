@@ -17,10 +17,9 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-var update = flag.Bool("update", false, "rewrite golden files with what the code renders")
+var update = flag.Bool("update", false, "rewrite golden files with the actual output")
 
-// Golden compares what was rendered with the golden file at path, relative to the test's folder. With -update it writes
-// the file instead; the change is then reviewed as a diff.
+// Golden compares got with the golden file at path, relative to the test's directory. -update rewrites the file.
 func Golden(t testing.TB, path string, got []byte) {
 	t.Helper()
 	if *update {
@@ -38,7 +37,7 @@ func Golden(t testing.TB, path string, got []byte) {
 		return
 	}
 	if diff := cmp.Diff(string(want), string(got)); diff != "" {
-		t.Errorf("%s differs from what is rendered (-want +got); accept it with: go test . -update\n%s", path, diff)
+		t.Errorf("%s differs from the actual output (-want +got); accept it with: go test . -update\n%s", path, diff)
 	}
 }
 
@@ -48,8 +47,7 @@ func GoldenObjects(t testing.TB, scheme *runtime.Scheme, path string, objects ..
 	Golden(t, path, YAML(t, scheme, objects...))
 }
 
-// YAML is the objects as a stream of YAML documents with apiVersion and kind, as the scheme knows them. nil objects are
-// left out.
+// YAML encodes objects as a YAML stream that includes apiVersion and kind. It skips nil objects.
 func YAML(t testing.TB, scheme *runtime.Scheme, objects ...client.Object) []byte {
 	t.Helper()
 	var stream bytes.Buffer

@@ -12,8 +12,8 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 )
 
-// Play takes turns of somebody until the test ends. Another writer who was faster is no failure: the next turn sees what it
-// wrote.
+// RunPeriodically calls step in the background until the test ends, to simulate another controller. Errors fail the
+// test unless they result from a race with another writer.
 func RunPeriodically(t testing.TB, every time.Duration, turn func(context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
@@ -26,7 +26,7 @@ func RunPeriodically(t testing.TB, every time.Duration, turn func(context.Contex
 		defer close(done)
 		for {
 			if err := turn(ctx); serious(ctx, err) {
-				t.Errorf("a turn failed: %v", err)
+				t.Errorf("simulated controller failed: %v", err)
 			}
 			select {
 			case <-ctx.Done():
@@ -37,7 +37,7 @@ func RunPeriodically(t testing.TB, every time.Duration, turn func(context.Contex
 	}()
 }
 
-// serious tells errors that another turn does not mend.
+// isUnexpected reports whether err contains an error that a retry would not resolve.
 func serious(ctx context.Context, err error) bool {
 	if err == nil || ctx.Err() != nil {
 		return false

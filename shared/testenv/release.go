@@ -25,17 +25,16 @@ import (
 
 const (
 	clusterAPI = "sigs.k8s.io/cluster-api"
-	// crdTime is how long the API server may take to take CRDs up or to forget them.
+	// crdTimeout limits how long the API server may take to install or remove CRDs.
 	crdTime = 2 * time.Minute
 )
 
-// Releases are the older releases of Cluster API under which our providers must run, oldest first. Each is pinned by a
-// module of its own, capi/<release>.
+// Releases returns the older supported Cluster API releases, oldest first. The modules in capi/<release> pin them.
 func Releases() []string { return []string{"1.12", "1.13"} }
 
-// EachRelease runs a test under the CRDs of every older release of Cluster API, and then under those of the release
-// that we are built with, "current". Whatever exists of Cluster API's kinds is gone before each. No other test may use
-// the environment meanwhile.
+// EachRelease runs a test with the CRDs of each older Cluster API release, and then with those of the release in go.mod
+// ("current"). It deletes all Cluster API objects before each run, so no other test may use the environment
+// concurrently.
 func (e *Environment) EachRelease(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
 	current, err := CoreCRDs()
@@ -54,7 +53,7 @@ func (e *Environment) EachRelease(t *testing.T, test func(t *testing.T)) {
 	t.Run("current", test)
 }
 
-// replaceCRDs puts the CRDs of a folder in the place of all of Cluster API's.
+// replaceCRDs replaces Cluster API's CRDs with those in a directory.
 func (e *Environment) replaceCRDs(t *testing.T, directory string) {
 	t.Helper()
 	if err := e.removeCRDs(t.Context()); err != nil {
@@ -73,9 +72,8 @@ func (e *Environment) replaceCRDs(t *testing.T, directory string) {
 	}
 }
 
-// removeCRDs removes the CRDs of Cluster API and waits until they are gone: what is created in between could be checked
-// by either. It asks for each kind first, because the API server empties a kind that it has not served yet only after a
-// long time.
+// removeCRDs deletes Cluster API's CRDs and waits for the deletion, so that new objects cannot be validated by an old
+// schema. It lists each kind first, because the API server is slow to delete a CRD that it has never served.
 func (e *Environment) removeCRDs(ctx context.Context) error {
 	list := &apiextensionsv1.CustomResourceDefinitionList{}
 	if err := e.Client.List(ctx, list); err != nil {
@@ -100,7 +98,7 @@ func (e *Environment) removeCRDs(ctx context.Context) error {
 	return nil
 }
 
-// isCore tells Cluster API's own groups from those that it lets providers use.
+// isCore reports whether an API group belongs to Cluster API itself instead of a provider.
 func isCore(group string) bool {
 	return slices.Contains([]string{
 		"cluster.x-k8s.io", "addons.cluster.x-k8s.io", "ipam.cluster.x-k8s.io", "runtime.cluster.x-k8s.io",
@@ -108,13 +106,13 @@ func isCore(group string) bool {
 }
 
 func (e *Environment) untilGone(ctx context.Context, name string) error {
-	return until(ctx, "CRD "+name+" to be gone", func(ctx context.Context) (bool, error) {
+	return until(ctx, "CRD "+name+" to be deleted", func(ctx context.Context) (bool, error) {
 		err := e.Client.Get(ctx, client.ObjectKey{Name: name}, &apiextensionsv1.CustomResourceDefinition{})
 		return apierrors.IsNotFound(err), client.IgnoreNotFound(err)
 	})
 }
 
-// untilServed waits until the API server lists the objects of a CRD, in the version that it stores.
+// waitUntilServed waits until the storage version of a CRD can be listed.
 func (e *Environment) untilServed(ctx context.Context, crd *apiextensionsv1.CustomResourceDefinition) error {
 	list := &metav1.PartialObjectMetadataList{}
 	for _, version := range crd.Spec.Versions {
@@ -136,7 +134,7 @@ func until(ctx context.Context, what string, done wait.ConditionWithContextFunc)
 	return nil
 }
 
-// releaseCRDs is the folder with the CRDs of a release, which is downloaded if it is not in the module cache.
+// releaseCRDs returns the CRD directory of a release, downloading the module if necessary.
 func releaseCRDs(ctx context.Context, release string) (string, error) {
 	pins, err := output(ctx, "", "go", "list", "-f", "{{.Dir}}", "github.com/k0smotron/k0smotron/shared/testenv")
 	if err != nil {
@@ -148,12 +146,12 @@ func releaseCRDs(ctx context.Context, release string) (string, error) {
 	}
 	var module struct{ Dir string }
 	if err := json.Unmarshal([]byte(text), &module); err != nil {
-		return "", fmt.Errorf("reading what go tells of module %s: %w", clusterAPI, err)
+		return "", fmt.Errorf("parsing the output of go mod download %s: %w", clusterAPI, err)
 	}
 	return filepath.Join(module.Dir, "config", "crd", "bases"), nil
 }
 
-// output runs a command in a folder. A folder other than the test's own is a module outside the workspace.
+// output runs a command and returns its output. If directory is set, the command runs there with GOWORK=off.
 func output(ctx context.Context, directory string, command ...string) (string, error) {
 	cmd := exec.CommandContext(ctx, command[0], command[1:]...)
 	cmd.Stderr = os.Stderr

@@ -14,7 +14,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Role is the role in a file: the rights that a release gives its manager.
+// Role reads a ClusterRole from a file.
 func Role(t testing.TB, path string) *rbacv1.ClusterRole {
 	t.Helper()
 	text, err := os.ReadFile(path)
@@ -28,8 +28,9 @@ func Role(t testing.TB, path string) *rbacv1.ClusterRole {
 	return role
 }
 
-// CheckRights refuses what a provider could be abused for, and the given resources besides. All kinds of a group are
-// allowed for infrastructure alone, whose kinds nobody knows.
+// CheckPermissions fails the test if a role grants wildcards, permissions that allow privilege escalation, or access to
+// the forbidden resources. A resource wildcard is allowed only for the infrastructure group, whose kinds are not known
+// in advance.
 func CheckPermissions(t testing.TB, role *rbacv1.ClusterRole, forbidden ...string) {
 	t.Helper()
 	forbidden = append(forbidden, "pods/exec", "clusterroles", "serviceaccounts", "secrets/*")
@@ -39,16 +40,16 @@ func CheckPermissions(t testing.TB, role *rbacv1.ClusterRole, forbidden ...strin
 			return slices.Contains(forbidden, resource) || resource == "*" && !isInfra
 		}) || slices.Contains(rule.APIGroups, "*") ||
 			slices.Contains(rule.Verbs, "*") || slices.Contains(rule.Verbs, "deletecollection") {
-			t.Errorf("a right that nobody needs: %v", rule)
+			t.Errorf("the role grants excessive permissions: %v", rule)
 		}
 	}
 }
 
-// WithRights is the environment as a user sees it who has the rights of a role, and no others.
+// WithRole returns a copy of the environment whose client has only the permissions of role.
 func (e *Environment) WithRole(t testing.TB, role *rbacv1.ClusterRole) *Environment {
 	t.Helper()
 	role = role.DeepCopy()
-	role.Name = "rights-" + e.Namespace(t)
+	role.Name = "role-" + e.Namespace(t)
 	e.Create(t, role, &rbacv1.ClusterRoleBinding{
 		ObjectMeta: metav1.ObjectMeta{Name: role.Name},
 		RoleRef:    rbacv1.RoleRef{APIGroup: rbacv1.GroupName, Kind: "ClusterRole", Name: role.Name},

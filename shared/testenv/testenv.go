@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package testenv starts a real API server for tests, makes the objects of Cluster API they need, compares golden files,
-// and, in testenv/faults, repeats a scenario with every possible fault. It is imported by tests only.
+// Package testenv provides test helpers: a real API server, factories for Cluster API objects, and golden files.
 package testenv
 
 import (
@@ -34,35 +33,35 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
 )
 
-// Options say what an environment needs beyond Kubernetes and Cluster API.
+// Options configures the provider-specific parts of an environment.
 type Options struct {
-	// CRDPaths are files with CRDs of ours.
+	// CRDPaths lists the provider's CRD files or directories.
 	CRDPaths []string
-	// AddToScheme adds our kinds to the scheme.
+	// AddToScheme registers the provider's kinds.
 	AddToScheme []func(*runtime.Scheme) error
-	// Webhooks are files with webhook configurations. The test serves them (Environment.Webhooks), unless
-	// ServeWebhooks does.
+	// Webhooks lists webhook configuration files. Unless ServeWebhooks is set, the test must serve the webhooks as
+	// described by Environment.Webhooks.
 	Webhooks []string
-	// ServeWebhooks registers them in a manager, which runs as long as the environment.
+	// ServeWebhooks registers the webhooks with a manager that runs until the environment stops.
 	ServeWebhooks func(ctrl.Manager) error
 }
 
-// Environment is a running API server with Cluster API's CRDs, the test infrastructure kinds and ours.
+// Environment is a running API server with the CRDs of Cluster API, the test infrastructure and the provider.
 type Environment struct {
-	// Config is an administrator's.
+	// Config has admin credentials.
 	Config *rest.Config
-	// Scheme knows Kubernetes, CRDs, Cluster API and the kinds of Options.
+	// Scheme contains the built-in kinds, CRDs, Cluster API's core kinds and the kinds from Options.
 	Scheme *runtime.Scheme
 	// Client reads and writes without a cache.
 	Client client.WithWatch
-	// Webhooks says where the API server expects the webhook server.
+	// Webhooks contains the address and certificates for the webhook server.
 	Webhooks envtest.WebhookInstallOptions
 
 	server *envtest.Environment
 }
 
-// Main is the body of a TestMain: it starts one API server for the package, hands it over, runs the tests and stops it.
-// The result is the exit code. use keeps the environment in a variable of the test package.
+// Main implements TestMain. It starts one API server for the package, passes the environment to the callback, runs the
+// tests, stops the server and returns the exit code.
 func Main(m *testing.M, options Options, use func(*Environment)) int {
 	flag.Parse()
 	environment, err := Start(options)
@@ -88,11 +87,11 @@ func Main(m *testing.M, options Options, use func(*Environment)) int {
 	return code
 }
 
-// Start starts an API server. It must be stopped.
+// Start starts an API server. The caller must call Stop.
 func Start(options Options) (*Environment, error) {
 	if os.Getenv("KUBEBUILDER_ASSETS") == "" {
 		return nil, errors.New("KUBEBUILDER_ASSETS is not set: run `make test`, " +
-			"or set it to a folder with kube-apiserver, etcd and kubectl")
+			"or set it to a directory with kube-apiserver, etcd and kubectl")
 	}
 	ctrl.SetLogger(klog.Background())
 	scheme, err := Scheme(options.AddToScheme...)
@@ -109,11 +108,11 @@ func Start(options Options) (*Environment, error) {
 		ErrorIfCRDPathMissing: true,
 		Scheme:                scheme,
 		WebhookInstallOptions: envtest.WebhookInstallOptions{Paths: options.Webhooks},
-		// A busy machine is no reason to fail.
+		// Long timeouts prevent failures on a busy machine.
 		ControlPlaneStartTimeout: 2 * time.Minute,
 		ControlPlaneStopTimeout:  2 * time.Minute,
 	}
-	// Every test makes Services, and nobody deletes them.
+	// Tests do not delete their Services, which would exhaust the default range.
 	server.ControlPlane.GetAPIServer().Configure().Set("service-cluster-ip-range", "10.0.0.0/16")
 	config, err := server.Start()
 	if err != nil {
@@ -143,7 +142,7 @@ func (e *Environment) Stop() error {
 	return nil
 }
 
-// Scheme knows Kubernetes, CRDs, Cluster API and what the functions add.
+// Scheme returns a scheme with the built-in kinds, CRDs, Cluster API's core kinds and the given additions.
 func Scheme(add ...func(*runtime.Scheme) error) (*runtime.Scheme, error) {
 	scheme := runtime.NewScheme()
 	known := []func(*runtime.Scheme) error{
@@ -157,14 +156,14 @@ func Scheme(add ...func(*runtime.Scheme) error) (*runtime.Scheme, error) {
 	return scheme, nil
 }
 
-// MustScheme is Scheme for package variables of tests.
+// MustScheme is like Scheme but panics on error.
 func MustScheme(add ...func(*runtime.Scheme) error) *runtime.Scheme {
 	scheme, err := Scheme(add...)
 	utilruntime.Must(err)
 	return scheme
 }
 
-// CoreCRDs is the folder with the CRDs of the Cluster API release that the module under test requires.
+// CoreCRDs returns the CRD directory of the Cluster API release that the module under test requires.
 func CoreCRDs() (string, error) {
 	module, err := output(context.Background(), "", "go", "list", "-m", "-f", "{{.Dir}}", clusterAPI)
 	if err != nil {
@@ -175,8 +174,7 @@ func CoreCRDs() (string, error) {
 
 var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
 
-// Namespace creates a namespace for one test. It is not removed: the API server ends with the package, and no namespace
-// controller runs that could empty it.
+// Namespace creates a namespace for one test. It is never deleted, because envtest has no namespace controller.
 func (e *Environment) Namespace(t testing.TB) string {
 	t.Helper()
 	prefix := notInNames.ReplaceAllString(strings.ToLower(t.Name()), "-")
@@ -187,10 +185,10 @@ func (e *Environment) Namespace(t testing.TB) string {
 	return namespace.Name
 }
 
-// Kubeconfig gives a program an administrator's access.
+// Kubeconfig returns an admin kubeconfig.
 func (e *Environment) Kubeconfig() []byte { return e.server.KubeConfig }
 
-// LabelCRDs says whose the kinds of a group are, as clusterctl does: a manager serves its own alone.
+// LabelCRDs sets the provider label on a group's CRDs, as clusterctl does. A manager's ownership check requires it.
 func (e *Environment) LabelCRDs(t testing.TB, group, provider string) {
 	t.Helper()
 	crds := &apiextensionsv1.CustomResourceDefinitionList{}
@@ -204,7 +202,7 @@ func (e *Environment) LabelCRDs(t testing.TB, group, provider string) {
 	}
 }
 
-// CachedClient reads from a cache, but for Secrets: for somebody who looks at many objects all the time.
+// CachedClient returns a client that caches everything except Secrets, for tests that poll many objects.
 func (e *Environment) CachedClient(t testing.TB) client.Client {
 	t.Helper()
 	access := rest.CopyConfig(e.Config)
@@ -223,22 +221,22 @@ func (e *Environment) CachedClient(t testing.TB) client.Client {
 		}
 	}()
 	if !c.GetCache().WaitForCacheSync(t.Context()) {
-		t.Fatal("the cache does not fill")
+		t.Fatal("the cache did not sync")
 	}
 	return c.GetClient()
 }
 
-// Touch changes a Cluster in a way that means nothing.
+// Touch annotates a Cluster to trigger a reconcile.
 func Touch(t testing.TB, c client.Client, key client.ObjectKey) {
 	t.Helper()
 	touched := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: key.Namespace, Name: key.Name}}
-	touch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":{"touched":"once more"}}}`))
+	touch := client.RawPatch(types.MergePatchType, []byte(`{"metadata":{"annotations":{"touched":"true"}}}`))
 	if err := c.Patch(t.Context(), touched, touch); err != nil {
 		t.Fatalf("touching Cluster %s: %v", key, err)
 	}
 }
 
-// Create creates objects and, where one has a status, writes that too, so that a test can state a whole object.
+// Create creates objects, including their status.
 func (e *Environment) Create(t testing.TB, objects ...client.Object) {
 	t.Helper()
 	if err := Create(t.Context(), e.Client, objects...); err != nil {
@@ -246,7 +244,7 @@ func (e *Environment) Create(t testing.TB, objects ...client.Object) {
 	}
 }
 
-// Get reads an object again.
+// Get refreshes an object from the API server.
 func (e *Environment) Get(t testing.TB, object client.Object) {
 	t.Helper()
 	if err := e.Client.Get(t.Context(), client.ObjectKeyFromObject(object), object); err != nil {
@@ -254,14 +252,13 @@ func (e *Environment) Get(t testing.TB, object client.Object) {
 	}
 }
 
-// Change reads an object again, changes it and writes it, anew when somebody else has written it meanwhile, as a manager
-// may.
+// Change refreshes an object, calls change and updates the object. It retries on conflict.
 func (e *Environment) Change(t testing.TB, object client.Object, change func()) {
 	t.Helper()
 	e.rewrite(t, object, change, func() error { return e.Client.Update(t.Context(), object) })
 }
 
-// ChangeStatus does with a status what Change does with the rest of an object.
+// ChangeStatus is like Change, for the status subresource.
 func (e *Environment) ChangeStatus(t testing.TB, object client.Object, change func()) {
 	t.Helper()
 	e.rewrite(t, object, change, func() error { return e.Client.Status().Update(t.Context(), object) })

@@ -17,18 +17,18 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Manifest is one that people bring from the existing k0smotron.
+// Manifest describes the expected admission result for a manifest written for upstream k0smotron.
 type Manifest struct {
-	// Refusal are words of the refusal; none: the manifest is accepted as it is.
+	// Rejection contains substrings of the expected error. It is nil if the manifest must be accepted unchanged.
 	Rejection []string
-	// Fix does what the refusal says.
+	// Fix makes the changes that the error recommends.
 	Fix func(spec map[string]any)
 	// Warnings contains a substring of each warning that is expected when the manifest is accepted.
 	Warnings []string
 }
 
-// Upstream tries the manifests in testdata/upstream, by the names of their files: each is accepted, or refused once
-// with everything that has to change.
+// Upstream creates each manifest in testdata/upstream, keyed by file name. A manifest must be either accepted, or
+// rejected with one error that lists all required changes.
 func (e *Environment) Upstream(t *testing.T, manifests map[string]Manifest) {
 	t.Helper()
 	files, err := filepath.Glob("testdata/upstream/*.yaml")
@@ -42,7 +42,7 @@ func (e *Environment) Upstream(t *testing.T, manifests map[string]Manifest) {
 			object := &unstructured.Unstructured{}
 			require.NoError(t, yaml.Unmarshal(text, &object.Object))
 			object.SetNamespace(e.Namespace(t))
-			strict := client.FieldValidation(metav1.FieldValidationStrict) // As kubectl does.
+			strict := client.FieldValidation(metav1.FieldValidationStrict) // This is kubectl's default.
 			var warnings strings.Builder
 			config := rest.CopyConfig(e.Config)
 			config.WarningHandlerWithContext = nil

@@ -17,8 +17,8 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// patchWebhooks applies the patches of the kustomization.yaml beside a file of webhook configurations, so that the API server asks
-// about no more than it does in an installation.
+// patchWebhooks applies the patches from the kustomization.yaml next to a webhook configuration file, so that the
+// webhooks receive the same requests as in a real installation.
 func (e *Environment) patchWebhooks(ctx context.Context, manifests string) error {
 	text, err := os.ReadFile(filepath.Join(filepath.Dir(manifests), "kustomization.yaml"))
 	if err != nil {
@@ -49,7 +49,7 @@ func (e *Environment) patchWebhooks(ctx context.Context, manifests string) error
 	return nil
 }
 
-// serveWebhooks runs a manager with webhooks where the API server expects them, and returns when they answer.
+// serveWebhooks starts a manager with the webhooks and waits until they are served.
 func (e *Environment) serveWebhooks(ctx context.Context, register func(ctrl.Manager) error) error {
 	mgr, err := ctrl.NewManager(e.Config, ctrl.Options{
 		Scheme:  e.Scheme,
@@ -59,7 +59,7 @@ func (e *Environment) serveWebhooks(ctx context.Context, register func(ctrl.Mana
 		}),
 	})
 	if err != nil {
-		return fmt.Errorf("creating the manager of the webhooks: %w", err)
+		return fmt.Errorf("creating the webhook manager: %w", err)
 	}
 	if err := register(mgr); err != nil {
 		return err
@@ -70,5 +70,5 @@ func (e *Environment) serveWebhooks(ctx context.Context, register func(ctrl.Mana
 		}
 	}()
 	started := mgr.GetWebhookServer().StartedChecker()
-	return until(ctx, "the webhooks to answer", func(context.Context) (bool, error) { return started(nil) == nil, nil })
+	return until(ctx, "the webhook server to start", func(context.Context) (bool, error) { return started(nil) == nil, nil })
 }

@@ -19,7 +19,8 @@ func isCertificateError(err error) bool {
 	return errors.As(err, &verification) || errors.As(err, &alert) || errors.As(err, &record)
 }
 
-// certificateCause says which check failed. Go's own texts carry the current time or addresses.
+// certificateCause describes a TLS failure. Go's error messages are unsuitable for conditions because they contain
+// times and addresses.
 func certificateCause(err error) string {
 	var (
 		authority x509.UnknownAuthorityError
@@ -40,7 +41,7 @@ func certificateCause(err error) string {
 	return "the TLS handshake failed"
 }
 
-// sysCause is the operating system's word for a failed dial.
+// sysCause returns the operating system's error message for a failed dial.
 func sysCause(op *net.OpError) string {
 	if number, ok := errors.AsType[syscall.Errno](op); ok {
 		return number.Error()

@@ -30,18 +30,18 @@ const DefaultTimeout = 10 * time.Second
 
 // DirectOptions are the options of a direct connection.
 type DirectOptions struct {
-	// Scheme knows the kinds that Client reads and writes.
+	// Scheme contains the kinds that Client reads and writes.
 	Scheme *runtime.Scheme
-	// Mapper knows their resources; without one, each Client asks the API server and keeps the answer.
+	// Mapper maps those kinds to resources. If it is nil, each Client uses discovery and caches the result.
 	Mapper meta.RESTMapper
 	// Timeout bounds every request; 0 means DefaultTimeout.
 	Timeout time.Duration
-	// UserAgent names the manager to the API server.
+	// UserAgent identifies the manager to the API server.
 	UserAgent string
 }
 
-// Direct is a connection to one workload API server with a transport of its own: closing it ends all of its TCP
-// connections and none of another cluster's.
+// Direct is an uncached connection to one workload API server. It has its own transport, so closing it does not affect
+// other clusters.
 type Direct struct {
 	config    *rest.Config
 	base      *url.URL
@@ -63,7 +63,7 @@ func NewDirect(content []byte, options DirectOptions) (*Direct, error) {
 	}
 	config.Timeout = options.Timeout
 	config.UserAgent = options.UserAgent
-	config.QPS, config.Burst = -1, 0 // A handful of requests per pass: nothing to hold back.
+	config.QPS, config.Burst = -1, 0 // A reconcile sends only a few requests, so no rate limit is needed.
 	base, _, err := rest.DefaultServerUrlFor(config)
 	if err != nil {
 		return nil, fmt.Errorf("reading server of kubeconfig: %w", err)
@@ -102,22 +102,21 @@ func (d *Direct) Client() (client.Client, error) {
 	return c, nil
 }
 
-// Close ends the connections. Requests that run are not cut off.
+// Close closes idle connections. It does not interrupt active requests.
 func (d *Direct) Close() { d.transport.CloseIdleConnections() }
 
-// Evidence is what a probe saw.
+// ProbeResult is the result of a request to the API server.
 type ProbeResult struct {
-	// StatusCode is the HTTP status; 0 when no answer came.
+	// StatusCode is the HTTP status, or 0 if there was no response.
 	StatusCode int
-	// Message says in words what was seen, without addresses, ports or times: it does not change while the cause is
-	// the same.
+	// Message describes the result. It omits addresses, ports and times, so it changes only when the cause changes.
 	Message string
 }
 
-// OK says whether the answer was 200.
+// OK reports whether the response had status 200.
 func (e ProbeResult) OK() bool { return e.StatusCode == http.StatusOK }
 
-// Reached says whether anything answered. Without an answer there is no evidence about the API server itself.
+// Reached reports whether there was a response. Without one, the health of the API server is unknown.
 func (e ProbeResult) Reached() bool { return e.StatusCode != 0 }
 
 // Probe sends one GET for a path such as /readyz, authenticated as the kubeconfig's user.
@@ -126,8 +125,8 @@ func (d *Direct) Probe(ctx context.Context, path string) ProbeResult {
 	return evidence
 }
 
-// StorageID identifies the storage behind the API server: the UID of the namespace kube-system, which is made with the
-// storage and never again. It is empty when there is no such namespace or no answer; the evidence tells which.
+// StorageID returns the UID of the kube-system namespace. The namespace is created only once, so its UID identifies the
+// datastore. If the request fails, the UID is empty and the result describes the failure.
 func (d *Direct) StorageID(ctx context.Context) (string, ProbeResult) {
 	body, evidence := d.get(ctx, "/api/v1/namespaces/"+metav1.NamespaceSystem)
 	if !evidence.OK() {
@@ -140,7 +139,7 @@ func (d *Direct) StorageID(ctx context.Context) (string, ProbeResult) {
 	return limits.Line(string(namespace.UID)), evidence
 }
 
-// Renewals are when the leases in the namespace kube-system were renewed last, by name, as the API server writes it.
+// LeaseRenewTimes returns the renewTime of each Lease in kube-system by name, in RFC 3339 format.
 func (d *Direct) LeaseRenewTimes(ctx context.Context) (map[string]string, ProbeResult) {
 	body, evidence := d.get(ctx, "/apis/coordination.k8s.io/v1/namespaces/"+metav1.NamespaceSystem+"/leases")
 	if !evidence.OK() {
@@ -174,7 +173,7 @@ func (d *Direct) get(ctx context.Context, path string) ([]byte, ProbeResult) {
 		return nil, ProbeResult{Message: cause(err)}
 	}
 	defer func() { _ = response.Body.Close() }()
-	// Reading to the end lets the connection be used again.
+	// Read the whole body so that the connection can be reused.
 	body, err := io.ReadAll(io.LimitReader(response.Body, 1<<20))
 	if err != nil {
 		return nil, ProbeResult{Message: cause(err)}
@@ -183,7 +182,7 @@ func (d *Direct) get(ctx context.Context, path string) ([]byte, ProbeResult) {
 	return body, ProbeResult{StatusCode: response.StatusCode, Message: fmt.Sprintf("%s returned %s", path, status)}
 }
 
-// cause names what kept an answer away.
+// cause returns a stable description of a failed request.
 func cause(err error) string {
 	var (
 		dns     *net.DNSError

@@ -10,8 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Pool keeps one direct connection per cluster, so that passes share TCP connections, and replaces it when the
-// kubeconfig changes.
+// Pool keeps one direct connection per cluster, so that reconciles reuse TCP connections.
 type Pool struct {
 	options DirectOptions
 	mutex   sync.Mutex
@@ -28,7 +27,7 @@ func NewPool(options DirectOptions) *Pool {
 	return &Pool{options: options, entries: map[client.ObjectKey]pooled{}}
 }
 
-// Get returns the connection of a cluster, new when there is none or the kubeconfig is another one.
+// Get returns the connection for a cluster. It creates one if there is none or the kubeconfig has changed.
 func (p *Pool) Get(cluster client.ObjectKey, kubeconfig []byte) (*Direct, error) {
 	sum := sha256.Sum256(kubeconfig)
 	p.mutex.Lock()
@@ -48,9 +47,9 @@ func (p *Pool) Get(cluster client.ObjectKey, kubeconfig []byte) (*Direct, error)
 	return direct, nil
 }
 
-// Probe sends one GET for a path such as /readyz. It makes a new connection, as a client does that comes now: an old one
-// outlives the address that it was made through. Behind a load balancer, a connection leads to the same API server for as long as
-// it lasts: unless the answer is 200, the next request makes another one.
+// Probe sends one GET request for a path such as /readyz. It opens a new connection, because an established one can
+// keep working after the endpoint has become unreachable for new clients. Unless the status is 200, it discards the
+// connection so that a load balancer can route the next request to another API server.
 func (p *Pool) Probe(ctx context.Context, cluster client.ObjectKey, kubeconfig []byte, path string) ProbeResult {
 	direct, err := p.Get(cluster, kubeconfig)
 	if err != nil {
@@ -64,7 +63,7 @@ func (p *Pool) Probe(ctx context.Context, cluster client.ObjectKey, kubeconfig [
 	return evidence
 }
 
-// Forget closes the connection of a cluster that is gone, or that did not answer.
+// Forget closes and removes the connection for a cluster.
 func (p *Pool) Forget(cluster client.ObjectKey) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()

@@ -12,21 +12,20 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// NotConnected is the reason of a wait for the connection to a workload cluster.
+// NotConnected is the condition reason while there is no connection to a workload cluster.
 const NotConnected = "WorkloadClusterNotConnected"
 
-// reconnectDelay is how long a pass waits for a connection. A controller that also watches the Cache's source
-// is woken earlier.
+// reconnectDelay is the requeue delay while a cluster is not connected. [Cache.Source] triggers a reconcile sooner.
 const reconnectDelay = 30 * time.Second
 
-// Clusters gives access to workload clusters by the key of their Cluster. Every method answers with a *conditions.WaitError
-// while the cluster is not connected.
+// Clusters provides access to workload clusters by the key of their Cluster. Every method returns a
+// *conditions.WaitError while the cluster is not connected.
 type Clusters interface {
 	// Client reads from a cache and writes live. Secrets and ConfigMaps are read live. Cached Nodes have no status.
 	Client(ctx context.Context, cluster client.ObjectKey) (client.Client, error)
 	// Live reads and writes without a cache.
 	Live(ctx context.Context, cluster client.ObjectKey) (client.Client, error)
-	// Watch lets a controller see events of the workload cluster. It is repeated in every pass: after a reconnect the
-	// watch has to be set up again, and a watch that exists costs nothing.
+	// Watch adds a watch on the workload cluster unless it already exists. Call it in every reconcile, because watches are
+	// lost on a reconnect.
 	Watch(ctx context.Context, cluster client.ObjectKey, watcher clustercache.Watcher) error
 }

@@ -1,7 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package crds holds definitions of kinds against what an API server and Cluster API expect of them. It is imported by
-// tests only.
+// Package crds provides test helpers that check CRDs against the requirements of the API server and Cluster API.
 package crds
 
 import (
@@ -18,7 +17,7 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// Read reads the definitions in a folder, by the plural of their kinds.
+// Read returns the CRDs in a directory, keyed by plural name.
 func Read(t testing.TB, folder string) map[string]*apiextensionsv1.CustomResourceDefinition {
 	t.Helper()
 	files, err := filepath.Glob(filepath.Join(folder, "*.yaml"))
@@ -35,8 +34,8 @@ func Read(t testing.TB, folder string) map[string]*apiextensionsv1.CustomResourc
 	return definitions
 }
 
-// Check holds a definition against what an API server accepts, the cost of every CEL rule included, and against what
-// Cluster API and clusterctl look for.
+// Check runs the API server's CRD validation, including CEL cost limits, and checks the conventions of Cluster API and
+// clusterctl.
 func Check(t testing.TB, crd *apiextensionsv1.CustomResourceDefinition) {
 	t.Helper()
 	internal := &apiextensions.CustomResourceDefinition{}
@@ -47,7 +46,7 @@ func Check(t testing.TB, crd *apiextensionsv1.CustomResourceDefinition) {
 
 	assert.Equal(t, crd.Spec.Names.Plural+"."+crd.Spec.Group, crd.Name)
 	assert.Equal(t, "v1beta2", crd.Labels["cluster.x-k8s.io/v1beta2"])
-	assert.Contains(t, crd.Labels, "clusterctl.cluster.x-k8s.io", "clusterctl move passes over kinds without it")
+	assert.Contains(t, crd.Labels, "clusterctl.cluster.x-k8s.io", "clusterctl move skips kinds without this label")
 	assert.Contains(t, crd.Spec.Names.Categories, "cluster-api")
 	assert.Equal(t, apiextensionsv1.NamespaceScoped, crd.Spec.Scope)
 	require.Len(t, crd.Spec.Versions, 1)
@@ -55,8 +54,7 @@ func Check(t testing.TB, crd *apiextensionsv1.CustomResourceDefinition) {
 	assert.NotEmpty(t, crd.Spec.Versions[0].AdditionalPrinterColumns)
 }
 
-// CheckControlPlane holds the definition of a control plane against what Cluster API reads and writes of each: the fields
-// and their types, the status and the scale subresource.
+// CheckControlPlane checks that a CRD has the fields and subresources of Cluster API's control plane contract.
 func CheckControlPlane(t testing.TB, crd *apiextensionsv1.CustomResourceDefinition) {
 	t.Helper()
 	CheckFields(t, crd, map[string]string{
@@ -85,7 +83,7 @@ func CheckControlPlane(t testing.TB, crd *apiextensionsv1.CustomResourceDefiniti
 	assert.NotNil(t, subresources.Status)
 }
 
-// CheckFields checks the types of fields, by their paths.
+// CheckFields checks that each field path has the given OpenAPI type.
 func CheckFields(t testing.TB, crd *apiextensionsv1.CustomResourceDefinition, types map[string]string) {
 	t.Helper()
 	fields := Fields(crd)
@@ -94,8 +92,8 @@ func CheckFields(t testing.TB, crd *apiextensionsv1.CustomResourceDefinition, ty
 	}
 }
 
-// Fields are the schemas of all fields by their paths, such as status.versions[].version; {} stands for the values of a
-// map. The whole has the empty path.
+// Fields returns the schema of every field, keyed by a path such as status.versions[].version. "{}" denotes the values
+// of a map, and "" is the root.
 func Fields(crd *apiextensionsv1.CustomResourceDefinition) map[string]apiextensionsv1.JSONSchemaProps {
 	fields := map[string]apiextensionsv1.JSONSchemaProps{}
 	collect("", *crd.Spec.Versions[0].Schema.OpenAPIV3Schema, fields)
@@ -115,7 +113,7 @@ func collect(path string, schema apiextensionsv1.JSONSchemaProps, into map[strin
 	}
 }
 
-// Defaults are the values that the API server fills in, as JSON by the paths of their fields.
+// Defaults returns the schema's default values as JSON, keyed by field path.
 func Defaults(crd *apiextensionsv1.CustomResourceDefinition) map[string]string {
 	defaults := map[string]string{}
 	for path, field := range Fields(crd) {

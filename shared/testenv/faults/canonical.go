@@ -18,7 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/apply"
 )
 
-// final is the world's objects as text: sorted, without what differs between any two runs.
+// finalObjects returns the environment's objects as sorted YAML, without the fields that differ between runs.
 func (s Scenario) final(ctx context.Context, world Environment) (string, error) {
 	management, err := s.dump(ctx, world.Management, s.Kinds, client.InNamespace(world.Namespace))
 	if err != nil {
@@ -46,7 +46,7 @@ func (s Scenario) dump(
 	for _, kind := range kinds {
 		list, ok := kind.DeepCopyObject().(client.ObjectList)
 		if !ok {
-			return nil, fmt.Errorf("copying %T: the copy is no list", kind)
+			return nil, fmt.Errorf("copying %T: the copy is not a list", kind)
 		}
 		if err := c.List(ctx, list, opts...); err != nil {
 			return nil, fmt.Errorf("listing final objects: %w", err)
@@ -91,8 +91,8 @@ func (s Scenario) canonical(c client.Client, item runtime.Object) (string, error
 	return string(text), nil
 }
 
-// scrub removes what no two runs share. A generation is only told to be observed or not: how often a spec was written
-// on the way does not matter.
+// scrub removes the fields that differ between runs. It reduces observedGeneration to whether it is current, because
+// the number of spec updates does not matter.
 func scrub(value any, generation int64) {
 	switch v := value.(type) {
 	case map[string]any:
@@ -116,7 +116,7 @@ func scrub(value any, generation int64) {
 	}
 }
 
-// dropHashes removes the hashes of applied objects: they cover the owner's UID.
+// dropHashes removes the apply hash annotations, which depend on the owner's UID.
 func dropHashes(object *unstructured.Unstructured) {
 	annotations := object.GetAnnotations()
 	for key := range annotations {
@@ -130,7 +130,7 @@ func dropHashes(object *unstructured.Unstructured) {
 	object.SetAnnotations(annotations)
 }
 
-// dropAllocations removes the addresses and ports that an API server gives out.
+// dropAllocations removes the IP addresses and ports that the API server allocates.
 func dropAllocations(service *unstructured.Unstructured) {
 	for _, field := range []string{"clusterIP", "clusterIPs", "healthCheckNodePort"} {
 		unstructured.RemoveNestedField(service.Object, "spec", field)

@@ -1,18 +1,19 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package faults proves that a controller ends in the same state whatever goes wrong once on the way.
+// Package faults verifies that a controller converges to the same state after any single fault.
 //
-// A scenario is a fresh world, a manager that reconciles it pass by pass, and optionally the outside world that moves
-// between passes. A first, undisturbed run counts the calls. Then, for every k, the scenario is run again with one fault:
+// A scenario consists of an environment, a manager that reconciles it, and optionally other actors that run between
+// reconciles. A baseline run without faults counts the API calls. The scenario is then repeated for every k with one of
+// these faults:
 //
 //	the k-th write fails                               (FailWrite)
-//	the k-th write is done but its answer is lost      (LoseResponse)
+//	the k-th write succeeds but its response is lost   (LoseResponse)
 //	the manager is killed before the k-th write        (KillBefore)
 //	the manager is killed after the k-th write         (KillAfter)
-//	the k-th read shows everything one version old     (StaleRead)
+//	the k-th read returns the previous versions        (StaleRead)
 //
-// The final objects of every run must equal those of the first. What may differ between any two runs (UIDs, versions,
-// times, allocated addresses) is left out; what is random by design is left out by the scenario.
+// The final objects of every run must equal those of the baseline. UIDs, resource versions, timestamps and allocated
+// addresses are ignored. Scenario.Normalize removes other random values.
 package faults
 
 import (
@@ -30,23 +31,23 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
-// Pass is one reconcile of every object by a running manager. An error is repeated, as the work queue would.
+// Reconcile reconciles every object once. It is retried after an error, as in a work queue.
 type Reconcile func(ctx context.Context) error
 
-// World is the API servers of one run. Every run gets a new one.
+// Environment contains the clusters of one run.
 type Environment struct {
-	// Management is the management cluster, undisturbed.
+	// Management is a client for the management cluster, without faults.
 	Management client.WithWatch
-	// Namespace is where the scenario takes place.
+	// Namespace is the scenario's namespace.
 	Namespace string
-	// Workload is the workload cluster, undisturbed; nil when the scenario has none. All of its namespaces count, so it
-	// must not be shared between runs: a fake client does.
+	// Workload is an optional client for the workload cluster, without faults. All of its namespaces are compared, so runs
+	// must not share it. A fake client is sufficient.
 	Workload client.WithWatch
 }
 
-// Clients are what a manager gets. All of them stop answering when the manager is killed.
+// Clients contains the clients for the manager under test. All requests fail after the manager is killed.
 type Clients struct {
-	// Namespace is where the scenario takes place.
+	// Namespace is the scenario's namespace.
 	Namespace string
 	// Management is the management cluster; reads may be one version old.
 	Management client.WithWatch
@@ -58,24 +59,24 @@ type Clients struct {
 	WorkloadLive client.Reader
 }
 
-// Scenario is what is repeated.
+// Scenario describes a test that is repeated with each fault.
 type Scenario struct {
-	// NewWorld makes a world with its initial objects.
+	// NewEnvironment creates an environment with the initial objects.
 	NewEnvironment func(t testing.TB) Environment
-	// Start makes a manager that remembers nothing of an earlier one.
+	// Start creates a manager that shares no state with earlier managers.
 	Start func(t testing.TB, clients Clients) Reconcile
-	// Advance plays everybody else between two passes: kubelets, the infrastructure provider, the clock. It must do
-	// nothing once there is nothing to do. Optional.
+	// Advance, if set, simulates kubelets, the infrastructure provider and the clock between reconciles. It must
+	// eventually stop changing objects.
 	Advance func(ctx context.Context, world Environment) error
 	// Kinds are empty lists of the kinds whose final objects are compared.
 	Kinds []client.ObjectList
-	// WorkloadKinds are the same for the workload cluster.
+	// WorkloadKinds is like Kinds, for the workload cluster.
 	WorkloadKinds []client.ObjectList
-	// Normalise takes out of a final object what is random by design. Optional.
+	// Normalize, if set, removes random values from a final object.
 	Normalize func(object *unstructured.Unstructured)
-	// Only matches the faults that happen, by names such as "KillAfter/07 create Job tiger". Optional: all do.
+	// Only, if set, selects faults by names such as "KillAfter/07 create Job tiger".
 	Only *regexp.Regexp
-	// MaxPasses bounds a run; 0 means 60. A run that has not settled by then has failed.
+	// MaxReconciles is the number of reconciles within which a run must converge. Defaults to 60.
 	MaxReconciles int
 }
 
@@ -84,27 +85,27 @@ type Mode string
 
 // The kinds of faults.
 const (
-	// FailWrite lets one write fail without effect.
+	// FailWrite fails one write without performing it.
 	FailWrite Mode = "FailWrite"
-	// LoseResponse does one write and reports a timeout.
+	// LoseResponse performs one write and returns a timeout.
 	LoseResponse Mode = "LoseResponse"
-	// KillBefore ends the manager before one write.
+	// KillBefore kills the manager before one write.
 	KillBefore Mode = "KillBefore"
-	// KillAfter ends the manager after one write; it never sees the answer.
+	// KillAfter kills the manager after one write, before it receives the response.
 	KillAfter Mode = "KillAfter"
-	// StaleRead answers one read from the cache with the versions before the last ones.
+	// StaleRead returns the previous version of each object for one cached read.
 	StaleRead Mode = "StaleRead"
 )
 
-// Run runs the scenario undisturbed and then once per fault, as subtests named by mode and call. It injects a
+// Run runs the baseline and then one subtest per fault, named by mode and call. It injects a
 // fixed sample of the faults unless [exhaustive.Enabled] is true.
 func Run(t *testing.T, scenario Scenario) {
 	t.Helper()
 	calm := scenario.run(t, plan{})
 	if calm.problem != "" {
-		t.Fatalf("undisturbed: %s", calm.problem)
+		t.Fatalf("baseline: %s", calm.problem)
 	}
-	t.Logf("%d writes, %d reads (%d of them can be stale), %d passes",
+	t.Logf("%d writes, %d reads (%d of them can be stale), %d reconciles",
 		len(calm.writes), calm.reads, len(calm.stale), calm.passes)
 	plans := slices.DeleteFunc(calm.plans(), func(p plan) bool {
 		return scenario.Only != nil && !scenario.Only.MatchString(p.name(calm))
@@ -121,13 +122,13 @@ func Run(t *testing.T, scenario Scenario) {
 	}
 }
 
-// plan is the one fault of a run; the zero plan has none.
+// plan is the fault to inject in a run. The zero value injects none.
 type plan struct {
 	mode Mode
 	call int
 }
 
-// outcome is what a run has shown.
+// outcome is the result of a run.
 type outcome struct {
 	objects string
 	writes  []string
@@ -137,7 +138,7 @@ type outcome struct {
 	problem string
 }
 
-// plans are all faults that make a difference to an undisturbed run.
+// plans returns every fault that can affect the calls of this run.
 func (o outcome) plans() []plan {
 	var plans []plan
 	for _, mode := range []Mode{FailWrite, LoseResponse, KillBefore, KillAfter} {
@@ -177,7 +178,7 @@ func (p plan) name(calm outcome) string {
 	return fmt.Sprintf("%s/%02d %s", p.mode, p.call, calm.writes[p.call-1])
 }
 
-// compare runs the scenario with a fault and says how its end differs from the calm one; empty when it does not.
+// compare runs the scenario with a fault and returns the difference from the baseline, or "" if there is none.
 func (s Scenario) compare(t testing.TB, p plan, calm outcome) string {
 	t.Helper()
 	got := s.run(t, p)
@@ -185,18 +186,19 @@ func (s Scenario) compare(t testing.TB, p plan, calm outcome) string {
 		return got.problem
 	}
 	if diff := cmp.Diff(calm.objects, got.objects); diff != "" {
-		return "the final objects differ (-undisturbed +with the fault):\n" + diff
+		return "the final objects differ (-baseline +with the fault):\n" + diff
 	}
 	return ""
 }
 
 const (
 	defaultMaxPasses = 60
-	// quietPasses without any write are taken as the end: the pass after a stale read shows whether it was one.
+	// A run has converged after idleReconciles reconciles without a change. One is not enough, because it may have read
+	// stale data.
 	quietPasses = 2
 )
 
-// run plays the scenario to its end.
+// run runs the scenario until it converges.
 func (s Scenario) run(t testing.TB, p plan) outcome {
 	t.Helper()
 	ctx := t.Context()
@@ -236,7 +238,7 @@ func (s Scenario) settle(ctx context.Context, inject *injector, outside Environm
 		}
 		if s.Advance != nil {
 			if err := s.Advance(ctx, outside); err != nil {
-				return n, fmt.Errorf("advancing the outside world: %w", err)
+				return n, fmt.Errorf("running Advance: %w", err)
 			}
 		}
 		quiet++
@@ -247,10 +249,10 @@ func (s Scenario) settle(ctx context.Context, inject *injector, outside Environm
 			return n, nil
 		}
 	}
-	return maxPasses, fmt.Errorf("not settled after %d passes; the last pass answered: %w", maxPasses, lastOr(last))
+	return maxPasses, fmt.Errorf("did not converge after %d reconciles; last result: %w", maxPasses, lastOr(last))
 }
 
-var errNone = errors.New("no error, but it writes every time")
+var errNone = errors.New("no error, but every reconcile writes")
 
 func lastOr(err error) error {
 	if err == nil {

@@ -13,10 +13,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 )
 
-// errKilled is what a killed manager sees of every call; it never acts on it, as it is dropped after the pass.
+// errKilled is returned for every call of a killed manager, which is discarded after the current reconcile.
 var errKilled = errors.New("the manager is killed")
 
-// injector counts the calls of a manager and disturbs one of them. It is used by one goroutine at a time.
+// injector counts a manager's API calls and injects a fault into one of them. It is not safe for concurrent use.
 type injector struct {
 	plan    plan
 	dead    bool
@@ -31,7 +31,7 @@ func newInjector(p plan) *injector {
 	return &injector{plan: p, stale: map[int]string{}, past: past{}}
 }
 
-// revive lets the next manager live; the fault has happened.
+// restart lets the next manager run without faults.
 func (i *injector) revive() {
 	i.dead = false
 	i.plan = plan{}
@@ -47,7 +47,7 @@ func (i *injector) clients(world Environment) Clients {
 	}
 }
 
-// disturbed is the manager's own client.
+// faulty returns the client into which faults are injected.
 func (i *injector) disturbed(s server, c client.WithWatch) client.WithWatch {
 	if c == nil {
 		return nil
@@ -67,7 +67,7 @@ func (i *injector) disturbed(s server, c client.WithWatch) client.WithWatch {
 	return interceptor.NewClient(c, funcs)
 }
 
-// recorded is the outside world's client: nothing is disturbed, but its writes make versions old.
+// recorded returns the client for Scenario.Advance. It injects no faults but records previous versions for stale reads.
 func (i *injector) recorded(s server, c client.WithWatch) client.WithWatch {
 	if c == nil {
 		return nil
@@ -75,7 +75,7 @@ func (i *injector) recorded(s server, c client.WithWatch) client.WithWatch {
 	return interceptor.NewClient(c, s.writing(i.record))
 }
 
-// live reads without a cache: never stale, but dead with the manager.
+// live returns a reader that is never stale, but fails after the manager is killed.
 func (i *injector) live(c client.WithWatch) client.Reader {
 	if c == nil {
 		return nil
@@ -98,7 +98,7 @@ func (i *injector) live(c client.WithWatch) client.Reader {
 	})
 }
 
-// call is one write, not done yet.
+// call is a pending write.
 type call struct {
 	verb   string
 	object identity
@@ -108,7 +108,7 @@ type call struct {
 	created client.Object
 }
 
-// write does a write of the manager, disturbed when it is the one that is planned.
+// write performs a manager's write and injects the fault if it is planned for this call.
 func (i *injector) write(ctx context.Context, c call) error {
 	if i.dead {
 		return errKilled
@@ -120,7 +120,7 @@ func (i *injector) write(ctx context.Context, c call) error {
 	}
 	switch mode {
 	case FailWrite:
-		return apierrors.NewServiceUnavailable("injected fault: not done")
+		return apierrors.NewServiceUnavailable("injected fault: the write failed")
 	case KillBefore:
 		i.dead = true
 		return errKilled
@@ -132,13 +132,13 @@ func (i *injector) write(ctx context.Context, c call) error {
 		if err := i.record(ctx, c); err != nil {
 			return err
 		}
-		return apierrors.NewTimeoutError("injected fault: done, but the answer is lost", 0)
+		return apierrors.NewTimeoutError("injected fault: the write succeeded, but the response was lost", 0)
 	default:
 		return i.record(ctx, c)
 	}
 }
 
-// record does a write and keeps the version before it.
+// record performs a write and saves the previous version of the object.
 func (i *injector) record(ctx context.Context, c call) error {
 	before, err := read(ctx, c.client, c.object)
 	if err != nil {
@@ -149,7 +149,7 @@ func (i *injector) record(ctx context.Context, c call) error {
 	}
 	written := c.object
 	if c.created != nil {
-		written = c.object.server.identify(c.client, c.created) // Only now it is known which name the server has generated.
+		written = c.object.server.identify(c.client, c.created) // A generated name is known only after the write.
 	}
 	after, err := read(ctx, c.client, written)
 	if err != nil {
@@ -201,7 +201,7 @@ func (i *injector) list(list client.ObjectList, do func() error, rewind func() (
 
 func (i *injector) isStale() bool { return i.plan.mode == StaleRead && i.plan.call == i.reads }
 
-// writing are the write methods of a client as calls.
+// interceptWrites returns interceptors that pass each write to the given function.
 func (s server) writing(write func(context.Context, call) error) interceptor.Funcs {
 	return interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {

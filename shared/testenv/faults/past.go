@@ -18,7 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/apiutil"
 )
 
-// server tells the API servers of a world apart.
+// server identifies one of an environment's API servers.
 type server string
 
 const (
@@ -26,14 +26,14 @@ const (
 	workload   server = "workload"
 )
 
-// identity is an object of one API server, whatever happens to it.
+// identity identifies an object by server, kind and name.
 type identity struct {
 	server server
 	gvk    schema.GroupVersionKind
 	key    client.ObjectKey
 }
 
-// String is "<Kind> <name>", for the workload cluster with its name.
+// String returns "<kind> <name>", followed by " in workload" for the workload cluster.
 func (i identity) String() string {
 	if i.server == workload {
 		return fmt.Sprintf("%s %s in %s", i.gvk.Kind, i.key.Name, i.server)
@@ -58,7 +58,7 @@ func (s server) identify(c client.Client, object client.Object) identity {
 	return identity{server: s, gvk: gvk, key: client.ObjectKey{Namespace: object.GetNamespace(), Name: name}}
 }
 
-// identifyApplied reads the identity out of an apply configuration, which has it as plain fields.
+// identifyApplied returns the identity of the object in an apply configuration.
 func (s server) identifyApplied(applied runtime.ApplyConfiguration) identity {
 	fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(applied)
 	if err != nil {
@@ -71,10 +71,10 @@ func (s server) identifyApplied(applied runtime.ApplyConfiguration) identity {
 	}
 }
 
-// past has, for every object that was written, the version before the last one; an empty object where there was none.
+// previousVersions contains each object's state before its last write. The state is empty if that write created it.
 type past map[identity]unstructured.Unstructured
 
-// read returns the live object; an empty one when there is none.
+// read returns the live object, or an empty object if it does not exist.
 func read(ctx context.Context, c client.Reader, id identity) (unstructured.Unstructured, error) {
 	object := unstructured.Unstructured{}
 	object.SetGroupVersionKind(id.gvk)
@@ -88,7 +88,7 @@ func read(ctx context.Context, c client.Reader, id identity) (unstructured.Unstr
 	return object, nil
 }
 
-// rewind is what the list would have been one version earlier; nil when that is the same.
+// rewind returns the list's items in their previous versions, or nil if no object of that kind has been written.
 func (p past) rewind(
 	s server, c client.Client, list client.ObjectList, opts []client.ListOption,
 ) ([]runtime.Object, error) {
@@ -106,7 +106,7 @@ func (p past) rewind(
 	err = meta.EachListItem(list, func(item runtime.Object) error {
 		object, ok := item.(client.Object)
 		if !ok {
-			return fmt.Errorf("%T has items that are no objects", list)
+			return fmt.Errorf("%T has items that are not objects", list)
 		}
 		id := identity{server: s, gvk: gvk, key: client.ObjectKeyFromObject(object)}
 		if _, known := p[id]; !known {
@@ -150,7 +150,7 @@ func matches(object *unstructured.Unstructured, options *client.ListOptions) boo
 	return options.LabelSelector == nil || options.LabelSelector.Matches(labels.Set(object.GetLabels()))
 }
 
-// fill puts an old version into the object that a caller reads into.
+// fill copies an old version into a typed or unstructured object.
 func fill(object client.Object, old unstructured.Unstructured) error {
 	if target, ok := object.(*unstructured.Unstructured); ok {
 		old.DeepCopyInto(target)

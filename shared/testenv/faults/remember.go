@@ -15,8 +15,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 )
 
-// Remembering answers a read with a copy of its last answer until an object of that kind is written. It is for a fake client,
-// which encodes and decodes all that it returns; nobody may write to that one in another way.
+// CacheReads caches each read until an object of the same kind is written. It speeds up a fake client, which encodes
+// and decodes every response. All writes must go through the returned client.
 func CacheReads(c client.WithWatch) client.WithWatch {
 	m := &memory{answers: map[string]map[string]runtime.Object{}}
 	funcs := management.writing(func(_ context.Context, write call) error {
@@ -46,7 +46,7 @@ func CacheReads(c client.WithWatch) client.WithWatch {
 	return interceptor.NewClient(c, funcs)
 }
 
-// memory has answers by kind and question.
+// readCache stores responses by kind and request.
 type memory struct {
 	mutex   sync.Mutex
 	answers map[string]map[string]runtime.Object

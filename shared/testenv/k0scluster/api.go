@@ -24,14 +24,14 @@ import (
 	"sigs.k8s.io/yaml"
 )
 
-// served is a kind that a Front serves.
+// servedKind is a kind that a Server serves.
 type served struct {
 	schema.GroupVersionKind
 
 	namespaced bool
 }
 
-// servedKinds are those that managers read or write.
+// servedKinds returns the kinds that the managers use.
 func servedKinds() []served {
 	v1 := schema.GroupVersion{Version: "v1"}
 	return []served{
@@ -52,7 +52,7 @@ func servedKinds() []served {
 
 func (s served) plural() string { return strings.ToLower(s.Kind) + "s" }
 
-// base is the path of its group and version.
+// base returns the URL path of the group and version.
 func (s served) base() string {
 	if s.Group == "" {
 		return "/api/" + s.Version
@@ -60,7 +60,7 @@ func (s served) base() string {
 	return "/apis/" + s.Group + "/" + s.Version
 }
 
-// collections are the paths of its lists, the one that its objects are below last.
+// collections returns the URL paths for listing. The last one is also the prefix for individual objects.
 func (s served) collections() []string {
 	all := s.base() + "/" + s.plural()
 	if !s.namespaced {
@@ -98,7 +98,7 @@ func (f *Server) routes() http.Handler {
 	return mux
 }
 
-// discover serves what there is.
+// serveDiscovery registers the discovery endpoints.
 func discover(mux *http.ServeMux) {
 	groups := &metav1.APIGroupList{TypeMeta: metav1.TypeMeta{Kind: "APIGroupList", APIVersion: "v1"}}
 	resources := map[string]*metav1.APIResourceList{}
@@ -127,7 +127,7 @@ func discover(mux *http.ServeMux) {
 	}
 }
 
-// answer writes a value, or an error as an API server does.
+// respond writes value as JSON, or err as a Status.
 func answer(w http.ResponseWriter, value any, err error) {
 	code := http.StatusOK
 	if err != nil {
@@ -141,7 +141,7 @@ func answer(w http.ResponseWriter, value any, err error) {
 	w.Header().Set("Content-Type", "application/json")
 	w.WriteHeader(code)
 	if err := json.NewEncoder(w).Encode(value); err != nil {
-		panic(http.ErrAbortHandler) // Who asked has gone.
+		panic(http.ErrAbortHandler) // The client disconnected.
 	}
 }
 
@@ -167,7 +167,7 @@ func (f *Server) listOrWatch(kind served) http.HandlerFunc {
 	}
 }
 
-// list leaves out selectors of fields, which need an index in memory: what is selected so is all there is.
+// list ignores field selectors, because the fake client would need an index and all objects in these tests match.
 func (f *Server) list(kind served, r *http.Request) (*unstructured.UnstructuredList, error) {
 	selector, err := labels.Parse(r.URL.Query().Get("labelSelector"))
 	if err != nil {
@@ -190,7 +190,7 @@ func metadataOnly(list *unstructured.UnstructuredList) {
 	}
 }
 
-// watch sends everything that is there, that this was all, and then what changes.
+// watch sends the existing objects, the bookmark that ends the initial events, and then all changes.
 func (f *Server) watch(kind served, w http.ResponseWriter, r *http.Request) {
 	workload, ok := f.options.Workload.(client.WithWatch)
 	if !ok {
@@ -220,7 +220,7 @@ func (f *Server) watch(kind served, w http.ResponseWriter, r *http.Request) {
 	stream.follow(r.Context(), changes)
 }
 
-// stream is the answer to a watch.
+// stream is the response to a watch request.
 type stream struct {
 	events *json.Encoder
 	*http.ResponseController
@@ -228,7 +228,7 @@ type stream struct {
 
 func (s stream) send(event watch.EventType, object any) {
 	if err := errors.Join(s.events.Encode(map[string]any{"type": event, "object": object}), s.Flush()); err != nil {
-		panic(http.ErrAbortHandler) // Who watched has gone.
+		panic(http.ErrAbortHandler) // The client disconnected.
 	}
 }
 
@@ -274,7 +274,7 @@ func (f *Server) change(r *http.Request, object *unstructured.Unstructured) erro
 		client.ForceOwnership)
 }
 
-// accept is k0s, which has taken its configuration.
+// accept creates the Event with which k0s reports that it reconciled the ClusterConfig.
 func (f *Server) accept(ctx context.Context) error {
 	at := metav1.NewTime(time.Now())
 	return f.options.Workload.Create(ctx, &corev1.Event{

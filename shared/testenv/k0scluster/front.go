@@ -25,21 +25,21 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Options say what a Front serves.
+// Options configures a Server.
 type Options struct {
 	// Management is the management cluster, which has the cluster's CA.
 	Management client.Reader
 	// Cluster names the Cluster.
 	Cluster client.ObjectKey
-	// Workload is the workload cluster, from InMemory if it is to be watched.
+	// Workload stores the objects. It must come from InMemory to support watches.
 	Workload client.Client
 }
 
-// Front is the address of a workload cluster in memory: an API server as far as a manager asks one, so that a manager can
-// run with all its connections. It serves TLS by a certificate of the cluster's own CA, discovery, reads and watches of
-// the kinds that matter, and patches; who asks is not looked at. As k0s does, it takes every ClusterConfig and says so.
+// Server is a minimal API server for an in-memory workload cluster, so that a manager can use real connections. It
+// supports discovery, reads, watches and patches over TLS, with a certificate from the cluster CA. It does not
+// authenticate clients. It reports every ClusterConfig as reconciled.
 type Server struct {
-	// Address is where it listens.
+	// Address is the listening address.
 	Address netip.AddrPort
 
 	options Options
@@ -49,7 +49,7 @@ type Server struct {
 	issued *tls.Certificate
 }
 
-// Serve puts a Front before a workload cluster until the test ends. It answers once it is opened.
+// Serve runs a Server until the test ends. Requests fail until [Server.Open] is called with true.
 func Serve(t testing.TB, options Options) *Server {
 	t.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
@@ -60,7 +60,7 @@ func Serve(t testing.TB, options Options) *Server {
 	server := &http.Server{
 		Handler: front.whileOpen(front.routes()), ReadHeaderTimeout: time.Minute,
 		TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: front.certificate},
-		ErrorLog:  log.New(io.Discard, "", 0), // Connections that break are part of the play.
+		ErrorLog:  log.New(io.Discard, "", 0), // Tests abort connections on purpose.
 	}
 	ended := make(chan struct{})
 	go func() {
@@ -74,15 +74,15 @@ func Serve(t testing.TB, options Options) *Server {
 	return front
 }
 
-// Open lets it answer, or break every connection.
+// Open sets whether the server responds to requests or aborts them.
 func (f *Server) Open(answers bool) { f.open.Store(answers) }
 
-// Endpoint is the address as the Cluster has it.
+// Endpoint returns the address for the Cluster's spec.controlPlaneEndpoint.
 func (f *Server) Endpoint() clusterv1.APIEndpoint {
 	return clusterv1.APIEndpoint{Host: f.Address.Addr().String(), Port: int32(f.Address.Port())}
 }
 
-// whileOpen breaks the connection while no API server works.
+// whileOpen aborts requests unless the server is open.
 func (f *Server) whileOpen(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		if !f.open.Load() {
@@ -92,7 +92,7 @@ func (f *Server) whileOpen(next http.Handler) http.Handler {
 	})
 }
 
-// certificate is issued at the first connection: the CA is made after the endpoint is known.
+// certificate issues the serving certificate on first use, because the CA is created after the endpoint is known.
 func (f *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()

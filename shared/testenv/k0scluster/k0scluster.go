@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package k0scluster is a k0s cluster in memory, as far as managers look at workload clusters, with an address of its own if
-// it needs one. Tests and benchmarks can have hundreds of them.
+// Package k0scluster simulates the parts of a k0s workload cluster that the managers use. It runs in memory, so tests
+// and benchmarks can create hundreds of clusters.
 package k0scluster
 
 import (
@@ -27,14 +27,13 @@ import (
 var (
 	// EtcdMemberKind is a member of etcd. It has no namespace.
 	EtcdMemberKind = schema.GroupVersionKind{Group: "etcd.k0sproject.io", Version: "v1beta1", Kind: "EtcdMember"}
-	// ControlNodeKind is a controller, for k0s's own updates. It has no namespace.
+	// ControlNodeKind represents a controller in k0s autopilot. It has no namespace.
 	ControlNodeKind = schema.GroupVersionKind{Group: "autopilot.k0sproject.io", Version: "v1beta2", Kind: "ControlNode"}
 	// ClusterConfigKind is the configuration that all controllers share.
 	ClusterConfigKind = schema.GroupVersionKind{Group: "k0s.k0sproject.io", Version: "v1beta1", Kind: "ClusterConfig"}
 )
 
-// InMemory is a workload cluster without an API server, for tests and benchmarks that need many. It validates nothing,
-// and only a Front lets it be watched.
+// InMemory returns a fake client for a workload cluster. It validates nothing. Use [Serve] to expose it to a manager.
 func InMemory() client.WithWatch {
 	shared := sharedInMemory()
 	return fake.NewClientBuilder().WithReturnManagedFields().WithScheme(shared.scheme).
@@ -44,14 +43,14 @@ func InMemory() client.WithWatch {
 		Build()
 }
 
-// inMemory is what workload clusters in memory have in common.
+// inMemory contains the data that all in-memory clusters share.
 type inMemory struct {
 	scheme     *runtime.Scheme
 	converters []managedfields.TypeConverter
 }
 
-// sharedInMemory is made once: it takes megabytes, and a fake client would make its own, and add kinds that it does not
-// know to a scheme that others read.
+// sharedInMemory is built once because it uses several megabytes. The k0s kinds are registered in advance, because a
+// fake client would otherwise add them to the scheme while other clients read it.
 var sharedInMemory = sync.OnceValue(func() inMemory {
 	known := kubernetes()
 	for _, kind := range []schema.GroupVersionKind{EtcdMemberKind, ControlNodeKind, ClusterConfigKind} {
@@ -60,14 +59,14 @@ var sharedInMemory = sync.OnceValue(func() inMemory {
 	}
 	return inMemory{
 		scheme: known,
-		// The first must not know what it cannot convert, so that the second is asked.
+		// The first converter's scheme must not contain the k0s kinds, so that they fall through to the second.
 		converters: []managedfields.TypeConverter{
 			applyconfigurations.NewTypeConverter(kubernetes()), managedfields.NewDeducedTypeConverter(),
 		},
 	}
 })
 
-// kubernetes is as little of Kubernetes as will do: a fake client goes through all kinds at every write.
+// minimalScheme returns only the required API groups, because a fake client iterates over all kinds on every write.
 func kubernetes() *runtime.Scheme {
 	known := runtime.NewScheme()
 	utilruntime.Must(corev1.AddToScheme(known))
@@ -75,7 +74,7 @@ func kubernetes() *runtime.Scheme {
 	return known
 }
 
-// List are the objects of a kind in the workload cluster.
+// List returns all objects of a kind.
 func List(ctx context.Context, c client.Reader, kind schema.GroupVersionKind) ([]unstructured.Unstructured, error) {
 	objects := &unstructured.UnstructuredList{}
 	objects.SetGroupVersionKind(kind.GroupVersion().WithKind(kind.Kind + "List"))
@@ -85,7 +84,7 @@ func List(ctx context.Context, c client.Reader, kind schema.GroupVersionKind) ([
 	return objects.Items, nil
 }
 
-// Empty is an object of a kind with nothing but its name.
+// Empty returns an object that has only a kind and a name.
 func Empty(kind schema.GroupVersionKind, name string) *unstructured.Unstructured {
 	named := &unstructured.Unstructured{Object: map[string]any{}}
 	named.SetGroupVersionKind(kind)

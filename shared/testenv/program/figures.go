@@ -8,13 +8,13 @@ import (
 	"testing"
 )
 
-// figure is what was measured, and the most that it may be.
+// measurement is a measured value and its upper limit.
 type figure struct {
 	name         string
 	value, limit float64
 }
 
-// info is a figure without a limit.
+// info returns a measurement without a limit.
 func info(name string, value float64) figure { return figure{name, value, math.Inf(1)} }
 
 func (f figure) String() string {
@@ -24,8 +24,8 @@ func (f figure) String() string {
 	return fmt.Sprintf("%s: %.2f, at most %.0f", f.name, f.value, f.limit)
 }
 
-// report gives out the figures of a benchmark, which fails when one is above its limit. Go leaves out those of a benchmark
-// that has failed, so they are logged then.
+// report reports the measurements and fails the benchmark if one exceeds its limit. It also logs them on failure,
+// because Go omits the metrics of a failed benchmark.
 func report(b *testing.B, figures []figure) {
 	b.Helper()
 	for _, f := range figures {

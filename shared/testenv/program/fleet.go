@@ -12,48 +12,49 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// Fleet is many clusters that a program looks after.
+// Fleet is a set of clusters that a manager reconciles in a benchmark.
 type Fleet interface {
-	// Create asks for all of them.
+	// Create creates all clusters.
 	Create(b *testing.B)
-	// Missing tells about one that is not as asked for yet; empty when all are.
+	// Missing describes a cluster that is not up to date, or returns "" if all are.
 	Missing(b *testing.B) string
-	// Touch makes the program look at each once more, and returns how many passes that takes at least.
+	// Touch triggers a reconcile of every cluster and returns the minimum number of reconciles to expect.
 	Touch(b *testing.B) int
 }
 
-// Limits are what a program may cost with a fleet.
+// Limits contains the resource budget of a manager for a fleet.
 type Limits struct {
-	// Controller is the one whose passes count.
+	// Controller is the name of the controller whose reconciles are measured.
 	Controller string
-	// P99 is in milliseconds, for 99 of 100 passes. The bound of a bucket of the metric gives an exact verdict.
+	// P99 limits the 99th percentile of the reconcile duration, in milliseconds. Use a histogram bucket boundary for an
+	// exact result.
 	P99 float64
-	// Unit is what writes are counted by, and Units how many of it there are.
+	// Unit names the unit for Writes, such as "cluster". Units is the number of units in the fleet.
 	Unit  string
 	Units int
-	// Writes is for one unit, from nothing to up to date and at rest. At rest there may be none.
+	// Writes limits the writes per unit from creation until the fleet is idle. An idle fleet must cause no writes.
 	Writes float64
-	// Memory is resident, in MiB.
+	// Memory limits the peak resident memory, in MiB.
 	Memory float64
-	// Round is longer than the pause between any two looks at the same cluster.
+	// Round must exceed the longest interval between two reconciles of a cluster.
 	Round time.Duration
 }
 
-// enough is how long a fleet may take after the last cluster was asked for.
+// fleetTimeout limits how long a fleet may take to converge after the last cluster is created.
 const enough = 20 * time.Minute
 
-// Measure lets a program bring up a fleet, leaves it alone then, and looks at each cluster once more. It reports
+// Measure creates a fleet, waits until it is idle, and triggers one more reconcile of each cluster. It reports:
 //
-//   - p99-ms: the 99th percentile of the passes of the controller, from the first cluster until all are at rest.
-//   - writes/<unit>: all requests of the program to the management cluster but reads, in that time.
-//   - idle-writes: such requests to any cluster in a round in which every cluster is looked at again.
-//   - rss-MiB: the highest resident memory of the program's process.
-//   - passes/<unit>, s-to-up-to-date, from when the last cluster was asked for, ms/write, how long the API server took for
-//     a write of anybody, and stolen-%, the share of the processors' time that the host of this machine spent on others:
-//     for information. They tell a slow program from a slow machine.
+//   - p99-ms: the 99th percentile of the reconcile duration until the fleet is idle.
+//   - writes/<unit>: the manager's writes to the management cluster in that period.
+//   - idle-writes: writes to any cluster while the idle fleet is reconciled again.
+//   - rss-MiB: the manager's peak resident memory.
+//
+// To distinguish a slow manager from a slow machine, it also reports reconciles/<unit>, s-to-up-to-date (after the last
+// cluster is created), ms/write (the API server's mean write latency) and stolen-% (CPU steal time).
 func (p *Program) Measure(b *testing.B, fleet Fleet, limits Limits) {
 	b.Helper()
-	defer debug.SetGCPercent(debug.SetGCPercent(400)) // What is played takes its time from the same cores.
+	defer debug.SetGCPercent(debug.SetGCPercent(400)) // The simulation shares CPUs with the manager.
 	before, server, host := p.Metrics(b), p.serverMetrics(b), processorsNow(b)
 	fleet.Create(b)
 	took := p.arrives(b, fleet, limits.Round)
@@ -63,7 +64,7 @@ func (p *Program) Measure(b *testing.B, fleet Fleet, limits Limits) {
 	units := float64(limits.Units)
 	figures := []figure{
 		info("s-to-up-to-date", took.Seconds()),
-		info("passes/"+limits.Unit, passes.count()/units),
+		info("reconciles/"+limits.Unit, passes.count()/units),
 		info("ms/write", serverNow.writeTime(server)),
 		info("stolen-%", processorsNow(b).stolenSince(host)),
 		{"p99-ms", passes.quantile(0.99) * 1000, limits.P99},
@@ -73,12 +74,12 @@ func (p *Program) Measure(b *testing.B, fleet Fleet, limits Limits) {
 	}
 	report(b, figures)
 	if b.Failed() {
-		b.Logf("passes by time:\n%s\nwritten by all:\n%s", passes, serverNow.written(server))
+		b.Logf("reconciles by duration:\n%s\nwrites by all clients:\n%s", passes, serverNow.written(server))
 	}
 }
 
-// arrives waits until every cluster is as asked for, tells how long that took, and waits until nothing was written for a
-// round.
+// waitUntilIdle waits until all clusters are up to date and a full round has no writes. It returns the time until the
+// clusters were up to date.
 func (p *Program) arrives(b *testing.B, fleet Fleet, round time.Duration) time.Duration {
 	b.Helper()
 	started := time.Now()
@@ -90,7 +91,7 @@ func (p *Program) arrives(b *testing.B, fleet Fleet, round time.Duration) time.D
 	}
 	took := time.Since(started)
 	for before := -1.0; before != p.Metrics(b).writes(""); {
-		require.Less(b, time.Since(started), enough, "it does not come to rest")
+		require.Less(b, time.Since(started), enough, "the manager should stop writing")
 		before = p.Metrics(b).writes("")
 		time.Sleep(round)
 	}
@@ -104,11 +105,11 @@ func (p *Program) idleWrites(b *testing.B, fleet Fleet, limits Limits) float64 {
 	time.Sleep(limits.Round)
 	now := p.Metrics(b)
 	looks := now.passes(limits.Controller).since(before.passes(limits.Controller)).count()
-	require.GreaterOrEqual(b, looks, float64(wanted), "every cluster was looked at")
+	require.GreaterOrEqual(b, looks, float64(wanted), "every cluster should be reconciled")
 	return now.writes("") - before.writes("")
 }
 
-// FleetSize is how many clusters a fleet has: what the environment variable FLEET_SIZE says, else usual.
+// FleetSize returns the value of the environment variable FLEET_SIZE, or defaultSize if it is unset.
 func FleetSize(b *testing.B, usual int) int {
 	b.Helper()
 	text, set := os.LookupEnv("FLEET_SIZE")

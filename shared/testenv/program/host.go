@@ -11,7 +11,7 @@ import (
 	"github.com/stretchr/testify/require"
 )
 
-// proc is what Linux tells of itself; false on another system.
+// proc opens /proc. It returns false on systems that do not have it.
 func proc(t testing.TB) (procfs.FS, bool) {
 	t.Helper()
 	tells, err := procfs.NewDefaultFS()
@@ -22,8 +22,7 @@ func proc(t testing.TB) (procfs.FS, bool) {
 	return tells, true
 }
 
-// memory is the most that the process of a program that was started has had resident, in MiB; 0 where the system does not
-// tell.
+// memory returns the peak resident memory of the process in MiB, or 0 if /proc is unavailable.
 func (p *Program) memory(t testing.TB) float64 {
 	t.Helper()
 	system, tells := proc(t)
@@ -38,10 +37,10 @@ func (p *Program) memory(t testing.TB) float64 {
 	return float64(status.VmHWM) / (1 << 20)
 }
 
-// processors is what the processors did since the system started, in seconds of one; nothing where it does not tell.
+// cpuTimes contains the CPU seconds since boot.
 type processors struct{ stolen, all float64 }
 
-// processorsNow reads it.
+// readCPUTimes returns the zero value if /proc is unavailable.
 func processorsNow(t testing.TB) processors {
 	t.Helper()
 	system, tells := proc(t)
@@ -57,7 +56,7 @@ func processorsNow(t testing.TB) processors {
 	}
 }
 
-// stolenSince is the share of the time, in percent, in which this system was ready to work and its host did something else.
+// stolenSince returns the percentage of CPU time that the hypervisor gave to other guests.
 func (p processors) stolenSince(before processors) float64 {
 	if p.all == before.all {
 		return 0

@@ -20,16 +20,16 @@ import (
 	"k8s.io/client-go/rest"
 )
 
-// Metrics are all metrics of a program at a moment, by name.
+// Metrics is the result of one scrape, keyed by metric name.
 type Metrics map[string]*dto.MetricFamily
 
-// Metrics are those of the program.
+// Metrics scrapes the manager.
 func (p *Program) Metrics(t testing.TB) Metrics {
 	t.Helper()
 	return scrape(t, http.DefaultClient, "http://"+p.metrics+"/metrics")
 }
 
-// serverMetrics are those of the API server.
+// serverMetrics scrapes the API server.
 func (p *Program) serverMetrics(t testing.TB) Metrics {
 	t.Helper()
 	administrator, err := rest.HTTPClientFor(p.environment.Config)
@@ -63,7 +63,7 @@ func parse(t testing.TB, text io.Reader) Metrics {
 	return metrics
 }
 
-// writes counts the requests of a program to one host, or to all, but reads.
+// writes returns the number of the manager's write requests to host, or to all hosts if host is empty.
 func (m Metrics) writes(host string) float64 {
 	sum := 0.0
 	for _, metric := range m["rest_client_requests_total"].GetMetric() {
@@ -75,14 +75,13 @@ func (m Metrics) writes(host string) float64 {
 	return sum
 }
 
-// writeVerbs are those of an API server's metrics.
+// writeVerbs returns the values of the API server's verb label that denote writes.
 func writeVerbs() []string { return []string{"APPLY", "DELETE", "PATCH", "POST", "PUT"} }
 
-// requests are those of one kind.
+// requests is the number and total duration of a group of requests.
 type requests struct{ count, seconds float64 }
 
-// writeTime is how long the API server whose metrics these are took for a write since before, whoever wrote, on average and
-// in milliseconds.
+// writeTime returns the API server's mean write latency since an earlier scrape, in milliseconds.
 func (m Metrics) writeTime(before Metrics) float64 {
 	all := requests{}
 	for _, w := range m.writtenSince(before) {
@@ -91,7 +90,7 @@ func (m Metrics) writeTime(before Metrics) float64 {
 	return 1000 * all.seconds / max(all.count, 1)
 }
 
-// written lists what was written to the API server whose metrics these are since before, whoever wrote.
+// written formats the API server's write counts since an earlier scrape.
 func (m Metrics) written(before Metrics) string {
 	var lines []string
 	for kind, w := range m.writtenSince(before) {
@@ -103,7 +102,7 @@ func (m Metrics) written(before Metrics) string {
 	return strings.Join(lines, "\n")
 }
 
-// writtenSince are the writes since before, by verb, resource and subresource.
+// writtenSince returns the writes since an earlier scrape, by verb, resource and subresource.
 func (m Metrics) writtenSince(before Metrics) map[string]requests {
 	kinds := map[string]requests{}
 	add := func(metrics Metrics, sign float64) {
@@ -122,7 +121,7 @@ func (m Metrics) writtenSince(before Metrics) map[string]requests {
 	return kinds
 }
 
-// passes are those of a controller since the program started, by how long they took.
+// reconciles returns the histogram of a controller's reconcile durations.
 func (m Metrics) passes(controller string) histogram {
 	counted := histogram{}
 	for _, metric := range m["controller_runtime_reconcile_time_seconds"].GetMetric() {
@@ -145,10 +144,10 @@ func labelsOf(metric *dto.Metric) map[string]string {
 	return labels
 }
 
-// histogram counts what took at most so many seconds; the last bound is infinite.
+// histogram maps upper bounds in seconds to cumulative counts. The last bound is +Inf.
 type histogram map[float64]float64
 
-// since is what has come since before.
+// since subtracts an earlier state of the histogram.
 func (h histogram) since(before histogram) histogram {
 	after := histogram{}
 	for bound, count := range h {
@@ -157,10 +156,10 @@ func (h histogram) since(before histogram) histogram {
 	return after
 }
 
-// count is the number of all.
+// count returns the total number of observations.
 func (h histogram) count() float64 { return h[math.Inf(1)] }
 
-// quantile is read off as Prometheus does: between two bounds, evenly; above the last one, that.
+// quantile interpolates linearly within a bucket, like Prometheus. The result is capped at the highest finite bound.
 func (h histogram) quantile(share float64) float64 {
 	rank, low, below := share*h.count(), 0.0, 0.0
 	for _, bound := range slices.Sorted(maps.Keys(h)) {

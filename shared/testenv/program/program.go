@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package program runs the program of a provider as its Deployment does, beside the API server of package testenv, and
-// measures it with a fleet of clusters.
+// Package program runs a provider's manager against the API server from package testenv, and benchmarks it with a fleet
+// of clusters.
 package program
 
 import (
@@ -23,10 +23,10 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// within is how long a program may take to answer: a busy machine is no reason to fail.
+// startTimeout is long so that tests do not fail on a busy machine.
 const within = time.Minute
 
-// Program is a provider's program with an administrator's access and addresses of its own.
+// Program is a provider's manager with an admin kubeconfig and its own ports.
 type Program struct {
 	provider        manager.Provider
 	environment     *testenv.Environment
@@ -36,7 +36,7 @@ type Program struct {
 	process         int
 }
 
-// New prepares a program. arguments are those that it needs beside what every manager of ours understands.
+// New prepares a manager without starting it. arguments contains the provider-specific flags.
 func New(
 	t testing.TB, environment *testenv.Environment, provider manager.Provider, arguments ...string,
 ) *Program {
@@ -55,15 +55,15 @@ func New(
 	}
 }
 
-// OwnedBy says whose the provider's kinds are.
+// OwnedBy sets the provider label on the provider's CRDs.
 func (p *Program) OwnedBy(t testing.TB, label string) {
 	t.Helper()
 	_, group, _ := strings.Cut(p.provider.CRDs[0].Name, ".")
 	p.environment.LabelCRDs(t, group, label)
 }
 
-// Run runs the program in this process, and returns what stops it and waits for its end. It sets an environment variable,
-// so no other test may run at the same time.
+// Run runs the manager in this process and returns a function that stops it and waits for it to exit. It sets an
+// environment variable, so the test cannot be parallel.
 func (p *Program) Run(t *testing.T, main func(ctx context.Context, arguments []string) error) (stop func()) {
 	t.Helper()
 	t.Setenv("KUBECONFIG", p.access)
@@ -76,8 +76,8 @@ func (p *Program) Run(t *testing.T, main func(ctx context.Context, arguments []s
 	}
 }
 
-// Start builds the program in a folder and runs it as a process of its own, with nothing else in its memory, until the
-// test ends.
+// Start builds the main package in dir and runs it until the test ends. It uses a separate process so that memory can
+// be measured.
 func (p *Program) Start(t testing.TB, folder string) {
 	t.Helper()
 	p.OwnedBy(t, p.provider.Label)
@@ -104,7 +104,7 @@ func (p *Program) Start(t testing.TB, folder string) {
 	p.WaitForStatus(t, "/readyz", http.StatusOK)
 }
 
-// Answers waits until /healthz or /readyz answers with a status.
+// WaitForStatus waits until /healthz or /readyz returns the given HTTP status.
 func (p *Program) WaitForStatus(t testing.TB, path string, status int) {
 	t.Helper()
 	question, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+p.health+path, http.NoBody)
@@ -116,7 +116,7 @@ func (p *Program) WaitForStatus(t testing.TB, path string, status int) {
 		}
 		defer func() { _ = response.Body.Close() }()
 		return response.StatusCode == status
-	}, within, 50*time.Millisecond, "%s does not answer %d", path, status)
+	}, within, 50*time.Millisecond, "%s did not return %d", path, status)
 }
 
 func freeAddress(t testing.TB) string {
@@ -127,7 +127,7 @@ func freeAddress(t testing.TB) string {
 	return listener.Addr().String()
 }
 
-// tail is the last part of a file.
+// tail returns the last 2 KiB of a file.
 func tail(t testing.TB, path string) []byte {
 	t.Helper()
 	const most = 2 << 10
