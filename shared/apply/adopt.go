@@ -23,14 +23,14 @@ func (a *Applier) Adopt(ctx context.Context, owner, object client.Object) error 
 		return fmt.Errorf("adopting %s: %w", a.name(object), err)
 	}
 	controller := metav1.GetControllerOf(object)
-	if controller != nil && isNow(*controller, gvk, owner) {
+	if controller != nil && isCurrentReference(*controller, gvk, owner) {
 		return nil
 	}
-	return a.reown(ctx, object, func(to client.Object) error {
+	return a.patchOwners(ctx, object, func(to client.Object) error {
 		to.SetOwnerReferences(slices.DeleteFunc(to.GetOwnerReferences(), func(ref metav1.OwnerReference) bool {
 			return ref.Kind == gvk.Kind && ref.Name == owner.GetName() && groupOf(ref) == gvk.Group
 		}))
-		return a.own(owner, to)
+		return a.setController(owner, to)
 	})
 }
 
@@ -42,11 +42,11 @@ func (a *Applier) AddOwner(ctx context.Context, owner, object client.Object) err
 		return fmt.Errorf("updating the owners of %s: %w", a.name(object), err)
 	}
 	if slices.ContainsFunc(object.GetOwnerReferences(), func(ref metav1.OwnerReference) bool {
-		return isNow(ref, gvk, owner)
+		return isCurrentReference(ref, gvk, owner)
 	}) {
 		return nil
 	}
-	return a.reown(ctx, object, func(to client.Object) error {
+	return a.patchOwners(ctx, object, func(to client.Object) error {
 		return controllerutil.SetOwnerReference(owner, to, a.client.Scheme())
 	})
 }
@@ -59,14 +59,14 @@ func (a *Applier) Disown(ctx context.Context, owner, object client.Object) error
 	if len(others) == len(object.GetOwnerReferences()) {
 		return nil
 	}
-	return a.reown(ctx, object, func(to client.Object) error {
+	return a.patchOwners(ctx, object, func(to client.Object) error {
 		to.SetOwnerReferences(others)
 		return nil
 	})
 }
 
 // patchOwners patches the owner references that change sets. It returns a conflict if object is stale.
-func (a *Applier) reown(ctx context.Context, object client.Object, change func(to client.Object) error) error {
+func (a *Applier) patchOwners(ctx context.Context, object client.Object, change func(to client.Object) error) error {
 	from, err := a.header(object, object)
 	if err != nil {
 		return err
@@ -80,12 +80,12 @@ func (a *Applier) reown(ctx context.Context, object client.Object, change func(t
 		return fmt.Errorf("updating the owners of %s: %w", a.name(object), err)
 	}
 	object.SetOwnerReferences(to.GetOwnerReferences())
-	follow(object, to)
+	copyVersion(object, to)
 	return nil
 }
 
 // isCurrentReference reports whether ref has the current UID and API version of owner.
-func isNow(ref metav1.OwnerReference, gvk schema.GroupVersionKind, owner client.Object) bool {
+func isCurrentReference(ref metav1.OwnerReference, gvk schema.GroupVersionKind, owner client.Object) bool {
 	return ref.UID == owner.GetUID() && ref.APIVersion == gvk.GroupVersion().String()
 }
 

@@ -18,7 +18,7 @@ import (
 
 func TestAdopt(t *testing.T) {
 	cluster := newCluster(t)
-	former := metav1.OwnerReference{
+	beforeRestore := metav1.OwnerReference{
 		APIVersion: "cluster.x-k8s.io/v1beta1",
 		Kind:       "Cluster",
 		Name:       cluster.Name,
@@ -26,49 +26,49 @@ func TestAdopt(t *testing.T) {
 		Controller: new(true),
 	}
 	other := metav1.OwnerReference{APIVersion: "v1", Kind: "ConfigMap", Name: "c", UID: "1"}
-	ours := metav1.OwnerReference{
+	clusterRef := metav1.OwnerReference{
 		APIVersion: clusterv1.GroupVersion.String(), Kind: "Cluster", Name: cluster.Name, UID: cluster.UID,
 		Controller: new(true), BlockOwnerDeletion: new(true),
 	}
-	outdated := ours
+	outdated := clusterRef
 	outdated.APIVersion = "cluster.x-k8s.io/v1alpha1"
-	namesake := metav1.OwnerReference{
+	otherGroup := metav1.OwnerReference{
 		APIVersion: "example.org/v1", Kind: "Cluster", Name: cluster.Name, UID: "2", Controller: new(true),
 	}
 	for name, test := range map[string]struct {
 		reason       string
 		before, want []metav1.OwnerReference
 		writes       int
-		taken        bool
+		alreadyOwned bool
 	}{
 		"Restored": {
 			reason: "the new UID replaces the old one",
-			before: []metav1.OwnerReference{former, other}, want: []metav1.OwnerReference{other, ours}, writes: 1,
+			before: []metav1.OwnerReference{beforeRestore, other}, want: []metav1.OwnerReference{other, clusterRef}, writes: 1,
 		},
 		"Orphan": {
-			reason: "nobody controls it", before: []metav1.OwnerReference{other},
-			want: []metav1.OwnerReference{other, ours}, writes: 1,
+			reason: "an object without a controller is adopted", before: []metav1.OwnerReference{other},
+			want: []metav1.OwnerReference{other, clusterRef}, writes: 1,
 		},
 		"OldVersion": {
 			reason: "the version in use replaces the old one",
-			before: []metav1.OwnerReference{outdated, other}, want: []metav1.OwnerReference{other, ours}, writes: 1,
+			before: []metav1.OwnerReference{outdated, other}, want: []metav1.OwnerReference{other, clusterRef}, writes: 1,
 		},
-		"Ours": {reason: "nothing is to be done", before: []metav1.OwnerReference{ours}, want: []metav1.OwnerReference{ours}},
-		"SomebodyElses": {
-			reason: "a kind of the same name in another group is another kind",
-			before: []metav1.OwnerReference{namesake}, want: []metav1.OwnerReference{namesake}, taken: true,
+		"AlreadyAdopted": {reason: "no change is needed", before: []metav1.OwnerReference{clusterRef}, want: []metav1.OwnerReference{clusterRef}},
+		"OtherController": {
+			reason: "an owner in another API group is a different owner",
+			before: []metav1.OwnerReference{otherGroup}, want: []metav1.OwnerReference{otherGroup}, alreadyOwned: true,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			applier, writes := counted()
+			applier, writes := countingApplier()
 			secret := testenv.Secret(cluster.Namespace, "", map[string]string{"k": "v"})
 			secret.GenerateName, secret.OwnerReferences = "adopted-", test.before
 			env.Create(t, secret)
 
 			err := applier.Adopt(t.Context(), cluster, secret)
-			var taken *controllerutil.AlreadyOwnedError
-			if test.taken {
-				require.ErrorAs(t, err, &taken, test.reason)
+			var alreadyOwned *controllerutil.AlreadyOwnedError
+			if test.alreadyOwned {
+				require.ErrorAs(t, err, &alreadyOwned, test.reason)
 			} else {
 				require.NoError(t, err, test.reason)
 			}
@@ -82,10 +82,9 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
-// TestDisown: an object outlives one owner, and keeps the others.
-func TestDisown(t *testing.T) {
+func TestDisown_KeepsOtherOwners(t *testing.T) {
 	cluster := newCluster(t)
-	applier, writes := counted()
+	applier, writes := countingApplier()
 	another := metav1.OwnerReference{APIVersion: "v1", Kind: "Secret", Name: "another", UID: "2"}
 	secret := testenv.Secret(cluster.Namespace, "", map[string]string{"k": "v"})
 	secret.GenerateName, secret.OwnerReferences = "disowned-", []metav1.OwnerReference{another}
@@ -99,27 +98,26 @@ func TestDisown(t *testing.T) {
 	assert.EqualValues(t, 2, writes.Load())
 }
 
-// TestAddOwner: an owner comes beside the others, and once.
 func TestAddOwner(t *testing.T) {
 	cluster := newCluster(t)
-	ours := metav1.OwnerReference{
+	clusterRef := metav1.OwnerReference{
 		APIVersion: clusterv1.GroupVersion.String(), Kind: "Cluster", Name: cluster.Name, UID: cluster.UID,
 	}
-	another := metav1.OwnerReference{APIVersion: ours.APIVersion, Kind: "Cluster", Name: "another", UID: "2"}
-	old, former := ours, ours
-	old.APIVersion, former.UID = "cluster.x-k8s.io/v1alpha1", "from-a-backup"
+	another := metav1.OwnerReference{APIVersion: clusterRef.APIVersion, Kind: "Cluster", Name: "another", UID: "2"}
+	old, beforeRestore := clusterRef, clusterRef
+	old.APIVersion, beforeRestore.UID = "cluster.x-k8s.io/v1alpha1", "from-a-backup"
 	for name, test := range map[string]struct {
 		before, want []metav1.OwnerReference
 		writes       int
 	}{
-		"None":       {want: []metav1.OwnerReference{ours}, writes: 1},
-		"Another":    {before: []metav1.OwnerReference{another}, want: []metav1.OwnerReference{another, ours}, writes: 1},
-		"OldVersion": {before: []metav1.OwnerReference{old, another}, want: []metav1.OwnerReference{ours, another}, writes: 1},
-		"Restored":   {before: []metav1.OwnerReference{former}, want: []metav1.OwnerReference{ours}, writes: 1},
-		"Ours":       {before: []metav1.OwnerReference{another, ours}, want: []metav1.OwnerReference{another, ours}},
+		"None":         {want: []metav1.OwnerReference{clusterRef}, writes: 1},
+		"Another":      {before: []metav1.OwnerReference{another}, want: []metav1.OwnerReference{another, clusterRef}, writes: 1},
+		"OldVersion":   {before: []metav1.OwnerReference{old, another}, want: []metav1.OwnerReference{clusterRef, another}, writes: 1},
+		"Restored":     {before: []metav1.OwnerReference{beforeRestore}, want: []metav1.OwnerReference{clusterRef}, writes: 1},
+		"AlreadyOwner": {before: []metav1.OwnerReference{another, clusterRef}, want: []metav1.OwnerReference{another, clusterRef}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			applier, writes := counted()
+			applier, writes := countingApplier()
 			secret := testenv.Secret(cluster.Namespace, "", nil)
 			secret.GenerateName, secret.OwnerReferences = "owned-", test.before
 			env.Create(t, secret)
@@ -135,9 +133,9 @@ func TestAddOwner(t *testing.T) {
 	}
 }
 
-// TestAdoptIsBoundToWhatWasRead: whoever changed the object meanwhile may have adopted it.
-func TestAdoptIsBoundToWhatWasRead(t *testing.T) {
-	applier, _ := counted()
+// Another controller may have adopted the object since it was read.
+func TestAdopt_ConflictsWithNewerObject(t *testing.T) {
+	applier, _ := countingApplier()
 	cluster := newCluster(t)
 	secret := testenv.Secret(cluster.Namespace, "stale", nil)
 	env.Create(t, secret)
@@ -148,8 +146,8 @@ func TestAdoptIsBoundToWhatWasRead(t *testing.T) {
 	assert.Empty(t, secret.OwnerReferences)
 }
 
-func TestAdoptNeedsAKnownOwner(t *testing.T) {
-	applier, _ := counted()
+func TestAdopt_RejectsUnknownOwnerKind(t *testing.T) {
+	applier, _ := countingApplier()
 	type unknown struct{ corev1.Secret }
 	require.ErrorContains(t, applier.Adopt(t.Context(), &unknown{}, testenv.Secret("ns", "s", nil)), "adopting Secret s")
 }

@@ -58,6 +58,6 @@ func (a *Applier) patchAnnotations(ctx context.Context, object client.Object, an
 		return fmt.Errorf("patching annotations of %s: %w", a.name(object), err)
 	}
 	object.SetAnnotations(annotations)
-	follow(object, to)
+	copyVersion(object, to)
 	return nil
 }

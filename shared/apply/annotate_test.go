@@ -14,14 +14,14 @@ import (
 
 const note = "k0smotron.io/note"
 
-func TestAnnotateWritesOnce(t *testing.T) {
-	applier, writes := counted()
+func TestAnnotate_WritesOnlyChanges(t *testing.T) {
+	applier, writes := countingApplier()
 	cluster := newCluster(t)
 	conditions.Set(cluster, "NotYet", conditions.False("Written", "kept in memory for the report"))
 
 	require.NoError(t, applier.Annotate(t.Context(), cluster, note, "a"))
 	require.NoError(t, applier.Annotate(t.Context(), cluster, note, "a"))
-	assert.EqualValues(t, 1, writes.Load(), "no difference, no request")
+	assert.EqualValues(t, 1, writes.Load(), "an unchanged value should cause no request")
 	assert.NotNil(t, conditions.Get(cluster, "NotYet"), "the unwritten status survives")
 	live := cluster.DeepCopy()
 	env.Get(t, live)
@@ -36,22 +36,22 @@ func TestAnnotateWritesOnce(t *testing.T) {
 	assert.Equal(t, map[string]string{"other": "b"}, live.Annotations)
 }
 
-func TestAnnotateConflictsWithANewerObject(t *testing.T) {
-	applier, _ := counted()
+func TestAnnotate_ConflictsWithNewerObject(t *testing.T) {
+	applier, _ := countingApplier()
 	cluster := newCluster(t)
 	stale := cluster.DeepCopy()
 	require.NoError(t, applier.Annotate(t.Context(), cluster, note, "a"))
 
 	assert.True(t, apierrors.IsConflict(applier.Annotate(t.Context(), stale, note, "b")))
-	assert.Empty(t, stale.Annotations, "what was not written is not there")
+	assert.Empty(t, stale.Annotations, "a failed patch should not modify the object")
 }
 
-func TestAnnotationsOfWhatIsGone(t *testing.T) {
-	applier, _ := counted()
+func TestAnnotate_DeletedObject(t *testing.T) {
+	applier, _ := countingApplier()
 	cluster := newCluster(t)
 	require.NoError(t, applier.Annotate(t.Context(), cluster, note, "a"))
 	gone := cluster.DeepCopy()
 	require.NoError(t, env.Client.Delete(t.Context(), cluster))
 	require.NoError(t, applier.RemoveAnnotation(t.Context(), gone, note))
-	assert.Error(t, applier.Annotate(t.Context(), gone, note, "b"), "what is to be recorded must be there")
+	assert.Error(t, applier.Annotate(t.Context(), gone, note, "b"), "annotating a deleted object should fail")
 }

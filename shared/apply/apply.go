@@ -30,7 +30,7 @@ type Applier struct {
 	fieldOwner string
 	limit      *limit
 	// upToDate contains the keys of recent comparisons that found no difference.
-	same *lru.Cache
+	upToDate *lru.Cache
 	// lastWrites maps the UIDs of recently written objects to a lastWrite.
 	lastWrites *lru.Cache
 	observer   Observer
@@ -40,7 +40,7 @@ type Applier struct {
 // cache that contains those objects. The managers cache only Secrets and ConfigMaps that have the label
 // cluster.x-k8s.io/cluster-name.
 func New(c client.Client, fieldOwner string) *Applier {
-	return &Applier{client: c, fieldOwner: fieldOwner, same: lru.New(remembered), lastWrites: lru.New(remembered)}
+	return &Applier{client: c, fieldOwner: fieldOwner, upToDate: lru.New(cacheSize), lastWrites: lru.New(cacheSize)}
 }
 
 // Apply creates or updates the objects in order, with owner as their controller unless owner is nil. It skips nil
@@ -144,7 +144,7 @@ func (a *Applier) empty(like client.Object, gvk schema.GroupVersionKind) (client
 }
 
 // setController makes owner the controller of object, unless owner is nil.
-func (a *Applier) own(owner, object client.Object) error {
+func (a *Applier) setController(owner, object client.Object) error {
 	if isNil(owner) {
 		return nil
 	}

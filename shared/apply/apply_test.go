@@ -84,7 +84,7 @@ func statefulSet(ns string) *appsv1.StatefulSet {
 	}
 }
 
-// kinds has one object of every kind that our providers apply, as a builder makes it.
+// kinds returns a desired object for each kind that the providers apply.
 func kinds(ns string) map[string]client.Object {
 	return map[string]client.Object{
 		"Service":     service(ns),
@@ -133,30 +133,30 @@ func owner(t *testing.T, ns string) client.Object {
 	return cluster
 }
 
-func TestApplyWritesOnceAndThenNothing(t *testing.T) {
+func TestApply_SkipsUnchangedObjects(t *testing.T) {
 	ns := env.Namespace(t)
 	parent := owner(t, ns)
 	for name, object := range kinds(ns) {
 		t.Run(name, func(t *testing.T) {
-			applier, writes := counted()
+			applier, writes := countingApplier()
 			again := object.DeepCopyObject().(client.Object)
 
 			require.NoError(t, applier.Apply(t.Context(), parent, object))
 			require.EqualValues(t, 1, writes.Load())
-			require.NotEmpty(t, object.GetUID(), "the object holds the live state after it was written")
+			require.NotEmpty(t, object.GetUID(), "the object should contain the live state after a write")
 			version := object.GetResourceVersion()
 
 			require.NoError(t, applier.Apply(t.Context(), parent, again))
-			assert.EqualValues(t, 1, writes.Load(), "the second pass sends no write")
+			assert.EqualValues(t, 1, writes.Load(), "the second call should not write")
 			assert.Equal(t, version, again.GetResourceVersion())
-			assert.Equal(t, object.GetUID(), again.GetUID(), "the object holds the live state after it was skipped")
+			assert.Equal(t, object.GetUID(), again.GetUID(), "the object should contain the live state after a skipped write")
 			assert.True(t, metav1.IsControlledBy(again, parent))
 		})
 	}
 }
 
-func TestApplyReturnsWhatTheServerAllocated(t *testing.T) {
-	applier, _ := counted()
+func TestApply_ReturnsAllocatedFields(t *testing.T) {
+	applier, _ := countingApplier()
 	first := service(env.Namespace(t))
 	second := service(first.Namespace)
 
@@ -168,44 +168,44 @@ func TestApplyReturnsWhatTheServerAllocated(t *testing.T) {
 	assert.Equal(t, first.Spec, second.Spec)
 }
 
-func TestApplyRepairs(t *testing.T) {
+func TestApply_RevertsDrift(t *testing.T) {
 	cases := map[string]struct {
 		reason string
 		drift  func(*appsv1.StatefulSet)
 	}{
 		"ChangedImage": {
-			"a user's edit of a field of ours is undone",
+			"a manual change to a managed field is reverted",
 			func(s *appsv1.StatefulSet) { s.Spec.Template.Spec.Containers[0].Image = "other" },
 		},
 		"RemovedArgument": {
-			"lists without identity are compared as a whole",
+			"atomic lists must match exactly",
 			func(s *appsv1.StatefulSet) { s.Spec.Template.Spec.Containers[0].Args = []string{"controller"} },
 		},
 		"AddedArgument": {
-			"an extra argument changes what runs",
+			"an extra argument is drift",
 			func(s *appsv1.StatefulSet) {
 				c := &s.Spec.Template.Spec.Containers[0]
 				c.Args = append(c.Args, "--debug")
 			},
 		},
 		"RemovedEnv": {
-			"elements of merged lists must all be there",
+			"a merged list must contain every desired element",
 			func(s *appsv1.StatefulSet) { s.Spec.Template.Spec.Containers[0].Env = nil },
 		},
 		"RemovedLabel": {
-			"labels are found by caches and selectors",
+			"caches and selectors depend on labels",
 			func(s *appsv1.StatefulSet) { s.Labels = nil },
 		},
 		"RemovedOwner": {
-			"without an owner nobody collects the object",
+			"garbage collection depends on the owner reference",
 			func(s *appsv1.StatefulSet) { s.OwnerReferences = nil },
 		},
 		"RemovedHash": {
-			"without the hash removed fields could not be told",
+			"the hash is required to detect removed fields",
 			func(s *appsv1.StatefulSet) { s.Annotations = nil },
 		},
-		"ScaledByHand": {
-			"replicas are ours when we set them",
+		"ScaledManually": {
+			"replicas is managed if the desired object sets it",
 			func(s *appsv1.StatefulSet) { s.Spec.Replicas = new(int32(5)) },
 		},
 	}
@@ -213,7 +213,7 @@ func TestApplyRepairs(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ns := env.Namespace(t)
 			parent := owner(t, ns)
-			applier, writes := counted()
+			applier, writes := countingApplier()
 			applied := statefulSet(ns)
 			require.NoError(t, applier.Apply(t.Context(), parent, applied))
 			before := applied.DeepCopy()
@@ -232,29 +232,29 @@ func TestApplyRepairs(t *testing.T) {
 	}
 }
 
-func TestApplyLeavesOthersAlone(t *testing.T) {
+func TestApply_KeepsFieldsOfOtherOwners(t *testing.T) {
 	ns := env.Namespace(t)
-	applier, writes := counted()
+	applier, writes := countingApplier()
 	applied := statefulSet(ns)
 	require.NoError(t, applier.Apply(t.Context(), nil, applied))
-	applied.Labels["team"] = "theirs"
-	applied.Annotations["note"] = "theirs"
-	applied.Finalizers = []string{"example.com/theirs"}
+	applied.Labels["team"] = "other"
+	applied.Annotations["note"] = "other"
+	applied.Finalizers = []string{"example.com/other"}
 	applied.Spec.Template.Spec.Containers[0].Env = append(applied.Spec.Template.Spec.Containers[0].Env,
-		corev1.EnvVar{Name: "B", Value: "theirs"})
+		corev1.EnvVar{Name: "B", Value: "other"})
 	require.NoError(t, env.Client.Update(t.Context(), applied))
 
 	after := statefulSet(ns)
 	require.NoError(t, applier.Apply(t.Context(), nil, after))
 
-	assert.EqualValues(t, 1, writes.Load(), "fields of others are no drift")
-	assert.Equal(t, "theirs", after.Labels["team"])
+	assert.EqualValues(t, 1, writes.Load(), "fields of other owners are not drift")
+	assert.Equal(t, "other", after.Labels["team"])
 	assert.Len(t, after.Spec.Template.Spec.Containers[0].Env, 2)
 }
 
-func TestApplyRemovesFieldsThatAreNoLongerWanted(t *testing.T) {
+func TestApply_RemovesOmittedFields(t *testing.T) {
 	ns := env.Namespace(t)
-	applier, writes := counted()
+	applier, writes := countingApplier()
 	config := &corev1.ConfigMap{ObjectMeta: meta(ns, "c"), Data: map[string]string{"keep": "1", "drop": "2"}}
 	require.NoError(t, applier.Apply(t.Context(), nil, config))
 
@@ -265,22 +265,22 @@ func TestApplyRemovesFieldsThatAreNoLongerWanted(t *testing.T) {
 	assert.Equal(t, map[string]string{"keep": "1"}, without.Data)
 }
 
-func TestApplySkipsNil(t *testing.T) {
-	applier, writes := counted()
+func TestApply_SkipsNil(t *testing.T) {
+	applier, writes := countingApplier()
 	var typed *corev1.Service
 	require.NoError(t, applier.Apply(t.Context(), nil, typed, nil))
 	assert.Zero(t, writes.Load())
 }
 
-func TestApplyNeedsAKnownKind(t *testing.T) {
-	applier, _ := counted()
+func TestApply_RejectsUnknownKind(t *testing.T) {
+	applier, _ := countingApplier()
 	err := applier.Apply(t.Context(), nil, &unstructured.Unstructured{Object: map[string]any{}})
 	assert.ErrorContains(t, err, "applying")
 }
 
-func TestApplyRefusesAForeignController(t *testing.T) {
+func TestApply_RejectsOtherController(t *testing.T) {
 	ns := env.Namespace(t)
-	applier, writes := counted()
+	applier, writes := countingApplier()
 	config := &corev1.ConfigMap{ObjectMeta: meta(ns, "c")}
 	config.OwnerReferences = []metav1.OwnerReference{{
 		APIVersion: "v1", Kind: "ConfigMap", Name: "other", UID: "1", Controller: new(true),
@@ -290,9 +290,9 @@ func TestApplyRefusesAForeignController(t *testing.T) {
 	assert.Zero(t, writes.Load())
 }
 
-func TestSecretsDoNotLeakIntoMetadata(t *testing.T) {
+func TestApply_DoesNotLeakSecretDataIntoAnnotations(t *testing.T) {
 	ns := env.Namespace(t)
-	applier, _ := counted()
+	applier, _ := countingApplier()
 	secret := &corev1.Secret{ObjectMeta: meta(ns, "s"), StringData: map[string]string{"token": "hunter2hunter2"}}
 	require.NoError(t, applier.Apply(t.Context(), nil, secret))
 
@@ -303,7 +303,7 @@ func TestSecretsDoNotLeakIntoMetadata(t *testing.T) {
 	assert.Equal(t, "hunter2hunter2", string(secret.Data["token"]))
 }
 
-func TestTwoFieldOwnersShareAnObject(t *testing.T) {
+func TestApply_TwoFieldOwnersShareObject(t *testing.T) {
 	ns := env.Namespace(t)
 	one, two := apply.New(env.Client, "one"), apply.New(env.Client, "two")
 	spec := func() *corev1.ConfigMap {
@@ -318,7 +318,7 @@ func TestTwoFieldOwnersShareAnObject(t *testing.T) {
 	third := spec()
 	require.NoError(t, one.Apply(t.Context(), nil, third))
 
-	assert.Equal(t, second.ResourceVersion, third.ResourceVersion, "neither owner disturbs the other")
+	assert.Equal(t, second.ResourceVersion, third.ResourceVersion, "one owner's write should not cause a write by the other")
 	assert.Equal(t, "tiger", third.Labels["app"])
 	assert.Equal(t, "1", third.Data["a"])
 }

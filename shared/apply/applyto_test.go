@@ -15,34 +15,33 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// labels is what is applied to a Secret that somebody else has made.
+// labels returns a desired object that only sets a label on an existing Secret.
 func labels(live *corev1.Secret, value string) *corev1.Secret {
-	wanted := &corev1.Secret{}
-	wanted.Namespace, wanted.Name = live.Namespace, live.Name
-	wanted.Labels = map[string]string{"wished": value}
-	return wanted
+	desired := &corev1.Secret{}
+	desired.Namespace, desired.Name = live.Namespace, live.Name
+	desired.Labels = map[string]string{"applied": value}
+	return desired
 }
 
-func TestApplyTo(t *testing.T) {
-	applier, writes := counted()
+func TestApplyExisting(t *testing.T) {
+	applier, writes := countingApplier()
 	secret := testenv.Secret(newCluster(t).Namespace, "existing", map[string]string{"k": "v"})
 	env.Create(t, secret)
 	assert.False(t, applier.HasApplied(secret))
 	for _, value := range []string{"a", "a", "b"} {
 		require.NoError(t, applier.ApplyExisting(t.Context(), secret, labels(secret, value)))
 	}
-	assert.EqualValues(t, 2, writes.Load(), "no difference, no request")
+	assert.EqualValues(t, 2, writes.Load(), "an unchanged object should cause no request")
 	env.Get(t, secret)
 	assert.True(t, applier.HasApplied(secret))
 	assert.False(t, apply.New(env.Client, "another").HasApplied(secret))
-	assert.Equal(t, "b", secret.Labels["wished"])
+	assert.Equal(t, "b", secret.Labels["applied"])
 	assert.Equal(t, "v", string(secret.Data["k"]))
 }
 
-// TestApplyToMakesNothing: what was read may be gone, or another's, when it is written.
-func TestApplyToMakesNothing(t *testing.T) {
-	applier, _ := counted()
-	secret := testenv.Secret(newCluster(t).Namespace, "fleeting", nil)
+func TestApplyExisting_FailsIfDeletedOrRecreated(t *testing.T) {
+	applier, _ := countingApplier()
+	secret := testenv.Secret(newCluster(t).Namespace, "deleted", nil)
 	env.Create(t, secret)
 	require.NoError(t, applier.ApplyExisting(t.Context(), secret, labels(secret, "a")))
 	require.NoError(t, env.Client.Delete(t.Context(), secret))
@@ -58,5 +57,5 @@ func TestApplyToMakesNothing(t *testing.T) {
 		require.ErrorContains(t, applier.ApplyExisting(t.Context(), secret, labels(secret, value)), "metadata.uid")
 	}
 	env.Get(t, another)
-	assert.NotContains(t, another.Labels, "wished")
+	assert.NotContains(t, another.Labels, "applied")
 }

@@ -18,13 +18,13 @@ import (
 )
 
 // cacheSize is the number of recent comparisons and writes that an Applier keeps.
-const remembered = 1024
+const cacheSize = 1024
 
 // difference returns the apply configuration to send, or nil if live is up to date. live is nil for a missing object.
 func (a *Applier) difference(owner, object, live client.Object, uid types.UID) (*unstructured.Unstructured, error) {
 	var none *unstructured.Unstructured
-	key := comparison(owner, object, live, uid)
-	if _, known := a.same.Get(key); known {
+	key := comparisonKey(owner, object, live, uid)
+	if _, known := a.upToDate.Get(key); known {
 		return none, nil
 	}
 	want, err := a.intent(owner, object)
@@ -41,21 +41,21 @@ func (a *Applier) difference(owner, object, live client.Object, uid types.UID) (
 		return want, err
 	}
 	if key != "" {
-		a.same.Add(key, nil)
+		a.upToDate.Add(key, nil)
 	}
 	return none, nil
 }
 
 // comparisonKey hashes all inputs of a comparison, which is much faster than comparing. It returns "" for custom
 // resources and for a live object without a UID.
-func comparison(owner, object, live client.Object, uid types.UID) string {
+func comparisonKey(owner, object, live client.Object, uid types.UID) string {
 	// Custom resources inherit Marshal from ObjectMeta, but that method encodes only their metadata.
 	builtIn, ok := object.(interface{ Marshal() ([]byte, error) })
 	ok = ok && strings.HasPrefix(reflect.TypeOf(object).Elem().PkgPath(), "k8s.io/api/")
 	if !ok || live == nil || live.GetUID() == "" {
 		return ""
 	}
-	wish, err := builtIn.Marshal()
+	encoded, err := builtIn.Marshal()
 	if err != nil {
 		return ""
 	}
@@ -64,7 +64,7 @@ func comparison(owner, object, live client.Object, uid types.UID) string {
 	if !isNil(owner) {
 		_, _ = fmt.Fprintln(hash, owner.GetName(), owner.GetUID())
 	}
-	_, _ = hash.Write(wish)
+	_, _ = hash.Write(encoded)
 	return string(hash.Sum(nil))
 }
 
@@ -78,14 +78,14 @@ func unchanged(want *unstructured.Unstructured, live client.Object) (bool, error
 	desired := maps.Clone(want.Object)
 	delete(desired, "apiVersion") // Typed objects from the cache have no apiVersion or kind.
 	delete(desired, "kind")
-	return contains(fields, desired, "") && !selectsMore(want, live), nil
+	return contains(fields, desired, "") && !hasExtraSelector(want, live), nil
 }
 
 // hasExtraSelector reports whether a label was added to a Service's selector, which would remove its endpoints.
-func selectsMore(want *unstructured.Unstructured, live client.Object) bool {
+func hasExtraSelector(want *unstructured.Unstructured, live client.Object) bool {
 	service, ok := live.(*corev1.Service)
-	wanted, set, _ := unstructured.NestedStringMap(want.Object, "spec", "selector")
-	return ok && set && len(service.Spec.Selector) > len(wanted)
+	desired, set, _ := unstructured.NestedStringMap(want.Object, "spec", "selector")
+	return ok && set && len(service.Spec.Selector) > len(desired)
 }
 
 // contains reports whether want is a subset of live. field is the name of the field that has these values.
@@ -160,7 +160,7 @@ func containsInSet(live []any, want any, field string) bool {
 }
 
 func containsElement(live []any, want map[string]any, field string) bool {
-	key := identity(want)
+	key := mergeKey(want)
 	if key == "" {
 		return false
 	}
@@ -174,7 +174,7 @@ func containsElement(live []any, want map[string]any, field string) bool {
 }
 
 // mergeKey returns the field that identifies a list element, or "" for an element of an atomic list.
-func identity(element map[string]any) string {
+func mergeKey(element map[string]any) string {
 	for _, key := range []string{"uid", "name", "mountPath", "containerPort", "port", "type", "ip"} {
 		if _, ok := element[key]; ok {
 			return key

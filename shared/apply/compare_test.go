@@ -12,42 +12,41 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// TestNothingIsMissedAtRest: that there was nothing to write counts for one wish, one owner and one version of the live object.
-func TestNothingIsMissedAtRest(t *testing.T) {
+func TestApply_ComparisonCacheDetectsEveryChange(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
-	applier, writes := counted()
-	writtenOnce := func(why string, owner, wanted client.Object) {
+	applier, writes := countingApplier()
+	writtenOnce := func(description string, owner, desired client.Object) {
 		t.Helper()
 		writes.Store(0)
 		for range 3 {
-			require.NoError(t, applier.Apply(t.Context(), owner, wanted.DeepCopyObject().(client.Object)), why)
+			require.NoError(t, applier.Apply(t.Context(), owner, desired.DeepCopyObject().(client.Object)), description)
 		}
-		assert.EqualValues(t, 1, writes.Load(), why)
+		assert.EqualValues(t, 1, writes.Load(), description)
 	}
-	wanted := &corev1.ConfigMap{ObjectMeta: meta(namespace, "a"), Data: map[string]string{"key": "first"}}
-	writtenOnce("it is new", nil, wanted)
-	wanted.Data["key"] = "second"
-	writtenOnce("another wish", nil, wanted)
-	live := wanted.DeepCopy()
+	desired := &corev1.ConfigMap{ObjectMeta: meta(namespace, "a"), Data: map[string]string{"key": "first"}}
+	writtenOnce("new object", nil, desired)
+	desired.Data["key"] = "second"
+	writtenOnce("changed desired state", nil, desired)
+	live := desired.DeepCopy()
 	env.Change(t, live, func() { live.Data["key"] = "drift" })
-	writtenOnce("drift", nil, wanted)
+	writtenOnce("drift", nil, desired)
 	require.NoError(t, env.Client.Delete(t.Context(), live))
-	writtenOnce("it is gone", nil, wanted)
+	writtenOnce("deleted object", nil, desired)
 
 	cluster := &clusterv1.Cluster{ObjectMeta: meta(namespace, "b"), Spec: clusterv1.ClusterSpec{Paused: new(false)}}
-	writtenOnce("a custom kind", nil, cluster)
+	writtenOnce("new custom resource", nil, cluster)
 	cluster.Spec.Paused = new(true)
-	writtenOnce("another spec of a custom kind", nil, cluster)
+	writtenOnce("changed custom resource", nil, cluster)
 	env.Get(t, cluster)
-	writtenOnce("an owner", cluster, wanted)
+	writtenOnce("added owner", cluster, desired)
 }
 
-// TestSelectorIsOursAlone: others may add fields, but one more label here takes all endpoints away.
-func TestSelectorIsOursAlone(t *testing.T) {
+// Additional fields are usually allowed, but an additional selector label removes all endpoints.
+func TestApply_RevertsExtraServiceSelector(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
-	applier, _ := counted()
+	applier, _ := countingApplier()
 	live := service(namespace)
 	require.NoError(t, applier.Apply(t.Context(), nil, live))
 	env.Change(t, live, func() { live.Spec.Selector["another"] = "label" })

@@ -26,7 +26,7 @@ type Conditioned interface {
 // request, or none if object already has the conditions. A request also removes conditions that this field owner no
 // longer lists. The caller's lastTransitionTime is used only when the status changes. NotFound errors are ignored.
 func (a *Applier) ApplyConditions(ctx context.Context, object Conditioned, conditions ...metav1.Condition) error {
-	wanted := make([]any, 0, len(conditions))
+	desired := make([]any, 0, len(conditions))
 	changed := false
 	for i := range conditions {
 		condition := conditions[i]
@@ -35,25 +35,25 @@ func (a *Applier) ApplyConditions(ctx context.Context, object Conditioned, condi
 		if current != nil && current.Status == condition.Status {
 			condition.LastTransitionTime = current.LastTransitionTime
 		}
-		changed = changed || current == nil || !same(*current, condition)
+		changed = changed || current == nil || !sameCondition(*current, condition)
 		fields, err := runtime.DefaultUnstructuredConverter.ToUnstructured(&condition)
 		if err != nil {
 			return fmt.Errorf("converting condition %s: %w", condition.Type, err)
 		}
-		wanted = append(wanted, fields)
+		desired = append(desired, fields)
 	}
 	if !changed {
 		return nil
 	}
-	return a.applyConditions(ctx, object, wanted)
+	return a.applyConditions(ctx, object, desired)
 }
 
-func (a *Applier) applyConditions(ctx context.Context, object client.Object, wanted []any) error {
+func (a *Applier) applyConditions(ctx context.Context, object client.Object, desired []any) error {
 	gvk, err := apiutil.GVKForObject(object, a.client.Scheme())
 	if err != nil {
 		return fmt.Errorf("applying conditions to %T: %w", object, err)
 	}
-	intent := &unstructured.Unstructured{Object: map[string]any{"status": map[string]any{"conditions": wanted}}}
+	intent := &unstructured.Unstructured{Object: map[string]any{"status": map[string]any{"conditions": desired}}}
 	intent.SetGroupVersionKind(gvk)
 	intent.SetNamespace(object.GetNamespace())
 	intent.SetName(object.GetName())
@@ -75,7 +75,7 @@ func find(conditions []metav1.Condition, conditionType string) *metav1.Condition
 }
 
 // sameCondition ignores lastTransitionTime, which changes only with the status.
-func same(a, b metav1.Condition) bool {
+func sameCondition(a, b metav1.Condition) bool {
 	return a.Status == b.Status && a.Reason == b.Reason && a.Message == b.Message &&
 		a.ObservedGeneration == b.ObservedGeneration
 }

@@ -19,25 +19,25 @@ import (
 func newMachine(t *testing.T) *clusterv1.Machine {
 	t.Helper()
 	machine := testenv.Machine(env.Namespace(t), "m")
-	conditions.Set(machine, "Foreign", conditions.True("Theirs", ""))
+	conditions.Set(machine, "Foreign", conditions.True("Test", ""))
 	env.Create(t, machine)
 	return machine
 }
 
 func condition(kind string, status metav1.ConditionStatus, after time.Duration) metav1.Condition {
 	return metav1.Condition{
-		Type: kind, Status: status, Reason: "Because", Message: "it is so",
+		Type: kind, Status: status, Reason: "Test", Message: "first message",
 		LastTransitionTime: metav1.NewTime(testenv.Now.Add(after)),
 	}
 }
 
-func TestApplyConditionsLeavesOthersAlone(t *testing.T) {
-	applier, writes := counted()
+func TestApplyConditions_KeepsConditionsOfOtherOwners(t *testing.T) {
+	applier, writes := countingApplier()
 	machine := newMachine(t)
 
 	require.NoError(t, applier.ApplyConditions(t.Context(), machine, condition("A", metav1.ConditionTrue, 0),
 		condition("B", metav1.ConditionFalse, 0)))
-	require.EqualValues(t, 1, writes.Load(), "all in one request")
+	require.EqualValues(t, 1, writes.Load(), "all conditions should be written in one request")
 	env.Get(t, machine)
 	assert.True(t, conditions.IsTrue(machine, "A"))
 	assert.True(t, conditions.IsTrue(machine, "Foreign"))
@@ -45,29 +45,29 @@ func TestApplyConditionsLeavesOthersAlone(t *testing.T) {
 
 	require.NoError(t, applier.ApplyConditions(t.Context(), machine, condition("A", metav1.ConditionTrue, time.Hour),
 		condition("B", metav1.ConditionFalse, time.Hour)))
-	assert.EqualValues(t, 1, writes.Load(), "no difference, no request: the time alone is none")
+	assert.EqualValues(t, 1, writes.Load(), "a different timestamp alone should cause no request")
 }
 
-func TestApplyConditionsKeepsTheTimeOfTheLastChange(t *testing.T) {
-	applier, _ := counted()
+func TestApplyConditions_KeepsLastTransitionTime(t *testing.T) {
+	applier, _ := countingApplier()
 	machine := newMachine(t)
 	require.NoError(t, applier.ApplyConditions(t.Context(), machine, condition("A", metav1.ConditionTrue, 0)))
 	env.Get(t, machine)
 
 	other := condition("A", metav1.ConditionTrue, time.Hour)
-	other.Message = "and it still is"
+	other.Message = "second message"
 	require.NoError(t, applier.ApplyConditions(t.Context(), machine, other))
 	env.Get(t, machine)
 	assert.Equal(t, testenv.Now, conditions.Get(machine, "A").LastTransitionTime.UTC())
-	assert.Equal(t, "and it still is", conditions.Get(machine, "A").Message)
+	assert.Equal(t, "second message", conditions.Get(machine, "A").Message)
 
 	require.NoError(t, applier.ApplyConditions(t.Context(), machine, condition("A", metav1.ConditionFalse, time.Hour)))
 	env.Get(t, machine)
 	assert.Equal(t, testenv.Now.Add(time.Hour), conditions.Get(machine, "A").LastTransitionTime.UTC())
 }
 
-func TestApplyConditionsRemovesItsOwn(t *testing.T) {
-	applier, _ := counted()
+func TestApplyConditions_RemovesOmittedConditions(t *testing.T) {
+	applier, _ := countingApplier()
 	machine := newMachine(t)
 	require.NoError(t, applier.ApplyConditions(t.Context(), machine, condition("A", metav1.ConditionTrue, 0),
 		condition("B", metav1.ConditionTrue, 0)))
@@ -78,11 +78,11 @@ func TestApplyConditionsRemovesItsOwn(t *testing.T) {
 	assert.NotNil(t, conditions.Get(machine, "Foreign"))
 }
 
-func TestApplyConditionsOfWhatIsGone(t *testing.T) {
-	applier, _ := counted()
+func TestApplyConditions_IgnoresDeletedObject(t *testing.T) {
+	applier, _ := countingApplier()
 	machine := newMachine(t)
 	gone := machine.DeepCopy()
 	require.NoError(t, env.Client.Delete(t.Context(), machine))
 	require.NoError(t, applier.ApplyConditions(t.Context(), gone, condition("A", metav1.ConditionTrue, 0)))
-	require.Error(t, env.Client.Get(t.Context(), client.ObjectKeyFromObject(gone), gone), "it is not made again")
+	require.Error(t, env.Client.Get(t.Context(), client.ObjectKeyFromObject(gone), gone), "the object should not be recreated")
 }

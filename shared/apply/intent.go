@@ -33,7 +33,7 @@ func (a *Applier) intent(owner, object client.Object) (*unstructured.Unstructure
 	if !ok {
 		return nil, fmt.Errorf("copying %s %s: the copy is not a client.Object", gvk.Kind, object.GetName())
 	}
-	if err := a.own(owner, desired); err != nil {
+	if err := a.setController(owner, desired); err != nil {
 		return nil, err
 	}
 	foldStringData(desired)
@@ -92,7 +92,7 @@ func dropEmpty(value any) {
 	case map[string]any:
 		for key, field := range v {
 			dropEmpty(field)
-			if field == nil || (isEmptyObject(field) && leftBehind(key)) {
+			if field == nil || (isEmptyObject(field) && isOmittedWhenEmpty(key)) {
 				delete(v, key)
 			}
 		}
@@ -103,7 +103,7 @@ func dropEmpty(value any) {
 	}
 }
 
-func leftBehind(key string) bool {
+func isOmittedWhenEmpty(key string) bool {
 	switch key {
 	case "status", "resources", "strategy", "updateStrategy", "metadata":
 		return true

@@ -15,7 +15,7 @@ import (
 // Create creates an object that must never be overwritten, with owner as its controller unless owner is nil. It returns
 // ErrExists if the name is in use. On success, object contains the live state.
 func (a *Applier) Create(ctx context.Context, owner, object client.Object) error {
-	if err := a.own(owner, object); err != nil {
+	if err := a.setController(owner, object); err != nil {
 		return err
 	}
 	err := a.write(ctx, object, func() (bool, error) {

@@ -28,15 +28,15 @@ func exists(t *testing.T, object client.Object) bool {
 	return err == nil
 }
 
-func TestCreateNeverOverwrites(t *testing.T) {
+func TestCreate_NeverOverwrites(t *testing.T) {
 	ns := env.Namespace(t)
 	parent := owner(t, ns)
-	applier, _ := counted()
+	applier, _ := countingApplier()
 	ca := &corev1.Secret{ObjectMeta: meta(ns, "ca"), Data: map[string][]byte{"tls.crt": []byte("first")}}
 	require.NoError(t, applier.Create(t.Context(), parent, ca))
 	assert.NotEmpty(t, ca.UID)
 	assert.True(t, metav1.IsControlledBy(ca, parent))
-	assert.NotContains(t, ca.Annotations, apply.Annotation(fieldOwner), "what is created once is never pruned")
+	assert.NotContains(t, ca.Annotations, apply.Annotation(fieldOwner), "Create should not add the hash annotation")
 
 	second := &corev1.Secret{ObjectMeta: meta(ns, "ca"), Data: map[string][]byte{"tls.crt": []byte("second")}}
 	err := applier.Create(t.Context(), parent, second)
@@ -46,8 +46,8 @@ func TestCreateNeverOverwrites(t *testing.T) {
 	assert.Equal(t, "first", string(ca.Data["tls.crt"]))
 }
 
-func TestCreatePassesOtherErrorsOn(t *testing.T) {
-	applier, _ := counted()
+func TestCreate_ReturnsOtherErrors(t *testing.T) {
+	applier, _ := countingApplier()
 	err := applier.Create(t.Context(), nil, configMap("no-such-namespace", "c"))
 	require.Error(t, err)
 	require.NotErrorIs(t, err, apply.ErrExists)
@@ -56,24 +56,24 @@ func TestCreatePassesOtherErrorsOn(t *testing.T) {
 
 func TestDelete(t *testing.T) {
 	ns := env.Namespace(t)
-	applier, writes := counted()
+	applier, writes := countingApplier()
 	config := configMap(ns, "c")
 	env.Create(t, config)
 
 	replaced := config.DeepCopy()
 	replaced.UID = "another"
 	err := applier.Delete(t.Context(), replaced)
-	require.True(t, apierrors.IsConflict(err), "an object of the same name with another UID is left alone: %v", err)
+	require.True(t, apierrors.IsConflict(err), "an object with a different UID must not be deleted: %v", err)
 	require.True(t, exists(t, config))
 
 	require.NoError(t, applier.Delete(t.Context(), config))
 	require.False(t, exists(t, config.DeepCopy()))
-	require.NoError(t, applier.Delete(t.Context(), config), "gone is fine")
+	require.NoError(t, applier.Delete(t.Context(), config), "NotFound should be ignored")
 
 	sent := writes.Load()
-	leaving := configMap(ns, "leaving")
-	leaving.DeletionTimestamp = new(metav1.Now())
-	require.NoError(t, applier.Delete(t.Context(), leaving))
+	terminating := configMap(ns, "terminating")
+	terminating.DeletionTimestamp = new(metav1.Now())
+	require.NoError(t, applier.Delete(t.Context(), terminating))
 	require.NoError(t, applier.Delete(t.Context(), nil))
-	assert.Equal(t, sent, writes.Load(), "what is leaving already costs no request")
+	assert.Equal(t, sent, writes.Load(), "a terminating or nil object should cause no request")
 }

@@ -42,7 +42,7 @@ func (a *Applier) PatchSpec(ctx context.Context, before, after client.Object) er
 	if err := a.client.Patch(ctx, to, lockedMerge(from), client.FieldOwner(a.fieldOwner)); err != nil {
 		return fmt.Errorf("patching spec of %s: %w", a.name(after), err)
 	}
-	follow(after, to)
+	copyVersion(after, to)
 	return nil
 }
 
@@ -72,7 +72,7 @@ func (a *Applier) Edit(ctx context.Context, object client.Object, change func())
 	if err := a.client.Patch(ctx, to, lockedMerge(from), client.FieldOwner(a.fieldOwner)); err != nil {
 		return fmt.Errorf("patching %s: %w", a.name(object), err)
 	}
-	follow(object, to)
+	copyVersion(object, to)
 	return nil
 }
 
@@ -106,7 +106,7 @@ func (a *Applier) patchFinalizers(ctx context.Context, object client.Object, fin
 		return fmt.Errorf("patching finalizers of %s: %w", a.name(object), err)
 	}
 	object.SetFinalizers(finalizers)
-	follow(object, to)
+	copyVersion(object, to)
 	return nil
 }
 
@@ -156,7 +156,7 @@ func lockedMerge(from client.Object) client.Patch {
 }
 
 // copyVersion copies only the resourceVersion and generation, because object may have a status that is not written yet.
-func follow(object, written client.Object) {
+func copyVersion(object, written client.Object) {
 	object.SetResourceVersion(written.GetResourceVersion())
 	object.SetGeneration(written.GetGeneration())
 }

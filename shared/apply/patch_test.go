@@ -23,8 +23,8 @@ func newCluster(t *testing.T) *clusterv1.Cluster {
 	return cluster
 }
 
-func TestPatchStatusWritesTheDifferenceOnce(t *testing.T) {
-	applier, writes := counted()
+func TestPatchStatus_WritesOnlyChanges(t *testing.T) {
+	applier, writes := countingApplier()
 	cluster := newCluster(t)
 	before := cluster.DeepCopy()
 	conditions.Set(cluster, "Available", conditions.True("Available", ""))
@@ -43,11 +43,11 @@ func TestPatchStatusWritesTheDifferenceOnce(t *testing.T) {
 	assert.Empty(t, live.Labels)
 
 	require.NoError(t, applier.PatchStatus(t.Context(), cluster.DeepCopy(), cluster))
-	assert.EqualValues(t, 1, writes.Load(), "no difference, no request")
+	assert.EqualValues(t, 1, writes.Load(), "an unchanged status should cause no request")
 }
 
-func TestPatchStatusRemovesFields(t *testing.T) {
-	applier, _ := counted()
+func TestPatchStatus_RemovesFields(t *testing.T) {
+	applier, _ := countingApplier()
 	cluster := newCluster(t)
 	before := cluster.DeepCopy()
 	cluster.Status.Phase = "Provisioned"
@@ -64,8 +64,8 @@ func TestPatchStatusRemovesFields(t *testing.T) {
 	assert.Empty(t, cluster.Status.Conditions)
 }
 
-func TestPatchesConflictWithANewerObject(t *testing.T) {
-	applier, _ := counted()
+func TestPatch_ConflictsWithNewerObject(t *testing.T) {
+	applier, _ := countingApplier()
 	cluster := newCluster(t)
 	stale := cluster.DeepCopy()
 	cluster.Labels = map[string]string{"newer": "yes"}
@@ -80,8 +80,8 @@ func TestPatchesConflictWithANewerObject(t *testing.T) {
 	assert.True(t, apierrors.IsConflict(applier.EnsureFinalizer(t.Context(), stale, "a.b/c")))
 }
 
-func TestPatchSpecFillsTheEndpoint(t *testing.T) {
-	applier, writes := counted()
+func TestPatchSpec_SetsEndpoint(t *testing.T) {
+	applier, writes := countingApplier()
 	cluster := newCluster(t)
 	conditions.Set(cluster, "NotYet", conditions.False("Written", "kept in memory for the report"))
 	before := cluster.DeepCopy()
@@ -98,11 +98,11 @@ func TestPatchSpecFillsTheEndpoint(t *testing.T) {
 
 	statusBefore := before.DeepCopy()
 	statusBefore.Status = clusterv1.ClusterStatus{}
-	require.NoError(t, applier.PatchStatus(t.Context(), statusBefore, cluster), "the pass goes on with the new version")
+	require.NoError(t, applier.PatchStatus(t.Context(), statusBefore, cluster), "the object should have the new resourceVersion")
 }
 
-func TestPatchSpecSetsANodesProviderID(t *testing.T) {
-	applier, writes := counted()
+func TestPatchSpec_SetsNodeProviderID(t *testing.T) {
+	applier, writes := countingApplier()
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{GenerateName: "node-"}}
 	env.Create(t, node)
 	before := node.DeepCopy()
@@ -116,47 +116,47 @@ func TestPatchSpecSetsANodesProviderID(t *testing.T) {
 	assert.Equal(t, "test:///1", node.Spec.ProviderID)
 }
 
-func TestPatchRefusesTwoObjects(t *testing.T) {
-	applier, writes := counted()
+func TestPatchSpec_RejectsDifferentObjects(t *testing.T) {
+	applier, writes := countingApplier()
 	one, two := testenv.Cluster("a"), testenv.Cluster("b")
-	require.ErrorContains(t, applier.PatchSpec(t.Context(), one, two), "two different objects")
+	require.ErrorContains(t, applier.PatchSpec(t.Context(), one, two), "are different objects")
 	assert.Zero(t, writes.Load())
 }
 
 func TestFinalizers(t *testing.T) {
-	const ours = "k0smotron.io/test"
-	applier, writes := counted()
+	const finalizer = "k0smotron.io/test"
+	applier, writes := countingApplier()
 	cluster := newCluster(t)
-	cluster.Finalizers = []string{"example.com/theirs"}
+	cluster.Finalizers = []string{"example.com/other"}
 	require.NoError(t, env.Client.Update(t.Context(), cluster))
 
 	for range 2 {
-		require.NoError(t, applier.EnsureFinalizer(t.Context(), cluster, ours))
+		require.NoError(t, applier.EnsureFinalizer(t.Context(), cluster, finalizer))
 	}
 	assert.EqualValues(t, 1, writes.Load())
 	env.Get(t, cluster)
-	assert.Equal(t, []string{"example.com/theirs", ours}, cluster.Finalizers)
+	assert.Equal(t, []string{"example.com/other", finalizer}, cluster.Finalizers)
 
 	require.NoError(t, env.Client.Delete(t.Context(), cluster))
 	env.Get(t, cluster)
 	require.NoError(t, applier.EnsureFinalizer(t.Context(), cluster, "k0smotron.io/late"))
-	assert.EqualValues(t, 1, writes.Load(), "an object that is leaving gets no finalizer")
+	assert.EqualValues(t, 1, writes.Load(), "a terminating object should not get a finalizer")
 
 	for range 2 {
-		require.NoError(t, applier.RemoveFinalizer(t.Context(), cluster, ours))
+		require.NoError(t, applier.RemoveFinalizer(t.Context(), cluster, finalizer))
 	}
 	assert.EqualValues(t, 2, writes.Load())
 	env.Get(t, cluster)
-	assert.Equal(t, []string{"example.com/theirs"}, cluster.Finalizers)
+	assert.Equal(t, []string{"example.com/other"}, cluster.Finalizers)
 
 	stale := cluster.DeepCopy()
-	require.NoError(t, applier.RemoveFinalizer(t.Context(), cluster, "example.com/theirs"))
+	require.NoError(t, applier.RemoveFinalizer(t.Context(), cluster, "example.com/other"))
 	require.False(t, exists(t, cluster))
-	require.NoError(t, applier.RemoveFinalizer(t.Context(), stale, "example.com/theirs"), "gone is fine")
+	require.NoError(t, applier.RemoveFinalizer(t.Context(), stale, "example.com/other"), "NotFound should be ignored")
 }
 
-func TestEditIsAllOrNothing(t *testing.T) {
-	applier, writes := counted()
+func TestEdit_IsAtomic(t *testing.T) {
+	applier, writes := countingApplier()
 	cluster := newCluster(t)
 	stale := cluster.DeepCopy()
 	edit := func(c *clusterv1.Cluster) error {

@@ -14,7 +14,7 @@ import (
 )
 
 // cacheBackoff polls the cache 15 times in about 0.6 seconds.
-func settling() wait.Backoff {
+func cacheBackoff() wait.Backoff {
 	return wait.Backoff{Duration: time.Millisecond, Factor: 1.5, Steps: 15}
 }
 
@@ -33,7 +33,7 @@ func (a *Applier) settle(ctx context.Context, object client.Object, mayBeGone bo
 	if err != nil {
 		return
 	}
-	_ = wait.ExponentialBackoffWithContext(ctx, settling(), func(ctx context.Context) (bool, error) {
+	_ = wait.ExponentialBackoffWithContext(ctx, cacheBackoff(), func(ctx context.Context) (bool, error) {
 		err := a.client.Get(ctx, client.ObjectKeyFromObject(object), read)
 		if err != nil {
 			return mayBeGone && apierrors.IsNotFound(err), client.IgnoreNotFound(err)

@@ -21,7 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/apply"
 )
 
-// lagging is a cache that answers one read after the other with these versions, and stays at the last one.
+// lagging returns a client whose reads return the given resource versions in order and then repeat the last one.
 func lagging(versions ...string) (client.Client, *int) {
 	reads := 0
 	return fake.NewClientBuilder().WithInterceptorFuncs(interceptor.Funcs{
@@ -40,19 +40,19 @@ func lagging(versions ...string) (client.Client, *int) {
 	}).Build(), &reads
 }
 
-func TestSettle(t *testing.T) {
+func TestWaitForCache(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		reason   string
 		versions []string
 		reads    int
 	}{
-		"There":   {"the cache has it already", []string{"100"}, 1},
-		"Lags":    {"it is waited for", []string{"98", "99", "100"}, 3},
-		"Newer":   {"versions are numbers: somebody else has written since", []string{"99", "1000"}, 2},
-		"Gone":    {"nothing will come", []string{"99", "gone"}, 2},
-		"Broken":  {"the next pass will find out", []string{"99", "broken"}, 2},
-		"Unclear": {"what cannot be compared is not waited for", []string{"new"}, 1},
+		"Current":        {"the cache is up to date", []string{"100"}, 1},
+		"Stale":          {"polling continues until the cache is up to date", []string{"98", "99", "100"}, 3},
+		"Newer":          {"versions are compared numerically", []string{"99", "1000"}, 2},
+		"Deleted":        {"NotFound stops polling", []string{"99", "gone"}, 2},
+		"ReadError":      {"an error stops polling", []string{"99", "broken"}, 2},
+		"InvalidVersion": {"a non-numeric version stops polling", []string{"new"}, 1},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -66,20 +66,20 @@ func TestSettle(t *testing.T) {
 	}
 }
 
-func TestSettleGivesUp(t *testing.T) {
+func TestWaitForCache_TimesOut(t *testing.T) {
 	t.Parallel()
 	cache, reads := lagging("99")
 	written := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Name: "tiger", ResourceVersion: "100"}}
 	started := time.Now()
 	apply.New(cache, "test").WaitForCache(t.Context(), written)
 	assert.Greater(t, time.Since(started), 500*time.Millisecond)
-	assert.Less(t, *reads, 20, "the longer it takes, the less often")
+	assert.Less(t, *reads, 20, "polling should back off")
 
 	stopped, stop := context.WithCancel(t.Context())
 	stop()
 	*reads = 0
 	apply.New(cache, "test").WaitForCache(stopped, written)
-	assert.LessOrEqual(t, *reads, 1, "the manager stops")
+	assert.LessOrEqual(t, *reads, 1, "a canceled context should stop polling")
 }
 
 // TestLimited: each pass goes on where the last one has ended, and does not end before a cache shows what it has made.
@@ -89,7 +89,7 @@ func TestLimited(t *testing.T) {
 	named := func(name string) client.Object {
 		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
 	}
-	applier, writes := counted()
+	applier, writes := countingApplier()
 	pass := func() error { return applier.Limited(2).Apply(t.Context(), nil, named("a"), named("b"), named("c")) }
 	require.ErrorIs(t, pass(), apply.ErrLimit)
 	assert.EqualValues(t, 2, writes.Load())
@@ -112,7 +112,7 @@ func TestLimited(t *testing.T) {
 // TestLimitedGetsPastAdmission: an object that never comes back as it was sent does not use up the limit of every pass.
 func TestLimitedGetsPastAdmission(t *testing.T) {
 	t.Parallel()
-	wanted := &corev1.ConfigMap{ObjectMeta: meta(env.Namespace(t), "a"), Data: map[string]string{"image": "ours"}}
+	desired := &corev1.ConfigMap{ObjectMeta: meta(env.Namespace(t), "a"), Data: map[string]string{"image": "ours"}}
 	rewritten := interceptor.NewClient(env.Client, interceptor.Funcs{
 		Get: func(ctx context.Context, c client.WithWatch, k client.ObjectKey, o client.Object, _ ...client.GetOption) error {
 			err := c.Get(ctx, k, o)
@@ -122,7 +122,7 @@ func TestLimitedGetsPastAdmission(t *testing.T) {
 	})
 	for _, want := range []error{apply.ErrLimit, nil} {
 		pass := apply.New(rewritten, fieldOwner).Limited(1)
-		require.NoError(t, pass.Apply(t.Context(), nil, wanted.DeepCopy()))
+		require.NoError(t, pass.Apply(t.Context(), nil, desired.DeepCopy()))
 		require.ErrorIs(t, pass.Yield(t.Context()), want)
 	}
 }

@@ -24,8 +24,8 @@ func TestMain(m *testing.M) {
 	os.Exit(testenv.Main(m, testenv.Options{}, func(e *testenv.Environment) { env = e }))
 }
 
-// counted is an Applier whose write requests are counted.
-func counted() (*apply.Applier, *atomic.Int32) {
+// countingApplier returns an Applier and a counter of its write requests.
+func countingApplier() (*apply.Applier, *atomic.Int32) {
 	writes := &atomic.Int32{}
 	c := interceptor.NewClient(env.Client, interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {

@@ -71,7 +71,7 @@ type Access struct {
 // Apply applies the cluster-wide configuration and removes previously applied fields that config omits. It returns
 // false if k0s has not installed the ClusterConfig CRD yet.
 func (a Access) Apply(ctx context.Context, config *unstructured.Unstructured) (bool, error) {
-	err := a.ownAlone(ctx, config)
+	err := a.takeSoleOwnership(ctx, config)
 	if err == nil {
 		err = apply.New(a.Client, a.FieldOwner).WithObserver(a.Observer).Apply(ctx, nil, config.DeepCopy())
 	}
@@ -99,9 +99,9 @@ func (a Access) Status(ctx context.Context, group schema.GroupVersion) (Status, 
 		return Status{}, fmt.Errorf("listing events of ClusterConfig %s: %w", key, err)
 	}
 	applied := lastWrite(config, a.FieldOwner)
-	opinion := latest(events.Items, applied)
-	opinion.Applied = applied
-	return opinion, nil
+	status := latest(events.Items, applied)
+	status.Applied = applied
+	return status, nil
 }
 
 // lastWrite returns the time at which a field owner last changed an object.
@@ -117,19 +117,19 @@ func lastWrite(object client.Object, fieldOwner string) time.Time {
 
 // latest returns the status from the newest Event that is not older than since.
 func latest(events []corev1.Event, since time.Time) Status {
-	verdicts := slices.DeleteFunc(slices.Clone(events), func(event corev1.Event) bool {
-		return verdictOf(event.Reason) == OutcomeUnknown || happened(&event).Before(since.Truncate(time.Second))
+	relevant := slices.DeleteFunc(slices.Clone(events), func(event corev1.Event) bool {
+		return outcomeOf(event.Reason) == OutcomeUnknown || lastSeen(&event).Before(since.Truncate(time.Second))
 	})
-	if len(verdicts) == 0 {
+	if len(relevant) == 0 {
 		return Status{}
 	}
-	last := slices.MaxFunc(verdicts, inOrder)
-	return Status{Outcome: verdictOf(last.Reason), Message: limits.Line(strings.TrimSpace(last.Message))}
+	last := slices.MaxFunc(relevant, compareEvents)
+	return Status{Outcome: outcomeOf(last.Reason), Message: limits.Line(strings.TrimSpace(last.Message))}
 }
 
 // compareEvents orders Events by time. Timestamps are in whole seconds, so the resourceVersion breaks ties.
-func inOrder(a, b corev1.Event) int {
-	if order := happened(&a).Truncate(time.Second).Compare(happened(&b).Truncate(time.Second)); order != 0 {
+func compareEvents(a, b corev1.Event) int {
+	if order := lastSeen(&a).Truncate(time.Second).Compare(lastSeen(&b).Truncate(time.Second)); order != 0 {
 		return order
 	}
 	order, err := resourceversion.CompareResourceVersion(a.ResourceVersion, b.ResourceVersion)
@@ -139,7 +139,7 @@ func inOrder(a, b corev1.Event) int {
 	return order
 }
 
-func verdictOf(reason string) Outcome {
+func outcomeOf(reason string) Outcome {
 	switch reason {
 	case reasonReconciled:
 		return OutcomeReconciled
@@ -151,7 +151,7 @@ func verdictOf(reason string) Outcome {
 }
 
 // lastSeen returns the time of the last occurrence, for both core/v1 and events.k8s.io Events.
-func happened(event *corev1.Event) time.Time {
+func lastSeen(event *corev1.Event) time.Time {
 	times := []time.Time{event.LastTimestamp.Time, event.EventTime.Time}
 	if event.Series != nil {
 		times = append(times, event.Series.LastObservedTime.Time)

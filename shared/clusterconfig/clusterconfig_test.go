@@ -20,7 +20,7 @@ import (
 
 var env *testenv.Environment
 
-// TestMain starts a real API server, which plays the one of the workload cluster.
+// The test API server acts as the workload cluster.
 func TestMain(m *testing.M) {
 	os.Exit(testenv.Main(m, testenv.Options{}, func(e *testenv.Environment) { env = e }))
 }
@@ -29,13 +29,12 @@ func access() clusterconfig.Access {
 	return clusterconfig.Access{Client: env.Client, FieldOwner: "k0smotron-test"}
 }
 
-// TestAccess walks through the life of the configuration in one cluster.
-func TestAccess(t *testing.T) {
+func TestAccess_AppliesConfigAndReadsStatus(t *testing.T) {
 	t.Parallel()
 	ctx := t.Context()
 	served, err := access().Apply(ctx, testenv.ClusterConfig(map[string]any{"a": "1"}))
 	require.NoError(t, err)
-	assert.False(t, served, "k0s has not made its kind yet")
+	assert.False(t, served, "the CRD is not installed yet")
 
 	require.NoError(t, env.Client.Create(ctx, testenv.ClusterConfigCRD()))
 	require.Eventually(t, func() bool {
@@ -43,7 +42,7 @@ func TestAccess(t *testing.T) {
 		return err == nil && served
 	}, 20*time.Second, 100*time.Millisecond, "%v", err)
 
-	// k0s's own values stay, ours that are left out go.
+	// Fields that k0s set are kept. Omitted fields are removed.
 	live := testenv.ClusterConfig(nil)
 	env.Get(t, live)
 	own := live.DeepCopy()
@@ -54,29 +53,29 @@ func TestAccess(t *testing.T) {
 	env.Get(t, live)
 	assert.Equal(t, map[string]any{"a": "3", "own": "k0s"}, live.Object["spec"])
 
-	opinion := func() clusterconfig.Status {
-		told, err := access().Status(ctx, live.GroupVersionKind().GroupVersion())
+	status := func() clusterconfig.Status {
+		result, err := access().Status(ctx, live.GroupVersionKind().GroupVersion())
 		require.NoError(t, err)
-		return told
+		return result
 	}
-	assert.Equal(t, clusterconfig.OutcomeUnknown, opinion().Outcome)
+	assert.Equal(t, clusterconfig.OutcomeUnknown, status().Outcome)
 	event(t, "old", "FailedReconciling", time.Now().Add(-time.Hour))
 	event(t, "noise", "SomethingElse", time.Now())
-	assert.Equal(t, clusterconfig.OutcomeUnknown, opinion().Outcome, "what was said before our last write does not count")
-	event(t, "refused", "FailedReconciling", time.Now().Add(time.Second))
-	refused := opinion()
-	assert.Equal(t, clusterconfig.OutcomeRejected, refused.Outcome)
-	assert.Equal(t, "message of refused", refused.Message)
-	assert.WithinDuration(t, time.Now(), refused.Applied, time.Minute)
+	assert.Equal(t, clusterconfig.OutcomeUnknown, status().Outcome, "Events from before the last write should be ignored")
+	event(t, "rejected", "FailedReconciling", time.Now().Add(time.Second))
+	rejected := status()
+	assert.Equal(t, clusterconfig.OutcomeRejected, rejected.Outcome)
+	assert.Equal(t, "message of rejected", rejected.Message)
+	assert.WithinDuration(t, time.Now(), rejected.Applied, time.Minute)
 	event(t, "accepted", "SuccessfulReconcile", time.Now().Add(2*time.Second))
-	assert.Equal(t, clusterconfig.OutcomeReconciled, opinion().Outcome, "the last word counts")
+	assert.Equal(t, clusterconfig.OutcomeReconciled, status().Outcome, "the latest Event should determine the outcome")
 
 	require.NoError(t, env.Client.Delete(ctx, live))
 	testSharedFields(t)
 }
 
-// testSharedFields: k0s creates the object from its file, and so owns values that we apply too. What the user removes is
-// removed all the same; what only k0s has set stays, and what somebody has set by hand.
+// testSharedFields checks that an omitted field is removed even if k0s co-owns it. Fields that only k0s set, or that a
+// user set manually, must be kept.
 func testSharedFields(t *testing.T) {
 	t.Helper()
 	konnectivity := map[string]any{"agentPort": int64(8132), "externalAddress": "api.example.org:8132"}
@@ -87,10 +86,10 @@ func testSharedFields(t *testing.T) {
 		"network":      map[string]any{"provider": "custom", "mtu": int64(1400)},
 	})
 	require.NoError(t, env.Client.Create(t.Context(), byK0s, client.FieldOwner("k0s")))
-	byHand := testenv.ClusterConfig(nil)
-	env.Get(t, byHand)
-	require.NoError(t, unstructured.SetNestedField(byHand.Object, "loud", "spec", "telemetry"))
-	require.NoError(t, env.Client.Update(t.Context(), byHand, client.FieldOwner("kubectl-edit")))
+	edited := testenv.ClusterConfig(nil)
+	env.Get(t, edited)
+	require.NoError(t, unstructured.SetNestedField(edited.Object, "loud", "spec", "telemetry"))
+	require.NoError(t, env.Client.Update(t.Context(), edited, client.FieldOwner("kubectl-edit")))
 
 	apply := func(spec map[string]any) map[string]any {
 		served, err := access().Apply(t.Context(), testenv.ClusterConfig(spec))
@@ -101,28 +100,28 @@ func testSharedFields(t *testing.T) {
 		return live.Object["spec"].(map[string]any)
 	}
 	network := map[string]any{"provider": "custom", "mtu": int64(1400)}
-	wish := map[string]any{
+	desired := map[string]any{
 		"konnectivity": konnectivity,
 		"featureGates": gates,
 		"network":      map[string]any{"provider": "custom"},
 		"telemetry":    "loud",
 	}
 	whole := map[string]any{"konnectivity": konnectivity, "featureGates": gates, "network": network, "telemetry": "loud"}
-	assert.Equal(t, whole, apply(wish))
-	assert.Equal(t, whole, apply(wish), "nothing is lost by applying it again")
+	assert.Equal(t, whole, apply(desired))
+	assert.Equal(t, whole, apply(desired), "Apply should be idempotent")
 
-	delete(wish, "featureGates")
-	wish["konnectivity"] = map[string]any{"agentPort": int64(8132)}
-	delete(wish, "telemetry")
+	delete(desired, "featureGates")
+	desired["konnectivity"] = map[string]any{"agentPort": int64(8132)}
+	delete(desired, "telemetry")
 	assert.Equal(t, map[string]any{
 		"konnectivity": map[string]any{"agentPort": int64(8132)}, "network": network, "telemetry": "loud",
-	}, apply(wish))
+	}, apply(desired))
 
 	assert.Equal(t, map[string]any{"network": map[string]any{"mtu": int64(1400)}, "telemetry": "loud"},
 		apply(map[string]any{}))
 }
 
-// event is one of k0s.
+// event creates an Event on the ClusterConfig, as k0s does.
 func event(t *testing.T, name, reason string, at time.Time) {
 	t.Helper()
 	env.Create(t, &corev1.Event{

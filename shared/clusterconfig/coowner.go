@@ -22,7 +22,7 @@ const k0sManager = "k0s"
 // takeSoleOwnership removes k0s as a co-owner of the fields that FieldOwner has applied. k0s creates the object from
 // its configuration file, which contains some of the same values, and never writes it again. While k0s co-owns a field,
 // omitting the field from an apply does not remove it. Ownership of all other fields is unchanged.
-func (a Access) ownAlone(ctx context.Context, config *unstructured.Unstructured) error {
+func (a Access) takeSoleOwnership(ctx context.Context, config *unstructured.Unstructured) error {
 	live := &unstructured.Unstructured{}
 	live.SetGroupVersionKind(config.GroupVersionKind())
 	if err := a.Client.Get(ctx, client.ObjectKeyFromObject(config), live); err != nil {
@@ -46,27 +46,27 @@ func (a Access) ownAlone(ctx context.Context, config *unstructured.Unstructured)
 
 // withoutCoOwner returns entries with owner's fields removed from the k0s entry, or nil if the two share no fields.
 func withoutCoOwner(entries []metav1.ManagedFieldsEntry, owner string) ([]metav1.ManagedFieldsEntry, error) {
-	ours, err := fieldsOf(entries, owner, metav1.ManagedFieldsOperationApply)
+	applied, err := fieldsOf(entries, owner, metav1.ManagedFieldsOperationApply)
 	if err != nil {
 		return nil, err
 	}
-	theirs, err := fieldsOf(entries, k0sManager, metav1.ManagedFieldsOperationUpdate)
-	if err != nil || theirs.Leaves().Intersection(ours).Empty() {
+	k0sFields, err := fieldsOf(entries, k0sManager, metav1.ManagedFieldsOperationUpdate)
+	if err != nil || k0sFields.Leaves().Intersection(applied).Empty() {
 		return nil, err
 	}
-	rest, err := without(theirs, ours).ToJSON()
+	rest, err := subtractFields(k0sFields, applied).ToJSON()
 	if err != nil {
 		return nil, fmt.Errorf("encoding the fields of %s: %w", k0sManager, err)
 	}
 	result := slices.Clone(entries)
-	at := slices.IndexFunc(result, by(k0sManager, metav1.ManagedFieldsOperationUpdate))
-	result[at].FieldsV1 = metav1.NewFieldsV1(string(rest))
+	index := slices.IndexFunc(result, matchEntry(k0sManager, metav1.ManagedFieldsOperationUpdate))
+	result[index].FieldsV1 = metav1.NewFieldsV1(string(rest))
 	return result, nil
 }
 
 // matchEntry matches the entry for a manager and operation. The entry is unique because ClusterConfig has one version
 // and no status subresource.
-func by(manager string, operation metav1.ManagedFieldsOperationType) func(metav1.ManagedFieldsEntry) bool {
+func matchEntry(manager string, operation metav1.ManagedFieldsOperationType) func(metav1.ManagedFieldsEntry) bool {
 	return func(entry metav1.ManagedFieldsEntry) bool {
 		return entry.Manager == manager && entry.Operation == operation
 	}
@@ -74,13 +74,13 @@ func by(manager string, operation metav1.ManagedFieldsOperationType) func(metav1
 
 // subtractFields removes applied from k0sFields, starting at the leaves. k0s must keep a parent that still has
 // children. Otherwise, omitting the parent from an apply would delete those children.
-func without(theirs, ours *fieldpath.Set) *fieldpath.Set {
+func subtractFields(k0sFields, applied *fieldpath.Set) *fieldpath.Set {
 	for {
-		shared := theirs.Leaves().Intersection(ours)
+		shared := k0sFields.Leaves().Intersection(applied)
 		if shared.Empty() {
-			return theirs
+			return k0sFields
 		}
-		theirs = theirs.Difference(shared)
+		k0sFields = k0sFields.Difference(shared)
 	}
 }
 
@@ -89,11 +89,11 @@ func fieldsOf(
 	entries []metav1.ManagedFieldsEntry, manager string, operation metav1.ManagedFieldsOperationType,
 ) (*fieldpath.Set, error) {
 	fields := &fieldpath.Set{}
-	at := slices.IndexFunc(entries, by(manager, operation))
-	if at < 0 || entries[at].FieldsV1 == nil {
+	index := slices.IndexFunc(entries, matchEntry(manager, operation))
+	if index < 0 || entries[index].FieldsV1 == nil {
 		return fields, nil
 	}
-	if err := fields.FromJSON(bytes.NewReader(entries[at].FieldsV1.GetRawBytes())); err != nil {
+	if err := fields.FromJSON(bytes.NewReader(entries[index].FieldsV1.GetRawBytes())); err != nil {
 		return nil, fmt.Errorf("reading the fields of %s: %w", manager, err)
 	}
 	return fields, nil

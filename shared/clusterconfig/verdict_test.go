@@ -14,33 +14,33 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// at is minutes after the start of the test.
+// at returns the time that is the given number of minutes after testenv.Now.
 func at(minutes int) time.Time { return testenv.Now.Add(time.Duration(minutes) * time.Minute) }
 
-func told(reason, message string, when time.Time) corev1.Event {
+func newEvent(reason, message string, when time.Time) corev1.Event {
 	return corev1.Event{Reason: reason, Message: message, LastTimestamp: metav1.NewTime(when)}
 }
 
-func written(version string, event corev1.Event) corev1.Event {
+func withVersion(version string, event corev1.Event) corev1.Event {
 	event.ResourceVersion = version
 	return event
 }
 
 func TestLatest(t *testing.T) {
 	t.Parallel()
-	good, bad := told(reasonReconciled, "fine", at(2)), told(reasonNotReconciled, " broken\n", at(3))
+	good, bad := newEvent(reasonReconciled, "fine", at(2)), newEvent(reasonNotReconciled, " broken\n", at(3))
 	cases := map[string]struct {
 		events []corev1.Event
 		since  time.Time
 		want   Status
 	}{
-		"Nothing": {since: at(0)},
-		"Good": {
+		"NoEvents": {since: at(0)},
+		"Reconciled": {
 			events: []corev1.Event{good},
 			since:  at(1),
 			want:   Status{Outcome: OutcomeReconciled, Message: "fine"},
 		},
-		"BadAfterGood": {
+		"RejectedAfterReconciled": {
 			events: []corev1.Event{good, bad},
 			since:  at(1),
 			want:   Status{Outcome: OutcomeRejected, Message: "broken"},
@@ -56,21 +56,21 @@ func TestLatest(t *testing.T) {
 			since:  at(2).Add(900 * time.Millisecond),
 			want:   Status{Outcome: OutcomeReconciled, Message: "fine"},
 		},
-		"WrittenLastInASecond": {
+		"ResourceVersionBreaksTie": {
 			events: []corev1.Event{
-				written("99", told(reasonReconciled, "before", at(2))),
-				written("101", told(reasonNotReconciled, "last", at(2))),
-				written("100", told(reasonReconciled, "after", at(2))),
+				withVersion("99", newEvent(reasonReconciled, "before", at(2))),
+				withVersion("101", newEvent(reasonNotReconciled, "last", at(2))),
+				withVersion("100", newEvent(reasonReconciled, "after", at(2))),
 			},
 			since: at(1),
 			want:  Status{Outcome: OutcomeRejected, Message: "last"},
 		},
 		"OtherReasons": {
-			events: []corev1.Event{told("Scheduled", "", at(9)), good},
+			events: []corev1.Event{newEvent("Scheduled", "", at(9)), good},
 			since:  at(1),
 			want:   Status{Outcome: OutcomeReconciled, Message: "fine"},
 		},
-		"NeverWrittenYet": {
+		"NeverApplied": {
 			events: []corev1.Event{good},
 			want:   Status{Outcome: OutcomeReconciled, Message: "fine"},
 		},
@@ -83,15 +83,14 @@ func TestLatest(t *testing.T) {
 	}
 }
 
-// TestHappened: events are written in two ways, and repeated ones are counted instead of written again.
-func TestHappened(t *testing.T) {
+func TestLastSeen(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		event corev1.Event
 		want  time.Time
 	}{
-		"Old": {event: corev1.Event{LastTimestamp: metav1.NewTime(at(1))}, want: at(1)},
-		"New": {event: corev1.Event{EventTime: metav1.NewMicroTime(at(2))}, want: at(2)},
+		"CoreAPI":   {event: corev1.Event{LastTimestamp: metav1.NewTime(at(1))}, want: at(1)},
+		"EventsAPI": {event: corev1.Event{EventTime: metav1.NewMicroTime(at(2))}, want: at(2)},
 		"Repeated": {
 			event: corev1.Event{FirstTimestamp: metav1.NewTime(at(1)), LastTimestamp: metav1.NewTime(at(4))},
 			want:  at(4),
@@ -108,14 +107,14 @@ func TestHappened(t *testing.T) {
 			},
 			want: at(1),
 		},
-		"NothingElse": {
+		"OnlyCreationTimestamp": {
 			event: corev1.Event{ObjectMeta: metav1.ObjectMeta{CreationTimestamp: metav1.NewTime(at(3))}}, want: at(3),
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			assert.True(t, tc.want.Equal(happened(&tc.event)), "%s", happened(&tc.event))
+			assert.True(t, tc.want.Equal(lastSeen(&tc.event)), "%s", lastSeen(&tc.event))
 		})
 	}
 }

@@ -14,7 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
-func TestVerbs(t *testing.T) {
+func TestSet(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		set  func(reason, message string) conditions.Result
@@ -42,66 +42,66 @@ func TestVerbs(t *testing.T) {
 	}
 }
 
-func TestTransitionTimeStaysWhileTheStatusDoes(t *testing.T) {
+func TestSet_KeepsTransitionTimeUntilStatusChanges(t *testing.T) {
 	t.Parallel()
-	long := metav1.NewTime(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC))
+	earlier := metav1.NewTime(time.Date(2020, 1, 1, 0, 0, 0, 0, time.UTC))
 	target := &clusterv1.Cluster{}
 	target.SetConditions([]metav1.Condition{{
-		Type: "Ready", Status: metav1.ConditionFalse, Reason: "Old", LastTransitionTime: long,
+		Type: "Ready", Status: metav1.ConditionFalse, Reason: "Old", LastTransitionTime: earlier,
 	}})
 	conditions.Set(target, "Ready", conditions.False("New", "another reason"))
-	assert.Equal(t, long, conditions.Get(target, "Ready").LastTransitionTime)
+	assert.Equal(t, earlier, conditions.Get(target, "Ready").LastTransitionTime)
 	conditions.Set(target, "Ready", conditions.True("Ready", ""))
-	assert.NotEqual(t, long, conditions.Get(target, "Ready").LastTransitionTime)
+	assert.NotEqual(t, earlier, conditions.Get(target, "Ready").LastTransitionTime)
 }
 
 func TestSummary(t *testing.T) {
 	t.Parallel()
 	const summary = "Available"
 	cases := map[string]struct {
-		reason  string
-		set     func(conditions.Setter)
-		status  metav1.ConditionStatus
-		because string
-		message string
+		reason     string
+		set        func(conditions.Setter)
+		status     metav1.ConditionStatus
+		wantReason string
+		message    string
 	}{
 		"AllTrue": {
-			reason: "everything is well",
+			reason: "the summary is True if all conditions are",
 			set: func(c conditions.Setter) {
 				conditions.Set(c, "A", conditions.True("A", ""))
 				conditions.Set(c, "B", conditions.True("B", "nice"))
 			},
-			status: metav1.ConditionTrue, because: "AllWell",
+			status: metav1.ConditionTrue, wantReason: "AllTrue",
 		},
 		"OneFalse": {
-			reason: "one False is enough, its reason is the summary's",
+			reason: "the summary has the reason of the False condition",
 			set: func(c conditions.Setter) {
 				conditions.Set(c, "A", conditions.True("A", ""))
 				conditions.Set(c, "B", conditions.False("Broken", "etcd is down"))
 			},
-			status: metav1.ConditionFalse, because: "Broken", message: "B: etcd is down",
+			status: metav1.ConditionFalse, wantReason: "Broken", message: "B: etcd is down",
 		},
 		"FalseBeatsUnknown": {
-			reason: "evidence counts more than its absence; all of it is listed, in the order asked for",
+			reason: "False takes precedence, and messages are listed in order",
 			set: func(c conditions.Setter) {
 				conditions.Set(c, "A", conditions.Unknown("ConnectionDown", "no contact"))
 				conditions.Set(c, "B", conditions.False("Broken", "etcd is down"))
 			},
-			status: metav1.ConditionFalse, because: "Broken", message: "A: no contact; B: etcd is down",
+			status: metav1.ConditionFalse, wantReason: "Broken", message: "A: no contact; B: etcd is down",
 		},
 		"UnknownIsNotHealthy": {
-			reason: "no evidence is no health",
+			reason: "an Unknown condition makes the summary Unknown",
 			set: func(c conditions.Setter) {
 				conditions.Set(c, "A", conditions.Unknown("ConnectionDown", ""))
 				conditions.Set(c, "B", conditions.True("B", ""))
 			},
-			status: metav1.ConditionUnknown, because: "ConnectionDown", message: "A: ConnectionDown",
+			status: metav1.ConditionUnknown, wantReason: "ConnectionDown", message: "A: ConnectionDown",
 		},
 		"NotReported": {
-			reason:  "what nobody has looked at is unknown",
-			set:     func(c conditions.Setter) { conditions.Set(c, "A", conditions.True("A", "")) },
-			status:  metav1.ConditionUnknown,
-			because: conditions.NotYetReported, message: "B: not yet reported",
+			reason:     "a missing condition is Unknown",
+			set:        func(c conditions.Setter) { conditions.Set(c, "A", conditions.True("A", "")) },
+			status:     metav1.ConditionUnknown,
+			wantReason: conditions.NotYetReported, message: "B: not yet reported",
 		},
 	}
 	for name, tc := range cases {
@@ -109,12 +109,12 @@ func TestSummary(t *testing.T) {
 			t.Parallel()
 			target := &clusterv1.Cluster{}
 			tc.set(target)
-			conditions.Set(target, summary, conditions.Summary(target, "AllWell", "A", "B"))
+			conditions.Set(target, summary, conditions.Summary(target, "AllTrue", "A", "B"))
 
 			got := conditions.Get(target, summary)
 			require.NotNil(t, got)
 			assert.Equal(t, tc.status, got.Status, tc.reason)
-			assert.Equal(t, tc.because, got.Reason, tc.reason)
+			assert.Equal(t, tc.wantReason, got.Reason, tc.reason)
 			assert.Equal(t, tc.message, got.Message, tc.reason)
 		})
 	}

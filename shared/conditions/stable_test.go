@@ -19,7 +19,7 @@ func TestStable(t *testing.T) {
 		want   string
 	}{
 		"LocalPort": {
-			reason: "every connection has another local port",
+			reason: "each connection has a different local port",
 			first:  `Get "https://10.0.0.1:6443": read tcp 10.1.1.1:40001->10.0.0.1:6443: connection reset by peer`,
 			second: `Get "https://10.0.0.1:6443": read tcp 10.1.1.1:51234->10.0.0.1:6443: connection reset by peer`,
 			want:   `Get "https://10.0.0.1:6443": read tcp 10.0.0.1:6443: connection reset by peer`,
@@ -56,7 +56,7 @@ func TestStable(t *testing.T) {
 			want: "unexpected <address>",
 		},
 		"PlainText": {
-			reason: "what a user needs stays",
+			reason: "other text is unchanged",
 			first:  "spec.files[0]: key \"a\" is missing in Secret b, port 6443",
 			second: "spec.files[0]: key \"a\" is missing in Secret b, port 6443",
 			want:   "spec.files[0]: key \"a\" is missing in Secret b, port 6443",
@@ -71,8 +71,7 @@ func TestStable(t *testing.T) {
 	}
 }
 
-// TestStableTellsNoPassword, whatever characters are in it.
-func TestStableTellsNoPassword(t *testing.T) {
+func TestStable_RemovesPasswordWithSpecialCharacters(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, `parse "postgres://…@db:5432/tiger": invalid URL escape`,
 		conditions.Stable(`parse "postgres://user:p/ss?%#@word@db:5432/tiger": invalid URL escape`))

@@ -29,14 +29,14 @@ func reader(objects ...client.Object) client.Client {
 	return builder.Build()
 }
 
-// requireWait demands that the error is a wait with this reason and a message that contains text.
+// requireWait asserts that err is a *conditions.WaitError with the given reason and a message that contains text.
 func requireWait(t *testing.T, err error, reason, text string) {
 	t.Helper()
 	var wait *conditions.WaitError
 	require.ErrorAs(t, err, &wait)
 	assert.Equal(t, reason, wait.Reason)
 	assert.Contains(t, wait.Message, text)
-	assert.Zero(t, wait.After, "a watch wakes the object, no timer")
+	assert.Zero(t, wait.After, "no requeue is needed because a watch triggers the reconcile")
 }
 
 func TestOwnerMachine(t *testing.T) {
@@ -59,7 +59,7 @@ func TestOwnerMachine(t *testing.T) {
 
 	got, err = contract.OwnerMachine(t.Context(), reader(machine),
 		testenv.OwnedBy(testenv.Secret(ns, "config", nil), machine, older))
-	require.NoError(t, err, "core writes owner references in the version it likes")
+	require.NoError(t, err, "an owner reference may have any API version")
 	assert.Equal(t, "worker-1", got.Name)
 
 	foreign := gvk
@@ -81,7 +81,7 @@ func TestOwnerCluster(t *testing.T) {
 	assert.Equal(t, testenv.ClusterName, got.Name)
 }
 
-func TestLabelledCluster(t *testing.T) {
+func TestLabeledCluster(t *testing.T) {
 	t.Parallel()
 	secret := testenv.Secret(ns, "s", nil)
 	got, err := contract.LabeledCluster(t.Context(), reader(testenv.Cluster(ns)), secret)
@@ -96,9 +96,9 @@ func TestLabelledCluster(t *testing.T) {
 	requireWait(t, err, contract.WaitingForCluster, clusterv1.ClusterNameLabel)
 }
 
-func TestOtherErrorsAreNoWaits(t *testing.T) {
+func TestGetCluster_ReturnsUnexpectedErrors(t *testing.T) {
 	t.Parallel()
-	broken := fake.NewClientBuilder().Build() // Its scheme knows no Cluster.
+	broken := fake.NewClientBuilder().Build() // The default scheme does not contain Cluster.
 	_, err := contract.GetCluster(t.Context(), broken, client.ObjectKey{Namespace: ns, Name: "x"})
 	require.Error(t, err)
 	var wait *conditions.WaitError
@@ -183,7 +183,7 @@ func TestInfraMachine(t *testing.T) {
 	assert.NotErrorAs(t, err, &wait, "a kind that is not installed is an error, not a wait")
 }
 
-func TestContractFieldsBeforeTheyAreSet(t *testing.T) {
+func TestContractFields_Unset(t *testing.T) {
 	t.Parallel()
 	infra := testenv.InfraMachine(ns, "worker-1", "")
 	id, err := contract.ProviderID(infra)
@@ -197,7 +197,7 @@ func TestContractFieldsBeforeTheyAreSet(t *testing.T) {
 	assert.Empty(t, addresses)
 }
 
-func TestContractFieldsOfTheWrongType(t *testing.T) {
+func TestContractFields_WrongType(t *testing.T) {
 	t.Parallel()
 	infra := testenv.InfraMachine(ns, "worker-1", "")
 	infra.Object["spec"] = map[string]any{"providerID": int64(1)}
@@ -215,7 +215,7 @@ func TestContractFieldsOfTheWrongType(t *testing.T) {
 	require.ErrorContains(t, err, "not an object")
 }
 
-func TestAddressesKeepTheirOrder(t *testing.T) {
+func TestAddresses_KeepsOrder(t *testing.T) {
 	t.Parallel()
 	infra := &unstructured.Unstructured{Object: map[string]any{"status": map[string]any{"addresses": []any{
 		map[string]any{"type": "InternalIP", "address": "10.0.0.1"},
@@ -236,12 +236,12 @@ func TestChildName(t *testing.T) {
 		limit         int
 		want          string
 	}{
-		"Short":            {"tiger", "etcd", contract.NameLimit, "tiger-etcd"},
-		"ExactlyTheLimit":  {strings.Repeat("a", 58), "etcd", contract.NameLimit, strings.Repeat("a", 58) + "-etcd"},
-		"Cut":              {long, "etcd", contract.NameLimit, strings.Repeat("a", 47) + "-b90d98286b-etcd"},
-		"CutForSets":       {long, "etcd", contract.StatefulSetNameLimit, strings.Repeat("a", 36) + "-b90d98286b-etcd"},
-		"NoDashesInARow":   {strings.Repeat("a", 46) + "-----" + strings.Repeat("b", 12), "etcd", 63, ""},
-		"RoleFillsAllOfIt": {"tiger", strings.Repeat("r", 60), 20, ""},
+		"Short":           {"tiger", "etcd", contract.NameLimit, "tiger-etcd"},
+		"ExactlyTheLimit": {strings.Repeat("a", 58), "etcd", contract.NameLimit, strings.Repeat("a", 58) + "-etcd"},
+		"Truncated":       {long, "etcd", contract.NameLimit, strings.Repeat("a", 47) + "-b90d98286b-etcd"},
+		"StatefulSet":     {long, "etcd", contract.StatefulSetNameLimit, strings.Repeat("a", 36) + "-b90d98286b-etcd"},
+		"NoDashesInARow":  {strings.Repeat("a", 46) + "-----" + strings.Repeat("b", 12), "etcd", 63, ""},
+		"LongRole":        {"tiger", strings.Repeat("r", 60), 20, ""},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -256,11 +256,11 @@ func TestChildName(t *testing.T) {
 		})
 	}
 	assert.NotEqual(t, contract.ChildName(long+"x", "etcd", 63), contract.ChildName(long+"y", "etcd", 63),
-		"names that differ only in what is cut stay different")
+		"names that differ only in the truncated part must not collide")
 	assert.NotEqual(t, contract.ChildName(long, "etcd", 63), contract.ChildName(long, "controller", 63))
 }
 
-func TestContractNamesAreNeverCut(t *testing.T) {
+func TestSecretNames_AreNotTruncated(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("a", 63)
 	assert.Equal(t, long+"-kubeconfig", contract.KubeconfigName(long))

@@ -78,8 +78,8 @@ func InitLockName(cluster string) string { return cluster + suffixInitLock }
 
 // IsControlPlaneMachine reports whether the Machine has the control plane label, with any value.
 func IsControlPlaneMachine(machine *clusterv1.Machine) bool {
-	_, labelled := machine.Labels[clusterv1.MachineControlPlaneLabel]
-	return labelled
+	_, labeled := machine.Labels[clusterv1.MachineControlPlaneLabel]
+	return labeled
 }
 
 // IsHealthyMember reports whether a controller's API server, k0s process and etcd member, if it has one, are healthy.
@@ -92,8 +92,8 @@ func IsHealthyMember(machine *clusterv1.Machine) bool {
 // no other controller is healthy, a new controller joins through this one: the last member waits for its successor so
 // that no data is lost.
 func IsLeavingMember(machine *clusterv1.Machine) bool {
-	_, held := machine.Annotations[LeaveHookAnnotation]
-	return held && !machine.DeletionTimestamp.IsZero() && isHealthy(machine)
+	_, hasHook := machine.Annotations[LeaveHookAnnotation]
+	return hasHook && !machine.DeletionTimestamp.IsZero() && isHealthy(machine)
 }
 
 func isHealthy(machine *clusterv1.Machine) bool {

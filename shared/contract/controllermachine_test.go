@@ -15,7 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// health sets conditions of a controller: "+" is True, "-" False, "?" Unknown; what is not listed is absent.
+// health sets a controller's conditions: "+" is True, "-" is False, "?" is Unknown and "" is absent.
 func health(apiServer, k0s, etcd string) func(*clusterv1.Machine) {
 	return func(machine *clusterv1.Machine) {
 		for condition, status := range map[string]string{
@@ -38,7 +38,7 @@ func health(apiServer, k0s, etcd string) func(*clusterv1.Machine) {
 func TestControllerHealth(t *testing.T) {
 	t.Parallel()
 	deleted := func(machine *clusterv1.Machine) { machine.DeletionTimestamp = &metav1.Time{Time: testenv.Now} }
-	held := func(machine *clusterv1.Machine) {
+	hook := func(machine *clusterv1.Machine) {
 		machine.Annotations = map[string]string{contract.LeaveHookAnnotation: ""}
 	}
 	node := func(machine *clusterv1.Machine) { machine.Status.NodeRef.Name = "n" }
@@ -46,8 +46,8 @@ func TestControllerHealth(t *testing.T) {
 		overrides                []func(*clusterv1.Machine)
 		healthy, leaving, joined bool
 	}{
-		"Nothing":         {},
-		"All":             {overrides: []func(*clusterv1.Machine){health("+", "+", "+")}, healthy: true, joined: true},
+		"NoConditions":    {},
+		"Healthy":         {overrides: []func(*clusterv1.Machine){health("+", "+", "+")}, healthy: true, joined: true},
 		"WithoutEtcd":     {overrides: []func(*clusterv1.Machine){health("+", "+", "")}, healthy: true, joined: true},
 		"NoAPI":           {overrides: []func(*clusterv1.Machine){health("-", "+", "+")}, joined: true},
 		"APIUnknown":      {overrides: []func(*clusterv1.Machine){health("?", "+", "+")}, joined: true},
@@ -57,13 +57,13 @@ func TestControllerHealth(t *testing.T) {
 		"Learner":         {overrides: []func(*clusterv1.Machine){health("+", "+", "-")}},
 		"EtcdUnknown":     {overrides: []func(*clusterv1.Machine){health("+", "+", "?")}},
 		"Deleted":         {overrides: []func(*clusterv1.Machine){health("+", "+", "+"), deleted}, joined: true},
-		"Held":            {overrides: []func(*clusterv1.Machine){health("+", "+", "+"), held}, healthy: true, joined: true},
-		"DeletedAndHeld": {
-			overrides: []func(*clusterv1.Machine){health("+", "+", "+"), deleted, held}, leaving: true, joined: true,
+		"Hook":            {overrides: []func(*clusterv1.Machine){health("+", "+", "+"), hook}, healthy: true, joined: true},
+		"DeletedWithHook": {
+			overrides: []func(*clusterv1.Machine){health("+", "+", "+"), deleted, hook}, leaving: true, joined: true,
 		},
-		"DeletedAndSick": {overrides: []func(*clusterv1.Machine){health("-", "-", "-"), deleted, held}},
-		"Node":           {overrides: []func(*clusterv1.Machine){node}, joined: true},
-		"NodeAndNoLease": {overrides: []func(*clusterv1.Machine){health("-", "-", "-"), node}, joined: true},
+		"DeletedUnhealthy": {overrides: []func(*clusterv1.Machine){health("-", "-", "-"), deleted, hook}},
+		"Node":             {overrides: []func(*clusterv1.Machine){node}, joined: true},
+		"NodeAndNoLease":   {overrides: []func(*clusterv1.Machine){health("-", "-", "-"), node}, joined: true},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -85,10 +85,10 @@ func TestIsControlPlaneMachine(t *testing.T) {
 	}
 }
 
-func TestNamesOfControllers(t *testing.T) {
+func TestControllerMachineNames(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("a", 63)
-	assert.Equal(t, long+"-k0s-init", contract.InitLockName(long), "it is never cut")
+	assert.Equal(t, long+"-k0s-init", contract.InitLockName(long), "the name should not be truncated")
 	assert.Equal(t, "k0smotron.io/etcd-member", contract.WasMemberAnnotation)
 	assert.Equal(t, "k0smotron.io/join-token-revoked", contract.JoinRevokedAnnotation)
 	assert.Equal(t, "pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave", contract.LeaveHookAnnotation)

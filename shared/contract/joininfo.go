@@ -124,7 +124,7 @@ func GetJoinInfo(ctx context.Context, c client.Reader, cluster *clusterv1.Cluste
 	key := client.ObjectKey{Namespace: cluster.Namespace, Name: JoinInfoName(cluster.Name)}
 	err := c.Get(ctx, key, secret)
 	if apierrors.IsNotFound(err) {
-		return foreignJoinInfo(ctx, c, cluster)
+		return defaultJoinInfo(ctx, c, cluster)
 	}
 	if err != nil {
 		return JoinInfo{}, fmt.Errorf("getting secret %s: %w", key.Name, err)
@@ -133,7 +133,7 @@ func GetJoinInfo(ctx context.Context, c client.Reader, cluster *clusterv1.Cluste
 	return info, conditions.Failure(InvalidJoinInfo, err)
 }
 
-func foreignJoinInfo(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (JoinInfo, error) {
+func defaultJoinInfo(ctx context.Context, c client.Reader, cluster *clusterv1.Cluster) (JoinInfo, error) {
 	endpoint := cluster.Spec.ControlPlaneEndpoint
 	if !endpoint.IsValid() {
 		return JoinInfo{}, conditions.Waiting(WaitingForControlPlane, "waiting for Cluster spec.controlPlaneEndpoint", 0)

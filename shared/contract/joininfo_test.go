@@ -49,7 +49,7 @@ func TestJoinInfoRoundTrip(t *testing.T) {
 	}
 }
 
-// TestJoinInfoSecret pins the wire format: other releases read it.
+// The format must not change, because other provider releases read it.
 func TestJoinInfoSecret(t *testing.T) {
 	t.Parallel()
 	testenv.GoldenObjects(t, testenv.MustScheme(), "testdata/joininfo.yaml", joinSecret(t, joinInfo()))
@@ -67,7 +67,7 @@ func TestParseJoinInfo(t *testing.T) {
 		},
 		"UnknownVersion": {
 			reason: "the meaning may have changed", change: func(d map[string][]byte) { d["version"] = []byte("2") },
-			err: `schema version "2", this provider reads "1": upgrade the bootstrap provider`,
+			err: `schema version "2", but this provider supports "1"; upgrade the bootstrap provider`,
 		},
 		"NoVersion":   {change: func(d map[string][]byte) { delete(d, "version") }, err: `schema version ""`},
 		"NoWorkerURL": {change: func(d map[string][]byte) { delete(d, "worker-url") }, err: "must not be empty"},
@@ -95,17 +95,17 @@ func TestParseJoinInfo(t *testing.T) {
 func TestGetJoinInfo(t *testing.T) {
 	t.Parallel()
 	cluster := testenv.Cluster(ns, testenv.Initialized("fd00::1", 6443))
-	ca := testenv.Secret(ns, "tiger-ca", map[string]string{"tls.crt": "PEM", "tls.key": "not for joiners"})
+	ca := testenv.Secret(ns, "tiger-ca", map[string]string{"tls.crt": "PEM", "tls.key": "private"})
 
 	got, err := contract.GetJoinInfo(t.Context(), reader(joinSecret(t, joinInfo()), ca), cluster)
 	require.NoError(t, err)
-	assert.Empty(t, cmp.Diff(joinInfo(), got), "the control plane's own word wins")
+	assert.Empty(t, cmp.Diff(joinInfo(), got), "the join Secret should take precedence")
 
 	got, err = contract.GetJoinInfo(t.Context(), reader(ca), cluster)
 	require.NoError(t, err)
 	assert.Empty(t, cmp.Diff(contract.JoinInfo{
 		WorkerURL: "https://[fd00::1]:6443", ControllerURL: "https://[fd00::1]:9443", CA: []byte("PEM"),
-	}, got), "a foreign control plane: the Cluster's endpoint and CA")
+	}, got), "without a join Secret, the Cluster's endpoint and CA should be used")
 
 	_, err = contract.GetJoinInfo(t.Context(), reader(), cluster)
 	requireWait(t, err, contract.WaitingForControlPlane, "secret tiger-ca")
@@ -125,7 +125,7 @@ func TestGetJoinInfo(t *testing.T) {
 	assert.Equal(t, contract.InvalidJoinInfo, failure.Reason)
 }
 
-func TestJoinInfoIsNotACAExport(t *testing.T) {
+func TestJoinInfoSecret_HasLabelsAndNoPrivateKey(t *testing.T) {
 	t.Parallel()
 	secret := joinSecret(t, joinInfo())
 	assert.Equal(t, map[string]string{

@@ -20,6 +20,6 @@ func TestMachineNameValue(t *testing.T) {
 	long := strings.Repeat("a", 51) + ".-" + strings.Repeat("b", 200)
 	value := contract.MachineNameValue(long)
 	assert.Empty(t, validation.IsValidLabelValue(value))
-	assert.NotEqual(t, value, contract.MachineNameValue(long[:252]), "two long names must stay apart")
-	assert.Equal(t, value, contract.MachineNameValue(long), "the machine and its observer must agree")
+	assert.NotEqual(t, value, contract.MachineNameValue(long[:252]), "long names must not collide")
+	assert.Equal(t, value, contract.MachineNameValue(long), "the value must be deterministic")
 }

@@ -82,9 +82,9 @@ func ownerOf(obj client.Object, kind string) *metav1.OwnerReference {
 	return nil
 }
 
-func waitIfNotFound(err error, reason, what string) error {
+func waitIfNotFound(err error, reason, description string) error {
 	if apierrors.IsNotFound(err) {
-		return conditions.Waiting(reason, "waiting for "+what+" to exist", 0)
+		return conditions.Waiting(reason, "waiting for "+description+" to exist", 0)
 	}
-	return fmt.Errorf("getting %s: %w", what, err)
+	return fmt.Errorf("getting %s: %w", description, err)
 }

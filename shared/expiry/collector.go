@@ -33,7 +33,7 @@ type Collector struct {
 	reader  client.Reader
 	newList func() client.ObjectList
 	ctx     func() (context.Context, context.CancelFunc)
-	gauges  []described
+	gauges  []describedGauge
 }
 
 // Gauge is a metric derived from the status of a control plane.
@@ -44,7 +44,7 @@ type Gauge struct {
 	Value func(ControlPlane) (float64, bool)
 }
 
-type described struct {
+type describedGauge struct {
 	Gauge
 
 	description *prometheus.Desc
@@ -55,7 +55,7 @@ var _ prometheus.Collector = &Collector{}
 // NewCollector returns a collector that lists control planes from a cache until ctx is canceled. newList returns an
 // empty list of the control plane kind.
 func NewCollector(
-	ctx context.Context, reader client.Reader, newList func() client.ObjectList, more ...Gauge,
+	ctx context.Context, reader client.Reader, newList func() client.ObjectList, additional ...Gauge,
 ) *Collector {
 	collector := &Collector{
 		reader: reader, newList: newList,
@@ -66,8 +66,8 @@ func NewCollector(
 		Help:  "Earliest expiry time of the certificates that a control plane uses, in seconds since the Unix epoch.",
 		Value: func(c ControlPlane) (float64, bool) { return Timestamp(c.CertificatesExpire()) },
 	}
-	for _, gauge := range append([]Gauge{certificates}, more...) {
-		collector.gauges = append(collector.gauges, described{
+	for _, gauge := range append([]Gauge{certificates}, additional...) {
+		collector.gauges = append(collector.gauges, describedGauge{
 			gauge, prometheus.NewDesc(gauge.Name, gauge.Help, []string{"namespace", "name"}, nil),
 		})
 	}
@@ -93,7 +93,7 @@ func (c *Collector) Collect(metrics chan<- prometheus.Metric) {
 	if err == nil {
 		err = meta.EachListItem(list, func(object runtime.Object) error { return c.collect(object, metrics) })
 	}
-	if _, early := errors.AsType[*cache.ErrCacheNotStarted](err); err != nil && !early {
+	if _, notStarted := errors.AsType[*cache.ErrCacheNotStarted](err); err != nil && !notStarted {
 		metrics <- prometheus.NewInvalidMetric(c.gauges[0].description, err)
 	}
 }

@@ -21,7 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// controlPlane is a ConfigMap that knows when certificates expire.
+// controlPlane implements expiry.ControlPlane.
 type controlPlane struct {
 	corev1.ConfigMap
 
@@ -36,7 +36,7 @@ func named(name string, expires time.Time) *controlPlane {
 	return c
 }
 
-// reader answers every list with the same objects.
+// reader returns the same objects from every List call.
 type reader struct {
 	client.Reader
 
@@ -71,8 +71,7 @@ k0smotron_controlplane_certificates_expiry_timestamp_seconds{name="tiger",namesp
 	require.NoError(t, testutil.CollectAndCompare(collector(t, from), strings.NewReader(want)))
 }
 
-// TestMoreGauges: what a provider adds is there when its control planes have it.
-func TestMoreGauges(t *testing.T) {
+func TestCollector_ExportsAdditionalGauges(t *testing.T) {
 	t.Parallel()
 	const want = `
 # HELP size How large.
@@ -87,17 +86,17 @@ size{name="tiger",namespace="zoo"} 5
 	require.NoError(t, testutil.CollectAndCompare(collector, strings.NewReader(want)))
 }
 
-func TestCollectorBeforeTheCacheHasStarted(t *testing.T) {
+func TestCollector_ExportsNothingBeforeCacheStarts(t *testing.T) {
 	t.Parallel()
 	from := reader{err: &cache.ErrCacheNotStarted{}}
 	require.NoError(t, testutil.CollectAndCompare(collector(t, from), strings.NewReader("")))
 }
 
-func TestCollectorFails(t *testing.T) {
+func TestCollector_ReportsErrors(t *testing.T) {
 	t.Parallel()
 	for message, from := range map[string]reader{
-		"not yet":                           {err: errors.New("not yet")},
-		"*v1.Secret does not tell when its": {objects: []runtime.Object{&corev1.Secret{}}},
+		"not yet":                       {err: errors.New("not yet")},
+		"*v1.Secret does not implement": {objects: []runtime.Object{&corev1.Secret{}}},
 	} {
 		require.ErrorContains(t, testutil.CollectAndCompare(collector(t, from), strings.NewReader("")), message)
 	}

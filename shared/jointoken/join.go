@@ -67,11 +67,11 @@ func Decode(text string) (Join, error) {
 	if err := limits.CheckYAML(plain); err != nil {
 		return Join{}, fmt.Errorf("decoding join token: reading the kubeconfig: %w", err)
 	}
-	var read kubeconfig
-	if err := yaml.UnmarshalStrict(plain, &read); err != nil {
+	var decoded kubeconfig
+	if err := yaml.UnmarshalStrict(plain, &decoded); err != nil {
 		return Join{}, fmt.Errorf("decoding join token: reading the kubeconfig: %w", err)
 	}
-	join, err := read.join()
+	join, err := decoded.join()
 	if err != nil {
 		return Join{}, fmt.Errorf("decoding join token: %w", err)
 	}

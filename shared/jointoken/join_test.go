@@ -46,7 +46,7 @@ func controllerJoin(t testing.TB) jointoken.Join {
 	return join
 }
 
-// unpack does what `base64 -d | gunzip` does.
+// unpack is equivalent to `base64 -d | gunzip`.
 func unpack(t testing.TB, token string) string {
 	t.Helper()
 	packed, err := base64.StdEncoding.DecodeString(token)
@@ -58,7 +58,7 @@ func unpack(t testing.TB, token string) string {
 	return string(plain)
 }
 
-// pack does what `gzip | base64` does.
+// pack is equivalent to `gzip | base64`.
 func pack(t testing.TB, plain string) string {
 	t.Helper()
 	var packed bytes.Buffer
@@ -76,7 +76,7 @@ func encode(t testing.TB, join jointoken.Join) string {
 	return token
 }
 
-func TestEncodeShape(t *testing.T) {
+func TestEncode_Format(t *testing.T) {
 	t.Parallel()
 	for user, join := range map[string]jointoken.Join{"kubelet-bootstrap": workerJoin(t), "controller-bootstrap": controllerJoin(t)} {
 		t.Run(user, func(t *testing.T) {
@@ -101,8 +101,8 @@ func TestEncodeShape(t *testing.T) {
 	}
 }
 
-// TestEncodeForClientGo: k0s loads the kubeconfig through client-go.
-func TestEncodeForClientGo(t *testing.T) {
+// k0s loads the kubeconfig with client-go.
+func TestEncode_IsReadableByClientGo(t *testing.T) {
 	t.Parallel()
 	join := controllerJoin(t)
 	config, err := clientcmd.RESTConfigFromKubeConfig([]byte(unpack(t, encode(t, join))))
@@ -112,7 +112,7 @@ func TestEncodeForClientGo(t *testing.T) {
 	assert.Equal(t, join.CA, config.CAData)
 }
 
-func TestEncodeIsStable(t *testing.T) {
+func TestEncode_IsDeterministic(t *testing.T) {
 	t.Parallel()
 	join := workerJoin(t)
 	first := encode(t, join)
@@ -129,18 +129,18 @@ func TestRoundTrip(t *testing.T) {
 	for _, join := range []jointoken.Join{workerJoin(t), controllerJoin(t)} {
 		token := encode(t, join)
 		for _, written := range []string{token, token + "\n", token[:40] + "\r\n" + token[40:]} {
-			read, err := jointoken.Decode(written)
+			decoded, err := jointoken.Decode(written)
 			require.NoError(t, err)
-			assert.Equal(t, join, read)
+			assert.Equal(t, join, decoded)
 		}
 	}
 }
 
-func TestEncodeRefuses(t *testing.T) {
+func TestEncode_RejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
-		change func(*jointoken.Join)
-		says   string
+		change  func(*jointoken.Join)
+		wantErr string
 	}{
 		"NoRole":    {func(j *jointoken.Join) { j.Role = "" }, "neither worker nor controller"},
 		"OtherRole": {func(j *jointoken.Join) { j.Role = "etcd" }, `"etcd"`},
@@ -165,24 +165,23 @@ func TestEncodeRefuses(t *testing.T) {
 			join := workerJoin(t)
 			test.change(&join)
 			token, err := join.Encode()
-			require.ErrorContains(t, err, test.says)
+			require.ErrorContains(t, err, test.wantErr)
 			require.ErrorContains(t, err, "encoding join token")
 			assert.Empty(t, token)
 		})
 	}
 }
 
-// TestDecodeForeign reads what k0s writes itself: another order of keys and,
-// from older releases, empty preferences.
-func TestDecodeForeign(t *testing.T) {
+// Older k0s releases write an empty preferences field.
+func TestDecode_AcceptsEmptyPreferences(t *testing.T) {
 	t.Parallel()
 	join := workerJoin(t)
-	read, err := jointoken.Decode(pack(t, unpack(t, encode(t, join))+"preferences: {}\n"))
+	decoded, err := jointoken.Decode(pack(t, unpack(t, encode(t, join))+"preferences: {}\n"))
 	require.NoError(t, err)
-	assert.Equal(t, join, read)
+	assert.Equal(t, join, decoded)
 }
 
-func TestDecodeRefuses(t *testing.T) {
+func TestDecode_RejectsInvalidTokens(t *testing.T) {
 	t.Parallel()
 	plain := unpack(t, encode(t, workerJoin(t)))
 	change := func(old, replacement string) string {
@@ -204,7 +203,7 @@ func TestDecodeRefuses(t *testing.T) {
 			config[key] = append(list, list[0])
 		})
 	}
-	cases := map[string]struct{ token, says string }{
+	cases := map[string]struct{ token, wantErr string }{
 		"Empty":        {"", "EOF"},
 		"NotBase64":    {"!!!", "illegal base64"},
 		"NotGzip":      {base64.StdEncoding.EncodeToString([]byte("hello, world")), "gzip"},
@@ -212,8 +211,8 @@ func TestDecodeRefuses(t *testing.T) {
 		"NotYAML":      {pack(t, ":"), "reading the kubeconfig"},
 		"EmptyYAML":    {pack(t, ""), "not a v1 Config"},
 		"OtherKind":    {change("kind: Config", "kind: Conf"), "not a v1 Config"},
-		"OtherUser":    {change("kubelet-bootstrap", "admin"), `its user "admin"`},
-		"OtherContext": {change("current-context: k0s", "current-context: k3s"), "does not tie its cluster to its user"},
+		"OtherUser":    {change("kubelet-bootstrap", "admin"), `user "admin"`},
+		"OtherContext": {change("current-context: k0s", "current-context: k3s"), "does not reference the cluster"},
 		"OtherToken":   {change("abc123.", "abc123"), "parsing join token"},
 		"PlainHTTP":    {change("https://", "http://"), "not of the form https"},
 		"UnknownKey":   {pack(t, plain+"extensions: []\n"), "unknown field"},
@@ -222,9 +221,9 @@ func TestDecodeRefuses(t *testing.T) {
 		"TwoUsers":     {double("users"), "1 clusters, 1 contexts and 2 users"},
 		"NoUsers":      {edit(func(c map[string]any) { delete(c, "users") }), "0 users"},
 		"KeyTwice":     {pack(t, plain+"kind: Config\n"), "already set in map"},
-		"ContextOfNone": {
+		"ContextWithUnknownUser": {
 			change("user: kubelet-bootstrap", "user: controller-bootstrap"),
-			"does not tie its cluster to its user",
+			"does not reference the cluster",
 		},
 		"Huge": {pack(t, "# "+strings.Repeat("x", 1<<20)), "larger than 1048576 bytes"},
 	}
@@ -232,7 +231,7 @@ func TestDecodeRefuses(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			join, err := jointoken.Decode(test.token)
-			require.ErrorContains(t, err, test.says)
+			require.ErrorContains(t, err, test.wantErr)
 			require.ErrorContains(t, err, "decoding join token")
 			assert.Zero(t, join)
 			assert.NotContains(t, err.Error(), "0123456789abcdef", "errors must not show tokens")
@@ -270,12 +269,12 @@ func FuzzRoundTrip(f *testing.F) {
 	})
 }
 
-// requireRoundTrip: whatever can be encoded is decoded to the same join.
+// requireRoundTrip asserts that encoding and decoding returns the same Join.
 func requireRoundTrip(t *testing.T, join jointoken.Join) {
 	t.Helper()
 	token, err := join.Encode()
 	require.NoError(t, err)
-	read, err := jointoken.Decode(token)
+	decoded, err := jointoken.Decode(token)
 	require.NoError(t, err)
-	require.Equal(t, join, read)
+	require.Equal(t, join, decoded)
 }

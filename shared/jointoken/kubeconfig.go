@@ -93,8 +93,8 @@ func (k kubeconfig) check() error {
 		return fmt.Errorf("the kubeconfig has %d clusters, %d contexts and %d users instead of one of each",
 			len(k.Clusters), len(k.Contexts), len(k.Users))
 	}
-	wanted := contextRef{Cluster: k.Clusters[0].Name, User: k.Users[0].Name}
-	if k.Contexts[0].Context != wanted || k.CurrentContext != k.Contexts[0].Name {
+	expected := contextRef{Cluster: k.Clusters[0].Name, User: k.Users[0].Name}
+	if k.Contexts[0].Context != expected || k.CurrentContext != k.Contexts[0].Name {
 		return errors.New("the current context does not reference the cluster and the user")
 	}
 	return nil

@@ -29,20 +29,20 @@ import (
 
 const ns = "default"
 
-// world is a store between two API servers; any object serves as config.
-type world struct {
+// fixture is a Store with fake management and workload clusters. A Machine stands in for the bootstrap config.
+type fixture struct {
 	store                jointoken.Store
 	management, workload client.WithWatch
 	clock                *clocktesting.FakeClock
 	config               client.Object
 }
 
-func newWorld() world {
+func newFixture() fixture {
 	config := testenv.Machine(ns, "worker-1")
 	config.UID = "config-uid"
 	management := fake.NewClientBuilder().WithScheme(testenv.MustScheme()).WithObjects(config).Build()
 	clock := testenv.Clock()
-	return world{
+	return fixture{
 		store:      store(management, management, clock),
 		management: management,
 		workload:   fake.NewClientBuilder().WithScheme(testenv.MustScheme()).Build(),
@@ -58,223 +58,221 @@ func store(c client.WithWatch, live client.Reader, clock *clocktesting.FakeClock
 	}
 }
 
-func (w world) record(t *testing.T) jointoken.Record {
+func (f fixture) record(t *testing.T) jointoken.Record {
 	t.Helper()
-	record, err := w.store.Record(t.Context(), w.config, testenv.ClusterName, jointoken.Worker)
+	record, err := f.store.Record(t.Context(), f.config, testenv.ClusterName, jointoken.Worker)
 	require.NoError(t, err)
 	return record
 }
 
-func (w world) tokens(t *testing.T) []corev1.Secret {
+func (f fixture) tokens(t *testing.T) []corev1.Secret {
 	t.Helper()
 	list := &corev1.SecretList{}
-	require.NoError(t, w.workload.List(t.Context(), list, client.InNamespace(jointoken.Namespace)))
+	require.NoError(t, f.workload.List(t.Context(), list, client.InNamespace(jointoken.Namespace)))
 	return list.Items
 }
 
-func TestRecordIsMadeOnce(t *testing.T) {
+func TestRecord_CreatesOneToken(t *testing.T) {
 	t.Parallel()
-	w := newWorld()
-	_, found, err := w.store.Find(t.Context(), w.config)
+	f := newFixture()
+	_, found, err := f.store.Find(t.Context(), f.config)
 	require.NoError(t, err)
 	require.False(t, found)
 
-	first := w.record(t)
+	first := f.record(t)
 	assert.Equal(t, testenv.Now.Add(15*time.Minute), first.Expires)
 	assert.Equal(t, jointoken.Worker, first.Role)
-	assert.Equal(t, first, w.record(t), "the second pass finds the first one's token")
-	got, found, err := w.store.Find(t.Context(), w.config)
+	assert.Equal(t, first, f.record(t), "the second call should return the same token")
+	got, found, err := f.store.Find(t.Context(), f.config)
 	require.NoError(t, err)
 	assert.True(t, found)
 	assert.Equal(t, first, got)
 
 	secret := &corev1.Secret{}
-	require.NoError(t, w.management.Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "worker-1-token"}, secret))
-	assert.True(t, metav1.IsControlledBy(secret, w.config), "the record goes with its config")
-	assert.Equal(t, testenv.ClusterName, secret.Labels[clusterv1.ClusterNameLabel], "the cache holds it")
-	assert.Empty(t, w.tokens(t), "nothing reaches the workload cluster before the record stands")
+	require.NoError(t, f.management.Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "worker-1-token"}, secret))
+	assert.True(t, metav1.IsControlledBy(secret, f.config), "the config should own the Secret")
+	assert.Equal(t, testenv.ClusterName, secret.Labels[clusterv1.ClusterNameLabel], "the cache requires this label")
+	assert.Empty(t, f.tokens(t), "Record should not write to the workload cluster")
 }
 
-func TestRecordSurvivesAStaleCache(t *testing.T) {
+func TestRecord_HandlesStaleCache(t *testing.T) {
 	t.Parallel()
-	w := newWorld()
-	first := w.record(t)
-	blind := w.store
-	blind.Reader = fake.NewClientBuilder().WithScheme(testenv.MustScheme()).Build()
+	f := newFixture()
+	first := f.record(t)
+	stale := f.store
+	stale.Reader = fake.NewClientBuilder().WithScheme(testenv.MustScheme()).Build()
 
-	second, err := blind.Record(t.Context(), w.config, testenv.ClusterName, jointoken.Worker)
+	second, err := stale.Record(t.Context(), f.config, testenv.ClusterName, jointoken.Worker)
 	require.NoError(t, err)
-	assert.Equal(t, first, second, "the live read finds what the cache does not have yet")
+	assert.Equal(t, first, second, "the live read should find the existing token")
 
-	blind.Live = blind.Reader
-	_, err = blind.Record(t.Context(), w.config, testenv.ClusterName, jointoken.Worker)
-	require.Error(t, err, "a record that is in the way but cannot be read")
-	assert.Contains(t, err.Error(), "appears and disappears")
+	stale.Live = stale.Reader
+	_, err = stale.Record(t.Context(), f.config, testenv.ClusterName, jointoken.Worker)
+	require.Error(t, err, "the Secret exists but no reader finds it")
+	assert.Contains(t, err.Error(), "created and deleted concurrently")
 }
 
-func TestRecordsThatCannotBeUsed(t *testing.T) {
+func TestRecord_RejectsInvalidSecret(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		change func(*corev1.Secret)
 		err    string
 	}{
-		"AnothersSecret": {func(s *corev1.Secret) { s.OwnerReferences = nil }, "is not this object's"},
-		"BadToken":       {func(s *corev1.Secret) { s.Data["token-id"] = []byte("X") }, "reading secret worker-1-token"},
-		"BadTime":        {func(s *corev1.Secret) { s.Data["expiration"] = []byte("soon") }, "key expiration is not an RFC 3339 timestamp"},
-		"BadRole":        {func(s *corev1.Secret) { s.Data["role"] = []byte("king") }, "neither worker nor controller"},
+		"NotOwned": {func(s *corev1.Secret) { s.OwnerReferences = nil }, "is not owned by this config"},
+		"BadToken": {func(s *corev1.Secret) { s.Data["token-id"] = []byte("X") }, "reading secret worker-1-token"},
+		"BadTime":  {func(s *corev1.Secret) { s.Data["expiration"] = []byte("soon") }, "key expiration is not an RFC 3339 timestamp"},
+		"BadRole":  {func(s *corev1.Secret) { s.Data["role"] = []byte("king") }, "neither worker nor controller"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld()
-			record := w.record(t)
+			f := newFixture()
+			record := f.record(t)
 			secret := &corev1.Secret{}
-			require.NoError(t, w.management.Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "worker-1-token"}, secret))
+			require.NoError(t, f.management.Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "worker-1-token"}, secret))
 			tc.change(secret)
-			require.NoError(t, w.management.Update(t.Context(), secret))
+			require.NoError(t, f.management.Update(t.Context(), secret))
 
-			_, err := w.store.Record(t.Context(), w.config, testenv.ClusterName, jointoken.Worker)
+			_, err := f.store.Record(t.Context(), f.config, testenv.ClusterName, jointoken.Worker)
 			require.ErrorContains(t, err, tc.err)
-			assert.NotContains(t, err.Error(), record.Token.Secret, "errors become conditions")
+			assert.NotContains(t, err.Error(), record.Token.Secret, "errors appear in conditions and must not contain the token")
 		})
 	}
 }
 
-func TestEnsureIsIdempotent(t *testing.T) {
+func TestEnsure_IsIdempotent(t *testing.T) {
 	t.Parallel()
-	w := newWorld()
-	record := w.record(t)
-	require.NoError(t, w.store.Ensure(t.Context(), w.workload, record))
-	first := w.tokens(t)
+	f := newFixture()
+	record := f.record(t)
+	require.NoError(t, f.store.Ensure(t.Context(), f.workload, record))
+	first := f.tokens(t)
 	require.Len(t, first, 1)
 	assert.Equal(t, corev1.SecretTypeBootstrapToken, first[0].Type)
 	assert.Equal(t, record.Token.Secret, string(first[0].Data["token-secret"]))
 
-	require.NoError(t, w.store.Ensure(t.Context(), w.workload, record))
-	assert.Equal(t, first[0].ResourceVersion, w.tokens(t)[0].ResourceVersion, "nothing changed, nothing written")
+	require.NoError(t, f.store.Ensure(t.Context(), f.workload, record))
+	assert.Equal(t, first[0].ResourceVersion, f.tokens(t)[0].ResourceVersion, "an unchanged token should not be written")
 
-	require.NoError(t, w.workload.Delete(t.Context(), &first[0]))
-	require.NoError(t, w.store.Ensure(t.Context(), w.workload, record))
-	assert.Len(t, w.tokens(t), 1, "a token that was cleaned up comes back, the same one")
+	require.NoError(t, f.workload.Delete(t.Context(), &first[0]))
+	require.NoError(t, f.store.Ensure(t.Context(), f.workload, record))
+	assert.Len(t, f.tokens(t), 1, "a deleted token should be recreated")
 }
 
 func TestExtend(t *testing.T) {
 	t.Parallel()
-	w := newWorld()
-	record := w.record(t)
-	assert.Equal(t, 7*time.Minute+30*time.Second, w.store.ExtendAfter(record))
+	f := newFixture()
+	record := f.record(t)
+	assert.Equal(t, 7*time.Minute+30*time.Second, f.store.ExtendAfter(record))
 
-	w.clock.Step(7 * time.Minute)
-	same, err := w.store.Extend(t.Context(), w.config, testenv.ClusterName, record)
+	f.clock.Step(7 * time.Minute)
+	same, err := f.store.Extend(t.Context(), f.config, testenv.ClusterName, record)
 	require.NoError(t, err)
-	assert.Equal(t, record, same, "more than half is left")
+	assert.Equal(t, record, same, "more than half of the TTL remains")
 
-	w.clock.Step(time.Minute)
-	assert.Zero(t, w.store.ExtendAfter(record))
-	later, err := w.store.Extend(t.Context(), w.config, testenv.ClusterName, record)
+	f.clock.Step(time.Minute)
+	assert.Zero(t, f.store.ExtendAfter(record))
+	later, err := f.store.Extend(t.Context(), f.config, testenv.ClusterName, record)
 	require.NoError(t, err)
-	assert.Equal(t, record.Token, later.Token, "the token stays, the machine has it already")
+	assert.Equal(t, record.Token, later.Token, "the token must not change, because the machine already has it")
 	assert.Equal(t, testenv.Now.Add(23*time.Minute), later.Expires)
-	assert.Equal(t, later, w.record(t), "the record knows")
+	assert.Equal(t, later, f.record(t), "the new expiry time should be stored")
 
-	require.NoError(t, w.store.Ensure(t.Context(), w.workload, later))
-	assert.Equal(t, "2030-01-01T12:23:00Z", string(w.tokens(t)[0].Data["expiration"]))
+	require.NoError(t, f.store.Ensure(t.Context(), f.workload, later))
+	assert.Equal(t, "2030-01-01T12:23:00Z", string(f.tokens(t)[0].Data["expiration"]))
 
-	w.store.TTL = time.Hour
-	w.clock.Step(time.Hour)
-	longer, err := w.store.Extend(t.Context(), w.config, testenv.ClusterName, later)
+	f.store.TTL = time.Hour
+	f.clock.Step(time.Hour)
+	longer, err := f.store.Extend(t.Context(), f.config, testenv.ClusterName, later)
 	require.NoError(t, err)
-	assert.Equal(t, w.clock.Now().Add(time.Hour), longer.Expires)
+	assert.Equal(t, f.clock.Now().Add(time.Hour), longer.Expires)
 }
 
 func TestRevoke(t *testing.T) {
 	t.Parallel()
-	w := newWorld()
-	record := w.record(t)
-	require.NoError(t, w.store.Ensure(t.Context(), w.workload, record))
+	f := newFixture()
+	record := f.record(t)
+	require.NoError(t, f.store.Ensure(t.Context(), f.workload, record))
 	for range 2 {
-		require.NoError(t, w.store.Revoke(t.Context(), w.workload, w.config, record))
-		assert.Empty(t, w.tokens(t))
-		_, found, err := w.store.Find(t.Context(), w.config)
+		require.NoError(t, f.store.Revoke(t.Context(), f.workload, f.config, record))
+		assert.Empty(t, f.tokens(t))
+		_, found, err := f.store.Find(t.Context(), f.config)
 		require.NoError(t, err)
 		assert.False(t, found)
 	}
 }
 
-// TestInvalidate: the record is the config's, and whoever makes the token valid again is found out.
-func TestInvalidate(t *testing.T) {
+func TestInvalidate_DeletesTokenAndKeepsRecord(t *testing.T) {
 	t.Parallel()
-	w := newWorld()
-	record := w.record(t)
+	f := newFixture()
+	record := f.record(t)
 	for range 2 {
-		require.NoError(t, w.store.Ensure(t.Context(), w.workload, record))
-		valid, err := w.store.IsValid(t.Context(), w.workload, record)
+		require.NoError(t, f.store.Ensure(t.Context(), f.workload, record))
+		valid, err := f.store.IsValid(t.Context(), f.workload, record)
 		require.NoError(t, err)
 		assert.True(t, valid)
-		require.NoError(t, w.store.Invalidate(t.Context(), w.workload, record))
-		valid, err = w.store.IsValid(t.Context(), w.workload, record)
+		require.NoError(t, f.store.Invalidate(t.Context(), f.workload, record))
+		valid, err = f.store.IsValid(t.Context(), f.workload, record)
 		require.NoError(t, err)
 		assert.False(t, valid)
-		_, found, err := w.store.Find(t.Context(), w.config)
+		_, found, err := f.store.Find(t.Context(), f.config)
 		require.NoError(t, err)
 		assert.True(t, found)
 	}
 }
 
-func TestRevokeKeepsTheRecordWhileTheWorkloadClusterIsAway(t *testing.T) {
+func TestRevoke_KeepsRecordIfWorkloadClusterIsUnreachable(t *testing.T) {
 	t.Parallel()
-	w := newWorld()
-	record := w.record(t)
-	away := interceptor.NewClient(w.workload, interceptor.Funcs{
+	f := newFixture()
+	record := f.record(t)
+	unreachable := interceptor.NewClient(f.workload, interceptor.Funcs{
 		Delete: func(context.Context, client.WithWatch, client.Object, ...client.DeleteOption) error {
-			return apierrors.NewServiceUnavailable("away")
+			return apierrors.NewServiceUnavailable("unreachable")
 		},
 	})
-	err := w.store.Revoke(t.Context(), away, w.config, record)
+	err := f.store.Revoke(t.Context(), unreachable, f.config, record)
 	require.ErrorContains(t, err, "revoking join token "+record.Token.ID)
-	_, found, err := w.store.Find(t.Context(), w.config)
+	_, found, err := f.store.Find(t.Context(), f.config)
 	require.NoError(t, err)
 	assert.True(t, found)
 }
 
-func TestErrorsOfTheManagementCluster(t *testing.T) {
+func TestRecord_ReturnsErrors(t *testing.T) {
 	t.Parallel()
-	w := newWorld()
-	w.store.Reader = interceptor.NewClient(w.management, interceptor.Funcs{
+	f := newFixture()
+	f.store.Reader = interceptor.NewClient(f.management, interceptor.Funcs{
 		Get: func(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {
 			return errors.New("no cache")
 		},
 	})
-	_, err := w.store.Record(t.Context(), w.config, testenv.ClusterName, jointoken.Worker)
+	_, err := f.store.Record(t.Context(), f.config, testenv.ClusterName, jointoken.Worker)
 	require.ErrorContains(t, err, "getting secret worker-1-token: no cache")
 
-	w = newWorld()
-	w.store.Random = io.LimitReader(w.store.Random, 0)
-	_, err = w.store.Record(t.Context(), w.config, testenv.ClusterName, jointoken.Worker)
+	f = newFixture()
+	f.store.Random = io.LimitReader(f.store.Random, 0)
+	_, err = f.store.Record(t.Context(), f.config, testenv.ClusterName, jointoken.Worker)
 	assert.Error(t, err)
 }
 
-// TestFaults plays a machine's life: recorded, made valid, extended, joined, revoked.
-func TestFaults(t *testing.T) {
+func TestStore_ConvergesAfterFaults(t *testing.T) {
 	t.Parallel()
 	faults.Run(t, faults.Scenario{
 		NewEnvironment: func(testing.TB) faults.Environment {
-			w := newWorld()
-			return faults.Environment{Management: w.management, Workload: w.workload, Namespace: ns}
+			f := newFixture()
+			return faults.Environment{Management: f.management, Workload: f.workload, Namespace: ns}
 		},
 		Start: func(_ testing.TB, clients faults.Clients) faults.Reconcile {
-			// Every manager draws other tokens: only the record can make them the same.
+			// Each manager generates different tokens, so only the record prevents a second token.
 			s := store(clients.Management, clients.ManagementLive, testenv.Clock())
 			s.Random = rand.NewChaCha8([32]byte{byte(rand.Int())})
-			return func(ctx context.Context) error { return live(ctx, s, clients) }
+			return func(ctx context.Context) error { return reconcileToken(ctx, s, clients) }
 		},
 		Kinds:         []client.ObjectList{&corev1.SecretList{}, &clusterv1.MachineList{}},
 		WorkloadKinds: []client.ObjectList{&corev1.SecretList{}},
 	})
 }
 
-// live is one pass over a config whose machine joins as soon as its token is valid.
-func live(ctx context.Context, s jointoken.Store, clients faults.Clients) error {
+// reconcileToken reconciles a config whose machine joins as soon as its token is valid.
+func reconcileToken(ctx context.Context, s jointoken.Store, clients faults.Clients) error {
 	config := &clusterv1.Machine{}
 	if err := clients.Management.Get(ctx, client.ObjectKey{Namespace: ns, Name: "worker-1"}, config); err != nil {
 		return err

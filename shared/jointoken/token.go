@@ -21,7 +21,7 @@ const (
 	alphabet     = "abcdefghijklmnopqrstuvwxyz0123456789"
 )
 
-var form = regexp.MustCompile(`^([a-z0-9]{6})\.([a-z0-9]{16})$`)
+var tokenPattern = regexp.MustCompile(`^([a-z0-9]{6})\.([a-z0-9]{16})$`)
 
 // Role is the k0s role of a joining machine.
 type Role string
@@ -43,18 +43,18 @@ type Token struct {
 
 // New generates a token from random, which must be crypto/rand.Reader outside tests. It fails only if the reader fails.
 func New(random io.Reader) (Token, error) {
-	drawn, err := draw(random, idLength+secretLength)
+	characters, err := randomString(random, idLength+secretLength)
 	if err != nil {
 		return Token{}, fmt.Errorf("generating a join token: %w", err)
 	}
-	return Token{ID: drawn[:idLength], Secret: drawn[idLength:]}, nil
+	return Token{ID: characters[:idLength], Secret: characters[idLength:]}, nil
 }
 
 // randomString returns random characters from alphabet. To avoid modulo bias, it discards bytes at or above the largest
 // multiple of the alphabet's size.
-func draw(random io.Reader, length int) (string, error) {
+func randomString(random io.Reader, length int) (string, error) {
 	const limit = 256 / len(alphabet) * len(alphabet)
-	drawn := make([]byte, 0, length)
+	characters := make([]byte, 0, length)
 	buffer := make([]byte, length)
 	for {
 		if _, err := io.ReadFull(random, buffer); err != nil {
@@ -62,10 +62,10 @@ func draw(random io.Reader, length int) (string, error) {
 		}
 		for _, b := range buffer {
 			if int(b) < limit {
-				drawn = append(drawn, alphabet[int(b)%len(alphabet)])
+				characters = append(characters, alphabet[int(b)%len(alphabet)])
 			}
-			if len(drawn) == length {
-				return string(drawn), nil
+			if len(characters) == length {
+				return string(characters), nil
 			}
 		}
 	}
@@ -73,9 +73,9 @@ func draw(random io.Reader, length int) (string, error) {
 
 // Parse parses the output of [Token.String]. The error omits the input, which may be a secret.
 func Parse(text string) (Token, error) {
-	parts := form.FindStringSubmatch(text)
+	parts := tokenPattern.FindStringSubmatch(text)
 	if parts == nil {
-		return Token{}, fmt.Errorf("parsing join token: the token does not match %s", form)
+		return Token{}, fmt.Errorf("parsing join token: the token does not match %s", tokenPattern)
 	}
 	return Token{ID: parts[1], Secret: parts[2]}, nil
 }

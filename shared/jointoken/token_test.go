@@ -20,7 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
-// counting is a reader that yields 0, 1, 2, … 255, 0, …: every byte alike.
+// counting is a reader that repeats the bytes 0 to 255.
 type counting struct{ next byte }
 
 func (c *counting) Read(into []byte) (int, error) {
@@ -40,19 +40,18 @@ func TestNew(t *testing.T) {
 		assert.Regexp(t, `^[a-z0-9]{6}\.[a-z0-9]{16}$`, token.String())
 		seen[token.String()] = true
 	}
-	assert.Len(t, seen, 200, "tokens repeat")
+	assert.Len(t, seen, 200, "tokens should be unique")
 }
 
-func TestNewIsKnown(t *testing.T) {
+func TestNew_MapsBytesToAlphabet(t *testing.T) {
 	t.Parallel()
 	token, err := jointoken.New(&counting{})
 	require.NoError(t, err)
 	assert.Equal(t, jointoken.Token{ID: "abcdef", Secret: "ghijklmnopqrstuv"}, token)
 }
 
-// TestNewHasNoBias: all characters come about equally often. The remainder of a
-// byte would favour the first four by a seventh.
-func TestNewHasNoBias(t *testing.T) {
+// Modulo bias would make the first four characters 14% more frequent.
+func TestNew_HasNoBias(t *testing.T) {
 	t.Parallel()
 	source := chacha.NewChaCha8([32]byte{1})
 	count := map[rune]int{}
@@ -69,7 +68,7 @@ func TestNewHasNoBias(t *testing.T) {
 	assert.Less(t, spread, 0.07, "least %d, most %d", counts[0], counts[len(counts)-1])
 }
 
-func TestNewSkipsBytes(t *testing.T) {
+func TestNew_DiscardsBiasedBytes(t *testing.T) {
 	t.Parallel()
 	source := io.MultiReader(bytes.NewReader(bytes.Repeat([]byte{255, 254, 253, 252}, 22)), &counting{})
 	token, err := jointoken.New(source)
@@ -77,7 +76,7 @@ func TestNewSkipsBytes(t *testing.T) {
 	assert.Equal(t, "abcdef", token.ID)
 }
 
-func TestNewFails(t *testing.T) {
+func TestNew_ReturnsReaderErrors(t *testing.T) {
 	t.Parallel()
 	for name, source := range map[string]io.Reader{
 		"Broken":  iotest.ErrReader(io.ErrClosedPipe),

@@ -11,7 +11,7 @@ import (
 )
 
 // check finds one kind of problem in a document whose structure has been validated.
-type check func(document map[string]any, facts Inputs) []Problem
+type check func(document map[string]any, inputs Inputs) []Problem
 
 // checks returns all checks. Their order does not matter because the problems are sorted.
 func checks() []check {
@@ -30,44 +30,44 @@ func checks() []check {
 	}
 }
 
-func contradictionProblems(document map[string]any, facts Inputs) []Problem {
-	return contradictions(document, ownedValues(facts, listenPorts(facts, chosenPorts(document))))
+func contradictionProblems(document map[string]any, inputs Inputs) []Problem {
+	return contradictions(document, managedValues(inputs, listenPorts(inputs, userPorts(document))))
 }
 
 // portFields returns the paths of the port fields that users can set.
-func portPlaces() []string {
+func portFields() []string {
 	return []string{"spec.api.port", "spec.api.k0sApiPort", "spec.konnectivity.agentPort", "spec.konnectivity.adminPort"}
 }
 
 func portProblems(document map[string]any, _ Inputs) []Problem {
 	var problems []Problem
-	for _, place := range portPlaces() {
-		value, set := lookup(document, at(place))
+	for _, field := range portFields() {
+		value, set := lookup(document, at(field))
 		if port, isNumber := value.(int64); set && (!isNumber || port == 0 || !isPort(port)) {
-			problems = append(problems, notAPort(place, value))
+			problems = append(problems, notAPort(field, value))
 		}
 	}
 	return problems
 }
 
 // endpointProblems reports invalid hosts and ports in the inputs. An empty host and port 0 mean unknown and are valid.
-func endpointProblems(_ map[string]any, facts Inputs) []Problem {
+func endpointProblems(_ map[string]any, inputs Inputs) []Problem {
 	return append(
-		facts.API.problems(at("spec.api.externalAddress"), at("spec.api.port")),
-		facts.Konnectivity.problems(at("spec.konnectivity.externalAddress"), at("spec.konnectivity.agentPort"))...)
+		inputs.API.problems(at("spec.api.externalAddress"), at("spec.api.port")),
+		inputs.Konnectivity.problems(at("spec.konnectivity.externalAddress"), at("spec.konnectivity.agentPort"))...)
 }
 
-func (e Endpoint) problems(hostPlace, portPlace path) []Problem {
+func (e Endpoint) problems(hostField, portField path) []Problem {
 	var problems []Problem
 	if e.ExternalHost != "" && !isHost(e.ExternalHost) {
 		problems = append(problems, Problem{
-			Path: hostPlace.String(), Value: shown(e.ExternalHost), Message: "is not a host name or an IP address",
+			Path: hostField.String(), Value: formatValue(e.ExternalHost), Message: "is not a host name or an IP address",
 			Fix: "correct the endpoint of the control plane",
 		})
 	}
 	for _, port := range []int{e.Port, e.ExternalPort} {
 		if !isPort(int64(port)) {
-			problems = append(problems, notAPort(portPlace.String(), port))
+			problems = append(problems, notAPort(portField.String(), port))
 		}
 	}
 	return problems
@@ -82,14 +82,14 @@ func isHost(text string) bool {
 
 func isPort(number int64) bool { return 0 <= number && number <= 65535 }
 
-func notAPort(place string, value any) Problem {
+func notAPort(field string, value any) Problem {
 	return Problem{
-		Path: place, Value: shown(value), Message: "is not a port", Fix: "choose a number between 1 and 65535",
+		Path: field, Value: formatValue(value), Message: "is not a port", Fix: "choose a number between 1 and 65535",
 	}
 }
 
 // userPorts returns the ports that the user set, with 0 for unset ports.
-func chosenPorts(document map[string]any) Ports {
+func userPorts(document map[string]any) Ports {
 	return Ports{
 		API:          int(lookupAs[int64](document, at("spec.api.port"))),
 		Konnectivity: int(lookupAs[int64](document, at("spec.konnectivity.agentPort"))),
@@ -97,21 +97,21 @@ func chosenPorts(document map[string]any) Ports {
 }
 
 // loadBalancingProblems reports a combination that k0s would reject at startup.
-func loadBalancingProblems(document map[string]any, facts Inputs) []Problem {
-	place := at("spec.network.nodeLocalLoadBalancing.enabled")
+func loadBalancingProblems(document map[string]any, inputs Inputs) []Problem {
+	field := at("spec.network.nodeLocalLoadBalancing.enabled")
 	_, external := lookup(document, at("spec.api.externalAddress"))
-	if !lookupAs[bool](document, place) || !external && facts.API.ExternalHost == "" {
+	if !lookupAs[bool](document, field) || !external && inputs.API.ExternalHost == "" {
 		return nil
 	}
 	return []Problem{{
-		Path: place.String(), Value: "true", Message: "cannot be used together with an external address of the API",
+		Path: field.String(), Value: "true", Message: "cannot be used together with an external address of the API",
 		Fix: "remove nodeLocalLoadBalancing: workers use the endpoint of the control plane",
 	}}
 }
 
 // storageProblems reports settings that conflict with the provider-managed datastore or have no effect with it.
-func storageProblems(document map[string]any, facts Inputs) []Problem {
-	storage := facts.Storage
+func storageProblems(document map[string]any, inputs Inputs) []Problem {
+	storage := inputs.Storage
 	switch {
 	case storage.ExternalEtcd != nil && storage.Kine != nil:
 		return []Problem{{
@@ -119,11 +119,11 @@ func storageProblems(document map[string]any, facts Inputs) []Problem {
 		}}
 	case storage.ExternalEtcd != nil:
 		return append(tlsProblems(*storage.ExternalEtcd),
-			unwanted(document, "the control plane uses an etcd cluster that k0s does not manage",
+			ineffective(document, "the control plane uses an etcd cluster that k0s does not manage",
 				"spec.storage.kine", "spec.storage.etcd.peerAddress", "spec.storage.etcd.extraArgs",
 				"spec.storage.etcd.rawArgs", "spec.storage.etcd.ca")...)
 	case storage.Kine != nil:
-		return unwanted(document, "the control plane uses kine", "spec.storage.etcd")
+		return ineffective(document, "the control plane uses kine", "spec.storage.etcd")
 	default:
 		return nil
 	}
@@ -141,11 +141,11 @@ func tlsProblems(etcd ExternalEtcd) []Problem {
 	}}
 }
 
-func unwanted(document map[string]any, why string, places ...string) []Problem {
+func ineffective(document map[string]any, reason string, fields ...string) []Problem {
 	var problems []Problem
-	for _, place := range places {
-		if _, set := lookup(document, at(place)); set {
-			problems = append(problems, Problem{Path: place, Message: "has no effect: " + why, Fix: "remove it"})
+	for _, field := range fields {
+		if _, set := lookup(document, at(field)); set {
+			problems = append(problems, Problem{Path: field, Message: "has no effect: " + reason, Fix: "remove it"})
 		}
 	}
 	return problems
@@ -163,12 +163,12 @@ func argumentSections() []string {
 func argumentProblems(document map[string]any, _ Inputs) []Problem {
 	var problems []Problem
 	for _, section := range argumentSections() {
-		place := at(section).child("extraArgs")
-		arguments := lookupAs[map[string]any](document, place)
+		field := at(section).child("extraArgs")
+		arguments := lookupAs[map[string]any](document, field)
 		for _, flag := range slices.Sorted(maps.Keys(arguments)) {
 			if _, isText := arguments[flag].(string); !isText {
 				problems = append(problems, Problem{
-					Path: place.child(flag).String(), Value: shown(arguments[flag]), Message: "is not a string",
+					Path: field.child(flag).String(), Value: formatValue(arguments[flag]), Message: "is not a string",
 					Fix: "write the value in quotes",
 				})
 			}
@@ -180,36 +180,36 @@ func argumentProblems(document map[string]any, _ Inputs) []Problem {
 // serverFlagProblems reports kube-apiserver flags in rawArgs that would override provider-managed flags. It also
 // reports flags that prevent startup: --authorization-config, and --anonymous-auth combined with
 // --authentication-config.
-func serverFlagProblems(document map[string]any, facts Inputs) []Problem {
-	taken := slices.Sorted(maps.Keys(facts.APIServerExtraArgs))
+func serverFlagProblems(document map[string]any, inputs Inputs) []Problem {
+	managed := slices.Sorted(maps.Keys(inputs.APIServerExtraArgs))
 	var problems []Problem
-	if slices.Contains(taken, "authentication-config") {
-		taken = append(taken, "anonymous-auth")
-		problems = unwanted(document, "anonymous access is set in the authentication configuration of kube-apiserver",
+	if slices.Contains(managed, "authentication-config") {
+		managed = append(managed, "anonymous-auth")
+		problems = ineffective(document, "anonymous access is set in the authentication configuration of kube-apiserver",
 			apiServerArgs().child("anonymous-auth").String())
 	}
 	const authorization = "authorization-config"
-	if place := apiServerArgs().child(authorization); lookupAs[string](document, place) != "" {
-		problems = append(problems, twoAuthorizations(place.String(), ""))
+	if field := apiServerArgs().child(authorization); lookupAs[string](document, field) != "" {
+		problems = append(problems, authorizationConflict(field.String(), ""))
 	}
 	for _, argument := range lookupAs[[]any](document, at("spec.api.rawArgs")) {
 		text, _ := argument.(string)
 		flag, _, _ := strings.Cut(strings.TrimLeft(text, "-"), "=")
 		switch {
 		case flag == authorization:
-			problems = append(problems, twoAuthorizations("spec.api.rawArgs", shown(text)))
-		case slices.Contains(taken, flag):
+			problems = append(problems, authorizationConflict("spec.api.rawArgs", formatValue(text)))
+		case slices.Contains(managed, flag):
 			problems = append(problems, Problem{
-				Path: "spec.api.rawArgs", Value: shown(text), Message: "overrides a flag that the provider manages", Fix: "remove it",
+				Path: "spec.api.rawArgs", Value: formatValue(text), Message: "overrides a flag that the provider manages", Fix: "remove it",
 			})
 		}
 	}
 	return problems
 }
 
-func twoAuthorizations(place, value string) Problem {
+func authorizationConflict(field, value string) Problem {
 	return Problem{
-		Path:  place,
+		Path:  field,
 		Value: value,
 		Message: "cannot be used: k0s always sets --authorization-mode, and kube-apiserver does not " +
 			"start with both",
@@ -222,7 +222,7 @@ func sanProblems(document map[string]any, _ Inputs) []Problem {
 	for _, san := range lookupAs[[]any](document, at("spec.api.sans")) {
 		if text, isText := san.(string); !isText || text == "" {
 			problems = append(problems, Problem{
-				Path: "spec.api.sans", Value: shown(san), Message: "is not a host name or an IP address",
+				Path: "spec.api.sans", Value: formatValue(san), Message: "is not a host name or an IP address",
 				Fix: "write names and addresses as strings",
 			})
 		}

@@ -22,16 +22,16 @@ func document(t testing.TB, text string) map[string]any {
 	return parsed
 }
 
-func TestProblems(t *testing.T) {
+func TestEffective_ReportsProblems(t *testing.T) {
 	t.Parallel()
 	for name, test := range problemCases() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
-			if test.facts != nil {
-				test.facts(&facts)
+			inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
+			if test.inputs != nil {
+				test.inputs(&inputs)
 			}
-			_, err := k0sconfig.Effective(document(t, test.user), facts)
+			_, err := k0sconfig.Effective(document(t, test.user), inputs)
 			if len(test.want) == 0 {
 				require.NoError(t, err)
 				return
@@ -48,13 +48,11 @@ func TestProblems(t *testing.T) {
 	}
 }
 
-// TestAllProblemsAtOnce: a user fixes a document in one go, and the message
-// does not change from one pass to the next.
-func TestAllProblemsAtOnce(t *testing.T) {
+func TestEffective_ReportsAllProblemsInStableOrder(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Inputs{Version: version(t, "v1.35.7"), ServiceDomain: "cluster.local"}
+	inputs := k0sconfig.Inputs{Version: version(t, "v1.35.7"), ServiceDomain: "cluster.local"}
 	user := document(t, `spec: {metricsServer: {}, network: {clusterDomain: a, kubeProxy: {patches: []}}, api: {port: x}}`)
-	_, err := k0sconfig.Effective(user, facts)
+	_, err := k0sconfig.Effective(user, inputs)
 	var problems k0sconfig.ConfigErrors
 	require.ErrorAs(t, err, &problems)
 	require.Len(t, problems, 4)
@@ -64,17 +62,17 @@ func TestAllProblemsAtOnce(t *testing.T) {
 	)
 	assert.Len(t, strings.Split(err.Error(), "\n"), 4)
 	for range 20 {
-		_, again := k0sconfig.Effective(user, facts)
+		_, again := k0sconfig.Effective(user, inputs)
 		assert.Equal(t, err, again)
 	}
 }
 
-// TestSecretsAreNotShown: messages end up in conditions.
-func TestSecretsAreNotShown(t *testing.T) {
+// These errors appear in conditions.
+func TestEffective_OmitsSecretsFromErrors(t *testing.T) {
 	t.Parallel()
-	for _, facts := range []func(*k0sconfig.Inputs){kineFacts, etcdFacts} {
+	for _, inputs := range []func(*k0sconfig.Inputs){withKine, withEtcd} {
 		known := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
-		facts(&known)
+		inputs(&known)
 		_, err := k0sconfig.Effective(document(t, storageCases()["OtherDataSource"].user), known)
 		require.Error(t, err)
 		assert.NotContains(t, err.Error(), "hunter")

@@ -39,19 +39,19 @@ func workerProfiles() path { return at("spec.workerProfiles") }
 
 // Effective merges the user's ClusterConfig document, which may be nil, with the inputs. It does not modify the
 // document. All invalid settings are returned together as [ConfigErrors].
-func Effective(user map[string]any, facts Inputs) (Config, error) {
-	if facts.Version.IsZero() {
+func Effective(user map[string]any, inputs Inputs) (Config, error) {
+	if inputs.Version.IsZero() {
 		return Config{}, errors.New("computing k0s configuration: the k0s version is not known")
 	}
 	document, err := copyOf(user)
 	if err != nil {
 		return Config{}, fmt.Errorf("computing k0s configuration: %w", err)
 	}
-	if problems := problemsOf(document, facts); len(problems) > 0 {
+	if problems := problemsOf(document, inputs); len(problems) > 0 {
 		return Config{}, ConfigErrors(problems)
 	}
-	ports := listenPorts(facts, chosenPorts(document))
-	merged := merge(document, facts, ports)
+	ports := listenPorts(inputs, userPorts(document))
+	merged := merge(document, inputs, ports)
 	return Config{
 		NodeLocal:   nodeLocal(merged),
 		ClusterWide: clusterWide(runtime.DeepCopyJSON(merged)),
@@ -60,34 +60,34 @@ func Effective(user map[string]any, facts Inputs) (Config, error) {
 }
 
 // problemsOf validates the structure first, because the other checks depend on it.
-func problemsOf(document map[string]any, facts Inputs) []Problem {
+func problemsOf(document map[string]any, inputs Inputs) []Problem {
 	problems := shapeProblems(document)
 	if len(problems) > 0 {
-		return ordered(problems)
+		return sortByPath(problems)
 	}
 	for _, check := range checks() {
-		problems = append(problems, check(document, facts)...)
+		problems = append(problems, check(document, inputs)...)
 	}
-	return ordered(problems)
+	return sortByPath(problems)
 }
 
 // merge sets the provider-managed values in a validated document.
-func merge(document map[string]any, facts Inputs, ports Ports) map[string]any {
+func merge(document map[string]any, inputs Inputs, ports Ports) map[string]any {
 	if document == nil {
 		document = map[string]any{}
 	}
-	for _, value := range ownedValues(facts, ports) {
-		put(document, value.place, value.value)
+	for _, value := range managedValues(inputs, ports) {
+		put(document, value.field, value.value)
 	}
-	if sans := unitedSANs(document, facts); len(sans) > 0 {
+	if sans := mergedSANs(document, inputs); len(sans) > 0 {
 		put(document, at("spec.api.sans"), sans)
 	}
 	return document
 }
 
 // mergedSANs returns the sorted union of the user's and the provider's SANs.
-func unitedSANs(document map[string]any, facts Inputs) []any {
-	sans := slices.DeleteFunc(slices.Clone(facts.SANs), func(san string) bool { return san == "" })
+func mergedSANs(document map[string]any, inputs Inputs) []any {
+	sans := slices.DeleteFunc(slices.Clone(inputs.SANs), func(san string) bool { return san == "" })
 	for _, san := range lookupAs[[]any](document, at("spec.api.sans")) {
 		if text, isText := san.(string); isText {
 			sans = append(sans, text)

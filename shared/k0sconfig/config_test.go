@@ -21,15 +21,15 @@ import (
 
 var update = flag.Bool("update", false, "rewrite the golden files")
 
-// input is what in.yaml holds.
+// input is the content of in.yaml.
 type input struct {
-	Facts k0sconfig.Inputs `json:"facts"`
-	User  map[string]any   `json:"user,omitempty"`
+	Inputs k0sconfig.Inputs `json:"inputs"`
+	User   map[string]any   `json:"user,omitempty"`
 }
 
-func readInput(t testing.TB, folder string) input {
+func readInput(t testing.TB, dir string) input {
 	t.Helper()
-	text, err := os.ReadFile(filepath.Join(folder, "in.yaml"))
+	text, err := os.ReadFile(filepath.Join(dir, "in.yaml"))
 	require.NoError(t, err)
 	var in input
 	require.NoError(t, yaml.UnmarshalStrict(text, &in))
@@ -38,13 +38,13 @@ func readInput(t testing.TB, folder string) input {
 
 func goldenCases(t testing.TB) []string {
 	t.Helper()
-	folders, err := filepath.Glob("testdata/*/in.yaml")
+	dirs, err := filepath.Glob("testdata/*/in.yaml")
 	require.NoError(t, err)
-	require.NotEmpty(t, folders)
-	for i := range folders {
-		folders[i] = filepath.Dir(folders[i])
+	require.NotEmpty(t, dirs)
+	for i := range dirs {
+		dirs[i] = filepath.Dir(dirs[i])
 	}
-	return folders
+	return dirs
 }
 
 func checkGolden(t *testing.T, file string, got []byte) {
@@ -60,80 +60,78 @@ func checkGolden(t *testing.T, file string, got []byte) {
 	}
 }
 
-func TestGolden(t *testing.T) {
+func TestEffective_Golden(t *testing.T) {
 	t.Parallel()
-	for _, folder := range goldenCases(t) {
-		t.Run(filepath.Base(folder), func(t *testing.T) {
+	for _, dir := range goldenCases(t) {
+		t.Run(filepath.Base(dir), func(t *testing.T) {
 			t.Parallel()
-			in := readInput(t, folder)
-			config, err := k0sconfig.Effective(in.User, in.Facts)
+			in := readInput(t, dir)
+			config, err := k0sconfig.Effective(in.User, in.Inputs)
 			require.NoError(t, err)
 			node, err := config.NodeLocalYAML()
 			require.NoError(t, err)
-			checkGolden(t, filepath.Join(folder, "want-node.yaml"), node)
+			checkGolden(t, filepath.Join(dir, "want-node.yaml"), node)
 			cluster, err := config.ClusterWideYAML()
 			require.NoError(t, err)
-			checkGolden(t, filepath.Join(folder, "want-cluster.yaml"), cluster)
+			checkGolden(t, filepath.Join(dir, "want-cluster.yaml"), cluster)
 		})
 	}
 }
 
-// TestUserIsNotChanged: the document belongs to a cached object.
-func TestUserIsNotChanged(t *testing.T) {
+// The document may belong to a cached object.
+func TestEffective_DoesNotModifyInput(t *testing.T) {
 	t.Parallel()
-	for _, folder := range goldenCases(t) {
-		in, untouched := readInput(t, folder), readInput(t, folder)
-		_, err := k0sconfig.Effective(in.User, in.Facts)
+	for _, dir := range goldenCases(t) {
+		in, untouched := readInput(t, dir), readInput(t, dir)
+		_, err := k0sconfig.Effective(in.User, in.Inputs)
 		require.NoError(t, err)
-		assert.Empty(t, cmp.Diff(untouched, in, cmp.AllowUnexported(k0sversion.Version{})), folder)
+		assert.Empty(t, cmp.Diff(untouched, in, cmp.AllowUnexported(k0sversion.Version{})), dir)
 	}
 }
 
-// TestPartsAreSeparate: who changes one part does not change the other.
-func TestPartsAreSeparate(t *testing.T) {
+func TestEffective_PartsShareNoMemory(t *testing.T) {
 	t.Parallel()
-	for _, folder := range goldenCases(t) {
-		in := readInput(t, folder)
-		config, err := k0sconfig.Effective(in.User, in.Facts)
+	for _, dir := range goldenCases(t) {
+		in := readInput(t, dir)
+		config, err := k0sconfig.Effective(in.User, in.Inputs)
 		require.NoError(t, err)
 		before, err := config.ClusterWideYAML()
 		require.NoError(t, err)
-		scribble(config.NodeLocal)
+		mutateAll(config.NodeLocal)
 		after, err := config.ClusterWideYAML()
 		require.NoError(t, err)
-		assert.Equal(t, string(before), string(after), folder)
+		assert.Equal(t, string(before), string(after), dir)
 	}
 }
 
-// scribble writes into every object of a document.
-func scribble(value any) {
+// mutateAll adds a key to every object in a document.
+func mutateAll(value any) {
 	switch value := value.(type) {
 	case map[string]any:
 		for _, child := range value {
-			scribble(child)
+			mutateAll(child)
 		}
-		value["scribbled"] = true
+		value["mutated"] = true
 	case []any:
 		for _, child := range value {
-			scribble(child)
+			mutateAll(child)
 		}
 	}
 }
 
-// TestEffectiveIsStable: what comes out may go in again and says the same.
-func TestEffectiveIsStable(t *testing.T) {
+func TestEffective_IsIdempotent(t *testing.T) {
 	t.Parallel()
-	for _, folder := range goldenCases(t) {
-		in := readInput(t, folder)
-		once, err := k0sconfig.Effective(in.User, in.Facts)
+	for _, dir := range goldenCases(t) {
+		in := readInput(t, dir)
+		once, err := k0sconfig.Effective(in.User, in.Inputs)
 		require.NoError(t, err)
-		twice, err := k0sconfig.Effective(rejoined(once), in.Facts)
-		require.NoError(t, err, folder)
-		assert.Empty(t, cmp.Diff(once, twice), folder)
+		twice, err := k0sconfig.Effective(rejoined(once), in.Inputs)
+		require.NoError(t, err, dir)
+		assert.Empty(t, cmp.Diff(once, twice), dir)
 	}
 }
 
-// rejoined is the document that was cut in two.
+// rejoined merges the node-local and cluster-wide parts into one document.
 func rejoined(config k0sconfig.Config) map[string]any {
 	return overlay(overlay(map[string]any{}, config.ClusterWide), config.NodeLocal)
 }
@@ -151,19 +149,19 @@ func overlay(base, top map[string]any) map[string]any {
 	return merged
 }
 
-func TestNothingIsLost(t *testing.T) {
+func TestEffective_KeepsAllUserKeys(t *testing.T) {
 	t.Parallel()
-	for _, folder := range goldenCases(t) {
-		in := readInput(t, folder)
-		config, err := k0sconfig.Effective(in.User, in.Facts)
+	for _, dir := range goldenCases(t) {
+		in := readInput(t, dir)
+		config, err := k0sconfig.Effective(in.User, in.Inputs)
 		require.NoError(t, err)
 		for key, value := range objectAt(in.User, "spec") {
 			if _, isObject := value.(map[string]any); !isObject {
-				assert.Contains(t, objectAt(rejoined(config), "spec"), key, folder)
+				assert.Contains(t, objectAt(rejoined(config), "spec"), key, dir)
 				continue
 			}
 			for inner := range objectAt(in.User, "spec", key) {
-				assert.Contains(t, objectAt(rejoined(config), "spec", key), inner, folder)
+				assert.Contains(t, objectAt(rejoined(config), "spec", key), inner, dir)
 			}
 		}
 	}
@@ -176,13 +174,13 @@ func objectAt(document map[string]any, keys ...string) map[string]any {
 	return document
 }
 
-func TestVersionIsNeeded(t *testing.T) {
+func TestEffective_RequiresVersion(t *testing.T) {
 	t.Parallel()
 	_, err := k0sconfig.Effective(nil, k0sconfig.Inputs{})
 	require.ErrorContains(t, err, "version is not known")
 }
 
-func TestUnspeakableDocument(t *testing.T) {
+func TestEffective_RejectsNonJSONValues(t *testing.T) {
 	t.Parallel()
 	_, err := k0sconfig.Effective(map[string]any{"spec": make(chan int)}, k0sconfig.Inputs{Version: version(t, "v1.36.3")})
 	require.ErrorContains(t, err, "computing k0s configuration")
@@ -212,44 +210,44 @@ func version(t testing.TB, text string) k0sversion.Version {
 	return parsed
 }
 
-// FuzzEffective holds for any document: no panic, no change of the input, the
-// result is stable and plain, and problems name a path and a fix.
+// FuzzEffective checks that Effective is idempotent, does not panic or modify its input, and reports a path and a fix
+// for every problem.
 func FuzzEffective(f *testing.F) {
-	for _, folder := range goldenCases(f) {
-		in := readInput(f, folder)
+	for _, dir := range goldenCases(f) {
+		in := readInput(f, dir)
 		user, err := json.Marshal(in.User)
 		require.NoError(f, err)
-		facts, err := json.Marshal(in.Facts)
+		inputs, err := json.Marshal(in.Inputs)
 		require.NoError(f, err)
-		f.Add(user, facts)
+		f.Add(user, inputs)
 	}
 	for _, test := range problemCases() {
 		user, err := json.Marshal(document(f, test.user))
 		require.NoError(f, err)
 		f.Add(user, []byte(`{"version":"v1.35.7","api":{"externalHost":"h","externalPort":1}}`))
 	}
-	f.Fuzz(func(t *testing.T, userJSON, factsJSON []byte) {
+	f.Fuzz(func(t *testing.T, userJSON, inputsJSON []byte) {
 		var user, untouched map[string]any
-		var facts k0sconfig.Inputs
-		if json.Unmarshal(userJSON, &user) != nil || json.Unmarshal(factsJSON, &facts) != nil {
+		var inputs k0sconfig.Inputs
+		if json.Unmarshal(userJSON, &user) != nil || json.Unmarshal(inputsJSON, &inputs) != nil {
 			return
 		}
 		require.NoError(t, json.Unmarshal(userJSON, &untouched))
-		once, err := k0sconfig.Effective(user, facts)
+		once, err := k0sconfig.Effective(user, inputs)
 		require.Empty(t, cmp.Diff(untouched, user))
 		if err != nil {
 			requireUsefulProblems(t, err)
 			return
 		}
-		twice, err := k0sconfig.Effective(rejoined(once), facts)
+		twice, err := k0sconfig.Effective(rejoined(once), inputs)
 		require.NoError(t, err)
 		require.Empty(t, cmp.Diff(once, twice))
 		requireReadable(t, once)
 	})
 }
 
-// requireReadable holds k0s.yaml against what it was written from. YAML cannot
-// say every text that JSON can; then there is an error and no file.
+// requireReadable asserts that k0s.yaml parses to the original configuration. Some JSON strings cannot be encoded as
+// YAML, in which case an error is expected.
 func requireReadable(t *testing.T, config k0sconfig.Config) {
 	t.Helper()
 	written, err := config.NodeLocalYAML()

@@ -74,19 +74,19 @@ func (p path) last() string { return p[len(p)-1] }
 
 // String returns the dotted path, with "" for an empty key.
 func (p path) String() string {
-	shown := slices.Clone(p)
-	for i, key := range shown {
+	keys := slices.Clone(p)
+	for i, key := range keys {
 		if key == "" {
-			shown[i] = `""`
+			keys[i] = `""`
 		}
 	}
-	return strings.Join(shown, ".")
+	return strings.Join(keys, ".")
 }
 
 // lookup returns the value at a path and whether it is set.
-func lookup(document map[string]any, place path) (any, bool) {
+func lookup(document map[string]any, field path) (any, bool) {
 	var value any = document
-	for _, key := range place {
+	for _, key := range field {
 		object, isObject := value.(map[string]any)
 		if !isObject {
 			return nil, false
@@ -97,16 +97,16 @@ func lookup(document map[string]any, place path) (any, bool) {
 }
 
 // lookupAs returns the value at a path, or the zero value if it is unset or not a T.
-func lookupAs[T any](document map[string]any, place path) T {
-	value, _ := lookup(document, place)
+func lookupAs[T any](document map[string]any, field path) T {
+	value, _ := lookup(document, field)
 	typed, _ := value.(T)
 	return typed
 }
 
 // put sets the value at a path and creates missing parent objects.
-func put(document map[string]any, place path, value any) {
+func put(document map[string]any, field path, value any) {
 	object := document
-	for _, key := range place.parent() {
+	for _, key := range field.parent() {
 		next, isObject := object[key].(map[string]any)
 		if !isObject {
 			next = map[string]any{}
@@ -114,17 +114,17 @@ func put(document map[string]any, place path, value any) {
 		}
 		object = next
 	}
-	object[place.last()] = value
+	object[field.last()] = value
 }
 
 // drop removes the value at a path and any parent objects that become empty.
-func drop(document map[string]any, place path) {
-	if len(place) == 0 {
+func drop(document map[string]any, field path) {
+	if len(field) == 0 {
 		return
 	}
-	object := lookupAs[map[string]any](document, place.parent())
-	delete(object, place.last())
+	object := lookupAs[map[string]any](document, field.parent())
+	delete(object, field.last())
 	if len(object) == 0 {
-		drop(document, place.parent())
+		drop(document, field.parent())
 	}
 }

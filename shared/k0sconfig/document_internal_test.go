@@ -22,15 +22,15 @@ func TestLookup(t *testing.T) {
 		"a.b.c": {"x", true}, "a.n": {int64(1), true}, "t": {"text", true},
 		"a.b.d": {nil, false}, "t.b": {nil, false}, "x": {nil, false}, "x.y.z": {nil, false}, "a.b.c.d": {nil, false},
 	}
-	for place, test := range cases {
-		value, found := lookup(sample(), at(place))
-		assert.Equal(t, test.want, value, place)
-		assert.Equal(t, test.found, found, place)
+	for field, test := range cases {
+		value, found := lookup(sample(), at(field))
+		assert.Equal(t, test.want, value, field)
+		assert.Equal(t, test.found, found, field)
 	}
 	_, found := lookup(nil, at("a"))
 	assert.False(t, found)
 	assert.Equal(t, "x", lookupAs[string](sample(), at("a.b.c")))
-	assert.Empty(t, lookupAs[string](sample(), at("a.n")), "a value of another type is no value")
+	assert.Empty(t, lookupAs[string](sample(), at("a.n")), "a type mismatch should return the zero value")
 }
 
 func TestPut(t *testing.T) {
@@ -50,7 +50,7 @@ func TestPut(t *testing.T) {
 
 func TestDrop(t *testing.T) {
 	t.Parallel()
-	for place, want := range map[string]map[string]any{
+	for field, want := range map[string]map[string]any{
 		"a.b.c": {"a": map[string]any{"n": int64(1)}, "t": "text"},
 		"a.n":   {"a": map[string]any{"b": map[string]any{"c": "x"}}, "t": "text"},
 		"t":     {"a": map[string]any{"b": map[string]any{"c": "x"}, "n": int64(1)}},
@@ -58,12 +58,12 @@ func TestDrop(t *testing.T) {
 		"a.no":  sample(),
 	} {
 		document := sample()
-		drop(document, at(place))
-		assert.Equal(t, want, document, place)
+		drop(document, at(field))
+		assert.Equal(t, want, document, field)
 	}
-	lonely := map[string]any{"a": map[string]any{"b": map[string]any{"c": 1}}}
-	drop(lonely, at("a.b.c"))
-	assert.Empty(t, lonely, "objects that are empty then go too")
+	nested := map[string]any{"a": map[string]any{"b": map[string]any{"c": 1}}}
+	drop(nested, at("a.b.c"))
+	assert.Empty(t, nested, "empty parents should be removed")
 }
 
 func TestCopyOf(t *testing.T) {
@@ -93,14 +93,14 @@ func TestPathString(t *testing.T) {
 	assert.Equal(t, "spec.api.b", parent.child("b").String(), "children of one parent do not share memory")
 }
 
-func TestShown(t *testing.T) {
+func TestFormatValue(t *testing.T) {
 	t.Parallel()
 	for want, value := range map[string]any{
 		`"text"`: "text", "7": int64(7), "true": true, `"quote\""`: `quote"`,
 	} {
-		assert.Equal(t, want, shown(value))
+		assert.Equal(t, want, formatValue(value))
 	}
 	for _, hidden := range []any{nil, map[string]any{"a": 1}, []any{1}, make(chan int)} {
-		assert.Empty(t, shown(hidden), "sections may be long or secret")
+		assert.Empty(t, formatValue(hidden), "sections may be long or secret")
 	}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-func TestEndpoints(t *testing.T) {
+func TestEffective_Endpoints(t *testing.T) {
 	t.Parallel()
 	endpoint := func(host string, external, port int) k0sconfig.Endpoint {
 		return k0sconfig.Endpoint{ExternalHost: host, ExternalPort: external, Port: port}
@@ -32,7 +32,7 @@ func TestEndpoints(t *testing.T) {
 		api, konnectivity         k0sconfig.Endpoint
 		wantAPI, wantKonnectivity map[string]any
 	}{
-		"Nothing": {none, none, object(), object()},
+		"Unset": {none, none, object(), object()},
 		"HostOnly": {
 			endpoint("h", 0, 0), none,
 			object("externalAddress", "h"), object(),
@@ -60,12 +60,12 @@ func TestEndpoints(t *testing.T) {
 			endpoint("fd00::1", 6443, 0), none,
 			object("externalAddress", "fd00::1", "port", int64(6443)), object(),
 		},
-		"KonnectivityElsewhere": {
+		"SeparateKonnectivityHost": {
 			endpoint("h", 6443, 0), endpoint("k", 443, 0),
 			object("externalAddress", "h", "port", int64(6443)),
 			object("agentPort", int64(8132), "externalAddress", "k:443"),
 		},
-		"KonnectivityAlone": {
+		"KonnectivityOnly": {
 			none, endpoint("k", 443, 0), object(),
 			object("agentPort", int64(8132), "externalAddress", "k:443"),
 		},
@@ -73,8 +73,8 @@ func TestEndpoints(t *testing.T) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), API: test.api, Konnectivity: test.konnectivity}
-			config, err := k0sconfig.Effective(nil, facts)
+			inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3"), API: test.api, Konnectivity: test.konnectivity}
+			config, err := k0sconfig.Effective(nil, inputs)
 			require.NoError(t, err)
 			assert.Equal(t, test.wantAPI, objectAt(config.NodeLocal, "spec", "api"))
 			assert.Equal(t, test.wantKonnectivity, objectAt(config.NodeLocal, "spec", "konnectivity"))
@@ -84,26 +84,26 @@ func TestEndpoints(t *testing.T) {
 	}
 }
 
-func TestSANs(t *testing.T) {
+func TestEffective_MergesSANs(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
-		user  string
-		facts []string
-		want  []any
+		user   string
+		inputs []string
+		want   []any
 	}{
-		"None":     {user: "{}"},
-		"Ours":     {user: "{}", facts: []string{"b", "a"}, want: []any{"a", "b"}},
-		"Users":    {user: "spec: {api: {sans: [d, c]}}", want: []any{"c", "d"}},
-		"Both":     {user: "spec: {api: {sans: [b, a]}}", facts: []string{"c", "a"}, want: []any{"a", "b", "c"}},
-		"Repeated": {user: "spec: {api: {sans: [a, a]}}", facts: []string{"a", "a"}, want: []any{"a"}},
-		"Empty":    {user: "{}", facts: []string{"", "a"}, want: []any{"a"}},
-		"OnlyGaps": {user: "spec: {api: {sans: []}}", facts: []string{""}, want: []any{}},
+		"None":      {user: "{}"},
+		"Provider":  {user: "{}", inputs: []string{"b", "a"}, want: []any{"a", "b"}},
+		"User":      {user: "spec: {api: {sans: [d, c]}}", want: []any{"c", "d"}},
+		"Both":      {user: "spec: {api: {sans: [b, a]}}", inputs: []string{"c", "a"}, want: []any{"a", "b", "c"}},
+		"Repeated":  {user: "spec: {api: {sans: [a, a]}}", inputs: []string{"a", "a"}, want: []any{"a"}},
+		"Empty":     {user: "{}", inputs: []string{"", "a"}, want: []any{"a"}},
+		"OnlyEmpty": {user: "spec: {api: {sans: []}}", inputs: []string{""}, want: []any{}},
 	}
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), SANs: test.facts}
-			config, err := k0sconfig.Effective(document(t, test.user), facts)
+			inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3"), SANs: test.inputs}
+			config, err := k0sconfig.Effective(document(t, test.user), inputs)
 			require.NoError(t, err)
 			sans, found := at(config.NodeLocal, "spec.api.sans")
 			require.Equal(t, test.want != nil, found)
@@ -114,15 +114,13 @@ func TestSANs(t *testing.T) {
 	}
 }
 
-// TestFactsWin: whatever else a user writes, what the facts say stands in the
-// result. A user may also say the same.
-func TestFactsWin(t *testing.T) {
+func TestEffective_SetsManagedValues(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), ServiceDomain: "demo.local"}
-	endpointFacts(&facts)
-	authenticationFacts(&facts)
-	networks([]string{"10.1.0.0/16"}, []string{"10.2.0.0/16"})(&facts)
-	etcdFacts(&facts)
+	inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3"), ServiceDomain: "demo.local"}
+	withEndpoint(&inputs)
+	withAuthentication(&inputs)
+	networks([]string{"10.1.0.0/16"}, []string{"10.2.0.0/16"})(&inputs)
+	withEtcd(&inputs)
 	want := map[string]any{
 		"spec.api.externalAddress":                         "api.example.com:443",
 		"spec.api.port":                                    int64(6443),
@@ -139,16 +137,16 @@ func TestFactsWin(t *testing.T) {
 		"spec.storage.etcd.externalCluster.clientCertFile": "b",
 		"spec.storage.etcd.externalCluster.clientKeyFile":  "c",
 	}
-	agreeing := map[string]any{}
+	matching := map[string]any{}
 	for path, value := range want {
-		set(agreeing, path, value)
+		set(matching, path, value)
 	}
 	for name, user := range map[string]map[string]any{
-		"Nothing":   nil,
-		"Agreeing":  agreeing,
+		"Empty":     nil,
+		"Matching":  matching,
 		"Unrelated": document(t, "spec: {api: {extraArgs: {v: '2'}}, network: {provider: custom}, images: {repository: r}}"),
 	} {
-		config, err := k0sconfig.Effective(user, facts)
+		config, err := k0sconfig.Effective(user, inputs)
 		require.NoError(t, err, name)
 		for path, value := range want {
 			got, _ := at(config.NodeLocal, path)
@@ -157,14 +155,13 @@ func TestFactsWin(t *testing.T) {
 	}
 }
 
-// TestAnyOtherValueIsRefused: no fact can be overridden, whichever it is.
-func TestAnyOtherValueIsRefused(t *testing.T) {
+func TestEffective_RejectsConflictingValues(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), ServiceDomain: "demo.local"}
-	endpointFacts(&facts)
-	authenticationFacts(&facts)
-	networks([]string{"10.1.0.0/16"}, []string{"10.2.0.0/16"})(&facts)
-	etcdFacts(&facts)
+	inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3"), ServiceDomain: "demo.local"}
+	withEndpoint(&inputs)
+	withAuthentication(&inputs)
+	networks([]string{"10.1.0.0/16"}, []string{"10.2.0.0/16"})(&inputs)
+	withEtcd(&inputs)
 	for path, value := range map[string]any{
 		"spec.api.externalAddress":                         "x",
 		"spec.api.port":                                    1,
@@ -183,7 +180,7 @@ func TestAnyOtherValueIsRefused(t *testing.T) {
 	} {
 		user := map[string]any{}
 		set(user, path, value)
-		_, err := k0sconfig.Effective(user, facts)
+		_, err := k0sconfig.Effective(user, inputs)
 		var problems k0sconfig.ConfigErrors
 		require.ErrorAs(t, err, &problems, path)
 		require.Len(t, problems, 1, path)

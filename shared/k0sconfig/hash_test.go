@@ -20,7 +20,7 @@ func hash(t *testing.T, schema string, inputs any) string {
 	return text
 }
 
-func TestHashIsKnown(t *testing.T) {
+func TestHash_MatchesKnownValue(t *testing.T) {
 	t.Parallel()
 	// printf '{"a":1,"b":[true,null]}' | sha256sum
 	const want = "v1-1cc69c7fa23616ca2ec3ee70d24390a6225c8832db8a4c814c7e0e7f942f8668"
@@ -29,7 +29,7 @@ func TestHashIsKnown(t *testing.T) {
 	assert.Equal(t, got, hash(t, "v1", json.RawMessage(`{ "a": 1, "b": [true, null] }`)))
 }
 
-func TestHashSeesContentOnly(t *testing.T) {
+func TestHash_DependsOnlyOnContent(t *testing.T) {
 	t.Parallel()
 	type ordered struct {
 		A string `json:"a"`
@@ -52,14 +52,14 @@ func TestHashSeesContentOnly(t *testing.T) {
 	)
 }
 
-func TestHashSeesTheVersion(t *testing.T) {
+func TestHash_IncludesVersion(t *testing.T) {
 	t.Parallel()
 	one := k0sconfig.Inputs{Version: version(t, "v1.36.3+k0s.1")}
 	two := k0sconfig.Inputs{Version: version(t, "v1.36.3+k0s.2")}
 	assert.NotEqual(t, hash(t, "v1", one), hash(t, "v1", two))
 }
 
-func TestHashRefuses(t *testing.T) {
+func TestHash_RejectsNonJSONValues(t *testing.T) {
 	t.Parallel()
 	for _, bad := range []any{math.NaN(), make(chan int)} {
 		_, err := k0sconfig.Hash("v1", bad)

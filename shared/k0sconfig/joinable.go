@@ -34,12 +34,12 @@ func CheckShared(source string) error {
 	case !isURL || scheme == "":
 		problem.Message = "is not a URL, so kine uses SQLite" + onOneMachine
 	case scheme == "sqlite":
-		problem.Value, problem.Message = shown("sqlite://…"), "is a local file"+onOneMachine
-	case isUnreadable(scheme, source):
-		problem.Value, problem.Message = shown(scheme+"://…"), "is not a valid URL"
+		problem.Value, problem.Message = formatValue("sqlite://…"), "is a local file"+onOneMachine
+	case isMalformed(scheme, source):
+		problem.Value, problem.Message = formatValue(scheme+"://…"), "is not a valid URL"
 		problem.Fix = "percent-encode special characters in the user name and password, such as %2F for /"
 	case scheme == "nats" && embedsServer(source):
-		problem.Value, problem.Message = shown("nats://…"), "uses the NATS server embedded in kine"+onOneMachine
+		problem.Value, problem.Message = formatValue("nats://…"), "uses the NATS server embedded in kine"+onOneMachine
 	default:
 		return nil
 	}
@@ -50,9 +50,9 @@ func CheckShared(source string) error {
 // bucket, and omits credentials and other connection options.
 func Database(source string) string {
 	scheme, rest, _ := strings.Cut(source, "://")
-	place, options, _ := strings.Cut(rest[strings.LastIndex(rest, "@")+1:], "?")
+	address, options, _ := strings.Cut(rest[strings.LastIndex(rest, "@")+1:], "?")
 	values, _ := url.ParseQuery(options) // CheckShared has validated the data source.
-	return scheme + "://" + place + "?" + values.Get("search_path") + values.Get("bucket")
+	return scheme + "://" + address + "?" + values.Get("search_path") + values.Get("bucket")
 }
 
 // CheckForMachines validates a ClusterConfig that several machines share. In addition to [CheckDataSource], it rejects
@@ -60,10 +60,10 @@ func Database(source string) string {
 func CheckForMachines(document map[string]any, dataSourceInSecret bool) error {
 	var problems ConfigErrors
 	_ = errors.As(CheckDataSource(document, dataSourceInSecret), &problems)
-	for _, place := range []string{"spec.api.address", "spec.storage.etcd.peerAddress"} {
-		if address, set := lookup(document, at(place)); set {
+	for _, field := range []string{"spec.api.address", "spec.storage.etcd.peerAddress"} {
+		if address, set := lookup(document, at(field)); set {
 			problems = append(problems, Problem{
-				Path: place, Value: shown(address), Message: "is the address of one machine, but applies to all machines",
+				Path: field, Value: formatValue(address), Message: "is the address of one machine, but applies to all machines",
 				Fix: "remove it so that k0s detects each machine's address, or use k0sConfigSpec.nodeAddress",
 			})
 		}
@@ -79,9 +79,9 @@ func CheckForMachines(document map[string]any, dataSourceInSecret bool) error {
 // kine data source comes from a Secret and the document must not set it. Otherwise the document must be [Joinable] and
 // must not contain a password.
 func CheckDataSource(document map[string]any, inSecret bool) error {
-	place := at("spec.storage.kine.dataSource")
-	source := lookupAs[string](document, place)
-	problem := Problem{Path: place.String()}
+	field := at("spec.storage.kine.dataSource")
+	source := lookupAs[string](document, field)
+	problem := Problem{Path: field.String()}
 	switch {
 	case !inSecret && password.MatchString(source):
 		problem.Message = "contains a password, which anyone who can read this object would see"
@@ -124,7 +124,7 @@ func embedsServer(source string) bool {
 
 // isMalformed reports whether kine would fail to parse a PostgreSQL URL, in which case it logs the URL with the
 // password. Other data sources are not checked because they are not single URLs.
-func isUnreadable(scheme, source string) bool {
+func isMalformed(scheme, source string) bool {
 	_, err := url.Parse(source)
 	return err != nil && (scheme == "postgres" || scheme == "postgresql")
 }

@@ -11,15 +11,15 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-// joinableCases are storages, and a part of what is wrong with each.
+// joinableCases returns storage configurations with a substring of the expected error, if any.
 func joinableCases() map[string]struct{ storage, want string } {
 	return map[string]struct{ storage, want string }{
-		"Etcd":           {storage: `{type: etcd}`},
-		"EtcdBesideKine": {storage: `{kine: {dataSource: "sqlite:///a"}}`}, // Without a type k0s runs etcd.
-		"ExternalEtcd":   {storage: `{etcd: {externalCluster: {endpoints: [x]}}}`},
-		"Postgres":       {storage: `{type: kine, kine: {dataSource: "postgres://u:hunter2@h/db"}}`},
-		"MySQL":          {storage: `{type: kine, kine: {dataSource: "mysql://u:hunter2@tcp(h:3306)/db"}}`},
-		"EtcdBehindKine": {storage: `{type: kine, kine: {dataSource: "https://h:2379"}}`},
+		"Etcd":            {storage: `{type: etcd}`},
+		"KineWithoutType": {storage: `{kine: {dataSource: "sqlite:///a"}}`}, // Without a type k0s runs etcd.
+		"ExternalEtcd":    {storage: `{etcd: {externalCluster: {endpoints: [x]}}}`},
+		"Postgres":        {storage: `{type: kine, kine: {dataSource: "postgres://u:hunter2@h/db"}}`},
+		"MySQL":           {storage: `{type: kine, kine: {dataSource: "mysql://u:hunter2@tcp(h:3306)/db"}}`},
+		"EtcdBehindKine":  {storage: `{type: kine, kine: {dataSource: "https://h:2379"}}`},
 
 		"Kine":          {`{type: kine}`, "is not set, so kine uses SQLite"},
 		"KineEmpty":     {`{type: kine, kine: {}}`, "is not set, so kine uses SQLite"},
@@ -28,29 +28,29 @@ func joinableCases() map[string]struct{ storage, want string } {
 		"KineNumber":    {`{type: kine, kine: {dataSource: 7}}`, "is not set"},
 		"KineList":      {`{type: kine, kine: []}`, "is not set"},
 		"NoScheme":      {`{type: kine, kine: {dataSource: "/hunter2/k.db"}}`, "is not a URL, so kine uses SQLite"},
-		"OnlyAColon":    {`{type: kine, kine: {dataSource: "postgres:hunter2@h/db"}}`, "is no URL"},
-		"EmptyScheme":   {`{type: kine, kine: {dataSource: "://hunter2/db"}}`, "is no URL"},
-		"SQLite":        {`{type: kine, kine: {dataSource: "sqlite://"}}`, `"sqlite://…" is a file`},
+		"OnlyAColon":    {`{type: kine, kine: {dataSource: "postgres:hunter2@h/db"}}`, "is not a URL"},
+		"EmptyScheme":   {`{type: kine, kine: {dataSource: "://hunter2/db"}}`, "is not a URL"},
+		"SQLite":        {`{type: kine, kine: {dataSource: "sqlite://"}}`, `"sqlite://…" is a local file`},
 		"SQLiteDefault": {
 			`{type: kine, kine: {dataSource: "sqlite://file:/var/lib/k0s/db/state.db?mode=rwc&_journal=WAL"}}`,
-			`"sqlite://…" is a file: the state of the cluster would lie on one machine`,
+			`"sqlite://…" is a local file: the cluster's data would be stored on one machine`,
 		},
 		"SQLiteFile": {
 			`{type: kine, kine: {dataSource: "sqlite:///data/k.db?_auth_pass=hunter2"}}`,
-			`"sqlite://…" is a file`,
+			`"sqlite://…" is a local file`,
 		},
-		"SQLiteMemory": {`{type: kine, kine: {dataSource: "sqlite://:memory:"}}`, `"sqlite://…" is a file`},
+		"SQLiteMemory": {`{type: kine, kine: {dataSource: "sqlite://:memory:"}}`, `"sqlite://…" is a local file`},
 	}
 }
 
-// natsCases are data sources of NATS, and whether kine runs the server itself or k0s believes so.
+// natsCases returns NATS data sources. A source is rejected if kine or k0s treats the server as embedded.
 func natsCases() map[string]struct {
-	source  string
-	refused bool
+	source   string
+	rejected bool
 } {
 	return map[string]struct {
-		source  string
-		refused bool
+		source   string
+		rejected bool
 	}{
 		"Bare":               {"nats://", true},
 		"Host":               {"nats://h:4222", true},
@@ -62,11 +62,11 @@ func natsCases() map[string]struct {
 		"NoURL":              {"nats://h:port?noEmbed", true},
 		"BadParameters":      {"nats://h?noEmbed;a", true},
 		"SeveralBare":        {"nats://a:4222,nats://b:4222", true},
-		"OnlyInTheSecond":    {"nats://a:4222,b:4222?noEmbed", true}, // kine looks at the first.
+		"OnlyInTheSecond":    {"nats://a:4222,b:4222?noEmbed", true}, // kine checks only the first URL.
 		"OnlyAtTheEnd":       {"nats://a?noEmbed,nats://b", true},    // k0s reads a parameter "noEmbed,nats://b".
 		"NoEmbed":            {"nats://h:4222?noEmbed", false},       // There is no value in kine's examples.
 		"NoEmbedTrue":        {"nats://h:4222?bucket=k&noEmbed=true", false},
-		"NoEmbedFalse":       {"nats://h:4222?noEmbed=false", false}, // Being there counts.
+		"NoEmbedFalse":       {"nats://h:4222?noEmbed=false", false}, // The value is ignored.
 		"NoEmbedCredentials": {"nats://u:hunter2@h:4222?noEmbed", false},
 		"NoEmbedContext":     {"nats://?contextFile=/etc/nats.json&noEmbed", false},
 		"NoEmbedSeveral":     {"nats://a?noEmbed&bucket=k,nats://b", false},
@@ -86,7 +86,7 @@ func TestJoinable(t *testing.T) {
 		t.Run("NATS"+name, func(t *testing.T) {
 			t.Parallel()
 			want := ""
-			if test.refused {
+			if test.rejected {
 				want = `"nats://…" uses the NATS server embedded in kine`
 			}
 			user := map[string]any{"spec": map[string]any{"storage": map[string]any{
@@ -97,8 +97,8 @@ func TestJoinable(t *testing.T) {
 	}
 }
 
-// TestCheckShared: kine would print a URL that it cannot read, password and all.
-func TestCheckShared(t *testing.T) {
+// kine would log a malformed URL, including its password.
+func TestCheckShared_RejectsMalformedURL(t *testing.T) {
 	t.Parallel()
 	err := k0sconfig.CheckShared("postgres://u:hunter2%@h/db")
 	require.ErrorContains(t, err, `"postgres://…" is not a valid URL`)
@@ -115,12 +115,11 @@ func checkJoinable(t *testing.T, err error, want string) {
 	}
 	requireUsefulProblems(t, err)
 	require.ErrorContains(t, err, "spec.storage.kine.dataSource: "+want)
-	require.ErrorContains(t, err, "with one replica, too")
-	require.ErrorContains(t, err, "; use etcd, or kine with a database that all controllers reach")
-	assert.NotContains(t, err.Error(), "hunter", "it may be secret")
+	require.ErrorContains(t, err, "even with one replica")
+	require.ErrorContains(t, err, "; use etcd, or kine with a database that all controllers can reach")
+	assert.NotContains(t, err.Error(), "hunter", "the error must not contain the password")
 }
 
-// TestCheckDataSource: what many may read holds no password.
 func TestCheckDataSource(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -131,17 +130,17 @@ func TestCheckDataSource(t *testing.T) {
 		"Etcd":            {storage: `{type: etcd}`},
 		"NoPassword":      {storage: `{type: kine, kine: {dataSource: "postgres://u@h:5432/db"}}`},
 		"SQLite":          {storage: `{type: kine}`, want: "is not set, so kine uses SQLite"},
-		"Password":        {storage: `{type: kine, kine: {dataSource: "postgres://u:hunter2@h/db"}}`, want: "holds a password"},
+		"Password":        {storage: `{type: kine, kine: {dataSource: "postgres://u:hunter2@h/db"}}`, want: "contains a password"},
 		"PasswordOfMySQL": {storage: `{type: kine, kine: {dataSource: "mysql://u:hunter2@tcp(h:3306)/db"}}`, want: "a Secret"},
-		"InTheOptions": {
-			storage: `{type: kine, kine: {dataSource: "postgres://u@h/db?password=hunter2"}}`, want: "holds a password",
+		"PasswordOption": {
+			storage: `{type: kine, kine: {dataSource: "postgres://u@h/db?password=hunter2"}}`, want: "contains a password",
 		},
-		"OfTheKey": {
-			storage: `{type: kine, kine: {dataSource: "postgres://u@h/db?sslkey=/k&sslpassword=hunter2"}}`, want: "holds a password",
+		"SSLPasswordOption": {
+			storage: `{type: kine, kine: {dataSource: "postgres://u@h/db?sslkey=/k&sslpassword=hunter2"}}`, want: "contains a password",
 		},
 		"OtherOptions":  {storage: `{type: kine, kine: {dataSource: "postgres://u@h/db?passfile=/p&password=&sslmode=disable"}}`},
 		"Secret":        {storage: `{type: kine}`, inSecret: true},
-		"Both":          {`{type: kine, kine: {dataSource: "postgres://u:hunter2@h/db"}}`, true, "remove it here"},
+		"Both":          {`{type: kine, kine: {dataSource: "postgres://u:hunter2@h/db"}}`, true, "remove dataSource"},
 		"SecretForEtcd": {`{}`, true, "spec.storage.type"},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -164,18 +163,18 @@ func TestWithDataSource(t *testing.T) {
 	document, err := k0sconfig.Parse([]byte("{spec: {storage: {type: kine}}}"))
 	require.NoError(t, err)
 	require.NoError(t, k0sconfig.Joinable(k0sconfig.WithDataSource(document, "postgres://u:hunter2@h/db")))
-	require.Error(t, k0sconfig.Joinable(document), "it is a copy")
+	require.Error(t, k0sconfig.Joinable(document), "the original should be unchanged")
 }
 
-// TestCheckForMachines: the output of k0s config create, pasted, has the address of the machine on which it was made.
-func TestCheckForMachines(t *testing.T) {
+// Users paste the output of `k0s config create`, which contains the address of the machine that ran it.
+func TestCheckForMachines_RejectsMachineAddresses(t *testing.T) {
 	t.Parallel()
 	document, err := k0sconfig.Parse([]byte(`{spec: {api: {address: 192.0.2.21, sans: [192.0.2.21]},
 		storage: {type: etcd, etcd: {peerAddress: 192.0.2.21}}}}`))
 	require.NoError(t, err)
 	err = k0sconfig.CheckForMachines(document, false)
-	for _, words := range []string{"spec.api.address", "spec.storage.etcd.peerAddress", "address of one machine"} {
-		require.ErrorContains(t, err, words)
+	for _, substring := range []string{"spec.api.address", "spec.storage.etcd.peerAddress", "address of one machine"} {
+		require.ErrorContains(t, err, substring)
 	}
 	require.NoError(t, k0sconfig.CheckForMachines(map[string]any{}, false))
 	require.ErrorContains(t, k0sconfig.CheckForMachines(map[string]any{}, true), "spec.storage.type")
@@ -184,7 +183,7 @@ func TestCheckForMachines(t *testing.T) {
 func TestDatabase(t *testing.T) {
 	t.Parallel()
 	database := k0sconfig.Database("postgres://a:b@host/tiger?sslmode=require")
-	assert.Equal(t, database, k0sconfig.Database("postgres://c@host/tiger"), "whoever asks")
+	assert.Equal(t, database, k0sconfig.Database("postgres://c@host/tiger"), "credentials should be ignored")
 	assert.NotEqual(t, database, k0sconfig.Database("postgres://a:b@host/lion"))
 	assert.NotEqual(t, database, k0sconfig.Database("postgres://a:b@host/tiger?search_path=lion"), "another schema")
 	assert.NotEqual(t, k0sconfig.Database("nats://host?bucket=a"), k0sconfig.Database("nats://host?bucket=b"))

@@ -11,9 +11,9 @@ import (
 // CertificateValidity returns the validity period of the certificates that k0s issues at startup: one year, or
 // spec.api.ca.certificatesExpireAfter if that is shorter.
 func CertificateValidity(document map[string]any) time.Duration {
-	life, err := time.ParseDuration(lookupAs[string](document, at("spec.api.ca.certificatesExpireAfter")))
-	if err != nil || life <= 0 {
+	validity, err := time.ParseDuration(lookupAs[string](document, at("spec.api.ca.certificatesExpireAfter")))
+	if err != nil || validity <= 0 {
 		return pki.LeafValidity
 	}
-	return min(life, pki.LeafValidity)
+	return min(validity, pki.LeafValidity)
 }

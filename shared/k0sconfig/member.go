@@ -34,52 +34,52 @@ func DataFile(document map[string]any) string {
 
 func etcdArgs() path { return at("spec.storage.etcd.extraArgs") }
 
-func memberValues(facts Inputs) []owned {
-	if facts.EtcdMember == "" {
+func memberValues(inputs Inputs) []managedValue {
+	if inputs.EtcdMember == "" {
 		return nil
 	}
-	values := []owned{{
-		place: etcdArgs().child(nameFlag), value: facts.EtcdMember,
+	values := []managedValue{{
+		field: etcdArgs().child(nameFlag), value: inputs.EtcdMember,
 		source: "the name of the Machine, which identifies the etcd member",
 	}}
-	if facts.EtcdJoins {
+	if inputs.EtcdJoins {
 		// etcd creates its database file before it contacts the other members. If k0s restarts at that point, it assumes that
 		// the join is complete and passes no peers. Without this flag, etcd would then create a new, empty cluster.
-		values = append(values, owned{
-			place: etcdArgs().child("initial-cluster-state"), value: "existing",
+		values = append(values, managedValue{
+			field: etcdArgs().child("initial-cluster-state"), value: "existing",
 			source: "the provider, which prevents a joining controller from creating a new etcd cluster",
 		})
 	}
 	return values
 }
 
-func addressValues(facts Inputs) []owned {
-	if facts.NodeAddress == "" {
+func addressValues(inputs Inputs) []managedValue {
+	if inputs.NodeAddress == "" {
 		return nil
 	}
 	const source = "nodeAddress"
-	values := []owned{{place: at("spec.api.address"), value: facts.NodeAddress, source: source}}
-	if facts.EtcdMember != "" {
-		values = append(values, owned{place: at("spec.storage.etcd.peerAddress"), value: facts.NodeAddress, source: source})
+	values := []managedValue{{field: at("spec.api.address"), value: inputs.NodeAddress, source: source}}
+	if inputs.EtcdMember != "" {
+		values = append(values, managedValue{field: at("spec.storage.etcd.peerAddress"), value: inputs.NodeAddress, source: source})
 	}
 	return values
 }
 
 // memberProblems rejects --name in rawArgs, which would override extraArgs.
-func memberProblems(document map[string]any, facts Inputs) []Problem {
-	if facts.EtcdMember == "" {
+func memberProblems(document map[string]any, inputs Inputs) []Problem {
+	if inputs.EtcdMember == "" {
 		return nil
 	}
-	place := at("spec.storage.etcd.rawArgs")
+	field := at("spec.storage.etcd.rawArgs")
 	isName := func(argument any) bool {
 		text, _ := argument.(string)
 		flag, _, _ := strings.Cut(strings.TrimLeft(text, "-"), "=")
 		return flag == nameFlag
 	}
-	if !slices.ContainsFunc(lookupAs[[]any](document, place), isName) {
+	if !slices.ContainsFunc(lookupAs[[]any](document, field), isName) {
 		return nil
 	}
 	return []Problem{{
-		Path: place.String(), Message: "sets --name, which the provider sets to the name of the Machine", Fix: "remove it",
+		Path: field.String(), Message: "sets --name, which the provider sets to the name of the Machine", Fix: "remove it",
 	}}
 }

@@ -11,8 +11,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-// TestWhereTheStateIs covers what providers ask about a document that nobody has checked yet.
-func TestWhereTheStateIs(t *testing.T) {
+func TestStorageAccessors_HandleUnvalidatedDocuments(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		user    string
@@ -20,7 +19,7 @@ func TestWhereTheStateIs(t *testing.T) {
 		file    string
 		port    int
 	}{
-		"Nothing":      {user: ``, manages: true, file: "etcd/member/snap/db", port: 9443},
+		"Empty":        {user: ``, manages: true, file: "etcd/member/snap/db", port: 9443},
 		"Etcd":         {user: `spec: {storage: {type: etcd}}`, manages: true, file: "etcd/member/snap/db", port: 9443},
 		"EtcdArgs":     {user: `spec: {storage: {etcd: {extraArgs: {a: b}}}}`, manages: true, file: "etcd/member/snap/db", port: 9443},
 		"ExternalEtcd": {user: `spec: {storage: {etcd: {externalCluster: {endpoints: [x]}}}}`, port: 9443},
@@ -39,14 +38,14 @@ func TestWhereTheStateIs(t *testing.T) {
 	}
 }
 
-func TestTheEtcdMemberIsNamedByUs(t *testing.T) {
+func TestEffective_SetsEtcdMemberName(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Inputs{EtcdMember: "tiger-a"}
-	require.NoError(t, facts.Version.UnmarshalText([]byte("v1.36.3")))
+	inputs := k0sconfig.Inputs{EtcdMember: "tiger-a"}
+	require.NoError(t, inputs.Version.UnmarshalText([]byte("v1.36.3")))
 	arguments := func(user string) (any, error) {
 		document, err := k0sconfig.Parse([]byte(user))
 		require.NoError(t, err)
-		config, err := k0sconfig.Effective(document, facts)
+		config, err := k0sconfig.Effective(document, inputs)
 		if err != nil {
 			return nil, err
 		}
@@ -58,7 +57,7 @@ func TestTheEtcdMemberIsNamedByUs(t *testing.T) {
 
 	got, err := arguments(`spec: {storage: {etcd: {extraArgs: {max-learners: "5"}}}}`)
 	require.NoError(t, err)
-	assert.Equal(t, map[string]any{"name": "tiger-a", "max-learners": "5"}, got, "the user's others are kept")
+	assert.Equal(t, map[string]any{"name": "tiger-a", "max-learners": "5"}, got, "the user's other flags should be kept")
 
 	got, err = arguments(`spec: {storage: {etcd: {rawArgs: [--quota=1]}}}`)
 	require.NoError(t, err)
@@ -73,8 +72,8 @@ func TestTheEtcdMemberIsNamedByUs(t *testing.T) {
 	_, err = arguments(`spec: {storage: {etcd: {rawArgs: ["--name=other"]}}}`)
 	require.ErrorContains(t, err, "spec.storage.etcd.rawArgs: sets --name, which the provider sets to the name of the Machine; remove it")
 
-	facts.EtcdMember = ""
+	inputs.EtcdMember = ""
 	got, err = arguments(`spec: {storage: {etcd: {extraArgs: {name: other}, rawArgs: ["--name=other"]}}}`)
-	require.NoError(t, err, "a cluster's configuration names no member")
+	require.NoError(t, err, "the name is not managed if EtcdMember is empty")
 	assert.Equal(t, map[string]any{"name": "other"}, got)
 }

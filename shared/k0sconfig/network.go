@@ -38,20 +38,20 @@ func blocksOf(cidrs []string) blocks {
 	return sorted
 }
 
-func networkValues(facts Inputs) []owned {
-	pods, services := blocksOf(facts.PodCIDRs), blocksOf(facts.ServiceCIDRs)
+func networkValues(inputs Inputs) []managedValue {
+	pods, services := blocksOf(inputs.PodCIDRs), blocksOf(inputs.ServiceCIDRs)
 	network, dualStack := at("spec.network"), at("spec.network.dualStack")
-	values := []owned{
-		{place: network.child("podCIDR"), value: pods.v4, source: podsSource},
-		{place: network.child("serviceCIDR"), value: services.v4, source: servicesSource},
-		{place: dualStack.child("IPv6podCIDR"), value: pods.v6, source: podsSource},
-		{place: dualStack.child("IPv6serviceCIDR"), value: services.v6, source: servicesSource},
+	values := []managedValue{
+		{field: network.child("podCIDR"), value: pods.v4, source: podsSource},
+		{field: network.child("serviceCIDR"), value: services.v4, source: servicesSource},
+		{field: dualStack.child("IPv6podCIDR"), value: pods.v6, source: podsSource},
+		{field: dualStack.child("IPv6serviceCIDR"), value: services.v6, source: servicesSource},
 		{
-			place:  network.child("clusterDomain"),
-			value:  facts.ServiceDomain,
+			field:  network.child("clusterDomain"),
+			value:  inputs.ServiceDomain,
 			source: "Cluster.spec.clusterNetwork.serviceDomain",
 		},
-		{place: network.child("primaryAddressFamily"), value: primaryFamily(services), source: servicesSource},
+		{field: network.child("primaryAddressFamily"), value: primaryFamily(services), source: servicesSource},
 	}
 	set := values[:0]
 	for _, value := range values {
@@ -60,7 +60,7 @@ func networkValues(facts Inputs) []owned {
 		}
 	}
 	if pods.dual() && services.dual() {
-		set = append(set, owned{place: dualStack.child("enabled"), value: true, source: podsSource})
+		set = append(set, managedValue{field: dualStack.child("enabled"), value: true, source: podsSource})
 	}
 	return set
 }
@@ -78,29 +78,29 @@ func primaryFamily(services blocks) string {
 }
 
 // networkProblems reports Cluster networks that k0s does not support.
-func networkProblems(document map[string]any, facts Inputs) []Problem {
-	problems := append(blockProblems(podsSource, facts.PodCIDRs), blockProblems(servicesSource, facts.ServiceCIDRs)...)
+func networkProblems(document map[string]any, inputs Inputs) []Problem {
+	problems := append(blockProblems(podsSource, inputs.PodCIDRs), blockProblems(servicesSource, inputs.ServiceCIDRs)...)
 	if len(problems) > 0 {
 		return problems
 	}
-	if blocksOf(facts.PodCIDRs).dual() != blocksOf(facts.ServiceCIDRs).dual() {
+	if blocksOf(inputs.PodCIDRs).dual() != blocksOf(inputs.ServiceCIDRs).dual() {
 		problems = append(problems, Problem{
 			Path: podsSource, Message: "and " + servicesSource + " do not have the same address families",
 			Fix: "list an IPv4 and an IPv6 block in both, or one IPv4 block in each",
 		})
 	}
-	return append(problems, dualStackProblems(document, facts)...)
+	return append(problems, dualStackProblems(document, inputs)...)
 }
 
 // dualStackProblems rejects dualStack if the Cluster specifies single-stack networks.
-func dualStackProblems(document map[string]any, facts Inputs) []Problem {
-	place := at("spec.network.dualStack.enabled")
-	stated := len(facts.PodCIDRs)+len(facts.ServiceCIDRs) > 0
-	if !lookupAs[bool](document, place) || !stated || blocksOf(facts.PodCIDRs).dual() {
+func dualStackProblems(document map[string]any, inputs Inputs) []Problem {
+	field := at("spec.network.dualStack.enabled")
+	specified := len(inputs.PodCIDRs)+len(inputs.ServiceCIDRs) > 0
+	if !lookupAs[bool](document, field) || !specified || blocksOf(inputs.PodCIDRs).dual() {
 		return nil
 	}
 	return []Problem{{
-		Path: place.String(), Value: "true", Message: "contradicts the single-stack CIDR blocks in Cluster.spec.clusterNetwork",
+		Path: field.String(), Value: "true", Message: "contradicts the single-stack CIDR blocks in Cluster.spec.clusterNetwork",
 		Fix: "list the IPv6 blocks there and remove dualStack from the k0s configuration",
 	}}
 }
@@ -109,7 +109,7 @@ func blockProblems(source string, cidrs []string) []Problem {
 	for _, cidr := range cidrs {
 		if _, err := netip.ParsePrefix(cidr); err != nil {
 			return []Problem{{
-				Path: source, Value: shown(cidr), Message: "is not a CIDR block",
+				Path: source, Value: formatValue(cidr), Message: "is not a CIDR block",
 				Fix: "use a value such as 10.244.0.0/16",
 			}}
 		}
@@ -119,7 +119,7 @@ func blockProblems(source string, cidrs []string) []Problem {
 		return nil
 	}
 	return []Problem{{
-		Path: source, Value: shown(strings.Join(cidrs, ",")), Message: "is not a combination that k0s can use",
+		Path: source, Value: formatValue(strings.Join(cidrs, ",")), Message: "is not a combination that k0s can use",
 		Fix: "list one IPv4 block, or one IPv4 and one IPv6 block",
 	}}
 }

@@ -11,7 +11,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-func TestNetworks(t *testing.T) {
+func TestEffective_Networks(t *testing.T) {
 	t.Parallel()
 	const pods4, pods6, services4, services6 = "10.244.0.0/16", "fd00::/56", "10.96.0.0/12", "fd01::/112"
 	both := map[string]any{"enabled": true, "IPv6podCIDR": pods6, "IPv6serviceCIDR": services6}
@@ -20,14 +20,14 @@ func TestNetworks(t *testing.T) {
 		user           string
 		want           map[string]any
 	}{
-		"NothingStated": {want: nil},
-		"UserStates": {
+		"Unset": {want: nil},
+		"SetByUser": {
 			user: "spec: {network: {podCIDR: 10.1.0.0/16, dualStack: {enabled: true, IPv6podCIDR: a}}}",
 			want: map[string]any{"podCIDR": "10.1.0.0/16", "dualStack": map[string]any{"enabled": true, "IPv6podCIDR": "a"}},
 		},
 		"PodsOnly":     {pods: []string{pods4}, want: map[string]any{"podCIDR": pods4}},
 		"ServicesOnly": {services: []string{services4}, want: map[string]any{"serviceCIDR": services4}},
-		"UserAgrees": {
+		"UserRepeatsValue": {
 			pods: []string{pods4},
 			user: "spec: {network: {podCIDR: 10.244.0.0/16, dualStack: {enabled: false}}}",
 			want: map[string]any{"podCIDR": pods4, "dualStack": map[string]any{"enabled": false}},
@@ -54,43 +54,42 @@ func TestNetworks(t *testing.T) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), PodCIDRs: test.pods, ServiceCIDRs: test.services}
-			config, err := k0sconfig.Effective(document(t, test.user), facts)
+			inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3"), PodCIDRs: test.pods, ServiceCIDRs: test.services}
+			config, err := k0sconfig.Effective(document(t, test.user), inputs)
 			require.NoError(t, err)
 			assert.Equal(t, test.want, objectAt(config.NodeLocal, "spec", "network"))
 		})
 	}
 }
 
-// TestCalicoModeInTheFile: k0s refuses two families on Calico unless the file
-// itself says bird.
-func TestCalicoModeInTheFile(t *testing.T) {
+// k0s rejects dual-stack Calico unless k0s.yaml sets the mode to bird.
+func TestEffective_CopiesCalicoModeForDualStack(t *testing.T) {
 	t.Parallel()
 	dual := networks([]string{"10.244.0.0/16", "fd00::/56"}, []string{"10.96.0.0/12", "fd01::/112"})
 	cases := map[string]struct {
-		user  string
-		facts func(*k0sconfig.Inputs)
-		want  map[string]any
+		user   string
+		inputs func(*k0sconfig.Inputs)
+		want   map[string]any
 	}{
 		"OneFamily": {
-			user: "spec: {network: {calico: {mode: bird, mtu: 1400}}}", facts: networks([]string{"10.244.0.0/16"}, nil),
+			user: "spec: {network: {calico: {mode: bird, mtu: 1400}}}", inputs: networks([]string{"10.244.0.0/16"}, nil),
 		},
 		"TwoFamilies": {
-			user: "spec: {network: {calico: {mode: bird, mtu: 1400}}}", facts: dual, want: map[string]any{"mode": "bird"},
+			user: "spec: {network: {calico: {mode: bird, mtu: 1400}}}", inputs: dual, want: map[string]any{"mode": "bird"},
 		},
 		"TwoFamiliesByUser": {
-			user:  "spec: {network: {calico: {mode: bird}, dualStack: {enabled: true}}}",
-			facts: networks(nil, nil), want: map[string]any{"mode": "bird"},
+			user:   "spec: {network: {calico: {mode: bird}, dualStack: {enabled: true}}}",
+			inputs: networks(nil, nil), want: map[string]any{"mode": "bird"},
 		},
-		"NoMode":   {user: "spec: {network: {calico: {mtu: 1400}}}", facts: dual},
-		"NoCalico": {user: "{}", facts: dual},
+		"NoMode":   {user: "spec: {network: {calico: {mtu: 1400}}}", inputs: dual},
+		"NoCalico": {user: "{}", inputs: dual},
 	}
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
-			test.facts(&facts)
-			config, err := k0sconfig.Effective(document(t, test.user), facts)
+			inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
+			test.inputs(&inputs)
+			config, err := k0sconfig.Effective(document(t, test.user), inputs)
 			require.NoError(t, err)
 			assert.Equal(t, test.want, objectAt(config.NodeLocal, "spec", "network", "calico"))
 		})

@@ -10,50 +10,50 @@ import (
 )
 
 // managedValue is a configuration value that the provider sets.
-type owned struct {
-	place path
+type managedValue struct {
+	field path
 	value any
 	// source describes the origin of the value in error messages.
 	source string
 	// equivalent, if set, reports whether a user's value is another form of the same value.
-	agrees func(user any) bool
+	equivalent func(user any) bool
 	// secret omits the values from error messages.
 	secret bool
 }
 
 // managedValues returns all values that the inputs determine.
-func ownedValues(facts Inputs, ports Ports) []owned {
+func managedValues(inputs Inputs, ports Ports) []managedValue {
 	return slices.Concat(
-		endpointValues(facts, ports),
-		networkValues(facts),
-		storageValues(facts.Storage),
-		memberValues(facts),
-		addressValues(facts),
-		apiServerValues(facts),
+		endpointValues(inputs, ports),
+		networkValues(inputs),
+		storageValues(inputs.Storage),
+		memberValues(inputs),
+		addressValues(inputs),
+		apiServerValues(inputs),
 	)
 }
 
-func endpointValues(facts Inputs, ports Ports) []owned {
+func endpointValues(inputs Inputs, ports Ports) []managedValue {
 	const source = "the endpoint of the control plane"
-	var values []owned
-	if address := externalAddress(facts, ports); address != "" {
-		values = append(values, owned{
-			place: at("spec.api.externalAddress"), value: address, source: source,
-			agrees: sameAddress(facts.API.ExternalHost, cmp.Or(facts.API.ExternalPort, ports.API)),
+	var values []managedValue
+	if address := externalAddress(inputs, ports); address != "" {
+		values = append(values, managedValue{
+			field: at("spec.api.externalAddress"), value: address, source: source,
+			equivalent: sameAddress(inputs.API.ExternalHost, cmp.Or(inputs.API.ExternalPort, ports.API)),
 		})
 	}
-	if facts.API.Port != 0 || facts.API.ExternalPort != 0 {
-		values = append(values, owned{place: at("spec.api.port"), value: int64(ports.API), source: source})
+	if inputs.API.Port != 0 || inputs.API.ExternalPort != 0 {
+		values = append(values, managedValue{field: at("spec.api.port"), value: int64(ports.API), source: source})
 	}
-	if facts.Konnectivity.Port != 0 || facts.Konnectivity.ExternalPort != 0 {
-		values = append(values, owned{
-			place: at("spec.konnectivity.agentPort"), value: int64(ports.Konnectivity), source: source,
+	if inputs.Konnectivity.Port != 0 || inputs.Konnectivity.ExternalPort != 0 {
+		values = append(values, managedValue{
+			field: at("spec.konnectivity.agentPort"), value: int64(ports.Konnectivity), source: source,
 		})
 	}
-	if address := konnectivityAddress(facts, ports); address != "" {
-		values = append(values, owned{
-			place: at("spec.konnectivity.externalAddress"), value: address, source: source,
-			agrees: sameAddress(facts.konnectivityHost(), cmp.Or(facts.Konnectivity.ExternalPort, ports.Konnectivity)),
+	if address := konnectivityAddress(inputs, ports); address != "" {
+		values = append(values, managedValue{
+			field: at("spec.konnectivity.externalAddress"), value: address, source: source,
+			equivalent: sameAddress(inputs.konnectivityHost(), cmp.Or(inputs.Konnectivity.ExternalPort, ports.Konnectivity)),
 		})
 	}
 	return values
@@ -66,35 +66,35 @@ func sameAddress(host string, port int) func(any) bool {
 	}
 }
 
-func storageValues(storage Storage) []owned {
+func storageValues(storage Storage) []managedValue {
 	const source = "the storage of the control plane"
 	switch {
 	case storage.ExternalEtcd != nil:
 		etcd := storage.ExternalEtcd
 		external := at("spec.storage.etcd.externalCluster")
-		return slices.DeleteFunc([]owned{
-			{place: at("spec.storage.type"), value: "etcd", source: source},
-			{place: external.child("endpoints"), value: anyList(etcd.Endpoints), source: source},
-			{place: external.child("etcdPrefix"), value: etcd.Prefix, source: source},
-			{place: external.child("caFile"), value: etcd.CAFile, source: source},
-			{place: external.child("clientCertFile"), value: etcd.ClientCertFile, source: source},
-			{place: external.child("clientKeyFile"), value: etcd.ClientKeyFile, source: source},
-		}, func(o owned) bool { return o.value == "" })
+		return slices.DeleteFunc([]managedValue{
+			{field: at("spec.storage.type"), value: "etcd", source: source},
+			{field: external.child("endpoints"), value: anyList(etcd.Endpoints), source: source},
+			{field: external.child("etcdPrefix"), value: etcd.Prefix, source: source},
+			{field: external.child("caFile"), value: etcd.CAFile, source: source},
+			{field: external.child("clientCertFile"), value: etcd.ClientCertFile, source: source},
+			{field: external.child("clientKeyFile"), value: etcd.ClientKeyFile, source: source},
+		}, func(v managedValue) bool { return v.value == "" })
 	case storage.Kine != nil:
-		return []owned{
-			{place: at("spec.storage.type"), value: "kine", source: source},
-			{place: at("spec.storage.kine.dataSource"), value: storage.Kine.DataSource, source: source, secret: true},
+		return []managedValue{
+			{field: at("spec.storage.type"), value: "kine", source: source},
+			{field: at("spec.storage.kine.dataSource"), value: storage.Kine.DataSource, source: source, secret: true},
 		}
 	default:
 		return nil
 	}
 }
 
-func apiServerValues(facts Inputs) []owned {
-	values := make([]owned, 0, len(facts.APIServerExtraArgs))
-	for _, flag := range slices.Sorted(maps.Keys(facts.APIServerExtraArgs)) {
-		values = append(values, owned{
-			place: apiServerArgs().child(flag), value: facts.APIServerExtraArgs[flag],
+func apiServerValues(inputs Inputs) []managedValue {
+	values := make([]managedValue, 0, len(inputs.APIServerExtraArgs))
+	for _, flag := range slices.Sorted(maps.Keys(inputs.APIServerExtraArgs)) {
+		values = append(values, managedValue{
+			field: apiServerArgs().child(flag), value: inputs.APIServerExtraArgs[flag],
 			source: "the control plane, which needs this flag",
 		})
 	}
@@ -104,10 +104,10 @@ func apiServerValues(facts Inputs) []owned {
 func apiServerArgs() path { return at("spec.api.extraArgs") }
 
 // contradictions reports user values that differ from managed values.
-func contradictions(document map[string]any, values []owned) []Problem {
+func contradictions(document map[string]any, values []managedValue) []Problem {
 	var problems []Problem
 	for _, value := range values {
-		user, set := lookup(document, value.place)
+		user, set := lookup(document, value.field)
 		if set && !value.same(user) {
 			problems = append(problems, value.contradiction(user))
 		}
@@ -115,22 +115,22 @@ func contradictions(document map[string]any, values []owned) []Problem {
 	return problems
 }
 
-func (o owned) same(user any) bool {
-	return reflect.DeepEqual(user, o.value) || o.agrees != nil && o.agrees(user)
+func (v managedValue) same(user any) bool {
+	return reflect.DeepEqual(user, v.value) || v.equivalent != nil && v.equivalent(user)
 }
 
-func (o owned) contradiction(user any) Problem {
+func (v managedValue) contradiction(user any) Problem {
 	problem := Problem{
-		Path:    o.place.String(),
-		Message: "contradicts the value from " + o.source,
+		Path:    v.field.String(),
+		Message: "contradicts the value from " + v.source,
 		Fix:     "remove it from the k0s configuration",
 	}
-	if o.secret {
+	if v.secret {
 		return problem
 	}
-	problem.Value = shown(user)
-	if ours := shown(o.value); ours != "" {
-		problem.Message = "contradicts " + ours + " from " + o.source
+	problem.Value = formatValue(user)
+	if managed := formatValue(v.value); managed != "" {
+		problem.Message = "contradicts " + managed + " from " + v.source
 	}
 	return problem
 }

@@ -26,33 +26,33 @@ type Ports struct {
 }
 
 // listenPorts selects each port from the inputs, the user's configuration or the default, in that order.
-func listenPorts(facts Inputs, chosen Ports) Ports {
+func listenPorts(inputs Inputs, user Ports) Ports {
 	return Ports{
-		API:          cmp.Or(facts.API.Port, chosen.API, DefaultAPIPort),
-		Konnectivity: cmp.Or(facts.Konnectivity.Port, chosen.Konnectivity, DefaultKonnectivityPort),
+		API:          cmp.Or(inputs.API.Port, user.API, DefaultAPIPort),
+		Konnectivity: cmp.Or(inputs.Konnectivity.Port, user.Konnectivity, DefaultKonnectivityPort),
 	}
 }
 
 // externalAddress returns spec.api.externalAddress, or "" if it is unknown. It includes the external port only if that
 // differs from the listening port.
-func externalAddress(facts Inputs, ports Ports) string {
-	if external := facts.API.ExternalPort; external != 0 && external != ports.API && facts.API.ExternalHost != "" {
-		return hostPort(facts.API.ExternalHost, external)
+func externalAddress(inputs Inputs, ports Ports) string {
+	if external := inputs.API.ExternalPort; external != 0 && external != ports.API && inputs.API.ExternalHost != "" {
+		return hostPort(inputs.API.ExternalHost, external)
 	}
-	return facts.API.ExternalHost
+	return inputs.API.ExternalHost
 }
 
 // konnectivityAddress returns spec.konnectivity.externalAddress, or "" if it is unknown.
-func konnectivityAddress(facts Inputs, ports Ports) string {
-	host := facts.konnectivityHost()
-	if !facts.Konnectivity.known() || host == "" {
+func konnectivityAddress(inputs Inputs, ports Ports) string {
+	host := inputs.konnectivityHost()
+	if !inputs.Konnectivity.known() || host == "" {
 		return ""
 	}
-	return hostPort(host, cmp.Or(facts.Konnectivity.ExternalPort, ports.Konnectivity))
+	return hostPort(host, cmp.Or(inputs.Konnectivity.ExternalPort, ports.Konnectivity))
 }
 
-func (f Inputs) konnectivityHost() string {
-	return cmp.Or(f.Konnectivity.ExternalHost, f.API.ExternalHost)
+func (in Inputs) konnectivityHost() string {
+	return cmp.Or(in.Konnectivity.ExternalHost, in.API.ExternalHost)
 }
 
 func hostPort(host string, port int) string { return net.JoinHostPort(host, strconv.Itoa(port)) }

@@ -11,28 +11,28 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-func TestPorts(t *testing.T) {
+func TestEffective_Ports(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct{ api, konnectivity, wantAPI, wantKonnectivity int }{
-		"Defaults": {0, 0, 6443, 8132},
-		"Wished":   {1, 2, 1, 2},
+		"Defaults":  {0, 0, 6443, 8132},
+		"Specified": {1, 2, 1, 2},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			facts := k0sconfig.Inputs{
+			inputs := k0sconfig.Inputs{
 				Version:      version(t, "v1.36.3"),
 				API:          k0sconfig.Endpoint{ExternalHost: "h", ExternalPort: 30443, Port: test.api},
 				Konnectivity: k0sconfig.Endpoint{ExternalHost: "h", ExternalPort: 30132, Port: test.konnectivity},
 			}
 			want := k0sconfig.Ports{API: test.wantAPI, Konnectivity: test.wantKonnectivity}
-			config, err := k0sconfig.Effective(nil, facts)
+			config, err := k0sconfig.Effective(nil, inputs)
 			require.NoError(t, err)
-			assert.Equal(t, want, config.Ports, "the ports outside make no difference")
+			assert.Equal(t, want, config.Ports, "external ports should not affect the listening ports")
 		})
 	}
 }
 
-func TestUserChoosesPort(t *testing.T) {
+func TestEffective_UsesUserPorts(t *testing.T) {
 	t.Parallel()
 	user := document(t, "spec: {api: {port: 7443}, konnectivity: {agentPort: 9132}}")
 	config, err := k0sconfig.Effective(user, k0sconfig.Inputs{
@@ -43,13 +43,13 @@ func TestUserChoosesPort(t *testing.T) {
 	assert.Equal(t, "h:443", objectAt(config.NodeLocal, "spec", "api")["externalAddress"])
 }
 
-func TestAgreeingAddresses(t *testing.T) {
+func TestEffective_AcceptsEquivalentAddresses(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
-	endpointFacts(&facts)
+	inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
+	withEndpoint(&inputs)
 	for _, address := range []string{"api.example.com", "api.example.com:443"} {
 		user := map[string]any{"spec": map[string]any{"api": map[string]any{"externalAddress": address}}}
-		config, err := k0sconfig.Effective(user, facts)
+		config, err := k0sconfig.Effective(user, inputs)
 		require.NoError(t, err)
 		assert.Equal(t, "api.example.com:443", objectAt(config.NodeLocal, "spec", "api")["externalAddress"])
 	}

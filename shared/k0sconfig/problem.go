@@ -41,12 +41,12 @@ func (p ConfigErrors) Error() string {
 }
 
 // sortByPath sorts problems so that error messages are stable.
-func ordered(problems []Problem) []Problem {
+func sortByPath(problems []Problem) []Problem {
 	return slices.SortedStableFunc(slices.Values(problems), func(a, b Problem) int { return cmp.Compare(a.Path, b.Path) })
 }
 
 // formatValue returns a scalar as JSON, and "" for other values.
-func shown(value any) string {
+func formatValue(value any) string {
 	switch value.(type) {
 	case map[string]any, []any, nil:
 		return ""

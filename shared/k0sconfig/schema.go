@@ -17,20 +17,20 @@ const (
 )
 
 // objectFields returns the fields that this package reads as objects. k0s validates the types of other fields.
-func objects() []string {
-	places := []string{
+func objectFields() []string {
+	fields := []string{
 		"metadata", "spec", "spec.storage", "spec.storage.etcd.externalCluster", "spec.network", "spec.network.dualStack",
 		"spec.network.calico", "spec.network.nodeLocalLoadBalancing", "spec.konnectivity", "spec.extensions", "spec.images",
 		"spec.installConfig", "spec.telemetry", "spec.metricsServer",
 	}
 	for _, section := range argumentSections() {
-		places = append(places, section, section+".extraArgs")
+		fields = append(fields, section, section+".extraArgs")
 	}
-	return places
+	return fields
 }
 
 // listFields returns the fields that this package reads as lists.
-func lists() []string {
+func listFields() []string {
 	return []string{"spec.workerProfiles", "spec.featureGates", "spec.api.sans", "spec.api.rawArgs"}
 }
 
@@ -45,9 +45,9 @@ func sections() []string {
 // shapeProblems reports structural errors that prevent further validation.
 func shapeProblems(document map[string]any) []Problem {
 	return slices.Concat(
-		headProblems(document),
-		typeProblems[map[string]any](document, objects(), "an object"),
-		typeProblems[[]any](document, lists(), "a list"),
+		headerProblems(document),
+		typeProblems[map[string]any](document, objectFields(), "an object"),
+		typeProblems[[]any](document, listFields(), "a list"),
 		unknownKeys(document, path{}, []string{"apiVersion", "kind", "metadata", "spec"}),
 		unknownKeys(document, at("metadata"), []string{"name", "namespace"}),
 		unknownKeys(document, at("spec"), sections()),
@@ -55,40 +55,40 @@ func shapeProblems(document map[string]any) []Problem {
 }
 
 // headerProblems checks apiVersion, kind, name and namespace.
-func headProblems(document map[string]any) []Problem {
+func headerProblems(document map[string]any) []Problem {
 	var problems []Problem
-	for place, wanted := range map[string]string{
+	for field, expected := range map[string]string{
 		"apiVersion": apiVersion, "kind": kind, "metadata.name": name, "metadata.namespace": namespace,
 	} {
-		if value, set := lookup(document, at(place)); set && value != "" && value != wanted {
+		if value, set := lookup(document, at(field)); set && value != "" && value != expected {
 			problems = append(problems, Problem{
-				Path: place, Value: shown(value), Message: "is not supported",
-				Fix: fmt.Sprintf("set it to %q or omit it", wanted),
+				Path: field, Value: formatValue(value), Message: "is not supported",
+				Fix: fmt.Sprintf("set it to %q or omit it", expected),
 			})
 		}
 	}
 	return problems
 }
 
-func typeProblems[T any](document map[string]any, places []string, wanted string) []Problem {
+func typeProblems[T any](document map[string]any, fields []string, expected string) []Problem {
 	var problems []Problem
-	for _, place := range places {
-		value, set := lookup(document, at(place))
+	for _, field := range fields {
+		value, set := lookup(document, at(field))
 		if _, ok := value.(T); set && !ok {
 			problems = append(problems, Problem{
-				Path: place, Value: shown(value), Message: "is not " + wanted, Fix: "specify " + wanted + " or omit it",
+				Path: field, Value: formatValue(value), Message: "is not " + expected, Fix: "specify " + expected + " or omit it",
 			})
 		}
 	}
 	return problems
 }
 
-func unknownKeys(document map[string]any, place path, known []string) []Problem {
+func unknownKeys(document map[string]any, field path, known []string) []Problem {
 	var problems []Problem
-	for _, key := range slices.Sorted(maps.Keys(lookupAs[map[string]any](document, place))) {
+	for _, key := range slices.Sorted(maps.Keys(lookupAs[map[string]any](document, field))) {
 		if !slices.Contains(known, key) {
 			problems = append(problems, Problem{
-				Path: place.child(key).String(), Message: "is not a valid k0s configuration key",
+				Path: field.child(key).String(), Message: "is not a valid k0s configuration key",
 				Fix: "remove it or use one of: " + strings.Join(known, ", "),
 			})
 		}
@@ -97,7 +97,7 @@ func unknownKeys(document map[string]any, place path, known []string) []Problem 
 }
 
 // keysAddedIn136 returns the keys that require k0s v1.36.
-func newKeys() []string {
+func keysAddedIn136() []string {
 	return []string{
 		"spec.metricsServer", "spec.network.calico.patches", "spec.network.coreDNS",
 		"spec.network.kubeProxy.healthzBindAddress", "spec.network.kubeProxy.patches", "spec.network.kuberouter.patches",
@@ -106,15 +106,15 @@ func newKeys() []string {
 }
 
 // versionProblems reports keys that the selected k0s version does not support.
-func versionProblems(document map[string]any, facts Inputs) []Problem {
-	if facts.Version.Minor() >= 36 {
+func versionProblems(document map[string]any, inputs Inputs) []Problem {
+	if inputs.Version.Minor() >= 36 {
 		return nil
 	}
 	var problems []Problem
-	for _, place := range newKeys() {
-		if value, set := lookup(document, at(place)); set {
+	for _, field := range keysAddedIn136() {
+		if value, set := lookup(document, at(field)); set {
 			problems = append(problems, Problem{
-				Path: place, Value: shown(value), Message: "is not supported by k0s " + facts.Version.String(),
+				Path: field, Value: formatValue(value), Message: "is not supported by k0s " + inputs.Version.String(),
 				Fix: "remove it or use k0s v1.36.1 or later",
 			})
 		}

@@ -19,7 +19,7 @@ func nodeLocalNetwork() []string {
 }
 
 // fileOnlyFields returns the fields that k0s ignores in the ClusterConfig object.
-func stripped() []string {
+func fileOnlyFields() []string {
 	return []string{
 		"spec.api", "spec.storage", "spec.installConfig", "spec.network.serviceCIDR", "spec.network.clusterDomain",
 		"spec.network.controlPlaneLoadBalancing", "spec.network.primaryAddressFamily",
@@ -27,7 +27,7 @@ func stripped() []string {
 }
 
 func nodeLocal(document map[string]any) map[string]any {
-	spec := picked(lookupAs[map[string]any](document, at("spec")), nodeLocalSections())
+	spec := pick(lookupAs[map[string]any](document, at("spec")), nodeLocalSections())
 	if network := fileNetwork(document); len(network) > 0 {
 		spec["network"] = network
 	}
@@ -39,7 +39,7 @@ func nodeLocal(document map[string]any) map[string]any {
 // fileNetwork returns spec.network for k0s.yaml. For dual-stack clusters it includes the Calico mode, which k0s
 // validates in the file.
 func fileNetwork(document map[string]any) map[string]any {
-	network := picked(lookupAs[map[string]any](document, at("spec.network")), nodeLocalNetwork())
+	network := pick(lookupAs[map[string]any](document, at("spec.network")), nodeLocalNetwork())
 	mode, set := lookup(document, at("spec.network.calico.mode"))
 	if set && lookupAs[bool](document, at("spec.network.dualStack.enabled")) {
 		network["calico"] = map[string]any{"mode": mode}
@@ -49,8 +49,8 @@ func fileNetwork(document map[string]any) map[string]any {
 
 // clusterWide builds the ClusterConfig object. It modifies document, which the caller must not use afterward.
 func clusterWide(document map[string]any) map[string]any {
-	for _, place := range stripped() {
-		drop(document, at(place))
+	for _, field := range fileOnlyFields() {
+		drop(document, at(field))
 	}
 	spec := lookupAs[map[string]any](document, at("spec"))
 	if spec == nil {
@@ -63,12 +63,12 @@ func clusterWide(document map[string]any) map[string]any {
 }
 
 // pick returns the entries of object that have one of the given keys and a non-nil value.
-func picked(object map[string]any, wanted []string) map[string]any {
-	some := map[string]any{}
-	for _, key := range wanted {
+func pick(object map[string]any, keys []string) map[string]any {
+	result := map[string]any{}
+	for _, key := range keys {
 		if value := object[key]; value != nil {
-			some[key] = value
+			result[key] = value
 		}
 	}
-	return some
+	return result
 }

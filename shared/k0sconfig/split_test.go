@@ -14,22 +14,22 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-// place says in which of the two documents a key belongs.
-type place struct{ file, cluster bool }
+// location specifies whether a key belongs in k0s.yaml, the ClusterConfig object, or both.
+type location struct{ file, cluster bool }
 
 var (
-	inFile    = place{file: true}
-	inCluster = place{cluster: true}
-	inBoth    = place{file: true, cluster: true}
+	inFile    = location{file: true}
+	inCluster = location{cluster: true}
+	inBoth    = location{file: true, cluster: true}
 )
 
-// places is every key that we know to matter, with a value that k0s accepts.
-func places() map[string]struct {
-	place
+// locations returns the expected location and a valid value for each key.
+func locations() map[string]struct {
+	location
 	value any
 } {
 	type entry = struct {
-		place
+		location
 		value any
 	}
 	text := map[string]any{"flag": "value"}
@@ -92,10 +92,9 @@ func set(document map[string]any, path string, value any) {
 	document[keys[len(keys)-1]] = value
 }
 
-// TestPlaceOfEveryKey: each key alone, and unchanged, where it belongs.
-func TestPlaceOfEveryKey(t *testing.T) {
+func TestEffective_SplitsEachKey(t *testing.T) {
 	t.Parallel()
-	for path, want := range places() {
+	for path, want := range locations() {
 		t.Run(path, func(t *testing.T) {
 			t.Parallel()
 			user := map[string]any{}
@@ -104,7 +103,7 @@ func TestPlaceOfEveryKey(t *testing.T) {
 			require.NoError(t, err)
 			inFile, isInFile := at(config.NodeLocal, path)
 			inCluster, isInCluster := at(config.ClusterWide, path)
-			assert.Equal(t, want.place, place{isInFile, isInCluster})
+			assert.Equal(t, want.location, location{isInFile, isInCluster})
 			for _, value := range []any{inFile, inCluster} {
 				if value != nil {
 					assert.Empty(t, cmp.Diff(want.value, value))
@@ -114,39 +113,37 @@ func TestPlaceOfEveryKey(t *testing.T) {
 	}
 }
 
-// TestPlaceOfAllKeys: the same with every key at once.
-func TestPlaceOfAllKeys(t *testing.T) {
+func TestEffective_SplitsAllKeysTogether(t *testing.T) {
 	t.Parallel()
 	user := map[string]any{}
-	for path, want := range places() {
+	for path, want := range locations() {
 		set(user, path, want.value)
 	}
 	config, err := k0sconfig.Effective(user, k0sconfig.Inputs{Version: version(t, "v1.36.3")})
 	require.NoError(t, err)
-	for path, want := range places() {
+	for path, want := range locations() {
 		_, isInFile := at(config.NodeLocal, path)
 		_, isInCluster := at(config.ClusterWide, path)
-		assert.Equal(t, want.place, place{isInFile, isInCluster}, path)
+		assert.Equal(t, want.location, location{isInFile, isInCluster}, path)
 	}
 }
 
-// TestClusterWideChangesRollNothing is what the cut is for: a user's change to
-// a key that lives in the cluster leaves k0s.yaml as it is, to the byte.
-func TestClusterWideChangesRollNothing(t *testing.T) {
+// Any change to k0s.yaml would trigger a rollout.
+func TestEffective_ClusterWideKeysDoNotChangeNodeLocal(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
-	etcdFacts(&facts)
-	base, err := k0sconfig.Effective(nil, facts)
+	inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
+	withEtcd(&inputs)
+	base, err := k0sconfig.Effective(nil, inputs)
 	require.NoError(t, err)
 	before, err := base.NodeLocalYAML()
 	require.NoError(t, err)
-	for path, want := range places() {
-		if want.place != inCluster {
+	for path, want := range locations() {
+		if want.location != inCluster {
 			continue
 		}
 		user := map[string]any{}
 		set(user, path, want.value)
-		config, err := k0sconfig.Effective(user, facts)
+		config, err := k0sconfig.Effective(user, inputs)
 		require.NoError(t, err)
 		after, err := config.NodeLocalYAML()
 		require.NoError(t, err)
@@ -154,30 +151,28 @@ func TestClusterWideChangesRollNothing(t *testing.T) {
 	}
 }
 
-// TestNodeLocalChangesAreSeen is the other half: they must roll.
-func TestNodeLocalChangesAreSeen(t *testing.T) {
+func TestEffective_NodeLocalKeysChangeHash(t *testing.T) {
 	t.Parallel()
-	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
+	inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
 	seen := map[string]string{}
-	for path, want := range places() {
+	for path, want := range locations() {
 		if !want.file {
 			continue
 		}
 		user := map[string]any{}
 		set(user, path, want.value)
-		config, err := k0sconfig.Effective(user, facts)
+		config, err := k0sconfig.Effective(user, inputs)
 		require.NoError(t, err)
 		fingerprint := hash(t, "v1", config.NodeLocal)
-		assert.Empty(t, seen[fingerprint], "%s looks like %s", path, seen[fingerprint])
+		assert.Empty(t, seen[fingerprint], "%s has the same hash as %s", path, seen[fingerprint])
 		seen[fingerprint] = path
 	}
 }
 
-// TestHead: k0s looks for the object under one name only.
-func TestHead(t *testing.T) {
+func TestEffective_SetsTypeAndName(t *testing.T) {
 	t.Parallel()
 	for name, user := range map[string]string{
-		"Nothing":  "{}",
+		"Unset":    "{}",
 		"Complete": "{apiVersion: k0s.k0sproject.io/v1beta1, kind: ClusterConfig, metadata: {name: k0s, namespace: kube-system}}",
 		"Empty":    "{apiVersion: '', kind: '', metadata: {name: ''}, spec: {}}",
 		"Nulls":    "{apiVersion: null, metadata: null, spec: null}",
@@ -190,9 +185,8 @@ func TestHead(t *testing.T) {
 	}
 }
 
-// TestNulls: a key that is null is not there, except in lists, whose content
-// belongs to others (null is a value for a kubelet's configuration).
-func TestNulls(t *testing.T) {
+// Nulls inside lists are kept because they are meaningful in a kubelet configuration.
+func TestEffective_DropsNullsOutsideLists(t *testing.T) {
 	t.Parallel()
 	user := document(t, `
 spec:
@@ -201,9 +195,9 @@ spec:
   images: {repository: null, coredns: {image: a, version: null}}
   workerProfiles: [{name: a, values: {evictionHard: null}}]
 `)
-	facts := k0sconfig.Inputs{Version: version(t, "v1.36.3"), ServiceDomain: "cluster.local"}
-	etcdFacts(&facts)
-	config, err := k0sconfig.Effective(user, facts)
+	inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3"), ServiceDomain: "cluster.local"}
+	withEtcd(&inputs)
+	config, err := k0sconfig.Effective(user, inputs)
 	require.NoError(t, err)
 	assert.Empty(t, objectAt(config.NodeLocal, "spec", "api"))
 	assert.Equal(

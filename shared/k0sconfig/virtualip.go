@@ -35,7 +35,7 @@ func virtualIPProblems(document map[string]any) []Problem {
 		}
 		if source := lookupAs[string](instance, at("unicastSourceIP")); source != "" {
 			problems = append(problems, Problem{
-				Path: prefix + "unicastSourceIP", Value: shown(source), Message: "cannot be the same on all controllers",
+				Path: prefix + "unicastSourceIP", Value: formatValue(source), Message: "cannot be the same on all controllers",
 				Fix: "remove unicastSourceIP and unicastPeers to use multicast",
 			})
 		}

@@ -12,14 +12,14 @@ func oldest() []Version {
 
 // CheckSupported returns an error that names the minimum version if v is too old.
 func CheckSupported(v Version) error {
-	needed := oldest()[0]
+	minimum := oldest()[0]
 	for _, release := range oldest() {
 		if release.minor <= v.minor {
-			needed = release
+			minimum = release
 		}
 	}
-	if v.Compare(needed) < 0 {
-		return fmt.Errorf("version %s is too old: use %s or later", v, needed)
+	if v.Compare(minimum) < 0 {
+		return fmt.Errorf("version %s is too old: use %s or later", v, minimum)
 	}
 	return nil
 }

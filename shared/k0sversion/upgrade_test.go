@@ -14,7 +14,7 @@ import (
 
 func TestCheckUpgrade(t *testing.T) {
 	t.Parallel()
-	cases := map[string]struct{ from, to, refusal string }{
+	cases := map[string]struct{ from, to, wantErr string }{
 		"Same":               {"v1.36.3", "v1.36.3", ""},
 		"SameOtherForm":      {"v1.36.3", "v1.36.3+k0s.0", ""},
 		"NextBuild":          {"v1.36.3+k0s.1", "v1.36.3+k0s.2", ""},
@@ -31,30 +31,29 @@ func TestCheckUpgrade(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			err := k0sversion.CheckUpgrade(parse(t, test.from), parse(t, test.to))
-			if test.refusal == "" {
+			if test.wantErr == "" {
 				require.NoError(t, err)
 				return
 			}
-			require.ErrorContains(t, err, test.refusal)
+			require.ErrorContains(t, err, test.wantErr)
 			assert.ErrorContains(t, err, test.to)
 		})
 	}
 }
 
-// TestCheckChange: while a rollout goes on, several versions run.
 func TestCheckChange(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		running []string
 		to      string
-		refusal string
+		wantErr string
 	}{
-		"NothingRuns":   {nil, "v1.35.5", ""},
-		"TooOld":        {nil, "v1.36.0", "too old: use v1.36.1"},
-		"Next":          {[]string{"v1.35.7", "v1.36.3"}, "v1.36.4", ""},
-		"OneIsBehind":   {[]string{"v1.35.7", "v1.36.3"}, "v1.37.0", "v1.37.0 skips a minor version after v1.35.7"},
-		"OneIsAhead":    {[]string{"v1.35.7", "v1.36.3"}, "v1.35.8", "v1.35.8 has a lower minor version than v1.36.3"},
-		"NobodyIsAhead": {[]string{"v1.35.7"}, "v1.35.7", ""},
+		"NoRunningVersion": {nil, "v1.35.5", ""},
+		"TooOld":           {nil, "v1.36.0", "too old: use v1.36.1"},
+		"Next":             {[]string{"v1.35.7", "v1.36.3"}, "v1.36.4", ""},
+		"OneIsBehind":      {[]string{"v1.35.7", "v1.36.3"}, "v1.37.0", "v1.37.0 skips a minor version after v1.35.7"},
+		"OneIsAhead":       {[]string{"v1.35.7", "v1.36.3"}, "v1.35.8", "v1.35.8 has a lower minor version than v1.36.3"},
+		"RevertToRunning":  {[]string{"v1.35.7"}, "v1.35.7", ""},
 	}
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -64,11 +63,11 @@ func TestCheckChange(t *testing.T) {
 				running = append(running, clusterv1.StatusVersion{Version: version})
 			}
 			err := k0sversion.CheckChange(running, parse(t, test.to))
-			if test.refusal == "" {
+			if test.wantErr == "" {
 				require.NoError(t, err)
 				return
 			}
-			require.ErrorContains(t, err, test.refusal)
+			require.ErrorContains(t, err, test.wantErr)
 		})
 	}
 }
@@ -96,9 +95,8 @@ func TestReported(t *testing.T) {
 	}
 }
 
-// TestReportedSettles is what Cluster API relies on: once the wished release
-// runs, status and spec are the same string, whichever form the user chose.
-func TestReportedSettles(t *testing.T) {
+// Cluster API considers an upgrade complete when the two strings are equal.
+func TestReported_EqualsSpecAfterUpgrade(t *testing.T) {
 	t.Parallel()
 	for _, text := range []string{"v1.36.3", "v1.36.3+k0s", "v1.36.3+k0s.0", "v1.36.3+k0s.2", "v1.36.3-k0s.2", "v1.36.3-k0s"} {
 		spec := parse(t, text)

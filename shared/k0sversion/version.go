@@ -15,7 +15,7 @@ const noBuild = -1
 
 // versionPattern matches a version without leading zeros and an optional "+k0s" or "+k0s.N". Image tags use "-" instead
 // of "+".
-var shape = regexp.MustCompile(
+var versionPattern = regexp.MustCompile(
 	`^v1\.(0|[1-9]\d{0,8})\.(0|[1-9]\d{0,8})(?:[+-]k0s(?:\.(0|[1-9]\d{0,8}))?)?$`)
 
 // Version is a k0s version that retains its original format. == also compares the format; use [Version.Compare] to
@@ -28,13 +28,13 @@ type Version struct {
 // Parse parses vX.Y.Z, vX.Y.Z+k0s, vX.Y.Z+k0s.N or vX.Y.Z-k0s.N. It accepts unsupported releases; see [CheckSupported].
 // The error describes the expected format and can be shown to users.
 func Parse(text string) (Version, error) {
-	parts := shape.FindStringSubmatch(text)
+	parts := versionPattern.FindStringSubmatch(text)
 	if parts == nil {
-		meant := "vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N, such as v1.36.3+k0s.2"
-		if shape.MatchString("v" + text) {
-			meant = "v" + text
+		suggestion := "vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N, such as v1.36.3+k0s.2"
+		if versionPattern.MatchString("v" + text) {
+			suggestion = "v" + text
 		}
-		return Version{}, fmt.Errorf("version %q has an invalid format: use %s", text, meant)
+		return Version{}, fmt.Errorf("version %q has an invalid format: use %s", text, suggestion)
 	}
 	v := Version{minor: number(parts[1]), patch: number(parts[2]), build: noBuild, text: text}
 	if parts[3] != "" {

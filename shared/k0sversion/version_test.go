@@ -21,7 +21,7 @@ func parse(t *testing.T, text string) k0sversion.Version {
 	return parsed
 }
 
-func TestForms(t *testing.T) {
+func TestVersion_Formats(t *testing.T) {
 	t.Parallel()
 	type forms struct {
 		Release, ImageTag, Kubernetes, Kubelet string
@@ -47,33 +47,33 @@ func TestForms(t *testing.T) {
 			assert.Equal(t, want, forms{v.Release(), v.ImageTag(), v.Kubernetes(), v.Kubelet(), v.Minor(), build, written})
 			assert.Equal(t, text, v.String())
 			assert.False(t, v.IsZero())
-			assert.Equal(t, parse(t, text), v, "versions written alike are one value")
+			assert.Equal(t, parse(t, text), v, "versions in the same format should be equal")
 		})
 	}
 }
 
-func TestParseRefuses(t *testing.T) {
+func TestParse_RejectsInvalidVersions(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct{ text, advice string }{
-		"ImageTagWithoutV":   {"1.36.3-k0s.2", "write v1.36.3-k0s.2"},
-		"ImageOfAPlatform":   {"v1.36.3-k0s.2-amd64", "write vX.Y.Z"},
-		"NoV":                {"1.36.3", "write v1.36.3"},
-		"NoVWithBuild":       {"1.36.3+k0s.1", "write v1.36.3+k0s.1"},
-		"Empty":              {"", "write vX.Y.Z"},
-		"MinorOnly":          {"v1.36", "write vX.Y.Z"},
-		"FourSegments":       {"v1.36.3.1", "write vX.Y.Z"},
-		"LeadingZero":        {"v1.036.3", "write vX.Y.Z"},
-		"LeadingZeroBuild":   {"v1.36.3+k0s.02", "write vX.Y.Z"},
-		"PreRelease":         {"v1.37.0-rc.1+k0s.0", "write vX.Y.Z"},
-		"OtherDistribution":  {"v1.36.3+k3s1", "write vX.Y.Z"},
-		"BuildIsNoNumber":    {"v1.36.3+k0s.latest", "write vX.Y.Z"},
-		"Latest":             {"latest", "write vX.Y.Z"},
-		"TrailingNewline":    {"v1.36.3\n", "write vX.Y.Z"},
-		"OtherMajor":         {"v2.36.3", "write vX.Y.Z"},
-		"MoreThanAnInteger":  {"v1.36.99999999999999999999", "write vX.Y.Z"},
-		"HugeBuild":          {"v1.36.3+k0s.99999999999999999999", "write vX.Y.Z"},
-		"DoubleV":            {"vv1.36.3", "write vX.Y.Z"},
-		"BuildWithoutNumber": {"v1.36.3+k0s.", "write vX.Y.Z"},
+		"ImageTagWithoutV":   {"1.36.3-k0s.2", "use v1.36.3-k0s.2"},
+		"PlatformSuffix":     {"v1.36.3-k0s.2-amd64", "use vX.Y.Z"},
+		"NoV":                {"1.36.3", "use v1.36.3"},
+		"NoVWithBuild":       {"1.36.3+k0s.1", "use v1.36.3+k0s.1"},
+		"Empty":              {"", "use vX.Y.Z"},
+		"MinorOnly":          {"v1.36", "use vX.Y.Z"},
+		"FourSegments":       {"v1.36.3.1", "use vX.Y.Z"},
+		"LeadingZero":        {"v1.036.3", "use vX.Y.Z"},
+		"LeadingZeroBuild":   {"v1.36.3+k0s.02", "use vX.Y.Z"},
+		"PreRelease":         {"v1.37.0-rc.1+k0s.0", "use vX.Y.Z"},
+		"OtherDistribution":  {"v1.36.3+k3s1", "use vX.Y.Z"},
+		"NonNumericBuild":    {"v1.36.3+k0s.latest", "use vX.Y.Z"},
+		"Latest":             {"latest", "use vX.Y.Z"},
+		"TrailingNewline":    {"v1.36.3\n", "use vX.Y.Z"},
+		"OtherMajor":         {"v2.36.3", "use vX.Y.Z"},
+		"HugePatch":          {"v1.36.99999999999999999999", "use vX.Y.Z"},
+		"HugeBuild":          {"v1.36.3+k0s.99999999999999999999", "use vX.Y.Z"},
+		"DoubleV":            {"vv1.36.3", "use vX.Y.Z"},
+		"BuildWithoutNumber": {"v1.36.3+k0s.", "use vX.Y.Z"},
 	}
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -86,8 +86,8 @@ func TestParseRefuses(t *testing.T) {
 	}
 }
 
-// inOrder is sorted by release; the strings of one row mean the same release.
-func inOrder() [][]string {
+// sortedVersions returns versions in ascending order. Each row contains formats of the same release.
+func sortedVersions() [][]string {
 	return [][]string{
 		{"v1.31.14+k0s.0"},
 		{"v1.33.9+k0s.0"},
@@ -102,8 +102,8 @@ func inOrder() [][]string {
 
 func TestCompare(t *testing.T) {
 	t.Parallel()
-	for i, left := range inOrder() {
-		for j, right := range inOrder() {
+	for i, left := range sortedVersions() {
+		for j, right := range sortedVersions() {
 			for _, a := range left {
 				for _, b := range right {
 					assert.Equal(t, cmp.Compare(i, j), parse(t, a).Compare(parse(t, b)), "%s and %s", a, b)
@@ -122,7 +122,7 @@ func TestSameKubernetes(t *testing.T) {
 	assert.False(t, v.SameKubernetes(parse(t, "v1.35.3+k0s.2")))
 }
 
-func TestZero(t *testing.T) {
+func TestVersion_ZeroValue(t *testing.T) {
 	t.Parallel()
 	var none k0sversion.Version
 	assert.True(t, none.IsZero())
@@ -132,7 +132,7 @@ func TestZero(t *testing.T) {
 }
 
 func FuzzParse(f *testing.F) {
-	for _, seed := range slices.Concat(inOrder()...) {
+	for _, seed := range slices.Concat(sortedVersions()...) {
 		f.Add(seed)
 	}
 	for _, seed := range []string{"", "v", "1.36.3", "v1.36.3+", "v1.36.3+k0s.-1", "v1.36.99999999999999999999"} {
@@ -154,7 +154,7 @@ func FuzzParse(f *testing.F) {
 	})
 }
 
-func TestText(t *testing.T) {
+func TestVersion_TextEncoding(t *testing.T) {
 	t.Parallel()
 	type holder struct {
 		Version k0sversion.Version `json:"version"`
@@ -170,9 +170,9 @@ func TestText(t *testing.T) {
 	read := holder{Version: parse(t, "v1.36.3")}
 	require.NoError(t, json.Unmarshal([]byte(`{"version":""}`), &read))
 	assert.True(t, read.Version.IsZero())
-	require.ErrorContains(t, json.Unmarshal([]byte(`{"version":"1.36.3+k0s.1"}`), &read), "write v1.36.3+k0s.1")
+	require.ErrorContains(t, json.Unmarshal([]byte(`{"version":"1.36.3+k0s.1"}`), &read), "use v1.36.3+k0s.1")
 
 	written, err := json.Marshal(parse(t, "v1.36.3-k0s.2"))
 	require.NoError(t, err)
-	assert.Equal(t, `"v1.36.3+k0s.2"`, string(written), "a fingerprint does not go by the form")
+	assert.Equal(t, `"v1.36.3+k0s.2"`, string(written), "the separator must not affect hashes")
 }

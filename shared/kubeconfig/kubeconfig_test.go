@@ -20,7 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// today is the time of all tests here, to the second as certificates have it.
+// today is in whole seconds, like the times in certificates.
 var today = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
 func issuerAt(t time.Time) pki.Issuer {
@@ -64,8 +64,7 @@ func TestBuild(t *testing.T) {
 	assert.False(t, config.Clusters["demo"].InsecureSkipTLSVerify)
 }
 
-// TestBuildIsAdmin checks the client certificate as kube-apiserver does.
-func TestBuildIsAdmin(t *testing.T) {
+func TestBuild_IssuesAdminCertificate(t *testing.T) {
 	t.Parallel()
 	ca := clusterCA(t)
 	content, err := kubeconfig.Parse(build(t, issuerAt(today), ca))
@@ -82,7 +81,7 @@ func TestBuildIsAdmin(t *testing.T) {
 	require.NoError(t, err)
 }
 
-func TestBuildFails(t *testing.T) {
+func TestBuild_ReturnsErrors(t *testing.T) {
 	t.Parallel()
 	ca := clusterCA(t)
 	for _, admin := range []kubeconfig.Admin{{}, {Cluster: "demo"}, {Server: "https://host"}} {
@@ -95,7 +94,7 @@ func TestBuildFails(t *testing.T) {
 	require.ErrorContains(t, err, "building kubeconfig: issuing certificate kubernetes-admin")
 }
 
-// edited changes a kubeconfig as somebody with kubectl might.
+// edited returns a modified copy of a kubeconfig.
 func edited(t testing.TB, written []byte, edit func(*clientcmdapi.Config)) []byte {
 	t.Helper()
 	config, err := clientcmd.Load(written)
@@ -118,8 +117,8 @@ func TestParse(t *testing.T) {
 	require.NoError(t, err)
 
 	cases := map[string]struct {
-		text []byte
-		says string
+		text    []byte
+		wantErr string
 	}{
 		"Empty":     {nil, `there is no context ""`},
 		"NotYAML":   {[]byte("\t"), "reading kubeconfig"},
@@ -138,7 +137,7 @@ func TestParse(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			content, err := kubeconfig.Parse(test.text)
-			require.ErrorContains(t, err, test.says)
+			require.ErrorContains(t, err, test.wantErr)
 			assert.Zero(t, content)
 		})
 	}
@@ -146,15 +145,15 @@ func TestParse(t *testing.T) {
 
 func TestRenewalOf(t *testing.T) {
 	t.Parallel()
-	const life = pki.LeafValidity
+	const validity = pki.LeafValidity
 	cases := map[string]struct {
 		change func(*testing.T, *kubeconfig.RenewalInput)
 		reason string
 	}{
 		"Fresh":          {func(*testing.T, *kubeconfig.RenewalInput) {}, ""},
-		"BeforeHalfTime": {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(life/2 - 5*time.Minute) }, ""},
-		"HalfTime":       {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(life / 2) }, "Expiring"},
-		"Expired":        {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(2 * life) }, "Expiring"},
+		"BeforeHalfTime": {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(validity/2 - 5*time.Minute) }, ""},
+		"HalfTime":       {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(validity / 2) }, "Expiring"},
+		"Expired":        {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(2 * validity) }, "Expiring"},
 		"Missing":        {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = nil }, "Missing"},
 		"Unreadable":     {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = []byte("{") }, "Unreadable"},
 		"NoContext":      {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = []byte("{}") }, "Unreadable"},
@@ -185,9 +184,9 @@ func TestRenewalOf(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			ca := clusterCA(t)
-			standing := kubeconfig.RenewalInput{Now: today, CA: ca, Admin: demo(), Current: build(t, issuerAt(today), ca)}
-			test.change(t, &standing)
-			renewal := kubeconfig.RenewalOf(standing)
+			input := kubeconfig.RenewalInput{Now: today, CA: ca, Admin: demo(), Current: build(t, issuerAt(today), ca)}
+			test.change(t, &input)
+			renewal := kubeconfig.RenewalOf(input)
 			assert.Equal(t, test.reason, renewal.Reason, renewal.Message)
 			assert.Equal(t, test.reason != "", renewal.Due())
 			assert.Equal(t, test.reason == "", renewal.Message == "")
@@ -196,34 +195,32 @@ func TestRenewalOf(t *testing.T) {
 	}
 }
 
-// TestRenewalSettles: what is built because of a renewal needs none.
-func TestRenewalSettles(t *testing.T) {
+func TestRenewalOf_NotDueAfterRenewal(t *testing.T) {
 	t.Parallel()
 	ca := clusterCA(t)
-	standing := kubeconfig.RenewalInput{
+	input := kubeconfig.RenewalInput{
 		Now:     today.Add(300 * 24 * time.Hour),
 		CA:      ca,
 		Admin:   demo(),
 		Current: build(t, issuerAt(today), ca),
 	}
-	require.True(t, kubeconfig.RenewalOf(standing).Due())
-	standing.Current = build(t, issuerAt(standing.Now), ca)
-	assert.False(t, kubeconfig.RenewalOf(standing).Due())
+	require.True(t, kubeconfig.RenewalOf(input).Due())
+	input.Current = build(t, issuerAt(input.Now), ca)
+	assert.False(t, kubeconfig.RenewalOf(input).Due())
 }
 
-// TestRenewalAtTheEndOfTheCA: the last certificate is not renewed over and over.
-func TestRenewalAtTheEndOfTheCA(t *testing.T) {
+func TestRenewalOf_KeepsCertificateThatExpiresWithCA(t *testing.T) {
 	t.Parallel()
 	ca := clusterCA(t)
 	last := ca.Certificate.NotAfter
 	current := build(t, issuerAt(last.Add(-30*24*time.Hour)), ca)
-	standing := kubeconfig.RenewalInput{Now: last.Add(-time.Hour), CA: ca, Admin: demo(), Current: current}
-	assert.False(t, kubeconfig.RenewalOf(standing).Due())
+	input := kubeconfig.RenewalInput{Now: last.Add(-time.Hour), CA: ca, Admin: demo(), Current: current}
+	assert.False(t, kubeconfig.RenewalOf(input).Due())
 	content, err := kubeconfig.Parse(current)
 	require.NoError(t, err)
 	due, err := kubeconfig.RenewalTime(content)
 	require.NoError(t, err)
-	assert.Equal(t, last, due, "or a manager would look again at once, for ever")
+	assert.Equal(t, last, due, "an earlier time would cause a requeue loop")
 }
 
 func TestRenewalTime(t *testing.T) {
@@ -234,10 +231,10 @@ func TestRenewalTime(t *testing.T) {
 	require.NoError(t, err)
 	due, err := kubeconfig.RenewalTime(content)
 	require.NoError(t, err)
-	standing := kubeconfig.RenewalInput{Now: due, CA: ca, Admin: demo(), Current: current}
-	assert.True(t, kubeconfig.RenewalOf(standing).Due())
-	standing.Now = due.Add(-time.Second)
-	assert.False(t, kubeconfig.RenewalOf(standing).Due())
+	input := kubeconfig.RenewalInput{Now: due, CA: ca, Admin: demo(), Current: current}
+	assert.True(t, kubeconfig.RenewalOf(input).Due())
+	input.Now = due.Add(-time.Second)
+	assert.False(t, kubeconfig.RenewalOf(input).Due())
 	_, err = kubeconfig.RenewalTime(kubeconfig.Content{})
 	require.ErrorContains(t, err, "client certificate")
 	_, err = kubeconfig.RenewalTime(kubeconfig.Content{Client: content.Client})

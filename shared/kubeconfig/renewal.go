@@ -25,30 +25,30 @@ type RenewalInput struct {
 
 // RenewalOf decides whether a new kubeconfig must be issued. The current one is kept if it has the desired server,
 // trusts the cluster CA, and has a certificate with more than half of its validity left.
-func RenewalOf(standing RenewalInput) pki.Renewal {
-	if len(standing.Current) == 0 {
+func RenewalOf(input RenewalInput) pki.Renewal {
+	if len(input.Current) == 0 {
 		return pki.Renewal{Reason: pki.RenewalMissing, Message: "the kubeconfig does not exist"}
 	}
-	content, err := Parse(standing.Current)
+	content, err := Parse(input.Current)
 	if err != nil {
 		return pki.Renewal{Reason: "Unreadable", Message: err.Error()}
 	}
 	switch {
-	case content.Server != standing.Admin.Server:
+	case content.Server != input.Admin.Server:
 		return pki.Renewal{
 			Reason:  "OtherServer",
-			Message: fmt.Sprintf("the kubeconfig points to %s instead of %s", content.Server, standing.Admin.Server),
+			Message: fmt.Sprintf("the kubeconfig points to %s instead of %s", content.Server, input.Admin.Server),
 		}
-	case !bytes.Equal(bytes.TrimSpace(content.CA), bytes.TrimSpace(standing.CA.PEM)):
+	case !bytes.Equal(bytes.TrimSpace(content.CA), bytes.TrimSpace(input.CA.PEM)):
 		return pki.Renewal{Reason: "OtherCA", Message: "the CA in the kubeconfig is not the cluster CA"}
 	}
-	return certificateRenewal(standing, content)
+	return certificateRenewal(input, content)
 }
 
 // certificateRenewal applies the rules for all leaf certificates and then the earlier renewal time of kubeconfigs. A
 // certificate that expires with the CA is kept, because a new one would not be valid for longer.
-func certificateRenewal(standing RenewalInput, content Content) pki.Renewal {
-	leaf := pki.RenewalInput{Now: standing.Now, CA: standing.CA, Desired: pki.Admin(), Current: content.Client}
+func certificateRenewal(input RenewalInput, content Content) pki.Renewal {
+	leaf := pki.RenewalInput{Now: input.Now, CA: input.CA, Desired: pki.Admin(), Current: content.Client}
 	if renewal := pki.RenewalOf(leaf); renewal.Due() {
 		return renewal
 	}
@@ -56,7 +56,7 @@ func certificateRenewal(standing RenewalInput, content Content) pki.Renewal {
 	if err != nil {
 		return pki.Renewal{Reason: "Unreadable", Message: err.Error()}
 	}
-	if standing.Now.Before(halfTime(certificate)) || !certificate.NotAfter.Before(standing.CA.Certificate.NotAfter) {
+	if input.Now.Before(validityMidpoint(certificate)) || !certificate.NotAfter.Before(input.CA.Certificate.NotAfter) {
 		return pki.Renewal{}
 	}
 	return pki.Renewal{Reason: "Expiring", Message: "less than half of the client certificate's validity remains"}
@@ -75,9 +75,9 @@ func RenewalTime(content Content) (time.Time, error) {
 	if !certificate.NotAfter.Before(ca.NotAfter) {
 		return certificate.NotAfter, nil
 	}
-	return halfTime(certificate), nil
+	return validityMidpoint(certificate), nil
 }
 
-func halfTime(certificate *x509.Certificate) time.Time {
+func validityMidpoint(certificate *x509.Certificate) time.Time {
 	return certificate.NotAfter.Add(-certificate.NotAfter.Sub(certificate.NotBefore) / 2)
 }

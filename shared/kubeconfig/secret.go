@@ -50,8 +50,8 @@ type Result struct {
 func (s Store) Ensure(
 	ctx context.Context, owner client.Object, cluster client.ObjectKey, ca pki.CA, server string,
 ) (Result, error) {
-	standing := RenewalInput{Now: s.Issuer.Clock.Now(), CA: ca, Admin: Admin{Cluster: cluster.Name, Server: server}}
-	kubeconfig, renewal, err := s.good(ctx, cluster, standing)
+	input := RenewalInput{Now: s.Issuer.Clock.Now(), CA: ca, Admin: Admin{Cluster: cluster.Name, Server: server}}
+	kubeconfig, renewal, err := s.getOrIssue(ctx, cluster, input)
 	if err != nil {
 		return Result{}, err
 	}
@@ -59,23 +59,23 @@ func (s Store) Ensure(
 	if err := s.Writer.Apply(ctx, owner, secret); err != nil {
 		return Result{}, err
 	}
-	return kept(secret, kubeconfig, renewal)
+	return newResult(secret, kubeconfig, renewal)
 }
 
 // getOrIssue returns the existing kubeconfig, or a new one and the reason for issuing it.
-func (s Store) good(ctx context.Context, cluster client.ObjectKey, standing RenewalInput) ([]byte, pki.Renewal, error) {
+func (s Store) getOrIssue(ctx context.Context, cluster client.ObjectKey, input RenewalInput) ([]byte, pki.Renewal, error) {
 	var renewal pki.Renewal
 	for _, reader := range []client.Reader{s.Reader, s.Live} {
 		current, err := current(ctx, reader, cluster)
 		if err != nil {
 			return nil, pki.Renewal{}, err
 		}
-		standing.Current = current
-		if renewal = RenewalOf(standing); !renewal.Due() {
+		input.Current = current
+		if renewal = RenewalOf(input); !renewal.Due() {
 			return current, renewal, nil
 		}
 	}
-	issued, err := Build(s.Issuer, standing.CA, standing.Admin)
+	issued, err := Build(s.Issuer, input.CA, input.Admin)
 	return issued, renewal, err
 }
 
@@ -91,7 +91,7 @@ func Secret(cluster client.ObjectKey, kubeconfig []byte) *corev1.Secret {
 	}
 }
 
-func kept(secret *corev1.Secret, kubeconfig []byte, renewal pki.Renewal) (Result, error) {
+func newResult(secret *corev1.Secret, kubeconfig []byte, renewal pki.Renewal) (Result, error) {
 	content, err := Parse(kubeconfig)
 	if err != nil {
 		return Result{}, err

@@ -31,8 +31,8 @@ const serverURL = "https://10.0.0.1:6443"
 
 var tiger = client.ObjectKey{Namespace: "default", Name: testenv.ClusterName}
 
-// bench is a store on an API server that has one Cluster.
-type bench struct {
+// fixture is a Store with a fake client that contains one Cluster.
+type fixture struct {
 	server client.WithWatch
 	clock  *clocktesting.FakeClock
 	store  kubeconfig.Store
@@ -40,7 +40,7 @@ type bench struct {
 	ca     pki.CA
 }
 
-func newBench(t testing.TB) bench {
+func newFixture(t testing.TB) fixture {
 	t.Helper()
 	owner := testenv.Cluster(tiger.Namespace)
 	owner.UID = "cluster-uid"
@@ -51,124 +51,124 @@ func newBench(t testing.TB) bench {
 	require.NoError(t, err)
 	ca, err := pki.ParseCA(pair)
 	require.NoError(t, err)
-	return bench{
+	return fixture{
 		server: server, clock: clock, owner: owner, ca: ca,
 		store: kubeconfig.Store{Reader: server, Live: server, Writer: apply.New(server, "test"), Issuer: issuer},
 	}
 }
 
-func (b bench) ensure(t *testing.T, url string) kubeconfig.Result {
+func (f fixture) ensure(t *testing.T, url string) kubeconfig.Result {
 	t.Helper()
-	kept, err := b.store.Ensure(t.Context(), b.owner, tiger, b.ca, url)
+	result, err := f.store.Ensure(t.Context(), f.owner, tiger, f.ca, url)
 	require.NoError(t, err)
-	kept.Secret.TypeMeta = metav1.TypeMeta{} // It is set where the Secret was written.
-	return kept
+	result.Secret.TypeMeta, result.Renewal = metav1.TypeMeta{}, pki.Renewal{} // These are set only after a write.
+	return result
 }
 
-func TestEnsureIssuesOnce(t *testing.T) {
+func TestEnsure_IssuesOnce(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
-	first := b.ensure(t, serverURL)
-	assert.Equal(t, first, b.ensure(t, serverURL))
+	f := newFixture(t)
+	first := f.ensure(t, serverURL)
+	assert.Equal(t, first, f.ensure(t, serverURL))
 
 	secret := &corev1.Secret{}
-	require.NoError(t, b.server.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "tiger-kubeconfig"}, secret))
+	require.NoError(t, f.server.Get(t.Context(), client.ObjectKey{Namespace: "default", Name: "tiger-kubeconfig"}, secret))
 	assert.Equal(t, first.Kubeconfig, secret.Data["value"])
 	assert.Equal(t, corev1.SecretType("cluster.x-k8s.io/secret"), secret.Type)
 	assert.Equal(t, "tiger", secret.Labels["cluster.x-k8s.io/cluster-name"])
-	assert.True(t, metav1.IsControlledBy(secret, b.owner))
+	assert.True(t, metav1.IsControlledBy(secret, f.owner))
 
 	content, err := kubeconfig.Parse(first.Kubeconfig)
 	require.NoError(t, err)
 	assert.Equal(t, serverURL, content.Server)
 }
 
-func TestEnsureIssuesAnewWhenItMust(t *testing.T) {
+func TestEnsure_Reissues(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		reason string
-		change func(t *testing.T, b *bench)
+		change func(t *testing.T, f *fixture)
 		url    string
 	}{
-		"OtherServer": {"the endpoint is part of it", func(*testing.T, *bench) {}, "https://10.0.0.2:6443"},
-		"HalfOfItsLife": {
-			"copies that somebody took keep working for half a year",
-			func(_ *testing.T, b *bench) { b.clock.Step(pki.LeafValidity/2 + 24*time.Hour) }, serverURL,
+		"OtherServer": {"the endpoint changed", func(*testing.T, *fixture) {}, "https://10.0.0.2:6443"},
+		"HalfOfValidityElapsed": {
+			"a downloaded copy must remain valid for six months",
+			func(_ *testing.T, f *fixture) { f.clock.Step(pki.LeafValidity/2 + 24*time.Hour) }, serverURL,
 		},
 		"OtherCA": {
-			"it must trust the CA that is there",
-			func(t *testing.T, b *bench) { t.Helper(); b.ca = newBench(t).ca }, serverURL,
+			"the kubeconfig must trust the current CA",
+			func(t *testing.T, f *fixture) { t.Helper(); f.ca = newFixture(t).ca }, serverURL,
 		},
 		"Deleted": {
-			"somebody deleted the Secret",
-			func(t *testing.T, b *bench) {
+			"the Secret was deleted",
+			func(t *testing.T, f *fixture) {
 				t.Helper()
-				require.NoError(t, b.server.Delete(t.Context(), kubeconfig.Secret(tiger, nil)))
+				require.NoError(t, f.server.Delete(t.Context(), kubeconfig.Secret(tiger, nil)))
 			}, serverURL,
 		},
-		"Spoiled": {
-			"somebody edited the Secret",
-			func(t *testing.T, b *bench) {
+		"Corrupted": {
+			"the Secret was edited",
+			func(t *testing.T, f *fixture) {
 				t.Helper()
-				require.NoError(t, b.server.Update(t.Context(), kubeconfig.Secret(tiger, []byte("x"))))
+				require.NoError(t, f.server.Update(t.Context(), kubeconfig.Secret(tiger, []byte("x"))))
 			}, serverURL,
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			b := newBench(t)
-			first := b.ensure(t, serverURL)
-			tc.change(t, &b)
-			second := b.ensure(t, tc.url)
+			f := newFixture(t)
+			first := f.ensure(t, serverURL)
+			tc.change(t, &f)
+			second := f.ensure(t, tc.url)
 			assert.NotEqual(t, first.Kubeconfig, second.Kubeconfig, tc.reason)
-			assert.Equal(t, second, b.ensure(t, tc.url), "and then it stays")
+			assert.Equal(t, second, f.ensure(t, tc.url), "the new kubeconfig should be kept")
 		})
 	}
 }
 
-func TestRenewAtIsWhenEnsureIssuesAnew(t *testing.T) {
+func TestEnsure_RenewsAtRenewAt(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
-	first := b.ensure(t, serverURL)
-	b.clock.SetTime(first.RenewAt.Add(-time.Second))
-	assert.Equal(t, first, b.ensure(t, serverURL))
-	b.clock.SetTime(first.RenewAt)
-	assert.NotEqual(t, first, b.ensure(t, serverURL))
+	f := newFixture(t)
+	first := f.ensure(t, serverURL)
+	f.clock.SetTime(first.RenewAt.Add(-time.Second))
+	assert.Equal(t, first, f.ensure(t, serverURL))
+	f.clock.SetTime(first.RenewAt)
+	assert.NotEqual(t, first, f.ensure(t, serverURL))
 }
 
-func TestStaleCacheIssuesNoSecondKubeconfig(t *testing.T) {
+func TestEnsure_DoesNotReissueWithStaleCache(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
-	first := b.ensure(t, serverURL)
-	b.store.Reader = newBench(t).server
-	assert.Equal(t, first, b.ensure(t, serverURL), "the live read finds it")
+	f := newFixture(t)
+	first := f.ensure(t, serverURL)
+	f.store.Reader = newFixture(t).server
+	assert.Equal(t, first, f.ensure(t, serverURL), "the live read should find the kubeconfig")
 }
 
-func TestEnsureErrors(t *testing.T) {
+func TestEnsure_ReturnsErrors(t *testing.T) {
 	t.Parallel()
-	b := newBench(t)
-	b.store.Live = interceptor.NewClient(b.server, interceptor.Funcs{
+	f := newFixture(t)
+	f.store.Live = interceptor.NewClient(f.server, interceptor.Funcs{
 		Get: func(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {
 			return errors.New("no API")
 		},
 	})
-	_, err := b.store.Ensure(t.Context(), b.owner, tiger, b.ca, serverURL)
+	_, err := f.store.Ensure(t.Context(), f.owner, tiger, f.ca, serverURL)
 	require.ErrorContains(t, err, "getting secret tiger-kubeconfig: no API")
 
-	b = newBench(t)
-	b.store.Writer = apply.New(fake.NewClientBuilder().Build(), "test") // It does not know the owner's kind.
-	_, err = b.store.Ensure(t.Context(), b.owner, tiger, b.ca, serverURL)
+	f = newFixture(t)
+	f.store.Writer = apply.New(fake.NewClientBuilder().Build(), "test") // The default scheme lacks the owner's kind.
+	_, err = f.store.Ensure(t.Context(), f.owner, tiger, f.ca, serverURL)
 	assert.Error(t, err)
 }
 
-func TestFaults(t *testing.T) {
+func TestEnsure_ConvergesAfterFaults(t *testing.T) {
 	t.Parallel()
-	ca := newBench(t).ca
+	ca := newFixture(t).ca
 	faults.Run(t, faults.Scenario{
 		NewEnvironment: func(t testing.TB) faults.Environment {
 			t.Helper()
-			return faults.Environment{Management: newBench(t).server, Namespace: tiger.Namespace}
+			return faults.Environment{Management: newFixture(t).server, Namespace: tiger.Namespace}
 		},
 		Start: func(_ testing.TB, clients faults.Clients) faults.Reconcile {
 			store := kubeconfig.Store{

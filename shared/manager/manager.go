@@ -97,9 +97,9 @@ func Run(
 
 // New builds a manager with health checks and without controllers. cluster is not changed.
 func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manager, error) {
-	access := rest.CopyConfig(cluster)
-	access.QPS, access.Burst = options.KubeAPIQPS, options.KubeAPIBurst
-	access.UserAgent = UserAgent(provider.Name)
+	restConfig := rest.CopyConfig(cluster)
+	restConfig.QPS, restConfig.Burst = options.KubeAPIQPS, options.KubeAPIBurst
+	restConfig.UserAgent = UserAgent(provider.Name)
 	settings := ctrl.Options{
 		Scheme:                        provider.Scheme,
 		LeaderElection:                options.LeaderElect,
@@ -112,7 +112,7 @@ func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manage
 		PprofBindAddress:              options.ProfilerAddress,
 		Metrics:                       metricsserver.Options{BindAddress: disabledAddress},
 		Cache:                         options.cache(provider),
-		NewCache:                      newUnpacking,
+		NewCache:                      newUnpackingCache,
 		Controller:                    provider.Controllers,
 		Client: client.Options{
 			Cache: &client.CacheOptions{Unstructured: true, DisableFor: provider.Uncached},
@@ -121,7 +121,7 @@ func New(cluster *rest.Config, provider Provider, options *Options) (ctrl.Manage
 	if provider.Webhooks {
 		settings.WebhookServer = newWebhookServer(options)
 	}
-	mgr, err := ctrl.NewManager(access, settings)
+	mgr, err := ctrl.NewManager(restConfig, settings)
 	if err != nil {
 		return nil, fmt.Errorf("creating manager: %w", err)
 	}
@@ -151,20 +151,20 @@ func addChecks(mgr ctrl.Manager, provider Provider) error {
 // cache returns options that exclude Secrets and ConfigMaps without a cluster name label. They also strip
 // managedFields, which the controllers do not read from the cache and which can be half of an object's size.
 func (o *Options) cache(provider Provider) cache.Options {
-	ofClusters := cache.ByObject{Label: HasLabel(clusterv1.ClusterNameLabel)}
-	secrets := ofClusters
+	labeled := cache.ByObject{Label: HasLabel(clusterv1.ClusterNameLabel)}
+	secrets := labeled
 	if !provider.BootstrapData {
-		secrets.Transform = packing(provider.Packed, withoutBootstrapData)
+		secrets.Transform = packTransform(provider.Packed, withoutBootstrapData)
 	}
 	byObject := map[client.Object]cache.ByObject{
 		&corev1.Secret{}:    secrets,
-		&corev1.ConfigMap{}: ofClusters,
+		&corev1.ConfigMap{}: labeled,
 	}
 	maps.Copy(byObject, provider.Cache)
 	settings := cache.Options{
 		SyncPeriod:       &o.SyncPeriod,
 		ByObject:         byObject,
-		DefaultTransform: packing(provider.Packed, cache.TransformStripManagedFields()),
+		DefaultTransform: packTransform(provider.Packed, cache.TransformStripManagedFields()),
 	}
 	if o.Namespace != metav1.NamespaceAll {
 		settings.DefaultNamespaces = map[string]cache.Config{o.Namespace: {}}

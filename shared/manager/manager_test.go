@@ -51,26 +51,26 @@ func localOptions(t *testing.T) *manager.Options {
 	return options
 }
 
-// run starts a manager that ends with the test.
+// run runs a manager until the test ends.
 func run(
 	t *testing.T, p manager.Provider, options *manager.Options, setup func(context.Context, ctrl.Manager) error,
 ) {
 	t.Helper()
-	ended := make(chan error, 1)
+	done := make(chan error, 1)
 	ctx, cancel := context.WithCancel(t.Context())
-	go func() { ended <- manager.Run(ctx, env.Config, p, options, setup) }()
+	go func() { done <- manager.Run(ctx, env.Config, p, options, setup) }()
 	t.Cleanup(func() {
 		cancel()
 		select {
-		case err := <-ended:
+		case err := <-done:
 			assert.NoError(t, err)
 		case <-time.After(30 * time.Second):
-			t.Error("the manager does not end with its context")
+			t.Error("the manager did not stop after its context was canceled")
 		}
 	})
 }
 
-// get returns status and body; 0 when nobody answers.
+// get returns the status and body of a response. The status is 0 if the request fails.
 func get(t *testing.T, url string) (int, string) {
 	t.Helper()
 	c := http.Client{Transport: &http.Transport{
@@ -94,7 +94,7 @@ func eventuallyStatus(t *testing.T, url string, want int) {
 		50*time.Millisecond, url)
 }
 
-func installed(t *testing.T, owner string) {
+func installCRD(t *testing.T, owner string) {
 	t.Helper()
 	definition := crd(owner, "v1beta2")
 	require.NoError(t, env.Client.Create(t.Context(), definition))
@@ -108,12 +108,12 @@ func installed(t *testing.T, owner string) {
 }
 
 func TestRun(t *testing.T) {
-	installed(t, label)
+	installCRD(t, label)
 	ns := env.Namespace(t)
 	env.Create(t,
-		testenv.Secret(ns, "of-a-cluster", map[string]string{"a": "b"}),
-		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "of-nobody"}},
-		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "of-nobody"}})
+		testenv.Secret(ns, "labeled", map[string]string{"a": "b"}),
+		&corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "unlabeled"}},
+		&corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "unlabeled"}})
 	started := make(chan ctrl.Manager, 1)
 	options := localOptions(t)
 	run(t, provider(), options, func(_ context.Context, m ctrl.Manager) error { started <- m; return nil })
@@ -125,19 +125,19 @@ func TestRun(t *testing.T) {
 	t.Run("MetricsNeedAuthentication", func(t *testing.T) {
 		eventuallyStatus(t, "https://"+options.DiagnosticsAddress+"/metrics", http.StatusUnauthorized)
 		status, _ := get(t, "https://"+options.DiagnosticsAddress+"/debug/pprof/")
-		assert.NotEqual(t, http.StatusOK, status, "no profiling")
+		assert.NotEqual(t, http.StatusOK, status, "pprof should not be served")
 	})
-	t.Run("CacheHoldsWhatBelongsToClusters", func(t *testing.T) {
+	t.Run("CachesOnlyLabeledObjects", func(t *testing.T) {
 		secrets := &corev1.SecretList{}
 		require.NoError(t, mgr.GetClient().List(t.Context(), secrets, client.InNamespace(ns)))
 		require.Len(t, secrets.Items, 1)
-		assert.Equal(t, "of-a-cluster", secrets.Items[0].Name)
-		assert.Empty(t, secrets.Items[0].ManagedFields, "managedFields are half of an object and nobody reads them")
+		assert.Equal(t, "labeled", secrets.Items[0].Name)
+		assert.Empty(t, secrets.Items[0].ManagedFields, "the cache should strip managedFields")
 		configs := &corev1.ConfigMapList{}
 		require.NoError(t, mgr.GetClient().List(t.Context(), configs, client.InNamespace(ns)))
 		assert.Empty(t, configs.Items)
 	})
-	t.Run("LiveReadsSeeEverything", func(t *testing.T) {
+	t.Run("LiveReadsAreUnfiltered", func(t *testing.T) {
 		secrets := &corev1.SecretList{}
 		require.NoError(t, mgr.GetAPIReader().List(t.Context(), secrets, client.InNamespace(ns)))
 		assert.Len(t, secrets.Items, 2)
@@ -154,8 +154,8 @@ func TestRun(t *testing.T) {
 	})
 }
 
-func TestRunWithForeignCRDs(t *testing.T) {
-	installed(t, "bootstrap-k0sproject-k0smotron")
+func TestRun_StaysUnreadyWithForeignCRDs(t *testing.T) {
+	installCRD(t, "bootstrap-k0sproject-k0smotron")
 	options := localOptions(t)
 	options.LeaderElect, options.Namespace = false, env.Namespace(t)
 	run(t, provider(), options, func(context.Context, ctrl.Manager) error {
@@ -168,8 +168,8 @@ func TestRunWithForeignCRDs(t *testing.T) {
 	assert.NotContains(t, body, "ok")
 }
 
-func TestInsecureDiagnostics(t *testing.T) {
-	installed(t, label)
+func TestRun_InsecureDiagnostics(t *testing.T) {
+	installCRD(t, label)
 	options := localOptions(t)
 	options.InsecureDiagnostics = true
 	run(t, provider(), options, func(context.Context, ctrl.Manager) error { return nil })
@@ -178,45 +178,45 @@ func TestInsecureDiagnostics(t *testing.T) {
 	assert.Contains(t, body, "go_goroutines")
 }
 
-func TestLeaderElectionIsReleased(t *testing.T) {
-	installed(t, label)
+func TestRun_ReleasesLeaseOnShutdown(t *testing.T) {
+	installCRD(t, label)
 	ns := env.Namespace(t)
 	p, options := provider(), localOptions(t)
-	p.LeaderElectionID = "elected"
+	p.LeaderElectionID = "leader"
 	options.LeaderElect = true
 	options.LeaderElectionNamespace = ns
 	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
+	done := make(chan error, 1)
 	go func() {
-		ended <- manager.Run(ctx, env.Config, p, options, func(context.Context, ctrl.Manager) error { return nil })
+		done <- manager.Run(ctx, env.Config, p, options, func(context.Context, ctrl.Manager) error { return nil })
 	}()
-	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "elected"}}
+	lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "leader"}}
 	held := func() bool {
 		err := env.Client.Get(t.Context(), client.ObjectKeyFromObject(lease), lease)
 		return err == nil && lease.Spec.HolderIdentity != nil && *lease.Spec.HolderIdentity != ""
 	}
 	require.Eventually(t, held, 30*time.Second, 50*time.Millisecond)
 	cancel()
-	require.NoError(t, <-ended)
-	assert.False(t, held(), "the next manager need not wait for the lease to run out")
+	require.NoError(t, <-done)
+	assert.False(t, held(), "the Lease should be released")
 }
 
-func TestRunRefusesBadOptions(t *testing.T) {
+func TestRun_RejectsInvalidOptions(t *testing.T) {
 	t.Parallel()
 	options := manager.NewOptions()
 	options.LogFormat = "xml"
 	require.ErrorContains(t, manager.Run(t.Context(), env.Config, provider(), options, nil), "--logging-format")
 }
 
-func TestSetupErrorsEndTheManager(t *testing.T) {
-	installed(t, label)
+func TestRun_ReturnsSetupErrors(t *testing.T) {
+	installCRD(t, label)
 	err := manager.Run(t.Context(), env.Config, provider(), localOptions(t),
 		func(context.Context, ctrl.Manager) error { return errors.New("no such index") })
 	assert.EqualError(t, err, "setting up controllers: no such index")
 }
 
-func TestProviderRestrictsItsCache(t *testing.T) {
-	installed(t, label)
+func TestCache_AppliesProviderSelectors(t *testing.T) {
+	installCRD(t, label)
 	ns := env.Namespace(t)
 	p, options := provider(), localOptions(t)
 	p.Cache = map[client.Object]cache.ByObject{
@@ -239,8 +239,8 @@ func TestProviderRestrictsItsCache(t *testing.T) {
 	assert.Equal(t, "seen", services.Items[0].Name)
 }
 
-func TestBootstrapDataAreNotCached(t *testing.T) {
-	installed(t, label)
+func TestCache_DropsBootstrapDataByDefault(t *testing.T) {
+	installCRD(t, label)
 	ns := env.Namespace(t)
 	labels := map[string]string{clusterv1.ClusterNameLabel: "c"}
 	for name, data := range map[string]map[string][]byte{
@@ -271,9 +271,9 @@ func TestUserAgent(t *testing.T) {
 	assert.Equal(t, "k0smotron-bootstrap/"+manager.Version(), manager.UserAgent("k0smotron-bootstrap"))
 }
 
-// TestPacked: readers get what the API server has, again and again; handlers what leads to the owner.
-func TestPacked(t *testing.T) {
-	installed(t, label)
+// Reads return complete objects, while event handlers receive only metadata.
+func TestCache_PacksObjects(t *testing.T) {
+	installCRD(t, label)
 	secret := testenv.Secret(env.Namespace(t), "packed", map[string]string{"a": "b"})
 	secret.Annotations = map[string]string{"c": "d"}
 	secret.OwnerReferences = []metav1.OwnerReference{{APIVersion: "v1", Kind: "Pod", Name: "owner", UID: "1"}}

@@ -24,7 +24,7 @@ func parse(t *testing.T, args ...string) *manager.Options {
 	return options
 }
 
-// TestFlags pins the names and defaults: manifests and charts are written against them.
+// Manifests and Helm charts depend on these names and defaults.
 func TestFlags(t *testing.T) {
 	t.Parallel()
 	flags := pflag.NewFlagSet("test", pflag.ContinueOnError)
@@ -95,8 +95,8 @@ func TestLogger(t *testing.T) {
 	}
 }
 
-// TestLogLines pins what an operator reads and filters by.
-func TestLogLines(t *testing.T) { // It exchanges standard error.
+// This test replaces os.Stderr, so it cannot be parallel.
+func TestLogger_OutputFormat(t *testing.T) {
 	cases := map[string][]string{
 		"json": {
 			`{"level":"info","time":"`, `"msg":"terse","v":0,"name":"a"}`,
@@ -107,25 +107,25 @@ func TestLogLines(t *testing.T) { // It exchanges standard error.
 	}
 	for format, want := range cases {
 		t.Run(format, func(t *testing.T) {
-			text := standardError(t, func() {
+			text := captureStderr(t, func() {
 				logger, err := parse(t, "--logging-format="+format).Logger()
 				require.NoError(t, err)
 				logger.Info("terse", "name", "a")
 				logger.V(2).Info("normal")
-				logger.V(3).Info("not wanted")
+				logger.V(3).Info("too verbose")
 				logger.Error(errors.New("boom"), "failed")
 			})
 			for _, part := range want {
 				assert.Contains(t, text, part)
 			}
 			assert.NotContains(t, text, "Level(")
-			assert.NotContains(t, text, "not wanted")
+			assert.NotContains(t, text, "too verbose")
 		})
 	}
 }
 
-// standardError is what f writes there.
-func standardError(t *testing.T, f func()) string {
+// captureStderr returns the output that f writes to standard error.
+func captureStderr(t *testing.T, f func()) string {
 	t.Helper()
 	file, err := os.Create(filepath.Join(t.TempDir(), "stderr"))
 	require.NoError(t, err)

@@ -46,11 +46,11 @@ func NewOwnership(reader client.Reader, provider Provider, c clock.WithTicker) *
 // Check verifies that the provider's CRDs are installed, have its label and serve the expected versions. The error
 // names each failing CRD and the fix.
 func (o *Ownership) Check(ctx context.Context) error {
-	problems := make([]error, 0, len(o.provider.CRDs))
+	errs := make([]error, 0, len(o.provider.CRDs))
 	for _, crd := range o.provider.CRDs {
-		problems = append(problems, o.checkOne(ctx, crd))
+		errs = append(errs, o.checkOne(ctx, crd))
 	}
-	return errors.Join(problems...)
+	return errors.Join(errs...)
 }
 
 func (o *Ownership) checkOne(ctx context.Context, crd CRD) error {
@@ -93,20 +93,20 @@ func standBy(mgr ctrl.Manager, ownership *Ownership, reason error) error {
 	if err != nil {
 		return fmt.Errorf("adding ready check: %w", err)
 	}
-	if err := mgr.Add(awaiting{ownership}); err != nil {
+	if err := mgr.Add(ownershipPoller{ownership}); err != nil {
 		return fmt.Errorf("adding ownership check: %w", err)
 	}
 	return nil
 }
 
 // ownershipPoller repeats a failed ownership check on every replica.
-type awaiting struct{ *Ownership }
+type ownershipPoller struct{ *Ownership }
 
 // NeedLeaderElection implements manager.LeaderElectionRunnable.
-func (awaiting) NeedLeaderElection() bool { return false }
+func (ownershipPoller) NeedLeaderElection() bool { return false }
 
 // Start returns errOwnershipChanged once the check succeeds.
-func (o awaiting) Start(ctx context.Context) error {
+func (o ownershipPoller) Start(ctx context.Context) error {
 	ticker := o.clock.NewTicker(recheckPeriod)
 	defer ticker.Stop()
 	for {

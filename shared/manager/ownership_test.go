@@ -31,7 +31,7 @@ func provider() manager.Provider {
 	}
 }
 
-// crd is the CRD of the provider; versions are those it has, served unless they end with "!".
+// crd returns the provider's CRD with the given versions. A version that ends in "!" is not served.
 func crd(owner string, versions ...string) *apiextensionsv1.CustomResourceDefinition {
 	definition := &apiextensionsv1.CustomResourceDefinition{
 		ObjectMeta: metav1.ObjectMeta{Name: crdName},
@@ -67,26 +67,26 @@ func TestOwnershipCheck(t *testing.T) {
 		crd    *apiextensionsv1.CustomResourceDefinition
 		err    []string
 	}{
-		"Ours":     {reason: "label and versions are as we ship them", crd: crd(label, "v1beta2")},
-		"Unserved": {reason: "a version that is no longer served harms nobody", crd: crd(label, "v1beta2", "v1beta1!")},
+		"Owned":    {reason: "the label and versions match", crd: crd(label, "v1beta2")},
+		"Unserved": {reason: "unserved versions are ignored", crd: crd(label, "v1beta2", "v1beta1!")},
 		"Foreign": {
-			reason: "another product has kinds of the same names",
+			reason: "upstream k0smotron defines the same kinds",
 			crd:    crd("bootstrap-k0sproject-k0smotron", "v1beta2"),
 			err: []string{
 				crdName, `belongs to provider "bootstrap-k0sproject-k0smotron"`, `provider "bootstrap-k0smotron"`,
 				"remove one of the two",
 			},
 		},
-		"Unlabelled": {
-			reason: "nobody knows whose it is", crd: crd("", "v1beta2"),
+		"Unlabeled": {
+			reason: "the owner is unknown", crd: crd("", "v1beta2"),
 			err: []string{`belongs to provider ""`},
 		},
 		"OtherVersions": {
-			reason: "a version we do not know has a meaning we do not know", crd: crd(label, "v1beta2", "v1beta1"),
-			err: []string{"serves v1beta1, v1beta2, this manager knows v1beta2", "install the CRDs of release"},
+			reason: "the manager cannot handle an unknown version", crd: crd(label, "v1beta2", "v1beta1"),
+			err: []string{"serves v1beta1, v1beta2, but this manager requires v1beta2", "install the CRDs of release"},
 		},
 		"NotInstalled": {
-			reason: "nothing can be watched", err: []string{crdName + " is not installed", "install provider " + label},
+			reason: "the CRD is required", err: []string{crdName + " is not installed", "install provider " + label},
 		},
 	}
 	for name, tc := range cases {
@@ -107,7 +107,7 @@ func TestOwnershipCheck(t *testing.T) {
 	}
 }
 
-func TestOwnershipCheckNamesEveryCRD(t *testing.T) {
+func TestOwnershipCheck_NamesEveryCRD(t *testing.T) {
 	t.Parallel()
 	p := provider()
 	p.CRDs = append(p.CRDs, manager.CRD{Name: "others.bootstrap.cluster.x-k8s.io", Versions: []string{"v1beta2"}})
@@ -117,7 +117,7 @@ func TestOwnershipCheckNamesEveryCRD(t *testing.T) {
 	require.ErrorContains(t, err, "others.bootstrap.cluster.x-k8s.io")
 }
 
-func TestOwnershipCheckPassesErrorsOn(t *testing.T) {
+func TestOwnershipCheck_ReturnsReadErrors(t *testing.T) {
 	t.Parallel()
 	broken := interceptor.NewClient(fake.NewClientBuilder().WithScheme(testenv.MustScheme()).Build(), interceptor.Funcs{
 		Get: func(context.Context, client.WithWatch, client.ObjectKey, client.Object, ...client.GetOption) error {

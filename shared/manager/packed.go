@@ -32,13 +32,13 @@ const packedType = "Packed"
 
 // packTransform extends a transform so that it also compresses objects of the given kinds. The metadata that selectors
 // and owner lookups need remains uncompressed.
-func packing(kinds []Packable, first toolscache.TransformFunc) toolscache.TransformFunc {
+func packTransform(kinds []Packable, first toolscache.TransformFunc) toolscache.TransformFunc {
 	return func(in any) (any, error) {
 		if !slices.ContainsFunc(kinds, func(kind Packable) bool { return reflect.TypeOf(kind) == reflect.TypeOf(in) }) {
 			return first(in)
 		}
 		object, _ := in.(Packable)
-		if packOf(object) != "" {
+		if packedData(object) != "" {
 			return object, nil
 		}
 		if _, err := first(object); err != nil { // The transforms in this package modify the object in place.
@@ -61,7 +61,7 @@ func packing(kinds []Packable, first toolscache.TransformFunc) toolscache.Transf
 }
 
 // packedData returns the compressed object, or "" if the object is not packed.
-func packOf(object Packable) string {
+func packedData(object Packable) string {
 	if entries := object.GetManagedFields(); len(entries) == 1 && entries[0].FieldsType == packedType {
 		return entries[0].Manager
 	}
@@ -70,10 +70,10 @@ func packOf(object Packable) string {
 
 func unpack(read runtime.Object) error {
 	object, ok := read.(Packable)
-	if !ok || packOf(object) == "" {
+	if !ok || packedData(object) == "" {
 		return nil
 	}
-	data, err := s2.Decode(nil, []byte(packOf(object)))
+	data, err := s2.Decode(nil, []byte(packedData(object)))
 	if err != nil {
 		return fmt.Errorf("unpacking %T %s: %w", object, object.GetName(), err)
 	}
@@ -84,15 +84,15 @@ func unpack(read runtime.Object) error {
 }
 
 // unpackingCache decompresses objects when they are read.
-type unpacking struct{ cache.Cache }
+type unpackingCache struct{ cache.Cache }
 
-func newUnpacking(config *rest.Config, options cache.Options) (cache.Cache, error) {
+func newUnpackingCache(config *rest.Config, options cache.Options) (cache.Cache, error) {
 	packed, err := cache.New(config, options)
-	return unpacking{packed}, err
+	return unpackingCache{packed}, err
 }
 
 // Get implements client.Reader.
-func (u unpacking) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+func (u unpackingCache) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
 	if err := u.Cache.Get(ctx, key, into, opts...); err != nil {
 		return err
 	}
@@ -100,7 +100,7 @@ func (u unpacking) Get(ctx context.Context, key client.ObjectKey, into client.Ob
 }
 
 // List implements client.Reader.
-func (u unpacking) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+func (u unpackingCache) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	if err := u.Cache.List(ctx, list, options...); err != nil {
 		return err
 	}

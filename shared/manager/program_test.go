@@ -23,7 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/manager"
 )
 
-// program notes in *color what its own flag says. Its setup ends it.
+// program returns a Program that stores its --color flag in *color. Its Setup fails, so that Main returns.
 func program(t *testing.T, color *string) manager.Program {
 	t.Helper()
 	return manager.Program{
@@ -32,7 +32,7 @@ func program(t *testing.T, color *string) manager.Program {
 		AddFlags: func(flags *pflag.FlagSet) { flags.StringVar(color, "color", "red", "A color.") },
 		Check: func() error {
 			if *color == "mauve" {
-				return errors.New("--color: mauve is no color")
+				return errors.New("--color: mauve is not supported")
 			}
 			return nil
 		},
@@ -40,11 +40,11 @@ func program(t *testing.T, color *string) manager.Program {
 	}
 }
 
-func TestProgramReadsItsFlags(t *testing.T) {
+func TestProgram_ParsesFlags(t *testing.T) {
 	cases := map[string]struct{ args, err string }{
 		"Help":      {args: "--help"},
 		"Unknown":   {args: "--nope", err: "unknown flag: --nope"},
-		"Checked":   {args: "--color=mauve", err: "mauve is no color"},
+		"Checked":   {args: "--color=mauve", err: "mauve is not supported"},
 		"NoCluster": {args: "--color=blue", err: "finding the management cluster"},
 	}
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
@@ -61,8 +61,8 @@ func TestProgramReadsItsFlags(t *testing.T) {
 	}
 }
 
-func TestProgramRunsTheManager(t *testing.T) {
-	installed(t, label)
+func TestProgram_RunsManager(t *testing.T) {
+	installCRD(t, label)
 	path := filepath.Join(t.TempDir(), "kubeconfig")
 	require.NoError(t, clientcmd.WriteToFile(clientcmdapi.Config{
 		Clusters: map[string]*clientcmdapi.Cluster{
@@ -83,7 +83,7 @@ func TestProgramRunsTheManager(t *testing.T) {
 	assert.Equal(t, "mine", p.Options.WatchFilter)
 }
 
-func TestProgramNeedsNeitherFlagsNorCheck(t *testing.T) {
+func TestProgram_FlagsAndCheckAreOptional(t *testing.T) {
 	t.Setenv("KUBECONFIG", filepath.Join(t.TempDir(), "none"))
 	err := manager.Program{Provider: provider(), Options: manager.NewOptions()}.Main(t.Context(), nil)
 	require.ErrorContains(t, err, "finding the management cluster")

@@ -21,7 +21,7 @@ import (
 )
 
 func TestServers_LimitUnauthenticatedClients(t *testing.T) {
-	installed(t, label)
+	installCRD(t, label)
 	p, options, webhooks := provider(), localOptions(t), freeAddress(t)
 	p.Webhooks, options.WebhookCertDir = true, t.TempDir()
 	options.WebhookPort = int(netip.MustParseAddrPort(webhooks).Port())

@@ -16,24 +16,23 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 )
 
-// TestStandingByEndsWhenTheCRDsBecomeOurs lets the manager be started again, with controllers, without anybody's help.
-func TestStandingByEndsWhenTheCRDsBecomeOurs(t *testing.T) {
+func TestOwnershipPoller_ExitsOnceCRDsAreOwned(t *testing.T) {
 	t.Parallel()
 	scheme := runtime.NewScheme()
 	require.NoError(t, apiextensionsv1.AddToScheme(scheme))
-	theirs := &apiextensionsv1.CustomResourceDefinition{
-		ObjectMeta: metav1.ObjectMeta{Name: "a.b", Labels: map[string]string{"cluster.x-k8s.io/provider": "theirs"}},
+	crd := &apiextensionsv1.CustomResourceDefinition{
+		ObjectMeta: metav1.ObjectMeta{Name: "a.b", Labels: map[string]string{"cluster.x-k8s.io/provider": "other"}},
 		Spec: apiextensionsv1.CustomResourceDefinitionSpec{
 			Versions: []apiextensionsv1.CustomResourceDefinitionVersion{{Name: "v1beta2", Served: true}},
 		},
 	}
-	server := fake.NewClientBuilder().WithScheme(scheme).WithObjects(theirs).Build()
+	server := fake.NewClientBuilder().WithScheme(scheme).WithObjects(crd).Build()
 	clock := clocktesting.NewFakeClock(time.Unix(0, 0))
 	ownership := NewOwnership(server, Provider{
-		Label: "ours", CRDs: []CRD{{Name: "a.b", Versions: []string{"v1beta2"}}},
+		Label: "k0smotron", CRDs: []CRD{{Name: "a.b", Versions: []string{"v1beta2"}}},
 	}, clock)
-	ended := make(chan error, 1)
-	go func() { ended <- awaiting{ownership}.Start(t.Context()) }()
+	done := make(chan error, 1)
+	go func() { done <- ownershipPoller{ownership}.Start(t.Context()) }()
 
 	tick := func() {
 		require.Eventually(t, clock.HasWaiters, 10*time.Second, time.Millisecond)
@@ -41,21 +40,21 @@ func TestStandingByEndsWhenTheCRDsBecomeOurs(t *testing.T) {
 	}
 	tick()
 	select {
-	case err := <-ended:
-		t.Fatalf("ended while the CRDs are another provider's: %v", err)
+	case err := <-done:
+		t.Fatalf("exited while another provider owns the CRDs: %v", err)
 	case <-time.After(100 * time.Millisecond):
 	}
-	theirs.Labels["cluster.x-k8s.io/provider"] = "ours"
-	require.NoError(t, server.Update(t.Context(), theirs))
+	crd.Labels["cluster.x-k8s.io/provider"] = "k0smotron"
+	require.NoError(t, server.Update(t.Context(), crd))
 	tick()
-	require.ErrorIs(t, <-ended, errOwnershipChanged)
-	assert.False(t, awaiting{ownership}.NeedLeaderElection(), "every replica must find out")
+	require.ErrorIs(t, <-done, errOwnershipChanged)
+	assert.False(t, ownershipPoller{ownership}.NeedLeaderElection(), "the poller must run on every replica")
 }
 
-func TestStandingByEndsWithItsContext(t *testing.T) {
+func TestOwnershipPoller_StopsOnCancel(t *testing.T) {
 	t.Parallel()
 	ctx, cancel := context.WithCancel(t.Context())
 	cancel()
 	ownership := NewOwnership(nil, Provider{}, clocktesting.NewFakeClock(time.Unix(0, 0)))
-	assert.NoError(t, awaiting{ownership}.Start(ctx))
+	assert.NoError(t, ownershipPoller{ownership}.Start(ctx))
 }

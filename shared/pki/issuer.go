@@ -109,11 +109,11 @@ func (i Issuer) sign(
 // serialNumber returns a random number with 127 bits of entropy. RFC 5280 requires it to be positive.
 func (i Issuer) serialNumber() (*big.Int, error) {
 	limit := new(big.Int).Lsh(big.NewInt(1), 127)
-	drawn, err := rand.Int(i.Random, limit)
+	serial, err := rand.Int(i.Random, limit)
 	if err != nil {
 		return nil, err
 	}
-	return drawn.Add(drawn, big.NewInt(1)), nil
+	return serial.Add(serial, big.NewInt(1)), nil
 }
 
 func (i Issuer) newKey() (crypto.Signer, []byte, error) {

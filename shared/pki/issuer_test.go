@@ -24,8 +24,8 @@ import (
 
 func TestPurposes(t *testing.T) {
 	t.Parallel()
-	type facts struct{ suffix, name, cert, key string }
-	want := map[pki.Purpose]facts{
+	type names struct{ suffix, name, cert, key string }
+	want := map[pki.Purpose]names{
 		pki.KubernetesCA:   {"ca", "kubernetes-ca", "ca.crt", "ca.key"},
 		pki.EtcdCA:         {"etcd", "etcd-ca", "etcd/ca.crt", "etcd/ca.key"},
 		pki.FrontProxyCA:   {"proxy", "kubernetes-front-proxy-ca", "front-proxy-ca.crt", "front-proxy-ca.key"},
@@ -34,13 +34,13 @@ func TestPurposes(t *testing.T) {
 	require.Len(t, pki.Purposes(), len(want))
 	for _, purpose := range pki.Purposes() {
 		files := purpose.Files()
-		got := facts{string(purpose), purpose.CommonName(), files.Cert, files.Key}
+		got := names{string(purpose), purpose.CommonName(), files.Cert, files.Key}
 		assert.Equal(t, want[purpose], got)
 		assert.Equal(t, purpose.IsCA(), got.name != "")
 	}
 }
 
-func TestGeneratedCA(t *testing.T) {
+func TestPair_GeneratesCA(t *testing.T) {
 	t.Parallel()
 	for _, purpose := range []pki.Purpose{pki.KubernetesCA, pki.EtcdCA, pki.FrontProxyCA} {
 		t.Run(string(purpose), func(t *testing.T) {
@@ -63,9 +63,8 @@ func TestGeneratedCA(t *testing.T) {
 	}
 }
 
-// TestServiceAccountKeys reads the pair with the code kube-apiserver and
-// kube-controller-manager read it with.
-func TestServiceAccountKeys(t *testing.T) {
+// keyutil is the parser that kube-apiserver and kube-controller-manager use.
+func TestPair_GeneratesServiceAccountKeys(t *testing.T) {
 	t.Parallel()
 	pair := newPair(t, pki.ServiceAccount)
 	require.NoError(t, pki.Verify(pki.ServiceAccount, pair, now))
@@ -83,7 +82,7 @@ func TestServiceAccountKeys(t *testing.T) {
 	assert.True(t, key.PublicKey.Equal(publics[0]))
 }
 
-func TestPairsDiffer(t *testing.T) {
+func TestPair_IsUnique(t *testing.T) {
 	t.Parallel()
 	seen := map[string]bool{}
 	for range 10 {
@@ -94,7 +93,7 @@ func TestPairsDiffer(t *testing.T) {
 	assert.Len(t, seen, 20)
 }
 
-func TestLeaves(t *testing.T) {
+func TestIssue(t *testing.T) {
 	t.Parallel()
 	both := []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth}
 	client := []x509.ExtKeyUsage{x509.ExtKeyUsageClientAuth}
@@ -149,7 +148,7 @@ func TestLeaves(t *testing.T) {
 	}
 }
 
-func TestLeafEndsWithItsCA(t *testing.T) {
+func TestIssue_LimitsValidityToCA(t *testing.T) {
 	t.Parallel()
 	ca := newCA(t)
 	late := ca.Certificate.NotAfter.Add(-24 * time.Hour)
@@ -158,34 +157,32 @@ func TestLeafEndsWithItsCA(t *testing.T) {
 	assert.Equal(t, ca.Certificate.NotAfter, certificateOf(t, pair).NotAfter)
 }
 
-// TestTrust checks our certificates as a TLS server and a TLS client would, for
-// every kind of CA key that may sign them.
-func TestTrust(t *testing.T) {
+func TestIssue_VerifiesWithEveryCAKeyType(t *testing.T) {
 	for name, pair := range map[string]pki.Pair{
 		"Generated": newPair(t, pki.EtcdCA),
-		"RSA":       newForeign(t, rsaKey(t, 2048)).pair(t),
-		"P384":      newForeign(t, ecKey(t, elliptic.P384())).pair(t),
-		"P521":      newForeign(t, ecKey(t, elliptic.P521())).pair(t),
+		"RSA":       newUserCA(t, rsaKey(t, 2048)).pair(t),
+		"P384":      newUserCA(t, ecKey(t, elliptic.P384())).pair(t),
+		"P521":      newUserCA(t, ecKey(t, elliptic.P521())).pair(t),
 	} {
 		t.Run(name, func(t *testing.T) {
 			require.NoError(t, pki.Verify(pki.EtcdCA, pair, now))
 			ca, err := pki.ParseCA(pair)
 			require.NoError(t, err)
 			server, client := x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth
-			require.NoError(t, trust(t, ca, pki.EtcdServer("etcd.example.com"), server))
-			require.NoError(t, trust(t, ca, pki.EtcdServer("etcd.example.com"), client))
-			require.NoError(t, trust(t, ca, pki.EtcdPeer("a", "etcd.example.com"), server))
-			require.NoError(t, trust(t, ca, pki.EtcdPeer("a"), client))
-			require.NoError(t, trust(t, ca, pki.EtcdClient(), client))
-			require.NoError(t, trust(t, ca, pki.Admin(), client))
-			require.ErrorContains(t, trust(t, ca, pki.EtcdServer("other.example.com"), server), "other.example.com")
-			require.Error(t, trust(t, ca, pki.EtcdClient(), server), "a client certificate serves")
+			require.NoError(t, issueAndVerify(t, ca, pki.EtcdServer("etcd.example.com"), server))
+			require.NoError(t, issueAndVerify(t, ca, pki.EtcdServer("etcd.example.com"), client))
+			require.NoError(t, issueAndVerify(t, ca, pki.EtcdPeer("a", "etcd.example.com"), server))
+			require.NoError(t, issueAndVerify(t, ca, pki.EtcdPeer("a"), client))
+			require.NoError(t, issueAndVerify(t, ca, pki.EtcdClient(), client))
+			require.NoError(t, issueAndVerify(t, ca, pki.Admin(), client))
+			require.ErrorContains(t, issueAndVerify(t, ca, pki.EtcdServer("other.example.com"), server), "other.example.com")
+			require.Error(t, issueAndVerify(t, ca, pki.EtcdClient(), server), "a client certificate must not be valid for a server")
 		})
 	}
 }
 
-// trust issues the leaf and verifies it; a server goes by etcd.example.com.
-func trust(t *testing.T, ca pki.CA, leaf pki.Leaf, usage x509.ExtKeyUsage) error {
+// issueAndVerify issues a certificate and verifies it for a usage. Servers must be valid for etcd.example.com.
+func issueAndVerify(t *testing.T, ca pki.CA, leaf pki.Leaf, usage x509.ExtKeyUsage) error {
 	t.Helper()
 	pair, err := issuer().Issue(ca, leaf)
 	require.NoError(t, err)
@@ -201,7 +198,7 @@ func trust(t *testing.T, ca pki.CA, leaf pki.Leaf, usage x509.ExtKeyUsage) error
 	return err
 }
 
-func TestIssuerFails(t *testing.T) {
+func TestIssuer_ReturnsErrors(t *testing.T) {
 	t.Parallel()
 	broken := issuer()
 	broken.Random = iotest.ErrReader(errors.New("no entropy"))
@@ -217,7 +214,7 @@ func TestIssuerFails(t *testing.T) {
 	require.ErrorContains(t, err, "issuing certificate etcd-server")
 }
 
-func TestIssueKeepsTheLeaf(t *testing.T) {
+func TestIssue_DoesNotModifyLeaf(t *testing.T) {
 	t.Parallel()
 	sans := []string{"b", "a", "b"}
 	_, err := issuer().Issue(newCA(t), pki.EtcdServer(sans...))
@@ -225,8 +222,7 @@ func TestIssueKeepsTheLeaf(t *testing.T) {
 	assert.Equal(t, []string{"b", "a", "b"}, sans)
 }
 
-// FuzzIssue: whatever names a leaf lists, the certificate issued for it is the
-// one that is wanted; otherwise it would be issued again in every pass.
+// FuzzIssue checks that a new certificate is never due for renewal, which would reissue it in every reconcile.
 func FuzzIssue(f *testing.F) {
 	ca := newCA(f)
 	for _, seed := range []string{

@@ -50,7 +50,7 @@ func bothUsages() []x509.ExtKeyUsage {
 
 // splitSANs separates DNS names from IP addresses.
 func splitSANs(sans []string) (names []string, addresses []net.IP) {
-	for _, san := range sorted(sans) {
+	for _, san := range normalizeSANs(sans) {
 		if address, err := netip.ParseAddr(san); err == nil {
 			addresses = append(addresses, address.AsSlice())
 		} else {
@@ -66,11 +66,11 @@ func sansOf(certificate *x509.Certificate) []string {
 	for _, address := range certificate.IPAddresses {
 		sans = append(sans, address.String())
 	}
-	return sorted(sans)
+	return normalizeSANs(sans)
 }
 
 // normalizeSANs sorts SANs, removes duplicates and empty values, and converts IP addresses to canonical form.
-func sorted(sans []string) []string {
+func normalizeSANs(sans []string) []string {
 	set := make([]string, 0, len(sans))
 	for _, san := range sans {
 		if address, err := netip.ParseAddr(san); err == nil {

@@ -62,7 +62,7 @@ func ParseCA(pair Pair) (CA, error) {
 	if !certificate.IsCA {
 		return CA{}, fmt.Errorf("certificate %q is not a CA", certificate.Subject.CommonName)
 	}
-	if !belongs(key, certificate.PublicKey) {
+	if !keysMatch(key, certificate.PublicKey) {
 		return CA{}, errors.New("CA certificate and key do not match")
 	}
 	return CA{Certificate: certificate, PEM: pair.Cert, key: key}, nil
@@ -156,7 +156,7 @@ func onlyBlock(text []byte) (*pem.Block, error) {
 	return only, nil
 }
 
-func belongs(key crypto.Signer, public crypto.PublicKey) bool {
+func keysMatch(key crypto.Signer, public crypto.PublicKey) bool {
 	own, ok := key.Public().(interface {
 		Equal(other crypto.PublicKey) bool
 	})

@@ -23,7 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// now is the time of all tests, to the second as certificates have it.
+// now is in whole seconds, like the times in certificates.
 var now = time.Date(2026, 11, 23, 12, 0, 0, 0, time.UTC)
 
 func issuer() pki.Issuer { return issuerAt(now) }
@@ -53,22 +53,22 @@ func certificateOf(t testing.TB, pair pki.Pair) *x509.Certificate {
 	return certificate
 }
 
-// foreign is a CA pair as a user might bring it, made without our code.
-type foreign struct {
+// userCA builds a user-provided CA without using package pki.
+type userCA struct {
 	key      crypto.Signer
 	template x509.Certificate
 }
 
-func newForeign(t testing.TB, key crypto.Signer) *foreign {
+func newUserCA(t testing.TB, key crypto.Signer) *userCA {
 	t.Helper()
-	return &foreign{key: key, template: x509.Certificate{
+	return &userCA{key: key, template: x509.Certificate{
 		SerialNumber: big.NewInt(1), Subject: pkix.Name{CommonName: "kubernetes"},
 		NotBefore: now.Add(-time.Hour), NotAfter: now.Add(24 * time.Hour),
 		IsCA: true, BasicConstraintsValid: true, KeyUsage: x509.KeyUsageCertSign,
 	}}
 }
 
-func (f *foreign) pair(t testing.TB) pki.Pair {
+func (f *userCA) pair(t testing.TB) pki.Pair {
 	t.Helper()
 	der, err := x509.CreateCertificate(rand.Reader, &f.template, &f.template, f.key.Public(), f.key)
 	require.NoError(t, err)

@@ -38,7 +38,7 @@ type RenewalInput struct {
 }
 
 // parsedInput adds the parsed current pair to a RenewalInput.
-type facts struct {
+type parsedInput struct {
 	RenewalInput
 	certificate *x509.Certificate
 	key         crypto.Signer
@@ -47,89 +47,89 @@ type facts struct {
 // check detects one reason for a renewal.
 type check struct {
 	reason  string
-	applies func(facts) (message string, applies bool)
+	applies func(parsedInput) (message string, applies bool)
 }
 
 // checks returns the checks, with the most informative reason first.
 func checks() []check {
 	return []check{
-		{"OtherKey", otherKey},
-		{"OtherIssuer", otherIssuer},
-		{"OtherSubject", otherSubject},
-		{"OtherNames", otherNames},
-		{"OtherUsages", otherUsages},
+		{"OtherKey", keyMismatch},
+		{"OtherIssuer", issuerMismatch},
+		{"OtherSubject", subjectMismatch},
+		{"OtherNames", sanMismatch},
+		{"OtherUsages", usageMismatch},
 		{"Expiring", expiring},
 	}
 }
 
 // RenewalOf decides whether a new leaf certificate must be issued. The first check that fails determines the reason.
-func RenewalOf(standing RenewalInput) Renewal {
-	if standing.Current.IsZero() {
+func RenewalOf(input RenewalInput) Renewal {
+	if input.Current.IsZero() {
 		return Renewal{Reason: RenewalMissing, Message: "the certificate does not exist"}
 	}
-	read, err := readFacts(standing)
+	parsed, err := parseInput(input)
 	if err != nil {
 		return Renewal{Reason: "Unreadable", Message: err.Error()}
 	}
 	for _, check := range checks() {
-		if message, applies := check.applies(read); applies {
+		if message, applies := check.applies(parsed); applies {
 			return Renewal{Reason: check.reason, Message: message}
 		}
 	}
 	return Renewal{}
 }
 
-func readFacts(standing RenewalInput) (facts, error) {
-	certificate, err := ParseCertificate(standing.Current.Cert)
+func parseInput(input RenewalInput) (parsedInput, error) {
+	certificate, err := ParseCertificate(input.Current.Cert)
 	if err != nil {
-		return facts{}, fmt.Errorf("reading certificate: %w", err)
+		return parsedInput{}, fmt.Errorf("reading certificate: %w", err)
 	}
-	key, err := ParseKey(standing.Current.Key)
+	key, err := ParseKey(input.Current.Key)
 	if err != nil {
-		return facts{}, fmt.Errorf("reading key: %w", err)
+		return parsedInput{}, fmt.Errorf("reading key: %w", err)
 	}
-	return facts{RenewalInput: standing, certificate: certificate, key: key}, nil
+	return parsedInput{RenewalInput: input, certificate: certificate, key: key}, nil
 }
 
-func otherKey(f facts) (string, bool) {
-	return "certificate and key do not match", !belongs(f.key, f.certificate.PublicKey)
+func keyMismatch(in parsedInput) (string, bool) {
+	return "certificate and key do not match", !keysMatch(in.key, in.certificate.PublicKey)
 }
 
-func otherIssuer(f facts) (string, bool) {
-	err := f.certificate.CheckSignatureFrom(f.CA.Certificate)
-	return fmt.Sprintf("the certificate was not issued by %s", f.CA.Certificate.Subject), err != nil
+func issuerMismatch(in parsedInput) (string, bool) {
+	err := in.certificate.CheckSignatureFrom(in.CA.Certificate)
+	return fmt.Sprintf("the certificate was not issued by %s", in.CA.Certificate.Subject), err != nil
 }
 
-func otherSubject(f facts) (string, bool) {
-	is := f.certificate.Subject
-	same := is.CommonName == f.Desired.CommonName && sameSet(is.Organization, f.Desired.Organization)
-	return fmt.Sprintf("the certificate has subject %s instead of CN=%s", is, f.Desired.CommonName), !same
+func subjectMismatch(in parsedInput) (string, bool) {
+	actual := in.certificate.Subject
+	same := actual.CommonName == in.Desired.CommonName && sameSet(actual.Organization, in.Desired.Organization)
+	return fmt.Sprintf("the certificate has subject %s instead of CN=%s", actual, in.Desired.CommonName), !same
 }
 
-func otherNames(f facts) (string, bool) {
-	is, wanted := sansOf(f.certificate), sorted(f.Desired.SANs)
-	return fmt.Sprintf("the certificate has SANs [%s] instead of [%s]", strings.Join(is, " "), strings.Join(wanted, " ")),
-		!slices.Equal(is, wanted)
+func sanMismatch(in parsedInput) (string, bool) {
+	actual, desired := sansOf(in.certificate), normalizeSANs(in.Desired.SANs)
+	return fmt.Sprintf("the certificate has SANs [%s] instead of [%s]", strings.Join(actual, " "), strings.Join(desired, " ")),
+		!slices.Equal(actual, desired)
 }
 
-func otherUsages(f facts) (string, bool) {
-	return "the certificate has the wrong extended key usages", !sameSet(f.certificate.ExtKeyUsage, f.Desired.Usages)
+func usageMismatch(in parsedInput) (string, bool) {
+	return "the certificate has the wrong extended key usages", !sameSet(in.certificate.ExtKeyUsage, in.Desired.Usages)
 }
 
 // expiring ignores a certificate that expires with its CA, because a new one would not be valid for longer.
-func expiring(f facts) (string, bool) {
+func expiring(in parsedInput) (string, bool) {
 	return fmt.Sprintf(
 			"the certificate expires at %s; less than a third of its validity remains",
-			utc(f.certificate.NotAfter),
+			utc(in.certificate.NotAfter),
 		),
-		f.Now.After(RenewalTime(f.certificate)) &&
-			f.certificate.NotAfter.Before(f.CA.Certificate.NotAfter)
+		in.Now.After(RenewalTime(in.certificate)) &&
+			in.certificate.NotAfter.Before(in.CA.Certificate.NotAfter)
 }
 
 // RenewalTime returns the time at which a third of the certificate's validity remains.
 func RenewalTime(certificate *x509.Certificate) time.Time {
-	life := certificate.NotAfter.Sub(certificate.NotBefore)
-	return certificate.NotAfter.Add(-life / 3)
+	validity := certificate.NotAfter.Sub(certificate.NotBefore)
+	return certificate.NotAfter.Add(-validity / 3)
 }
 
 func sameSet[T ~string | ~int](a, b []T) bool {

@@ -14,8 +14,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// standing is one in which nothing has to be done.
-func standing(t testing.TB) pki.RenewalInput {
+// freshInput returns an input for which no renewal is due.
+func freshInput(t testing.TB) pki.RenewalInput {
 	t.Helper()
 	ca := newCA(t)
 	leaf := pki.EtcdServer("etcd.example.com", "10.0.0.1")
@@ -24,12 +24,12 @@ func standing(t testing.TB) pki.RenewalInput {
 	return pki.RenewalInput{Now: now, CA: ca, Desired: leaf, Current: pair}
 }
 
-func TestRenewal(t *testing.T) {
+func TestRenewalOf(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
-		change func(*testing.T, *pki.RenewalInput)
-		reason string
-		says   string
+		change      func(*testing.T, *pki.RenewalInput)
+		reason      string
+		wantMessage string
 	}{
 		"Fresh":         {func(*testing.T, *pki.RenewalInput) {}, "", ""},
 		"SANsReordered": {func(_ *testing.T, s *pki.RenewalInput) { slices.Reverse(s.Desired.SANs) }, "", ""},
@@ -42,14 +42,14 @@ func TestRenewal(t *testing.T) {
 			s.Desired.Usages = slices.Clone(s.Desired.Usages)
 			slices.Reverse(s.Desired.Usages)
 		}, "", ""},
-		"Missing":    {func(_ *testing.T, s *pki.RenewalInput) { s.Current = pki.Pair{} }, "Missing", "no certificate yet"},
+		"Missing":    {func(_ *testing.T, s *pki.RenewalInput) { s.Current = pki.Pair{} }, "Missing", "does not exist"},
 		"NoKey":      {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Key = nil }, "Unreadable", "reading key"},
 		"NoCert":     {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Cert = nil }, "Unreadable", "reading certificate"},
 		"BrokenCert": {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Cert = []byte("text") }, "Unreadable", "no PEM block"},
 		"OtherKey": {func(t *testing.T, s *pki.RenewalInput) {
 			t.Helper()
 			s.Current.Key = sec1(t, ecKey(t, elliptic.P256()))
-		}, "OtherKey", "do not belong together"},
+		}, "OtherKey", "do not match"},
 		"OtherCA": {func(t *testing.T, s *pki.RenewalInput) {
 			t.Helper()
 			s.CA = newCA(t)
@@ -57,7 +57,7 @@ func TestRenewal(t *testing.T) {
 		"OtherName": {
 			func(_ *testing.T, s *pki.RenewalInput) { s.Desired.CommonName = "x" },
 			"OtherSubject",
-			"wanted is CN=x",
+			"instead of CN=x",
 		},
 		"OtherGroup": {
 			func(_ *testing.T, s *pki.RenewalInput) { s.Desired.Organization = []string{"g"} },
@@ -72,14 +72,14 @@ func TestRenewal(t *testing.T) {
 		"FewerSANs": {
 			func(_ *testing.T, s *pki.RenewalInput) { s.Desired.SANs = s.Desired.SANs[:1] },
 			"OtherNames",
-			"wanted is [etcd.example.com]",
+			"instead of [etcd.example.com]",
 		},
 		"OtherUsages": {
 			func(_ *testing.T, s *pki.RenewalInput) { s.Desired.Usages = pki.EtcdClient().Usages },
 			"OtherUsages",
-			"other usages",
+			"wrong extended key usages",
 		},
-		"BeforeItsTime": {
+		"NotYetDue": {
 			func(_ *testing.T, s *pki.RenewalInput) {
 				s.Now = now.Add(pki.LeafValidity * 2 / 3).Add(-5 * time.Minute)
 			},
@@ -98,25 +98,24 @@ func TestRenewal(t *testing.T) {
 		},
 		"FirstReason": {func(_ *testing.T, s *pki.RenewalInput) {
 			s.Now, s.Desired.SANs = now.Add(2*pki.LeafValidity), nil
-		}, "OtherNames", "wanted is []"},
+		}, "OtherNames", "instead of []"},
 	}
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			s := standing(t)
+			s := freshInput(t)
 			test.change(t, &s)
 			renewal := pki.RenewalOf(s)
 			assert.Equal(t, test.reason, renewal.Reason, renewal.Message)
 			assert.Equal(t, test.reason != "", renewal.Due())
-			assert.Contains(t, renewal.Message, test.says)
+			assert.Contains(t, renewal.Message, test.wantMessage)
 		})
 	}
 }
 
-// TestRenewalSettles: what is issued because of a renewal needs none.
-func TestRenewalSettles(t *testing.T) {
+func TestRenewalOf_NotDueAfterRenewal(t *testing.T) {
 	t.Parallel()
-	s := standing(t)
+	s := freshInput(t)
 	s.Now = now.Add(pki.LeafValidity)
 	require.True(t, pki.RenewalOf(s).Due())
 	var err error
@@ -125,11 +124,9 @@ func TestRenewalSettles(t *testing.T) {
 	assert.False(t, pki.RenewalOf(s).Due())
 }
 
-// TestRenewalAtTheEndOfTheCA: a new certificate could not outlive the CA, so
-// the last one is not renewed over and over.
-func TestRenewalAtTheEndOfTheCA(t *testing.T) {
+func TestRenewalOf_KeepsCertificateThatExpiresWithCA(t *testing.T) {
 	t.Parallel()
-	s := standing(t)
+	s := freshInput(t)
 	last := s.CA.Certificate.NotAfter
 	var err error
 	s.Current, err = issuerAt(last.Add(-30*24*time.Hour)).Issue(s.CA, s.Desired)
@@ -140,7 +137,7 @@ func TestRenewalAtTheEndOfTheCA(t *testing.T) {
 
 func TestRenewalTime(t *testing.T) {
 	t.Parallel()
-	s := standing(t)
+	s := freshInput(t)
 	due := pki.RenewalTime(certificateOf(t, s.Current))
 	s.Now = due
 	assert.False(t, pki.RenewalOf(s).Due())

@@ -100,7 +100,7 @@ func (s Store) Adopt(ctx context.Context, owner client.Object, cluster client.Ob
 			continue
 		}
 		err = s.Writer.Adopt(ctx, owner, secret)
-		if _, taken := errors.AsType[*controllerutil.AlreadyOwnedError](err); err != nil && !taken {
+		if _, alreadyOwned := errors.AsType[*controllerutil.AlreadyOwnedError](err); err != nil && !alreadyOwned {
 			return err
 		}
 	}

@@ -44,8 +44,8 @@ func ownerOf(t *testing.T, server client.Client) *clusterv1.Cluster {
 	return cluster
 }
 
-// supplied is a Secret as a user makes it: kubectl create secret tls.
-func supplied(purpose pki.Purpose, pair pki.Pair) *corev1.Secret {
+// userSecret returns a Secret like the one that `kubectl create secret tls` creates.
+func userSecret(purpose pki.Purpose, pair pki.Pair) *corev1.Secret {
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: tiger.Namespace, Name: purpose.SecretName(tiger.Name)},
 		Type:       corev1.SecretTypeTLS,
@@ -53,7 +53,7 @@ func supplied(purpose pki.Purpose, pair pki.Pair) *corev1.Secret {
 	}
 }
 
-func TestEnsureMakesPairsOnce(t *testing.T) {
+func TestEnsure_CreatesPairsOnce(t *testing.T) {
 	t.Parallel()
 	server := newServer()
 	store, owner := newStore(server), ownerOf(t, server)
@@ -78,13 +78,13 @@ func TestEnsureMakesPairsOnce(t *testing.T) {
 	assert.Equal(t, first, existing)
 }
 
-func TestMissingPairOfAnInitializedClusterIsNeverMadeAnew(t *testing.T) {
+func TestExisting_DoesNotRegenerateMissingPair(t *testing.T) {
 	t.Parallel()
 	server := newServer()
 	store := newStore(server)
 	_, err := store.Ensure(t.Context(), ownerOf(t, server), tiger, pki.Purposes()...)
 	require.NoError(t, err)
-	require.NoError(t, server.Delete(t.Context(), supplied(pki.ServiceAccount, pki.Pair{})))
+	require.NoError(t, server.Delete(t.Context(), userSecret(pki.ServiceAccount, pki.Pair{})))
 
 	_, err = store.Existing(t.Context(), tiger, pki.Purposes()...)
 	var missing *pki.MissingError
@@ -93,15 +93,15 @@ func TestMissingPairOfAnInitializedClusterIsNeverMadeAnew(t *testing.T) {
 	assert.ErrorContains(t, err, "restore it from a backup")
 	secrets := &corev1.SecretList{}
 	require.NoError(t, server.List(t.Context(), secrets))
-	assert.Len(t, secrets.Items, len(pki.Purposes())-1, "nothing is touched")
+	assert.Len(t, secrets.Items, len(pki.Purposes())-1, "no Secret should be created")
 }
 
-func TestSuppliedPairsStayTheirMakers(t *testing.T) {
+func TestEnsure_LabelsButDoesNotOwnUserSecrets(t *testing.T) {
 	t.Parallel()
-	pair := newForeign(t, rsaKey(t, 2048)).pair(t)
-	server := newServer(supplied(pki.KubernetesCA, pair))
+	pair := newUserCA(t, rsaKey(t, 2048)).pair(t)
+	server := newServer(userSecret(pki.KubernetesCA, pair))
 	store := newStore(server)
-	// The restricted cache does not hold a Secret without the label.
+	// Simulate the manager's cache, which excludes unlabeled Secrets.
 	store.Reader = interceptor.NewClient(server, interceptor.Funcs{
 		Get: func(
 			ctx context.Context, c client.WithWatch, key client.ObjectKey, o client.Object, opts ...client.GetOption,
@@ -110,7 +110,7 @@ func TestSuppliedPairsStayTheirMakers(t *testing.T) {
 			if err := c.List(ctx, list, client.HasLabels{clusterv1.ClusterNameLabel}); err != nil {
 				return err
 			}
-			return filter(list).Get(ctx, key, o, opts...)
+			return readerFor(list).Get(ctx, key, o, opts...)
 		},
 	})
 
@@ -118,10 +118,10 @@ func TestSuppliedPairsStayTheirMakers(t *testing.T) {
 	require.NoError(t, err)
 	assert.Equal(t, pair, pairs[pki.KubernetesCA])
 
-	secret := supplied(pki.KubernetesCA, pki.Pair{})
+	secret := userSecret(pki.KubernetesCA, pki.Pair{})
 	require.NoError(t, server.Get(t.Context(), client.ObjectKeyFromObject(secret), secret))
-	assert.Equal(t, "tiger", secret.Labels[clusterv1.ClusterNameLabel], "from now on the cache holds it")
-	assert.Empty(t, secret.OwnerReferences, "it does not go with the control plane")
+	assert.Equal(t, "tiger", secret.Labels[clusterv1.ClusterNameLabel], "the cache requires this label")
+	assert.Empty(t, secret.OwnerReferences, "the Secret must not be deleted with the control plane")
 	assert.Equal(t, corev1.SecretTypeTLS, secret.Type)
 	assert.Equal(t, pair.Cert, secret.Data["tls.crt"])
 	version := secret.ResourceVersion
@@ -132,12 +132,12 @@ func TestSuppliedPairsStayTheirMakers(t *testing.T) {
 	assert.Equal(t, version, secret.ResourceVersion)
 }
 
-// filter is a cache that holds only these Secrets.
-func filter(list *corev1.SecretList) client.Reader {
+// readerFor returns a reader that contains only the given Secrets.
+func readerFor(list *corev1.SecretList) client.Reader {
 	return fake.NewClientBuilder().WithScheme(testenv.MustScheme()).WithLists(list).Build()
 }
 
-func TestPairsThatCannotBeUsed(t *testing.T) {
+func TestStore_RejectsInvalidPairs(t *testing.T) {
 	t.Parallel()
 	good, other := newPair(t, pki.KubernetesCA), newPair(t, pki.KubernetesCA)
 	old, err := issuerAt(now.Add(-2 * pki.CAValidity)).Pair(pki.KubernetesCA)
@@ -146,21 +146,21 @@ func TestPairsThatCannotBeUsed(t *testing.T) {
 		purpose pki.Purpose
 		pair    pki.Pair
 	}{
-		"KeyOfAnother": {pki.KubernetesCA, pki.Pair{Cert: good.Cert, Key: other.Key}},
-		"NoKey":        {pki.KubernetesCA, pki.Pair{Cert: good.Cert}},
-		"Expired":      {pki.KubernetesCA, old},
-		"NotPEM":       {pki.ServiceAccount, pki.Pair{Cert: []byte("x"), Key: []byte("y")}},
-		"UnknownName":  {pki.FrontProxyCA, newForeign(t, ecKey(t, elliptic.P256())).pair(t)},
+		"MismatchedKey": {pki.KubernetesCA, pki.Pair{Cert: good.Cert, Key: other.Key}},
+		"NoKey":         {pki.KubernetesCA, pki.Pair{Cert: good.Cert}},
+		"Expired":       {pki.KubernetesCA, old},
+		"NotPEM":        {pki.ServiceAccount, pki.Pair{Cert: []byte("x"), Key: []byte("y")}},
+		"UnknownName":   {pki.FrontProxyCA, newUserCA(t, ecKey(t, elliptic.P256())).pair(t)},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			server := newServer(supplied(tc.purpose, tc.pair))
+			server := newServer(userSecret(tc.purpose, tc.pair))
 			store, owner := newStore(server), ownerOf(t, server)
 			_, err := store.Ensure(t.Context(), owner, tiger, pki.Purposes()...)
 			var invalid *pki.InvalidError
 			require.ErrorAs(t, err, &invalid)
-			assert.ErrorContains(t, err, "secret "+tc.purpose.SecretName("tiger"), "the message says where to look")
+			assert.ErrorContains(t, err, "secret "+tc.purpose.SecretName("tiger"), "the error should name the Secret")
 			_, err = store.Existing(t.Context(), tiger, tc.purpose)
 			if tc.purpose != pki.FrontProxyCA {
 				require.ErrorAs(t, err, &invalid)
@@ -169,13 +169,13 @@ func TestPairsThatCannotBeUsed(t *testing.T) {
 	}
 }
 
-func TestCreateLosesARace(t *testing.T) {
+func TestEnsure_UsesConcurrentlyCreatedPair(t *testing.T) {
 	t.Parallel()
-	theirs := newPair(t, pki.KubernetesCA)
+	existing := newPair(t, pki.KubernetesCA)
 	server := newServer()
 	racing := interceptor.NewClient(server, interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
-			if err := c.Create(ctx, supplied(pki.KubernetesCA, theirs)); err != nil {
+			if err := c.Create(ctx, userSecret(pki.KubernetesCA, existing)); err != nil {
 				return err
 			}
 			return c.Create(ctx, o, opts...)
@@ -185,17 +185,17 @@ func TestCreateLosesARace(t *testing.T) {
 	store.Writer = apply.New(racing, "test")
 	pairs, err := store.Ensure(t.Context(), ownerOf(t, server), tiger, pki.KubernetesCA)
 	require.NoError(t, err)
-	assert.Equal(t, theirs, pairs[pki.KubernetesCA], "what is there first counts")
+	assert.Equal(t, existing, pairs[pki.KubernetesCA], "the existing pair should be used")
 
-	server = newServer(supplied(pki.KubernetesCA, theirs))
+	server = newServer(userSecret(pki.KubernetesCA, existing))
 	store = newStore(server)
 	store.Reader = newServer()
 	store.Live = store.Reader
 	_, err = store.Ensure(t.Context(), ownerOf(t, server), tiger, pki.KubernetesCA)
-	assert.ErrorContains(t, err, "appears and disappears")
+	assert.ErrorContains(t, err, "created and deleted concurrently")
 }
 
-func TestStoreErrors(t *testing.T) {
+func TestStore_ReturnsReadErrors(t *testing.T) {
 	t.Parallel()
 	server := newServer()
 	store := newStore(server)
@@ -212,19 +212,18 @@ func TestStoreErrors(t *testing.T) {
 	require.ErrorContains(t, err, "getting secret tiger-ca: no cache")
 }
 
-// TestAdopt: what was ours finds its owner again, what users supplied stays theirs.
-func TestAdopt(t *testing.T) {
+func TestAdopt_AdoptsOnlyOrphanedClusterSecrets(t *testing.T) {
 	t.Parallel()
 	pair, err := issuer().Pair(pki.EtcdCA)
 	require.NoError(t, err)
-	somebodyElses := supplied(pki.FrontProxyCA, pair)
-	somebodyElses.Type = clusterv1.ClusterSecretType
-	somebodyElses.OwnerReferences = []metav1.OwnerReference{
+	ownedByVault := userSecret(pki.FrontProxyCA, pair)
+	ownedByVault.Type = clusterv1.ClusterSecretType
+	ownedByVault.OwnerReferences = []metav1.OwnerReference{
 		{APIVersion: "example.org/v1", Kind: "Vault", Name: "v", UID: "1", Controller: new(true)},
 	}
-	lost := supplied(pki.KubernetesCA, pair)
-	lost.Type = clusterv1.ClusterSecretType
-	server := newServer(supplied(pki.EtcdCA, pair), somebodyElses, lost)
+	orphaned := userSecret(pki.KubernetesCA, pair)
+	orphaned.Type = clusterv1.ClusterSecretType
+	server := newServer(userSecret(pki.EtcdCA, pair), ownedByVault, orphaned)
 	owner := ownerOf(t, server)
 	for range 2 {
 		require.NoError(t, newStore(server).Adopt(t.Context(), owner, tiger, pki.Purposes()...))
@@ -232,7 +231,7 @@ func TestAdopt(t *testing.T) {
 	for purpose, want := range map[pki.Purpose]string{
 		pki.KubernetesCA: clusterv1.ClusterKind, pki.EtcdCA: "", pki.FrontProxyCA: "Vault",
 	} {
-		secret := supplied(purpose, pki.Pair{})
+		secret := userSecret(purpose, pki.Pair{})
 		require.NoError(t, server.Get(t.Context(), client.ObjectKeyFromObject(secret), secret))
 		kind := ""
 		if controller := metav1.GetControllerOf(secret); controller != nil {
@@ -242,8 +241,7 @@ func TestAdopt(t *testing.T) {
 	}
 }
 
-// TestFaults shows that no fault makes a second CA, and that what a first pass used stays.
-func TestFaults(t *testing.T) {
+func TestEnsure_NeverReplacesCAAfterFaults(t *testing.T) {
 	t.Parallel()
 	faults.Run(t, faults.Scenario{
 		NewEnvironment: func(testing.TB) faults.Environment {
@@ -252,7 +250,7 @@ func TestFaults(t *testing.T) {
 		Start: func(_ testing.TB, clients faults.Clients) faults.Reconcile {
 			store := newStore(clients.Management)
 			store.Live = clients.ManagementLive
-			return func(ctx context.Context) error { return use(ctx, store, clients) }
+			return func(ctx context.Context) error { return reconcilePairs(ctx, store, clients) }
 		},
 		Kinds: []client.ObjectList{&corev1.SecretList{}, &clusterv1.ClusterList{}},
 		Normalize: func(object *unstructured.Unstructured) {
@@ -262,8 +260,8 @@ func TestFaults(t *testing.T) {
 	})
 }
 
-// use ensures the pairs and remembers on the Cluster which CA it saw first; seeing another one is the end of a cluster.
-func use(ctx context.Context, store pki.Store, clients faults.Clients) error {
+// reconcilePairs ensures the pairs and records the first CA on the Cluster. It fails if the CA changes.
+func reconcilePairs(ctx context.Context, store pki.Store, clients faults.Clients) error {
 	cluster := &clusterv1.Cluster{}
 	if err := clients.Management.Get(ctx, tiger, cluster); err != nil {
 		return err
@@ -284,5 +282,5 @@ func use(ctx context.Context, store pki.Store, clients faults.Clients) error {
 		cluster.Annotations = map[string]string{"first-ca": seen, "since": certificate.NotBefore.Format(time.RFC3339)}
 		return clients.Management.Update(ctx, cluster)
 	}
-	return errors.New("a second CA")
+	return errors.New("the CA was replaced")
 }

@@ -33,7 +33,7 @@ type InvalidError struct {
 func (e *InvalidError) Error() string { return fmt.Sprintf("key %s: %s; %s", e.Key, e.Problem, e.Fix) }
 
 // parsedPair is the input of the validations.
-type supplied struct {
+type parsedPair struct {
 	purpose     Purpose
 	now         time.Time
 	key         crypto.Signer
@@ -43,12 +43,12 @@ type supplied struct {
 
 // Verify validates a user-provided pair before k0s starts with it. The error is an [*InvalidError].
 func Verify(purpose Purpose, pair Pair, now time.Time) error {
-	read, invalid := readSupplied(purpose, pair, now)
+	parsed, invalid := parsePair(purpose, pair, now)
 	if invalid != nil {
 		return invalid
 	}
-	for _, examine := range examinations(purpose) {
-		if invalid := examine(read); invalid != nil {
+	for _, validate := range validations(purpose) {
+		if invalid := validate(parsed); invalid != nil {
 			return invalid
 		}
 	}
@@ -56,68 +56,68 @@ func Verify(purpose Purpose, pair Pair, now time.Time) error {
 }
 
 // validations returns the checks that apply to a purpose.
-func examinations(purpose Purpose) []func(supplied) *InvalidError {
+func validations(purpose Purpose) []func(parsedPair) *InvalidError {
 	if purpose.IsCA() {
-		return []func(supplied) *InvalidError{strongEnough, halvesMatch, signsCertificates, validNow}
+		return []func(parsedPair) *InvalidError{checkKeySize, checkKeysMatch, checkCanSign, checkValidity}
 	}
-	return []func(supplied) *InvalidError{strongEnough, halvesMatch}
+	return []func(parsedPair) *InvalidError{checkKeySize, checkKeysMatch}
 }
 
 // VerifyName checks that a user-provided CA has the common name that k0s expects, or that of the cluster CA. With any
 // other name, k0s does not renew the CA's leaf certificates, and they expire after a year. The error is an
 // [*InvalidError].
 func VerifyName(purpose Purpose, certificate, clusterCA *x509.Certificate) error {
-	is := certificate.Subject.CommonName
-	if purpose == KubernetesCA || is == purpose.CommonName() || is == clusterCA.Subject.CommonName {
+	actual := certificate.Subject.CommonName
+	if purpose == KubernetesCA || actual == purpose.CommonName() || actual == clusterCA.Subject.CommonName {
 		return nil
 	}
 	return &InvalidError{
 		Key:     CertKey,
-		Problem: fmt.Sprintf("the CA is named %q, so k0s would never renew the certificates that it signs", is),
+		Problem: fmt.Sprintf("the CA is named %q, so k0s would never renew the certificates that it signs", actual),
 		Fix:     fmt.Sprintf("supply a CA whose common name is %q or matches the cluster CA", purpose.CommonName()),
 	}
 }
 
-func readSupplied(purpose Purpose, pair Pair, now time.Time) (supplied, *InvalidError) {
+func parsePair(purpose Purpose, pair Pair, now time.Time) (parsedPair, *InvalidError) {
 	key, err := ParseKey(pair.Key)
 	if err != nil {
-		return supplied{}, &InvalidError{
+		return parsedPair{}, &InvalidError{
 			Key:     PrivateKeyKey,
 			Problem: fmt.Sprintf("the private key cannot be read: %v", err),
 			Fix:     fixKey,
 		}
 	}
-	read := supplied{purpose: purpose, now: now, key: key}
+	parsed := parsedPair{purpose: purpose, now: now, key: key}
 	if !purpose.IsCA() {
-		return readPublicKey(read, pair)
+		return readPublicKey(parsed, pair)
 	}
-	return readCertificate(read, pair)
+	return readCertificate(parsed, pair)
 }
 
-func readPublicKey(read supplied, pair Pair) (supplied, *InvalidError) {
+func readPublicKey(parsed parsedPair, pair Pair) (parsedPair, *InvalidError) {
 	public, err := ParsePublicKey(pair.Cert)
 	if err != nil {
-		return supplied{}, &InvalidError{
+		return parsedPair{}, &InvalidError{
 			Key:     CertKey,
 			Problem: fmt.Sprintf("the public key cannot be read: %v", err),
 			Fix:     "supply the output of openssl pkey -pubout -in " + PrivateKeyKey,
 		}
 	}
-	read.public = public
-	return read, nil
+	parsed.public = public
+	return parsed, nil
 }
 
-func readCertificate(read supplied, pair Pair) (supplied, *InvalidError) {
+func readCertificate(parsed parsedPair, pair Pair) (parsedPair, *InvalidError) {
 	certificate, err := ParseCertificate(pair.Cert)
 	if err != nil {
-		return supplied{}, &InvalidError{
+		return parsedPair{}, &InvalidError{
 			Key:     CertKey,
 			Problem: fmt.Sprintf("the certificate cannot be read: %v", err),
 			Fix:     "supply exactly one PEM certificate: the CA without its chain",
 		}
 	}
-	read.certificate, read.public = certificate, certificate.PublicKey
-	return read, nil
+	parsed.certificate, parsed.public = certificate, certificate.PublicKey
+	return parsed, nil
 }
 
 const (
@@ -128,22 +128,22 @@ const (
 	fixKey = "supply one unencrypted PEM private key: RSA with 2048 bits or more, or ECDSA on P-256 or larger"
 )
 
-func strongEnough(s supplied) *InvalidError {
-	bits, enough := 0, 0
+func checkKeySize(s parsedPair) *InvalidError {
+	bits, minimum := 0, 0
 	switch key := s.key.(type) {
 	case *rsa.PrivateKey:
-		bits, enough = key.N.BitLen(), minRSABits
+		bits, minimum = key.N.BitLen(), minRSABits
 	case *ecdsa.PrivateKey:
-		bits, enough = key.Curve.Params().BitSize, minECBits
+		bits, minimum = key.Curve.Params().BitSize, minECBits
 	}
-	if bits >= enough {
+	if bits >= minimum {
 		return nil
 	}
 	return &InvalidError{Key: PrivateKeyKey, Problem: fmt.Sprintf("the private key has only %d bits", bits), Fix: fixKey}
 }
 
-func halvesMatch(s supplied) *InvalidError {
-	if belongs(s.key, s.public) {
+func checkKeysMatch(s parsedPair) *InvalidError {
+	if keysMatch(s.key, s.public) {
 		return nil
 	}
 	return &InvalidError{
@@ -153,7 +153,7 @@ func halvesMatch(s supplied) *InvalidError {
 	}
 }
 
-func signsCertificates(s supplied) *InvalidError {
+func checkCanSign(s parsedPair) *InvalidError {
 	if s.certificate.IsCA && (s.certificate.KeyUsage == 0 || s.certificate.KeyUsage&x509.KeyUsageCertSign != 0) {
 		return nil
 	}
@@ -164,7 +164,7 @@ func signsCertificates(s supplied) *InvalidError {
 	}
 }
 
-func validNow(s supplied) *InvalidError {
+func checkValidity(s parsedPair) *InvalidError {
 	const fix = "supply a CA that is valid now and for the lifetime of the cluster"
 	from, until := s.certificate.NotBefore, s.certificate.NotAfter
 	switch {

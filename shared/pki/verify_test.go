@@ -15,24 +15,24 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-func TestVerifyAccepts(t *testing.T) {
+func TestVerify_AcceptsValidPairs(t *testing.T) {
 	key := ecKey(t, elliptic.P256())
 	rsa2048 := rsaKey(t, 2048)
 	withKey := func(pair pki.Pair, key []byte) pki.Pair { return pki.Pair{Cert: pair.Cert, Key: key} }
-	noUsage := newForeign(t, key)
+	noUsage := newUserCA(t, key)
 	noUsage.template.KeyUsage = 0
 	cases := map[string]pki.Pair{
-		"PKCS8":     newForeign(t, key).pair(t),
-		"SEC1":      withKey(newForeign(t, key).pair(t), sec1(t, key)),
-		"OpenSSLEC": withKey(newForeign(t, key).pair(t), join(block("EC PARAMETERS", []byte{6, 1, 1}), sec1(t, key))),
-		"P384":      newForeign(t, ecKey(t, elliptic.P384())).pair(t),
-		"RSA":       newForeign(t, rsa2048).pair(t),
+		"PKCS8":     newUserCA(t, key).pair(t),
+		"SEC1":      withKey(newUserCA(t, key).pair(t), sec1(t, key)),
+		"OpenSSLEC": withKey(newUserCA(t, key).pair(t), join(block("EC PARAMETERS", []byte{6, 1, 1}), sec1(t, key))),
+		"P384":      newUserCA(t, ecKey(t, elliptic.P384())).pair(t),
+		"RSA":       newUserCA(t, rsa2048).pair(t),
 		"PKCS1": withKey(
-			newForeign(t, rsa2048).pair(t),
+			newUserCA(t, rsa2048).pair(t),
 			block("RSA PRIVATE KEY", x509.MarshalPKCS1PrivateKey(rsa2048)),
 		),
-		"TextAround":     withKey(newForeign(t, key).pair(t), join([]byte("my key\n"), sec1(t, key), []byte("\n\n"))),
-		"NoKeyUsageAtAl": noUsage.pair(t),
+		"TextAround": withKey(newUserCA(t, key).pair(t), join([]byte("my key\n"), sec1(t, key), []byte("\n\n"))),
+		"NoKeyUsage": noUsage.pair(t),
 	}
 	for name, pair := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -51,22 +51,22 @@ func TestVerifyAccepts(t *testing.T) {
 	}
 }
 
-// refusal is a pair and the three things a user is told about it.
-type refusal struct {
+// rejection is an invalid pair and the expected fields of its InvalidError.
+type rejection struct {
 	pair              pki.Pair
 	key, problem, fix string
 }
 
-func TestVerifyRefusesKeys(t *testing.T) {
-	good := newForeign(t, ecKey(t, elliptic.P256())).pair(t)
-	weakRSA := newForeign(t, rsaKey(t, 1024)).pair(t)
-	weakEC := newForeign(t, ecKey(t, elliptic.P224())).pair(t)
-	ed := newForeign(t, edKey(t)).pair(t)
-	cases := map[string]refusal{
+func TestVerify_RejectsInvalidKeys(t *testing.T) {
+	good := newUserCA(t, ecKey(t, elliptic.P256())).pair(t)
+	weakRSA := newUserCA(t, rsaKey(t, 1024)).pair(t)
+	weakEC := newUserCA(t, ecKey(t, elliptic.P224())).pair(t)
+	ed := newUserCA(t, edKey(t)).pair(t)
+	cases := map[string]rejection{
 		"NoKey": {
 			pki.Pair{Cert: good.Cert},
 			pki.PrivateKeyKey,
-			"holds no PEM block",
+			"found no PEM block",
 			"supply one unencrypted PEM private key",
 		},
 		"KeyIsCert": {
@@ -108,25 +108,25 @@ func TestVerifyRefusesKeys(t *testing.T) {
 	for _, purpose := range []pki.Purpose{pki.EtcdCA, pki.ServiceAccount} {
 		for name, test := range cases {
 			if purpose == pki.ServiceAccount && test.pair.Cert != nil {
-				continue // Its public key is looked at only after the key; the cases above hold for both.
+				continue // These cases have a certificate instead of a public key. Private keys are checked the same way.
 			}
-			t.Run(string(purpose)+name, func(t *testing.T) { requireRefusal(t, purpose, test) })
+			t.Run(string(purpose)+name, func(t *testing.T) { requireRejection(t, purpose, test) })
 		}
 	}
 }
 
-func TestVerifyRefusesCertificates(t *testing.T) {
+func TestVerify_RejectsInvalidCertificates(t *testing.T) {
 	t.Parallel()
 	key := ecKey(t, elliptic.P256())
-	good := newForeign(t, key).pair(t)
-	other := newForeign(t, ecKey(t, elliptic.P256())).pair(t)
+	good := newUserCA(t, key).pair(t)
+	other := newUserCA(t, ecKey(t, elliptic.P256())).pair(t)
 	changed := func(change func(*x509.Certificate)) pki.Pair {
-		f := newForeign(t, key)
+		f := newUserCA(t, key)
 		change(&f.template)
 		return f.pair(t)
 	}
-	cases := map[string]refusal{
-		"NoCert":    {pki.Pair{Key: good.Key}, pki.CertKey, "holds no PEM block", "exactly one PEM certificate"},
+	cases := map[string]rejection{
+		"NoCert":    {pki.Pair{Key: good.Key}, pki.CertKey, "found no PEM block", "exactly one PEM certificate"},
 		"CertIsKey": {pki.Pair{Cert: good.Key, Key: good.Key}, pki.CertKey, `not "CERTIFICATE"`, "certificate"},
 		"CertBroken": {
 			pki.Pair{Cert: block("CERTIFICATE", []byte{1}), Key: good.Key},
@@ -143,8 +143,8 @@ func TestVerifyRefusesCertificates(t *testing.T) {
 		"OtherKey": {
 			pki.Pair{Cert: other.Cert, Key: good.Key},
 			pki.CertKey,
-			"does not belong to the private key in tls.key",
-			"both halves",
+			"does not match the private key in tls.key",
+			"matching key pair",
 		},
 		"NotCA": {
 			changed(func(c *x509.Certificate) { c.IsCA = false }),
@@ -174,17 +174,17 @@ func TestVerifyRefusesCertificates(t *testing.T) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			requireRefusal(t, pki.FrontProxyCA, test)
+			requireRejection(t, pki.FrontProxyCA, test)
 		})
 	}
 }
 
-func TestVerifyRefusesServiceAccounts(t *testing.T) {
+func TestVerify_RejectsInvalidServiceAccountKeys(t *testing.T) {
 	t.Parallel()
 	key, other := ecKey(t, elliptic.P256()), ecKey(t, elliptic.P256())
-	cases := map[string]refusal{
+	cases := map[string]rejection{
 		"NoPublicKey": {pki.Pair{Key: sec1(t, key)}, pki.CertKey, "the public key cannot be read", "openssl pkey -pubout"},
-		"Certificate": {newForeign(t, key).pair(t), pki.CertKey, `not "PUBLIC KEY"`, "openssl pkey -pubout"},
+		"Certificate": {newUserCA(t, key).pair(t), pki.CertKey, `not "PUBLIC KEY"`, "openssl pkey -pubout"},
 		"Broken": {
 			pki.Pair{Cert: block("PUBLIC KEY", []byte{1}), Key: sec1(t, key)},
 			pki.CertKey,
@@ -194,19 +194,19 @@ func TestVerifyRefusesServiceAccounts(t *testing.T) {
 		"OtherKey": {
 			pki.Pair{Cert: publicPEM(t, other), Key: sec1(t, key)},
 			pki.CertKey,
-			"does not belong",
-			"both halves of one pair",
+			"does not match",
+			"matching key pair",
 		},
 	}
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			requireRefusal(t, pki.ServiceAccount, test)
+			requireRejection(t, pki.ServiceAccount, test)
 		})
 	}
 }
 
-func requireRefusal(t *testing.T, purpose pki.Purpose, want refusal) {
+func requireRejection(t *testing.T, purpose pki.Purpose, want rejection) {
 	t.Helper()
 	err := pki.Verify(purpose, want.pair, now)
 	var invalid *pki.InvalidError
@@ -217,11 +217,10 @@ func requireRefusal(t *testing.T, purpose pki.Purpose, want refusal) {
 	assert.Equal(t, "key "+invalid.Key+": "+invalid.Problem+"; "+invalid.Fix, err.Error())
 }
 
-// TestVerifyName: k0s renews leaves by the name of their issuer.
 func TestVerifyName(t *testing.T) {
 	t.Parallel()
 	named := func(name string) *x509.Certificate {
-		f := newForeign(t, ecKey(t, elliptic.P256()))
+		f := newUserCA(t, ecKey(t, elliptic.P256()))
 		f.template.Subject.CommonName = name
 		return certificateOf(t, f.pair(t))
 	}
@@ -236,7 +235,7 @@ func TestVerifyName(t *testing.T) {
 		"LikeClusterCA":    {pki.EtcdCA, "kubernetes", "kubernetes", true},
 		"FrontProxy":       {pki.FrontProxyCA, "kubernetes-front-proxy-ca", "kubernetes", true},
 		"KubeadmFront":     {pki.FrontProxyCA, "front-proxy-ca", "kubernetes", false},
-		"EtcdOfAnother":    {pki.EtcdCA, "kubernetes-etcd", "kubernetes", false},
+		"OtherEtcdName":    {pki.EtcdCA, "kubernetes-etcd", "kubernetes", false},
 		"WrongName":        {pki.FrontProxyCA, "etcd-ca", "kubernetes-ca", false},
 		"EmptyCommonNames": {pki.EtcdCA, "", "kubernetes", false},
 	}
@@ -256,39 +255,38 @@ func TestVerifyName(t *testing.T) {
 	}
 }
 
-func TestParseCARefuses(t *testing.T) {
+func TestParseCA_RejectsInvalidPairs(t *testing.T) {
 	t.Parallel()
 	good, other := newPair(t, pki.EtcdCA), newPair(t, pki.EtcdCA)
 	ca, err := pki.ParseCA(good)
 	require.NoError(t, err)
 	leaf, err := issuer().Issue(ca, pki.EtcdClient())
 	require.NoError(t, err)
-	for says, pair := range map[string]pki.Pair{
+	for wantMessage, pair := range map[string]pki.Pair{
 		"reading CA certificate":                     {Key: good.Key},
 		"reading CA key":                             {Cert: good.Cert},
 		"is not a CA":                                leaf,
-		"CA certificate and key do not belong":       {Cert: good.Cert, Key: other.Key},
+		"CA certificate and key do not match":        {Cert: good.Cert, Key: other.Key},
 		"found a PEM block of type \"EC PRIVATE KEY": {Cert: good.Key, Key: good.Key},
 	} {
 		_, err := pki.ParseCA(pair)
-		require.ErrorContains(t, err, says)
+		require.ErrorContains(t, err, wantMessage)
 	}
 }
 
-func TestParseKeyKeepsTheKey(t *testing.T) {
+func TestParseKey_RoundTrip(t *testing.T) {
 	t.Parallel()
 	key := ecKey(t, elliptic.P256())
 	for _, written := range [][]byte{sec1(t, key), pkcs8(t, key)} {
-		read, err := pki.ParseKey(written)
+		parsed, err := pki.ParseKey(written)
 		require.NoError(t, err)
-		same, isEC := read.(*ecdsa.PrivateKey)
+		same, isEC := parsed.(*ecdsa.PrivateKey)
 		require.True(t, isEC)
 		assert.True(t, key.Equal(same))
 	}
 }
 
-// FuzzVerify: user-supplied bytes never bring the manager down, and what is
-// accepted as a CA can be used as one.
+// FuzzVerify checks that user input never causes a panic, and that an accepted CA can issue certificates.
 func FuzzVerify(f *testing.F) {
 	pair, accounts := newPair(f, pki.EtcdCA), newPair(f, pki.ServiceAccount)
 	f.Add(pair.Cert, pair.Key, true)

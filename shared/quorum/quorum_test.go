@@ -10,9 +10,9 @@ import (
 	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
-func TestHold(t *testing.T) {
+func TestVotes(t *testing.T) {
 	t.Parallel()
-	// tolerated is how many of so many voters may fail.
+	// The index is the number of voting members, and the value is the number that may fail.
 	for voting, tolerated := range []int{-1, 0, 0, 1, 1, 2, 2, 3} {
 		assert.Equal(t, tolerated, quorum.Votes{Voting: voting}.FaultTolerance())
 		for failed := range voting + 1 {

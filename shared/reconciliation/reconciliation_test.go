@@ -20,7 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
-// target is any object with a generation that can be observed.
+// target implements reconciliation.Target.
 type target struct {
 	corev1.ConfigMap
 
@@ -30,9 +30,9 @@ type target struct {
 func (t *target) SetObservedGeneration(generation int64) { t.observed = generation }
 
 type writer struct {
-	err     error
-	patched int
-	settled int
+	err        error
+	patched    int
+	cacheWaits int
 }
 
 func (w *writer) PatchStatus(context.Context, client.Object, client.Object) error {
@@ -40,28 +40,28 @@ func (w *writer) PatchStatus(context.Context, client.Object, client.Object) erro
 	return w.err
 }
 
-func (w *writer) WaitForCache(context.Context, client.Object) { w.settled++ }
+func (w *writer) WaitForCache(context.Context, client.Object) { w.cacheWaits++ }
 
 func TestRun(t *testing.T) {
 	t.Parallel()
 	conflict := apierrors.NewConflict(schema.GroupResource{}, "", nil)
 	broken := errors.New("broken")
 	cases := map[string]struct {
-		again       time.Duration
-		err, status error
-		deleted     bool
-		want        ctrl.Result
-		wantErr     error
-		observed    int64
+		requeueAfter time.Duration
+		err, status  error
+		deleted      bool
+		want         ctrl.Result
+		wantErr      error
+		observed     int64
 	}{
-		"Quiet":           {observed: 7},
-		"LookAgain":       {again: time.Minute, want: ctrl.Result{RequeueAfter: time.Minute}, observed: 7},
-		"Failure":         {again: time.Minute, err: broken, wantErr: broken},
-		"StatusFails":     {status: broken, wantErr: broken, observed: 7},
-		"Conflict":        {err: conflict, want: ctrl.Result{RequeueAfter: time.Second}},
-		"StatusConflict":  {status: conflict, want: ctrl.Result{RequeueAfter: time.Second}, observed: 7},
-		"ConflictAndMore": {err: errors.Join(conflict, broken), wantErr: broken},
-		"Gone":            {status: apierrors.NewNotFound(schema.GroupResource{}, ""), deleted: true, observed: 7},
+		"Success":          {observed: 7},
+		"Requeue":          {requeueAfter: time.Minute, want: ctrl.Result{RequeueAfter: time.Minute}, observed: 7},
+		"Failure":          {requeueAfter: time.Minute, err: broken, wantErr: broken},
+		"StatusFails":      {status: broken, wantErr: broken, observed: 7},
+		"Conflict":         {err: conflict, want: ctrl.Result{RequeueAfter: time.Second}},
+		"StatusConflict":   {status: conflict, want: ctrl.Result{RequeueAfter: time.Second}, observed: 7},
+		"ConflictAndError": {err: errors.Join(conflict, broken), wantErr: broken},
+		"Deleted":          {status: apierrors.NewNotFound(schema.GroupResource{}, ""), deleted: true, observed: 7},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -72,13 +72,13 @@ func TestRun(t *testing.T) {
 				object.DeletionTimestamp = new(metav1.Now())
 			}
 			result, err := reconciliation.Run(t.Context(), status, object, func(context.Context) (time.Duration, error) {
-				return tc.again, tc.err
+				return tc.requeueAfter, tc.err
 			})
 			require.ErrorIs(t, err, tc.wantErr)
 			assert.Equal(t, tc.want, result)
 			assert.Equal(t, tc.observed, object.observed)
-			assert.Equal(t, 1, status.patched, "whatever happened")
-			assert.Zero(t, status.settled, "nothing was written")
+			assert.Equal(t, 1, status.patched, "the status should always be patched")
+			assert.Zero(t, status.cacheWaits, "Run should not wait for the cache without a write")
 		})
 	}
 	object, status := &target{}, &writer{}
@@ -87,5 +87,5 @@ func TestRun(t *testing.T) {
 		return 0, nil
 	})
 	require.NoError(t, err)
-	assert.Equal(t, 1, status.settled)
+	assert.Equal(t, 1, status.cacheWaits)
 }

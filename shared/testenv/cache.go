@@ -20,8 +20,8 @@ func LikeCache(c client.WithWatch) client.WithWatch {
 		if err := c.Get(ctx, key, object, options...); err != nil {
 			return err
 		}
-		_, labelled := object.GetLabels()[clusterv1.ClusterNameLabel]
-		if _, isSecret := object.(*corev1.Secret); isSecret && !labelled {
+		_, labeled := object.GetLabels()[clusterv1.ClusterNameLabel]
+		if _, isSecret := object.(*corev1.Secret); isSecret && !labeled {
 			return apierrors.NewNotFound(corev1.Resource("secrets"), key.Name)
 		}
 		return nil

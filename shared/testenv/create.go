@@ -26,24 +26,24 @@ func Create(ctx context.Context, c client.Client, objects ...client.Object) erro
 }
 
 func createOne(ctx context.Context, c client.Client, object client.Object) error {
-	wished, ok := object.DeepCopyObject().(client.Object)
+	desired, ok := object.DeepCopyObject().(client.Object)
 	if !ok {
 		return fmt.Errorf("copying %T: the copy is not a client.Object", object)
 	}
 	if err := c.Create(ctx, object); err != nil {
 		return fmt.Errorf("creating %T %s: %w", object, object.GetName(), err)
 	}
-	if !hasStatus(wished) {
+	if !hasStatus(desired) {
 		return nil
 	}
-	wished.SetUID(object.GetUID())
-	wished.SetName(object.GetName())
+	desired.SetUID(object.GetUID())
+	desired.SetName(object.GetName())
 	err := retry.RetryOnConflict(retry.DefaultBackoff, func() error { // A running manager may update the object first.
-		if err := c.Get(ctx, client.ObjectKeyFromObject(wished), object); err != nil {
+		if err := c.Get(ctx, client.ObjectKeyFromObject(desired), object); err != nil {
 			return err
 		}
-		wished.SetResourceVersion(object.GetResourceVersion())
-		return c.Status().Update(ctx, wished)
+		desired.SetResourceVersion(object.GetResourceVersion())
+		return c.Status().Update(ctx, desired)
 	})
 	if apierrors.IsNotFound(err) {
 		return nil // The kind has no status subresource, so Create wrote the status.
@@ -51,7 +51,7 @@ func createOne(ctx context.Context, c client.Client, object client.Object) error
 	if err != nil {
 		return fmt.Errorf("writing status of %T %s: %w", object, object.GetName(), err)
 	}
-	if err := c.Get(ctx, client.ObjectKeyFromObject(wished), object); err != nil {
+	if err := c.Get(ctx, client.ObjectKeyFromObject(desired), object); err != nil {
 		return fmt.Errorf("getting %T %s: %w", object, object.GetName(), err)
 	}
 	return nil
@@ -67,11 +67,11 @@ func hasStatus(object client.Object) bool {
 }
 
 // AssertRejected asserts that err is an admission error that contains all of the substrings.
-func AssertRejected(t testing.TB, err error, words ...string) {
+func AssertRejected(t testing.TB, err error, substrings ...string) {
 	t.Helper()
 	require.Error(t, err, "the object should be rejected")
 	assert.True(t, apierrors.IsInvalid(err) || apierrors.IsForbidden(err) || apierrors.IsBadRequest(err), "%v", err)
-	for _, word := range words {
-		assert.ErrorContains(t, err, word)
+	for _, substring := range substrings {
+		assert.ErrorContains(t, err, substring)
 	}
 }

@@ -14,7 +14,7 @@ import (
 
 // RunPeriodically calls step in the background until the test ends, to simulate another controller. Errors fail the
 // test unless they result from a race with another writer.
-func RunPeriodically(t testing.TB, every time.Duration, turn func(context.Context) error) {
+func RunPeriodically(t testing.TB, interval time.Duration, step func(context.Context) error) {
 	t.Helper()
 	ctx, cancel := context.WithCancel(t.Context())
 	done := make(chan struct{})
@@ -25,26 +25,26 @@ func RunPeriodically(t testing.TB, every time.Duration, turn func(context.Contex
 	go func() {
 		defer close(done)
 		for {
-			if err := turn(ctx); serious(ctx, err) {
+			if err := step(ctx); isUnexpected(ctx, err) {
 				t.Errorf("simulated controller failed: %v", err)
 			}
 			select {
 			case <-ctx.Done():
 				return
-			case <-time.After(every):
+			case <-time.After(interval):
 			}
 		}
 	}()
 }
 
 // isUnexpected reports whether err contains an error that a retry would not resolve.
-func serious(ctx context.Context, err error) bool {
+func isUnexpected(ctx context.Context, err error) bool {
 	if err == nil || ctx.Err() != nil {
 		return false
 	}
-	var several interface{ Unwrap() []error }
-	if errors.As(err, &several) {
-		return slices.ContainsFunc(several.Unwrap(), func(one error) bool { return serious(ctx, one) })
+	var joined interface{ Unwrap() []error }
+	if errors.As(err, &joined) {
+		return slices.ContainsFunc(joined.Unwrap(), func(one error) bool { return isUnexpected(ctx, one) })
 	}
 	return !apierrors.IsConflict(err) && !apierrors.IsNotFound(err) && !apierrors.IsAlreadyExists(err)
 }

@@ -26,7 +26,7 @@ import (
 const (
 	clusterAPI = "sigs.k8s.io/cluster-api"
 	// crdTimeout limits how long the API server may take to install or remove CRDs.
-	crdTime = 2 * time.Minute
+	crdTimeout = 2 * time.Minute
 )
 
 // Releases returns the older supported Cluster API releases, oldest first. The modules in capi/<release> pin them.
@@ -60,13 +60,13 @@ func (e *Environment) replaceCRDs(t *testing.T, directory string) {
 		t.Fatal(err)
 	}
 	installed, err := envtest.InstallCRDs(e.Config, envtest.CRDInstallOptions{
-		Paths: []string{directory}, ErrorIfPathMissing: true, MaxTime: crdTime,
+		Paths: []string{directory}, ErrorIfPathMissing: true, MaxTime: crdTimeout,
 	})
 	if err != nil {
 		t.Fatalf("installing the CRDs of %s: %v", directory, err)
 	}
 	for _, crd := range installed {
-		if err := e.untilServed(t.Context(), crd); err != nil {
+		if err := e.waitUntilServed(t.Context(), crd); err != nil {
 			t.Fatal(err)
 		}
 	}
@@ -83,7 +83,7 @@ func (e *Environment) removeCRDs(ctx context.Context) error {
 		return !isCore(crd.Spec.Group)
 	})
 	for i := range core {
-		if err := e.untilServed(ctx, &core[i]); err != nil {
+		if err := e.waitUntilServed(ctx, &core[i]); err != nil {
 			return err
 		}
 		if err := client.IgnoreNotFound(e.Client.Delete(ctx, &core[i])); err != nil {
@@ -91,7 +91,7 @@ func (e *Environment) removeCRDs(ctx context.Context) error {
 		}
 	}
 	for i := range core {
-		if err := e.untilGone(ctx, core[i].Name); err != nil {
+		if err := e.waitUntilDeleted(ctx, core[i].Name); err != nil {
 			return err
 		}
 	}
@@ -105,15 +105,15 @@ func isCore(group string) bool {
 	}, group)
 }
 
-func (e *Environment) untilGone(ctx context.Context, name string) error {
-	return until(ctx, "CRD "+name+" to be deleted", func(ctx context.Context) (bool, error) {
+func (e *Environment) waitUntilDeleted(ctx context.Context, name string) error {
+	return waitFor(ctx, "CRD "+name+" to be deleted", func(ctx context.Context) (bool, error) {
 		err := e.Client.Get(ctx, client.ObjectKey{Name: name}, &apiextensionsv1.CustomResourceDefinition{})
 		return apierrors.IsNotFound(err), client.IgnoreNotFound(err)
 	})
 }
 
 // waitUntilServed waits until the storage version of a CRD can be listed.
-func (e *Environment) untilServed(ctx context.Context, crd *apiextensionsv1.CustomResourceDefinition) error {
+func (e *Environment) waitUntilServed(ctx context.Context, crd *apiextensionsv1.CustomResourceDefinition) error {
 	list := &metav1.PartialObjectMetadataList{}
 	for _, version := range crd.Spec.Versions {
 		if version.Storage {
@@ -122,14 +122,14 @@ func (e *Environment) untilServed(ctx context.Context, crd *apiextensionsv1.Cust
 			})
 		}
 	}
-	return until(ctx, crd.Name+" to be served", func(ctx context.Context) (bool, error) {
+	return waitFor(ctx, crd.Name+" to be served", func(ctx context.Context) (bool, error) {
 		return e.Client.List(ctx, list, client.Limit(1)) == nil, nil
 	})
 }
 
-func until(ctx context.Context, what string, done wait.ConditionWithContextFunc) error {
-	if err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, crdTime, true, done); err != nil {
-		return fmt.Errorf("waiting for %s: %w", what, err)
+func waitFor(ctx context.Context, description string, done wait.ConditionWithContextFunc) error {
+	if err := wait.PollUntilContextTimeout(ctx, 50*time.Millisecond, crdTimeout, true, done); err != nil {
+		return fmt.Errorf("waiting for %s: %w", description, err)
 	}
 	return nil
 }

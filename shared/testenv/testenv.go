@@ -172,13 +172,13 @@ func CoreCRDs() (string, error) {
 	return filepath.Join(module, "core", "config", "crd", "bases"), nil
 }
 
-var notInNames = regexp.MustCompile(`[^a-z0-9]+`)
+var invalidNameCharacters = regexp.MustCompile(`[^a-z0-9]+`)
 
 // Namespace creates a namespace for one test. It is never deleted, because envtest has no namespace controller.
 func (e *Environment) Namespace(t testing.TB) string {
 	t.Helper()
-	prefix := notInNames.ReplaceAllString(strings.ToLower(t.Name()), "-")
-	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: cut(prefix, 40) + "-"}}
+	prefix := invalidNameCharacters.ReplaceAllString(strings.ToLower(t.Name()), "-")
+	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: truncate(prefix, 40) + "-"}}
 	if err := e.Client.Create(t.Context(), namespace); err != nil {
 		t.Fatalf("creating namespace: %v", err)
 	}
@@ -205,9 +205,9 @@ func (e *Environment) LabelCRDs(t testing.TB, group, provider string) {
 // CachedClient returns a client that caches everything except Secrets, for tests that poll many objects.
 func (e *Environment) CachedClient(t testing.TB) client.Client {
 	t.Helper()
-	access := rest.CopyConfig(e.Config)
-	access.WarningHandler = rest.NoWarnings{}
-	c, err := cluster.New(access, func(o *cluster.Options) {
+	config := rest.CopyConfig(e.Config)
+	config.WarningHandler = rest.NoWarnings{}
+	c, err := cluster.New(config, func(o *cluster.Options) {
 		o.Scheme = e.Scheme
 		o.Cache.DefaultTransform = cache.TransformStripManagedFields()
 		o.Client.Cache = &client.CacheOptions{Unstructured: true, DisableFor: []client.Object{&corev1.Secret{}}}
@@ -275,6 +275,6 @@ func (e *Environment) rewrite(t testing.TB, object client.Object, change func(),
 	}
 }
 
-func cut(s string, limit int) string {
+func truncate(s string, limit int) string {
 	return strings.Trim(s[:min(len(s), limit)], "-")
 }

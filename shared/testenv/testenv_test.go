@@ -28,27 +28,27 @@ func TestMain(m *testing.M) {
 	os.Exit(testenv.Main(m, testenv.Options{}, func(e *testenv.Environment) { env = e }))
 }
 
-func TestStartSaysWhatIsMissing(t *testing.T) {
+func TestStart_RequiresAssets(t *testing.T) {
 	t.Setenv("KUBEBUILDER_ASSETS", "")
 	_, err := testenv.Start(testenv.Options{})
 	require.ErrorContains(t, err, "run `make test`")
 }
 
-func TestStartRefusesUnknownPaths(t *testing.T) {
-	_, err := testenv.Start(testenv.Options{CRDPaths: []string{"no/such/folder"}})
-	require.ErrorContains(t, err, "no/such/folder")
+func TestStart_RejectsMissingCRDPath(t *testing.T) {
+	_, err := testenv.Start(testenv.Options{CRDPaths: []string{"no/such/directory"}})
+	require.ErrorContains(t, err, "no/such/directory")
 }
 
-func TestNamespacesAreTheTestsOwn(t *testing.T) {
+func TestNamespace_IsUnique(t *testing.T) {
 	one, two := env.Namespace(t), env.Namespace(t)
 	assert.NotEqual(t, one, two)
-	assert.True(t, strings.HasPrefix(one, "testnamespacesarethetestsown-"), one)
-	t.Run("A Name, With (Much) In It: "+strings.Repeat("x", 60), func(t *testing.T) {
+	assert.True(t, strings.HasPrefix(one, "testnamespace-isunique-"), one)
+	t.Run("Long Name, With (Punctuation): "+strings.Repeat("x", 60), func(t *testing.T) {
 		assert.LessOrEqual(t, len(env.Namespace(t)), 63)
 	})
 }
 
-func TestCoreAndInfrastructureKindsAreThere(t *testing.T) {
+func TestStart_InstallsCoreAndInfrastructureCRDs(t *testing.T) {
 	ns := env.Namespace(t)
 	cluster := testenv.Cluster(ns, testenv.Initialized("10.0.0.1", 6443), testenv.Paused)
 	machine := testenv.Machine(ns, "m", testenv.BootstrappedBy("K0sWorkerConfig", "m"))
@@ -64,7 +64,7 @@ func TestCoreAndInfrastructureKindsAreThere(t *testing.T) {
 	assert.Equal(t, "TestMachine", infra.GetKind())
 }
 
-func TestCreateOfKindsWithoutStatus(t *testing.T) {
+func TestCreate_KindsWithoutStatus(t *testing.T) {
 	ns := env.Namespace(t)
 	secret := testenv.Secret(ns, "s", map[string]string{"a": "b"})
 	owned := testenv.OwnedBy(
@@ -85,8 +85,7 @@ func TestCreateOfKindsWithoutStatus(t *testing.T) {
 	assert.ErrorContains(t, err, "creating *v1.Secret s")
 }
 
-// TestEachRelease: each run sees the CRDs of its release, and nothing is left of the run before.
-func TestEachRelease(t *testing.T) {
+func TestEachRelease_ReplacesCRDsAndObjects(t *testing.T) {
 	env.Create(t, testenv.Cluster(env.Namespace(t)))
 	var generators []string
 	env.EachRelease(t, func(t *testing.T) {
@@ -101,10 +100,10 @@ func TestEachRelease(t *testing.T) {
 		generators = append(generators, crd.Annotations["controller-gen.kubebuilder.io/version"])
 	})
 	require.Len(t, generators, len(testenv.Releases())+1)
-	assert.Len(t, slices.Compact(generators), len(generators), "each release is made by another generator: %v", generators)
+	assert.Len(t, slices.Compact(generators), len(generators), "each release should have a different controller-gen version: %v", generators)
 }
 
-// recorder is a test that notes its failures instead of failing.
+// recorder is a testing.TB that records failures instead of reporting them.
 type recorder struct {
 	testing.TB
 	failures []string
@@ -128,7 +127,7 @@ func TestGolden(t *testing.T) {
 	r, path := &recorder{TB: t}, filepath.Join(t.TempDir(), "case", "want.yaml")
 
 	missing := r.golden(path, "a: 1\n")
-	require.NotEmpty(t, missing, "a golden file that is not there is a failure")
+	require.NotEmpty(t, missing, "a missing golden file should fail the test")
 	assert.Contains(t, missing[0], "-update")
 
 	require.NoError(t, flag.Set("update", "true"))
@@ -141,7 +140,7 @@ func TestGolden(t *testing.T) {
 	assert.Contains(t, different[0], "a: 2")
 }
 
-func TestYAMLHasKindsAndLeavesOutNil(t *testing.T) {
+func TestYAML_SetsKindsAndSkipsNil(t *testing.T) {
 	text := string(testenv.YAML(t, env.Scheme, (*corev1.Service)(nil), nil, testenv.Secret("ns", "s", nil)))
 	assert.Equal(t, 1, strings.Count(text, "---"))
 	assert.Contains(t, text, "kind: Secret")

@@ -33,17 +33,17 @@ func (e *Environment) patchWebhooks(ctx context.Context, manifests string) error
 	if err := yaml.Unmarshal(text, &kustomization); err != nil {
 		return err
 	}
-	for _, one := range kustomization.Patches {
+	for _, entry := range kustomization.Patches {
 		var target client.Object = e.Webhooks.ValidatingWebhooks[0]
-		if one.Target.Kind == "MutatingWebhookConfiguration" {
+		if entry.Target.Kind == "MutatingWebhookConfiguration" {
 			target = e.Webhooks.MutatingWebhooks[0]
 		}
-		patch, err := yaml.YAMLToJSON([]byte(one.Patch))
+		patch, err := yaml.YAMLToJSON([]byte(entry.Patch))
 		if err != nil {
 			return err
 		}
 		if err := e.Client.Patch(ctx, target, client.RawPatch(types.JSONPatchType, patch)); err != nil {
-			return fmt.Errorf("patching the %s: %w", one.Target.Kind, err)
+			return fmt.Errorf("patching the %s: %w", entry.Target.Kind, err)
 		}
 	}
 	return nil
@@ -70,5 +70,5 @@ func (e *Environment) serveWebhooks(ctx context.Context, register func(ctrl.Mana
 		}
 	}()
 	started := mgr.GetWebhookServer().StartedChecker()
-	return until(ctx, "the webhook server to start", func(context.Context) (bool, error) { return started(nil) == nil, nil })
+	return waitFor(ctx, "the webhook server to start", func(context.Context) (bool, error) { return started(nil) == nil, nil })
 }

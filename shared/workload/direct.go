@@ -114,36 +114,36 @@ type ProbeResult struct {
 }
 
 // OK reports whether the response had status 200.
-func (e ProbeResult) OK() bool { return e.StatusCode == http.StatusOK }
+func (r ProbeResult) OK() bool { return r.StatusCode == http.StatusOK }
 
 // Reached reports whether there was a response. Without one, the health of the API server is unknown.
-func (e ProbeResult) Reached() bool { return e.StatusCode != 0 }
+func (r ProbeResult) Reached() bool { return r.StatusCode != 0 }
 
 // Probe sends one GET for a path such as /readyz, authenticated as the kubeconfig's user.
 func (d *Direct) Probe(ctx context.Context, path string) ProbeResult {
-	_, evidence := d.get(ctx, path)
-	return evidence
+	_, result := d.get(ctx, path)
+	return result
 }
 
 // StorageID returns the UID of the kube-system namespace. The namespace is created only once, so its UID identifies the
 // datastore. If the request fails, the UID is empty and the result describes the failure.
 func (d *Direct) StorageID(ctx context.Context) (string, ProbeResult) {
-	body, evidence := d.get(ctx, "/api/v1/namespaces/"+metav1.NamespaceSystem)
-	if !evidence.OK() {
-		return "", evidence
+	body, result := d.get(ctx, "/api/v1/namespaces/"+metav1.NamespaceSystem)
+	if !result.OK() {
+		return "", result
 	}
 	namespace := &metav1.PartialObjectMetadata{}
 	if err := json.Unmarshal(body, namespace); err != nil {
 		return "", ProbeResult{Message: "the API server's response is not a Namespace"}
 	}
-	return limits.Line(string(namespace.UID)), evidence
+	return limits.Line(string(namespace.UID)), result
 }
 
 // LeaseRenewTimes returns the renewTime of each Lease in kube-system by name, in RFC 3339 format.
 func (d *Direct) LeaseRenewTimes(ctx context.Context) (map[string]string, ProbeResult) {
-	body, evidence := d.get(ctx, "/apis/coordination.k8s.io/v1/namespaces/"+metav1.NamespaceSystem+"/leases")
-	if !evidence.OK() {
-		return nil, evidence
+	body, result := d.get(ctx, "/apis/coordination.k8s.io/v1/namespaces/"+metav1.NamespaceSystem+"/leases")
+	if !result.OK() {
+		return nil, result
 	}
 	leases := &coordinationv1.LeaseList{}
 	if err := json.Unmarshal(body, leases); err != nil {
@@ -155,7 +155,7 @@ func (d *Direct) LeaseRenewTimes(ctx context.Context) (map[string]string, ProbeR
 			renewals[leases.Items[i].Name] = renewed.Format(time.RFC3339Nano)
 		}
 	}
-	return renewals, evidence
+	return renewals, result
 }
 
 // get reads a path, which may have a query.

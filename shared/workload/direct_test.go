@@ -24,7 +24,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// apiServer is a TLS server that behaves as kube-apiserver does towards a probe.
+// apiServer is a TLS server that stands in for kube-apiserver.
 type apiServer struct {
 	*httptest.Server
 	ca          pki.CA
@@ -99,7 +99,7 @@ func TestProbe(t *testing.T) {
 		want   workload.ProbeResult
 	}{
 		"Ready": {
-			reason: "200 is the only good answer",
+			reason: "status 200 is a success",
 			server: func(t *testing.T) *apiServer {
 				t.Helper()
 				return serve(t, now, localhost, func(w http.ResponseWriter, r *http.Request) {
@@ -108,20 +108,20 @@ func TestProbe(t *testing.T) {
 					}
 				})
 			},
-			want: workload.ProbeResult{StatusCode: http.StatusOK, Message: "/readyz answers 200 OK"},
+			want: workload.ProbeResult{StatusCode: http.StatusOK, Message: "/readyz returned 200 OK"},
 		},
 		"NotReady": {
-			reason: "an answer is evidence, whatever it says",
+			reason: "any response means that the server was reached",
 			server: func(t *testing.T) *apiServer {
 				t.Helper()
 				return serve(t, now, localhost, func(w http.ResponseWriter, _ *http.Request) {
 					w.WriteHeader(http.StatusInternalServerError)
 				})
 			},
-			want: workload.ProbeResult{StatusCode: 500, Message: "/readyz answers 500 Internal Server Error"},
+			want: workload.ProbeResult{StatusCode: 500, Message: "/readyz returned 500 Internal Server Error"},
 		},
-		"NobodyListens": {
-			reason: "the pod is not there",
+		"ConnectionRefused": {
+			reason: "the server is not running",
 			server: func(t *testing.T) *apiServer {
 				t.Helper()
 				s := serve(t, now, localhost, ok)
@@ -130,8 +130,8 @@ func TestProbe(t *testing.T) {
 			},
 			want: workload.ProbeResult{Message: "the API server cannot be reached: connection refused"},
 		},
-		"Silent": {
-			reason: "bounded by the timeout",
+		"Timeout": {
+			reason: "the server does not respond",
 			server: func(t *testing.T) *apiServer {
 				t.Helper()
 				release := make(chan struct{})
@@ -146,7 +146,7 @@ func TestProbe(t *testing.T) {
 			want: workload.ProbeResult{Message: "the request to the API server timed out"},
 		},
 		"OtherCA": {
-			reason: "somebody else answers at the address",
+			reason: "a different server responds at the address",
 			server: func(t *testing.T) *apiServer {
 				t.Helper()
 				s := serve(t, now, localhost, ok)
@@ -167,7 +167,7 @@ func TestProbe(t *testing.T) {
 				"it is not valid for the address of the control plane endpoint"},
 		},
 		"Expired": {
-			reason: "leaves live a year",
+			reason: "the certificate is two years old",
 			server: func(t *testing.T) *apiServer {
 				t.Helper()
 				s := serve(t, now.Add(-2*pki.LeafValidity), localhost, ok)
@@ -179,7 +179,7 @@ func TestProbe(t *testing.T) {
 			},
 		},
 		"NotTLS": {
-			reason: "something else listens there",
+			reason: "the server uses plain HTTP",
 			server: func(t *testing.T) *apiServer {
 				t.Helper()
 				s := serve(t, now, localhost, ok)
@@ -197,14 +197,14 @@ func TestProbe(t *testing.T) {
 			direct := tc.server(t).direct(t)
 			first, second := direct.Probe(t.Context(), "/readyz"), direct.Probe(t.Context(), "/readyz")
 			assert.Equal(t, tc.want, first, tc.reason)
-			assert.Equal(t, first, second, "the message is the same while the cause is")
+			assert.Equal(t, first, second, "the message should be stable")
 			assert.Equal(t, tc.want.StatusCode == http.StatusOK, first.OK())
 			assert.Equal(t, tc.want.StatusCode != 0, first.Reached())
 		})
 	}
 }
 
-func TestProbeOfAnUnknownHost(t *testing.T) {
+func TestProbe_UnknownHost(t *testing.T) {
 	t.Parallel()
 	s := serve(t, time.Now(), []string{"127.0.0.1"}, ok)
 	s.URL = "https://no-such-host.invalid:6443"
@@ -215,7 +215,7 @@ func TestProbeOfAnUnknownHost(t *testing.T) {
 	)
 }
 
-func TestDirectReusesItsConnectionUntilItIsClosed(t *testing.T) {
+func TestDirect_ReusesConnectionUntilClosed(t *testing.T) {
 	t.Parallel()
 	s := serve(t, time.Now(), []string{"127.0.0.1"}, ok)
 	direct := s.direct(t)
@@ -228,13 +228,13 @@ func TestDirectReusesItsConnectionUntilItIsClosed(t *testing.T) {
 	assert.EqualValues(t, 2, s.connections.Load())
 }
 
-func TestNewDirectRefusesBadKubeconfigs(t *testing.T) {
+func TestNewDirect_RejectsInvalidKubeconfig(t *testing.T) {
 	t.Parallel()
 	_, err := workload.NewDirect([]byte("x: ["), workload.DirectOptions{})
 	require.ErrorContains(t, err, "reading kubeconfig")
 	s := serve(t, time.Now(), []string{"127.0.0.1"}, ok)
-	spoiled := strings.Replace(string(s.kubeconfig(t)), "client-key-data: ", "client-key-data: AAAA", 1)
-	_, err = workload.NewDirect([]byte(spoiled), workload.DirectOptions{})
+	corrupted := strings.Replace(string(s.kubeconfig(t)), "client-key-data: ", "client-key-data: AAAA", 1)
+	_, err = workload.NewDirect([]byte(corrupted), workload.DirectOptions{})
 	assert.ErrorContains(t, err, "reading certificates of kubeconfig")
 }
 
@@ -252,7 +252,7 @@ func TestPool(t *testing.T) {
 	assert.Same(t, first, again)
 	other, err := pool.Get(lion, config)
 	require.NoError(t, err)
-	assert.NotSame(t, first, other, "every cluster has a transport of its own")
+	assert.NotSame(t, first, other, "each cluster should have its own transport")
 	renewed, err := pool.Get(tiger, s.kubeconfig(t))
 	require.NoError(t, err)
 	assert.NotSame(t, first, renewed, "a renewed kubeconfig is used")
@@ -267,12 +267,11 @@ func TestPool(t *testing.T) {
 	require.Error(t, err)
 }
 
-// TestPoolProbe: the server behind a connection may be one of several, and the only one that is not ready.
-func TestPoolProbe(t *testing.T) {
+func TestPoolProbe_UsesNewConnections(t *testing.T) {
 	t.Parallel()
-	var sick atomic.Bool
+	var unready atomic.Bool
 	s := serve(t, time.Now(), []string{"127.0.0.1"}, func(w http.ResponseWriter, _ *http.Request) {
-		if sick.Load() {
+		if unready.Load() {
 			w.WriteHeader(http.StatusInternalServerError)
 		}
 	})
@@ -281,16 +280,16 @@ func TestPoolProbe(t *testing.T) {
 
 	assert.True(t, probe())
 	assert.True(t, probe())
-	assert.EqualValues(t, 2, s.connections.Load(), "an old connection does not show that the address works")
-	sick.Store(true)
+	assert.EqualValues(t, 2, s.connections.Load(), "each probe should open a connection")
+	unready.Store(true)
 	assert.False(t, probe())
-	sick.Store(false)
+	unready.Store(false)
 	next, err := pool.Get(tiger, config)
 	require.NoError(t, err)
 	assert.True(t, next.Probe(t.Context(), "/readyz").OK())
-	assert.EqualValues(t, 4, s.connections.Load(), "nothing else goes to the one that is not ready")
+	assert.EqualValues(t, 4, s.connections.Load(), "the connection to an unready server should not be reused")
 
-	evidence := pool.Probe(t.Context(), tiger, []byte("x: ["), "/readyz")
-	assert.Contains(t, evidence.Message, "kubeconfig")
-	assert.False(t, evidence.Reached())
+	result := pool.Probe(t.Context(), tiger, []byte("x: ["), "/readyz")
+	assert.Contains(t, result.Message, "kubeconfig")
+	assert.False(t, result.Reached())
 }

@@ -56,11 +56,11 @@ func (p *Pool) Probe(ctx context.Context, cluster client.ObjectKey, kubeconfig [
 		return ProbeResult{Message: err.Error()}
 	}
 	direct.Close()
-	evidence := direct.Probe(ctx, path)
-	if !evidence.OK() {
+	result := direct.Probe(ctx, path)
+	if !result.OK() {
 		p.Forget(cluster)
 	}
-	return evidence
+	return result
 }
 
 // Forget closes and removes the connection for a cluster.

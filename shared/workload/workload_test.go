@@ -35,15 +35,15 @@ func TestMain(m *testing.M) {
 	os.Exit(testenv.Main(m, testenv.Options{}, func(e *testenv.Environment) { env = e }))
 }
 
-// watchNothing is a controller that a watch is added to.
-type watchNothing struct{ sources int }
+// fakeController counts the watches that are added to it.
+type fakeController struct{ sources int }
 
-func (w *watchNothing) Watch(source.Source) error {
+func (w *fakeController) Watch(source.Source) error {
 	w.sources++
 	return nil
 }
 
-func nodeWatcher(w *watchNothing) clustercache.Watcher {
+func nodeWatcher(w *fakeController) clustercache.Watcher {
 	return clustercache.NewWatcher(clustercache.WatcherOptions{
 		Name: "nodes", Watcher: w, Kind: &corev1.Node{}, EventHandler: &handler.EnqueueRequestForObject{},
 	})
@@ -53,8 +53,8 @@ func TestDirectClient(t *testing.T) {
 	t.Parallel()
 	direct, err := workload.NewDirect(env.Kubeconfig(), workload.DirectOptions{Scheme: env.Scheme})
 	require.NoError(t, err)
-	evidence := direct.Probe(t.Context(), "/readyz")
-	assert.True(t, evidence.OK(), evidence.Message)
+	result := direct.Probe(t.Context(), "/readyz")
+	assert.True(t, result.OK(), result.Message)
 	c, err := direct.Client()
 	require.NoError(t, err)
 	config := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: env.Namespace(t), Name: "c"}}
@@ -76,7 +76,7 @@ func TestCache_ConnectsLimitsAndDisconnects(t *testing.T) {
 	key := client.ObjectKey{Namespace: ns, Name: testenv.ClusterName}
 	_, clientErr := clusters.Client(ctx, key)
 	_, liveErr := clusters.Live(ctx, key)
-	for _, err := range []error{clientErr, liveErr, clusters.Watch(ctx, key, nodeWatcher(&watchNothing{}))} {
+	for _, err := range []error{clientErr, liveErr, clusters.Watch(ctx, key, nodeWatcher(&fakeController{}))} {
 		var wait *conditions.WaitError
 		require.ErrorAs(t, err, &wait)
 		assert.Equal(t, workload.NotConnected, wait.Reason)
@@ -86,11 +86,11 @@ func TestCache_ConnectsLimitsAndDisconnects(t *testing.T) {
 	require.NoError(t, clusters.Source(func(context.Context, client.Object) []ctrl.Request {
 		return []ctrl.Request{{NamespacedName: key}}
 	}).Start(ctx, queue))
-	ended := make(chan error, 1)
-	go func() { ended <- mgr.Start(ctrl.LoggerInto(ctx, mgr.GetLogger())) }()
+	done := make(chan error, 1)
+	go func() { done <- mgr.Start(ctrl.LoggerInto(ctx, mgr.GetLogger())) }()
 	t.Cleanup(func() {
 		cancel()
-		assert.NoError(t, <-ended)
+		assert.NoError(t, <-done)
 	})
 	env.Create(
 		t,
@@ -107,15 +107,15 @@ func TestCache_ConnectsLimitsAndDisconnects(t *testing.T) {
 		connected, err = clusters.Client(t.Context(), key)
 		return err == nil && queue.Len() == 1
 	}, 60*time.Second, 100*time.Millisecond)
-	require.NoError(t, connected.List(t.Context(), &clusterv1.ClusterList{}), "it knows the manager's kinds")
+	require.NoError(t, connected.List(t.Context(), &clusterv1.ClusterList{}), "the client should use the manager's scheme")
 	live, err := clusters.Live(t.Context(), key)
 	require.NoError(t, err)
 	require.NoError(t, live.List(t.Context(), &corev1.NodeList{}))
-	w := &watchNothing{}
+	w := &fakeController{}
 	for range 2 {
 		require.NoError(t, clusters.Watch(t.Context(), key, nodeWatcher(w)))
 	}
-	assert.Equal(t, 1, w.sources, "a watch that exists costs nothing")
+	assert.Equal(t, 1, w.sources, "an existing watch should not be added again")
 
 	isConnected := func() bool {
 		_, err := clusters.Client(ctx, key)

@@ -18,9 +18,9 @@ import (
 )
 
 // Read returns the CRDs in a directory, keyed by plural name.
-func Read(t testing.TB, folder string) map[string]*apiextensionsv1.CustomResourceDefinition {
+func Read(t testing.TB, dir string) map[string]*apiextensionsv1.CustomResourceDefinition {
 	t.Helper()
-	files, err := filepath.Glob(filepath.Join(folder, "*.yaml"))
+	files, err := filepath.Glob(filepath.Join(dir, "*.yaml"))
 	require.NoError(t, err)
 	require.NotEmpty(t, files)
 	definitions := map[string]*apiextensionsv1.CustomResourceDefinition{}

@@ -19,22 +19,22 @@ import (
 )
 
 // finalObjects returns the environment's objects as sorted YAML, without the fields that differ between runs.
-func (s Scenario) final(ctx context.Context, world Environment) (string, error) {
-	management, err := s.dump(ctx, world.Management, s.Kinds, client.InNamespace(world.Namespace))
+func (s Scenario) finalObjects(ctx context.Context, env Environment) (string, error) {
+	management, err := s.dump(ctx, env.Management, s.Kinds, client.InNamespace(env.Namespace))
 	if err != nil {
 		return "", err
 	}
 	documents := management
-	if world.Workload != nil {
-		workload, err := s.dump(ctx, world.Workload, s.WorkloadKinds)
+	if env.Workload != nil {
+		workload, err := s.dump(ctx, env.Workload, s.WorkloadKinds)
 		if err != nil {
 			return "", err
 		}
 		documents = append(documents, workload...)
 	}
 	text := strings.Join(documents, "---\n")
-	if world.Namespace != "" {
-		text = strings.ReplaceAll(text, world.Namespace, "<namespace>")
+	if env.Namespace != "" {
+		text = strings.ReplaceAll(text, env.Namespace, "<namespace>")
 	}
 	return text, nil
 }

@@ -67,7 +67,7 @@ type Scenario struct {
 	Start func(t testing.TB, clients Clients) Reconcile
 	// Advance, if set, simulates kubelets, the infrastructure provider and the clock between reconciles. It must
 	// eventually stop changing objects.
-	Advance func(ctx context.Context, world Environment) error
+	Advance func(ctx context.Context, env Environment) error
 	// Kinds are empty lists of the kinds whose final objects are compared.
 	Kinds []client.ObjectList
 	// WorkloadKinds is like Kinds, for the workload cluster.
@@ -101,21 +101,21 @@ const (
 // fixed sample of the faults unless [exhaustive.Enabled] is true.
 func Run(t *testing.T, scenario Scenario) {
 	t.Helper()
-	calm := scenario.run(t, plan{})
-	if calm.problem != "" {
-		t.Fatalf("baseline: %s", calm.problem)
+	baseline := scenario.run(t, plan{})
+	if baseline.problem != "" {
+		t.Fatalf("baseline: %s", baseline.problem)
 	}
 	t.Logf("%d writes, %d reads (%d of them can be stale), %d reconciles",
-		len(calm.writes), calm.reads, len(calm.stale), calm.passes)
-	plans := slices.DeleteFunc(calm.plans(), func(p plan) bool {
-		return scenario.Only != nil && !scenario.Only.MatchString(p.name(calm))
+		len(baseline.writes), baseline.reads, len(baseline.stale), baseline.reconciles)
+	plans := slices.DeleteFunc(baseline.plans(), func(p plan) bool {
+		return scenario.Only != nil && !scenario.Only.MatchString(p.name(baseline))
 	})
 	if !exhaustive.Enabled() {
 		plans = sample(plans)
 	}
 	for _, p := range plans {
-		t.Run(p.name(calm), func(t *testing.T) {
-			if problem := scenario.compare(t, p, calm); problem != "" {
+		t.Run(p.name(baseline), func(t *testing.T) {
+			if problem := scenario.compare(t, p, baseline); problem != "" {
 				t.Error(problem)
 			}
 		})
@@ -130,12 +130,12 @@ type plan struct {
 
 // outcome is the result of a run.
 type outcome struct {
-	objects string
-	writes  []string
-	stale   map[int]string
-	reads   int
-	passes  int
-	problem string
+	objects    string
+	writes     []string
+	stale      map[int]string
+	reads      int
+	reconciles int
+	problem    string
 }
 
 // plans returns every fault that can affect the calls of this run.
@@ -171,69 +171,69 @@ func sample(plans []plan) []plan {
 	return selected
 }
 
-func (p plan) name(calm outcome) string {
+func (p plan) name(baseline outcome) string {
 	if p.mode == StaleRead {
-		return fmt.Sprintf("%s/%02d %s", p.mode, p.call, calm.stale[p.call])
+		return fmt.Sprintf("%s/%02d %s", p.mode, p.call, baseline.stale[p.call])
 	}
-	return fmt.Sprintf("%s/%02d %s", p.mode, p.call, calm.writes[p.call-1])
+	return fmt.Sprintf("%s/%02d %s", p.mode, p.call, baseline.writes[p.call-1])
 }
 
 // compare runs the scenario with a fault and returns the difference from the baseline, or "" if there is none.
-func (s Scenario) compare(t testing.TB, p plan, calm outcome) string {
+func (s Scenario) compare(t testing.TB, p plan, baseline outcome) string {
 	t.Helper()
 	got := s.run(t, p)
 	if got.problem != "" {
 		return got.problem
 	}
-	if diff := cmp.Diff(calm.objects, got.objects); diff != "" {
+	if diff := cmp.Diff(baseline.objects, got.objects); diff != "" {
 		return "the final objects differ (-baseline +with the fault):\n" + diff
 	}
 	return ""
 }
 
 const (
-	defaultMaxPasses = 60
+	defaultMaxReconciles = 60
 	// A run has converged after idleReconciles reconciles without a change. One is not enough, because it may have read
 	// stale data.
-	quietPasses = 2
+	idleReconciles = 2
 )
 
 // run runs the scenario until it converges.
 func (s Scenario) run(t testing.TB, p plan) outcome {
 	t.Helper()
 	ctx := t.Context()
-	world := s.NewEnvironment(t)
+	env := s.NewEnvironment(t)
 	inject := newInjector(p)
-	outside := world
-	outside.Management = inject.recorded(management, world.Management)
-	outside.Workload = inject.recorded(workload, world.Workload)
-	passes, err := s.settle(ctx, inject, outside, func() Reconcile { return s.Start(t, inject.clients(world)) })
-	result := outcome{writes: inject.writes, reads: inject.reads, stale: inject.stale, passes: passes}
+	outside := env
+	outside.Management = inject.recorded(management, env.Management)
+	outside.Workload = inject.recorded(workload, env.Workload)
+	reconciles, err := s.converge(ctx, inject, outside, func() Reconcile { return s.Start(t, inject.clients(env)) })
+	result := outcome{writes: inject.writes, reads: inject.reads, stale: inject.stale, reconciles: reconciles}
 	if err != nil {
 		result.problem = err.Error()
 		return result
 	}
-	result.objects, err = s.final(ctx, world)
+	result.objects, err = s.finalObjects(ctx, env)
 	if err != nil {
 		result.problem = err.Error()
 	}
 	return result
 }
 
-func (s Scenario) settle(ctx context.Context, inject *injector, outside Environment, start func() Reconcile) (int, error) {
-	maxPasses := s.MaxReconciles
-	if maxPasses == 0 {
-		maxPasses = defaultMaxPasses
+func (s Scenario) converge(ctx context.Context, inject *injector, outside Environment, start func() Reconcile) (int, error) {
+	maxReconciles := s.MaxReconciles
+	if maxReconciles == 0 {
+		maxReconciles = defaultMaxReconciles
 	}
 	var last error
-	pass, quiet := start(), 0
-	for n := 1; n <= maxPasses; n++ {
+	reconcile, idle := start(), 0
+	for n := 1; n <= maxReconciles; n++ {
 		before := inject.changes
-		last = pass(ctx)
-		if inject.dead {
-			inject.revive()
-			pass = start()
-			quiet = 0
+		last = reconcile(ctx)
+		if inject.killed {
+			inject.restart()
+			reconcile = start()
+			idle = 0
 			continue
 		}
 		if s.Advance != nil {
@@ -241,22 +241,22 @@ func (s Scenario) settle(ctx context.Context, inject *injector, outside Environm
 				return n, fmt.Errorf("running Advance: %w", err)
 			}
 		}
-		quiet++
+		idle++
 		if last != nil || inject.changes != before {
-			quiet = 0
+			idle = 0
 		}
-		if quiet == quietPasses {
+		if idle == idleReconciles {
 			return n, nil
 		}
 	}
-	return maxPasses, fmt.Errorf("did not converge after %d reconciles; last result: %w", maxPasses, lastOr(last))
+	return maxReconciles, fmt.Errorf("did not converge after %d reconciles; last result: %w", maxReconciles, nonConvergenceCause(last))
 }
 
-var errNone = errors.New("no error, but every reconcile writes")
+var errAlwaysWrites = errors.New("no error, but every reconcile writes")
 
-func lastOr(err error) error {
+func nonConvergenceCause(err error) error {
 	if err == nil {
-		return errNone
+		return errAlwaysWrites
 	}
 	return err
 }

@@ -27,18 +27,17 @@ const ns = "default"
 
 func key(name string) client.ObjectKey { return client.ObjectKey{Namespace: ns, Name: name} }
 
-func newWorld(testing.TB) Environment {
+func newEnvironment(testing.TB) Environment {
 	scheme := testenv.MustScheme()
 	management := fake.NewClientBuilder().WithScheme(scheme).WithStatusSubresource(&clusterv1.Cluster{}).
 		WithObjects(testenv.Cluster(ns)).Build()
 	return Environment{Management: management, Namespace: ns, Workload: fake.NewClientBuilder().WithScheme(scheme).Build()}
 }
 
-// scenario is a small controller of the shape ours have: an intent recorded first, a token made in the workload cluster,
-// a child applied, the status reported.
+// scenario returns a Scenario that runs the given reconcile function.
 func scenario(reconcile func(context.Context, Clients) error) Scenario {
 	return Scenario{
-		NewEnvironment: newWorld,
+		NewEnvironment: newEnvironment,
 		Start: func(_ testing.TB, clients Clients) Reconcile {
 			return func(ctx context.Context) error { return reconcile(ctx, clients) }
 		},
@@ -47,8 +46,9 @@ func scenario(reconcile func(context.Context, Clients) error) Scenario {
 	}
 }
 
-// careful is a reconciler that survives every fault.
-func careful(ctx context.Context, clients Clients) error {
+// correctReconcile tolerates every fault. Like the providers, it records its intent first, and then writes a token, a
+// child object and the status.
+func correctReconcile(ctx context.Context, clients Clients) error {
 	cluster := &clusterv1.Cluster{}
 	if err := clients.Management.Get(ctx, key(testenv.ClusterName), cluster); err != nil {
 		return err
@@ -75,27 +75,26 @@ func careful(ctx context.Context, clients Clients) error {
 	return writer.PatchStatus(ctx, before, cluster)
 }
 
-func TestCarefulControllerSurvivesEveryFault(t *testing.T) {
+func TestRun_AcceptsCorrectController(t *testing.T) {
 	t.Parallel()
-	Run(t, scenario(careful))
+	Run(t, scenario(correctReconcile))
 }
 
-// findings runs every fault and returns the names of those that the scenario does not survive.
-func findings(t *testing.T, s Scenario) []string {
+// failingFaults injects every fault and returns the names of those that change the result.
+func failingFaults(t *testing.T, s Scenario) []string {
 	t.Helper()
-	calm := s.run(t, plan{})
-	require.Empty(t, calm.problem)
+	baseline := s.run(t, plan{})
+	require.Empty(t, baseline.problem)
 	var found []string
-	for _, p := range calm.plans() {
-		if s.compare(t, p, calm) != "" {
-			found = append(found, p.name(calm))
+	for _, p := range baseline.plans() {
+		if s.compare(t, p, baseline) != "" {
+			found = append(found, p.name(baseline))
 		}
 	}
 	return found
 }
 
-// TestCarelessControllersAreFound has one classic mistake per case: a harness that does not find them is worth nothing.
-func TestCarelessControllersAreFound(t *testing.T) {
+func TestRun_DetectsCommonControllerBugs(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		reason    string
@@ -103,7 +102,7 @@ func TestCarelessControllersAreFound(t *testing.T) {
 		want      string
 	}{
 		"TokenBeforeRecord": {
-			reason: "the second manager does not know of the first token and makes another",
+			reason: "a restarted manager creates a second token",
 			reconcile: func(ctx context.Context, clients Clients) error {
 				record := &corev1.Secret{}
 				err := clients.Management.Get(ctx, key("record"), record)
@@ -119,7 +118,7 @@ func TestCarelessControllersAreFound(t *testing.T) {
 			want: "KillAfter/01 create Secret token-* in workload",
 		},
 		"MarkerBeforeWork": {
-			reason: "the marker says done although the work is not",
+			reason: "the marker is written before the work is done",
 			reconcile: func(ctx context.Context, clients Clients) error {
 				marker := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "marker"}}
 				err := clients.Management.Create(ctx, marker)
@@ -134,7 +133,7 @@ func TestCarelessControllersAreFound(t *testing.T) {
 			want: "FailWrite/02 create Secret work",
 		},
 		"TrustsTheCache": {
-			reason: "a stale cache hides the object, and a second one is made",
+			reason: "a stale cache hides the object, so a second one is created",
 			reconcile: func(ctx context.Context, clients Clients) error {
 				list := &corev1.SecretList{}
 				if err := clients.Management.List(ctx, list, client.InNamespace(ns)); err != nil {
@@ -149,7 +148,7 @@ func TestCarelessControllersAreFound(t *testing.T) {
 			want: "StaleRead/02 list *v1.SecretList",
 		},
 		"SwallowsErrors": {
-			reason: "a failed write that nobody repeats",
+			reason: "a failed write is not retried",
 			reconcile: func() func(ctx context.Context, clients Clients) error {
 				return func(ctx context.Context, clients Clients) error {
 					cluster := &clusterv1.Cluster{}
@@ -169,8 +168,8 @@ func TestCarelessControllersAreFound(t *testing.T) {
 			}(),
 			want: "FailWrite/02 create Secret work",
 		},
-		"NeverSettlesAfterAFault": {
-			reason: "an object that is in the way for ever",
+		"NeverConvergesAfterFault": {
+			reason: "an existing object blocks every retry",
 			reconcile: func(ctx context.Context, clients Clients) error {
 				done := &corev1.ConfigMap{}
 				if err := clients.Management.Get(ctx, key("done"), done); err == nil {
@@ -188,41 +187,41 @@ func TestCarelessControllersAreFound(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			assert.Contains(t, findings(t, scenario(tc.reconcile)), tc.want, tc.reason)
+			assert.Contains(t, failingFaults(t, scenario(tc.reconcile)), tc.want, tc.reason)
 		})
 	}
 }
 
-func TestUndisturbedRunMustSettle(t *testing.T) {
+func TestRun_RequiresBaselineToConverge(t *testing.T) {
 	t.Parallel()
 	s := scenario(func(context.Context, Clients) error { return errors.New("never") })
 	s.MaxReconciles = 3
-	assert.Equal(t, "not settled after 3 passes; the last pass answered: never", s.run(t, plan{}).problem)
+	assert.Equal(t, "did not converge after 3 reconciles; last result: never", s.run(t, plan{}).problem)
 }
 
-func TestAdvanceMovesTheWorld(t *testing.T) {
+func TestRun_CallsAdvance(t *testing.T) {
 	t.Parallel()
-	s := scenario(careful)
+	s := scenario(correctReconcile)
 	moved := 0
-	s.Advance = func(ctx context.Context, world Environment) error {
+	s.Advance = func(ctx context.Context, env Environment) error {
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: ns, Name: "outside"}}
-		err := world.Management.Create(ctx, secret)
+		err := env.Management.Create(ctx, secret)
 		if err == nil {
 			moved++
 		}
 		return client.IgnoreAlreadyExists(err)
 	}
-	calm := s.run(t, plan{})
-	require.Empty(t, calm.problem)
+	baseline := s.run(t, plan{})
+	require.Empty(t, baseline.problem)
 	assert.Equal(t, 1, moved)
-	assert.Contains(t, calm.objects, "name: outside")
-	assert.NotContains(t, strings.Join(calm.writes, "\n"), "outside", "the outside world's writes are not disturbed")
+	assert.Contains(t, baseline.objects, "name: outside")
+	assert.NotContains(t, strings.Join(baseline.writes, "\n"), "outside", "writes by Advance should not be subject to faults")
 
-	s.Advance = func(context.Context, Environment) error { return errors.New("broken world") }
-	assert.Contains(t, s.run(t, plan{}).problem, "broken world")
+	s.Advance = func(context.Context, Environment) error { return errors.New("advance failed") }
+	assert.Contains(t, s.run(t, plan{}).problem, "advance failed")
 }
 
-func TestNormalise(t *testing.T) {
+func TestRun_NormalizesObjects(t *testing.T) {
 	t.Parallel()
 	n := 0
 	s := scenario(func(ctx context.Context, clients Clients) error {
@@ -232,25 +231,25 @@ func TestNormalise(t *testing.T) {
 		})
 		return client.IgnoreAlreadyExists(err)
 	})
-	assert.NotEmpty(t, findings(t, s), "random data differs from run to run")
+	assert.NotEmpty(t, failingFaults(t, s), "random data differs from run to run")
 	s.Normalize = func(object *unstructured.Unstructured) { delete(object.Object, "data") }
-	assert.Empty(t, findings(t, s))
+	assert.Empty(t, failingFaults(t, s))
 }
 
-func TestKilledManagerDoesNothingMore(t *testing.T) {
+func TestInjector_FailsAllCallsAfterKill(t *testing.T) {
 	t.Parallel()
 	for _, mode := range []Mode{KillBefore, KillAfter} {
 		t.Run(string(mode), func(t *testing.T) {
 			t.Parallel()
-			killedDoesNothingMore(t, mode)
+			assertCallsFailAfterKill(t, mode)
 		})
 	}
 }
 
-func killedDoesNothingMore(t *testing.T, mode Mode) {
+func assertCallsFailAfterKill(t *testing.T, mode Mode) {
 	t.Helper()
 	inject := newInjector(plan{mode: mode, call: 1})
-	clients := inject.clients(newWorld(t))
+	clients := inject.clients(newEnvironment(t))
 	create := func() error { return clients.Management.Create(t.Context(), testenv.Secret(ns, "s", nil)) }
 	get := func(r client.Reader) error { return r.Get(t.Context(), key("s"), &corev1.Secret{}) }
 
@@ -261,7 +260,7 @@ func killedDoesNothingMore(t *testing.T, mode Mode) {
 	require.ErrorIs(t, clients.Management.List(t.Context(), &corev1.SecretList{}), errKilled)
 	require.ErrorIs(t, clients.WorkloadLive.List(t.Context(), &corev1.SecretList{}), errKilled)
 
-	inject.revive()
+	inject.restart()
 	if err := get(clients.ManagementLive); mode == KillAfter {
 		require.NoError(t, err, "the write was done")
 		return

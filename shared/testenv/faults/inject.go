@@ -18,41 +18,41 @@ var errKilled = errors.New("the manager is killed")
 
 // injector counts a manager's API calls and injects a fault into one of them. It is not safe for concurrent use.
 type injector struct {
-	plan    plan
-	dead    bool
-	writes  []string
-	reads   int
-	changes int
-	stale   map[int]string
-	past    past
+	plan     plan
+	killed   bool
+	writes   []string
+	reads    int
+	changes  int
+	stale    map[int]string
+	previous previousVersions
 }
 
 func newInjector(p plan) *injector {
-	return &injector{plan: p, stale: map[int]string{}, past: past{}}
+	return &injector{plan: p, stale: map[int]string{}, previous: previousVersions{}}
 }
 
 // restart lets the next manager run without faults.
-func (i *injector) revive() {
-	i.dead = false
+func (i *injector) restart() {
+	i.killed = false
 	i.plan = plan{}
 }
 
-func (i *injector) clients(world Environment) Clients {
+func (i *injector) clients(env Environment) Clients {
 	return Clients{
-		Namespace:      world.Namespace,
-		Management:     i.disturbed(management, world.Management),
-		ManagementLive: i.live(world.Management),
-		Workload:       i.disturbed(workload, world.Workload),
-		WorkloadLive:   i.live(world.Workload),
+		Namespace:      env.Namespace,
+		Management:     i.faulty(management, env.Management),
+		ManagementLive: i.live(env.Management),
+		Workload:       i.faulty(workload, env.Workload),
+		WorkloadLive:   i.live(env.Workload),
 	}
 }
 
 // faulty returns the client into which faults are injected.
-func (i *injector) disturbed(s server, c client.WithWatch) client.WithWatch {
+func (i *injector) faulty(s server, c client.WithWatch) client.WithWatch {
 	if c == nil {
 		return nil
 	}
-	funcs := s.writing(i.write)
+	funcs := s.interceptWrites(i.write)
 	funcs.Get = func(
 		ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, opts ...client.GetOption,
 	) error {
@@ -61,7 +61,7 @@ func (i *injector) disturbed(s server, c client.WithWatch) client.WithWatch {
 		return i.get(id, object, func() error { return c.Get(ctx, key, object, opts...) })
 	}
 	funcs.List = func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
-		rewind := func() ([]runtime.Object, error) { return i.past.rewind(s, c, list, opts) }
+		rewind := func() ([]runtime.Object, error) { return i.previous.rewind(s, c, list, opts) }
 		return i.list(list, func() error { return c.List(ctx, list, opts...) }, rewind)
 	}
 	return interceptor.NewClient(c, funcs)
@@ -72,7 +72,7 @@ func (i *injector) recorded(s server, c client.WithWatch) client.WithWatch {
 	if c == nil {
 		return nil
 	}
-	return interceptor.NewClient(c, s.writing(i.record))
+	return interceptor.NewClient(c, s.interceptWrites(i.record))
 }
 
 // live returns a reader that is never stale, but fails after the manager is killed.
@@ -84,13 +84,13 @@ func (i *injector) live(c client.WithWatch) client.Reader {
 		Get: func(
 			ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, opts ...client.GetOption,
 		) error {
-			if i.dead {
+			if i.killed {
 				return errKilled
 			}
 			return c.Get(ctx, key, object, opts...)
 		},
 		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, opts ...client.ListOption) error {
-			if i.dead {
+			if i.killed {
 				return errKilled
 			}
 			return c.List(ctx, list, opts...)
@@ -110,7 +110,7 @@ type call struct {
 
 // write performs a manager's write and injects the fault if it is planned for this call.
 func (i *injector) write(ctx context.Context, c call) error {
-	if i.dead {
+	if i.killed {
 		return errKilled
 	}
 	i.writes = append(i.writes, fmt.Sprintf("%s %s", c.verb, c.object))
@@ -122,11 +122,11 @@ func (i *injector) write(ctx context.Context, c call) error {
 	case FailWrite:
 		return apierrors.NewServiceUnavailable("injected fault: the write failed")
 	case KillBefore:
-		i.dead = true
+		i.killed = true
 		return errKilled
 	case KillAfter:
 		err := i.record(ctx, c)
-		i.dead = true
+		i.killed = true
 		return errors.Join(errKilled, err)
 	case LoseResponse:
 		if err := i.record(ctx, c); err != nil {
@@ -157,17 +157,17 @@ func (i *injector) record(ctx context.Context, c call) error {
 	}
 	if before.GetResourceVersion() != after.GetResourceVersion() {
 		i.changes++
-		i.past[written] = before
+		i.previous[written] = before
 	}
 	return nil
 }
 
 func (i *injector) get(id identity, object client.Object, do func() error) error {
-	if i.dead {
+	if i.killed {
 		return errKilled
 	}
 	i.reads++
-	old, known := i.past[id]
+	old, known := i.previous[id]
 	if known {
 		i.stale[i.reads] = "get " + id.String()
 	}
@@ -181,7 +181,7 @@ func (i *injector) get(id identity, object client.Object, do func() error) error
 }
 
 func (i *injector) list(list client.ObjectList, do func() error, rewind func() ([]runtime.Object, error)) error {
-	if i.dead {
+	if i.killed {
 		return errKilled
 	}
 	i.reads++
@@ -202,7 +202,7 @@ func (i *injector) list(list client.ObjectList, do func() error, rewind func() (
 func (i *injector) isStale() bool { return i.plan.mode == StaleRead && i.plan.call == i.reads }
 
 // interceptWrites returns interceptors that pass each write to the given function.
-func (s server) writing(write func(context.Context, call) error) interceptor.Funcs {
+func (s server) interceptWrites(write func(context.Context, call) error) interceptor.Funcs {
 	return interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {
 			create := func() error { return c.Create(ctx, o, opts...) }

@@ -72,7 +72,7 @@ func (s server) identifyApplied(applied runtime.ApplyConfiguration) identity {
 }
 
 // previousVersions contains each object's state before its last write. The state is empty if that write created it.
-type past map[identity]unstructured.Unstructured
+type previousVersions map[identity]unstructured.Unstructured
 
 // read returns the live object, or an empty object if it does not exist.
 func read(ctx context.Context, c client.Reader, id identity) (unstructured.Unstructured, error) {
@@ -89,7 +89,7 @@ func read(ctx context.Context, c client.Reader, id identity) (unstructured.Unstr
 }
 
 // rewind returns the list's items in their previous versions, or nil if no object of that kind has been written.
-func (p past) rewind(
+func (p previousVersions) rewind(
 	s server, c client.Client, list client.ObjectList, opts []client.ListOption,
 ) ([]runtime.Object, error) {
 	gvk, err := apiutil.GVKForObject(list, c.Scheme())
@@ -132,7 +132,7 @@ func (p past) rewind(
 	return items, nil
 }
 
-func (p past) sorted(s server, gvk schema.GroupVersionKind) []identity {
+func (p previousVersions) sorted(s server, gvk schema.GroupVersionKind) []identity {
 	var ids []identity
 	for id := range p {
 		if id.server == s && id.gvk == gvk {

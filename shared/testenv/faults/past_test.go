@@ -20,7 +20,7 @@ import (
 // stale returns a manager's client whose first read is stale.
 func stale(t *testing.T) client.WithWatch {
 	t.Helper()
-	return newInjector(plan{mode: StaleRead, call: 1}).clients(newWorld(t)).Management
+	return newInjector(plan{mode: StaleRead, call: 1}).clients(newEnvironment(t)).Management
 }
 
 func secret(name, value string) *corev1.Secret {
@@ -35,7 +35,7 @@ func TestStaleGet(t *testing.T) {
 	s := secret("s", "1")
 	require.NoError(t, c.Create(t.Context(), s))
 	err := c.Get(t.Context(), key("s"), got)
-	require.True(t, apierrors.IsNotFound(err), "just created: not there yet")
+	require.True(t, apierrors.IsNotFound(err), "a stale read should not find a new object")
 	require.NoError(t, c.Get(t.Context(), key("s"), got), "only one read is stale")
 
 	c = stale(t)
@@ -46,7 +46,7 @@ func TestStaleGet(t *testing.T) {
 	require.NoError(t, c.Update(t.Context(), s))
 	require.NoError(t, c.Get(t.Context(), key("s"), got))
 	assert.Equal(t, "1", string(got.Data["v"]))
-	assert.Equal(t, first, got.ResourceVersion, "a write based on it must conflict")
+	assert.Equal(t, first, got.ResourceVersion, "the stale object should have the old resourceVersion")
 
 	c = stale(t)
 	s = secret("s", "1")
@@ -54,7 +54,7 @@ func TestStaleGet(t *testing.T) {
 	require.NoError(t, c.Delete(t.Context(), s))
 	u := &unstructured.Unstructured{}
 	u.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("Secret"))
-	require.NoError(t, c.Get(t.Context(), key("s"), u), "just deleted: still there")
+	require.NoError(t, c.Get(t.Context(), key("s"), u), "a stale read should find a deleted object")
 	assert.Equal(t, "s", u.GetName())
 }
 
@@ -90,12 +90,12 @@ func TestStaleList(t *testing.T) {
 	byField := &corev1.SecretList{}
 	err := prepare().List(t.Context(), byField,
 		client.MatchingFieldsSelector{Selector: fields.OneTermEqualSelector("metadata.name", "changed")})
-	require.Error(t, err, "the fake client has no such index; what matters is that rewinding does not hide its answer")
+	require.Error(t, err, "the fake client's error for the missing index should be returned")
 }
 
-func TestCanonicalFormKeepsWhatMatters(t *testing.T) {
+func TestFinalObjects_RemovesOnlyVolatileFields(t *testing.T) {
 	t.Parallel()
-	world := newWorld(t)
+	env := newEnvironment(t)
 	service := &corev1.Service{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: ns, Name: "svc", Annotations: map[string]string{"applied.k0smotron.io/x": "hash", "keep": "me"},
@@ -104,8 +104,8 @@ func TestCanonicalFormKeepsWhatMatters(t *testing.T) {
 			ClusterIP: "10.0.0.1", Ports: []corev1.ServicePort{{Name: "api", Port: 6443, NodePort: 31234}},
 		},
 	}
-	require.NoError(t, world.Management.Create(t.Context(), service))
-	text, err := Scenario{Kinds: []client.ObjectList{&corev1.ServiceList{}}}.final(t.Context(), world)
+	require.NoError(t, env.Management.Create(t.Context(), service))
+	text, err := Scenario{Kinds: []client.ObjectList{&corev1.ServiceList{}}}.finalObjects(t.Context(), env)
 	require.NoError(t, err)
 
 	for _, gone := range []string{"uid", "resourceVersion", "10.0.0.1", "31234", "hash", "default"} {
@@ -116,7 +116,7 @@ func TestCanonicalFormKeepsWhatMatters(t *testing.T) {
 	}
 }
 
-func TestScrubTellsWhetherAGenerationIsObserved(t *testing.T) {
+func TestScrub_ReducesObservedGenerationToBool(t *testing.T) {
 	t.Parallel()
 	object := map[string]any{
 		"metadata": map[string]any{"generation": int64(4), "deletionTimestamp": "2030-01-01T00:00:00Z"},

@@ -14,9 +14,9 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-func TestWhatIsRememberedIsWhatIsThere(t *testing.T) {
+func TestCacheReads_MatchesUnderlyingClient(t *testing.T) {
 	t.Parallel()
-	ctx, plain := t.Context(), newWorld(t).Management
+	ctx, plain := t.Context(), newEnvironment(t).Management
 	c := CacheReads(plain)
 	secret := testenv.Secret(ns, "one", nil)
 	labels := map[string]string{"team": "blue"}
@@ -36,7 +36,7 @@ func TestWhatIsRememberedIsWhatIsThere(t *testing.T) {
 				require.NoError(t, plain.List(ctx, want, only))
 				require.NoError(t, c.List(ctx, got, only))
 				assert.Equal(t, want, got)
-				clear(got.Items) // A reader may do with its copy what it likes.
+				clear(got.Items) // Modifying a result must not affect the cache.
 			}
 			want, got := &corev1.Secret{}, &corev1.Secret{}
 			assert.Equal(t, plain.Get(ctx, key("one"), want), c.Get(ctx, key("one"), got))

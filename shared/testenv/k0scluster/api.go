@@ -25,16 +25,16 @@ import (
 )
 
 // servedKind is a kind that a Server serves.
-type served struct {
+type servedKind struct {
 	schema.GroupVersionKind
 
 	namespaced bool
 }
 
 // servedKinds returns the kinds that the managers use.
-func servedKinds() []served {
+func servedKinds() []servedKind {
 	v1 := schema.GroupVersion{Version: "v1"}
-	return []served{
+	return []servedKind{
 		{GroupVersionKind: EtcdMemberKind},
 		{GroupVersionKind: ControlNodeKind},
 		{GroupVersionKind: ClusterConfigKind, namespaced: true},
@@ -50,10 +50,10 @@ func servedKinds() []served {
 	}
 }
 
-func (s served) plural() string { return strings.ToLower(s.Kind) + "s" }
+func (s servedKind) plural() string { return strings.ToLower(s.Kind) + "s" }
 
 // base returns the URL path of the group and version.
-func (s served) base() string {
+func (s servedKind) base() string {
 	if s.Group == "" {
 		return "/api/" + s.Version
 	}
@@ -61,7 +61,7 @@ func (s served) base() string {
 }
 
 // collections returns the URL paths for listing. The last one is also the prefix for individual objects.
-func (s served) collections() []string {
+func (s servedKind) collections() []string {
 	all := s.base() + "/" + s.plural()
 	if !s.namespaced {
 		return []string{all}
@@ -69,37 +69,37 @@ func (s served) collections() []string {
 	return []string{all, s.base() + "/namespaces/{namespace}/" + s.plural()}
 }
 
-func (s served) object(r *http.Request) *unstructured.Unstructured {
+func (s servedKind) object(r *http.Request) *unstructured.Unstructured {
 	object := Empty(s.GroupVersionKind, r.PathValue("name"))
 	object.SetNamespace(r.PathValue("namespace"))
 	return object
 }
 
-func (s served) list() *unstructured.UnstructuredList {
+func (s servedKind) list() *unstructured.UnstructuredList {
 	list := &unstructured.UnstructuredList{}
 	list.SetGroupVersionKind(s.GroupVersion().WithKind(s.Kind + "List"))
 	return list
 }
 
-func (f *Server) routes() http.Handler {
+func (s *Server) routes() http.Handler {
 	mux := http.NewServeMux()
-	fine := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }
-	mux.HandleFunc("GET /{$}", fine)
-	mux.HandleFunc("GET /readyz", fine)
-	discover(mux)
+	healthy := func(w http.ResponseWriter, _ *http.Request) { w.WriteHeader(http.StatusOK) }
+	mux.HandleFunc("GET /{$}", healthy)
+	mux.HandleFunc("GET /readyz", healthy)
+	serveDiscovery(mux)
 	for _, kind := range servedKinds() {
 		for _, path := range kind.collections() {
-			mux.HandleFunc("GET "+path, f.listOrWatch(kind))
+			mux.HandleFunc("GET "+path, s.listOrWatch(kind))
 		}
-		one := kind.collections()[len(kind.collections())-1] + "/{name}"
-		mux.HandleFunc("GET "+one, f.get(kind))
-		mux.HandleFunc("PATCH "+one, f.patch(kind))
+		objectPath := kind.collections()[len(kind.collections())-1] + "/{name}"
+		mux.HandleFunc("GET "+objectPath, s.get(kind))
+		mux.HandleFunc("PATCH "+objectPath, s.patch(kind))
 	}
 	return mux
 }
 
 // serveDiscovery registers the discovery endpoints.
-func discover(mux *http.ServeMux) {
+func serveDiscovery(mux *http.ServeMux) {
 	groups := &metav1.APIGroupList{TypeMeta: metav1.TypeMeta{Kind: "APIGroupList", APIVersion: "v1"}}
 	resources := map[string]*metav1.APIResourceList{}
 	for _, kind := range servedKinds() {
@@ -118,7 +118,7 @@ func discover(mux *http.ServeMux) {
 		})
 	}
 	constant := func(value any) http.HandlerFunc {
-		return func(w http.ResponseWriter, _ *http.Request) { answer(w, value, nil) }
+		return func(w http.ResponseWriter, _ *http.Request) { respond(w, value, nil) }
 	}
 	mux.HandleFunc("GET /api", constant(&metav1.APIVersions{Versions: []string{"v1"}}))
 	mux.HandleFunc("GET /apis", constant(groups))
@@ -128,7 +128,7 @@ func discover(mux *http.ServeMux) {
 }
 
 // respond writes value as JSON, or err as a Status.
-func answer(w http.ResponseWriter, value any, err error) {
+func respond(w http.ResponseWriter, value any, err error) {
 	code := http.StatusOK
 	if err != nil {
 		status := apierrors.NewInternalError(err).Status()
@@ -145,36 +145,36 @@ func answer(w http.ResponseWriter, value any, err error) {
 	}
 }
 
-func (f *Server) get(kind served) http.HandlerFunc {
+func (s *Server) get(kind servedKind) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		object := kind.object(r)
-		err := f.options.Workload.Get(r.Context(), client.ObjectKeyFromObject(object), object)
-		answer(w, object, err)
+		err := s.options.Workload.Get(r.Context(), client.ObjectKeyFromObject(object), object)
+		respond(w, object, err)
 	}
 }
 
-func (f *Server) listOrWatch(kind served) http.HandlerFunc {
+func (s *Server) listOrWatch(kind servedKind) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		if r.URL.Query().Get("watch") != "" {
-			f.watch(kind, w, r)
+			s.watch(kind, w, r)
 			return
 		}
-		list, err := f.list(kind, r)
+		list, err := s.list(kind, r)
 		if strings.Contains(r.Header.Get("Accept"), "as=PartialObjectMetadataList") {
 			metadataOnly(list)
 		}
-		answer(w, list, err)
+		respond(w, list, err)
 	}
 }
 
 // list ignores field selectors, because the fake client would need an index and all objects in these tests match.
-func (f *Server) list(kind served, r *http.Request) (*unstructured.UnstructuredList, error) {
+func (s *Server) list(kind servedKind, r *http.Request) (*unstructured.UnstructuredList, error) {
 	selector, err := labels.Parse(r.URL.Query().Get("labelSelector"))
 	if err != nil {
 		return nil, apierrors.NewBadRequest(err.Error())
 	}
 	list := kind.list()
-	if err := f.options.Workload.List(r.Context(), list, client.InNamespace(r.PathValue("namespace")),
+	if err := s.options.Workload.List(r.Context(), list, client.InNamespace(r.PathValue("namespace")),
 		client.MatchingLabelsSelector{Selector: selector}); err != nil {
 		return nil, fmt.Errorf("listing %ss: %w", kind.Kind, err)
 	}
@@ -191,21 +191,21 @@ func metadataOnly(list *unstructured.UnstructuredList) {
 }
 
 // watch sends the existing objects, the bookmark that ends the initial events, and then all changes.
-func (f *Server) watch(kind served, w http.ResponseWriter, r *http.Request) {
-	workload, ok := f.options.Workload.(client.WithWatch)
+func (s *Server) watch(kind servedKind, w http.ResponseWriter, r *http.Request) {
+	workload, ok := s.options.Workload.(client.WithWatch)
 	if !ok {
-		answer(w, nil, apierrors.NewMethodNotSupported(schema.GroupResource{Resource: kind.plural()}, "watch"))
+		respond(w, nil, apierrors.NewMethodNotSupported(schema.GroupResource{Resource: kind.plural()}, "watch"))
 		return
 	}
 	changes, err := workload.Watch(r.Context(), kind.list())
 	if err != nil {
-		answer(w, nil, err)
+		respond(w, nil, err)
 		return
 	}
 	defer changes.Stop()
-	list, err := f.list(kind, r)
+	list, err := s.list(kind, r)
 	if err != nil {
-		answer(w, nil, err)
+		respond(w, nil, err)
 		return
 	}
 	w.Header().Set("Content-Type", "application/json")
@@ -246,18 +246,18 @@ func (s stream) follow(ctx context.Context, changes watch.Interface) {
 	}
 }
 
-func (f *Server) patch(kind served) http.HandlerFunc {
+func (s *Server) patch(kind servedKind) http.HandlerFunc {
 	return func(w http.ResponseWriter, r *http.Request) {
 		object := kind.object(r)
-		err := f.change(r, object)
+		err := s.change(r, object)
 		if err == nil && kind.Kind == ClusterConfigKind.Kind {
-			err = f.accept(r.Context())
+			err = s.accept(r.Context())
 		}
-		answer(w, object, err)
+		respond(w, object, err)
 	}
 }
 
-func (f *Server) change(r *http.Request, object *unstructured.Unstructured) error {
+func (s *Server) change(r *http.Request, object *unstructured.Unstructured) error {
 	body, err := io.ReadAll(r.Body)
 	if err != nil {
 		return fmt.Errorf("reading the patch: %w", err)
@@ -265,19 +265,19 @@ func (f *Server) change(r *http.Request, object *unstructured.Unstructured) erro
 	owner := client.FieldOwner(r.URL.Query().Get("fieldManager"))
 	patchType := types.PatchType(r.Header.Get("Content-Type"))
 	if patchType != types.ApplyYAMLPatchType {
-		return f.options.Workload.Patch(r.Context(), object, client.RawPatch(patchType, body), owner)
+		return s.options.Workload.Patch(r.Context(), object, client.RawPatch(patchType, body), owner)
 	}
 	if err := yaml.Unmarshal(body, &object.Object); err != nil {
 		return apierrors.NewBadRequest(err.Error())
 	}
-	return f.options.Workload.Apply(r.Context(), client.ApplyConfigurationFromUnstructured(object), owner,
+	return s.options.Workload.Apply(r.Context(), client.ApplyConfigurationFromUnstructured(object), owner,
 		client.ForceOwnership)
 }
 
 // accept creates the Event with which k0s reports that it reconciled the ClusterConfig.
-func (f *Server) accept(ctx context.Context) error {
+func (s *Server) accept(ctx context.Context) error {
 	at := metav1.NewTime(time.Now())
-	return f.options.Workload.Create(ctx, &corev1.Event{
+	return s.options.Workload.Create(ctx, &corev1.Event{
 		ObjectMeta:     metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, GenerateName: "k0s."},
 		InvolvedObject: corev1.ObjectReference{Kind: ClusterConfigKind.Kind, Namespace: metav1.NamespaceSystem, Name: "k0s"},
 		Reason:         "SuccessfulReconcile", FirstTimestamp: at, LastTimestamp: at,

@@ -56,36 +56,36 @@ func Serve(t testing.TB, options Options) *Server {
 	if err != nil {
 		t.Fatalf("listening for the workload cluster: %v", err)
 	}
-	front := &Server{Address: netip.MustParseAddrPort(listener.Addr().String()), options: options}
+	s := &Server{Address: netip.MustParseAddrPort(listener.Addr().String()), options: options}
 	server := &http.Server{
-		Handler: front.whileOpen(front.routes()), ReadHeaderTimeout: time.Minute,
-		TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: front.certificate},
+		Handler: s.whileOpen(s.routes()), ReadHeaderTimeout: time.Minute,
+		TLSConfig: &tls.Config{MinVersion: tls.VersionTLS12, GetCertificate: s.certificate},
 		ErrorLog:  log.New(io.Discard, "", 0), // Tests abort connections on purpose.
 	}
-	ended := make(chan struct{})
+	done := make(chan struct{})
 	go func() {
-		defer close(ended)
+		defer close(done)
 		_ = server.ServeTLS(listener, "", "")
 	}()
 	t.Cleanup(func() {
 		_ = server.Close()
-		<-ended
+		<-done
 	})
-	return front
+	return s
 }
 
 // Open sets whether the server responds to requests or aborts them.
-func (f *Server) Open(answers bool) { f.open.Store(answers) }
+func (s *Server) Open(open bool) { s.open.Store(open) }
 
 // Endpoint returns the address for the Cluster's spec.controlPlaneEndpoint.
-func (f *Server) Endpoint() clusterv1.APIEndpoint {
-	return clusterv1.APIEndpoint{Host: f.Address.Addr().String(), Port: int32(f.Address.Port())}
+func (s *Server) Endpoint() clusterv1.APIEndpoint {
+	return clusterv1.APIEndpoint{Host: s.Address.Addr().String(), Port: int32(s.Address.Port())}
 }
 
 // whileOpen aborts requests unless the server is open.
-func (f *Server) whileOpen(next http.Handler) http.Handler {
+func (s *Server) whileOpen(next http.Handler) http.Handler {
 	return http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
-		if !f.open.Load() {
+		if !s.open.Load() {
 			panic(http.ErrAbortHandler)
 		}
 		next.ServeHTTP(w, r)
@@ -93,29 +93,29 @@ func (f *Server) whileOpen(next http.Handler) http.Handler {
 }
 
 // certificate issues the serving certificate on first use, because the CA is created after the endpoint is known.
-func (f *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
-	f.mutex.Lock()
-	defer f.mutex.Unlock()
-	if f.issued != nil {
-		return f.issued, nil
+func (s *Server) certificate(hello *tls.ClientHelloInfo) (*tls.Certificate, error) {
+	s.mutex.Lock()
+	defer s.mutex.Unlock()
+	if s.issued != nil {
+		return s.issued, nil
 	}
-	cluster, secret := f.options.Cluster, &corev1.Secret{}
+	cluster, secret := s.options.Cluster, &corev1.Secret{}
 	key := client.ObjectKey{Namespace: cluster.Namespace, Name: pki.KubernetesCA.SecretName(cluster.Name)}
-	if err := f.options.Management.Get(hello.Context(), key, secret); err != nil {
+	if err := s.options.Management.Get(hello.Context(), key, secret); err != nil {
 		return nil, fmt.Errorf("getting the CA: %w", err)
 	}
-	issued, err := f.issue(pki.Pair{Cert: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]})
-	f.issued = issued
+	issued, err := s.issue(pki.Pair{Cert: secret.Data[corev1.TLSCertKey], Key: secret.Data[corev1.TLSPrivateKeyKey]})
+	s.issued = issued
 	return issued, err
 }
 
-func (f *Server) issue(pair pki.Pair) (*tls.Certificate, error) {
+func (s *Server) issue(pair pki.Pair) (*tls.Certificate, error) {
 	ca, err := pki.ParseCA(pair)
 	if err != nil {
 		return nil, fmt.Errorf("reading the CA: %w", err)
 	}
 	leaf, err := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}.Issue(ca, pki.Leaf{
-		CommonName: "kubernetes", SANs: []string{f.Address.Addr().String()},
+		CommonName: "kubernetes", SANs: []string{s.Address.Addr().String()},
 		Usages: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth},
 	})
 	if err != nil {

@@ -52,7 +52,7 @@ type inMemory struct {
 // sharedInMemory is built once because it uses several megabytes. The k0s kinds are registered in advance, because a
 // fake client would otherwise add them to the scheme while other clients read it.
 var sharedInMemory = sync.OnceValue(func() inMemory {
-	known := kubernetes()
+	known := minimalScheme()
 	for _, kind := range []schema.GroupVersionKind{EtcdMemberKind, ControlNodeKind, ClusterConfigKind} {
 		known.AddKnownTypeWithName(kind, &unstructured.Unstructured{})
 		known.AddKnownTypeWithName(kind.GroupVersion().WithKind(kind.Kind+"List"), &unstructured.UnstructuredList{})
@@ -61,13 +61,13 @@ var sharedInMemory = sync.OnceValue(func() inMemory {
 		scheme: known,
 		// The first converter's scheme must not contain the k0s kinds, so that they fall through to the second.
 		converters: []managedfields.TypeConverter{
-			applyconfigurations.NewTypeConverter(kubernetes()), managedfields.NewDeducedTypeConverter(),
+			applyconfigurations.NewTypeConverter(minimalScheme()), managedfields.NewDeducedTypeConverter(),
 		},
 	}
 })
 
 // minimalScheme returns only the required API groups, because a fake client iterates over all kinds on every write.
-func kubernetes() *runtime.Scheme {
+func minimalScheme() *runtime.Scheme {
 	known := runtime.NewScheme()
 	utilruntime.Must(corev1.AddToScheme(known))
 	utilruntime.Must(coordinationv1.AddToScheme(known))

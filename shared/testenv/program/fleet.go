@@ -41,7 +41,7 @@ type Limits struct {
 }
 
 // fleetTimeout limits how long a fleet may take to converge after the last cluster is created.
-const enough = 20 * time.Minute
+const fleetTimeout = 20 * time.Minute
 
 // Measure creates a fleet, waits until it is idle, and triggers one more reconcile of each cluster. It reports:
 //
@@ -55,43 +55,43 @@ const enough = 20 * time.Minute
 func (p *Program) Measure(b *testing.B, fleet Fleet, limits Limits) {
 	b.Helper()
 	defer debug.SetGCPercent(debug.SetGCPercent(400)) // The simulation shares CPUs with the manager.
-	before, server, host := p.Metrics(b), p.serverMetrics(b), processorsNow(b)
+	before, server, host := p.Metrics(b), p.serverMetrics(b), readCPUTimes(b)
 	fleet.Create(b)
-	took := p.arrives(b, fleet, limits.Round)
+	took := p.waitUntilIdle(b, fleet, limits.Round)
 	now, serverNow := p.Metrics(b), p.serverMetrics(b)
-	passes := now.passes(limits.Controller).since(before.passes(limits.Controller))
+	reconciles := now.reconciles(limits.Controller).since(before.reconciles(limits.Controller))
 	management := serverOf(b, p.environment.Config).Host
 	units := float64(limits.Units)
-	figures := []figure{
+	measurements := []measurement{
 		info("s-to-up-to-date", took.Seconds()),
-		info("reconciles/"+limits.Unit, passes.count()/units),
+		info("reconciles/"+limits.Unit, reconciles.count()/units),
 		info("ms/write", serverNow.writeTime(server)),
-		info("stolen-%", processorsNow(b).stolenSince(host)),
-		{"p99-ms", passes.quantile(0.99) * 1000, limits.P99},
+		info("stolen-%", readCPUTimes(b).stolenSince(host)),
+		{"p99-ms", reconciles.quantile(0.99) * 1000, limits.P99},
 		{"writes/" + limits.Unit, (now.writes(management) - before.writes(management)) / units, limits.Writes},
 		{"idle-writes", p.idleWrites(b, fleet, limits), 0},
 		{"rss-MiB", p.memory(b), limits.Memory},
 	}
-	report(b, figures)
+	report(b, measurements)
 	if b.Failed() {
-		b.Logf("reconciles by duration:\n%s\nwrites by all clients:\n%s", passes, serverNow.written(server))
+		b.Logf("reconciles by duration:\n%s\nwrites by all clients:\n%s", reconciles, serverNow.written(server))
 	}
 }
 
 // waitUntilIdle waits until all clusters are up to date and a full round has no writes. It returns the time until the
 // clusters were up to date.
-func (p *Program) arrives(b *testing.B, fleet Fleet, round time.Duration) time.Duration {
+func (p *Program) waitUntilIdle(b *testing.B, fleet Fleet, round time.Duration) time.Duration {
 	b.Helper()
 	started := time.Now()
 	for missing := fleet.Missing(b); missing != ""; missing = fleet.Missing(b) {
-		if b.Failed() || time.Since(started) > enough {
+		if b.Failed() || time.Since(started) > fleetTimeout {
 			require.FailNow(b, "not up to date", missing)
 		}
 		time.Sleep(time.Second)
 	}
 	took := time.Since(started)
 	for before := -1.0; before != p.Metrics(b).writes(""); {
-		require.Less(b, time.Since(started), enough, "the manager should stop writing")
+		require.Less(b, time.Since(started), fleetTimeout, "the manager should stop writing")
 		before = p.Metrics(b).writes("")
 		time.Sleep(round)
 	}
@@ -101,20 +101,20 @@ func (p *Program) arrives(b *testing.B, fleet Fleet, round time.Duration) time.D
 func (p *Program) idleWrites(b *testing.B, fleet Fleet, limits Limits) float64 {
 	b.Helper()
 	before := p.Metrics(b)
-	wanted := fleet.Touch(b)
+	expected := fleet.Touch(b)
 	time.Sleep(limits.Round)
 	now := p.Metrics(b)
-	looks := now.passes(limits.Controller).since(before.passes(limits.Controller)).count()
-	require.GreaterOrEqual(b, looks, float64(wanted), "every cluster should be reconciled")
+	reconciles := now.reconciles(limits.Controller).since(before.reconciles(limits.Controller)).count()
+	require.GreaterOrEqual(b, reconciles, float64(expected), "every cluster should be reconciled")
 	return now.writes("") - before.writes("")
 }
 
 // FleetSize returns the value of the environment variable FLEET_SIZE, or defaultSize if it is unset.
-func FleetSize(b *testing.B, usual int) int {
+func FleetSize(b *testing.B, defaultSize int) int {
 	b.Helper()
 	text, set := os.LookupEnv("FLEET_SIZE")
 	if !set {
-		return usual
+		return defaultSize
 	}
 	size, err := strconv.Atoi(text)
 	require.NoError(b, err, "FLEET_SIZE")

@@ -14,19 +14,19 @@ import (
 // proc opens /proc. It returns false on systems that do not have it.
 func proc(t testing.TB) (procfs.FS, bool) {
 	t.Helper()
-	tells, err := procfs.NewDefaultFS()
+	system, err := procfs.NewDefaultFS()
 	if errors.Is(err, fs.ErrNotExist) {
 		return procfs.FS{}, false
 	}
 	require.NoError(t, err)
-	return tells, true
+	return system, true
 }
 
 // memory returns the peak resident memory of the process in MiB, or 0 if /proc is unavailable.
 func (p *Program) memory(t testing.TB) float64 {
 	t.Helper()
-	system, tells := proc(t)
-	if !tells {
+	system, available := proc(t)
+	if !available {
 		return 0
 	}
 	process, err := system.Proc(p.process)
@@ -38,26 +38,26 @@ func (p *Program) memory(t testing.TB) float64 {
 }
 
 // cpuTimes contains the CPU seconds since boot.
-type processors struct{ stolen, all float64 }
+type cpuTimes struct{ stolen, all float64 }
 
 // readCPUTimes returns the zero value if /proc is unavailable.
-func processorsNow(t testing.TB) processors {
+func readCPUTimes(t testing.TB) cpuTimes {
 	t.Helper()
-	system, tells := proc(t)
-	if !tells {
-		return processors{}
+	system, available := proc(t)
+	if !available {
+		return cpuTimes{}
 	}
 	stat, err := system.Stat()
 	require.NoError(t, err)
 	c := stat.CPUTotal
-	return processors{
+	return cpuTimes{
 		stolen: c.Steal,
 		all:    c.User + c.Nice + c.System + c.Idle + c.Iowait + c.IRQ + c.SoftIRQ + c.Steal,
 	}
 }
 
 // stolenSince returns the percentage of CPU time that the hypervisor gave to other guests.
-func (p processors) stolenSince(before processors) float64 {
+func (p cpuTimes) stolenSince(before cpuTimes) float64 {
 	if p.all == before.all {
 		return 0
 	}

@@ -122,7 +122,7 @@ func (m Metrics) writtenSince(before Metrics) map[string]requests {
 }
 
 // reconciles returns the histogram of a controller's reconcile durations.
-func (m Metrics) passes(controller string) histogram {
+func (m Metrics) reconciles(controller string) histogram {
 	counted := histogram{}
 	for _, metric := range m["controller_runtime_reconcile_time_seconds"].GetMetric() {
 		if labelsOf(metric)["controller"] != controller {

@@ -24,13 +24,13 @@ import (
 )
 
 // startTimeout is long so that tests do not fail on a busy machine.
-const within = time.Minute
+const startTimeout = time.Minute
 
 // Program is a provider's manager with an admin kubeconfig and its own ports.
 type Program struct {
 	provider        manager.Provider
 	environment     *testenv.Environment
-	access          string
+	kubeconfig      string
 	health, metrics string
 	arguments       []string
 	process         int
@@ -41,11 +41,11 @@ func New(
 	t testing.TB, environment *testenv.Environment, provider manager.Provider, arguments ...string,
 ) *Program {
 	t.Helper()
-	access := filepath.Join(t.TempDir(), "kubeconfig")
-	require.NoError(t, os.WriteFile(access, environment.Kubeconfig(), 0o600))
+	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
+	require.NoError(t, os.WriteFile(kubeconfig, environment.Kubeconfig(), 0o600))
 	health, metrics := freeAddress(t), freeAddress(t)
 	return &Program{
-		provider: provider, environment: environment, access: access, health: health, metrics: metrics,
+		provider: provider, environment: environment, kubeconfig: kubeconfig, health: health, metrics: metrics,
 		arguments: append([]string{
 			"--insecure-diagnostics", "--diagnostics-address=" + metrics, "--health-addr=" + health,
 			"--webhook-cert-dir=" + environment.Webhooks.LocalServingCertDir,
@@ -66,30 +66,30 @@ func (p *Program) OwnedBy(t testing.TB, label string) {
 // environment variable, so the test cannot be parallel.
 func (p *Program) Run(t *testing.T, main func(ctx context.Context, arguments []string) error) (stop func()) {
 	t.Helper()
-	t.Setenv("KUBECONFIG", p.access)
+	t.Setenv("KUBECONFIG", p.kubeconfig)
 	ctx, cancel := context.WithCancel(t.Context())
-	ended := make(chan error, 1)
-	go func() { ended <- main(ctx, p.arguments) }()
+	done := make(chan error, 1)
+	go func() { done <- main(ctx, p.arguments) }()
 	return func() {
 		cancel()
-		assert.NoError(t, <-ended)
+		assert.NoError(t, <-done)
 	}
 }
 
 // Start builds the main package in dir and runs it until the test ends. It uses a separate process so that memory can
 // be measured.
-func (p *Program) Start(t testing.TB, folder string) {
+func (p *Program) Start(t testing.TB, dir string) {
 	t.Helper()
 	p.OwnedBy(t, p.provider.Label)
 	binary := filepath.Join(t.TempDir(), "manager")
 	build := exec.CommandContext(t.Context(), "go", "build", "-o", binary, ".")
-	build.Dir = folder
+	build.Dir = dir
 	output, err := build.CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	log, err := os.Create(filepath.Join(t.TempDir(), "log"))
 	require.NoError(t, err)
 	command := exec.CommandContext(context.WithoutCancel(t.Context()), binary, p.arguments...)
-	command.Env = append(os.Environ(), "KUBECONFIG="+p.access, "GOGC=")
+	command.Env = append(os.Environ(), "KUBECONFIG="+p.kubeconfig, "GOGC=")
 	command.Stdout, command.Stderr = log, log
 	require.NoError(t, command.Start())
 	p.process = command.Process.Pid
@@ -107,16 +107,16 @@ func (p *Program) Start(t testing.TB, folder string) {
 // WaitForStatus waits until /healthz or /readyz returns the given HTTP status.
 func (p *Program) WaitForStatus(t testing.TB, path string, status int) {
 	t.Helper()
-	question, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+p.health+path, http.NoBody)
+	request, err := http.NewRequestWithContext(t.Context(), http.MethodGet, "http://"+p.health+path, http.NoBody)
 	require.NoError(t, err)
 	require.Eventually(t, func() bool {
-		response, err := http.DefaultClient.Do(question)
+		response, err := http.DefaultClient.Do(request)
 		if err != nil {
 			return false
 		}
 		defer func() { _ = response.Body.Close() }()
 		return response.StatusCode == status
-	}, within, 50*time.Millisecond, "%s did not return %d", path, status)
+	}, startTimeout, 50*time.Millisecond, "%s did not return %d", path, status)
 }
 
 func freeAddress(t testing.TB) string {
@@ -130,8 +130,8 @@ func freeAddress(t testing.TB) string {
 // tail returns the last 2 KiB of a file.
 func tail(t testing.TB, path string) []byte {
 	t.Helper()
-	const most = 2 << 10
+	const maxBytes = 2 << 10
 	text, err := os.ReadFile(path)
 	require.NoError(t, err)
-	return text[max(0, len(text)-most):]
+	return text[max(0, len(text)-maxBytes):]
 }

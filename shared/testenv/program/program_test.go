@@ -17,19 +17,18 @@ func TestQuantile(t *testing.T) {
 	assert.InDelta(t, 100, after.count(), 0)
 	assert.InDelta(t, 0.05, after.quantile(0.45), 1e-9)
 	assert.InDelta(t, 0.2, after.quantile(0.99), 1e-9)
-	assert.InDelta(t, 0.2, after.quantile(0.995), 1e-9, "no bound is known")
+	assert.InDelta(t, 0.2, after.quantile(0.995), 1e-9, "the result should be capped at the highest finite bound")
 	assert.Zero(t, histogram{}.quantile(0.99))
 }
 
 func TestStolenSince(t *testing.T) {
 	t.Parallel()
-	before := processors{stolen: 5, all: 100}
-	assert.InDelta(t, 10, processors{stolen: 25, all: 300}.stolenSince(before), 1e-9)
-	assert.Zero(t, processors{}.stolenSince(processors{}), "the system does not tell")
+	before := cpuTimes{stolen: 5, all: 100}
+	assert.InDelta(t, 10, cpuTimes{stolen: 25, all: 300}.stolenSince(before), 1e-9)
+	assert.Zero(t, cpuTimes{}.stolenSince(cpuTimes{}), "the result should be 0 without /proc")
 }
 
-// TestWritesOfAProgram: reads are left out, and each API server has its own.
-func TestWritesOfAProgram(t *testing.T) {
+func TestWrites_ExcludesReadsAndFiltersByHost(t *testing.T) {
 	t.Parallel()
 	metrics := parse(t, strings.NewReader(`# TYPE rest_client_requests_total counter
 rest_client_requests_total{code="200",host="127.0.0.1:1",method="GET"} 100
@@ -39,11 +38,10 @@ rest_client_requests_total{code="201",host="127.0.0.1:2",method="POST"} 5
 `))
 	assert.InDelta(t, 9, metrics.writes(""), 0)
 	assert.InDelta(t, 4, metrics.writes("127.0.0.1:1"), 0)
-	assert.Empty(t, metrics.passes("nobody"))
+	assert.Empty(t, metrics.reconciles("unknown"))
 }
 
-// TestWritesOfAServer: what differs in version or scope alone is one kind.
-func TestWritesOfAServer(t *testing.T) {
+func TestWritten_GroupsByVerbAndResource(t *testing.T) {
 	t.Parallel()
 	const text = `# TYPE apiserver_request_duration_seconds histogram
 apiserver_request_duration_seconds_sum{resource="secrets",scope="resource",subresource="",verb="APPLY"} 0.5

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Both families, IPv6 first, on Calico: k0s checks the file for Calico's mode.
-facts:
+# Dual-stack with IPv6 first. k0s requires the Calico mode in k0s.yaml.
+inputs:
   version: v1.36.3
   api: {externalHost: "fd00::10", externalPort: 6444, port: 6443}
   podCIDRs: ["fd00:10:244::/56", 10.244.0.0/16]

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# A control plane in pods behind a LoadBalancer, with an etcd of ours.
-facts:
+# A hosted control plane behind a LoadBalancer Service, with a provider-managed etcd.
+inputs:
   version: v1.36.3+k0s.2
   api: {externalHost: 10.211.0.200, externalPort: 6443, port: 6443}
   konnectivity: {externalHost: 10.211.0.200, externalPort: 8132, port: 8132}

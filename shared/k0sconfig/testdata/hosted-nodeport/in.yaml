@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 # Node ports differ from the ports k0s listens on.
-facts:
+inputs:
   version: v1.36.3
   api: {externalHost: lab.example.com, externalPort: 30443, port: 6443}
   konnectivity: {externalHost: lab.example.com, externalPort: 30132, port: 8132}

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# The user sends agents elsewhere; nothing of ours speaks against it.
-facts:
+# The user sets a konnectivity address that the provider does not manage.
+inputs:
   version: v1.35.7+k0s.0
   api: {externalHost: 10.0.0.10, externalPort: 6443}
 user:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
-# Controllers on machines: k0s runs etcd, the user tunes it.
-facts:
+# Controllers on Machines, with a k0s-managed etcd and user-provided etcd settings.
+inputs:
   version: v1.36.3
   api: {externalHost: api.demo.example.com, externalPort: 443}
   podCIDRs: [192.168.0.0/16]
