@@ -7,80 +7,80 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// Labels and annotations of ours, all of them. A key that existing k0smotron installations know keeps their meaning.
+// Labels, annotations and finalizers. Keys that upstream k0smotron also uses have the same meaning here.
 const (
-	// MachineNameLabel is on workload Nodes; its value is the name of the Machine behind the Node. The bootstrap data
-	// registers it, and the node-identity controller finds Nodes by it.
+	// MachineNameLabel on a workload Node identifies its Machine; see MachineNameValue. The kubelet registers the label,
+	// and the node identity controller uses it to find the Node.
 	MachineNameLabel = "k0smotron.io/machine-name"
-	// JoinInfoLabel is on the Secret <cluster>-k0s-join; its value is empty. Bootstrap watches Secrets by it.
+	// JoinInfoLabel marks the Secret <cluster>-k0s-join for the bootstrap provider's watch. Its value is empty.
 	JoinInfoLabel = "k0smotron.io/join-info"
-	// RoleLabel is on children of a control plane; its value is the part they play ("etcd", "controller").
+	// RoleLabel on a child object of a control plane names its component, such as "etcd" or "controller".
 	RoleLabel = "k0smotron.io/role"
-	// IdentityAnnotation is on a hosted control plane that has been initialised: what makes its cluster this one and no
-	// other, as JSON. It survives moves and restores, which a status does not.
+	// IdentityAnnotation on an initialized hosted control plane records the cluster's identity as JSON. Unlike the status,
+	// it survives moves and restores.
 	IdentityAnnotation = "k0smotron.io/identity"
-	// ClusterUIDAnnotation is on a control plane on machines once its cluster is up: the name of its Cluster, a slash,
-	// and the UID of the namespace kube-system there.
+	// ClusterUIDAnnotation on an initialized K0sControlPlane identifies its Cluster and, after a slash, the UID of the
+	// workload cluster's kube-system namespace.
 	ClusterUIDAnnotation = "k0smotron.io/cluster-uid"
-	// KeysAnnotation is on a control plane on machines: the fingerprints of the keys of its CAs and ServiceAccounts, as
-	// "<purpose>=<fingerprint>" with spaces between them.
+	// KeysAnnotation on a K0sControlPlane lists the fingerprints of the CA and ServiceAccount keys, as space-separated
+	// "<purpose>=<fingerprint>" pairs.
 	KeysAnnotation = "k0smotron.io/keys"
-	// EndpointAnnotation is on a control plane on machines once its cluster is up: the host and port that its machines use.
+	// EndpointAnnotation on an initialized K0sControlPlane records the host and port that its machines use.
 	EndpointAnnotation = "k0smotron.io/endpoint"
-	// DatabaseAnnotation is on a control plane on machines that run no etcd: a fingerprint of where its data are.
+	// DatabaseAnnotation on a K0sControlPlane is a fingerprint of the location of its external datastore.
 	DatabaseAnnotation = "k0smotron.io/database"
-	// NewStartAnnotation is put on a hosted control plane by a person who wants a new, empty cluster in the place of one
-	// whose data are lost. Its value names that storage, so it cannot be meant for another.
+	// ReinitializeAnnotation is set by the user to replace a hosted cluster that has lost its data with an empty one. Its
+	// value identifies the lost datastore, so it cannot affect a later one.
 	ReinitializeAnnotation = "k0smotron.io/reinitialize"
-	// GoOnFromAnnotation is put on a hosted control plane by a person who gives up all members of its etcd but one: its value is
-	// the name of that one's pod.
+	// RecoverFromAnnotation is set by the user to recover a hosted etcd from one member and abandon the others. Its value
+	// is the name of the surviving member's pod.
 	RecoverFromAnnotation = "k0smotron.io/etcd-recover-from"
-	// EtcdStartAnnotation is on the StatefulSet and the volume claim of a member of etcd meanwhile, and stays on those of members
-	// that were given up. Its value is EtcdStopped, EtcdGivenUp, EtcdAlone or EtcdRestored.
+	// EtcdStartAnnotation controls how a hosted etcd member starts during a recovery. It remains on abandoned members.
 	EtcdStartAnnotation = "k0smotron.io/etcd-start"
-	// InputsHashAnnotation is on what runs pods of a hosted control plane: the hash of what they were rendered from. While
-	// it is equal, a newer release of the provider leaves them as they are.
+	// InputsHashAnnotation on a hosted workload is the hash of the inputs of its pod template. While the hash is
+	// unchanged, a provider upgrade does not restart the pods.
 	InputsHashAnnotation = "k0smotron.io/inputs-hash"
-	// RenderingAnnotation is beside it where no Secret holds the rendering: the pod template as it was rendered.
+	// RenderingAnnotation contains the rendered pod template of a workload that does not store it in a Secret.
 	RenderingAnnotation = "k0smotron.io/rendering"
-	// ServedImageAnnotation is on the StatefulSet of etcd: the image that served its data before the one that it runs next.
+	// ServedImageAnnotation on an etcd StatefulSet is the image that ran before the pending image change.
 	ServedImageAnnotation = "k0smotron.io/served-image"
-	// LeavingAnnotation is on the StatefulSet of a member of etcd that is removed: what is left of it afterwards can go.
+	// LeavingAnnotation marks the StatefulSet of an etcd member that is being removed. The member's resources are deleted
+	// after it has left etcd.
 	LeavingAnnotation = "k0smotron.io/etcd-leaving"
-	// BackupAnnotation is put on a hosted control plane by a person who wants a snapshot now.
+	// BackupAnnotation is set by the user to take a snapshot of a hosted control plane immediately.
 	BackupAnnotation = "k0smotron.io/backup"
-	// MoveAnnotation is put on a hosted control plane by a person who wants to move it to another management cluster.
+	// MoveAnnotation is set by the user to prepare a hosted control plane for a move to another management cluster.
 	MoveAnnotation = "k0smotron.io/move"
-	// MovedDataAnnotation is on it from when that can be done: the snapshot with all its data.
+	// MovedDataAnnotation names the final snapshot of a hosted control plane that is ready to be moved.
 	MovedDataAnnotation = "k0smotron.io/moved-data"
-	// SnapshotsAnnotation is on the pods of a backup: the place that keeps the snapshot.
+	// SnapshotsAnnotation on a backup pod is the location that stores the snapshot.
 	SnapshotsAnnotation = "k0smotron.io/snapshots"
-	// RestoreAnnotation is put on a hosted control plane by a person whose etcd has lost its data: its value is the snapshot that
-	// replaces them, as the status names it.
+	// RestoreAnnotation is set by the user to restore a hosted etcd that has lost its data. Its value is a snapshot path,
+	// as shown in status.backup.
 	RestoreAnnotation = "k0smotron.io/restore"
-	// RestoredAnnotation is on the volume claim of a member of etcd that was filled from a snapshot: its name.
+	// RestoredAnnotation on an etcd PVC names the snapshot that was restored into it.
 	RestoredAnnotation = "k0smotron.io/restored"
-	// SnapshotAnnotation is beside it from the beginning: the snapshot that the volume was made for.
+	// SnapshotAnnotation on an etcd PVC names the snapshot that the PVC was created to restore.
 	SnapshotAnnotation = "k0smotron.io/snapshot"
-	// DataFinalizer is on the volume claim of a hosted cluster that has data. Who deletes the claim does not lose them.
+	// DataFinalizer protects a PVC that contains a hosted cluster's data from accidental deletion.
 	DataFinalizer = "k0smotron.io/data"
-	// AppliedConfigAnnotation is on a control plane: the fingerprint of the cluster-wide configuration applied last, and
-	// ":reconciled" once k0s has taken it.
+	// AppliedConfigAnnotation on a control plane is the fingerprint of the last applied cluster-wide configuration. It
+	// gets the suffix ":reconciled" when k0s has accepted that configuration.
 	AppliedConfigAnnotation = "k0smotron.io/applied-cluster-config"
-	// BlockMoveAnnotation is clusterctl's: while an object has it, clusterctl does not move its Cluster.
+	// BlockMoveAnnotation prevents clusterctl from moving the object's Cluster.
 	BlockMoveAnnotation = "clusterctl.cluster.x-k8s.io/block-move"
-	// DeleteForMoveAnnotation is clusterctl's, too: it takes the place of all annotations of an object that works elsewhere from now on.
+	// DeleteForMoveAnnotation is set by clusterctl, in place of all other annotations, before it deletes a moved object.
 	DeleteForMoveAnnotation = "clusterctl.cluster.x-k8s.io/delete-for-move"
 )
 
 // Values of EtcdStartAnnotation.
 const (
-	// EtcdStopped keeps a member from running, so that etcd can go on without it, and EtcdGivenUp when it has.
+	// EtcdStopped stops a member for a recovery from another member. EtcdAbandoned keeps it stopped afterward.
 	EtcdStopped   = "stopped"
 	EtcdAbandoned = "abandoned"
-	// EtcdAlone starts a member as the only one of its etcd.
+	// EtcdForceNewCluster starts a member as the only member of its cluster.
 	EtcdForceNewCluster = "force-new-cluster"
-	// EtcdRestored is on a volume claim alone: the data come from a snapshot, and know no other member.
+	// EtcdRestored marks a PVC whose data was restored from a snapshot and lists no other members.
 	EtcdRestored = "restored"
 )
 
@@ -89,8 +89,8 @@ func ClusterLabels(clusterName string) map[string]string {
 	return map[string]string{clusterv1.ClusterNameLabel: clusterName}
 }
 
-// IsWatched tells whether a manager with the flag --watch-filter serves the object; without a filter it serves all. It
-// must be asked in the pass, too: events of other objects lead to all of them.
+// IsWatched reports whether an object matches --watch-filter. An empty filter matches every object. Reconcilers must
+// also check it, because watches on related objects bypass the predicate.
 func IsWatched(object metav1.Object, filter string) bool {
 	return filter == "" || object.GetLabels()[clusterv1.WatchLabel] == filter
 }
