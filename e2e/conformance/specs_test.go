@@ -7,8 +7,10 @@ package conformance
 import (
 	"context"
 	"slices"
+	"time"
 
 	"github.com/onsi/ginkgo/v2"
+	"github.com/onsi/gomega"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	capie2e "sigs.k8s.io/cluster-api/test/e2e"
@@ -60,6 +62,12 @@ var _ = ginkgo.Describe("MachineDeploymentRemediation hosted", func() {
 })
 
 var _ = ginkgo.Describe("MachinePool hosted", func() {
+	// The spec passes no intervals for MachineDeployments, so the framework uses Gomega's default timeout.
+	ginkgo.BeforeEach(func() {
+		gomega.SetDefaultEventuallyTimeout(10 * time.Minute)
+		gomega.SetDefaultEventuallyPollingInterval(500 * time.Millisecond)
+		ginkgo.DeferCleanup(gomega.SetDefaultEventuallyTimeout, time.Second)
+	})
 	capie2e.MachinePoolSpec(context.Background(), func() capie2e.MachinePoolInput {
 		return capie2e.MachinePoolInput{
 			E2EConfig: config, ClusterctlConfigPath: clusterctlConfig, BootstrapClusterProxy: proxy,

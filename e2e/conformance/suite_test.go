@@ -117,6 +117,10 @@ func writeFlavors(t *testing.T, paths layout.Paths) {
 		file := filepath.Join(repository.DockerProvider().Dir(paths), "cluster-template-"+flavor+".yaml")
 		require.NoError(t, layout.Write(file, []byte(template), 0o644))
 	}
+	// For a template from a repository, clusterctl requires these files even if the template contains its ClusterClass.
+	for _, file := range []string{"clusterclass-k0s-docker-hosted.yaml", "clusterclass-k0s-docker-machines.yaml"} {
+		require.NoError(t, layout.Write(filepath.Join(repository.DockerProvider().Dir(paths), file), []byte("\n"), 0o644))
+	}
 }
 
 var flavorPatches = map[string]framework.Change{
