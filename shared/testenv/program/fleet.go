@@ -32,7 +32,7 @@ type Limits struct {
 	// Unit names the unit for Writes, such as "cluster". Units is the number of units in the fleet.
 	Unit  string
 	Units int
-	// Writes limits the writes per unit from creation until the fleet is idle. An idle fleet must cause no writes.
+	// Writes limits the writes per unit, excluding Events, from creation until the fleet is idle.
 	Writes float64
 	// Memory limits the peak resident memory, in MiB.
 	Memory float64
@@ -46,8 +46,9 @@ const fleetTimeout = 20 * time.Minute
 // Measure creates a fleet, waits until it is idle, and triggers one more reconcile of each cluster. It reports:
 //
 //   - p99-ms: the 99th percentile of the reconcile duration until the fleet is idle.
-//   - writes/<unit>: the manager's writes to the management cluster in that period.
-//   - idle-writes: writes to any cluster while the idle fleet is reconciled again.
+//   - writes/<unit>: the manager's writes to the management cluster in that period, excluding Events.
+//   - events/<unit>: the Events created in that period.
+//   - idle-writes: writes to any cluster, including Events, while the idle fleet is reconciled again. The limit is zero.
 //   - rss-MiB: the manager's peak resident memory.
 //
 // To distinguish a slow manager from a slow machine, it also reports reconciles/<unit>, s-to-up-to-date (after the last
@@ -62,13 +63,16 @@ func (p *Program) Measure(b *testing.B, fleet Fleet, limits Limits) {
 	reconciles := now.reconciles(limits.Controller).since(before.reconciles(limits.Controller))
 	management := serverOf(b, p.environment.Config).Host
 	units := float64(limits.Units)
+	// Client metrics have no resource label, so count Events on the server. The simulated components create none.
+	events := serverNow.writtenSince(server)["POST events"].count
 	measurements := []measurement{
 		info("s-to-up-to-date", took.Seconds()),
 		info("reconciles/"+limits.Unit, reconciles.count()/units),
+		info("events/"+limits.Unit, events/units),
 		info("ms/write", serverNow.writeTime(server)),
 		info("stolen-%", readCPUTimes(b).stolenSince(host)),
 		{"p99-ms", reconciles.quantile(0.99) * 1000, limits.P99},
-		{"writes/" + limits.Unit, (now.writes(management) - before.writes(management)) / units, limits.Writes},
+		{"writes/" + limits.Unit, (now.writes(management) - before.writes(management) - events) / units, limits.Writes},
 		{"idle-writes", p.idleWrites(b, fleet, limits), 0},
 		{"rss-MiB", p.memory(b), limits.Memory},
 	}
