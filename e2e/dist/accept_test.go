@@ -31,7 +31,7 @@ func TestAPIServerAcceptsComponents(t *testing.T) {
 	t.Parallel()
 	c, _ := startAPIServer(t)
 	for _, p := range dist.Providers() {
-		t.Run(p.Folder, func(t *testing.T) {
+		t.Run(p.Directory, func(t *testing.T) {
 			t.Parallel()
 			manifests := render(t, repository, p)
 			for _, object := range inOrder(manifests.Objects) {

@@ -37,7 +37,7 @@ func eachProvider(t *testing.T, test func(t *testing.T, p dist.Provider, manifes
 		test(t, bootstrap(), render(t, fixture, bootstrap()))
 	})
 	for _, p := range dist.Providers() {
-		t.Run(p.Folder, func(t *testing.T) {
+		t.Run(p.Directory, func(t *testing.T) {
 			t.Parallel()
 			test(t, p, render(t, repository, p))
 		})
@@ -48,7 +48,7 @@ func eachProvider(t *testing.T, test func(t *testing.T, p dist.Provider, manifes
 // files outside the module.
 func render(t *testing.T, root string, p dist.Provider) dist.Manifests {
 	t.Helper()
-	copied, config := t.TempDir(), filepath.Join(p.Folder, "config")
+	copied, config := t.TempDir(), filepath.Join(p.Directory, "config")
 	require.NoError(t, os.CopyFS(filepath.Join(copied, config), os.DirFS(filepath.Join(root, config))))
 	manifests, err := dist.Render(copied, p)
 	require.NoError(t, err)
@@ -163,7 +163,7 @@ func TestChart_OmitsReleaseNamespace(t *testing.T) {
 func TestChart_CommittedFilesAreUpToDate(t *testing.T) {
 	t.Parallel()
 	for _, p := range dist.Providers() {
-		t.Run(p.Folder, func(t *testing.T) {
+		t.Run(p.Directory, func(t *testing.T) {
 			t.Parallel()
 			want := newChart(t, p, render(t, repository, p)).Files
 			assert.Empty(t, gocmp.Diff(want, readDir(t, p.ChartDir(repository))), "run `make chart`")

@@ -28,7 +28,7 @@ func Architectures() []string { return []string{"amd64", "arm64"} }
 // BuildImage compiles the provider's binaries for linux/arch and returns an image that contains only those binaries.
 // The image has no public CA bundle: a manager is given the CA of every API server that it connects to.
 func BuildImage(ctx context.Context, root string, p Provider, version, arch string) (image.Image, error) {
-	binaries, err := buildBinaries(ctx, filepath.Join(root, p.Folder), version, arch)
+	binaries, err := buildBinaries(ctx, filepath.Join(root, p.Directory), version, arch)
 	if err != nil {
 		return image.Image{}, err
 	}

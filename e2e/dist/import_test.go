@@ -51,9 +51,9 @@ func TestRelease_APIsAreImportable(t *testing.T) {
 	dependencies := filepath.Join(strings.TrimSpace(shell{}.run(t, "go", "env", "GOMODCACHE")), "cache", "download")
 	moduleCache := t.TempDir()
 	for _, p := range dist.Providers() {
-		t.Run(p.Folder, func(t *testing.T) {
+		t.Run(p.Directory, func(t *testing.T) {
 			manifests := render(t, repository, p)
-			provider := module.Version{Path: release.ModulePrefix + p.Folder, Version: manifests.Version}
+			provider := module.Version{Path: release.ModulePrefix + p.Directory, Version: manifests.Version}
 			files, proxy := fstest.MapFS{}, t.TempDir()
 			addModule(t, files, provider)
 			require.NoError(t, os.CopyFS(proxy, files))

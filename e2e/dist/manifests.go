@@ -29,7 +29,7 @@ type Manifests struct {
 
 // Render runs kustomize on the provider's config/default in the repository at root.
 func Render(root string, p Provider) (Manifests, error) {
-	source := filepath.Join(root, p.Folder, "config", "default")
+	source := filepath.Join(root, p.Directory, "config", "default")
 	rendered, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), source)
 	if err != nil {
 		return Manifests{}, fmt.Errorf("rendering %s: %w", source, err)

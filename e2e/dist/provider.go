@@ -15,8 +15,8 @@ const ChartRegistry = registry + "charts"
 
 // Provider is one released provider and its names.
 type Provider struct {
-	// Folder is the provider's module directory, relative to the repository root.
-	Folder string
+	// Directory is the provider's module directory, relative to the repository root.
+	Directory string
 	// Product is the name of the namespace, chart, image and release repository, and the prefix of object names.
 	Product string
 	// Name and Type identify the provider to clusterctl.
@@ -33,13 +33,13 @@ type Provider struct {
 func Providers() []Provider {
 	return []Provider{
 		{
-			Folder: "bootstrap", Product: "k0smotron-bootstrap",
+			Directory: "bootstrap", Product: "k0smotron-bootstrap",
 			Name: "k0smotron", Type: "BootstrapProvider", Label: "bootstrap-k0smotron",
 			Components: "bootstrap-components.yaml",
 			Summary:    "Cluster API bootstrap provider that turns machines into k0s nodes",
 		},
 		{
-			Folder:     "controlplane-incluster",
+			Directory:  "controlplane-incluster",
 			Product:    "k0smotron-controlplane-incluster",
 			Name:       "k0smotron",
 			Type:       "ControlPlaneProvider",
@@ -48,7 +48,7 @@ func Providers() []Provider {
 			Summary:    "Cluster API control plane provider that runs k0s control planes as pods in the management cluster",
 		},
 		{
-			Folder:     "controlplane-machines",
+			Directory:  "controlplane-machines",
 			Product:    "k0smotron-controlplane-machines",
 			Name:       "k0smotron-machines",
 			Type:       "ControlPlaneProvider",
@@ -64,7 +64,7 @@ func (p Provider) ImageRepository() string { return registry + p.Product }
 
 // ChartDir returns the provider's chart directory in the repository at root.
 func (p Provider) ChartDir(root string) string {
-	return filepath.Join(root, p.Folder, "charts", p.Product)
+	return filepath.Join(root, p.Directory, "charts", p.Product)
 }
 
 // Layout computes the paths of artifacts in the output directory.

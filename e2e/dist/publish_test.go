@@ -85,7 +85,7 @@ func TestRelease_Publish(t *testing.T) {
 	publisher := filepath.Join(t.TempDir(), "release")
 	shell{}.run(t, "go", "build", "-o", publisher, "./cmd/release")
 	for _, provider := range dist.Providers() {
-		t.Run(provider.Folder, func(t *testing.T) {
+		t.Run(provider.Directory, func(t *testing.T) {
 			p := published{
 				Release: release.Release{Provider: provider, Version: render(t, repository, provider).Version},
 				server:  githubtest.Start(t),
@@ -120,7 +120,7 @@ func TestRelease_Publish(t *testing.T) {
 }
 
 func (p published) url(asset string) string {
-	return "https://github.com/k0smotron/k0smotron-" + p.Provider.Folder + "/releases/download/" + p.Version + "/" + asset
+	return "https://github.com/k0smotron/k0smotron-" + p.Provider.Directory + "/releases/download/" + p.Version + "/" + asset
 }
 
 // download saves an asset in the working directory and returns its content.
@@ -193,7 +193,7 @@ func (p published) testSBOMs(t *testing.T) {
 		var sbom struct{ Packages []spdxPackage }
 		require.NoError(t, json.Unmarshal(p.download(t, "sbom-linux-"+arch+".spdx.json"), &sbom))
 		assert.Subset(t, sbom.Packages,
-			[]spdxPackage{{"stdlib"}, {"sigs.k8s.io/controller-runtime"}, {release.ModulePrefix + p.Provider.Folder}})
+			[]spdxPackage{{"stdlib"}, {"sigs.k8s.io/controller-runtime"}, {release.ModulePrefix + p.Provider.Directory}})
 	}
 }
 
@@ -220,7 +220,7 @@ func (p published) testComponents(t *testing.T) {
 var templateVariable = regexp.MustCompile(`\$\{(\w+)\}`)
 
 func (p published) testTemplates(t *testing.T) {
-	templates := readDir(t, filepath.Join(repository, p.Provider.Folder, "templates"))
+	templates := readDir(t, filepath.Join(repository, p.Provider.Directory, "templates"))
 	require.NotEmpty(t, templates)
 	for asset, content := range templates {
 		if matched, _ := filepath.Match("*.yaml", asset); !matched {

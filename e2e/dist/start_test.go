@@ -45,11 +45,11 @@ func TestRelease_ManagersStart(t *testing.T) {
 		}
 		assertCRDsEstablished(t, c, manifests.Objects)
 		for _, arch := range dist.Architectures() {
-			t.Run(p.Folder+"/"+arch, func(t *testing.T) {
+			t.Run(p.Directory+"/"+arch, func(t *testing.T) {
 				img, err := tarball.ImageFromPath(layout.Image(p, manifests.Version, arch), nil)
 				require.NoError(t, err)
 				commandLine := append(emulator(arch), filepath.Join(unpack(t, img), "manager"))
-				if p.Folder == "controlplane-incluster" {
+				if p.Directory == "controlplane-incluster" {
 					commandLine = append(commandLine, "--pod-image="+p.ImageRepository()+":"+manifests.Version)
 				}
 				assert.Contains(t, runUntilReady(t, environment, commandLine), `"version":"`+manifests.Version+`"`)

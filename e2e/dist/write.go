@@ -71,11 +71,11 @@ func WriteRepository(root string, layout Layout, p Provider, manifests Manifests
 	if err := writeFile(filepath.Join(dir, p.Components), manifests.YAML); err != nil {
 		return err
 	}
-	copies, err := filepath.Glob(filepath.Join(root, p.Folder, "templates", "*.yaml"))
+	copies, err := filepath.Glob(filepath.Join(root, p.Directory, "templates", "*.yaml"))
 	if err != nil {
 		return fmt.Errorf("looking for cluster templates: %w", err)
 	}
-	for _, source := range append(copies, filepath.Join(root, p.Folder, "metadata.yaml")) {
+	for _, source := range append(copies, filepath.Join(root, p.Directory, "metadata.yaml")) {
 		content, err := os.ReadFile(source)
 		if err != nil {
 			return fmt.Errorf("reading file of %s: %w", p.Product, err)

@@ -47,8 +47,8 @@ func startManagementCluster(t *testing.T, capi string) *testenv.Environment {
 			continue
 		}
 		manager := filepath.Join(t.TempDir(), provider.Product)
-		run(t, exec.Command("go", "build", "-C", filepath.Join(root, provider.Folder), "-o", manager, "."))
-		serveWebhooks(t, environment, components, manager, flags[provider.Folder]...)
+		run(t, exec.Command("go", "build", "-C", filepath.Join(root, provider.Directory), "-o", manager, "."))
+		serveWebhooks(t, environment, components, manager, flags[provider.Directory]...)
 	}
 	serveWebhooks(t, environment, filepath.Join(core, "core/config/webhook/manifests.yaml"),
 		filepath.Join(capi, "capi-manager"), "--feature-gates=ClusterTopology=true")

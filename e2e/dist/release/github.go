@@ -29,7 +29,7 @@ func (r Release) CreateDraft(ctx context.Context, client *github.Client) (Draft,
 		return Draft{}, err
 	}
 	notes := fmt.Sprintf("%s.\n\n* [Installation](https://%[2]sblob/%[3]s/docs/install.md)\n"+
-		"* [Changes](https://%[2]scommits/%[3]s/%[4]s)\n", r.Provider.Summary, ModulePrefix, r.Tag(), r.Provider.Folder)
+		"* [Changes](https://%[2]scommits/%[3]s/%[4]s)\n", r.Provider.Summary, ModulePrefix, r.Tag(), r.Provider.Directory)
 	created, _, err := client.Repositories.CreateRelease(ctx, dist.Organization, r.Provider.Product,
 		&github.RepositoryRelease{
 			TagName: &r.Version, Name: &r.Version, Body: &notes,

@@ -34,7 +34,7 @@ type Release struct {
 func ParseTag(tag string) (Release, error) {
 	directory, version, _ := strings.Cut(tag, "/")
 	for _, p := range dist.Providers() {
-		if p.Folder == directory && semver.IsValid(version) && semver.Canonical(version) == version {
+		if p.Directory == directory && semver.IsValid(version) && semver.Canonical(version) == version {
 			return Release{Provider: p, Version: version}, nil
 		}
 	}
@@ -42,7 +42,7 @@ func ParseTag(tag string) (Release, error) {
 }
 
 // Tag returns the release's Git tag in the source repository.
-func (r Release) Tag() string { return r.Provider.Folder + "/" + r.Version }
+func (r Release) Tag() string { return r.Provider.Directory + "/" + r.Version }
 
 // Check returns an error if clusterctl could not install, or Go could not import, a release of the checkout at root.
 func (r Release) Check(ctx context.Context, root string) error {
@@ -52,7 +52,7 @@ func (r Release) Check(ctx context.Context, root string) error {
 	}
 	if manifests.Version != r.Version {
 		return fmt.Errorf("the image tag in %s/config/manager is %s; set it to %s and run `make generate`",
-			r.Provider.Folder, manifests.Version, r.Version)
+			r.Provider.Directory, manifests.Version, r.Version)
 	}
 	if err := r.checkReleaseSeries(root); err != nil {
 		return err
@@ -61,7 +61,7 @@ func (r Release) Check(ctx context.Context, root string) error {
 }
 
 func (r Release) checkReleaseSeries(root string) error {
-	path := filepath.Join(root, r.Provider.Folder, "metadata.yaml")
+	path := filepath.Join(root, r.Provider.Directory, "metadata.yaml")
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return fmt.Errorf("reading provider metadata: %w", err)
@@ -82,7 +82,7 @@ func (r Release) checkReleaseSeries(root string) error {
 // checkModule verifies the requirements on sibling modules. Importers ignore our replace directives, so each required
 // version must be a tag with the same code that the provider was tested with.
 func (r Release) checkModule(ctx context.Context, root string) error {
-	path := filepath.Join(root, r.Provider.Folder, "go.mod")
+	path := filepath.Join(root, r.Provider.Directory, "go.mod")
 	content, err := os.ReadFile(path)
 	if err != nil {
 		return fmt.Errorf("reading module file: %w", err)

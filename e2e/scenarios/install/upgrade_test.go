@@ -117,7 +117,7 @@ func (s releaseServer) publishNextMinor(t *testing.T, provider dist.Provider) st
 	next := fmt.Sprintf("v%d.%d.0", series.Major(), series.Minor())
 
 	root := t.TempDir()
-	source, copied := filepath.Join(lab.Paths.Repo, provider.Folder), filepath.Join(root, provider.Folder)
+	source, copied := filepath.Join(lab.Paths.Repo, provider.Directory), filepath.Join(root, provider.Directory)
 	require.NoError(t, os.CopyFS(filepath.Join(copied, "config"), os.DirFS(filepath.Join(source, "config"))))
 	manager := filepath.Join(copied, "config", "manager", "manager.yaml")
 	content, err := os.ReadFile(manager)

@@ -120,7 +120,7 @@ func (j job) chartArchive(_ context.Context, p dist.Provider, manifests dist.Man
 
 func (j job) image(arch string) buildStep {
 	return func(ctx context.Context, p dist.Provider, manifests dist.Manifests) (string, error) {
-		fmt.Fprintf(j.progress, "    compiling %s for linux/%s\n", p.Folder, arch)
+		fmt.Fprintf(j.progress, "    compiling %s for linux/%s\n", p.Directory, arch)
 		img, err := dist.BuildImage(ctx, j.root, p, manifests.Version, arch)
 		if err != nil {
 			return "", err

@@ -20,7 +20,7 @@ func TestRun_WritesCharts(t *testing.T) {
 	t.Parallel()
 	root := t.TempDir()
 	for _, p := range dist.Providers() {
-		config := filepath.Join(p.Folder, "config")
+		config := filepath.Join(p.Directory, "config")
 		require.NoError(t, os.CopyFS(filepath.Join(root, config), os.DirFS(filepath.Join(repository, config))))
 	}
 	require.NoError(t, run(t.Context(), []string{"-root", root, "chart"}, io.Discard))
