@@ -19,45 +19,45 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// longDomain has the 253 characters that are not too many.
+// longDomain has the maximum length of 253 characters.
 var longDomain = strings.Repeat("a.", 126) + "a"
 
-// longAnnotations have the 256 KiB that are not too many, some of them in characters of three bytes.
+// longAnnotations has the maximum size of 256 KiB and includes multibyte characters.
 var longAnnotations = "a: " + strings.Repeat("€", 21845) + ", b: " + strings.Repeat("b", 65536) +
 	", c: " + strings.Repeat("c", 65536) + ", d: " + strings.Repeat("d", 65536-3)
 
-// refused is a spec and what the API server says to it.
+// rejection is an invalid spec and a substring of the expected error.
 type refused struct{ spec, message string }
 
-// refusals has a case for every rule of the schema that is not mere length: TestEveryRuleHasACase holds it to that.
+// workerRejections must have a case for every CEL rule. TestWorkerAdmission_CoversEveryRule enforces this.
 var refusals = map[string]refused{
-	"VersionNoV":        {`version: 1.36.3`, "a version has the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N"},
-	"VersionLatest":     {`version: latest`, "a version has the form vX.Y.Z"},
-	"VersionNoPatch":    {`version: v1.36`, "a version has the form vX.Y.Z"},
-	"VersionEmptyBuild": {`version: v1.36.3+k0s.`, "a version has the form vX.Y.Z"},
-	"VersionOther":      {`version: v1.36.3+k3s1`, "a version has the form vX.Y.Z"},
+	"VersionNoV":        {`version: 1.36.3`, "version must have the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N"},
+	"VersionLatest":     {`version: latest`, "version must have the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N"},
+	"VersionNoPatch":    {`version: v1.36`, "version must have the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N"},
+	"VersionEmptyBuild": {`version: v1.36.3+k0s.`, "version must have the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N"},
+	"VersionOther":      {`version: v1.36.3+k3s1`, "version must have the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N"},
 	"VersionOld":        {`version: v1.35.4+k0s.1`, "version is too old: use v1.35.5 or later"},
 	"NodeAddressBoth":   {`nodeAddress: {interface: eth1, cidr: 10.0.0.0/8}`, "mutually exclusive"},
 	"NodeAddressCIDR":   {`nodeAddress: {cidr: 10.0.0.1}`, "CIDR notation"},
-	"ArgsTwice":         {`args: [--debug, --verbose, --debug=true]`, "every flag may occur only once (except --env)"},
-	"ArgsValueApart":    {`args: [--profile, gpu]`, "an argument has the form --flag or --flag=value"},
-	"ArgsTwoInOne":      {`args: ["--profile gpu"]`, "an argument has the form --flag or --flag=value"},
-	"ArgsShort":         {`args: ["-l=kubelet=1"]`, "an argument has the form --flag or --flag=value"},
-	"ArgsLineBreak":     {`args: ["--profile=a\nb"]`, "an argument has the form --flag or --flag=value, on one line"},
+	"ArgsDuplicate":         {`args: [--debug, --verbose, --debug=true]`, "each flag except --env may be specified only once"},
+	"ArgsSeparateValue":    {`args: [--profile, gpu]`, "each argument must be one line of the form --flag or --flag=value"},
+	"ArgsTwoInOne":      {`args: ["--profile gpu"]`, "each argument must be one line of the form --flag or --flag=value"},
+	"ArgsShort":         {`args: ["-l=kubelet=1"]`, "each argument must be one line of the form --flag or --flag=value"},
+	"ArgsLineBreak":     {`args: ["--profile=a\nb"]`, "each argument must be one line of the form --flag or --flag=value"},
 	"ArgsTemplate": {
 		`args: ["--profile={{ x }}"]`,
-		"instance data of cloud-init is written as {{ ds.meta_data.name }}",
+		"templates may only reference cloud-init instance data",
 	},
-	"ArgsTemplateOpen": {`args: ["--profile={{ ds.x }} {{"]`, "instance data of cloud-init is written as"},
+	"ArgsTemplateOpen": {`args: ["--profile={{ ds.x }} {{"]`, "templates may only reference cloud-init instance data"},
 	"ArgsToken":        {`args: [--token-file=/x]`, "the join token is set by k0smotron"},
 	"ArgsTokenEnv":     {`args: [--env=K0S_TOKEN=abc]`, "the join token is set by k0smotron"},
-	"ArgsLabels":       {`args: ["--labels=a=b,k0smotron.io/c=d"]`, "labels of k0smotron.io are set by k0smotron itself"},
+	"ArgsLabels":       {`args: ["--labels=a=b,k0smotron.io/c=d"]`, "labels in the k0smotron.io domain are reserved"},
 	"ArgsProfile": {
-		`{args: [--profile=a], workerProfile: b}`, "workerProfile and --profile in args mean the same: remove one",
+		`{args: [--profile=a], workerProfile: b}`, "workerProfile and --profile in args are mutually exclusive; remove one of them",
 	},
-	"WorkerProfile": {`workerProfile: a_b`, "workerProfile is the name of a profile"},
-	"ArgsForce":     {`args: [--force]`, "--force and --start are decided by k0smotron"},
-	"ArgsStart":     {`args: [--start=true]`, "--force and --start are decided by k0smotron"},
+	"WorkerProfile": {`workerProfile: a_b`, "workerProfile must contain only lowercase letters, digits, dashes and dots"},
+	"ArgsForce":     {`args: [--force]`, "--force and --start are reserved by k0smotron"},
+	"ArgsStart":     {`args: [--start=true]`, "--force and --start are reserved by k0smotron"},
 	"ArgsKubeletLabels": {
 		`args: ["--kubelet-extra-args=--v=2 --node-labels=a=b"]`,
 		"use spec.nodeLabels instead of the kubelet's --node-labels",
@@ -66,204 +66,204 @@ var refusals = map[string]refused{
 		`args: ["--kubelet-extra-args=--register-with-taints=a"]`,
 		"use spec.nodeTaints instead of the kubelet's --register-with-taints",
 	},
-	"ArgsDataDir":      {`args: [--data-dir=relative]`, "--data-dir needs an absolute path"},
-	"ArgsDataDirSlash": {`args: [--data-dir=/data/]`, "--data-dir needs an absolute path"},
-	"FileNeither":      {`files: [{path: /a}]`, "a file has exactly one of content and contentFrom"},
+	"ArgsDataDir":      {`args: [--data-dir=relative]`, "--data-dir must be an absolute path without a trailing slash"},
+	"ArgsDataDirSlash": {`args: [--data-dir=/data/]`, "--data-dir must be an absolute path without a trailing slash"},
+	"FileNeither":      {`files: [{path: /a}]`, "exactly one of content and contentFrom must be set for a file"},
 	"FileBoth": {
 		`files: [{path: /a, content: x, contentFrom: {secretRef: {name: s, key: k}}}]`,
-		"a file has exactly one of content and contentFrom",
+		"exactly one of content and contentFrom must be set for a file",
 	},
-	"FileTwice":      {`files: [{path: /a, content: x}, {path: /a, content: y}]`, "Duplicate value"},
-	"FileSourceNone": {`files: [{path: /a, contentFrom: {}}]`, "write exactly one of secretRef and configMapRef"},
+	"FileDuplicate":      {`files: [{path: /a, content: x}, {path: /a, content: y}]`, "Duplicate value"},
+	"FileSourceNone": {`files: [{path: /a, contentFrom: {}}]`, "exactly one of secretRef and configMapRef must be set"},
 	"FileSourceBoth": {
 		`files: [{path: /a, contentFrom: {secretRef: {name: s, key: k}, configMapRef: {name: s, key: k}}}]`,
-		"write exactly one of secretRef and configMapRef",
+		"exactly one of secretRef and configMapRef must be set",
 	},
 	"FileSourceName": {
 		`files: [{path: /a, contentFrom: {secretRef: {name: S_, key: k}}}]`,
-		"name must be the name of an object",
+		"name must be a valid object name",
 	},
 	"FileSourceKey": {
 		`files: [{path: /a, contentFrom: {configMapRef: {name: s, key: a/b}}}]`,
-		"key must be made of letters",
+		"key must contain only letters, digits, dashes, underscores and dots",
 	},
 	"FileSourceNoKey": {`files: [{path: /a, contentFrom: {configMapRef: {name: s}}}]`, "key: Required value"},
 	"FileRelative":    {`files: [{path: a, content: x}]`, "path must be the absolute path of a file"},
 	"FileDirectory":   {`files: [{path: /a/, content: x}]`, "path must be the absolute path of a file"},
-	"FileDots":        {`files: [{path: /a/../b, content: x}]`, "path must not contain empty, . or .. parts"},
-	"FileDoubleSlash": {`files: [{path: //a, content: x}]`, "path must not contain empty, . or .. parts"},
-	"FileControl":     {`files: [{path: "/a\nb", content: x}]`, "path must be made of printable ASCII characters"},
-	"FileOurs": {
+	"FileDots":        {`files: [{path: /a/../b, content: x}]`, "path must not contain empty, '.' or '..' segments"},
+	"FileDoubleSlash": {`files: [{path: //a, content: x}]`, "path must not contain empty, '.' or '..' segments"},
+	"FileControl":     {`files: [{path: "/a\nb", content: x}]`, "path must contain only printable ASCII characters"},
+	"FileReserved": {
 		`files: [{path: /etc/k0smotron/bootstrap.sh, content: x}]`,
-		"path is one of those that k0smotron uses itself",
+		"path is reserved by k0smotron",
 	},
 	"FileToken": {
 		`files: [{path: /etc/k0s/join-token, content: x}]`,
-		"join-token in workingDir, or in /etc/k0s, is written by k0smotron",
+		"files must not include join-token in workingDir (default /etc/k0s)",
 	},
-	"FileTokenElsewhere": {
+	"FileTokenCustomWorkingDir": {
 		`{workingDir: /srv/k0s, files: [{path: /srv/k0s/join-token, content: x}]}`,
-		"join-token in workingDir, or in /etc/k0s, is written by k0smotron",
+		"files must not include join-token in workingDir (default /etc/k0s)",
 	},
 	"FilePermissions": {
 		`files: [{path: /a, content: x, permissions: "0888"}]`,
-		"permissions are three or four octal digits",
+		"permissions must be three or four octal digits, such as 0640",
 	},
-	"FilePermissionsWords": {
+	"FilePermissionsSymbolic": {
 		`files: [{path: /a, content: x, permissions: "u=rw,go=r"}]`,
-		"permissions are three or four octal digits",
+		"permissions must be three or four octal digits, such as 0640",
 	},
-	"FileOwner": {`files: [{path: /a, content: x, owner: "a b"}]`, "owner is the name of a user, or user:group"},
+	"FileOwner": {`files: [{path: /a, content: x, owner: "a b"}]`, "owner must have the form user or user:group"},
 	"FileEncoding": {
 		`files: [{path: /a, content: x, encoding: zip}]`,
 		`supported values: "base64", "gzip", "gzip+base64"`,
 	},
 	"URLScheme": {
 		`downloadURL: oci://registry/k0s`,
-		"downloadURL must begin with http:// or https://, or have the form oci://",
+		"downloadURL must start with http:// or https://, or have the form oci://registry/repository@sha256:digest",
 	},
-	"URLBlank": {`downloadURL: "https://a/ b"`, "downloadURL must not contain blanks"},
+	"URLSpace": {`downloadURL: "https://a/ b"`, "downloadURL must not contain spaces, control characters or non-ASCII characters"},
 	"URLPlaceholder": {
 		`downloadURL: "https://a/{os}"`,
-		"downloadURL knows the placeholders {version} and {arch} only",
+		"downloadURL supports only the placeholders {version} and {arch}",
 	},
 	"Checksum": {
 		`downloadOptions: {checksums: [{arch: amd64, sha256: ABC}]}`,
-		"sha256 is 64 hexadecimal digits in lower case",
+		"sha256 must be 64 lowercase hexadecimal digits, as printed by sha256sum",
 	},
 	"ChecksumArch": {
 		`downloadOptions: {checksums: [{arch: x86_64, sha256: abc}]}`,
 		`supported values: "amd64", "arm64", "arm"`,
 	},
-	"ChecksumTwice": {
+	"ChecksumDuplicate": {
 		`downloadOptions: {checksums: [{arch: arm, sha256: abc}, {arch: arm, sha256: abc}]}`,
 		"Duplicate value",
 	},
 	"PreInstalledURL": {
 		`{preInstalledK0s: true, downloadURL: "https://a/k0s"}`,
-		"preInstalledK0s and downloadURL exclude each other",
+		"preInstalledK0s and downloadURL are mutually exclusive",
 	},
 	"PreInstalledOptions": {
 		`{preInstalledK0s: true, downloadOptions: {checksums: [{arch: arm, sha256: abc}]}}`,
-		"preInstalledK0s and downloadOptions exclude each other",
+		"preInstalledK0s and downloadOptions are mutually exclusive",
 	},
 	"InstallDirRelative": {`k0sInstallDir: bin`, "k0sInstallDir must be an absolute path"},
 	"InstallDirDots":     {`k0sInstallDir: /opt/../bin`, "k0sInstallDir must be an absolute path"},
 	"InstallDirSlash":    {`k0sInstallDir: /opt/bin/`, "k0sInstallDir must be an absolute path"},
-	"LabelKey":           {`nodeLabels: {"a b": c}`, "the key of a label is a name of at most 63 letters"},
+	"LabelKey":           {`nodeLabels: {"a b": c}`, "label keys must be qualified names"},
 	"LabelValue":         {`nodeLabels: {a: "b c"}`, "spec.nodeLabels.a in body should match"},
 	"LabelRole": {
 		`nodeLabels: {node-role.kubernetes.io/gpu: ""}`,
-		"a node may not give itself this label of kubernetes.io or k8s.io: set it on the Machine",
+		"a kubelet cannot set this kubernetes.io or k8s.io label",
 	},
-	"LabelRestriction": {`nodeLabels: {node-restriction.kubernetes.io/a: b}`, "a node may not give itself this label"},
-	"LabelKubernetes":  {`nodeLabels: {kubernetes.io/a: b}`, "a node may not give itself this label"},
-	"LabelK8s":         {`nodeLabels: {x.k8s.io/a: b}`, "a node may not give itself this label"},
-	"LabelLookalike":   {`nodeLabels: {xnode.kubernetes.io/a: b}`, "a node may not give itself this label"},
-	"LabelOurs": {
+	"LabelRestriction": {`nodeLabels: {node-restriction.kubernetes.io/a: b}`, "a kubelet cannot set this kubernetes.io or k8s.io label"},
+	"LabelKubernetes":  {`nodeLabels: {kubernetes.io/a: b}`, "a kubelet cannot set this kubernetes.io or k8s.io label"},
+	"LabelK8s":         {`nodeLabels: {x.k8s.io/a: b}`, "a kubelet cannot set this kubernetes.io or k8s.io label"},
+	"LabelLookalike":   {`nodeLabels: {xnode.kubernetes.io/a: b}`, "a kubelet cannot set this kubernetes.io or k8s.io label"},
+	"LabelReserved": {
 		`nodeLabels: {k0smotron.io/machine-name: x}`,
-		"labels of k0smotron.io are set by k0smotron itself",
+		"labels in the k0smotron.io domain are reserved",
 	},
-	"TaintKey": {`nodeTaints: [{key: "a b", effect: NoSchedule}]`, "the key of a taint is a name"},
+	"TaintKey": {`nodeTaints: [{key: "a b", effect: NoSchedule}]`, "taint keys must be qualified names"},
 	"TaintEffect": {
 		`nodeTaints: [{key: a, effect: Never}]`,
 		`supported values: "NoSchedule", "PreferNoSchedule", "NoExecute"`,
 	},
 	"TaintValue": {`nodeTaints: [{key: a, value: "b c", effect: NoExecute}]`, "value in body should match"},
-	"TaintTwice": {
+	"TaintDuplicate": {
 		`nodeTaints: [{key: a, effect: NoExecute}, {key: a, value: b, effect: NoExecute}]`,
 		"Duplicate value",
 	},
-	"TaintOurs": {
+	"TaintReserved": {
 		`nodeTaints: [{key: node.cluster.x-k8s.io/uninitialized, effect: NoSchedule}]`,
 		"is set by k0smotron and removed by Cluster API",
 	},
-	"SecretLabelKey": {`secretMetadata: {labels: {"a b": c}}`, "the key of a label is a name"},
-	"SecretLabelOurs": {
+	"SecretLabelKey": {`secretMetadata: {labels: {"a b": c}}`, "label keys must be qualified names"},
+	"SecretLabelReserved": {
 		`secretMetadata: {labels: {cluster.x-k8s.io/cluster-name: other}}`,
-		"labels of cluster.x-k8s.io and k0smotron.io are set by k0smotron itself",
+		"labels in the cluster.x-k8s.io and k0smotron.io domains are reserved",
 	},
-	"SecretLabelOurs2": {
+	"SecretLabelReservedDomain": {
 		`secretMetadata: {labels: {k0smotron.io/join-info: ""}}`,
-		"labels of cluster.x-k8s.io and k0smotron.io are set by k0smotron itself",
+		"labels in the cluster.x-k8s.io and k0smotron.io domains are reserved",
 	},
-	"SecretLabelDots":      {`secretMetadata: {labels: {a..b/c: d}}`, "the key of a label is a name"},
-	"SecretLabelLong":      {`secretMetadata: {labels: {` + longDomain + `b/c: d}}`, "the key of a label is a name"},
-	"SecretAnnotationKey":  {`secretMetadata: {annotations: {"a b": c}}`, "the key of an annotation is a name"},
-	"SecretAnnotationDots": {`secretMetadata: {annotations: {a.-b/c: d}}`, "the key of an annotation is a name"},
+	"SecretLabelDots":      {`secretMetadata: {labels: {a..b/c: d}}`, "label keys must be qualified names"},
+	"SecretLabelLong":      {`secretMetadata: {labels: {` + longDomain + `b/c: d}}`, "label keys must be qualified names"},
+	"SecretAnnotationKey":  {`secretMetadata: {annotations: {"a b": c}}`, "annotation keys must be qualified names"},
+	"SecretAnnotationDots": {`secretMetadata: {annotations: {a.-b/c: d}}`, "annotation keys must be qualified names"},
 	"SecretAnnotationLong": {
 		`secretMetadata: {annotations: {` + longDomain + `b/c: d}}`,
-		"the key of an annotation is a name",
+		"annotation keys must be qualified names",
 	},
 	"SecretAnnotations": {
-		`secretMetadata: {annotations: {` + longAnnotations + `, e: f}}`, "annotations may have 256 KiB in all",
+		`secretMetadata: {annotations: {` + longAnnotations + `, e: f}}`, "annotations must not exceed 256 KiB in total",
 	},
-	"SecretAnnotationOurs": {
+	"SecretAnnotationReserved": {
 		`secretMetadata: {annotations: {applied.k0smotron.io/x: z}}`,
-		"annotations of k0smotron.io are set by k0smotron itself",
+		"annotations in the k0smotron.io domain are reserved",
 	},
 	"UnknownField":     {`nonsense: {}`, `unknown field "spec.nonsense"`},
-	"OlderTunneling":   {`tunneling: {enabled: false}`, "spec.tunneling: Invalid value: there are no tunnels: remove"},
-	"OlderIgnition":    {`ignition: {variant: fcos, version: 1.5.0}`, "write provisioner.ignition, with provisioner.type"},
-	"OlderUserData":    {`customUserDataRef: {secretRef: {name: s, key: k}}`, "write provisioner.customUserDataRef"},
-	"OlderPreCommands": {`preStartCommands: []`, "write preK0sCommands"},
-	"OlderCommands":    {`postStartCommands: [a]`, "write postK0sCommands"},
+	"UnsupportedTunneling":   {`tunneling: {enabled: false}`, "spec.tunneling: Invalid value: tunneling is not supported; remove"},
+	"UnsupportedIgnition":    {`ignition: {variant: fcos, version: 1.5.0}`, "this field has moved to provisioner.ignition"},
+	"UnsupportedUserData":    {`customUserDataRef: {secretRef: {name: s, key: k}}`, "this field has moved to provisioner.customUserDataRef"},
+	"UnsupportedPreCommands": {`preStartCommands: []`, "this field was renamed to preK0sCommands"},
+	"UnsupportedCommands":    {`postStartCommands: [a]`, "this field was renamed to postK0sCommands"},
 	"WorkingDir":       {`workingDir: etc`, "workingDir must be an absolute path"},
 	"BundleURL": {
 		`imageBundles: [{url: "ftp://a/b"}]`,
-		"url of an image bundle must begin with http:// or https://",
+		"url must start with http:// or https://, or have the form oci://registry/repository@sha256:digest",
 	},
 
-	"ProvisionerWindows": {`provisioner: {type: powershell}`, "type is cloud-config or ignition: machines with Windows"},
+	"ProvisionerWindows": {`provisioner: {type: powershell}`, "type must be cloud-config or ignition; Windows machines are not supported"},
 	"ProvisionerPlatform": {
-		`provisioner: {platform: windows}`, "platform is linux: machines with Windows are not supported",
+		`provisioner: {platform: windows}`, "platform must be linux; Windows machines are not supported",
 	},
-	"ProvisionerIgnition": {`provisioner: {ignition: {variant: fcos}}`, "ignition needs type: ignition; without Ignition"},
+	"ProvisionerIgnition": {`provisioner: {ignition: {variant: fcos}}`, "the ignition field requires type ignition; set the type or remove the field"},
 	"ProvisionerVariant": {
-		`provisioner: {type: ignition, ignition: {variant: rhcos}}`, "variant is flatcar, fcos, openshift, r4e or fiot",
+		`provisioner: {type: ignition, ignition: {variant: rhcos}}`, "variant must be flatcar, fcos, openshift, r4e or fiot",
 	},
 	"ProvisionerButane": {
 		`provisioner: {type: ignition, ignition: {variant: fcos, version: 1.5.0, additionalConfig: "variant: fcos"}}`,
-		"additionalConfig is Ignition's own JSON: translate a Butane config with `butane --strict config.bu`",
+		"additionalConfig must be Ignition JSON; convert a Butane config with `butane --strict config.bu` and use the output",
 	},
 	"InstallDirFlatcar": {
-		`{provisioner: {type: ignition}, k0sInstallDir: /usr/local/bin}`, "nothing can be written below /usr on Flatcar",
+		`{provisioner: {type: ignition}, k0sInstallDir: /usr/local/bin}`, "k0sInstallDir must not be under /usr, which is read-only on Flatcar",
 	},
-	"UserName": {`users: [{name: Ada}]`, "the name of a user is made of lower-case letters"},
+	"UserName": {`users: [{name: Ada}]`, "name must be a valid user name"},
 	"UserPasswords": {
 		`users: [{name: a, passwd: x, passwdFrom: {secret: {name: s, key: k}}}]`,
-		"a user has at most one of passwd and passwdFrom",
+		"passwd and passwdFrom are mutually exclusive",
 	},
-	"NTPServer": {`ntp: {servers: ["a b"]}`, "a server of ntp is a host name or an address"},
-	"Disk":      {`diskSetup: {partitions: [{device: sdb, layout: true}]}`, "device is the path of a disk below /dev"},
+	"NTPServer": {`ntp: {servers: ["a b"]}`, "each NTP server must be a hostname or an IP address"},
+	"Disk":      {`diskSetup: {partitions: [{device: sdb, layout: true}]}`, "device must be a path under /dev"},
 	"DiskPartition": {
 		`diskSetup: {filesystems: [{device: /dev/sdb, filesystem: ext4, partition: first}]}`,
-		"partition is a number, none, auto or any",
+		"partition must be a number, none, auto or any",
 	},
-	"Mount": {`mounts: [[/dev/sdb, data]]`, "the second item of a mount is the absolute path of a directory"},
+	"Mount": {`mounts: [[/dev/sdb, data]]`, "the second item of a mount must be the absolute path of the mount point"},
 	"ProxyPassword": {
 		`proxy: {httpProxy: "http://u:p@proxy:3128"}`,
-		"a proxy is a URL such as http://proxy.example.com:3128",
+		"must be a URL such as http://proxy.example.com:3128",
 	},
-	"ProxyNone":    {`proxy: {noProxy: ["a,b"]}`, "an item of noProxy is one host, domain or network"},
+	"ProxyExclusionList":    {`proxy: {noProxy: ["a,b"]}`, "each noProxy item must be one host, domain or network, without commas or spaces"},
 	"CABundleNone": {`caBundle: {}`, "should have at least 1 properties"},
 	"CABundleBoth": {
 		`caBundle: {content: "-----BEGIN CERTIFICATE-----", contentFrom: {secretRef: {name: s, key: k}}}`,
-		"caBundle has exactly one of content and contentFrom",
+		"exactly one of content and contentFrom must be set for caBundle",
 	},
-	"CABundleText": {`caBundle: {content: x}`, "content of caBundle holds certificates in PEM"},
+	"CABundleText": {`caBundle: {content: x}`, "content must contain PEM-encoded certificates"},
 }
 
 var accepted = map[string]string{
-	"Nothing":         `{}`,
-	"EmptyTexts":      `{version: "", k0sInstallDir: "", workingDir: "", preInstalledK0s: true, downloadURL: ""}`,
+	"Empty":         `{}`,
+	"EmptyStrings":      `{version: "", k0sInstallDir: "", workingDir: "", preInstalledK0s: true, downloadURL: ""}`,
 	"EmptyLists":      `{files: [], args: [], preK0sCommands: [], postK0sCommands: [""]}`,
 	"EmptyObjects":    `{provisioner: {}, secretMetadata: {labels: {}, annotations: {}}}`,
 	"EmptyConfig":     `provisioner: {type: ignition, ignition: {variant: fcos, version: 1.5.0, additionalConfig: ""}}`,
 	"EmptyMode":       `files: [{path: /a, content: "", permissions: ""}]`,
 	"Provisioner":     `provisioner: {platform: linux, customUserDataRef: {secretRef: {name: s, key: k}}}`,
 	"Names":           `{useSystemHostname: false, workingDir: /srv/k0s, k0sInstallDir: /opt/k0s}`,
-	"FilesElsewhere":  `{workingDir: /srv/k0s, files: [{path: /etc/k0s/join-token, content: x}]}`,
+	"FilesCustomWorkingDir":  `{workingDir: /srv/k0s, files: [{path: /etc/k0s/join-token, content: x}]}`,
 	"VersionPlain":    `version: v1.36.3`,
 	"VersionImage":    `version: v1.36.3-k0s.2`,
 	"ArgsQuotes":      `args: ['--kubelet-extra-args="--v=2"', "--taints='a=b:NoSchedule'", --labels=a=b]`,
@@ -277,7 +277,7 @@ var accepted = map[string]string{
 	"URL":             `downloadURL: "https://u:p@[fd00::1]:8080/k0s-{version}-{arch}?a=b%20c"`,
 	"Checksums":       `downloadOptions: {checksums: [{arch: amd64, sha256: 0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef}]}`,
 	"NotPreInstalled": `{preInstalledK0s: false, downloadURL: "https://a/k0s"}`,
-	"LabelsFree":      `nodeLabels: {pool: gpu, example.com/a: "", kubernetes.io.example.com/a: b, node.cluster.x-k8s.io/pool: a}`,
+	"LabelsUnrestricted":      `nodeLabels: {pool: gpu, example.com/a: "", kubernetes.io.example.com/a: b, node.cluster.x-k8s.io/pool: a}`,
 	"LabelsAllowed":   `nodeLabels: {topology.kubernetes.io/zone: a, node.kubernetes.io/instance-type: b, kubelet.kubernetes.io/c: d, x.node.kubernetes.io/e: f, kubernetes.io/os: linux}`,
 	"Taints":          `nodeTaints: [{key: a, effect: NoSchedule}, {key: a, value: "", effect: NoExecute}]`,
 	"SecretMetadata":  `secretMetadata: {labels: {clusterctl.cluster.x-k8s.io/move: ""}, annotations: {a: "anything at all"}}`,
@@ -314,7 +314,6 @@ func TestAdmissionAccepts(t *testing.T) {
 	}
 }
 
-// TestVersionsAdmitted: the schema refuses the releases that are not supported, and no others.
 func TestVersionsAdmitted(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
@@ -344,7 +343,6 @@ func admitted(t *testing.T, namespace, text string) {
 	}
 }
 
-// TestEveryRuleHasACase compares the messages in the schema with those that the table provokes.
 func TestEveryRuleHasACase(t *testing.T) {
 	t.Parallel()
 	var provoked strings.Builder
@@ -359,7 +357,7 @@ func TestEveryRuleHasACase(t *testing.T) {
 	}
 }
 
-// strict has unknown fields refused, as kubectl does.
+// strict rejects unknown fields, as kubectl does.
 var strict = client.FieldValidation("Strict")
 
 func config(t *testing.T, namespace, name, spec string) *unstructured.Unstructured {

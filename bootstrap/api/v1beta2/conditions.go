@@ -2,82 +2,65 @@
 
 package v1beta2
 
-// Types of conditions. Ready and Paused have Cluster API's names and meaning:
-// core copies Ready to the Machine as BootstrapConfigReady.
+// Condition types. Ready and Paused follow the Cluster API contract.
 const (
-	// ReadyCondition sums up the other conditions.
+	// ReadyCondition summarizes the other conditions. Cluster API mirrors it to the Machine as BootstrapConfigReady.
 	ReadyCondition = "Ready"
-	// DataSecretAvailableCondition tells whether the bootstrap data is in its
-	// Secret, or what is missing for that.
+	// DataSecretAvailableCondition reports whether the bootstrap data Secret has been created.
 	DataSecretAvailableCondition = "DataSecretAvailable"
-	// CertificatesAvailableCondition tells whether the certificate authority is
-	// known by which the node recognises its control plane. For controllers it is
-	// about all certificates of the cluster.
+	// CertificatesAvailableCondition reports whether the required certificates exist and are valid: the cluster CA
+	// certificate for a worker, and all CAs and the ServiceAccount key pair for a controller.
 	CertificatesAvailableCondition = "CertificatesAvailable"
-	// ControlPlaneJoinableCondition tells whether there is a control plane the
-	// node can join, and a valid join token for it while it has not. For the
-	// first controller it tells whether the machine may create the control plane.
+	// ControlPlaneJoinableCondition reports whether the machine can join the control plane, and any bootstrap failure
+	// on the machine. For the first controller, it reports whether the machine may create the cluster.
 	ControlPlaneJoinableCondition = "ControlPlaneJoinable"
-	// PausedCondition tells whether the object is paused.
+	// PausedCondition reports whether reconciliation of the config is paused.
 	PausedCondition = "Paused"
 )
 
-// Reasons of conditions. Waits for what Cluster API's core or the control plane
-// has to do first carry the reasons of shared/contract and shared/workload.
+// Condition reasons. The reasons for waiting on Cluster API or on the control plane are defined in shared/contract and
+// shared/workload.
 const (
-	// ReadyReason says that all is done.
+	// ReadyReason means that nothing blocks the bootstrap of the machine.
 	ReadyReason = "Ready"
-	// AvailableReason says that what the condition is about exists.
+	// AvailableReason means that the bootstrap data Secret or the certificates exist.
 	AvailableReason = "Available"
-	// JoinableReason says that the node can join.
+	// JoinableReason means that the machine can join or has joined.
 	JoinableReason = "Joinable"
-	// CreatesClusterReason says that this machine, and no other, creates the
-	// control plane.
+	// CreatesClusterReason means that this machine is the first controller and creates the cluster.
 	CreatesClusterReason = "CreatesCluster"
-	// InitLockHeldReason says that another machine creates the control plane.
+	// InitLockHeldReason means that another Machine holds the init lock and creates the cluster.
 	InitLockHeldReason = "InitLockHeld"
-	// AlreadyInitializedReason says that the control plane exists, so that nobody
-	// may create it any more.
+	// AlreadyInitializedReason means that the config has the role First, but the control plane is already initialized.
 	AlreadyInitializedReason = "AlreadyInitialized"
-	// WaitingForHealthyControllerReason says that there is no controller that is known to be
-	// healthy, through which another one could join.
+	// WaitingForHealthyControllerReason means that there is no healthy controller through which this machine can join.
 	WaitingForHealthyControllerReason = "WaitingForHealthyController"
-	// CertificatesInvalidReason says that k0s would not start with a certificate
-	// that somebody has supplied.
+	// CertificatesInvalidReason means that a certificate Secret contains a certificate or key that k0s cannot use.
 	CertificatesInvalidReason = "CertificatesInvalid"
-	// UnsupportedOwnerReason says that a MachinePool owns the config of a
-	// controller.
+	// UnsupportedOwnerReason means that a MachinePool owns a K0sControllerConfig.
 	UnsupportedOwnerReason = "UnsupportedOwner"
-	// VersionInvalidReason says that a version is missing, malformed or
-	// contradicts the Machine.
+	// VersionInvalidReason means that the k0s version is missing, malformed, unsupported, or different from the
+	// Machine's version.
 	VersionInvalidReason = "VersionInvalid"
-	// FileSourceMissingReason says that a Secret or ConfigMap that a file is
-	// taken from, or a key of it, does not exist.
+	// FileSourceMissingReason means that a Secret, ConfigMap or key referenced by the spec does not exist.
 	FileSourceMissingReason = "FileSourceMissing"
-	// SpecInvalidReason says that the spec contradicts what the control plane
-	// asks of its nodes.
+	// SpecInvalidReason means that the spec cannot be rendered as user data.
 	SpecInvalidReason = "SpecInvalid"
-	// UserDataTooLargeReason says that the bootstrap data does not fit into a
-	// Secret.
+	// UserDataTooLargeReason means that the user data exceeds the size limit of the infrastructure or of a Secret.
 	UserDataTooLargeReason = "UserDataTooLarge"
-	// SecretNameConflictReason says that a Secret of the config's name exists and
-	// belongs to somebody else.
+	// SecretNameConflictReason means that a Secret with the config's name exists but is not owned by the config.
 	SecretNameConflictReason = "SecretNameConflict"
-	// DataSecretMissingReason says that the Secret with the bootstrap data was
-	// deleted before the machine joined.
+	// DataSecretMissingReason means that the bootstrap data Secret was deleted before the machine joined.
 	DataSecretMissingReason = "DataSecretMissing"
-	// WorkerProfileNotFoundReason says that the control plane has no settings for
-	// workers of this minor version or profile.
+	// WorkerProfileNotFoundReason means that the control plane has no worker configuration for the worker's profile and
+	// minor version.
 	WorkerProfileNotFoundReason = "WorkerProfileNotFound"
-	// BootstrapFailedReason says that the machine has reported why it does not join,
-	// or which command fails after that.
+	// BootstrapFailedReason means that the machine has reported a failing bootstrap step, before or after joining.
 	BootstrapFailedReason = "BootstrapFailed"
-	// JoinTimeoutReason reports that the Machine has not joined within the join timeout.
+	// JoinTimeoutReason means that the Machine has not joined within the join timeout.
 	JoinTimeoutReason = "JoinTimeout"
-	// ProviderIDMismatchReason says that the Node and the infrastructure provider
-	// name the machine differently.
+	// ProviderIDMismatchReason means that the Node and the Machine have different provider IDs.
 	ProviderIDMismatchReason = "ProviderIDMismatch"
-	// JoinTokenMissingReason says that the record of the join token was deleted before
-	// the machine joined.
+	// JoinTokenMissingReason means that the Secret that stores the join token was deleted before the machine joined.
 	JoinTokenMissingReason = "JoinTokenMissing"
 )

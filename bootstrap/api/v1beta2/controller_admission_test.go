@@ -16,32 +16,32 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// controllerRefusals are those that only controllers have; see refusalsOfControllers for the rest.
+// controllerRejections are the cases specific to controllers. allControllerRejections adds the shared cases.
 var controllerRefusals = map[string]refused{
-	"RoleMissing":    {`role: null`, "spec.role: Invalid value: role is required: First"},
+	"RoleMissing":    {`role: null`, "spec.role: Invalid value: role is required; use First"},
 	"RoleUnknown":    {`role: Second`, `supported values: "First", "Joining"`},
-	"ArgsTwice":      {`args: [--debug, --debug=true]`, "every flag may occur only once (except --env)"},
-	"ArgsValueApart": {`args: [--profile, gpu]`, "an argument has the form --flag or --flag=value"},
-	"ArgsShort":      {`args: ["-c=/x"]`, "an argument has the form --flag or --flag=value"},
-	"ArgsTemplate":   {`args: ["--profile={{ x }}"]`, "instance data of cloud-init is written as"},
+	"ArgsDuplicate":      {`args: [--debug, --debug=true]`, "each flag except --env may be specified only once"},
+	"ArgsSeparateValue": {`args: [--profile, gpu]`, "each argument must be one line of the form --flag or --flag=value"},
+	"ArgsShort":      {`args: ["-c=/x"]`, "each argument must be one line of the form --flag or --flag=value"},
+	"ArgsTemplate":   {`args: ["--profile={{ x }}"]`, "templates may only reference cloud-init instance data"},
 	"ArgsToken":      {`args: [--token-file=/x]`, "the join token is set by k0smotron"},
 	"ArgsTokenEnv":   {`args: [--env=K0S_TOKEN=abc]`, "the join token is set by k0smotron"},
-	"ArgsConfig":     {`args: [--config=/x]`, "use k0s instead of --config"},
+	"ArgsConfig":     {`args: [--config=/x]`, "--config is set by k0smotron"},
 	"ArgsDynamic": {
 		`args: [--enable-dynamic-config=false]`,
-		"--enable-dynamic-config is always set: cluster-wide settings live in the cluster",
+		"--enable-dynamic-config is always set by k0smotron; remove the flag",
 	},
 	"ArgsHostname":     {`args: [--env=AUTOPILOT_HOSTNAME=x]`, "AUTOPILOT_HOSTNAME is set by k0smotron"},
-	"ArgsStatusSocket": {`args: [--status-socket=/x]`, "--status-socket stays where k0s puts it"},
-	"ArgsSingle":       {`args: [--single]`, "--single makes a cluster that nobody can join"},
-	"ArgsForce":        {`args: [--force]`, "--force, --start and --init-only are decided by k0smotron"},
-	"ArgsStart":        {`args: [--start=true]`, "--force, --start and --init-only are decided by k0smotron"},
-	"ArgsInitOnly":     {`args: [--init-only]`, "--force, --start and --init-only are decided by k0smotron"},
+	"ArgsStatusSocket": {`args: [--status-socket=/x]`, "--status-socket is not supported"},
+	"ArgsSingle":       {`args: [--single]`, "--single is not supported because the controller could not be joined or replaced"},
+	"ArgsForce":        {`args: [--force]`, "--force, --start and --init-only are reserved by k0smotron"},
+	"ArgsStart":        {`args: [--start=true]`, "--force, --start and --init-only are reserved by k0smotron"},
+	"ArgsInitOnly":     {`args: [--init-only]`, "--force, --start and --init-only are reserved by k0smotron"},
 	"ArgsControlAPI": {
-		`args: ["--disable-components=autopilot,control-api"]`, "control-api cannot be disabled: controllers join through it",
+		`args: ["--disable-components=autopilot,control-api"]`, "control-api cannot be disabled because controllers join through it; remove it from --disable-components",
 	},
-	"ArgsOurLabel": {
-		`args: ["--labels=a=b,k0smotron.io/machine-name=x"]`, "labels of k0smotron.io are set by k0smotron itself",
+	"ArgsReservedLabel": {
+		`args: ["--labels=a=b,k0smotron.io/machine-name=x"]`, "labels in the k0smotron.io domain are reserved",
 	},
 	"ArgsKubeletLabels": {
 		`args: ["--kubelet-extra-args=--node-labels=a=b"]`, "use --labels instead of the kubelet's --node-labels",
@@ -50,15 +50,15 @@ var controllerRefusals = map[string]refused{
 		`args: ["--kubelet-extra-args=--register-with-taints=a"]`,
 		"use --taints instead of the kubelet's --register-with-taints",
 	},
-	"ArgsDataDir":     {`args: [--data-dir=relative]`, "--data-dir needs an absolute path"},
+	"ArgsDataDir":     {`args: [--data-dir=relative]`, "--data-dir must be an absolute path without a trailing slash"},
 	"NodeAddressBoth": {`nodeAddress: {interface: eth1, cidr: 10.0.0.0/8}`, "mutually exclusive"},
 	"NodeAddressCIDR": {`nodeAddress: {cidr: 10.0.0.1}`, "CIDR notation"},
 	"NodeAddressName": {`nodeAddress: {interface: "eth1\n/etc"}`, "nodeAddress.interface"},
 	"FileK0sYAML": {
-		`files: [{path: /etc/k0s/k0s.yaml, content: x}]`, "k0s.yaml in workingDir, or in /etc/k0s, is made from k0s",
+		`files: [{path: /etc/k0s/k0s.yaml, content: x}]`, "files must not include k0s.yaml in workingDir (default /etc/k0s)",
 	},
-	"FileK0sYAMLElsewhere": {
-		`{workingDir: /srv, files: [{path: /srv/k0s.yaml, content: x}]}`, "k0s.yaml in workingDir, or in /etc/k0s, is made",
+	"FileK0sYAMLCustomWorkingDir": {
+		`{workingDir: /srv, files: [{path: /srv/k0s.yaml, content: x}]}`, "files must not include k0s.yaml in workingDir (default /etc/k0s)",
 	},
 	"K0sNoObject": {`k0s: text`, "spec.k0s in body must be of type object"},
 	"NodeLabels":  {`nodeLabels: {a: b}`, `unknown field "spec.nodeLabels"`},
@@ -73,9 +73,9 @@ var controllerAccepts = map[string]string{
 	"Args":    `args: ["--disable-components=autopilot,helm", --env=A=b, --env=C=d, "--kubelet-extra-args=--v=2"]`,
 }
 
-// sharedRules are the names of cases about fields that both kinds have.
+// sharedRules matches the names of the worker cases that also apply to controllers.
 var sharedRules = regexp.MustCompile("^(Version|File|URL|Checksum|PreInstalled|InstallDir|Secret|WorkingDir|Bundle|" +
-	"Older|Provisioner|User|NTP|Disk|Mount|Proxy|CABundle)")
+	"Unsupported|Provisioner|User|NTP|Disk|Mount|Proxy|CABundle)")
 
 func refusalsOfControllers() map[string]refused {
 	all := maps.Clone(controllerRefusals)
@@ -87,7 +87,7 @@ func refusalsOfControllers() map[string]refused {
 	return all
 }
 
-// controllerConfig is a first controller unless the spec says otherwise; a null takes the role out.
+// controllerConfig returns a K0sControllerConfig whose role defaults to First. "role: null" omits the role.
 func controllerConfig(t *testing.T, namespace, name, spec string) *unstructured.Unstructured {
 	t.Helper()
 	content := map[string]any{"role": "First"}
@@ -119,22 +119,19 @@ func TestAdmissionAcceptsControllers(t *testing.T) {
 	}
 }
 
-// TestTheRoleIsImmutable holds because a machine cannot become what it was not made as.
 func TestTheRoleIsImmutable(t *testing.T) {
 	t.Parallel()
 	config := controllerConfig(t, env.Namespace(t), "role", `role: Joining`)
 	require.NoError(t, env.Client.Create(t.Context(), config, strict))
 	require.NoError(t, unstructured.SetNestedField(config.Object, "First", "spec", "role"))
-	require.ErrorContains(t, env.Client.Update(t.Context(), config), "role cannot be changed")
+	require.ErrorContains(t, env.Client.Update(t.Context(), config), "role is immutable")
 }
 
-// TestEveryRuleOfControllersHasACase compares the messages in the schema with those that the tables provoke. That the
-// role cannot be changed has a test of its own.
+// The transition rule for the role cannot fail on creation. TestControllerAdmission_RejectsRoleChange covers it.
 func TestEveryRuleOfControllersHasACase(t *testing.T) {
 	t.Parallel()
 	provoked := strings.Builder{}
-	provoked.WriteString("role cannot be changed: a machine that was the first controller of a cluster cannot join it, " +
-		"nor the other way round")
+	provoked.WriteString("role is immutable; replace the Machine instead")
 	namespace := env.Namespace(t)
 	for name, test := range refusalsOfControllers() {
 		if err := env.Client.Create(t.Context(), controllerConfig(t, namespace, name, test.spec), strict); err != nil {

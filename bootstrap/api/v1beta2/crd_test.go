@@ -12,7 +12,7 @@ import (
 
 const definitions = "../../config/crd/bases"
 
-// TestCRDs also finds no defaults: one that changes what a template says makes ClusterClass fight with us.
+// The CRDs must not have defaults: the topology controller would keep reverting a default that changes a template.
 func TestCRDs(t *testing.T) {
 	t.Parallel()
 	found := crds.Read(t, definitions)
@@ -26,7 +26,7 @@ func TestCRDs(t *testing.T) {
 	}
 }
 
-// ruleMessages are the messages of all CEL rules of a kind.
+// ruleMessages returns the messages of all CEL rules of a kind.
 func ruleMessages(t *testing.T, plural string) []string {
 	t.Helper()
 	var messages []string

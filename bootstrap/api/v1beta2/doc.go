@@ -1,14 +1,11 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package v1beta2 is the API of the bootstrap provider: what a user says about
-// a k0s node, and what the provider says back.
+// Package v1beta2 contains the API types of the bootstrap provider.
 //
-// The package is a leaf. It depends on Kubernetes' and Cluster API's types
-// only, so that other projects can import it without our controllers.
+// The package depends only on Kubernetes and Cluster API types, so other projects can import it without the controllers.
 //
-// Everything a user can get wrong is refused by the schema (patterns, lengths
-// and CEL rules), with a message that names the fix. There is no defaulting:
-// an unset field stays unset, and its comment tells what that means.
+// The CRD schemas validate objects with patterns, length limits and CEL rules. They set no defaults: the controller
+// applies the documented default of an unset field when it renders user data.
 //
 // +kubebuilder:object:generate=true
 // +groupName=bootstrap.cluster.x-k8s.io

@@ -8,8 +8,8 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 )
 
-// GroupVersion is the API group and version of the kinds in this package. The
-// group is Cluster API's, as its contract proposes for bootstrap providers.
+// GroupVersion is the API group and version of the kinds in this package. The Cluster API contract recommends this
+// group for bootstrap providers.
 var GroupVersion = schema.GroupVersion{Group: "bootstrap.cluster.x-k8s.io", Version: "v1beta2"}
 
 // AddToScheme adds the kinds of this package to a scheme.

@@ -4,66 +4,66 @@ package v1beta2
 
 import "cmp"
 
-// InstallSpec says how k0s gets onto a machine and what is done before and after that, whatever the machine becomes.
+// InstallSpec specifies how k0s is installed on a machine. It is shared by workers and controllers.
 //
-// +kubebuilder:validation:XValidation:rule="!(has(self.preInstalledK0s) && self.preInstalledK0s && has(self.downloadURL) && self.downloadURL.size() > 0)",message="preInstalledK0s and downloadURL exclude each other: remove downloadURL when k0s is part of the machine image"
-// +kubebuilder:validation:XValidation:rule="!(has(self.preInstalledK0s) && self.preInstalledK0s && has(self.downloadOptions))",message="preInstalledK0s and downloadOptions exclude each other: remove downloadOptions when k0s is part of the machine image"
-// +kubebuilder:validation:XValidation:rule="!has(self.k0sInstallDir) || !self.k0sInstallDir.startsWith('/usr/') || !has(self.provisioner) || !has(self.provisioner.type) || self.provisioner.type != 'ignition' || has(self.provisioner.ignition) && has(self.provisioner.ignition.variant) && self.provisioner.ignition.variant != 'flatcar'",message="k0sInstallDir: nothing can be written below /usr on Flatcar: remove it, and k0s goes to /opt/bin"
-// +kubebuilder:validation:XValidation:rule="!has(self.files) || self.files.all(f, f.path != (has(self.workingDir) && self.workingDir.size() > 0 ? self.workingDir : '/etc/k0s') + '/join-token')",message="join-token in workingDir, or in /etc/k0s, is written by k0smotron: choose another path"
+// +kubebuilder:validation:XValidation:rule="!(has(self.preInstalledK0s) && self.preInstalledK0s && has(self.downloadURL) && self.downloadURL.size() > 0)",message="preInstalledK0s and downloadURL are mutually exclusive; remove downloadURL if the machine image contains k0s"
+// +kubebuilder:validation:XValidation:rule="!(has(self.preInstalledK0s) && self.preInstalledK0s && has(self.downloadOptions))",message="preInstalledK0s and downloadOptions are mutually exclusive; remove downloadOptions if the machine image contains k0s"
+// +kubebuilder:validation:XValidation:rule="!has(self.k0sInstallDir) || !self.k0sInstallDir.startsWith('/usr/') || !has(self.provisioner) || !has(self.provisioner.type) || self.provisioner.type != 'ignition' || has(self.provisioner.ignition) && has(self.provisioner.ignition.variant) && self.provisioner.ignition.variant != 'flatcar'",message="k0sInstallDir must not be under /usr, which is read-only on Flatcar; remove the field to use /opt/bin"
+// +kubebuilder:validation:XValidation:rule="!has(self.files) || self.files.all(f, f.path != (has(self.workingDir) && self.workingDir.size() > 0 ? self.workingDir : '/etc/k0s') + '/join-token')",message="files must not include join-token in workingDir (default /etc/k0s); k0smotron writes that file, so choose another path"
 type InstallSpec struct {
 	SystemSpec        `json:",inline"`
 	UnsupportedFields `json:",inline"`
 
-	// files are written to the machine before anything runs.
+	// files are written to the machine before preK0sCommands run.
 	// +optional
 	// +listType=map
 	// +listMapKey=path
 	// +kubebuilder:validation:MaxItems=100
 	Files []File `json:"files,omitempty"`
 
-	// preK0sCommands run in order before k0s is downloaded and installed. Each is a script of its own for sh;
-	// variables do not carry over. A command that fails is tried again, one that succeeded never runs twice.
+	// preK0sCommands run in order before k0s is downloaded and installed. Each command runs as a separate sh script, so
+	// variables do not carry over. A failed command is retried, and a successful command is not run again.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=100
 	// +kubebuilder:validation:items:MaxLength=16384
 	PreK0sCommands []string `json:"preK0sCommands,omitempty"`
 
-	// postK0sCommands run in order after the node has joined, in the same way as preK0sCommands.
+	// postK0sCommands run in order after the machine has joined. They are run and retried like preK0sCommands.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=100
 	// +kubebuilder:validation:items:MaxLength=16384
 	PostK0sCommands []string `json:"postK0sCommands,omitempty"`
 
-	// k0sBuild is the build of k0s, N of vX.Y.Z+k0s.N, where the version names none. It is for ClusterClasses: the version of a
-	// topology is that of Kubernetes. Unset: 0, the first build.
+	// k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if the version does not include one. Use it with a
+	// ClusterClass, where the topology version is a plain Kubernetes version. Defaults to 0.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=9999
 	K0sBuild *int32 `json:"k0sBuild,omitempty"`
 
-	// downloadURL is where the machine fetches the k0s binary: http, https, or oci://registry/repository@sha256:digest for
-	// a blob in a registry, which is checked against its digest. {version} stands for the exact k0s release (URL-encoded)
-	// and {arch} for the machine's architecture: amd64, arm64 or arm.
-	// Unset: the release of the k0s project, checked against the checksums published with it.
+	// downloadURL is the http, https or oci URL of the k0s binary. An oci URL has the form
+	// oci://registry/repository@sha256:digest and refers to a blob, which is verified against the digest.
+	// {version} is replaced with the URL-encoded k0s version, and {arch} with the machine's architecture (amd64, arm64 or arm).
+	// Defaults to the official k0s release, which is verified against its published checksum.
 	// +optional
 	// +kubebuilder:validation:MaxLength=2048
-	// +kubebuilder:validation:XValidation:rule="self.matches('^(https?://|$)') || self.matches('^oci://[^/@]+/[^@]+@sha256:[0-9a-f]{64}$')",message="downloadURL must begin with http:// or https://, or have the form oci://registry/repository@sha256:digest"
-	// +kubebuilder:validation:XValidation:rule="self.matches('^[!-~]*$')",message="downloadURL must not contain blanks, control characters or characters outside of ASCII: percent-encode them"
-	// +kubebuilder:validation:XValidation:rule=`!self.replace('{version}', "").replace('{arch}', "").matches('[{}]')`,message="downloadURL knows the placeholders {version} and {arch} only"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^(https?://|$)') || self.matches('^oci://[^/@]+/[^@]+@sha256:[0-9a-f]{64}$')",message="downloadURL must start with http:// or https://, or have the form oci://registry/repository@sha256:digest"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[!-~]*$')",message="downloadURL must not contain spaces, control characters or non-ASCII characters; percent-encode them"
+	// +kubebuilder:validation:XValidation:rule=`!self.replace('{version}', "").replace('{arch}', "").matches('[{}]')`,message="downloadURL supports only the placeholders {version} and {arch}"
 	DownloadURL string `json:"downloadURL,omitempty"`
 
-	// downloadOptions says how the download is checked.
+	// downloadOptions specifies how the downloaded k0s binary is verified.
 	// +optional
 	DownloadOptions DownloadOptions `json:"downloadOptions,omitempty,omitzero"`
 
-	// preInstalledK0s is true when the machine image contains k0s already; then nothing is downloaded.
+	// preInstalledK0s specifies that the machine image already contains k0s, so k0s is not downloaded. Defaults to false.
 	// +optional
 	PreInstalledK0s *bool `json:"preInstalledK0s,omitempty"`
 
-	// imageBundles are archives with container images that k0s imports before it starts anything, so that a machine needs no
-	// registry.
+	// imageBundles are container image archives that the machine downloads and k0s imports at startup. Use them on
+	// machines without access to a registry.
 	// +optional
 	// +listType=map
 	// +listMapKey=url
@@ -71,20 +71,20 @@ type InstallSpec struct {
 	// +kubebuilder:validation:MaxItems=16
 	ImageBundles []ImageBundle `json:"imageBundles,omitempty"`
 
-	// k0sInstallDir is the directory of the k0s binary, which is named k0s. Unset: /usr/local/bin, and /opt/bin on Flatcar.
+	// k0sInstallDir is the directory that contains the k0s binary. Defaults to /usr/local/bin, or to /opt/bin on Flatcar.
 	// +optional
 	// +kubebuilder:validation:MaxLength=255
-	// +kubebuilder:validation:XValidation:rule="self.matches('^(/[A-Za-z0-9_.-]+)*$') && !self.matches('/[.]{1,2}(/|$)')",message="k0sInstallDir must be an absolute path without a slash at its end, made of letters, digits, dots, dashes and underscores"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^(/[A-Za-z0-9_.-]+)*$') && !self.matches('/[.]{1,2}(/|$)')",message="k0sInstallDir must be an absolute path without a trailing slash; use only letters, digits, dots, dashes and underscores"
 	K0sInstallDir string `json:"k0sInstallDir,omitempty"`
 
-	// workingDir is the directory of the files with which k0s is configured: the join token and k0s.yaml. Unset: /etc/k0s.
+	// workingDir is the directory for the join token and k0s.yaml. Defaults to /etc/k0s.
 	// +optional
 	// +kubebuilder:validation:MaxLength=255
-	// +kubebuilder:validation:XValidation:rule="self.matches('^(/[A-Za-z0-9_.-]+)*$') && !self.matches('/[.]{1,2}(/|$)')",message="workingDir must be an absolute path without a slash at its end, made of letters, digits, dots, dashes and underscores"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^(/[A-Za-z0-9_.-]+)*$') && !self.matches('/[.]{1,2}(/|$)')",message="workingDir must be an absolute path without a trailing slash; use only letters, digits, dots, dashes and underscores"
 	WorkingDir string `json:"workingDir,omitempty"`
 
-	// useSystemHostname is false where the Node is to have the name of its Machine. Unset: the Node has the host name of the
-	// machine, by which clouds know it.
+	// useSystemHostname specifies whether the Node is named after the machine's hostname, which cloud providers usually
+	// expect. If false, the Node is named after its Machine. Defaults to true.
 	// +optional
 	UseSystemHostname *bool `json:"useSystemHostname,omitempty"`
 
@@ -93,12 +93,12 @@ type InstallSpec struct {
 	// +optional
 	NodeAddress NodeAddress `json:"nodeAddress,omitempty,omitzero"`
 
-	// secretMetadata is added to the Secret that holds the bootstrap data.
+	// secretMetadata contains additional labels and annotations for the bootstrap data Secret.
 	// +optional
 	SecretMetadata SecretMetadata `json:"secretMetadata,omitempty,omitzero"`
 }
 
-// BinaryPath is where the k0s binary is on the machine. k0s's own installer puts it into /usr/local/bin, which Flatcar has read-only.
+// BinaryPath returns the path of the k0s binary on the machine. The default differs on Flatcar, where /usr is read-only.
 func (s *InstallSpec) BinaryPath() string {
 	directory := "/usr/local/bin"
 	if s.Provisioner.IsFlatcar() {
@@ -127,13 +127,13 @@ type NodeAddress struct {
 	CIDR string `json:"cidr,omitempty"`
 }
 
-// DownloadOptions says how the download of k0s is checked.
+// DownloadOptions specifies how the downloaded k0s binary is verified.
 //
 // +kubebuilder:validation:MinProperties=1
 type DownloadOptions struct {
-	// checksums are the SHA-256 sums of the k0s binary, one per architecture. The machine installs nothing else;
-	// a machine of an architecture that is not listed installs nothing at all.
-	// Unset: with downloadURL the download is not checked, without it the published checksum is used.
+	// checksums are the SHA-256 checksums of the k0s binary, one per architecture. k0s is not installed if the checksum
+	// differs or the machine's architecture is not listed. By default, an official release is verified against its
+	// published checksum, and an http or https downloadURL is not verified.
 	// +optional
 	// +listType=map
 	// +listMapKey=arch
@@ -142,35 +142,35 @@ type DownloadOptions struct {
 	Checksums []Checksum `json:"checksums,omitempty"`
 }
 
-// Checksum is the SHA-256 sum of the k0s binary for one architecture.
+// Checksum is the SHA-256 checksum of the k0s binary for one architecture.
 type Checksum struct {
 	// arch is the architecture of the machine: amd64, arm64 or arm.
 	// +required
 	// +kubebuilder:validation:Enum=amd64;arm64;arm
 	Arch string `json:"arch,omitempty"`
 
-	// sha256 is the sum as 64 hexadecimal digits in lower case.
+	// sha256 is the checksum of the k0s binary, as 64 lowercase hexadecimal digits.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=64
-	// +kubebuilder:validation:XValidation:rule="self.matches('^[0-9a-f]{64}$')",message="sha256 is 64 hexadecimal digits in lower case, as sha256sum prints them"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[0-9a-f]{64}$')",message="sha256 must be 64 lowercase hexadecimal digits, as printed by sha256sum"
 	SHA256 string `json:"sha256,omitempty"`
 }
 
-// ImageBundle is an archive with container images.
+// ImageBundle is an archive of container images.
 type ImageBundle struct {
-	// url is where the machine fetches it, as downloadURL. {version} and {arch} are filled in.
+	// url is the http, https or oci URL of the archive. As in downloadURL, {version} and {arch} are replaced.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=2048
-	// +kubebuilder:validation:XValidation:rule="self.matches('^https?://[!-~]+$') || self.matches('^oci://[^/@]+/[^@]+@sha256:[0-9a-f]{64}$')",message="url of an image bundle must begin with http:// or https://, or have the form oci://registry/repository@sha256:digest"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^https?://[!-~]+$') || self.matches('^oci://[^/@]+/[^@]+@sha256:[0-9a-f]{64}$')",message="url must start with http:// or https://, or have the form oci://registry/repository@sha256:digest"
 	URL string `json:"url,omitempty"`
 
-	// sha256 is the sum of the archive as 64 hexadecimal digits in lower case. Unset: it is not checked, but by the digest
-	// of an oci:// URL.
+	// sha256 is the checksum of the archive, as 64 lowercase hexadecimal digits. If it is unset, an http or https download
+	// is not verified. An oci download is always verified against its digest.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=64
-	// +kubebuilder:validation:XValidation:rule="self.matches('^[0-9a-f]{64}$')",message="sha256 is 64 hexadecimal digits in lower case, as sha256sum prints them"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[0-9a-f]{64}$')",message="sha256 must be 64 lowercase hexadecimal digits, as printed by sha256sum"
 	SHA256 string `json:"sha256,omitempty"`
 }

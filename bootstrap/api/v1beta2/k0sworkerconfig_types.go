@@ -6,49 +6,48 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// K0sWorkerConfigSpec says how a machine becomes a k0s worker.
+// K0sWorkerConfigSpec specifies how a machine is bootstrapped as a k0s worker.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.workerProfile) || !has(self.args) || !self.args.exists(a, a.startsWith('--profile='))",message="workerProfile and --profile in args mean the same: remove one"
+// +kubebuilder:validation:XValidation:rule="!has(self.workerProfile) || !has(self.args) || !self.args.exists(a, a.startsWith('--profile='))",message="workerProfile and --profile in args are mutually exclusive; remove one of them"
 type K0sWorkerConfigSpec struct {
 	// version is the k0s version: vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N.
-	// A missing build number means the first build, +k0s.0, never the latest.
-	// Unset: the version of the Machine. When both are set, X.Y.Z must be equal;
-	// the build may differ.
+	// If the build number N is omitted, k0sBuild is used. Defaults to the Machine's version.
+	// If both versions are set, they may differ only in the build number.
 	// +optional
 	// +kubebuilder:validation:MaxLength=64
-	// +kubebuilder:validation:XValidation:rule="self.matches('^(v[0-9]+[.][0-9]+[.][0-9]+([+-]k0s([.][0-9]+)?)?)?$')",message="a version has the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N, for example v1.36.3+k0s.2"
-	// +kubebuilder:validation:XValidation:rule="!self.matches('^v1[.]([0-9]|[12][0-9]|3[0-4]|35[.][0-4]|36[.]0)([.+-]|$)')",message="version is too old: use v1.35.5 or later, and of v1.36, v1.36.1 or later"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^(v[0-9]+[.][0-9]+[.][0-9]+([+-]k0s([.][0-9]+)?)?)?$')",message="version must have the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N; for example, v1.36.3+k0s.2"
+	// +kubebuilder:validation:XValidation:rule="!self.matches('^v1[.]([0-9]|[12][0-9]|3[0-4]|35[.][0-4]|36[.]0)([.+-]|$)')",message="version is too old: use v1.35.5 or later, excluding v1.36.0"
 	Version string `json:"version,omitempty"`
 
 	// args are additional flags for `k0s worker`, one per item, each in the form --flag or --flag=value.
-	// No shell sees them: quotation marks around a whole value are taken off, as a shell would, and nothing is expanded but
-	// instance data of cloud-init, such as {{ ds.meta_data.local_ipv4 }}.
+	// The flags are not passed through a shell. Quotes around a whole value are removed, and only cloud-init instance data,
+	// such as {{ ds.meta_data.local_ipv4 }}, is expanded.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=32
-	// +kubebuilder:validation:XValidation:rule="self.all(a, a.startsWith('--env=') || self.exists_one(b, b.split('=')[0] == a.split('=')[0]))",message="every flag may occur only once (except --env)"
+	// +kubebuilder:validation:XValidation:rule="self.all(a, a.startsWith('--env=') || self.exists_one(b, b.split('=')[0] == a.split('=')[0]))",message="each flag except --env may be specified only once"
 	Args []WorkerArg `json:"args,omitempty"`
 
-	// nodeLabels are labels with which the Node registers. Labels that a node may not give itself, such as
-	// node-role.kubernetes.io/*, belong on the Machine (spec.template.metadata.labels of a MachineDeployment), from where
+	// nodeLabels are added to the Node when it registers. A kubelet cannot set restricted labels such as
+	// node-role.kubernetes.io/*. Set those on the Machine (spec.template.metadata.labels of a MachineDeployment), and
 	// Cluster API copies them to the Node.
 	// +optional
 	// +kubebuilder:validation:MinProperties=1
 	// +kubebuilder:validation:MaxProperties=64
-	// +kubebuilder:validation:XValidation:rule="self.all(k, k.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))",message="the key of a label is a name of at most 63 letters, digits, dashes, underscores and dots, optionally after a DNS name and a slash"
-	// +kubebuilder:validation:XValidation:rule="self.all(k, k in ['kubernetes.io/hostname', 'kubernetes.io/os', 'kubernetes.io/arch', 'beta.kubernetes.io/os', 'beta.kubernetes.io/arch', 'beta.kubernetes.io/instance-type', 'topology.kubernetes.io/zone', 'topology.kubernetes.io/region', 'failure-domain.beta.kubernetes.io/zone', 'failure-domain.beta.kubernetes.io/region'] || k.matches('^([^/]*[.])?(node|kubelet)[.]kubernetes[.]io/') || !k.matches('^([^/]*[.])?(kubernetes|k8s)[.]io/'))",message="a node may not give itself this label of kubernetes.io or k8s.io: set it on the Machine (spec.template.metadata.labels of the MachineDeployment), from where Cluster API copies node-role.kubernetes.io/*, node-restriction.kubernetes.io/* and node.cluster.x-k8s.io/* to the Node"
-	// +kubebuilder:validation:XValidation:rule="self.all(k, !k.startsWith('k0smotron.io/'))",message="labels of k0smotron.io are set by k0smotron itself"
+	// +kubebuilder:validation:XValidation:rule="self.all(k, k.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))",message="label keys must be qualified names; use at most 63 letters, digits, dashes, underscores and dots, with an optional prefix such as example.com/"
+	// +kubebuilder:validation:XValidation:rule="self.all(k, k in ['kubernetes.io/hostname', 'kubernetes.io/os', 'kubernetes.io/arch', 'beta.kubernetes.io/os', 'beta.kubernetes.io/arch', 'beta.kubernetes.io/instance-type', 'topology.kubernetes.io/zone', 'topology.kubernetes.io/region', 'failure-domain.beta.kubernetes.io/zone', 'failure-domain.beta.kubernetes.io/region'] || k.matches('^([^/]*[.])?(node|kubelet)[.]kubernetes[.]io/') || !k.matches('^([^/]*[.])?(kubernetes|k8s)[.]io/'))",message="a kubelet cannot set this kubernetes.io or k8s.io label; set it on the Machine (spec.template.metadata.labels of the MachineDeployment). Cluster API copies node-role.kubernetes.io/*, node-restriction.kubernetes.io/* and node.cluster.x-k8s.io/* to the Node"
+	// +kubebuilder:validation:XValidation:rule="self.all(k, !k.startsWith('k0smotron.io/'))",message="labels in the k0smotron.io domain are reserved; remove them"
 	NodeLabels map[string]LabelValue `json:"nodeLabels,omitempty"`
 
-	// workerProfile is the profile of the k0s configuration (spec.workerProfiles) with which the kubelet is configured.
-	// Unset: default.
+	// workerProfile is the name of the profile in spec.workerProfiles of the k0s configuration that configures the kubelet.
+	// Defaults to "default".
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')",message="workerProfile is the name of a profile: lower-case letters, digits, dashes and dots"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')",message="workerProfile must contain only lowercase letters, digits, dashes and dots"
 	WorkerProfile string `json:"workerProfile,omitempty"`
 
-	// nodeTaints are taints with which the Node registers.
+	// nodeTaints are added to the Node when it registers.
 	// +optional
 	// +listType=map
 	// +listMapKey=key
@@ -64,14 +63,14 @@ type K0sWorkerConfigSpec struct {
 //
 // +kubebuilder:validation:MinLength=1
 // +kubebuilder:validation:MaxLength=1024
-// +kubebuilder:validation:XValidation:rule="self.matches('^--[a-zA-Z][a-zA-Z0-9-]*(=[^\\\\n\\\\r]*)?$')",message="an argument has the form --flag or --flag=value, on one line; write the value after an equals sign, not as an item of its own"
-// +kubebuilder:validation:XValidation:rule="!self.contains('{{') || self.matches('^([^{]|[{][^{]|[{][{] *(ds|v1)[.][A-Za-z0-9_.]+ *[}][}])*$')",message="instance data of cloud-init is written as {{ ds.meta_data.name }} or {{ v1.name }}, and nothing else is filled in"
-// +kubebuilder:validation:XValidation:rule="self.split('=')[0] != '--token-file' && !self.startsWith('--env=K0S_TOKEN')",message="the join token is set by k0smotron"
-// +kubebuilder:validation:XValidation:rule="!self.matches('^--labels=(.*,)?k0smotron[.]io/')",message="labels of k0smotron.io are set by k0smotron itself"
-// +kubebuilder:validation:XValidation:rule="!(self.split('=')[0] in ['--force', '--start'])",message="--force and --start are decided by k0smotron"
+// +kubebuilder:validation:XValidation:rule="self.matches('^--[a-zA-Z][a-zA-Z0-9-]*(=[^\\\\n\\\\r]*)?$')",message="each argument must be one line of the form --flag or --flag=value; do not put the value in a separate item"
+// +kubebuilder:validation:XValidation:rule="!self.contains('{{') || self.matches('^([^{]|[{][^{]|[{][{] *(ds|v1)[.][A-Za-z0-9_.]+ *[}][}])*$')",message="templates may only reference cloud-init instance data; use {{ ds.meta_data.name }} or {{ v1.name }}"
+// +kubebuilder:validation:XValidation:rule="self.split('=')[0] != '--token-file' && !self.startsWith('--env=K0S_TOKEN')",message="the join token is set by k0smotron; remove --token-file and --env=K0S_TOKEN"
+// +kubebuilder:validation:XValidation:rule="!self.matches('^--labels=(.*,)?k0smotron[.]io/')",message="labels in the k0smotron.io domain are reserved; remove them"
+// +kubebuilder:validation:XValidation:rule="!(self.split('=')[0] in ['--force', '--start'])",message="--force and --start are reserved by k0smotron; remove the flag"
 // +kubebuilder:validation:XValidation:rule="!(self.startsWith('--kubelet-extra-args=') && self.contains('--node-labels'))",message="use spec.nodeLabels instead of the kubelet's --node-labels"
 // +kubebuilder:validation:XValidation:rule="!(self.startsWith('--kubelet-extra-args=') && self.contains('--register-with-taints'))",message="use spec.nodeTaints instead of the kubelet's --register-with-taints"
-// +kubebuilder:validation:XValidation:rule="self.split('=')[0] != '--data-dir' || self.matches('^--data-dir=(/[A-Za-z0-9_.-]+)+$')",message="--data-dir needs an absolute path without a slash at its end"
+// +kubebuilder:validation:XValidation:rule="self.split('=')[0] != '--data-dir' || self.matches('^--data-dir=(/[A-Za-z0-9_.-]+)+$')",message="--data-dir must be an absolute path without a trailing slash"
 type WorkerArg string
 
 // LabelValue is the value of a label.
@@ -80,29 +79,29 @@ type WorkerArg string
 // +kubebuilder:validation:Pattern=`^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$`
 type LabelValue string
 
-// NodeTaint is a taint with which the Node registers.
+// NodeTaint is a taint that is added to the Node when it registers.
 //
-// +kubebuilder:validation:XValidation:rule="!(self.key == 'node.cluster.x-k8s.io/uninitialized' && self.effect == 'NoSchedule')",message="the taint node.cluster.x-k8s.io/uninitialized:NoSchedule is set by k0smotron and removed by Cluster API"
+// +kubebuilder:validation:XValidation:rule="!(self.key == 'node.cluster.x-k8s.io/uninitialized' && self.effect == 'NoSchedule')",message="the taint node.cluster.x-k8s.io/uninitialized:NoSchedule is set by k0smotron and removed by Cluster API; omit it from nodeTaints"
 type NodeTaint struct {
-	// key of the taint.
+	// key is the key of the taint.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=317
-	// +kubebuilder:validation:XValidation:rule="self.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')",message="the key of a taint is a name of at most 63 letters, digits, dashes, underscores and dots, optionally after a DNS name and a slash"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')",message="taint keys must be qualified names; use at most 63 letters, digits, dashes, underscores and dots, with an optional prefix such as example.com/"
 	Key string `json:"key,omitempty"`
 
-	// value of the taint.
+	// value is the value of the taint.
 	// +optional
 	Value *LabelValue `json:"value,omitempty"`
 
-	// effect of the taint: NoSchedule, PreferNoSchedule or NoExecute.
+	// effect is the effect of the taint: NoSchedule, PreferNoSchedule or NoExecute.
 	// +required
 	// +kubebuilder:validation:Enum=NoSchedule;PreferNoSchedule;NoExecute
 	Effect string `json:"effect,omitempty"`
 }
 
-// K0sWorkerConfig turns a Machine into a k0s worker: it renders the user data with which the machine installs k0s and
-// joins the cluster, and looks after the join token until it has.
+// K0sWorkerConfig bootstraps a Machine, or the instances of a MachinePool, as k0s workers. The provider generates user
+// data that installs k0s and joins the cluster, and keeps the join token valid for as long as it is needed.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:subresource:status
@@ -111,13 +110,13 @@ type NodeTaint struct {
 // +kubebuilder:metadata:labels={"cluster.x-k8s.io/v1beta2=v1beta2","clusterctl.cluster.x-k8s.io="}
 // +kubebuilder:printcolumn:name="Cluster",type="string",JSONPath=`.metadata.labels['cluster\.x-k8s\.io/cluster-name']`,description="Cluster the machine belongs to"
 // +kubebuilder:printcolumn:name="Machine",type="string",JSONPath=`.metadata.ownerReferences[?(@.kind=="Machine")].name`,description="Machine the config belongs to"
-// +kubebuilder:printcolumn:name="Data Secret",type="string",JSONPath=`.status.dataSecretName`,description="Secret with the bootstrap data"
-// +kubebuilder:printcolumn:name="Ready",type="string",JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Whether the machine can be created and join"
+// +kubebuilder:printcolumn:name="Data Secret",type="string",JSONPath=`.status.dataSecretName`,description="Name of the bootstrap data Secret"
+// +kubebuilder:printcolumn:name="Ready",type="string",JSONPath=`.status.conditions[?(@.type=="Ready")].status`,description="Status of the Ready condition"
 // +kubebuilder:printcolumn:name="Paused",type="string",priority=10,JSONPath=`.status.conditions[?(@.type=="Paused")].status`,description="Whether the config is paused"
-// +kubebuilder:printcolumn:name="Reason",type="string",priority=10,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`,description="Reason of Ready"
-// +kubebuilder:printcolumn:name="Message",type="string",priority=10,JSONPath=`.status.conditions[?(@.type=="Ready")].message`,description="What is awaited"
+// +kubebuilder:printcolumn:name="Reason",type="string",priority=10,JSONPath=`.status.conditions[?(@.type=="Ready")].reason`,description="Reason of the Ready condition"
+// +kubebuilder:printcolumn:name="Message",type="string",priority=10,JSONPath=`.status.conditions[?(@.type=="Ready")].message`,description="Message of the Ready condition"
 // +kubebuilder:printcolumn:name="Age",type="date",JSONPath=`.metadata.creationTimestamp`,description="Time since the config was created"
-// +kubebuilder:printcolumn:name="Version",type="string",JSONPath=`.spec.version`,description="k0s version, if the config names one"
+// +kubebuilder:printcolumn:name="Version",type="string",JSONPath=`.spec.version`,description="k0s version, if set in the config"
 type K0sWorkerConfig struct {
 	metav1.TypeMeta `json:",inline"`
 
@@ -125,11 +124,11 @@ type K0sWorkerConfig struct {
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec says how the machine becomes a worker.
+	// spec specifies how the machine is bootstrapped as a worker.
 	// +optional
-	Spec K0sWorkerConfigSpec `json:"spec,omitempty,omitzero"` //nolint:kubeapilinter // Empty is as good as absent.
+	Spec K0sWorkerConfigSpec `json:"spec,omitempty,omitzero"` //nolint:kubeapilinter // An empty spec is equivalent to no spec.
 
-	// status tells where the bootstrap of the machine stands.
+	// status is the observed state of the machine's bootstrap.
 	// +optional
 	Status ConfigStatus `json:"status,omitempty,omitzero"`
 }
@@ -159,6 +158,6 @@ type K0sWorkerConfigList struct {
 	// +optional
 	metav1.ListMeta `json:"metadata,omitempty"`
 
-	// items are the configs.
+	// items is the list of K0sWorkerConfigs.
 	Items []K0sWorkerConfig `json:"items"`
 }

@@ -6,23 +6,23 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 )
 
-// ConfigStatus is what the provider says about a config, whatever its kind.
+// ConfigStatus is the observed state of a K0sWorkerConfig or K0sControllerConfig.
 //
 // +kubebuilder:validation:MinProperties=1
 type ConfigStatus struct {
-	// conditions tell where the bootstrap of the machine stands: Ready, DataSecretAvailable, CertificatesAvailable,
-	// ControlPlaneJoinable and Paused.
+	// conditions describe the state of the machine's bootstrap. The types are Ready, DataSecretAvailable,
+	// CertificatesAvailable, ControlPlaneJoinable and Paused.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// initialization is how Cluster API learns that the machine can be created.
+	// initialization reports to Cluster API whether the bootstrap data exists, so that the machine can be provisioned.
 	// +optional
 	Initialization BootstrapInitializationStatus `json:"initialization,omitempty,omitzero"`
 
-	// dataSecretName is the name of the Secret with the bootstrap data.
+	// dataSecretName is the name of the Secret that contains the bootstrap data.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
@@ -34,11 +34,11 @@ type ConfigStatus struct {
 	ObservedGeneration int64 `json:"observedGeneration,omitempty"`
 }
 
-// BootstrapInitializationStatus is part of Cluster API's contract.
+// BootstrapInitializationStatus contains the initialization fields of the Cluster API bootstrap contract.
 //
 // +kubebuilder:validation:MinProperties=1
 type BootstrapInitializationStatus struct {
-	// dataSecretCreated is true once the Secret with the bootstrap data exists.
+	// dataSecretCreated is true once the bootstrap data Secret has been created.
 	// +optional
 	DataSecretCreated *bool `json:"dataSecretCreated,omitempty"`
 }

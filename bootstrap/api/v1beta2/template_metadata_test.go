@@ -12,12 +12,11 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// templateMetadata are labels and annotations of a template, and what the API server says to it: nothing, and it takes
-// them on a config, too, or the message.
+// templateMetadata lists template metadata and the expected error. An empty message means that the metadata is valid.
 var templateMetadata = map[string]struct{ metadata, message string }{
 	"Labels":   {metadata: `labels: {team: zoo, example.org/Team_1: "", cluster.x-k8s.io/pool: a, k0smotron.io/a: b}`},
 	"NoLabels": {metadata: `labels: {}`},
-	"Nothing":  {metadata: `{}`},
+	"Empty":  {metadata: `{}`},
 	"LongestLabel": {
 		metadata: `labels: {` + longDomain + `/` + strings.Repeat("a", 63) + `: ` + strings.Repeat("b", 63) + `}`,
 	},
@@ -33,27 +32,27 @@ var templateMetadata = map[string]struct{ metadata, message string }{
 	"Name":               {`name: a`, "remove name, namespace and finalizers"},
 	"Namespace":          {`{labels: {a: b}, namespace: a}`, "remove name, namespace and finalizers"},
 	"Finalizers":         {`finalizers: []`, "remove name, namespace and finalizers"},
-	"LabelKeyBlank":      {`labels: {"a b": c}`, "the key of a label is a name"},
-	"LabelKeyEmpty":      {`labels: {"": c}`, "the key of a label is a name"},
-	"LabelKeyLong":       {`labels: {` + strings.Repeat("a", 64) + `: c}`, "the key of a label is a name"},
-	"LabelTwoSlashes":    {`labels: {a/b/c: d}`, "the key of a label is a name"},
-	"LabelNameMissing":   {`labels: {a/: d}`, "the key of a label is a name"},
-	"LabelDomainMissing": {`labels: {/a: d}`, "the key of a label is a name"},
-	"LabelDomainDots":    {`labels: {a..b/c: d}`, "the key of a label is a name"},
-	"LabelDomainDash":    {`labels: {a-.b/c: d}`, "the key of a label is a name"},
-	"LabelDomainLong":    {`labels: {` + longDomain + `a/c: d}`, "the key of a label is a name"},
-	"LabelDomainUpper":   {`labels: {Example.org/c: d}`, "the key of a label is a name"},
-	"LabelValueBlank":    {`labels: {a: "b c"}`, "labels.a in body should match"},
+	"LabelKeySpace":      {`labels: {"a b": c}`, "label keys must be qualified names"},
+	"LabelKeyEmpty":      {`labels: {"": c}`, "label keys must be qualified names"},
+	"LabelKeyLong":       {`labels: {` + strings.Repeat("a", 64) + `: c}`, "label keys must be qualified names"},
+	"LabelTwoSlashes":    {`labels: {a/b/c: d}`, "label keys must be qualified names"},
+	"LabelNameMissing":   {`labels: {a/: d}`, "label keys must be qualified names"},
+	"LabelDomainMissing": {`labels: {/a: d}`, "label keys must be qualified names"},
+	"LabelDomainDots":    {`labels: {a..b/c: d}`, "label keys must be qualified names"},
+	"LabelDomainDash":    {`labels: {a-.b/c: d}`, "label keys must be qualified names"},
+	"LabelDomainLong":    {`labels: {` + longDomain + `a/c: d}`, "label keys must be qualified names"},
+	"LabelDomainUpper":   {`labels: {Example.org/c: d}`, "label keys must be qualified names"},
+	"LabelValueSpace":    {`labels: {a: "b c"}`, "labels.a in body should match"},
 	"LabelValueDash":     {`labels: {a: b-}`, "labels.a in body should match"},
 	"LabelValueLong":     {`labels: {a: ` + strings.Repeat("b", 64) + `}`, "labels.a: Too long"},
-	"AnnotationKeyBlank": {`annotations: {"a b": c}`, "the key of an annotation is a name"},
-	"AnnotationDots":     {`annotations: {a..b/c: d}`, "the key of an annotation is a name"},
-	"AnnotationLong":     {`annotations: {` + longDomain + `a/c: d}`, "the key of an annotation is a name"},
-	"AnnotationsTooLong": {`annotations: {` + longAnnotations + `, e: ""}`, "annotations may have 256 KiB in all"},
-	"AnnotationsOfBytes": {`annotations: {` + strings.Replace(longAnnotations, "b: b", "b: €", 1) + `}`, "256 KiB in all"},
+	"AnnotationKeySpace": {`annotations: {"a b": c}`, "annotation keys must be qualified names"},
+	"AnnotationDots":     {`annotations: {a..b/c: d}`, "annotation keys must be qualified names"},
+	"AnnotationLong":     {`annotations: {` + longDomain + `a/c: d}`, "annotation keys must be qualified names"},
+	"AnnotationsTooLong": {`annotations: {` + longAnnotations + `, e: ""}`, "annotations must not exceed 256 KiB in total"},
+	"AnnotationsMultibyte": {`annotations: {` + strings.Replace(longAnnotations, "b: b", "b: €", 1) + `}`, "annotations must not exceed 256 KiB in total"},
 }
 
-// TestTemplateMetadata: a template is refused when, and only when, the API server would refuse the configs made from it.
+// Labels and annotations are rejected on a template exactly if the API server would reject them on a config.
 func TestTemplateMetadata(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
@@ -69,18 +68,18 @@ func TestTemplateMetadata(t *testing.T) {
 				require.NoError(t, env.Client.Create(t.Context(), withMetadata(t, namespace, name, metadata), strict))
 				return
 			}
-			require.Error(t, err, "accepted")
+			require.Error(t, err)
 			require.True(t, apierrors.IsInvalid(err) || apierrors.IsBadRequest(err), "%v", err)
 			assert.Contains(t, err.Error(), test.message)
 			if strings.HasPrefix(name, "Label") || strings.HasPrefix(name, "Annotation") {
 				err = env.Client.Create(t.Context(), withMetadata(t, namespace, name, metadata), strict)
-				assert.True(t, apierrors.IsInvalid(err), "the API server takes it: %v", err)
+				assert.True(t, apierrors.IsInvalid(err), "the metadata must also be invalid on a config: %v", err)
 			}
 		})
 	}
 }
 
-// withMetadata is a config as it is made from a template.
+// withMetadata returns a config with the labels and annotations of a template.
 func withMetadata(t *testing.T, namespace, name string, metadata map[string]any) *unstructured.Unstructured {
 	t.Helper()
 	made := config(t, namespace, name, "{}")
@@ -93,7 +92,6 @@ func withMetadata(t *testing.T, namespace, name string, metadata map[string]any)
 	return made
 }
 
-// TestTemplateMetadataCanBeTakenOut: a change is judged as the first version was.
 func TestTemplateMetadataCanBeTakenOut(t *testing.T) {
 	t.Parallel()
 	of := template(t, env.Namespace(t), "changed", "{}")

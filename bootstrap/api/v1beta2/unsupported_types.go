@@ -4,42 +4,42 @@ package v1beta2
 
 import "k8s.io/apimachinery/pkg/runtime"
 
-// UnsupportedFields has fields of the existing k0smotron that are always refused. They are known only so that one refusal can
-// name them beside everything else that has to change, and say what to write instead: an unknown field is refused before
-// anything else is looked at, or dropped without a word.
+// UnsupportedFields contains the fields of k0sproject/k0smotron that are always rejected. They are part of the schema so
+// that one admission error can list all required changes. An unknown field would be dropped silently, or rejected before
+// any other validation runs.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.tunneling)",message="there are no tunnels: remove tunneling, and give controllers addresses at which they reach each other",fieldPath=".tunneling"
-// +kubebuilder:validation:XValidation:rule="!has(self.ignition)",message="write provisioner.ignition, with provisioner.type: ignition",fieldPath=".ignition"
-// +kubebuilder:validation:XValidation:rule="!has(self.customUserDataRef)",message="write provisioner.customUserDataRef",fieldPath=".customUserDataRef"
-// +kubebuilder:validation:XValidation:rule="!has(self.preStartCommands)",message="write preK0sCommands",fieldPath=".preStartCommands"
-// +kubebuilder:validation:XValidation:rule="!has(self.postStartCommands)",message="write postK0sCommands",fieldPath=".postStartCommands"
+// +kubebuilder:validation:XValidation:rule="!has(self.tunneling)",message="tunneling is not supported; remove tunneling and ensure that controllers can reach each other directly",fieldPath=".tunneling"
+// +kubebuilder:validation:XValidation:rule="!has(self.ignition)",message="this field has moved to provisioner.ignition; use that field and set provisioner.type to ignition",fieldPath=".ignition"
+// +kubebuilder:validation:XValidation:rule="!has(self.customUserDataRef)",message="this field has moved to provisioner.customUserDataRef; use that field instead",fieldPath=".customUserDataRef"
+// +kubebuilder:validation:XValidation:rule="!has(self.preStartCommands)",message="this field was renamed to preK0sCommands; use the new name",fieldPath=".preStartCommands"
+// +kubebuilder:validation:XValidation:rule="!has(self.postStartCommands)",message="this field was renamed to postK0sCommands; use the new name",fieldPath=".postStartCommands"
 type UnsupportedFields struct {
-	// tunneling is always refused: controllers need addresses at which they reach each other.
+	// tunneling is not supported and must not be set. Controllers must be able to reach each other directly.
 	// +optional
 	// +kubebuilder:pruning:PreserveUnknownFields
 	// +kubebuilder:validation:Type=object
 	Tunneling runtime.RawExtension `json:"tunneling,omitempty,omitzero"`
 
-	// ignition is always refused: it is provisioner.ignition.
+	// ignition must not be set. Use provisioner.ignition instead.
 	// +optional
 	// +kubebuilder:pruning:PreserveUnknownFields
 	// +kubebuilder:validation:Type=object
 	Ignition runtime.RawExtension `json:"ignition,omitempty,omitzero"`
 
-	// customUserDataRef is always refused: it is provisioner.customUserDataRef.
+	// customUserDataRef must not be set. Use provisioner.customUserDataRef instead.
 	// +optional
 	// +kubebuilder:pruning:PreserveUnknownFields
 	// +kubebuilder:validation:Type=object
 	CustomUserDataRef runtime.RawExtension `json:"customUserDataRef,omitempty,omitzero"`
 
-	// preStartCommands is always refused: it is preK0sCommands.
+	// preStartCommands must not be set. Use preK0sCommands instead.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=1000
 	// +kubebuilder:validation:items:MaxLength=524288
 	PreStartCommands []string `json:"preStartCommands,omitempty"`
 
-	// postStartCommands is always refused: it is postK0sCommands.
+	// postStartCommands must not be set. Use postK0sCommands instead.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MaxItems=1000

@@ -8,8 +8,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestManifestsOfUpstream: what people bring from the existing k0smotron is accepted, or refused once with everything
-// that has to change.
+// A manifest for k0sproject/k0smotron is either accepted, or rejected with one error that lists all required changes.
 func TestManifestsOfUpstream(t *testing.T) {
 	t.Parallel()
 	remove := func(spec map[string]any, names ...string) {
@@ -24,11 +23,11 @@ func TestManifestsOfUpstream(t *testing.T) {
 			Rejection: []string{
 				"spec.template.metadata: ", "remove name",
 				"spec.template.spec.version: ", "use v1.35.5 or later",
-				"spec.template.spec.ignition: ", "write provisioner.ignition",
-				"spec.template.spec.customUserDataRef: ", "write provisioner.customUserDataRef",
+				"spec.template.spec.ignition: ", "this field has moved to provisioner.ignition",
+				"spec.template.spec.customUserDataRef: ", "this field has moved to provisioner.customUserDataRef",
 				"spec.template.spec.provisioner.ignition.additionalConfig: ", "butane --strict",
-				"spec.template.spec.preStartCommands: ", "write preK0sCommands",
-				"spec.template.spec.postStartCommands: ", "write postK0sCommands",
+				"spec.template.spec.preStartCommands: ", "this field was renamed to preK0sCommands",
+				"spec.template.spec.postStartCommands: ", "this field was renamed to postK0sCommands",
 				"spec.template.spec.files[0].permissions: ", "octal digits",
 			},
 			Fix: func(spec map[string]any) {
@@ -45,7 +44,7 @@ func TestManifestsOfUpstream(t *testing.T) {
 		},
 		"windows": {
 			Rejection: []string{
-				"spec.provisioner.type: ", "spec.provisioner.platform: ", "machines with Windows are not supported",
+				"spec.provisioner.type: ", "spec.provisioner.platform: ", "Windows machines are not supported",
 				"spec.k0sInstallDir: ", "must be an absolute path",
 			},
 			Fix: func(spec map[string]any) { remove(spec, "provisioner", "k0sInstallDir") },

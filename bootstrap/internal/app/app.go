@@ -23,24 +23,24 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// ProviderName is the name of the provider, its field owner and user agent.
+// ProviderName identifies the provider as a field owner, user agent and Event source.
 const ProviderName = "k0smotron-bootstrap"
 
-// Kinds with a flag for their concurrency.
+// Kinds that have a concurrency flag.
 const (
 	kindWorkerConfig     = "k0sworkerconfig"
 	kindControllerConfig = "k0scontrollerconfig"
 	kindMachine          = "machine"
 )
 
-// shortestTTL leaves a machine time to boot between two extensions.
+// minTokenTTL gives a machine time to boot between two token extensions.
 const shortestTTL = 2 * time.Minute
 
 const defaultJoinTimeout = 15 * time.Minute
 
 // Options are the settings of the manager.
 type Options struct {
-	// Manager holds the settings that all managers share.
+	// Manager contains the settings common to all providers.
 	Manager *manager.Options
 	// TokenTTL is how long a join token is valid unless it is extended.
 	TokenTTL time.Duration
@@ -48,7 +48,7 @@ type Options struct {
 	JoinTimeout time.Duration
 }
 
-// Main runs the program with its arguments until ctx ends.
+// Main runs the manager with the given command-line arguments until ctx is canceled.
 func Main(ctx context.Context, args []string) error {
 	provider, err := Provider()
 	if err != nil {
@@ -71,22 +71,22 @@ func newOptions() *Options {
 
 func (o *Options) addFlags(flags *pflag.FlagSet) {
 	flags.DurationVar(&o.TokenTTL, "bootstrap-token-ttl", o.TokenTTL,
-		"How long a join token is valid. It is extended while its machine has not joined and revoked when it has.")
+		"How long a join token is valid. The token is extended until its machine joins and is then revoked.")
 	flags.DurationVar(&o.JoinTimeout, "join-timeout", o.JoinTimeout,
 		"How long a Machine may take to join before its config reports JoinTimeout. 0 disables the report.")
 }
 
 func (o *Options) check() error {
 	if o.JoinTimeout < 0 {
-		return fmt.Errorf("--join-timeout is %s, it must not be negative", o.JoinTimeout)
+		return fmt.Errorf("--join-timeout is %s, but it must not be negative", o.JoinTimeout)
 	}
 	if o.TokenTTL < shortestTTL {
-		return fmt.Errorf("--bootstrap-token-ttl is %s, it must be at least %s", o.TokenTTL, shortestTTL)
+		return fmt.Errorf("--bootstrap-token-ttl is %s, but it must be at least %s", o.TokenTTL, shortestTTL)
 	}
 	return nil
 }
 
-// Before it starts a controller, the manager reads whose its CRDs are; and it asks who scrapes its metrics.
+// The manager checks the ownership of its CRDs at startup, and authenticates and authorizes metrics requests.
 //
 // +kubebuilder:rbac:groups=apiextensions.k8s.io,resources=customresourcedefinitions,verbs=get
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
@@ -126,7 +126,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	)
 }
 
-// configs is the controller of one kind of config.
+// configReconciler returns the reconciler for one kind of config.
 func (o *Options) configs(mgr ctrl.Manager, clusters workload.Clusters, kind controller.Kind) *controller.Reconciler {
 	realClock := clock.RealClock{}
 	applier := apply.New(mgr.GetClient(), ProviderName)

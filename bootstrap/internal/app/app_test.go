@@ -29,7 +29,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// within is how long an event may take to have its effect. It is far shorter than any polling interval or resync.
+// watchTimeout is shorter than the polling and resync intervals, so a step passes only if a watch triggers a reconcile.
 const within = 20 * time.Second
 
 var env *testenv.Environment
@@ -49,9 +49,8 @@ func TestMainRefusesBadFlags(t *testing.T) {
 	require.NoError(t, Main(t.Context(), []string{"--help"}))
 }
 
-// TestManagerFollowsEvents runs the whole manager, with its caches, its watches and a real workload cache, against an API
-// server that plays both the management and the workload cluster, under every supported release of Cluster API. Every
-// step is one event; none waits for a poll.
+// The test runs the complete manager with the CRDs of each supported Cluster API release. One API server acts as both the
+// management and the workload cluster.
 func TestManagerFollowsEvents(t *testing.T) {
 	env.LabelCRDs(t, bootstrapv1.GroupVersion.Group, "bootstrap-k0smotron")
 	env.EachRelease(t, followEvents)
@@ -112,7 +111,7 @@ func followEvents(t *testing.T) {
 	require.Eventually(t, func() bool {
 		env.Get(t, node)
 		return node.Spec.ProviderID == "test://worker"
-	}, within, 50*time.Millisecond, "the Node got no providerID")
+	}, within, 50*time.Millisecond, "the providerID was not set on the Node")
 
 	env.ChangeStatus(t, machine, func() { machine.Status.NodeRef = clusterv1.MachineNodeReference{Name: node.Name} })
 	require.Eventually(t, func() bool {
@@ -140,10 +139,10 @@ func (w *world) startManager() {
 	options.Manager.Namespace = w.namespace
 	provider, err := Provider()
 	require.NoError(w.T, err)
-	// One manager after another runs in this process.
+	// Several managers run in this process, one after another.
 	provider.Controllers.SkipNameValidation = new(true)
 	ctx, cancel := context.WithCancel(w.Context())
-	// Until it sets its controllers up, the manager changes what the whole process uses: the logger.
+	// The manager sets the global logger before it calls setup. Wait for setup to avoid a data race.
 	started := make(chan struct{})
 	setup := func(ctx context.Context, mgr ctrl.Manager) error {
 		defer close(started)
@@ -160,12 +159,11 @@ func (w *world) startManager() {
 	case err := <-stopped:
 		stopped <- err
 		require.NoError(w.T, err)
-		require.Fail(w.T, "the manager ended without setting up controllers")
+		require.Fail(w.T, "the manager exited without setting up controllers")
 	}
 }
 
-// fitsTheContract follows the Machine's reference as core does: by the label of our CRD, to fields that core knows by
-// their paths alone.
+// assertBootstrapContract reads the config as Cluster API does: through the CRD's contract label and by field path.
 func (w *world) fitsTheContract(machine *clusterv1.Machine) {
 	w.Helper()
 	env.Get(w.T, machine)
@@ -182,7 +180,7 @@ func (w *world) fitsTheContract(machine *clusterv1.Machine) {
 	assert.NotEmpty(w.T, secret.Data["value"])
 	assert.Equal(w.T, testenv.ClusterName, secret.Labels[clusterv1.ClusterNameLabel])
 
-	// What core does with the name; the release must take it, and we must not mind.
+	// Cluster API copies the name to the Machine.
 	env.Change(w.T, machine, func() { machine.Spec.Bootstrap.DataSecretName = &name })
 }
 
@@ -194,10 +192,10 @@ func (w *world) becomes(conditionType, reason string) {
 		require.NoError(w.T, env.Client.Get(w.Context(), key, config))
 		condition := conditions.Get(config, conditionType)
 		return condition != nil && condition.Reason == reason
-	}, within, 20*time.Millisecond, "%s does not become %s", conditionType, reason)
+	}, within, 20*time.Millisecond, "%s did not report reason %s", conditionType, reason)
 }
 
-// create is strict: a field that the release does not know is an error.
+// create creates an object and fails on fields that are unknown to the Cluster API release.
 func (w *world) create(object client.Object) {
 	w.Helper()
 	require.NoError(w.T, client.WithFieldValidation(env.Client, metav1.FieldValidationStrict).Create(w.Context(), object))
@@ -218,7 +216,7 @@ func joinInfo(t testing.TB, namespace string) *corev1.Secret {
 	return secret
 }
 
-// kubeconfig leads to the API server of the test.
+// kubeconfig returns a kubeconfig Secret for the test API server.
 func kubeconfig(t testing.TB, namespace string) *corev1.Secret {
 	t.Helper()
 	return testenv.Secret(

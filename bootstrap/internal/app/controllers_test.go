@@ -24,14 +24,13 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestManagerFollowsEventsOfControllers runs the whole manager while a control plane comes to life: every step is one
-// event, and none waits for a poll.
+// The test runs the complete manager while a control plane is initialized. A watch must trigger every step.
 func TestManagerFollowsEventsOfControllers(t *testing.T) {
 	env.LabelCRDs(t, bootstrapv1.GroupVersion.Group, "bootstrap-k0smotron")
 	w := &world{T: t, namespace: env.Namespace(t)}
 	w.startManager()
 	cluster := testenv.Cluster(w.namespace)
-	// A connection that fails once is tried again half a minute later: the kubeconfig is there first.
+	// Create the kubeconfig first, because a failed connection is retried only after a delay.
 	w.create(kubeconfig(t, w.namespace))
 	w.create(cluster)
 
@@ -70,12 +69,12 @@ func TestManagerFollowsEventsOfControllers(t *testing.T) {
 		return apierrors.IsNotFound(env.Client.Get(t.Context(), client.ObjectKeyFromObject(token), token))
 	}, within, 50*time.Millisecond, "the token is still valid")
 
-	// As at the end of the test of workers: the workload cache has to let go of the API server.
+	// Allow the workload cache to close its watches, which would block the shutdown of the API server.
 	require.NoError(t, env.Client.Delete(t.Context(), cluster))
 	<-time.After(time.Second)
 }
 
-// controller makes what the control-plane provider makes.
+// createController creates a control plane Machine and its config.
 func (w *world) controller(name string, role bootstrapv1.ControllerRole) {
 	w.Helper()
 	machine := testenv.Machine(w.namespace, name, testenv.BootstrappedBy("K0sControllerConfig", name))
@@ -97,7 +96,7 @@ func (w *world) controllerMachine(name string) *clusterv1.Machine {
 	return machine
 }
 
-// becomesHealthy is what the control-plane provider says about a controller that works.
+// markHealthy sets the Machine conditions that the control plane provider reports for a healthy controller.
 func (w *world) becomesHealthy(name string) {
 	w.Helper()
 	machine := w.controllerMachine(name)
@@ -118,12 +117,12 @@ func (w *world) controllerBecomes(name, conditionType, reason string) {
 		require.NoError(w.T, env.Client.Get(w.Context(), key, config))
 		condition := conditions.Get(config, conditionType)
 		return condition != nil && condition.Reason == reason
-	}, within, 20*time.Millisecond, "%s: %s does not become %s", name, conditionType, reason) {
-		require.FailNow(w.T, "it says", "%v", config.Status.Conditions)
+	}, within, 20*time.Millisecond, "%s: %s did not report reason %s", name, conditionType, reason) {
+		require.FailNow(w.T, "current conditions", "%v", config.Status.Conditions)
 	}
 }
 
-// tokenOf is the bootstrap token of the recorded id.
+// tokenOf returns an object with the key of a config's bootstrap token Secret in the workload cluster.
 func (w *world) tokenOf(name string) *corev1.Secret {
 	w.Helper()
 	record := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: jointoken.RecordName(name)}}

@@ -24,21 +24,19 @@ import (
 )
 
 const (
-	// fleetSize is the number of Machines; the environment variable FLEET_SIZE says another.
+	// fleetSize is the default number of Machines. The environment variable FLEET_SIZE overrides it.
 	fleetSize = 1000
-	// arrival is the time between two Machines.
+	// createInterval is the time between the creation of two Machines.
 	arrival = 250 * time.Millisecond
-	// turn is how often machines that have their data join.
+	// joinInterval is how often the machines that have bootstrap data join.
 	turn = 2 * time.Second
 )
 
-// BenchmarkFleet lets 1000 workers join one cluster. One API server is both the management and the workload cluster, so the
-// writes that are counted are those to both: the token, made and revoked, is among them.
+// BenchmarkFleet joins 1000 workers to one cluster. One API server acts as both the management and the workload cluster,
+// so the write count includes the bootstrap tokens.
 //
-// What is ours is the program as it is shipped. Played are Cluster API, which makes a config before its Machine, and the
-// machines. Their Nodes have a providerID, as with a cloud controller manager; one without costs one more write.
-//
-// What is measured is told at [program.Program.Measure].
+// The benchmark runs the real manager binary and simulates Cluster API and the machines. Nodes register with a providerID,
+// as with a cloud controller manager. [program.Program.Measure] describes the measurements.
 func BenchmarkFleet(b *testing.B) {
 	size := program.FleetSize(b, fleetSize)
 	provider, err := Provider()
@@ -47,28 +45,28 @@ func BenchmarkFleet(b *testing.B) {
 	manager.Start(b, "../..")
 	for b.Loop() {
 		manager.Measure(b, &fleet{size: size, namespace: env.Namespace(b), outside: env.CachedClient(b)}, program.Limits{
-			// No limit for passes: they wait for the 20 requests a second that a workload cluster gets.
+			// Reconcile time has no limit, because it is dominated by the rate limit of 20 requests per second per cluster.
 			Controller: kindWorkerConfig, P99: math.Inf(1),
-			Unit: "machine", Units: size, Writes: 6,
+			Unit: "machine", Units: size, Writes: 6 + 4, // Six object writes and four Events.
 			Memory: 100 + 0.1*float64(size), Round: 10 * time.Second,
 		})
 	}
 }
 
-// fleet is the world around the manager.
+// fleet simulates Cluster API and the machines.
 type fleet struct {
 	size      int
 	namespace string
-	// outside reads and writes for everybody but the manager, from a cache.
+	// client is the cached client of the simulation.
 	outside client.Client
 }
 
-// Create makes the cluster, and one Machine after the other.
+// Create creates the cluster, then one Machine per createInterval.
 func (f *fleet) Create(b *testing.B) {
 	b.Helper()
 	env.Create(b, kubeconfig(b, f.namespace), joinInfo(b, f.namespace),
 		testenv.Cluster(f.namespace, testenv.Initialized("10.0.0.10", 6443)))
-	time.Sleep(turn) // The manager connects to it.
+	time.Sleep(turn) // Wait for the manager to connect to the cluster.
 	testenv.RunPeriodically(b, turn, f.join)
 	for i := range f.size {
 		name := fmt.Sprintf("worker-%d", i)
@@ -83,7 +81,7 @@ func (f *fleet) Create(b *testing.B) {
 	}
 }
 
-// join makes a Node of every machine that has its data.
+// join creates a Node for every Machine that has bootstrap data.
 func (f *fleet) join(ctx context.Context) error {
 	machines := &clusterv1.MachineList{}
 	if err := f.outside.List(ctx, machines, client.InNamespace(f.namespace)); err != nil {
@@ -121,7 +119,7 @@ func (f *fleet) boot(ctx context.Context, machine *clusterv1.Machine) error {
 	return f.outside.Status().Update(ctx, machine)
 }
 
-// Missing tells about a machine that has not joined, or a token that is still valid.
+// Missing describes a Machine that has not joined or a token that is not revoked. It returns "" if there is none.
 func (f *fleet) Missing(b *testing.B) string {
 	b.Helper()
 	for _, machine := range f.machines(b) {
@@ -137,7 +135,7 @@ func (f *fleet) Missing(b *testing.B) string {
 	return ""
 }
 
-// Touch changes every Machine a little: its config is looked at because of that.
+// Touch annotates every Machine to trigger a reconcile of its config.
 func (f *fleet) Touch(b *testing.B) int {
 	b.Helper()
 	machines := f.machines(b)

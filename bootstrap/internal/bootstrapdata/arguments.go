@@ -12,15 +12,14 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// The flags of the user's that are merged with ours.
+// Flags whose user-provided values are merged with generated values.
 const (
 	labelsFlag = "--labels="
 	taintsFlag = "--taints="
 )
 
-// workerArguments are the arguments with which k0s is installed. --force makes
-// the step repeatable: it replaces a unit that an interrupted try left behind.
-// The name of the Node is left to k0s, which takes the machine's host name.
+// workerArguments returns the k0s arguments that install a worker. --force makes the installation idempotent by
+// replacing the unit from an interrupted attempt.
 func workerArguments(w Worker) []string {
 	arguments := []string{
 		"install", "worker", "--force",
@@ -39,7 +38,7 @@ func workerArguments(w Worker) []string {
 	return append(arguments, withKubeletFlags(w.Spec.InstallSpec, w.MachineName, users)...)
 }
 
-// WorkerProfile is the profile with which the kubelet is configured.
+// WorkerProfile returns the name of the profile that configures the kubelet.
 func WorkerProfile(spec bootstrapv1.K0sWorkerConfigSpec) string {
 	for _, argument := range unquote(spec.Args) {
 		if profile, found := strings.CutPrefix(argument, "--profile="); found {
@@ -49,8 +48,7 @@ func WorkerProfile(spec bootstrapv1.K0sWorkerConfigSpec) string {
 	return cmp.Or(spec.WorkerProfile, "default")
 }
 
-// unquote takes off the quotation marks around whole values: people who come from
-// where a shell reads the arguments write --flag="value".
+// unquote removes quotes around whole values. Manifests written for providers that use a shell contain --flag="value".
 func unquote[A ~string](arguments []A) []string {
 	plain := make([]string, 0, len(arguments))
 	for _, argument := range arguments {
@@ -63,8 +61,7 @@ func unquote[A ~string](arguments []A) []string {
 	return plain
 }
 
-// takeOut separates the items of the flags that are merged with ours from the
-// other arguments.
+// extractFlag returns the comma-separated values of a flag, and the remaining arguments.
 func takeOut(arguments []string, flag string) (items, others []string) {
 	for _, argument := range arguments {
 		list, found := strings.CutPrefix(argument, flag)
@@ -102,8 +99,7 @@ func withKubeletFlags(install bootstrapv1.InstallSpec, machine string, arguments
 	return append(arguments, ours)
 }
 
-// labelList is the user's labels, from the field and from arguments, and the one
-// by which the Node is found.
+// labelList merges the labels from nodeLabels and args with the label that maps the Node to its Machine.
 func labelList(w Worker, fromArguments []string) string {
 	labels := map[string]string{}
 	for _, label := range fromArguments {
@@ -135,10 +131,10 @@ func taintList(taints []bootstrapv1.NodeTaint, fromArguments []string) string {
 	return strings.Join(list, ",")
 }
 
-// kubeletConfig is the kubeconfig of the kubelet, which k0s writes once the machine is let in.
+// kubeletConfig returns the path of the kubelet's kubeconfig, which k0s writes after the machine has joined.
 func kubeletConfig[A ~string](arguments []A) string { return dataDir(arguments) + "/kubelet.conf" }
 
-// dataDir is the data directory of k0s under the given arguments.
+// dataDir returns the k0s data directory that the arguments select.
 func dataDir[A ~string](arguments []A) string {
 	for _, argument := range arguments {
 		if directory, found := strings.CutPrefix(string(argument), "--data-dir="); found {

@@ -13,41 +13,37 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// controllerUnit is the systemd unit that `k0s install controller` makes.
+// controllerUnit is the systemd unit that `k0s install controller` creates.
 const controllerUnit = "k0scontroller.service"
 
-// Controller is what is known about a controller before its machine exists.
+// Controller is the input of BuildController.
 type Controller struct {
-	// MachineName is the name of the Machine. The etcd member and the controller
-	// itself are named after it.
+	// MachineName is the name of the Machine. It is also used for the etcd member and the k0s ControlNode.
 	MachineName string
 	// Version is the k0s release.
 	Version k0sversion.Version
-	// Spec is the wish. Its ClusterConfig is in K0s, what it refers to in Inputs.
+	// Spec is the spec of the K0sControllerConfig.
 	Spec bootstrapv1.K0sControllerConfigSpec
-	// K0s is the ClusterConfig document of Spec.
+	// K0s is the parsed ClusterConfig from Spec.
 	K0s map[string]any
-	// Inputs are what Spec refers to.
+	// Inputs contains the content that Spec references.
 	Inputs
-	// Pairs are the certificates of the cluster; that of etcd's CA is needed only
-	// where k0s runs etcd.
+	// Pairs are the cluster's certificates and keys. The etcd CA is required only if k0s manages etcd.
 	Pairs map[pki.Purpose]pki.Pair
-	// JoinToken is the encoded token; empty unless NeedsToken.
+	// JoinToken is the encoded join token. It is empty if NeedsToken is false.
 	JoinToken string
-	// APIServer is the host and port of the cluster's API. A machine with a JoinToken reports there what goes wrong;
-	// one that creates the cluster asks there whether it exists.
+	// APIServer is the host and port of the control plane endpoint. A joining controller reports failures to it. The
+	// first controller probes it to detect an existing cluster.
 	APIServer string
 }
 
-// NeedsToken tells whether a controller joins with a token: where k0s runs etcd,
-// another member has to let it in. Elsewhere the certificates and the state that
-// all controllers share are enough, and k0s would not even read a token.
+// NeedsToken reports whether a controller joins with a token, which is the case only if k0s manages etcd. With an
+// external datastore, the shared certificates are sufficient and k0s ignores the token.
 func NeedsToken(role bootstrapv1.ControllerRole, document map[string]any) bool {
 	return role == bootstrapv1.ControllerRoleJoining && k0sconfig.ManagesEtcd(document)
 }
 
-// BuildController says what makes the machine a controller. Errors name the
-// field of the config that has to change.
+// BuildController returns the bootstrap data of a controller. Errors describe the invalid part of the spec.
 func BuildController(c Controller) (Data, error) {
 	if c.DataSource != "" {
 		c.K0s = k0sconfig.WithDataSource(c.K0s, c.DataSource)
@@ -73,7 +69,7 @@ func BuildController(c Controller) (Data, error) {
 	}
 	files := slices.Concat(
 		machineFiles(c.Spec.InstallSpec, c.Inputs, c.Version),
-		// The configuration may hold the credentials of a database.
+		// k0s.yaml may contain database credentials.
 		[]File{parameters, arguments, {Path: configPath(c.Spec.InstallSpec), Content: text, Permissions: secretMode}},
 		tokenFiles(c),
 		guardFiles(c),
@@ -87,7 +83,7 @@ func BuildController(c Controller) (Data, error) {
 	return data, checkPaths(data.Files)
 }
 
-// effective is the configuration of k0s on this machine.
+// effectiveConfig returns the k0s configuration for this machine.
 func effective(c Controller) (k0sconfig.Config, error) {
 	if err := k0sconfig.Joinable(c.K0s); err != nil {
 		return k0sconfig.Config{}, err
@@ -102,7 +98,7 @@ func effective(c Controller) (k0sconfig.Config, error) {
 	return k0sconfig.Effective(c.K0s, facts)
 }
 
-// controllerParameters are what the script has to know, one name=value per line.
+// controllerParameters returns the name=value parameters for bootstrap.sh.
 func controllerParameters(c Controller) []string {
 	parameters := []string{
 		"machine=" + contract.MachineNameValue(c.MachineName),
@@ -126,8 +122,7 @@ func controllerParameters(c Controller) []string {
 	)
 }
 
-// dataFile is there once the machine holds a copy of the state of the cluster;
-// empty where the state lies elsewhere.
+// dataFile returns the path of a file that exists once the machine has etcd data, or "" for an external datastore.
 func dataFile(c Controller) string {
 	file := k0sconfig.DataFile(c.K0s)
 	if file == "" {
@@ -138,8 +133,7 @@ func dataFile(c Controller) string {
 
 func pkiDir(c Controller) string { return dataDir(c.Spec.Args) + "/pki" }
 
-// pkiFiles are the certificates where k0s looks for them before it makes its
-// own.
+// pkiFiles returns the certificates and keys at the paths that k0s checks before it generates its own.
 //
 // A controller with a token receives none, because pods may be able to read user data. k0s fetches the cluster, etcd and
 // ServiceAccount keys from the join API. It generates its own front-proxy CA, which kube-apiserver adds to the bundle that
@@ -172,9 +166,8 @@ func tokenFiles(c Controller) []File {
 	}}
 }
 
-// guardFiles keep the unit of k0s from starting without the data that the
-// machine once had: it would create another, empty cluster, or join as a second
-// member. systemd checks this whoever starts the unit, also at every boot.
+// guardFiles returns a systemd drop-in that prevents k0s from starting after the machine has lost its etcd data. k0s
+// would otherwise create an empty cluster or join as a second member. systemd checks the assertions on every start.
 func guardFiles(c Controller) []File {
 	data := dataFile(c)
 	if data == "" {
@@ -183,8 +176,8 @@ func guardFiles(c Controller) []File {
 	return []File{{
 		Path: unitDir + "/" + controllerUnit + ".d/k0smotron.conf",
 		Content: []byte("# SPDX-License-Identifier: Apache-2.0\n#\n" +
-			"# Without its data k0s would create an empty cluster, or join a second time. It may\n" +
-			"# do that in the boot in which this machine is made a controller, and never again.\n" +
+			"# Without etcd data, k0s would create an empty cluster or join a second time.\n" +
+			"# Starting without data is allowed only during the initial bootstrap.\n" +
 			"[Unit]\n" +
 			"AssertPathExists=|" + permitPath + "\n" +
 			"AssertPathExists=|" + data + "\n"),
@@ -192,7 +185,7 @@ func guardFiles(c Controller) []File {
 	}}
 }
 
-// lowPortFiles let kube-apiserver, which k0s runs as a user of its own, listen on a port that Linux keeps for root.
+// lowPortFiles returns a systemd drop-in that allows kube-apiserver, which does not run as root, to bind a privileged port.
 func lowPortFiles(port int) []File {
 	const firstFree = 1024
 	if port >= firstFree {
@@ -201,8 +194,8 @@ func lowPortFiles(port int) []File {
 	return []File{{
 		Path: unitDir + "/" + controllerUnit + ".d/k0smotron-port.conf",
 		Content: fmt.Appendf(nil, "# SPDX-License-Identifier: Apache-2.0\n#\n"+
-			"# kube-apiserver is not root, and only root may listen on ports below %d.\n"+
-			"# Where /proc/sys is read-only, the image of the machine has to set this.\n"+
+			"# Allow kube-apiserver, which does not run as root, to bind a port below %d.\n"+
+			"# If /proc/sys is read-only, the machine image must set this sysctl.\n"+
 			"[Service]\n"+
 			"ExecStartPre=-/bin/sh -c 'echo %d >/proc/sys/net/ipv4/ip_unprivileged_port_start'\n", firstFree, port),
 		Permissions: publicMode,

@@ -9,10 +9,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// controllerArguments are the arguments with which k0s is installed. --force
-// makes the step repeatable: it replaces a unit that an interrupted try left
-// behind. AUTOPILOT_HOSTNAME is how k0s names the controller in the cluster; it
-// would be the machine's host name, which nobody can derive from the Machine.
+// controllerArguments returns the k0s arguments that install a controller. --force makes the installation idempotent.
+// AUTOPILOT_HOSTNAME sets the name of the ControlNode, because the default (the hostname) cannot be derived from the Machine.
 func controllerArguments(c Controller) []string {
 	arguments := []string{
 		"install", "controller", "--force",

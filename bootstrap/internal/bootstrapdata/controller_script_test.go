@@ -15,7 +15,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
-// TestScriptMakesAController runs the script for real, in every shell there is.
 func TestScriptMakesAController(t *testing.T) {
 	t.Parallel()
 	for _, shell := range shells() {
@@ -29,13 +28,13 @@ func TestScriptMakesAController(t *testing.T) {
 				m.assertIsController(t)
 				assert.Equal(t, []string{cluster}, m.clusters(t))
 				assert.Equal(t, []string{"pre 1", "k0s installed", "k0s started", "post 1"}, m.events(t))
-				assert.NoFileExists(t, m.path("/etc/k0s/join-token"), "the token is not needed any more")
+				assert.NoFileExists(t, m.path("/etc/k0s/join-token"), "the token must be deleted after the join")
 			})
 		}
 	}
 }
 
-// TestControllersTellWhatGoesWrong where there is a cluster to tell: at its API server, not at the one of k0s that they join.
+// A joining controller reports to the Kubernetes API, not to the k0s join API. The first controller has only its console.
 func TestControllersTellWhatGoesWrong(t *testing.T) {
 	t.Parallel()
 	first, joining := firstController(), joiningController()
@@ -52,46 +51,44 @@ func TestControllersTellWhatGoesWrong(t *testing.T) {
 		require.NoError(t, os.MkdirAll(m.path("/dev"), 0o700))
 		require.Error(t, m.boot(t))
 		assert.Equal(t, "k0smotron: pre-k0s-001: broken \n", m.read(t, "dev/console"))
-		told := m.read(t, "told")
+		report := m.read(t, "report")
 		if c.JoinToken == "" {
-			assert.Empty(t, told)
+			assert.Empty(t, report)
 			continue
 		}
-		assert.Contains(t, told, "Authorization: Bearer abcdef.0123456789abcdef")
-		assert.Contains(t, told, "\nhttps://10.0.0.10:6443/apis/certificates.k8s.io/v1/certificatesigningrequests\n")
-		assert.Contains(t, told, contract.MachineNameLabel+": 'tiger-x7k2p'")
+		assert.Contains(t, report, "Authorization: Bearer abcdef.0123456789abcdef")
+		assert.Contains(t, report, "\nhttps://10.0.0.10:6443/apis/certificates.k8s.io/v1/certificatesigningrequests\n")
+		assert.Contains(t, report, contract.MachineNameLabel+": 'tiger-x7k2p'")
 	}
 }
 
-// TestScriptAsksK0sWhetherItIsUp holds because etcd has data long before kube-apiserver answers.
+// The presence of etcd data is not sufficient, because kube-apiserver starts much later.
 func TestScriptAsksK0sWhetherItIsUp(t *testing.T) {
 	t.Parallel()
 	m := newController(t, "sh", firstController())
 	m.write(t, "joined", `mkdir -p "$ROOT/var/lib/k0s/etcd/member/snap" && echo data >"$ROOT`+etcdData+`"`)
-	m.write(t, "patience", "5")
+	m.write(t, "max-sleeps", "5")
 	require.Error(t, m.boot(t))
 	assert.NoFileExists(t, m.path(sentinel))
 	assert.NotContains(t, m.events(t), "post 1")
 
 	m.write(t, "joined", joinedController)
-	m.write(t, "patience", "1000")
+	m.write(t, "max-sleeps", "1000")
 	require.NoError(t, m.boot(t), m.log(t))
 	m.assertIsController(t)
 }
 
-// TestScriptWantsItsCertificates holds because k0s would make a CA of its own, and nobody would know it.
+// Without the certificates, k0s would silently generate a new CA.
 func TestScriptWantsItsCertificates(t *testing.T) {
 	t.Parallel()
 	c := firstController()
 	c.Spec.PreK0sCommands = []string{"rm -r \"$ROOT/var/lib/k0s\""}
 	m := newController(t, "sh", c)
 	require.Error(t, m.boot(t))
-	assert.Contains(t, m.log(t), "/var/lib/k0s/pki is gone: mount disks at directories below it, not above")
+	assert.Contains(t, m.log(t), "/var/lib/k0s/pki does not exist; do not mount a disk over it")
 	assert.NotContains(t, m.events(t), "k0s installed")
 }
 
-// TestControllerNeverStartsWithoutItsData holds for every later boot: the disk may be lost, the machine and its user data
-// are not.
 func TestControllerNeverStartsWithoutItsData(t *testing.T) {
 	t.Parallel()
 	for cluster, c := range map[string]bootstrapdata.Controller{
@@ -100,17 +97,17 @@ func TestControllerNeverStartsWithoutItsData(t *testing.T) {
 		m := newController(t, "sh", c)
 		require.NoError(t, m.boot(t), m.log(t))
 		require.NoError(t, m.reboot(t), m.log(t))
-		assert.True(t, m.runsK0s(), "with its data it starts at every boot")
+		assert.True(t, m.runsK0s(), "k0s must start when etcd data exists")
 
 		require.NoError(t, os.RemoveAll(m.path("/var/lib/k0s/etcd")))
-		require.NoError(t, m.reboot(t), "it stays what it was made")
+		require.NoError(t, m.reboot(t), "the bootstrap must remain complete")
 		assert.False(t, m.runsK0s())
 		assert.Equal(t, []string{cluster}, m.clusters(t))
 	}
 }
 
-// TestNoClusterIsCreatedBesideTheOneThatAnswers holds for a machine that is installed anew with its old user data,
-// when the load balancer still leads some connections to it.
+// The first controller is reinstalled with its original user data, and the load balancer still routes some connections
+// to it.
 func TestNoClusterIsCreatedBesideTheOneThatAnswers(t *testing.T) {
 	t.Parallel()
 	const answersLater = `[ "$(grep -c '^1$' "$ROOT/sleeps")" = 2 ]`
@@ -119,11 +116,11 @@ func TestNoClusterIsCreatedBesideTheOneThatAnswers(t *testing.T) {
 		m.write(t, "sleeps", "")
 		m.write(t, "endpoint", answersLater)
 		require.Error(t, m.boot(t))
-		assert.Contains(t, m.log(t), "the cluster exists: https://10.0.0.10:6443 answers. ")
+		assert.Contains(t, m.log(t), "a cluster already exists at https://10.0.0.10:6443 ")
 		assert.Empty(t, m.clusters(t), shell)
 
 		m.write(t, "endpoint", "false")
-		require.NoError(t, m.boot(t), "the other cluster is gone")
+		require.NoError(t, m.boot(t), "the bootstrap must continue once the endpoint no longer responds")
 		m.assertIsController(t)
 	}
 	m := newController(t, "sh", joiningController())
@@ -132,10 +129,9 @@ func TestNoClusterIsCreatedBesideTheOneThatAnswers(t *testing.T) {
 	m.assertIsController(t)
 }
 
-// TestScriptOfAControllerSurvivesPowerCutsAnywhere cuts the power in every state that the commands of the script lead the
-// machine through, and boots again. The machine ends like one that was never disturbed, unless k0s had been started and had no
-// data yet: then it is never started again. With the disk lost as well, the machine never does a second time what it has
-// done once.
+// The test cuts the power in every distinct state of the machine. The result must equal an uninterrupted bootstrap, with
+// one exception: if k0s had started but had no data yet, it must not start again. Even after data loss, the machine must
+// not create or join a cluster twice.
 func TestScriptOfAControllerSurvivesPowerCutsAnywhere(t *testing.T) {
 	t.Parallel()
 	for cluster, c := range map[string]bootstrapdata.Controller{
@@ -158,10 +154,10 @@ func TestScriptOfAControllerSurvivesPowerCutsAnywhere(t *testing.T) {
 					m.cutAt, m.cutWhen = k+1, cut.moment
 					require.Error(t, m.boot(t), "the power cut did not happen")
 					m.afterTheCut(t, cut.then)
-					assert.LessOrEqual(t, len(m.clusters(t)), 1, "once in the life of a machine")
+					assert.LessOrEqual(t, len(m.clusters(t)), 1, "a machine must create or join a cluster at most once")
 					if m.exists(marker) && cut.then != withoutData {
 						assert.Equal(t, []string{cluster}, m.clusters(t))
-						assert.Equal(t, unique(undisturbed.events(t)), unique(m.events(t)), "every step happened")
+						assert.Equal(t, unique(undisturbed.events(t)), unique(m.events(t)), "every step must run")
 						assert.Equal(t, undisturbed.files(t), m.files(t))
 					}
 				})
@@ -170,15 +166,15 @@ func TestScriptOfAControllerSurvivesPowerCutsAnywhere(t *testing.T) {
 	}
 }
 
-// What may happen after a power cut, or what was taken for one.
+// Ways in which a machine resumes after the script is killed.
 const (
-	boots       = "boots"
-	withoutData = "boots-without-data"
-	goesOn      = "goes-on"
+	boots       = "reboot"
+	withoutData = "reboot-without-data"
+	goesOn      = "restart-script"
 )
 
-// cuts are the moments of a power cut at a command, and what happens then. The roles differ in what k0s does, not in what
-// the script does, so one of them is tried in every way.
+// cuts returns when to interrupt a command and how to resume. The script behaves the same for both roles, so only the
+// first controller is tested with every combination.
 func cuts(cluster string) []struct{ moment, then string } {
 	if cluster == "joined" {
 		return []struct{ moment, then string }{{"after", withoutData}}
@@ -188,7 +184,7 @@ func cuts(cluster string) []struct{ moment, then string } {
 	}
 }
 
-// afterTheCut lets the machine boot again, with or without its data; or only the script is started again.
+// resumeAfterCut reboots the machine, with or without its etcd data, or restarts only the script.
 func (m *machine) afterTheCut(t *testing.T, then string) {
 	t.Helper()
 	switch then {
@@ -204,16 +200,16 @@ func (m *machine) afterTheCut(t *testing.T, then string) {
 	started := m.exists("/var/lib/k0smotron/bootstrap/first-start")
 	hadData := m.exists(etcdData)
 	hadJoined := m.exists("/var/lib/k0smotron/bootstrap/join")
-	assert.False(t, hadJoined && m.exists("/run/k0smotron/first-start"), "from now on k0s starts with its data alone")
+	assert.False(t, hadJoined && m.exists("/run/k0smotron/first-start"), "the permit file must be removed after the join")
 	err := m.reboot(t)
 	if !started || hadData || hadJoined {
 		require.NoError(t, err, m.log(t))
 		assert.Equal(t, !started || hadData, m.runsK0s())
 		return
 	}
-	require.Error(t, err, "k0s may have begun to create or join a cluster")
+	require.Error(t, err, "an interrupted first start must not be resumed")
 	assert.False(t, m.runsK0s())
-	assert.Contains(t, m.log(t), "this one is not resumed")
+	assert.Contains(t, m.log(t), "cannot resume: k0s was started before")
 	assert.NoFileExists(t, m.path(sentinel))
 }
 
@@ -229,14 +225,14 @@ func TestScript_RejectsEtcdDataOfPreviousMachine(t *testing.T) {
 
 func TestScript_RetriesPendingFilesAndRecordsFailure(t *testing.T) {
 	t.Parallel()
-	const problem = "/var/lib/k0smotron/bootstrap/problem"
+	const failureFile = "/var/lib/k0smotron/bootstrap/failure"
 	m := newController(t, "sh", firstController())
 	m.write(t, "/etc/k0smotron/pending/1", "")
 	m.write(t, "/etc/k0smotron/install.sh", "echo invalid user; exit 1")
 	require.Error(t, m.boot(t))
-	assert.Contains(t, m.read(t, problem), "files: invalid user")
+	assert.Contains(t, m.read(t, failureFile), "files: invalid user")
 
 	m.write(t, "/etc/k0smotron/install.sh", "")
 	require.NoError(t, m.boot(t), m.log(t))
-	assert.NoFileExists(t, m.path(problem))
+	assert.NoFileExists(t, m.path(failureFile))
 }

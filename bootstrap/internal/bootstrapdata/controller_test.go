@@ -15,7 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-// controllerFiles are the files of a controller by path.
+// controllerFiles returns the files of a controller by path.
 func controllerFiles(t *testing.T, c bootstrapdata.Controller) map[string]bootstrapdata.File {
 	t.Helper()
 	data, err := bootstrapdata.BuildController(c)
@@ -66,7 +66,7 @@ func TestControllerArguments(t *testing.T) {
 		"LabelsWithoutWorker": {
 			firstController("--labels=a=b", "--enable-worker=false"), []string{"--labels=a=b", "--enable-worker=false"},
 		},
-		"Untouched": {
+		"ShellSyntaxPreserved": {
 			firstController(`--env=A=$(id) "x"`, "--disable-components=autopilot"),
 			[]string{`--env=A=$(id) "x"`, "--disable-components=autopilot"},
 		},
@@ -78,7 +78,6 @@ func TestControllerArguments(t *testing.T) {
 	}
 }
 
-// TestPKIFiles says which certificates a machine gets, and that nobody else can read the keys.
 func TestPKIFiles(t *testing.T) {
 	t.Parallel()
 	all := []string{
@@ -122,7 +121,6 @@ func TestPKIFiles(t *testing.T) {
 	}
 }
 
-// TestK0sYAML holds because only what k0s reads from its file belongs there, and one name of this machine.
 func TestK0sYAML(t *testing.T) {
 	t.Parallel()
 	c := firstController()
@@ -134,7 +132,7 @@ spec:
   telemetry: {enabled: false}
 `)
 	file := controllerFiles(t, c)["/etc/k0s/k0s.yaml"]
-	assert.Equal(t, "0600", file.Permissions, "it may hold credentials")
+	assert.Equal(t, "0600", file.Permissions, "k0s.yaml may contain credentials")
 	assert.Equal(t, document(t, `
 apiVersion: k0s.k0sproject.io/v1beta1
 kind: ClusterConfig
@@ -146,10 +144,9 @@ spec:
 `), document(t, string(file.Content)))
 
 	c.K0s = document(t, `spec: {storage: {type: kine, kine: {dataSource: "postgres://u:p@h/db"}}}`)
-	assert.NotContains(t, string(controllerFiles(t, c)["/etc/k0s/k0s.yaml"].Content), "tiger", "there are no members")
+	assert.NotContains(t, string(controllerFiles(t, c)["/etc/k0s/k0s.yaml"].Content), "tiger", "kine needs no etcd member name")
 }
 
-// TestLowPort: k0s starts kube-apiserver as a user who may not listen at 443.
 func TestLowPort(t *testing.T) {
 	t.Parallel()
 	const dropIn = "/etc/systemd/system/k0scontroller.service.d/k0smotron-port.conf"
@@ -163,7 +160,7 @@ func TestLowPort(t *testing.T) {
 	)
 }
 
-// TestTheGuardKnowsWhereTheDataIs holds because a wrong path would keep k0s from ever starting again, or not at all.
+// A wrong path would either disable the guard or prevent k0s from ever restarting.
 func TestTheGuardKnowsWhereTheDataIs(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
@@ -173,8 +170,8 @@ func TestTheGuardKnowsWhereTheDataIs(t *testing.T) {
 	}{
 		"Etcd":        {want: etcdData},
 		"DataDir":     {args: []bootstrapv1.ControllerArg{"--data-dir=/data"}, want: "/data/etcd/member/snap/db"},
-		"Elsewhere":   {k0s: `spec: {storage: {type: kine, kine: {dataSource: "mysql://x"}}}`},
-		"NotK0sEtcds": {k0s: `spec: {storage: {etcd: {externalCluster: {endpoints: ["https://e:2379"], etcdPrefix: p}}}}`},
+		"Kine":   {k0s: `spec: {storage: {type: kine, kine: {dataSource: "mysql://x"}}}`},
+		"ExternalEtcd": {k0s: `spec: {storage: {etcd: {externalCluster: {endpoints: ["https://e:2379"], etcdPrefix: p}}}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -210,25 +207,25 @@ func TestNeedsToken(t *testing.T) {
 	}
 }
 
-// TestBuildControllerRefuses covers what the schema cannot see.
+// These errors cannot be detected by the CRD schema.
 func TestBuildControllerRefuses(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change  func(*bootstrapdata.Controller)
 		problem string
 	}{
-		"AnUnknownKey": {
+		"UnknownKey": {
 			func(c *bootstrapdata.Controller) { c.K0s = document(t, `spec: {nonsense: {}}`) },
 			"spec.k0s: spec.nonsense: is not a valid k0s configuration key",
 		},
-		"AKeyOfLaterReleases": {
+		"KeyFromNewerRelease": {
 			func(c *bootstrapdata.Controller) {
 				*c = withVersion(t, *c, "v1.35.1")
 				c.K0s = document(t, `spec: {network: {kuberouter: {patches: []}}}`)
 			},
 			"is not supported by k0s v1.35.1",
 		},
-		"AnotherNameOfTheMember": {
+		"CustomEtcdMemberName": {
 			func(c *bootstrapdata.Controller) {
 				c.K0s = document(t, `spec: {storage: {etcd: {extraArgs: {name: mine}}}}`)
 			},
@@ -251,19 +248,19 @@ func TestBuildControllerRefuses(t *testing.T) {
 			},
 			"uses the NATS server embedded in kine: the state of the cluster would lie on one machine",
 		},
-		"ACertificateOfOurs": {
+		"OverwritesCAKey": {
 			func(c *bootstrapdata.Controller) { c.Files = []bootstrapdata.File{{Path: "/var/lib/k0s/pki/ca.key"}} },
-			"spec.files: /var/lib/k0s/pki/ca.key is written by k0smotron or the control plane already",
+			"spec.files: /var/lib/k0s/pki/ca.key is already written by k0smotron or the control plane provider",
 		},
-		"TheGuard": {
+		"OverwritesDropIn": {
 			func(c *bootstrapdata.Controller) { c.Files = []bootstrapdata.File{{Path: dropIn}} },
 			"choose another path",
 		},
-		"ALineBreakInAnArgument": {
+		"LineBreakInArgument": {
 			func(c *bootstrapdata.Controller) { c.Spec.Args = []bootstrapv1.ControllerArg{"--a=b\nc"} },
 			"must not contain line breaks",
 		},
-		"ALineBreakInAParameter": {
+		"LineBreakInParameter": {
 			func(c *bootstrapdata.Controller) { c.Spec.DownloadURL = "http://a/\nmarker=/tmp/x" },
 			"must not contain line breaks",
 		},
@@ -278,7 +275,7 @@ func TestBuildControllerRefuses(t *testing.T) {
 	}
 }
 
-// TestControllersRunTheScriptOfWorkers holds because one script is tested, not two.
+// The worker script tests cover controllers only as long as both use the same script.
 func TestControllersRunTheScriptOfWorkers(t *testing.T) {
 	t.Parallel()
 	files := controllerFiles(t, joiningController())

@@ -14,13 +14,13 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// Unit is the systemd unit that runs the script at every boot.
+// Unit is the systemd unit that runs bootstrap.sh on every boot.
 const Unit = "k0smotron-bootstrap.service"
 
 //go:embed machine/bootstrap.sh
 var source []byte
 
-// script is without its comments: clouds leave little room for user data.
+// script is bootstrap.sh without comments, because clouds limit the size of user data.
 var script = StripComments(source) //nolint:gochecknoglobals // Computed once.
 
 var commentLine = regexp.MustCompile(`(?m)^ *#( .*)?\n`)
@@ -35,13 +35,13 @@ var unit []byte
 type File struct {
 	// Path is absolute.
 	Path string
-	// Content is written as it is.
+	// Content is written unmodified.
 	Content []byte
 	// Permissions are octal, such as 0600.
 	Permissions string
 	// Owner is user or user:group; empty for root.
 	Owner string
-	// Append adds the content to what is there.
+	// Append specifies that Content is appended to an existing file.
 	Append bool
 	// Gzipped specifies that Content is compressed and that the machine decompresses it.
 	Gzipped bool
@@ -49,37 +49,34 @@ type File struct {
 	Generated bool
 }
 
-// Data is all that a machine needs to become a node: set the system up as System
-// says, write Files, then enable and start Unit.
+// Data is the format-independent bootstrap data. A machine applies System, writes Files, then enables and starts Unit.
 type Data struct {
-	// Files in the order in which they are written.
+	// Files are written in order.
 	Files []File
 	// DataDir is the k0s data directory.
 	DataDir string
-	// System is what the operating system has tools of its own for: users, time,
-	// disks and commands at every boot. Hashes of passwords are filled in.
+	// System contains the settings that cloud-init or Ignition applies: users, NTP, disks and boot commands. Password
+	// hashes are already resolved.
 	System bootstrapv1.SystemSpec
-	// UserData is the user's own, in the format of the machine.
+	// UserData is the custom user data, in the format of the machine's provisioner.
 	UserData []byte
 }
 
-// Inputs are what a spec refers to, read from Secrets and ConfigMaps.
+// Inputs contains the content that a spec references in Secrets and ConfigMaps.
 type Inputs struct {
-	// Files are those of the spec with their content.
+	// Files is spec.files with resolved and decoded content.
 	Files []File
-	// Users are those of the spec with the hashes of their passwords.
+	// Users is spec.users with resolved password hashes.
 	Users []bootstrapv1.User
-	// CABundle is in PEM.
+	// CABundle contains PEM-encoded CA certificates.
 	CABundle []byte
-	// UserData is the user's own.
+	// UserData is the content of spec.provisioner.customUserDataRef.
 	UserData []byte
-	// DataSource is that of kine, of a controller; empty when it stands in the
-	// ClusterConfig, or there is none.
+	// DataSource is the content of spec.kineDataSourceSecret, or empty if that field is unset.
 	DataSource string
 }
 
-// buildData puts together what the role of a machine needs and what is the same
-// for all.
+// buildData combines the generated files with the user's files and system settings.
 func buildData(files []File, install bootstrapv1.InstallSpec, inputs Inputs, directory string) Data {
 	system := install.SystemSpec
 	system.Users = inputs.Users
@@ -112,7 +109,7 @@ func CustomScriptFiles(text string) []File {
 	)
 }
 
-// machineFiles are those that every machine gets, whatever its role.
+// machineFiles returns the files common to workers and controllers.
 func machineFiles(install bootstrapv1.InstallSpec, inputs Inputs, version k0sversion.Version) []File {
 	files := []File{
 		{Path: Script, Content: script, Permissions: executableMode},
@@ -127,8 +124,7 @@ func machineFiles(install bootstrapv1.InstallSpec, inputs Inputs, version k0sver
 	return files
 }
 
-// machineParameters are those that every machine gets, whatever its role. data is
-// the data directory of k0s.
+// machineParameters returns the parameters common to workers and controllers. data is the k0s data directory.
 func machineParameters(install bootstrapv1.InstallSpec, inputs Inputs, data string) []string {
 	parameters := []string{
 		"binary=" + install.BinaryPath(),
@@ -147,8 +143,7 @@ func machineParameters(install bootstrapv1.InstallSpec, inputs Inputs, data stri
 	return append(parameters, proxyVariables(install.Proxy)...)
 }
 
-// commandFiles makes each command a script of its own, numbered so that they
-// sort into their order.
+// commandFiles returns one script per command, numbered in execution order.
 func commandFiles(directory string, commands []string) []File {
 	files := make([]File, 0, len(commands))
 	for i, command := range commands {
@@ -161,7 +156,7 @@ func commandFiles(directory string, commands []string) []File {
 	return files
 }
 
-// lineFile is a file with one item per line, for the script to read.
+// lineFile returns an input file for bootstrap.sh with one item per line.
 func lineFile(name string, lines []string) (File, error) {
 	for _, line := range lines {
 		if strings.ContainsAny(line, "\r\n\x00") {
@@ -175,20 +170,20 @@ func lineFile(name string, lines []string) (File, error) {
 	}, nil
 }
 
-// checkPaths refuses two files at one path, and a file where a directory has to
-// be: cloud-init would stop there and leave out all files after it.
+// checkPaths rejects duplicate paths, and files at the path of a required directory. Such a file could not be written
+// and would block all later files.
 func checkPaths(files []File) error {
 	seen, below := map[string]bool{}, directories(files)
 	for _, file := range files {
 		if seen[file.Path] {
 			return fmt.Errorf(
-				"spec.files: %s is written by k0smotron or the control plane already, choose another path",
+				"spec.files: %s is already written by k0smotron or the control plane provider; choose another path",
 				file.Path,
 			)
 		}
 		if child, isDirectory := below[file.Path]; isDirectory {
 			return fmt.Errorf(
-				"spec.files: %s cannot be a file, it is the directory of %s: choose another path", file.Path, child,
+				"spec.files: %s cannot be a file because it is a parent directory of %s; choose another path", file.Path, child,
 			)
 		}
 		seen[file.Path] = true
@@ -196,8 +191,7 @@ func checkPaths(files []File) error {
 	return nil
 }
 
-// directories maps every directory that must exist on the machine to something
-// in it.
+// directories maps each required directory to one of the paths under it.
 func directories(files []File) map[string]string {
 	below := map[string]string{}
 	add := func(name string) {

@@ -8,29 +8,25 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 )
 
-// Where the k0s project publishes its releases. {version} and {arch} are
-// filled in as in spec.downloadURL.
+// Default locations. In URLs, {version} and {arch} are replaced as in spec.downloadURL.
 const (
-	// ReleaseURL is the k0s binary.
+	// ReleaseURL is the URL of the official k0s binary.
 	ReleaseURL = "https://github.com/k0sproject/k0s/releases/download/{version}/k0s-{version}-{arch}"
-	// ChecksumsURL is the list of SHA-256 sums beside it.
+	// ChecksumsURL is the URL of the SHA-256 checksums of an official release.
 	ChecksumsURL = "https://github.com/k0sproject/k0s/releases/download/{version}/sha256sums.txt"
-	// DefaultWorkingDir is where the join token and k0s.yaml are when
-	// spec.workingDir is unset.
+	// DefaultWorkingDir is the default of spec.workingDir.
 	DefaultWorkingDir = "/etc/k0s"
-	// DefaultDataDir is the data directory of k0s.
+	// DefaultDataDir is the default k0s data directory.
 	DefaultDataDir = "/var/lib/k0s"
 )
 
-// UninitializedTaint keeps pods away until Cluster API has put the Machine's
-// labels on the Node; Cluster API removes it.
+// UninitializedTaint prevents scheduling on a new Node. Cluster API removes it after copying the Machine's labels.
 const UninitializedTaint = "node.cluster.x-k8s.io/uninitialized:NoSchedule"
 
-// Script turns the machine into a node. It is run by Unit.
+// Script is the path of bootstrap.sh on the machine.
 const Script = configDir + "/bootstrap.sh"
 
-// Paths on the machine. The schema of the configs keeps spec.files away from
-// them.
+// Paths on the machine. The CRD schema prevents spec.files from overwriting the bootstrap files and state.
 const (
 	configDir    = "/etc/k0smotron"
 	unitDir      = "/etc/systemd/system"
@@ -43,12 +39,11 @@ const (
 	logPath      = "/var/log/k0smotron-bootstrap.log"
 )
 
-// ErrorAnnotation is on a CertificateSigningRequest by which a machine reports
-// why it does not join, and on its Node while a command fails after that; its
-// value is a sentence for people.
+// ErrorAnnotation contains the failure message of a bootstrap step. The machine sets it on a CertificateSigningRequest
+// before it has joined, and on its Node afterward.
 const ErrorAnnotation = "k0smotron.io/bootstrap-error"
 
-// Permissions of files whose owner did not wish for others.
+// Permissions of generated files.
 const (
 	secretMode     = "0600"
 	publicMode     = "0644"

@@ -10,9 +10,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// downloadParameters tell the script where the binary comes from and how it is
-// checked; none when k0s is part of the machine image. {arch} stays in them,
-// only the machine knows it.
+// downloadParameters returns the parameters for downloading and verifying k0s, or nil if k0s is preinstalled.
+// bootstrap.sh replaces {arch}, because the architecture is known only on the machine.
 func downloadParameters(spec bootstrapv1.InstallSpec, version k0sversion.Version) []string {
 	if IsPreInstalled(spec) {
 		return nil
@@ -30,7 +29,7 @@ func downloadParameters(spec bootstrapv1.InstallSpec, version k0sversion.Version
 	}
 }
 
-// IsPreInstalled tells whether k0s is part of the machine image.
+// IsPreInstalled reports whether the machine image contains k0s.
 func IsPreInstalled(spec bootstrapv1.InstallSpec) bool {
 	return spec.PreInstalledK0s != nil && *spec.PreInstalledK0s
 }
@@ -42,8 +41,8 @@ func downloadURL(spec bootstrapv1.InstallSpec, version k0sversion.Version) strin
 	return withVersion(ReleaseURL, version)
 }
 
-// withVersion fills in {version}. The plus sign is encoded, because in some
-// parts of a URL, and for some object stores everywhere, it means a blank.
+// withVersion replaces {version}. It encodes the plus sign, which means a space in query strings and, for some object
+// stores, in paths.
 func withVersion(text string, version k0sversion.Version) string {
 	return strings.ReplaceAll(text, "{version}", url.QueryEscape(version.Release()))
 }

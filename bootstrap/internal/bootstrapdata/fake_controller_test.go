@@ -23,7 +23,7 @@ const (
 	dropIn         = controllerUnit + ".d/k0smotron.conf"
 )
 
-// assertions are what systemd checks before it starts a unit: one of the marked paths has to exist, if there are any.
+// assertions simulates systemd's AssertPathExists: if the drop-in exists, one of its paths must exist.
 const assertions = `met=unknown
 if [ -e "$ROOT` + dropIn + `" ]; then
   met=no
@@ -35,7 +35,7 @@ if [ -e "$ROOT` + dropIn + `" ]; then
 fi
 [ "$met" != no ] || return 1`
 
-// joinedController lets k0s without data create a cluster or join one, and remembers which; k0s with data comes up.
+// joinedController simulates k0s becoming ready. Without etcd data, it records whether k0s created or joined a cluster.
 const joinedController = `if [ ! -e "$ROOT` + etcdData + `" ]; then
   mkdir -p "$ROOT/var/lib/k0s/etcd/member/snap" && echo data >"$ROOT` + etcdData + `"
   if [ -e "$ROOT/etc/k0s/join-token" ]; then echo joined; else echo created; fi >>"$ROOT/clusters"
@@ -50,12 +50,12 @@ func newController(t *testing.T, shell string, c bootstrapdata.Controller) *mach
 	m.writeFiles(t, data)
 	m.write(t, "joined", joinedController)
 	m.write(t, "clusters", "")
-	// k0s needs a while: there is a time in which it runs and has no data.
+	// Simulate the period in which k0s is running but has no data yet.
 	m.write(t, "join-after", "3\n")
 	return m
 }
 
-// reboot is what happens when power comes back: systemd starts the units that are enabled, and so does it try k0s.
+// reboot simulates a power cycle, after which systemd starts both k0s and the bootstrap unit.
 func (m *machine) reboot(t *testing.T) error {
 	t.Helper()
 	m.cutAt = 0
@@ -65,7 +65,7 @@ func (m *machine) reboot(t *testing.T) error {
 	return m.boot(t)
 }
 
-// autostart starts k0s at a boot if it was installed.
+// autostart starts the k0s unit if it is installed.
 func (m *machine) autostart(t *testing.T) {
 	t.Helper()
 	if m.exists(controllerUnit) {
@@ -73,7 +73,7 @@ func (m *machine) autostart(t *testing.T) {
 	}
 }
 
-// clusters are what k0s did on the machine: "created" a cluster or "joined" one.
+// clusters returns "created" or "joined" for each time that k0s started without data.
 func (m *machine) clusters(t *testing.T) []string {
 	t.Helper()
 	return strings.Fields(m.read(t, "clusters"))
@@ -86,7 +86,7 @@ func (m *machine) assertIsController(t *testing.T) {
 	assert.FileExists(t, m.path(marker))
 	assert.FileExists(t, m.path(sentinel))
 	assert.FileExists(t, m.path(etcdData))
-	assert.True(t, m.exists("/run/k0s-is-up"), "success was reported before k0s had come up")
+	assert.True(t, m.exists("/run/k0s-is-up"), "success was reported before k0s was ready")
 	if strings.Contains(m.read(t, "clusters"), "joined") {
 		return // k0s fetches the certificates itself.
 	}

@@ -29,8 +29,7 @@ const (
 	officialSums = "https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.0/sha256sums.txt"
 )
 
-// machine is a folder that the script takes for a machine: our files under it, the programs it calls replaced by
-// wrappers that act inside the folder, count the calls, and can cut the power at any of them.
+// machine simulates a machine in a temporary directory. The programs that the script calls are replaced by wrappers.
 type machine struct {
 	root     string
 	shell    string
@@ -42,7 +41,7 @@ type machine struct {
 	cutWhen  string
 }
 
-// fakeK0s is as strict as k0s where the script relies on it.
+// fakeK0s implements the k0s behavior that the script relies on.
 const fakeK0s = `#!/bin/sh
 case "$1 $2" in
 "install worker" | "install controller") unit=$ROOT/etc/systemd/system/k0s$2.service ;;
@@ -55,7 +54,7 @@ case "$1 $2" in
 "status ") [ -e "$ROOT/run/k0s-is-up" ] && exit 0; exit 1 ;;
 *) exit 1 ;;
 esac
-[ ! -e "$ROOT/refuse-install" ] || exit 1
+[ ! -e "$ROOT/fail-install" ] || exit 1
 if [ -e "$unit" ] && [ "$3" != --force ]; then
   echo "Init already exists" >&2
   exit 1
@@ -65,14 +64,14 @@ echo unit >"$unit"
 echo "k0s installed" >>"$EVENTS"
 `
 
-// wrapper stands for every program that changes something or waits. It counts the calls and can cut the power.
+// wrapper replaces every program that changes state or waits. It counts calls and can simulate a power cut.
 const wrapper = `#!/bin/sh
 CALLER_PATH=$PATH
 PATH=$REAL_PATH
 name=${0##*/}
 moment() {
   [ "$n $CUT_WHEN" != "$CUT_AT $1" ] || kill -9 0
-  # What a power cut leaves now, and what is in memory. A log decides nothing.
+  # Record a hash of the disk and of /run. Logs do not affect behavior.
   [ ! -e "$ROOT/states" ] ||
     echo "$n-$1 $(cd "$ROOT" && tar -c --exclude=var/log etc usr var run 2>/dev/null | sha256sum)" >>"$ROOT/states"
 }
@@ -85,7 +84,7 @@ moment after
 exit $status
 `
 
-// fakes are sourced by the wrapper, with its arguments. PATH has nothing else but these and the readers.
+// fakes are the implementations that the wrapper sources. PATH contains only these and a few utilities.
 var fakes = map[string]string{
 	"chmod":     `chmod "$@"`,
 	"mv":        `mv "$@"`,
@@ -95,8 +94,8 @@ var fakes = map[string]string{
 	"sync":      ":",
 	"sh":        `PATH=$REAL_PATH:$CALLER_PATH $SHELL_UNDER_TEST "$@"`,
 	"sleep": `echo "$1" >>"$ROOT/sleeps"
-read -r patience <"$ROOT/patience"; echo $((patience - 1)) >"$ROOT/patience"
-[ "$patience" -gt 1 ] || kill -9 0
+read -r remaining <"$ROOT/max-sleeps"; echo $((remaining - 1)) >"$ROOT/max-sleeps"
+[ "$remaining" -gt 1 ] || kill -9 0
 . "$ROOT/join"`,
 	"curl": `. "$ROOT/curl"`,
 	"wget": `out=$5 url=$6
@@ -119,21 +118,21 @@ esac
 . "$ROOT/join"`,
 }
 
-// join lets k0s do its work after a while, if it runs.
+// join simulates a running k0s that joins after the number of calls in the file join-after.
 const join = `read -r left <"$ROOT/join-after"
 if [ -e "$ROOT/run/k0s-runs" ]; then
   echo $((left - 1)) >"$ROOT/join-after"
   [ "$left" -gt 0 ] || . "$ROOT/joined"
 fi`
 
-// curl knows as much of the program as the script uses.
+// curl implements the curl options that the script uses.
 const curl = `out=/dev/stdout head='' token=''
 while [ $# -gt 0 ]; do
   case $1 in
   --output) out=$2; shift ;;
   --head) head=yes ;;
   --header) token=$2; shift ;;
-  --config) cat >"$ROOT/told"; out=/dev/null; shift ;;
+  --config) cat >"$ROOT/report"; out=/dev/null; shift ;;
   --data-urlencode | --cacert | --noproxy | --max-time | --connect-timeout | --speed-limit | --speed-time) shift ;;
   -*) ;;
   *) url=$1 ;;
@@ -141,14 +140,14 @@ while [ $# -gt 0 ]; do
   shift
 done
 if [ -n "$head" ]; then cat "$ROOT/challenge" 2>/dev/null; return 0; fi
-if [ -e "$ROOT/told" ] && [ "$out" = /dev/null ]; then echo "$url" >>"$ROOT/told"; return 0; fi
+if [ -e "$ROOT/report" ] && [ "$out" = /dev/null ]; then echo "$url" >>"$ROOT/report"; return 0; fi
 case $url in */blobs/*) [ ! -e "$ROOT/challenge" ] || [ "$token" = "Authorization: Bearer secret" ] || return 22 ;; esac
 . "$ROOT/fetch"`
 
-// joinedWorker gives the kubelet its credentials.
+// joinedWorker writes the kubelet's credentials.
 const joinedWorker = `mkdir -p "$ROOT/var/lib/k0s" && echo credentials >"$ROOT/var/lib/k0s/kubelet.conf"`
 
-// fetch is a server that may fail a few times, leaving half a file.
+// fetch simulates a download. It can fail a configured number of times and leave a partial file.
 const fetch = `read -r failures <"$ROOT/failures"
 if [ "$failures" -gt 0 ]; then
   echo $((failures - 1)) >"$ROOT/failures"
@@ -165,7 +164,7 @@ func newMachine(t *testing.T, shell string, w bootstrapdata.Worker) *machine {
 	return m
 }
 
-// emptyMachine has booted for the first time, before cloud-init runs.
+// emptyMachine returns a machine before cloud-init has run.
 func emptyMachine(t *testing.T, shell string) *machine {
 	t.Helper()
 	m := &machine{root: t.TempDir(), shell: shell, arch: runtime.GOARCH, served: map[string]string{
@@ -178,7 +177,7 @@ func emptyMachine(t *testing.T, shell string) *machine {
 		m.put(t, "fakes/"+program, text, 0o600)
 	}
 	for file, text := range map[string]string{
-		"curl": curl, "fetch": fetch, "join": join, "joined": joinedWorker, "assert": assertions, "endpoint": "false", "failures": "0", "join-after": "0", "patience": "1000", "events": "", "calls": "",
+		"curl": curl, "fetch": fetch, "join": join, "joined": joinedWorker, "assert": assertions, "endpoint": "false", "failures": "0", "join-after": "0", "max-sleeps": "1000", "events": "", "calls": "",
 	} {
 		m.write(t, file, text+"\n")
 	}
@@ -193,7 +192,7 @@ func (m *machine) install(t *testing.T, w bootstrapdata.Worker) {
 	m.writeFiles(t, data)
 }
 
-// writeFiles does what cloud-init does, with every path below the root of the machine.
+// writeFiles writes the bootstrap files under the machine's root directory.
 func (m *machine) writeFiles(t *testing.T, data bootstrapdata.Data) {
 	t.Helper()
 	for _, file := range data.Files {
@@ -208,7 +207,7 @@ func (m *machine) writeFiles(t *testing.T, data bootstrapdata.Data) {
 	}
 }
 
-// boot runs the script as the unit does, and fails when the script fails or the power is cut.
+// boot runs bootstrap.sh. It returns an error if the script fails or the power is cut.
 func (m *machine) boot(t *testing.T) error {
 	t.Helper()
 	bin := m.path("/fake-bin")
@@ -221,7 +220,7 @@ func (m *machine) boot(t *testing.T) error {
 	for _, program := range []string{"cat", "cut", "grep", "sed", "tail", "tr", "base64", "gunzip"} {
 		m.put(t, "fake-bin/"+program, "#!/bin/sh\nPATH=$REAL_PATH exec "+program+" \"$@\"\n", 0o700)
 	}
-	m.put(t, "fake-bin/update-ca-certificates", "#!/bin/sh\necho 'authorities updated' >>\"$EVENTS\"\n", 0o700)
+	m.put(t, "fake-bin/update-ca-certificates", "#!/bin/sh\necho 'trust store updated' >>\"$EVENTS\"\n", 0o700)
 	m.put(t, "fake-bin/date", "#!/bin/sh\necho 2026-01-01T00:00:00Z\n", 0o700)
 	m.put(t, "fake-bin/uname", "#!/bin/sh\nPATH=$REAL_PATH uname -m\n", 0o700)
 	for url, content := range m.served {
@@ -231,7 +230,7 @@ func (m *machine) boot(t *testing.T) error {
 	return m.run(t, m.path("/etc/k0smotron/bootstrap.sh"))
 }
 
-// run lets the machine's shell run a script.
+// run runs a script with the machine's shell.
 func (m *machine) run(t *testing.T, script ...string) error {
 	t.Helper()
 	bin := m.path("/fake-bin")
@@ -254,7 +253,7 @@ func (m *machine) otherTool() string {
 	return map[string]string{"curl": "wget", "wget": "curl"}[m.onlyTool]
 }
 
-// powerCut ends the boot: what is in memory is gone.
+// powerCut clears /run, as a reboot does.
 func (m *machine) powerCut(t *testing.T) {
 	t.Helper()
 	require.NoError(t, os.RemoveAll(m.path("/run")))
@@ -265,7 +264,7 @@ func (m *machine) assertJoined(t *testing.T) {
 	assert.FileExists(t, m.path(marker))
 	assert.FileExists(t, m.path(sentinel))
 	assert.FileExists(t, m.path("/var/lib/k0s/kubelet.conf"))
-	assert.NoFileExists(t, m.path("/etc/k0s/join-token"), "the token is not needed any more")
+	assert.NoFileExists(t, m.path("/etc/k0s/join-token"), "the token must be deleted after the join")
 	assert.NoFileExists(t, m.path("/usr/local/bin/k0s.new"))
 	assert.Equal(t, fakeK0s, m.read(t, "usr/local/bin/k0s"))
 	info, err := os.Stat(m.path("/var/log/k0smotron-bootstrap.log"))
@@ -276,7 +275,7 @@ func (m *machine) assertJoined(t *testing.T) {
 	assert.Equal(t, fs.FileMode(0o755), info.Mode().Perm()|0o055, "k0s must be executable")
 }
 
-// files lists what is on the machine and not in memory, nor part of the test itself.
+// files returns the paths on the machine's disk, excluding /run and test fixtures.
 func (m *machine) files(t *testing.T) []string {
 	t.Helper()
 	var list []string
@@ -292,8 +291,7 @@ func (m *machine) files(t *testing.T) []string {
 func (m *machine) put(t *testing.T, path, content string, mode fs.FileMode) {
 	t.Helper()
 	require.NoError(t, os.MkdirAll(filepath.Dir(m.path(path)), 0o700))
-	// A process that another test starts while this file is open for writing inherits it for a moment, and then it
-	// cannot be executed: text file busy.
+	// Prevent a concurrent fork from inheriting the descriptor, which causes "text file busy".
 	syscall.ForkLock.RLock()
 	defer syscall.ForkLock.RUnlock()
 	require.NoError(t, os.WriteFile(m.path(path), []byte(content), mode))
@@ -335,8 +333,8 @@ func (m *machine) calls(t *testing.T) []string {
 	return names
 }
 
-// states are hashes of what was on the machine before and after each call, "7-before", if it was to remember them. What
-// follows a power cut depends on nothing else, so one cut in each state is enough.
+// states returns the recorded hashes of the machine before and after each call, with keys such as "7-before". Recovery
+// depends only on this state, so one power cut per hash is sufficient.
 func (m *machine) states(t *testing.T) map[string]string {
 	t.Helper()
 	states := map[string]string{}
@@ -361,7 +359,7 @@ func checksum(text string) string {
 	return hex.EncodeToString(sum[:])
 }
 
-// fullWorker has commands of both kinds and a download of its own with a checksum.
+// fullWorker returns a worker with pre- and post-k0s commands, a custom download URL and a checksum.
 func fullWorker() bootstrapdata.Worker {
 	w := officialWorker()
 	w.Spec.DownloadURL = "/k0s-{version}-{arch}"

@@ -23,7 +23,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
-// TestScriptIsClean lets shellcheck judge the script.
 func TestScriptIsClean(t *testing.T) {
 	t.Parallel()
 	shellcheck, err := exec.LookPath("shellcheck")
@@ -38,7 +37,6 @@ func TestScriptIsClean(t *testing.T) {
 	assert.NoError(t, err, string(out))
 }
 
-// TestScriptMakesANode runs the script for real, in every shell there is.
 func TestScriptMakesANode(t *testing.T) {
 	t.Parallel()
 	for _, shell := range shells() {
@@ -55,7 +53,6 @@ func TestScriptMakesANode(t *testing.T) {
 	}
 }
 
-// TestScriptPassesArgumentsUntouched holds because no shell may interpret what users write.
 func TestScriptPassesArgumentsUntouched(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
@@ -80,12 +77,12 @@ func TestScriptOnlyReportsOnLaterBoots(t *testing.T) {
 	m := newMachine(t, "sh", fullWorker())
 	require.NoError(t, m.boot(t), m.log(t))
 	m.powerCut(t)
-	assert.NoFileExists(t, m.path(sentinel), "a new boot begins with an empty /run")
+	assert.NoFileExists(t, m.path(sentinel), "a reboot must clear /run")
 	before := m.events(t)
 
 	require.NoError(t, m.boot(t), m.log(t))
 	assert.FileExists(t, m.path(sentinel))
-	assert.Equal(t, before, m.events(t), "nothing may be done twice")
+	assert.Equal(t, before, m.events(t), "no step may run twice")
 }
 
 func TestScriptRetriesDownloads(t *testing.T) {
@@ -103,7 +100,7 @@ func TestScriptRetriesDownloads(t *testing.T) {
 func TestScriptRefusesAWrongChecksum(t *testing.T) {
 	t.Parallel()
 	for name, setUp := range map[string]func(*testing.T, *machine){
-		"FromTheConfig": func(t *testing.T, m *machine) {
+		"FromConfig": func(t *testing.T, m *machine) {
 			t.Helper()
 			m.served["/k0s-v1.36.3%2Bk0s.0-"+m.arch] = "#!/bin/sh\necho evil\n"
 		},
@@ -112,12 +109,12 @@ func TestScriptRefusesAWrongChecksum(t *testing.T) {
 			m.install(t, officialWorker())
 			m.served[officialBinary(m.arch)] = "#!/bin/sh\necho evil\n"
 		},
-		"PublishedForOthersOnly": func(t *testing.T, m *machine) {
+		"PublishedForOtherArchitecture": func(t *testing.T, m *machine) {
 			t.Helper()
 			m.install(t, officialWorker())
 			m.served[officialSums] = strings.Repeat("0", 64) + " *k0s-v1.36.3+k0s.0-riscv64\n"
 		},
-		"ListedForOthersOnly": func(t *testing.T, m *machine) {
+		"ListedForOtherArchitecture": func(t *testing.T, m *machine) {
 			t.Helper()
 			w := fullWorker()
 			w.Spec.DownloadOptions.Checksums = []bootstrapv1.Checksum{{Arch: "riscv64", SHA256: strings.Repeat("0", 64)}}
@@ -128,7 +125,7 @@ func TestScriptRefusesAWrongChecksum(t *testing.T) {
 			t.Parallel()
 			m := newMachine(t, "sh", fullWorker())
 			setUp(t, m)
-			m.write(t, "patience", "3") // the script would try for ever: the third sleep ends it
+			m.write(t, "max-sleeps", "3") // The script retries indefinitely, so kill it at the third sleep.
 			require.Error(t, m.boot(t))
 
 			assert.NoFileExists(t, m.path("/usr/local/bin/k0s"))
@@ -160,7 +157,7 @@ func TestScriptStopsAtAFailingCommand(t *testing.T) {
 	}
 	for _, shell := range shells() {
 		m := newMachine(t, shell, w)
-		require.Error(t, m.boot(t), "%s: set -e must reach into the steps", shell)
+		require.Error(t, m.boot(t), "%s: set -e must apply within steps", shell)
 		assert.Equal(t, []string{"pre 1"}, m.events(t))
 		assert.NoFileExists(t, m.path(sentinel))
 
@@ -171,7 +168,7 @@ func TestScriptStopsAtAFailingCommand(t *testing.T) {
 	}
 }
 
-// TestScriptRemembersTheCommandThatReboots: systemd ends the script while or right after it runs, and it must not run again.
+// When a command reboots the machine, systemd sends SIGTERM to the script during or right after the command.
 func TestScriptRemembersTheCommandThatReboots(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
@@ -187,7 +184,7 @@ func TestScriptRemembersTheCommandThatReboots(t *testing.T) {
 	}
 }
 
-// TestScriptTriesAgainWhatIsNotK0s: nobody knows a checksum, and a proxy has answered with a page of its own.
+// No checksum is configured, and a proxy responds with a login page or an empty body.
 func TestScriptTriesAgainWhatIsNotK0s(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
@@ -197,20 +194,19 @@ func TestScriptTriesAgainWhatIsNotK0s(t *testing.T) {
 		url := "/k0s-v1.36.3%2Bk0s.0-" + m.arch
 		for _, page := range []string{"<html>Please log in</html>\n", ""} {
 			m.served[url] = page
-			m.write(t, "patience", "3")
+			m.write(t, "max-sleeps", "3")
 			require.Error(t, m.boot(t))
 			assert.NoFileExists(t, m.path("/usr/local/bin/k0s"), shell)
 		}
-		assert.Contains(t, m.log(t), "does not run as k0s", shell)
+		assert.Contains(t, m.log(t), "is not a working k0s binary", shell)
 
 		m.served[url] = fakeK0s
-		m.write(t, "patience", "1000")
+		m.write(t, "max-sleeps", "1000")
 		require.NoError(t, m.boot(t), m.log(t))
 		m.assertJoined(t)
 	}
 }
 
-// TestScriptLetsCommandsCallK0s holds wherever k0s is installed.
 func TestScriptLetsCommandsCallK0s(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
@@ -224,7 +220,7 @@ func TestScriptLetsCommandsCallK0s(t *testing.T) {
 func TestScriptStopsWhenK0sCannotBeInstalled(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "sh", fullWorker())
-	m.write(t, "refuse-install", "")
+	m.write(t, "fail-install", "")
 	require.Error(t, m.boot(t))
 	assert.NotContains(t, m.events(t), "k0s started")
 	assert.NoFileExists(t, m.path(sentinel))
@@ -267,7 +263,7 @@ func TestScriptFetchesImages(t *testing.T) {
 	assert.Equal(t, "others", m.read(t, "var/lib/k0s/images/k0smotron-2.tar"))
 }
 
-// TestScriptFetchesBlobs from registries that give them to everybody, at once or for a token.
+// Public registries serve blobs either directly or with an anonymous token.
 func TestScriptFetchesBlobs(t *testing.T) {
 	t.Parallel()
 	for _, shell := range shells() {
@@ -297,7 +293,7 @@ func TestScriptTrustsAuthorities(t *testing.T) {
 	require.NoError(t, os.MkdirAll(m.path("/usr/local/share/ca-certificates"), 0o700))
 	require.NoError(t, m.boot(t), m.log(t))
 	assert.Equal(t, "a certificate\n", m.read(t, "usr/local/share/ca-certificates/k0smotron.crt"))
-	assert.Equal(t, []string{"authorities updated", "pre 1"}, m.events(t)[:2], "before anything is downloaded")
+	assert.Equal(t, []string{"trust store updated", "pre 1"}, m.events(t)[:2], "the CA must be trusted first")
 }
 
 func TestScriptUsesTheProxy(t *testing.T) {
@@ -312,7 +308,6 @@ func TestScriptUsesTheProxy(t *testing.T) {
 		"\n--env=CONTAINERD_HTTPS_PROXY=http://proxy:3128\n--env=CONTAINERD_NO_PROXY=a,b\n")
 }
 
-// TestScriptTellsWhatGoesWrong on the console and in the cluster, with what the join token allows.
 func TestScriptTellsWhatGoesWrong(t *testing.T) {
 	t.Parallel()
 	const authority = "-----BEGIN CERTIFICATE-----\nZXhhbXBsZQ==\n-----END CERTIFICATE-----\n"
@@ -331,12 +326,12 @@ func TestScriptTellsWhatGoesWrong(t *testing.T) {
 
 		console := m.read(t, "dev/console")
 		assert.Equal(t, "k0smotron: pre-k0s-001: its broken \n", console, shell)
-		told := m.read(t, "told")
-		assert.Contains(t, told, `header = "Authorization: Bearer abcdef.0123456789abcdef"`, shell)
-		assert.Contains(t, told, "\nhttps://10.0.0.10:6443/apis/certificates.k8s.io/v1/certificatesigningrequests\n", shell)
+		report := m.read(t, "report")
+		assert.Contains(t, report, `header = "Authorization: Bearer abcdef.0123456789abcdef"`, shell)
+		assert.Contains(t, report, "\nhttps://10.0.0.10:6443/apis/certificates.k8s.io/v1/certificatesigningrequests\n", shell)
 		assert.Equal(t, authority, m.read(t, "var/lib/k0smotron/bootstrap/cluster-ca.crt"), shell)
 
-		_, body, _ := strings.Cut(told, `data-binary = "`)
+		_, body, _ := strings.Cut(report, `data-binary = "`)
 		body, _, _ = strings.Cut(body, "\"\n")
 		var request certificatesv1.CertificateSigningRequest
 		require.NoError(t, yaml.UnmarshalStrict([]byte(body), &request), body)
@@ -347,13 +342,12 @@ func TestScriptTellsWhatGoesWrong(t *testing.T) {
 		_, err = x509.ParseCertificateRequest(block.Bytes)
 		require.NoError(t, err)
 
-		require.NoError(t, os.Remove(m.path("/told")))
+		require.NoError(t, os.Remove(m.path("/report")))
 		require.Error(t, m.boot(t))
-		assert.False(t, m.exists("/told"), "once is enough")
+		assert.False(t, m.exists("/report"), "the same failure must be reported only once")
 	}
 }
 
-// TestScriptTellsOnTheNode what fails once the machine has joined, until it does not fail any more.
 func TestScriptTellsOnTheNode(t *testing.T) {
 	t.Parallel()
 	controller := firstController("--enable-worker")
@@ -371,9 +365,9 @@ func TestScriptTellsOnTheNode(t *testing.T) {
 		} {
 			m := newNode([]string{"echo broken; test -e \"$ROOT/fixed\""})
 			require.Error(t, m.boot(t))
-			told := m.read(t, "kubectl")
-			assert.Contains(t, told, m.path("/var/lib/k0s/kubelet.conf"), role)
-			assert.Contains(t, told, "annotate --overwrite node otter k0smotron.io/bootstrap-error=post-k0s-001: broken \n", role)
+			report := m.read(t, "kubectl")
+			assert.Contains(t, report, m.path("/var/lib/k0s/kubelet.conf"), role)
+			assert.Contains(t, report, "annotate --overwrite node otter k0smotron.io/bootstrap-error=post-k0s-001: broken \n", role)
 
 			m.write(t, "fixed", "")
 			require.NoError(t, m.boot(t), m.log(t))
@@ -383,15 +377,14 @@ func TestScriptTellsOnTheNode(t *testing.T) {
 	}
 }
 
-// TestScriptWantsSystemd and says so, where people look.
 func TestScriptWantsSystemd(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "sh", fullWorker())
 	m.lacks = "systemctl"
 	require.NoError(t, os.MkdirAll(m.path("/dev"), 0o700))
 	require.Error(t, m.boot(t))
-	assert.Contains(t, m.read(t, "dev/console"), "k0smotron: start: error: this machine image has no systemd")
-	assert.Contains(t, m.log(t), "this machine image has no systemd")
+	assert.Contains(t, m.read(t, "dev/console"), "k0smotron: start: error: systemd is not installed")
+	assert.Contains(t, m.log(t), "systemd is not installed")
 	assert.Equal(t, []string{""}, m.events(t))
 }
 
@@ -403,8 +396,8 @@ func TestScriptRefusesUnknownParameters(t *testing.T) {
 	require.Error(t, m.boot(t))
 }
 
-// TestScriptSurvivesPowerCutsAnywhere cuts the power in every state that the commands of the script lead the machine
-// through, and boots again: the machine must end like one that was never disturbed.
+// The test cuts the power in every distinct state of the machine and reboots. The result must equal an uninterrupted
+// bootstrap.
 func TestScriptSurvivesPowerCutsAnywhere(t *testing.T) {
 	t.Parallel()
 	undisturbed := newMachine(t, "sh", officialWorker())
@@ -426,7 +419,7 @@ func TestScriptSurvivesPowerCutsAnywhere(t *testing.T) {
 				m.cutAt, m.cutWhen = k, moment
 				require.Error(t, m.boot(t), "the power cut did not happen")
 				if !m.exists(marker) {
-					assert.NoFileExists(t, m.path(sentinel), "success was reported before it was reached")
+					assert.NoFileExists(t, m.path(sentinel), "success was reported before the bootstrap completed")
 				}
 				m.cutAt = 0
 				m.powerCut(t)
@@ -434,13 +427,13 @@ func TestScriptSurvivesPowerCutsAnywhere(t *testing.T) {
 				require.NoError(t, m.boot(t), m.log(t))
 				m.assertJoined(t)
 				assert.Equal(t, undisturbed.files(t), m.files(t))
-				assert.Equal(t, unique(undisturbed.events(t)), unique(m.events(t)), "every step happened")
+				assert.Equal(t, unique(undisturbed.events(t)), unique(m.events(t)), "every step must run")
 			})
 		}
 	}
 }
 
-// unique drops repetitions: a step that was cut off before it was remembered happens again.
+// unique removes duplicates, because a step that is interrupted before it is marked as done runs again.
 func unique(events []string) []string {
 	seen := map[string]bool{}
 	var list []string

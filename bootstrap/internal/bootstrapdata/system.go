@@ -9,8 +9,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// proxyVariables are the environment of whoever downloads something, as
-// name=value.
+// proxyVariables returns the proxy environment variables as name=value.
 func proxyVariables(proxy bootstrapv1.Proxy) []string {
 	var variables []string
 	if proxy.HTTPProxy != "" {
@@ -25,9 +24,8 @@ func proxyVariables(proxy bootstrapv1.Proxy) []string {
 	return variables
 }
 
-// proxyArguments let containerd fetch images through the proxy. k0s hands
-// variables with that prefix to containerd alone, so nothing else in the cluster
-// takes it.
+// proxyArguments returns the k0s arguments that make containerd pull images through the proxy. k0s passes variables with
+// the CONTAINERD_ prefix only to containerd, so other components do not use the proxy.
 func proxyArguments(proxy bootstrapv1.Proxy) []string {
 	variables := proxyVariables(proxy)
 	for i, variable := range variables {
@@ -37,8 +35,7 @@ func proxyArguments(proxy bootstrapv1.Proxy) []string {
 	return variables
 }
 
-// bundleFile lists image bundles, one per line: the checksum, or a dash, and the
-// URL.
+// bundleFile returns a file with one line per image bundle: the checksum ("-" if unset) and the URL.
 func bundleFile(bundles []bootstrapv1.ImageBundle, version k0sversion.Version) File {
 	var text strings.Builder
 	for _, bundle := range bundles {
@@ -51,8 +48,7 @@ func bundleFile(bundles []bootstrapv1.ImageBundle, version k0sversion.Version) F
 	return File{Path: bundlesPath, Content: []byte(text.String()), Permissions: secretMode}
 }
 
-// authorityFiles are where systems look for certificate authorities: Fedora, SUSE,
-// Debian, and Flatcar, which has /usr read-only.
+// trustStoreParameters returns the candidate paths for the CA bundle on Fedora, SUSE, Debian and Flatcar, in that order.
 func authorityFiles() []string {
 	return []string{
 		"ca_file=/etc/pki/ca-trust/source/anchors/k0smotron.crt",

@@ -10,12 +10,10 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// ResolveVersion decides which k0s release a machine gets: that of the config,
-// else that of the Machine. The two may differ in the build only, because the
-// Machine's version is what Cluster API compares the Node with. machineVersion
-// may be empty. Where no build is named, k0sBuild is. The zero version is
-// returned, without an error, when nobody names one and none is needed because
-// k0s is part of the machine image.
+// ResolveVersion returns the k0s version to install: the config's version if set, otherwise the Machine's. The two may
+// differ only in the build number, because Cluster API compares the Node with the Machine's version. A missing build
+// number defaults to k0sBuild. If neither version is set, the result is the zero version for preinstalled k0s, and an
+// error otherwise.
 func ResolveVersion(
 	configVersion, machineVersion string, install bootstrapv1.InstallSpec,
 ) (k0sversion.Version, error) {
@@ -42,7 +40,7 @@ func noVersion(install bootstrapv1.InstallSpec) (k0sversion.Version, error) {
 		return k0sversion.Version{}, nil
 	}
 	return k0sversion.Version{}, errors.New(
-		"no k0s version is given: set spec.version here, or spec.version of the Machine " +
+		"no k0s version is specified; set spec.version on the config or on the Machine " +
 			"(spec.template.spec.version of its MachineDeployment)")
 }
 
@@ -57,7 +55,7 @@ func sameKubernetes(configVersion, machineVersion string) (k0sversion.Version, e
 	}
 	if !config.SameKubernetes(machine) {
 		return k0sversion.Version{}, fmt.Errorf(
-			"spec.version is %s, but spec.version of the Machine is %s: remove spec.version, or name a build of %s",
+			"spec.version is %s, but spec.version of the Machine is %s; remove spec.version or set it to a build of %s",
 			config, machine, machine.Kubernetes())
 	}
 	return config, nil

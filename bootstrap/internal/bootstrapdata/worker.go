@@ -10,27 +10,26 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// workerUnit is the systemd unit that `k0s install worker` makes.
+// workerUnit is the systemd unit that `k0s install worker` creates.
 const workerUnit = "k0sworker.service"
 
-// Worker is what is known about a worker before its machine exists.
+// Worker is the input of BuildWorker.
 type Worker struct {
-	// MachineName is the name of the Machine; empty for the machines of a MachinePool, which share their data.
+	// MachineName is the name of the Machine. It is empty for a MachinePool, whose instances share their bootstrap data.
 	MachineName string
-	// Version is the k0s release; zero only when k0s is part of the machine image.
+	// Version is the k0s release. It may be zero only if k0s is preinstalled.
 	Version k0sversion.Version
-	// Spec is the user's wish. What it refers to is in Inputs.
+	// Spec is the spec of the K0sWorkerConfig.
 	Spec bootstrapv1.K0sWorkerConfigSpec
-	// Inputs are what Spec refers to.
+	// Inputs contains the content that Spec references.
 	Inputs
-	// Join is how the control plane is joined.
+	// Join is the join information that the control plane provider publishes.
 	Join contract.JoinInfo
 	// JoinToken is the encoded token.
 	JoinToken string
 }
 
-// BuildWorker says what makes the machine a worker. Errors name the field of
-// the config that has to change.
+// BuildWorker returns the bootstrap data of a worker. Errors describe the invalid part of the spec.
 func BuildWorker(w Worker) (Data, error) {
 	parameters, err := lineFile("parameters", workerParameters(w))
 	if err != nil {
@@ -55,7 +54,7 @@ func BuildWorker(w Worker) (Data, error) {
 	return data, checkPaths(data.Files)
 }
 
-// workerParameters are what the script has to know, one name=value per line.
+// workerParameters returns the name=value parameters for bootstrap.sh.
 func workerParameters(w Worker) []string {
 	return slices.Concat(
 		[]string{
@@ -70,7 +69,7 @@ func workerParameters(w Worker) []string {
 	)
 }
 
-// joinFiles are the files the control plane asks of everyone who joins.
+// joinFiles returns the files that the control plane provider requires on every worker.
 func joinFiles(join contract.JoinInfo) []File {
 	files := make([]File, 0, len(join.Files))
 	for _, file := range join.Files {

@@ -15,45 +15,45 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// TestBuildWorkerRefuses covers what the schema cannot see; what it sees, it refuses before.
+// These errors cannot be detected by the CRD schema.
 func TestBuildWorkerRefuses(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change  func(*bootstrapdata.Worker)
 		problem string
 	}{
-		"AFileOfTheControlPlane": {
+		"OverwritesControlPlaneFile": {
 			change: func(w *bootstrapdata.Worker) {
 				w.Join.Files = []contract.JoinFile{{Path: "/etc/haproxy.cfg"}}
 				w.Files = []bootstrapdata.File{{Path: "/etc/haproxy.cfg"}}
 			},
-			problem: "spec.files: /etc/haproxy.cfg is written by k0smotron or the control plane already",
+			problem: "spec.files: /etc/haproxy.cfg is already written by k0smotron or the control plane provider",
 		},
-		"AFileOfOurs": {
+		"OverwritesGeneratedFile": {
 			change: func(w *bootstrapdata.Worker) {
 				w.Files = []bootstrapdata.File{{Path: "/etc/k0smotron/bootstrap.sh"}}
 			},
 			problem: "spec.files: /etc/k0smotron/bootstrap.sh",
 		},
-		"AFileThatIsADirectory": {
+		"ParentOfUserFile": {
 			change: func(w *bootstrapdata.Worker) {
 				w.Files = []bootstrapdata.File{{Path: "/etc/a/b"}, {Path: "/etc/a"}}
 			},
-			problem: "spec.files: /etc/a cannot be a file, it is the directory of /etc/a/b",
+			problem: "spec.files: /etc/a cannot be a file because it is a parent directory of /etc/a/b",
 		},
-		"AFileThatIsOurDirectory": {
+		"ParentOfGeneratedFile": {
 			change:  func(w *bootstrapdata.Worker) { w.Files = []bootstrapdata.File{{Path: "/etc/k0s"}} },
-			problem: "spec.files: /etc/k0s cannot be a file, it is the directory of /etc/k0s/join-token",
+			problem: "spec.files: /etc/k0s cannot be a file because it is a parent directory of /etc/k0s/join-token",
 		},
-		"AFileThatIsADirectoryOfTheScript": {
+		"ParentOfSentinelFile": {
 			change:  func(w *bootstrapdata.Worker) { w.Files = []bootstrapdata.File{{Path: "/run/cluster-api"}} },
 			problem: "spec.files: /run/cluster-api cannot be a file",
 		},
-		"ALineBreakInAnArgument": {
+		"LineBreakInArgument": {
 			change:  func(w *bootstrapdata.Worker) { w.Spec.Args = []bootstrapv1.WorkerArg{"--a=b\nc"} },
 			problem: "must not contain line breaks",
 		},
-		"ALineBreakInAParameter": {
+		"LineBreakInParameter": {
 			change:  func(w *bootstrapdata.Worker) { w.Spec.DownloadURL = "http://a/\nmarker=/tmp/x" },
 			problem: "must not contain line breaks",
 		},
@@ -68,7 +68,6 @@ func TestBuildWorkerRefuses(t *testing.T) {
 	}
 }
 
-// TestScriptIsTheSameForEverybody holds because nothing a user writes may become part of a script of ours.
 func TestScriptIsTheSameForEverybody(t *testing.T) {
 	t.Parallel()
 	plain, full := officialWorker(), fullWorker()
@@ -79,7 +78,7 @@ func TestScriptIsTheSameForEverybody(t *testing.T) {
 		content(t, full, "/etc/systemd/system/"+bootstrapdata.Unit))
 }
 
-// TestScriptKnowsEveryParameter holds because it refuses those it does not know.
+// The script fails on unknown parameters.
 func TestScriptKnowsEveryParameter(t *testing.T) {
 	t.Parallel()
 	script := content(t, officialWorker(), "/etc/k0smotron/bootstrap.sh")
@@ -92,7 +91,6 @@ func TestScriptKnowsEveryParameter(t *testing.T) {
 	}
 }
 
-// TestDataDirMovesTheSignOfSuccess holds because the kubelet's credentials are in the data directory.
 func TestDataDirMovesTheSignOfSuccess(t *testing.T) {
 	t.Parallel()
 	w := officialWorker()

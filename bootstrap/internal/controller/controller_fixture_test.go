@@ -25,13 +25,13 @@ const lockName = testenv.ClusterName + "-k0s-init"
 
 var machineKind = clusterv1.GroupVersion.WithKind("Machine")
 
-// beginning is a Cluster before its control plane exists.
+// provisioned gives a Cluster its infrastructure and endpoint, but no initialized control plane.
 func beginning(cluster *clusterv1.Cluster) {
 	cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "10.0.0.10", Port: 6443}
 	cluster.Status.Initialization.InfrastructureProvisioned = new(true)
 }
 
-// certificates are the Secrets that the control-plane provider makes.
+// certificates returns the certificate Secrets that the control plane provider creates.
 func certificates(t testing.TB, namespace string) []client.Object {
 	t.Helper()
 	objects := make([]client.Object, 0, len(pki.Purposes()))
@@ -45,7 +45,7 @@ func certificates(t testing.TB, namespace string) []client.Object {
 	return objects
 }
 
-// first makes all that the first controller needs.
+// setUpFirst creates a first controller and its prerequisites.
 func (w *world) first(overrides ...func(*bootstrapv1.K0sControllerConfig)) {
 	w.t.Helper()
 	w.create(testenv.Cluster(w.namespace, beginning))
@@ -53,7 +53,7 @@ func (w *world) first(overrides ...func(*bootstrapv1.K0sControllerConfig)) {
 	w.controller(name, overrides...)
 }
 
-// joining makes all that another controller needs: the cluster has a healthy member.
+// setUpJoining creates a joining controller and its prerequisites, including the healthy controller tiger-a.
 func (w *world) joining(overrides ...func(*bootstrapv1.K0sControllerConfig)) {
 	w.t.Helper()
 	w.create(testenv.Cluster(w.namespace, testenv.Initialized("10.0.0.10", 6443)))
@@ -62,7 +62,7 @@ func (w *world) joining(overrides ...func(*bootstrapv1.K0sControllerConfig)) {
 	w.controller(name, append([]func(*bootstrapv1.K0sControllerConfig){joins}, overrides...)...)
 }
 
-// controller makes a Machine and its config, as the control-plane provider leaves them.
+// createController creates a control plane Machine and its config.
 func (w *world) controller(machineName string, overrides ...func(*bootstrapv1.K0sControllerConfig)) {
 	w.t.Helper()
 	machine := member(w.namespace, machineName, testenv.BootstrappedBy("K0sControllerConfig", machineName))
@@ -70,7 +70,7 @@ func (w *world) controller(machineName string, overrides ...func(*bootstrapv1.K0
 	w.create(testenv.OwnedBy(newControllerConfig(w.namespace, machineName, overrides...), machine, machineKind))
 }
 
-// member is the Machine of a controller.
+// member returns a control plane Machine.
 func member(namespace, machineName string, overrides ...func(*clusterv1.Machine)) *clusterv1.Machine {
 	machine := testenv.Machine(namespace, machineName, overrides...)
 	machine.Labels[clusterv1.MachineControlPlaneLabel] = ""
@@ -78,7 +78,7 @@ func member(namespace, machineName string, overrides ...func(*clusterv1.Machine)
 	return machine
 }
 
-// healthy is how the control-plane provider marks a controller that works.
+// healthy sets the conditions and addresses of a healthy controller.
 func healthy(machine *clusterv1.Machine) {
 	for _, condition := range []string{
 		contract.APIServerHealthyCondition, contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition,
@@ -91,7 +91,6 @@ func healthy(machine *clusterv1.Machine) {
 	}
 }
 
-// joins is the role of all controllers but the first.
 func joins(config *bootstrapv1.K0sControllerConfig) {
 	config.Spec.Role = bootstrapv1.ControllerRoleJoining
 }
@@ -119,7 +118,7 @@ func newControllerConfig(
 	return config
 }
 
-// leaves deletes a Machine, which the hook of the control-plane provider holds back.
+// startDeletion deletes a Machine that the control plane provider's lifecycle hook keeps running.
 func (w *world) leaves(machineName string) {
 	w.t.Helper()
 	machine := w.machine(machineName)
@@ -129,7 +128,7 @@ func (w *world) leaves(machineName string) {
 	require.NoError(w.t, env.Client.Delete(w.t.Context(), machine))
 }
 
-// initialize is what core does when the control plane has answered.
+// initialize marks the Cluster's control plane as initialized.
 func (w *world) initialize() {
 	w.t.Helper()
 	cluster := &clusterv1.Cluster{}
@@ -138,7 +137,7 @@ func (w *world) initialize() {
 	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), cluster))
 }
 
-// lock returns nil when there is none.
+// lock returns the init lock, or nil if it does not exist.
 func (w *world) lock() *corev1.ConfigMap {
 	w.t.Helper()
 	lock := &corev1.ConfigMap{}

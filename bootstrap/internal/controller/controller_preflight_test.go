@@ -18,7 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestWaitsOfControllers has a case for everything a config can wait for: what the user reads, and that nothing is made meanwhile.
+// Each case checks the reported condition, and that no token, lock or bootstrap data is created.
 func TestWaitsOfControllers(t *testing.T) {
 	t.Parallel()
 	for testName, test := range map[string]struct {
@@ -35,7 +35,7 @@ func TestWaitsOfControllers(t *testing.T) {
 				pool := &clusterv1.MachinePool{ObjectMeta: metav1.ObjectMeta{Name: "pool", UID: "1"}}
 				w.create(testenv.OwnedBy(newControllerConfig(w.namespace, name), pool, poolKind))
 			}, dataCondition,
-			"False UnsupportedOwner: MachinePool pool owns this config, but a controller is a Machine of its own: " +
+			"False UnsupportedOwner: MachinePool pool owns this config, but controllers cannot run in a MachinePool; " +
 				"use a K0sControlPlane",
 		},
 		"NoCluster": {
@@ -62,7 +62,7 @@ func TestWaitsOfControllers(t *testing.T) {
 				w.create(testenv.Cluster(w.namespace, beginning))
 				w.controller(name)
 			}, certificatesCondition,
-			"False WaitingForControlPlane: waiting for Secret tiger-ca, which the control-plane provider makes before the first controller",
+			"False WaitingForControlPlane: waiting for Secret tiger-ca, which the control plane provider creates",
 		},
 		"OneCertificateMissing": {
 			func(w *world) {
@@ -80,7 +80,7 @@ func TestWaitsOfControllers(t *testing.T) {
 			}, certificatesCondition,
 			"False CertificatesInvalid: secret tiger-etcd: key tls.crt",
 		},
-		"VersionContradicts": {
+		"VersionMismatch": {
 			func(w *world) {
 				w.first(func(config *bootstrapv1.K0sControllerConfig) { config.Spec.Version = "v1.35.7+k0s.0" })
 			}, dataCondition,
@@ -90,7 +90,7 @@ func TestWaitsOfControllers(t *testing.T) {
 			func(w *world) { w.first(k0s(`{"spec":{"storage":{"etcd":{"extraArgs":{"name":"mine"}}}}}`)) }, dataCondition,
 			`False SpecInvalid: spec.k0s: spec.storage.etcd.extraArgs.name: "mine" contradicts "tiger-x7k2p"`,
 		},
-		"StateOnOneMachine": {
+		"SQLite": {
 			func(w *world) { w.first(k0s(`{"spec":{"storage":{"type":"kine"}}}`)) }, dataCondition,
 			"False SpecInvalid: spec.k0s: spec.storage.kine.dataSource: is not set, so kine uses SQLite",
 		},
@@ -104,7 +104,7 @@ func TestWaitsOfControllers(t *testing.T) {
 			}, dataCondition,
 			"False FileSourceMissing: spec.files[/a].contentFrom: ConfigMap settings does not exist",
 		},
-		"NothingToJoin": {
+		"ControlPlaneNotInitialized": {
 			func(w *world) { w.first(joins) }, joinableCondition,
 			"False WaitingForControlPlane: waiting for the control plane of Cluster tiger to be initialized",
 		},
@@ -113,7 +113,7 @@ func TestWaitsOfControllers(t *testing.T) {
 				w.joining()
 				require.NoError(w.t, env.Client.Delete(w.t.Context(), w.machine("tiger-a")))
 			}, joinableCondition,
-			"False WaitingForHealthyController: waiting for a healthy controller to join: the Cluster has no other Machine of a controller",
+			"False WaitingForHealthyController: waiting for a healthy controller that this machine can join: the Cluster has no other control plane Machines",
 		},
 		"NoHealthyController": {
 			func(w *world) {
@@ -124,7 +124,7 @@ func TestWaitsOfControllers(t *testing.T) {
 				})
 				w.create(member(w.namespace, "tiger-b"))
 			}, joinableCondition,
-			"False WaitingForHealthyController: waiting for a healthy controller to join: " +
+			"False WaitingForHealthyController: waiting for a healthy controller that this machine can join: " +
 				"Machine tiger-a has APIServerHealthy=False, EtcdMemberHealthy=Unknown; " +
 				"Machine tiger-b has APIServerHealthy=Unknown, K0sControllerHealthy=Unknown, EtcdMemberHealthy=Unknown",
 		},
@@ -135,28 +135,28 @@ func TestWaitsOfControllers(t *testing.T) {
 			}, joinableCondition,
 			"False WorkloadClusterNotConnected: waiting for the connection to workload cluster tiger",
 		},
-		"SecretOfSomebodyElse": {
+		"SecretNameConflict": {
 			func(w *world) {
 				w.create(testenv.Secret(w.namespace, name, nil))
 				w.first()
 			}, dataCondition,
-			"False SecretNameConflict: Secret " + name + " exists, but does not belong to this config",
+			"False SecretNameConflict: Secret " + name + " exists but is not owned by this config",
 		},
 		"Initialized": {
 			func(w *world) {
 				w.first()
 				w.initialize()
 			}, joinableCondition,
-			"False AlreadyInitialized: the control plane of Cluster tiger has been initialized before",
+			"False AlreadyInitialized: the control plane of Cluster tiger is already initialized",
 		},
-		"DataOfTheFirstLost": {
+		"FirstControllerDataDeleted": {
 			func(w *world) {
 				w.first()
 				machine := w.machine(name)
 				machine.Spec.Bootstrap.DataSecretName = new(name)
 				require.NoError(w.t, env.Client.Update(w.t.Context(), machine))
 			}, dataCondition,
-			"False DataSecretMissing: Secret " + name + " is gone, and the bootstrap data of a first controller is not made again",
+			"False DataSecretMissing: Secret " + name + " was deleted and is not recreated",
 		},
 	} {
 		t.Run(testName, func(t *testing.T) {
@@ -165,27 +165,27 @@ func TestWaitsOfControllers(t *testing.T) {
 			test.world(w)
 			for range 3 {
 				_, err := w.reconcile(name)
-				if testName != "BadCertificate" { // an error is tried again, with growing delay
+				if testName != "BadCertificate" { // Invalid certificates and join information are retried with backoff.
 					require.NoError(t, err)
 				}
 			}
 			assert.Contains(t, w.condition(test.condition), test.want)
-			assert.Contains(t, w.condition(bootstrapv1.ReadyCondition), "False", "Ready says the same")
+			assert.Contains(t, w.condition(bootstrapv1.ReadyCondition), "False", "Ready must reflect the failed check")
 			assert.Empty(t, w.controllerConfig(name).Status.DataSecretName)
-			assert.Empty(t, w.tokens(), "a token is made when everything else is known")
-			if testName != "SecretOfSomebodyElse" {
-				assert.Nil(t, w.lock(), "the lock is taken when everything else is known")
+			assert.Empty(t, w.tokens(), "no token may be created before all checks pass")
+			if testName != "SecretNameConflict" {
+				assert.Nil(t, w.lock(), "the lock must not be acquired before all checks pass")
 				assert.Nil(t, w.secret(name))
 			}
 
 			before := w.versions()
 			_, _ = w.reconcile(name)
-			assert.Equal(t, before, w.versions(), "waiting writes nothing")
+			assert.Equal(t, before, w.versions(), "a blocked config must cause no writes")
 		})
 	}
 }
 
-// TestAVersionIsNeeded even where k0s is part of the machine image: the configuration is written for it.
+// The k0s configuration depends on the version, even if k0s is preinstalled.
 func TestAVersionIsNeeded(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -194,7 +194,7 @@ func TestAVersionIsNeeded(t *testing.T) {
 	machine.Spec.Version = ""
 	require.NoError(t, env.Client.Update(t.Context(), machine))
 	w.settle()
-	assert.Contains(t, w.condition(dataCondition), "False VersionInvalid: no k0s version is given: set spec.version")
+	assert.Contains(t, w.condition(dataCondition), "False VersionInvalid: no k0s version is specified; set spec.version")
 }
 
 func TestPauseOfControllers(t *testing.T) {
@@ -224,7 +224,6 @@ func TestOtherManagersConfigsOfControllers(t *testing.T) {
 	assert.Nil(t, w.lock())
 }
 
-// TestADeletedConfigIsLeftAloneOfControllers, and so is one that is gone.
 func TestADeletedConfigIsLeftAloneOfControllers(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -238,7 +237,6 @@ func TestADeletedConfigIsLeftAloneOfControllers(t *testing.T) {
 	assert.Nil(t, w.lock())
 }
 
-// TestConditionsGoBackOfControllers holds because what was true once may be no longer.
 func TestConditionsGoBackOfControllers(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)

@@ -21,7 +21,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// TestTheMachineSaysWhatItReports, so that nobody has to log in to it.
 func TestTheMachineSaysWhatItReports(t *testing.T) {
 	t.Parallel()
 	for kind, set := range map[controller.Kind]func(*world){
@@ -45,14 +44,13 @@ func (w *world) saysWhatItReports() {
 		assert.Contains(t, w.condition(joinableCondition), "False BootstrapFailed: the machine reports: ")
 		assert.Contains(t, w.condition(bootstrapv1.ReadyCondition), "the machine reports: ")
 	}
-	assert.NotNil(t, w.secret(name), "what the Machine refers to stays")
+	assert.NotNil(t, w.secret(name), "the Machine's bootstrap data must be retained")
 
 	w.changeMachine(name, hasNode)
 	w.settle()
-	assert.True(t, w.isReady(), "it has joined all the same")
+	assert.True(t, w.isReady(), "earlier reports must be ignored after the join")
 }
 
-// TestANodeSaysWhatFails after the machine has joined, and the config is not ready until that is over.
 func TestANodeSaysWhatFails(t *testing.T) {
 	t.Parallel()
 	for kind, set := range map[controller.Kind]func(*world){
@@ -75,15 +73,15 @@ func TestANodeSaysWhatFails(t *testing.T) {
 			require.NoError(t, w.workload.Create(t.Context(), node))
 			w.changeMachine(name, hasNode)
 			const want = "False BootstrapFailed: the machine reports: post-k0s-001: broken"
-			assert.Zero(t, w.settle(), "the Node tells when it is over")
+			assert.Zero(t, w.settle(), "the Node watch makes polling unnecessary")
 			assert.Equal(t, want, w.condition(joinableCondition))
 			assert.Equal(t, want, w.condition(bootstrapv1.ReadyCondition))
-			assert.Empty(t, w.tokens(), "it has joined all the same")
+			assert.Empty(t, w.tokens(), "the token must be revoked despite the failure")
 
 			connected := w.clusters.connected
 			w.clusters.connected = nil
 			w.settle()
-			assert.Equal(t, want, w.condition(joinableCondition), "silence is no success")
+			assert.Equal(t, want, w.condition(joinableCondition), "a lost connection must not clear the failure")
 
 			w.clusters.connected, node.Annotations = connected, nil
 			require.NoError(t, w.workload.Update(t.Context(), node))
@@ -93,11 +91,10 @@ func TestANodeSaysWhatFails(t *testing.T) {
 	}
 }
 
-// TestANodeWithAnotherProviderID is never found by Cluster API, and has to be pointed out by somebody.
 func TestANodeWithAnotherProviderID(t *testing.T) {
 	t.Parallel()
 	for providerID, want := range map[string]string{
-		"openstack:///1234":  "False ProviderIDMismatch: Node otter has the providerID openstack:///1234, but the infrastructure provider reports openstack://r/1234",
+		"openstack:///1234":  "False ProviderIDMismatch: Node otter has providerID openstack:///1234, but the Machine has openstack://r/1234",
 		"openstack://r/1234": "True Joinable",
 		"":                   "True Joinable",
 	} {
@@ -116,12 +113,12 @@ func TestANodeWithAnotherProviderID(t *testing.T) {
 	}
 }
 
-// TestAControllerWithAnotherProviderID has joined by then: it is a member before it is a Node.
+// A controller joins etcd before Cluster API finds its Node, so the check must continue after the join.
 func TestAControllerWithAnotherProviderID(t *testing.T) {
 	t.Parallel()
 	for argument, want := range map[bootstrapv1.ControllerArg]string{
-		"--enable-worker":  "False ProviderIDMismatch: Node otter has the providerID openstack:///1234",
-		"--enable-metrics": "True CreatesCluster", // A Node of that label is none of this machine.
+		"--enable-worker":  "False ProviderIDMismatch: Node otter has providerID openstack:///1234",
+		"--enable-metrics": "True CreatesCluster", // A controller without a worker has no Node.
 	} {
 		w := newControllers(t)
 		w.first(func(config *bootstrapv1.K0sControllerConfig) {
@@ -141,12 +138,11 @@ func TestAControllerWithAnotherProviderID(t *testing.T) {
 		assert.Contains(t, w.condition(joinableCondition), want)
 
 		w.changeMachine(name, hasNode)
-		assert.Zero(t, w.settle(), "nothing is looked for any more")
+		assert.Zero(t, w.settle(), "polling must stop after the join")
 		assert.True(t, w.isReady())
 	}
 }
 
-// TestAWorkerOfAnotherMinor cannot join, so no machine is made for it.
 func TestAWorkerOfAnotherMinor(t *testing.T) {
 	t.Parallel()
 	for testName, test := range map[string]struct {
@@ -154,19 +150,19 @@ func TestAWorkerOfAnotherMinor(t *testing.T) {
 		profile  string
 		want     string
 	}{
-		"Fits":                 {[]string{"worker-config-default-1.36"}, "", "True Joinable"},
+		"DefaultProfile":                 {[]string{"worker-config-default-1.36"}, "", "True Joinable"},
 		"OtherProfile":         {[]string{"worker-config-default-1.36", "worker-config-gpu-1.36"}, "gpu", "True Joinable"},
 		"UpgradedControlPlane": {[]string{"worker-config-default-1.36", "worker-config-default-1.37"}, "", "True Joinable"},
-		"NotOfK0s":             {nil, "", "True Joinable"},
+		"NoWorkerConfigMaps":             {nil, "", "True Joinable"},
 		"OtherMinor": {
 			[]string{"worker-config-default-1.35"},
 			"",
-			"False WorkerProfileNotFound: the control plane has no settings for workers of k0s v1.36 with the profile default, only worker-config-default-1.35",
+			"False WorkerProfileNotFound: the control plane has no worker profile default for k0s v1.36 (available: worker-config-default-1.35)",
 		},
 		"NoProfile": {
 			[]string{"worker-config-default-1.36"},
 			"gpu",
-			"False WorkerProfileNotFound: the control plane has no settings for workers of k0s v1.36 with the profile gpu",
+			"False WorkerProfileNotFound: the control plane has no worker profile gpu for k0s v1.36",
 		},
 	} {
 		t.Run(testName, func(t *testing.T) {
@@ -187,12 +183,11 @@ func TestAWorkerOfAnotherMinor(t *testing.T) {
 	}
 }
 
-// TestCloudsTakeNoMoreThanTheyDo: the machine of a cloud that takes less than a Secret holds is not made in vain.
 func TestCloudsTakeNoMoreThanTheyDo(t *testing.T) {
 	t.Parallel()
 	for kind, want := range map[string]string{
-		"HCloudMachine":    " KiB, Hetzner Cloud takes 32 KiB: make spec.files smaller",
-		"OpenStackMachine": " KiB, OpenStack takes 47 KiB",
+		"HCloudMachine":    " KiB and exceeds the Hetzner Cloud limit of 32 KiB; reduce spec.files",
+		"OpenStackMachine": " KiB and exceeds the OpenStack limit of 47 KiB",
 		"AWSMachine":       "True Available",
 	} {
 		w := newWorkers(t)
@@ -209,7 +204,7 @@ func TestCloudsTakeNoMoreThanTheyDo(t *testing.T) {
 	}
 }
 
-// incompressible is text that compression would not make much smaller.
+// incompressible returns size bytes of text that compresses poorly.
 func incompressible(size int) string {
 	var text strings.Builder
 	for i := 0; text.Len() < size; i++ {

@@ -22,15 +22,15 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
 )
 
-// TestFaults makes bootstrap data with every single fault that can happen on the way. It always ends with one token, if
-// there is any, and with bootstrap data that holds this token; no machine ever sees two kinds of data.
+// After any single fault, there must be at most one token, the bootstrap data must contain that token, and the data must
+// not change after a machine has booted with it.
 func TestFaults(t *testing.T) {
 	t.Parallel()
 	for testName, p := range map[string]*play{
 		"Worker":            {world: workerWorld, kind: controller.Worker},
 		"WorkerThatJoins":   {world: workerWorld, kind: controller.Worker, join: hasNode},
 		"First":             {world: firstWorld, kind: controller.Controller},
-		"FirstThatInherits": {world: inheritingWorld, kind: controller.Controller}, // The lock is that of a machine that is gone.
+		"FirstWithStaleLock": {world: inheritingWorld, kind: controller.Controller},
 		"Joining":           {world: joiningWorld, kind: controller.Controller, join: healthy},
 	} {
 		t.Run(testName, func(t *testing.T) {
@@ -41,8 +41,8 @@ func TestFaults(t *testing.T) {
 	}
 }
 
-// TestFaultsOfTwoFirsts has two configs that both want to create the cluster: whatever happens, one of them does. Which
-// one depends on what went wrong, so the lock alone is compared, and the machines that have booted are counted.
+// Exactly one of two first controllers must create the cluster. The winner depends on the fault, so the test compares only
+// the normalized lock and counts the booted machines.
 func TestFaultsOfTwoFirsts(t *testing.T) {
 	t.Parallel()
 	p := &play{t: t, world: twoFirstsWorld, kind: controller.Controller, configs: []string{name, other}}
@@ -56,19 +56,19 @@ func TestFaultsOfTwoFirsts(t *testing.T) {
 	}
 }
 
-// play is the outside world of all runs of a scenario.
+// simulator simulates Cluster API and the machines for all runs of a scenario.
 type play struct {
 	t       *testing.T
 	world   func(tb testing.TB, namespace string)
 	kind    controller.Kind
 	configs []string
-	// join makes the Machine one that has joined, once it has bootstrap data; nil if it never does.
+	// join marks a Machine as joined once it has bootstrap data. If it is nil, the Machine never joins.
 	join func(*clusterv1.Machine)
 
 	mutex sync.Mutex
-	// namespaces are those of all runs.
+	// namespaces contains the namespace of each run.
 	namespaces []string
-	// seen is the user data that machines have seen, by namespace and name.
+	// seen contains the user data that each machine has booted with, by namespace and name.
 	seen map[string]string
 }
 
@@ -162,8 +162,7 @@ func (p *play) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
 	}
 }
 
-// advance plays core and the machines: each boots once with what core hands it, and what it has booted with must never
-// change. At most one boots with the data of a first controller.
+// advance boots each machine whose config reports bootstrap data.
 func (p *play) advance(ctx context.Context, world faults.Environment) error {
 	for _, machineName := range p.configs {
 		if err := p.boot(ctx, world, machineName); err != nil {
@@ -187,7 +186,7 @@ func (p *play) boot(ctx context.Context, world faults.Environment, machineName s
 	if err := world.Management.Get(ctx, key, machine); err != nil || p.hasJoined(machine) {
 		return err
 	}
-	p.checkToken(world, machineName) //nolint:contextcheck // It reads with the context of the test, as all helpers.
+	p.checkToken(world, machineName) //nolint:contextcheck // Test helpers use the test's context.
 	if p.join == nil {
 		return nil
 	}
@@ -213,21 +212,21 @@ func (p *play) hasJoined(machine *clusterv1.Machine) bool {
 	return p.join != nil && contract.HasJoined(machine)
 }
 
-// checkToken holds the token of the machine, if it has any, against the only one of the workload cluster.
+// checkToken verifies that the workload cluster contains the machine's token, if it has one, and no other token.
 func (p *play) checkToken(world faults.Environment, machineName string) {
 	files, known := filesIn(p.t, p.userData(world.Namespace, machineName)), tokens(p.t, world.Workload)
 	if _, needed := files["/etc/k0s/join-token"]; !needed {
 		if len(known) != 0 {
-			p.t.Errorf("%s: there is a token that nobody needs", world.Namespace)
+			p.t.Errorf("%s: a token was created for a machine that needs none", world.Namespace)
 		}
 		return
 	}
 	if len(known) != 1 || known[0].Name != joinIn(p.t, files).Token.SecretName() {
-		p.t.Errorf("%s: the workload cluster does not know the machine's token and no other", world.Namespace)
+		p.t.Errorf("%s: the workload cluster must contain exactly the machine's token", world.Namespace)
 	}
 }
 
-// booted counts the machines that have booted in every run.
+// booted returns the number of booted machines in each run.
 func (p *play) booted() map[string]int {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
@@ -262,7 +261,7 @@ func (p *play) see(namespace, machineName, userData string) {
 	p.seen[key] = userData
 }
 
-// normalise takes out what is random by design, and who of two holds the lock.
+// normalize masks random values and the holder of the init lock.
 func normalise(object *unstructured.Unstructured) {
 	hideRandom(object)
 	data, _, _ := unstructured.NestedMap(object.Object, "data")

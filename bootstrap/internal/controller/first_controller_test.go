@@ -28,7 +28,7 @@ func TestTheFirstControllerGetsItsData(t *testing.T) {
 	w := newControllers(t)
 	w.clusters.connected = nil
 	w.first(k0s(`{"spec":{"api":{"externalAddress":"10.0.0.10"},"storage":{"etcd":{"extraArgs":{"max-learners":"5"}}}}}`))
-	assert.Zero(t, w.settle(), "nothing is left to do")
+	assert.Zero(t, w.settle(), "no requeue is expected")
 
 	config := w.controllerConfig(name)
 	assert.Equal(t, name, config.Status.DataSecretName)
@@ -44,13 +44,13 @@ func TestTheFirstControllerGetsItsData(t *testing.T) {
 	assert.Contains(t, files["/etc/k0s/k0s.yaml"], "max-learners: \"5\"")
 	assert.Equal(t, string(w.secret("tiger-ca").Data["tls.key"]), files["/var/lib/k0s/pki/ca.key"])
 	assert.NotContains(t, files, "/etc/k0s/join-token")
-	assert.Nil(t, w.secret(jointoken.RecordName(name)), "nobody needs a token")
+	assert.Nil(t, w.secret(jointoken.RecordName(name)), "the first controller needs no token")
 	assert.Empty(t, w.tokens())
 	assert.Equal(t, "K0sControllerConfig", metav1.GetControllerOf(w.secret(name)).Kind)
 
 	before := w.versions()
 	w.settle()
-	assert.Equal(t, before, w.versions(), "a second pass writes nothing")
+	assert.Equal(t, before, w.versions(), "a second reconcile must not write")
 }
 
 func TestTheLockNamesTheMachineAndBelongsToTheCluster(t *testing.T) {
@@ -61,13 +61,13 @@ func TestTheLockNamesTheMachineAndBelongsToTheCluster(t *testing.T) {
 	require.NoError(t, err)
 	lock := w.lock()
 	require.NotNil(t, lock)
-	assert.Nil(t, w.secret(name), "the pass ends with the lock")
+	assert.Nil(t, w.secret(name), "the reconcile must stop after acquiring the lock")
 
 	assert.Equal(t, map[string]string{"machine": name, "machine-uid": string(w.machine(name).UID)}, lock.Data)
 	assert.Equal(t, map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName}, lock.Labels)
 	require.Len(t, lock.OwnerReferences, 1)
 	assert.Equal(t, clusterv1.ClusterKind, lock.OwnerReferences[0].Kind)
-	assert.Nil(t, lock.OwnerReferences[0].Controller, "clusterctl moves it all the same, and nothing waits for it")
+	assert.Nil(t, lock.OwnerReferences[0].Controller, "the Cluster must be a non-controller owner")
 
 	w.settle()
 	assert.True(t, w.isReady())
@@ -77,7 +77,7 @@ func TestTheLockNamesTheMachineAndBelongsToTheCluster(t *testing.T) {
 	orphan.OwnerReferences = nil
 	require.NoError(t, env.Client.Update(t.Context(), orphan))
 	w.settle()
-	assert.Equal(t, lock.OwnerReferences, w.lock().OwnerReferences, "it finds its owner again")
+	assert.Equal(t, lock.OwnerReferences, w.lock().OwnerReferences, "the owner reference must be restored")
 }
 
 func TestASecondFirstControllerWaits(t *testing.T) {
@@ -87,12 +87,11 @@ func TestASecondFirstControllerWaits(t *testing.T) {
 	w.settle()
 	w.controller(other)
 	w.settleOther()
-	assert.Equal(t, "False InitLockHeld: Machine tiger-x7k2p creates the cluster (ConfigMap tiger-k0s-init): "+
-		"delete this Machine, or that one if it cannot become a controller", conditionOf(w.controllerConfig(other), joinableCondition))
+	assert.Equal(t, "False InitLockHeld: Machine tiger-x7k2p holds the init lock (ConfigMap tiger-k0s-init) and is creating the cluster; "+
+		"delete this Machine, or delete the lock holder if its bootstrap has failed", conditionOf(w.controllerConfig(other), joinableCondition))
 	assert.Nil(t, w.secret(other))
 }
 
-// TestTheLockChangesHands when its Machine is gone before the control plane was ever initialized.
 func TestTheLockChangesHands(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -106,13 +105,12 @@ func TestTheLockChangesHands(t *testing.T) {
 	assert.NotNil(t, w.secret(other))
 }
 
-// TestTheLockIsNotInheritedAfterInitialization holds for ever, whatever became of the lock.
 func TestTheLockIsNotInheritedAfterInitialization(t *testing.T) {
 	t.Parallel()
 	for testName, change := range map[string]func(*world){
 		"MachineGone":         func(w *world) { require.NoError(w.t, env.Client.Delete(w.t.Context(), w.machine(name))) },
 		"LockDeleted":         func(w *world) { require.NoError(w.t, env.Client.Delete(w.t.Context(), w.lock())) },
-		"EverythingIsInOrder": func(*world) {},
+		"Unchanged": func(*world) {},
 	} {
 		t.Run(testName, func(t *testing.T) {
 			t.Parallel()
@@ -130,17 +128,17 @@ func TestTheLockIsNotInheritedAfterInitialization(t *testing.T) {
 	}
 }
 
-// TestWhoHoldsTheLock covers locks that are not of this Machine, as they are found after restores and by accident.
+// Restores and manual edits can leave a lock that does not match any current Machine UID.
 func TestWhoHoldsTheLock(t *testing.T) {
 	t.Parallel()
 	for testName, test := range map[string]struct {
 		holder  map[string]string
 		becomes string
 	}{
-		"AFormerMachineOfTheName": {map[string]string{"machine": name, "machine-uid": "former"}, "True CreatesCluster"},
-		"AMachineThatIsGone":      {map[string]string{"machine": "gone", "machine-uid": "1"}, "True CreatesCluster"},
-		"ARestoredMachine":        {map[string]string{"machine": "tiger-a", "machine-uid": "former"}, "False InitLockHeld: Machine tiger-a"},
-		"Nobody":                  {nil, "False InitLockHeld: ConfigMap tiger-k0s-init lets one machine create the cluster, but names none"},
+		"PreviousMachineWithSameName": {map[string]string{"machine": name, "machine-uid": "former"}, "True CreatesCluster"},
+		"DeletedMachine":      {map[string]string{"machine": "gone", "machine-uid": "1"}, "True CreatesCluster"},
+		"RestoredMachine":        {map[string]string{"machine": "tiger-a", "machine-uid": "former"}, "False InitLockHeld: Machine tiger-a"},
+		"NoHolder":                  {nil, "False InitLockHeld: the init lock (ConfigMap tiger-k0s-init) has no holder"},
 	} {
 		t.Run(testName, func(t *testing.T) {
 			t.Parallel()
@@ -158,14 +156,13 @@ func TestWhoHoldsTheLock(t *testing.T) {
 	}
 }
 
-// TestManyFirstControllersAtOnce lets them all run at the same time, again and again: one of them gets data.
 func TestManyFirstControllersAtOnce(t *testing.T) {
 	t.Parallel()
 	for _, stale := range []bool{false, true} {
 		w := newControllers(t)
 		w.create(testenv.Cluster(w.namespace, beginning))
 		w.create(certificates(t, w.namespace)...)
-		if stale { // They find a lock that they all may inherit.
+		if stale { // All configs compete to replace the stale lock.
 			w.create(&corev1.ConfigMap{
 				ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: lockName},
 				Data:       map[string]string{"machine": "gone", "machine-uid": "1"},
@@ -179,13 +176,13 @@ func TestManyFirstControllersAtOnce(t *testing.T) {
 		for _, machine := range names {
 			running.Go(func() {
 				for range 8 {
-					// Conflicts are tried again by the queue.
+					// In a manager, the work queue retries errors.
 					_, _ = w.reconciler.Reconcile(t.Context(), request(w.namespace, machine))
 				}
 			})
 		}
 		running.Wait()
-		for range 4 * len(names) { // until nobody has anything to do any more
+		for range 4 * len(names) { // Let all configs reach a steady state.
 			for _, machine := range names {
 				_, err := w.reconcile(machine)
 				require.NoError(t, err)
@@ -197,12 +194,12 @@ func TestManyFirstControllersAtOnce(t *testing.T) {
 				created = append(created, machine)
 			}
 		}
-		require.Len(t, created, 1, "one machine creates the cluster")
+		require.Len(t, created, 1, "exactly one machine must create the cluster")
 		assert.Equal(t, created[0], w.lock().Data["machine"])
 	}
 }
 
-// TestBothReadNoLock is the race itself: between the look and the write, somebody else takes the lock.
+// Another config acquires the lock between the read and the write.
 func TestBothReadNoLock(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -225,11 +222,11 @@ func TestBothReadNoLock(t *testing.T) {
 	w.reads(raced, env.Client)
 	_, err := w.reconcile(name)
 	require.NoError(t, err)
-	assert.Contains(t, w.condition(joinableCondition), "False InitLockHeld: Machine tiger-a creates the cluster")
+	assert.Contains(t, w.condition(joinableCondition), "False InitLockHeld: Machine tiger-a holds the init lock")
 	assert.Nil(t, w.secret(name))
 }
 
-// TestALockThatChangedHandsIsNotDropped: the lock that was judged is dropped, and no newer one of the same name.
+// Another config replaces the stale lock between the read and the deletion.
 func TestALockThatChangedHandsIsNotDropped(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -257,14 +254,14 @@ func TestALockThatChangedHandsIsNotDropped(t *testing.T) {
 	w.create(member(w.namespace, "tiger-a"))
 	w.reads(raced, env.Client)
 	result, err := w.reconcile(name)
-	require.NoError(t, err, "a conflict is no error")
+	require.NoError(t, err, "a conflict must requeue without an error")
 	assert.NotZero(t, result.RequeueAfter)
 	w.settle()
 	assert.Equal(t, "tiger-a", w.lock().Data["machine"])
 	assert.Nil(t, w.secret(name))
 }
 
-// TestTheCacheIsNotBelieved when a cluster may be created: it says that nothing has happened yet.
+// The stale cache still shows the control plane as uninitialized.
 func TestTheCacheIsNotBelieved(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -290,7 +287,7 @@ func TestTheCacheIsNotBelieved(t *testing.T) {
 	assert.Nil(t, w.lock())
 }
 
-// TestTheDataOfTheFirstIsNeverMadeAgain holds because another machine may boot with it.
+// A second machine that booted with the data would create a second cluster.
 func TestTheDataOfTheFirstIsNeverMadeAgain(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -308,11 +305,11 @@ func TestTheDataOfTheFirstIsNeverMadeAgain(t *testing.T) {
 
 	w.changeMachine(name, healthy)
 	w.settle()
-	assert.Equal(t, "True Available", w.condition(dataCondition), "a controller that works needs no data")
+	assert.Equal(t, "True Available", w.condition(dataCondition), "a joined controller needs no bootstrap data")
 	assert.True(t, w.isReady())
 }
 
-// settleOther reconciles the other config until it has nothing to do.
+// settleOther reconciles the second config often enough to reach a steady state.
 func (w *world) settleOther() {
 	w.t.Helper()
 	for range 5 {

@@ -22,15 +22,13 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// fieldOwner is that of the manager.
 const fieldOwner = "k0smotron-bootstrap"
 
-// clusters is access to one workload cluster; none while connected is nil.
+// clusters is a fake workload.Clusters for one cluster. The cluster is disconnected if connected is nil.
 type clusters struct{ connected client.Client }
 
 var _ workload.Clusters = (*clusters)(nil)
 
-// Client is the workload cluster, or a wait.
 func (c *clusters) Client(context.Context, client.ObjectKey) (client.Client, error) {
 	if c.connected == nil {
 		return nil, conditions.Waiting(workload.NotConnected, "waiting for the connection to workload cluster tiger", 1)
@@ -38,20 +36,19 @@ func (c *clusters) Client(context.Context, client.ObjectKey) (client.Client, err
 	return c.connected, nil
 }
 
-// Live is the same: there is no cache.
 func (c *clusters) Live(ctx context.Context, key client.ObjectKey) (client.Client, error) {
 	return c.Client(ctx, key)
 }
 
-// Watch does nothing: tests reconcile by themselves.
+// Watch does nothing, because the tests call Reconcile directly.
 func (*clusters) Watch(context.Context, client.ObjectKey, clustercache.Watcher) error { return nil }
 
-// newWorkload is a workload cluster.
+// newWorkload returns an empty fake workload cluster.
 func newWorkload() client.WithWatch {
 	return fake.NewClientBuilder().WithReturnManagedFields().Build()
 }
 
-// tokens are the bootstrap tokens that the workload cluster accepts.
+// tokens returns the bootstrap token Secrets in the workload cluster.
 func tokens(t testing.TB, cluster client.Reader) []corev1.Secret {
 	t.Helper()
 	list := &corev1.SecretList{}
@@ -59,7 +56,7 @@ func tokens(t testing.TB, cluster client.Reader) []corev1.Secret {
 	return list.Items
 }
 
-// conditionOf is "Status Reason: message"; empty while nobody has reported it.
+// conditionOf formats a condition as "Status Reason: message". It returns "" if the condition is not set.
 func conditionOf(object conditions.Getter, conditionType string) string {
 	condition := conditions.Get(object, conditionType)
 	if condition == nil {
@@ -72,7 +69,7 @@ func conditionOf(object conditions.Getter, conditionType string) string {
 	return text
 }
 
-// filesIn are the files in user data, by path.
+// filesIn returns the file contents in user data by path.
 func filesIn(t testing.TB, userData string) map[string]string {
 	t.Helper()
 	parsed, err := cloudconfig.Files([]byte(userData))
@@ -84,7 +81,7 @@ func filesIn(t testing.TB, userData string) map[string]string {
 	return files
 }
 
-// joinIn is what the join token among the files of a machine says.
+// joinIn decodes the join token file.
 func joinIn(t testing.TB, files map[string]string) jointoken.Join {
 	t.Helper()
 	join, err := jointoken.Decode(strings.TrimSpace(files["/etc/k0s/join-token"]))
@@ -92,7 +89,7 @@ func joinIn(t testing.TB, files map[string]string) jointoken.Join {
 	return join
 }
 
-// hideRandom takes out of a Secret what is random by design: tokens, certificates, and hashes of them.
+// hideRandom masks the random values in a Secret: tokens, certificates and their hashes.
 func hideRandom(object *unstructured.Unstructured) {
 	if object.GetKind() != "Secret" {
 		return

@@ -25,14 +25,14 @@ func TestAJoiningControllerGetsItsData(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
 	w.joining()
-	assert.Equal(t, time.Minute, w.settle(), "the machine is awaited")
+	assert.Equal(t, time.Minute, w.settle(), "the join status must be polled")
 	assert.True(t, w.isReady())
 	assert.Equal(t, "True Joinable", w.condition(joinableCondition))
-	assert.Nil(t, w.lock(), "it creates nothing")
+	assert.Nil(t, w.lock(), "a joining controller must not acquire the init lock")
 
 	join := w.joinToken()
 	assert.Equal(t, jointoken.Controller, join.Role)
-	assert.Equal(t, "https://10.0.0.11:9443", join.URL, "the internal address of the member")
+	assert.Equal(t, "https://10.0.0.11:9443", join.URL, "the URL must use the existing controller's internal address")
 	assert.Equal(t, w.secret("tiger-ca").Data["tls.crt"], join.CA)
 	record := w.secret(jointoken.RecordName(name))
 	require.NotNil(t, record)
@@ -50,7 +50,6 @@ func TestAJoiningControllerGetsItsData(t *testing.T) {
 	assert.Equal(t, before, w.versions(), "nothing may be written")
 }
 
-// TestTheTokenIsRecordedBeforeItIsUsedOfControllers holds because a pass that is cut off must find what it has begun.
 func TestTheTokenIsRecordedBeforeItIsUsedOfControllers(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -58,11 +57,11 @@ func TestTheTokenIsRecordedBeforeItIsUsedOfControllers(t *testing.T) {
 	_, err := w.reconcile(name)
 	require.NoError(t, err)
 	assert.NotNil(t, w.secret(jointoken.RecordName(name)))
-	assert.Empty(t, w.tokens(), "the pass ends with the record")
+	assert.Empty(t, w.tokens(), "the reconcile must stop after recording the token")
 	assert.Nil(t, w.secret(name))
 }
 
-// TestACacheThatIsBehindIsNotBelieved: what is healthy there may be leaving by now, and a joiner would be left half in.
+// The stale cache shows a healthy controller. Joining through it could leave a partially added etcd member.
 func TestACacheThatIsBehindIsNotBelieved(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -83,13 +82,12 @@ func TestACacheThatIsBehindIsNotBelieved(t *testing.T) {
 	})
 	w.reads(behind, env.Client)
 	w.settle()
-	assert.Equal(t, "False "+bootstrapv1.WaitingForHealthyControllerReason+": waiting for a healthy controller to join: "+
+	assert.Equal(t, "False "+bootstrapv1.WaitingForHealthyControllerReason+": waiting for a healthy controller that this machine can join: "+
 		"Machine tiger-a has K0sControllerHealthy=False", w.condition(joinableCondition))
 	assert.Nil(t, w.secret(jointoken.RecordName(name)))
 	assert.Nil(t, w.secret(name))
 }
 
-// TestWhichMemberIsJoined: the oldest healthy one, at its own address.
 func TestWhichMemberIsJoined(t *testing.T) {
 	t.Parallel()
 	address := func(address string) func(*clusterv1.Machine) {
@@ -100,11 +98,11 @@ func TestWhichMemberIsJoined(t *testing.T) {
 		change func(*world)
 		want   string
 	}{
-		"TheOldest": {
+		"Oldest": {
 			change: func(w *world) { w.create(member(w.namespace, "tiger-b", healthy, address("10.0.0.12"))) },
 			want:   "https://10.0.0.11:9443",
 		},
-		"TheOnlyHealthyOne": {
+		"SkipsUnhealthy": {
 			change: func(w *world) {
 				w.create(member(w.namespace, "tiger-b", healthy, address("10.0.0.12")))
 				w.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
@@ -113,14 +111,14 @@ func TestWhichMemberIsJoined(t *testing.T) {
 			},
 			want: "https://10.0.0.12:9443",
 		},
-		"AnotherThanOneThatLeaves": {
+		"SkipsDeleting": {
 			change: func(w *world) {
 				w.create(member(w.namespace, "tiger-b", healthy, address("10.0.0.12")))
 				w.leaves("tiger-a")
 			},
 			want: "https://10.0.0.12:9443",
 		},
-		"TheOnlyOneAndItLeaves": {
+		"FallsBackToDeleting": {
 			change: func(w *world) { w.leaves("tiger-a") },
 			want:   "https://10.0.0.11:9443",
 		},
@@ -142,7 +140,7 @@ func TestWhichMemberIsJoined(t *testing.T) {
 			},
 			want: "https://10.0.0.10:9443",
 		},
-		"AnotherPort": {
+		"CustomPort": {
 			k0s: `{"spec":{"api":{"k0sApiPort":19443}}}`, change: func(*world) {}, want: "https://10.0.0.11:19443",
 		},
 	} {
@@ -157,7 +155,6 @@ func TestWhichMemberIsJoined(t *testing.T) {
 	}
 }
 
-// TestWhoIsNoMember: a Machine may look healthy and be none to join.
 func TestWhoIsNoMember(t *testing.T) {
 	t.Parallel()
 	for testName, change := range map[string]func(*clusterv1.Machine){
@@ -186,7 +183,6 @@ func TestWhoIsNoMember(t *testing.T) {
 	}
 }
 
-// TestADatabaseNeedsNoToken: what all controllers share is outside of them.
 func TestADatabaseNeedsNoToken(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -203,7 +199,6 @@ func TestADatabaseNeedsNoToken(t *testing.T) {
 	assert.Nil(t, w.secret(jointoken.RecordName(name)))
 }
 
-// TestTheDataSourceComesFromASecret: the spec holds no password, and machines are told once it is there.
 func TestTheDataSourceComesFromASecret(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -211,15 +206,14 @@ func TestTheDataSourceComesFromASecret(t *testing.T) {
 		config.Spec.KineDataSourceSecret = bootstrapv1.KeyReference{Name: "database", Key: "url"}
 	})
 	w.settle()
-	assert.Equal(t, "False FileSourceMissing: spec.kineDataSourceSecret: Secret database does not exist: create it in "+
+	assert.Equal(t, "False FileSourceMissing: spec.kineDataSourceSecret: Secret database does not exist; create it in "+
 		"namespace "+w.namespace, w.condition(dataCondition))
 	w.create(testenv.Secret(w.namespace, "database", map[string]string{"url": "postgres://u:hunter2@h/db\n"}))
 	w.settle()
 	assert.Contains(t, w.files()["/etc/k0s/k0s.yaml"], "dataSource: postgres://u:hunter2@h/db\n")
 }
 
-// TestADatabaseOutlivesItsControllers: when all of them are gone, the next takes up what the database holds. While there is
-// one, it must be healthy, as ever.
+// With an external datastore, a controller can start after all others are deleted. While others exist, one must be healthy.
 func TestADatabaseOutlivesItsControllers(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -235,7 +229,7 @@ func TestADatabaseOutlivesItsControllers(t *testing.T) {
 	require.NoError(t, env.Client.Delete(t.Context(), w.machine("tiger-a")))
 	cluster := testenv.Cluster(w.namespace)
 	env.Get(t, cluster)
-	cluster.Status.Initialization.ControlPlaneInitialized = nil // A backup is restored without it.
+	cluster.Status.Initialization.ControlPlaneInitialized = nil // A restore from a backup drops the status.
 	require.NoError(t, env.Client.Status().Update(t.Context(), cluster))
 	assert.Zero(t, w.settle())
 	assert.True(t, w.isReady())
@@ -257,17 +251,16 @@ func TestTheTokenIsExtendedUntilTheControllerHasJoined(t *testing.T) {
 		require.NoError(t, err)
 		assert.WithinDuration(t, w.clock.Now().Add(jointoken.DefaultTTL), expires, time.Second)
 	}
-	// A learner is no member yet, and may have to ask again.
+	// An etcd learner is not yet a voting member and may need the token again.
 	w.changeMachine(name, func(machine *clusterv1.Machine) {
 		healthy(machine)
 		conditions.Set(machine, contract.EtcdMemberHealthyCondition, conditions.False("Learner", ""))
 	})
 	w.settle()
 	assert.Len(t, w.tokens(), 1)
-	assert.Equal(t, secret.ResourceVersion, w.secret(name).ResourceVersion, "the bootstrap data stays")
+	assert.Equal(t, secret.ResourceVersion, w.secret(name).ResourceVersion, "the bootstrap data must not change")
 }
 
-// TestTheTokenIsRevokedOnceTheControllerHasJoined, by what the control-plane provider says or by its Node.
 func TestTheTokenIsRevokedOnceTheControllerHasJoined(t *testing.T) {
 	t.Parallel()
 	for testName, joined := range map[string]func(*clusterv1.Machine){
@@ -280,7 +273,7 @@ func TestTheTokenIsRevokedOnceTheControllerHasJoined(t *testing.T) {
 			w.joining()
 			w.settle()
 			w.changeMachine(name, joined)
-			assert.Zero(t, w.settle(), "nothing is left to do")
+			assert.Zero(t, w.settle(), "no requeue is expected")
 			assert.Empty(t, w.tokens())
 			assert.Nil(t, w.secret(jointoken.RecordName(name)))
 			assert.True(t, w.isReady())
@@ -288,7 +281,6 @@ func TestTheTokenIsRevokedOnceTheControllerHasJoined(t *testing.T) {
 	}
 }
 
-// TestAnUnhealthyMemberHasJoinedAllTheSame: it gets no other token, whatever becomes of it.
 func TestAnUnhealthyMemberHasJoinedAllTheSame(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -321,10 +313,10 @@ func TestTheTokenIsRevokedWhenTheMachineIsDeletedBeforeItJoinsOfControllers(t *t
 	require.NoError(t, env.Client.Delete(t.Context(), machine))
 	w.settle()
 	assert.Empty(t, w.tokens())
-	assert.Nil(t, w.secret(jointoken.RecordName(name)), "no new token is made either")
+	assert.Nil(t, w.secret(jointoken.RecordName(name)), "no new token may be created")
 }
 
-// TestARevokedTokenStaysRevoked though the cache does not know yet that the Machine is being deleted, or replaced.
+// The stale cache does not yet show the deletion of the Machine.
 func TestARevokedTokenStaysRevoked(t *testing.T) {
 	t.Parallel()
 	for testName, end := range map[string]func(w *world, machine *clusterv1.Machine){
@@ -361,13 +353,12 @@ func TestARevokedTokenStaysRevoked(t *testing.T) {
 			w.settle()
 			assert.Empty(t, w.tokens())
 			if testName == "Gone" {
-				assert.NotNil(t, w.secret(jointoken.RecordName(name)), "what is to be revoked must still be found")
+				assert.NotNil(t, w.secret(jointoken.RecordName(name)), "the record must be retained for revocation")
 			}
 		})
 	}
 }
 
-// TestDataOnceMadeNeedsNoMember holds because the machine has what it needs, whether or not others are healthy now.
 func TestDataOnceMadeNeedsNoMember(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)
@@ -385,7 +376,7 @@ func TestDataOnceMadeNeedsNoMember(t *testing.T) {
 	assert.Equal(t, secret.ResourceVersion, w.secret(name).ResourceVersion)
 }
 
-// TestALostStatusIsFoundAgainOfControllers holds because clusterctl move does not carry status over.
+// clusterctl move does not copy the status.
 func TestALostStatusIsFoundAgainOfControllers(t *testing.T) {
 	t.Parallel()
 	w := newControllers(t)

@@ -20,7 +20,7 @@ import (
 
 var poolKind = clusterv1.GroupVersion.WithKind("MachinePool")
 
-// pool makes a MachinePool and its config, as core leaves them.
+// setUpPool creates a MachinePool, its config and their prerequisites.
 func (w *world) pool() *clusterv1.MachinePool {
 	w.t.Helper()
 	machine := workerMachine(w.namespace)
@@ -35,7 +35,7 @@ func (w *world) pool() *clusterv1.MachinePool {
 	return pool
 }
 
-// takesFileFrom gives the machines /etc/source from a Secret.
+// addFileFromSecret adds the file /etc/source, with content from a Secret, to the config.
 func (w *world) takesFileFrom(secret string) {
 	w.t.Helper()
 	config := &bootstrapv1.K0sWorkerConfig{}
@@ -52,14 +52,13 @@ func TestMachinesOfAPoolShareTheirData(t *testing.T) {
 	w.pool()
 	assert.Equal(t, 24*time.Hour, w.settle())
 	assert.True(t, w.isReady())
-	assert.Contains(t, w.files()["/etc/k0smotron/parameters"], "v1.36.3%2Bk0s.0", "the version is that of the template")
-	assert.NotContains(t, w.files()["/etc/k0smotron/k0s-arguments"], "machine-name", "no Node has the name of the pool")
+	assert.Contains(t, w.files()["/etc/k0smotron/parameters"], "v1.36.3%2Bk0s.0", "the version must come from the template")
+	assert.NotContains(t, w.files()["/etc/k0smotron/k0s-arguments"], "machine-name", "pool instances must not have the machine name label")
 	require.Len(t, w.tokens(), 1)
 	assert.Equal(t, w.joinToken().Token.SecretName(), w.tokens()[0].Name)
 }
 
-// TestAPoolCanGrowOnAnyDay: what the infrastructure provider has read last is good for another day, and machines that are
-// booting with the token of before can still join.
+// The token in the data must always be valid for at least another day, and rotation must not revoke the previous token.
 func TestAPoolCanGrowOnAnyDay(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -69,18 +68,17 @@ func TestAPoolCanGrowOnAnyDay(t *testing.T) {
 		before, known := w.joinToken().Token, w.tokens()
 		w.clock.Step(23 * time.Hour)
 		w.settle()
-		assert.Equal(t, before, w.joinToken().Token, "the data is left alone as long as it is good for a day")
+		assert.Equal(t, before, w.joinToken().Token, "a token with more than a day left must not be rotated")
 
 		w.clock.Step(time.Hour)
 		assert.Equal(t, 24*time.Hour, w.settle())
 		assert.NotEqual(t, before, w.joinToken().Token)
-		assert.Len(t, w.tokens(), len(known)+1, "the token of before expires by itself")
+		assert.Len(t, w.tokens(), len(known)+1, "the previous token must remain until it expires")
 		record := w.secret(jointoken.RecordName(name))
 		assert.Equal(t, w.joinToken().Token.ID, string(record.Data["token-id"]))
 	}
 }
 
-// TestAPoolFollowsItsConfig: machines that come later boot with what is asked for then, with the token that is there.
 func TestAPoolFollowsItsConfig(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -99,10 +97,9 @@ func TestAPoolFollowsItsConfig(t *testing.T) {
 	assert.Equal(t, before, w.joinToken().Token)
 	data := w.secret(name).ResourceVersion
 	w.settle()
-	assert.Equal(t, data, w.secret(name).ResourceVersion, "once")
+	assert.Equal(t, data, w.secret(name).ResourceVersion, "the Secret must be updated only once")
 }
 
-// TestAPoolWhoseConfigIsBroken: machines that come later go on joining with the data that there is.
 func TestAPoolWhoseConfigIsBroken(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -122,7 +119,7 @@ func TestAPoolWhoseConfigIsBroken(t *testing.T) {
 	}
 }
 
-// TestAPoolThatNobodyLookedAfter: after days without a manager, machines that have booted meanwhile can join.
+// Instances that booted while the manager was down for days must still be able to join.
 func TestAPoolThatNobodyLookedAfter(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -137,10 +134,9 @@ func TestAPoolThatNobodyLookedAfter(t *testing.T) {
 			return
 		}
 	}
-	t.Error("the token of before is gone")
+	t.Error("the previous token was deleted")
 }
 
-// TestAPoolThatIsDeletedTakesItsTokenAlong.
 func TestAPoolThatIsDeletedTakesItsTokenAlong(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)

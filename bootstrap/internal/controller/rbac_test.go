@@ -11,8 +11,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestRights: with the rights of the release, and no others, controllers get their data, the lock finds its owner and
-// changes hands, and a token comes and goes.
+// The test exercises the lock, token and data lifecycle with only the permissions of the released ClusterRole.
 func TestRights(t *testing.T) {
 	t.Parallel()
 	role := testenv.Role(t, "../../config/rbac/role.yaml")
@@ -41,4 +40,5 @@ func TestRights(t *testing.T) {
 	joining.changeMachine(name, healthy)
 	joining.settle()
 	assert.Empty(t, joining.tokens())
+	assert.NotEmpty(t, testenv.Events(t, env.Client, joining.config(name)))
 }

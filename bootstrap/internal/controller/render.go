@@ -20,7 +20,7 @@ func (s *state) render(joinToken string) ([]byte, error) {
 	}
 	if s.controller != nil && version.IsZero() {
 		return nil, conditions.Waiting(bootstrapv1.VersionInvalidReason,
-			"no k0s version is given: set spec.version, also where k0s is part of the machine image, "+
+			"no k0s version is specified; set spec.version, also where k0s is part of the machine image, "+
 				"because the configuration depends on it", 0)
 	}
 	var data bootstrapdata.Data

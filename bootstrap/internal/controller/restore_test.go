@@ -15,8 +15,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
-// restored is a world in which the config has been made anew, as a restore from a backup and a user both do: its Secret
-// still names the config of before. Machine and Node are as they were.
+// restored returns a fixture with a joined worker whose config was recreated, as in a restore from a backup. The Secret's
+// owner reference still has the old UID.
 func restored(t *testing.T) *world {
 	t.Helper()
 	w := newWorkers(t)
@@ -33,8 +33,7 @@ func restored(t *testing.T) *world {
 	return w
 }
 
-// TestARestoredDataSecretIsAdopted holds because Kubernetes deletes what belongs to an object that is gone, and because
-// a Machine that has long joined must not become unready.
+// Without adoption, the garbage collector would delete the Secret.
 func TestARestoredDataSecretIsAdopted(t *testing.T) {
 	t.Parallel()
 	w := restored(t)
@@ -45,13 +44,13 @@ func TestARestoredDataSecretIsAdopted(t *testing.T) {
 	owner := metav1.GetControllerOf(w.secret(name))
 	require.NotNil(t, owner)
 	assert.Equal(t, w.workerConfig().UID, owner.UID)
-	assert.Len(t, w.secret(name).OwnerReferences, 1, "the config of before is no owner any more")
+	assert.Len(t, w.secret(name).OwnerReferences, 1, "the old owner reference must be removed")
 	assert.Equal(t, data, w.secret(name).Data)
 	assert.Equal(t, name, w.workerConfig().Status.DataSecretName)
 	assert.True(t, w.isReady())
 }
 
-// TestTheDataSecretFollowsTheVersionOfTheAPI: Cluster API expects references to name the version in use.
+// Cluster API expects owner references to use the current API version.
 func TestTheDataSecretFollowsTheVersionOfTheAPI(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -67,7 +66,7 @@ func TestTheDataSecretFollowsTheVersionOfTheAPI(t *testing.T) {
 	assert.True(t, w.isReady())
 }
 
-// TestAFormerConfigsDataSecretIsNotUsed holds because its token is worthless: the Machine is as new as the config.
+// The Machine does not reference the Secret, so the Secret belongs to an earlier Machine and its token is invalid.
 func TestAFormerConfigsDataSecretIsNotUsed(t *testing.T) {
 	t.Parallel()
 	w := restored(t)
@@ -92,20 +91,19 @@ func TestADataSecretOfAnotherKindIsNotAdopted(t *testing.T) {
 	assert.Equal(t, "KubeadmConfig/"+name, controllerOf(w.secret(name)))
 }
 
-// TestAJoinedMachineNeedsNoDataSecret: it may be deleted, and the status be lost as well.
 func TestAJoinedMachineNeedsNoDataSecret(t *testing.T) {
 	t.Parallel()
 	w := restored(t)
 	w.machineUses()
 	require.NoError(t, env.Client.Delete(t.Context(), w.secret(name)))
 	w.settle()
-	assert.Equal(t, name, w.workerConfig().Status.DataSecretName, "as the Machine says")
+	assert.Equal(t, name, w.workerConfig().Status.DataSecretName, "the name must be taken from the Machine")
 	assert.True(t, *w.workerConfig().Status.Initialization.DataSecretCreated)
 	assert.Nil(t, w.secret(name))
 	assert.True(t, w.isReady())
 }
 
-// TestOtherManagersConfigs holds because a Machine, a Cluster or a Secret wakes every config, whoever serves it.
+// Machine, Cluster and Secret events enqueue configs regardless of the watch filter, so Reconcile must check the filter.
 func TestOtherManagersConfigs(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)

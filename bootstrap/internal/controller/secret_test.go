@@ -12,7 +12,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestSecretGolden pins the Secret around the user data; the user data has golden files of its own.
+// The user data itself is covered by the golden files of package userdata.
 func TestSecretGolden(t *testing.T) {
 	t.Parallel()
 	config := &bootstrapv1.K0sWorkerConfig{
@@ -22,8 +22,8 @@ func TestSecretGolden(t *testing.T) {
 			Annotations: map[string]bootstrapv1.AnnotationValue{"note": "hello"},
 		}}},
 	}
-	s := &state{wish: wishOf(config), object: config, cluster: know(testenv.Cluster("default"), nil)}
-	secret := buildSecret(s, []byte("#cloud-config\n"))
+	s := &state.State{Spec: state.SpecOf(config), Config: config, Cluster: state.Observe(testenv.Cluster("default"), nil)}
+	secret := DataSecret(s, []byte("#cloud-config\n"), nil)
 	testenv.GoldenObjects(t, testenv.MustScheme(), "testdata/secret.yaml", secret)
-	assert.NotContains(t, config.Spec.SecretMetadata.Labels, "cluster.x-k8s.io/cluster-name", "the spec is not touched")
+	assert.NotContains(t, config.Spec.SecretMetadata.Labels, "cluster.x-k8s.io/cluster-name", "the spec must not be modified")
 }

@@ -27,7 +27,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// name is that of the Machine and of its config.
+// name is the name of the Machine and the config under test.
 const name = "tiger-x7k2p"
 
 const (
@@ -45,17 +45,19 @@ func TestMain(m *testing.M) {
 	}, func(e *testenv.Environment) { env = e }))
 }
 
-// world is one cluster with machines to be.
+// fixture is a namespace with a reconciler, a fake clock and a fake workload cluster.
 type world struct {
 	t          *testing.T
-	namespace  string
+	kind controller.Kind
+	namespace string
 	clock      *clocktesting.FakeClock
 	clusters   *clusters
 	workload   client.WithWatch
 	reconciler *controller.Reconciler
+	// logs contains the reconciler's log lines at the default verbosity.
+	logs []string
 }
 
-// newWorkers and newControllers have a namespace and the controller of a kind, and nothing in it.
 func newWorkers(t *testing.T) *world {
 	t.Helper()
 	return newWorld(t, controller.Worker)
@@ -68,16 +70,16 @@ func newControllers(t *testing.T) *world {
 
 func newWorld(t *testing.T, kind controller.Kind) *world {
 	t.Helper()
-	w := &world{t: t, namespace: env.Namespace(t), clock: testenv.Clock(), workload: newWorkload()}
+	w := &world{t: t, kind: kind, namespace: env.Namespace(t), clock: testenv.Clock(), workload: newWorkload()}
 	w.clusters = &clusters{connected: w.workload}
-	w.reconciler = newReconciler(kind, env.Client, env.Client, w.clusters)
-	w.reconciler.Clock, w.reconciler.Tokens.Clock = w.clock, w.clock
+	w.reads(env.Client, env.Client)
 	return w
 }
 
-// reads lets the reconciler see the management cluster through c.
+// useClients replaces the reconciler with one that uses the given management cluster clients.
 func (w *world) reads(c client.Client, live client.Reader) {
-	w.reconciler = newReconciler(w.reconciler.Kind, c, live, w.clusters)
+	w.reconciler = newReconciler(w.kind, c, live, w.clusters)
+	w.reconciler.Recorder = events.NewRecorder(c, fieldOwner)
 	w.reconciler.Clock, w.reconciler.Tokens.Clock = w.clock, w.clock
 }
 
@@ -98,13 +100,13 @@ func (w *world) create(objects ...client.Object) {
 	env.Create(w.t, objects...)
 }
 
-// reconcile is one pass over a config.
 func (w *world) reconcile(configName string) (ctrl.Result, error) {
 	w.t.Helper()
-	return w.reconciler.Reconcile(w.t.Context(), request(w.namespace, configName))
+	log := funcr.New(func(_, line string) { w.logs = append(w.logs, line) }, funcr.Options{})
+	return w.reconciler.Reconcile(ctrl.LoggerInto(w.t.Context(), log), request(w.namespace, configName))
 }
 
-// settle reconciles the config until nothing is written any more, and tells when it is looked at again.
+// settle reconciles the config until a reconcile writes nothing, and returns the requeue delay.
 func (w *world) settle() time.Duration {
 	w.t.Helper()
 	for range 10 {
@@ -127,7 +129,7 @@ func (w *world) key(objectName string) client.ObjectKey {
 	return client.ObjectKey{Namespace: w.namespace, Name: objectName}
 }
 
-// config is that of a kind, as it is now.
+// config reads a config of the reconciler's kind.
 func (w *world) config(configName string) controller.Config {
 	w.t.Helper()
 	if w.reconciler.Kind == controller.Controller {
@@ -169,7 +171,7 @@ func (w *world) machine(machineName string) *clusterv1.Machine {
 	return machine
 }
 
-// machineUses lets core tell the Machine where its bootstrap data is.
+// setDataSecretName sets spec.bootstrap.dataSecretName on the Machine, as Cluster API does.
 func (w *world) machineUses() {
 	w.t.Helper()
 	machine := w.machine(name)
@@ -177,7 +179,7 @@ func (w *world) machineUses() {
 	require.NoError(w.t, env.Client.Update(w.t.Context(), machine))
 }
 
-// changeMachine changes the status of a Machine, as core and the control-plane provider do.
+// changeMachine updates the status of a Machine.
 func (w *world) changeMachine(machineName string, change func(*clusterv1.Machine)) {
 	w.t.Helper()
 	machine := w.machine(machineName)
@@ -192,7 +194,7 @@ func (w *world) cluster() *clusterv1.Cluster {
 	return cluster
 }
 
-// secret returns nil when there is none.
+// secret returns a Secret, or nil if it does not exist.
 func (w *world) secret(secretName string) *corev1.Secret {
 	w.t.Helper()
 	secret := &corev1.Secret{}
@@ -206,7 +208,7 @@ func (w *world) secret(secretName string) *corev1.Secret {
 
 func (w *world) tokens() []corev1.Secret { return tokens(w.t, w.workload) }
 
-// files are the files of the bootstrap data, by path.
+// files returns the file contents in the bootstrap data by path.
 func (w *world) files() map[string]string {
 	w.t.Helper()
 	secret := w.secret(name)
@@ -214,19 +216,19 @@ func (w *world) files() map[string]string {
 	return filesIn(w.t, string(secret.Data["value"]))
 }
 
-// joinToken is the token that the machine gets.
+// joinToken returns the decoded join token in the bootstrap data.
 func (w *world) joinToken() jointoken.Join {
 	w.t.Helper()
 	return joinIn(w.t, w.files())
 }
 
-// versions are the resource versions of all that the controller may write: equal means that nothing was written.
+// versions returns the resource versions of all objects that the controller may write, including Events.
 func (w *world) versions() map[string]string {
 	w.t.Helper()
 	versions := map[string]string{}
 	for kind, list := range map[string]client.ObjectList{
 		"worker": &bootstrapv1.K0sWorkerConfigList{}, "controller": &bootstrapv1.K0sControllerConfigList{},
-		"secret": &corev1.SecretList{}, "lock": &corev1.ConfigMapList{},
+		"secret": &corev1.SecretList{}, "lock": &corev1.ConfigMapList{}, "event": &corev1.EventList{},
 	} {
 		require.NoError(w.t, env.Client.List(w.t.Context(), list, client.InNamespace(w.namespace)))
 		eachItem(w.t, list, func(object client.Object) {

@@ -35,9 +35,9 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// Secrets are read and written in every namespace, because bootstrap data, tokens, join information and the sources of
-// files are Secrets beside the user's Machines. The manager caches those with a cluster's name only. The ConfigMap that is
-// written is the lock of first controllers.
+// The manager needs Secrets in all namespaces because bootstrap data, join tokens, join information and file sources are
+// in the namespace of the Machine. It caches only Secrets with the cluster name label. The only ConfigMap that it writes
+// is the init lock.
 //
 // +kubebuilder:rbac:groups=bootstrap.cluster.x-k8s.io,resources=k0sworkerconfigs;k0scontrollerconfigs,verbs=get;list;watch
 // +kubebuilder:rbac:groups=bootstrap.cluster.x-k8s.io,resources=k0sworkerconfigs/status;k0scontrollerconfigs/status,verbs=patch
@@ -45,10 +45,10 @@ import (
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters;machines;machinepools,verbs=get;list;watch
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups="",resources=configmaps,verbs=get;list;watch;create;patch;delete
+// +kubebuilder:rbac:groups="",resources=events,verbs=create
 
-// SetupWithManager starts the controller. Nothing is polled: it watches configs and all that they wait for, which are
-// their owners, Clusters, Secrets and ConfigMaps with a cluster's name, the connections to workload clusters and what
-// machines report there, and for controllers the health of the others.
+// SetupWithManager registers the controller. It watches configs, their owners and Clusters, labeled Secrets and
+// ConfigMaps, and workload cluster connections. For K0sControllerConfigs, it also watches the other control plane Machines.
 func (r *Reconciler) SetupWithManager(
 	ctx context.Context, mgr ctrl.Manager, connections *workload.Cache, options controller.Options,
 ) error {
@@ -78,13 +78,13 @@ func (r *Reconciler) SetupWithManager(
 	}
 	started, err := watches.Build(reconciliation.RequeueOnConflict(r))
 	if err != nil {
-		return fmt.Errorf("setting up the controller of %ss: %w", r.Kind, err)
+		return fmt.Errorf("setting up the %s controller: %w", r.Kind, err)
 	}
 	r.watcher = started
 	return nil
 }
 
-// watchNodes wakes configs by what their machines report on their Nodes. A watch that exists already costs nothing.
+// watchNodes watches the Nodes of a workload cluster for failure reports. It does nothing if the watch already exists.
 func (r *Reconciler) watchNodes(ctx context.Context, cluster client.ObjectKey) error {
 	return r.Workload.Watch(ctx, cluster, clustercache.NewWatcher(clustercache.WatcherOptions{
 		Name:         strings.ToLower(string(r.Kind)) + "-nodes",
@@ -95,13 +95,13 @@ func (r *Reconciler) watchNodes(ctx context.Context, cluster client.ObjectKey) e
 	}))
 }
 
-// configsOfNode finds the config of the Machine whose name is on the Node.
+// configsOfNode maps a Node to the config of the Machine in its machine name label.
 func (r *Reconciler) configsOfNode(cluster client.ObjectKey) handler.MapFunc {
 	return func(ctx context.Context, node client.Object) []ctrl.Request {
 		list := &clusterv1.MachineList{}
 		ofCluster := client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}
 		if err := r.Client.List(ctx, list, client.InNamespace(cluster.Namespace), ofCluster); err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Listing Machines", "Cluster", cluster)
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to list Machines", "Cluster", cluster)
 			return nil
 		}
 		var requests []ctrl.Request
@@ -114,7 +114,7 @@ func (r *Reconciler) configsOfNode(cluster client.ObjectKey) handler.MapFunc {
 	}
 }
 
-// problemChanged spares all events of Nodes but those of a machine that begins or ends to report a problem.
+// failureChanged accepts only Node events that add, change or remove a failure report.
 func problemChanged() predicate.Funcs {
 	problem := func(node client.Object) string { return node.GetAnnotations()[bootstrapdata.ErrorAnnotation] }
 	return predicate.Funcs{
@@ -124,17 +124,17 @@ func problemChanged() predicate.Funcs {
 	}
 }
 
-// wakersIndex is the index by which an object finds the configs that its events matter to.
-const wakersIndex = "wakers"
+// dependencyIndex indexes configs by the objects that they depend on.
+const wakersIndex = "dependencies"
 
-// controllersOf stands, in the index, for all Machines with controllers of a cluster together.
-const controllersOf = "ControllersOf"
+// controlPlaneMachines is a pseudo-kind in dependencyIndex that represents all control plane Machines of a cluster.
+const controllersOf = "ControlPlaneMachines"
 
-// waker is the value of the index for an object that wakes a config, beside it in the namespace.
+// dependencyKey returns the index value for an object in the config's namespace.
 func waker(kind, name string) string { return kind + "/" + name }
 
-// wakersOf are the values of the index. All configs follow their Cluster, and those of controllers the certificates; while
-// there is no bootstrap data, they also wait for what it is made of.
+// dependenciesOf returns the index values of a config. Every config depends on its Cluster, and a controller config also
+// on the certificates. Until its bootstrap data exists, a config also depends on the inputs of that data.
 func wakersOf(object client.Object) []string {
 	wished := wishOf(object)
 	if wished.install == nil {
@@ -166,7 +166,7 @@ func wakersOf(object client.Object) []string {
 	return append(values, waker("ConfigMap", contract.InitLockName(cluster)), waker(controllersOf, cluster))
 }
 
-// configOf finds the config that a Machine or a MachinePool refers to.
+// configOf maps a Machine or MachinePool to its bootstrap config.
 func (r *Reconciler) configOf(_ context.Context, object client.Object) []ctrl.Request {
 	var ref clusterv1.ContractVersionedObjectReference
 	switch of := object.(type) {
@@ -181,19 +181,19 @@ func (r *Reconciler) configOf(_ context.Context, object client.Object) []ctrl.Re
 	return []ctrl.Request{{NamespacedName: client.ObjectKey{Namespace: object.GetNamespace(), Name: ref.Name}}}
 }
 
-// wokenBy finds the configs that an event of an object of the kind matters to.
+// dependentsOf maps an object of the given kind to the configs that depend on it.
 func (r *Reconciler) wokenBy(kind string) handler.MapFunc {
 	return func(ctx context.Context, object client.Object) []ctrl.Request {
 		return r.configs(ctx, object.GetNamespace(), waker(kind, object.GetName()))
 	}
 }
 
-// configsOfOthers finds the configs that wait for a healthy controller, or for the end of the one that holds the lock.
+// configsOfPeers maps a control plane Machine to the configs that may be waiting for a healthy controller or the init lock.
 func (r *Reconciler) configsOfOthers(ctx context.Context, machine client.Object) []ctrl.Request {
 	return r.configs(ctx, machine.GetNamespace(), waker(controllersOf, machine.GetLabels()[clusterv1.ClusterNameLabel]))
 }
 
-// configs finds the configs with a value of the index.
+// configs returns a request for each config with the given value in dependencyIndex.
 func (r *Reconciler) configs(ctx context.Context, namespace, value string) []ctrl.Request {
 	list := r.Kind.newList()
 	err := r.Client.List(ctx, list, client.InNamespace(namespace), client.MatchingFields{wakersIndex: value})
@@ -209,14 +209,14 @@ func (r *Reconciler) configs(ctx context.Context, namespace, value string) []ctr
 		})
 	}
 	if err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Listing configs", "kind", r.Kind, "namespace", namespace, "wokenBy", value)
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to list configs", "kind", r.Kind, "namespace", namespace, "dependency", value)
 		return nil
 	}
 	return requests
 }
 
-// metadataChanged lets through what may change without a new generation: the annotation that pauses, the owner, and the
-// labels, which name the Cluster and the manager.
+// metadataChanged accepts the relevant updates that do not increment the generation: changes to the paused annotation, the
+// owner references and the labels.
 func metadataChanged() predicate.Funcs {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, after := e.ObjectOld, e.ObjectNew
@@ -230,7 +230,7 @@ func hasPaused(object client.Object) bool {
 	return paused
 }
 
-// clusterMoved spares the many updates of a Cluster's status that change nothing for a joining machine.
+// clusterChanged ignores Cluster updates that do not affect a config.
 func clusterMoved() predicate.Funcs {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, okBefore := e.ObjectOld.(*clusterv1.Cluster)
@@ -239,7 +239,7 @@ func clusterMoved() predicate.Funcs {
 	}}
 }
 
-// clusterFacts are what a config waits for.
+// clusterFields are the Cluster fields that affect a config.
 type clusterFacts struct {
 	paused, provisioned, initialized bool
 	endpoint                         clusterv1.APIEndpoint
@@ -259,8 +259,8 @@ func isController(object client.Object) bool {
 	return ok && contract.IsControlPlaneMachine(machine)
 }
 
-// memberChanged spares the many updates of a Machine's status that change nothing for others. That a controller is gone
-// matters to those who wait for the lock.
+// memberChanged ignores Machine updates that do not affect other controllers. It accepts deletions, which can free the
+// init lock.
 func memberChanged() predicate.Funcs {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, okBefore := e.ObjectOld.(*clusterv1.Machine)
@@ -269,7 +269,7 @@ func memberChanged() predicate.Funcs {
 	}}
 }
 
-// memberFacts are what others wait for.
+// memberFields are the Machine fields that affect the configs of other controllers.
 type memberFacts struct {
 	health    map[string]metav1.ConditionStatus
 	deleted   bool

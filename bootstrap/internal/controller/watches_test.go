@@ -21,7 +21,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestEventsWakeTheRightConfigs holds because nothing is polled: a config that is not woken waits for ever.
 func TestEventsWakeTheRightConfigs(t *testing.T) {
 	t.Parallel()
 	workers, controllers := reconcilerOf(Worker), reconcilerOf(Controller)
@@ -40,21 +39,21 @@ func TestEventsWakeTheRightConfigs(t *testing.T) {
 		want    []string
 	}{
 		"Cluster":              {workers.wokenBy("Cluster"), testenv.Cluster("default"), []string{"done", "plain"}},
-		"ClusterNobodyKnowsOf": {workers.wokenBy("Cluster"), bear, nil},
+		"UnrelatedCluster": {workers.wokenBy("Cluster"), bear, nil},
 		"JoinInfo":             {workers.wokenBy("Secret"), secret("tiger-k0s-join"), []string{"plain"}},
 		"CA":                   {workers.wokenBy("Secret"), secret("tiger-ca"), []string{"plain"}},
-		"AnySecret":            {workers.wokenBy("Secret"), secret("tiger-etcd"), nil},
+		"UnrelatedSecret":            {workers.wokenBy("Secret"), secret("tiger-etcd"), nil},
 		"Source":               {workers.wokenBy("Secret"), secret("source"), []string{"with-files"}},
-		"SourceElsewhere":      {workers.wokenBy("Secret"), testenv.Secret("elsewhere", "source", nil), nil},
-		"SecretNamedAsAMap":    {workers.wokenBy("Secret"), secret("settings"), nil},
+		"SourceInOtherNamespace":      {workers.wokenBy("Secret"), testenv.Secret("elsewhere", "source", nil), nil},
+		"SecretWithConfigMapName":    {workers.wokenBy("Secret"), secret("settings"), nil},
 		"ConfigMap":            {workers.wokenBy("ConfigMap"), configMap("settings"), []string{"with-files"}},
 		"Machine":              {workers.configOf, machine(Worker), []string{"plain"}},
 		"MachinePool":          {workers.configOf, pool, []string{"plain"}},
-		"MachineOfSomebody":    {workers.configOf, machine("KubeadmConfig"), nil},
-		"SomethingElseAtAll":   {workers.configOf, configMap("settings"), nil},
+		"OtherBootstrapProvider":    {workers.configOf, machine("KubeadmConfig"), nil},
+		"UnrelatedKind":   {workers.configOf, configMap("settings"), nil},
 
 		"Node":          {workers.configsOfNode(tiger), node("tiger-x"), []string{"plain"}},
-		"NodeOfAnother": {workers.configsOfNode(tiger), node("tiger-y"), nil},
+		"UnrelatedNode": {workers.configsOfNode(tiger), node("tiger-y"), nil},
 
 		"ControllersCluster":        {controllers.wokenBy("Cluster"), testenv.Cluster("default"), []string{"done", "plain"}},
 		"ControllersCA":             {controllers.wokenBy("Secret"), secret("tiger-ca"), []string{"done", "plain"}},
@@ -78,17 +77,17 @@ func TestEventsWakeTheRightConfigs(t *testing.T) {
 	}
 }
 
-// TestAFailedLookUpWakesNobody and is told in the log; the resync finds what was missed.
 func TestAFailedLookUpWakesNobody(t *testing.T) {
 	t.Parallel()
-	// Without the index the list is refused.
+	// List fails without the index.
 	unindexed := fake.NewClientBuilder().WithScheme(testenv.MustScheme(bootstrapv1.AddToScheme)).Build()
 	workers := &Reconciler{Kind: Worker, Client: unindexed}
 	assert.Empty(t, workers.wokenBy("Cluster")(t.Context(), testenv.Cluster("default")))
-	assert.Empty(t, wakersOf(testenv.Cluster("default")), "no other kind is indexed")
+	assert.Empty(t, wakersOf(testenv.Cluster("default")), "only configs are indexed")
 }
 
-// reconcilerOf knows configs of one kind: two of a cluster, one of which has its data, and one of another with files.
+// reconcilerOf returns a reconciler with three configs: "plain" and "done" (which has bootstrap data) in one cluster, and
+// "with-files" in another.
 func reconcilerOf(kind Kind) *Reconciler {
 	labelled := func(object Config, name, cluster string) Config {
 		object.SetNamespace("default")
@@ -143,11 +142,11 @@ func TestProblemChanged(t *testing.T) {
 	t.Parallel()
 	well, fails := node("tiger-x"), node("tiger-x")
 	fails.Annotations = map[string]string{bootstrapdata.ErrorAnnotation: "post-k0s-001: broken"}
-	assert.True(t, problemChanged().Create(event.CreateEvent{Object: fails}), "the manager has been started since")
+	assert.True(t, problemChanged().Create(event.CreateEvent{Object: fails}), "an existing report must be noticed after a manager restart")
 	assert.False(t, problemChanged().Create(event.CreateEvent{Object: well}))
 	assert.True(t, problemChanged().Update(event.UpdateEvent{ObjectOld: well, ObjectNew: fails}))
 	assert.True(t, problemChanged().Update(event.UpdateEvent{ObjectOld: fails, ObjectNew: well}))
-	assert.False(t, problemChanged().Update(event.UpdateEvent{ObjectOld: fails, ObjectNew: fails}), "a heartbeat")
+	assert.False(t, problemChanged().Update(event.UpdateEvent{ObjectOld: fails, ObjectNew: fails}), "heartbeats must be ignored")
 	assert.True(t, problemChanged().Delete(event.DeleteEvent{Object: fails}))
 }
 

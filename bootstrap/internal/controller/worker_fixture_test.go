@@ -18,14 +18,14 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// ready makes all that a worker needs, its config being changed by overrides.
+// setUpWorker creates a worker and its prerequisites.
 func (w *world) ready(overrides ...func(*bootstrapv1.K0sWorkerConfig)) {
 	w.t.Helper()
 	w.create(testenv.Cluster(w.namespace, testenv.Initialized("10.0.0.10", 6443)), joinInfo(w.t, w.namespace))
 	w.worker(overrides...)
 }
 
-// worker makes the Machine and its config, as core leaves them.
+// createWorker creates a worker Machine and its config.
 func (w *world) worker(overrides ...func(*bootstrapv1.K0sWorkerConfig)) {
 	w.t.Helper()
 	machine := workerMachine(w.namespace)
@@ -63,7 +63,7 @@ func workerMachine(namespace string) *clusterv1.Machine {
 		func(machine *clusterv1.Machine) { machine.Spec.Version = "v1.36.3" })
 }
 
-// hasNode is how core marks a worker that has joined.
+// hasNode sets the nodeRef, as Cluster API does after a machine has joined.
 func hasNode(machine *clusterv1.Machine) {
 	machine.Status.NodeRef = clusterv1.MachineNodeReference{Name: "node-1"}
 }

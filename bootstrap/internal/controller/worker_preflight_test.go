@@ -17,7 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestWaits has a case for everything a config can wait for: what the user reads, and that nothing is made meanwhile.
+// Each case checks the reported condition, and that no token or bootstrap data is created.
 func TestWaits(t *testing.T) {
 	t.Parallel()
 	for testName, test := range map[string]struct {
@@ -62,9 +62,9 @@ func TestWaits(t *testing.T) {
 					testenv.Secret(w.namespace, "tiger-ca", map[string]string{"tls.crt": "nonsense"}))
 				w.worker()
 			}, certificatesCondition,
-			"False InvalidJoinInfo: the CA of the control plane is no PEM certificate",
+			"False InvalidJoinInfo: the control plane CA is not a PEM certificate",
 		},
-		"JoinInfoFromTheFuture": {
+		"NewerJoinInfoVersion": {
 			func(w *world) {
 				w.create(testenv.Cluster(w.namespace, testenv.Initialized("10.0.0.10", 6443)))
 				info := joinInfo(w.t, w.namespace)
@@ -74,12 +74,12 @@ func TestWaits(t *testing.T) {
 			}, certificatesCondition,
 			`False InvalidJoinInfo: secret tiger-k0s-join has schema version "2", this provider reads "1": upgrade the bootstrap provider`,
 		},
-		"VersionContradicts": {
+		"VersionMismatch": {
 			func(w *world) {
 				w.ready(func(config *bootstrapv1.K0sWorkerConfig) { config.Spec.Version = "v1.35.7+k0s.0" })
 			}, dataCondition,
-			"False VersionInvalid: spec.version is v1.35.7+k0s.0, but spec.version of the Machine is v1.36.3: " +
-				"remove spec.version, or name a build of v1.36.3",
+			"False VersionInvalid: spec.version is v1.35.7+k0s.0, but spec.version of the Machine is v1.36.3; " +
+				"remove spec.version or set it to a build of v1.36.3",
 		},
 		"NoSource": {
 			func(w *world) {
@@ -89,9 +89,9 @@ func TestWaits(t *testing.T) {
 					}}}
 				})
 			}, dataCondition,
-			"False FileSourceMissing: spec.files[/a].contentFrom: ConfigMap settings does not exist: create it in namespace ",
+			"False FileSourceMissing: spec.files[/a].contentFrom: ConfigMap settings does not exist; create it in namespace ",
 		},
-		"AFileOfTheControlPlane": {
+		"OverwritesControlPlaneFile": {
 			func(w *world) {
 				w.create(testenv.Cluster(w.namespace, testenv.Initialized("10.0.0.10", 6443)))
 				info := joinInfo(w.t, w.namespace)
@@ -101,7 +101,7 @@ func TestWaits(t *testing.T) {
 					config.Spec.Files = []bootstrapv1.File{{Path: "/etc/haproxy.cfg", Content: new("y")}}
 				})
 			}, dataCondition,
-			"False SpecInvalid: spec.files: /etc/haproxy.cfg is written by k0smotron or the control plane already, choose another path",
+			"False SpecInvalid: spec.files: /etc/haproxy.cfg is already written by k0smotron or the control plane provider; choose another path",
 		},
 		"NotConnected": {
 			func(w *world) {
@@ -110,12 +110,12 @@ func TestWaits(t *testing.T) {
 			}, joinableCondition,
 			"False WorkloadClusterNotConnected: waiting for the connection to workload cluster tiger",
 		},
-		"SecretOfSomebodyElse": {
+		"SecretNameConflict": {
 			func(w *world) {
 				w.create(testenv.Secret(w.namespace, name, nil))
 				w.ready()
 			}, dataCondition,
-			"False SecretNameConflict: Secret " + name + " exists, but does not belong to this config: delete it or give the Machine another name",
+			"False SecretNameConflict: Secret " + name + " exists but is not owned by this config; delete the Secret or use another name for the Machine",
 		},
 		"TooLarge": {
 			func(w *world) {
@@ -132,8 +132,8 @@ func TestWaits(t *testing.T) {
 					}
 				})
 			}, dataCondition,
-			" KiB, a Secret holds 1023 KiB: make spec.files smaller or let a command fetch them, " +
-				"the largest is /a with 500 KiB",
+			" KiB and exceeds the Secret limit of 1023 KiB; reduce spec.files or download large files in preK0sCommands " +
+				"(the largest file is /a, 500 KiB)",
 		},
 	} {
 		t.Run(testName, func(t *testing.T) {
@@ -144,23 +144,22 @@ func TestWaits(t *testing.T) {
 			for range 3 {
 				_, err = w.reconcile(name)
 			}
-			if !strings.Contains(test.want, "InvalidJoinInfo") { // an error is tried again, with growing delay
+			if !strings.Contains(test.want, "InvalidJoinInfo") { // Invalid certificates and join information are retried with backoff.
 				require.NoError(t, err)
 			}
 			assert.Contains(t, w.condition(test.condition), test.want)
-			assert.Contains(t, w.condition(bootstrapv1.ReadyCondition), "False", "Ready says the same")
+			assert.Contains(t, w.condition(bootstrapv1.ReadyCondition), "False", "Ready must reflect the failed check")
 			assert.Empty(t, w.workerConfig().Status.DataSecretName)
 			assert.Nil(t, w.workerConfig().Status.Initialization.DataSecretCreated)
-			assert.Empty(t, w.tokens(), "a token is made when everything else is known")
+			assert.Empty(t, w.tokens(), "no token may be created before all checks pass")
 
 			before := w.versions()
 			_, _ = w.reconcile(name)
-			assert.Equal(t, before, w.versions(), "waiting writes nothing")
+			assert.Equal(t, before, w.versions(), "a blocked config must cause no writes")
 		})
 	}
 }
 
-// TestNoTokenBeforeEverythingElseIsKnown holds because every token is a key to the cluster.
 func TestNoTokenBeforeEverythingElseIsKnown(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -211,10 +210,9 @@ func TestPause(t *testing.T) {
 	require.NoError(t, env.Client.Update(t.Context(), config))
 	w.settle()
 	assert.Contains(t, w.condition(bootstrapv1.PausedCondition), "True Paused")
-	assert.True(t, w.isReady(), "pausing takes nothing away")
+	assert.True(t, w.isReady(), "pausing must not change the other conditions")
 }
 
-// TestConditionsGoBack holds because what was true once may be no longer.
 func TestConditionsGoBack(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -227,13 +225,13 @@ func TestConditionsGoBack(t *testing.T) {
 	w.settle()
 	assert.Contains(t, w.condition(bootstrapv1.ControlPlaneJoinableCondition), "False WorkloadClusterNotConnected")
 	assert.Equal(t, "True Available", w.condition(bootstrapv1.DataSecretAvailableCondition))
-	assert.Equal(t, name, w.workerConfig().Status.DataSecretName, "what the Machine refers to stays")
+	assert.Equal(t, name, w.workerConfig().Status.DataSecretName, "the Machine's bootstrap data must be retained")
 
 	require.NoError(t, env.Client.Delete(t.Context(), w.secret(name)))
 	w.settle()
 	assert.Equal(
 		t,
-		"False DataSecretMissing: Secret "+name+" is gone, it is made again once the control plane can be joined",
+		"False DataSecretMissing: Secret "+name+" was deleted; it will be recreated when the control plane can be joined",
 		w.condition(bootstrapv1.DataSecretAvailableCondition),
 	)
 
@@ -249,7 +247,7 @@ func TestALostTokenIsNotReplaced(t *testing.T) {
 	w.settle()
 	require.NoError(t, env.Client.Delete(t.Context(), w.secret(jointoken.RecordName(name))))
 	w.settle()
-	assert.Nil(t, w.secret(jointoken.RecordName(name)), "another token is of no use to the machine")
+	assert.Nil(t, w.secret(jointoken.RecordName(name)), "the machine could not use a new token")
 	assert.Contains(t, w.condition(bootstrapv1.ControlPlaneJoinableCondition), "False JoinTokenMissing")
 	assert.Contains(t, w.condition(bootstrapv1.ControlPlaneJoinableCondition), "delete the Machine")
 }

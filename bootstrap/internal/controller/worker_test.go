@@ -45,7 +45,7 @@ func TestBootstrapDataIsMade(t *testing.T) {
 	assert.Equal(t, "hello", secret.Annotations["note"])
 	assert.Equal(t, "cloud-config", string(secret.Data["format"]))
 	assert.Equal(t, "K0sWorkerConfig/"+name, controllerOf(secret))
-	assert.Contains(t, w.files()["/etc/k0smotron/parameters"], "v1.36.3%2Bk0s.0", "the version is that of the Machine")
+	assert.Contains(t, w.files()["/etc/k0smotron/parameters"], "v1.36.3%2Bk0s.0", "the version must come from the Machine")
 	assert.Contains(t, w.files()["/etc/k0smotron/k0s-arguments"], "k0smotron.io/machine-name="+name)
 }
 
@@ -69,7 +69,7 @@ func TestTheMachineGetsTheRecordedToken(t *testing.T) {
 	assert.Equal(t, join.Token.Secret, string(tokens[0].Data["token-secret"]))
 }
 
-// TestTheTokenIsRecordedBeforeItIsUsed holds because a pass that is cut off must find what it has begun.
+// After an interruption, the next reconcile must continue with the same token.
 func TestTheTokenIsRecordedBeforeItIsUsed(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -77,7 +77,7 @@ func TestTheTokenIsRecordedBeforeItIsUsed(t *testing.T) {
 	_, err := w.reconcile(name)
 	require.NoError(t, err)
 	assert.NotNil(t, w.secret(jointoken.RecordName(name)))
-	assert.Empty(t, w.tokens(), "the pass ends with the record")
+	assert.Empty(t, w.tokens(), "the reconcile must stop after recording the token")
 	assert.Nil(t, w.secret(name))
 }
 
@@ -86,7 +86,7 @@ func TestIdle(t *testing.T) {
 	w := newWorkers(t)
 	w.ready()
 	result := w.settle()
-	assert.Equal(t, time.Minute, result, "the machine is awaited")
+	assert.Equal(t, time.Minute, result, "the join status must be polled")
 	before := w.versions()
 	for range 3 {
 		_, err := w.reconcile(name)
@@ -96,7 +96,7 @@ func TestIdle(t *testing.T) {
 
 	w.changeMachine(name, hasNode)
 	result = w.settle()
-	assert.Zero(t, result, "nothing is left to do once the node has joined")
+	assert.Zero(t, result, "no requeue is expected after the join")
 	before = w.versions()
 	_, err := w.reconcile(name)
 	require.NoError(t, err)
@@ -118,10 +118,10 @@ func TestTheTokenIsExtendedUntilTheMachineHasJoined(t *testing.T) {
 		require.NoError(t, err)
 		assert.WithinDuration(t, w.clock.Now().Add(jointoken.DefaultTTL), expires, time.Second)
 	}
-	assert.Equal(t, data.ResourceVersion, w.secret(name).ResourceVersion, "the bootstrap data stays")
+	assert.Equal(t, data.ResourceVersion, w.secret(name).ResourceVersion, "the bootstrap data must not change")
 }
 
-// TestAnExpiredTokenComesBack holds because the machine has no other: its cleaner may be faster than we are.
+// The Kubernetes token cleaner may delete the token before it is extended, and the machine has no other token.
 func TestAnExpiredTokenComesBack(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -146,7 +146,7 @@ func TestTheTokenIsRevokedOnceTheMachineHasJoined(t *testing.T) {
 	w.settle()
 	assert.Empty(t, w.tokens())
 	assert.Nil(t, w.secret(jointoken.RecordName(name)))
-	assert.NotNil(t, w.secret(name), "the bootstrap data belongs to the Machine as long as it lives")
+	assert.NotNil(t, w.secret(name), "the bootstrap data must be retained")
 	assert.True(t, w.isReady())
 }
 
@@ -162,10 +162,10 @@ func TestTheTokenIsRevokedWhenTheMachineIsDeletedBeforeItJoins(t *testing.T) {
 
 	w.settle()
 	assert.Empty(t, w.tokens())
-	assert.Nil(t, w.secret(jointoken.RecordName(name)), "no new token is made either")
+	assert.Nil(t, w.secret(jointoken.RecordName(name)), "no new token may be created")
 }
 
-// TestRevocationIsBestEffort holds because a workload cluster may be gone for good: the token expires by itself.
+// The workload cluster may never become reachable again, so retries stop when the token expires.
 func TestRevocationIsBestEffort(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -174,18 +174,17 @@ func TestRevocationIsBestEffort(t *testing.T) {
 	w.clusters.connected = nil
 	w.changeMachine(name, hasNode)
 	result := w.settle()
-	assert.NotZero(t, result, "it is tried again")
-	assert.True(t, w.isReady(), "the node has joined all the same")
+	assert.NotZero(t, result, "the revocation must be retried")
+	assert.True(t, w.isReady(), "a pending revocation must not affect Ready")
 
 	w.clock.Step(time.Hour)
-	assert.Zero(t, w.settle(), "the token has expired")
+	assert.Zero(t, w.settle(), "retries must stop after the token expires")
 
 	w.clusters.connected = w.workload
 	w.settle()
-	assert.Empty(t, w.tokens(), "a connection that comes back is used")
+	assert.Empty(t, w.tokens(), "the token must be revoked after reconnecting")
 }
 
-// TestBootstrapDataIsNeverMadeAgain holds because the Machine may have booted with it.
 func TestBootstrapDataIsNeverMadeAgain(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -195,7 +194,7 @@ func TestBootstrapDataIsNeverMadeAgain(t *testing.T) {
 
 	config := w.workerConfig()
 	config.Spec.PreK0sCommands = []string{"echo new"}
-	config.Spec.Version = "v1.35.7" // contradicts the Machine, but nobody asks any more
+	config.Spec.Version = "v1.35.7" // The version is no longer validated against the Machine.
 	require.NoError(t, env.Client.Update(t.Context(), config))
 	w.settle()
 	assert.Equal(t, before.ResourceVersion, w.secret(name).ResourceVersion)
@@ -203,7 +202,7 @@ func TestBootstrapDataIsNeverMadeAgain(t *testing.T) {
 	assert.Equal(t, w.workerConfig().Generation, w.workerConfig().Status.ObservedGeneration)
 }
 
-// TestALostStatusIsFoundAgain holds because clusterctl move does not carry status over.
+// clusterctl move does not copy the status.
 func TestALostStatusIsFoundAgain(t *testing.T) {
 	t.Parallel()
 	w := newWorkers(t)
@@ -261,7 +260,7 @@ func TestFilesComeFromSecretsAndConfigMaps(t *testing.T) {
 			Namespace: w.namespace,
 			Name:      "credentials",
 		},
-		Data: map[string][]byte{"k": []byte("geheim")},
+		Data: map[string][]byte{"k": []byte("s3cret")},
 	}
 	w.create(unlabelled)
 	w.ready(func(config *bootstrapv1.K0sWorkerConfig) {
@@ -272,5 +271,5 @@ func TestFilesComeFromSecretsAndConfigMaps(t *testing.T) {
 		}}
 	})
 	w.settle()
-	assert.Equal(t, "geheim", w.files()["/etc/secret"])
+	assert.Equal(t, "s3cret", w.files()["/etc/secret"])
 }

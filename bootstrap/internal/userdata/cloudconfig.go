@@ -16,10 +16,10 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 )
 
-// header is how cloud-init recognises a cloud-config.
+// header identifies a cloud-config to cloud-init.
 const header = "#cloud-config\n"
 
-// cloudConfig is what cloud-init reads, in the order in which it works.
+// cloudConfig contains the cloud-init modules that implement SystemSpec.
 type cloudConfig struct {
 	BootCmd   []string                 `json:"bootcmd,omitempty"`
 	DiskSetup map[string]diskSetup     `json:"disk_setup,omitempty"`
@@ -39,7 +39,7 @@ type fsSetup struct {
 	Device     string   `json:"device"`
 	Filesystem string   `json:"filesystem"`
 	Label      string   `json:"label,omitempty"`
-	Partition  any      `json:"partition,omitempty"` // A number, or a word.
+	Partition  any      `json:"partition,omitempty"` // A partition number or a keyword.
 	Overwrite  *bool    `json:"overwrite,omitempty"`
 	ReplaceFS  string   `json:"replace_fs,omitempty"`
 	ExtraOpts  []string `json:"extra_opts,omitempty"`
@@ -138,8 +138,8 @@ func partitionOf(text string) any {
 	return text
 }
 
-// isPlain tells whether every YAML parser reads the content alike when it is
-// written as text: printable ASCII and line feeds, beginning with neither.
+// isPlain reports whether all YAML parsers read the content identically as a literal block. The content must consist of
+// printable ASCII, tabs and newlines, and must not start with whitespace.
 func isPlain(content []byte) bool {
 	for i, b := range content {
 		if b == '\n' && i > 0 || b == '\t' && i > 0 {

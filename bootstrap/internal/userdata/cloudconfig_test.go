@@ -39,14 +39,13 @@ func TestEncodeKeepsSecretsPrivate(t *testing.T) {
 		modes[file.Path] = file.Permissions
 	}
 	assert.Equal(t, "0600", modes["/etc/k0s/join-token"])
-	assert.Equal(t, "0600", modes["/etc/haproxy/certs/ca.crt"], "the control plane asked for nothing: private")
+	assert.Equal(t, "0600", modes["/etc/haproxy/certs/ca.crt"], "control plane files must default to 0600")
 	assert.Equal(t, "0640", modes["/etc/haproxy/haproxy.cfg"])
 	for path, mode := range modes {
-		assert.NotRegexp(t, "[2367]$", mode, "%s is writable by everybody", path)
+		assert.NotRegexp(t, "[2367]$", mode, "%s is world-writable", path)
 	}
 }
 
-// TestEncodeKeepsKeysPrivate holds for whoever may log in to a controller.
 func TestEncodeKeepsKeysPrivate(t *testing.T) {
 	t.Parallel()
 	userData, err := userdata.Encode(build(t, "controller-first"))
@@ -63,7 +62,7 @@ func TestEncodeKeepsKeysPrivate(t *testing.T) {
 
 var printable = regexp.MustCompile(`^[ -~]*$`)
 
-// FuzzEncode proves that every content reaches the machine byte by byte.
+// FuzzEncode checks that file content is preserved byte for byte.
 func FuzzEncode(f *testing.F) {
 	for _, seed := range []string{
 		"", "\n", "plain\n", " blank", "\ttab", "a\n  b\n\tc\n", "trailing \n\n\n", "on", "~", "- x", "a: b", "# c", "'", `"`,
@@ -74,13 +73,13 @@ func FuzzEncode(f *testing.F) {
 	}
 	f.Fuzz(func(t *testing.T, path string, content []byte) {
 		if !printable.MatchString(path) {
-			t.Skip("refused by the schema")
+			t.Skip("the CRD schema rejects this path")
 		}
 		userData, err := userdata.Encode(bootstrapdata.Data{
 			Files: []bootstrapdata.File{{Path: path, Content: content, Permissions: "0600"}},
 		})
 		if strings.Contains(string(content)+path, "{{") {
-			return // What is a template is for cloud-init to read: TestCloudInitReadsUserData.
+			return // TestCloudInit_AcceptsGoldenCases covers templates.
 		}
 		require.NoError(t, err)
 		staged := requirePortable(t, userData).WriteFiles
@@ -92,7 +91,7 @@ func FuzzEncode(f *testing.F) {
 	})
 }
 
-// TestPythonReadsTheSame holds because cloud-init's parser is not Go's.
+// cloud-init parses user data with PyYAML, which differs from the Go parser.
 func TestPythonReadsTheSame(t *testing.T) {
 	t.Parallel()
 	python, err := exec.LookPath("python3")
@@ -123,7 +122,7 @@ for f in yaml.safe_load(open(sys.argv[1]))["write_files"]:
 	}
 }
 
-// TestCloudInitReadsUserData lets cloud-init's own code fill in instance data and check the schema.
+// The test uses cloud-init's own code to render instance data and validate the schema.
 func TestCloudInitReadsUserData(t *testing.T) {
 	t.Parallel()
 	all := map[string]bootstrapdata.Data{}
@@ -145,11 +144,10 @@ func TestCloudInitReadsUserData(t *testing.T) {
 	files = contentsOf(t, filled)
 	assert.Contains(t, files["/etc/k0smotron/k0s-arguments"], "\n--kubelet-extra-args=--node-ip=192.0.2.7\n")
 	assert.Equal(t, "zone=zone-a\n", files["/etc/zone"])
-	assert.Equal(t, "{{ .Values.x }}\n", files["/etc/helm"], "what is no instance data is left alone")
+	assert.Equal(t, "{{ .Values.x }}\n", files["/etc/helm"], "other template syntax must be preserved")
 	assert.Equal(t, []any{`echo "{{ .NotOurs }} {% nor this %} {# nor that #}"`}, filled["bootcmd"])
 }
 
-// TestCloudInitTakesWhatPeopleHave covers scripts, templates, and cloud-configs with and without a header.
 func TestCloudInitTakesWhatPeopleHave(t *testing.T) {
 	t.Parallel()
 	all := map[string]bootstrapdata.Data{}
@@ -179,7 +177,7 @@ func TestCloudInitTakesWhatPeopleHave(t *testing.T) {
 	assert.Equal(t, "a", merged["CloudConfig"]["hostname"])
 	assert.Equal(t, "zone-a", merged["Template"]["hostname"])
 	assert.Equal(t, "zone-a", merged["InstanceData"]["hostname"])
-	assert.Equal(t, []any{"echo {{ .Name }} ${#a}"}, merged["InstanceData"]["bootcmd"], "other braces stay as they are")
+	assert.Equal(t, []any{"echo {{ .Name }} ${#a}"}, merged["InstanceData"]["bootcmd"], "other braces must be preserved")
 }
 
 func TestUserDataThatCannotBeAdded(t *testing.T) {
@@ -209,7 +207,7 @@ func TestUserDataThatCannotBeAdded(t *testing.T) {
 	}
 }
 
-// readByCloudInit is the cloud-config that cloud-init works on, for each of the data.
+// readByCloudInit returns the effective cloud-config that cloud-init computes for each input.
 func readByCloudInit(t *testing.T, all map[string]bootstrapdata.Data) map[string]map[string]any {
 	t.Helper()
 	launcher, err := os.ReadFile(program(t, "cloud-init"))
@@ -245,7 +243,7 @@ func readByCloudInit(t *testing.T, all map[string]bootstrapdata.Data) map[string
 	return merged
 }
 
-// contentsOf are the files of a cloud-config by their paths.
+// contentsOf returns the file contents of a cloud-config by path.
 func contentsOf(t *testing.T, merged map[string]any) map[string]string {
 	t.Helper()
 	text, err := yaml.Marshal(map[string]any{"write_files": merged["write_files"]})
@@ -257,7 +255,7 @@ func contentsOf(t *testing.T, merged map[string]any) map[string]string {
 	return contents
 }
 
-// program is one that a package of the system brings. Without it there is nothing to check, which CI does not accept.
+// program returns the path of an installed program. If the program is missing, the test fails in CI and is skipped elsewhere.
 func program(t *testing.T, name string) string {
 	t.Helper()
 	path, err := exec.LookPath(name)

@@ -40,7 +40,7 @@ var update = flag.Bool("update", false, "rewrite the golden files")
 
 // input is testdata/<case>/in.yaml.
 type input struct {
-	// Kind is that of the config; a K0sWorkerConfig when it is not stated.
+	// Kind is the kind of the config. Defaults to K0sWorkerConfig.
 	Kind    string `json:"kind"`
 	Machine struct {
 		Name    string `json:"name"`
@@ -51,13 +51,13 @@ type input struct {
 		Files    []contract.JoinFile `json:"files"`
 		Commands []string            `json:"commands"`
 	} `json:"join"`
-	// Secrets are those that the spec refers to.
+	// Secrets contains the data of the Secrets that the spec references.
 	Secrets map[string]map[string]string `json:"secrets"`
 	Spec    json.RawMessage              `json:"spec"`
 }
 
-// TestGolden renders testdata/<case>/in.yaml into testdata/<case>/user-data.yaml, or user-data.ign for Ignition. What is written
-// for cloud-init is rendered for Ignition, too, into as-ignition.txt, so that every field is seen in every format, or its refusal.
+// Each testdata/<case>/in.yaml is rendered to user-data.yaml, or to user-data.ign for Ignition. To cover every field in
+// both formats, cloud-config cases are also rendered for Ignition; as-ignition.txt contains the output or the error.
 func TestGolden(t *testing.T) {
 	t.Parallel()
 	for _, name := range cases(t) {
@@ -74,7 +74,7 @@ func TestGolden(t *testing.T) {
 
 			data.System.Provisioner.Type = string(userdata.Ignition)
 			if encoded, err = userdata.Encode(data); err != nil {
-				golden(t, name, "as-ignition.txt", "refused: "+err.Error()+"\n")
+				golden(t, name, "as-ignition.txt", "rejected: "+err.Error()+"\n")
 				return
 			}
 			golden(t, name, "as-ignition.txt", readable(t, data, indented(t, encoded)))
@@ -90,10 +90,10 @@ func golden(t *testing.T, name, file, got string) {
 	}
 	want, err := os.ReadFile(path)
 	require.NoError(t, err)
-	assert.Empty(t, cmp.Diff(string(want), got), "run the test with -update and look at the difference")
+	assert.Empty(t, cmp.Diff(string(want), got), "run the test with -update and review the diff")
 }
 
-// readable shows what is compressed: the script by its name, everything else as it is.
+// readable replaces the embedded scripts with their names and decompresses all other packed content.
 func readable(t *testing.T, data bootstrapdata.Data, userData []byte) string {
 	t.Helper()
 	at := slices.IndexFunc(data.Files, func(file bootstrapdata.File) bool { return file.Path == bootstrapdata.Script })
@@ -138,7 +138,7 @@ func indented(t *testing.T, text []byte) []byte {
 	return append(out.Bytes(), '\n')
 }
 
-// BenchmarkEncode is the work of the manager for one machine: it is to take less than a millisecond.
+// BenchmarkEncode measures rendering the user data of one machine. The target is less than a millisecond.
 func BenchmarkEncode(b *testing.B) {
 	for _, name := range []string{"minimal", "controller-joining", "ignition"} {
 		b.Run(name, func(b *testing.B) {
@@ -174,7 +174,7 @@ func build(t testing.TB, name string) bootstrapdata.Data {
 	return data
 }
 
-// builder reads a case, and returns what makes its data.
+// builder reads a test case and returns a function that builds its bootstrap data.
 func builder(t testing.TB, name string) func() (bootstrapdata.Data, error) {
 	t.Helper()
 	text, err := os.ReadFile(filepath.Join("testdata", name, "in.yaml"))
@@ -224,7 +224,7 @@ func controllerOf(t testing.TB, in input) bootstrapdata.Controller {
 	}
 }
 
-// examplePairs are PEM, and nothing else that is true of certificates.
+// examplePairs returns PEM blocks with placeholder content.
 func examplePairs() map[pki.Purpose]pki.Pair {
 	pairs := map[pki.Purpose]pki.Pair{}
 	for _, purpose := range pki.Purposes() {
@@ -246,7 +246,7 @@ func (in input) read(t testing.TB, spec any) {
 	require.NoError(t, yaml.UnmarshalStrict(in.Spec, spec))
 }
 
-// resolve reads what the spec refers to.
+// resolve reads the Secrets that the spec references.
 func (in input) resolve(t testing.TB, spec bootstrapv1.InstallSpec) bootstrapdata.Inputs {
 	t.Helper()
 	builder := fake.NewClientBuilder()

@@ -23,8 +23,8 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 )
 
-// encodeIgnition makes a config that every Ignition since 2.14 reads. What Ignition has no words for, such as commands at
-// every boot, becomes files and units.
+// encodeIgnition returns a config for Ignition 2.14 and later. Features that Ignition lacks, such as boot commands, are
+// implemented with files and systemd units.
 func encodeIgnition(data bootstrapdata.Data) ([]byte, error) {
 	config := types.Config{Ignition: types.Ignition{Version: types.MaxVersion.String()}}
 	if err := addSystem(&config, data.System); err != nil {
@@ -50,7 +50,7 @@ func encodeIgnition(data bootstrapdata.Data) ([]byte, error) {
 		config = merged
 	}
 	if report := validate.ValidateWithContext(config, nil); report.IsFatal() {
-		return nil, fmt.Errorf("ignition refuses the bootstrap data: %s", strings.TrimSpace(report.String()))
+		return nil, fmt.Errorf("the resulting Ignition config is invalid: %s", strings.TrimSpace(report.String()))
 	}
 	text, err := json.Marshal(config)
 	if err != nil {
@@ -86,8 +86,8 @@ func addFiles(config *types.Config, data bootstrapdata.Data) error {
 	for _, file := range data.Files {
 		switch {
 		case hasInstanceData(string(file.Content)):
-			return fmt.Errorf("instance data ({{ ds.… }}) is filled in by cloud-init alone, and %s has some: "+
-				"take it out of spec.args, spec.files and commands, and let a command find the value", file.Path)
+			return fmt.Errorf("%s contains instance data ({{ ds.… }}), which Ignition does not support; "+
+				"remove it from spec.args, spec.files and commands, and look up the value in a command instead", file.Path)
 		case needsStaging(file):
 			late = append(late, file)
 		default:
@@ -104,8 +104,9 @@ func addFiles(config *types.Config, data bootstrapdata.Data) error {
 	return writeFiles(config, append(early, staged...))
 }
 
-// parsedConfigs are the last configs of users: all machines of a template bring the same one, and reading it is a third of the work.
-var parsedConfigs = lru.New(16) //nolint:gochecknoglobals // Equal texts give equal configs, which nobody changes.
+// parsedConfigs caches parsed custom configs. All machines of a template use the same config, and parsing takes a third of
+// the encoding time.
+var parsedConfigs = lru.New(16) //nolint:gochecknoglobals // Cached configs are never modified.
 
 func parseIgnition(users []byte) (types.Config, error) {
 	cached, _ := parsedConfigs.Get(string(users))
@@ -116,8 +117,8 @@ func parseIgnition(users []byte) (types.Config, error) {
 	if err != nil {
 		return types.Config{}, errors.Join(
 			fmt.Errorf(
-				"this is no Ignition config up to version %s, which butane --strict makes of version 1.0.0 for flatcar, and 1.4.0 "+
-					"for fcos: %w",
+				"must be an Ignition config of version %s or earlier; generate it with butane --strict from a Butane config of "+
+					"version 1.0.0 (flatcar) or 1.4.0 (fcos): %w",
 				types.MaxVersion.String(),
 				err,
 			),
@@ -128,7 +129,8 @@ func parseIgnition(users []byte) (types.Config, error) {
 	return parsed, nil
 }
 
-// mergeIgnition adds a config of the user's to ours, by the rules of the library. What both have would be a mixture.
+// mergeIgnition merges a custom config with the generated one. It rejects files and units that both define, because
+// Ignition would mix their fields.
 func mergeIgnition(users []byte, ours types.Config, data bootstrapdata.Data) (types.Config, error) {
 	parsed, err := parseIgnition(users)
 	if err != nil {
@@ -146,12 +148,12 @@ func mergeIgnition(users []byte, ours types.Config, data bootstrapdata.Data) (ty
 	}
 	for _, file := range parsed.Storage.Files {
 		if known[file.Path] {
-			return types.Config{}, fmt.Errorf("%s is written by k0smotron already, choose another path", file.Path)
+			return types.Config{}, fmt.Errorf("%s is already written by k0smotron; choose another path", file.Path)
 		}
 	}
 	for _, unit := range parsed.Systemd.Units {
 		if known[unit.Name] {
-			return types.Config{}, fmt.Errorf("unit %s is one of k0smotron, choose another name", unit.Name)
+			return types.Config{}, fmt.Errorf("unit %s is reserved by k0smotron; choose another name", unit.Name)
 		}
 	}
 	return withDefaultModes(v3_3.Merge(parsed, ours)), nil
@@ -186,7 +188,7 @@ func ignitionFile(file bootstrapdata.File) (types.File, error) {
 	return encoded, nil
 }
 
-// resourceOf is the content as a URL.
+// resourceOf encodes the content as a data URL.
 func resourceOf(content []byte) types.Resource {
 	// Percent-encoding is readable, but larger than base64 for scripts.
 	if isPlain(content) && !bytes.Equal(content, installer) {
@@ -199,7 +201,7 @@ func textFile(path, permissions, text string) bootstrapdata.File {
 	return bootstrapdata.File{Path: path, Permissions: permissions, Content: []byte(text)}
 }
 
-// addSystem has users, time, disks and commands at every boot set up.
+// addSystem adds the disks, users, NTP settings and boot commands to the config.
 func addSystem(config *types.Config, system bootstrapv1.SystemSpec) error {
 	if err := addDisks(config, system); err != nil {
 		return err
@@ -246,7 +248,7 @@ func addUsers(config *types.Config, users []bootstrapv1.User) []bootstrapdata.Fi
 	return files
 }
 
-// timeFile configures what keeps the time: systemd on Flatcar, chrony on Fedora CoreOS and its relatives.
+// ntpConfigFile returns the configuration of systemd-timesyncd on Flatcar, or of chrony on the other variants.
 func timeFile(system bootstrapv1.SystemSpec) bootstrapdata.File {
 	if system.Provisioner.IsFlatcar() {
 		return textFile("/etc/systemd/timesyncd.conf.d/k0smotron.conf", "0644",
@@ -258,7 +260,7 @@ func timeFile(system bootstrapv1.SystemSpec) bootstrapdata.File {
 
 const bootUnit = "k0smotron-boot-commands.service"
 
-// addBootCommands lets them run at every boot, before the network and before our unit.
+// addBootCommands adds a unit that runs the commands on every boot, before networking starts. It returns their scripts.
 func addBootCommands(config *types.Config, commands []string) []bootstrapdata.File {
 	if len(commands) == 0 {
 		return nil

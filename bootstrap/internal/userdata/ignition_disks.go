@@ -13,7 +13,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 )
 
-// addDisks has partitions and file systems made, and mounted at every boot.
+// addDisks adds the partitions, file systems and mount units to the config.
 func addDisks(config *types.Config, system bootstrapv1.SystemSpec) error {
 	for _, partition := range system.DiskSetup.Partitions {
 		if *partition.Layout {
@@ -35,16 +35,17 @@ func addDisks(config *types.Config, system bootstrapv1.SystemSpec) error {
 	return nil
 }
 
-// ignitionFilesystem also knows where it is going to be mounted, so that files below that directory are written to it.
+// ignitionFilesystem converts a file system. It sets the mount point so that Ignition writes files under that path to the
+// new file system.
 func ignitionFilesystem(fs bootstrapv1.Filesystem, mounts []bootstrapv1.MountPoint) (types.Filesystem, error) {
 	field := "spec.diskSetup.filesystems[" + fs.Device + "]"
 	if fs.ReplaceFS != "" {
-		return types.Filesystem{}, fmt.Errorf("%s.replaceFS is for cloud-init alone: remove it", field)
+		return types.Filesystem{}, fmt.Errorf("%s.replaceFS is not supported with Ignition; remove the field", field)
 	}
 	device, found := partitionDevice(fs.Device, fs.Partition)
 	if !found {
 		return types.Filesystem{}, fmt.Errorf(
-			"%s.partition: %s is for cloud-init alone: write the number",
+			"%s.partition: %s is not supported with Ignition; specify the partition number",
 			field,
 			fs.Partition,
 		)
@@ -64,7 +65,7 @@ func ignitionFilesystem(fs bootstrapv1.Filesystem, mounts []bootstrapv1.MountPoi
 	return added, nil
 }
 
-// partitionDevice is the path of a partition, which udev makes from that of the disk.
+// partitionDevice returns the udev path of a partition. It returns false for "auto" and "any".
 func partitionDevice(disk, partition string) (string, bool) {
 	switch {
 	case partition == "" || partition == "none":
@@ -79,7 +80,7 @@ func partitionDevice(disk, partition string) (string, bool) {
 	return disk + partition, true
 }
 
-// mountUnit is a line of /etc/fstab as a unit.
+// mountUnit converts an /etc/fstab entry to a systemd mount unit.
 func mountUnit(mount bootstrapv1.MountPoint) types.Unit {
 	lines := []string{
 		"# SPDX-License-Identifier: Apache-2.0", "[Unit]", "Before=local-fs.target", "", "[Mount]",

@@ -19,7 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/userdata"
 )
 
-// ignitionCases are the golden cases in this format.
+// ignitionCases returns the golden cases that use Ignition.
 func ignitionCases(t *testing.T) map[string]bootstrapdata.Data {
 	t.Helper()
 	all := map[string]bootstrapdata.Data{}
@@ -32,7 +32,6 @@ func ignitionCases(t *testing.T) map[string]bootstrapdata.Data {
 	return all
 }
 
-// TestIgnitionIsValid lets the library read what was made: without an error, and without a warning.
 func TestIgnitionIsValid(t *testing.T) {
 	t.Parallel()
 	for name, data := range ignitionCases(t) {
@@ -44,7 +43,7 @@ func TestIgnitionIsValid(t *testing.T) {
 	}
 }
 
-// TestNothingIsWrittenBelowUsr holds because it is read-only on Flatcar.
+// /usr is read-only on Flatcar.
 func TestNothingIsWrittenBelowUsr(t *testing.T) {
 	t.Parallel()
 	data := ignitionCases(t)["ignition-system"]
@@ -56,10 +55,10 @@ func TestNothingIsWrittenBelowUsr(t *testing.T) {
 	}
 }
 
-// TestIgnitionApplies lets Ignition itself write the files of a machine into a folder, and looks at what is there.
+// The test applies the config to a temporary directory with the real Ignition binary.
 func TestIgnitionApplies(t *testing.T) {
 	t.Parallel()
-	program(t, "ignition-validate") // It comes with the package that has the other one, which is nowhere in PATH.
+	program(t, "ignition-validate") // The ignition binary is in the same package, but not in PATH.
 	if os.Geteuid() != 0 {
 		t.Skip("NOT CHECKED: only root can apply a config")
 	}
@@ -71,7 +70,7 @@ func TestIgnitionApplies(t *testing.T) {
 	userData, err := userdata.Encode(data)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(config, userData, 0o600))
-	apply := filepath.Join(t.TempDir(), "ignition-apply") // The program goes by its name.
+	apply := filepath.Join(t.TempDir(), "ignition-apply") // The binary selects its mode from its name.
 	require.NoError(t, os.Symlink("/usr/lib/dracut/modules.d/30ignition/ignition", apply))
 	require.NoError(t, os.MkdirAll(filepath.Join(root, "etc"), 0o700))
 	out, err := exec.CommandContext(t.Context(), apply, "--root", root, config).CombinedOutput()
@@ -85,7 +84,7 @@ func TestIgnitionApplies(t *testing.T) {
 	assert.Contains(t, string(preset), "enable k0smotron-install.service")
 	mine, err := os.ReadFile(filepath.Join(root, "etc/mine"))
 	require.NoError(t, err)
-	assert.Equal(t, "mine", string(mine), "the user's own config is a part of it")
+	assert.Equal(t, "mine", string(mine), "the custom config must be merged")
 }
 
 func TestIgnitionRefuses(t *testing.T) {
@@ -96,26 +95,26 @@ func TestIgnitionRefuses(t *testing.T) {
 	}{
 		"InstanceData": {func(data *bootstrapdata.Data) {
 			data.Files = []bootstrapdata.File{{Path: "/a", Permissions: "0644", Content: []byte("{{ ds.x }}")}}
-		}, "is filled in by cloud-init alone, and /a has some"},
+		}, "/a contains instance data ({{ ds.… }}), which Ignition does not support"},
 		"Butane": {func(data *bootstrapdata.Data) {
 			data.UserData = []byte("variant: fcos\nversion: 1.5.0\n")
-		}, "spec.provisioner.customUserDataRef: this is no Ignition config up to version 3.3.0"},
+		}, "spec.provisioner.customUserDataRef: must be an Ignition config of version 3.3.0 or earlier"},
 		"TooNew": {func(data *bootstrapdata.Data) {
 			data.UserData = []byte(`{"ignition":{"version":"3.5.0"}}`)
-		}, "this is no Ignition config up to version 3.3.0"},
-		"OurFile": {func(data *bootstrapdata.Data) {
+		}, "must be an Ignition config of version 3.3.0 or earlier"},
+		"FileConflict": {func(data *bootstrapdata.Data) {
 			data.Files = []bootstrapdata.File{{Path: "/a", Permissions: "0644"}}
 			data.UserData = []byte(`{"ignition":{"version":"3.3.0"},"storage":{"files":[{"path":"/a"}]}}`)
-		}, "/a is written by k0smotron already"},
-		"OurUnit": {func(data *bootstrapdata.Data) {
+		}, "/a is already written by k0smotron"},
+		"UnitConflict": {func(data *bootstrapdata.Data) {
 			data.UserData = []byte(`{"ignition":{"version":"3.3.0"},"systemd":{"units":[{"name":"k0smotron-bootstrap.service","mask":true}]}}`)
-		}, "unit k0smotron-bootstrap.service is one of k0smotron"},
-		"SomePartition": {func(data *bootstrapdata.Data) {
+		}, "unit k0smotron-bootstrap.service is reserved by k0smotron"},
+		"AutoPartition": {func(data *bootstrapdata.Data) {
 			data.System.DiskSetup.Filesystems = []bootstrapv1.Filesystem{{Device: "/dev/sdb", Filesystem: "ext4", Partition: "auto"}}
-		}, "spec.diskSetup.filesystems[/dev/sdb].partition: auto is for cloud-init alone"},
+		}, "spec.diskSetup.filesystems[/dev/sdb].partition: auto is not supported with Ignition"},
 		"ReplaceFS": {func(data *bootstrapdata.Data) {
 			data.System.DiskSetup.Filesystems = []bootstrapv1.Filesystem{{Device: "/dev/sdb", Filesystem: "ext4", ReplaceFS: "ntfs"}}
-		}, "replaceFS is for cloud-init alone"},
+		}, "replaceFS is not supported with Ignition"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
@@ -128,7 +127,7 @@ func TestIgnitionRefuses(t *testing.T) {
 	}
 }
 
-// FuzzIgnition proves that every content reaches the machine byte by byte.
+// FuzzIgnition checks that file content is preserved byte for byte.
 func FuzzIgnition(f *testing.F) {
 	for _, seed := range []string{"", "a+b c%20\n", "\x00\xff", "für", strings.Repeat("long ", 2000)} {
 		f.Add([]byte(seed))

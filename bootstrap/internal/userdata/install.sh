@@ -147,8 +147,8 @@ wait_for_result() {
   until [ -s "$sentinel" ]; do
     if [ "$(date +%s)" -ge "$deadline" ]; then
       echo "k0smotron: bootstrap has not finished after $1 s and continues in the background; see $log" >&2
-      [ -s "$state/bootstrap/problem" ] || return 2
-      cat "$state/bootstrap/problem" >&2
+      [ -s "$state/bootstrap/failure" ] || return 2
+      cat "$state/bootstrap/failure" >&2
       return 1
     fi
     sleep 1
@@ -164,7 +164,7 @@ wait) wait_for_result "${2:-900}"; exit ;;
   start
   # Blocking cloud-init would deadlock commands that wait for it, or for a unit ordered after cloud-final.service.
   if grep -qs scripts/runcmd "/proc/$PPID/cmdline"; then exit; fi
-  # The Docker provider permanently fails a machine whose commands fail or exceed 5 minutes. Slow progress is no failure.
+  # The Docker provider permanently fails a machine whose commands fail or exceed 5 minutes. Slow progress must exit with 0.
   wait_for_result 200 || [ $? -eq 2 ]
   exit
   ;;

@@ -263,7 +263,7 @@ func TestInstaller_WaitsForResult(t *testing.T) {
 	}{
 		"Success": {sentinel, "50\n", 0, 0},
 		"Slow":    {"/progress", "200\n", 0, 2},
-		"Failing": {stateDir + "/problem", "200\n", 1, 1},
+		"Failing": {stateDir + "/failure", "200\n", 1, 1},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

@@ -9,13 +9,13 @@ import (
 	"strings"
 )
 
-// templateMarker has cloud-init fill in instance data. It is on the first line.
+// templateMarker is the first line of user data that cloud-init renders as a Jinja template.
 const templateMarker = "## template: jinja\n"
 
-// delimiters is all that means something to the template engine. An expression with instance data is matched as a whole.
+// delimiters matches a complete instance data expression, or any other opening Jinja delimiter.
 var delimiters = regexp.MustCompile(`\{\{ *(ds|v1)\.[A-Za-z0-9_.]+ *\}\}|\{[{%#]`)
 
-// hasInstanceData tells whether there is something that differs from machine to machine.
+// hasInstanceData reports whether the text references cloud-init instance data.
 func hasInstanceData(text string) bool {
 	if !strings.Contains(text, "{{") {
 		return false
@@ -28,8 +28,8 @@ func hasInstanceData(text string) bool {
 	return false
 }
 
-// fillIn has cloud-init fill in instance data, if there is any, and protects all other text that the template engine would
-// take for its own: files and commands reach the machine as they were written.
+// asTemplate marks the text as a Jinja template if it references instance data. It escapes all other Jinja delimiters so
+// that files and commands reach the machine unchanged.
 func fillIn(text string) string {
 	if !hasInstanceData(text) {
 		return text

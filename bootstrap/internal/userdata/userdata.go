@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package userdata encodes bootstrap data for what reads it on the machine. Every format sets up the system,
+// Package userdata encodes bootstrap data as cloud-config or Ignition. Each format configures the system,
 // writes files to a staging directory and runs install.sh, which installs them once and starts the bootstrap unit.
 // Staging keeps the output portable and prevents a repeated run from overwriting files that are in use.
 //
-// A new format is a file of its own here, and a case in Encode.
+// To add a format, add a file to this package and a case to Encode.
 package userdata
 
 import (
@@ -14,17 +14,17 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 )
 
-// Format is an encoding, by the name that Cluster API's contract has for it.
+// Format is a user data format, as named in the "format" key of the bootstrap data Secret.
 type Format string
 
 const (
 	// CloudConfig is read by cloud-init.
 	CloudConfig Format = "cloud-config"
-	// Ignition is read by Flatcar, Fedora CoreOS and their relatives.
+	// Ignition is read by Flatcar, Fedora CoreOS and related distributions.
 	Ignition Format = "ignition"
 )
 
-// FormatOf is the format that the machine reads.
+// FormatOf returns the format that the provisioner selects.
 func FormatOf(provisioner bootstrapv1.Provisioner) Format {
 	if provisioner.Type == string(Ignition) {
 		return Ignition
@@ -32,7 +32,7 @@ func FormatOf(provisioner bootstrapv1.Provisioner) Format {
 	return CloudConfig
 }
 
-// Encode returns the user data. Equal data gives equal bytes. An error names the field that the format cannot express.
+// Encode returns the user data. The output is deterministic. An error names the field that the format cannot express.
 func Encode(data bootstrapdata.Data) ([]byte, error) {
 	switch format := FormatOf(data.System.Provisioner); format {
 	case CloudConfig:
@@ -40,6 +40,6 @@ func Encode(data bootstrapdata.Data) ([]byte, error) {
 	case Ignition:
 		return encodeIgnition(data)
 	default:
-		return nil, fmt.Errorf("spec.provisioner.type: %s is not known", format)
+		return nil, fmt.Errorf("spec.provisioner.type: %s is not supported", format)
 	}
 }

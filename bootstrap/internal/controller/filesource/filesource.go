@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package filesource reads what a config takes from Secrets and ConfigMaps: the
-// content of files, the hashes of passwords, certificates and user data.
+// Package filesource reads the content that a config references in Secrets and ConfigMaps: files, password hashes, CA
+// certificates and custom user data.
 //
-// The sources belong to the user and carry no label of ours, so the manager's
-// cache, which holds labelled Secrets only, does not know most of them. They
-// are therefore read live, once, in the pass that makes the bootstrap data.
+// The sources are read from the API server, because the manager caches only objects with the cluster name label, which
+// user-provided objects usually lack.
 package filesource
 
 import (
@@ -29,8 +28,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
-// retryDelay is how long a missing source is waited for when no watch sees it
-// appear, because it lacks the label cluster.x-k8s.io/cluster-name.
+// retryDelay is the polling interval for a missing or invalid source. Sources without the label
+// cluster.x-k8s.io/cluster-name trigger no watch events.
 const retryDelay = 30 * time.Second
 
 const (
@@ -40,14 +39,14 @@ const (
 	maxCachedSources = 16
 )
 
-// Permissions of files that wish for none.
+// Default file permissions.
 const (
 	publicMode  = "0644"
 	privateMode = "0600"
 )
 
-// Resolve returns all that the spec refers to. A source or key that does not
-// exist is a *conditions.WaitError that names the field and the fix.
+// Resolve returns the content that the spec references. For a missing source or key, it returns a
+// *conditions.WaitError that names the field and the fix.
 func Resolve(
 	ctx context.Context, live client.Reader, namespace string, spec bootstrapv1.InstallSpec,
 ) (bootstrapdata.Inputs, error) {
@@ -90,8 +89,8 @@ func Resolve(
 	return inputs, nil
 }
 
-// Secret returns one key of a Secret that a field names, without white space
-// around it. What is missing is told as by [Resolve].
+// Secret returns the value of the Secret key that a field references, without surrounding whitespace. It returns the
+// same errors as [Resolve].
 func Secret(
 	ctx context.Context, live client.Reader, namespace, field string, ref bootstrapv1.KeyReference,
 ) (string, error) {
@@ -100,12 +99,12 @@ func Secret(
 	return strings.TrimSpace(string(content)), err
 }
 
-// Secrets are the names of the Secrets that the spec refers to.
+// Secrets returns the sorted names of the Secrets that the spec references.
 func Secrets(spec bootstrapv1.InstallSpec) []string {
 	return names(spec, func(from bootstrapv1.FileSource) string { return from.SecretRef.Name })
 }
 
-// ConfigMaps are the names of the ConfigMaps that the spec refers to.
+// ConfigMaps returns the sorted names of the ConfigMaps that the spec references.
 func ConfigMaps(spec bootstrapv1.InstallSpec) []string {
 	return names(spec, func(from bootstrapv1.FileSource) string { return from.ConfigMapRef.Name })
 }
@@ -190,8 +189,7 @@ func (s *sources) file(ctx context.Context, file bootstrapv1.File) (bootstrapdat
 	}, nil
 }
 
-// decode undoes an encoding, which is that of the source: the bootstrap data has
-// encodings of its own.
+// decode decodes content according to the encoding field of a file. Package userdata chooses its own encoding later.
 func decode(encoding string, content []byte) ([]byte, error) {
 	if strings.HasSuffix(encoding, "base64") {
 		decoded, err := base64.StdEncoding.DecodeString(strings.Join(strings.Fields(string(content)), ""))
@@ -217,14 +215,14 @@ func (s *sources) content(ctx context.Context, field string, ref bootstrapv1.Fil
 	}
 	data, err := s.data(ctx, from)
 	if apierrors.IsNotFound(err) {
-		return nil, missing(field, "%s %s does not exist: create it in namespace %s", from.kind, from.name, s.namespace)
+		return nil, missing(field, "%s %s does not exist; create it in namespace %s", from.kind, from.name, s.namespace)
 	}
 	if err != nil {
 		return nil, fmt.Errorf("getting %s %s: %w", from.kind, from.name, err)
 	}
 	content, found := data[key]
 	if !found {
-		return nil, missing(field, "%s %s has no key %q, it has %s: add the key or name another",
+		return nil, missing(field, "%s %s has no key %q (available keys: %s); add the key or reference another one",
 			from.kind, from.name, key, keys(data))
 	}
 	return content, s.reserve(field, len(content))
@@ -256,7 +254,7 @@ func (s *sources) get(ctx context.Context, from source) (map[string][]byte, erro
 	return configMapData(configMap), err
 }
 
-// configMapData is the text and the binary data in one.
+// configMapData merges the data and binaryData of a ConfigMap.
 func configMapData(configMap *corev1.ConfigMap) map[string][]byte {
 	data := maps.Clone(configMap.BinaryData)
 	if data == nil {
@@ -270,7 +268,7 @@ func configMapData(configMap *corev1.ConfigMap) map[string][]byte {
 
 func keys(data map[string][]byte) string {
 	if len(data) == 0 {
-		return "no data"
+		return "none"
 	}
 	return strings.Join(slices.Sorted(maps.Keys(data)), ", ")
 }

@@ -25,7 +25,7 @@ func objects() []client.Object {
 	return []client.Object{
 		&corev1.Secret{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "credentials"},
-			Data:       map[string][]byte{"password": []byte("geheim\xff"), "user": []byte("me")},
+			Data:       map[string][]byte{"password": []byte("s3cret\xff"), "user": []byte("me")},
 		},
 		&corev1.ConfigMap{
 			ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "settings"},
@@ -72,7 +72,7 @@ func TestResolve(t *testing.T) {
 	assert.Equal(t, []bootstrapdata.File{
 		{Path: "/inline", Content: []byte("x"), Permissions: "0644"},
 		{Path: "/empty", Content: []byte(""), Permissions: "0644"},
-		{Path: "/secret", Content: []byte("geheim\xff"), Permissions: "0600"},
+		{Path: "/secret", Content: []byte("s3cret\xff"), Permissions: "0600"},
 		{Path: "/secret-again", Content: []byte("me"), Permissions: "0644"},
 		{Path: "/text", Content: []byte("a"), Permissions: "0644"},
 		{Path: "/binary", Content: []byte{0, 1}, Permissions: "400"},
@@ -80,7 +80,7 @@ func TestResolve(t *testing.T) {
 		{Path: "/base64", Content: []byte("hallo"), Permissions: "0644"},
 		{Path: "/gzip", Content: []byte("hallo"), Permissions: "0644"},
 	}, got.Files)
-	assert.Equal(t, 2, reads, "every source is read once")
+	assert.Equal(t, 2, reads, "each source must be read once")
 }
 
 func TestResolveNamesWhatIsMissing(t *testing.T) {
@@ -92,23 +92,23 @@ func TestResolveNamesWhatIsMissing(t *testing.T) {
 	}{
 		"NoSecret": {
 			fromSecret("nope", "key"),
-			"spec.files[/f].contentFrom: Secret nope does not exist: create it in namespace default",
+			"spec.files[/f].contentFrom: Secret nope does not exist; create it in namespace default",
 		},
 		"OtherNamespace": {
 			fromSecret("elsewhere", "key"),
-			"spec.files[/f].contentFrom: Secret elsewhere does not exist: create it in namespace default",
+			"spec.files[/f].contentFrom: Secret elsewhere does not exist; create it in namespace default",
 		},
 		"NoConfigMap": {
 			fromConfigMap("nope", "key"),
-			"spec.files[/f].contentFrom: ConfigMap nope does not exist: create it in namespace default",
+			"spec.files[/f].contentFrom: ConfigMap nope does not exist; create it in namespace default",
 		},
 		"NoKey": {
 			fromSecret("credentials", "token"),
-			`spec.files[/f].contentFrom: Secret credentials has no key "token", it has password, user: add the key or name another`,
+			`spec.files[/f].contentFrom: Secret credentials has no key "token" (available keys: password, user); add the key or reference another one`,
 		},
 		"NoData": {
 			fromConfigMap("empty", "x"),
-			`spec.files[/f].contentFrom: ConfigMap empty has no key "x", it has no data: add the key or name another`,
+			`spec.files[/f].contentFrom: ConfigMap empty has no key "x" (available keys: none); add the key or reference another one`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -123,7 +123,7 @@ func TestResolveNamesWhatIsMissing(t *testing.T) {
 			require.ErrorAs(t, err, &wait)
 			assert.Equal(t, bootstrapv1.FileSourceMissingReason, wait.Reason)
 			assert.Equal(t, test.message, wait.Message)
-			assert.NotZero(t, wait.After, "no watch sees a source without the cluster's label")
+			assert.NotZero(t, wait.After, "unlabeled sources must be polled")
 		})
 	}
 }
@@ -142,7 +142,6 @@ func TestResolveReturnsOtherErrors(t *testing.T) {
 	}
 }
 
-// TestResolveReadsAllThatASpecRefersTo: also what is no file.
 func TestResolveReadsAllThatASpecRefersTo(t *testing.T) {
 	t.Parallel()
 	live := fake.NewClientBuilder().WithObjects(objects()...).Build()
@@ -157,7 +156,7 @@ func TestResolveReadsAllThatASpecRefersTo(t *testing.T) {
 	got, err := filesource.Resolve(t.Context(), live, "default", spec)
 	require.NoError(t, err)
 	assert.Equal(t, []string{"me", "hash"}, []string{got.Users[0].Passwd, got.Users[1].Passwd})
-	assert.Empty(t, spec.Users[0].Passwd, "the spec is not touched")
+	assert.Empty(t, spec.Users[0].Passwd, "the spec must not be modified")
 	assert.Equal(t, "a", string(got.CABundle))
 	assert.Equal(t, []byte{0, 1}, got.UserData)
 	assert.Equal(t, []string{"credentials"}, filesource.Secrets(spec))

@@ -10,10 +10,8 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 )
 
-// needsIdentity tells whether the Machine has an identity that its Node may
-// lack. Core copies the providerID from the infrastructure Machine. Nodes of
-// other bootstrap providers do not carry our label. A controller may have no
-// Node at all; then none ever appears.
+// needsIdentity reports whether the Machine has a providerID to copy to its Node. It excludes Machines of other bootstrap
+// providers, whose Nodes lack the machine name label.
 func needsIdentity(machine *clusterv1.Machine) bool {
 	ref := machine.Spec.Bootstrap.ConfigRef
 	return machine.DeletionTimestamp.IsZero() &&

@@ -1,13 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package nodeidentity tells Nodes who they are: it writes spec.providerID of
-// the Machine to its Node, without which Cluster API never finds the Node.
+// Package nodeidentity copies spec.providerID from a Machine to its Node, so that Cluster API can match the two in
+// clusters without a cloud controller manager. An existing providerID is never changed.
 //
-// Where a cloud controller manager runs, it does the same, and a Node that has
-// a providerID is left alone. Everywhere else nobody else does.
-//
-// The Node is found by the label k0smotron.io/machine-name, which the bootstrap
-// data lets the kubelet register; host names and addresses are never compared.
+// The Node is identified only by the label k0smotron.io/machine-name, which the kubelet sets when it registers.
 package nodeidentity
 
 import (
@@ -26,27 +22,24 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// Reconciler writes the providerID of Machines to their Nodes.
+// Reconciler copies the providerID of Machines to their Nodes.
 type Reconciler struct {
 	// Client reads the management cluster from a cache.
 	Client client.Reader
 	// Workload gives access to workload clusters.
 	Workload workload.Clusters
-	// FieldOwner names us to workload API servers.
+	// FieldOwner is the field manager for writes to workload clusters.
 	FieldOwner string
+	// Recorder records Events on Machines.
+	Recorder *events.Recorder
 	// WatchFilter limits the controller to Machines with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
 
 	watcher nodeWatcher
 }
 
-// Reconcile serves one Machine:
-//
-//  1. the Machine has a providerID, is bootstrapped by us and watched by this manager, else done;
-//  2. its Cluster is not paused, else done: unpausing wakes the Machine;
-//  3. the workload cluster is connected and its Nodes are watched, else done: the connection wakes the Machine;
-//  4. a Node carries the Machine's label, else done: the Node wakes the Machine;
-//  5. the Node gets the providerID if it has none.
+// Reconcile sets the providerID on the Node of one Machine. It does not requeue if the Cluster is paused, the workload
+// cluster is disconnected or the Node is missing, because each of these has a watch.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	machine := &clusterv1.Machine{}
 	if err := r.Client.Get(ctx, request.NamespacedName, machine); err != nil {
@@ -57,7 +50,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	}
 	err := r.identify(ctx, machine)
 	if wait, waits := errors.AsType[*conditions.WaitError](err); waits {
-		ctrl.LoggerFrom(ctx).V(1).Info("Waiting", "reason", wait.Reason, "message", wait.Message)
+		ctrl.LoggerFrom(ctx).V(1).Info("Waiting to set the providerID", "reason", wait.Reason, "message", wait.Message)
 		return ctrl.Result{}, nil
 	}
 	return ctrl.Result{}, err
@@ -83,23 +76,25 @@ func (r *Reconciler) identify(ctx context.Context, machine *clusterv1.Machine) e
 	if err != nil || node == nil || node.Spec.ProviderID != "" {
 		return err
 	}
-	return r.setProviderID(ctx, nodes, node, machine.Spec.ProviderID)
+	return r.setProviderID(ctx, nodes, node, machine)
 }
 
 func (r *Reconciler) setProviderID(
-	ctx context.Context, nodes client.Client, node *corev1.Node, providerID string,
+	ctx context.Context, nodes client.Client, node *corev1.Node, machine *clusterv1.Machine,
 ) error {
 	after := node.DeepCopy()
-	after.Spec.ProviderID = providerID
+	after.Spec.ProviderID = machine.Spec.ProviderID
 	if err := apply.New(nodes, r.FieldOwner).PatchSpec(ctx, node, after); err != nil {
 		return fmt.Errorf("setting providerID of Node %s: %w", node.Name, err)
 	}
-	ctrl.LoggerFrom(ctx).Info("Node got its providerID", "Node", node.Name, "providerID", providerID)
+	r.Recorder.Normal(ctx, machine, "ProviderIDSet",
+		fmt.Sprintf("Set providerID %s on Node %s, which registered without one", machine.Spec.ProviderID, node.Name),
+		"node", node.Name, "providerID", machine.Spec.ProviderID)
 	return nil
 }
 
-// findNode returns nil while there is no Node, and also when there are several: then nobody can tell which one is the
-// Machine, and a wrong providerID could never be taken back.
+// findNode returns the Machine's Node, or nil unless exactly one Node matches. It does not choose among several Nodes,
+// because a providerID cannot be changed once it is set.
 func findNode(ctx context.Context, nodes client.Reader, machine string) (*corev1.Node, error) {
 	list := &corev1.NodeList{}
 	label := client.MatchingLabels{contract.MachineNameLabel: contract.MachineNameValue(machine)}
@@ -107,11 +102,11 @@ func findNode(ctx context.Context, nodes client.Reader, machine string) (*corev1
 		return nil, fmt.Errorf("listing Nodes: %w", err)
 	}
 	if len(list.Items) > 1 {
-		ctrl.LoggerFrom(ctx).Info("Several Nodes claim to be this Machine, none gets its providerID: "+
-			"delete the Nodes that are gone", "label", contract.MachineNameLabel, "Nodes", len(list.Items))
+		ctrl.LoggerFrom(ctx).Info("Cannot set the providerID because several Nodes match the Machine; delete the stale Nodes",
+			"label", contract.MachineNameLabel, "nodes", len(list.Items))
 	}
 	if len(list.Items) != 1 {
-		return nil, nil //nolint:nilnil // No Node is an answer.
+		return nil, nil //nolint:nilnil // A missing Node is not an error.
 	}
 	return &list.Items[0], nil
 }

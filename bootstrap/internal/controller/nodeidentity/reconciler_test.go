@@ -32,7 +32,7 @@ const (
 	id        = "lab://workers-x7k2p"
 )
 
-// clusters is access to one workload cluster; none while client is nil. It remembers what is watched.
+// clusters is a fake workload.Clusters that records watches. A nil client means that the cluster is disconnected.
 type clusters struct {
 	client  client.Client
 	watched []string
@@ -81,19 +81,19 @@ func TestReconcile(t *testing.T) {
 		want    map[string]string
 		watches bool
 	}{
-		"TheNodeGetsIt": {
+		"SetsProviderID": {
 			machine: machine(), nodes: []client.Object{node("n1", name, ""), node("n2", "other", "")},
 			want: map[string]string{"n1": id, "n2": ""}, watches: true,
 		},
-		"HostNamesDoNotCount": {
+		"IgnoresNodeName": {
 			machine: machine(), nodes: []client.Object{node(name, "other", "")}, want: map[string]string{name: ""}, watches: true,
 		},
-		"LongNamesAreCut": {
+		"LongMachineName": {
 			machine: machine(func(m *clusterv1.Machine) { m.Name = long }),
 			nodes:   []client.Object{node("n1", contract.MachineNameValue(long), "")},
 			want:    map[string]string{"n1": id}, watches: true,
 		},
-		"ACloudWasFaster": {
+		"KeepsExistingProviderID": {
 			machine: machine(), nodes: []client.Object{node("n1", name, "aws:///i-1")},
 			want: map[string]string{"n1": "aws:///i-1"}, watches: true,
 		},
@@ -106,7 +106,7 @@ func TestReconcile(t *testing.T) {
 			machine: machine(func(m *clusterv1.Machine) { m.Spec.ProviderID = "" }),
 			nodes:   []client.Object{node("n1", name, "")}, want: map[string]string{"n1": ""},
 		},
-		"AControllerThatIsANode": {
+		"ControllerWithNode": {
 			machine: machine(testenv.BootstrappedBy("K0sControllerConfig", name)),
 			nodes:   []client.Object{node("n1", name, "")}, want: map[string]string{"n1": id}, watches: true,
 		},
@@ -142,7 +142,7 @@ func TestReconcile(t *testing.T) {
 			access := &clusters{client: nodes}
 			result, err := reconciler(access, test.machine, test.cluster).Reconcile(t.Context(), request(test.machine))
 			require.NoError(t, err)
-			assert.Zero(t, result, "nothing is polled")
+			assert.Zero(t, result, "no requeue is expected")
 			assert.Equal(t, test.want, providerIDs(t, nodes))
 			if test.watches {
 				assert.Equal(t, []string{"tiger/nodeidentity-nodes"}, access.watched)
@@ -166,7 +166,7 @@ func TestReconcileWithoutObjects(t *testing.T) {
 	}
 }
 
-// TestNotConnected holds because the connection wakes the Machine.
+// A new connection triggers a reconcile, so no requeue is needed.
 func TestNotConnected(t *testing.T) {
 	t.Parallel()
 	result, err := reconciler(
@@ -192,7 +192,9 @@ func TestIdle(t *testing.T) {
 		_, err := r.Reconcile(t.Context(), request(machine()))
 		require.NoError(t, err)
 	}
-	assert.Equal(t, 1, writes, "a Node that has its providerID costs nothing")
+	assert.Equal(t, 1, writes)
+	assert.Equal(t, []string{"ProviderIDSet: Set providerID " + id + " on Node n1, which registered without one"},
+		testenv.Events(t, r.Client, machine()))
 }
 
 func TestErrorsAreReturned(t *testing.T) {
@@ -211,7 +213,7 @@ func TestErrorsAreReturned(t *testing.T) {
 	require.ErrorIs(t, err, broken)
 }
 
-// TestOtherManagersMachines holds because a Node or a Cluster wakes every Machine, whoever serves it.
+// Node and Cluster events enqueue Machines regardless of the watch filter, so Reconcile must check the filter.
 func TestOtherManagersMachines(t *testing.T) {
 	t.Parallel()
 	for label, want := range map[string]string{"mine": id, "another": ""} {
@@ -226,8 +228,10 @@ func TestOtherManagersMachines(t *testing.T) {
 }
 
 func reconciler(access workload.Clusters, objects ...client.Object) *nodeidentity.Reconciler {
+	management := fake.NewClientBuilder().WithScheme(testenv.MustScheme()).WithObjects(objects...).Build()
 	return &nodeidentity.Reconciler{
-		Client:     fake.NewClientBuilder().WithScheme(testenv.MustScheme()).WithObjects(objects...).Build(),
+		Client: management,
+		Recorder: events.NewRecorder(management, "k0smotron-bootstrap"),
 		Workload:   access,
 		FieldOwner: "k0smotron-bootstrap",
 	}

@@ -24,18 +24,17 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// name is that of the controller, of its metrics and of its watches.
+// name identifies the controller in metrics and watches.
 const name = "nodeidentity"
 
-// nodeWatcher is the controller, as the workload cache needs it.
+// nodeWatcher is the part of the controller that the workload cache uses to add watches.
 type nodeWatcher interface {
 	Watch(src source.TypedSource[ctrl.Request]) error
 }
 
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters;machines,verbs=get;list;watch
 
-// SetupWithManager starts the controller. Besides Machines it watches Clusters (pause), the connections to workload
-// clusters, and the Nodes in them.
+// SetupWithManager registers the controller. It watches Machines, Clusters and workload cluster connections.
 func (r *Reconciler) SetupWithManager(
 	mgr ctrl.Manager, connections *workload.Cache, options controller.Options,
 ) error {
@@ -62,7 +61,7 @@ func machineNeedsIdentity(object client.Object) bool {
 	return ok && needsIdentity(machine)
 }
 
-// unpaused lets through that a Cluster stops being paused.
+// unpaused accepts only updates that unpause a Cluster.
 func unpaused() predicate.Funcs {
 	paused := func(object client.Object) bool {
 		cluster, ok := object.(*clusterv1.Cluster)
@@ -76,7 +75,7 @@ func unpaused() predicate.Funcs {
 	}
 }
 
-// watchNodes wakes Machines by their Nodes. A watch that exists already costs nothing.
+// watchNodes watches the Nodes of a workload cluster. It does nothing if the watch already exists.
 func (r *Reconciler) watchNodes(ctx context.Context, cluster client.ObjectKey) error {
 	return r.Workload.Watch(ctx, cluster, clustercache.NewWatcher(clustercache.WatcherOptions{
 		Name:         name + "-nodes",
@@ -87,7 +86,7 @@ func (r *Reconciler) watchNodes(ctx context.Context, cluster client.ObjectKey) e
 	}))
 }
 
-// nodeLacksIdentity spares the events of Nodes that are done, such as every heartbeat.
+// nodeLacksIdentity reports whether a labeled Node has no providerID. It filters out the heartbeats of all other Nodes.
 func nodeLacksIdentity(object client.Object) bool {
 	node, ok := object.(*corev1.Node)
 	return ok && node.Spec.ProviderID == "" && node.Labels[contract.MachineNameLabel] != ""
@@ -112,7 +111,7 @@ func (r *Reconciler) machines(
 	list := &clusterv1.MachineList{}
 	label := client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}
 	if err := r.Client.List(ctx, list, client.InNamespace(cluster.Namespace), label); err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Listing Machines", "Cluster", cluster)
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to list Machines", "Cluster", cluster)
 		return nil
 	}
 	var requests []ctrl.Request

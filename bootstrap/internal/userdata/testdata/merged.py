@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Prints the cloud-config that cloud-init makes of each file with user data, as a list in JSON. Its own code merges parts,
-# fills in instance data, and checks the result against its schema.
+# Prints a JSON list with the effective cloud-config of each user data file. It uses cloud-init's own code to merge
+# parts, render instance data and validate the schema.
 import copy
 import json
 import os
@@ -44,7 +44,7 @@ def merged(name, root):
     for handler in (config, script, template):
         handlers.call_end(handler, None, PER_ALWAYS)
     result = util.load_yaml(util.load_file(os.path.join(root, "cloud_config")))
-    # The schema of cloud-init 22.4 forgets that a partition may be a number; its code and its documentation know.
+    # cloud-init 22.4 supports and documents numeric partitions, but its schema rejects them.
     checked = copy.deepcopy(result)
     for filesystem in checked.get("fs_setup", []):
         if isinstance(filesystem.get("partition"), int):

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# What a Helm chart leaves where its values say nothing.
+# Empty fields, as a Helm chart renders them for unset values.
 apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
 kind: K0sWorkerConfigTemplate
 metadata: {name: otter-workers, namespace: default}

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Old names beside new ones, as in documentation that was written for v1beta1.
+# A mix of v1beta1 and v1beta2 field names, as found in older documentation.
 apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
 kind: K0sWorkerConfigTemplate
 metadata: {name: otter-workers, namespace: default}

@@ -1,4 +1,4 @@
-# The official release, but pinned by the user's own checksums.
+# The official release, pinned with user-provided checksums.
 machine: {name: workers-x7k2p}
 join: {url: "https://10.0.0.10:6443"}
 spec:

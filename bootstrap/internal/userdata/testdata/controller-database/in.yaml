@@ -1,4 +1,4 @@
-# The state is elsewhere: certificates are all that a second controller needs.
+# With an external datastore, a joining controller needs certificates but no token.
 kind: K0sControllerConfig
 machine: {name: tiger-9rcq4, version: v1.36.3}
 spec:

@@ -1,4 +1,4 @@
-# Runs workloads, too; everything else at once, with values that are hard to quote.
+# A first controller that also runs a worker, with many fields set and values that need quoting.
 kind: K0sControllerConfig
 machine: {name: tiger-x7k2p, version: v1.36.3+k0s}
 spec:

@@ -1,4 +1,4 @@
-# The machine that creates the cluster: no token, all certificates.
+# The first controller receives all certificates and no token.
 kind: K0sControllerConfig
 machine: {name: tiger-x7k2p, version: v1.36.3}
 spec:

@@ -1,4 +1,4 @@
-# Joins, and runs workloads, too.
+# A joining controller that also runs a worker.
 kind: K0sControllerConfig
 machine: {name: tiger-9rcq4, version: v1.36.3}
 join: {url: "https://[fd00::11]:9443"}

@@ -1,4 +1,4 @@
-# A member that joins another one at its own address.
+# A controller that joins through the address of an existing controller.
 kind: K0sControllerConfig
 machine: {name: tiger-9rcq4, version: v1.36.3}
 join: {url: "https://10.0.0.11:9443"}

@@ -1,4 +1,4 @@
-# A download of the user's own without a checksum is not checked.
+# A custom download without a checksum is not verified.
 machine: {name: workers-x7k2p, version: v1.36.3+k0s.1}
 join: {url: "https://10.0.0.10:6443"}
 spec:

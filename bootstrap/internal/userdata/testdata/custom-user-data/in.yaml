@@ -1,4 +1,4 @@
-# User data of the user's own, in the form that was appended to ours elsewhere: without a first line that tells what it is.
+# Custom user data without a cloud-config header, as written for k0sproject/k0smotron.
 machine: {name: workers-x7k2p, version: v1.36.3}
 join: {url: https://10.0.0.10:6443}
 secrets:

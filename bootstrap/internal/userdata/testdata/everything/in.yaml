@@ -1,4 +1,4 @@
-# Every field at once, with values that are hard to quote.
+# A worker with many fields set and values that need quoting.
 machine: {name: workers-x7k2p, version: v1.36.3+k0s}
 join:
   url: https://[fd00::10]:30443

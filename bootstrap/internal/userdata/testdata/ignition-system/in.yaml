@@ -1,4 +1,4 @@
-# The same on Flatcar.
+# Operating system settings on Flatcar.
 machine: {name: workers-x7k2p, version: v1.36.3+k0s}
 join: {url: https://10.0.0.10:6443}
 secrets:

@@ -1,4 +1,4 @@
-# A plain worker on Fedora CoreOS, with a config of the user's own.
+# A worker on Fedora CoreOS with an additional Ignition config.
 machine: {name: workers-x7k2p, version: v1.36.3}
 join: {url: https://10.0.0.10:6443}
 spec:

@@ -1,4 +1,4 @@
-# Values that differ from machine to machine, and text that only looks like them.
+# cloud-init instance data, and other template syntax that must be preserved.
 machine: {name: workers-x7k2p, version: v1.36.3}
 join: {url: https://10.0.0.10:6443}
 spec:

@@ -1,4 +1,4 @@
-# The least a user can say: the version comes from the Machine.
+# An empty spec. The version defaults to the Machine's version.
 machine: {name: workers-x7k2p, version: v1.36.3}
 join:
   url: https://10.0.0.10:6443

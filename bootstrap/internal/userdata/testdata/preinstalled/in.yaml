@@ -1,4 +1,4 @@
-# k0s is part of the image; nobody names a version.
+# Preinstalled k0s does not require a version.
 machine: {name: workers-x7k2p}
 join: {url: "https://10.0.0.10:6443"}
 spec:

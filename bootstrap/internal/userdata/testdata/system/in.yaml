@@ -1,4 +1,4 @@
-# What the operating system has tools of its own for.
+# Operating system settings with cloud-init.
 machine: {name: workers-x7k2p, version: v1.36.3+k0s}
 join: {url: https://10.0.0.10:6443}
 secrets:

@@ -1,4 +1,4 @@
-# A worker in the form of the documentation that people move here with.
+# A typical worker manifest for k0sproject/k0smotron.
 machine: {name: workers-x7k2p, version: v1.36.3}
 join: {url: https://10.0.0.10:6443}
 spec:
