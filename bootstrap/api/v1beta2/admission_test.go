@@ -27,10 +27,10 @@ var longAnnotations = "a: " + strings.Repeat("€", 21845) + ", b: " + strings.R
 	", c: " + strings.Repeat("c", 65536) + ", d: " + strings.Repeat("d", 65536-3)
 
 // rejection is an invalid spec and a substring of the expected error.
-type refused struct{ spec, message string }
+type rejection struct{ spec, message string }
 
 // workerRejections must have a case for every CEL rule. TestWorkerAdmission_CoversEveryRule enforces this.
-var refusals = map[string]refused{
+var workerRejections = map[string]rejection{
 	"VersionNoV":        {`version: 1.36.3`, "version must have the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N"},
 	"VersionLatest":     {`version: latest`, "version must have the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N"},
 	"VersionNoPatch":    {`version: v1.36`, "version must have the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N"},
@@ -39,8 +39,8 @@ var refusals = map[string]refused{
 	"VersionOld":        {`version: v1.35.4+k0s.1`, "version is too old: use v1.35.5 or later"},
 	"NodeAddressBoth":   {`nodeAddress: {interface: eth1, cidr: 10.0.0.0/8}`, "mutually exclusive"},
 	"NodeAddressCIDR":   {`nodeAddress: {cidr: 10.0.0.1}`, "CIDR notation"},
-	"ArgsDuplicate":         {`args: [--debug, --verbose, --debug=true]`, "each flag except --env may be specified only once"},
-	"ArgsSeparateValue":    {`args: [--profile, gpu]`, "each argument must be one line of the form --flag or --flag=value"},
+	"ArgsDuplicate":     {`args: [--debug, --verbose, --debug=true]`, "each flag except --env may be specified only once"},
+	"ArgsSeparateValue": {`args: [--profile, gpu]`, "each argument must be one line of the form --flag or --flag=value"},
 	"ArgsTwoInOne":      {`args: ["--profile gpu"]`, "each argument must be one line of the form --flag or --flag=value"},
 	"ArgsShort":         {`args: ["-l=kubelet=1"]`, "each argument must be one line of the form --flag or --flag=value"},
 	"ArgsLineBreak":     {`args: ["--profile=a\nb"]`, "each argument must be one line of the form --flag or --flag=value"},
@@ -73,7 +73,7 @@ var refusals = map[string]refused{
 		`files: [{path: /a, content: x, contentFrom: {secretRef: {name: s, key: k}}}]`,
 		"exactly one of content and contentFrom must be set for a file",
 	},
-	"FileDuplicate":      {`files: [{path: /a, content: x}, {path: /a, content: y}]`, "Duplicate value"},
+	"FileDuplicate":  {`files: [{path: /a, content: x}, {path: /a, content: y}]`, "Duplicate value"},
 	"FileSourceNone": {`files: [{path: /a, contentFrom: {}}]`, "exactly one of secretRef and configMapRef must be set"},
 	"FileSourceBoth": {
 		`files: [{path: /a, contentFrom: {secretRef: {name: s, key: k}, configMapRef: {name: s, key: k}}}]`,
@@ -202,13 +202,13 @@ var refusals = map[string]refused{
 		`secretMetadata: {annotations: {applied.k0smotron.io/x: z}}`,
 		"annotations in the k0smotron.io domain are reserved",
 	},
-	"UnknownField":     {`nonsense: {}`, `unknown field "spec.nonsense"`},
+	"UnknownField":           {`nonsense: {}`, `unknown field "spec.nonsense"`},
 	"UnsupportedTunneling":   {`tunneling: {enabled: false}`, "spec.tunneling: Invalid value: tunneling is not supported; remove"},
 	"UnsupportedIgnition":    {`ignition: {variant: fcos, version: 1.5.0}`, "this field has moved to provisioner.ignition"},
 	"UnsupportedUserData":    {`customUserDataRef: {secretRef: {name: s, key: k}}`, "this field has moved to provisioner.customUserDataRef"},
 	"UnsupportedPreCommands": {`preStartCommands: []`, "this field was renamed to preK0sCommands"},
 	"UnsupportedCommands":    {`postStartCommands: [a]`, "this field was renamed to postK0sCommands"},
-	"WorkingDir":       {`workingDir: etc`, "workingDir must be an absolute path"},
+	"WorkingDir":             {`workingDir: etc`, "workingDir must be an absolute path"},
 	"BundleURL": {
 		`imageBundles: [{url: "ftp://a/b"}]`,
 		"url must start with http:// or https://, or have the form oci://registry/repository@sha256:digest",
@@ -245,8 +245,8 @@ var refusals = map[string]refused{
 		`proxy: {httpProxy: "http://u:p@proxy:3128"}`,
 		"must be a URL such as http://proxy.example.com:3128",
 	},
-	"ProxyExclusionList":    {`proxy: {noProxy: ["a,b"]}`, "each noProxy item must be one host, domain or network, without commas or spaces"},
-	"CABundleNone": {`caBundle: {}`, "should have at least 1 properties"},
+	"ProxyExclusionList": {`proxy: {noProxy: ["a,b"]}`, "each noProxy item must be one host, domain or network, without commas or spaces"},
+	"CABundleNone":       {`caBundle: {}`, "should have at least 1 properties"},
 	"CABundleBoth": {
 		`caBundle: {content: "-----BEGIN CERTIFICATE-----", contentFrom: {secretRef: {name: s, key: k}}}`,
 		"exactly one of content and contentFrom must be set for caBundle",
@@ -254,41 +254,41 @@ var refusals = map[string]refused{
 	"CABundleText": {`caBundle: {content: x}`, "content must contain PEM-encoded certificates"},
 }
 
-var accepted = map[string]string{
-	"Empty":         `{}`,
-	"EmptyStrings":      `{version: "", k0sInstallDir: "", workingDir: "", preInstalledK0s: true, downloadURL: ""}`,
-	"EmptyLists":      `{files: [], args: [], preK0sCommands: [], postK0sCommands: [""]}`,
-	"EmptyObjects":    `{provisioner: {}, secretMetadata: {labels: {}, annotations: {}}}`,
-	"EmptyConfig":     `provisioner: {type: ignition, ignition: {variant: fcos, version: 1.5.0, additionalConfig: ""}}`,
-	"EmptyMode":       `files: [{path: /a, content: "", permissions: ""}]`,
-	"Provisioner":     `provisioner: {platform: linux, customUserDataRef: {secretRef: {name: s, key: k}}}`,
-	"Names":           `{useSystemHostname: false, workingDir: /srv/k0s, k0sInstallDir: /opt/k0s}`,
-	"FilesCustomWorkingDir":  `{workingDir: /srv/k0s, files: [{path: /etc/k0s/join-token, content: x}]}`,
-	"VersionPlain":    `version: v1.36.3`,
-	"VersionImage":    `version: v1.36.3-k0s.2`,
-	"ArgsQuotes":      `args: ['--kubelet-extra-args="--v=2"', "--taints='a=b:NoSchedule'", --labels=a=b]`,
-	"ArgsTemplate":    `args: ["--kubelet-extra-args=--node-ip={{ ds.meta_data.local_ipv4 }} --v={{v1.x}}", "--env=A={b}"]`,
-	"OCI":             `downloadURL: "oci://registry.example.com/k0s/k0s@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"`,
-	"VersionSuffix":   `version: v1.36.3+k0s`,
-	"VersionBuild":    `version: v1.100.3+k0s.12`,
-	"Args":            `args: [--debug, "--kubelet-extra-args=--node-ip=10.0.0.1 --v=2", --env=A=b, --env=C=d, "--profile=x", --data-dir=/data/k0s]`,
-	"ArgsInnerQuotes": `args: ["--env=A=\"b\" c"]`,
-	"Files":           `files: [{path: /etc/a.conf, content: ""}, {path: /etc/b, contentFrom: {secretRef: {name: s.x, key: a.b_c}}, permissions: "600"}]`,
-	"URL":             `downloadURL: "https://u:p@[fd00::1]:8080/k0s-{version}-{arch}?a=b%20c"`,
-	"Checksums":       `downloadOptions: {checksums: [{arch: amd64, sha256: 0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef}]}`,
-	"NotPreInstalled": `{preInstalledK0s: false, downloadURL: "https://a/k0s"}`,
-	"LabelsUnrestricted":      `nodeLabels: {pool: gpu, example.com/a: "", kubernetes.io.example.com/a: b, node.cluster.x-k8s.io/pool: a}`,
-	"LabelsAllowed":   `nodeLabels: {topology.kubernetes.io/zone: a, node.kubernetes.io/instance-type: b, kubelet.kubernetes.io/c: d, x.node.kubernetes.io/e: f, kubernetes.io/os: linux}`,
-	"Taints":          `nodeTaints: [{key: a, effect: NoSchedule}, {key: a, value: "", effect: NoExecute}]`,
-	"SecretMetadata":  `secretMetadata: {labels: {clusterctl.cluster.x-k8s.io/move: ""}, annotations: {a: "anything at all"}}`,
-	"SecretLongest":   `secretMetadata: {labels: {` + longDomain + `/c: d}, annotations: {` + longAnnotations + `}}`,
-	"SecretUpperCase": `secretMetadata: {annotations: {Example.org/A: b}}`,
+var validWorkerSpecs = map[string]string{
+	"Empty":                 `{}`,
+	"EmptyStrings":          `{version: "", k0sInstallDir: "", workingDir: "", preInstalledK0s: true, downloadURL: ""}`,
+	"EmptyLists":            `{files: [], args: [], preK0sCommands: [], postK0sCommands: [""]}`,
+	"EmptyObjects":          `{provisioner: {}, secretMetadata: {labels: {}, annotations: {}}}`,
+	"EmptyConfig":           `provisioner: {type: ignition, ignition: {variant: fcos, version: 1.5.0, additionalConfig: ""}}`,
+	"EmptyMode":             `files: [{path: /a, content: "", permissions: ""}]`,
+	"Provisioner":           `provisioner: {platform: linux, customUserDataRef: {secretRef: {name: s, key: k}}}`,
+	"Names":                 `{useSystemHostname: false, workingDir: /srv/k0s, k0sInstallDir: /opt/k0s}`,
+	"FilesCustomWorkingDir": `{workingDir: /srv/k0s, files: [{path: /etc/k0s/join-token, content: x}]}`,
+	"VersionPlain":          `version: v1.36.3`,
+	"VersionImage":          `version: v1.36.3-k0s.2`,
+	"ArgsQuotes":            `args: ['--kubelet-extra-args="--v=2"', "--taints='a=b:NoSchedule'", --labels=a=b]`,
+	"ArgsTemplate":          `args: ["--kubelet-extra-args=--node-ip={{ ds.meta_data.local_ipv4 }} --v={{v1.x}}", "--env=A={b}"]`,
+	"OCI":                   `downloadURL: "oci://registry.example.com/k0s/k0s@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"`,
+	"VersionSuffix":         `version: v1.36.3+k0s`,
+	"VersionBuild":          `version: v1.100.3+k0s.12`,
+	"Args":                  `args: [--debug, "--kubelet-extra-args=--node-ip=10.0.0.1 --v=2", --env=A=b, --env=C=d, "--profile=x", --data-dir=/data/k0s]`,
+	"ArgsInnerQuotes":       `args: ["--env=A=\"b\" c"]`,
+	"Files":                 `files: [{path: /etc/a.conf, content: ""}, {path: /etc/b, contentFrom: {secretRef: {name: s.x, key: a.b_c}}, permissions: "600"}]`,
+	"URL":                   `downloadURL: "https://u:p@[fd00::1]:8080/k0s-{version}-{arch}?a=b%20c"`,
+	"Checksums":             `downloadOptions: {checksums: [{arch: amd64, sha256: 0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef}]}`,
+	"NotPreInstalled":       `{preInstalledK0s: false, downloadURL: "https://a/k0s"}`,
+	"LabelsUnrestricted":    `nodeLabels: {pool: gpu, example.com/a: "", kubernetes.io.example.com/a: b, node.cluster.x-k8s.io/pool: a}`,
+	"LabelsAllowed":         `nodeLabels: {topology.kubernetes.io/zone: a, node.kubernetes.io/instance-type: b, kubelet.kubernetes.io/c: d, x.node.kubernetes.io/e: f, kubernetes.io/os: linux}`,
+	"Taints":                `nodeTaints: [{key: a, effect: NoSchedule}, {key: a, value: "", effect: NoExecute}]`,
+	"SecretMetadata":        `secretMetadata: {labels: {clusterctl.cluster.x-k8s.io/move: ""}, annotations: {a: "anything at all"}}`,
+	"SecretLongest":         `secretMetadata: {labels: {` + longDomain + `/c: d}, annotations: {` + longAnnotations + `}}`,
+	"SecretUpperCase":       `secretMetadata: {annotations: {Example.org/A: b}}`,
 }
 
-func TestAdmissionRefuses(t *testing.T) {
+func TestWorkerAdmission_RejectsInvalidSpecs(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
-	for name, test := range refusals {
+	for name, test := range workerRejections {
 		for _, object := range []*unstructured.Unstructured{
 			config(t, namespace, name, test.spec), template(t, namespace, name, test.spec),
 		} {
@@ -302,10 +302,10 @@ func TestAdmissionRefuses(t *testing.T) {
 	}
 }
 
-func TestAdmissionAccepts(t *testing.T) {
+func TestWorkerAdmission_AcceptsValidSpecs(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
-	for name, spec := range accepted {
+	for name, spec := range validWorkerSpecs {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			require.NoError(t, env.Client.Create(t.Context(), config(t, namespace, name, spec), strict))
@@ -314,20 +314,20 @@ func TestAdmissionAccepts(t *testing.T) {
 	}
 }
 
-func TestVersionsAdmitted(t *testing.T) {
+func TestAdmission_AcceptsOnlySupportedVersions(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
 	for _, text := range []string{"v1.9.9", "v1.29.9", "v1.34.99+k0s.0", "v1.35.40", "v1.36.10-k0s.0", "v1.100.0"} {
-		admitted(t, namespace, text)
+		assertVersionAdmission(t, namespace, text)
 	}
 	for minor := 34; minor < 40; minor++ {
 		for patch := range 10 {
-			admitted(t, namespace, fmt.Sprintf("v1.%d.%d+k0s.1", minor, patch))
+			assertVersionAdmission(t, namespace, fmt.Sprintf("v1.%d.%d+k0s.1", minor, patch))
 		}
 	}
 }
 
-func admitted(t *testing.T, namespace, text string) {
+func assertVersionAdmission(t *testing.T, namespace, text string) {
 	t.Helper()
 	version, err := k0sversion.Parse(text)
 	require.NoError(t, err)
@@ -343,17 +343,17 @@ func admitted(t *testing.T, namespace, text string) {
 	}
 }
 
-func TestEveryRuleHasACase(t *testing.T) {
+func TestWorkerAdmission_CoversEveryRule(t *testing.T) {
 	t.Parallel()
-	var provoked strings.Builder
+	var triggered strings.Builder
 	namespace := env.Namespace(t)
-	for name, test := range refusals {
+	for name, test := range workerRejections {
 		if err := env.Client.Create(t.Context(), config(t, namespace, name, test.spec), strict); err != nil {
-			provoked.WriteString(err.Error())
+			triggered.WriteString(err.Error())
 		}
 	}
 	for _, message := range ruleMessages(t, "k0sworkerconfigs") {
-		assert.Contains(t, provoked.String(), message)
+		assert.Contains(t, triggered.String(), message)
 	}
 }
 

@@ -17,16 +17,16 @@ import (
 )
 
 // controllerRejections are the cases specific to controllers. allControllerRejections adds the shared cases.
-var controllerRefusals = map[string]refused{
-	"RoleMissing":    {`role: null`, "spec.role: Invalid value: role is required; use First"},
-	"RoleUnknown":    {`role: Second`, `supported values: "First", "Joining"`},
-	"ArgsDuplicate":      {`args: [--debug, --debug=true]`, "each flag except --env may be specified only once"},
+var controllerRejections = map[string]rejection{
+	"RoleMissing":       {`role: null`, "spec.role: Invalid value: role is required; use First"},
+	"RoleUnknown":       {`role: Second`, `supported values: "First", "Joining"`},
+	"ArgsDuplicate":     {`args: [--debug, --debug=true]`, "each flag except --env may be specified only once"},
 	"ArgsSeparateValue": {`args: [--profile, gpu]`, "each argument must be one line of the form --flag or --flag=value"},
-	"ArgsShort":      {`args: ["-c=/x"]`, "each argument must be one line of the form --flag or --flag=value"},
-	"ArgsTemplate":   {`args: ["--profile={{ x }}"]`, "templates may only reference cloud-init instance data"},
-	"ArgsToken":      {`args: [--token-file=/x]`, "the join token is set by k0smotron"},
-	"ArgsTokenEnv":   {`args: [--env=K0S_TOKEN=abc]`, "the join token is set by k0smotron"},
-	"ArgsConfig":     {`args: [--config=/x]`, "--config is set by k0smotron"},
+	"ArgsShort":         {`args: ["-c=/x"]`, "each argument must be one line of the form --flag or --flag=value"},
+	"ArgsTemplate":      {`args: ["--profile={{ x }}"]`, "templates may only reference cloud-init instance data"},
+	"ArgsToken":         {`args: [--token-file=/x]`, "the join token is set by k0smotron"},
+	"ArgsTokenEnv":      {`args: [--env=K0S_TOKEN=abc]`, "the join token is set by k0smotron"},
+	"ArgsConfig":        {`args: [--config=/x]`, "--config is set by k0smotron"},
 	"ArgsDynamic": {
 		`args: [--enable-dynamic-config=false]`,
 		"--enable-dynamic-config is always set by k0smotron; remove the flag",
@@ -64,7 +64,7 @@ var controllerRefusals = map[string]refused{
 	"NodeLabels":  {`nodeLabels: {a: b}`, `unknown field "spec.nodeLabels"`},
 }
 
-var controllerAccepts = map[string]string{
+var validControllerSpecs = map[string]string{
 	"First":   `role: First`,
 	"Joining": `role: Joining`,
 	"K0s":     `k0s: {apiVersion: k0s.k0sproject.io/v1beta1, kind: ClusterConfig, spec: {api: {port: 6443}, anything: [1]}}`,
@@ -77,9 +77,9 @@ var controllerAccepts = map[string]string{
 var sharedRules = regexp.MustCompile("^(Version|File|URL|Checksum|PreInstalled|InstallDir|Secret|WorkingDir|Bundle|" +
 	"Unsupported|Provisioner|User|NTP|Disk|Mount|Proxy|CABundle)")
 
-func refusalsOfControllers() map[string]refused {
-	all := maps.Clone(controllerRefusals)
-	for name, test := range refusals {
+func allControllerRejections() map[string]rejection {
+	all := maps.Clone(controllerRejections)
+	for name, test := range workerRejections {
 		if sharedRules.MatchString(name) {
 			all[name] = test
 		}
@@ -96,10 +96,10 @@ func controllerConfig(t *testing.T, namespace, name, spec string) *unstructured.
 	return object(t, "K0sControllerConfig", namespace, name, map[string]any{"spec": content})
 }
 
-func TestAdmissionRefusesControllers(t *testing.T) {
+func TestControllerAdmission_RejectsInvalidSpecs(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
-	for name, test := range refusalsOfControllers() {
+	for name, test := range allControllerRejections() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			err := env.Client.Create(t.Context(), controllerConfig(t, namespace, name, test.spec), strict)
@@ -108,10 +108,10 @@ func TestAdmissionRefusesControllers(t *testing.T) {
 	}
 }
 
-func TestAdmissionAcceptsControllers(t *testing.T) {
+func TestControllerAdmission_AcceptsValidSpecs(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
-	for name, spec := range controllerAccepts {
+	for name, spec := range validControllerSpecs {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			require.NoError(t, env.Client.Create(t.Context(), controllerConfig(t, namespace, name, spec), strict))
@@ -119,7 +119,7 @@ func TestAdmissionAcceptsControllers(t *testing.T) {
 	}
 }
 
-func TestTheRoleIsImmutable(t *testing.T) {
+func TestControllerAdmission_RejectsRoleChange(t *testing.T) {
 	t.Parallel()
 	config := controllerConfig(t, env.Namespace(t), "role", `role: Joining`)
 	require.NoError(t, env.Client.Create(t.Context(), config, strict))
@@ -128,18 +128,18 @@ func TestTheRoleIsImmutable(t *testing.T) {
 }
 
 // The transition rule for the role cannot fail on creation. TestControllerAdmission_RejectsRoleChange covers it.
-func TestEveryRuleOfControllersHasACase(t *testing.T) {
+func TestControllerAdmission_CoversEveryRule(t *testing.T) {
 	t.Parallel()
-	provoked := strings.Builder{}
-	provoked.WriteString("role is immutable; replace the Machine instead")
+	triggered := strings.Builder{}
+	triggered.WriteString("role is immutable; replace the Machine instead")
 	namespace := env.Namespace(t)
-	for name, test := range refusalsOfControllers() {
+	for name, test := range allControllerRejections() {
 		if err := env.Client.Create(t.Context(), controllerConfig(t, namespace, name, test.spec), strict); err != nil {
-			provoked.WriteString(err.Error())
+			triggered.WriteString(err.Error())
 		}
 	}
 	for _, message := range ruleMessages(t, "k0scontrollerconfigs") {
-		assert.Contains(t, provoked.String(), message)
+		assert.Contains(t, triggered.String(), message)
 	}
 }
 

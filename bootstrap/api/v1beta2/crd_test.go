@@ -10,12 +10,12 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/crds"
 )
 
-const definitions = "../../config/crd/bases"
+const crdDir = "../../config/crd/bases"
 
 // The CRDs must not have defaults: the topology controller would keep reverting a default that changes a template.
-func TestCRDs(t *testing.T) {
+func TestCRDs_FollowConventions(t *testing.T) {
 	t.Parallel()
-	found := crds.Read(t, definitions)
+	found := crds.Read(t, crdDir)
 	assert.Len(t, found, 3)
 	for _, plural := range []string{"k0scontrollerconfigs", "k0sworkerconfigs", "k0sworkerconfigtemplates"} {
 		t.Run(plural, func(t *testing.T) {
@@ -30,7 +30,7 @@ func TestCRDs(t *testing.T) {
 func ruleMessages(t *testing.T, plural string) []string {
 	t.Helper()
 	var messages []string
-	for _, field := range crds.Fields(crds.Read(t, definitions)[plural]) {
+	for _, field := range crds.Fields(crds.Read(t, crdDir)[plural]) {
 		for _, rule := range field.XValidations {
 			messages = append(messages, rule.Message)
 		}

@@ -16,7 +16,7 @@ import (
 var templateMetadata = map[string]struct{ metadata, message string }{
 	"Labels":   {metadata: `labels: {team: zoo, example.org/Team_1: "", cluster.x-k8s.io/pool: a, k0smotron.io/a: b}`},
 	"NoLabels": {metadata: `labels: {}`},
-	"Empty":  {metadata: `{}`},
+	"Empty":    {metadata: `{}`},
 	"LongestLabel": {
 		metadata: `labels: {` + longDomain + `/` + strings.Repeat("a", 63) + `: ` + strings.Repeat("b", 63) + `}`,
 	},
@@ -28,41 +28,41 @@ var templateMetadata = map[string]struct{ metadata, message string }{
 	},
 	"Both": {metadata: `{labels: {a: b}, annotations: {c: d}}`},
 
-	"OtherField":         {`generateName: a`, `unknown field "spec.template.metadata.generateName"`},
-	"Name":               {`name: a`, "remove name, namespace and finalizers"},
-	"Namespace":          {`{labels: {a: b}, namespace: a}`, "remove name, namespace and finalizers"},
-	"Finalizers":         {`finalizers: []`, "remove name, namespace and finalizers"},
-	"LabelKeySpace":      {`labels: {"a b": c}`, "label keys must be qualified names"},
-	"LabelKeyEmpty":      {`labels: {"": c}`, "label keys must be qualified names"},
-	"LabelKeyLong":       {`labels: {` + strings.Repeat("a", 64) + `: c}`, "label keys must be qualified names"},
-	"LabelTwoSlashes":    {`labels: {a/b/c: d}`, "label keys must be qualified names"},
-	"LabelNameMissing":   {`labels: {a/: d}`, "label keys must be qualified names"},
-	"LabelDomainMissing": {`labels: {/a: d}`, "label keys must be qualified names"},
-	"LabelDomainDots":    {`labels: {a..b/c: d}`, "label keys must be qualified names"},
-	"LabelDomainDash":    {`labels: {a-.b/c: d}`, "label keys must be qualified names"},
-	"LabelDomainLong":    {`labels: {` + longDomain + `a/c: d}`, "label keys must be qualified names"},
-	"LabelDomainUpper":   {`labels: {Example.org/c: d}`, "label keys must be qualified names"},
-	"LabelValueSpace":    {`labels: {a: "b c"}`, "labels.a in body should match"},
-	"LabelValueDash":     {`labels: {a: b-}`, "labels.a in body should match"},
-	"LabelValueLong":     {`labels: {a: ` + strings.Repeat("b", 64) + `}`, "labels.a: Too long"},
-	"AnnotationKeySpace": {`annotations: {"a b": c}`, "annotation keys must be qualified names"},
-	"AnnotationDots":     {`annotations: {a..b/c: d}`, "annotation keys must be qualified names"},
-	"AnnotationLong":     {`annotations: {` + longDomain + `a/c: d}`, "annotation keys must be qualified names"},
-	"AnnotationsTooLong": {`annotations: {` + longAnnotations + `, e: ""}`, "annotations must not exceed 256 KiB in total"},
+	"OtherField":           {`generateName: a`, `unknown field "spec.template.metadata.generateName"`},
+	"Name":                 {`name: a`, "remove name, namespace and finalizers"},
+	"Namespace":            {`{labels: {a: b}, namespace: a}`, "remove name, namespace and finalizers"},
+	"Finalizers":           {`finalizers: []`, "remove name, namespace and finalizers"},
+	"LabelKeySpace":        {`labels: {"a b": c}`, "label keys must be qualified names"},
+	"LabelKeyEmpty":        {`labels: {"": c}`, "label keys must be qualified names"},
+	"LabelKeyLong":         {`labels: {` + strings.Repeat("a", 64) + `: c}`, "label keys must be qualified names"},
+	"LabelTwoSlashes":      {`labels: {a/b/c: d}`, "label keys must be qualified names"},
+	"LabelNameMissing":     {`labels: {a/: d}`, "label keys must be qualified names"},
+	"LabelDomainMissing":   {`labels: {/a: d}`, "label keys must be qualified names"},
+	"LabelDomainDots":      {`labels: {a..b/c: d}`, "label keys must be qualified names"},
+	"LabelDomainDash":      {`labels: {a-.b/c: d}`, "label keys must be qualified names"},
+	"LabelDomainLong":      {`labels: {` + longDomain + `a/c: d}`, "label keys must be qualified names"},
+	"LabelDomainUpper":     {`labels: {Example.org/c: d}`, "label keys must be qualified names"},
+	"LabelValueSpace":      {`labels: {a: "b c"}`, "labels.a in body should match"},
+	"LabelValueDash":       {`labels: {a: b-}`, "labels.a in body should match"},
+	"LabelValueLong":       {`labels: {a: ` + strings.Repeat("b", 64) + `}`, "labels.a: Too long"},
+	"AnnotationKeySpace":   {`annotations: {"a b": c}`, "annotation keys must be qualified names"},
+	"AnnotationDots":       {`annotations: {a..b/c: d}`, "annotation keys must be qualified names"},
+	"AnnotationLong":       {`annotations: {` + longDomain + `a/c: d}`, "annotation keys must be qualified names"},
+	"AnnotationsTooLong":   {`annotations: {` + longAnnotations + `, e: ""}`, "annotations must not exceed 256 KiB in total"},
 	"AnnotationsMultibyte": {`annotations: {` + strings.Replace(longAnnotations, "b: b", "b: €", 1) + `}`, "annotations must not exceed 256 KiB in total"},
 }
 
 // Labels and annotations are rejected on a template exactly if the API server would reject them on a config.
-func TestTemplateMetadata(t *testing.T) {
+func TestTemplateMetadata_MatchesAPIServerValidation(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
 	for name, test := range templateMetadata {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			metadata := parse(t, test.metadata)
-			of := template(t, namespace, name, "{}")
-			require.NoError(t, unstructured.SetNestedMap(of.Object, metadata, "spec", "template", "metadata"))
-			err := env.Client.Create(t.Context(), of, strict)
+			tmpl := template(t, namespace, name, "{}")
+			require.NoError(t, unstructured.SetNestedMap(tmpl.Object, metadata, "spec", "template", "metadata"))
+			err := env.Client.Create(t.Context(), tmpl, strict)
 			if test.message == "" {
 				require.NoError(t, err)
 				require.NoError(t, env.Client.Create(t.Context(), withMetadata(t, namespace, name, metadata), strict))
@@ -82,23 +82,23 @@ func TestTemplateMetadata(t *testing.T) {
 // withMetadata returns a config with the labels and annotations of a template.
 func withMetadata(t *testing.T, namespace, name string, metadata map[string]any) *unstructured.Unstructured {
 	t.Helper()
-	made := config(t, namespace, name, "{}")
+	result := config(t, namespace, name, "{}")
 	labels, _, err := unstructured.NestedStringMap(metadata, "labels")
 	require.NoError(t, err)
-	made.SetLabels(labels)
+	result.SetLabels(labels)
 	annotations, _, err := unstructured.NestedStringMap(metadata, "annotations")
 	require.NoError(t, err)
-	made.SetAnnotations(annotations)
-	return made
+	result.SetAnnotations(annotations)
+	return result
 }
 
-func TestTemplateMetadataCanBeTakenOut(t *testing.T) {
+func TestTemplateMetadata_IsValidatedOnUpdate(t *testing.T) {
 	t.Parallel()
-	of := template(t, env.Namespace(t), "changed", "{}")
-	require.NoError(t, unstructured.SetNestedField(of.Object, "b", "spec", "template", "metadata", "labels", "a"))
-	require.NoError(t, env.Client.Create(t.Context(), of, strict))
-	require.NoError(t, unstructured.SetNestedField(of.Object, "b c", "spec", "template", "metadata", "labels", "a"))
-	assert.True(t, apierrors.IsInvalid(env.Client.Update(t.Context(), of, strict)))
-	unstructured.RemoveNestedField(of.Object, "spec", "template", "metadata")
-	require.NoError(t, env.Client.Update(t.Context(), of, strict))
+	tmpl := template(t, env.Namespace(t), "changed", "{}")
+	require.NoError(t, unstructured.SetNestedField(tmpl.Object, "b", "spec", "template", "metadata", "labels", "a"))
+	require.NoError(t, env.Client.Create(t.Context(), tmpl, strict))
+	require.NoError(t, unstructured.SetNestedField(tmpl.Object, "b c", "spec", "template", "metadata", "labels", "a"))
+	assert.True(t, apierrors.IsInvalid(env.Client.Update(t.Context(), tmpl, strict)))
+	unstructured.RemoveNestedField(tmpl.Object, "spec", "template", "metadata")
+	require.NoError(t, env.Client.Update(t.Context(), tmpl, strict))
 }

@@ -9,7 +9,7 @@ import (
 )
 
 // A manifest for k0sproject/k0smotron is either accepted, or rejected with one error that lists all required changes.
-func TestManifestsOfUpstream(t *testing.T) {
+func TestAdmission_UpstreamManifests(t *testing.T) {
 	t.Parallel()
 	remove := func(spec map[string]any, names ...string) {
 		for _, name := range names {

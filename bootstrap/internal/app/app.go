@@ -17,7 +17,9 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller/nodeidentity"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -34,7 +36,7 @@ const (
 )
 
 // minTokenTTL gives a machine time to boot between two token extensions.
-const shortestTTL = 2 * time.Minute
+const minTokenTTL = 2 * time.Minute
 
 const defaultJoinTimeout = 15 * time.Minute
 
@@ -80,8 +82,8 @@ func (o *Options) check() error {
 	if o.JoinTimeout < 0 {
 		return fmt.Errorf("--join-timeout is %s, but it must not be negative", o.JoinTimeout)
 	}
-	if o.TokenTTL < shortestTTL {
-		return fmt.Errorf("--bootstrap-token-ttl is %s, but it must be at least %s", o.TokenTTL, shortestTTL)
+	if o.TokenTTL < minTokenTTL {
+		return fmt.Errorf("--bootstrap-token-ttl is %s, but it must be at least %s", o.TokenTTL, minTokenTTL)
 	}
 	return nil
 }
@@ -116,18 +118,19 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	}
 	identity := &nodeidentity.Reconciler{
 		Client: mgr.GetClient(), Workload: clusters, FieldOwner: ProviderName, WatchFilter: o.Manager.WatchFilter,
+		Recorder: events.NewRecorder(mgr.GetClient(), ProviderName),
 	}
 	return errors.Join(
-		o.configs(mgr, clusters, controller.Worker).
+		o.configReconciler(mgr, clusters, state.Worker).
 			SetupWithManager(ctx, mgr, clusters, o.Manager.Concurrency(kindWorkerConfig)),
-		o.configs(mgr, clusters, controller.Controller).
+		o.configReconciler(mgr, clusters, state.Controller).
 			SetupWithManager(ctx, mgr, clusters, o.Manager.Concurrency(kindControllerConfig)),
 		identity.SetupWithManager(mgr, clusters, o.Manager.Concurrency(kindMachine)),
 	)
 }
 
 // configReconciler returns the reconciler for one kind of config.
-func (o *Options) configs(mgr ctrl.Manager, clusters workload.Clusters, kind controller.Kind) *controller.Reconciler {
+func (o *Options) configReconciler(mgr ctrl.Manager, clusters workload.Clusters, kind state.Kind) *controller.Reconciler {
 	realClock := clock.RealClock{}
 	applier := apply.New(mgr.GetClient(), ProviderName)
 	return &controller.Reconciler{
@@ -135,6 +138,7 @@ func (o *Options) configs(mgr ctrl.Manager, clusters workload.Clusters, kind con
 		Client:      mgr.GetClient(),
 		Live:        mgr.GetAPIReader(),
 		Applier:     applier,
+		Recorder:    events.NewRecorder(mgr.GetClient(), ProviderName),
 		Workload:    clusters,
 		Clock:       realClock,
 		JoinTimeout: o.JoinTimeout,

@@ -30,7 +30,7 @@ import (
 )
 
 // watchTimeout is shorter than the polling and resync intervals, so a step passes only if a watch triggers a reconcile.
-const within = 20 * time.Second
+const watchTimeout = 20 * time.Second
 
 var env *testenv.Environment
 
@@ -41,7 +41,7 @@ func TestMain(m *testing.M) {
 	}, func(e *testenv.Environment) { env = e }))
 }
 
-func TestMainRefusesBadFlags(t *testing.T) {
+func TestMain_RejectsInvalidFlags(t *testing.T) {
 	t.Parallel()
 	require.ErrorContains(t, Main(t.Context(), []string{"--nope"}), "unknown flag: --nope")
 	require.ErrorContains(t, Main(t.Context(), []string{"--bootstrap-token-ttl=5s"}), "it must be at least 2m0s")
@@ -51,97 +51,97 @@ func TestMainRefusesBadFlags(t *testing.T) {
 
 // The test runs the complete manager with the CRDs of each supported Cluster API release. One API server acts as both the
 // management and the workload cluster.
-func TestManagerFollowsEvents(t *testing.T) {
+func TestManager_BootstrapsWorker(t *testing.T) {
 	env.LabelCRDs(t, bootstrapv1.GroupVersion.Group, "bootstrap-k0smotron")
-	env.EachRelease(t, followEvents)
+	env.EachRelease(t, bootstrapWorker)
 }
 
-func followEvents(t *testing.T) {
+func bootstrapWorker(t *testing.T) {
 	t.Helper()
-	w := &world{T: t, namespace: env.Namespace(t)}
-	w.startManager()
+	f := &fixture{T: t, namespace: env.Namespace(t)}
+	f.startManager()
 
-	cluster := testenv.Cluster(w.namespace, testenv.Paused)
-	machine := testenv.Machine(w.namespace, "worker", testenv.BootstrappedBy("K0sWorkerConfig", "worker"))
+	cluster := testenv.Cluster(f.namespace, testenv.Paused)
+	machine := testenv.Machine(f.namespace, "worker", testenv.BootstrappedBy("K0sWorkerConfig", "worker"))
 	machine.Spec.Version = "v1.36.3"
-	w.create(machine)
+	f.create(machine)
 	config := testenv.OwnedBy(&bootstrapv1.K0sWorkerConfig{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: w.namespace, Name: "worker", Labels: map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName},
+			Namespace: f.namespace, Name: "worker", Labels: map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName},
 		},
 		Spec: bootstrapv1.K0sWorkerConfigSpec{InstallSpec: bootstrapv1.InstallSpec{Files: []bootstrapv1.File{{
 			Path: "/etc/a", ContentFrom: bootstrapv1.FileSource{SecretRef: bootstrapv1.KeyReference{Name: "source", Key: "k"}},
 		}}}},
 	}, machine, clusterv1.GroupVersion.WithKind("Machine"))
 	env.Create(t, config)
-	w.becomes(bootstrapv1.DataSecretAvailableCondition, contract.WaitingForCluster)
+	f.waitForWorkerReason(bootstrapv1.DataSecretAvailableCondition, contract.WaitingForCluster)
 
 	// Create the kubeconfig first, because a failed connection is retried only after 10 seconds.
-	env.Create(t, kubeconfig(t, w.namespace))
-	w.create(cluster)
-	w.becomes(bootstrapv1.PausedCondition, clusterv1.PausedReason)
+	env.Create(t, kubeconfig(t, f.namespace))
+	f.create(cluster)
+	f.waitForWorkerReason(bootstrapv1.PausedCondition, clusterv1.PausedReason)
 
 	env.Change(t, cluster, func() { cluster.Spec.Paused = new(false) })
-	w.becomes(bootstrapv1.DataSecretAvailableCondition, contract.WaitingForInfrastructure)
+	f.waitForWorkerReason(bootstrapv1.DataSecretAvailableCondition, contract.WaitingForInfrastructure)
 
 	env.ChangeStatus(t, cluster, func() { cluster.Status.Initialization.InfrastructureProvisioned = new(true) })
-	w.becomes(bootstrapv1.ControlPlaneJoinableCondition, contract.WaitingForControlPlane)
+	f.waitForWorkerReason(bootstrapv1.ControlPlaneJoinableCondition, contract.WaitingForControlPlane)
 
 	env.Change(t, cluster, func() {
 		cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "10.0.0.10", Port: 6443}
 	})
 	env.ChangeStatus(t, cluster, func() { cluster.Status.Initialization.ControlPlaneInitialized = new(true) })
-	w.becomes(bootstrapv1.CertificatesAvailableCondition, contract.WaitingForControlPlane)
+	f.waitForWorkerReason(bootstrapv1.CertificatesAvailableCondition, contract.WaitingForControlPlane)
 
-	env.Create(t, joinInfo(t, w.namespace))
-	w.becomes(bootstrapv1.DataSecretAvailableCondition, bootstrapv1.FileSourceMissingReason)
+	env.Create(t, joinInfo(t, f.namespace))
+	f.waitForWorkerReason(bootstrapv1.DataSecretAvailableCondition, bootstrapv1.FileSourceMissingReason)
 
-	env.Create(t, testenv.Secret(w.namespace, "source", map[string]string{"k": "content"}))
-	w.becomes(bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
-	w.fitsTheContract(machine)
-	token := w.tokenOf("worker")
-	w.exists(token)
+	env.Create(t, testenv.Secret(f.namespace, "source", map[string]string{"k": "content"}))
+	f.waitForWorkerReason(bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
+	f.assertBootstrapContract(machine)
+	token := f.tokenOf("worker")
+	f.requireExists(token)
 
 	env.Change(t, machine, func() { machine.Spec.ProviderID = "test://worker" })
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{
-		Name: "node-" + w.namespace, Labels: map[string]string{contract.MachineNameLabel: "worker"},
+		Name: "node-" + f.namespace, Labels: map[string]string{contract.MachineNameLabel: "worker"},
 	}}
 	env.Create(t, node)
 	t.Cleanup(func() { assert.NoError(t, env.Client.Delete(context.Background(), node)) })
 	require.Eventually(t, func() bool {
 		env.Get(t, node)
 		return node.Spec.ProviderID == "test://worker"
-	}, within, 50*time.Millisecond, "the providerID was not set on the Node")
+	}, watchTimeout, 50*time.Millisecond, "the providerID was not set on the Node")
 
 	env.ChangeStatus(t, machine, func() { machine.Status.NodeRef = clusterv1.MachineNodeReference{Name: node.Name} })
 	require.Eventually(t, func() bool {
 		return client.IgnoreNotFound(env.Client.Get(t.Context(), client.ObjectKeyFromObject(token), token)) == nil &&
 			env.Client.Get(t.Context(), client.ObjectKeyFromObject(token), token) != nil
-	}, within, 50*time.Millisecond, "the token is still valid")
+	}, watchTimeout, 50*time.Millisecond, "the token is still valid")
 
 	// Allow the workload cache to close its watches, which would block the shutdown of the API server.
 	require.NoError(t, env.Client.Delete(t.Context(), cluster))
 	<-time.After(time.Second)
 }
 
-type world struct {
+type fixture struct {
 	*testing.T
 
 	namespace string
 }
 
-func (w *world) startManager() {
-	w.Helper()
+func (f *fixture) startManager() {
+	f.Helper()
 	options := newOptions()
 	options.Manager.LeaderElect = false
 	options.Manager.DiagnosticsAddress = "0"
 	options.Manager.HealthAddress = "0"
-	options.Manager.Namespace = w.namespace
+	options.Manager.Namespace = f.namespace
 	provider, err := Provider()
-	require.NoError(w.T, err)
+	require.NoError(f.T, err)
 	// Several managers run in this process, one after another.
 	provider.Controllers.SkipNameValidation = new(true)
-	ctx, cancel := context.WithCancel(w.Context())
+	ctx, cancel := context.WithCancel(f.Context())
 	// The manager sets the global logger before it calls setup. Wait for setup to avoid a data race.
 	started := make(chan struct{})
 	setup := func(ctx context.Context, mgr ctrl.Manager) error {
@@ -150,60 +150,60 @@ func (w *world) startManager() {
 	}
 	stopped := make(chan error, 1)
 	go func() { stopped <- manager.Run(ctx, rest.CopyConfig(env.Config), provider, options.Manager, setup) }()
-	w.Cleanup(func() {
+	f.Cleanup(func() {
 		cancel()
-		assert.NoError(w.T, <-stopped)
+		assert.NoError(f.T, <-stopped)
 	})
 	select {
 	case <-started:
 	case err := <-stopped:
 		stopped <- err
-		require.NoError(w.T, err)
-		require.Fail(w.T, "the manager exited without setting up controllers")
+		require.NoError(f.T, err)
+		require.Fail(f.T, "the manager exited without setting up controllers")
 	}
 }
 
 // assertBootstrapContract reads the config as Cluster API does: through the CRD's contract label and by field path.
-func (w *world) fitsTheContract(machine *clusterv1.Machine) {
-	w.Helper()
-	env.Get(w.T, machine)
+func (f *fixture) assertBootstrapContract(machine *clusterv1.Machine) {
+	f.Helper()
+	env.Get(f.T, machine)
 	config, err := external.GetObjectFromContractVersionedRef(
-		w.Context(), env.Client, machine.Spec.Bootstrap.ConfigRef, w.namespace)
-	require.NoError(w.T, err)
+		f.Context(), env.Client, machine.Spec.Bootstrap.ConfigRef, f.namespace)
+	require.NoError(f.T, err)
 	created, _, err := unstructured.NestedBool(config.Object, "status", "initialization", "dataSecretCreated")
-	require.NoError(w.T, err)
-	assert.True(w.T, created)
+	require.NoError(f.T, err)
+	assert.True(f.T, created)
 	name, _, err := unstructured.NestedString(config.Object, "status", "dataSecretName")
-	require.NoError(w.T, err)
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: name}}
-	w.exists(secret)
-	assert.NotEmpty(w.T, secret.Data["value"])
-	assert.Equal(w.T, testenv.ClusterName, secret.Labels[clusterv1.ClusterNameLabel])
+	require.NoError(f.T, err)
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: name}}
+	f.requireExists(secret)
+	assert.NotEmpty(f.T, secret.Data["value"])
+	assert.Equal(f.T, testenv.ClusterName, secret.Labels[clusterv1.ClusterNameLabel])
 
 	// Cluster API copies the name to the Machine.
-	env.Change(w.T, machine, func() { machine.Spec.Bootstrap.DataSecretName = &name })
+	env.Change(f.T, machine, func() { machine.Spec.Bootstrap.DataSecretName = &name })
 }
 
-func (w *world) becomes(conditionType, reason string) {
-	w.Helper()
+func (f *fixture) waitForWorkerReason(conditionType, reason string) {
+	f.Helper()
 	config := &bootstrapv1.K0sWorkerConfig{}
-	key := client.ObjectKey{Namespace: w.namespace, Name: "worker"}
-	require.Eventually(w.T, func() bool {
-		require.NoError(w.T, env.Client.Get(w.Context(), key, config))
+	key := client.ObjectKey{Namespace: f.namespace, Name: "worker"}
+	require.Eventually(f.T, func() bool {
+		require.NoError(f.T, env.Client.Get(f.Context(), key, config))
 		condition := conditions.Get(config, conditionType)
 		return condition != nil && condition.Reason == reason
-	}, within, 20*time.Millisecond, "%s did not report reason %s", conditionType, reason)
+	}, watchTimeout, 20*time.Millisecond, "%s did not report reason %s", conditionType, reason)
 }
 
 // create creates an object and fails on fields that are unknown to the Cluster API release.
-func (w *world) create(object client.Object) {
-	w.Helper()
-	require.NoError(w.T, client.WithFieldValidation(env.Client, metav1.FieldValidationStrict).Create(w.Context(), object))
+func (f *fixture) create(object client.Object) {
+	f.Helper()
+	require.NoError(f.T, client.WithFieldValidation(env.Client, metav1.FieldValidationStrict).Create(f.Context(), object))
 }
 
-func (w *world) exists(object client.Object) {
-	w.Helper()
-	require.NoError(w.T, env.Client.Get(w.Context(), client.ObjectKeyFromObject(object), object))
+func (f *fixture) requireExists(object client.Object) {
+	f.Helper()
+	require.NoError(f.T, env.Client.Get(f.Context(), client.ObjectKeyFromObject(object), object))
 }
 
 func joinInfo(t testing.TB, namespace string) *corev1.Secret {

@@ -25,49 +25,49 @@ import (
 )
 
 // The test runs the complete manager while a control plane is initialized. A watch must trigger every step.
-func TestManagerFollowsEventsOfControllers(t *testing.T) {
+func TestManager_BootstrapsControllers(t *testing.T) {
 	env.LabelCRDs(t, bootstrapv1.GroupVersion.Group, "bootstrap-k0smotron")
-	w := &world{T: t, namespace: env.Namespace(t)}
-	w.startManager()
-	cluster := testenv.Cluster(w.namespace)
+	f := &fixture{T: t, namespace: env.Namespace(t)}
+	f.startManager()
+	cluster := testenv.Cluster(f.namespace)
 	// Create the kubeconfig first, because a failed connection is retried only after a delay.
-	w.create(kubeconfig(t, w.namespace))
-	w.create(cluster)
+	f.create(kubeconfig(t, f.namespace))
+	f.create(cluster)
 
-	w.controller("first", bootstrapv1.ControllerRoleFirst)
-	w.controllerBecomes("first", bootstrapv1.DataSecretAvailableCondition, contract.WaitingForInfrastructure)
+	f.createController("first", bootstrapv1.ControllerRoleFirst)
+	f.waitForControllerReason("first", bootstrapv1.DataSecretAvailableCondition, contract.WaitingForInfrastructure)
 	env.ChangeStatus(t, cluster, func() { cluster.Status.Initialization.InfrastructureProvisioned = new(true) })
-	w.controllerBecomes("first", bootstrapv1.ControlPlaneJoinableCondition, contract.WaitingForInfrastructure)
+	f.waitForControllerReason("first", bootstrapv1.ControlPlaneJoinableCondition, contract.WaitingForInfrastructure)
 	env.Change(t, cluster, func() {
 		cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "10.0.0.10", Port: 6443}
 	})
-	w.controllerBecomes("first", bootstrapv1.CertificatesAvailableCondition, contract.WaitingForControlPlane)
+	f.waitForControllerReason("first", bootstrapv1.CertificatesAvailableCondition, contract.WaitingForControlPlane)
 	for _, purpose := range pki.Purposes() {
 		pair, err := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}.Pair(purpose)
 		require.NoError(t, err)
-		w.create(testenv.Secret(w.namespace, purpose.SecretName(testenv.ClusterName), map[string]string{
+		f.create(testenv.Secret(f.namespace, purpose.SecretName(testenv.ClusterName), map[string]string{
 			pki.CertKey: string(pair.Cert), pki.PrivateKeyKey: string(pair.Key),
 		}))
 	}
-	w.controllerBecomes("first", bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
+	f.waitForControllerReason("first", bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
 
-	w.controller("second", bootstrapv1.ControllerRoleFirst)
-	w.controllerBecomes("second", bootstrapv1.ControlPlaneJoinableCondition, bootstrapv1.InitLockHeldReason)
-	require.NoError(t, env.Client.Delete(t.Context(), w.controllerMachine("first")))
-	w.controllerBecomes("second", bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
+	f.createController("second", bootstrapv1.ControllerRoleFirst)
+	f.waitForControllerReason("second", bootstrapv1.ControlPlaneJoinableCondition, bootstrapv1.InitLockHeldReason)
+	require.NoError(t, env.Client.Delete(t.Context(), f.controllerMachine("first")))
+	f.waitForControllerReason("second", bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
 
-	w.controller("third", bootstrapv1.ControllerRoleJoining)
-	w.controllerBecomes("third", bootstrapv1.ControlPlaneJoinableCondition, contract.WaitingForControlPlane)
+	f.createController("third", bootstrapv1.ControllerRoleJoining)
+	f.waitForControllerReason("third", bootstrapv1.ControlPlaneJoinableCondition, contract.WaitingForControlPlane)
 	env.ChangeStatus(t, cluster, func() { cluster.Status.Initialization.ControlPlaneInitialized = new(true) })
-	w.controllerBecomes("third", bootstrapv1.ControlPlaneJoinableCondition, bootstrapv1.WaitingForHealthyControllerReason)
-	w.becomesHealthy("second")
-	w.controllerBecomes("third", bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
-	token := w.tokenOf("third")
-	w.exists(token)
-	w.becomesHealthy("third")
+	f.waitForControllerReason("third", bootstrapv1.ControlPlaneJoinableCondition, bootstrapv1.WaitingForHealthyControllerReason)
+	f.markHealthy("second")
+	f.waitForControllerReason("third", bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
+	token := f.tokenOf("third")
+	f.requireExists(token)
+	f.markHealthy("third")
 	require.Eventually(t, func() bool {
 		return apierrors.IsNotFound(env.Client.Get(t.Context(), client.ObjectKeyFromObject(token), token))
-	}, within, 50*time.Millisecond, "the token is still valid")
+	}, watchTimeout, 50*time.Millisecond, "the token is still valid")
 
 	// Allow the workload cache to close its watches, which would block the shutdown of the API server.
 	require.NoError(t, env.Client.Delete(t.Context(), cluster))
@@ -75,32 +75,32 @@ func TestManagerFollowsEventsOfControllers(t *testing.T) {
 }
 
 // createController creates a control plane Machine and its config.
-func (w *world) controller(name string, role bootstrapv1.ControllerRole) {
-	w.Helper()
-	machine := testenv.Machine(w.namespace, name, testenv.BootstrappedBy("K0sControllerConfig", name))
+func (f *fixture) createController(name string, role bootstrapv1.ControllerRole) {
+	f.Helper()
+	machine := testenv.Machine(f.namespace, name, testenv.BootstrappedBy("K0sControllerConfig", name))
 	machine.Labels[clusterv1.MachineControlPlaneLabel] = ""
 	machine.Spec.Version = "v1.36.3"
-	w.create(machine)
-	env.Create(w.T, testenv.OwnedBy(&bootstrapv1.K0sControllerConfig{
+	f.create(machine)
+	env.Create(f.T, testenv.OwnedBy(&bootstrapv1.K0sControllerConfig{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: w.namespace, Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName},
+			Namespace: f.namespace, Name: name, Labels: map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName},
 		},
 		Spec: bootstrapv1.K0sControllerConfigSpec{Role: role},
 	}, machine, clusterv1.GroupVersion.WithKind("Machine")))
 }
 
-func (w *world) controllerMachine(name string) *clusterv1.Machine {
-	w.Helper()
-	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: name}}
-	env.Get(w.T, machine)
+func (f *fixture) controllerMachine(name string) *clusterv1.Machine {
+	f.Helper()
+	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: name}}
+	env.Get(f.T, machine)
 	return machine
 }
 
 // markHealthy sets the Machine conditions that the control plane provider reports for a healthy controller.
-func (w *world) becomesHealthy(name string) {
-	w.Helper()
-	machine := w.controllerMachine(name)
-	env.ChangeStatus(w.T, machine, func() {
+func (f *fixture) markHealthy(name string) {
+	f.Helper()
+	machine := f.controllerMachine(name)
+	env.ChangeStatus(f.T, machine, func() {
 		for _, condition := range []string{
 			contract.APIServerHealthyCondition, contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition,
 		} {
@@ -109,24 +109,24 @@ func (w *world) becomesHealthy(name string) {
 	})
 }
 
-func (w *world) controllerBecomes(name, conditionType, reason string) {
-	w.Helper()
+func (f *fixture) waitForControllerReason(name, conditionType, reason string) {
+	f.Helper()
 	config := &bootstrapv1.K0sControllerConfig{}
-	key := client.ObjectKey{Namespace: w.namespace, Name: name}
-	if !assert.Eventually(w.T, func() bool {
-		require.NoError(w.T, env.Client.Get(w.Context(), key, config))
+	key := client.ObjectKey{Namespace: f.namespace, Name: name}
+	if !assert.Eventually(f.T, func() bool {
+		require.NoError(f.T, env.Client.Get(f.Context(), key, config))
 		condition := conditions.Get(config, conditionType)
 		return condition != nil && condition.Reason == reason
-	}, within, 20*time.Millisecond, "%s: %s did not report reason %s", name, conditionType, reason) {
-		require.FailNow(w.T, "current conditions", "%v", config.Status.Conditions)
+	}, watchTimeout, 20*time.Millisecond, "%s: %s did not report reason %s", name, conditionType, reason) {
+		require.FailNow(f.T, "current conditions", "%v", config.Status.Conditions)
 	}
 }
 
 // tokenOf returns an object with the key of a config's bootstrap token Secret in the workload cluster.
-func (w *world) tokenOf(name string) *corev1.Secret {
-	w.Helper()
-	record := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: jointoken.RecordName(name)}}
-	w.exists(record)
+func (f *fixture) tokenOf(name string) *corev1.Secret {
+	f.Helper()
+	record := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: jointoken.RecordName(name)}}
+	f.requireExists(record)
 	return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
 		Namespace: jointoken.Namespace, Name: "bootstrap-token-" + string(record.Data["token-id"]),
 	}}

@@ -27,9 +27,9 @@ const (
 	// fleetSize is the default number of Machines. The environment variable FLEET_SIZE overrides it.
 	fleetSize = 1000
 	// createInterval is the time between the creation of two Machines.
-	arrival = 250 * time.Millisecond
+	createInterval = 250 * time.Millisecond
 	// joinInterval is how often the machines that have bootstrap data join.
-	turn = 2 * time.Second
+	joinInterval = 2 * time.Second
 )
 
 // BenchmarkFleet joins 1000 workers to one cluster. One API server acts as both the management and the workload cluster,
@@ -44,7 +44,7 @@ func BenchmarkFleet(b *testing.B) {
 	manager := program.New(b, env, provider)
 	manager.Start(b, "../..")
 	for b.Loop() {
-		manager.Measure(b, &fleet{size: size, namespace: env.Namespace(b), outside: env.CachedClient(b)}, program.Limits{
+		manager.Measure(b, &fleet{size: size, namespace: env.Namespace(b), client: env.CachedClient(b)}, program.Limits{
 			// Reconcile time has no limit, because it is dominated by the rate limit of 20 requests per second per cluster.
 			Controller: kindWorkerConfig, P99: math.Inf(1),
 			Unit: "machine", Units: size, Writes: 6 + 4, // Six object writes and four Events.
@@ -58,7 +58,7 @@ type fleet struct {
 	size      int
 	namespace string
 	// client is the cached client of the simulation.
-	outside client.Client
+	client client.Client
 }
 
 // Create creates the cluster, then one Machine per createInterval.
@@ -66,8 +66,8 @@ func (f *fleet) Create(b *testing.B) {
 	b.Helper()
 	env.Create(b, kubeconfig(b, f.namespace), joinInfo(b, f.namespace),
 		testenv.Cluster(f.namespace, testenv.Initialized("10.0.0.10", 6443)))
-	time.Sleep(turn) // Wait for the manager to connect to the cluster.
-	testenv.RunPeriodically(b, turn, f.join)
+	time.Sleep(joinInterval) // Wait for the manager to connect to the cluster.
+	testenv.RunPeriodically(b, joinInterval, f.join)
 	for i := range f.size {
 		name := fmt.Sprintf("worker-%d", i)
 		config := &bootstrapv1.K0sWorkerConfig{ObjectMeta: metav1.ObjectMeta{
@@ -77,14 +77,14 @@ func (f *fleet) Create(b *testing.B) {
 		machine.Spec.Version = "v1.36.3"
 		env.Create(b, config, machine)
 		env.Change(b, config, func() { testenv.OwnedBy(config, machine, clusterv1.GroupVersion.WithKind("Machine")) })
-		time.Sleep(arrival)
+		time.Sleep(createInterval)
 	}
 }
 
 // join creates a Node for every Machine that has bootstrap data.
 func (f *fleet) join(ctx context.Context) error {
 	machines := &clusterv1.MachineList{}
-	if err := f.outside.List(ctx, machines, client.InNamespace(f.namespace)); err != nil {
+	if err := f.client.List(ctx, machines, client.InNamespace(f.namespace)); err != nil {
 		return err
 	}
 	for i := range machines.Items {
@@ -99,24 +99,24 @@ func (f *fleet) join(ctx context.Context) error {
 
 func (f *fleet) isReady(ctx context.Context, machine *clusterv1.Machine) bool {
 	config := &bootstrapv1.K0sWorkerConfig{}
-	return f.outside.Get(ctx, client.ObjectKeyFromObject(machine), config) == nil &&
+	return f.client.Get(ctx, client.ObjectKeyFromObject(machine), config) == nil &&
 		meta.IsStatusConditionTrue(config.Status.Conditions, bootstrapv1.ReadyCondition)
 }
 
 func (f *fleet) boot(ctx context.Context, machine *clusterv1.Machine) error {
 	machine.Spec.Bootstrap.DataSecretName, machine.Spec.ProviderID = new(machine.Name), "test://"+machine.Name
-	if err := f.outside.Update(ctx, machine); err != nil {
+	if err := f.client.Update(ctx, machine); err != nil {
 		return err
 	}
 	node := &corev1.Node{
 		ObjectMeta: metav1.ObjectMeta{Name: machine.Name, Labels: map[string]string{contract.MachineNameLabel: machine.Name}},
 		Spec:       corev1.NodeSpec{ProviderID: machine.Spec.ProviderID},
 	}
-	if err := f.outside.Create(ctx, node); client.IgnoreAlreadyExists(err) != nil {
+	if err := f.client.Create(ctx, node); client.IgnoreAlreadyExists(err) != nil {
 		return err
 	}
 	machine.Status.NodeRef.Name = node.Name
-	return f.outside.Status().Update(ctx, machine)
+	return f.client.Status().Update(ctx, machine)
 }
 
 // Missing describes a Machine that has not joined or a token that is not revoked. It returns "" if there is none.
@@ -128,7 +128,7 @@ func (f *fleet) Missing(b *testing.B) string {
 		}
 	}
 	tokens := &corev1.SecretList{}
-	require.NoError(b, f.outside.List(b.Context(), tokens, client.InNamespace(jointoken.Namespace)))
+	require.NoError(b, f.client.List(b.Context(), tokens, client.InNamespace(jointoken.Namespace)))
 	if len(tokens.Items) > 0 {
 		return tokens.Items[0].Name + " is not revoked"
 	}
@@ -141,7 +141,7 @@ func (f *fleet) Touch(b *testing.B) int {
 	machines := f.machines(b)
 	for i := range machines {
 		metav1.SetMetaDataAnnotation(&machines[i].ObjectMeta, "touched", "true")
-		require.NoError(b, f.outside.Update(b.Context(), &machines[i]))
+		require.NoError(b, f.client.Update(b.Context(), &machines[i]))
 	}
 	return len(machines)
 }
@@ -149,6 +149,6 @@ func (f *fleet) Touch(b *testing.B) int {
 func (f *fleet) machines(b *testing.B) []clusterv1.Machine {
 	b.Helper()
 	machines := &clusterv1.MachineList{}
-	require.NoError(b, f.outside.List(b.Context(), machines, client.InNamespace(f.namespace)))
+	require.NoError(b, f.client.List(b.Context(), machines, client.InNamespace(f.namespace)))
 	return machines.Items
 }

@@ -25,8 +25,8 @@ func workerArguments(w Worker) []string {
 		"install", "worker", "--force",
 		"--token-file=" + tokenPath(w.Spec.InstallSpec),
 	}
-	labels, users := takeOut(unquote(w.Spec.Args), labelsFlag)
-	taints, users := takeOut(users, taintsFlag)
+	labels, userArgs := extractFlag(unquote(w.Spec.Args), labelsFlag)
+	taints, userArgs := extractFlag(userArgs, taintsFlag)
 	if list := labelList(w, labels); list != "" {
 		arguments = append(arguments, labelsFlag+list)
 	}
@@ -35,7 +35,7 @@ func workerArguments(w Worker) []string {
 		arguments = append(arguments, "--profile="+w.Spec.WorkerProfile)
 	}
 	arguments = append(arguments, proxyArguments(w.Spec.Proxy)...)
-	return append(arguments, withKubeletFlags(w.Spec.InstallSpec, w.MachineName, users)...)
+	return append(arguments, withKubeletFlags(w.Spec.InstallSpec, w.MachineName, userArgs)...)
 }
 
 // WorkerProfile returns the name of the profile that configures the kubelet.
@@ -62,7 +62,7 @@ func unquote[A ~string](arguments []A) []string {
 }
 
 // extractFlag returns the comma-separated values of a flag, and the remaining arguments.
-func takeOut(arguments []string, flag string) (items, others []string) {
+func extractFlag(arguments []string, flag string) (items, others []string) {
 	for _, argument := range arguments {
 		list, found := strings.CutPrefix(argument, flag)
 		switch {
@@ -88,15 +88,15 @@ func withKubeletFlags(install bootstrapv1.InstallSpec, machine string, arguments
 	if len(flags) == 0 {
 		return arguments
 	}
-	ours := flag + strings.Join(flags, " ")
+	merged := flag + strings.Join(flags, " ")
 	for i, argument := range arguments {
 		if others, found := strings.CutPrefix(argument, flag); found {
 			changed := slices.Clone(arguments)
-			changed[i] = ours + " " + others
+			changed[i] = merged + " " + others
 			return changed
 		}
 	}
-	return append(arguments, ours)
+	return append(arguments, merged)
 }
 
 // labelList merges the labels from nodeLabels and args with the label that maps the Node to its Machine.

@@ -48,7 +48,7 @@ func BuildController(c Controller) (Data, error) {
 	if c.DataSource != "" {
 		c.K0s = k0sconfig.WithDataSource(c.K0s, c.DataSource)
 	}
-	config, err := effective(c)
+	config, err := effectiveConfig(c)
 	if err != nil {
 		return Data{}, fmt.Errorf("spec.k0s: %w", err)
 	}
@@ -84,18 +84,18 @@ func BuildController(c Controller) (Data, error) {
 }
 
 // effectiveConfig returns the k0s configuration for this machine.
-func effective(c Controller) (k0sconfig.Config, error) {
+func effectiveConfig(c Controller) (k0sconfig.Config, error) {
 	if err := k0sconfig.Joinable(c.K0s); err != nil {
 		return k0sconfig.Config{}, err
 	}
-	facts := k0sconfig.Inputs{Version: c.Version}
+	inputs := k0sconfig.Inputs{Version: c.Version}
 	if selectsAddress(c.Spec.InstallSpec) {
-		facts.NodeAddress = addressPlaceholder
+		inputs.NodeAddress = addressPlaceholder
 	}
 	if k0sconfig.ManagesEtcd(c.K0s) {
-		facts.EtcdMember, facts.EtcdJoins = c.MachineName, c.JoinToken != ""
+		inputs.EtcdMember, inputs.EtcdJoins = c.MachineName, c.JoinToken != ""
 	}
-	return k0sconfig.Effective(c.K0s, facts)
+	return k0sconfig.Effective(c.K0s, inputs)
 }
 
 // controllerParameters returns the name=value parameters for bootstrap.sh.
@@ -187,8 +187,8 @@ func guardFiles(c Controller) []File {
 
 // lowPortFiles returns a systemd drop-in that allows kube-apiserver, which does not run as root, to bind a privileged port.
 func lowPortFiles(port int) []File {
-	const firstFree = 1024
-	if port >= firstFree {
+	const firstUnprivileged = 1024
+	if port >= firstUnprivileged {
 		return nil
 	}
 	return []File{{
@@ -197,7 +197,7 @@ func lowPortFiles(port int) []File {
 			"# Allow kube-apiserver, which does not run as root, to bind a port below %d.\n"+
 			"# If /proc/sys is read-only, the machine image must set this sysctl.\n"+
 			"[Service]\n"+
-			"ExecStartPre=-/bin/sh -c 'echo %d >/proc/sys/net/ipv4/ip_unprivileged_port_start'\n", firstFree, port),
+			"ExecStartPre=-/bin/sh -c 'echo %d >/proc/sys/net/ipv4/ip_unprivileged_port_start'\n", firstUnprivileged, port),
 		Permissions: publicMode,
 	}}
 }

@@ -22,13 +22,13 @@ func controllerArguments(c Controller) []string {
 		arguments = append(arguments, "--token-file="+tokenPath(c.Spec.InstallSpec))
 	}
 	arguments = append(arguments, proxyArguments(c.Spec.Proxy)...)
-	users := unquote(c.Spec.Args)
+	userArgs := unquote(c.Spec.Args)
 	if !c.Spec.RunsWorker() {
-		return append(arguments, users...)
+		return append(arguments, userArgs...)
 	}
-	labels, users := takeOut(users, labelsFlag)
+	labels, userArgs := extractFlag(userArgs, labelsFlag)
 	labels = append(labels, contract.MachineNameLabel+"="+contract.MachineNameValue(c.MachineName))
 	slices.Sort(labels)
 	arguments = append(arguments, labelsFlag+strings.Join(slices.Compact(labels), ","))
-	return append(arguments, withKubeletFlags(c.Spec.InstallSpec, c.MachineName, users)...)
+	return append(arguments, withKubeletFlags(c.Spec.InstallSpec, c.MachineName, userArgs)...)
 }

@@ -15,7 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
-func TestScriptMakesAController(t *testing.T) {
+func TestScript_BootstrapsController(t *testing.T) {
 	t.Parallel()
 	for _, shell := range shells() {
 		for cluster, c := range map[string]bootstrapdata.Controller{
@@ -35,7 +35,7 @@ func TestScriptMakesAController(t *testing.T) {
 }
 
 // A joining controller reports to the Kubernetes API, not to the k0s join API. The first controller has only its console.
-func TestControllersTellWhatGoesWrong(t *testing.T) {
+func TestScript_ReportsControllerFailure(t *testing.T) {
 	t.Parallel()
 	first, joining := firstController(), joiningController()
 	join, err := jointoken.Join{
@@ -63,7 +63,7 @@ func TestControllersTellWhatGoesWrong(t *testing.T) {
 }
 
 // The presence of etcd data is not sufficient, because kube-apiserver starts much later.
-func TestScriptAsksK0sWhetherItIsUp(t *testing.T) {
+func TestScript_WaitsForK0sStatus(t *testing.T) {
 	t.Parallel()
 	m := newController(t, "sh", firstController())
 	m.write(t, "joined", `mkdir -p "$ROOT/var/lib/k0s/etcd/member/snap" && echo data >"$ROOT`+etcdData+`"`)
@@ -79,7 +79,7 @@ func TestScriptAsksK0sWhetherItIsUp(t *testing.T) {
 }
 
 // Without the certificates, k0s would silently generate a new CA.
-func TestScriptWantsItsCertificates(t *testing.T) {
+func TestScript_FailsWithoutCertificates(t *testing.T) {
 	t.Parallel()
 	c := firstController()
 	c.Spec.PreK0sCommands = []string{"rm -r \"$ROOT/var/lib/k0s\""}
@@ -89,7 +89,7 @@ func TestScriptWantsItsCertificates(t *testing.T) {
 	assert.NotContains(t, m.events(t), "k0s installed")
 }
 
-func TestControllerNeverStartsWithoutItsData(t *testing.T) {
+func TestScript_DoesNotStartControllerAfterDataLoss(t *testing.T) {
 	t.Parallel()
 	for cluster, c := range map[string]bootstrapdata.Controller{
 		"created": firstController(), "joined": joiningController(),
@@ -108,13 +108,13 @@ func TestControllerNeverStartsWithoutItsData(t *testing.T) {
 
 // The first controller is reinstalled with its original user data, and the load balancer still routes some connections
 // to it.
-func TestNoClusterIsCreatedBesideTheOneThatAnswers(t *testing.T) {
+func TestScript_DoesNotCreateSecondCluster(t *testing.T) {
 	t.Parallel()
-	const answersLater = `[ "$(grep -c '^1$' "$ROOT/sleeps")" = 2 ]`
+	const respondsOnThirdAttempt = `[ "$(grep -c '^1$' "$ROOT/sleeps")" = 2 ]`
 	for _, shell := range shells() {
 		m := newController(t, shell, firstController())
 		m.write(t, "sleeps", "")
-		m.write(t, "endpoint", answersLater)
+		m.write(t, "endpoint", respondsOnThirdAttempt)
 		require.Error(t, m.boot(t))
 		assert.Contains(t, m.log(t), "a cluster already exists at https://10.0.0.10:6443 ")
 		assert.Empty(t, m.clusters(t), shell)
@@ -132,33 +132,33 @@ func TestNoClusterIsCreatedBesideTheOneThatAnswers(t *testing.T) {
 // The test cuts the power in every distinct state of the machine. The result must equal an uninterrupted bootstrap, with
 // one exception: if k0s had started but had no data yet, it must not start again. Even after data loss, the machine must
 // not create or join a cluster twice.
-func TestScriptOfAControllerSurvivesPowerCutsAnywhere(t *testing.T) {
+func TestScript_ControllerSurvivesPowerCuts(t *testing.T) {
 	t.Parallel()
 	for cluster, c := range map[string]bootstrapdata.Controller{
 		"created": firstController(), "joined": joiningController(),
 	} {
-		undisturbed := newController(t, "sh", c)
-		undisturbed.write(t, "states", "")
-		require.NoError(t, undisturbed.boot(t), undisturbed.log(t))
-		states, tried := undisturbed.states(t), map[string]bool{}
-		for k, program := range undisturbed.calls(t) {
+		baseline := newController(t, "sh", c)
+		baseline.write(t, "states", "")
+		require.NoError(t, baseline.boot(t), baseline.log(t))
+		states, tried := baseline.states(t), map[string]bool{}
+		for k, program := range baseline.calls(t) {
 			for _, cut := range cuts(cluster) {
-				state := cut.then + states[fmt.Sprintf("%d-%s", k+1, cut.moment)]
+				state := cut.resume + states[fmt.Sprintf("%d-%s", k+1, cut.moment)]
 				if tried[state] {
 					continue
 				}
 				tried[state] = true
-				t.Run(fmt.Sprintf("%s-%s-%02d-%s-%s", cluster, cut.moment, k+1, program, cut.then), func(t *testing.T) {
+				t.Run(fmt.Sprintf("%s-%s-%02d-%s-%s", cluster, cut.moment, k+1, program, cut.resume), func(t *testing.T) {
 					t.Parallel()
 					m := newController(t, "sh", c)
 					m.cutAt, m.cutWhen = k+1, cut.moment
 					require.Error(t, m.boot(t), "the power cut did not happen")
-					m.afterTheCut(t, cut.then)
+					m.resumeAfterCut(t, cut.resume)
 					assert.LessOrEqual(t, len(m.clusters(t)), 1, "a machine must create or join a cluster at most once")
-					if m.exists(marker) && cut.then != withoutData {
+					if m.exists(marker) && cut.resume != resumeWithoutData {
 						assert.Equal(t, []string{cluster}, m.clusters(t))
-						assert.Equal(t, unique(undisturbed.events(t)), unique(m.events(t)), "every step must run")
-						assert.Equal(t, undisturbed.files(t), m.files(t))
+						assert.Equal(t, unique(baseline.events(t)), unique(m.events(t)), "every step must run")
+						assert.Equal(t, baseline.files(t), m.files(t))
 					}
 				})
 			}
@@ -168,33 +168,33 @@ func TestScriptOfAControllerSurvivesPowerCutsAnywhere(t *testing.T) {
 
 // Ways in which a machine resumes after the script is killed.
 const (
-	boots       = "reboot"
-	withoutData = "reboot-without-data"
-	goesOn      = "restart-script"
+	resumeByReboot    = "reboot"
+	resumeWithoutData = "reboot-without-data"
+	resumeByRestart   = "restart-script"
 )
 
 // cuts returns when to interrupt a command and how to resume. The script behaves the same for both roles, so only the
 // first controller is tested with every combination.
-func cuts(cluster string) []struct{ moment, then string } {
+func cuts(cluster string) []struct{ moment, resume string } {
 	if cluster == "joined" {
-		return []struct{ moment, then string }{{"after", withoutData}}
+		return []struct{ moment, resume string }{{"after", resumeWithoutData}}
 	}
-	return []struct{ moment, then string }{
-		{"before", boots}, {"after", boots}, {"after", withoutData}, {"before", goesOn},
+	return []struct{ moment, resume string }{
+		{"before", resumeByReboot}, {"after", resumeByReboot}, {"after", resumeWithoutData}, {"before", resumeByRestart},
 	}
 }
 
 // resumeAfterCut reboots the machine, with or without its etcd data, or restarts only the script.
-func (m *machine) afterTheCut(t *testing.T, then string) {
+func (m *machine) resumeAfterCut(t *testing.T, resume string) {
 	t.Helper()
-	switch then {
-	case goesOn:
+	switch resume {
+	case resumeByRestart:
 		m.cutAt = 0
 		m.write(t, "join-after", "3\n")
 		require.NoError(t, m.boot(t), m.log(t))
 		m.assertIsController(t)
 		return
-	case withoutData:
+	case resumeWithoutData:
 		require.NoError(t, os.RemoveAll(m.path("/var/lib/k0s/etcd")))
 	}
 	started := m.exists("/var/lib/k0smotron/bootstrap/first-start")

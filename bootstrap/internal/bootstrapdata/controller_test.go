@@ -40,7 +40,7 @@ func arguments(t *testing.T, c bootstrapdata.Controller) []string {
 	return strings.Split(strings.TrimSpace(string(controllerFiles(t, c)["/etc/k0smotron/k0s-arguments"].Content)), "\n")
 }
 
-func TestControllerArguments(t *testing.T) {
+func TestBuildController_Arguments(t *testing.T) {
 	t.Parallel()
 	common := []string{
 		"install", "controller", "--force", "--config=/etc/k0s/k0s.yaml", "--enable-dynamic-config",
@@ -78,7 +78,7 @@ func TestControllerArguments(t *testing.T) {
 	}
 }
 
-func TestPKIFiles(t *testing.T) {
+func TestBuildController_WritesRequiredCertificates(t *testing.T) {
 	t.Parallel()
 	all := []string{
 		"ca.crt", "ca.key", "etcd/ca.crt", "etcd/ca.key", "front-proxy-ca.crt", "front-proxy-ca.key", "sa.key", "sa.pub",
@@ -121,7 +121,7 @@ func TestPKIFiles(t *testing.T) {
 	}
 }
 
-func TestK0sYAML(t *testing.T) {
+func TestBuildController_WritesNodeLocalConfig(t *testing.T) {
 	t.Parallel()
 	c := firstController()
 	c.K0s = document(t, `
@@ -147,7 +147,7 @@ spec:
 	assert.NotContains(t, string(controllerFiles(t, c)["/etc/k0s/k0s.yaml"].Content), "tiger", "kine needs no etcd member name")
 }
 
-func TestLowPort(t *testing.T) {
+func TestBuildController_AllowsPrivilegedAPIPort(t *testing.T) {
 	t.Parallel()
 	const dropIn = "/etc/systemd/system/k0scontroller.service.d/k0smotron-port.conf"
 	c := firstController()
@@ -161,16 +161,16 @@ func TestLowPort(t *testing.T) {
 }
 
 // A wrong path would either disable the guard or prevent k0s from ever restarting.
-func TestTheGuardKnowsWhereTheDataIs(t *testing.T) {
+func TestBuildController_GuardsEtcdDataPath(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		k0s  string
 		args []bootstrapv1.ControllerArg
 		want string
 	}{
-		"Etcd":        {want: etcdData},
-		"DataDir":     {args: []bootstrapv1.ControllerArg{"--data-dir=/data"}, want: "/data/etcd/member/snap/db"},
-		"Kine":   {k0s: `spec: {storage: {type: kine, kine: {dataSource: "mysql://x"}}}`},
+		"Etcd":         {want: etcdData},
+		"DataDir":      {args: []bootstrapv1.ControllerArg{"--data-dir=/data"}, want: "/data/etcd/member/snap/db"},
+		"Kine":         {k0s: `spec: {storage: {type: kine, kine: {dataSource: "mysql://x"}}}`},
 		"ExternalEtcd": {k0s: `spec: {storage: {etcd: {externalCluster: {endpoints: ["https://e:2379"], etcdPrefix: p}}}}`},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -208,11 +208,11 @@ func TestNeedsToken(t *testing.T) {
 }
 
 // These errors cannot be detected by the CRD schema.
-func TestBuildControllerRefuses(t *testing.T) {
+func TestBuildController_RejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change  func(*bootstrapdata.Controller)
-		problem string
+		wantErr string
 	}{
 		"UnknownKey": {
 			func(c *bootstrapdata.Controller) { c.K0s = document(t, `spec: {nonsense: {}}`) },
@@ -270,13 +270,13 @@ func TestBuildControllerRefuses(t *testing.T) {
 			c := firstController()
 			test.change(&c)
 			_, err := bootstrapdata.BuildController(c)
-			require.ErrorContains(t, err, test.problem)
+			require.ErrorContains(t, err, test.wantErr)
 		})
 	}
 }
 
 // The worker script tests cover controllers only as long as both use the same script.
-func TestControllersRunTheScriptOfWorkers(t *testing.T) {
+func TestBuildController_SharesScriptWithWorkers(t *testing.T) {
 	t.Parallel()
 	files := controllerFiles(t, joiningController())
 	for _, path := range []string{"/etc/k0smotron/bootstrap.sh", "/etc/systemd/system/" + bootstrapdata.Unit} {

@@ -138,7 +138,7 @@ func machineParameters(install bootstrapv1.InstallSpec, inputs Inputs, data stri
 		parameters = append(parameters, "images_dir="+data+"/images")
 	}
 	if len(inputs.CABundle) > 0 {
-		parameters = append(parameters, authorityFiles()...)
+		parameters = append(parameters, trustStoreParameters()...)
 	}
 	return append(parameters, proxyVariables(install.Proxy)...)
 }
@@ -173,7 +173,7 @@ func lineFile(name string, lines []string) (File, error) {
 // checkPaths rejects duplicate paths, and files at the path of a required directory. Such a file could not be written
 // and would block all later files.
 func checkPaths(files []File) error {
-	seen, below := map[string]bool{}, directories(files)
+	seen, children := map[string]bool{}, directories(files)
 	for _, file := range files {
 		if seen[file.Path] {
 			return fmt.Errorf(
@@ -181,7 +181,7 @@ func checkPaths(files []File) error {
 				file.Path,
 			)
 		}
-		if child, isDirectory := below[file.Path]; isDirectory {
+		if child, isDirectory := children[file.Path]; isDirectory {
 			return fmt.Errorf(
 				"spec.files: %s cannot be a file because it is a parent directory of %s; choose another path", file.Path, child,
 			)
@@ -193,10 +193,10 @@ func checkPaths(files []File) error {
 
 // directories maps each required directory to one of the paths under it.
 func directories(files []File) map[string]string {
-	below := map[string]string{}
+	children := map[string]string{}
 	add := func(name string) {
 		for directory := path.Dir(name); directory != "/"; directory = path.Dir(directory) {
-			below[directory] = name
+			children[directory] = name
 		}
 	}
 	for _, name := range []string{stateDir, markerPath, sentinelPath, permitPath, logPath} {
@@ -205,5 +205,5 @@ func directories(files []File) map[string]string {
 	for _, file := range files {
 		add(file.Path)
 	}
-	return below
+	return children
 }

@@ -31,14 +31,14 @@ const (
 
 // machine simulates a machine in a temporary directory. The programs that the script calls are replaced by wrappers.
 type machine struct {
-	root     string
-	shell    string
-	arch     string
-	served   map[string]string
-	onlyTool string
-	lacks    string
-	cutAt    int
-	cutWhen  string
+	root        string
+	shell       string
+	arch        string
+	served      map[string]string
+	onlyTool    string
+	missingTool string
+	cutAt       int
+	cutWhen     string
 }
 
 // fakeK0s implements the k0s behavior that the script relies on.
@@ -213,7 +213,7 @@ func (m *machine) boot(t *testing.T) error {
 	bin := m.path("/fake-bin")
 	require.NoError(t, os.RemoveAll(bin))
 	for program := range fakes {
-		if program != m.otherTool() && program != m.lacks {
+		if program != m.otherTool() && program != m.missingTool {
 			m.put(t, "fake-bin/"+program, wrapper, 0o700)
 		}
 	}

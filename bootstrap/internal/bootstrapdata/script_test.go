@@ -23,7 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
-func TestScriptIsClean(t *testing.T) {
+func TestScript_PassesShellcheck(t *testing.T) {
 	t.Parallel()
 	shellcheck, err := exec.LookPath("shellcheck")
 	if err != nil {
@@ -37,7 +37,7 @@ func TestScriptIsClean(t *testing.T) {
 	assert.NoError(t, err, string(out))
 }
 
-func TestScriptMakesANode(t *testing.T) {
+func TestScript_BootstrapsWorker(t *testing.T) {
 	t.Parallel()
 	for _, shell := range shells() {
 		t.Run(shell, func(t *testing.T) {
@@ -53,7 +53,7 @@ func TestScriptMakesANode(t *testing.T) {
 	}
 }
 
-func TestScriptPassesArgumentsUntouched(t *testing.T) {
+func TestScript_DoesNotExpandArguments(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
 	w.Spec.Args = []bootstrapv1.WorkerArg{
@@ -72,7 +72,7 @@ func TestScriptPassesArgumentsUntouched(t *testing.T) {
 	}
 }
 
-func TestScriptOnlyReportsOnLaterBoots(t *testing.T) {
+func TestScript_OnlyWritesSentinelAfterReboot(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "sh", fullWorker())
 	require.NoError(t, m.boot(t), m.log(t))
@@ -85,7 +85,7 @@ func TestScriptOnlyReportsOnLaterBoots(t *testing.T) {
 	assert.Equal(t, before, m.events(t), "no step may run twice")
 }
 
-func TestScriptRetriesDownloads(t *testing.T) {
+func TestScript_RetriesDownloads(t *testing.T) {
 	t.Parallel()
 	for _, shell := range shells() {
 		m := newMachine(t, shell, fullWorker())
@@ -97,7 +97,7 @@ func TestScriptRetriesDownloads(t *testing.T) {
 	}
 }
 
-func TestScriptRefusesAWrongChecksum(t *testing.T) {
+func TestScript_RejectsWrongChecksum(t *testing.T) {
 	t.Parallel()
 	for name, setUp := range map[string]func(*testing.T, *machine){
 		"FromConfig": func(t *testing.T, m *machine) {
@@ -137,7 +137,7 @@ func TestScriptRefusesAWrongChecksum(t *testing.T) {
 	}
 }
 
-func TestScriptChecksTheOfficialRelease(t *testing.T) {
+func TestScript_VerifiesOfficialRelease(t *testing.T) {
 	t.Parallel()
 	for _, tool := range []string{"curl", "wget"} {
 		m := newMachine(t, "sh", officialWorker())
@@ -147,7 +147,7 @@ func TestScriptChecksTheOfficialRelease(t *testing.T) {
 	}
 }
 
-func TestScriptStopsAtAFailingCommand(t *testing.T) {
+func TestScript_ResumesAtFailedCommand(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
 	w.Spec.PreK0sCommands = []string{
@@ -169,7 +169,7 @@ func TestScriptStopsAtAFailingCommand(t *testing.T) {
 }
 
 // When a command reboots the machine, systemd sends SIGTERM to the script during or right after the command.
-func TestScriptRemembersTheCommandThatReboots(t *testing.T) {
+func TestScript_RunsRebootingCommandOnce(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
 	w.Spec.PreK0sCommands = []string{
@@ -185,7 +185,7 @@ func TestScriptRemembersTheCommandThatReboots(t *testing.T) {
 }
 
 // No checksum is configured, and a proxy responds with a login page or an empty body.
-func TestScriptTriesAgainWhatIsNotK0s(t *testing.T) {
+func TestScript_RetriesInvalidBinary(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
 	w.Spec.DownloadOptions.Checksums = nil
@@ -207,7 +207,7 @@ func TestScriptTriesAgainWhatIsNotK0s(t *testing.T) {
 	}
 }
 
-func TestScriptLetsCommandsCallK0s(t *testing.T) {
+func TestScript_AddsK0sToPath(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
 	w.Spec.K0sInstallDir = "/opt/k0s/bin"
@@ -217,7 +217,7 @@ func TestScriptLetsCommandsCallK0s(t *testing.T) {
 	assert.Contains(t, m.events(t), m.path("/opt/k0s/bin/k0s"))
 }
 
-func TestScriptStopsWhenK0sCannotBeInstalled(t *testing.T) {
+func TestScript_StopsWhenInstallFails(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "sh", fullWorker())
 	m.write(t, "fail-install", "")
@@ -226,7 +226,7 @@ func TestScriptStopsWhenK0sCannotBeInstalled(t *testing.T) {
 	assert.NoFileExists(t, m.path(sentinel))
 }
 
-func TestScriptNeedsThePreInstalledBinary(t *testing.T) {
+func TestScript_RequiresPreInstalledBinary(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
 	w.Spec.DownloadURL, w.Spec.DownloadOptions = "", bootstrapv1.DownloadOptions{}
@@ -240,7 +240,7 @@ func TestScriptNeedsThePreInstalledBinary(t *testing.T) {
 	m.assertJoined(t)
 }
 
-func TestScriptWaitsUntilTheNodeHasJoined(t *testing.T) {
+func TestScript_WaitsForJoin(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "sh", fullWorker())
 	m.write(t, "join-after", "4")
@@ -249,7 +249,7 @@ func TestScriptWaitsUntilTheNodeHasJoined(t *testing.T) {
 	assert.GreaterOrEqual(t, strings.Count(m.read(t, "sleeps"), "2\n"), 2)
 }
 
-func TestScriptFetchesImages(t *testing.T) {
+func TestScript_DownloadsImageBundles(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
 	w.Spec.ImageBundles = []bootstrapv1.ImageBundle{
@@ -264,7 +264,7 @@ func TestScriptFetchesImages(t *testing.T) {
 }
 
 // Public registries serve blobs either directly or with an anonymous token.
-func TestScriptFetchesBlobs(t *testing.T) {
+func TestScript_DownloadsOCIBlobs(t *testing.T) {
 	t.Parallel()
 	for _, shell := range shells() {
 		for _, challenge := range []string{
@@ -285,7 +285,7 @@ func TestScriptFetchesBlobs(t *testing.T) {
 	}
 }
 
-func TestScriptTrustsAuthorities(t *testing.T) {
+func TestScript_InstallsCABundle(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
 	w.CABundle = []byte("a certificate\n")
@@ -296,7 +296,7 @@ func TestScriptTrustsAuthorities(t *testing.T) {
 	assert.Equal(t, []string{"trust store updated", "pre 1"}, m.events(t)[:2], "the CA must be trusted first")
 }
 
-func TestScriptUsesTheProxy(t *testing.T) {
+func TestScript_UsesProxy(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
 	w.Spec.Proxy = bootstrapv1.Proxy{HTTPSProxy: "http://proxy:3128", NoProxy: []string{"a", "b"}}
@@ -308,14 +308,14 @@ func TestScriptUsesTheProxy(t *testing.T) {
 		"\n--env=CONTAINERD_HTTPS_PROXY=http://proxy:3128\n--env=CONTAINERD_NO_PROXY=a,b\n")
 }
 
-func TestScriptTellsWhatGoesWrong(t *testing.T) {
+func TestScript_ReportsFailureBeforeJoin(t *testing.T) {
 	t.Parallel()
-	const authority = "-----BEGIN CERTIFICATE-----\nZXhhbXBsZQ==\n-----END CERTIFICATE-----\n"
+	const caCert = "-----BEGIN CERTIFICATE-----\nZXhhbXBsZQ==\n-----END CERTIFICATE-----\n"
 	for _, shell := range shells() {
 		w := fullWorker()
 		w.Spec.PreK0sCommands = []string{"echo \"it's \\\"broken\\\"\" >&2; exit 3"}
 		join, err := jointoken.Join{
-			Role: jointoken.Worker, URL: "https://10.0.0.10:6443", CA: []byte(authority),
+			Role: jointoken.Worker, URL: "https://10.0.0.10:6443", CA: []byte(caCert),
 			Token: jointoken.Token{ID: "abcdef", Secret: "0123456789abcdef"},
 		}.Encode()
 		require.NoError(t, err)
@@ -329,7 +329,7 @@ func TestScriptTellsWhatGoesWrong(t *testing.T) {
 		report := m.read(t, "report")
 		assert.Contains(t, report, `header = "Authorization: Bearer abcdef.0123456789abcdef"`, shell)
 		assert.Contains(t, report, "\nhttps://10.0.0.10:6443/apis/certificates.k8s.io/v1/certificatesigningrequests\n", shell)
-		assert.Equal(t, authority, m.read(t, "var/lib/k0smotron/bootstrap/cluster-ca.crt"), shell)
+		assert.Equal(t, caCert, m.read(t, "var/lib/k0smotron/bootstrap/cluster-ca.crt"), shell)
 
 		_, body, _ := strings.Cut(report, `data-binary = "`)
 		body, _, _ = strings.Cut(body, "\"\n")
@@ -348,7 +348,7 @@ func TestScriptTellsWhatGoesWrong(t *testing.T) {
 	}
 }
 
-func TestScriptTellsOnTheNode(t *testing.T) {
+func TestScript_ReportsFailureOnNodeAfterJoin(t *testing.T) {
 	t.Parallel()
 	controller := firstController("--enable-worker")
 	for _, shell := range shells() {
@@ -377,10 +377,10 @@ func TestScriptTellsOnTheNode(t *testing.T) {
 	}
 }
 
-func TestScriptWantsSystemd(t *testing.T) {
+func TestScript_ReportsMissingSystemd(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "sh", fullWorker())
-	m.lacks = "systemctl"
+	m.missingTool = "systemctl"
 	require.NoError(t, os.MkdirAll(m.path("/dev"), 0o700))
 	require.Error(t, m.boot(t))
 	assert.Contains(t, m.read(t, "dev/console"), "k0smotron: start: error: systemd is not installed")
@@ -388,7 +388,7 @@ func TestScriptWantsSystemd(t *testing.T) {
 	assert.Equal(t, []string{""}, m.events(t))
 }
 
-func TestScriptRefusesUnknownParameters(t *testing.T) {
+func TestScript_RejectsUnknownParameters(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "sh", fullWorker())
 	parameters := m.read(t, "etc/k0smotron/parameters")
@@ -398,12 +398,12 @@ func TestScriptRefusesUnknownParameters(t *testing.T) {
 
 // The test cuts the power in every distinct state of the machine and reboots. The result must equal an uninterrupted
 // bootstrap.
-func TestScriptSurvivesPowerCutsAnywhere(t *testing.T) {
+func TestScript_WorkerSurvivesPowerCuts(t *testing.T) {
 	t.Parallel()
-	undisturbed := newMachine(t, "sh", officialWorker())
-	undisturbed.write(t, "states", "")
-	require.NoError(t, undisturbed.boot(t), undisturbed.log(t))
-	calls, states, tried := undisturbed.calls(t), undisturbed.states(t), map[string]bool{}
+	baseline := newMachine(t, "sh", officialWorker())
+	baseline.write(t, "states", "")
+	require.NoError(t, baseline.boot(t), baseline.log(t))
+	calls, states, tried := baseline.calls(t), baseline.states(t), map[string]bool{}
 	require.Greater(t, len(calls), 25, "the wrappers did not see the script's commands")
 
 	for k := 1; k <= len(calls); k++ {
@@ -426,8 +426,8 @@ func TestScriptSurvivesPowerCutsAnywhere(t *testing.T) {
 
 				require.NoError(t, m.boot(t), m.log(t))
 				m.assertJoined(t)
-				assert.Equal(t, undisturbed.files(t), m.files(t))
-				assert.Equal(t, unique(undisturbed.events(t)), unique(m.events(t)), "every step must run")
+				assert.Equal(t, baseline.files(t), m.files(t))
+				assert.Equal(t, unique(baseline.events(t)), unique(m.events(t)), "every step must run")
 			})
 		}
 	}

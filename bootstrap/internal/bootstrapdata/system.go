@@ -49,7 +49,7 @@ func bundleFile(bundles []bootstrapv1.ImageBundle, version k0sversion.Version) F
 }
 
 // trustStoreParameters returns the candidate paths for the CA bundle on Fedora, SUSE, Debian and Flatcar, in that order.
-func authorityFiles() []string {
+func trustStoreParameters() []string {
 	return []string{
 		"ca_file=/etc/pki/ca-trust/source/anchors/k0smotron.crt",
 		"ca_file=/etc/pki/trust/anchors/k0smotron.crt",

@@ -17,11 +17,11 @@ import (
 func ResolveVersion(
 	configVersion, machineVersion string, install bootstrapv1.InstallSpec,
 ) (k0sversion.Version, error) {
-	version, err := namedVersion(configVersion, machineVersion, install)
+	version, err := specifiedVersion(configVersion, machineVersion, install)
 	return version.WithBuild(install.K0sBuild), err
 }
 
-func namedVersion(
+func specifiedVersion(
 	configVersion, machineVersion string, install bootstrapv1.InstallSpec,
 ) (k0sversion.Version, error) {
 	switch {

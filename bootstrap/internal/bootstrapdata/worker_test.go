@@ -16,46 +16,46 @@ import (
 )
 
 // These errors cannot be detected by the CRD schema.
-func TestBuildWorkerRefuses(t *testing.T) {
+func TestBuildWorker_RejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change  func(*bootstrapdata.Worker)
-		problem string
+		wantErr string
 	}{
 		"OverwritesControlPlaneFile": {
 			change: func(w *bootstrapdata.Worker) {
 				w.Join.Files = []contract.JoinFile{{Path: "/etc/haproxy.cfg"}}
 				w.Files = []bootstrapdata.File{{Path: "/etc/haproxy.cfg"}}
 			},
-			problem: "spec.files: /etc/haproxy.cfg is already written by k0smotron or the control plane provider",
+			wantErr: "spec.files: /etc/haproxy.cfg is already written by k0smotron or the control plane provider",
 		},
 		"OverwritesGeneratedFile": {
 			change: func(w *bootstrapdata.Worker) {
 				w.Files = []bootstrapdata.File{{Path: "/etc/k0smotron/bootstrap.sh"}}
 			},
-			problem: "spec.files: /etc/k0smotron/bootstrap.sh",
+			wantErr: "spec.files: /etc/k0smotron/bootstrap.sh",
 		},
 		"ParentOfUserFile": {
 			change: func(w *bootstrapdata.Worker) {
 				w.Files = []bootstrapdata.File{{Path: "/etc/a/b"}, {Path: "/etc/a"}}
 			},
-			problem: "spec.files: /etc/a cannot be a file because it is a parent directory of /etc/a/b",
+			wantErr: "spec.files: /etc/a cannot be a file because it is a parent directory of /etc/a/b",
 		},
 		"ParentOfGeneratedFile": {
 			change:  func(w *bootstrapdata.Worker) { w.Files = []bootstrapdata.File{{Path: "/etc/k0s"}} },
-			problem: "spec.files: /etc/k0s cannot be a file because it is a parent directory of /etc/k0s/join-token",
+			wantErr: "spec.files: /etc/k0s cannot be a file because it is a parent directory of /etc/k0s/join-token",
 		},
 		"ParentOfSentinelFile": {
 			change:  func(w *bootstrapdata.Worker) { w.Files = []bootstrapdata.File{{Path: "/run/cluster-api"}} },
-			problem: "spec.files: /run/cluster-api cannot be a file",
+			wantErr: "spec.files: /run/cluster-api cannot be a file",
 		},
 		"LineBreakInArgument": {
 			change:  func(w *bootstrapdata.Worker) { w.Spec.Args = []bootstrapv1.WorkerArg{"--a=b\nc"} },
-			problem: "must not contain line breaks",
+			wantErr: "must not contain line breaks",
 		},
 		"LineBreakInParameter": {
 			change:  func(w *bootstrapdata.Worker) { w.Spec.DownloadURL = "http://a/\nmarker=/tmp/x" },
-			problem: "must not contain line breaks",
+			wantErr: "must not contain line breaks",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
@@ -63,12 +63,12 @@ func TestBuildWorkerRefuses(t *testing.T) {
 			w := officialWorker()
 			test.change(&w)
 			_, err := bootstrapdata.BuildWorker(w)
-			require.ErrorContains(t, err, test.problem)
+			require.ErrorContains(t, err, test.wantErr)
 		})
 	}
 }
 
-func TestScriptIsTheSameForEverybody(t *testing.T) {
+func TestBuildWorker_KeepsUserInputOutOfScript(t *testing.T) {
 	t.Parallel()
 	plain, full := officialWorker(), fullWorker()
 	full.Spec.Args = []bootstrapv1.WorkerArg{"--env=X=$(reboot)"}
@@ -79,7 +79,7 @@ func TestScriptIsTheSameForEverybody(t *testing.T) {
 }
 
 // The script fails on unknown parameters.
-func TestScriptKnowsEveryParameter(t *testing.T) {
+func TestBuildWorker_UsesOnlyKnownParameters(t *testing.T) {
 	t.Parallel()
 	script := content(t, officialWorker(), "/etc/k0smotron/bootstrap.sh")
 	for _, w := range []bootstrapdata.Worker{officialWorker(), fullWorker()} {
@@ -91,7 +91,7 @@ func TestScriptKnowsEveryParameter(t *testing.T) {
 	}
 }
 
-func TestDataDirMovesTheSignOfSuccess(t *testing.T) {
+func TestBuildWorker_JoinedFileFollowsDataDir(t *testing.T) {
 	t.Parallel()
 	w := officialWorker()
 	assert.Contains(t, content(t, w, "/etc/k0smotron/parameters"), "\njoined_file=/var/lib/k0s/kubelet.conf\n")

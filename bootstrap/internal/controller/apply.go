@@ -5,194 +5,207 @@ package controller
 import (
 	"context"
 	"fmt"
-	"maps"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/bootstrap/internal/userdata"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/decide"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/desired"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
+	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
-	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// tokenAnnotation is on the bootstrap data of a MachinePool: the id of the join token in it.
-const tokenAnnotation = "k0smotron.io/join-token-id" //nolint:gosec // The name of an annotation.
-
-// apply writes what was decided.
-func (r *Reconciler) apply(ctx context.Context, s *state, d decision) error {
-	if s.cluster.value == nil || s.pausedBy() != "" {
+// apply performs the decided action. It stores the written token and Secret in the state, so that the status reflects them.
+func (r *Reconciler) apply(ctx context.Context, s scope) error {
+	if s.Cluster.Value == nil || s.PausedBy() != "" {
 		return nil
 	}
-	if err := r.owned(ctx, s); err != nil {
+	if err := r.restoreOwnerReferences(ctx, s); err != nil {
 		return err
 	}
-	cluster := s.cluster.value
-	switch d.step {
-	case stay:
-	case takeLock:
-		return r.Applier.Create(ctx, nil, buildInitLock(cluster, s.owner.value))
-	case dropLock:
-		return r.Applier.Delete(ctx, s.lock.value) // This one: a newer one of the same name stays.
-	case recordToken:
-		return r.recordToken(ctx, s)
-	case forgetToken:
-		// Machines that boot with it have another day, also when nobody has looked after it for long.
-		last := *s.token.value
-		if day := s.now.Add(poolTokenTTL / 2); last.Expires.Before(day) {
-			last.Expires = day
-		}
-		if err := r.Tokens.Ensure(ctx, s.workload.value, last); err != nil {
-			return err
-		}
-		return r.Applier.Delete(ctx, &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
-			Namespace: s.object.GetNamespace(), Name: jointoken.RecordName(s.object.GetName()),
-		}})
-	case keepToken:
-		return r.keepToken(ctx, s)
-	case makeData:
-		return r.makeData(ctx, s)
-	case revokeToken:
-		return r.Tokens.Revoke(ctx, s.workload.value, s.object, *s.token.value)
+	switch s.Action {
+	case decide.None:
+	case decide.AcquireInitLock:
+		return r.acquireInitLock(ctx, s)
+	case decide.DeleteStaleInitLock:
+		return r.deleteStaleInitLock(ctx, s)
+	case decide.GenerateToken:
+		return r.generateToken(ctx, s)
+	case decide.WriteData:
+		return r.writeData(ctx, s)
+	case decide.RefreshToken:
+		return r.refreshToken(ctx, s)
+	case decide.RotateToken:
+		return r.rotateToken(ctx, s)
+	case decide.RevokeToken:
+		return r.revokeToken(ctx, s)
 	}
 	return nil
 }
 
-// owned gives back what has lost its owner, as after a restore: with its owner it moves and ends. Nothing depends on that
-// for the lock, so nothing waits for it.
-func (r *Reconciler) owned(ctx context.Context, s *state) error {
-	if s.lock.value != nil {
-		if err := r.Applier.AddOwner(ctx, s.cluster.value, s.lock.value); err != nil {
-			ctrl.LoggerFrom(ctx).Error(err, "Giving the init lock back to its Cluster")
+// restoreOwnerReferences repairs the owner references that a restore from a backup loses. clusterctl move and garbage
+// collection depend on them.
+func (r *Reconciler) restoreOwnerReferences(ctx context.Context, s scope) error {
+	if lock := s.InitLock.Value; lock != nil {
+		// The lock works without an owner, so a failure must not block the action. Conflicts are expected, because all
+		// controller configs of the cluster repair the same lock.
+		if err := r.Applier.AddOwner(ctx, s.Cluster.Value, lock); client.IgnoreNotFound(err) != nil && !apierrors.IsConflict(err) {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to restore the owner reference of the init lock")
 		}
 	}
-	if !s.hasData() {
+	if !s.HasData() {
 		return nil
 	}
-	return r.Applier.Adopt(ctx, s.object, s.secret.value)
+	return r.Applier.Adopt(ctx, s.Config, s.Secret.Value)
 }
 
-// tokens keeps the join tokens of the owner.
-func (r *Reconciler) tokens(s *state) jointoken.Store {
-	tokens := r.Tokens
-	if s.owner.value.isPool() {
-		tokens.TTL = poolTokenTTL
-	}
-	return tokens
-}
-
-func (r *Reconciler) recordToken(ctx context.Context, s *state) error {
-	role := jointoken.Worker
-	if s.controller != nil {
-		role = jointoken.Controller
-	}
-	_, err := r.tokens(s).Record(ctx, s.object, s.owner.value.cluster, role)
-	return err
-}
-
-// keepToken makes the workload cluster accept the token, for a while longer when its time is running out.
-func (r *Reconciler) keepToken(ctx context.Context, s *state) error {
-	record, err := r.tokens(s).Extend(ctx, s.object, s.owner.value.cluster, *s.token.value)
-	if err != nil {
+func (r *Reconciler) acquireInitLock(ctx context.Context, s scope) error {
+	lock := desired.InitLock(s.State)
+	if err := r.Applier.Create(ctx, nil, lock); err != nil {
 		return err
 	}
-	s.token.value = &record
-	return r.Tokens.Ensure(ctx, s.workload.value, *s.token.value)
+	r.Recorder.Normal(ctx, s.Config, "InitLockAcquired", fmt.Sprintf(
+		"Acquired the init lock (ConfigMap %s): %s is the first controller", lock.Name, s.Owner.Value),
+		"configMap", lock.Name)
+	return nil
 }
 
-// makeData writes the bootstrap data. That of a Machine is created, so that what exists is never changed.
-func (r *Reconciler) makeData(ctx context.Context, s *state) error {
-	if s.needsToken() {
-		if err := r.keepToken(ctx, s); err != nil {
+// deleteStaleInitLock deletes the observed lock by UID, so a lock that another Machine has acquired since is retained.
+func (r *Reconciler) deleteStaleInitLock(ctx context.Context, s scope) error {
+	lock := s.InitLock.Value
+	message := fmt.Sprintf("Deleted the init lock (ConfigMap %s): its holder, Machine %s, was deleted before the "+
+		"control plane was initialized", lock.Name, lock.Data[contract.InitLockMachineKey])
+	return r.Applier.WithObserver(func(ctx context.Context, _ apply.Change) {
+		r.Recorder.Warning(ctx, s.Config, "StaleInitLockDeleted", message, "configMap", lock.Name)
+	}).Delete(ctx, lock)
+}
+
+func (r *Reconciler) writeData(ctx context.Context, s scope) error {
+	if s.NeedsToken() {
+		if err := r.refreshToken(ctx, s); err != nil {
 			return err
 		}
 	}
-	userData, err := s.userData()
+	userData, err := desired.UserData(s.State)
 	if err != nil {
 		return err
 	}
-	secret := buildSecret(s, userData)
-	if s.owner.value.isPool() {
-		err = r.Applier.Apply(ctx, s.object, secret)
+	secret := desired.DataSecret(s.State, userData)
+	applier := r.Applier.WithObserver(func(ctx context.Context, _ apply.Change) {
+		reason, message := dataSecretEvent(s.State)
+		r.Recorder.Normal(ctx, s.Config, reason, message, "secret", secret.Name)
+	})
+	if s.Owner.Value.IsPool() {
+		err = applier.Apply(ctx, s.Config, secret)
 	} else {
-		err = r.Applier.Create(ctx, s.object, secret)
+		// Create fails instead of overwriting data that the machine may have booted with.
+		err = applier.Create(ctx, s.Config, secret)
 	}
 	if err == nil {
-		s.secret.value = secret
+		s.Secret.Value = secret
 	}
 	return err
 }
 
-// userData is what the machine boots with, with the token that is recorded.
-func (s *state) userData() ([]byte, error) {
-	joinToken := ""
-	if s.needsToken() {
-		encoded, err := s.joinToken()
-		if err != nil {
-			return nil, err
-		}
-		joinToken = encoded
+// dataSecretEvent describes a write of the bootstrap data Secret, given the state before the write.
+func dataSecretEvent(s *state.State) (reason, message string) {
+	secret := fmt.Sprintf("bootstrap data Secret %s for %s", s.Config.GetName(), s.Owner.Value)
+	switch {
+	case s.PoolDataHasToken():
+		return "DataSecretUpdated", "Updated " + secret + ": the configuration changed"
+	case s.HasData():
+		return "DataSecretUpdated", "Updated " + secret + ": the join token was rotated"
+	case s.DataSecretDeleted():
+		return "DataSecretCreated", "Recreated " + secret + ": the Secret was deleted"
 	}
-	return s.render(joinToken)
+	return "DataSecretCreated", "Created " + secret
 }
 
-func (s *state) joinToken() (string, error) {
-	join := jointoken.Join{
-		Role:  jointoken.Worker,
-		URL:   s.join.value.WorkerURL,
-		CA:    s.join.value.CA,
-		Token: s.token.value.Token,
+// tokenStore returns the token store with the TTL for the config's owner.
+func (r *Reconciler) tokenStore(s scope) jointoken.Store {
+	store := r.Tokens
+	if s.Owner.Value.IsPool() {
+		store.TTL = decide.PoolTokenTTL
 	}
-	if s.controller != nil {
-		join.Role, join.URL, join.CA = jointoken.Controller, s.joinURL(), s.pairs.value[pki.KubernetesCA].Cert
+	return store
+}
+
+func (r *Reconciler) generateToken(ctx context.Context, s scope) error {
+	role := jointoken.Worker
+	if s.Controller != nil {
+		role = jointoken.Controller
 	}
-	encoded, err := join.Encode()
+	// Record may return an existing token, so emit the Event only for an actual write.
+	store := r.tokenStore(s)
+	store.Management = store.Management.WithObserver(func(ctx context.Context, change apply.Change) {
+		name := change.Object.GetName()
+		r.Recorder.Normal(ctx, s.Config, "JoinTokenGenerated",
+			fmt.Sprintf("Generated a join token for %s and stored it in Secret %s", s.Owner.Value, name), "secret", name)
+	})
+	_, err := store.Record(ctx, s.Config, s.Owner.Value.ClusterName, role)
+	return err
+}
+
+// refreshToken extends the token if half of its TTL has passed, and ensures that the workload cluster accepts it.
+func (r *Reconciler) refreshToken(ctx context.Context, s scope) error {
+	record, err := r.tokenStore(s).Extend(ctx, s.Config, s.Owner.Value.ClusterName, *s.Token.Value)
 	if err != nil {
-		return "", fmt.Errorf("encoding join token: %w", err)
+		return err
 	}
-	return encoded, nil
+	s.Token.Value = &record
+	return r.ensureToken(ctx, s, record)
 }
 
-// buildSecret is the Secret by which the infrastructure provider gets the bootstrap data. It has the config's name, so
-// that a pass that was cut off cannot leave a second one.
-func buildSecret(s *state, userData []byte) *corev1.Secret {
-	labels, annotations := map[string]string{}, map[string]string{}
-	for key, value := range s.install.SecretMetadata.Labels {
-		labels[key] = string(value)
+// ensureToken creates or updates the token in the workload cluster. Events contain only the public token ID.
+func (r *Reconciler) ensureToken(ctx context.Context, s scope, record jointoken.Record) error {
+	store := r.Tokens
+	store.Observer = func(ctx context.Context, change apply.Change) {
+		reason, verb := "JoinTokenExtended", "Extended"
+		if change.Operation == apply.Created {
+			reason, verb = "JoinTokenActivated", "Activated"
+		}
+		r.Recorder.Normal(ctx, s.Config, reason, fmt.Sprintf("%s join token %s so that %s can join until %s",
+			verb, record.Token.ID, s.Owner.Value, record.Expires.UTC().Format(time.RFC3339)), "tokenID", record.Token.ID)
 	}
-	for key, value := range s.install.SecretMetadata.Annotations {
-		annotations[key] = string(value)
-	}
-	if s.owner.value.isPool() {
-		annotations[tokenAnnotation] = s.token.value.Token.ID
-	}
-	maps.Copy(labels, contract.ClusterLabels(s.cluster.value.Name))
-	return &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: s.object.GetNamespace(), Name: s.object.GetName(), Labels: labels, Annotations: annotations,
-		},
-		Type: clusterv1.ClusterSecretType,
-		Data: map[string][]byte{"value": userData, "format": []byte(userdata.FormatOf(s.install.Provisioner))},
-	}
+	return store.Ensure(ctx, s.workload, record)
 }
 
-// buildInitLock is the lock that lets one machine alone create the cluster. The Cluster is a plain owner: the lock moves
-// and ends with it, and nothing waits for that.
-func buildInitLock(cluster *clusterv1.Cluster, machine owner) *corev1.ConfigMap {
-	return &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{
-			Namespace: cluster.Namespace,
-			Name:      contract.InitLockName(cluster.Name),
-			Labels:    contract.ClusterLabels(cluster.Name),
-			OwnerReferences: []metav1.OwnerReference{{
-				APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: cluster.Name, UID: cluster.UID,
-			}},
-		},
-		Data: map[string]string{
-			contract.InitLockMachineKey:    machine.GetName(),
-			contract.InitLockMachineUIDKey: string(machine.GetUID()),
-		},
+// rotateToken deletes the record of a MachinePool's token, so that the next reconcile generates a new token.
+func (r *Reconciler) rotateToken(ctx context.Context, s scope) error {
+	// Instances that booted with the old token get another day to join, even after a long outage of the manager.
+	old := *s.Token.Value
+	if minExpiry := s.Now.Add(decide.PoolTokenTTL / 2); old.Expires.Before(minExpiry) {
+		old.Expires = minExpiry
 	}
+	if err := r.ensureToken(ctx, s, old); err != nil {
+		return err
+	}
+	record := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
+		Namespace: s.Config.GetNamespace(), Name: jointoken.RecordName(s.Config.GetName()),
+	}}
+	if err := r.Applier.Delete(ctx, record); err != nil {
+		return err
+	}
+	r.Recorder.Normal(ctx, s.Config, "JoinTokenRotating",
+		fmt.Sprintf("Rotating join token %s: half of its validity has passed", old.Token.ID), "tokenID", old.Token.ID)
+	return nil
+}
+
+func (r *Reconciler) revokeToken(ctx context.Context, s scope) error {
+	if err := r.Tokens.Revoke(ctx, s.workload, s.Config, *s.Token.Value); err != nil {
+		return err
+	}
+	id, cause := s.Token.Value.Token.ID, "is being deleted"
+	if s.Owner.Value.Joined {
+		cause = "has joined"
+	}
+	r.Recorder.Normal(ctx, s.Config, "JoinTokenRevoked",
+		fmt.Sprintf("Revoked join token %s: %s %s", id, s.Owner.Value, cause), "tokenID", id)
+	return nil
 }

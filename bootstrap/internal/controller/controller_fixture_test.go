@@ -26,7 +26,7 @@ const lockName = testenv.ClusterName + "-k0s-init"
 var machineKind = clusterv1.GroupVersion.WithKind("Machine")
 
 // provisioned gives a Cluster its infrastructure and endpoint, but no initialized control plane.
-func beginning(cluster *clusterv1.Cluster) {
+func provisioned(cluster *clusterv1.Cluster) {
 	cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "10.0.0.10", Port: 6443}
 	cluster.Status.Initialization.InfrastructureProvisioned = new(true)
 }
@@ -46,28 +46,28 @@ func certificates(t testing.TB, namespace string) []client.Object {
 }
 
 // setUpFirst creates a first controller and its prerequisites.
-func (w *world) first(overrides ...func(*bootstrapv1.K0sControllerConfig)) {
-	w.t.Helper()
-	w.create(testenv.Cluster(w.namespace, beginning))
-	w.create(certificates(w.t, w.namespace)...)
-	w.controller(name, overrides...)
+func (f *fixture) setUpFirst(overrides ...func(*bootstrapv1.K0sControllerConfig)) {
+	f.t.Helper()
+	f.create(testenv.Cluster(f.namespace, provisioned))
+	f.create(certificates(f.t, f.namespace)...)
+	f.createController(name, overrides...)
 }
 
 // setUpJoining creates a joining controller and its prerequisites, including the healthy controller tiger-a.
-func (w *world) joining(overrides ...func(*bootstrapv1.K0sControllerConfig)) {
-	w.t.Helper()
-	w.create(testenv.Cluster(w.namespace, testenv.Initialized("10.0.0.10", 6443)))
-	w.create(certificates(w.t, w.namespace)...)
-	w.create(member(w.namespace, "tiger-a", healthy))
-	w.controller(name, append([]func(*bootstrapv1.K0sControllerConfig){joins}, overrides...)...)
+func (f *fixture) setUpJoining(overrides ...func(*bootstrapv1.K0sControllerConfig)) {
+	f.t.Helper()
+	f.create(testenv.Cluster(f.namespace, testenv.Initialized("10.0.0.10", 6443)))
+	f.create(certificates(f.t, f.namespace)...)
+	f.create(member(f.namespace, "tiger-a", healthy))
+	f.createController(name, append([]func(*bootstrapv1.K0sControllerConfig){joiningRole}, overrides...)...)
 }
 
 // createController creates a control plane Machine and its config.
-func (w *world) controller(machineName string, overrides ...func(*bootstrapv1.K0sControllerConfig)) {
-	w.t.Helper()
-	machine := member(w.namespace, machineName, testenv.BootstrappedBy("K0sControllerConfig", machineName))
-	w.create(machine)
-	w.create(testenv.OwnedBy(newControllerConfig(w.namespace, machineName, overrides...), machine, machineKind))
+func (f *fixture) createController(machineName string, overrides ...func(*bootstrapv1.K0sControllerConfig)) {
+	f.t.Helper()
+	machine := member(f.namespace, machineName, testenv.BootstrappedBy("K0sControllerConfig", machineName))
+	f.create(machine)
+	f.create(testenv.OwnedBy(newControllerConfig(f.namespace, machineName, overrides...), machine, machineKind))
 }
 
 // member returns a control plane Machine.
@@ -91,7 +91,7 @@ func healthy(machine *clusterv1.Machine) {
 	}
 }
 
-func joins(config *bootstrapv1.K0sControllerConfig) {
+func joiningRole(config *bootstrapv1.K0sControllerConfig) {
 	config.Spec.Role = bootstrapv1.ControllerRoleJoining
 }
 
@@ -119,32 +119,32 @@ func newControllerConfig(
 }
 
 // startDeletion deletes a Machine that the control plane provider's lifecycle hook keeps running.
-func (w *world) leaves(machineName string) {
-	w.t.Helper()
-	machine := w.machine(machineName)
+func (f *fixture) startDeletion(machineName string) {
+	f.t.Helper()
+	machine := f.machine(machineName)
 	machine.Finalizers = append(machine.Finalizers, clusterv1.MachineFinalizer)
 	machine.Annotations = map[string]string{contract.LeaveHookAnnotation: ""}
-	require.NoError(w.t, env.Client.Update(w.t.Context(), machine))
-	require.NoError(w.t, env.Client.Delete(w.t.Context(), machine))
+	require.NoError(f.t, env.Client.Update(f.t.Context(), machine))
+	require.NoError(f.t, env.Client.Delete(f.t.Context(), machine))
 }
 
 // initialize marks the Cluster's control plane as initialized.
-func (w *world) initialize() {
-	w.t.Helper()
+func (f *fixture) initialize() {
+	f.t.Helper()
 	cluster := &clusterv1.Cluster{}
-	require.NoError(w.t, env.Client.Get(w.t.Context(), w.key(testenv.ClusterName), cluster))
+	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(testenv.ClusterName), cluster))
 	cluster.Status.Initialization.ControlPlaneInitialized = new(true)
-	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), cluster))
+	require.NoError(f.t, env.Client.Status().Update(f.t.Context(), cluster))
 }
 
 // lock returns the init lock, or nil if it does not exist.
-func (w *world) lock() *corev1.ConfigMap {
-	w.t.Helper()
+func (f *fixture) lock() *corev1.ConfigMap {
+	f.t.Helper()
 	lock := &corev1.ConfigMap{}
-	err := env.Client.Get(w.t.Context(), w.key(lockName), lock)
+	err := env.Client.Get(f.t.Context(), f.key(lockName), lock)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
-	require.NoError(w.t, err)
+	require.NoError(f.t, err)
 	return lock
 }

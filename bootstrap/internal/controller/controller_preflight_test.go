@@ -19,84 +19,84 @@ import (
 )
 
 // Each case checks the reported condition, and that no token, lock or bootstrap data is created.
-func TestWaitsOfControllers(t *testing.T) {
+func TestController_ReportsPreflightFailures(t *testing.T) {
 	t.Parallel()
 	for testName, test := range map[string]struct {
-		world     func(w *world)
+		setUp     func(f *fixture)
 		condition string
 		want      string
 	}{
 		"NoOwner": {
-			func(w *world) { w.create(newControllerConfig(w.namespace, name)) }, dataCondition,
+			func(f *fixture) { f.create(newControllerConfig(f.namespace, name)) }, dataCondition,
 			"False WaitingForMachine: waiting for a Machine to own this object: refer to it from Machine spec.bootstrap.configRef",
 		},
 		"MachinePool": {
-			func(w *world) {
+			func(f *fixture) {
 				pool := &clusterv1.MachinePool{ObjectMeta: metav1.ObjectMeta{Name: "pool", UID: "1"}}
-				w.create(testenv.OwnedBy(newControllerConfig(w.namespace, name), pool, poolKind))
+				f.create(testenv.OwnedBy(newControllerConfig(f.namespace, name), pool, poolKind))
 			}, dataCondition,
 			"False UnsupportedOwner: MachinePool pool owns this config, but controllers cannot run in a MachinePool; " +
 				"use a K0sControlPlane",
 		},
 		"NoCluster": {
-			func(w *world) { w.controller(name) }, dataCondition, "False WaitingForCluster: waiting for Cluster tiger to exist",
+			func(f *fixture) { f.createController(name) }, dataCondition, "False WaitingForCluster: waiting for Cluster tiger to exist",
 		},
 		"NoInfrastructure": {
-			func(w *world) {
-				w.create(testenv.Cluster(w.namespace))
-				w.controller(name)
+			func(f *fixture) {
+				f.create(testenv.Cluster(f.namespace))
+				f.createController(name)
 			}, dataCondition,
 			"False WaitingForInfrastructure: waiting for the infrastructure of Cluster tiger to be provisioned",
 		},
 		"NoEndpoint": {
-			func(w *world) {
-				w.create(testenv.Cluster(w.namespace, beginning, func(cluster *clusterv1.Cluster) {
+			func(f *fixture) {
+				f.create(testenv.Cluster(f.namespace, provisioned, func(cluster *clusterv1.Cluster) {
 					cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{}
 				}))
-				w.controller(name)
+				f.createController(name)
 			}, joinableCondition,
 			"False WaitingForInfrastructure: waiting for spec.controlPlaneEndpoint of Cluster tiger",
 		},
 		"NoCertificates": {
-			func(w *world) {
-				w.create(testenv.Cluster(w.namespace, beginning))
-				w.controller(name)
+			func(f *fixture) {
+				f.create(testenv.Cluster(f.namespace, provisioned))
+				f.createController(name)
 			}, certificatesCondition,
 			"False WaitingForControlPlane: waiting for Secret tiger-ca, which the control plane provider creates",
 		},
 		"OneCertificateMissing": {
-			func(w *world) {
-				w.first()
-				require.NoError(w.t, env.Client.Delete(w.t.Context(), w.secret("tiger-sa")))
+			func(f *fixture) {
+				f.setUpFirst()
+				require.NoError(f.t, env.Client.Delete(f.t.Context(), f.secret("tiger-sa")))
 			}, certificatesCondition,
 			"False WaitingForControlPlane: waiting for Secret tiger-sa",
 		},
 		"BadCertificate": {
-			func(w *world) {
-				w.first()
-				ca := w.secret("tiger-etcd")
+			func(f *fixture) {
+				f.setUpFirst()
+				ca := f.secret("tiger-etcd")
 				ca.Data[pki.CertKey] = []byte("nonsense")
-				require.NoError(w.t, env.Client.Update(w.t.Context(), ca))
+				require.NoError(f.t, env.Client.Update(f.t.Context(), ca))
 			}, certificatesCondition,
 			"False CertificatesInvalid: secret tiger-etcd: key tls.crt",
 		},
 		"VersionMismatch": {
-			func(w *world) {
-				w.first(func(config *bootstrapv1.K0sControllerConfig) { config.Spec.Version = "v1.35.7+k0s.0" })
+			func(f *fixture) {
+				f.setUpFirst(func(config *bootstrapv1.K0sControllerConfig) { config.Spec.Version = "v1.35.7+k0s.0" })
 			}, dataCondition,
 			"False VersionInvalid: spec.version is v1.35.7+k0s.0, but spec.version of the Machine is v1.36.3",
 		},
 		"BadConfig": {
-			func(w *world) { w.first(k0s(`{"spec":{"storage":{"etcd":{"extraArgs":{"name":"mine"}}}}}`)) }, dataCondition,
+			func(f *fixture) { f.setUpFirst(k0s(`{"spec":{"storage":{"etcd":{"extraArgs":{"name":"mine"}}}}}`)) }, dataCondition,
 			`False SpecInvalid: spec.k0s: spec.storage.etcd.extraArgs.name: "mine" contradicts "tiger-x7k2p"`,
 		},
 		"SQLite": {
-			func(w *world) { w.first(k0s(`{"spec":{"storage":{"type":"kine"}}}`)) }, dataCondition,
+			func(f *fixture) { f.setUpFirst(k0s(`{"spec":{"storage":{"type":"kine"}}}`)) }, dataCondition,
 			"False SpecInvalid: spec.k0s: spec.storage.kine.dataSource: is not set, so kine uses SQLite",
 		},
 		"NoSource": {
-			func(w *world) {
-				w.first(func(config *bootstrapv1.K0sControllerConfig) {
+			func(f *fixture) {
+				f.setUpFirst(func(config *bootstrapv1.K0sControllerConfig) {
 					config.Spec.Files = []bootstrapv1.File{{Path: "/a", ContentFrom: bootstrapv1.FileSource{
 						ConfigMapRef: bootstrapv1.KeyReference{Name: "settings", Key: "k"},
 					}}}
@@ -105,158 +105,158 @@ func TestWaitsOfControllers(t *testing.T) {
 			"False FileSourceMissing: spec.files[/a].contentFrom: ConfigMap settings does not exist",
 		},
 		"ControlPlaneNotInitialized": {
-			func(w *world) { w.first(joins) }, joinableCondition,
+			func(f *fixture) { f.setUpFirst(joiningRole) }, joinableCondition,
 			"False WaitingForControlPlane: waiting for the control plane of Cluster tiger to be initialized",
 		},
 		"NoOtherController": {
-			func(w *world) {
-				w.joining()
-				require.NoError(w.t, env.Client.Delete(w.t.Context(), w.machine("tiger-a")))
+			func(f *fixture) {
+				f.setUpJoining()
+				require.NoError(f.t, env.Client.Delete(f.t.Context(), f.machine("tiger-a")))
 			}, joinableCondition,
 			"False WaitingForHealthyController: waiting for a healthy controller that this machine can join: the Cluster has no other control plane Machines",
 		},
 		"NoHealthyController": {
-			func(w *world) {
-				w.joining()
-				w.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
+			func(f *fixture) {
+				f.setUpJoining()
+				f.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
 					conditions.Set(machine, contract.EtcdMemberHealthyCondition, conditions.Unknown("Test", ""))
 					conditions.Set(machine, contract.APIServerHealthyCondition, conditions.False("Test", ""))
 				})
-				w.create(member(w.namespace, "tiger-b"))
+				f.create(member(f.namespace, "tiger-b"))
 			}, joinableCondition,
 			"False WaitingForHealthyController: waiting for a healthy controller that this machine can join: " +
 				"Machine tiger-a has APIServerHealthy=False, EtcdMemberHealthy=Unknown; " +
 				"Machine tiger-b has APIServerHealthy=Unknown, K0sControllerHealthy=Unknown, EtcdMemberHealthy=Unknown",
 		},
 		"NotConnected": {
-			func(w *world) {
-				w.clusters.connected = nil
-				w.joining()
+			func(f *fixture) {
+				f.clusters.connected = nil
+				f.setUpJoining()
 			}, joinableCondition,
 			"False WorkloadClusterNotConnected: waiting for the connection to workload cluster tiger",
 		},
 		"SecretNameConflict": {
-			func(w *world) {
-				w.create(testenv.Secret(w.namespace, name, nil))
-				w.first()
+			func(f *fixture) {
+				f.create(testenv.Secret(f.namespace, name, nil))
+				f.setUpFirst()
 			}, dataCondition,
 			"False SecretNameConflict: Secret " + name + " exists but is not owned by this config",
 		},
 		"Initialized": {
-			func(w *world) {
-				w.first()
-				w.initialize()
+			func(f *fixture) {
+				f.setUpFirst()
+				f.initialize()
 			}, joinableCondition,
 			"False AlreadyInitialized: the control plane of Cluster tiger is already initialized",
 		},
 		"FirstControllerDataDeleted": {
-			func(w *world) {
-				w.first()
-				machine := w.machine(name)
+			func(f *fixture) {
+				f.setUpFirst()
+				machine := f.machine(name)
 				machine.Spec.Bootstrap.DataSecretName = new(name)
-				require.NoError(w.t, env.Client.Update(w.t.Context(), machine))
+				require.NoError(f.t, env.Client.Update(f.t.Context(), machine))
 			}, dataCondition,
 			"False DataSecretMissing: Secret " + name + " was deleted and is not recreated",
 		},
 	} {
 		t.Run(testName, func(t *testing.T) {
 			t.Parallel()
-			w := newControllers(t)
-			test.world(w)
+			f := newControllerFixture(t)
+			test.setUp(f)
 			for range 3 {
-				_, err := w.reconcile(name)
+				_, err := f.reconcile(name)
 				if testName != "BadCertificate" { // Invalid certificates and join information are retried with backoff.
 					require.NoError(t, err)
 				}
 			}
-			assert.Contains(t, w.condition(test.condition), test.want)
-			assert.Contains(t, w.condition(bootstrapv1.ReadyCondition), "False", "Ready must reflect the failed check")
-			assert.Empty(t, w.controllerConfig(name).Status.DataSecretName)
-			assert.Empty(t, w.tokens(), "no token may be created before all checks pass")
+			assert.Contains(t, f.condition(test.condition), test.want)
+			assert.Contains(t, f.condition(bootstrapv1.ReadyCondition), "False", "Ready must reflect the failed check")
+			assert.Empty(t, f.controllerConfig(name).Status.DataSecretName)
+			assert.Empty(t, f.tokens(), "no token may be created before all checks pass")
 			if testName != "SecretNameConflict" {
-				assert.Nil(t, w.lock(), "the lock must not be acquired before all checks pass")
-				assert.Nil(t, w.secret(name))
+				assert.Nil(t, f.lock(), "the lock must not be acquired before all checks pass")
+				assert.Nil(t, f.secret(name))
 			}
 
-			before := w.versions()
-			_, _ = w.reconcile(name)
-			assert.Equal(t, before, w.versions(), "a blocked config must cause no writes")
+			before := f.versions()
+			_, _ = f.reconcile(name)
+			assert.Equal(t, before, f.versions(), "a blocked config must cause no writes")
 		})
 	}
 }
 
 // The k0s configuration depends on the version, even if k0s is preinstalled.
-func TestAVersionIsNeeded(t *testing.T) {
+func TestController_RequiresVersion(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.first(func(config *bootstrapv1.K0sControllerConfig) { config.Spec.PreInstalledK0s = new(true) })
-	machine := w.machine(name)
+	f := newControllerFixture(t)
+	f.setUpFirst(func(config *bootstrapv1.K0sControllerConfig) { config.Spec.PreInstalledK0s = new(true) })
+	machine := f.machine(name)
 	machine.Spec.Version = ""
 	require.NoError(t, env.Client.Update(t.Context(), machine))
-	w.settle()
-	assert.Contains(t, w.condition(dataCondition), "False VersionInvalid: no k0s version is specified; set spec.version")
+	f.settle()
+	assert.Contains(t, f.condition(dataCondition), "False VersionInvalid: no k0s version is specified; set spec.version")
 }
 
-func TestPauseOfControllers(t *testing.T) {
+func TestController_HonorsPause(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.first(func(config *bootstrapv1.K0sControllerConfig) {
+	f := newControllerFixture(t)
+	f.setUpFirst(func(config *bootstrapv1.K0sControllerConfig) {
 		config.Annotations = map[string]string{clusterv1.PausedAnnotation: ""}
 	})
-	w.settle()
-	assert.Contains(t, w.condition(bootstrapv1.PausedCondition), "True Paused")
-	assert.Nil(t, w.lock())
+	f.settle()
+	assert.Contains(t, f.condition(bootstrapv1.PausedCondition), "True Paused")
+	assert.Nil(t, f.lock())
 
-	config := w.controllerConfig(name)
+	config := f.controllerConfig(name)
 	config.Annotations = nil
 	require.NoError(t, env.Client.Update(t.Context(), config))
-	w.settle()
-	assert.True(t, w.isReady())
+	f.settle()
+	assert.True(t, f.isReady())
 }
 
-func TestOtherManagersConfigsOfControllers(t *testing.T) {
+func TestController_HonorsWatchFilter(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.reconciler.WatchFilter = "mine"
-	w.first()
-	w.settle()
-	assert.Empty(t, w.controllerConfig(name).Status.Conditions)
-	assert.Nil(t, w.lock())
+	f := newControllerFixture(t)
+	f.reconciler.WatchFilter = "mine"
+	f.setUpFirst()
+	f.settle()
+	assert.Empty(t, f.controllerConfig(name).Status.Conditions)
+	assert.Nil(t, f.lock())
 }
 
-func TestADeletedConfigIsLeftAloneOfControllers(t *testing.T) {
+func TestController_IgnoresDeletedConfig(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	_, err := w.reconcile(name)
+	f := newControllerFixture(t)
+	_, err := f.reconcile(name)
 	require.NoError(t, err)
 
-	w.first(func(config *bootstrapv1.K0sControllerConfig) { config.Finalizers = []string{"test.example.com/hold"} })
-	require.NoError(t, env.Client.Delete(t.Context(), w.controllerConfig(name)))
-	w.settle()
-	assert.Nil(t, w.secret(name))
-	assert.Nil(t, w.lock())
+	f.setUpFirst(func(config *bootstrapv1.K0sControllerConfig) { config.Finalizers = []string{"test.example.com/hold"} })
+	require.NoError(t, env.Client.Delete(t.Context(), f.controllerConfig(name)))
+	f.settle()
+	assert.Nil(t, f.secret(name))
+	assert.Nil(t, f.lock())
 }
 
-func TestConditionsGoBackOfControllers(t *testing.T) {
+func TestController_ConditionsReturnToFalse(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.joining()
-	w.settle()
-	require.True(t, w.isReady())
+	f := newControllerFixture(t)
+	f.setUpJoining()
+	f.settle()
+	require.True(t, f.isReady())
 
-	w.clusters.connected = nil
-	w.settle()
-	assert.Contains(t, w.condition(joinableCondition), "False WorkloadClusterNotConnected")
-	assert.Equal(t, "True Available", w.condition(dataCondition))
+	f.clusters.connected = nil
+	f.settle()
+	assert.Contains(t, f.condition(joinableCondition), "False WorkloadClusterNotConnected")
+	assert.Equal(t, "True Available", f.condition(dataCondition))
 
-	w.clusters.connected = w.workload
-	ca := w.secret("tiger-ca")
+	f.clusters.connected = f.workload
+	ca := f.secret("tiger-ca")
 	require.NoError(t, env.Client.Delete(t.Context(), ca))
-	w.settle()
-	assert.Contains(t, w.condition(certificatesCondition), "False WaitingForControlPlane")
+	f.settle()
+	assert.Contains(t, f.condition(certificatesCondition), "False WaitingForControlPlane")
 
 	ca.ResourceVersion, ca.UID = "", ""
-	w.create(client.Object(ca))
-	w.settle()
-	assert.True(t, w.isReady())
+	f.create(client.Object(ca))
+	f.settle()
+	assert.True(t, f.isReady())
 }

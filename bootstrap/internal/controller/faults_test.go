@@ -16,7 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
-	"github.com/k0smotron/k0smotron/bootstrap/internal/controller"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
@@ -24,32 +24,32 @@ import (
 
 // After any single fault, there must be at most one token, the bootstrap data must contain that token, and the data must
 // not change after a machine has booted with it.
-func TestFaults(t *testing.T) {
+func TestReconcile_ConvergesAfterFaults(t *testing.T) {
 	t.Parallel()
-	for testName, p := range map[string]*play{
-		"Worker":            {world: workerWorld, kind: controller.Worker},
-		"WorkerThatJoins":   {world: workerWorld, kind: controller.Worker, join: hasNode},
-		"First":             {world: firstWorld, kind: controller.Controller},
-		"FirstWithStaleLock": {world: inheritingWorld, kind: controller.Controller},
-		"Joining":           {world: joiningWorld, kind: controller.Controller, join: healthy},
+	for testName, sim := range map[string]*simulator{
+		"Worker":             {setUp: workerScenario, kind: state.Worker},
+		"WorkerThatJoins":    {setUp: workerScenario, kind: state.Worker, join: hasNode},
+		"First":              {setUp: firstScenario, kind: state.Controller},
+		"FirstWithStaleLock": {setUp: staleLockScenario, kind: state.Controller},
+		"Joining":            {setUp: joiningScenario, kind: state.Controller, join: healthy},
 	} {
 		t.Run(testName, func(t *testing.T) {
 			t.Parallel()
-			p.t, p.configs = t, []string{name}
-			faults.Run(t, p.scenario())
+			sim.t, sim.configs = t, []string{name}
+			faults.Run(t, sim.scenario())
 		})
 	}
 }
 
 // Exactly one of two first controllers must create the cluster. The winner depends on the fault, so the test compares only
 // the normalized lock and counts the booted machines.
-func TestFaultsOfTwoFirsts(t *testing.T) {
+func TestInitLock_IsExclusiveUnderFaults(t *testing.T) {
 	t.Parallel()
-	p := &play{t: t, world: twoFirstsWorld, kind: controller.Controller, configs: []string{name, other}}
-	scenario := p.scenario()
+	sim := &simulator{t: t, setUp: twoFirstsScenario, kind: state.Controller, configs: []string{name, other}}
+	scenario := sim.scenario()
 	scenario.Kinds = []client.ObjectList{&corev1.ConfigMapList{}}
 	faults.Run(t, scenario)
-	for namespace, booted := range p.booted() {
+	for namespace, booted := range sim.booted() {
 		if booted != 1 {
 			t.Errorf("%s: %d machines create a cluster", namespace, booted)
 		}
@@ -57,10 +57,10 @@ func TestFaultsOfTwoFirsts(t *testing.T) {
 }
 
 // simulator simulates Cluster API and the machines for all runs of a scenario.
-type play struct {
+type simulator struct {
 	t       *testing.T
-	world   func(tb testing.TB, namespace string)
-	kind    controller.Kind
+	setUp   func(tb testing.TB, namespace string)
+	kind    state.Kind
 	configs []string
 	// join marks a Machine as joined once it has bootstrap data. If it is nil, the Machine never joins.
 	join func(*clusterv1.Machine)
@@ -72,21 +72,21 @@ type play struct {
 	seen map[string]string
 }
 
-func (p *play) scenario() faults.Scenario {
+func (sim *simulator) scenario() faults.Scenario {
 	return faults.Scenario{
 		NewEnvironment: func(tb testing.TB) faults.Environment {
 			tb.Helper()
 			namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "faults-"}}
 			create(tb, namespace)
-			p.world(tb, namespace.Name)
-			p.mutex.Lock()
-			defer p.mutex.Unlock()
-			p.namespaces = append(p.namespaces, namespace.Name)
+			sim.setUp(tb, namespace.Name)
+			sim.mutex.Lock()
+			defer sim.mutex.Unlock()
+			sim.namespaces = append(sim.namespaces, namespace.Name)
 			return faults.Environment{Management: env.Client, Namespace: namespace.Name, Workload: newWorkload()}
 		},
-		Start:     p.start,
-		Advance:   p.advance,
-		Normalize: normalise,
+		Start:     sim.start,
+		Advance:   sim.advance,
+		Normalize: normalize,
 		Kinds: []client.ObjectList{
 			&bootstrapv1.K0sWorkerConfigList{}, &bootstrapv1.K0sControllerConfigList{},
 			&corev1.SecretList{}, &corev1.ConfigMapList{},
@@ -95,7 +95,7 @@ func (p *play) scenario() faults.Scenario {
 	}
 }
 
-func workerWorld(tb testing.TB, namespace string) {
+func workerScenario(tb testing.TB, namespace string) {
 	tb.Helper()
 	create(tb, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)), joinInfo(tb, namespace))
 	machine := workerMachine(namespace)
@@ -103,16 +103,16 @@ func workerWorld(tb testing.TB, namespace string) {
 	create(tb, testenv.OwnedBy(newWorkerConfig(namespace), machine, machineKind))
 }
 
-func firstWorld(tb testing.TB, namespace string) {
+func firstScenario(tb testing.TB, namespace string) {
 	tb.Helper()
-	create(tb, testenv.Cluster(namespace, beginning))
+	create(tb, testenv.Cluster(namespace, provisioned))
 	create(tb, certificates(tb, namespace)...)
 	createController(tb, namespace, name)
 }
 
-func inheritingWorld(tb testing.TB, namespace string) {
+func staleLockScenario(tb testing.TB, namespace string) {
 	tb.Helper()
-	firstWorld(tb, namespace)
+	firstScenario(tb, namespace)
 	create(tb, &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: namespace, Name: lockName, Labels: map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName},
@@ -121,17 +121,17 @@ func inheritingWorld(tb testing.TB, namespace string) {
 	})
 }
 
-func twoFirstsWorld(tb testing.TB, namespace string) {
+func twoFirstsScenario(tb testing.TB, namespace string) {
 	tb.Helper()
-	firstWorld(tb, namespace)
+	firstScenario(tb, namespace)
 	createController(tb, namespace, other)
 }
 
-func joiningWorld(tb testing.TB, namespace string) {
+func joiningScenario(tb testing.TB, namespace string) {
 	tb.Helper()
 	create(tb, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)), member(namespace, "tiger-a", healthy))
 	create(tb, certificates(tb, namespace)...)
-	createController(tb, namespace, name, joins)
+	createController(tb, namespace, name, joiningRole)
 }
 
 func createController(
@@ -150,11 +150,11 @@ func create(tb testing.TB, objects ...client.Object) {
 	}
 }
 
-func (p *play) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
-	reconciler := newReconciler(p.kind, clients.Management, clients.ManagementLive, &clusters{connected: clients.Workload})
+func (sim *simulator) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
+	reconciler := newReconciler(sim.kind, clients.Management, clients.ManagementLive, &clusters{connected: clients.Workload})
 	return func(ctx context.Context) error {
 		var all error
-		for _, configName := range p.configs {
+		for _, configName := range sim.configs {
 			_, err := reconciler.Reconcile(ctx, request(clients.Namespace, configName))
 			all = errors.Join(all, err)
 		}
@@ -163,78 +163,78 @@ func (p *play) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
 }
 
 // advance boots each machine whose config reports bootstrap data.
-func (p *play) advance(ctx context.Context, world faults.Environment) error {
-	for _, machineName := range p.configs {
-		if err := p.boot(ctx, world, machineName); err != nil {
+func (sim *simulator) advance(ctx context.Context, run faults.Environment) error {
+	for _, machineName := range sim.configs {
+		if err := sim.boot(ctx, run, machineName); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func (p *play) boot(ctx context.Context, world faults.Environment, machineName string) error {
-	key := client.ObjectKey{Namespace: world.Namespace, Name: machineName}
-	told, err := p.dataSecretName(ctx, world, key)
-	if err != nil || told == "" {
+func (sim *simulator) boot(ctx context.Context, run faults.Environment, machineName string) error {
+	key := client.ObjectKey{Namespace: run.Namespace, Name: machineName}
+	secretName, err := sim.dataSecretName(ctx, run, key)
+	if err != nil || secretName == "" {
 		return err
 	}
 	secret, machine := &corev1.Secret{}, &clusterv1.Machine{}
-	if err := world.Management.Get(ctx, key, secret); err != nil {
+	if err := run.Management.Get(ctx, key, secret); err != nil {
 		return err
 	}
-	p.see(world.Namespace, machineName, string(secret.Data["value"]))
-	if err := world.Management.Get(ctx, key, machine); err != nil || p.hasJoined(machine) {
+	sim.recordBoot(run.Namespace, machineName, string(secret.Data["value"]))
+	if err := run.Management.Get(ctx, key, machine); err != nil || sim.hasJoined(machine) {
 		return err
 	}
-	p.checkToken(world, machineName) //nolint:contextcheck // Test helpers use the test's context.
-	if p.join == nil {
+	sim.checkToken(run, machineName) //nolint:contextcheck // Test helpers use the test's context.
+	if sim.join == nil {
 		return nil
 	}
-	p.join(machine)
-	if err := world.Management.Status().Update(ctx, machine); !apierrors.IsConflict(err) {
+	sim.join(machine)
+	if err := run.Management.Status().Update(ctx, machine); !apierrors.IsConflict(err) {
 		return err
 	}
 	return nil
 }
 
-func (p *play) dataSecretName(ctx context.Context, world faults.Environment, key client.ObjectKey) (string, error) {
-	if p.kind == controller.Controller {
+func (sim *simulator) dataSecretName(ctx context.Context, run faults.Environment, key client.ObjectKey) (string, error) {
+	if sim.kind == state.Controller {
 		object := &bootstrapv1.K0sControllerConfig{}
-		err := world.Management.Get(ctx, key, object)
+		err := run.Management.Get(ctx, key, object)
 		return object.Status.DataSecretName, err
 	}
 	object := &bootstrapv1.K0sWorkerConfig{}
-	err := world.Management.Get(ctx, key, object)
+	err := run.Management.Get(ctx, key, object)
 	return object.Status.DataSecretName, err
 }
 
-func (p *play) hasJoined(machine *clusterv1.Machine) bool {
-	return p.join != nil && contract.HasJoined(machine)
+func (sim *simulator) hasJoined(machine *clusterv1.Machine) bool {
+	return sim.join != nil && contract.HasJoined(machine)
 }
 
 // checkToken verifies that the workload cluster contains the machine's token, if it has one, and no other token.
-func (p *play) checkToken(world faults.Environment, machineName string) {
-	files, known := filesIn(p.t, p.userData(world.Namespace, machineName)), tokens(p.t, world.Workload)
+func (sim *simulator) checkToken(run faults.Environment, machineName string) {
+	files, known := filesIn(sim.t, sim.userData(run.Namespace, machineName)), tokens(sim.t, run.Workload)
 	if _, needed := files["/etc/k0s/join-token"]; !needed {
 		if len(known) != 0 {
-			p.t.Errorf("%s: a token was created for a machine that needs none", world.Namespace)
+			sim.t.Errorf("%s: a token was created for a machine that needs none", run.Namespace)
 		}
 		return
 	}
-	if len(known) != 1 || known[0].Name != joinIn(p.t, files).Token.SecretName() {
-		p.t.Errorf("%s: the workload cluster must contain exactly the machine's token", world.Namespace)
+	if len(known) != 1 || known[0].Name != joinIn(sim.t, files).Token.SecretName() {
+		sim.t.Errorf("%s: the workload cluster must contain exactly the machine's token", run.Namespace)
 	}
 }
 
 // booted returns the number of booted machines in each run.
-func (p *play) booted() map[string]int {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
+func (sim *simulator) booted() map[string]int {
+	sim.mutex.Lock()
+	defer sim.mutex.Unlock()
 	counts := map[string]int{}
-	for _, namespace := range p.namespaces {
+	for _, namespace := range sim.namespaces {
 		counts[namespace] = 0
-		for _, machineName := range p.configs {
-			if p.seen[namespace+"/"+machineName] != "" {
+		for _, machineName := range sim.configs {
+			if sim.seen[namespace+"/"+machineName] != "" {
 				counts[namespace]++
 			}
 		}
@@ -242,27 +242,27 @@ func (p *play) booted() map[string]int {
 	return counts
 }
 
-func (p *play) userData(namespace, machineName string) string {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	return p.seen[namespace+"/"+machineName]
+func (sim *simulator) userData(namespace, machineName string) string {
+	sim.mutex.Lock()
+	defer sim.mutex.Unlock()
+	return sim.seen[namespace+"/"+machineName]
 }
 
-func (p *play) see(namespace, machineName, userData string) {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	if p.seen == nil {
-		p.seen = map[string]string{}
+func (sim *simulator) recordBoot(namespace, machineName, userData string) {
+	sim.mutex.Lock()
+	defer sim.mutex.Unlock()
+	if sim.seen == nil {
+		sim.seen = map[string]string{}
 	}
 	key := namespace + "/" + machineName
-	if before, booted := p.seen[key]; booted && before != userData {
-		p.t.Errorf("%s: the bootstrap data changed after the machine had booted with it", key)
+	if before, booted := sim.seen[key]; booted && before != userData {
+		sim.t.Errorf("%s: the bootstrap data changed after the machine had booted with it", key)
 	}
-	p.seen[key] = userData
+	sim.seen[key] = userData
 }
 
 // normalize masks random values and the holder of the init lock.
-func normalise(object *unstructured.Unstructured) {
+func normalize(object *unstructured.Unstructured) {
 	hideRandom(object)
 	data, _, _ := unstructured.NestedMap(object.Object, "data")
 	if _, held := data[contract.InitLockMachineUIDKey]; held && object.GetKind() == "ConfigMap" {

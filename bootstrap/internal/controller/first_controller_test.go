@@ -23,297 +23,297 @@ import (
 
 const other = "tiger-other"
 
-func TestTheFirstControllerGetsItsData(t *testing.T) {
+func TestFirstController_CreatesBootstrapData(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.clusters.connected = nil
-	w.first(k0s(`{"spec":{"api":{"externalAddress":"10.0.0.10"},"storage":{"etcd":{"extraArgs":{"max-learners":"5"}}}}}`))
-	assert.Zero(t, w.settle(), "no requeue is expected")
+	f := newControllerFixture(t)
+	f.clusters.connected = nil
+	f.setUpFirst(k0s(`{"spec":{"api":{"externalAddress":"10.0.0.10"},"storage":{"etcd":{"extraArgs":{"max-learners":"5"}}}}}`))
+	assert.Zero(t, f.settle(), "no requeue is expected")
 
-	config := w.controllerConfig(name)
+	config := f.controllerConfig(name)
 	assert.Equal(t, name, config.Status.DataSecretName)
 	assert.True(t, *config.Status.Initialization.DataSecretCreated)
 	assert.Equal(t, config.Generation, config.Status.ObservedGeneration)
-	assert.Equal(t, "True Ready", w.condition(bootstrapv1.ReadyCondition))
-	assert.Equal(t, "True Available", w.condition(dataCondition))
-	assert.Equal(t, "True Available", w.condition(certificatesCondition))
-	assert.Equal(t, "True CreatesCluster", w.condition(joinableCondition))
+	assert.Equal(t, "True Ready", f.condition(bootstrapv1.ReadyCondition))
+	assert.Equal(t, "True Available", f.condition(dataCondition))
+	assert.Equal(t, "True Available", f.condition(certificatesCondition))
+	assert.Equal(t, "True CreatesCluster", f.condition(joinableCondition))
 
-	files := w.files()
+	files := f.files()
 	assert.Contains(t, files["/etc/k0s/k0s.yaml"], "name: "+name)
 	assert.Contains(t, files["/etc/k0s/k0s.yaml"], "max-learners: \"5\"")
-	assert.Equal(t, string(w.secret("tiger-ca").Data["tls.key"]), files["/var/lib/k0s/pki/ca.key"])
+	assert.Equal(t, string(f.secret("tiger-ca").Data["tls.key"]), files["/var/lib/k0s/pki/ca.key"])
 	assert.NotContains(t, files, "/etc/k0s/join-token")
-	assert.Nil(t, w.secret(jointoken.RecordName(name)), "the first controller needs no token")
-	assert.Empty(t, w.tokens())
-	assert.Equal(t, "K0sControllerConfig", metav1.GetControllerOf(w.secret(name)).Kind)
+	assert.Nil(t, f.secret(jointoken.RecordName(name)), "the first controller needs no token")
+	assert.Empty(t, f.tokens())
+	assert.Equal(t, "K0sControllerConfig", metav1.GetControllerOf(f.secret(name)).Kind)
 
-	before := w.versions()
-	w.settle()
-	assert.Equal(t, before, w.versions(), "a second reconcile must not write")
+	before := f.versions()
+	f.settle()
+	assert.Equal(t, before, f.versions(), "a second reconcile must not write")
 }
 
-func TestTheLockNamesTheMachineAndBelongsToTheCluster(t *testing.T) {
+func TestInitLock_RecordsHolderAndOwner(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.first()
-	_, err := w.reconcile(name)
+	f := newControllerFixture(t)
+	f.setUpFirst()
+	_, err := f.reconcile(name)
 	require.NoError(t, err)
-	lock := w.lock()
+	lock := f.lock()
 	require.NotNil(t, lock)
-	assert.Nil(t, w.secret(name), "the reconcile must stop after acquiring the lock")
+	assert.Nil(t, f.secret(name), "the reconcile must stop after acquiring the lock")
 
-	assert.Equal(t, map[string]string{"machine": name, "machine-uid": string(w.machine(name).UID)}, lock.Data)
+	assert.Equal(t, map[string]string{"machine": name, "machine-uid": string(f.machine(name).UID)}, lock.Data)
 	assert.Equal(t, map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName}, lock.Labels)
 	require.Len(t, lock.OwnerReferences, 1)
 	assert.Equal(t, clusterv1.ClusterKind, lock.OwnerReferences[0].Kind)
 	assert.Nil(t, lock.OwnerReferences[0].Controller, "the Cluster must be a non-controller owner")
 
-	w.settle()
-	assert.True(t, w.isReady())
-	assert.Equal(t, lock.ResourceVersion, w.lock().ResourceVersion)
+	f.settle()
+	assert.True(t, f.isReady())
+	assert.Equal(t, lock.ResourceVersion, f.lock().ResourceVersion)
 
-	orphan := w.lock()
+	orphan := f.lock()
 	orphan.OwnerReferences = nil
 	require.NoError(t, env.Client.Update(t.Context(), orphan))
-	w.settle()
-	assert.Equal(t, lock.OwnerReferences, w.lock().OwnerReferences, "the owner reference must be restored")
+	f.settle()
+	assert.Equal(t, lock.OwnerReferences, f.lock().OwnerReferences, "the owner reference must be restored")
 }
 
-func TestASecondFirstControllerWaits(t *testing.T) {
+func TestInitLock_BlocksOtherMachines(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.first()
-	w.settle()
-	w.controller(other)
-	w.settleOther()
+	f := newControllerFixture(t)
+	f.setUpFirst()
+	f.settle()
+	f.createController(other)
+	f.settleOther()
 	assert.Equal(t, "False InitLockHeld: Machine tiger-x7k2p holds the init lock (ConfigMap tiger-k0s-init) and is creating the cluster; "+
-		"delete this Machine, or delete the lock holder if its bootstrap has failed", conditionOf(w.controllerConfig(other), joinableCondition))
-	assert.Nil(t, w.secret(other))
+		"delete this Machine, or delete the lock holder if its bootstrap has failed", conditionOf(f.controllerConfig(other), joinableCondition))
+	assert.Nil(t, f.secret(other))
 }
 
-func TestTheLockChangesHands(t *testing.T) {
+func TestInitLock_IsTakenOverAfterHolderDeletion(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.first()
-	w.settle()
-	require.NoError(t, env.Client.Delete(t.Context(), w.machine(name)))
-	w.controller(other)
-	w.settleOther()
-	assert.Equal(t, other, w.lock().Data["machine"])
-	assert.Equal(t, "True CreatesCluster", conditionOf(w.controllerConfig(other), joinableCondition))
-	assert.NotNil(t, w.secret(other))
+	f := newControllerFixture(t)
+	f.setUpFirst()
+	f.settle()
+	require.NoError(t, env.Client.Delete(t.Context(), f.machine(name)))
+	f.createController(other)
+	f.settleOther()
+	assert.Equal(t, other, f.lock().Data["machine"])
+	assert.Equal(t, "True CreatesCluster", conditionOf(f.controllerConfig(other), joinableCondition))
+	assert.NotNil(t, f.secret(other))
 }
 
-func TestTheLockIsNotInheritedAfterInitialization(t *testing.T) {
+func TestInitLock_IsNotTakenOverAfterInitialization(t *testing.T) {
 	t.Parallel()
-	for testName, change := range map[string]func(*world){
-		"MachineGone":         func(w *world) { require.NoError(w.t, env.Client.Delete(w.t.Context(), w.machine(name))) },
-		"LockDeleted":         func(w *world) { require.NoError(w.t, env.Client.Delete(w.t.Context(), w.lock())) },
-		"Unchanged": func(*world) {},
+	for testName, change := range map[string]func(*fixture){
+		"MachineGone": func(f *fixture) { require.NoError(f.t, env.Client.Delete(f.t.Context(), f.machine(name))) },
+		"LockDeleted": func(f *fixture) { require.NoError(f.t, env.Client.Delete(f.t.Context(), f.lock())) },
+		"Unchanged":   func(*fixture) {},
 	} {
 		t.Run(testName, func(t *testing.T) {
 			t.Parallel()
-			w := newControllers(t)
-			w.first()
-			w.settle()
-			w.initialize()
-			change(w)
-			w.controller(other)
-			w.settleOther()
-			assert.Contains(t, conditionOf(w.controllerConfig(other), joinableCondition), "False AlreadyInitialized")
-			assert.Contains(t, conditionOf(w.controllerConfig(other), joinableCondition), "delete the Machine")
-			assert.Nil(t, w.secret(other))
+			f := newControllerFixture(t)
+			f.setUpFirst()
+			f.settle()
+			f.initialize()
+			change(f)
+			f.createController(other)
+			f.settleOther()
+			assert.Contains(t, conditionOf(f.controllerConfig(other), joinableCondition), "False AlreadyInitialized")
+			assert.Contains(t, conditionOf(f.controllerConfig(other), joinableCondition), "delete the Machine")
+			assert.Nil(t, f.secret(other))
 		})
 	}
 }
 
 // Restores and manual edits can leave a lock that does not match any current Machine UID.
-func TestWhoHoldsTheLock(t *testing.T) {
+func TestInitLock_MatchesHolderByName(t *testing.T) {
 	t.Parallel()
 	for testName, test := range map[string]struct {
-		holder  map[string]string
-		becomes string
+		holder map[string]string
+		want   string
 	}{
 		"PreviousMachineWithSameName": {map[string]string{"machine": name, "machine-uid": "former"}, "True CreatesCluster"},
-		"DeletedMachine":      {map[string]string{"machine": "gone", "machine-uid": "1"}, "True CreatesCluster"},
-		"RestoredMachine":        {map[string]string{"machine": "tiger-a", "machine-uid": "former"}, "False InitLockHeld: Machine tiger-a"},
-		"NoHolder":                  {nil, "False InitLockHeld: the init lock (ConfigMap tiger-k0s-init) has no holder"},
+		"DeletedMachine":              {map[string]string{"machine": "gone", "machine-uid": "1"}, "True CreatesCluster"},
+		"RestoredMachine":             {map[string]string{"machine": "tiger-a", "machine-uid": "former"}, "False InitLockHeld: Machine tiger-a"},
+		"NoHolder":                    {nil, "False InitLockHeld: the init lock (ConfigMap tiger-k0s-init) has no holder"},
 	} {
 		t.Run(testName, func(t *testing.T) {
 			t.Parallel()
-			w := newControllers(t)
-			w.first()
-			w.create(member(w.namespace, "tiger-a"))
-			lock := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: lockName}, Data: test.holder}
-			w.create(lock)
-			w.settle()
-			assert.Contains(t, w.condition(joinableCondition), test.becomes)
-			if test.becomes != "True CreatesCluster" {
-				assert.Equal(t, lock.UID, w.lock().UID)
+			f := newControllerFixture(t)
+			f.setUpFirst()
+			f.create(member(f.namespace, "tiger-a"))
+			lock := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: lockName}, Data: test.holder}
+			f.create(lock)
+			f.settle()
+			assert.Contains(t, f.condition(joinableCondition), test.want)
+			if test.want != "True CreatesCluster" {
+				assert.Equal(t, lock.UID, f.lock().UID)
 			}
 		})
 	}
 }
 
-func TestManyFirstControllersAtOnce(t *testing.T) {
+func TestInitLock_IsExclusiveUnderConcurrency(t *testing.T) {
 	t.Parallel()
 	for _, stale := range []bool{false, true} {
-		w := newControllers(t)
-		w.create(testenv.Cluster(w.namespace, beginning))
-		w.create(certificates(t, w.namespace)...)
+		f := newControllerFixture(t)
+		f.create(testenv.Cluster(f.namespace, provisioned))
+		f.create(certificates(t, f.namespace)...)
 		if stale { // All configs compete to replace the stale lock.
-			w.create(&corev1.ConfigMap{
-				ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: lockName},
+			f.create(&corev1.ConfigMap{
+				ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: lockName},
 				Data:       map[string]string{"machine": "gone", "machine-uid": "1"},
 			})
 		}
 		names := []string{name, other, "tiger-third", "tiger-fourth"}
 		for _, machine := range names {
-			w.controller(machine)
+			f.createController(machine)
 		}
 		var running sync.WaitGroup
 		for _, machine := range names {
 			running.Go(func() {
 				for range 8 {
 					// In a manager, the work queue retries errors.
-					_, _ = w.reconciler.Reconcile(t.Context(), request(w.namespace, machine))
+					_, _ = f.reconciler.Reconcile(t.Context(), request(f.namespace, machine))
 				}
 			})
 		}
 		running.Wait()
 		for range 4 * len(names) { // Let all configs reach a steady state.
 			for _, machine := range names {
-				_, err := w.reconcile(machine)
+				_, err := f.reconcile(machine)
 				require.NoError(t, err)
 			}
 		}
 		var created []string
 		for _, machine := range names {
-			if w.secret(machine) != nil {
+			if f.secret(machine) != nil {
 				created = append(created, machine)
 			}
 		}
 		require.Len(t, created, 1, "exactly one machine must create the cluster")
-		assert.Equal(t, created[0], w.lock().Data["machine"])
+		assert.Equal(t, created[0], f.lock().Data["machine"])
 	}
 }
 
 // Another config acquires the lock between the read and the write.
-func TestBothReadNoLock(t *testing.T) {
+func TestInitLock_HandlesCreateRace(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.first()
+	f := newControllerFixture(t)
+	f.setUpFirst()
 	lost := false
 	raced := interceptor.NewClient(env.Client, interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, object client.Object, options ...client.CreateOption) error {
-			if lock, is := object.(*corev1.ConfigMap); is && !lost {
+			if lock, ok := object.(*corev1.ConfigMap); ok && !lost {
 				lost = true
-				faster := lock.DeepCopy()
-				faster.Data = map[string]string{
+				competing := lock.DeepCopy()
+				competing.Data = map[string]string{
 					contract.InitLockMachineKey: "tiger-a", contract.InitLockMachineUIDKey: "1",
 				}
-				require.NoError(t, c.Create(ctx, faster))
+				require.NoError(t, c.Create(ctx, competing))
 			}
 			return c.Create(ctx, object, options...)
 		},
 	})
-	w.create(member(w.namespace, "tiger-a"))
-	w.reads(raced, env.Client)
-	_, err := w.reconcile(name)
+	f.create(member(f.namespace, "tiger-a"))
+	f.useClients(raced, env.Client)
+	_, err := f.reconcile(name)
 	require.NoError(t, err)
-	assert.Contains(t, w.condition(joinableCondition), "False InitLockHeld: Machine tiger-a holds the init lock")
-	assert.Nil(t, w.secret(name))
+	assert.Contains(t, f.condition(joinableCondition), "False InitLockHeld: Machine tiger-a holds the init lock")
+	assert.Nil(t, f.secret(name))
 }
 
 // Another config replaces the stale lock between the read and the deletion.
-func TestALockThatChangedHandsIsNotDropped(t *testing.T) {
+func TestInitLock_HandlesDeleteRace(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.first()
-	gone := &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: lockName}, Data: map[string]string{"machine": "gone"},
+	f := newControllerFixture(t)
+	f.setUpFirst()
+	staleLock := &corev1.ConfigMap{
+		ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: lockName}, Data: map[string]string{"machine": "gone"},
 	}
-	w.create(gone)
+	f.create(staleLock)
 	raced := interceptor.NewClient(env.Client, interceptor.Funcs{
 		Delete: func(ctx context.Context, c client.WithWatch, object client.Object, options ...client.DeleteOption) error {
-			if object.GetUID() == gone.UID {
-				require.NoError(t, c.Delete(ctx, gone.DeepCopy()))
-				faster := &corev1.ConfigMap{
+			if object.GetUID() == staleLock.UID {
+				require.NoError(t, c.Delete(ctx, staleLock.DeepCopy()))
+				competing := &corev1.ConfigMap{
 					ObjectMeta: metav1.ObjectMeta{
-						Namespace: w.namespace,
+						Namespace: f.namespace,
 						Name:      lockName,
 					},
 					Data: map[string]string{"machine": "tiger-a"},
 				}
-				require.NoError(t, c.Create(ctx, faster))
+				require.NoError(t, c.Create(ctx, competing))
 			}
 			return c.Delete(ctx, object, options...)
 		},
 	})
-	w.create(member(w.namespace, "tiger-a"))
-	w.reads(raced, env.Client)
-	result, err := w.reconcile(name)
+	f.create(member(f.namespace, "tiger-a"))
+	f.useClients(raced, env.Client)
+	result, err := f.reconcile(name)
 	require.NoError(t, err, "a conflict must requeue without an error")
 	assert.NotZero(t, result.RequeueAfter)
-	w.settle()
-	assert.Equal(t, "tiger-a", w.lock().Data["machine"])
-	assert.Nil(t, w.secret(name))
+	f.settle()
+	assert.Equal(t, "tiger-a", f.lock().Data["machine"])
+	assert.Nil(t, f.secret(name))
 }
 
 // The stale cache still shows the control plane as uninitialized.
-func TestTheCacheIsNotBelieved(t *testing.T) {
+func TestFirstController_BypassesStaleCache(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.first()
-	old := testenv.Cluster(w.namespace, beginning)
-	w.initialize()
-	behind := interceptor.NewClient(env.Client, interceptor.Funcs{
+	f := newControllerFixture(t)
+	f.setUpFirst()
+	old := testenv.Cluster(f.namespace, provisioned)
+	f.initialize()
+	staleCache := interceptor.NewClient(env.Client, interceptor.Funcs{
 		Get: func(
 			ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption,
 		) error {
 			if err := c.Get(ctx, key, object, options...); err != nil {
 				return err
 			}
-			if cluster, is := object.(*clusterv1.Cluster); is {
+			if cluster, ok := object.(*clusterv1.Cluster); ok {
 				cluster.Status = old.Status
 			}
 			return nil
 		},
 	})
-	w.reads(behind, env.Client)
-	w.settle()
-	assert.Contains(t, w.condition(joinableCondition), "False AlreadyInitialized")
-	assert.Nil(t, w.lock())
+	f.useClients(staleCache, env.Client)
+	f.settle()
+	assert.Contains(t, f.condition(joinableCondition), "False AlreadyInitialized")
+	assert.Nil(t, f.lock())
 }
 
 // A second machine that booted with the data would create a second cluster.
-func TestTheDataOfTheFirstIsNeverMadeAgain(t *testing.T) {
+func TestFirstController_DoesNotRecreateData(t *testing.T) {
 	t.Parallel()
-	w := newControllers(t)
-	w.first()
-	w.settle()
-	machine := w.machine(name)
+	f := newControllerFixture(t)
+	f.setUpFirst()
+	f.settle()
+	machine := f.machine(name)
 	machine.Spec.Bootstrap.DataSecretName = new(name)
 	require.NoError(t, env.Client.Update(t.Context(), machine))
-	require.NoError(t, env.Client.Delete(t.Context(), w.secret(name)))
-	w.settle()
-	assert.Nil(t, w.secret(name))
-	assert.Contains(t, w.condition(dataCondition), "False DataSecretMissing")
-	assert.Contains(t, w.condition(dataCondition), "delete the Machine")
-	assert.False(t, w.isReady())
+	require.NoError(t, env.Client.Delete(t.Context(), f.secret(name)))
+	f.settle()
+	assert.Nil(t, f.secret(name))
+	assert.Contains(t, f.condition(dataCondition), "False DataSecretMissing")
+	assert.Contains(t, f.condition(dataCondition), "delete the Machine")
+	assert.False(t, f.isReady())
 
-	w.changeMachine(name, healthy)
-	w.settle()
-	assert.Equal(t, "True Available", w.condition(dataCondition), "a joined controller needs no bootstrap data")
-	assert.True(t, w.isReady())
+	f.changeMachine(name, healthy)
+	f.settle()
+	assert.Equal(t, "True Available", f.condition(dataCondition), "a joined controller needs no bootstrap data")
+	assert.True(t, f.isReady())
 }
 
 // settleOther reconciles the second config often enough to reach a steady state.
-func (w *world) settleOther() {
-	w.t.Helper()
+func (f *fixture) settleOther() {
+	f.t.Helper()
 	for range 5 {
-		_, err := w.reconcile(other)
-		require.NoError(w.t, err)
+		_, err := f.reconcile(other)
+		require.NoError(f.t, err)
 	}
 }

@@ -3,157 +3,187 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"fmt"
-	"strings"
-	"time"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime/schema"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller/filesource"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/decide"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// state is all that a pass knows. What was not looked at, because something before it is missing, is empty.
-type state struct {
-	wish
-
-	now    time.Time
-	object Config
-	// joinTimeout is Reconciler.JoinTimeout.
-	joinTimeout time.Duration
-
-	owner   fact[owner]
-	cluster fact[*clusterv1.Cluster]
-	// secret has the name of the bootstrap data; nil when there is none.
-	secret fact[*corev1.Secret]
-	// token is the recorded join token; nil when there is none.
-	token fact[*jointoken.Record]
-	// workload is the connection to the workload cluster.
-	workload fact[client.Client]
-	// arrival is what the workload cluster knows of the machine.
-	arrival fact[arrival]
-	// settings are those of workers that the workload cluster has.
-	settings fact[[]string]
-	// join is how a worker joins.
-	join fact[contract.JoinInfo]
-	// document is the ClusterConfig of a controller, pairs are the certificates of its cluster.
-	document fact[map[string]any]
-	pairs    fact[map[pki.Purpose]pki.Pair]
-	// others are the Machines of the cluster's other controllers, oldest first.
-	others fact[[]clusterv1.Machine]
-	// lock lets one machine create the cluster; nil while nobody holds it.
-	lock fact[*corev1.ConfigMap]
-	// holder is the Machine that the lock names; nil when it is gone.
-	holder fact[*clusterv1.Machine]
-	// inputs are what the spec refers to.
-	inputs fact[bootstrapdata.Inputs]
+// observe reads the objects that the config needs in its current phase. It also returns the workload cluster client, if one
+// was needed and available.
+func (r *Reconciler) observe(ctx context.Context, reader client.Reader, config state.Config) (*state.State, client.Client) {
+	s := &state.State{Spec: state.SpecOf(config), Now: r.Clock.Now(), Config: config, JoinTimeout: r.JoinTimeout}
+	if s.Controller != nil {
+		s.ClusterConfig = state.Observe(k0sconfig.Parse(s.Controller.K0s.Raw))
+	}
+	s.Secret = state.Observe(getIfExists(ctx, reader, client.ObjectKeyFromObject(config), &corev1.Secret{}))
+	s.Owner = state.Observe(getOwner(ctx, reader, config))
+	if s.Owner.Err != nil {
+		return s, nil
+	}
+	s.Cluster = state.Observe(contract.GetCluster(ctx, reader, s.ClusterKey()))
+	if s.Cluster.Err != nil || s.PausedBy() != "" {
+		return s, nil
+	}
+	s.Token = state.Observe(r.getToken(ctx, reader, config))
+	if s.Controller != nil {
+		observeInitLock(ctx, reader, s)
+	}
+	var workloadClient client.Client
+	if s.Token.Value != nil || !s.JoinedOrDeleting() || s.TracksJoinStatus() {
+		workloadClient, s.WorkloadErr = r.Workload.Client(ctx, s.ClusterKey())
+	}
+	if s.TracksJoinStatus() && s.WorkloadErr == nil {
+		s.WorkloadErr = r.watchNodes(ctx, s.ClusterKey())
+	}
+	if s.TracksJoinStatus() && s.WorkloadErr == nil {
+		s.JoinStatus = state.Observe(r.getJoinStatus(ctx, workloadClient, s))
+	}
+	if !s.JoinedOrDeleting() && decide.PrerequisitesMet(s) {
+		r.observeInputs(ctx, reader, workloadClient, s)
+	}
+	return s, workloadClient
 }
 
-// fact is what a read has found, or why it has not.
-type fact[T any] struct {
-	value T
-	err   error
-}
-
-func know[T any](value T, err error) fact[T] { return fact[T]{value: value, err: err} }
-
-// observe reads what matters for the config as it is: little for one that is done.
-func (r *Reconciler) observe(ctx context.Context, from client.Reader, object Config) *state {
-	s := &state{wish: wishOf(object), now: r.Clock.Now(), object: object, joinTimeout: r.JoinTimeout}
-	if s.controller != nil {
-		s.document = know(k0sconfig.Parse(s.controller.K0s.Raw))
-	}
-	s.secret = know(find(ctx, from, client.ObjectKeyFromObject(object), &corev1.Secret{}))
-	s.owner = know(ownerOf(ctx, from, object))
-	if s.owner.err != nil {
-		return s
-	}
-	s.cluster = know(contract.GetCluster(ctx, from, s.clusterKey()))
-	if s.cluster.err != nil || s.pausedBy() != "" {
-		return s
-	}
-	s.token = know(r.findToken(ctx, from, object))
-	if s.controller != nil {
-		observeLock(ctx, from, s)
-	}
-	if s.token.value != nil || !s.isOver() || s.mayArrive() {
-		s.workload = know(r.Workload.Client(ctx, s.clusterKey()))
-	}
-	if s.mayArrive() && s.workload.err == nil {
-		s.workload.err = r.watchNodes(ctx, s.clusterKey())
-	}
-	if s.mayArrive() && s.workload.err == nil {
-		s.arrival = know(r.observeArrival(ctx, s))
-	}
-	if !s.isOver() && prerequisite(s) == nil {
-		r.observeInputs(ctx, from, s)
-	}
-	return s
-}
-
-func observeLock(ctx context.Context, from client.Reader, s *state) {
-	key := client.ObjectKey{Namespace: s.object.GetNamespace(), Name: contract.InitLockName(s.owner.value.cluster)}
-	s.lock = know(find(ctx, from, key, &corev1.ConfigMap{}))
-	if lock := s.lock.value; lock != nil && lock.Data[contract.InitLockMachineKey] != "" {
-		key.Name = lock.Data[contract.InitLockMachineKey]
-		s.holder = know(find(ctx, from, key, &clusterv1.Machine{}))
-	}
-}
-
-// observeInputs reads what bootstrap data is made of.
-func (r *Reconciler) observeInputs(ctx context.Context, from client.Reader, s *state) {
-	// Those of a MachinePool are compared with the data that it has.
-	renders := s.owner.value.isPool() || !s.hasData()
-	if s.worker != nil {
-		s.join = know(contract.GetJoinInfo(ctx, from, s.cluster.value))
-		if s.workload.err == nil && renders {
-			s.settings = know(settingsOfWorkers(ctx, s.workload.value))
+// getOwner returns the config's Machine or MachinePool, or a *conditions.WaitError if it has no usable owner.
+func getOwner(ctx context.Context, reader client.Reader, config state.Config) (state.Owner, error) {
+	for _, ref := range config.GetOwnerReferences() {
+		if ref.Kind != state.MachinePoolKind ||
+			schema.FromAPIVersionAndKind(ref.APIVersion, "").Group != clusterv1.GroupVersion.Group {
+			continue
 		}
-	} else {
-		store := pki.Store{Reader: from, Live: from, Writer: r.Applier, Issuer: pki.Issuer{Clock: r.Clock}}
-		s.pairs = know(store.Existing(ctx, s.clusterKey(), purposes(s.document.value)...))
-		if !s.isFirst() {
-			s.others = know(otherControllers(ctx, from, s.owner.value))
+		if state.SpecOf(config).Controller != nil {
+			return state.Owner{}, conditions.Waiting(bootstrapv1.UnsupportedOwnerReason, "MachinePool "+ref.Name+
+				" owns this config, but controllers cannot run in a MachinePool; use a K0sControlPlane", 0)
 		}
+		pool := &clusterv1.MachinePool{}
+		err := reader.Get(ctx, client.ObjectKey{Namespace: config.GetNamespace(), Name: ref.Name}, pool)
+		if apierrors.IsNotFound(err) {
+			err = conditions.Waiting(contract.WaitingForMachine, "waiting for MachinePool "+ref.Name+" to exist", 0)
+		} else if err != nil {
+			err = fmt.Errorf("getting MachinePool %s: %w", ref.Name, err)
+		}
+		return state.PoolOwner(pool), err
 	}
-	if renders {
-		// The cache holds labelled Secrets only, and users do not label theirs.
-		s.inputs = know(filesource.Resolve(ctx, r.Live, s.object.GetNamespace(), *s.install))
-		r.observeDataSource(ctx, s)
+	machine, err := contract.OwnerMachine(ctx, reader, config)
+	if err != nil {
+		return state.Owner{}, err
 	}
+	return state.MachineOwner(machine), nil
 }
 
-// observeDataSource reads the data source of kine, if it is in a Secret.
-func (r *Reconciler) observeDataSource(ctx context.Context, s *state) {
-	if s.inputs.err != nil || s.controller == nil || s.controller.KineDataSourceSecret.Name == "" {
-		return
-	}
-	s.inputs.value.DataSource, s.inputs.err = filesource.Secret(ctx, r.Live, s.object.GetNamespace(),
-		"spec.kineDataSourceSecret", s.controller.KineDataSourceSecret)
-}
-
-func (r *Reconciler) findToken(ctx context.Context, from client.Reader, object Config) (*jointoken.Record, error) {
-	tokens := r.Tokens
-	tokens.Reader = from
-	record, found, err := tokens.Find(ctx, object)
+func (r *Reconciler) getToken(ctx context.Context, reader client.Reader, config state.Config) (*jointoken.Record, error) {
+	store := r.Tokens
+	store.Reader = reader
+	record, found, err := store.Find(ctx, config)
 	if err != nil || !found {
 		return nil, err
 	}
 	return &record, nil
 }
 
-// find returns nil, and no error, when there is no such object.
-func find[T client.Object](ctx context.Context, from client.Reader, key client.ObjectKey, object T) (T, error) {
+func observeInitLock(ctx context.Context, reader client.Reader, s *state.State) {
+	key := client.ObjectKey{Namespace: s.Config.GetNamespace(), Name: contract.InitLockName(s.Owner.Value.ClusterName)}
+	s.InitLock = state.Observe(getIfExists(ctx, reader, key, &corev1.ConfigMap{}))
+	if lock := s.InitLock.Value; lock != nil && lock.Data[contract.InitLockMachineKey] != "" {
+		key.Name = lock.Data[contract.InitLockMachineKey]
+		s.InitLockHolder = state.Observe(getIfExists(ctx, reader, key, &clusterv1.Machine{}))
+	}
+}
+
+// observeInputs reads the inputs of the bootstrap data.
+func (r *Reconciler) observeInputs(ctx context.Context, reader, workloadReader client.Reader, s *state.State) {
+	// The data of a MachinePool is rendered on every reconcile to detect changes.
+	needsRendering := s.Owner.Value.IsPool() || !s.HasData()
+	if s.Worker != nil {
+		s.JoinInfo = state.Observe(contract.GetJoinInfo(ctx, reader, s.Cluster.Value))
+		if s.WorkloadErr == nil && needsRendering {
+			s.WorkerConfigMaps = state.Observe(listWorkerConfigMaps(ctx, workloadReader))
+		}
+	} else {
+		store := pki.Store{Reader: reader, Live: reader, Writer: r.Applier, Issuer: pki.Issuer{Clock: r.Clock}}
+		s.Certificates = state.Observe(store.Existing(ctx, s.ClusterKey(), requiredCertificates(s.ClusterConfig.Value)...))
+		if !s.IsFirstController() {
+			s.Peers = state.Observe(listPeers(ctx, reader, s.Owner.Value))
+		}
+	}
+	if needsRendering {
+		s.Inputs = state.Observe(r.resolveReferences(ctx, s))
+	}
+}
+
+// resolveReferences reads the Secrets and ConfigMaps that the spec references. They are usually unlabeled and so not cached.
+func (r *Reconciler) resolveReferences(ctx context.Context, s *state.State) (bootstrapdata.Inputs, error) {
+	inputs, err := filesource.Resolve(ctx, r.Live, s.Config.GetNamespace(), *s.Install)
+	if err == nil && s.Controller != nil && s.Controller.KineDataSourceSecret.Name != "" {
+		inputs.DataSource, err = filesource.Secret(ctx, r.Live, s.Config.GetNamespace(),
+			"spec.kineDataSourceSecret", s.Controller.KineDataSourceSecret)
+	}
+	return inputs, err
+}
+
+func requiredCertificates(clusterConfig map[string]any) []pki.Purpose {
+	if k0sconfig.ManagesEtcd(clusterConfig) {
+		return pki.Purposes()
+	}
+	return []pki.Purpose{pki.KubernetesCA, pki.FrontProxyCA, pki.ServiceAccount}
+}
+
+// listPeers returns the cluster's other control plane Machines, oldest first.
+func listPeers(ctx context.Context, reader client.Reader, owner state.Owner) ([]clusterv1.Machine, error) {
+	list := &clusterv1.MachineList{}
+	err := reader.List(ctx, list, client.InNamespace(owner.GetNamespace()),
+		client.MatchingLabels{clusterv1.ClusterNameLabel: owner.ClusterName},
+		client.HasLabels{clusterv1.MachineControlPlaneLabel})
+	if err != nil {
+		return nil, fmt.Errorf("listing control plane Machines: %w", err)
+	}
+	peers := slices.DeleteFunc(list.Items, func(peer clusterv1.Machine) bool { return peer.UID == owner.GetUID() })
+	slices.SortFunc(peers, func(a, b clusterv1.Machine) int {
+		return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), cmp.Compare(a.Name, b.Name))
+	})
+	return peers, nil
+}
+
+// listWorkerConfigMaps returns the sorted names of the ConfigMaps that k0s publishes per worker profile and minor version.
+func listWorkerConfigMaps(ctx context.Context, reader client.Reader) ([]string, error) {
+	list := &metav1.PartialObjectMetadataList{}
+	list.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("ConfigMapList"))
+	err := reader.List(ctx, list, client.InNamespace(metav1.NamespaceSystem),
+		client.MatchingLabels{"app.kubernetes.io/component": "worker-config", "app.kubernetes.io/managed-by": "k0s"})
+	if err != nil {
+		return nil, fmt.Errorf("listing worker profile ConfigMaps: %w", err)
+	}
+	names := make([]string, 0, len(list.Items))
+	for i := range list.Items {
+		names = append(names, list.Items[i].Name)
+	}
+	slices.Sort(names)
+	return names, nil
+}
+
+// getIfExists reads an object. It returns nil without an error if the object does not exist.
+func getIfExists[T client.Object](ctx context.Context, reader client.Reader, key client.ObjectKey, object T) (T, error) {
 	var none T
-	err := from.Get(ctx, key, object)
+	err := reader.Get(ctx, key, object)
 	if apierrors.IsNotFound(err) {
 		return none, nil
 	}
@@ -161,32 +191,4 @@ func find[T client.Object](ctx context.Context, from client.Reader, key client.O
 		return none, fmt.Errorf("getting %T %s: %w", object, key.Name, err)
 	}
 	return object, nil
-}
-
-func purposes(document map[string]any) []pki.Purpose {
-	if k0sconfig.ManagesEtcd(document) {
-		return pki.Purposes()
-	}
-	return []pki.Purpose{pki.KubernetesCA, pki.FrontProxyCA, pki.ServiceAccount}
-}
-
-func (s *state) clusterKey() client.ObjectKey {
-	return client.ObjectKey{Namespace: s.object.GetNamespace(), Name: s.owner.value.cluster}
-}
-
-// pausedBy says why nothing may be touched; empty while the config is served.
-func (s *state) pausedBy() string {
-	var causes []string
-	if cluster := s.cluster.value; cluster != nil && cluster.Spec.Paused != nil && *cluster.Spec.Paused {
-		causes = append(causes, "Cluster spec.paused is set to true")
-	}
-	if hasPaused(s.object) {
-		causes = append(causes, "this object has the annotation "+clusterv1.PausedAnnotation)
-	}
-	return strings.Join(causes, ", ")
-}
-
-// isOver tells whether no machine will boot with the bootstrap data any more.
-func (s *state) isOver() bool {
-	return s.owner.value.joined || s.owner.value.Object != nil && !s.owner.value.GetDeletionTimestamp().IsZero()
 }

@@ -12,14 +12,14 @@ import (
 )
 
 // The test exercises the lock, token and data lifecycle with only the permissions of the released ClusterRole.
-func TestRights(t *testing.T) {
+func TestRBAC_IsSufficient(t *testing.T) {
 	t.Parallel()
 	role := testenv.Role(t, "../../config/rbac/role.yaml")
 	testenv.CheckPermissions(t, role)
 	manager := env.WithRole(t, role).Client
-	first := newControllers(t)
-	first.reads(manager, manager)
-	first.first()
+	first := newControllerFixture(t)
+	first.useClients(manager, manager)
+	first.setUpFirst()
 	first.settle()
 	assert.True(t, first.isReady())
 	orphan := first.lock()
@@ -28,13 +28,13 @@ func TestRights(t *testing.T) {
 	first.settle()
 	assert.NotEmpty(t, first.lock().OwnerReferences)
 	require.NoError(t, env.Client.Delete(t.Context(), first.machine(name)))
-	first.controller(other)
+	first.createController(other)
 	first.settleOther()
 	assert.Equal(t, other, first.lock().Data["machine"])
 
-	joining := newControllers(t)
-	joining.reads(manager, manager)
-	joining.joining()
+	joining := newControllerFixture(t)
+	joining.useClients(manager, manager)
+	joining.setUpJoining()
 	joining.settle()
 	assert.True(t, joining.isReady())
 	joining.changeMachine(name, healthy)

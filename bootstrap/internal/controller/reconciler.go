@@ -1,23 +1,18 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package config serves K0sWorkerConfigs and K0sControllerConfigs: it makes the bootstrap data with which a machine
-// becomes a node, and looks after the join token in it.
+// Package controller reconciles K0sWorkerConfigs and K0sControllerConfigs. It performs all reads and writes, and delegates
+// the logic to pure packages. A reconcile has four phases:
 //
-// A pass has four movements, each in a file of its own:
-//
-//	observe.go  reads the objects that matter into one state; what could not be read is a fact, too
-//	decide.go   says which one thing is written now, or what keeps the bootstrap data from being made
-//	apply.go    writes it
-//	report.go   computes the whole status from these three
-//
-// The bootstrap data of a Machine is made once. A machine boots with it, so no later change of the config, the cluster
-// or this program touches it. That of a MachinePool is for machines that are still to come: it is made anew with a new
-// token long before the old one ends.
+//  1. observe.go reads the related objects into a [state.State], including the errors of failed reads.
+//  2. [decide.Next] selects at most one action and lists the blockers.
+//  3. apply.go performs the action and records an Event.
+//  4. [report.SetStatus] computes the status.
 package controller
 
 import (
 	"context"
 	"errors"
+	"fmt"
 	"time"
 
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -26,118 +21,120 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/k0smotron/k0smotron/bootstrap/internal/decide"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/report"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// conflictDelay gives the cache time to deliver the version that a write collided with.
+// conflictDelay gives the cache time to catch up after a write conflict.
 const conflictDelay = time.Second
 
-// ownerDelay is how long a new config says nothing of a missing owner: Cluster API makes every config before its Machine.
-const ownerDelay = 5 * time.Second
+// ownerGracePeriod delays reporting a missing owner, because Cluster API creates each config before its Machine.
+const ownerGracePeriod = 5 * time.Second
 
-// Reconciler serves the configs of one kind.
+// Reconciler reconciles the configs of one kind.
 type Reconciler struct {
-	// Kind is the kind.
-	Kind Kind
-	// Client reads the management cluster from a cache.
+	// Kind is the kind of config to reconcile.
+	Kind state.Kind
+	// Client reads from the management cluster's cache.
 	Client client.Reader
-	// Live reads it without a cache.
+	// Live reads from the management cluster's API server.
 	Live client.Reader
-	// Applier writes to it.
+	// Applier writes to the management cluster.
 	Applier *apply.Applier
-	// Workload gives access to workload clusters.
+	// Recorder records Events on configs.
+	Recorder *events.Recorder
+	// Workload provides clients for workload clusters.
 	Workload workload.Clusters
-	// Tokens keeps the join tokens.
+	// Tokens stores join tokens.
 	Tokens jointoken.Store
-	// Clock tells the time.
+	// Clock provides the current time.
 	Clock clock.PassiveClock
 	// JoinTimeout is how long a Machine may take to join before its config reports a timeout. Zero disables the report.
 	JoinTimeout time.Duration
 	// WatchFilter limits the controller to configs with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
 
-	// watcher is the controller, as the workload cache needs it.
+	// watcher lets the workload cache add watches to this controller.
 	watcher clustercache.SourceWatcher[ctrl.Request]
 }
 
-// Reconcile serves one config. A config that is being deleted is left alone: its Secrets go with it, and the token in the
-// workload cluster expires by itself.
+// scope contains the state, the decision and the workload cluster client of one reconcile.
+type scope struct {
+	*state.State
+	decide.Decision
+
+	// workload is nil if no connection was needed or available.
+	workload client.Client
+}
+
+// Reconcile reconciles one config. A deleted config needs no cleanup: its Secrets are garbage collected, and its token in
+// the workload cluster expires.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	object := r.Kind.newObject()
-	if err := r.Client.Get(ctx, request.NamespacedName, object); err != nil {
+	config := r.Kind.NewObject()
+	if err := r.Client.Get(ctx, request.NamespacedName, config); err != nil {
 		return ctrl.Result{}, client.IgnoreNotFound(err)
 	}
-	if !contract.IsWatched(object, r.WatchFilter) || !object.GetDeletionTimestamp().IsZero() {
+	if !contract.IsWatched(config, r.WatchFilter) || !config.GetDeletionTimestamp().IsZero() {
 		return ctrl.Result{}, nil
 	}
-	s, d := r.look(ctx, r.Client, object)
-	if s.owner.err != nil && s.now.Sub(object.GetCreationTimestamp().Time).Abs() < ownerDelay {
-		return ctrl.Result{RequeueAfter: ownerDelay}, nil
+	s := r.observeAndDecide(ctx, r.Client, config)
+	if s.Owner.Err != nil && s.Now.Sub(config.GetCreationTimestamp().Time).Abs() < ownerGracePeriod {
+		return ctrl.Result{RequeueAfter: ownerGracePeriod}, nil
 	}
-	if d.createsOrDeletes() || s.controller != nil && d.step == keepToken {
-		// The cache says when it is worth to look, the API server what is true: two first controllers are two clusters under one
-		// name, for ever, and every other write would be repeated until the cache has it.
-		s, d = r.look(ctx, r.Live, object)
+	if s.Action.CreatesOrDeletes() || s.Controller != nil && s.Action == decide.RefreshToken {
+		// Confirm the decision against the API server. A stale cache could let two machines each create a cluster, restore
+		// a controller's revoked token, or repeat a write.
+		s = r.observeAndDecide(ctx, r.Live, config)
 	}
-	err := r.apply(ctx, s, d)
+	err := r.apply(ctx, s)
 	if errors.Is(err, apply.ErrExists) {
-		// The cache was behind, or it does not hold what has taken the name.
-		if s, d = r.look(ctx, r.Live, object); d.isIntent() {
+		// The object was created concurrently. Read it so that the status can describe it.
+		if s = r.observeAndDecide(ctx, r.Live, config); s.Action.IsPreparatory() {
 			return ctrl.Result{RequeueAfter: conflictDelay}, nil
 		}
 		err = nil
 	}
-	return r.finish(ctx, s, d, err)
+	return r.updateStatus(ctx, s, err)
 }
 
-func (r *Reconciler) look(ctx context.Context, from client.Reader, object Config) (*state, decision) {
-	s := r.observe(ctx, from, object)
-	return s, decide(s)
+func (r *Reconciler) observeAndDecide(ctx context.Context, reader client.Reader, config state.Config) scope {
+	s, workloadClient := r.observe(ctx, reader, config)
+	return scope{State: s, Decision: decide.Next(s), workload: workloadClient}
 }
 
-// finish writes the status, if it is another one. A pass that has written something on its way to the bootstrap data is
-// followed by the next one at once, which will have more to say.
-func (r *Reconciler) finish(ctx context.Context, s *state, d decision, err error) (ctrl.Result, error) {
+// updateStatus patches the status if it has changed, and returns the result of the reconcile. It skips the patch after a
+// preparatory action, because another reconcile follows immediately.
+func (r *Reconciler) updateStatus(ctx context.Context, s scope, applyErr error) (ctrl.Result, error) {
 	switch {
-	case apierrors.IsConflict(err):
+	case apierrors.IsConflict(applyErr):
 		return ctrl.Result{RequeueAfter: conflictDelay}, nil
-	case err == nil && d.isIntent(), ctx.Err() != nil:
-		return ctrl.Result{}, err
+	case applyErr == nil && s.Action.IsPreparatory(), ctx.Err() != nil:
+		return ctrl.Result{}, applyErr
 	}
-	after, ok := s.object.DeepCopyObject().(Config)
+	updated, ok := s.Config.DeepCopyObject().(state.Config)
 	if !ok {
-		return ctrl.Result{}, errors.New("the copy of a config is no config")
+		return ctrl.Result{}, fmt.Errorf("deep copy of %T has an unexpected type", s.Config)
 	}
-	report(s, d, err, after)
-	patchErr := r.Applier.PatchStatus(ctx, s.object, after)
+	report.SetStatus(updated, s.State, s.Decision, applyErr)
+	patchErr := r.Applier.PatchStatus(ctx, s.Config, updated)
 	if apierrors.IsConflict(patchErr) {
 		return ctrl.Result{RequeueAfter: conflictDelay}, nil
 	}
-	if after.GetResourceVersion() != s.object.GetResourceVersion() {
-		r.Applier.WaitForCache(ctx, after)
+	if updated.GetResourceVersion() != s.Config.GetResourceVersion() {
+		r.Applier.WaitForCache(ctx, updated)
 	}
-	if err := errors.Join(err, d.failure(), client.IgnoreNotFound(patchErr)); err != nil {
+	if err := errors.Join(applyErr, s.Decision.Err(), client.IgnoreNotFound(patchErr)); err != nil {
 		return ctrl.Result{}, err
 	}
-	return ctrl.Result{RequeueAfter: r.again(s, d)}, nil
-}
-
-// again is when the config has to be looked at though nothing has happened; 0 means never.
-func (r *Reconciler) again(s *state, d decision) time.Duration {
-	after := d.again()
-	if d.step == keepToken || d.step == makeData && s.token.value != nil {
-		if extend := r.tokens(s).ExtendAfter(*s.token.value); after == 0 || extend < after {
-			after = extend
-		}
+	after := s.Decision.RequeueAfter(s.State)
+	if s.Action == decide.RefreshToken || s.Action == decide.WriteData && s.Token.Value != nil {
+		after = decide.Earliest(after, r.tokenStore(s).ExtendAfter(*s.Token.Value))
 	}
-	if s.awaitsArrival() && s.workload.err == nil && (after == 0 || after > arrivalInterval) {
-		after = arrivalInterval
-	}
-	if left, _ := s.untilJoinTimeout(); left > 0 && (after == 0 || left < after) {
-		after = left
-	}
-	return after
+	return ctrl.Result{RequeueAfter: after}, nil
 }

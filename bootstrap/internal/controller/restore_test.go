@@ -17,105 +17,105 @@ import (
 
 // restored returns a fixture with a joined worker whose config was recreated, as in a restore from a backup. The Secret's
 // owner reference still has the old UID.
-func restored(t *testing.T) *world {
+func restored(t *testing.T) *fixture {
 	t.Helper()
-	w := newWorkers(t)
-	w.ready()
-	w.settle()
-	w.changeMachine(name, hasNode)
-	w.settle()
-	before := w.workerConfig()
+	f := newWorkerFixture(t)
+	f.setUpWorker()
+	f.settle()
+	f.changeMachine(name, hasNode)
+	f.settle()
+	before := f.workerConfig()
 	require.NoError(t, env.Client.Delete(t.Context(), before))
-	after := newWorkerConfig(w.namespace)
+	after := newWorkerConfig(f.namespace)
 	after.OwnerReferences = before.OwnerReferences
-	w.create(after)
-	require.NotEqual(t, before.UID, w.workerConfig().UID)
-	return w
+	f.create(after)
+	require.NotEqual(t, before.UID, f.workerConfig().UID)
+	return f
 }
 
 // Without adoption, the garbage collector would delete the Secret.
-func TestARestoredDataSecretIsAdopted(t *testing.T) {
+func TestRestore_AdoptsDataSecret(t *testing.T) {
 	t.Parallel()
-	w := restored(t)
-	w.machineUses()
-	data := w.secret(name).Data
-	w.settle()
+	f := restored(t)
+	f.setDataSecretName()
+	data := f.secret(name).Data
+	f.settle()
 
-	owner := metav1.GetControllerOf(w.secret(name))
+	owner := metav1.GetControllerOf(f.secret(name))
 	require.NotNil(t, owner)
-	assert.Equal(t, w.workerConfig().UID, owner.UID)
-	assert.Len(t, w.secret(name).OwnerReferences, 1, "the old owner reference must be removed")
-	assert.Equal(t, data, w.secret(name).Data)
-	assert.Equal(t, name, w.workerConfig().Status.DataSecretName)
-	assert.True(t, w.isReady())
+	assert.Equal(t, f.workerConfig().UID, owner.UID)
+	assert.Len(t, f.secret(name).OwnerReferences, 1, "the old owner reference must be removed")
+	assert.Equal(t, data, f.secret(name).Data)
+	assert.Equal(t, name, f.workerConfig().Status.DataSecretName)
+	assert.True(t, f.isReady())
 }
 
 // Cluster API expects owner references to use the current API version.
-func TestTheDataSecretFollowsTheVersionOfTheAPI(t *testing.T) {
+func TestRestore_UpdatesOwnerAPIVersion(t *testing.T) {
 	t.Parallel()
-	w := newWorkers(t)
-	w.ready()
-	w.settle()
-	secret := w.secret(name)
+	f := newWorkerFixture(t)
+	f.setUpWorker()
+	f.settle()
+	secret := f.secret(name)
 	want := secret.OwnerReferences
 	secret.OwnerReferences = slices.Clone(want)
 	secret.OwnerReferences[0].APIVersion = "bootstrap.cluster.x-k8s.io/v1alpha1"
 	require.NoError(t, env.Client.Update(t.Context(), secret))
-	w.settle()
-	assert.Equal(t, want, w.secret(name).OwnerReferences)
-	assert.True(t, w.isReady())
+	f.settle()
+	assert.Equal(t, want, f.secret(name).OwnerReferences)
+	assert.True(t, f.isReady())
 }
 
 // The Machine does not reference the Secret, so the Secret belongs to an earlier Machine and its token is invalid.
-func TestAFormerConfigsDataSecretIsNotUsed(t *testing.T) {
+func TestRestore_RejectsUnreferencedSecret(t *testing.T) {
 	t.Parallel()
-	w := restored(t)
-	w.changeMachine(name, hasNoNode)
-	w.settle()
-	assert.Contains(t, w.condition(bootstrapv1.DataSecretAvailableCondition), "False SecretNameConflict")
-	assert.Empty(t, w.workerConfig().Status.DataSecretName)
+	f := restored(t)
+	f.changeMachine(name, hasNoNode)
+	f.settle()
+	assert.Contains(t, f.condition(bootstrapv1.DataSecretAvailableCondition), "False SecretNameConflict")
+	assert.Empty(t, f.workerConfig().Status.DataSecretName)
 }
 
-func TestADataSecretOfAnotherKindIsNotAdopted(t *testing.T) {
+func TestRestore_RejectsSecretOwnedByOtherKind(t *testing.T) {
 	t.Parallel()
-	w := restored(t)
-	w.changeMachine(name, hasNoNode)
-	w.machineUses()
-	secret := w.secret(name)
+	f := restored(t)
+	f.changeMachine(name, hasNoNode)
+	f.setDataSecretName()
+	secret := f.secret(name)
 	secret.OwnerReferences = []metav1.OwnerReference{{
 		APIVersion: bootstrapv1.GroupVersion.String(), Kind: "KubeadmConfig", Name: name, UID: "1", Controller: new(true),
 	}}
 	require.NoError(t, env.Client.Update(t.Context(), secret))
-	w.settle()
-	assert.Contains(t, w.condition(bootstrapv1.DataSecretAvailableCondition), "False SecretNameConflict")
-	assert.Equal(t, "KubeadmConfig/"+name, controllerOf(w.secret(name)))
+	f.settle()
+	assert.Contains(t, f.condition(bootstrapv1.DataSecretAvailableCondition), "False SecretNameConflict")
+	assert.Equal(t, "KubeadmConfig/"+name, controllerOf(f.secret(name)))
 }
 
-func TestAJoinedMachineNeedsNoDataSecret(t *testing.T) {
+func TestRestore_JoinedMachineNeedsNoSecret(t *testing.T) {
 	t.Parallel()
-	w := restored(t)
-	w.machineUses()
-	require.NoError(t, env.Client.Delete(t.Context(), w.secret(name)))
-	w.settle()
-	assert.Equal(t, name, w.workerConfig().Status.DataSecretName, "the name must be taken from the Machine")
-	assert.True(t, *w.workerConfig().Status.Initialization.DataSecretCreated)
-	assert.Nil(t, w.secret(name))
-	assert.True(t, w.isReady())
+	f := restored(t)
+	f.setDataSecretName()
+	require.NoError(t, env.Client.Delete(t.Context(), f.secret(name)))
+	f.settle()
+	assert.Equal(t, name, f.workerConfig().Status.DataSecretName, "the name must be taken from the Machine")
+	assert.True(t, *f.workerConfig().Status.Initialization.DataSecretCreated)
+	assert.Nil(t, f.secret(name))
+	assert.True(t, f.isReady())
 }
 
 // Machine, Cluster and Secret events enqueue configs regardless of the watch filter, so Reconcile must check the filter.
-func TestOtherManagersConfigs(t *testing.T) {
+func TestWorker_HonorsWatchFilter(t *testing.T) {
 	t.Parallel()
-	w := newWorkers(t)
-	w.reconciler.WatchFilter = "mine"
-	w.ready()
-	w.settle()
-	assert.Empty(t, w.workerConfig().Status.Conditions)
-	assert.Nil(t, w.secret(jointoken.RecordName(name)))
+	f := newWorkerFixture(t)
+	f.reconciler.WatchFilter = "mine"
+	f.setUpWorker()
+	f.settle()
+	assert.Empty(t, f.workerConfig().Status.Conditions)
+	assert.Nil(t, f.secret(jointoken.RecordName(name)))
 
-	config := w.workerConfig()
+	config := f.workerConfig()
 	config.Labels[clusterv1.WatchLabel] = "mine"
 	require.NoError(t, env.Client.Update(t.Context(), config))
-	w.settle()
-	assert.True(t, w.isReady())
+	f.settle()
+	assert.True(t, f.isReady())
 }

@@ -9,6 +9,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr/funcr"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -20,8 +21,10 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -46,10 +49,10 @@ func TestMain(m *testing.M) {
 }
 
 // fixture is a namespace with a reconciler, a fake clock and a fake workload cluster.
-type world struct {
+type fixture struct {
 	t          *testing.T
-	kind controller.Kind
-	namespace string
+	kind       state.Kind
+	namespace  string
 	clock      *clocktesting.FakeClock
 	clusters   *clusters
 	workload   client.WithWatch
@@ -58,33 +61,33 @@ type world struct {
 	logs []string
 }
 
-func newWorkers(t *testing.T) *world {
+func newWorkerFixture(t *testing.T) *fixture {
 	t.Helper()
-	return newWorld(t, controller.Worker)
+	return newFixture(t, state.Worker)
 }
 
-func newControllers(t *testing.T) *world {
+func newControllerFixture(t *testing.T) *fixture {
 	t.Helper()
-	return newWorld(t, controller.Controller)
+	return newFixture(t, state.Controller)
 }
 
-func newWorld(t *testing.T, kind controller.Kind) *world {
+func newFixture(t *testing.T, kind state.Kind) *fixture {
 	t.Helper()
-	w := &world{t: t, kind: kind, namespace: env.Namespace(t), clock: testenv.Clock(), workload: newWorkload()}
-	w.clusters = &clusters{connected: w.workload}
-	w.reads(env.Client, env.Client)
-	return w
+	f := &fixture{t: t, kind: kind, namespace: env.Namespace(t), clock: testenv.Clock(), workload: newWorkload()}
+	f.clusters = &clusters{connected: f.workload}
+	f.useClients(env.Client, env.Client)
+	return f
 }
 
 // useClients replaces the reconciler with one that uses the given management cluster clients.
-func (w *world) reads(c client.Client, live client.Reader) {
-	w.reconciler = newReconciler(w.kind, c, live, w.clusters)
-	w.reconciler.Recorder = events.NewRecorder(c, fieldOwner)
-	w.reconciler.Clock, w.reconciler.Tokens.Clock = w.clock, w.clock
+func (f *fixture) useClients(c client.Client, live client.Reader) {
+	f.reconciler = newReconciler(f.kind, c, live, f.clusters)
+	f.reconciler.Recorder = events.NewRecorder(c, fieldOwner)
+	f.reconciler.Clock, f.reconciler.Tokens.Clock = f.clock, f.clock
 }
 
 func newReconciler(
-	kind controller.Kind, c client.Client, live client.Reader, workloads workload.Clusters,
+	kind state.Kind, c client.Client, live client.Reader, workloads workload.Clusters,
 ) *controller.Reconciler {
 	applier := apply.New(c, fieldOwner)
 	return &controller.Reconciler{
@@ -95,29 +98,29 @@ func newReconciler(
 	}
 }
 
-func (w *world) create(objects ...client.Object) {
-	w.t.Helper()
-	env.Create(w.t, objects...)
+func (f *fixture) create(objects ...client.Object) {
+	f.t.Helper()
+	env.Create(f.t, objects...)
 }
 
-func (w *world) reconcile(configName string) (ctrl.Result, error) {
-	w.t.Helper()
-	log := funcr.New(func(_, line string) { w.logs = append(w.logs, line) }, funcr.Options{})
-	return w.reconciler.Reconcile(ctrl.LoggerInto(w.t.Context(), log), request(w.namespace, configName))
+func (f *fixture) reconcile(configName string) (ctrl.Result, error) {
+	f.t.Helper()
+	log := funcr.New(func(_, line string) { f.logs = append(f.logs, line) }, funcr.Options{})
+	return f.reconciler.Reconcile(ctrl.LoggerInto(f.t.Context(), log), request(f.namespace, configName))
 }
 
 // settle reconciles the config until a reconcile writes nothing, and returns the requeue delay.
-func (w *world) settle() time.Duration {
-	w.t.Helper()
+func (f *fixture) settle() time.Duration {
+	f.t.Helper()
 	for range 10 {
-		before := w.versions()
-		result, err := w.reconcile(name)
-		require.NoError(w.t, err)
-		if maps.Equal(before, w.versions()) {
+		before := f.versions()
+		result, err := f.reconcile(name)
+		require.NoError(f.t, err)
+		if maps.Equal(before, f.versions()) {
 			return result.RequeueAfter
 		}
 	}
-	require.Fail(w.t, "the config does not settle")
+	require.Fail(f.t, "the config does not settle")
 	return 0
 }
 
@@ -125,117 +128,117 @@ func request(namespace, configName string) ctrl.Request {
 	return ctrl.Request{NamespacedName: client.ObjectKey{Namespace: namespace, Name: configName}}
 }
 
-func (w *world) key(objectName string) client.ObjectKey {
-	return client.ObjectKey{Namespace: w.namespace, Name: objectName}
+func (f *fixture) key(objectName string) client.ObjectKey {
+	return client.ObjectKey{Namespace: f.namespace, Name: objectName}
 }
 
 // config reads a config of the reconciler's kind.
-func (w *world) config(configName string) controller.Config {
-	w.t.Helper()
-	if w.reconciler.Kind == controller.Controller {
-		return w.controllerConfig(configName)
+func (f *fixture) config(configName string) state.Config {
+	f.t.Helper()
+	if f.reconciler.Kind == state.Controller {
+		return f.controllerConfig(configName)
 	}
 	object := &bootstrapv1.K0sWorkerConfig{}
-	require.NoError(w.t, env.Client.Get(w.t.Context(), w.key(configName), object))
+	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(configName), object))
 	return object
 }
 
-func (w *world) workerConfig() *bootstrapv1.K0sWorkerConfig {
-	w.t.Helper()
+func (f *fixture) workerConfig() *bootstrapv1.K0sWorkerConfig {
+	f.t.Helper()
 	object := &bootstrapv1.K0sWorkerConfig{}
-	require.NoError(w.t, env.Client.Get(w.t.Context(), w.key(name), object))
+	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(name), object))
 	return object
 }
 
-func (w *world) controllerConfig(configName string) *bootstrapv1.K0sControllerConfig {
-	w.t.Helper()
+func (f *fixture) controllerConfig(configName string) *bootstrapv1.K0sControllerConfig {
+	f.t.Helper()
 	object := &bootstrapv1.K0sControllerConfig{}
-	require.NoError(w.t, env.Client.Get(w.t.Context(), w.key(configName), object))
+	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(configName), object))
 	return object
 }
 
-func (w *world) condition(conditionType string) string {
-	w.t.Helper()
-	return conditionOf(w.config(name), conditionType)
+func (f *fixture) condition(conditionType string) string {
+	f.t.Helper()
+	return conditionOf(f.config(name), conditionType)
 }
 
-func (w *world) isReady() bool {
-	w.t.Helper()
-	return conditions.IsTrue(w.config(name), bootstrapv1.ReadyCondition)
+func (f *fixture) isReady() bool {
+	f.t.Helper()
+	return conditions.IsTrue(f.config(name), bootstrapv1.ReadyCondition)
 }
 
-func (w *world) machine(machineName string) *clusterv1.Machine {
-	w.t.Helper()
+func (f *fixture) machine(machineName string) *clusterv1.Machine {
+	f.t.Helper()
 	machine := &clusterv1.Machine{}
-	require.NoError(w.t, env.Client.Get(w.t.Context(), w.key(machineName), machine))
+	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(machineName), machine))
 	return machine
 }
 
 // setDataSecretName sets spec.bootstrap.dataSecretName on the Machine, as Cluster API does.
-func (w *world) machineUses() {
-	w.t.Helper()
-	machine := w.machine(name)
+func (f *fixture) setDataSecretName() {
+	f.t.Helper()
+	machine := f.machine(name)
 	machine.Spec.Bootstrap.DataSecretName = new(name)
-	require.NoError(w.t, env.Client.Update(w.t.Context(), machine))
+	require.NoError(f.t, env.Client.Update(f.t.Context(), machine))
 }
 
 // changeMachine updates the status of a Machine.
-func (w *world) changeMachine(machineName string, change func(*clusterv1.Machine)) {
-	w.t.Helper()
-	machine := w.machine(machineName)
+func (f *fixture) changeMachine(machineName string, change func(*clusterv1.Machine)) {
+	f.t.Helper()
+	machine := f.machine(machineName)
 	change(machine)
-	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), machine))
+	require.NoError(f.t, env.Client.Status().Update(f.t.Context(), machine))
 }
 
-func (w *world) cluster() *clusterv1.Cluster {
-	w.t.Helper()
+func (f *fixture) cluster() *clusterv1.Cluster {
+	f.t.Helper()
 	cluster := &clusterv1.Cluster{}
-	require.NoError(w.t, env.Client.Get(w.t.Context(), w.key(testenv.ClusterName), cluster))
+	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(testenv.ClusterName), cluster))
 	return cluster
 }
 
 // secret returns a Secret, or nil if it does not exist.
-func (w *world) secret(secretName string) *corev1.Secret {
-	w.t.Helper()
+func (f *fixture) secret(secretName string) *corev1.Secret {
+	f.t.Helper()
 	secret := &corev1.Secret{}
-	err := env.Client.Get(w.t.Context(), w.key(secretName), secret)
+	err := env.Client.Get(f.t.Context(), f.key(secretName), secret)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
-	require.NoError(w.t, err)
+	require.NoError(f.t, err)
 	return secret
 }
 
-func (w *world) tokens() []corev1.Secret { return tokens(w.t, w.workload) }
+func (f *fixture) tokens() []corev1.Secret { return tokens(f.t, f.workload) }
 
 // files returns the file contents in the bootstrap data by path.
-func (w *world) files() map[string]string {
-	w.t.Helper()
-	secret := w.secret(name)
-	require.NotNil(w.t, secret)
-	return filesIn(w.t, string(secret.Data["value"]))
+func (f *fixture) files() map[string]string {
+	f.t.Helper()
+	secret := f.secret(name)
+	require.NotNil(f.t, secret)
+	return filesIn(f.t, string(secret.Data["value"]))
 }
 
 // joinToken returns the decoded join token in the bootstrap data.
-func (w *world) joinToken() jointoken.Join {
-	w.t.Helper()
-	return joinIn(w.t, w.files())
+func (f *fixture) joinToken() jointoken.Join {
+	f.t.Helper()
+	return joinIn(f.t, f.files())
 }
 
 // versions returns the resource versions of all objects that the controller may write, including Events.
-func (w *world) versions() map[string]string {
-	w.t.Helper()
+func (f *fixture) versions() map[string]string {
+	f.t.Helper()
 	versions := map[string]string{}
 	for kind, list := range map[string]client.ObjectList{
 		"worker": &bootstrapv1.K0sWorkerConfigList{}, "controller": &bootstrapv1.K0sControllerConfigList{},
 		"secret": &corev1.SecretList{}, "lock": &corev1.ConfigMapList{}, "event": &corev1.EventList{},
 	} {
-		require.NoError(w.t, env.Client.List(w.t.Context(), list, client.InNamespace(w.namespace)))
-		eachItem(w.t, list, func(object client.Object) {
+		require.NoError(f.t, env.Client.List(f.t.Context(), list, client.InNamespace(f.namespace)))
+		eachItem(f.t, list, func(object client.Object) {
 			versions[kind+"/"+object.GetName()] = object.GetResourceVersion()
 		})
 	}
-	for _, token := range w.tokens() {
+	for _, token := range f.tokens() {
 		versions["workload/"+token.Name] = token.ResourceVersion
 	}
 	return versions

@@ -28,6 +28,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller/filesource"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -52,26 +53,26 @@ import (
 func (r *Reconciler) SetupWithManager(
 	ctx context.Context, mgr ctrl.Manager, connections *workload.Cache, options controller.Options,
 ) error {
-	if err := mgr.GetFieldIndexer().IndexField(ctx, r.Kind.newObject(), wakersIndex, wakersOf); err != nil {
+	if err := mgr.GetFieldIndexer().IndexField(ctx, r.Kind.NewObject(), dependencyIndex, dependenciesOf); err != nil {
 		return fmt.Errorf("indexing %ss: %w", r.Kind, err)
 	}
 	name := strings.ToLower(string(r.Kind))
 	watches := ctrl.NewControllerManagedBy(mgr).
 		Named(name).
-		For(r.Kind.newObject(), builder.WithPredicates(
+		For(r.Kind.NewObject(), builder.WithPredicates(
 			predicates.ResourceHasFilterLabel(mgr.GetScheme(), mgr.GetLogger(), r.WatchFilter),
 			predicate.Or(predicate.GenerationChangedPredicate{}, metadataChanged()),
 		)).
 		Owns(&corev1.Secret{}).
 		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.configOf)).
-		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(r.wokenBy(clusterv1.ClusterKind)),
-			builder.WithPredicates(clusterMoved())).
-		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.wokenBy("Secret"))).
-		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.wokenBy("ConfigMap"))).
-		WatchesRawSource(connections.Source(r.wokenBy(clusterv1.ClusterKind))).
+		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(r.dependentsOf(clusterv1.ClusterKind)),
+			builder.WithPredicates(clusterChanged())).
+		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.dependentsOf("Secret"))).
+		Watches(&corev1.ConfigMap{}, handler.EnqueueRequestsFromMapFunc(r.dependentsOf("ConfigMap"))).
+		WatchesRawSource(connections.Source(r.dependentsOf(clusterv1.ClusterKind))).
 		WithOptions(options)
-	if r.Kind == Controller {
-		watches = watches.Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.configsOfOthers),
+	if r.Kind == state.Controller {
+		watches = watches.Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.configsOfPeers),
 			builder.WithPredicates(predicate.NewPredicateFuncs(isController), memberChanged()))
 	} else {
 		watches = watches.Watches(&clusterv1.MachinePool{}, handler.EnqueueRequestsFromMapFunc(r.configOf))
@@ -91,7 +92,7 @@ func (r *Reconciler) watchNodes(ctx context.Context, cluster client.ObjectKey) e
 		Watcher:      r.watcher,
 		Kind:         &corev1.Node{},
 		EventHandler: handler.EnqueueRequestsFromMapFunc(r.configsOfNode(cluster)),
-		Predicates:   []predicate.TypedPredicate[client.Object]{problemChanged()},
+		Predicates:   []predicate.TypedPredicate[client.Object]{failureChanged()},
 	}))
 }
 
@@ -115,55 +116,55 @@ func (r *Reconciler) configsOfNode(cluster client.ObjectKey) handler.MapFunc {
 }
 
 // failureChanged accepts only Node events that add, change or remove a failure report.
-func problemChanged() predicate.Funcs {
-	problem := func(node client.Object) string { return node.GetAnnotations()[bootstrapdata.ErrorAnnotation] }
+func failureChanged() predicate.Funcs {
+	failure := func(node client.Object) string { return node.GetAnnotations()[bootstrapdata.ErrorAnnotation] }
 	return predicate.Funcs{
-		CreateFunc: func(e event.CreateEvent) bool { return problem(e.Object) != "" },
-		DeleteFunc: func(e event.DeleteEvent) bool { return problem(e.Object) != "" },
-		UpdateFunc: func(e event.UpdateEvent) bool { return problem(e.ObjectOld) != problem(e.ObjectNew) },
+		CreateFunc: func(e event.CreateEvent) bool { return failure(e.Object) != "" },
+		DeleteFunc: func(e event.DeleteEvent) bool { return failure(e.Object) != "" },
+		UpdateFunc: func(e event.UpdateEvent) bool { return failure(e.ObjectOld) != failure(e.ObjectNew) },
 	}
 }
 
 // dependencyIndex indexes configs by the objects that they depend on.
-const wakersIndex = "dependencies"
+const dependencyIndex = "dependencies"
 
 // controlPlaneMachines is a pseudo-kind in dependencyIndex that represents all control plane Machines of a cluster.
-const controllersOf = "ControlPlaneMachines"
+const controlPlaneMachines = "ControlPlaneMachines"
 
 // dependencyKey returns the index value for an object in the config's namespace.
-func waker(kind, name string) string { return kind + "/" + name }
+func dependencyKey(kind, name string) string { return kind + "/" + name }
 
 // dependenciesOf returns the index values of a config. Every config depends on its Cluster, and a controller config also
 // on the certificates. Until its bootstrap data exists, a config also depends on the inputs of that data.
-func wakersOf(object client.Object) []string {
-	wished := wishOf(object)
-	if wished.install == nil {
+func dependenciesOf(object client.Object) []string {
+	spec := state.SpecOf(object)
+	if spec.Install == nil {
 		return nil
 	}
 	cluster := object.GetLabels()[clusterv1.ClusterNameLabel]
-	values := []string{waker(clusterv1.ClusterKind, cluster)}
-	if wished.controller != nil {
+	values := []string{dependencyKey(clusterv1.ClusterKind, cluster)}
+	if spec.Controller != nil {
 		for _, purpose := range pki.Purposes() {
-			values = append(values, waker("Secret", purpose.SecretName(cluster)))
+			values = append(values, dependencyKey("Secret", purpose.SecretName(cluster)))
 		}
 	}
-	if statusOf(object).DataSecretName != "" {
+	if state.StatusOf(object).DataSecretName != "" {
 		return values
 	}
-	for _, name := range filesource.Secrets(*wished.install) {
-		values = append(values, waker("Secret", name))
+	for _, name := range filesource.Secrets(*spec.Install) {
+		values = append(values, dependencyKey("Secret", name))
 	}
-	for _, name := range filesource.ConfigMaps(*wished.install) {
-		values = append(values, waker("ConfigMap", name))
+	for _, name := range filesource.ConfigMaps(*spec.Install) {
+		values = append(values, dependencyKey("ConfigMap", name))
 	}
-	if wished.controller != nil && wished.controller.KineDataSourceSecret.Name != "" {
-		values = append(values, waker("Secret", wished.controller.KineDataSourceSecret.Name))
+	if spec.Controller != nil && spec.Controller.KineDataSourceSecret.Name != "" {
+		values = append(values, dependencyKey("Secret", spec.Controller.KineDataSourceSecret.Name))
 	}
-	if wished.worker != nil {
+	if spec.Worker != nil {
 		return append(values,
-			waker("Secret", contract.JoinInfoName(cluster)), waker("Secret", contract.CAName(cluster)))
+			dependencyKey("Secret", contract.JoinInfoName(cluster)), dependencyKey("Secret", contract.CAName(cluster)))
 	}
-	return append(values, waker("ConfigMap", contract.InitLockName(cluster)), waker(controllersOf, cluster))
+	return append(values, dependencyKey("ConfigMap", contract.InitLockName(cluster)), dependencyKey(controlPlaneMachines, cluster))
 }
 
 // configOf maps a Machine or MachinePool to its bootstrap config.
@@ -182,21 +183,21 @@ func (r *Reconciler) configOf(_ context.Context, object client.Object) []ctrl.Re
 }
 
 // dependentsOf maps an object of the given kind to the configs that depend on it.
-func (r *Reconciler) wokenBy(kind string) handler.MapFunc {
+func (r *Reconciler) dependentsOf(kind string) handler.MapFunc {
 	return func(ctx context.Context, object client.Object) []ctrl.Request {
-		return r.configs(ctx, object.GetNamespace(), waker(kind, object.GetName()))
+		return r.configs(ctx, object.GetNamespace(), dependencyKey(kind, object.GetName()))
 	}
 }
 
 // configsOfPeers maps a control plane Machine to the configs that may be waiting for a healthy controller or the init lock.
-func (r *Reconciler) configsOfOthers(ctx context.Context, machine client.Object) []ctrl.Request {
-	return r.configs(ctx, machine.GetNamespace(), waker(controllersOf, machine.GetLabels()[clusterv1.ClusterNameLabel]))
+func (r *Reconciler) configsOfPeers(ctx context.Context, machine client.Object) []ctrl.Request {
+	return r.configs(ctx, machine.GetNamespace(), dependencyKey(controlPlaneMachines, machine.GetLabels()[clusterv1.ClusterNameLabel]))
 }
 
 // configs returns a request for each config with the given value in dependencyIndex.
 func (r *Reconciler) configs(ctx context.Context, namespace, value string) []ctrl.Request {
-	list := r.Kind.newList()
-	err := r.Client.List(ctx, list, client.InNamespace(namespace), client.MatchingFields{wakersIndex: value})
+	list := r.Kind.NewList()
+	err := r.Client.List(ctx, list, client.InNamespace(namespace), client.MatchingFields{dependencyIndex: value})
 	var requests []ctrl.Request
 	if err == nil {
 		err = meta.EachListItem(list, func(item runtime.Object) error {
@@ -220,33 +221,28 @@ func (r *Reconciler) configs(ctx context.Context, namespace, value string) []ctr
 func metadataChanged() predicate.Funcs {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, after := e.ObjectOld, e.ObjectNew
-		return hasPaused(before) != hasPaused(after) || !maps.Equal(before.GetLabels(), after.GetLabels()) ||
+		return state.HasPausedAnnotation(before) != state.HasPausedAnnotation(after) || !maps.Equal(before.GetLabels(), after.GetLabels()) ||
 			!equality.Semantic.DeepEqual(before.GetOwnerReferences(), after.GetOwnerReferences())
 	}}
 }
 
-func hasPaused(object client.Object) bool {
-	_, paused := object.GetAnnotations()[clusterv1.PausedAnnotation]
-	return paused
-}
-
 // clusterChanged ignores Cluster updates that do not affect a config.
-func clusterMoved() predicate.Funcs {
+func clusterChanged() predicate.Funcs {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, okBefore := e.ObjectOld.(*clusterv1.Cluster)
 		after, okAfter := e.ObjectNew.(*clusterv1.Cluster)
-		return okBefore && okAfter && clusterFactsOf(before) != clusterFactsOf(after)
+		return okBefore && okAfter && clusterFieldsOf(before) != clusterFieldsOf(after)
 	}}
 }
 
 // clusterFields are the Cluster fields that affect a config.
-type clusterFacts struct {
+type clusterFields struct {
 	paused, provisioned, initialized bool
 	endpoint                         clusterv1.APIEndpoint
 }
 
-func clusterFactsOf(cluster *clusterv1.Cluster) clusterFacts {
-	return clusterFacts{
+func clusterFieldsOf(cluster *clusterv1.Cluster) clusterFields {
+	return clusterFields{
 		paused:      cluster.Spec.Paused != nil && *cluster.Spec.Paused,
 		provisioned: contract.InfrastructureProvisioned(cluster),
 		initialized: contract.ControlPlaneInitialized(cluster),
@@ -265,18 +261,18 @@ func memberChanged() predicate.Funcs {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, okBefore := e.ObjectOld.(*clusterv1.Machine)
 		after, okAfter := e.ObjectNew.(*clusterv1.Machine)
-		return okBefore && okAfter && !reflect.DeepEqual(memberFactsOf(before), memberFactsOf(after))
+		return okBefore && okAfter && !reflect.DeepEqual(memberFieldsOf(before), memberFieldsOf(after))
 	}}
 }
 
 // memberFields are the Machine fields that affect the configs of other controllers.
-type memberFacts struct {
+type memberFields struct {
 	health    map[string]metav1.ConditionStatus
 	deleted   bool
 	addresses clusterv1.MachineAddresses
 }
 
-func memberFactsOf(machine *clusterv1.Machine) memberFacts {
+func memberFieldsOf(machine *clusterv1.Machine) memberFields {
 	health := map[string]metav1.ConditionStatus{}
 	for _, condition := range []string{
 		contract.APIServerHealthyCondition, contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition,
@@ -285,7 +281,7 @@ func memberFactsOf(machine *clusterv1.Machine) memberFacts {
 			health[condition] = reported.Status
 		}
 	}
-	return memberFacts{
+	return memberFields{
 		health: health, deleted: !machine.DeletionTimestamp.IsZero(), addresses: machine.Status.Addresses,
 	}
 }

@@ -16,14 +16,15 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-func TestEventsWakeTheRightConfigs(t *testing.T) {
+func TestWatches_EnqueueDependentConfigs(t *testing.T) {
 	t.Parallel()
-	workers, controllers := reconcilerOf(Worker), reconcilerOf(Controller)
+	workers, controllers := reconcilerOf(state.Worker), reconcilerOf(state.Controller)
 	configMap := func(name string) client.Object {
 		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: name}}
 	}
@@ -31,45 +32,45 @@ func TestEventsWakeTheRightConfigs(t *testing.T) {
 	tiger := client.ObjectKey{Namespace: "default", Name: testenv.ClusterName}
 	bear := testenv.Cluster("default", func(cluster *clusterv1.Cluster) { cluster.Name = "bear" })
 	pool := &clusterv1.MachinePool{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "pool"}}
-	pool.Spec.Template.Spec.Bootstrap = machine(Worker).Spec.Bootstrap
+	pool.Spec.Template.Spec.Bootstrap = machine(state.Worker).Spec.Bootstrap
 
 	for name, test := range map[string]struct {
-		wokenBy handler.MapFunc
-		object  client.Object
-		want    []string
+		dependentsOf handler.MapFunc
+		object       client.Object
+		want         []string
 	}{
-		"Cluster":              {workers.wokenBy("Cluster"), testenv.Cluster("default"), []string{"done", "plain"}},
-		"UnrelatedCluster": {workers.wokenBy("Cluster"), bear, nil},
-		"JoinInfo":             {workers.wokenBy("Secret"), secret("tiger-k0s-join"), []string{"plain"}},
-		"CA":                   {workers.wokenBy("Secret"), secret("tiger-ca"), []string{"plain"}},
-		"UnrelatedSecret":            {workers.wokenBy("Secret"), secret("tiger-etcd"), nil},
-		"Source":               {workers.wokenBy("Secret"), secret("source"), []string{"with-files"}},
-		"SourceInOtherNamespace":      {workers.wokenBy("Secret"), testenv.Secret("elsewhere", "source", nil), nil},
-		"SecretWithConfigMapName":    {workers.wokenBy("Secret"), secret("settings"), nil},
-		"ConfigMap":            {workers.wokenBy("ConfigMap"), configMap("settings"), []string{"with-files"}},
-		"Machine":              {workers.configOf, machine(Worker), []string{"plain"}},
-		"MachinePool":          {workers.configOf, pool, []string{"plain"}},
-		"OtherBootstrapProvider":    {workers.configOf, machine("KubeadmConfig"), nil},
-		"UnrelatedKind":   {workers.configOf, configMap("settings"), nil},
+		"Cluster":                 {workers.dependentsOf("Cluster"), testenv.Cluster("default"), []string{"done", "plain"}},
+		"UnrelatedCluster":        {workers.dependentsOf("Cluster"), bear, nil},
+		"JoinInfo":                {workers.dependentsOf("Secret"), secret("tiger-k0s-join"), []string{"plain"}},
+		"CA":                      {workers.dependentsOf("Secret"), secret("tiger-ca"), []string{"plain"}},
+		"UnrelatedSecret":         {workers.dependentsOf("Secret"), secret("tiger-etcd"), nil},
+		"Source":                  {workers.dependentsOf("Secret"), secret("source"), []string{"with-files"}},
+		"SourceInOtherNamespace":  {workers.dependentsOf("Secret"), testenv.Secret("elsewhere", "source", nil), nil},
+		"SecretWithConfigMapName": {workers.dependentsOf("Secret"), secret("settings"), nil},
+		"ConfigMap":               {workers.dependentsOf("ConfigMap"), configMap("settings"), []string{"with-files"}},
+		"Machine":                 {workers.configOf, machine(state.Worker), []string{"plain"}},
+		"MachinePool":             {workers.configOf, pool, []string{"plain"}},
+		"OtherBootstrapProvider":  {workers.configOf, machine("KubeadmConfig"), nil},
+		"UnrelatedKind":           {workers.configOf, configMap("settings"), nil},
 
 		"Node":          {workers.configsOfNode(tiger), node("tiger-x"), []string{"plain"}},
 		"UnrelatedNode": {workers.configsOfNode(tiger), node("tiger-y"), nil},
 
-		"ControllersCluster":        {controllers.wokenBy("Cluster"), testenv.Cluster("default"), []string{"done", "plain"}},
-		"ControllersCA":             {controllers.wokenBy("Secret"), secret("tiger-ca"), []string{"done", "plain"}},
-		"ControllersEtcd":           {controllers.wokenBy("Secret"), secret("tiger-etcd"), []string{"done", "plain"}},
-		"ControllersFrontProxy":     {controllers.wokenBy("Secret"), secret("tiger-proxy"), []string{"done", "plain"}},
-		"ControllersServiceAccount": {controllers.wokenBy("Secret"), secret("tiger-sa"), []string{"done", "plain"}},
-		"ControllersKubeconfig":     {controllers.wokenBy("Secret"), secret("tiger-kubeconfig"), nil},
-		"ControllersSource":         {controllers.wokenBy("Secret"), secret("source"), []string{"with-files"}},
-		"ControllersLock":           {controllers.wokenBy("ConfigMap"), configMap("tiger-k0s-init"), []string{"plain"}},
-		"ControllersMachine":        {controllers.configOf, machine(Controller), []string{"plain"}},
-		"OtherController":           {controllers.configsOfOthers, machine(Controller), []string{"plain"}},
+		"ControllersCluster":        {controllers.dependentsOf("Cluster"), testenv.Cluster("default"), []string{"done", "plain"}},
+		"ControllersCA":             {controllers.dependentsOf("Secret"), secret("tiger-ca"), []string{"done", "plain"}},
+		"ControllersEtcd":           {controllers.dependentsOf("Secret"), secret("tiger-etcd"), []string{"done", "plain"}},
+		"ControllersFrontProxy":     {controllers.dependentsOf("Secret"), secret("tiger-proxy"), []string{"done", "plain"}},
+		"ControllersServiceAccount": {controllers.dependentsOf("Secret"), secret("tiger-sa"), []string{"done", "plain"}},
+		"ControllersKubeconfig":     {controllers.dependentsOf("Secret"), secret("tiger-kubeconfig"), nil},
+		"ControllersSource":         {controllers.dependentsOf("Secret"), secret("source"), []string{"with-files"}},
+		"ControllersLock":           {controllers.dependentsOf("ConfigMap"), configMap("tiger-k0s-init"), []string{"plain"}},
+		"ControllersMachine":        {controllers.configOf, machine(state.Controller), []string{"plain"}},
+		"OtherController":           {controllers.configsOfPeers, machine(state.Controller), []string{"plain"}},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var got []string
-			for _, request := range test.wokenBy(t.Context(), test.object) {
+			for _, request := range test.dependentsOf(t.Context(), test.object) {
 				got = append(got, request.Name)
 			}
 			assert.ElementsMatch(t, test.want, got)
@@ -77,48 +78,48 @@ func TestEventsWakeTheRightConfigs(t *testing.T) {
 	}
 }
 
-func TestAFailedLookUpWakesNobody(t *testing.T) {
+func TestWatches_EnqueueNothingOnListError(t *testing.T) {
 	t.Parallel()
 	// List fails without the index.
 	unindexed := fake.NewClientBuilder().WithScheme(testenv.MustScheme(bootstrapv1.AddToScheme)).Build()
-	workers := &Reconciler{Kind: Worker, Client: unindexed}
-	assert.Empty(t, workers.wokenBy("Cluster")(t.Context(), testenv.Cluster("default")))
-	assert.Empty(t, wakersOf(testenv.Cluster("default")), "only configs are indexed")
+	workers := &Reconciler{Kind: state.Worker, Client: unindexed}
+	assert.Empty(t, workers.dependentsOf("Cluster")(t.Context(), testenv.Cluster("default")))
+	assert.Empty(t, dependenciesOf(testenv.Cluster("default")), "only configs are indexed")
 }
 
 // reconcilerOf returns a reconciler with three configs: "plain" and "done" (which has bootstrap data) in one cluster, and
 // "with-files" in another.
-func reconcilerOf(kind Kind) *Reconciler {
-	labelled := func(object Config, name, cluster string) Config {
+func reconcilerOf(kind state.Kind) *Reconciler {
+	labeled := func(object state.Config, name, cluster string) state.Config {
 		object.SetNamespace("default")
 		object.SetName(name)
 		object.SetLabels(map[string]string{clusterv1.ClusterNameLabel: cluster})
 		return object
 	}
-	done := labelled(kind.newObject(), "done", "tiger")
-	statusOf(done).DataSecretName = "done"
-	withFiles := labelled(kind.newObject(), "with-files", "lion")
-	wishOf(withFiles).install.Files = []bootstrapv1.File{
+	done := labeled(kind.NewObject(), "done", "tiger")
+	state.StatusOf(done).DataSecretName = "done"
+	withFiles := labeled(kind.NewObject(), "with-files", "lion")
+	state.SpecOf(withFiles).Install.Files = []bootstrapv1.File{
 		{Path: "/a", ContentFrom: bootstrapv1.FileSource{SecretRef: bootstrapv1.KeyReference{Name: "source", Key: "k"}}},
 		{Path: "/b", ContentFrom: bootstrapv1.FileSource{ConfigMapRef: bootstrapv1.KeyReference{Name: "settings", Key: "k"}}},
 	}
 	return &Reconciler{Kind: kind, Client: fake.NewClientBuilder().
 		WithScheme(testenv.MustScheme(bootstrapv1.AddToScheme)).
-		WithIndex(kind.newObject(), wakersIndex, wakersOf).
-		WithObjects(labelled(kind.newObject(), "plain", "tiger"), done, withFiles, machine(kind)).Build()}
+		WithIndex(kind.NewObject(), dependencyIndex, dependenciesOf).
+		WithObjects(labeled(kind.NewObject(), "plain", "tiger"), done, withFiles, machine(kind)).Build()}
 }
 
 func node(machineName string) *corev1.Node {
 	return &corev1.Node{ObjectMeta: metav1.ObjectMeta{Labels: map[string]string{contract.MachineNameLabel: machineName}}}
 }
 
-func machine(kind Kind) *clusterv1.Machine {
+func machine(kind state.Kind) *clusterv1.Machine {
 	controller := testenv.Machine("default", "tiger-x", testenv.BootstrappedBy(string(kind), "plain"))
 	controller.Labels[clusterv1.MachineControlPlaneLabel] = ""
 	return controller
 }
 
-func TestClusterMoved(t *testing.T) {
+func TestClusterChanged(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change func(*clusterv1.Cluster)
@@ -131,23 +132,23 @@ func TestClusterMoved(t *testing.T) {
 		}, true},
 		"Heartbeat": {func(cluster *clusterv1.Cluster) { cluster.Status.Phase = "Provisioned" }, false},
 	} {
-		moved := clusterMoved().Update(event.UpdateEvent{
+		changed := clusterChanged().Update(event.UpdateEvent{
 			ObjectOld: testenv.Cluster("default"), ObjectNew: testenv.Cluster("default", test.change),
 		})
-		assert.Equal(t, test.want, moved, name)
+		assert.Equal(t, test.want, changed, name)
 	}
 }
 
-func TestProblemChanged(t *testing.T) {
+func TestFailureChanged(t *testing.T) {
 	t.Parallel()
-	well, fails := node("tiger-x"), node("tiger-x")
-	fails.Annotations = map[string]string{bootstrapdata.ErrorAnnotation: "post-k0s-001: broken"}
-	assert.True(t, problemChanged().Create(event.CreateEvent{Object: fails}), "an existing report must be noticed after a manager restart")
-	assert.False(t, problemChanged().Create(event.CreateEvent{Object: well}))
-	assert.True(t, problemChanged().Update(event.UpdateEvent{ObjectOld: well, ObjectNew: fails}))
-	assert.True(t, problemChanged().Update(event.UpdateEvent{ObjectOld: fails, ObjectNew: well}))
-	assert.False(t, problemChanged().Update(event.UpdateEvent{ObjectOld: fails, ObjectNew: fails}), "heartbeats must be ignored")
-	assert.True(t, problemChanged().Delete(event.DeleteEvent{Object: fails}))
+	succeeding, failing := node("tiger-x"), node("tiger-x")
+	failing.Annotations = map[string]string{bootstrapdata.ErrorAnnotation: "post-k0s-001: broken"}
+	assert.True(t, failureChanged().Create(event.CreateEvent{Object: failing}), "an existing report must be noticed after a manager restart")
+	assert.False(t, failureChanged().Create(event.CreateEvent{Object: succeeding}))
+	assert.True(t, failureChanged().Update(event.UpdateEvent{ObjectOld: succeeding, ObjectNew: failing}))
+	assert.True(t, failureChanged().Update(event.UpdateEvent{ObjectOld: failing, ObjectNew: succeeding}))
+	assert.False(t, failureChanged().Update(event.UpdateEvent{ObjectOld: failing, ObjectNew: failing}), "heartbeats must be ignored")
+	assert.True(t, failureChanged().Delete(event.DeleteEvent{Object: failing}))
 }
 
 func TestMetadataChanged(t *testing.T) {
@@ -203,7 +204,7 @@ func TestMemberChanged(t *testing.T) {
 		"Phase":         {func(machine *clusterv1.Machine) { machine.Status.Phase = "Running" }, false},
 		"CoreReadiness": {func(machine *clusterv1.Machine) { conditions.Set(machine, "Ready", conditions.True("Test", "")) }, false},
 	} {
-		before := machine(Controller)
+		before := machine(state.Controller)
 		conditions.Set(before, contract.EtcdMemberHealthyCondition, conditions.True("Test", ""))
 		after := before.DeepCopy()
 		test.change(after)
@@ -213,7 +214,7 @@ func TestMemberChanged(t *testing.T) {
 
 func TestIsController(t *testing.T) {
 	t.Parallel()
-	assert.True(t, isController(machine(Controller)))
+	assert.True(t, isController(machine(state.Controller)))
 	assert.False(t, isController(testenv.Machine("default", "worker")))
 	assert.False(t, isController(testenv.Cluster("default")))
 }

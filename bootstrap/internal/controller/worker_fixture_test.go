@@ -19,18 +19,18 @@ import (
 )
 
 // setUpWorker creates a worker and its prerequisites.
-func (w *world) ready(overrides ...func(*bootstrapv1.K0sWorkerConfig)) {
-	w.t.Helper()
-	w.create(testenv.Cluster(w.namespace, testenv.Initialized("10.0.0.10", 6443)), joinInfo(w.t, w.namespace))
-	w.worker(overrides...)
+func (f *fixture) setUpWorker(overrides ...func(*bootstrapv1.K0sWorkerConfig)) {
+	f.t.Helper()
+	f.create(testenv.Cluster(f.namespace, testenv.Initialized("10.0.0.10", 6443)), joinInfo(f.t, f.namespace))
+	f.createWorker(overrides...)
 }
 
 // createWorker creates a worker Machine and its config.
-func (w *world) worker(overrides ...func(*bootstrapv1.K0sWorkerConfig)) {
-	w.t.Helper()
-	machine := workerMachine(w.namespace)
-	w.create(machine)
-	w.create(testenv.OwnedBy(newWorkerConfig(w.namespace, overrides...), machine, machineKind))
+func (f *fixture) createWorker(overrides ...func(*bootstrapv1.K0sWorkerConfig)) {
+	f.t.Helper()
+	machine := workerMachine(f.namespace)
+	f.create(machine)
+	f.create(testenv.OwnedBy(newWorkerConfig(f.namespace, overrides...), machine, machineKind))
 }
 
 func newWorkerConfig(namespace string, overrides ...func(*bootstrapv1.K0sWorkerConfig)) *bootstrapv1.K0sWorkerConfig {

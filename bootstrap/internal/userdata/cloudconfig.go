@@ -97,7 +97,7 @@ func encodeCloudConfig(data bootstrapdata.Data) ([]byte, error) {
 	if err := errors.Join(encoder.Encode(document), encoder.Close()); err != nil {
 		return nil, fmt.Errorf("encoding user data: %w", err)
 	}
-	return []byte(custom.expressions.restore(fillIn(header + text.String()))), nil
+	return []byte(custom.expressions.restore(asTemplate(header + text.String()))), nil
 }
 
 func systemOf(system bootstrapv1.SystemSpec) cloudConfig {

@@ -30,7 +30,7 @@ func filesOf(t testing.TB, userData []byte) map[string]cloudconfig.File {
 	return files
 }
 
-func TestEncodeKeepsSecretsPrivate(t *testing.T) {
+func TestEncode_RestrictsSecretFilePermissions(t *testing.T) {
 	t.Parallel()
 	userData, err := userdata.Encode(build(t, "everything"))
 	require.NoError(t, err)
@@ -46,7 +46,7 @@ func TestEncodeKeepsSecretsPrivate(t *testing.T) {
 	}
 }
 
-func TestEncodeKeepsKeysPrivate(t *testing.T) {
+func TestEncode_RestrictsKeyPermissions(t *testing.T) {
 	t.Parallel()
 	userData, err := userdata.Encode(build(t, "controller-first"))
 	require.NoError(t, err)
@@ -92,7 +92,7 @@ func FuzzEncode(f *testing.F) {
 }
 
 // cloud-init parses user data with PyYAML, which differs from the Go parser.
-func TestPythonReadsTheSame(t *testing.T) {
+func TestEncode_ParsesIdenticallyInPyYAML(t *testing.T) {
 	t.Parallel()
 	python, err := exec.LookPath("python3")
 	if err != nil || exec.CommandContext(t.Context(), python, "-c", "import yaml").Run() != nil {
@@ -123,7 +123,7 @@ for f in yaml.safe_load(open(sys.argv[1]))["write_files"]:
 }
 
 // The test uses cloud-init's own code to render instance data and validate the schema.
-func TestCloudInitReadsUserData(t *testing.T) {
+func TestCloudInit_AcceptsGoldenCases(t *testing.T) {
 	t.Parallel()
 	all := map[string]bootstrapdata.Data{}
 	for _, name := range cases(t) {
@@ -133,22 +133,22 @@ func TestCloudInitReadsUserData(t *testing.T) {
 	}
 	merged := readByCloudInit(t, all)
 
-	own := merged["custom-user-data"]
-	assert.Equal(t, []any{"nfs-common"}, own["packages"])
-	files := contentsOf(t, own)
+	custom := merged["custom-user-data"]
+	assert.Equal(t, []any{"nfs-common"}, custom["packages"])
+	files := contentsOf(t, custom)
 	assert.Equal(t, "#!/bin/sh\necho mine >/root/mine\n", files["/etc/k0smotron/custom-user-data"])
 	assert.Equal(t, "mine\n", files["/etc/mine"])
 	assert.Contains(t, files, "/etc/k0smotron/bootstrap.sh")
 
-	filled := merged["instance-data"]
-	files = contentsOf(t, filled)
+	rendered := merged["instance-data"]
+	files = contentsOf(t, rendered)
 	assert.Contains(t, files["/etc/k0smotron/k0s-arguments"], "\n--kubelet-extra-args=--node-ip=192.0.2.7\n")
 	assert.Equal(t, "zone=zone-a\n", files["/etc/zone"])
 	assert.Equal(t, "{{ .Values.x }}\n", files["/etc/helm"], "other template syntax must be preserved")
-	assert.Equal(t, []any{`echo "{{ .NotOurs }} {% nor this %} {# nor that #}"`}, filled["bootcmd"])
+	assert.Equal(t, []any{`echo "{{ .NotOurs }} {% nor this %} {# nor that #}"`}, rendered["bootcmd"])
 }
 
-func TestCloudInitTakesWhatPeopleHave(t *testing.T) {
+func TestCloudInit_AcceptsCustomUserData(t *testing.T) {
 	t.Parallel()
 	all := map[string]bootstrapdata.Data{}
 	for name, text := range map[string]string{
@@ -180,10 +180,10 @@ func TestCloudInitTakesWhatPeopleHave(t *testing.T) {
 	assert.Equal(t, []any{"echo {{ .Name }} ${#a}"}, merged["InstanceData"]["bootcmd"], "other braces must be preserved")
 }
 
-func TestUserDataThatCannotBeAdded(t *testing.T) {
+func TestEncode_RejectsInvalidCustomUserData(t *testing.T) {
 	t.Parallel()
 	aliasBomb := "a: &a " + strings.Repeat("x", 100<<10) + "\nb: [" + strings.Repeat("*a,", 10000) + "]"
-	for text, problem := range map[string]string{
+	for text, wantErr := range map[string]string{
 		"MIME-Version: 1.0\n":                   `starts with "MIME-Version:" is not supported`,
 		"#include\nhttp://a":                    `starts with "#include" is not supported`,
 		"a: {{ v1.region }}: c":                 "must be a cloud-config or a script",
@@ -203,7 +203,7 @@ func TestUserDataThatCannotBeAdded(t *testing.T) {
 	} {
 		_, err := userdata.Encode(bootstrapdata.Data{UserData: []byte(text)})
 		require.ErrorContains(t, err, "spec.provisioner.customUserDataRef: ")
-		require.ErrorContains(t, err, problem)
+		require.ErrorContains(t, err, wantErr)
 	}
 }
 
@@ -228,10 +228,10 @@ func readByCloudInit(t *testing.T, all map[string]bootstrapdata.Data) map[string
 		arguments = append(arguments, file, file+".rewritten")
 	}
 	read := exec.CommandContext(t.Context(), python, arguments...)
-	var complaints strings.Builder
-	read.Stderr = &complaints
+	var stderr strings.Builder
+	read.Stderr = &stderr
 	out, err := read.Output()
-	require.NoError(t, err, complaints.String())
+	require.NoError(t, err, stderr.String())
 	var results []map[string]any
 	require.NoError(t, yaml.Unmarshal(out, &results))
 	require.Len(t, results, 2*len(names))

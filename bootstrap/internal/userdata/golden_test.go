@@ -58,7 +58,7 @@ type input struct {
 
 // Each testdata/<case>/in.yaml is rendered to user-data.yaml, or to user-data.ign for Ignition. To cover every field in
 // both formats, cloud-config cases are also rendered for Ignition; as-ignition.txt contains the output or the error.
-func TestGolden(t *testing.T) {
+func TestEncode_Golden(t *testing.T) {
 	t.Parallel()
 	for _, name := range cases(t) {
 		t.Run(name, func(t *testing.T) {
@@ -96,8 +96,8 @@ func golden(t *testing.T, name, file, got string) {
 // readable replaces the embedded scripts with their names and decompresses all other packed content.
 func readable(t *testing.T, data bootstrapdata.Data, userData []byte) string {
 	t.Helper()
-	at := slices.IndexFunc(data.Files, func(file bootstrapdata.File) bool { return file.Path == bootstrapdata.Script })
-	script := data.Files[at].Content
+	index := slices.IndexFunc(data.Files, func(file bootstrapdata.File) bool { return file.Path == bootstrapdata.Script })
+	script := data.Files[index].Content
 	source, err := os.ReadFile("install.sh")
 	require.NoError(t, err)
 	source = bootstrapdata.StripComments(source)

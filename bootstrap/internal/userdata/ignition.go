@@ -33,19 +33,19 @@ func encodeIgnition(data bootstrapdata.Data) ([]byte, error) {
 	if err := addFiles(&config, data); err != nil {
 		return nil, err
 	}
-	for _, own := range []struct {
+	for _, custom := range []struct {
 		field string
 		text  []byte
 	}{
 		{"spec.provisioner.ignition.additionalConfig", []byte(data.System.Provisioner.Ignition.AdditionalConfig)},
 		{"spec.provisioner.customUserDataRef", data.UserData},
 	} {
-		if len(own.text) == 0 {
+		if len(custom.text) == 0 {
 			continue
 		}
-		merged, err := mergeIgnition(own.text, config, data)
+		merged, err := mergeIgnition(custom.text, config, data)
 		if err != nil {
-			return nil, fmt.Errorf("%s: %w", own.field, err)
+			return nil, fmt.Errorf("%s: %w", custom.field, err)
 		}
 		config = merged
 	}
@@ -108,12 +108,12 @@ func addFiles(config *types.Config, data bootstrapdata.Data) error {
 // the encoding time.
 var parsedConfigs = lru.New(16) //nolint:gochecknoglobals // Cached configs are never modified.
 
-func parseIgnition(users []byte) (types.Config, error) {
-	cached, _ := parsedConfigs.Get(string(users))
+func parseIgnition(custom []byte) (types.Config, error) {
+	cached, _ := parsedConfigs.Get(string(custom))
 	if parsed, found := cached.(types.Config); found {
 		return parsed, nil
 	}
-	parsed, report, err := v3_3.ParseCompatibleVersion(users)
+	parsed, report, err := v3_3.ParseCompatibleVersion(custom)
 	if err != nil {
 		return types.Config{}, errors.Join(
 			fmt.Errorf(
@@ -122,17 +122,17 @@ func parseIgnition(users []byte) (types.Config, error) {
 				types.MaxVersion.String(),
 				err,
 			),
-			reported(report.String()),
+			reportError(report.String()),
 		)
 	}
-	parsedConfigs.Add(string(users), parsed)
+	parsedConfigs.Add(string(custom), parsed)
 	return parsed, nil
 }
 
 // mergeIgnition merges a custom config with the generated one. It rejects files and units that both define, because
 // Ignition would mix their fields.
-func mergeIgnition(users []byte, ours types.Config, data bootstrapdata.Data) (types.Config, error) {
-	parsed, err := parseIgnition(users)
+func mergeIgnition(custom []byte, generated types.Config, data bootstrapdata.Data) (types.Config, error) {
+	parsed, err := parseIgnition(custom)
 	if err != nil {
 		return types.Config{}, err
 	}
@@ -140,10 +140,10 @@ func mergeIgnition(users []byte, ours types.Config, data bootstrapdata.Data) (ty
 	for _, file := range data.Files {
 		known[file.Path] = true
 	}
-	for _, file := range ours.Storage.Files {
+	for _, file := range generated.Storage.Files {
 		known[file.Path] = true
 	}
-	for _, unit := range ours.Systemd.Units {
+	for _, unit := range generated.Systemd.Units {
 		known[unit.Name] = true
 	}
 	for _, file := range parsed.Storage.Files {
@@ -156,7 +156,7 @@ func mergeIgnition(users []byte, ours types.Config, data bootstrapdata.Data) (ty
 			return types.Config{}, fmt.Errorf("unit %s is reserved by k0smotron; choose another name", unit.Name)
 		}
 	}
-	return withDefaultModes(v3_3.Merge(parsed, ours)), nil
+	return withDefaultModes(v3_3.Merge(parsed, generated)), nil
 }
 
 // withDefaultModes sets Ignition's default mode explicitly, because the Docker provider panics on a file without one.
@@ -171,7 +171,7 @@ func withDefaultModes(config types.Config) types.Config {
 	return result
 }
 
-func reported(text string) error {
+func reportError(text string) error {
 	if text = strings.TrimSpace(text); text != "" {
 		return errors.New(text)
 	}
@@ -208,7 +208,7 @@ func addSystem(config *types.Config, system bootstrapv1.SystemSpec) error {
 	}
 	files := addUsers(config, system.Users)
 	if len(system.NTP.Servers) > 0 && (system.NTP.Enabled == nil || *system.NTP.Enabled) {
-		files = append(files, timeFile(system))
+		files = append(files, ntpConfigFile(system))
 	}
 	return writeFiles(config, append(files, addBootCommands(config, system.BootCommands)...))
 }
@@ -249,7 +249,7 @@ func addUsers(config *types.Config, users []bootstrapv1.User) []bootstrapdata.Fi
 }
 
 // ntpConfigFile returns the configuration of systemd-timesyncd on Flatcar, or of chrony on the other variants.
-func timeFile(system bootstrapv1.SystemSpec) bootstrapdata.File {
+func ntpConfigFile(system bootstrapv1.SystemSpec) bootstrapdata.File {
 	if system.Provisioner.IsFlatcar() {
 		return textFile("/etc/systemd/timesyncd.conf.d/k0smotron.conf", "0644",
 			"[Time]\nNTP="+strings.Join(system.NTP.Servers, " ")+"\n")

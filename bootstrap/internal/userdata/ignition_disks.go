@@ -56,11 +56,11 @@ func ignitionFilesystem(fs bootstrapv1.Filesystem, mounts []bootstrapv1.MountPoi
 	for _, option := range fs.ExtraOpts {
 		added.Options = append(added.Options, types.FilesystemOption(option))
 	}
-	at := slices.IndexFunc(mounts, func(mount bootstrapv1.MountPoint) bool {
+	index := slices.IndexFunc(mounts, func(mount bootstrapv1.MountPoint) bool {
 		return mount[0] == device || fs.Label != "" && mount[0] == "LABEL="+fs.Label
 	})
-	if at >= 0 {
-		added.Path = &mounts[at][1]
+	if index >= 0 {
+		added.Path = &mounts[index][1]
 	}
 	return added, nil
 }

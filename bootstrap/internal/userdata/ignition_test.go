@@ -32,7 +32,7 @@ func ignitionCases(t *testing.T) map[string]bootstrapdata.Data {
 	return all
 }
 
-func TestIgnitionIsValid(t *testing.T) {
+func TestIgnition_ParsesWithoutWarnings(t *testing.T) {
 	t.Parallel()
 	for name, data := range ignitionCases(t) {
 		userData, err := userdata.Encode(data)
@@ -44,7 +44,7 @@ func TestIgnitionIsValid(t *testing.T) {
 }
 
 // /usr is read-only on Flatcar.
-func TestNothingIsWrittenBelowUsr(t *testing.T) {
+func TestIgnition_DoesNotWriteUnderUsr(t *testing.T) {
 	t.Parallel()
 	data := ignitionCases(t)["ignition-system"]
 	for _, file := range data.Files {
@@ -56,7 +56,7 @@ func TestNothingIsWrittenBelowUsr(t *testing.T) {
 }
 
 // The test applies the config to a temporary directory with the real Ignition binary.
-func TestIgnitionApplies(t *testing.T) {
+func TestIgnition_InstallsFiles(t *testing.T) {
 	t.Parallel()
 	program(t, "ignition-validate") // The ignition binary is in the same package, but not in PATH.
 	if os.Geteuid() != 0 {
@@ -82,16 +82,16 @@ func TestIgnitionApplies(t *testing.T) {
 	preset, err := os.ReadFile(filepath.Join(root, "etc/systemd/system-preset/20-ignition.preset"))
 	require.NoError(t, err)
 	assert.Contains(t, string(preset), "enable k0smotron-install.service")
-	mine, err := os.ReadFile(filepath.Join(root, "etc/mine"))
+	customContent, err := os.ReadFile(filepath.Join(root, "etc/mine"))
 	require.NoError(t, err)
-	assert.Equal(t, "mine", string(mine), "the custom config must be merged")
+	assert.Equal(t, "mine", string(customContent), "the custom config must be merged")
 }
 
-func TestIgnitionRefuses(t *testing.T) {
+func TestIgnition_RejectsUnsupportedInput(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		change  func(*bootstrapdata.Data)
-		problem string
+		wantErr string
 	}{
 		"InstanceData": {func(data *bootstrapdata.Data) {
 			data.Files = []bootstrapdata.File{{Path: "/a", Permissions: "0644", Content: []byte("{{ ds.x }}")}}
@@ -122,7 +122,7 @@ func TestIgnitionRefuses(t *testing.T) {
 			data.System.Provisioner.Type = "ignition"
 			test.change(&data)
 			_, err := userdata.Encode(data)
-			require.ErrorContains(t, err, test.problem)
+			require.ErrorContains(t, err, test.wantErr)
 		})
 	}
 }

@@ -30,7 +30,7 @@ func hasInstanceData(text string) bool {
 
 // asTemplate marks the text as a Jinja template if it references instance data. It escapes all other Jinja delimiters so
 // that files and commands reach the machine unchanged.
-func fillIn(text string) string {
+func asTemplate(text string) string {
 	if !hasInstanceData(text) {
 		return text
 	}

@@ -45,7 +45,7 @@ func fromConfigMap(name, key string) bootstrapv1.FileSource {
 	return bootstrapv1.FileSource{ConfigMapRef: bootstrapv1.KeyReference{Name: name, Key: key}}
 }
 
-func TestResolve(t *testing.T) {
+func TestResolve_ReadsAndDecodesFiles(t *testing.T) {
 	t.Parallel()
 	reads := 0
 	live := fake.NewClientBuilder().WithObjects(objects()...).WithInterceptorFuncs(interceptor.Funcs{
@@ -83,7 +83,7 @@ func TestResolve(t *testing.T) {
 	assert.Equal(t, 2, reads, "each source must be read once")
 }
 
-func TestResolveNamesWhatIsMissing(t *testing.T) {
+func TestResolve_ReportsMissingSource(t *testing.T) {
 	t.Parallel()
 	live := fake.NewClientBuilder().WithObjects(objects()...).Build()
 	for name, test := range map[string]struct {
@@ -128,7 +128,7 @@ func TestResolveNamesWhatIsMissing(t *testing.T) {
 	}
 }
 
-func TestResolveReturnsOtherErrors(t *testing.T) {
+func TestResolve_ReturnsReadErrors(t *testing.T) {
 	t.Parallel()
 	broken := errors.New("broken")
 	live := fake.NewClientBuilder().WithInterceptorFuncs(interceptor.Funcs{
@@ -142,7 +142,7 @@ func TestResolveReturnsOtherErrors(t *testing.T) {
 	}
 }
 
-func TestResolveReadsAllThatASpecRefersTo(t *testing.T) {
+func TestResolve_ReadsPasswordsCABundleAndUserData(t *testing.T) {
 	t.Parallel()
 	live := fake.NewClientBuilder().WithObjects(objects()...).Build()
 	spec := bootstrapv1.InstallSpec{SystemSpec: bootstrapv1.SystemSpec{
@@ -163,7 +163,7 @@ func TestResolveReadsAllThatASpecRefersTo(t *testing.T) {
 	assert.Equal(t, []string{"settings"}, filesource.ConfigMaps(spec))
 }
 
-func TestResolveRefusesAWrongEncoding(t *testing.T) {
+func TestResolve_RejectsWrongEncoding(t *testing.T) {
 	t.Parallel()
 	live := fake.NewClientBuilder().Build()
 	for _, encoding := range []string{"base64", "gzip", "gzip+base64"} {
@@ -177,7 +177,7 @@ func withFiles(files ...bootstrapv1.File) bootstrapv1.InstallSpec {
 	return bootstrapv1.InstallSpec{Files: files}
 }
 
-func TestNames(t *testing.T) {
+func TestSourceNames_AreSortedAndUnique(t *testing.T) {
 	t.Parallel()
 	files := withFiles(
 		bootstrapv1.File{Path: "/a", ContentFrom: fromSecret("s2", "k")},

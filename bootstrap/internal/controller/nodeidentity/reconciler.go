@@ -19,6 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
@@ -48,15 +49,15 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	if !needsIdentity(machine) || !contract.IsWatched(machine, r.WatchFilter) {
 		return ctrl.Result{}, nil
 	}
-	err := r.identify(ctx, machine)
-	if wait, waits := errors.AsType[*conditions.WaitError](err); waits {
+	err := r.reconcileNode(ctx, machine)
+	if wait, ok := errors.AsType[*conditions.WaitError](err); ok {
 		ctrl.LoggerFrom(ctx).V(1).Info("Waiting to set the providerID", "reason", wait.Reason, "message", wait.Message)
 		return ctrl.Result{}, nil
 	}
 	return ctrl.Result{}, err
 }
 
-func (r *Reconciler) identify(ctx context.Context, machine *clusterv1.Machine) error {
+func (r *Reconciler) reconcileNode(ctx context.Context, machine *clusterv1.Machine) error {
 	key := client.ObjectKey{Namespace: machine.Namespace, Name: machine.Spec.ClusterName}
 	cluster, err := contract.GetCluster(ctx, r.Client, key)
 	if err != nil {

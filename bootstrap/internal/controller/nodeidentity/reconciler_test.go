@@ -22,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller/nodeidentity"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
@@ -71,7 +72,7 @@ func node(nodeName, label, providerID string) *corev1.Node {
 	}
 }
 
-func TestReconcile(t *testing.T) {
+func TestReconcile_SetsProviderID(t *testing.T) {
 	t.Parallel()
 	long := strings.Repeat("a", 100)
 	for testName, test := range map[string]struct {
@@ -153,7 +154,7 @@ func TestReconcile(t *testing.T) {
 	}
 }
 
-func TestReconcileWithoutObjects(t *testing.T) {
+func TestReconcile_IgnoresMissingObjects(t *testing.T) {
 	t.Parallel()
 	access := &clusters{client: fake.NewClientBuilder().Build()}
 	for testName, objects := range map[string][]client.Object{
@@ -167,7 +168,7 @@ func TestReconcileWithoutObjects(t *testing.T) {
 }
 
 // A new connection triggers a reconcile, so no requeue is needed.
-func TestNotConnected(t *testing.T) {
+func TestReconcile_WaitsForConnection(t *testing.T) {
 	t.Parallel()
 	result, err := reconciler(
 		&clusters{},
@@ -178,7 +179,7 @@ func TestNotConnected(t *testing.T) {
 	assert.Zero(t, result)
 }
 
-func TestIdle(t *testing.T) {
+func TestReconcile_WritesNothingAtRest(t *testing.T) {
 	t.Parallel()
 	writes := 0
 	nodes := fake.NewClientBuilder().WithObjects(node("n1", name, "")).WithInterceptorFuncs(interceptor.Funcs{
@@ -197,7 +198,7 @@ func TestIdle(t *testing.T) {
 		testenv.Events(t, r.Client, machine()))
 }
 
-func TestErrorsAreReturned(t *testing.T) {
+func TestReconcile_ReturnsPatchErrors(t *testing.T) {
 	t.Parallel()
 	broken := errors.New("broken")
 	nodes := fake.NewClientBuilder().WithObjects(node("n1", name, "")).WithInterceptorFuncs(interceptor.Funcs{
@@ -214,14 +215,14 @@ func TestErrorsAreReturned(t *testing.T) {
 }
 
 // Node and Cluster events enqueue Machines regardless of the watch filter, so Reconcile must check the filter.
-func TestOtherManagersMachines(t *testing.T) {
+func TestReconcile_HonorsWatchFilter(t *testing.T) {
 	t.Parallel()
 	for label, want := range map[string]string{"mine": id, "another": ""} {
 		nodes := fake.NewClientBuilder().WithObjects(node("n1", name, "")).Build()
-		labelled := machine(func(m *clusterv1.Machine) { m.Labels[clusterv1.WatchLabel] = label })
-		r := reconciler(&clusters{client: nodes}, labelled, testenv.Cluster(namespace))
+		labeled := machine(func(m *clusterv1.Machine) { m.Labels[clusterv1.WatchLabel] = label })
+		r := reconciler(&clusters{client: nodes}, labeled, testenv.Cluster(namespace))
 		r.WatchFilter = "mine"
-		_, err := r.Reconcile(t.Context(), request(labelled))
+		_, err := r.Reconcile(t.Context(), request(labeled))
 		require.NoError(t, err)
 		assert.Equal(t, want, providerIDs(t, nodes)["n1"], label)
 	}
@@ -230,8 +231,8 @@ func TestOtherManagersMachines(t *testing.T) {
 func reconciler(access workload.Clusters, objects ...client.Object) *nodeidentity.Reconciler {
 	management := fake.NewClientBuilder().WithScheme(testenv.MustScheme()).WithObjects(objects...).Build()
 	return &nodeidentity.Reconciler{
-		Client: management,
-		Recorder: events.NewRecorder(management, "k0smotron-bootstrap"),
+		Client:     management,
+		Recorder:   events.NewRecorder(management, "k0smotron-bootstrap"),
 		Workload:   access,
 		FieldOwner: "k0smotron-bootstrap",
 	}

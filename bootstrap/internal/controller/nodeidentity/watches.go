@@ -106,7 +106,7 @@ func (r *Reconciler) machinesOfCluster(ctx context.Context, cluster client.Objec
 }
 
 func (r *Reconciler) machines(
-	ctx context.Context, cluster client.ObjectKey, wanted func(*clusterv1.Machine) bool,
+	ctx context.Context, cluster client.ObjectKey, matches func(*clusterv1.Machine) bool,
 ) []ctrl.Request {
 	list := &clusterv1.MachineList{}
 	label := client.MatchingLabels{clusterv1.ClusterNameLabel: cluster.Name}
@@ -116,7 +116,7 @@ func (r *Reconciler) machines(
 	}
 	var requests []ctrl.Request
 	for i := range list.Items {
-		if wanted(&list.Items[i]) {
+		if matches(&list.Items[i]) {
 			requests = append(requests, ctrl.Request{NamespacedName: client.ObjectKeyFromObject(&list.Items[i])})
 		}
 	}

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package controller
+package desired
 
 import (
 	"testing"
@@ -9,11 +9,12 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 // The user data itself is covered by the golden files of package userdata.
-func TestSecretGolden(t *testing.T) {
+func TestDataSecret_Golden(t *testing.T) {
 	t.Parallel()
 	config := &bootstrapv1.K0sWorkerConfig{
 		ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "workers-x7k2p"},
@@ -23,7 +24,7 @@ func TestSecretGolden(t *testing.T) {
 		}}},
 	}
 	s := &state.State{Spec: state.SpecOf(config), Config: config, Cluster: state.Observe(testenv.Cluster("default"), nil)}
-	secret := DataSecret(s, []byte("#cloud-config\n"), nil)
+	secret := DataSecret(s, []byte("#cloud-config\n"))
 	testenv.GoldenObjects(t, testenv.MustScheme(), "testdata/secret.yaml", secret)
 	assert.NotContains(t, config.Spec.SecretMetadata.Labels, "cluster.x-k8s.io/cluster-name", "the spec must not be modified")
 }
