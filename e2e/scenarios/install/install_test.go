@@ -21,81 +21,80 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 )
 
-// clusterWide are the kinds of objects without a namespace that an installation makes.
+// clusterWide lists the cluster-scoped kinds that an installation creates.
 const clusterWide = "crd,clusterrole,clusterrolebinding,mutatingwebhookconfiguration,validatingwebhookconfiguration,namespace"
 
 const providerLabel = "cluster.x-k8s.io/provider="
 
-// Each provider can be installed and removed without the others, by clusterctl; and all by Helm, which gives clusters
-// that work just as well. That all are installed side by side by clusterctl is what the lab begins with, and ends with.
+// Each provider can be installed, upgraded and removed independently with clusterctl, and a Helm installation produces a
+// working cluster. The lab itself covers installing all providers together with clusterctl.
 func TestInstall(t *testing.T) {
 	clusters := strings.TrimSpace(lab.Kubectl(t, "get", "clusters.cluster.x-k8s.io", "--all-namespaces", "--no-headers"))
-	require.Empty(t, clusters, "providers are removed here, so delete these clusters, which no scenario made, "+
-		"or begin with `make demo-clean`")
-	t.Cleanup(func() { putBack(t) })
+	require.Empty(t, clusters, "this test uninstalls the providers; delete these clusters or run `make demo-clean` first")
+	t.Cleanup(func() { restoreLab(t) })
 
-	removeAll(t) // So that the first is a first run, with Cluster API itself.
+	removeAll(t) // Make the next clusterctl init a first run, which also installs Cluster API.
 	for _, provider := range dist.Providers() {
 		t.Run(provider.Product, func(t *testing.T) { installAlone(t, provider) })
 	}
 	t.Run("upgrade", upgradeSeparately)
-	t.Run("helm", installByHelm)
+	t.Run("helm", installWithHelm)
 }
 
-// putBack gives later scenarios the lab that they know: all providers, installed by clusterctl.
-func putBack(t *testing.T) {
+// restoreLab reinstalls all providers with clusterctl for later scenarios.
+func restoreLab(t *testing.T) {
 	t.Helper()
 	require.NoError(t, lab.Up(context.WithoutCancel(t.Context())))
 	for _, provider := range dist.Providers() {
-		assertRuns(t, provider)
+		assertRunning(t, provider)
 	}
 }
 
-// installAlone also names the type that is not wanted, as users on a first run must: else clusterctl adds kubeadm's.
+// installAlone installs and removes one provider, and checks that no other provider is installed with it.
 func installAlone(t *testing.T, provider dist.Provider) {
 	t.Helper()
 	clusterctlInit(t, serveReleases(t), provider)
-	assertRuns(t, provider)
+	assertRunning(t, provider)
 	assertInstalled(t, "cluster-api", "infrastructure-lab", provider.Label)
 	for _, other := range dist.Providers() {
 		if other.Product != provider.Product {
-			assert.Empty(t, objectsOf(t, other.Label, clusterWide), "%s comes alone", provider.Product)
+			assert.Empty(t, objectsOf(t, other.Label, clusterWide), "%s must not install other providers", provider.Product)
 		}
 	}
 
 	remove(t, provider.Label, flagOf(provider, provider.Name), "--include-crd")
-	assertGone(t, provider.Label, clusterWide)
+	waitForRemoval(t, provider.Label, clusterWide)
 	assertInstalled(t, "cluster-api", "infrastructure-lab")
 }
 
-func installByHelm(t *testing.T) {
+func installWithHelm(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	providers := dist.Providers()
-	// One of them finds the CRDs that clusterctl has left, and takes them over; the others have none.
-	moved := providers[len(providers)-1]
-	clusterctlInit(t, serveReleases(t), moved)
-	remove(t, moved.Label, flagOf(moved, moved.Name))
-	assertGone(t, moved.Label, "namespace")
-	require.NotEmpty(t, objectsOf(t, moved.Label, "crd"), "clusterctl keeps CRDs unless it is told not to")
+	// One chart adopts the CRDs of a previous clusterctl installation. The others create their CRDs.
+	migrated := providers[len(providers)-1]
+	clusterctlInit(t, serveReleases(t), migrated)
+	remove(t, migrated.Label, flagOf(migrated, migrated.Name))
+	waitForRemoval(t, migrated.Label, "namespace")
+	require.NotEmpty(t, objectsOf(t, migrated.Label, "crd"), "clusterctl must retain CRDs without --include-crd")
 
 	t.Cleanup(func() { helmUninstall(t, providers) })
 	for _, provider := range providers {
-		helmInstall(t, provider, provider.Product == moved.Product)
-		assertRuns(t, provider)
+		helmInstall(t, provider, provider.Product == migrated.Product)
+		assertRunning(t, provider)
 	}
 	cluster := lab.Create(t, "by-helm")
 	cluster.WaitForAvailable(t, 6*time.Minute)
-	isNotMoved(t, cluster)
+	assertMoveBlocked(t, cluster)
 	cluster.Delete(t)
 }
 
-// isNotMoved: clusterctl, which would leave the pods and the data of a hosted control plane behind, is held back, also where it
-// has not installed the providers. It gives up after minutes, and here sooner, and leaves the Cluster paused. This management
-// cluster stands for the other one: it has all providers.
-func isNotMoved(t *testing.T, cluster framework.Cluster) {
+// assertMoveBlocked checks that clusterctl move, which would leave a hosted control plane's pods and data behind, is also
+// blocked with a Helm installation. The move is canceled before its own timeout and leaves the Cluster paused. The
+// management cluster doubles as the target, because it has all providers.
+func assertMoveBlocked(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
-	ctx, giveUp := context.WithTimeout(t.Context(), 20*time.Second)
-	defer giveUp()
+	ctx, cancel := context.WithTimeout(t.Context(), 20*time.Second)
+	defer cancel()
 	_, err := lab.Clusterctl(ctx, "move", "--namespace="+framework.Namespace, "--to-kubeconfig="+lab.Paths.Kubeconfig())
 	require.ErrorContains(t, err, "Move blocked by")
 	cluster.WaitForMessage(t, framework.Condition{Kind: "K0smotronControlPlane", Name: cluster.Name, Type: "Paused", Status: "True"},
@@ -105,7 +104,7 @@ func isNotMoved(t *testing.T, cluster framework.Cluster) {
 }
 
 // helmInstall installs the chart of a provider.
-func helmInstall(t *testing.T, provider dist.Provider, takesOver bool) {
+func helmInstall(t *testing.T, provider dist.Provider, adoptCRDs bool) {
 	t.Helper()
 	manifests, err := dist.Render(lab.Paths.Repo, provider)
 	require.NoError(t, err)
@@ -116,20 +115,20 @@ func helmInstall(t *testing.T, provider dist.Provider, takesOver bool) {
 	arguments := []string{
 		"install", provider.Product, archive, "--namespace", provider.Product, "--create-namespace", "--wait", "--timeout=3m",
 	}
-	if takesOver {
+	if adoptCRDs {
 		arguments = append(arguments, "--take-ownership")
 	}
 	helm(t, arguments...)
 }
 
-// helmUninstall removes providers, and then the CRDs, which Helm must have left, and their namespaces.
+// helmUninstall uninstalls the charts, checks that Helm retains the CRDs, then deletes the CRDs and namespaces.
 func helmUninstall(t *testing.T, providers []dist.Provider) {
 	t.Helper()
 	var namespaces []string
 	for _, provider := range providers {
 		helm(t, "uninstall", provider.Product, "--namespace", provider.Product, "--ignore-not-found", "--wait",
 			"--timeout=2m")
-		assert.NotEmpty(t, objectsOf(t, provider.Label, "crd"), "without its CRDs every cluster would be gone")
+		assert.NotEmpty(t, objectsOf(t, provider.Label, "crd"), "Helm must retain the CRDs")
 		lab.Kubectl(t, "delete", "crd", "--selector", providerLabel+provider.Label, "--timeout=1m")
 		namespaces = append(namespaces, provider.Product)
 	}
@@ -139,7 +138,7 @@ func helmUninstall(t *testing.T, providers []dist.Provider) {
 	}
 }
 
-// helm runs the pinned helm, with files of its own.
+// helm runs the pinned Helm version with an isolated home directory.
 func helm(t *testing.T, arguments ...string) {
 	t.Helper()
 	ctx := context.WithoutCancel(t.Context())
@@ -153,8 +152,7 @@ func helm(t *testing.T, arguments ...string) {
 	require.NoError(t, command.Run(ctx, "env", arguments...))
 }
 
-// removeAll leaves a management cluster on which clusterctl has a first run. Cluster API goes last: without it clusterctl
-// deletes nothing any more.
+// removeAll uninstalls all providers. The core provider is last, because clusterctl cannot delete providers without it.
 func removeAll(t *testing.T) {
 	t.Helper()
 	for _, provider := range dist.Providers() {
@@ -164,22 +162,22 @@ func removeAll(t *testing.T) {
 	remove(t, "infrastructure-docker", "--infrastructure=docker", "--include-crd")
 	remove(t, "cluster-api", "--core=cluster-api", "--include-crd")
 	for _, provider := range dist.Providers() {
-		assertGone(t, provider.Label, clusterWide)
+		waitForRemoval(t, provider.Label, clusterWide)
 	}
-	// clusterctl leaves the roles of others, whose names do not begin with their namespace.
-	assertGone(t, "infrastructure-lab", "crd,namespace")
-	assertGone(t, "infrastructure-docker", "crd,namespace")
-	assertGone(t, "cluster-api", "crd,namespace")
+	// clusterctl does not delete these providers' ClusterRoles, whose names lack the namespace prefix.
+	waitForRemoval(t, "infrastructure-lab", "crd,namespace")
+	waitForRemoval(t, "infrastructure-docker", "crd,namespace")
+	waitForRemoval(t, "cluster-api", "crd,namespace")
 	assertInstalled(t)
 }
 
-// remove has clusterctl delete a provider, if it is installed, with its namespace, which takes a while to go. clusterctl lists every kind that the API
-// server has told of, and fails where one vanishes meanwhile; so it gets one provider at a time and is asked again.
+// remove deletes a provider and its namespace with clusterctl, if it is installed. It retries because clusterctl lists
+// every discovered kind and fails if a CRD is deleted in the meantime.
 func remove(t *testing.T, label, flag string, arguments ...string) {
 	t.Helper()
 	arguments = append([]string{"delete", flag, "--include-namespace"}, arguments...)
 	framework.Eventually(t, 3*time.Minute, func() error {
-		if !slices.Contains(recorded(t), label) {
+		if !slices.Contains(inventory(t), label) {
 			return nil
 		}
 		_, err := lab.Clusterctl(context.WithoutCancel(t.Context()), arguments...)
@@ -187,11 +185,12 @@ func remove(t *testing.T, label, flag string, arguments ...string) {
 	})
 }
 
-// clusterctlInit installs one of our providers from its release repository.
+// clusterctlInit installs one provider from its release repository. It passes "-" for the others, because a first run
+// would otherwise install the kubeadm providers.
 func clusterctlInit(t *testing.T, releases releaseServer, provider dist.Provider) {
 	t.Helper()
 	arguments := []string{"init", "--wait-providers", "--wait-provider-timeout=180"}
-	if len(recorded(t)) == 0 {
+	if len(inventory(t)) == 0 {
 		arguments = append(arguments, "--core=cluster-api", "--infrastructure=lab")
 	}
 	for _, each := range dist.Providers() {
@@ -204,8 +203,8 @@ func clusterctlInit(t *testing.T, releases releaseServer, provider dist.Provider
 	releases.clusterctl(t, arguments...)
 }
 
-// assertRuns says that the provider's manager leads and its kinds are served.
-func assertRuns(t *testing.T, provider dist.Provider) {
+// assertRunning checks that the provider's manager is the leader and that its CRDs are served.
+func assertRunning(t *testing.T, provider dist.Provider) {
 	t.Helper()
 	lab.WaitForLeader(t, provider.Product)
 	crds := lab.Kubectl(
@@ -223,15 +222,15 @@ func assertRuns(t *testing.T, provider dist.Provider) {
 	}
 }
 
-// assertInstalled says which providers clusterctl has recorded, by their labels.
+// assertInstalled checks that clusterctl's inventory contains exactly the providers with the given labels.
 func assertInstalled(t *testing.T, labels ...string) {
 	t.Helper()
 	slices.Sort(labels)
-	assert.Equal(t, strings.Join(labels, " "), strings.Join(recorded(t), " "), "providers in clusterctl's inventory")
+	assert.Equal(t, strings.Join(labels, " "), strings.Join(inventory(t), " "), "providers in clusterctl's inventory")
 }
 
-// recorded is clusterctl's inventory: the labels of all providers, sorted.
-func recorded(t *testing.T) []string {
+// inventory returns the sorted labels of the providers in clusterctl's inventory.
+func inventory(t *testing.T) []string {
 	t.Helper()
 	labels := strings.Fields(lab.Kubectl(t, "get", "providers.clusterctl.cluster.x-k8s.io", "--all-namespaces", "-o",
 		"jsonpath={.items[*].metadata.name}"))
@@ -239,24 +238,24 @@ func recorded(t *testing.T) []string {
 	return labels
 }
 
-// assertGone waits until nothing of some kinds is left of a provider.
-func assertGone(t *testing.T, label, kinds string) {
+// waitForRemoval waits until a provider has no objects of the given kinds.
+func waitForRemoval(t *testing.T, label, kinds string) {
 	t.Helper()
 	framework.Eventually(t, 2*time.Minute, func() error {
 		if left := objectsOf(t, label, kinds); len(left) > 0 {
-			return fmt.Errorf("still there: %s", strings.Join(left, " "))
+			return fmt.Errorf("not deleted yet: %s", strings.Join(left, " "))
 		}
 		return nil
 	})
 }
 
-// objectsOf lists what of a provider is in the cluster, outside of its namespace.
+// objectsOf lists a provider's cluster-scoped objects of the given kinds.
 func objectsOf(t *testing.T, label, kinds string) []string {
 	t.Helper()
 	return strings.Fields(lab.Kubectl(t, "get", kinds, "--selector", providerLabel+label, "-o", "name"))
 }
 
-// flagOf is the flag of clusterctl for the type of a provider.
+// flagOf returns the clusterctl flag for the provider's type.
 func flagOf(provider dist.Provider, value string) string {
 	if provider.Type == "BootstrapProvider" {
 		return "--bootstrap=" + value

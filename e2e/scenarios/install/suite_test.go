@@ -2,8 +2,8 @@
 
 //go:build e2e
 
-// Package install takes the providers away and installs them in each way there is. It stands alone, since no cluster may
-// exist meanwhile, and its name is the first of the scenarios, so that a cluster in the way is told at once.
+// Package install tests installing, upgrading and removing the providers with clusterctl and Helm. It is a separate package
+// because no cluster may exist while it runs.
 package install
 
 import (

@@ -36,7 +36,7 @@ func upgradeSeparately(t *testing.T) {
 			remove(t, provider.Label, flagOf(provider, provider.Name), "--include-crd")
 		}
 		for _, provider := range dist.Providers() {
-			assertGone(t, provider.Label, clusterWide)
+			waitForRemoval(t, provider.Label, clusterWide)
 		}
 	})
 	pods := map[string]string{}

@@ -16,9 +16,9 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
-// A Cluster that only names a class is upgraded and rolled by its topology, under a MachineHealthCheck.
+// A Cluster with a ClusterClass and a MachineHealthCheck is upgraded and rolled out through its topology.
 func TestClusterClass(t *testing.T) {
-	waits(t, 3*time.Minute)
+	runInParallel(t, 3*time.Minute)
 	other, _ := lab.UpgradeTarget(t)
 	from, to := min(other, lab.K0s().Version), max(other, lab.K0s().Version)
 	cluster := lab.CreateOnMachinesFromClass(
@@ -27,12 +27,12 @@ func TestClusterClass(t *testing.T) {
 		framework.Patch("Cluster", `{spec: {topology: {version: `+from+`}}}`),
 	)
 	lab.Kubectl(t, "wait", "k0scontrolplane", cluster.Name, "--for=create", "--timeout=3m")
-	cluster.WaitForStable(t, 1, fromNothing)
+	cluster.WaitForStable(t, 1, creationTimeout)
 	before, now := cluster.ControllerNames(t), time.Now().UTC().Format(time.RFC3339)
 	whileWriting(t, cluster, func() {
 		lab.Kubectl(t, "patch", "cluster", cluster.Name, "--type=merge", "--patch",
 			fmt.Sprintf(`{"spec":{"topology":{"version":%q,"controlPlane":{"rollout":{"after":%q}}}}}`, to, now))
-		replaced(t, cluster, before)
+		waitForReplacement(t, cluster, before)
 	})
 	assert.Equal(t, to+" "+now, lab.Kubectl(t, "get", "k0scontrolplane", cluster.Name, "-o",
 		"jsonpath={.status.version} {.spec.rollout.after}"))

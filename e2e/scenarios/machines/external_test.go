@@ -19,18 +19,18 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
 )
 
-// etcdPrefix is where the cluster keeps its data in an etcd that others may use, too.
+// etcdPrefix is the cluster's key prefix in the external etcd.
 const etcdPrefix = "/external"
 
-// A control plane whose data is in an etcd of the user's grows while a client writes all the time. How it is replaced and
-// shrinks is the same as with members of its own, without them. Its controllers are no Nodes.
+// A control plane with external etcd and without kubelets scales up under continuous writes, and recovers from the loss of
+// all controllers.
 func TestExternalEtcd(t *testing.T) {
-	waits(t, 5*time.Minute)
+	runInParallel(t, 5*time.Minute)
 	etcd := lab.StartEtcd(t)
-	cluster := lab.CreateOnMachines(t, "external", storedIn(etcd), withoutNode(),
+	cluster := lab.CreateOnMachines(t, "external", withExternalEtcd(etcd), withoutNode(),
 		framework.Patch("LabCluster", `{spec: {loadBalancer: {ports: [6443, 8132]}}}`))
-	cluster.WaitForAvailable(t, fromNothing)
-	cluster.WaitForStableExternalStorage(t, 1, fromNothing)
+	cluster.WaitForAvailable(t, creationTimeout)
+	cluster.WaitForStableExternalStorage(t, 1, creationTimeout)
 	cluster.Step(t, "LogsExecAndWebhookThroughKonnectivity", logsExecAndWebhook)
 	whileWriting(t, cluster, func() {
 		cluster.Scale(t, 3)
@@ -41,20 +41,20 @@ func TestExternalEtcd(t *testing.T) {
 	require.NoError(t, err)
 	assert.Positive(t, count, "ConfigMaps in %s", etcd.Endpoint)
 	for _, controller := range cluster.ControllerNames(t) {
-		// The signal changes nothing: whether anybody gets it is what is asked.
+		// SIGCONT is harmless. It only tests whether an etcd process exists.
 		_, err := lab.Agent.Signal(t.Context(), controller, machine.Signal{Name: "CONT", Process: "etcd"})
 		assert.ErrorIs(t, err, machine.ErrNotFound, "etcd on %s", controller)
 	}
-	allAreLost(t, cluster)
+	recoverFromLossOfAllControllers(t, cluster)
 	cluster.Delete(t)
 	cluster.WaitForCleanup(t)
 }
 
-// allAreLost cuts the power of every controller. Their Machines are held until somebody does what the condition says; then a
-// new controller takes up the data.
-func allAreLost(t *testing.T, cluster framework.Cluster) {
+// recoverFromLossOfAllControllers powers off every controller and runs the command that MachinesReady suggests to unblock
+// the deletion of the Machines. A new controller must then serve the existing data.
+func recoverFromLossOfAllControllers(t *testing.T, cluster framework.Cluster) {
 	t.Helper()
-	isKept := keep(t, cluster)
+	assertCanary := writeCanary(t, cluster)
 	lost := cluster.ControllerNames(t)
 	for _, name := range lost {
 		require.NoError(t, lab.Agent.PowerCut(t.Context(), name))
@@ -67,18 +67,18 @@ func allAreLost(t *testing.T, cluster framework.Cluster) {
 		framework.Eventually(t, 3*time.Minute, func() error {
 			ready, _ := progress.Condition(cluster.Get(t, "K0sControlPlane", cluster.Name), "MachinesReady")
 			if command = advice.FindStringSubmatch(ready.Message); command == nil {
-				return fmt.Errorf("MachinesReady does not say how to let %s go: %s", name, ready.Message)
+				return fmt.Errorf("MachinesReady has no command to unblock the deletion of %s: %s", name, ready.Message)
 			}
 			return nil
 		})
 		lab.Kubectl(t, strings.Fields(command[1])...)
 	}
-	cluster.WaitForStableExternalStorage(t, 1, fromNothing)
-	isKept()
+	cluster.WaitForStableExternalStorage(t, 1, creationTimeout)
+	assertCanary()
 }
 
-// storedIn is a Change that keeps the data of the cluster in an etcd that k0s does not run.
-func storedIn(etcd *framework.Etcd) framework.Change {
+// withExternalEtcd configures the cluster to use an external etcd.
+func withExternalEtcd(etcd *framework.Etcd) framework.Change {
 	external := fmt.Sprintf(`{endpoints: [%q], etcdPrefix: %s}`, etcd.Endpoint, etcdPrefix)
 	return framework.Patch("K0sControlPlane",
 		`{spec: {k0sConfigSpec: {k0s: {spec: {storage: {type: etcd, etcd: {externalCluster: `+external+`}}}}}}}`)

@@ -27,7 +27,7 @@ const virtualIP = "10.211.0.190"
 // TestVirtualIP runs a cluster without a load balancer, on API port 443, on machines whose first interface is isolated.
 // Replacing the only controller covers a join, a leave and a failover of the virtual IP.
 func TestVirtualIP(t *testing.T) {
-	waits(t, 4*time.Minute)
+	runInParallel(t, 4*time.Minute)
 	const isolated = `{spec: {template: {spec: {isolatedInterface: true}}}}`
 	cluster := lab.CreateOnMachines(t, "vip",
 		framework.Patch("LabCluster", `{spec: {loadBalancer: null}}`),
@@ -40,9 +40,9 @@ func TestVirtualIP(t *testing.T) {
 			k0s: {spec: {network: {controlPlaneLoadBalancing: {enabled: true, type: Keepalived,
 			keepalived: {vrrpInstances: [{virtualIPs: [`+virtualIP+`/24], authPass: lab}]}}}}}}}}`),
 	)
-	cluster.WaitForAvailable(t, fromNothing)
-	cluster.WaitForStable(t, 1, fromNothing)
-	cluster.Step(t, "Replaced", onlyMachineDeleted)
+	cluster.WaitForAvailable(t, creationTimeout)
+	cluster.WaitForStable(t, 1, creationTimeout)
+	cluster.Step(t, "ReplaceOnlyController", replaceOnlyController)
 	cluster.Step(t, "LogsExecAndWebhook", logsExecAndWebhook)
 
 	addresses, err := lab.Exec(

@@ -23,34 +23,32 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework/page"
 )
 
-// What is done to a control plane of one machine. Nothing that was acknowledged is lost, and the control plane is whole again
-// once people have done what they are told.
+// A single-controller cluster recovers from failed joins and bad configuration without losing an acknowledged write.
 func TestOneController(t *testing.T) {
-	waits(t, 11*time.Minute)
+	runInParallel(t, 11*time.Minute)
 	cluster := lab.CreateOnMachines(t, page.Cluster)
-	cluster.WaitForAvailable(t, fromNothing)
-	cluster.WaitForStable(t, 1, requestPatience)
-	cluster.Step(t, "PowerOffInAJoin", powerOffInAJoin)
-	cluster.Step(t, "Deleted", onlyMachineDeleted)
+	cluster.WaitForAvailable(t, creationTimeout)
+	cluster.WaitForStable(t, 1, conditionTimeout)
+	cluster.Step(t, "PowerOffDuringJoin", powerOffDuringJoin)
+	cluster.Step(t, "ReplaceOnlyController", replaceOnlyController)
 	cluster.Step(t, "JoinedWithoutKeys", joinedWithoutKeys)
-	cluster.Step(t, "FlagThatKeepsTheAPIServerFromStarting", flagThatKeepsTheAPIServerFromStarting)
-	cluster.Step(t, "CommandThatFails", commandThatFails)
-	cluster.Step(t, "GoneWithADeadAPI", goneWithADeadAPI)
+	cluster.Step(t, "RevertInvalidAPIServerFlag", revertInvalidAPIServerFlag)
+	cluster.Step(t, "RevertFailingCommand", revertFailingCommand)
+	cluster.Step(t, "DeleteWithUnreachableAPI", deleteWithUnreachableAPI)
 }
 
-// A machine that loses its power for good while it joins is replaced, and nothing of it stays in etcd. What a person sees
-// meanwhile is on a page.
-func powerOffInAJoin(t *testing.T, cluster framework.Cluster) {
+// A machine that permanently loses power while joining is replaced and leaves no etcd member behind.
+func powerOffDuringJoin(t *testing.T, cluster framework.Cluster) {
 	first := cluster.ControllerNames(t)
 	writer := cluster.StartWriter(t)
 	cluster.StartRollout(t, cluster.Name+"-controllers-2")
-	victim := joining(t, cluster, first)
+	victim := waitForJoiningController(t, cluster, first)
 	require.NoError(t, lab.Agent.PowerCut(t.Context(), victim))
-	t.Logf("%s has no power any more", victim)
+	t.Logf("powered off %s", victim)
 	cluster.WaitForNoWrites(t, 25*time.Second, 3*time.Minute)
-	whatYouSee(t, cluster, first[0], victim)
+	checkExampleOutput(t, cluster, first[0], victim)
 
-	if !framework.LongRun() { // Else nobody notices, and it is given up.
+	if !framework.LongRun() { // A long run waits for the join timeout instead.
 		lab.Kubectl(t, "delete", "machine", victim, "--wait=false")
 	}
 	cluster.WaitForStable(t, 1, 40*time.Minute)
@@ -62,29 +60,29 @@ func powerOffInAJoin(t *testing.T, cluster framework.Cluster) {
 	writer.Stop(t)
 }
 
-// whatYouSee keeps controlplane-machines/docs/what-you-see.md true.
-func whatYouSee(t *testing.T, cluster framework.Cluster, before, joiner string) {
+// checkExampleOutput compares docs/machines/example-output.md with the current kubectl output.
+func checkExampleOutput(t *testing.T, cluster framework.Cluster, before, joiner string) {
 	t.Helper()
-	// Which of the two names comes first is a matter of chance.
-	named := strings.NewReplacer(before, cluster.Name+"-x7k2p", joiner, cluster.Name+"-9qd4m",
-		"within 6 minutes", "within 15 minutes") // The lab gives up sooner than others.
-	shown := func(arguments ...string) string { return named.Replace(lab.Kubectl(t, arguments...)) }
-	own := "--selector=cluster.x-k8s.io/control-plane,cluster.x-k8s.io/cluster-name=" + cluster.Name
+	// Machine names are random, so replace them and sort by age.
+	replacer := strings.NewReplacer(before, cluster.Name+"-x7k2p", joiner, cluster.Name+"-9qd4m",
+		"within 6 minutes", "within 15 minutes") // The lab shortens the default join timeout.
+	kubectl := func(arguments ...string) string { return replacer.Replace(lab.Kubectl(t, arguments...)) }
+	selector := "--selector=cluster.x-k8s.io/control-plane,cluster.x-k8s.io/cluster-name=" + cluster.Name
 	const oldest = "--sort-by=.metadata.creationTimestamp"
 	docs := filepath.Join(lab.Paths.Repo, "docs", "machines")
 	page.Check(t, filepath.Join(docs, "example-output.md"), "testdata/what-you-see.md.tmpl", map[string]string{
-		"ControlPlanes": page.NormalizeTables(shown("get", "k0scontrolplane", cluster.Name, "-o", "wide")),
-		"Machines":      page.NormalizeTables(shown("get", "machine", "-o", "wide", own, oldest)),
-		"Configs": page.NormalizeTables(shown("get", "k0scontrollerconfig", "-o", "wide", oldest,
+		"ControlPlanes": page.NormalizeTables(kubectl("get", "k0scontrolplane", cluster.Name, "-o", "wide")),
+		"Machines":      page.NormalizeTables(kubectl("get", "machine", "-o", "wide", selector, oldest)),
+		"Configs": page.NormalizeTables(kubectl("get", "k0scontrollerconfig", "-o", "wide", oldest,
 			"--selector=cluster.x-k8s.io/cluster-name="+cluster.Name)),
-		"ControlPlane": page.NormalizeDescribe(shown("describe", "--show-events=false", "k0scontrolplane", cluster.Name)),
-		"Old":          page.NormalizeDescribe(shown("describe", "--show-events=false", "machine", before)),
-		"New":          page.NormalizeDescribe(shown("describe", "--show-events=false", "machine", joiner)),
+		"ControlPlane": page.NormalizeDescribe(kubectl("describe", "--show-events=false", "k0scontrolplane", cluster.Name)),
+		"Old":          page.NormalizeDescribe(kubectl("describe", "--show-events=false", "machine", before)),
+		"New":          page.NormalizeDescribe(kubectl("describe", "--show-events=false", "machine", joiner)),
 	})
 }
 
-// joining waits until a new controller begins to join, and returns its name.
-func joining(t *testing.T, cluster framework.Cluster, before []string) string {
+// waitForJoiningController waits until a new controller starts to join, and returns its name.
+func waitForJoiningController(t *testing.T, cluster framework.Cluster, before []string) string {
 	t.Helper()
 	var name string
 	framework.Eventually(t, 6*time.Minute, func() error {
@@ -96,13 +94,13 @@ func joining(t *testing.T, cluster framework.Cluster, before []string) string {
 				return nil
 			}
 		}
-		return fmt.Errorf("no new controller joins: %v", cluster.ControllerNames(t))
+		return fmt.Errorf("no new controller has started to join: %v", cluster.ControllerNames(t))
 	})
 	return name
 }
 
-// The only controller is replaced like any other.
-func onlyMachineDeleted(t *testing.T, cluster framework.Cluster) {
+// Deleting the only controller's Machine replaces the controller without data loss.
+func replaceOnlyController(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
 	whileWriting(t, cluster, func() {
 		lab.Kubectl(t, "delete", "machine", before[0], "--timeout=12m")
@@ -132,8 +130,9 @@ func joinedWithoutKeys(t *testing.T, cluster framework.Cluster) {
 	assert.Contains(t, trusted.Data["requestheader-client-ca-file"], read("/var/lib/k0s/pki/front-proxy-ca.crt"))
 }
 
-// A flag that kube-apiserver does not know makes a voter of etcd that never serves. Taking the flag back is enough.
-func flagThatKeepsTheAPIServerFromStarting(t *testing.T, cluster framework.Cluster) {
+// With an unknown kube-apiserver flag, the new controller becomes an etcd voter but never serves the API. Reverting the
+// flag must be sufficient to recover.
+func revertInvalidAPIServerFlag(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
 	whileWriting(t, cluster, func() {
 		api := func(value string) {
@@ -147,27 +146,28 @@ func flagThatKeepsTheAPIServerFromStarting(t *testing.T, cluster framework.Clust
 			}
 			return err
 		})
-		if framework.LongRun() { // Nobody notices before it is given up.
-			lab.Kubectl(t, "wait", "machine", newOne(t, cluster, before), "--for=delete", "--timeout=25m")
+		if framework.LongRun() { // Wait for the join timeout before reverting.
+			lab.Kubectl(t, "wait", "machine", waitForNewController(t, cluster, before), "--for=delete", "--timeout=25m")
 		}
 		api("null")
 		cluster.WaitForStable(t, 1, 10*time.Minute)
 	})
 	assert.Equal(t, before, cluster.ControllerNames(t))
-	// It was removed at etcd's own word, which also says who is alive.
-	said := &corev1.ConfigMap{}
+	// The removal relied on the etcd status that controllers publish, which must now list one live member.
+	status := &corev1.ConfigMap{}
 	require.NoError(t, cluster.Workload(t).Get(t.Context(),
-		client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0smotron-etcd"}, said))
-	assert.Equal(t, 1, strings.Count(said.Data["alive"], ":2380"), "%v", said.Data)
+		client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0smotron-etcd"}, status))
+	assert.Equal(t, 1, strings.Count(status.Data["alive"], ":2380"), "%v", status.Data)
 }
 
-// A new controller says which command fails, and is not replaced without end. Taking the command back is enough.
-func commandThatFails(t *testing.T, cluster framework.Cluster) {
+// A new controller reports a failing command and is not replaced indefinitely. Reverting the command must be sufficient to
+// recover.
+func revertFailingCommand(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
 	whileWriting(t, cluster, func() {
 		cluster.PatchControlPlane(t, `{"spec":{"remediation":{"maxRetry":0},"k0sConfigSpec":{"preK0sCommands":["ls /nowhere"]}}}`)
 		cluster.WaitForMessage(t, framework.Condition{
-			Kind: "Machine", Name: newOne(t, cluster, before), Type: "BootstrapConfigReady", Status: "False",
+			Kind: "Machine", Name: waitForNewController(t, cluster, before), Type: "BootstrapConfigReady", Status: "False",
 		}, "the machine reports", 4*time.Minute)
 		if framework.LongRun() {
 			cluster.WaitForMessage(t, framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "RollingOut", Status: "True"},
@@ -179,26 +179,26 @@ func commandThatFails(t *testing.T, cluster framework.Cluster) {
 	assert.Equal(t, before, cluster.ControllerNames(t))
 }
 
-// newOne waits for a Machine of the control plane that was not there before.
-func newOne(t *testing.T, cluster framework.Cluster, before []string) string {
+// waitForNewController returns the name of a control plane Machine that is not in before, once one exists.
+func waitForNewController(t *testing.T, cluster framework.Cluster, before []string) string {
 	t.Helper()
 	var names []string
 	framework.Eventually(t, 2*time.Minute, func() error {
 		names = slices.DeleteFunc(cluster.ControllerNames(t), func(name string) bool { return slices.Contains(before, name) })
 		if len(names) == 0 {
-			return fmt.Errorf("there is no other Machine than %v", before)
+			return fmt.Errorf("no Machine was created in addition to %v", before)
 		}
 		return nil
 	})
 	return names[0]
 }
 
-// A cluster whose only controller has no power is deleted all the same.
-func goneWithADeadAPI(t *testing.T, cluster framework.Cluster) {
+// A cluster can be deleted while its only controller is powered off.
+func deleteWithUnreachableAPI(t *testing.T, cluster framework.Cluster) {
 	for _, controller := range cluster.ControllerNames(t) {
 		require.NoError(t, lab.Agent.PowerCut(t.Context(), controller))
 	}
-	// Cluster API tries to drain the worker, and gives up.
+	// The deletion includes Cluster API's failing attempts to drain the worker.
 	lab.Kubectl(t, "delete", "cluster", cluster.Name, "--timeout=15m")
 	cluster.WaitForCleanup(t)
 }

@@ -22,63 +22,64 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework/page"
 )
 
-// recognised is how soon the page "What to do" promises that Available tells of an API that does not answer.
-const recognised = 2 * time.Minute
+// detectionTimeout is the documented time within which Available reports an unreachable API server.
+const detectionTimeout = 2 * time.Minute
 
-// What the page "What to do" says about an API that does not answer is seen, and its commands bring the cluster back.
-func TestPagesAboutSilence(t *testing.T) {
-	cluster := followed(t, "silent", `{spec: {replicas: 3}}`)
-	cluster.WaitForStable(t, 3, 2*fromNothing)
-	isKept := keep(t, cluster)
-	cluster.Step(t, "OutOfReach", outOfReach)
-	cluster.Step(t, "QuorumComesBack", quorumComesBack)
-	cluster.Step(t, "QuorumLostForGood", quorumLostForGood)
-	isKept()
+// An unreachable API has the symptoms that the troubleshooting page describes, and the page's commands restore the cluster.
+func TestRunbook_UnreachableAPI(t *testing.T) {
+	cluster := createRunbookCluster(t, "outage", `{spec: {replicas: 3}}`)
+	cluster.WaitForStable(t, 3, 2*creationTimeout)
+	assertCanary := writeCanary(t, cluster)
+	cluster.Step(t, "LoadBalancerDown", loadBalancerDown)
+	cluster.Step(t, "TemporaryQuorumLoss", temporaryQuorumLoss)
+	cluster.Step(t, "PermanentQuorumLoss", permanentQuorumLoss)
+	assertCanary()
 }
 
-// Certificates that have expired are told, and renewed by the command of the page; after that a rollout renews them in time.
-func TestPagesAboutCertificates(t *testing.T) {
-	const life = 15 * time.Minute // k0s dates them back by 5.
-	cluster := followed(t, "expiring",
-		fmt.Sprintf(`{spec: {k0sConfigSpec: {k0s: {spec: {api: {ca: {certificatesExpireAfter: %s}}}}}}}`, life))
-	cluster.WaitForStable(t, 1, fromNothing)
-	isKept, first := keep(t, cluster), cluster.ControllerNames(t)
-	framework.Eventually(t, life, func() error {
-		return availableSays(t, cluster, "the certificate of the API server is not accepted: it has expired")
+// Available reports expired certificates, and the documented command renews them. certificatesExpiryDays then triggers a
+// rollout before they expire again.
+func TestRunbook_ExpiredCertificates(t *testing.T) {
+	const validity = 15 * time.Minute // k0s backdates certificates by 5 minutes.
+	cluster := createRunbookCluster(t, "expiring",
+		fmt.Sprintf(`{spec: {k0sConfigSpec: {k0s: {spec: {api: {ca: {certificatesExpireAfter: %s}}}}}}}`, validity))
+	cluster.WaitForStable(t, 1, creationTimeout)
+	assertCanary, first := writeCanary(t, cluster), cluster.ControllerNames(t)
+	framework.Eventually(t, validity, func() error {
+		return checkUnavailable(t, cluster, "the certificate of the API server is not accepted: it has expired")
 	})
-	_, err := lab.Exec(t, first[0], "sh", "-ec", toDo(t, "Certificates have expired"))
+	_, err := lab.Exec(t, first[0], "sh", "-ec", runbookCommands(t, "Certificates have expired"))
 	require.NoError(t, err)
 	cluster.WaitForCondition(t, available(cluster).With("True"), 3*time.Minute)
 
 	cluster.PatchControlPlane(t, `{"spec":{"rollout":{"before":{"certificatesExpiryDays":90}}}}`)
-	replaced(t, cluster, first)
-	isKept()
+	waitForReplacement(t, cluster, first)
+	assertCanary()
 }
 
-// followed is a cluster without workers in which a page is followed.
-func followed(t *testing.T, name, patch string) framework.Cluster {
+// createRunbookCluster creates a cluster without workers. It skips the test unless LONG=1 is set.
+func createRunbookCluster(t *testing.T, name, patch string) framework.Cluster {
 	t.Helper()
 	if !framework.LongRun() {
-		t.Skip("skipped: it takes a quarter of an hour; LONG=1 runs it")
+		t.Skip("skipped: takes 15 minutes; set LONG=1 to run it")
 	}
-	waits(t, 15*time.Minute)
+	runInParallel(t, 15*time.Minute)
 	return lab.CreateOnMachines(t, name,
 		framework.Patch("K0sControlPlane", patch), framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`))
 }
 
-// toDo are the commands below a heading of the page.
-func toDo(t *testing.T, heading string) string {
+// runbookCommands returns the commands under a heading of the troubleshooting page.
+func runbookCommands(t *testing.T, heading string) string {
 	t.Helper()
 	return page.Commands(t, filepath.Join(lab.Paths.Repo, "docs", "troubleshooting", "machines.md"), heading)
 }
 
-// keep writes something, and returns the check that it is still there.
-func keep(t *testing.T, cluster framework.Cluster) func() {
+// writeCanary creates a ConfigMap in the workload cluster and returns a function that asserts that it still exists.
+func writeCanary(t *testing.T, cluster framework.Cluster) func() {
 	t.Helper()
-	kept := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kept"}}
-	require.NoError(t, cluster.Workload(t).Create(t.Context(), kept))
+	canary := &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: "default", Name: "kept"}}
+	require.NoError(t, cluster.Workload(t).Create(t.Context(), canary))
 	return func() {
-		assert.NoError(t, cluster.Workload(t).Get(t.Context(), client.ObjectKeyFromObject(kept), kept))
+		assert.NoError(t, cluster.Workload(t).Get(t.Context(), client.ObjectKeyFromObject(canary), canary))
 	}
 }
 
@@ -86,51 +87,51 @@ func available(cluster framework.Cluster) framework.Condition {
 	return framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "Available"}
 }
 
-// availableSays leaves the status open: it is False while old connections last, and Unknown when they do not.
-func availableSays(t *testing.T, cluster framework.Cluster, text string) error {
+// checkUnavailable checks the message of Available. The status may be False (while existing connections work) or Unknown.
+func checkUnavailable(t *testing.T, cluster framework.Cluster, text string) error {
 	t.Helper()
-	said := lab.Kubectl(t, "get", "k0scontrolplane", cluster.Name, "-o",
+	status := lab.Kubectl(t, "get", "k0scontrolplane", cluster.Name, "-o",
 		`jsonpath={.status.conditions[?(@.type=="Available")]['status','message']}`)
-	if strings.HasPrefix(said, "True") || !strings.Contains(said, text) {
-		return fmt.Errorf("condition Available is %s, and does not say %q", said, text)
+	if strings.HasPrefix(status, "True") || !strings.Contains(status, text) {
+		return fmt.Errorf("condition Available is %s, want False or Unknown with %q", status, text)
 	}
-	t.Log("Available=" + said)
+	t.Log("Available=" + status)
 	return nil
 }
 
-// outOfReach is a load balancer that fails: the endpoint does not answer, and a controller does.
-func outOfReach(t *testing.T, cluster framework.Cluster) {
+// loadBalancerDown checks the documented diagnosis for an unreachable endpoint with healthy controllers.
+func loadBalancerDown(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
-	asks := strings.Split(strings.TrimSpace(toDo(t, "The API is out of reach")), "\n")
-	severed(t, cluster, func() {
-		cluster.WaitForMessage(t, available(cluster).With("Unknown"), "new connections to", recognised)
-		// A kubeconfig of whoever runs the test is not on the machine.
-		answer, err := lab.Exec(t, before[0], "env", "-u", "KUBECONFIG", "sh", "-ec", asks[len(asks)-1])
+	diagnosis := strings.Split(strings.TrimSpace(runbookCommands(t, "The API is out of reach")), "\n")
+	withLoadBalancerDown(t, cluster, func() {
+		cluster.WaitForMessage(t, available(cluster).With("Unknown"), "new connections to", detectionTimeout)
+		// The test's KUBECONFIG path does not exist on the machine.
+		output, err := lab.Exec(t, before[0], "env", "-u", "KUBECONFIG", "sh", "-ec", diagnosis[len(diagnosis)-1])
 		require.NoError(t, err)
-		assert.Equal(t, "ok", strings.TrimSpace(answer))
+		assert.Equal(t, "ok", strings.TrimSpace(output))
 	})
 	cluster.WaitForCondition(t, available(cluster).With("True"), time.Minute)
 	assert.Equal(t, before, cluster.ControllerNames(t))
 }
 
-// loseQuorum cuts the power of two controllers of three. It returns the one that stays, and the commands of the page that follow
-// the one by which the loss is told.
-func loseQuorum(t *testing.T, cluster framework.Cluster) (stays string, lost []string, commands string) {
+// loseQuorum powers off two of three controllers and checks that the runbook's first command detects the quorum loss. It
+// returns the surviving controller, the lost controllers and the runbook's remaining commands.
+func loseQuorum(t *testing.T, cluster framework.Cluster) (survivor string, lost []string, commands string) {
 	t.Helper()
 	names := cluster.ControllerNames(t)
-	asks, commands, _ := strings.Cut(toDo(t, "etcd has lost its quorum"), "\n")
-	_, err := lab.Exec(t, names[0], "sh", "-ec", asks)
-	require.NoError(t, err, "with a quorum")
+	diagnosis, commands, _ := strings.Cut(runbookCommands(t, "etcd has lost its quorum"), "\n")
+	_, err := lab.Exec(t, names[0], "sh", "-ec", diagnosis)
+	require.NoError(t, err, "the quorum check must pass before the power cut")
 	for _, name := range names[1:] {
 		require.NoError(t, lab.Agent.PowerCut(t.Context(), name))
 	}
-	cluster.WaitForCondition(t, available(cluster).With("Unknown"), recognised)
-	_, err = lab.Exec(t, names[0], "sh", "-ec", asks)
-	require.Error(t, err, "without a quorum")
+	cluster.WaitForCondition(t, available(cluster).With("Unknown"), detectionTimeout)
+	_, err = lab.Exec(t, names[0], "sh", "-ec", diagnosis)
+	require.Error(t, err, "the quorum check must fail after the power cut")
 	return names[0], names[1:], commands
 }
 
-func quorumComesBack(t *testing.T, cluster framework.Cluster) {
+func temporaryQuorumLoss(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
 	_, lost, _ := loseQuorum(t, cluster)
 	for _, name := range lost {
@@ -141,10 +142,10 @@ func quorumComesBack(t *testing.T, cluster framework.Cluster) {
 	assert.Equal(t, before, cluster.ControllerNames(t))
 }
 
-func quorumLostForGood(t *testing.T, cluster framework.Cluster) {
-	stays, lost, commands := loseQuorum(t, cluster)
-	there, _, _ := strings.Cut(commands, "kubectl delete machine")
-	out, err := lab.Exec(t, stays, "timeout", "5m", "sh", "-ec", there)
+func permanentQuorumLoss(t *testing.T, cluster framework.Cluster) {
+	survivor, lost, commands := loseQuorum(t, cluster)
+	onSurvivor, _, _ := strings.Cut(commands, "kubectl delete machine")
+	out, err := lab.Exec(t, survivor, "timeout", "5m", "sh", "-ec", onSurvivor)
 	require.NoError(t, err, out)
 	require.NotContains(t, out, "do not go on")
 	framework.Eventually(t, time.Minute, func() error {
@@ -152,5 +153,5 @@ func quorumLostForGood(t *testing.T, cluster framework.Cluster) {
 	})
 	lab.Kubectl(t, slices.Concat([]string{"delete", "machine", "--wait=false"}, lost)...)
 	cluster.WaitForStable(t, 3, 15*time.Minute)
-	assert.Contains(t, cluster.ControllerNames(t), stays)
+	assert.Contains(t, cluster.ControllerNames(t), survivor)
 }

@@ -2,8 +2,8 @@
 
 //go:build e2e
 
-// Package machines is what must hold of clusters whose control plane runs on machines of its own.
-// What has more than one controller needs a real k0s (K0S_BINARY) and is skipped, saying so, without one.
+// Package machines tests clusters whose control plane runs on Machines. Scenarios with more than one controller are skipped
+// unless K0S_BINARY points to a real k0s.
 package machines
 
 import (
@@ -22,23 +22,24 @@ func TestMain(m *testing.M) {
 }
 
 const (
-	// fromNothing is how long a cluster of one controller may take to work with its workers.
-	fromNothing = 6 * time.Minute
-	// requestPatience is how long a condition may take to follow what is so already.
-	requestPatience = time.Minute
-	// tolerable is how long nothing can be written when one of three members goes.
-	tolerable = 10 * time.Second
+	// creationTimeout is how long a new cluster with one controller and its workers may take to become available.
+	creationTimeout = 6 * time.Minute
+	// conditionTimeout is how long a condition may take to reflect a change.
+	conditionTimeout = time.Minute
+	// maxWriteOutage is how long writes may fail when one of three members is removed.
+	maxWriteOutage = 10 * time.Second
 )
 
-// waits marks a scenario that mostly waits, for about so long, so that others run beside it. The core set is without it.
-func waits(t *testing.T, takes time.Duration) {
+// runInParallel runs a mostly idle scenario in parallel with others. It skips the scenario in the core set or without a
+// real k0s.
+func runInParallel(t *testing.T, expectedDuration time.Duration) {
 	t.Helper()
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
-	lab.Parallel(t, takes)
+	lab.Parallel(t, expectedDuration)
 }
 
-// withoutNode is a Change that keeps the kubelet off the controllers.
+// withoutNode disables the kubelet on controllers.
 func withoutNode() framework.Change {
 	return framework.Patch(
 		"K0sControlPlane",
@@ -46,8 +47,8 @@ func withoutNode() framework.Change {
 	)
 }
 
-// whileWriting does something while a client writes all the time. It fails the test if something that was acknowledged is
-// lost, and returns the longest time in which nothing could be written.
+// whileWriting calls do while a client writes continuously. It fails the test if an acknowledged write is lost, and returns
+// the longest write outage.
 func whileWriting(t *testing.T, cluster framework.Cluster, do func()) time.Duration {
 	t.Helper()
 	writer := cluster.StartWriter(t)
