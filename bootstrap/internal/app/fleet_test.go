@@ -47,7 +47,7 @@ func BenchmarkFleet(b *testing.B) {
 		manager.Measure(b, &fleet{size: size, namespace: env.Namespace(b), client: env.CachedClient(b)}, program.Limits{
 			// Reconcile time has no limit, because it is dominated by the rate limit of 20 requests per second per cluster.
 			Controller: kindWorkerConfig, P99: math.Inf(1),
-			Unit: "machine", Units: size, Writes: 6 + 4, // Six object writes and four Events.
+			Unit: "machine", Units: size, Writes: 6,
 			Memory: 100 + 0.1*float64(size), Round: 10 * time.Second,
 		})
 	}

@@ -94,10 +94,10 @@ var refusals = map[string]refusal{
 	},
 	"NamingEmpty": {minimal + "machineNaming: {}", "should have at least 1 properties"},
 	"KubeconfigLabel": {
-		minimal + "kubeconfigSecretMetadata: {labels: {cluster.x-k8s.io/cluster-name: other}}", "are set by k0smotron itself",
+		minimal + "kubeconfigSecretMetadata: {labels: {cluster.x-k8s.io/cluster-name: other}}", "domains are reserved",
 	},
 	"KubeconfigAnnotation": {
-		minimal + "kubeconfigSecretMetadata: {annotations: {k0smotron.io/x: z}}", "are set by k0smotron itself",
+		minimal + "kubeconfigSecretMetadata: {annotations: {k0smotron.io/x: z}}", "domain are reserved",
 	},
 	"GateTwice":  {machines("readinessGates: [{conditionType: A}, {conditionType: A}]"), "Duplicate value"},
 	"GateNone":   {machines("readinessGates: []"), "should have at least 1 items"},
@@ -109,10 +109,10 @@ var refusals = map[string]refusal{
 		machines("deletion: {nodeDrainTimeoutSeconds: -1}"), "should be greater than or equal to 0",
 	},
 	"ConfigArgument": {
-		minimal + `k0sConfigSpec: {args: ["--config=/x"]}`, "use k0s instead of --config",
+		minimal + `k0sConfigSpec: {args: ["--config=/x"]}`, "--config is set by k0smotron",
 	},
 	"ConfigFile": {
-		minimal + "k0sConfigSpec: {files: [{path: /etc/k0s/k0s.yaml, content: a}]}", "is made from k0s: remove the file",
+		minimal + "k0sConfigSpec: {files: [{path: /etc/k0s/k0s.yaml, content: a}]}", "files must not include k0s.yaml",
 	},
 	"ConfigNoDocument": {minimal + "k0sConfigSpec: {k0s: text}", "spec.k0sConfigSpec.k0s"},
 	"UnknownField":     {minimal + "nonsense: {}", `unknown field "spec.nonsense"`},

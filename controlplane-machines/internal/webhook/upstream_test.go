@@ -25,8 +25,8 @@ func TestManifestsOfUpstream(t *testing.T) {
 			Rejection: []string{
 				"spec.updateStrategy: ", "write Recreate",
 				"spec.k0sConfigSpec.tunneling: ", "remove tunneling",
-				"spec.k0sConfigSpec.preStartCommands: ", "write preK0sCommands",
-				"spec.k0sConfigSpec.customUserDataRef: ", "write provisioner.customUserDataRef",
+				"spec.k0sConfigSpec.preStartCommands: ", "renamed to preK0sCommands",
+				"spec.k0sConfigSpec.customUserDataRef: ", "moved to provisioner.customUserDataRef",
 			},
 			Fix: func(spec map[string]any) {
 				delete(spec, "updateStrategy")

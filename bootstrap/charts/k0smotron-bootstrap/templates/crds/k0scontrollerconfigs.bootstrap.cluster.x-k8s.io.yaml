@@ -38,11 +38,11 @@ spec:
       jsonPath: .spec.role
       name: Role
       type: string
-    - description: Secret with the bootstrap data
+    - description: Name of the bootstrap data Secret
       jsonPath: .status.dataSecretName
       name: Data Secret
       type: string
-    - description: Whether the machine can be created and become a controller
+    - description: Status of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].status
       name: Ready
       type: string
@@ -51,12 +51,12 @@ spec:
       name: Paused
       priority: 10
       type: string
-    - description: Reason of Ready
+    - description: Reason of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].reason
       name: Reason
       priority: 10
       type: string
-    - description: What is awaited
+    - description: Message of the Ready condition
       jsonPath: .status.conditions[?(@.type=="Ready")].message
       name: Message
       priority: 10
@@ -65,7 +65,7 @@ spec:
       jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
-    - description: k0s version, if the config names one
+    - description: k0s version, if set in the config
       jsonPath: .spec.version
       name: Version
       type: string
@@ -73,9 +73,9 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          K0sControllerConfig turns a Machine into a k0s controller: it renders the user data with which the machine installs
-          k0s and creates or joins the control plane, and looks after the join token until it has. K0sControlPlane makes one
-          for each of its Machines.
+          K0sControllerConfig bootstraps a Machine as a k0s controller. The provider generates user data that installs k0s and
+          creates or joins the cluster, and keeps the join token valid until the machine has joined. K0sControlPlane creates one
+          K0sControllerConfig for each of its Machines.
         properties:
           apiVersion:
             description: |-
@@ -95,69 +95,72 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec says how the machine becomes a controller.
+            description: spec specifies how the machine is bootstrapped as a controller.
             properties:
               args:
                 description: |-
                   args are additional flags for `k0s controller`, one per item, each in the form --flag or --flag=value.
-                  No shell sees them: quotation marks around a whole value are taken off, as a shell would, and nothing is expanded but
-                  instance data of cloud-init, such as {{ "{{" }} ds.meta_data.local_ipv4 }}.
-                  With --enable-worker, which K0sControlPlane adds where nothing is said about it, the controller is a node, too; --labels
-                  and --taints are then those of its Node.
+                  The flags are not passed through a shell. Quotes around a whole value are removed, and only cloud-init instance data,
+                  such as {{ "{{" }} ds.meta_data.local_ipv4 }}, is expanded.
+                  With --enable-worker, which K0sControlPlane adds by default, the controller also registers a Node, and --labels and
+                  --taints apply to that Node.
                 items:
                   description: ControllerArg is a flag of `k0s controller`.
                   maxLength: 1024
                   minLength: 1
                   type: string
                   x-kubernetes-validations:
-                  - message: an argument has the form --flag or --flag=value, on one
-                      line; write the value after an equals sign, not as an item of
-                      its own
+                  - message: each argument must be one line of the form --flag or
+                      --flag=value; do not put the value in a separate item
                     rule: self.matches('^--[a-zA-Z][a-zA-Z0-9-]*(=[^\\n\\r]*)?$')
-                  - message: instance data of cloud-init is written as {{ "{{" }} ds.meta_data.name
-                      }} or {{ "{{" }} v1.name }}, and nothing else is filled in
+                  - message: templates may only reference cloud-init instance data;
+                      use {{ "{{" }} ds.meta_data.name }} or {{ "{{" }} v1.name }}
                     rule: '!self.contains(''{{ "{{" }}'') || self.matches(''^([^{]|[{][^{]|[{][{]
                       *(ds|v1)[.][A-Za-z0-9_.]+ *[}][}])*$'')'
-                  - message: the join token is set by k0smotron
+                  - message: the join token is set by k0smotron; remove --token-file
+                      and --env=K0S_TOKEN
                     rule: self.split('=')[0] != '--token-file' && !self.startsWith('--env=K0S_TOKEN')
-                  - message: use k0s instead of --config
+                  - message: --config is set by k0smotron; put the configuration in
+                      the k0s field instead
                     rule: self.split('=')[0] != '--config'
-                  - message: '--enable-dynamic-config is always set: cluster-wide
-                      settings live in the cluster'
+                  - message: --enable-dynamic-config is always set by k0smotron; remove
+                      the flag
                     rule: self.split('=')[0] != '--enable-dynamic-config'
-                  - message: 'AUTOPILOT_HOSTNAME is set by k0smotron: it is the name
-                      of the Machine, by which the controller is recognised'
+                  - message: AUTOPILOT_HOSTNAME is set by k0smotron to the Machine
+                      name, which identifies the controller; remove the variable
                     rule: '!self.startsWith(''--env=AUTOPILOT_HOSTNAME'')'
-                  - message: '--status-socket stays where k0s puts it: its own updates,
-                      and the check whether it runs, look there'
+                  - message: --status-socket is not supported; remove the flag, because
+                      k0s updates and status checks use the default socket
                     rule: self.split('=')[0] != '--status-socket'
-                  - message: '--single makes a cluster that nobody can join and that
-                      cannot be replaced: use --enable-worker with --no-taints'
+                  - message: --single is not supported because the controller could
+                      not be joined or replaced; use --enable-worker with --no-taints
                     rule: self.split('=')[0] != '--single'
-                  - message: --force, --start and --init-only are decided by k0smotron
+                  - message: --force, --start and --init-only are reserved by k0smotron;
+                      remove the flag
                     rule: '!(self.split(''='')[0] in [''--force'', ''--start'', ''--init-only''])'
-                  - message: 'control-api cannot be disabled: controllers join through
-                      it'
+                  - message: control-api cannot be disabled because controllers join
+                      through it; remove it from --disable-components
                     rule: '!self.matches(''^--disable-components=(.*,)?control-api(,.*)?$'')'
-                  - message: labels of k0smotron.io are set by k0smotron itself
+                  - message: labels in the k0smotron.io domain are reserved; remove
+                      them
                     rule: '!self.matches(''^--labels=(.*,)?k0smotron[.]io/'')'
                   - message: use --labels instead of the kubelet's --node-labels
                     rule: '!(self.startsWith(''--kubelet-extra-args='') && self.contains(''--node-labels''))'
                   - message: use --taints instead of the kubelet's --register-with-taints
                     rule: '!(self.startsWith(''--kubelet-extra-args='') && self.contains(''--register-with-taints''))'
-                  - message: --data-dir needs an absolute path without a slash at
-                      its end
+                  - message: --data-dir must be an absolute path without a trailing
+                      slash
                     rule: self.split('=')[0] != '--data-dir' || self.matches('^--data-dir=(/[A-Za-z0-9_.-]+)+$')
                 maxItems: 32
                 type: array
                 x-kubernetes-list-type: atomic
                 x-kubernetes-validations:
-                - message: every flag may occur only once (except --env)
+                - message: each flag except --env may be specified only once
                   rule: self.all(a, a.startsWith('--env=') || self.exists_one(b, b.split('=')[0]
                     == a.split('=')[0]))
               bootCommands:
-                description: bootCommands run for sh at every boot, in order and before
-                  anything else. A machine goes on when one fails.
+                description: bootCommands run in order with sh, early in every boot.
+                  A failed command does not stop the boot.
                 items:
                   maxLength: 10240
                   minLength: 1
@@ -167,67 +170,69 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               caBundle:
-                description: caBundle holds certificate authorities that the machine
-                  trusts besides its own, such as that of a mirror or proxy.
+                description: caBundle contains CA certificates to add to the machine's
+                  trust store, for example for a mirror or a proxy.
                 minProperties: 1
                 properties:
                   content:
-                    description: content are certificates in PEM.
+                    description: content contains PEM-encoded CA certificates.
                     maxLength: 524288
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: content of caBundle holds certificates in PEM
+                    - message: content must contain PEM-encoded certificates
                       rule: self.contains('-----BEGIN CERTIFICATE-----')
                   contentFrom:
-                    description: contentFrom takes them from a Secret or ConfigMap
-                      in the namespace of the config.
+                    description: contentFrom references PEM-encoded CA certificates
+                      in a Secret or ConfigMap in the config's namespace.
                     properties:
                       configMapRef:
-                        description: configMapRef names a key of a ConfigMap.
+                        description: configMapRef selects a key of a ConfigMap.
                         properties:
                           key:
-                            description: key in its data.
+                            description: key is the data key to read from the Secret
+                              or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: key must be made of letters, digits, dashes,
+                            - message: key must contain only letters, digits, dashes,
                                 underscores and dots
                               rule: self.matches('^[-._a-zA-Z0-9]+$')
                           name:
-                            description: name of the Secret or ConfigMap.
+                            description: name is the name of the Secret or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: 'name must be the name of an object: lower-case
-                                letters, digits, dashes and dots'
+                            - message: name must be a valid object name; use lowercase
+                                letters, digits, dashes and dots
                               rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                         required:
                         - key
                         - name
                         type: object
                       secretRef:
-                        description: secretRef names a key of a Secret.
+                        description: secretRef selects a key of a Secret.
                         properties:
                           key:
-                            description: key in its data.
+                            description: key is the data key to read from the Secret
+                              or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: key must be made of letters, digits, dashes,
+                            - message: key must contain only letters, digits, dashes,
                                 underscores and dots
                               rule: self.matches('^[-._a-zA-Z0-9]+$')
                           name:
-                            description: name of the Secret or ConfigMap.
+                            description: name is the name of the Secret or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: 'name must be the name of an object: lower-case
-                                letters, digits, dashes and dots'
+                            - message: name must be a valid object name; use lowercase
+                                letters, digits, dashes and dots
                               rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                         required:
                         - key
@@ -235,36 +240,39 @@ spec:
                         type: object
                     type: object
                     x-kubernetes-validations:
-                    - message: write exactly one of secretRef and configMapRef
+                    - message: exactly one of secretRef and configMapRef must be set
                       rule: has(self.secretRef) != has(self.configMapRef)
                 type: object
                 x-kubernetes-validations:
-                - message: caBundle has exactly one of content and contentFrom
+                - message: exactly one of content and contentFrom must be set for
+                    caBundle
                   rule: has(self.content) != has(self.contentFrom)
               customUserDataRef:
-                description: 'customUserDataRef is always refused: it is provisioner.customUserDataRef.'
+                description: customUserDataRef must not be set. Use provisioner.customUserDataRef
+                  instead.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               diskSetup:
-                description: diskSetup makes partitions and file systems, once, before
-                  anything else runs.
+                description: diskSetup specifies the partitions and file systems to
+                  create on the first boot, before k0s is installed.
                 minProperties: 1
                 properties:
                   filesystems:
-                    description: filesystems are made, where they are not there yet.
+                    description: filesystems are the file systems to create if they
+                      do not exist.
                     items:
                       description: Filesystem is a file system on a disk or partition.
                       properties:
                         device:
-                          description: device is the disk, such as /dev/sdb.
+                          description: device is the path of the disk, such as /dev/sdb.
                           maxLength: 256
                           minLength: 1
                           type: string
                           x-kubernetes-validations:
-                          - message: device is the path of a disk below /dev
+                          - message: device must be a path under /dev
                             rule: self.matches('^/dev/[A-Za-z0-9_./:-]+$')
                         extraOpts:
-                          description: extraOpts are further arguments of mkfs.
+                          description: extraOpts are additional arguments for mkfs.
                           items:
                             maxLength: 256
                             minLength: 1
@@ -274,33 +282,35 @@ spec:
                           type: array
                           x-kubernetes-list-type: atomic
                         filesystem:
-                          description: filesystem is its type, such as ext4.
+                          description: filesystem is the file system type, such as
+                            ext4.
                           maxLength: 128
                           minLength: 1
                           type: string
                         label:
-                          description: label is its name, by which mounts find it.
+                          description: label is the file system label. Entries in
+                            mounts can refer to it as LABEL=name.
                           maxLength: 512
                           minLength: 1
                           type: string
                         overwrite:
-                          description: overwrite is true where a file system that
-                            is there may be lost.
+                          description: overwrite allows replacing an existing file
+                            system, which destroys its data. Defaults to false.
                           type: boolean
                         partition:
                           description: |-
-                            partition is the number of the partition, or none for the disk itself. For cloud-init it may also be auto or any: then
-                            a file system that is there stays. Unset: any for cloud-init, none for Ignition.
+                            partition is the partition number, or "none" to use the whole disk. cloud-init also accepts "auto" and "any", which
+                            reuse an existing file system. Defaults to "any" with cloud-init and to "none" with Ignition.
                           maxLength: 128
                           minLength: 1
                           type: string
                           x-kubernetes-validations:
-                          - message: partition is a number, none, auto or any
+                          - message: partition must be a number, none, auto or any
                             rule: self.matches('^([0-9]+|none|auto|any|auto[|]any)$')
                         replaceFS:
-                          description: replaceFS is the type of a file system that
-                            is replaced, for the temporary disks of Azure; for cloud-init
-                            alone.
+                          description: |-
+                            replaceFS is the type of an existing file system to replace, such as ntfs on Azure temporary disks. It requires
+                            cloud-init.
                           maxLength: 128
                           minLength: 1
                           type: string
@@ -313,30 +323,29 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                   partitions:
-                    description: partitions are the disks that are partitioned.
+                    description: partitions are the disks to partition.
                     items:
-                      description: Partition says how a disk is partitioned.
+                      description: Partition specifies how a disk is partitioned.
                       properties:
                         device:
-                          description: device is the disk, such as /dev/sdb.
+                          description: device is the path of the disk, such as /dev/sdb.
                           maxLength: 256
                           minLength: 1
                           type: string
                           x-kubernetes-validations:
-                          - message: device is the path of a disk below /dev
+                          - message: device must be a path under /dev
                             rule: self.matches('^/dev/[A-Za-z0-9_./:-]+$')
                         layout:
-                          description: layout is true for one partition on the whole
-                            disk, and false for a disk that stays as it is.
+                          description: layout specifies whether to create one partition
+                            that spans the disk. If false, the disk is not partitioned.
                           type: boolean
                         overwrite:
-                          description: 'overwrite is true where what is on the disk
-                            may be lost. Unset: a disk that is in use stays as it
-                            is.'
+                          description: overwrite allows partitioning a disk that is
+                            already in use, which destroys its data. Defaults to false.
                           type: boolean
                         tableType:
-                          description: 'tableType is mbr or gpt. Unset: mbr. Ignition
-                            always makes gpt.'
+                          description: 'tableType is the partition table type: mbr
+                            or gpt. Defaults to mbr. Ignition always uses gpt.'
                           enum:
                           - mbr
                           - gpt
@@ -353,17 +362,18 @@ spec:
                     x-kubernetes-list-type: map
                 type: object
               downloadOptions:
-                description: downloadOptions says how the download is checked.
+                description: downloadOptions specifies how the downloaded k0s binary
+                  is verified.
                 minProperties: 1
                 properties:
                   checksums:
                     description: |-
-                      checksums are the SHA-256 sums of the k0s binary, one per architecture. The machine installs nothing else;
-                      a machine of an architecture that is not listed installs nothing at all.
-                      Unset: with downloadURL the download is not checked, without it the published checksum is used.
+                      checksums are the SHA-256 checksums of the k0s binary, one per architecture. k0s is not installed if the checksum
+                      differs or the machine's architecture is not listed. By default, an official release is verified against its
+                      published checksum, and an http or https downloadURL is not verified.
                     items:
-                      description: Checksum is the SHA-256 sum of the k0s binary for
-                        one architecture.
+                      description: Checksum is the SHA-256 checksum of the k0s binary
+                        for one architecture.
                       properties:
                         arch:
                           description: 'arch is the architecture of the machine: amd64,
@@ -374,14 +384,14 @@ spec:
                           - arm
                           type: string
                         sha256:
-                          description: sha256 is the sum as 64 hexadecimal digits
-                            in lower case.
+                          description: sha256 is the checksum of the k0s binary, as
+                            64 lowercase hexadecimal digits.
                           maxLength: 64
                           minLength: 1
                           type: string
                           x-kubernetes-validations:
-                          - message: sha256 is 64 hexadecimal digits in lower case,
-                              as sha256sum prints them
+                          - message: sha256 must be 64 lowercase hexadecimal digits,
+                              as printed by sha256sum
                             rule: self.matches('^[0-9a-f]{64}$')
                       required:
                       - arch
@@ -396,85 +406,90 @@ spec:
                 type: object
               downloadURL:
                 description: |-
-                  downloadURL is where the machine fetches the k0s binary: http, https, or oci://registry/repository@sha256:digest for
-                  a blob in a registry, which is checked against its digest. {version} stands for the exact k0s release (URL-encoded)
-                  and {arch} for the machine's architecture: amd64, arm64 or arm.
-                  Unset: the release of the k0s project, checked against the checksums published with it.
+                  downloadURL is the http, https or oci URL of the k0s binary. An oci URL has the form
+                  oci://registry/repository@sha256:digest and refers to a blob, which is verified against the digest.
+                  {version} is replaced with the URL-encoded k0s version, and {arch} with the machine's architecture (amd64, arm64 or arm).
+                  Defaults to the official k0s release, which is verified against its published checksum.
                 maxLength: 2048
                 type: string
                 x-kubernetes-validations:
-                - message: downloadURL must begin with http:// or https://, or have
+                - message: downloadURL must start with http:// or https://, or have
                     the form oci://registry/repository@sha256:digest
                   rule: self.matches('^(https?://|$)') || self.matches('^oci://[^/@]+/[^@]+@sha256:[0-9a-f]{64}$')
-                - message: 'downloadURL must not contain blanks, control characters
-                    or characters outside of ASCII: percent-encode them'
+                - message: downloadURL must not contain spaces, control characters
+                    or non-ASCII characters; percent-encode them
                   rule: self.matches('^[!-~]*$')
-                - message: downloadURL knows the placeholders {version} and {arch}
-                    only
+                - message: downloadURL supports only the placeholders {version} and
+                    {arch}
                   rule: '!self.replace(''{version}'', "").replace(''{arch}'', "").matches(''[{}]'')'
               files:
-                description: files are written to the machine before anything runs.
+                description: files are written to the machine before preK0sCommands
+                  run.
                 items:
-                  description: File is a file on the machine.
+                  description: File is a file to write to the machine.
                   properties:
                     append:
-                      description: append is true where the content is added to a
-                        file that the machine image has.
+                      description: append specifies whether to append the content
+                        to an existing file instead of replacing the file. Defaults
+                        to false.
                       type: boolean
                     content:
-                      description: content is the text of the file.
+                      description: content is the inline content of the file. Exactly
+                        one of content and contentFrom must be set.
                       maxLength: 524288
                       type: string
                     contentFrom:
                       description: |-
-                        contentFrom takes the content from a Secret or ConfigMap in the namespace of the config.
-                        It is read once, when the bootstrap data is made.
+                        contentFrom references the content in a Secret or ConfigMap in the config's namespace.
+                        The content is read when the bootstrap data is generated.
                       properties:
                         configMapRef:
-                          description: configMapRef names a key of a ConfigMap.
+                          description: configMapRef selects a key of a ConfigMap.
                           properties:
                             key:
-                              description: key in its data.
+                              description: key is the data key to read from the Secret
+                                or ConfigMap.
                               maxLength: 253
                               minLength: 1
                               type: string
                               x-kubernetes-validations:
-                              - message: key must be made of letters, digits, dashes,
+                              - message: key must contain only letters, digits, dashes,
                                   underscores and dots
                                 rule: self.matches('^[-._a-zA-Z0-9]+$')
                             name:
-                              description: name of the Secret or ConfigMap.
+                              description: name is the name of the Secret or ConfigMap.
                               maxLength: 253
                               minLength: 1
                               type: string
                               x-kubernetes-validations:
-                              - message: 'name must be the name of an object: lower-case
-                                  letters, digits, dashes and dots'
+                              - message: name must be a valid object name; use lowercase
+                                  letters, digits, dashes and dots
                                 rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                           required:
                           - key
                           - name
                           type: object
                         secretRef:
-                          description: secretRef names a key of a Secret.
+                          description: secretRef selects a key of a Secret.
                           properties:
                             key:
-                              description: key in its data.
+                              description: key is the data key to read from the Secret
+                                or ConfigMap.
                               maxLength: 253
                               minLength: 1
                               type: string
                               x-kubernetes-validations:
-                              - message: key must be made of letters, digits, dashes,
+                              - message: key must contain only letters, digits, dashes,
                                   underscores and dots
                                 rule: self.matches('^[-._a-zA-Z0-9]+$')
                             name:
-                              description: name of the Secret or ConfigMap.
+                              description: name is the name of the Secret or ConfigMap.
                               maxLength: 253
                               minLength: 1
                               type: string
                               x-kubernetes-validations:
-                              - message: 'name must be the name of an object: lower-case
-                                  letters, digits, dashes and dots'
+                              - message: name must be a valid object name; use lowercase
+                                  letters, digits, dashes and dots
                                 rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                           required:
                           - key
@@ -482,40 +497,40 @@ spec:
                           type: object
                       type: object
                       x-kubernetes-validations:
-                      - message: write exactly one of secretRef and configMapRef
+                      - message: exactly one of secretRef and configMapRef must be
+                          set
                         rule: has(self.secretRef) != has(self.configMapRef)
                     encoding:
-                      description: 'encoding is that of the content: base64, gzip,
-                        or gzip+base64. On the machine the file is decoded.'
+                      description: |-
+                        encoding is the encoding of the content: base64, gzip or gzip+base64. The file on the machine contains the decoded
+                        content. Defaults to no encoding.
                       enum:
                       - base64
                       - gzip
                       - gzip+base64
                       type: string
                     owner:
-                      description: 'owner of the file, as user or user:group. Unset:
-                        root:root.'
+                      description: owner is the owner of the file, in the form user
+                        or user:group. Defaults to root:root.
                       maxLength: 65
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: owner is the name of a user, or user:group
+                      - message: owner must have the form user or user:group
                         rule: self.matches('^[a-z_][a-z0-9_-]*(:[a-z_][a-z0-9_-]*)?$')
                     path:
-                      description: 'path is where the file is written: an absolute,
-                        cleaned path.'
+                      description: path is the absolute path of the file on the machine.
                       maxLength: 512
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
                       - message: path must be the absolute path of a file
                         rule: self.startsWith('/') && !self.endsWith('/')
-                      - message: path must not contain empty, . or .. parts
+                      - message: path must not contain empty, '.' or '..' segments
                         rule: '!self.matches(''//|/[.]{1,2}(/|$)'')'
-                      - message: path must be made of printable ASCII characters
+                      - message: path must contain only printable ASCII characters
                         rule: self.matches('^[ -~]*$')
-                      - message: 'path is one of those that k0smotron uses itself:
-                          choose another'
+                      - message: path is reserved by k0smotron; choose another path
                         rule: '!self.startsWith(''/etc/k0smotron/'') && !self.startsWith(''/var/lib/k0smotron/'')
                           && !self.startsWith(''/run/cluster-api/'') && !self.startsWith(''/run/k0smotron/'')
                           && !(self in [''/etc/systemd/system/k0smotron-bootstrap.service'',
@@ -523,18 +538,19 @@ spec:
                     permissions:
                       description: |-
                         permissions are the octal permissions of the file, such as 0640.
-                        Unset: 0600 when the content comes from a Secret, else 0644.
+                        Defaults to 0600 for content from a Secret, and to 0644 otherwise.
                       maxLength: 64
                       type: string
                       x-kubernetes-validations:
-                      - message: permissions are three or four octal digits, such
+                      - message: permissions must be three or four octal digits, such
                           as 0640
                         rule: self.matches('^([0-7]{3,4})?$')
                   required:
                   - path
                   type: object
                   x-kubernetes-validations:
-                  - message: a file has exactly one of content and contentFrom
+                  - message: exactly one of content and contentFrom must be set for
+                      a file
                     rule: has(self.content) != has(self.contentFrom)
                 maxItems: 100
                 type: array
@@ -542,36 +558,36 @@ spec:
                 - path
                 x-kubernetes-list-type: map
               ignition:
-                description: 'ignition is always refused: it is provisioner.ignition.'
+                description: ignition must not be set. Use provisioner.ignition instead.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               imageBundles:
                 description: |-
-                  imageBundles are archives with container images that k0s imports before it starts anything, so that a machine needs no
-                  registry.
+                  imageBundles are container image archives that the machine downloads and k0s imports at startup. Use them on
+                  machines without access to a registry.
                 items:
-                  description: ImageBundle is an archive with container images.
+                  description: ImageBundle is an archive of container images.
                   properties:
                     sha256:
                       description: |-
-                        sha256 is the sum of the archive as 64 hexadecimal digits in lower case. Unset: it is not checked, but by the digest
-                        of an oci:// URL.
+                        sha256 is the checksum of the archive, as 64 lowercase hexadecimal digits. If it is unset, an http or https download
+                        is not verified. An oci download is always verified against its digest.
                       maxLength: 64
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: sha256 is 64 hexadecimal digits in lower case, as
-                          sha256sum prints them
+                      - message: sha256 must be 64 lowercase hexadecimal digits, as
+                          printed by sha256sum
                         rule: self.matches('^[0-9a-f]{64}$')
                     url:
-                      description: url is where the machine fetches it, as downloadURL.
-                        {version} and {arch} are filled in.
+                      description: url is the http, https or oci URL of the archive.
+                        As in downloadURL, {version} and {arch} are replaced.
                       maxLength: 2048
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: url of an image bundle must begin with http:// or
-                          https://, or have the form oci://registry/repository@sha256:digest
+                      - message: url must start with http:// or https://, or have
+                          the form oci://registry/repository@sha256:digest
                         rule: self.matches('^https?://[!-~]+$') || self.matches('^oci://[^/@]+/[^@]+@sha256:[0-9a-f]{64}$')
                   required:
                   - url
@@ -584,52 +600,52 @@ spec:
                 x-kubernetes-list-type: map
               k0s:
                 description: |-
-                  k0s is a k0s ClusterConfig (apiVersion k0s.k0sproject.io/v1beta1) whose values are kept. What differs between
-                  machines, such as the name of the etcd member, is filled in. With storage.type kine a kine.dataSource is needed that
-                  all controllers reach: SQLite and the NATS server inside kine, which keep the state on one machine, are refused. One
-                  with a password belongs in kineDataSourceSecret.
+                  k0s is the k0s ClusterConfig (apiVersion k0s.k0sproject.io/v1beta1). k0smotron adds per-machine values, such as the
+                  etcd member name. With storage.type kine, the data source must be reachable from all controllers; SQLite and embedded
+                  NATS are rejected because they store the data on one machine. Use kineDataSourceSecret if the data source contains a
+                  password.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               k0sBuild:
                 description: |-
-                  k0sBuild is the build of k0s, N of vX.Y.Z+k0s.N, where the version names none. It is for ClusterClasses: the version of a
-                  topology is that of Kubernetes. Unset: 0, the first build.
+                  k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if the version does not include one. Use it with a
+                  ClusterClass, where the topology version is a plain Kubernetes version. Defaults to 0.
                 format: int32
                 maximum: 9999
                 minimum: 0
                 type: integer
               k0sInstallDir:
-                description: 'k0sInstallDir is the directory of the k0s binary, which
-                  is named k0s. Unset: /usr/local/bin, and /opt/bin on Flatcar.'
+                description: k0sInstallDir is the directory that contains the k0s
+                  binary. Defaults to /usr/local/bin, or to /opt/bin on Flatcar.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
-                - message: k0sInstallDir must be an absolute path without a slash
-                    at its end, made of letters, digits, dots, dashes and underscores
+                - message: k0sInstallDir must be an absolute path without a trailing
+                    slash; use only letters, digits, dots, dashes and underscores
                   rule: self.matches('^(/[A-Za-z0-9_.-]+)*$') && !self.matches('/[.]{1,2}(/|$)')
               kineDataSourceSecret:
                 description: |-
-                  kineDataSourceSecret names the key of a Secret with the data source of kine, such as
-                  postgres://user:password@host:5432/database. It takes the place of spec.storage.kine.dataSource in k0s. Machines have
-                  the one that was there when their bootstrap data was made.
+                  kineDataSourceSecret selects a Secret key that contains the kine data source, such as
+                  postgres://user:password@host:5432/database. It replaces spec.storage.kine.dataSource in the k0s field. Changing the
+                  Secret does not affect existing machines.
                 properties:
                   key:
-                    description: key in its data.
+                    description: key is the data key to read from the Secret or ConfigMap.
                     maxLength: 253
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: key must be made of letters, digits, dashes, underscores
+                    - message: key must contain only letters, digits, dashes, underscores
                         and dots
                       rule: self.matches('^[-._a-zA-Z0-9]+$')
                   name:
-                    description: name of the Secret or ConfigMap.
+                    description: name is the name of the Secret or ConfigMap.
                     maxLength: 253
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'name must be the name of an object: lower-case letters,
-                        digits, dashes and dots'
+                    - message: name must be a valid object name; use lowercase letters,
+                        digits, dashes and dots
                       rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                 required:
                 - key
@@ -637,10 +653,10 @@ spec:
                 type: object
               mounts:
                 description: |-
-                  mounts are mounted at every boot. An item is a line of /etc/fstab as a list: the device (or LABEL=name), the directory,
-                  the type of the file system, and its options.
+                  mounts are the file systems to mount on every boot. Each item lists the fields of an /etc/fstab entry: the device (or
+                  LABEL=name), the mount point, the file system type, and the options.
                 items:
-                  description: MountPoint is a line of /etc/fstab as a list.
+                  description: MountPoint lists the fields of an /etc/fstab entry.
                   items:
                     maxLength: 512
                     minLength: 1
@@ -649,8 +665,8 @@ spec:
                   minItems: 2
                   type: array
                   x-kubernetes-validations:
-                  - message: the second item of a mount is the absolute path of a
-                      directory
+                  - message: the second item of a mount must be the absolute path
+                      of the mount point
                     rule: self[1].startsWith('/')
                 maxItems: 100
                 minItems: 1
@@ -684,15 +700,16 @@ spec:
                     them
                   rule: '!has(self.interface) || !has(self.cidr)'
               ntp:
-                description: ntp says from where the machine has its time.
+                description: ntp configures time synchronization.
                 minProperties: 1
                 properties:
                   enabled:
-                    description: 'enabled is false where the machine image is left
-                      to find the time by itself. Unset: true.'
+                    description: enabled specifies whether to configure NTP. If false,
+                      the machine image's settings are used. Defaults to true.
                     type: boolean
                   servers:
-                    description: servers are asked for the time.
+                    description: servers are the hostnames or IP addresses of the
+                      NTP servers.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -702,12 +719,12 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                     x-kubernetes-validations:
-                    - message: a server of ntp is a host name or an address
+                    - message: each NTP server must be a hostname or an IP address
                       rule: self.all(s, s.matches('^[A-Za-z0-9.:-]+$'))
                 type: object
               postK0sCommands:
-                description: postK0sCommands run in order after the node has joined,
-                  in the same way as preK0sCommands.
+                description: postK0sCommands run in order after the machine has joined.
+                  They are run and retried like preK0sCommands.
                 items:
                   maxLength: 16384
                   type: string
@@ -715,7 +732,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               postStartCommands:
-                description: 'postStartCommands is always refused: it is postK0sCommands.'
+                description: postStartCommands must not be set. Use postK0sCommands
+                  instead.
                 items:
                   maxLength: 524288
                   type: string
@@ -723,13 +741,13 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               preInstalledK0s:
-                description: preInstalledK0s is true when the machine image contains
-                  k0s already; then nothing is downloaded.
+                description: preInstalledK0s specifies that the machine image already
+                  contains k0s, so k0s is not downloaded. Defaults to false.
                 type: boolean
               preK0sCommands:
                 description: |-
-                  preK0sCommands run in order before k0s is downloaded and installed. Each is a script of its own for sh;
-                  variables do not carry over. A command that fails is tried again, one that succeeded never runs twice.
+                  preK0sCommands run in order before k0s is downloaded and installed. Each command runs as a separate sh script, so
+                  variables do not carry over. A failed command is retried, and a successful command is not run again.
                 items:
                   maxLength: 16384
                   type: string
@@ -737,7 +755,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               preStartCommands:
-                description: 'preStartCommands is always refused: it is preK0sCommands.'
+                description: preStartCommands must not be set. Use preK0sCommands
+                  instead.
                 items:
                   maxLength: 524288
                   type: string
@@ -745,8 +764,8 @@ spec:
                 type: array
                 x-kubernetes-list-type: atomic
               provisioner:
-                description: provisioner says what reads the bootstrap data on the
-                  machine, and what else it is to read.
+                description: provisioner selects the user data format (cloud-config
+                  or Ignition) and specifies additional user data.
                 properties:
                   customUserDataRef:
                     description: |-
@@ -755,50 +774,52 @@ spec:
                       A script or runcmd runs once, before preK0sCommands.
                     properties:
                       configMapRef:
-                        description: configMapRef names a key of a ConfigMap.
+                        description: configMapRef selects a key of a ConfigMap.
                         properties:
                           key:
-                            description: key in its data.
+                            description: key is the data key to read from the Secret
+                              or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: key must be made of letters, digits, dashes,
+                            - message: key must contain only letters, digits, dashes,
                                 underscores and dots
                               rule: self.matches('^[-._a-zA-Z0-9]+$')
                           name:
-                            description: name of the Secret or ConfigMap.
+                            description: name is the name of the Secret or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: 'name must be the name of an object: lower-case
-                                letters, digits, dashes and dots'
+                            - message: name must be a valid object name; use lowercase
+                                letters, digits, dashes and dots
                               rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                         required:
                         - key
                         - name
                         type: object
                       secretRef:
-                        description: secretRef names a key of a Secret.
+                        description: secretRef selects a key of a Secret.
                         properties:
                           key:
-                            description: key in its data.
+                            description: key is the data key to read from the Secret
+                              or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: key must be made of letters, digits, dashes,
+                            - message: key must contain only letters, digits, dashes,
                                 underscores and dots
                               rule: self.matches('^[-._a-zA-Z0-9]+$')
                           name:
-                            description: name of the Secret or ConfigMap.
+                            description: name is the name of the Secret or ConfigMap.
                             maxLength: 253
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: 'name must be the name of an object: lower-case
-                                letters, digits, dashes and dots'
+                            - message: name must be a valid object name; use lowercase
+                                letters, digits, dashes and dots
                               rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                         required:
                         - key
@@ -806,90 +827,96 @@ spec:
                         type: object
                     type: object
                     x-kubernetes-validations:
-                    - message: write exactly one of secretRef and configMapRef
+                    - message: exactly one of secretRef and configMapRef must be set
                       rule: has(self.secretRef) != has(self.configMapRef)
                   ignition:
-                    description: ignition is about machines with Ignition.
+                    description: ignition contains Ignition settings. It requires
+                      type to be ignition.
                     minProperties: 1
                     properties:
                       additionalConfig:
                         description: additionalConfig is an Ignition config in JSON
-                          that is added to ours.
+                          that is merged into the generated config.
                         maxLength: 524288
                         type: string
                         x-kubernetes-validations:
-                        - message: 'additionalConfig is Ignition''s own JSON: translate
-                            a Butane config with `butane --strict config.bu`, and
-                            put what it prints here'
+                        - message: additionalConfig must be Ignition JSON; convert
+                            a Butane config with `butane --strict config.bu` and use
+                            the output
                           rule: self.matches('^($|[ \n\r\t]*[{])')
                       variant:
                         description: |-
-                          variant is the operating system: flatcar, or fcos, openshift, r4e and fiot, which are like Fedora CoreOS.
-                          Unset: flatcar.
+                          variant is the operating system: flatcar, fcos, openshift, r4e or fiot. All variants except flatcar are treated as
+                          Fedora CoreOS. Defaults to flatcar.
                         maxLength: 64
                         minLength: 1
                         type: string
                         x-kubernetes-validations:
-                        - message: variant is flatcar, fcos, openshift, r4e or fiot
+                        - message: variant must be flatcar, fcos, openshift, r4e or
+                            fiot
                           rule: self in ['flatcar', 'fcos', 'openshift', 'r4e', 'fiot']
                       version:
                         description: |-
-                          version is that of the Butane configs that belong to variant. It is taken because manifests have it, and changes
-                          nothing: every Ignition since 2.14 reads the bootstrap data.
+                          version is the Butane specification version. It is accepted for compatibility and has no effect. The generated user
+                          data works with Ignition 2.14 and later.
                         maxLength: 64
                         minLength: 1
                         type: string
                     type: object
                   platform:
-                    description: platform is linux, also when it is unset.
+                    description: platform is the operating system of the machine.
+                      The default and only supported value is linux.
                     maxLength: 64
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'platform is linux: machines with Windows are not supported'
+                    - message: platform must be linux; Windows machines are not supported
                       rule: self == 'linux'
                   type:
-                    description: 'type is cloud-config, for cloud-init, or ignition,
-                      for Flatcar and Fedora CoreOS. Unset: cloud-config.'
+                    description: |-
+                      type is the user data format: cloud-config for cloud-init, or ignition for Flatcar and Fedora CoreOS.
+                      Defaults to cloud-config.
                     maxLength: 64
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'type is cloud-config or ignition: machines with Windows
-                        are not supported'
+                    - message: type must be cloud-config or ignition; Windows machines
+                        are not supported
                       rule: self in ['cloud-config', 'ignition']
                 type: object
                 x-kubernetes-validations:
-                - message: 'ignition needs type: ignition; without Ignition on the
-                    machine, remove it'
+                - message: the ignition field requires type ignition; set the type
+                    or remove the field
                   rule: '!has(self.ignition) || has(self.type) && self.type == ''ignition'''
               proxy:
                 description: |-
-                  proxy is what the machine uses for downloads: k0s, image bundles, images, and what your commands fetch. Traffic inside
-                  of the cluster never takes it.
+                  proxy is the HTTP proxy for downloading k0s, image bundles and container images. It is also set in the environment of
+                  preK0sCommands and postK0sCommands. Traffic within the cluster does not use the proxy.
                 minProperties: 1
                 properties:
                   httpProxy:
-                    description: httpProxy is the URL of the proxy for http.
+                    description: httpProxy is the URL of the proxy for HTTP requests.
                     maxLength: 2048
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'a proxy is a URL such as http://proxy.example.com:3128,
-                        without a password: specs are read by many'
+                    - message: must be a URL such as http://proxy.example.com:3128;
+                        credentials are not allowed because the spec is not stored
+                        as a Secret
                       rule: self.matches('^https?://[!-?A-~]+$')
                   httpsProxy:
-                    description: httpsProxy is the URL of the proxy for https.
+                    description: httpsProxy is the URL of the proxy for HTTPS requests.
                     maxLength: 2048
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: 'a proxy is a URL such as http://proxy.example.com:3128,
-                        without a password: specs are read by many'
+                    - message: must be a URL such as http://proxy.example.com:3128;
+                        credentials are not allowed because the spec is not stored
+                        as a Secret
                       rule: self.matches('^https?://[!-?A-~]+$')
                   noProxy:
-                    description: noProxy are hosts, domains and networks that are
-                      reached without it.
+                    description: noProxy lists the hosts, domains and networks that
+                      bypass the proxy.
                     items:
                       maxLength: 253
                       minLength: 1
@@ -899,43 +926,43 @@ spec:
                     type: array
                     x-kubernetes-list-type: atomic
                     x-kubernetes-validations:
-                    - message: an item of noProxy is one host, domain or network,
-                        without commas and blanks
+                    - message: each noProxy item must be one host, domain or network,
+                        without commas or spaces
                       rule: self.all(h, h.matches('^[!-+.-~-]+$'))
                 type: object
               role:
                 description: |-
-                  role tells whether the controller creates the cluster (First) or becomes a member of it (Joining).
-                  It must be there; the control-plane provider decides it, once.
+                  role specifies whether the controller creates the cluster (First) or joins it (Joining).
+                  It is required and immutable. K0sControlPlane sets it on the configs that it creates.
                 enum:
                 - First
                 - Joining
                 type: string
                 x-kubernetes-validations:
-                - message: 'role cannot be changed: a machine that was the first controller
-                    of a cluster cannot join it, nor the other way round'
+                - message: role is immutable; replace the Machine instead
                   rule: self == oldSelf
               secretMetadata:
-                description: secretMetadata is added to the Secret that holds the
-                  bootstrap data.
+                description: secretMetadata contains additional labels and annotations
+                  for the bootstrap data Secret.
                 properties:
                   annotations:
                     additionalProperties:
                       description: AnnotationValue is the value of an annotation.
                       maxLength: 65536
                       type: string
-                    description: annotations are added to the annotations that the
-                      Secret has anyway.
+                    description: annotations are additional annotations for the bootstrap
+                      data Secret.
                     maxProperties: 64
                     type: object
                     x-kubernetes-validations:
-                    - message: the key of an annotation is a name of at most 63 letters,
-                        digits, dashes, underscores and dots, optionally after a DNS
-                        name and a slash
+                    - message: annotation keys must be qualified names; use at most
+                        63 letters, digits, dashes, underscores and dots, with an
+                        optional prefix such as example.com/
                       rule: self.all(k, k.indexOf('/') <= 253 && k.matches('^([A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?([.][A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
-                    - message: annotations of k0smotron.io are set by k0smotron itself
+                    - message: annotations in the k0smotron.io domain are reserved;
+                        remove them
                       rule: self.all(k, !k.matches('^([^/]*[.])?k0smotron[.]io/'))
-                    - message: annotations may have 256 KiB in all
+                    - message: annotations must not exceed 256 KiB in total
                       rule: self.map(k, bytes(k).size() + bytes(self[k]).size()).sum()
                         <= 262144
                   labels:
@@ -944,95 +971,100 @@ spec:
                       maxLength: 63
                       pattern: ^([A-Za-z0-9]([-A-Za-z0-9_.]*[A-Za-z0-9])?)?$
                       type: string
-                    description: labels are added to the labels that the Secret has
-                      anyway.
+                    description: labels are additional labels for the bootstrap data
+                      Secret.
                     maxProperties: 64
                     type: object
                     x-kubernetes-validations:
-                    - message: the key of a label is a name of at most 63 letters,
-                        digits, dashes, underscores and dots, optionally after a DNS
-                        name and a slash
+                    - message: label keys must be qualified names; use at most 63
+                        letters, digits, dashes, underscores and dots, with an optional
+                        prefix such as example.com/
                       rule: self.all(k, k.indexOf('/') <= 253 && k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))
-                    - message: labels of cluster.x-k8s.io and k0smotron.io are set
-                        by k0smotron itself
+                    - message: labels in the cluster.x-k8s.io and k0smotron.io domains
+                        are reserved; remove them
                       rule: self.all(k, k.startsWith('clusterctl.cluster.x-k8s.io/')
                         || !k.matches('^([^/]*[.])?(cluster[.]x-k8s[.]io|k0smotron[.]io)/'))
                 type: object
               tunneling:
-                description: 'tunneling is always refused: controllers need addresses
-                  at which they reach each other.'
+                description: tunneling is not supported and must not be set. Controllers
+                  must be able to reach each other directly.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
               useSystemHostname:
                 description: |-
-                  useSystemHostname is false where the Node is to have the name of its Machine. Unset: the Node has the host name of the
-                  machine, by which clouds know it.
+                  useSystemHostname specifies whether the Node is named after the machine's hostname, which cloud providers usually
+                  expect. If false, the Node is named after its Machine. Defaults to true.
                 type: boolean
               users:
-                description: users are created on the machine. With cloud-init the
-                  default user of the machine image is then left out.
+                description: users are the user accounts to create. If any are specified,
+                  cloud-init does not create the image's default user.
                 items:
-                  description: User is a user on the machine.
+                  description: User is a user account on the machine.
                   properties:
                     gecos:
-                      description: gecos is the real name.
+                      description: gecos is the user's full name.
                       maxLength: 256
                       minLength: 1
                       type: string
                     groups:
-                      description: groups are further groups, separated by commas.
-                        With Ignition they must exist.
+                      description: groups is a comma-separated list of supplementary
+                        groups. With Ignition, the groups must already exist.
                       maxLength: 256
                       minLength: 1
                       type: string
                     homeDir:
-                      description: 'homeDir is the home directory. Unset: /home/<name>.'
+                      description: homeDir is the user's home directory. Defaults
+                        to /home/<name>.
                       maxLength: 256
                       minLength: 1
                       type: string
                     lockPassword:
-                      description: 'lockPassword is false where the user may log in
-                        with a password. Unset: true.'
+                      description: lockPassword specifies whether password login is
+                        disabled. Defaults to true.
                       type: boolean
                     name:
-                      description: name with which the user logs in.
+                      description: name is the user's login name.
                       maxLength: 32
                       minLength: 1
                       type: string
                       x-kubernetes-validations:
-                      - message: the name of a user is made of lower-case letters,
-                          digits, dashes and underscores, and begins with a letter
+                      - message: name must be a valid user name; use lowercase letters,
+                          digits, dashes and underscores, starting with a letter or
+                          underscore
                         rule: self.matches('^[a-z_][a-z0-9_-]*$')
                     passwd:
-                      description: 'passwd is the hash of a password, as `mkpasswd
-                        --method=SHA-512` prints it. It needs lockPassword: false.'
+                      description: |-
+                        passwd is the password hash, as printed by `mkpasswd --method=SHA-512`. Password login also requires lockPassword to
+                        be false.
                       maxLength: 256
                       minLength: 1
                       type: string
                     passwdFrom:
-                      description: passwdFrom takes the hash from a Secret in the
-                        namespace of the config.
+                      description: passwdFrom references the password hash in a Secret
+                        in the config's namespace.
                       properties:
                         secret:
-                          description: secret names a key of a Secret.
+                          description: secret selects the Secret key that contains
+                            the password hash.
                           properties:
                             key:
-                              description: key in its data.
+                              description: key is the data key to read from the Secret
+                                or ConfigMap.
                               maxLength: 253
                               minLength: 1
                               type: string
                               x-kubernetes-validations:
-                              - message: key must be made of letters, digits, dashes,
+                              - message: key must contain only letters, digits, dashes,
                                   underscores and dots
                                 rule: self.matches('^[-._a-zA-Z0-9]+$')
                             name:
-                              description: name of the Secret or ConfigMap.
+                              description: name is the name of the Secret or ConfigMap.
                               maxLength: 253
                               minLength: 1
                               type: string
                               x-kubernetes-validations:
-                              - message: 'name must be the name of an object: lower-case
-                                  letters, digits, dashes and dots'
+                              - message: name must be a valid object name; use lowercase
+                                  letters, digits, dashes and dots
                                 rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
                           required:
                           - key
@@ -1042,8 +1074,8 @@ spec:
                       - secret
                       type: object
                     primaryGroup:
-                      description: 'primaryGroup is the group of the user. Unset:
-                        one of the same name.'
+                      description: primaryGroup is the user's primary group. Defaults
+                        to a group named after the user.
                       maxLength: 256
                       minLength: 1
                       type: string
@@ -1053,8 +1085,8 @@ spec:
                       minLength: 1
                       type: string
                     sshAuthorizedKeys:
-                      description: sshAuthorizedKeys are the keys with which the user
-                        may log in.
+                      description: sshAuthorizedKeys are the SSH public keys that
+                        may log in as this user.
                       items:
                         maxLength: 2048
                         minLength: 1
@@ -1064,7 +1096,7 @@ spec:
                       type: array
                       x-kubernetes-list-type: atomic
                     sudo:
-                      description: sudo is what the user may do by sudo, such as ALL=(ALL)
+                      description: sudo is the user's sudoers rule, such as ALL=(ALL)
                         NOPASSWD:ALL.
                       maxLength: 256
                       minLength: 1
@@ -1073,7 +1105,8 @@ spec:
                   - name
                   type: object
                   x-kubernetes-validations:
-                  - message: a user has at most one of passwd and passwdFrom
+                  - message: passwd and passwdFrom are mutually exclusive; remove
+                      one of them
                     rule: '!(has(self.passwd) && has(self.passwdFrom))'
                 maxItems: 100
                 minItems: 1
@@ -1084,80 +1117,80 @@ spec:
               version:
                 description: |-
                   version is the k0s version: vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N.
-                  A missing build number means the first build, +k0s.0, never the latest.
-                  Unset: the version of the Machine. When both are set, X.Y.Z must be equal;
-                  the build may differ.
+                  If the build number N is omitted, k0sBuild is used. Defaults to the Machine's version.
+                  If both versions are set, they may differ only in the build number.
                 maxLength: 64
                 type: string
                 x-kubernetes-validations:
-                - message: a version has the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N,
-                    for example v1.36.3+k0s.2
+                - message: version must have the form vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N;
+                    for example, v1.36.3+k0s.2
                   rule: self.matches('^(v[0-9]+[.][0-9]+[.][0-9]+([+-]k0s([.][0-9]+)?)?)?$')
-                - message: 'version is too old: use v1.35.5 or later, and of v1.36,
-                    v1.36.1 or later'
+                - message: 'version is too old: use v1.35.5 or later, excluding v1.36.0'
                   rule: '!self.matches(''^v1[.]([0-9]|[12][0-9]|3[0-4]|35[.][0-4]|36[.]0)([.+-]|$)'')'
               workingDir:
-                description: 'workingDir is the directory of the files with which
-                  k0s is configured: the join token and k0s.yaml. Unset: /etc/k0s.'
+                description: workingDir is the directory for the join token and k0s.yaml.
+                  Defaults to /etc/k0s.
                 maxLength: 255
                 type: string
                 x-kubernetes-validations:
-                - message: workingDir must be an absolute path without a slash at
-                    its end, made of letters, digits, dots, dashes and underscores
+                - message: workingDir must be an absolute path without a trailing
+                    slash; use only letters, digits, dots, dashes and underscores
                   rule: self.matches('^(/[A-Za-z0-9_.-]+)*$') && !self.matches('/[.]{1,2}(/|$)')
             type: object
             x-kubernetes-validations:
             - fieldPath: .role
-              message: 'role is required: First for the machine that creates the cluster,
-                Joining for every other one; K0sControlPlane says it for its own'
+              message: role is required; use First for the machine that creates the
+                cluster and Joining for all others
               rule: has(self.role)
-            - message: 'k0s.yaml in workingDir, or in /etc/k0s, is made from k0s:
-                remove the file, and put its content there'
+            - message: files must not include k0s.yaml in workingDir (default /etc/k0s);
+                move its content to the k0s field
               rule: '!has(self.files) || self.files.all(f, f.path != (has(self.workingDir)
                 && self.workingDir.size() > 0 ? self.workingDir : ''/etc/k0s'') +
                 ''/k0s.yaml'')'
-            - message: 'preInstalledK0s and downloadURL exclude each other: remove
-                downloadURL when k0s is part of the machine image'
+            - message: preInstalledK0s and downloadURL are mutually exclusive; remove
+                downloadURL if the machine image contains k0s
               rule: '!(has(self.preInstalledK0s) && self.preInstalledK0s && has(self.downloadURL)
                 && self.downloadURL.size() > 0)'
-            - message: 'preInstalledK0s and downloadOptions exclude each other: remove
-                downloadOptions when k0s is part of the machine image'
+            - message: preInstalledK0s and downloadOptions are mutually exclusive;
+                remove downloadOptions if the machine image contains k0s
               rule: '!(has(self.preInstalledK0s) && self.preInstalledK0s && has(self.downloadOptions))'
-            - message: 'k0sInstallDir: nothing can be written below /usr on Flatcar:
-                remove it, and k0s goes to /opt/bin'
+            - message: k0sInstallDir must not be under /usr, which is read-only on
+                Flatcar; remove the field to use /opt/bin
               rule: '!has(self.k0sInstallDir) || !self.k0sInstallDir.startsWith(''/usr/'')
                 || !has(self.provisioner) || !has(self.provisioner.type) || self.provisioner.type
                 != ''ignition'' || has(self.provisioner.ignition) && has(self.provisioner.ignition.variant)
                 && self.provisioner.ignition.variant != ''flatcar'''
-            - message: 'join-token in workingDir, or in /etc/k0s, is written by k0smotron:
-                choose another path'
+            - message: files must not include join-token in workingDir (default /etc/k0s);
+                k0smotron writes that file, so choose another path
               rule: '!has(self.files) || self.files.all(f, f.path != (has(self.workingDir)
                 && self.workingDir.size() > 0 ? self.workingDir : ''/etc/k0s'') +
                 ''/join-token'')'
             - fieldPath: .tunneling
-              message: 'there are no tunnels: remove tunneling, and give controllers
-                addresses at which they reach each other'
+              message: tunneling is not supported; remove tunneling and ensure that
+                controllers can reach each other directly
               rule: '!has(self.tunneling)'
             - fieldPath: .ignition
-              message: 'write provisioner.ignition, with provisioner.type: ignition'
+              message: this field has moved to provisioner.ignition; use that field
+                and set provisioner.type to ignition
               rule: '!has(self.ignition)'
             - fieldPath: .customUserDataRef
-              message: write provisioner.customUserDataRef
+              message: this field has moved to provisioner.customUserDataRef; use
+                that field instead
               rule: '!has(self.customUserDataRef)'
             - fieldPath: .preStartCommands
-              message: write preK0sCommands
+              message: this field was renamed to preK0sCommands; use the new name
               rule: '!has(self.preStartCommands)'
             - fieldPath: .postStartCommands
-              message: write postK0sCommands
+              message: this field was renamed to postK0sCommands; use the new name
               rule: '!has(self.postStartCommands)'
           status:
-            description: status tells where the bootstrap of the machine stands.
+            description: status is the observed state of the machine's bootstrap.
             minProperties: 1
             properties:
               conditions:
                 description: |-
-                  conditions tell where the bootstrap of the machine stands: Ready, DataSecretAvailable, CertificatesAvailable,
-                  ControlPlaneJoinable and Paused.
+                  conditions describe the state of the machine's bootstrap. The types are Ready, DataSecretAvailable,
+                  CertificatesAvailable, ControlPlaneJoinable and Paused.
                 items:
                   description: Condition contains details for one aspect of the current
                     state of this API Resource.
@@ -1218,19 +1251,19 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               dataSecretName:
-                description: dataSecretName is the name of the Secret with the bootstrap
-                  data.
+                description: dataSecretName is the name of the Secret that contains
+                  the bootstrap data.
                 maxLength: 253
                 minLength: 1
                 type: string
               initialization:
-                description: initialization is how Cluster API learns that the machine
-                  can be created.
+                description: initialization reports to Cluster API whether the bootstrap
+                  data exists, so that the machine can be provisioned.
                 minProperties: 1
                 properties:
                   dataSecretCreated:
-                    description: dataSecretCreated is true once the Secret with the
-                      bootstrap data exists.
+                    description: dataSecretCreated is true once the bootstrap data
+                      Secret has been created.
                     type: boolean
                 type: object
               observedGeneration:

@@ -20,14 +20,14 @@ write_files:
     StartLimitIntervalSec=0
 
     [Service]
-    # Not oneshot: systemd before 244 refuses Restart= there, and a boot would wait for it.
+    # Type=oneshot would block the boot, and rejects Restart= before systemd 244.
     Type=simple
     RemainAfterExit=yes
     Environment=HOME=/root
     ExecStart=/bin/sh /etc/k0smotron/bootstrap.sh
     Restart=on-failure
     RestartSec=10
-    # Only the script gets a signal at first: it has to see how the command ends that reboots the machine.
+    # Send SIGTERM only to the script, so it can record a command that reboots the machine.
     KillMode=mixed
 
     [Install]
@@ -65,7 +65,7 @@ write_files:
 - path: /etc/k0smotron/staging/manifest
   permissions: "0600"
   content: |
-    1a2338de4b422440 /var/lib/k0s
+    2385cb83d2d9bb52 /var/lib/k0s
     1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
     2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
     3 generated plain 0600 - /etc/k0smotron/parameters
