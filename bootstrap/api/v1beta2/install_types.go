@@ -112,7 +112,7 @@ func (s *InstallSpec) BinaryPath() string {
 // +kubebuilder:validation:MinProperties=1
 // +kubebuilder:validation:XValidation:rule="!has(self.interface) || !has(self.cidr)",message="interface and cidr are mutually exclusive; remove one of them"
 type NodeAddress struct {
-	// interface selects the first global address of this network interface, such as eth1. IPv4 is preferred.
+	// interface selects the first global IPv4 address of this network interface, such as eth1. For IPv6, use cidr.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=15

@@ -215,12 +215,14 @@ func (m *machine) resumeAfterCut(t *testing.T, resume string) {
 
 func TestScript_RejectsEtcdDataOfPreviousMachine(t *testing.T) {
 	t.Parallel()
-	m := newController(t, "sh", joiningController())
-	m.write(t, etcdData, "old")
-	require.Error(t, m.boot(t))
-	assert.Contains(t, m.log(t), "belongs to an earlier k0s installation")
-	assert.False(t, m.runsK0s())
-	assert.Equal(t, "old", m.read(t, etcdData))
+	for _, controller := range []bootstrapdata.Controller{firstController(), joiningController()} {
+		m := newController(t, "sh", controller)
+		m.write(t, etcdData, "old")
+		require.Error(t, m.boot(t))
+		assert.Contains(t, m.log(t), "belongs to an earlier k0s installation")
+		assert.False(t, m.runsK0s())
+		assert.Equal(t, "old", m.read(t, etcdData))
+	}
 }
 
 func TestScript_RetriesPendingFilesAndRecordsFailure(t *testing.T) {

@@ -16,7 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// inTestNetwork runs a script with ip(8) in a new network namespace that has two interfaces.
+// inTestNetwork runs a script with ip(8) in a new network namespace that has several interfaces.
 func inTestNetwork(script string) (string, error) {
 	output, err := exec.Command("unshare", "--map-root-user", "--net", "sh", "-ec", `
 		ip link add eth0 type veth peer name eth1
@@ -24,6 +24,8 @@ func inTestNetwork(script string) (string, error) {
 		ip address add fd00::7/64 dev eth1 nodad
 		ip address add 10.0.0.7/24 dev eth1
 		ip address add 10.0.0.100/24 dev eth1
+		ip link add ipv6only type veth peer name unused
+		ip address add fd01::7/64 dev ipv6only nodad
 		sh "$0"`, script).CombinedOutput()
 	return string(output), err
 }
@@ -40,6 +42,7 @@ func TestNodeAddress_IsResolvedOnTheMachine(t *testing.T) {
 		{CIDR: "10.0.0.0/8"}:    "10.0.0.7",
 		{CIDR: "192.0.2.0/24"}:  "192.0.2.7",
 		{CIDR: "fd00::/64"}:     "fd00::7",
+		{Interface: "ipv6only"}: "",
 		{Interface: "eth2"}:     "",
 		{CIDR: "172.16.0.0/12"}: "",
 	} {

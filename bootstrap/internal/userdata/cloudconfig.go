@@ -70,6 +70,9 @@ func encodeCloudConfig(data bootstrapdata.Data) ([]byte, error) {
 	if err != nil {
 		return nil, fmt.Errorf("spec.provisioner.customUserDataRef: %w", err)
 	}
+	if err := checkCustomPaths(data.Files, custom.files); err != nil {
+		return nil, err
+	}
 	staged, err := stage(slices.Concat(data.Files, custom.files), data.DataDir)
 	if err != nil {
 		return nil, err
@@ -98,6 +101,20 @@ func encodeCloudConfig(data bootstrapdata.Data) ([]byte, error) {
 		return nil, fmt.Errorf("encoding user data: %w", err)
 	}
 	return []byte(custom.expressions.restore(asTemplate(header + text.String()))), nil
+}
+
+// checkCustomPaths rejects custom files that would modify a generated file.
+func checkCustomPaths(files, custom []bootstrapdata.File) error {
+	generated := map[string]bool{installerPath: true}
+	for _, file := range files {
+		generated[file.Path] = file.Generated
+	}
+	for _, file := range custom {
+		if generated[file.Path] {
+			return fmt.Errorf("spec.provisioner.customUserDataRef: %s is already written by k0smotron; choose another path", file.Path)
+		}
+	}
+	return nil
 }
 
 func systemOf(system bootstrapv1.SystemSpec) cloudConfig {

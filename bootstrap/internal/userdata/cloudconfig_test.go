@@ -197,6 +197,7 @@ func TestEncode_RejectsInvalidCustomUserData(t *testing.T) {
 		"write_files: [{path: a, owner: a b}]":  "write_files[0].owner",
 		"write_files: [{path: a, encoding: x}]": "write_files[0].encoding",
 		"## template: jinja\n{% if a %}":        "only single-line Jinja expressions",
+		"%TAG ! tag:prefix\n---\na: !b c":       "%TAG directives",
 		"a: &a [*a]":                            "the expanded document exceeds",
 		aliasBomb:                               "the expanded document exceeds",
 		strings.Repeat("a", 300<<10):            "exceeds 256 KiB",
@@ -205,6 +206,14 @@ func TestEncode_RejectsInvalidCustomUserData(t *testing.T) {
 		require.ErrorContains(t, err, "spec.provisioner.customUserDataRef: ")
 		require.ErrorContains(t, err, wantErr)
 	}
+}
+
+func TestEncode_RejectsCustomFileThatReplacesGeneratedFile(t *testing.T) {
+	t.Parallel()
+	data := build(t, "controller-first")
+	data.UserData = []byte("write_files: [{path: /etc/k0s/../k0s/k0s.yaml}]")
+	_, err := userdata.Encode(data)
+	require.ErrorContains(t, err, "/etc/k0s/k0s.yaml is already written by k0smotron")
 }
 
 // readByCloudInit returns the effective cloud-config that cloud-init computes for each input.

@@ -21,6 +21,14 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
+	"github.com/k0smotron/k0smotron/shared/limits"
+)
+
+const (
+	// maxIgnitionSize limits the decoded size of a custom config, in bytes.
+	maxIgnitionSize = 1 << 20
+	// maxReportEntries limits the reported validation errors, because Ignition formats them in quadratic time.
+	maxReportEntries = 50
 )
 
 // encodeIgnition returns a config for Ignition 2.14 and later. Features that Ignition lacks, such as boot commands, are
@@ -50,6 +58,7 @@ func encodeIgnition(data bootstrapdata.Data) ([]byte, error) {
 		config = merged
 	}
 	if report := validate.ValidateWithContext(config, nil); report.IsFatal() {
+		report.Entries = report.Entries[:min(len(report.Entries), maxReportEntries)]
 		return nil, fmt.Errorf("the resulting Ignition config is invalid: %s", strings.TrimSpace(report.String()))
 	}
 	text, err := json.Marshal(config)
@@ -113,8 +122,12 @@ func parseIgnition(custom []byte) (types.Config, error) {
 	if parsed, found := cached.(types.Config); found {
 		return parsed, nil
 	}
+	if err := limits.CheckJSON(custom, maxIgnitionSize); err != nil {
+		return types.Config{}, err
+	}
 	parsed, report, err := v3_3.ParseCompatibleVersion(custom)
 	if err != nil {
+		report.Entries = report.Entries[:min(len(report.Entries), maxReportEntries)]
 		return types.Config{}, errors.Join(
 			fmt.Errorf(
 				"must be an Ignition config of version %s or earlier; generate it with butane --strict from a Butane config of "+

@@ -102,6 +102,9 @@ func TestIgnition_RejectsUnsupportedInput(t *testing.T) {
 		"TooNew": {func(data *bootstrapdata.Data) {
 			data.UserData = []byte(`{"ignition":{"version":"3.5.0"}}`)
 		}, "must be an Ignition config of version 3.3.0 or earlier"},
+		"TooManyEntries": {func(data *bootstrapdata.Data) {
+			data.UserData = []byte(`{"ignition":{"version":"3.3.0"},"storage":{"files":[` + strings.Repeat("{},", 50_000) + `{}]}}`)
+		}, "size limit exceeded"},
 		"FileConflict": {func(data *bootstrapdata.Data) {
 			data.Files = []bootstrapdata.File{{Path: "/a", Permissions: "0644"}}
 			data.UserData = []byte(`{"ignition":{"version":"3.3.0"},"storage":{"files":[{"path":"/a"}]}}`)

@@ -8,6 +8,7 @@
 #   install.sh start           install the staged files once and start the unit
 #   install.sh wait [SECONDS]  exit with 0 on success; on timeout with 1 if a step is failing, otherwise 2
 #   install.sh files           retry the files that could not be installed
+#   install.sh owners          set the owners that did not exist when the files were installed
 #
 # staging.go describes the manifest.
 
@@ -90,12 +91,22 @@ install_file() {
   (umask 077 && : >>"$path")
   chmod "$4" "$path"
   if [ "$2" = append ]; then append_once; else cat "$file" >"$path"; fi
-  [ "$5" = - ] || chown "$5" "$path"
+  # preK0sCommands or `k0s install` may create the owner later.
+  [ "$5" = - ] || chown "$5" "$path" 2>/dev/null || printf '%s\n' "$5 $4 $path" >>"$here/owners"
   # chown clears the setuid bit.
   chmod "$4" "$path"
 }
 
+set_owners() {
+  while read -r owner mode path; do
+    [ -e "$path" ] || continue
+    chown "$owner" "$path"
+    chmod "$mode" "$path"
+  done <"$here/owners"
+}
+
 install_files() {
+  rm -f "$here/owners"
   entries | while IFS= read -r line; do
     path=$root/${line#*/}
     # shellcheck disable=SC2086 # Split the fields before the path.
@@ -159,6 +170,7 @@ wait_for_result() {
 case ${1:-} in
 start) start; exit ;;
 files) install_files; exit ;;
+owners) set_owners; exit ;;
 wait) wait_for_result "${2:-900}"; exit ;;
 *)
   start

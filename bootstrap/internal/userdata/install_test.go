@@ -197,6 +197,21 @@ func TestInstaller_RetriesFailedFiles(t *testing.T) {
 	h.assertInstalled(data.Files)
 }
 
+func TestInstaller_DefersUnknownOwners(t *testing.T) {
+	t.Parallel()
+	h := newHost(t)
+	h.provision(withFiles(build(t, "minimal"), bootstrapdata.File{Path: "/srv/a b", Permissions: "0600", Owner: "created-later"}))
+	assert.NoDirExists(t, h.root+"/etc/k0smotron/pending", "an unknown owner must not block preK0sCommands")
+	status, output := h.run(installer, "owners")
+	assert.NotZero(t, status)
+	assert.Contains(t, output, "created-later")
+
+	h.write("/bin/chown", "#!/bin/sh\necho \"$1,$2\"\n")
+	status, output = h.run(installer, "owners")
+	require.Zero(t, status, output)
+	assert.Equal(t, "created-later,"+h.root+"/srv/a b\n", output)
+}
+
 func TestInstaller_ReusesResetHost(t *testing.T) {
 	t.Parallel()
 	for _, previous := range []string{"controller-first-worker", "minimal"} {

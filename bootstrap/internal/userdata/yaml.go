@@ -9,6 +9,8 @@ import (
 	"strings"
 
 	goyaml "go.yaml.in/yaml/v3"
+
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // Documents are merged as nodes because cloud-init and Go resolve unquoted scalars such as 0644, y and 1.10 differently.
@@ -45,8 +47,8 @@ func block(text string) *goyaml.Node {
 
 // parseMapping parses a mapping and normalizes it to block style without aliases or comments.
 func parseMapping(text string) (*goyaml.Node, error) {
-	var document goyaml.Node
-	if err := goyaml.Unmarshal([]byte(text), &document); err != nil {
+	document, err := limits.ParseYAML([]byte(text))
+	if err != nil {
 		return nil, err
 	}
 	if len(document.Content) == 0 || document.Content[0].Tag == "!!null" {

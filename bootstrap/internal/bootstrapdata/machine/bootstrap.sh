@@ -335,8 +335,8 @@ protect_pki() {
 install_k0s() {
   [ -x "$binary" ] || fail "$binary does not exist or is not executable"
   [ -z "$pki_dir" ] || [ -n "$token_file" ] || protect_pki
-  # A command may have mounted a disk of a previous Machine. k0s would use its data and ignore the token.
-  if [ -n "$permit" ] && [ -n "$token_file" ] && [ -e "$joined_file" ]; then
+  # A command may have mounted a disk of a previous Machine. k0s would start with the data of that Machine.
+  if [ -e "$joined_file" ]; then
     fail "$joined_file belongs to an earlier k0s installation: use an empty disk"
   fi
   set --
@@ -411,6 +411,7 @@ bootstrap() {
   [ -z "$download_url" ] || once download fetch_k0s
   [ -z "$images_dir" ] || once images fetch_images
   once install install_k0s
+  [ ! -e "$here/owners" ] || once owners sh "$here/install.sh" owners
   once join wait_until_joined
   run_commands post-k0s
   [ ! -s "$state_dir/node" ] || annotate_node k0smotron.io/bootstrap-error-

@@ -9,7 +9,9 @@ set -eu
 
 exec <"${0%/*}/../node-address"
 read -r selector value
-address=$(ip -o address show scope global "$selector" "$value" |
+# An interface may get its IPv6 address first, so wait for IPv4. A CIDR implies its own address family.
+[ "$selector" != dev ] || set -- -4
+address=$(ip "$@" -o address show scope global "$selector" "$value" |
   sed -n '/ temporary /d; / tentative /d; s|.* inet6\{0,1\} \([0-9a-f.:]*\).*|\1|p' | head -n 1)
 if [ -z "$address" ]; then
   echo "nodeAddress: no address matches $value; available: $(ip -brief address show scope global | tr -s ' \n' ' ')"
