@@ -41,7 +41,7 @@ const (
 	// OutcomeReconciled means that the configuration is in effect.
 	OutcomeReconciled Outcome = "Reconciled"
 	// OutcomeRejected means that k0s failed to reconcile the configuration.
-	OutcomeRejected Outcome = "Refused"
+	OutcomeRejected Outcome = "Rejected"
 )
 
 // MarkReconciled returns the annotation value for a configuration that k0s has accepted. An annotation is necessary

@@ -3,6 +3,7 @@
 package clusterconfig_test
 
 import (
+	"context"
 	"os"
 	"testing"
 	"time"
@@ -14,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -48,8 +50,13 @@ func TestAccess_AppliesConfigAndReadsStatus(t *testing.T) {
 	own := live.DeepCopy()
 	require.NoError(t, unstructured.SetNestedField(own.Object, "k0s", "spec", "own"))
 	require.NoError(t, env.Client.Update(ctx, own, client.FieldOwner("k0s")))
-	_, err = access().Apply(ctx, testenv.ClusterConfig(map[string]any{"a": "3"}))
-	require.NoError(t, err)
+	observed, changes := access(), 0
+	observed.Observer = func(context.Context, apply.Change) { changes++ }
+	for range 2 {
+		_, err = observed.Apply(ctx, testenv.ClusterConfig(map[string]any{"a": "3"}))
+		require.NoError(t, err)
+	}
+	assert.Equal(t, 1, changes)
 	env.Get(t, live)
 	assert.Equal(t, map[string]any{"a": "3", "own": "k0s"}, live.Object["spec"])
 
@@ -91,7 +98,7 @@ func testSharedFields(t *testing.T) {
 	require.NoError(t, unstructured.SetNestedField(edited.Object, "loud", "spec", "telemetry"))
 	require.NoError(t, env.Client.Update(t.Context(), edited, client.FieldOwner("kubectl-edit")))
 
-	apply := func(spec map[string]any) map[string]any {
+	applySpec := func(spec map[string]any) map[string]any {
 		served, err := access().Apply(t.Context(), testenv.ClusterConfig(spec))
 		require.NoError(t, err)
 		require.True(t, served)
@@ -107,18 +114,18 @@ func testSharedFields(t *testing.T) {
 		"telemetry":    "loud",
 	}
 	whole := map[string]any{"konnectivity": konnectivity, "featureGates": gates, "network": network, "telemetry": "loud"}
-	assert.Equal(t, whole, apply(desired))
-	assert.Equal(t, whole, apply(desired), "Apply should be idempotent")
+	assert.Equal(t, whole, applySpec(desired))
+	assert.Equal(t, whole, applySpec(desired), "Apply should be idempotent")
 
 	delete(desired, "featureGates")
 	desired["konnectivity"] = map[string]any{"agentPort": int64(8132)}
 	delete(desired, "telemetry")
 	assert.Equal(t, map[string]any{
 		"konnectivity": map[string]any{"agentPort": int64(8132)}, "network": network, "telemetry": "loud",
-	}, apply(desired))
+	}, applySpec(desired))
 
 	assert.Equal(t, map[string]any{"network": map[string]any{"mtu": int64(1400)}, "telemetry": "loud"},
-		apply(map[string]any{}))
+		applySpec(map[string]any{}))
 }
 
 // event creates an Event on the ClusterConfig, as k0s does.

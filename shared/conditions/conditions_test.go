@@ -119,3 +119,20 @@ func TestSummary(t *testing.T) {
 		})
 	}
 }
+
+func TestEvaluate_AppliesRulesInOrder(t *testing.T) {
+	t.Parallel()
+	target := &clusterv1.Cluster{}
+	for _, conditionType := range []string{"Kept", "Removed", "Changed"} {
+		conditions.Set(target, conditionType, conditions.True("Old", ""))
+	}
+	conditions.Evaluate(target, "input", []conditions.Rule[string]{
+		{Type: "Kept", Evaluate: func(string) conditions.Result { return conditions.Unchanged() }},
+		{Type: "Removed", Evaluate: func(string) conditions.Result { return conditions.Absent() }},
+		{Type: "Changed", Evaluate: func(input string) conditions.Result { return conditions.False("New", input) }},
+		{Type: "Ready", Evaluate: func(string) conditions.Result { return conditions.Summary(target, "Ready", "Changed") }},
+	}...)
+	assert.True(t, conditions.IsTrue(target, "Kept"))
+	assert.Nil(t, conditions.Get(target, "Removed"))
+	assert.Equal(t, "Changed: input", conditions.Get(target, "Ready").Message)
+}

@@ -295,3 +295,19 @@ func reconcileToken(ctx context.Context, s jointoken.Store, clients faults.Clien
 	config.Annotations = map[string]string{"joined": "yes"}
 	return clients.Management.Update(ctx, config)
 }
+
+func TestStore_ReportsTokenChanges(t *testing.T) {
+	t.Parallel()
+	f := newFixture()
+	var got []apply.Operation
+	f.store.Observer = func(_ context.Context, change apply.Change) { got = append(got, change.Operation) }
+	record := f.record(t)
+	for _, extension := range []time.Duration{0, 0, time.Hour, 0} {
+		record.Expires = record.Expires.Add(extension)
+		require.NoError(t, f.store.Ensure(t.Context(), f.workload, record))
+	}
+	for range 2 {
+		require.NoError(t, f.store.Revoke(t.Context(), f.workload, f.config, record))
+	}
+	assert.Equal(t, []apply.Operation{apply.Created, apply.Updated, apply.Deleted}, got)
+}

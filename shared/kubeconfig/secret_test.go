@@ -188,3 +188,14 @@ func TestEnsure_ConvergesAfterFaults(t *testing.T) {
 		Normalize: func(object *unstructured.Unstructured) { delete(object.Object, "data") },
 	})
 }
+
+func TestEnsure_ReportsRenewalReason(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	for _, want := range []string{pki.RenewalMissing, "", "Expiring", ""} {
+		result, err := f.store.Ensure(t.Context(), f.owner, tiger, f.ca, serverURL)
+		require.NoError(t, err)
+		assert.Equal(t, want, result.Renewal.Reason)
+		f.clock.Step(pki.LeafValidity / 3)
+	}
+}

@@ -5,6 +5,7 @@ package reconciliation_test
 import (
 	"context"
 	"errors"
+	"fmt"
 	"testing"
 	"time"
 
@@ -16,6 +17,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
@@ -88,4 +90,25 @@ func TestRun(t *testing.T) {
 	})
 	require.NoError(t, err)
 	assert.Equal(t, 1, status.cacheWaits)
+}
+
+func TestRequeueOnConflict(t *testing.T) {
+	t.Parallel()
+	conflict, other := apierrors.NewConflict(schema.GroupResource{}, "", nil), errors.New("other")
+	for name, tc := range map[string]struct {
+		err, wantErr error
+		want         time.Duration
+	}{
+		"Success":          {want: time.Minute},
+		"Error":            {err: other, wantErr: other},
+		"Conflicts":        {err: errors.Join(conflict, fmt.Errorf("writing: %w", conflict)), want: time.Second},
+		"ConflictAndError": {err: fmt.Errorf("writing: %w", errors.Join(conflict, other)), wantErr: other},
+	} {
+		next := reconcile.Func(func(context.Context, ctrl.Request) (ctrl.Result, error) {
+			return ctrl.Result{RequeueAfter: time.Minute}, tc.err
+		})
+		result, err := reconciliation.RequeueOnConflict(next).Reconcile(t.Context(), ctrl.Request{})
+		require.ErrorIs(t, err, tc.wantErr, name)
+		assert.Equal(t, tc.want, result.RequeueAfter, name)
+	}
 }
