@@ -35,7 +35,7 @@ const (
 	// RecoverFromAnnotation is set by the user to recover a hosted etcd from one member and abandon the others. Its value
 	// is the name of the surviving member's pod.
 	RecoverFromAnnotation = "k0smotron.io/etcd-recover-from"
-	// EtcdStartAnnotation controls how a hosted etcd member starts during a recovery. It remains on abandoned members.
+	// EtcdStartAnnotation on a StatefulSet controls how its etcd member starts during and after a quorum recovery.
 	EtcdStartAnnotation = "k0smotron.io/etcd-start"
 	// InputsHashAnnotation on a hosted workload is the hash of the inputs of its pod template. While the hash is
 	// unchanged, a provider upgrade does not restart the pods.
@@ -58,10 +58,8 @@ const (
 	// RestoreAnnotation is set by the user to restore a hosted etcd that has lost its data. Its value is a snapshot path,
 	// as shown in status.backup.
 	RestoreAnnotation = "k0smotron.io/restore"
-	// RestoredAnnotation on an etcd PVC names the snapshot that was restored into it.
-	RestoredAnnotation = "k0smotron.io/restored"
-	// SnapshotAnnotation on an etcd PVC names the snapshot that the PVC was created to restore.
-	SnapshotAnnotation = "k0smotron.io/snapshot"
+	// VolumeStateAnnotation on an etcd PVC records the state of its data as "<state>" or "<state>:<snapshot>".
+	VolumeStateAnnotation = "k0smotron.io/volume-state"
 	// DataFinalizer protects a PVC that contains a hosted cluster's data from accidental deletion.
 	DataFinalizer = "k0smotron.io/data"
 	// AppliedConfigAnnotation on a control plane is the fingerprint of the last applied cluster-wide configuration. It
@@ -80,8 +78,6 @@ const (
 	EtcdAbandoned = "abandoned"
 	// EtcdForceNewCluster starts a member as the only member of its cluster.
 	EtcdForceNewCluster = "force-new-cluster"
-	// EtcdRestored marks a PVC whose data was restored from a snapshot and lists no other members.
-	EtcdRestored = "restored"
 )
 
 // ClusterLabels returns the labels every child of a Cluster carries. Caches and clusterctl move rely on them.

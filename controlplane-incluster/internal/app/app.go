@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package app wires the manager of the in-cluster control plane provider, and the subcommands that run in its pods.
+// Package app wires up the manager of the hosted control plane provider and the subcommands that run in its pods.
 package app
 
 import (
@@ -9,16 +9,12 @@ import (
 	"fmt"
 	"maps"
 	"slices"
-	"time"
 
 	"github.com/spf13/pflag"
-	appsv1 "k8s.io/api/apps/v1"
-	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 
@@ -28,27 +24,27 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/apply"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/expiry"
 	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// providerName is the name of this provider: of its chart, its image, its namespace and its field owner.
+// providerName is the name of the chart, the image, the namespace and the field owner.
 const providerName = "k0smotron-controlplane-incluster"
 
 // Options are the settings of the manager.
 type Options struct {
-	// Manager holds the settings that all managers share.
+	// Manager contains the settings that all providers share.
 	Manager *manager.Options
-	// PodEnv are environment variables of every k0s container.
+	// PodEnv contains environment variables for every k0s container.
 	PodEnv map[string]string
-	// Image overrides the image of this manager, for when it does not run as a pod.
+	// Image overrides the image of the helper containers. It is required if the manager does not run in a pod.
 	Image string
 }
 
-// Main runs the program with its arguments until ctx ends.
+// Main runs the manager or a subcommand until ctx is canceled.
 func Main(ctx context.Context, args []string) error {
 	if pod.IsCommand(args) {
 		return pod.Run(ctx, args)
@@ -65,23 +61,19 @@ func Main(ctx context.Context, args []string) error {
 
 func (o *Options) addFlags(flags *pflag.FlagSet) {
 	flags.StringToStringVar(&o.PodEnv, "pod-env", nil,
-		"Environment variables of every k0s container, for example HTTPS_PROXY=http://proxy:3128. A change reaches a "+
-			"control plane with the next change of its spec.")
-	flags.StringVar(
-		&o.Image,
-		"pod-image",
-		"",
-		"Image of this program, for its helpers in control plane pods. If unspecified, it is that of the manager's own pod.",
-	)
+		"Environment variables for every k0s container, for example HTTPS_PROXY=http://proxy:3128. Existing control "+
+			"planes pick up changes with their next rollout.")
+	flags.StringVar(&o.Image, "pod-image", "",
+		"Image for the helper containers in control plane pods. Defaults to the image of the manager's pod.")
 }
 
-// Provider describes this provider. The cache holds no pods and claims but those that play a role in a control plane.
+// Provider returns the provider's name, CRDs and cache options.
 func Provider() (manager.Provider, error) {
 	scheme, err := manager.NewScheme(controlplanev1.AddToScheme)
 	if err != nil {
 		return manager.Provider{}, err
 	}
-	return manager.Provider{
+	provider := manager.Provider{
 		Name:             providerName,
 		LeaderElectionID: providerName,
 		Label:            "control-plane-k0smotron",
@@ -92,17 +84,9 @@ func Provider() (manager.Provider, error) {
 			"k0smotroncontrolplanetemplates",
 		),
 		Webhooks: true,
-		Uncached: []client.Object{&batchv1.Job{}},
-		Packed: []manager.Packable{
-			&appsv1.Deployment{}, &appsv1.StatefulSet{}, &batchv1.CronJob{}, &corev1.Pod{},
-			&corev1.PersistentVolumeClaim{}, &corev1.Secret{}, &corev1.Service{},
-		},
-		Cache: map[client.Object]cache.ByObject{
-			&corev1.Pod{}:                   {Label: manager.HasLabel(contract.RoleLabel)},
-			&corev1.PersistentVolumeClaim{}: {Label: manager.HasLabel(contract.RoleLabel)},
-			&batchv1.CronJob{}:              {Label: manager.HasLabel(contract.RoleLabel)},
-		},
-	}, nil
+	}
+	controller.ConfigureCache(&provider)
+	return provider, nil
 }
 
 func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
@@ -118,7 +102,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		return fmt.Errorf("registering metrics: %w", err)
 	}
 	realClock := clock.RealClock{}
-	clusters := controller.NewClusters(workload.DirectOptions{
+	prober := controller.NewProber(workload.DirectOptions{
 		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(providerName),
 	}, providerName)
 	pods, err := corev1client.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
@@ -130,16 +114,16 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Live:        mgr.GetAPIReader(),
 		Applier:     apply.New(mgr.GetClient(), providerName),
 		Logs:        controller.PodLogs{Client: pods},
-		Hosted:      clusters,
+		Workloads:   prober,
 		Members:     controller.EtcdClient{Issuer: pki.Issuer{Clock: realClock, Random: rand.Reader}},
 		Issuer:      pki.Issuer{Clock: realClock, Random: rand.Reader},
 		Clock:       realClock,
 		Provider:    desired.Provider{Image: image, Env: o.env()},
 		WatchFilter: o.Manager.WatchFilter,
-		StartTime:   10 * time.Second,
+		Events:      events.NewRecorder(mgr.GetClient(), providerName),
 		SyncPeriod:  o.Manager.SyncPeriod,
 	}
-	return reconciler.SetupWithManager(mgr, clusters, o.Manager.Concurrency(controller.Kind))
+	return reconciler.SetupWithManager(mgr, prober, o.Manager.Concurrency(controller.Kind))
 }
 
 func (o *Options) env() []corev1.EnvVar {

@@ -18,14 +18,14 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-func TestSubcommand(t *testing.T) {
+func TestMain_RunsSubcommand(t *testing.T) {
 	t.Parallel()
-	folder := t.TempDir()
-	require.NoError(t, app.Main(t.Context(), []string{"remove", "--dir=" + folder}))
-	assert.NoDirExists(t, folder)
+	dir := t.TempDir()
+	require.NoError(t, app.Main(t.Context(), []string{"remove", "--dir=" + dir}))
+	assert.NoDirExists(t, dir)
 }
 
-func TestArguments(t *testing.T) {
+func TestMain_ParsesArguments(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		args []string
@@ -47,8 +47,7 @@ func TestArguments(t *testing.T) {
 	}
 }
 
-// TestProviderIsThatOfItsManifests: what the manager checks at its start is what the release installs.
-func TestProviderIsThatOfItsManifests(t *testing.T) {
+func TestProvider_MatchesManifests(t *testing.T) {
 	t.Parallel()
 	provider, err := app.Provider()
 	require.NoError(t, err)
@@ -81,12 +80,11 @@ func TestProviderIsThatOfItsManifests(t *testing.T) {
 		read(t, "config/crd/bases/"+group+"_"+plural+".yaml", &installed)
 		require.Len(t, installed.Spec.Versions, 1)
 		assert.Equal(t, []string{installed.Spec.Versions[0].Name}, crd.Versions)
-		assert.Equal(t, "v1beta2", installed.Metadata.Labels["cluster.x-k8s.io/v1beta2"], "the contract")
+		assert.Equal(t, "v1beta2", installed.Metadata.Labels["cluster.x-k8s.io/v1beta2"], "contract version label")
 	}
 }
 
-// TestDeployment: the manager can find its own image, and its arguments are ones it knows.
-func TestDeployment(t *testing.T) {
+func TestManagerDeployment_ExposesPodNameAndRunsAsNonRoot(t *testing.T) {
 	t.Parallel()
 	var deployment appsv1.Deployment
 	read(t, "config/manager/manager.yaml", &deployment)
@@ -108,8 +106,8 @@ func read(t *testing.T, path string, into any) {
 	require.NoError(t, yaml.Unmarshal(text, into))
 }
 
-// TestNoCacheWithoutWatch: a pass reads what it has made, and would wait for ever for a cache that is refused.
-func TestNoCacheWithoutWatch(t *testing.T) {
+// A cached read would block forever if the informer is not allowed to watch.
+func TestProvider_DoesNotCacheKindsWithoutWatchPermission(t *testing.T) {
 	t.Parallel()
 	provider, err := app.Provider()
 	require.NoError(t, err)

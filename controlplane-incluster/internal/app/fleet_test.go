@@ -32,31 +32,26 @@ import (
 )
 
 const (
-	// fleetSize is the number of Clusters; the environment variable FLEET_SIZE says another.
+	// fleetSize is the number of Clusters. The environment variable FLEET_SIZE overrides it.
 	fleetSize = 500
-	// silentSites are more Clusters, whose address takes connections and never answers.
-	silentSites = 20
-	// arrival is the time between two Clusters.
-	arrival = 2 * time.Second
-	// round is longer than the pause between two questions to a hosted cluster.
-	round = 30 * time.Second
-	// turn is how often those who run pods look at their objects. Each takes up to half as long again, or all would
-	// act in the moment in which the next Cluster arrives.
-	turn = 2 * time.Second
+	// unresponsiveClusters is the number of additional Clusters whose endpoint accepts connections but never responds.
+	unresponsiveClusters = 20
+	// createInterval is the time between the creation of two Clusters.
+	createInterval = 2 * time.Second
+	// idlePeriod is longer than the probe interval.
+	idlePeriod = 30 * time.Second
+	// syncInterval is the polling interval of the simulated pods. It is jittered to avoid coinciding with createInterval.
+	syncInterval = 2 * time.Second
 )
 
-// BenchmarkFleet lets the manager bring up 500 hosted control planes, one asked for every arrival, and leaves them alone
-// then. 20 more have an address that does not answer: they must not cost the others anything. It fails when a limit is
-// broken, and wants a machine that does nothing else: passes wait for whatever holds up the API server.
+// BenchmarkFleet brings up 500 hosted control planes and then leaves them idle. Another 20 have an unresponsive endpoint
+// and must not slow down the others. The benchmark fails if a limit is exceeded, so run it on an otherwise idle machine.
 //
-// What is ours is the program as it is shipped, with all defaults and its webhooks; only leader election is off. It has the
-// real API server of envtest as management cluster. Package host plays what runs pods, and a k0s cluster in memory is
-// behind the address of each control plane.
+// It runs the manager binary with its defaults and webhooks, without leader election, against envtest. Package host
+// simulates the pods, and an in-memory k0s cluster serves each endpoint. createInterval leaves two cores about half
+// idle. At one Cluster per second, reconciles would mostly wait for the CPU.
 //
-// As in the benchmark of control planes on Machines, the Clusters come so that two cores have half of their time left. With one
-// a second they have less than a third by the end, and a pass mostly waits for a core.
-//
-// What is measured is told at [program.Program.Measure].
+// See [program.Program.Measure] for the metrics.
 func BenchmarkFleet(b *testing.B) {
 	size := program.FleetSize(b, fleetSize)
 	provider, err := app.Provider()
@@ -64,37 +59,37 @@ func BenchmarkFleet(b *testing.B) {
 	manager := program.New(b, env, provider, "--pod-image=example.org/manager:v1")
 	manager.Start(b, "../..")
 	for b.Loop() {
-		manager.Measure(b, &fleet{size: size, outside: env.CachedClient(b)}, program.Limits{
+		manager.Measure(b, &fleet{size: size, client: env.CachedClient(b)}, program.Limits{
 			Controller: controller.Kind, P99: 100,
-			Unit: "cluster", Units: size + silentSites, Writes: 25,
-			Memory: 100 + 0.1*float64(size), Round: round,
+			Unit: "cluster", Units: size + unresponsiveClusters,
+			Writes: 25 + 18, // Objects and Events.
+			Memory: 100 + 0.1*float64(size), Round: idlePeriod,
 		})
 	}
 }
 
-// fleet is the world around the manager.
+// fleet simulates the manager's environment.
 type fleet struct {
 	size int
-	// outside reads and writes for everybody but the manager, from a cache, so that the outside costs little.
-	outside client.Client
-	// up are those that come up, silent those that cannot.
-	up, silent []client.ObjectKey
+	// client is used by the simulation. It reads from a cache to minimize the load on the API server.
+	client                client.Client
+	healthy, unresponsive []client.ObjectKey
 }
 
-// Create asks for one control plane after the other, the silent ones first, and runs the pods of all.
+// Create creates the control planes one at a time, starting with the unresponsive ones.
 func (f *fleet) Create(b *testing.B) {
 	b.Helper()
-	for range silentSites {
-		f.silent = append(f.silent, f.add(b, silence))
-		time.Sleep(arrival)
+	for range unresponsiveClusters {
+		f.unresponsive = append(f.unresponsive, f.add(b, serveNothing))
+		time.Sleep(createInterval)
 	}
 	for range f.size {
-		f.up = append(f.up, f.add(b, f.answer))
-		time.Sleep(arrival)
+		f.healthy = append(f.healthy, f.add(b, f.serveAPI))
+		time.Sleep(createInterval)
 	}
 }
 
-// add asks for a control plane at the port on which somebody listens for it.
+// add creates a control plane for the port that listen returns, and simulates its pods.
 func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.ObjectKey) int32) client.ObjectKey {
 	b.Helper()
 	key := client.ObjectKey{Namespace: env.Namespace(b), Name: testenv.ClusterName}
@@ -103,29 +98,29 @@ func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.Objec
 		c.Spec.Service.Type, c.Spec.Service.APIPort = controlplanev1.ServiceTypeLoadBalancer, port
 	})
 	pods := host.Host{
-		Client: f.outside, Names: desired.Names{Namespace: key.Namespace, Cluster: key.Name}, Address: "127.0.0.1",
+		Client: f.client, Names: desired.Names{Namespace: key.Namespace, Cluster: key.Name}, Address: "127.0.0.1",
 	}
-	// Real ones wait for events. Looking at all pods that are up would take time from the same cores.
+	// Stop polling once the control plane is up, to leave the CPU to the manager.
 	seen := &controlplanev1.K0smotronControlPlane{}
-	testenv.RunPeriodically(b, wait.Jitter(turn, 0.5), func(ctx context.Context) error {
+	testenv.RunPeriodically(b, wait.Jitter(syncInterval, 0.5), func(ctx context.Context) error {
 		if meta.IsStatusConditionTrue(seen.Status.Conditions, controlplanev1.ConfigurationAppliedCondition) {
 			return nil
 		}
-		return errors.Join(f.outside.Get(ctx, key, seen), pods.Sync(ctx))
+		return errors.Join(f.client.Get(ctx, key, seen), pods.Sync(ctx))
 	})
 	return key
 }
 
-// answer is the API server of a hosted cluster.
-func (f *fleet) answer(b *testing.B, cluster client.ObjectKey) int32 {
+// serveAPI starts the API server of a workload cluster.
+func (f *fleet) serveAPI(b *testing.B, cluster client.ObjectKey) int32 {
 	b.Helper()
 	workload := interceptor.NewClient(k0scluster.InMemory(), interceptor.Funcs{List: withLeases})
-	front := k0scluster.Serve(b, k0scluster.Options{Management: f.outside, Cluster: cluster, Workload: workload})
+	front := k0scluster.Serve(b, k0scluster.Options{Management: f.client, Cluster: cluster, Workload: workload})
 	front.Open(true)
 	return front.Endpoint().Port
 }
 
-// withLeases lets the components beside the API server have renewed theirs just now.
+// withLeases returns freshly renewed leases for the scheduler and the controller manager.
 func withLeases(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
 	leases, ok := list.(*unstructured.UnstructuredList)
 	if !ok || leases.GetKind() != "LeaseList" {
@@ -140,8 +135,8 @@ func withLeases(ctx context.Context, c client.WithWatch, list client.ObjectList,
 	return nil
 }
 
-// silence takes connections and never says anything.
-func silence(b *testing.B, _ client.ObjectKey) int32 {
+// serveNothing accepts connections and never responds.
+func serveNothing(b *testing.B, _ client.ObjectKey) int32 {
 	b.Helper()
 	listener, err := (&net.ListenConfig{}).Listen(b.Context(), "tcp", "127.0.0.1:0")
 	require.NoError(b, err)
@@ -149,42 +144,42 @@ func silence(b *testing.B, _ client.ObjectKey) int32 {
 	return int32(netip.MustParseAddrPort(listener.Addr().String()).Port())
 }
 
-// Missing tells about a control plane that is not up yet, or a silent one that is not said to be silent.
+// Missing describes the first control plane that has not reached its expected state, or returns "".
 func (f *fleet) Missing(b *testing.B) string {
 	b.Helper()
-	for _, key := range f.up {
-		if missing := f.waitsFor(b, key, controlplanev1.AvailableCondition, metav1.ConditionTrue); missing != "" {
+	for _, key := range f.healthy {
+		if missing := f.mismatch(b, key, controlplanev1.AvailableCondition, metav1.ConditionTrue); missing != "" {
 			return missing
 		}
-		if missing := f.waitsFor(b, key, controlplanev1.ConfigurationAppliedCondition, metav1.ConditionTrue); missing != "" {
+		if missing := f.mismatch(b, key, controlplanev1.ConfigurationAppliedCondition, metav1.ConditionTrue); missing != "" {
 			return missing
 		}
 	}
-	for _, key := range f.silent {
-		if missing := f.waitsFor(b, key, controlplanev1.InitializedCondition, metav1.ConditionFalse); missing != "" {
+	for _, key := range f.unresponsive {
+		if missing := f.mismatch(b, key, controlplanev1.InitializedCondition, metav1.ConditionFalse); missing != "" {
 			return missing
 		}
 	}
 	return ""
 }
 
-// waitsFor tells about a control plane while a condition has not the wanted status.
-func (f *fleet) waitsFor(b *testing.B, key client.ObjectKey, condition string, wanted metav1.ConditionStatus) string {
+// mismatch describes a control plane whose condition does not have the expected status, or returns "".
+func (f *fleet) mismatch(b *testing.B, key client.ObjectKey, condition string, want metav1.ConditionStatus) string {
 	b.Helper()
 	controlPlane := &controlplanev1.K0smotronControlPlane{}
-	err := f.outside.Get(b.Context(), key, controlPlane)
-	if err == nil && meta.IsStatusConditionPresentAndEqual(controlPlane.Status.Conditions, condition, wanted) {
+	err := f.client.Get(b.Context(), key, controlPlane)
+	if err == nil && meta.IsStatusConditionPresentAndEqual(controlPlane.Status.Conditions, condition, want) {
 		return ""
 	}
 	return fmt.Sprintf("%s: %v", key, controlPlane.Status.Conditions)
 }
 
-// Touch changes every Cluster a little: each control plane is looked at because of that.
+// Touch modifies every Cluster to trigger a reconcile of its control plane.
 func (f *fleet) Touch(b *testing.B) int {
 	b.Helper()
-	keys := slices.Concat(f.up, f.silent)
+	keys := slices.Concat(f.healthy, f.unresponsive)
 	for _, key := range keys {
-		testenv.Touch(b, f.outside, key)
+		testenv.Touch(b, f.client, key)
 	}
 	return len(keys)
 }

@@ -12,7 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
-// Where the manager's pod tells it who it is.
+// These names must match the manager's Deployment.
 const (
 	envPodName      = "POD_NAME"
 	envPodNamespace = "POD_NAMESPACE"
@@ -20,8 +20,8 @@ const (
 	containerManager = "manager"
 )
 
-// image is the image of this manager, which helpers in control plane pods run too. It is read from the
-// manager's own pod, because only there it is what it really is: clusterctl and mirrors rewrite images.
+// image returns the manager's image, which the helper containers also use. It is read from the manager's pod because
+// clusterctl and registry mirrors rewrite image references.
 func (o *Options) image(ctx context.Context, reader client.Reader) (string, error) {
 	if o.Image != "" {
 		return o.Image, nil

@@ -19,26 +19,25 @@ func managerPod(containers ...corev1.Container) *corev1.Pod {
 	}
 }
 
-// TestImage: the manager's image is what its own pod says, because mirrors and clusterctl rewrite images.
-func TestImage(t *testing.T) {
+func TestOptions_FindsManagerImage(t *testing.T) {
 	sidecar := corev1.Container{Name: "sidecar", Image: "example.org/sidecar:v1"}
 	manager := corev1.Container{Name: "manager", Image: "mirror.example.org/manager:v0.1.0"}
 	cases := map[string]struct {
 		options         Options
 		name, namespace string
 		pod             *corev1.Pod
-		want, problem   string
+		want, wantErr   string
 	}{
 		"OwnPod": {
 			name: "manager-0", namespace: "provider", pod: managerPod(sidecar, manager), want: manager.Image,
 		},
 		"Flag": {options: Options{Image: "example.org/other:v1"}, pod: managerPod(), want: "example.org/other:v1"},
 		"NotAPod": {
-			pod: managerPod(manager), problem: "--pod-image",
+			pod: managerPod(manager), wantErr: "--pod-image",
 		},
-		"PodIsGone": {name: "manager-1", namespace: "provider", pod: managerPod(manager), problem: "manager-1"},
-		"NoContainerOfThatName": {
-			name: "manager-0", namespace: "provider", pod: managerPod(sidecar), problem: "has no container manager",
+		"PodNotFound": {name: "manager-1", namespace: "provider", pod: managerPod(manager), wantErr: "manager-1"},
+		"ContainerNotFound": {
+			name: "manager-0", namespace: "provider", pod: managerPod(sidecar), wantErr: "has no container manager",
 		},
 	}
 	for name, tc := range cases {
@@ -46,8 +45,8 @@ func TestImage(t *testing.T) {
 			t.Setenv("POD_NAME", tc.name)
 			t.Setenv("POD_NAMESPACE", tc.namespace)
 			image, err := tc.options.image(t.Context(), fake.NewClientBuilder().WithObjects(tc.pod).Build())
-			if tc.problem != "" {
-				require.ErrorContains(t, err, tc.problem)
+			if tc.wantErr != "" {
+				require.ErrorContains(t, err, tc.wantErr)
 				return
 			}
 			require.NoError(t, err)
@@ -56,8 +55,8 @@ func TestImage(t *testing.T) {
 	}
 }
 
-// TestEnv: the order does not depend on chance, or every start of the manager would render something else.
-func TestEnv(t *testing.T) {
+// A random order would change the pod template with every restart of the manager.
+func TestOptions_SortsPodEnv(t *testing.T) {
 	t.Parallel()
 	options := Options{PodEnv: map[string]string{"B": "2", "A": "1", "C": "3"}}
 	want := []corev1.EnvVar{{Name: "A", Value: "1"}, {Name: "B", Value: "2"}, {Name: "C", Value: "3"}}
@@ -67,8 +66,7 @@ func TestEnv(t *testing.T) {
 	assert.Empty(t, (&Options{}).env())
 }
 
-// TestCache: it holds pods, claims and CronJobs of control planes and no others.
-func TestCache(t *testing.T) {
+func TestProvider_RestrictsCacheByRole(t *testing.T) {
 	t.Parallel()
 	provider, err := Provider()
 	require.NoError(t, err)

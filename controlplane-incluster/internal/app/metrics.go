@@ -7,23 +7,25 @@ import (
 	"github.com/k0smotron/k0smotron/shared/expiry"
 )
 
-// gauges tell monitoring about the snapshots of each control plane.
+// gauges returns the snapshot metrics of a control plane.
 func gauges() []expiry.Gauge {
-	taken := func(of func(controlplanev1.BackupStatus) controlplanev1.SnapshotStatus) func(expiry.ControlPlane) (float64, bool) {
-		return func(c expiry.ControlPlane) (float64, bool) { return expiry.Timestamp(of(backupOf(c)).Time.Time) }
+	timestamp := func(selectSnapshot func(controlplanev1.BackupStatus) controlplanev1.SnapshotStatus) func(expiry.ControlPlane) (float64, bool) {
+		return func(c expiry.ControlPlane) (float64, bool) {
+			return expiry.Timestamp(selectSnapshot(backupOf(c)).Time.Time)
+		}
 	}
 	return []expiry.Gauge{
 		{
-			Name: "k0smotron_controlplane_last_snapshot_timestamp_seconds", Help: "When the newest snapshot was taken.",
-			Value: taken(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastSnapshot }),
+			Name: "k0smotron_controlplane_last_snapshot_timestamp_seconds", Help: "Unix time of the latest snapshot.",
+			Value: timestamp(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastSnapshot }),
 		},
 		{
-			Name:  "k0smotron_controlplane_last_proven_snapshot_timestamp_seconds",
-			Help:  "When the newest snapshot was taken from which a control plane has started.",
-			Value: taken(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastVerified }),
+			Name:  "k0smotron_controlplane_last_verified_snapshot_timestamp_seconds",
+			Help:  "Unix time of the latest snapshot that was verified by a test restore.",
+			Value: timestamp(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastVerified }),
 		},
 		{
-			Name: "k0smotron_controlplane_last_snapshot_size_bytes", Help: "How large the newest snapshot is.",
+			Name: "k0smotron_controlplane_last_snapshot_size_bytes", Help: "Size of the latest snapshot in bytes.",
 			Value: func(c expiry.ControlPlane) (float64, bool) {
 				last := backupOf(c).LastSnapshot
 				return last.Size.AsApproximateFloat64(), last.Name != ""

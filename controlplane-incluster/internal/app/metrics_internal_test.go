@@ -13,7 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-func TestGauges(t *testing.T) {
+func TestGauges_ReportSnapshots(t *testing.T) {
 	t.Parallel()
 	controlPlane := &controlplanev1.K0smotronControlPlane{}
 	for _, gauge := range gauges() {

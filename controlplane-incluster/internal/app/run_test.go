@@ -32,9 +32,7 @@ func TestMain(m *testing.M) {
 	}, func(e *testenv.Environment) { env = e }))
 }
 
-// TestRun starts the program as its Deployment does. While the kinds are another provider's it is alive and not ready,
-// and writes nothing; once they are its own it reconciles, admits and tells metrics.
-func TestRun(t *testing.T) { // It sets an environment variable.
+func TestMain_ServesOnlyItsOwnCRDs(t *testing.T) { // Not parallel: it sets an environment variable.
 	provider, err := app.Provider()
 	require.NoError(t, err)
 	manager := program.New(
@@ -44,7 +42,7 @@ func TestRun(t *testing.T) { // It sets an environment variable.
 		"--pod-image=example.org/manager:v1",
 		"--pod-env=HTTPS_PROXY=http://proxy:3128",
 	)
-	manager.OwnedBy(t, "control-plane-somebody-else")
+	manager.OwnedBy(t, "control-plane-other")
 	stop := manager.Run(t, app.Main)
 	manager.WaitForStatus(t, "/healthz", http.StatusOK)
 	manager.WaitForStatus(t, "/readyz", http.StatusInternalServerError)
@@ -56,7 +54,7 @@ func TestRun(t *testing.T) { // It sets an environment variable.
 
 	namespace := env.Namespace(t)
 	controlPlane := createCluster(t, namespace)
-	assert.Equal(t, "v1.36.3+k0s.2", controlPlane.Spec.Version, "the webhook has added the v")
+	assert.Equal(t, "v1.36.3+k0s.2", controlPlane.Spec.Version, "the webhook must add the v prefix")
 	require.Eventually(t, func() bool {
 		ca := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: testenv.ClusterName + "-ca"}}
 		return env.Client.Get(t.Context(), client.ObjectKeyFromObject(ca), ca) == nil
@@ -93,6 +91,6 @@ func createCluster(
 	testenv.OwnedBy(controlPlane, cluster, clusterv1.GroupVersion.WithKind("Cluster"))
 	require.Eventually(t, func() bool {
 		return env.Client.Create(t.Context(), controlPlane) == nil
-	}, 20*time.Second, 100*time.Millisecond, "the webhook does not answer")
+	}, 20*time.Second, 100*time.Millisecond, "the webhook is not reachable")
 	return controlPlane
 }

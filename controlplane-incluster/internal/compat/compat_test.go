@@ -28,6 +28,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -52,17 +53,17 @@ func TestMain(m *testing.M) {
 // healthyCluster is a fake workload cluster that passes every probe.
 type healthyCluster struct{}
 
-func (healthyCluster) Answer(controller.Access) controller.Answer {
-	return controller.Answer{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}, Storage: "uid"}
+func (healthyCluster) Latest(controller.ProbeTarget) state.Probe {
+	return state.Probe{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}, Storage: "uid"}
 }
 
-func (healthyCluster) ApplyConfig(context.Context, controller.Access, *unstructured.Unstructured) (bool, error) {
-	return true, nil
+func (healthyCluster) ApplyConfig(context.Context, controller.ProbeTarget, *unstructured.Unstructured) (string, error) {
+	return "applied", nil
 }
 
-func (healthyCluster) Ask(client.ObjectKey) {}
+func (healthyCluster) ProbeNow(client.ObjectKey) {}
 
-func (healthyCluster) Opinion(context.Context, controller.Access) (clusterconfig.Status, error) {
+func (healthyCluster) ConfigStatus(context.Context, controller.ProbeTarget) (clusterconfig.Status, error) {
 	return clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}, nil
 }
 
@@ -111,7 +112,7 @@ func newFixture(t *testing.T) *fixture {
 	w.create(testenv.OwnedBy(controlPlane, w.cluster, clusterv1.GroupVersion.WithKind("Cluster")))
 	w.reconciler = &controller.Reconciler{
 		Client: env.Client, Live: env.Client, Applier: apply.New(env.Client, fieldOwner),
-		Hosted: healthyCluster{}, Nodes: noNodeEvents{}, Issuer: pki.Issuer{Clock: clock, Random: rand.Reader}, Clock: clock,
+		Workloads: healthyCluster{}, Nodes: noNodeEvents{}, Issuer: pki.Issuer{Clock: clock, Random: rand.Reader}, Clock: clock,
 		Provider: desired.Provider{Image: "registry.example.org/manager:v0.1.0"},
 	}
 	return w

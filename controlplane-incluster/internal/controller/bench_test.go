@@ -17,9 +17,9 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
 )
 
-// BenchmarkIdle is one pass over a control plane at rest: what a manager spends on each in every sync period.
+// BenchmarkIdle measures one reconcile of an idle control plane, which happens once per sync period.
 func BenchmarkIdle(b *testing.B) {
-	cluster := testenv.Cluster(theControlPlane.Namespace)
+	cluster := testenv.Cluster(controlPlaneKey.Namespace)
 	cluster.UID = "cluster"
 	controlPlane := newControlPlane(cluster.Namespace, cluster.Name)
 	controlPlane.UID = "control-plane"
@@ -27,17 +27,17 @@ func BenchmarkIdle(b *testing.B) {
 	management := fake.NewClientBuilder().WithScheme(env.Scheme).WithObjects(cluster, controlPlane).
 		WithStatusSubresource(controlPlane, &appsv1.Deployment{}, &appsv1.StatefulSet{}, &corev1.Service{}, &corev1.Pod{}).
 		Build()
-	up := &fakeClusters{}
+	up := &fakeWorkload{}
 	up.up()
 	reconciler := newReconciler(management, testenv.Clock(), up)
 	request := ctrl.Request{NamespacedName: client.ObjectKeyFromObject(controlPlane)}
-	outside := &play{pairs: map[string]string{}, data: newLedger()}
+	sim := &simulator{pairs: map[string]string{}, data: newLedger()}
 	for range 12 {
 		_, err := reconciler.Reconcile(b.Context(), request)
 		require.NoError(b, err)
-		require.NoError(b, outside.advance(b.Context(), faults.Environment{Management: management}))
+		require.NoError(b, sim.advance(b.Context(), faults.Environment{Management: management}))
 	}
-	require.NoError(b, management.Get(b.Context(), theControlPlane, controlPlane))
+	require.NoError(b, management.Get(b.Context(), controlPlaneKey, controlPlane))
 	require.True(b, isUp(controlPlane))
 	b.ReportAllocs()
 	for b.Loop() {

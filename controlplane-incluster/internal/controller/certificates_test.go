@@ -20,16 +20,15 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// supply is a user who makes a pair before the cluster comes up. The Secret is as openssl and kubectl make it: without
-// our label and of another type.
-func (w *world) supply(purpose pki.Purpose, pair pki.Pair) *corev1.Secret {
-	w.t.Helper()
+// supply creates a key pair Secret as a user would: with type Opaque and without labels.
+func (f *fixture) supply(purpose pki.Purpose, pair pki.Pair) *corev1.Secret {
+	f.t.Helper()
 	secret := &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: w.cluster.Name + "-" + string(purpose)},
+		ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: f.cluster.Name + "-" + string(purpose)},
 		Type:       corev1.SecretTypeOpaque,
 		Data:       map[string][]byte{pki.CertKey: pair.Cert, pki.PrivateKeyKey: pair.Key},
 	}
-	env.Create(w.t, secret)
+	env.Create(f.t, secret)
 	return secret
 }
 
@@ -42,44 +41,44 @@ func newPair(t *testing.T, purpose pki.Purpose, now time.Time) pki.Pair {
 	return pair
 }
 
-func TestCertificatesAreCreatedOnce(t *testing.T) {
+func TestCertificates_CreatedOnce(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.reconcile()
+	f := newFixture(t)
+	f.reconcile()
 	before := map[string]string{}
 	for _, purpose := range pki.Purposes() {
-		secret := w.secret(string(purpose))
+		secret := f.secret(string(purpose))
 		before[secret.Name] = secret.ResourceVersion
 		assert.Equal(t, clusterv1.ClusterSecretType, secret.Type)
-		assert.Equal(t, w.cluster.Name, secret.Labels[clusterv1.ClusterNameLabel])
-		assert.True(t, metav1.IsControlledBy(secret, w.controlPlane))
+		assert.Equal(t, f.cluster.Name, secret.Labels[clusterv1.ClusterNameLabel])
+		assert.True(t, metav1.IsControlledBy(secret, f.controlPlane))
 		assert.NoError(
 			t,
-			pki.Verify(purpose, pki.Pair{Cert: secret.Data["tls.crt"], Key: secret.Data["tls.key"]}, w.clock.Now()),
+			pki.Verify(purpose, pki.Pair{Cert: secret.Data["tls.crt"], Key: secret.Data["tls.key"]}, f.clock.Now()),
 		)
 	}
-	w.step(9 * 365 * 24 * time.Hour)
-	w.reconcile()
+	f.step(9 * 365 * 24 * time.Hour)
+	f.reconcile()
 	for name, version := range before {
-		assert.Equal(t, version, get(w, name, &corev1.Secret{}).ResourceVersion, name)
+		assert.Equal(t, version, get(f, name, &corev1.Secret{}).ResourceVersion, name)
 	}
 }
 
-func TestSuppliedCertificatesAreUsed(t *testing.T) {
+func TestCertificates_UsesUserProvidedPair(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	supplied := w.supply(pki.KubernetesCA, newPair(t, pki.KubernetesCA, testenv.Now))
-	w.reconcile()
-	w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
+	f := newFixture(t)
+	supplied := f.supply(pki.KubernetesCA, newPair(t, pki.KubernetesCA, testenv.Now))
+	f.reconcile()
+	f.condition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
 
-	live := w.secret("ca")
+	live := f.secret("ca")
 	assert.Equal(t, supplied.Data, live.Data)
 	assert.Equal(t, supplied.Type, live.Type)
-	assert.Empty(t, live.OwnerReferences, "it stays the user's: deleting the cluster leaves it alone")
-	assert.Equal(t, w.cluster.Name, live.Labels[clusterv1.ClusterNameLabel], "so that its changes are seen")
+	assert.Empty(t, live.OwnerReferences, "the user's Secret must outlive the cluster")
+	assert.Equal(t, f.cluster.Name, live.Labels[clusterv1.ClusterNameLabel], "the label is required to watch the Secret")
 }
 
-func TestSuppliedCertificatesAreChecked(t *testing.T) {
+func TestCertificates_RejectsInvalidUserProvidedPair(t *testing.T) {
 	t.Parallel()
 	good, other := newPair(t, pki.KubernetesCA, testenv.Now), newPair(t, pki.KubernetesCA, testenv.Now)
 	cases := map[string]struct {
@@ -97,8 +96,8 @@ func TestSuppliedCertificatesAreChecked(t *testing.T) {
 			pki.KubernetesCA, newPair(t, pki.KubernetesCA, testenv.Now.Add(-11*365*24*time.Hour)),
 			[]string{"tiger-ca", "expired"},
 		},
-		"Nonsense": {pki.EtcdCA, pki.Pair{Cert: []byte("a"), Key: []byte("b")}, []string{"tiger-etcd", "tls.key"}},
-		"FrontProxyOfAnotherName": {
+		"Malformed": {pki.EtcdCA, pki.Pair{Cert: []byte("a"), Key: []byte("b")}, []string{"tiger-etcd", "tls.key"}},
+		"FrontProxyWithWrongName": {
 			pki.FrontProxyCA, newPair(t, pki.EtcdCA, testenv.Now),
 			[]string{"tiger-proxy", "never renew", "kubernetes-front-proxy-ca"},
 		},
@@ -106,137 +105,128 @@ func TestSuppliedCertificatesAreChecked(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t)
-			w.supply(tc.purpose, tc.pair)
-			w.reconcile()
-			w.giveAddress()
-			w.reconcile()
-			condition := w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
+			f := newFixture(t)
+			f.supply(tc.purpose, tc.pair)
+			f.reconcile()
+			f.assignAddress()
+			f.reconcile()
+			condition := f.condition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
 			for _, word := range tc.want {
 				assert.Contains(t, condition.Message, word)
 			}
 			assert.NotContains(t, condition.Message, "PRIVATE KEY")
 			deployments := &appsv1.DeploymentList{}
-			require.NoError(t, env.Client.List(t.Context(), deployments, inNamespace(w)))
-			assert.Empty(t, deployments.Items, "k0s is not started with it")
+			require.NoError(t, env.Client.List(t.Context(), deployments, inNamespace(f)))
+			assert.Empty(t, deployments.Items, "k0s must not start with an invalid pair")
 		})
 	}
 }
 
-// TestLostPairsComeBack: a Secret that is deleted is made again from what runs, and nothing is restarted.
-func TestLostPairsComeBack(t *testing.T) {
+func TestCertificates_RecreatesDeletedSecretsWithoutRestart(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).available()
-	deployment, before := w.deployment(), map[string]map[string][]byte{}
+	f := newFixture(t).available()
+	deployment, before := f.deployment(), map[string]map[string][]byte{}
 	for _, purpose := range pki.Purposes() {
-		secret := w.secret(string(purpose))
+		secret := f.secret(string(purpose))
 		before[secret.Name] = secret.Data
 		require.NoError(t, env.Client.Delete(t.Context(), secret))
 	}
-	w.reconcile()
+	f.reconcile()
 	for name, data := range before {
-		assert.Equal(t, data, get(w, name, &corev1.Secret{}).Data, name)
+		assert.Equal(t, data, get(f, name, &corev1.Secret{}).Data, name)
 	}
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-	assert.Equal(t, deployment.Generation, w.deployment().Generation)
+	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	assert.Equal(t, deployment.Generation, f.deployment().Generation)
 }
 
-// TestPairsAreNeverMadeAnew: when what runs is lost, too, as in a restore that forgot the Secrets, somebody has to bring the
-// pair back.
-func TestPairsAreNeverMadeAnew(t *testing.T) {
+func TestCertificates_NeverRegeneratesLostPair(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).available()
-	for _, lost := range []client.Object{w.revision(), w.deployment(), w.secret("sa")} {
+	f := newFixture(t).available()
+	for _, lost := range []client.Object{f.revision(), f.deployment(), f.secret("sa")} {
 		require.NoError(t, env.Client.Delete(t.Context(), lost))
 	}
-	w.reconcile()
-	condition := w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
+	f.reconcile()
+	condition := f.condition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
 	assert.Contains(t, condition.Message, "tiger-sa")
 	assert.Contains(t, condition.Message, "backup")
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionFalse)
+	f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
 	deployments := &appsv1.DeploymentList{}
-	require.NoError(t, env.Client.List(t.Context(), deployments, inNamespace(w)))
+	require.NoError(t, env.Client.List(t.Context(), deployments, inNamespace(f)))
 	assert.Empty(t, deployments.Items)
 }
 
-// TestAnotherCAIsNotRolledOut: a Secret that gets another key changes nothing that runs. Doing what the message says puts
-// the right one back.
-func TestAnotherCAIsNotRolledOut(t *testing.T) {
+func TestCertificates_DoesNotRollOutReplacedCA(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).available()
-	ca, revision, admin := w.secret("ca"), w.revision(), w.secret("kubeconfig")
-	right := ca.DeepCopy().Data
+	f := newFixture(t).available()
+	ca, revision, admin := f.secret("ca"), f.revision(), f.secret("kubeconfig")
+	original := ca.DeepCopy().Data
 	other := newPair(t, pki.KubernetesCA, testenv.Now)
 	env.Change(t, ca, func() { ca.Data = map[string][]byte{pki.CertKey: other.Cert, pki.PrivateKeyKey: other.Key} })
-	w.reconcile()
-	told := w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
-	assert.Contains(t, told.Message, "tiger-ca")
-	assert.Contains(t, told.Message, "delete it")
-	assert.Equal(t, revision.Name, w.revision().Name)
-	assert.Equal(t, admin.Data, w.secret("kubeconfig").Data)
+	f.reconcile()
+	condition := f.condition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
+	assert.Contains(t, condition.Message, "tiger-ca")
+	assert.Contains(t, condition.Message, "delete it")
+	assert.Equal(t, revision.Name, f.revision().Name)
+	assert.Equal(t, admin.Data, f.secret("kubeconfig").Data)
 
 	require.NoError(t, env.Client.Delete(t.Context(), ca))
-	w.reconcile()
-	assert.Equal(t, right, w.secret("ca").Data)
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	f.reconcile()
+	assert.Equal(t, original, f.secret("ca").Data)
+	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
 
-// TestCertificatesAreRenewed when a third of their life is left: etcd reads them again by itself, k0s gets a new revision,
-// because it issues its own at a start.
-func TestCertificatesAreRenewed(t *testing.T) {
+func TestCertificates_RenewalRestartsK0sButNotEtcd(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).available()
-	server, revision, etcd := w.secret("etcd-server"), w.revision(), w.etcdSet()
-	assert.Equal(t, testenv.Now.Add(pki.LeafValidity).UTC(), w.controlPlane.Status.CertificatesExpiryDate.UTC())
+	f := newFixture(t).available()
+	server, revision, etcd := f.secret("etcd-server"), f.revision(), f.etcdSet()
+	assert.Equal(t, testenv.Now.Add(pki.LeafValidity).UTC(), f.controlPlane.Status.CertificatesExpiryDate.UTC())
 
-	w.step(pki.LeafValidity/2 - time.Hour)
-	w.reconcile()
-	assert.Equal(t, server.Data, w.secret("etcd-server").Data, "too early")
-	assert.Equal(t, revision.Name, w.revision().Name)
+	f.step(pki.LeafValidity/2 - time.Hour)
+	f.reconcile()
+	assert.Equal(t, server.Data, f.secret("etcd-server").Data, "renewal is not due yet")
+	assert.Equal(t, revision.Name, f.revision().Name)
 
-	w.step(pki.LeafValidity / 4)
-	w.reconcile()
-	assert.NotEqual(t, server.Data["server.crt"], w.secret("etcd-server").Data["server.crt"])
-	assert.NotEqual(t, server.Data["peer.crt"], w.secret("etcd-server").Data["peer.crt"])
-	assert.Equal(t, etcd.Generation, w.etcdSet().Generation)
-	assert.NotEqual(t, revision.Data["apiserver-etcd-client.crt"], w.revision().Data["apiserver-etcd-client.crt"])
-	w.is(controlplanev1.RollingOutCondition, metav1.ConditionTrue)
-	assert.Less(t, w.controlPlane.Status.CertificatesExpiryDate.Sub(w.clock.Now()), pki.LeafValidity/2, "what serves counts")
+	f.step(pki.LeafValidity / 4)
+	f.reconcile()
+	assert.NotEqual(t, server.Data["server.crt"], f.secret("etcd-server").Data["server.crt"])
+	assert.NotEqual(t, server.Data["peer.crt"], f.secret("etcd-server").Data["peer.crt"])
+	assert.Equal(t, etcd.Generation, f.etcdSet().Generation)
+	assert.NotEqual(t, revision.Data["apiserver-etcd-client.crt"], f.revision().Data["apiserver-etcd-client.crt"])
+	f.condition(controlplanev1.RollingOutCondition, metav1.ConditionTrue)
+	assert.Less(t, f.controlPlane.Status.CertificatesExpiryDate.Sub(f.clock.Now()), pki.LeafValidity/2, "the old pod's certificates are still in use")
 
-	w.runK0s(1)
-	w.reconcile()
-	w.is(controlplanev1.RollingOutCondition, metav1.ConditionFalse)
-	before := w.versions()
-	assert.NotContains(t, before, "SecretList/"+revision.Name, "nobody runs it any more")
-	w.reconcile()
-	assert.Equal(t, before, w.versions(), "once")
+	f.runK0s(1)
+	f.reconcile()
+	f.condition(controlplanev1.RollingOutCondition, metav1.ConditionFalse)
+	before := f.versions()
+	assert.NotContains(t, before, "SecretList/"+revision.Name, "the old revision must be deleted")
+	f.reconcile()
+	assert.Equal(t, before, f.versions(), "the change must not be repeated")
 }
 
-// TestRenewalNeedsNoGoodSpec: a value that is refused for a year must not end in expired certificates.
-func TestRenewalNeedsNoGoodSpec(t *testing.T) {
+func TestCertificates_RenewedDespiteInvalidSpec(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).available()
-	w.change(k0sConfig(`{"spec":{"api":{"externalAddress":"elsewhere.example.org"}}}`))
-	w.reconcile()
-	w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse)
-	revision, admin := w.revision(), w.secret("kubeconfig")
+	f := newFixture(t).available()
+	f.change(k0sConfig(`{"spec":{"api":{"externalAddress":"elsewhere.example.org"}}}`))
+	f.reconcile()
+	f.condition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse)
+	revision, admin := f.revision(), f.secret("kubeconfig")
 	for range 4 {
-		w.step(100 * 24 * time.Hour)
-		w.reconcile()
-		w.runK0s(1)
-		w.reconcile()
-		assert.True(t, w.controlPlane.Status.CertificatesExpiryDate.After(w.clock.Now().Add(100*24*time.Hour)))
+		f.step(100 * 24 * time.Hour)
+		f.reconcile()
+		f.runK0s(1)
+		f.reconcile()
+		assert.True(t, f.controlPlane.Status.CertificatesExpiryDate.After(f.clock.Now().Add(100*24*time.Hour)))
 	}
-	assert.NotEqual(t, admin.Data, w.secret("kubeconfig").Data)
-	assert.NotEqual(t, revision.Name, w.revision().Name)
-	assert.Equal(t, revision.Data["k0s.yaml"], w.revision().Data["k0s.yaml"])
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	assert.NotEqual(t, admin.Data, f.secret("kubeconfig").Data)
+	assert.NotEqual(t, revision.Name, f.revision().Name)
+	assert.Equal(t, revision.Data["k0s.yaml"], f.revision().Data["k0s.yaml"])
+	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
 
-// TestRenewalsTakeTurns: a manager that comes back after months does not restart its whole fleet at once.
-func TestRenewalsTakeTurns(t *testing.T) {
+func TestCertificates_StaggersRestartsOfControlPlanes(t *testing.T) {
 	t.Parallel()
-	first, second := newWorld(t).available(), newWorld(t).available()
+	first, second := newFixture(t).available(), newFixture(t).available()
 	second.reconciler = first.reconciler
 	old, waiting := first.revision().Name, second.revision().Name
 	first.step(300 * 24 * time.Hour)
@@ -245,36 +235,34 @@ func TestRenewalsTakeTurns(t *testing.T) {
 	second.reconcile()
 	result := second.reconcile()
 	assert.Equal(t, waiting, second.revision().Name)
-	assert.Contains(t, second.is(controlplanev1.RollingOutCondition, metav1.ConditionFalse).Message, "one after the other")
+	assert.Contains(t, second.condition(controlplanev1.RollingOutCondition, metav1.ConditionFalse).Message, "one at a time")
 
 	first.step(result.RequeueAfter)
 	second.reconcile()
 	assert.NotEqual(t, waiting, second.revision().Name)
 }
 
-// TestKubeconfigIsRenewed: at half of its life, without any restart.
-func TestKubeconfigIsRenewed(t *testing.T) {
+func TestKubeconfig_RenewedAtHalfItsValidity(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).available()
-	before, deployment := w.secret("kubeconfig"), w.deployment()
-	w.step(pki.LeafValidity/2 + time.Hour)
-	w.reconcile()
-	assert.NotEqual(t, before.Data, w.secret("kubeconfig").Data)
-	assert.Equal(t, deployment.Generation, w.deployment().Generation)
+	f := newFixture(t).available()
+	before, deployment := f.secret("kubeconfig"), f.deployment()
+	f.step(pki.LeafValidity/2 + time.Hour)
+	f.reconcile()
+	assert.NotEqual(t, before.Data, f.secret("kubeconfig").Data)
+	assert.Equal(t, deployment.Generation, f.deployment().Generation)
 }
 
-// TestNoSecretsWhereManyRead: annotations, arguments and environments hold no keys and no passwords.
-func TestNoSecretsWhereManyRead(t *testing.T) {
+func TestReconcile_KeepsCredentialsInSecrets(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, kine)
-	w.dataSource(w.source())
-	w.reconcile()
-	w.giveAddress()
-	w.reconcile()
-	text := string(testenv.YAML(t, env.Scheme, w.deployment(), w.controlPlane))
+	f := newFixture(t, kine)
+	f.dataSource(f.databaseURL())
+	f.reconcile()
+	f.assignAddress()
+	f.reconcile()
+	text := string(testenv.YAML(t, env.Scheme, f.deployment(), f.controlPlane))
 	assert.NotContains(t, text, "PRIVATE KEY")
 	assert.NotContains(t, text, "password")
 	maps := &corev1.ConfigMapList{}
-	require.NoError(t, env.Client.List(t.Context(), maps, inNamespace(w)))
+	require.NoError(t, env.Client.List(t.Context(), maps, inNamespace(f)))
 	assert.Empty(t, maps.Items)
 }

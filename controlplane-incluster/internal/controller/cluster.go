@@ -8,135 +8,245 @@ import (
 	"fmt"
 	"slices"
 	"strings"
+	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/cluster-api/controllers/external"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/event"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+	"sigs.k8s.io/controller-runtime/pkg/predicate"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// findCluster finds the Cluster that owns a control plane. Core takes seconds to write that down; until then it is the
-// Cluster whose spec.controlPlaneRef names the control plane, which is what core goes by too. An owner always counts first:
-// if another Cluster refers to the control plane, core refuses that Cluster and nothing here changes.
-func (r *Reconciler) findCluster(ctx context.Context, s *state) error {
-	owner := ownerOf(s.controlPlane)
-	if owner == "" {
-		referring, err := r.referringClusters(ctx, s.controlPlane)
-		if err != nil {
-			return err
-		}
-		switch len(referring) {
-		case 0:
-			s.awaited = "waiting for a Cluster to own this object: refer to it from Cluster spec.controlPlaneRef"
-		case 1:
-			s.cluster = referring[0].DeepCopy()
-		default:
-			s.awaited = fmt.Sprintf("waiting for one of the Clusters %s to own this object: each refers to it in "+
-				"spec.controlPlaneRef, and only one can have it; give the others a control plane of their own", namesOf(referring))
-		}
+// This file is the adapter for Cluster API. No other part of the reconciler reads Clusters, Machines, MachinePools or
+// InfraClusters; the decisions only see state.Cluster.
+//
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters;machines,verbs=get;list;watch
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinepools,verbs=list
+// +kubebuilder:rbac:groups=infrastructure.cluster.x-k8s.io,resources=*,verbs=get;patch
+
+const (
+	kindMachine     = "Machine"
+	kindMachinePool = "MachinePool"
+	// machinePoolPollInterval replaces a watch, because not every management cluster serves MachinePools.
+	machinePoolPollInterval = 10 * time.Second
+	// managedByValue in the annotation cluster.x-k8s.io/managed-by delegates an InfraCluster to this provider. The
+	// infrastructure provider then ignores the object and creates no load balancer for it.
+	managedByValue = "k0smotron"
+)
+
+// clusterAdapter fills in State.Cluster during one reconcile.
+type clusterAdapter struct {
+	cached, live client.Reader
+	cluster      *clusterv1.Cluster
+}
+
+// readCluster prefers the Cluster that owns the control plane. Cluster API takes a few seconds to set the owner
+// reference, so until then it uses the Cluster that references the control plane.
+func (a *clusterAdapter) readCluster(ctx context.Context, s *state.State) (err error) {
+	if owner := ownerClusterName(s.ControlPlane); owner != "" {
+		s.NoClusterMessage = "Waiting for Cluster " + owner + " to exist"
+		a.cluster, err = find[clusterv1.Cluster](ctx, named(s, owner), a.cached)
 	} else {
-		cluster, err := found(ctx, s, owner, &clusterv1.Cluster{}, r.Client)
-		if err != nil {
-			return err
-		}
-		s.cluster, s.awaited = cluster, "waiting for Cluster "+owner+" to exist"
-		s.succeeded()
+		err = a.findReferencingCluster(ctx, s)
 	}
-	if s.cluster == nil && !s.controlPlane.DeletionTimestamp.IsZero() {
-		return r.lostCluster(ctx, s)
+	if err == nil && a.cluster == nil && s.Deleting() {
+		err = a.findClusterForDeletion(ctx, s)
+	}
+	if err != nil || a.cluster == nil {
+		return err
+	}
+	s.Cluster = &state.Cluster{
+		Name: a.cluster.Name, Network: a.cluster.Spec.ClusterNetwork, Endpoint: a.cluster.Spec.ControlPlaneEndpoint,
+		PauseCauses: contract.PauseCauses(a.cluster, s.ControlPlane),
+	}
+	if name := controlPlaneName(a.cluster); name != "" && name != s.ControlPlane.Name {
+		successor, err := find[controlplanev1.K0smotronControlPlane](ctx, named(s, name), a.cached, a.live)
+		s.Cluster.Successor, s.Cluster.SuccessorExists = name, successor != nil
+		return err
 	}
 	return nil
 }
 
-// succeeded looks whether the Cluster has got another control plane meanwhile. Two would write the same objects; and who deletes
-// the old one does not mean the data.
-func (s *state) succeeded() {
-	if s.cluster == nil {
+func (a *clusterAdapter) findReferencingCluster(ctx context.Context, s *state.State) error {
+	clusters := &clusterv1.ClusterList{}
+	err := a.cached.List(ctx, clusters, client.InNamespace(s.ControlPlane.Namespace), client.UnsafeDisableDeepCopy)
+	if err != nil {
+		return fmt.Errorf("listing Clusters: %w", err)
+	}
+	var names []string
+	for i := range clusters.Items {
+		// Do not start a control plane for a Cluster that is being deleted.
+		cluster := &clusters.Items[i]
+		if controlPlaneName(cluster) == s.ControlPlane.Name && (cluster.DeletionTimestamp.IsZero() || s.Deleting()) {
+			a.cluster, names = cluster.DeepCopy(), append(names, cluster.Name)
+		}
+	}
+	s.NoClusterMessage = "Waiting for a Cluster to reference this control plane in spec.controlPlaneRef"
+	if len(names) > 1 {
+		slices.Sort(names)
+		a.cluster = nil
+		s.NoClusterMessage = "Multiple Clusters (" + strings.Join(names, ", ") + ") reference this control plane in " +
+			"spec.controlPlaneRef; create a separate control plane for each Cluster"
+	}
+	return nil
+}
+
+// findClusterForDeletion substitutes a placeholder for a deleted Cluster, because cleaning up only requires its name.
+// If no name can be found, no child was ever created.
+func (a *clusterAdapter) findClusterForDeletion(ctx context.Context, s *state.State) error {
+	a.cluster = &clusterv1.Cluster{}
+	a.cluster.Name = cmp.Or(ownerClusterName(s.ControlPlane), s.ControlPlane.Labels[clusterv1.ClusterNameLabel])
+	if a.cluster.Name != "" {
+		// This object may be a copy of the control plane of an existing Cluster, whose data must not be deleted.
+		existing, err := find[clusterv1.Cluster](ctx, named(s, a.cluster.Name), a.cached, a.live)
+		a.cluster = cmp.Or(existing, a.cluster)
+		return err
+	}
+	services := &corev1.ServiceList{}
+	if err := a.cached.List(ctx, services, client.InNamespace(s.ControlPlane.Namespace)); err != nil {
+		return fmt.Errorf("listing Services: %w", err)
+	}
+	for i := range services.Items {
+		if metav1.IsControlledBy(&services.Items[i], s.ControlPlane) {
+			a.cluster.Name = services.Items[i].Labels[clusterv1.ClusterNameLabel]
+		}
+	}
+	return nil
+}
+
+// readWorkers finds the workers that need the API server of a deleted or hibernated control plane.
+func (a *clusterAdapter) readWorkers(ctx context.Context, s *state.State) error {
+	if !s.Deleting() && s.SpecReplicas() > 0 {
+		return nil
+	}
+	kind := kindMachine
+	workers, err := listWorkers(ctx, a.cached, s, kind)
+	if !s.Deleting() {
+		s.Cluster.MachineDeleting = slices.ContainsFunc(workers, func(machine metav1.PartialObjectMetadata) bool {
+			return !machine.DeletionTimestamp.IsZero()
+		})
+		return err
+	}
+	// Confirm an empty result with the API server, because the deletion cannot be undone. The Nodes of a MachinePool do
+	// not always have Machines.
+	for _, next := range []string{kindMachine, kindMachinePool} {
+		if err == nil && len(workers) == 0 {
+			kind = next
+			workers, err = listWorkers(ctx, a.live, s, kind)
+		}
+	}
+	for i := range workers {
+		s.Cluster.WorkerKind, s.Cluster.Workers = kind, append(s.Cluster.Workers, workers[i].Name)
+	}
+	slices.Sort(s.Cluster.Workers)
+	if s.Cluster.WorkerKind == kindMachinePool {
+		poll(s, machinePoolPollInterval)
+	}
+	return err
+}
+
+func listWorkers(ctx context.Context, reader client.Reader, s *state.State, kind string) ([]metav1.PartialObjectMetadata, error) {
+	list := &metav1.PartialObjectMetadataList{}
+	list.SetGroupVersionKind(clusterv1.GroupVersion.WithKind(kind + "List"))
+	err := reader.List(ctx, list, client.InNamespace(s.ControlPlane.Namespace),
+		client.MatchingLabels(contract.ClusterLabels(s.Cluster.Name)))
+	notServed := kind == kindMachinePool && (meta.IsNoMatchError(err) || apierrors.IsNotFound(err))
+	if err != nil && !notServed {
+		return nil, fmt.Errorf("listing %ss: %w", kind, err)
+	}
+	return list.Items, nil
+}
+
+// readInfrastructure reads the InfraCluster until it is provisioned. It needs no watch and reports no error, because
+// Cluster API updates the Cluster's status when the InfraCluster appears or cannot be read.
+func (a *clusterAdapter) readInfrastructure(ctx context.Context, s *state.State) {
+	ref := a.cluster.Spec.InfrastructureRef
+	if !ref.IsDefined() || !s.Initialized() || contract.InfrastructureProvisioned(a.cluster) {
 		return
 	}
-	if named := controlPlaneOf(s.cluster); named != "" && named != s.controlPlane.Name {
-		s.successor = named
-		s.awaited = "nothing is done for this object: Cluster " + s.cluster.Name + " refers to " + named +
-			" in spec.controlPlaneRef, which takes over what there is. Refer to this one again, or delete it, which keeps the data"
+	infra, err := external.GetObjectFromContractVersionedRef(ctx, a.live, ref, a.cluster.Namespace)
+	if client.IgnoreNotFound(err) != nil {
+		poll(s, time.Minute)
+	} else if err == nil && infra.GetAnnotations()[clusterv1.ManagedByAnnotation] == managedByValue {
+		s.Cluster.Infrastructure = infra
 	}
 }
 
-// ownerOf is the name of the Cluster that owns a control plane; empty when there is none.
-func ownerOf(controlPlane *controlplanev1.K0smotronControlPlane) string {
+func (e *executor) provisionInfrastructure(ctx context.Context, action plan.ProvisionInfrastructure) error {
+	// SetNestedField only fails if the provider's schema has a different type at that path. Such fields are skipped.
+	infra := action.Object.DeepCopy()
+	endpoint := map[string]any{"host": action.Endpoint.Host, "port": int64(action.Endpoint.Port)}
+	_ = unstructured.SetNestedField(infra.Object, endpoint, "spec", "controlPlaneEndpoint")
+	// Set the fields of both contract versions. The API server prunes the unknown one.
+	_ = unstructured.SetNestedField(infra.Object, true, "status", "ready")
+	_ = unstructured.SetNestedField(infra.Object, true, "status", "initialization", "provisioned")
+	if err := e.writer.PatchSpec(ctx, action.Object, infra); err != nil {
+		return err
+	}
+	err := e.writer.PatchStatus(ctx, action.Object, infra)
+	e.changed = infra.GetResourceVersion() != action.Object.GetResourceVersion()
+	return err
+}
+
+func ownerClusterName(controlPlane *controlplanev1.K0smotronControlPlane) string {
 	for _, owner := range controlPlane.OwnerReferences {
-		version, err := schema.ParseGroupVersion(owner.APIVersion)
-		if err == nil && version.Group == clusterv1.GroupVersion.Group && owner.Kind == clusterv1.ClusterKind {
+		kind := schema.FromAPIVersionAndKind(owner.APIVersion, owner.Kind)
+		if kind.Group == clusterv1.GroupVersion.Group && kind.Kind == clusterv1.ClusterKind {
 			return owner.Name
 		}
 	}
 	return ""
 }
 
-// referringClusters are the Clusters whose spec.controlPlaneRef names a control plane. One that is being deleted gets no
-// new control plane, but one that is there already goes with it. They are the cache's and must not be changed.
-func (r *Reconciler) referringClusters(
-	ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
-) ([]*clusterv1.Cluster, error) {
-	clusters := &clusterv1.ClusterList{}
-	err := r.Client.List(ctx, clusters, client.InNamespace(controlPlane.Namespace), client.UnsafeDisableDeepCopy)
-	if err != nil {
-		return nil, fmt.Errorf("listing Clusters: %w", err)
+// controlPlaneName returns the name of the K0smotronControlPlane that a Cluster references, or "".
+func controlPlaneName(cluster *clusterv1.Cluster) string {
+	if ref := cluster.Spec.ControlPlaneRef; ref.Kind == kindName && ref.APIGroup == controlplanev1.GroupVersion.Group {
+		return ref.Name
 	}
-	var referring []*clusterv1.Cluster
-	for i := range clusters.Items {
-		cluster := &clusters.Items[i]
-		alive := cluster.DeletionTimestamp.IsZero() || !controlPlane.DeletionTimestamp.IsZero()
-		if alive && controlPlaneOf(cluster) == controlPlane.Name {
-			referring = append(referring, cluster)
-		}
-	}
-	return referring, nil
+	return ""
 }
 
-// controlPlaneOf is the name of the control plane that a Cluster refers to; empty when that is of another kind.
-func controlPlaneOf(cluster *clusterv1.Cluster) string {
-	ref := cluster.Spec.ControlPlaneRef
-	if ref.Kind != kindName || ref.APIGroup != controlplanev1.GroupVersion.Group {
-		return ""
+// watchClusterAPI watches Clusters, and the start and end of Machine deletions.
+func (r *Reconciler) watchClusterAPI(b *builder.Builder) {
+	machine := &metav1.PartialObjectMetadata{}
+	machine.SetGroupVersionKind(clusterv1.GroupVersion.WithKind(kindMachine))
+	deletions := predicate.Funcs{
+		CreateFunc: func(event.CreateEvent) bool { return false },
+		UpdateFunc: func(e event.UpdateEvent) bool {
+			return e.ObjectOld.GetDeletionTimestamp().IsZero() && !e.ObjectNew.GetDeletionTimestamp().IsZero()
+		},
 	}
-	return ref.Name
+	b.Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(forCluster))
+	b.WatchesMetadata(machine, handler.EnqueueRequestsFromMapFunc(r.forClusterLabel), builder.WithPredicates(deletions))
 }
 
-func namesOf(clusters []*clusterv1.Cluster) string {
-	names := make([]string, 0, len(clusters))
-	for _, cluster := range clusters {
-		names = append(names, cluster.Name)
+// forCluster maps a Cluster to its control plane.
+func forCluster(_ context.Context, object client.Object) []reconcile.Request {
+	if cluster, ok := object.(*clusterv1.Cluster); ok && controlPlaneName(cluster) != "" {
+		return requestFor(cluster.Namespace, controlPlaneName(cluster))
 	}
-	slices.Sort(names)
-	return strings.Join(names, ", ")
+	return nil
 }
 
-// lostCluster stands for a Cluster that is gone. Its name is all that is needed to clean up behind it; when nothing on the
-// control plane tells it, what runs does. Without a name nothing was ever made. One that lives may have another control
-// plane, of which this is a copy.
-func (r *Reconciler) lostCluster(ctx context.Context, s *state) error {
-	s.cluster = &clusterv1.Cluster{}
-	s.cluster.Namespace = s.controlPlane.Namespace
-	s.cluster.Name = cmp.Or(ownerOf(s.controlPlane), s.controlPlane.Labels[clusterv1.ClusterNameLabel])
-	if s.cluster.Name != "" {
-		living, err := found(ctx, s, s.cluster.Name, &clusterv1.Cluster{}, r.Client, r.Live)
-		if living != nil {
-			s.cluster = living
-			s.succeeded()
-		}
-		return err
-	}
-	services := &corev1.ServiceList{}
-	if err := r.Client.List(ctx, services, client.InNamespace(s.controlPlane.Namespace)); err != nil {
-		return fmt.Errorf("listing Services: %w", err)
-	}
-	for i := range services.Items {
-		if metav1.IsControlledBy(&services.Items[i], s.controlPlane) {
-			s.cluster.Name = services.Items[i].Labels[clusterv1.ClusterNameLabel]
-		}
+// forClusterLabel maps an object to the control plane of the Cluster in its cluster name label.
+func (r *Reconciler) forClusterLabel(ctx context.Context, object client.Object) []reconcile.Request {
+	key := client.ObjectKey{Namespace: object.GetNamespace(), Name: object.GetLabels()[clusterv1.ClusterNameLabel]}
+	if cluster := (&clusterv1.Cluster{}); key.Name != "" && r.Client.Get(ctx, key, cluster) == nil {
+		return forCluster(ctx, cluster)
 	}
 	return nil
 }

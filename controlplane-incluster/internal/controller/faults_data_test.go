@@ -24,8 +24,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
 )
 
-// theControlPlane is the one that all runs are about.
-var theControlPlane = client.ObjectKey{Namespace: "faults", Name: testenv.ClusterName}
+var controlPlaneKey = client.ObjectKey{Namespace: "faults", Name: testenv.ClusterName}
 
 // site is a management cluster.
 type site struct {
@@ -34,61 +33,61 @@ type site struct {
 	name string
 }
 
-func sitesOf(world faults.Environment) []site {
-	sites := []site{{world.Management, "here"}}
-	if world.Workload != nil {
-		sites = append(sites, site{world.Workload, "there"})
+func sitesOf(environment faults.Environment) []site {
+	sites := []site{{environment.Management, "source"}}
+	if environment.Workload != nil {
+		sites = append(sites, site{environment.Workload, "target"})
 	}
 	return sites
 }
 
 func controlPlaneIn(ctx context.Context, at site) (*controlplanev1.K0smotronControlPlane, error) {
 	controlPlane := &controlplanev1.K0smotronControlPlane{}
-	return controlPlane, at.Get(ctx, theControlPlane, controlPlane)
+	return controlPlane, at.Get(ctx, controlPlaneKey, controlPlane)
 }
 
-// ledger knows what clients of the hosted cluster have written, and where that is. Data are told apart by the number of writes.
+// ledger tracks the writes of a simulated client. The content of a volume or snapshot is its number of writes.
 type ledger struct {
-	// acknowledged is how many writes clients were told to be there.
+	// acknowledged is the number of writes that must not be lost.
 	acknowledged int
-	// volumes hold that many, by management cluster and claim; snapshots do by their names.
+	// volumes is keyed by site and claim name, and snapshots by snapshot name.
 	volumes, snapshots map[string]int
-	// members are those of the etcd that runs, by management cluster.
+	// members is etcd's member list at each site.
 	members map[string][]etcd.Member
-	// serves is the management cluster where a client has written last.
-	serves string
+	// servingSite is the site that received the last write.
+	servingSite string
 }
 
 func newLedger() ledger {
 	return ledger{volumes: map[string]int{}, snapshots: map[string]int{}, members: map[string][]etcd.Member{}}
 }
 
-// run is a turn of the management cluster: pods, and the Jobs that take and restore snapshots.
+// run simulates the pods and the backup and restore Jobs of one site.
 func (l *ledger) run(ctx context.Context, at site) error {
-	names := desired.Names{Namespace: theControlPlane.Namespace, Cluster: theControlPlane.Name}
+	names := desired.Names{Namespace: controlPlaneKey.Namespace, Cluster: controlPlaneKey.Name}
 	claims := &corev1.PersistentVolumeClaimList{}
 	if err := at.List(ctx, claims); err != nil {
 		return err
 	}
-	maps.DeleteFunc(l.volumes, func(volume string, _ int) bool { // A claim that is made again is empty.
-		claim, here := strings.CutPrefix(volume, at.name+"/")
-		return here && !slices.ContainsFunc(claims.Items, func(c corev1.PersistentVolumeClaim) bool {
+	maps.DeleteFunc(l.volumes, func(volume string, _ int) bool { // A recreated claim is empty.
+		claim, local := strings.CutPrefix(volume, at.name+"/")
+		return local && !slices.ContainsFunc(claims.Items, func(c corev1.PersistentVolumeClaim) bool {
 			return c.Name == claim
 		})
 	})
-	starts := func(pod *corev1.Pod) bool { return l.starts(ctx, at, pod) }
-	if err := (host.Host{Client: at, Names: names, Address: address, CanStart: starts}).Sync(ctx); err != nil {
+	canStart := func(pod *corev1.Pod) bool { return l.canStart(ctx, at, pod) }
+	if err := (host.Host{Client: at, Names: names, Address: address, CanStart: canStart}).Sync(ctx); err != nil {
 		return err
 	}
 	pods, err := readyPods(ctx, at, desired.RoleEtcd)
 	l.members[at.name] = nil
 	for _, pod := range pods {
 		if _, hasData := l.volumes[volumeOf(at, pod)]; !hasData {
-			continue // Nobody collects the pods of a StatefulSet that was deleted.
+			continue // The fake client does not garbage collect pods.
 		}
-		seat, _ := names.EtcdOrdinal(pod)
+		ordinal, _ := names.EtcdOrdinal(pod)
 		l.members[at.name] = append(l.members[at.name], etcd.Member{
-			ID: uint64(seat) + 1, Name: pod, PeerURL: etcd.URL(names.EtcdMemberHost(pod), etcd.PeerPort), Leader: true,
+			ID: uint64(ordinal) + 1, Name: pod, PeerURL: etcd.URL(names.EtcdMemberHost(pod), etcd.PeerPort), Leader: true,
 		})
 	}
 	if err != nil {
@@ -97,8 +96,8 @@ func (l *ledger) run(ctx context.Context, at site) error {
 	return l.runJobs(ctx, at)
 }
 
-// starts tells whether a pod of etcd has data, or may begin without, and whether one of k0s finds an etcd.
-func (l *ledger) starts(ctx context.Context, at site, pod *corev1.Pod) bool {
+// canStart reports whether an etcd pod has data or may start empty, and whether a k0s pod can reach etcd.
+func (l *ledger) canStart(ctx context.Context, at site, pod *corev1.Pod) bool {
 	if pod.Labels[contract.RoleLabel] != string(desired.RoleEtcd) {
 		return len(l.members[at.name]) > 0
 	}
@@ -106,7 +105,7 @@ func (l *ledger) starts(ctx context.Context, at site, pod *corev1.Pod) bool {
 	if _, hasData := l.volumes[volume]; hasData {
 		return true
 	}
-	name := desired.Names{Cluster: theControlPlane.Name}.Identity()
+	name := desired.Names{Cluster: controlPlaneKey.Name}.Identity()
 	err := at.Get(ctx, client.ObjectKey{Namespace: pod.Namespace, Name: name}, identity)
 	if err != nil || len(identity.Data[desired.KeyStorage]) > 0 {
 		return false
@@ -130,7 +129,7 @@ func readyPods(ctx context.Context, at site, role desired.Role) ([]string, error
 	return ready, err
 }
 
-// write is a client that reads all that it has written, and writes once more, wherever an API server answers.
+// write verifies that at most one site is serving and that it has all acknowledged writes, and then adds one write.
 func (l *ledger) write(ctx context.Context, sites []site) error {
 	var serving []site
 	for _, at := range sites {
@@ -143,17 +142,17 @@ func (l *ledger) write(ctx context.Context, sites []site) error {
 		}
 	}
 	if len(serving) > 1 {
-		return errors.New("two control planes serve")
+		return errors.New("both sites are serving")
 	}
 	for _, at := range serving {
 		for _, member := range l.members[at.name] {
 			volume := volumeOf(at, member.Name)
-			if has := l.volumes[volume]; has != l.acknowledged {
-				return fmt.Errorf("%s has %d of %d writes", volume, has, l.acknowledged)
+			if writes := l.volumes[volume]; writes != l.acknowledged {
+				return fmt.Errorf("%s has %d of %d writes", volume, writes, l.acknowledged)
 			}
 			l.volumes[volume]++
 		}
-		l.serves = at.name
+		l.servingSite = at.name
 		l.acknowledged++
 	}
 	return nil
@@ -187,10 +186,10 @@ func (l *ledger) backUp(ctx context.Context, at site, job *batchv1.Job) (bool, e
 	if len(l.members[at.name]) == 0 {
 		return false, nil
 	}
-	folder := desired.Names{Cluster: theControlPlane.Name}.Snapshots(metav1.GetControllerOf(job).UID)
-	name := folder + "/" + job.Name + ".db"
+	dir := desired.Names{Cluster: controlPlaneKey.Name}.Snapshots(metav1.GetControllerOf(job).UID)
+	name := dir + "/" + job.Name + ".db"
 	l.snapshots[name] = l.volumes[volumeOf(at, l.members[at.name][0].Name)]
-	pod := provenPod(job, name)
+	pod := verifiedPod(job, name)
 	status := pod.Status
 	if err := at.Create(ctx, pod); err != nil {
 		return false, err
@@ -199,8 +198,8 @@ func (l *ledger) backUp(ctx context.Context, at site, job *batchv1.Job) (bool, e
 	return true, at.Status().Update(ctx, pod)
 }
 
-// provenPod is the pod of a Job that has taken a snapshot and proven it.
-func provenPod(job *batchv1.Job, snapshot string) *corev1.Pod {
+// verifiedPod returns the pod of a successful backup Job.
+func verifiedPod(job *batchv1.Job, snapshot string) *corev1.Pod {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{
 		Namespace: job.Namespace, Name: job.Name, Labels: maps.Clone(job.Spec.Template.Labels),
 		Annotations: job.Spec.Template.Annotations,
@@ -216,7 +215,7 @@ func provenPod(job *batchv1.Job, snapshot string) *corev1.Pod {
 	return pod
 }
 
-// restore fills a volume, and touches none that has data.
+// restore simulates a restore Job. It fails if the target volume already has data.
 func (l *ledger) restore(_ context.Context, at site, job *batchv1.Job) (bool, error) {
 	pod, snapshot := job.Spec.Template.Spec, ""
 	for _, arg := range pod.Containers[0].Args {
@@ -224,9 +223,9 @@ func (l *ledger) restore(_ context.Context, at site, job *batchv1.Job) (bool, er
 			snapshot = name
 		}
 	}
-	has, exists := l.snapshots[snapshot]
+	writes, exists := l.snapshots[snapshot]
 	if !exists {
-		return false, fmt.Errorf("there is no snapshot %q", snapshot)
+		return false, fmt.Errorf("snapshot %q does not exist", snapshot)
 	}
 	for _, volume := range pod.Volumes {
 		if volume.Name != "data" {
@@ -236,7 +235,7 @@ func (l *ledger) restore(_ context.Context, at site, job *batchv1.Job) (bool, er
 		if _, hasData := l.volumes[name]; hasData {
 			return false, fmt.Errorf("volume %s has data already", name)
 		}
-		l.volumes[name] = has
+		l.volumes[name] = writes
 	}
 	return true, nil
 }

@@ -24,52 +24,48 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
 )
 
-// TestFaultsOfAMove: whatever happens once while a control plane moves to another management cluster, it never serves at
-// both, and ends at the other one with every write that a client was told to be there. It has been there before, and left a
-// volume.
-func TestFaultsOfAMove(t *testing.T) {
+// The target has a leftover volume from an earlier move. No write may be lost, and only one site may serve at a time.
+func TestFaults_Move(t *testing.T) {
 	t.Parallel()
-	p := &play{wants: inBucket, begins: isUp, user: move, moves: true}
-	faults.Run(t, p.scenario())
-	assert.Equal(t, "there", p.data.serves)
+	sim := &simulator{override: inBucket, injectAfter: isUp, user: move, moves: true}
+	faults.Run(t, sim.scenario())
+	assert.Equal(t, "target", sim.data.servingSite)
 }
 
-// TestFaultsOfARestore does the same where the data of etcd are lost, and a person names the last proven snapshot.
-func TestFaultsOfARestore(t *testing.T) {
+func TestFaults_Restore(t *testing.T) {
 	t.Parallel()
-	p := &play{
-		wants:  inBucket,
-		begins: func(c *controlplanev1.K0smotronControlPlane) bool { return c.Status.Backup.LastVerified.Name != "" },
+	sim := &simulator{
+		override:    inBucket,
+		injectAfter: func(c *controlplanev1.K0smotronControlPlane) bool { return c.Status.Backup.LastVerified.Name != "" },
 	}
-	p.user = p.loseData
-	faults.Run(t, p.scenario())
-	assert.Equal(t, map[string]int{"here/data-tiger-etcd-1-0": p.data.acknowledged}, p.data.volumes)
+	sim.user = sim.loseData
+	faults.Run(t, sim.scenario())
+	assert.Equal(t, map[string]int{"source/data-tiger-etcd-1-0": sim.data.acknowledged}, sim.data.volumes)
 }
 
-// TestFaultsOfANewClusterFromASnapshot: it never serves other data, and never makes CAs of its own.
-func TestFaultsOfANewClusterFromASnapshot(t *testing.T) {
+func TestFaults_NewClusterFromSnapshot(t *testing.T) {
 	t.Parallel()
-	p := &play{wants: fromSnapshot, record: recordOf(t, "lion"), snapshots: map[string]int{"lion/1.db": 7}}
-	faults.Run(t, p.scenario())
-	assert.Equal(t, map[string]int{"here/data-tiger-etcd-0": p.data.acknowledged}, p.data.volumes)
+	sim := &simulator{override: fromSnapshot, record: recordOf(t, "lion"), snapshots: map[string]int{"lion/1.db": 7}}
+	faults.Run(t, sim.scenario())
+	assert.Equal(t, map[string]int{"source/data-tiger-etcd-0": sim.data.acknowledged}, sim.data.volumes)
 }
 
-// loseData takes a snapshot, loses all that etcd has, and does what docs/backup.md says.
-func (p *play) loseData(ctx context.Context, world faults.Environment) error {
-	here := sitesOf(world)[0]
-	controlPlane, err := controlPlaneIn(ctx, here)
-	if err != nil || !isUp(controlPlane) && len(p.data.snapshots) == 0 {
+// loseData takes a snapshot, erases all etcd volumes, and requests a restore.
+func (sim *simulator) loseData(ctx context.Context, environment faults.Environment) error {
+	source := sitesOf(environment)[0]
+	controlPlane, err := controlPlaneIn(ctx, source)
+	if err != nil || !isUp(controlPlane) && len(sim.data.snapshots) == 0 {
 		return err
 	}
 	last := controlPlane.Status.Backup.LastVerified.Name
 	switch {
-	case len(p.data.snapshots) == 0:
-		return annotate(ctx, here, controlPlane, contract.BackupAnnotation, "")
-	case last != "" && !p.lost:
-		clear(p.data.volumes)
-		p.lost, p.data.acknowledged = true, p.data.snapshots[last]
-	case p.lost && len(p.data.volumes) == 0 && len(p.data.members["here"]) == 0:
-		return annotate(ctx, here, controlPlane, contract.RestoreAnnotation, last)
+	case len(sim.data.snapshots) == 0:
+		return annotate(ctx, source, controlPlane, contract.BackupAnnotation, "")
+	case last != "" && !sim.lost:
+		clear(sim.data.volumes)
+		sim.lost, sim.data.acknowledged = true, sim.data.snapshots[last]
+	case sim.lost && len(sim.data.volumes) == 0 && len(sim.data.members["source"]) == 0:
+		return annotate(ctx, source, controlPlane, contract.RestoreAnnotation, last)
 	}
 	return nil
 }
@@ -77,7 +73,7 @@ func (p *play) loseData(ctx context.Context, world faults.Environment) error {
 func annotate(
 	ctx context.Context, to client.Client, controlPlane *controlplanev1.K0smotronControlPlane, key, value string,
 ) error {
-	if _, is := controlPlane.Annotations[key]; is {
+	if _, ok := controlPlane.Annotations[key]; ok {
 		return nil
 	}
 	before := controlPlane.DeepCopy()
@@ -85,44 +81,44 @@ func annotate(
 	return to.Patch(ctx, controlPlane, client.MergeFrom(before))
 }
 
-// move is a person who does what docs/move.md says, and then clusterctl, which does one thing a turn.
-func move(ctx context.Context, world faults.Environment) error {
-	here, there := world.Management, world.Workload
-	controlPlane, err := controlPlaneIn(ctx, sitesOf(world)[0])
+// move requests a move and then simulates clusterctl, one step per call.
+func move(ctx context.Context, environment faults.Environment) error {
+	source, target := environment.Management, environment.Workload
+	controlPlane, err := controlPlaneIn(ctx, sitesOf(environment)[0])
 	if apierrors.IsNotFound(err) {
-		return pause(ctx, there, false)
+		return pause(ctx, target, false)
 	}
 	if err != nil {
 		return err
 	}
-	has := func(annotation string) bool { _, is := controlPlane.Annotations[annotation]; return is }
-	_, err = controlPlaneIn(ctx, sitesOf(world)[1])
+	has := func(annotation string) bool { _, ok := controlPlane.Annotations[annotation]; return ok }
+	_, err = controlPlaneIn(ctx, sitesOf(environment)[1])
 	switch {
 	case has(contract.DeleteForMoveAnnotation):
-		return deleteHere(ctx, here, controlPlane)
+		return deleteAtSource(ctx, source, controlPlane)
 	case !has(contract.MoveAnnotation) && !isUp(controlPlane):
 		return nil
 	case !has(contract.MoveAnnotation):
-		return annotate(ctx, here, controlPlane, contract.MoveAnnotation, "")
+		return annotate(ctx, source, controlPlane, contract.MoveAnnotation, "")
 	case !has(contract.MovedDataAnnotation):
 		return nil
-	case !isPaused(ctx, here):
-		return pause(ctx, here, true)
+	case !isPaused(ctx, source):
+		return pause(ctx, source, true)
 	case has(contract.BlockMoveAnnotation):
 		return nil
 	case apierrors.IsNotFound(err):
-		return createThere(ctx, here, there)
+		return createAtTarget(ctx, source, target)
 	case err != nil:
 		return err
 	}
-	// It replaces all annotations.
+	// clusterctl replaces all annotations.
 	controlPlane.Annotations = map[string]string{contract.DeleteForMoveAnnotation: ""}
-	return here.Update(ctx, controlPlane)
+	return source.Update(ctx, controlPlane)
 }
 
 func isPaused(ctx context.Context, at client.Client) bool {
 	cluster := &clusterv1.Cluster{}
-	return at.Get(ctx, theControlPlane, cluster) == nil && cluster.Spec.Paused != nil && *cluster.Spec.Paused
+	return at.Get(ctx, controlPlaneKey, cluster) == nil && cluster.Spec.Paused != nil && *cluster.Spec.Paused
 }
 
 func pause(ctx context.Context, at client.Client, paused bool) error {
@@ -130,14 +126,14 @@ func pause(ctx context.Context, at client.Client, paused bool) error {
 		return nil
 	}
 	cluster := &clusterv1.Cluster{}
-	if err := at.Get(ctx, theControlPlane, cluster); err != nil {
+	if err := at.Get(ctx, controlPlaneKey, cluster); err != nil {
 		return err
 	}
 	cluster.Spec.Paused = &paused
 	return at.Update(ctx, cluster)
 }
 
-// each calls do for all objects of some kinds.
+// each calls do for every object of the given kinds.
 func each(ctx context.Context, at client.Client, do func(client.Object) error, kinds ...client.ObjectList) error {
 	for _, list := range kinds {
 		if err := at.List(ctx, list); err != nil {
@@ -150,9 +146,9 @@ func each(ctx context.Context, at client.Client, do func(client.Object) error, k
 	return nil
 }
 
-// createThere makes the objects again that clusterctl takes along, without what they have reported.
-func createThere(ctx context.Context, here, there client.Client) error {
-	return each(ctx, here, func(object client.Object) error {
+// createAtTarget copies the objects that clusterctl moves, without their status.
+func createAtTarget(ctx context.Context, source, target client.Client) error {
+	return each(ctx, source, func(object client.Object) error {
 		object.SetResourceVersion("")
 		object.SetUID(moved(object.GetUID()))
 		owners := object.GetOwnerReferences()
@@ -160,10 +156,10 @@ func createThere(ctx context.Context, here, there client.Client) error {
 			owners[i].UID = moved(owners[i].UID)
 		}
 		object.SetOwnerReferences(owners)
-		if controlPlane, is := object.(*controlplanev1.K0smotronControlPlane); is {
+		if controlPlane, ok := object.(*controlplanev1.K0smotronControlPlane); ok {
 			controlPlane.Status = controlplanev1.K0smotronControlPlaneStatus{}
 		}
-		return there.Create(ctx, object)
+		return target.Create(ctx, object)
 	}, &clusterv1.ClusterList{}, &controlplanev1.K0smotronControlPlaneList{}, &corev1.SecretList{})
 }
 
@@ -171,16 +167,16 @@ func moved(uid types.UID) types.UID {
 	if uid == "" {
 		return ""
 	}
-	return "there-" + uid
+	return "target-" + uid
 }
 
-// deleteHere deletes them where they were, and the garbage collector all that belonged to them. Volumes of etcd belong to nobody.
-func deleteHere(ctx context.Context, here client.Client, controlPlane client.Object) error {
+// deleteAtSource simulates clusterctl and the garbage collector. The etcd volumes have no owner and remain.
+func deleteAtSource(ctx context.Context, source client.Client, controlPlane client.Object) error {
 	controlPlane.SetFinalizers(nil)
-	if err := here.Update(ctx, controlPlane); err != nil {
+	if err := source.Update(ctx, controlPlane); err != nil {
 		return err
 	}
-	return each(ctx, here, func(object client.Object) error { return here.Delete(ctx, object) },
+	return each(ctx, source, func(object client.Object) error { return source.Delete(ctx, object) },
 		&controlplanev1.K0smotronControlPlaneList{}, &clusterv1.ClusterList{}, &corev1.SecretList{}, &corev1.ServiceList{},
 		&appsv1.DeploymentList{}, &appsv1.StatefulSetList{}, &policyv1.PodDisruptionBudgetList{}, &batchv1.JobList{},
 		&corev1.PodList{})

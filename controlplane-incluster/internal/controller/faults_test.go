@@ -31,48 +31,45 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
 )
 
-// The API server of these tests is the fake one, which is enough for the order of reads and writes, and fast: some
-// hundred runs are made.
+// The fault injection tests need hundreds of runs and only depend on the order of requests, so they use the fake client.
+// Every run must reach the same final state as a run without faults, and must never generate a key pair twice.
 
-// TestFaults brings a control plane up with every single fault that can happen on the way. It always ends as if nothing
-// had happened, and no pair is ever made twice.
-func TestFaults(t *testing.T) {
+func TestFaults_Creation(t *testing.T) {
 	t.Parallel()
-	faults.Run(t, (&play{}).scenario())
+	faults.Run(t, (&simulator{}).scenario())
 }
 
-// TestFaultsOfDeletion does the same for the end of its life.
-func TestFaultsOfDeletion(t *testing.T) {
+func TestFaults_Deletion(t *testing.T) {
 	t.Parallel()
-	faults.Run(t, (&play{user: deleteWhenUp}).scenario())
+	faults.Run(t, (&simulator{user: deleteWhenUp}).scenario())
 }
 
-// play is the outside world of all runs of a scenario.
-type play struct {
-	// wants changes the control plane that is asked for. Optional.
-	wants func(*controlplanev1.K0smotronControlPlane)
-	// user is what somebody does between two passes. Optional.
-	user func(ctx context.Context, world faults.Environment) error
-	// begins tells when faults begin to happen. Optional: at once.
-	begins func(*controlplanev1.K0smotronControlPlane) bool
-	// moves tells that there is another management cluster. It takes the place of the workload cluster, which is played anyway.
+// simulator simulates the controller's environment for all runs of a scenario.
+type simulator struct {
+	// override optionally modifies the initial control plane.
+	override func(*controlplanev1.K0smotronControlPlane)
+	// user optionally acts between two reconciles.
+	user func(ctx context.Context, environment faults.Environment) error
+	// injectAfter optionally delays faults until it returns true.
+	injectAfter func(*controlplanev1.K0smotronControlPlane) bool
+	// moves adds a second management cluster, which uses the scenario's otherwise unused workload client.
 	moves bool
-	// snapshots are there from the beginning, and record is what they hold besides data.
+	// snapshots exist from the start, and record is the cluster identity stored in them.
 	snapshots map[string]int
 	record    *snapshots.Record
 
 	pairs map[string]string
 	data  ledger
-	// lost tells that the user has lost the data.
+	// lost reports whether loseData has erased the volumes.
 	lost bool
 }
 
-func (p *play) scenario() faults.Scenario {
+func (sim *simulator) scenario() faults.Scenario {
 	scenario := faults.Scenario{
-		NewEnvironment: p.newWorld,
-		Start:          p.start,
-		Advance:        p.advance,
-		Normalize:      normalise,
+		NewEnvironment: sim.newEnvironment,
+		Start:          sim.start,
+		Advance:        sim.advance,
+		Normalize:      normalize,
 		Kinds: []client.ObjectList{
 			&controlplanev1.K0smotronControlPlaneList{},
 			&corev1.SecretList{},
@@ -83,48 +80,48 @@ func (p *play) scenario() faults.Scenario {
 			&corev1.PersistentVolumeClaimList{},
 		},
 	}
-	if p.moves {
+	if sim.moves {
 		scenario.WorkloadKinds = scenario.Kinds
 	}
-	if p.begins != nil || p.record != nil { // Each run takes its time, and the other scenarios have all faults.
+	if sim.injectAfter != nil || sim.record != nil { // These runs are slow, and other scenarios cover all faults.
 		scenario.Only = regexp.MustCompile(`^(FailWrite|KillBefore|KillAfter)/|^StaleRead/.* get Cluster `)
 	}
 	return scenario
 }
 
-func (p *play) newWorld(tb testing.TB) faults.Environment {
+func (sim *simulator) newEnvironment(tb testing.TB) faults.Environment {
 	tb.Helper()
-	namespace := theControlPlane.Namespace
+	namespace := controlPlaneKey.Namespace
 	cluster := testenv.Cluster(namespace)
 	cluster.UID = "cluster"
 	controlPlane := newControlPlane(namespace, cluster.Name)
 	controlPlane.UID = "control-plane"
-	if p.wants != nil {
-		p.wants(controlPlane)
+	if sim.override != nil {
+		sim.override(controlPlane)
 	}
 	testenv.OwnedBy(controlPlane, cluster, clusterv1.GroupVersion.WithKind("Cluster"))
-	world := faults.Environment{Management: newManagement(tb, cluster, controlPlane), Namespace: namespace}
-	p.pairs, p.data, p.lost = map[string]string{}, newLedger(), false
-	if p.moves {
+	environment := faults.Environment{Management: newManagement(tb, cluster, controlPlane), Namespace: namespace}
+	sim.pairs, sim.data, sim.lost = map[string]string{}, newLedger(), false
+	if sim.moves {
 		names := desired.Names{Namespace: namespace, Cluster: cluster.Name}
-		world.Workload = newManagement(tb, newClaim(names, names.EtcdClaim(0)))
-		p.data.volumes["there/"+names.EtcdClaim(0)] = 0
+		environment.Workload = newManagement(tb, newClaim(names, names.EtcdClaim(0)))
+		sim.data.volumes["target/"+names.EtcdClaim(0)] = 0
 	}
-	for name, has := range p.snapshots {
-		p.data.snapshots[name], p.data.acknowledged = has, has
+	for name, writes := range sim.snapshots {
+		sim.data.snapshots[name], sim.data.acknowledged = writes, writes
 	}
-	if p.record != nil {
-		for purpose, pair := range p.record.Pairs {
-			p.pairs[purpose.SecretName(cluster.Name)] = string(pair.Cert)
+	if sim.record != nil {
+		for purpose, pair := range sim.record.Pairs {
+			sim.pairs[purpose.SecretName(cluster.Name)] = string(pair.Cert)
 		}
 	}
-	if p.begins != nil {
-		p.bringUp(tb, world)
+	if sim.injectAfter != nil {
+		sim.bringUp(tb, environment)
 	}
-	return world
+	return environment
 }
 
-// newManagement is the API server of a management cluster. It knows few kinds: the fake client goes through all of them at every write.
+// newManagement returns a fake API server. Its scheme is small because the fake client scans it on every write.
 func newManagement(tb testing.TB, begins ...client.Object) client.WithWatch {
 	tb.Helper()
 	scheme := runtime.NewScheme()
@@ -134,137 +131,135 @@ func newManagement(tb testing.TB, begins ...client.Object) client.WithWatch {
 	} {
 		require.NoError(tb, add(scheme))
 	}
-	played := []client.Object{
+	withStatus := []client.Object{
 		&controlplanev1.K0smotronControlPlane{}, &appsv1.Deployment{}, &appsv1.StatefulSet{},
 		&batchv1.Job{}, &corev1.Service{}, &corev1.Pod{},
 	}
 	return faults.CacheReads(
-		fake.NewClientBuilder().WithScheme(scheme).WithObjects(begins...).WithStatusSubresource(played...).Build())
+		fake.NewClientBuilder().WithScheme(scheme).WithObjects(begins...).WithStatusSubresource(withStatus...).Build())
 }
 
-// bringUp plays without faults until they begin.
-func (p *play) bringUp(tb testing.TB, world faults.Environment) {
+// bringUp runs the scenario without faults until injectAfter returns true.
+func (sim *simulator) bringUp(tb testing.TB, environment faults.Environment) {
 	tb.Helper()
-	pass := p.start(tb, faults.Clients{
-		Namespace: world.Namespace, Management: world.Management, ManagementLive: world.Management,
-		Workload: world.Workload, WorkloadLive: world.Workload,
+	reconcile := sim.start(tb, faults.Clients{
+		Namespace: environment.Namespace, Management: environment.Management, ManagementLive: environment.Management,
+		Workload: environment.Workload, WorkloadLive: environment.Workload,
 	})
 	controlPlane := &controlplanev1.K0smotronControlPlane{}
 	for range 30 {
-		require.NoError(tb, pass(tb.Context()))
-		require.NoError(tb, p.others(tb.Context(), world))
+		require.NoError(tb, reconcile(tb.Context()))
+		require.NoError(tb, sim.runComponents(tb.Context(), environment))
 		var err error
-		controlPlane, err = controlPlaneIn(tb.Context(), sitesOf(world)[0])
+		controlPlane, err = controlPlaneIn(tb.Context(), sitesOf(environment)[0])
 		require.NoError(tb, err)
-		if p.begins(controlPlane) {
+		if sim.injectAfter(controlPlane) {
 			return
 		}
-		require.NoError(tb, p.user(tb.Context(), world))
+		require.NoError(tb, sim.user(tb.Context(), environment))
 	}
-	require.Failf(tb, "the faults never begin", "%v", controlPlane.Status.Conditions)
+	require.Failf(tb, "injectAfter never returned true", "%v", controlPlane.Status.Conditions)
 }
 
 func isUp(controlPlane *controlplanev1.K0smotronControlPlane) bool {
 	return conditions.IsTrue(controlPlane, controlplanev1.ConfigurationAppliedCondition)
 }
 
-// start makes a manager with nothing but its clients in each management cluster: a power cut ends both.
-func (p *play) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
-	here := p.manager("here", clients.Management, clients.ManagementLive)
-	if !p.moves {
-		return here
+// start creates a new manager for each management cluster. A simulated crash restarts all of them.
+func (sim *simulator) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
+	source := sim.manager("source", clients.Management, clients.ManagementLive)
+	if !sim.moves {
+		return source
 	}
-	there := p.manager("there", clients.Workload, clients.WorkloadLive)
-	return func(ctx context.Context) error { return errors.Join(here(ctx), there(ctx)) }
+	target := sim.manager("target", clients.Workload, clients.WorkloadLive)
+	return func(ctx context.Context) error { return errors.Join(source(ctx), target(ctx)) }
 }
 
-func (p *play) manager(site string, management client.Client, live client.Reader) faults.Reconcile {
-	cluster := &fakeClusters{}
+func (sim *simulator) manager(site string, management client.Client, live client.Reader) faults.Reconcile {
+	cluster := &fakeWorkload{}
 	cluster.up()
 	reconciler := newReconciler(management, testenv.Clock(), cluster)
-	reconciler.Live, reconciler.Members = live, &fakeMembers{hosted: cluster, record: p.record}
+	reconciler.Live, reconciler.Members = live, &fakeMembers{workload: cluster, record: sim.record}
 	return func(ctx context.Context) error {
-		cluster.answer.Etcd.Members = p.data.members[site]
-		_, err := reconciler.Reconcile(ctx, ctrl.Request{NamespacedName: theControlPlane})
+		cluster.result.Etcd.Members = sim.data.members[site]
+		_, err := reconciler.Reconcile(ctx, ctrl.Request{NamespacedName: controlPlaneKey})
 		return err
 	}
 }
 
-// advance is a turn of everybody else.
-func (p *play) advance(ctx context.Context, world faults.Environment) error {
-	if err := p.others(ctx, world); err != nil || p.user == nil {
+// advance runs the simulated Kubernetes components and then the user.
+func (sim *simulator) advance(ctx context.Context, environment faults.Environment) error {
+	if err := sim.runComponents(ctx, environment); err != nil || sim.user == nil {
 		return err
 	}
-	return p.user(ctx, world)
+	return sim.user(ctx, environment)
 }
 
-// others are all but people.
-func (p *play) others(ctx context.Context, world faults.Environment) error {
-	for _, at := range sitesOf(world) {
-		if err := p.checkPairs(ctx, at); err != nil {
+func (sim *simulator) runComponents(ctx context.Context, environment faults.Environment) error {
+	for _, at := range sitesOf(environment) {
+		if err := sim.checkPairs(ctx, at); err != nil {
 			return err
 		}
-		if err := p.data.run(ctx, at); err != nil {
+		if err := sim.data.run(ctx, at); err != nil {
 			return err
 		}
 	}
-	return p.data.write(ctx, sitesOf(world))
+	return sim.data.write(ctx, sitesOf(environment))
 }
 
-// checkPairs remembers every pair that was ever seen: a cluster must never have a second one.
-func (p *play) checkPairs(ctx context.Context, at site) error {
+// checkPairs fails if a key pair differs from the one that was first observed.
+func (sim *simulator) checkPairs(ctx context.Context, at site) error {
 	for _, purpose := range pki.Purposes() {
 		secret, name := &corev1.Secret{}, purpose.SecretName(testenv.ClusterName)
-		if err := at.Get(ctx, client.ObjectKey{Namespace: theControlPlane.Namespace, Name: name}, secret); err != nil {
+		if err := at.Get(ctx, client.ObjectKey{Namespace: controlPlaneKey.Namespace, Name: name}, secret); err != nil {
 			continue
 		}
-		known, seen := p.pairs[name]
+		known, seen := sim.pairs[name]
 		if seen && known != string(secret.Data[pki.CertKey]) {
-			return fmt.Errorf("pair %s was made a second time", purpose)
+			return fmt.Errorf("pair %s was generated twice", purpose)
 		}
-		p.pairs[name] = string(secret.Data[pki.CertKey])
+		sim.pairs[name] = string(secret.Data[pki.CertKey])
 	}
 	return nil
 }
 
-func deleteWhenUp(ctx context.Context, world faults.Environment) error {
-	controlPlane, err := controlPlaneIn(ctx, sitesOf(world)[0])
+func deleteWhenUp(ctx context.Context, environment faults.Environment) error {
+	controlPlane, err := controlPlaneIn(ctx, sitesOf(environment)[0])
 	if err == nil && isUp(controlPlane) && controlPlane.DeletionTimestamp.IsZero() {
-		return world.Management.Delete(ctx, controlPlane)
+		return environment.Management.Delete(ctx, controlPlane)
 	}
 	return client.IgnoreNotFound(err)
 }
 
-// normalise takes out what is drawn by lot: keys, certificates, and what is computed from them.
-func normalise(object *unstructured.Unstructured) {
+// normalize masks keys, certificates and the values derived from them.
+func normalize(object *unstructured.Unstructured) {
 	if object.GetKind() == "Secret" {
 		data, _, _ := unstructured.NestedMap(object.Object, "data")
 		for key := range data {
-			data[key] = "<drawn>"
+			data[key] = "<random>"
 		}
 		_ = unstructured.SetNestedMap(object.Object, data, "data")
 	}
-	object.Object = undrawn(object.Object).(map[string]any)
+	object.Object = maskHashes(object.Object).(map[string]any)
 }
 
-// revisionName is a name that is computed from drawn content.
+// revisionName matches the hash in the name of a revision, which depends on random keys.
 var revisionName = regexp.MustCompile(`-k0s-[0-9a-f]{10}$`)
 
-// undrawn is a value without what is computed from keys.
-func undrawn(value any) any {
+func maskHashes(value any) any {
 	switch v := value.(type) {
 	case string:
-		return revisionName.ReplaceAllString(v, "-k0s-<drawn>")
+		return revisionName.ReplaceAllString(v, "-k0s-<random>")
 	case []any:
 		for i := range v {
-			v[i] = undrawn(v[i])
+			v[i] = maskHashes(v[i])
 		}
 	case map[string]any:
 		for key, field := range v {
-			v[key] = undrawn(field)
+			v[key] = maskHashes(field)
 			switch key {
 			case contract.InputsHashAnnotation, contract.IdentityAnnotation, contract.AppliedConfigAnnotation:
-				v[key] = "<drawn>"
+				v[key] = "<random>"
 			}
 		}
 	}

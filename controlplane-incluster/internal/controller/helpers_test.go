@@ -23,19 +23,19 @@ import (
 
 func quantity(text string) resource.Quantity { return resource.MustParse(text) }
 
-func inNamespace(w *world) client.ListOption { return client.InNamespace(w.namespace) }
+func inNamespace(f *fixture) client.ListOption { return client.InNamespace(f.namespace) }
 
-// versions are the resource versions of everything in the namespace: equal means that nothing was written.
-func (w *world) versions() map[string]string {
-	w.t.Helper()
+// versions returns the resourceVersions of the objects in the namespace, to detect writes.
+func (f *fixture) versions() map[string]string {
+	f.t.Helper()
 	versions := map[string]string{}
 	for _, list := range []client.ObjectList{
 		&controlplanev1.K0smotronControlPlaneList{}, &corev1.SecretList{}, &corev1.ServiceList{}, &appsv1.DeploymentList{},
 		&appsv1.StatefulSetList{},
 		&policyv1.PodDisruptionBudgetList{}, &corev1.ConfigMapList{}, &corev1.PodList{},
 	} {
-		require.NoError(w.t, env.Client.List(w.t.Context(), list, inNamespace(w)))
-		require.NoError(w.t, meta.EachListItem(list, func(item runtime.Object) error {
+		require.NoError(f.t, env.Client.List(f.t.Context(), list, inNamespace(f)))
+		require.NoError(f.t, meta.EachListItem(list, func(item runtime.Object) error {
 			object, err := meta.Accessor(item)
 			if err == nil {
 				versions[kindOf(list)+object.GetName()] = object.GetResourceVersion()
@@ -54,42 +54,42 @@ func kindOf(list client.ObjectList) string {
 	return gvks[0].Kind + "/"
 }
 
-// node makes a node of the management cluster.
-func (w *world) node(name, ip string, ready corev1.ConditionStatus) *corev1.Node {
-	w.t.Helper()
+// node creates a Node in the management cluster.
+func (f *fixture) node(name, ip string, ready corev1.ConditionStatus) *corev1.Node {
+	f.t.Helper()
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: name}}
-	require.NoError(w.t, env.Client.Create(w.t.Context(), node))
-	w.t.Cleanup(func() { _ = env.Client.Delete(context.Background(), node) })
+	require.NoError(f.t, env.Client.Create(f.t.Context(), node))
+	f.t.Cleanup(func() { _ = env.Client.Delete(context.Background(), node) })
 	node.Status.Addresses = []corev1.NodeAddress{{Type: corev1.NodeInternalIP, Address: ip}}
-	w.setReady(node, ready)
+	f.setReady(node, ready)
 	return node
 }
 
-func (w *world) setReady(node *corev1.Node, ready corev1.ConditionStatus) {
-	w.t.Helper()
+func (f *fixture) setReady(node *corev1.Node, ready corev1.ConditionStatus) {
+	f.t.Helper()
 	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: ready}}
-	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), node))
+	require.NoError(f.t, env.Client.Status().Update(f.t.Context(), node))
 }
 
-// failing is a client whose writes of one kind fail.
+// failing returns a client that fails to create or apply objects of one kind.
 func failing(kind string) client.Client {
-	refuse := func(object runtime.Object) error {
+	reject := func(object runtime.Object) error {
 		gvk, err := apiutil.GVKForObject(object, env.Scheme)
 		if err == nil && gvk.Kind == kind {
-			return errors.New("out of order")
+			return errors.New("injected failure")
 		}
 		return nil
 	}
 	return interceptor.NewClient(env.Client, interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, object client.Object, options ...client.CreateOption) error {
-			if err := refuse(object); err != nil {
+			if err := reject(object); err != nil {
 				return err
 			}
 			return c.Create(ctx, object, options...)
 		},
 		Apply: func(ctx context.Context, c client.WithWatch, object runtime.ApplyConfiguration, options ...client.ApplyOption) error {
 			if kinded, ok := object.(interface{ GetKind() string }); ok && kinded.GetKind() == kind {
-				return errors.New("out of order")
+				return errors.New("injected failure")
 			}
 			return c.Apply(ctx, object, options...)
 		},

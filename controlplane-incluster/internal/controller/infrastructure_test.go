@@ -14,52 +14,49 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// infrastructure makes that of the Cluster, which somebody manages; nobody but its provider without a name.
-func (w *world) infrastructure(manager string) *unstructured.Unstructured {
-	w.t.Helper()
+// infrastructure creates the InfraCluster, with the managed-by annotation unless manager is empty.
+func (f *fixture) infrastructure(manager string) *unstructured.Unstructured {
+	f.t.Helper()
 	infrastructure := &unstructured.Unstructured{Object: map[string]any{"spec": map[string]any{"region": "eu-north-1"}}}
 	infrastructure.SetGroupVersionKind(testenv.InfraGroupVersion.WithKind(testenv.InfraClusterKind))
-	infrastructure.SetNamespace(w.namespace)
-	infrastructure.SetName(w.cluster.Name)
+	infrastructure.SetNamespace(f.namespace)
+	infrastructure.SetName(f.cluster.Name)
 	if manager != "" {
 		infrastructure.SetAnnotations(map[string]string{clusterv1.ManagedByAnnotation: manager})
 	}
-	env.Create(w.t, infrastructure)
+	env.Create(f.t, infrastructure)
 	return infrastructure
 }
 
-// TestInfrastructureHandedToUs: infrastructure that its provider leaves alone is reported as provisioned, in the words of
-// both contracts; that of anybody else is not touched.
-func TestInfrastructureHandedToUs(t *testing.T) {
+func TestInfrastructure_ProvisionedOnlyIfDelegated(t *testing.T) {
 	t.Parallel()
-	for manager, ours := range map[string]bool{"k0smotron": true, "terraform": false, "": false} {
-		w := newWorld(t)
-		infrastructure := w.infrastructure(manager)
-		w.available()
-		w.reconcile()
+	for manager, delegated := range map[string]bool{"k0smotron": true, "terraform": false, "": false} {
+		f := newFixture(t)
+		infrastructure := f.infrastructure(manager)
+		f.available()
+		f.reconcile()
 
 		env.Get(t, infrastructure)
 		ready, _, _ := unstructured.NestedBool(infrastructure.Object, "status", "ready")
 		provisioned, _, _ := unstructured.NestedBool(infrastructure.Object, "status", "initialization", "provisioned")
 		host, _, _ := unstructured.NestedString(infrastructure.Object, "spec", "controlPlaneEndpoint", "host")
 		region, _, _ := unstructured.NestedString(infrastructure.Object, "spec", "region")
-		assert.Equal(t, []bool{ours, ours}, []bool{ready, provisioned}, manager)
-		assert.Equal(t, ours, host == address, manager)
+		assert.Equal(t, []bool{delegated, delegated}, []bool{ready, provisioned}, manager)
+		assert.Equal(t, delegated, host == address, manager)
 		assert.Equal(t, "eu-north-1", region)
 	}
 }
 
-// TestInfrastructureHandedToUsLater: what was not ours is looked at again when its Cluster changes, and after some time.
-func TestInfrastructureHandedToUsLater(t *testing.T) {
+func TestInfrastructure_DelegatedAfterInitialization(t *testing.T) {
 	t.Parallel()
-	for name, happens := range map[string]func(*world){
-		"ClusterChanges": func(w *world) { testenv.Touch(t, env.Client, client.ObjectKeyFromObject(w.cluster)) },
-		"TimePasses":     func(w *world) { w.step(time.Minute) },
+	for name, trigger := range map[string]func(*fixture){
+		"ClusterChanges": func(f *fixture) { testenv.Touch(t, env.Client, client.ObjectKeyFromObject(f.cluster)) },
+		"TimePasses":     func(f *fixture) { f.step(time.Minute) },
 	} {
-		w := newWorld(t).available()
-		infrastructure := w.infrastructure("k0smotron")
-		happens(w)
-		w.reconcile()
+		f := newFixture(t).available()
+		infrastructure := f.infrastructure("k0smotron")
+		trigger(f)
+		f.reconcile()
 		env.Get(t, infrastructure)
 		assert.Contains(t, infrastructure.Object, "status", name)
 	}

@@ -32,14 +32,14 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// requests counts what a manager asks of the API server.
+// requests records a manager's API requests.
 type requests struct {
 	mutex sync.Mutex
 	reads []string
 	write []string
 }
 
-// counted returns a transport that counts, watches and discovery left out: they are not per control plane.
+// counted returns a transport that records requests. It ignores informers and discovery, which are shared by all clusters.
 func (r *requests) counted(next http.RoundTripper) http.RoundTripper {
 	return roundTripper(func(request *http.Request) (*http.Response, error) {
 		line := request.Method + " " + request.URL.Path
@@ -71,21 +71,20 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(request *http.Request) (*http.Response, error) { return f(request) }
 
-// start runs the controller as the manager does: with a cache, watches and a work queue, in one namespace. The cache
-// resyncs as often as it can.
-func (w *world) start(changes ...func(*controller.Reconciler)) *requests {
-	w.t.Helper()
+// start runs the controller in a manager that is restricted to the namespace and resyncs its cache every second.
+func (f *fixture) start(changes ...func(*controller.Reconciler)) *requests {
+	f.t.Helper()
 	counter := &requests{}
 	config := rest.CopyConfig(env.Config)
 	config.Wrap(counter.counted)
 	withRole, err := labels.Parse(contract.RoleLabel)
-	require.NoError(w.t, err)
+	require.NoError(f.t, err)
 	ofCluster, err := labels.Parse(clusterv1.ClusterNameLabel)
-	require.NoError(w.t, err)
+	require.NoError(f.t, err)
 	mgr, err := ctrl.NewManager(config, ctrl.Options{
 		Scheme: env.Scheme, Metrics: metricsserver.Options{BindAddress: "0"},
 		Cache: cache.Options{
-			DefaultNamespaces: map[string]cache.Config{w.namespace: {}},
+			DefaultNamespaces: map[string]cache.Config{f.namespace: {}},
 			ByObject: map[client.Object]cache.ByObject{
 				&corev1.Pod{}: {Label: withRole}, &corev1.PersistentVolumeClaim{}: {Label: withRole},
 				&corev1.Secret{}: {Label: ofCluster},
@@ -95,62 +94,58 @@ func (w *world) start(changes ...func(*controller.Reconciler)) *requests {
 		},
 		Client: client.Options{Cache: &client.CacheOptions{Unstructured: true}},
 	})
-	require.NoError(w.t, err)
-	reconciler := newReconciler(mgr.GetClient(), w.clock, w.hosted)
+	require.NoError(f.t, err)
+	reconciler := newReconciler(mgr.GetClient(), f.clock, f.workload)
 	reconciler.Live, reconciler.Clock = mgr.GetAPIReader(), clock.RealClock{}
 	reconciler.Issuer.Clock = clock.RealClock{}
 	reconciler.Applier = apply.New(mgr.GetClient(), fieldOwner)
 	for _, change := range changes {
 		change(reconciler)
 	}
-	require.NoError(w.t, reconciler.SetupWithManager(mgr, w.hosted, ctrlcontroller.Options{SkipNameValidation: new(true)}))
-	go func() { assert.NoError(w.t, mgr.Start(w.t.Context())) }()
+	require.NoError(f.t, reconciler.SetupWithManager(mgr, f.workload, ctrlcontroller.Options{SkipNameValidation: new(true)}))
+	go func() { assert.NoError(f.t, mgr.Start(f.t.Context())) }()
 	return counter
 }
 
-// becomes waits until a condition has a status.
-func (w *world) becomes(conditionType string, status metav1.ConditionStatus, within time.Duration) {
-	w.t.Helper()
-	require.Eventually(w.t, func() bool {
-		env.Get(w.t, w.controlPlane)
-		for _, c := range w.controlPlane.Status.Conditions {
+func (f *fixture) waitForCondition(conditionType string, status metav1.ConditionStatus, within time.Duration) {
+	f.t.Helper()
+	require.Eventually(f.t, func() bool {
+		env.Get(f.t, f.controlPlane)
+		for _, c := range f.controlPlane.Status.Conditions {
 			if c.Type == conditionType {
 				return c.Status == status
 			}
 		}
 		return false
-	}, within, 20*time.Millisecond, "%s does not become %s: %v", conditionType, status, w.controlPlane.Status.Conditions)
+	}, within, 20*time.Millisecond, "%s does not become %s: %v", conditionType, status, f.controlPlane.Status.Conditions)
 }
 
-// exists waits for an object.
-func (w *world) exists(name string, object client.Object) {
-	w.t.Helper()
-	require.Eventually(w.t, func() bool {
-		return env.Client.Get(w.t.Context(), client.ObjectKey{Namespace: w.namespace, Name: name}, object) == nil
+func (f *fixture) waitForObject(name string, object client.Object) {
+	f.t.Helper()
+	require.Eventually(f.t, func() bool {
+		return env.Client.Get(f.t.Context(), client.ObjectKey{Namespace: f.namespace, Name: name}, object) == nil
 	}, 20*time.Second, 20*time.Millisecond, "%T %s does not appear", object, name)
 }
 
-// comeUp plays everybody else until the control plane is up.
-func (w *world) comeUp() {
-	w.t.Helper()
-	w.exists(w.names().Etcd(), &appsv1.StatefulSet{})
-	w.exists(w.names().Service(), &corev1.Service{})
-	w.giveAddress()
-	w.exists(w.names().Deployment(), &appsv1.Deployment{})
-	w.hosted.up()
-	w.runEtcd(1)
-	w.runK0s(1)
-	w.becomes(controlplanev1.AvailableCondition, metav1.ConditionTrue, 20*time.Second)
-	w.becomes(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionTrue, 20*time.Second)
+// bringUp simulates the load balancer and the pods until the control plane is available.
+func (f *fixture) bringUp() {
+	f.t.Helper()
+	f.waitForObject(f.names().Etcd(), &appsv1.StatefulSet{})
+	f.waitForObject(f.names().Service(), &corev1.Service{})
+	f.assignAddress()
+	f.waitForObject(f.names().Deployment(), &appsv1.Deployment{})
+	f.workload.up()
+	f.runEtcd(1)
+	f.runK0s(1)
+	f.waitForCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue, 20*time.Second)
+	f.waitForCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionTrue, 20*time.Second)
 }
 
-// TestRequests counts what the manager asks of the management cluster: at most 30 writes and 30 reads up to Available,
-// and nothing at all afterwards.
-func TestRequests(t *testing.T) {
+func TestManager_StaysWithinRequestBudget(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	counter := w.start()
-	w.comeUp()
+	f := newFixture(t)
+	counter := f.start()
+	f.bringUp()
 
 	reads, writes := counter.take()
 	t.Logf("%d reads, %d writes up to Available\n%s\n%s", len(reads), len(writes),
@@ -158,95 +153,91 @@ func TestRequests(t *testing.T) {
 	assert.LessOrEqual(t, len(reads), 30)
 	assert.LessOrEqual(t, len(writes), 30)
 
-	time.Sleep(2 * time.Second) // what is still under way
+	time.Sleep(2 * time.Second) // Let pending reconciles finish.
 	counter.take()
-	before := w.versions()
+	before := f.versions()
 	time.Sleep(5 * time.Second)
 	reads, writes = counter.take()
-	assert.Empty(t, reads, "a control plane at rest reads nothing")
-	assert.Empty(t, writes, "and writes nothing")
-	assert.Equal(t, before, w.versions())
+	assert.Empty(t, reads, "an idle control plane must not cause reads")
+	assert.Empty(t, writes, "an idle control plane must not cause writes")
+	assert.Equal(t, before, f.versions())
 }
 
-// passCounter is a clock that counts passes: each asks it once.
-type passCounter struct {
+// reconcileCounter is a clock that counts reconciles, each of which reads it once.
+type reconcileCounter struct {
 	clock.RealClock
 
-	passes atomic.Int64
+	reconciles atomic.Int64
 }
 
-func (c *passCounter) Now() time.Time {
-	c.passes.Add(1)
+func (c *reconcileCounter) Now() time.Time {
+	c.reconciles.Add(1)
 	return c.RealClock.Now()
 }
 
-// TestPassesAtRest: a control plane is looked at once in each sync period, not once for each kind that it is made of.
-func TestPassesAtRest(t *testing.T) {
+func TestManager_IgnoresCacheResyncs(t *testing.T) {
 	t.Parallel()
 	const period = 4 * time.Second
-	w, counter := newWorld(t), &passCounter{}
-	w.start(func(r *controller.Reconciler) { r.Clock, r.SyncPeriod = counter, period })
-	w.comeUp()
-	time.Sleep(period) // what is still under way
+	f, counter := newFixture(t), &reconcileCounter{}
+	f.start(func(r *controller.Reconciler) { r.Clock, r.SyncPeriod = counter, period })
+	f.bringUp()
+	time.Sleep(period) // Let pending reconciles finish.
 
-	counter.passes.Store(0)
-	began := time.Now()
-	require.Eventually(t, func() bool { return counter.passes.Load() >= 4 }, time.Minute, 20*time.Millisecond)
-	assert.Greater(t, time.Since(began), period, "four passes have three pauses of half a period at least")
+	counter.reconciles.Store(0)
+	start := time.Now()
+	require.Eventually(t, func() bool { return counter.reconciles.Load() >= 4 }, time.Minute, 20*time.Millisecond)
+	assert.Greater(t, time.Since(start), period, "reconciles must be at least half a period apart")
 }
 
-// TestEventsArrive: everything a control plane waits for wakes it at once.
-func TestEventsArrive(t *testing.T) {
+func TestWatches_TriggerReconcile(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.start()
-	w.comeUp()
+	f := newFixture(t)
+	f.start()
+	f.bringUp()
 
-	w.runK0s(0)
-	w.becomes(controlplanev1.AvailableCondition, metav1.ConditionFalse, 15*time.Second)
-	w.runK0s(1)
-	w.becomes(controlplanev1.AvailableCondition, metav1.ConditionTrue, 15*time.Second)
+	f.runK0s(0)
+	f.waitForCondition(controlplanev1.AvailableCondition, metav1.ConditionFalse, 15*time.Second)
+	f.runK0s(1)
+	f.waitForCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue, 15*time.Second)
 
-	// A Secret that is lost comes back.
-	ca := w.secret("ca")
+	// A deleted Secret is recreated.
+	ca := f.secret("ca")
 	require.NoError(t, env.Client.Delete(t.Context(), ca))
-	w.exists(ca.Name, &corev1.Secret{})
+	f.waitForObject(ca.Name, &corev1.Secret{})
 
-	// Pause and its end.
 	pause := func(paused bool) {
-		env.Change(t, w.cluster, func() { w.cluster.Spec.Paused = new(paused) })
+		env.Change(t, f.cluster, func() { f.cluster.Spec.Paused = new(paused) })
 	}
 	pause(true)
-	w.becomes(controlplanev1.PausedCondition, metav1.ConditionTrue, 15*time.Second)
+	f.waitForCondition(controlplanev1.PausedCondition, metav1.ConditionTrue, 15*time.Second)
 	pause(false)
-	w.becomes(controlplanev1.PausedCondition, metav1.ConditionFalse, 15*time.Second)
+	f.waitForCondition(controlplanev1.PausedCondition, metav1.ConditionFalse, 15*time.Second)
 
-	// The deletion goes on when the last Machine is gone.
-	machine := testenv.Machine(w.namespace, "worker")
+	// The deletion continues when the last Machine is gone.
+	machine := testenv.Machine(f.namespace, "worker")
 	env.Create(t, machine)
-	time.Sleep(time.Second) // Machines are read from the cache first
-	require.NoError(t, env.Client.Delete(t.Context(), w.controlPlane))
-	w.becomes(controlplanev1.DeletingCondition, metav1.ConditionTrue, 15*time.Second)
+	time.Sleep(time.Second) // Let the Machine reach the cache.
+	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.waitForCondition(controlplanev1.DeletingCondition, metav1.ConditionTrue, 15*time.Second)
 	require.NoError(t, env.Client.Delete(t.Context(), machine))
 	require.Eventually(t, func() bool {
 		err := env.Client.Get(
 			t.Context(),
-			client.ObjectKeyFromObject(w.controlPlane),
+			client.ObjectKeyFromObject(f.controlPlane),
 			&controlplanev1.K0smotronControlPlane{},
 		)
 		return client.IgnoreNotFound(err) == nil && err != nil
 	}, 15*time.Second, 20*time.Millisecond)
 }
 
-// TestNodeEventsArrive: nodes are watched from the first control plane of type NodePort on.
-func TestNodeEventsArrive(t *testing.T) {
+func TestWatches_NodeTriggersReconcile(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(c *controlplanev1.K0smotronControlPlane) {
+	f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) {
 		c.Spec.Service.Type = controlplanev1.ServiceTypeNodePort
 	})
-	node := w.node("events-node", "10.99.0.1", corev1.ConditionFalse)
-	w.start()
-	w.becomes(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse, 15*time.Second)
-	w.setReady(node, corev1.ConditionTrue)
-	w.becomes(controlplanev1.EndpointReadyCondition, metav1.ConditionTrue, 15*time.Second)
+	node := f.node("events-node", "10.99.0.1", corev1.ConditionFalse)
+	f.start()
+	f.waitForCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse, 15*time.Second)
+	f.setReady(node, corev1.ConditionTrue)
+	f.waitForCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionTrue, 15*time.Second)
 }

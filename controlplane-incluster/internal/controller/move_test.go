@@ -25,172 +25,168 @@ func inBucket(c *controlplanev1.K0smotronControlPlane) {
 	c.Spec.Backup.Bucket = controlplanev1.BucketSpec{URL: "s3://backups", SecretName: "backups"}
 }
 
-func (w *world) isHeld() bool {
-	_, held := w.controlPlane.Annotations[contract.BlockMoveAnnotation]
-	return held
+func (f *fixture) moveBlocked() bool {
+	_, blocked := f.controlPlane.Annotations[contract.BlockMoveAnnotation]
+	return blocked
 }
 
-func (w *world) jobs() []batchv1.Job {
-	w.t.Helper()
+func (f *fixture) jobs() []batchv1.Job {
+	f.t.Helper()
 	jobs := &batchv1.JobList{}
-	require.NoError(w.t, env.Client.List(w.t.Context(), jobs, inNamespace(w)))
+	require.NoError(f.t, env.Client.List(f.t.Context(), jobs, inNamespace(f)))
 	return jobs.Items
 }
 
-// etcdClaim is the volume of the first member of etcd.
-func (w *world) etcdClaim() *corev1.PersistentVolumeClaim {
-	w.t.Helper()
-	return get(w, w.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{})
+// etcdClaim returns the claim of the first etcd member.
+func (f *fixture) etcdClaim() *corev1.PersistentVolumeClaim {
+	f.t.Helper()
+	return get(f, f.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{})
 }
 
-// arrive is clusterctl: it makes a control plane anew in another management cluster.
-func (w *world) arrive() *world {
-	w.t.Helper()
-	there := newWorld(w.t, inBucket, func(c *controlplanev1.K0smotronControlPlane) {
+// moveToTarget simulates clusterctl move by recreating the control plane in another namespace.
+func (f *fixture) moveToTarget() *fixture {
+	f.t.Helper()
+	target := newFixture(f.t, inBucket, func(c *controlplanev1.K0smotronControlPlane) {
 		c.Annotations = map[string]string{}
 		for _, name := range []string{
 			contract.IdentityAnnotation, contract.MoveAnnotation, contract.MovedDataAnnotation,
 		} {
-			c.Annotations[name] = w.controlPlane.Annotations[name]
+			c.Annotations[name] = f.controlPlane.Annotations[name]
 		}
-		// There it has the same namespace.
-		mark := func(namespace string) string {
-			return contract.ClusterHash(client.ObjectKey{Namespace: namespace, Name: w.cluster.Name})
+		// A real move keeps the namespace, so adjust the identity.
+		hash := func(namespace string) string {
+			return contract.ClusterHash(client.ObjectKey{Namespace: namespace, Name: f.cluster.Name})
 		}
 		c.Annotations[contract.IdentityAnnotation] = strings.Replace(
-			c.Annotations[contract.IdentityAnnotation], mark(w.namespace), mark(c.Namespace), 1)
-		c.Spec.ControlPlaneEndpoint = w.controlPlane.Spec.ControlPlaneEndpoint
+			c.Annotations[contract.IdentityAnnotation], hash(f.namespace), hash(c.Namespace), 1)
+		c.Spec.ControlPlaneEndpoint = f.controlPlane.Spec.ControlPlaneEndpoint
 	})
 	for _, purpose := range pki.Purposes() {
-		secret := w.secret(string(purpose))
-		env.Create(w.t, &corev1.Secret{
-			ObjectMeta: metav1.ObjectMeta{Namespace: there.namespace, Name: secret.Name, Labels: secret.Labels},
+		secret := f.secret(string(purpose))
+		env.Create(f.t, &corev1.Secret{
+			ObjectMeta: metav1.ObjectMeta{Namespace: target.namespace, Name: secret.Name, Labels: secret.Labels},
 			Data:       secret.Data,
 		})
 	}
-	return there
+	return target
 }
 
-// TestArrivalWithoutData: objects that were restored, or moved by force, start no new cluster. The guard of etcd knows from
-// the first pod on that there were data.
-func TestArrivalWithoutData(t *testing.T) {
+func TestMove_WithoutSnapshotStartsNoEmptyCluster(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).available().arrive()
-	w.change(func(c *controlplanev1.K0smotronControlPlane) {
+	f := newFixture(t).available().moveToTarget()
+	f.change(func(c *controlplanev1.K0smotronControlPlane) {
 		delete(c.Annotations, contract.MoveAnnotation)
 		delete(c.Annotations, contract.MovedDataAnnotation)
 	})
-	w.reconcile()
-	assert.Equal(t, storage, string(w.secret("identity").Data["storage"]))
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionFalse)
+	f.reconcile()
+	assert.Equal(t, storage, string(f.secret("identity").Data["storage"]))
+	f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
 }
 
-// TestMoveBack: where the cluster has been before, its volumes are still there. None of them serves.
-func TestMoveBack(t *testing.T) {
+func TestMove_BackDoesNotUseLeftoverVolumes(t *testing.T) {
 	t.Parallel()
-	elsewhere := newWorld(t, inBucket).available()
-	elsewhere.controlPlane.Annotations[contract.MovedDataAnnotation] = "tiger-elsewhere/last.db"
-	back := func(t *testing.T, finalizers ...string) *world {
+	source := newFixture(t, inBucket).available()
+	source.controlPlane.Annotations[contract.MovedDataAnnotation] = "tiger-elsewhere/last.db"
+	moveBack := func(t *testing.T, finalizers ...string) *fixture {
 		t.Helper()
-		elsewhere.t = t
-		w := elsewhere.arrive()
-		left := newClaim(w.names(), w.names().EtcdClaim(0))
-		left.Finalizers = finalizers
-		w.make(left)
+		source.t = t
+		f := source.moveToTarget()
+		leftover := newClaim(f.names(), f.names().EtcdClaim(0))
+		leftover.Finalizers = finalizers
+		f.ensure(leftover)
 		for range 3 {
-			w.reconcile()
+			f.reconcile()
 		}
-		return w
+		return f
 	}
-	begins := func(w *world) {
-		w.t.Helper()
-		w.restoreJob()
+	assertRestored := func(f *fixture) {
+		f.t.Helper()
+		f.completeRestoreJob()
 		for range 4 {
-			w.reconcile()
+			f.reconcile()
 		}
-		sets := w.etcdSets()
-		require.Len(w.t, sets, 1)
-		assert.Equal(w.t, w.names().EtcdStatefulSet(1), sets[0].Name)
-		assert.EqualValues(w.t, 1, *sets[0].Spec.Replicas)
-		assert.NotContains(w.t, w.controlPlane.Annotations, contract.MovedDataAnnotation)
+		sets := f.etcdSets()
+		require.Len(f.t, sets, 1)
+		assert.Equal(f.t, f.names().EtcdStatefulSet(1), sets[0].Name)
+		assert.EqualValues(f.t, 1, *sets[0].Spec.Replicas)
+		assert.NotContains(f.t, f.controlPlane.Annotations, contract.MovedDataAnnotation)
 	}
-	t.Run("MovedAway", func(t *testing.T) { begins(back(t)) })
+	t.Run("MovedAway", func(t *testing.T) { assertRestored(moveBack(t)) })
 	t.Run("NeverMovedAway", func(t *testing.T) {
-		w := back(t, contract.DataFinalizer)
-		assert.Empty(t, w.etcdSets())
-		told := w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse).Message
-		assert.Contains(t, told, w.names().EtcdClaim(0))
-		require.NoError(t, env.Client.Delete(t.Context(), w.etcdClaim()))
+		f := moveBack(t, contract.DataFinalizer)
+		assert.Empty(t, f.etcdSets())
+		condition := f.condition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse).Message
+		assert.Contains(t, condition, f.names().EtcdClaim(0))
+		require.NoError(t, env.Client.Delete(t.Context(), f.etcdClaim()))
 		for range 4 {
-			w.reconcile()
+			f.reconcile()
 		}
-		begins(w)
+		assertRestored(f)
 	})
 }
 
-// TestMove: clusterctl may take the objects when the last data are in the bucket, and where they arrive etcd begins with those.
-func TestMove(t *testing.T) {
+func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, inBucket).available()
-	w.make(newClaim(w.names(), w.names().EtcdClaim(0)))
-	w.etcdPod(corev1.ConditionTrue)
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
-	w.reconcile()
-	assert.Zero(t, *w.deployment().Spec.Replicas)
-	assert.Empty(t, w.jobs(), "the API server still writes")
-	w.runDeployment(0)
-	w.reconcile()
-	assert.EqualValues(t, 1, *w.etcdSet().Spec.Replicas)
-	require.Len(t, w.jobs(), 1)
-	assert.True(t, w.isHeld())
+	f := newFixture(t, inBucket).available()
+	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
+	f.etcdPod(corev1.ConditionTrue)
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
+	f.reconcile()
+	assert.Zero(t, *f.deployment().Spec.Replicas)
+	assert.Empty(t, f.jobs(), "the snapshot must wait for the API server to stop")
+	f.runDeployment(0)
+	f.reconcile()
+	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
+	require.Len(t, f.jobs(), 1)
+	assert.True(t, f.moveBlocked())
 	assert.Contains(
 		t,
-		w.is(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message,
-		"waiting for the last snapshot",
+		f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message,
+		"waiting for the final snapshot",
 	)
 
-	assert.EqualValues(t, 300, *w.jobs()[0].Spec.TTLSecondsAfterFinished, "one that fails is soon tried again")
-	last := w.names().Snapshots(w.controlPlane.UID) + "/last.db"
-	pod := provenPod(&w.jobs()[0], last)
+	assert.EqualValues(t, 300, *f.jobs()[0].Spec.TTLSecondsAfterFinished, "a failed Job must be retried soon")
+	last := f.names().Snapshots(f.controlPlane.UID) + "/last.db"
+	pod := verifiedPod(&f.jobs()[0], last)
 	status := pod.Status
 	env.Create(t, pod)
 	env.ChangeStatus(t, pod, func() { pod.Status = status })
 	for range 3 {
-		w.reconcile()
+		f.reconcile()
 	}
-	assert.Equal(t, last, w.controlPlane.Annotations[contract.MovedDataAnnotation])
-	assert.False(t, w.isHeld())
-	assert.Zero(t, *w.etcdSet().Spec.Replicas)
-	assert.NotContains(t, w.etcdClaim().Finalizers, contract.DataFinalizer, "what is left behind can be deleted")
+	assert.Equal(t, last, f.controlPlane.Annotations[contract.MovedDataAnnotation])
+	assert.False(t, f.moveBlocked())
+	assert.Zero(t, *f.etcdSet().Spec.Replicas)
+	assert.NotContains(t, f.etcdClaim().Finalizers, contract.DataFinalizer, "the source volume must be released")
 
-	there := w.arrive()
+	target := f.moveToTarget()
 	for range 3 {
-		there.reconcile()
+		target.reconcile()
 	}
-	assert.True(t, there.isHeld())
-	require.Len(t, there.jobs(), 1)
-	there.restoreJob()
+	assert.True(t, target.moveBlocked())
+	require.Len(t, target.jobs(), 1)
+	target.completeRestoreJob()
 	for range 4 {
-		there.reconcile()
+		target.reconcile()
 	}
-	assert.EqualValues(t, 1, *there.etcdSet().Spec.Replicas)
-	assert.NotContains(t, there.controlPlane.Annotations, contract.MoveAnnotation)
-	assert.NotContains(t, there.controlPlane.Annotations, contract.MovedDataAnnotation)
-	assert.EqualValues(t, 1, *there.deployment().Spec.Replicas)
+	assert.EqualValues(t, 1, *target.etcdSet().Spec.Replicas)
+	assert.NotContains(t, target.controlPlane.Annotations, contract.MoveAnnotation)
+	assert.NotContains(t, target.controlPlane.Annotations, contract.MovedDataAnnotation)
+	assert.EqualValues(t, 1, *target.deployment().Spec.Replicas)
 
-	// Whoever takes it back, before clusterctl has run, has it all again.
-	stopped := w.deployment()
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.MoveAnnotation) })
-	w.reconcile()
-	assert.NotContains(t, w.controlPlane.Annotations, contract.MovedDataAnnotation, "another move takes newer data")
-	assert.True(t, w.isHeld())
-	assert.Contains(t, w.etcdClaim().Finalizers, contract.DataFinalizer)
-	w.runDeployment(1)
-	w.reconcile()
-	assert.EqualValues(t, 1, *w.etcdSet().Spec.Replicas)
+	// Canceling the move restarts the control plane at the source.
+	stopped := f.deployment()
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.MoveAnnotation) })
+	f.reconcile()
+	assert.NotContains(t, f.controlPlane.Annotations, contract.MovedDataAnnotation, "the snapshot must not be reused")
+	assert.True(t, f.moveBlocked())
+	assert.Contains(t, f.etcdClaim().Finalizers, contract.DataFinalizer)
+	f.runDeployment(1)
+	f.reconcile()
+	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
 
-	// Announced again, it goes with the data of then, also when a cache still shows the Deployment as it stood at first.
-	w.reconciler.Client = interceptor.NewClient(env.Client, interceptor.Funcs{Get: func(
+	// A second move takes a new snapshot, even if the cache still contains the Deployment from the first move.
+	f.reconciler.Client = interceptor.NewClient(env.Client, interceptor.Funcs{Get: func(
 		ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption,
 	) error {
 		if deployment, ok := object.(*appsv1.Deployment); ok && key.Name == stopped.Name {
@@ -199,73 +195,72 @@ func TestMove(t *testing.T) {
 		}
 		return c.Get(ctx, key, object, options...)
 	}})
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
-	w.reconcile()
-	w.runDeployment(0)
-	w.reconcile()
-	assert.True(t, w.isHeld())
-	assert.NotContains(t, w.controlPlane.Annotations, contract.MovedDataAnnotation)
-	assert.Len(t, w.jobs(), 2)
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
+	f.reconcile()
+	f.runDeployment(0)
+	f.reconcile()
+	assert.True(t, f.moveBlocked())
+	assert.NotContains(t, f.controlPlane.Annotations, contract.MovedDataAnnotation)
+	assert.Len(t, f.jobs(), 2)
 }
 
-// TestMoveAfterTheDeploymentWasMadeAgain: its generations begin anew, and an old snapshot must not count for that.
-func TestMoveAfterTheDeploymentWasMadeAgain(t *testing.T) {
+// A recreated Deployment repeats the generations of the deleted one.
+func TestMove_TakesNewSnapshotForRecreatedDeployment(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, inBucket).available()
-	w.make(newClaim(w.names(), w.names().EtcdClaim(0)))
-	w.etcdPod(corev1.ConditionTrue)
-	again := func() {
-		deployment := w.deployment()
+	f := newFixture(t, inBucket).available()
+	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
+	f.etcdPod(corev1.ConditionTrue)
+	recreateDeployment := func() {
+		deployment := f.deployment()
 		require.NoError(t, env.Client.Delete(t.Context(), deployment))
 		deployment.UID, deployment.ResourceVersion, deployment.Generation = "", "", 0
 		env.Create(t, deployment)
 	}
-	for announced := range 2 {
-		again()
-		w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
-		w.reconcile()
-		w.runDeployment(0)
-		w.reconcile()
-		assert.Len(t, w.jobs(), announced+1)
-		w.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.MoveAnnotation) })
-		w.reconcile()
-		w.runDeployment(1)
-		w.reconcile()
+	for previousMoves := range 2 {
+		recreateDeployment()
+		f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
+		f.reconcile()
+		f.runDeployment(0)
+		f.reconcile()
+		assert.Len(t, f.jobs(), previousMoves+1)
+		f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.MoveAnnotation) })
+		f.reconcile()
+		f.runDeployment(1)
+		f.reconcile()
 	}
 }
 
-// TestArrivalThatFails: what the messages advise, where the snapshot cannot be restored, lets etcd begin.
-func TestArrivalThatFails(t *testing.T) {
+func TestMove_FailedRestoreCanBeRetried(t *testing.T) {
 	t.Parallel()
-	for name, advice := range map[string]func(*world){
-		"ClaimDeleted": func(w *world) { require.NoError(w.t, env.Client.Delete(w.t.Context(), w.etcdClaim())) },
-		"AnotherSnapshot": func(w *world) {
-			w.change(func(c *controlplanev1.K0smotronControlPlane) {
+	for name, advice := range map[string]func(*fixture){
+		"ClaimDeleted": func(f *fixture) { require.NoError(f.t, env.Client.Delete(f.t.Context(), f.etcdClaim())) },
+		"AnotherSnapshot": func(f *fixture) {
+			f.change(func(c *controlplanev1.K0smotronControlPlane) {
 				c.Annotations[contract.RestoreAnnotation] = "tiger-elsewhere/older.db"
 			})
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			elsewhere := newWorld(t, inBucket).available()
-			elsewhere.controlPlane.Annotations[contract.MovedDataAnnotation] = "tiger-elsewhere/last.db"
-			w := elsewhere.arrive()
-			passes := func() {
+			source := newFixture(t, inBucket).available()
+			source.controlPlane.Annotations[contract.MovedDataAnnotation] = "tiger-elsewhere/last.db"
+			f := source.moveToTarget()
+			settle := func() {
 				for range 4 {
-					w.reconcile()
+					f.reconcile()
 				}
 			}
-			passes()
-			require.NoError(t, env.Client.Delete(t.Context(), &w.jobs()[0],
+			settle()
+			require.NoError(t, env.Client.Delete(t.Context(), &f.jobs()[0],
 				client.PropagationPolicy(metav1.DeletePropagationBackground)))
-			advice(w)
-			passes()
-			w.restoreJob()
-			passes()
-			sets := w.etcdSets()
+			advice(f)
+			settle()
+			f.completeRestoreJob()
+			settle()
+			sets := f.etcdSets()
 			require.Len(t, sets, 1)
 			assert.EqualValues(t, 1, *sets[0].Spec.Replicas)
-			assert.NotContains(t, w.controlPlane.Annotations, contract.MovedDataAnnotation)
+			assert.NotContains(t, f.controlPlane.Annotations, contract.MovedDataAnnotation)
 		})
 	}
 }

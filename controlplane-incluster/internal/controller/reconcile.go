@@ -1,118 +1,89 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package controller reconciles K0smotronControlPlane: a k0s control plane that runs as pods in the management cluster.
+// Package controller performs all I/O for K0smotronControlPlane, a k0s control plane that runs as pods in the
+// management cluster. Each reconcile has four phases:
 //
-// Every pass has four movements, with one value each:
+//	observe  read everything into a state.State    observe.go, cluster.go
+//	decide   compute a plan.Plan from the State    packages decide, datastore and backup
+//	apply    execute the Plan and emit Events      apply.go
+//	report   compute the status                    package report
 //
-//	observe  all reads, into a state            observe.go, cluster.go
-//	decide   what is wanted, without any I/O    certificates.go service.go etcd.go k0s.go access.go infrastructure.go …
-//	apply    the writes of the plan, in order   plan.go
-//	report   all conditions and counters        status.go
-//
-// What the objects look like stands in package objects, in files of the same names. The parts are independent: whatever is
-// wrong with one wish, what runs is looked after. The order in which a new control plane comes up follows from what each
-// part needs:
-//
-//	CAs ─┬─ certificates of etcd ── etcd
-//	     ├─ address of the Service ── endpoint ─┬─ revision ── Deployment of k0s ── API server answers ── initialised
-//	     └──────────────────────────────────────┴─ kubeconfig, join information
-//
-// It never waits for infrastructure: infrastructure waits for the endpoint.
+// children.go lists the kinds of child objects and explains how to add one.
 package controller
 
 import (
 	"context"
 	"errors"
-	"fmt"
-	"sync"
 	"time"
 
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/wait"
 	"k8s.io/utils/clock"
-	capilabels "sigs.k8s.io/cluster-api/util/labels"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/report"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
-// Reconciler reconciles K0smotronControlPlanes. All fields are needed.
+// requestTimeout limits each request to a workload cluster or its etcd.
+const requestTimeout = 3 * time.Second
+
+// Reconciler reconciles K0smotronControlPlanes. Events, WatchFilter and SyncPeriod are optional.
 type Reconciler struct {
 	// Client reads from the cache.
 	Client client.Reader
-	// Live reads from the API server; only right before something is created or deleted.
+	// Live reads from the API server. It is used for uncached objects and where a stale read would be harmful.
 	Live client.Reader
-	// Applier is the only writer.
-	Applier *apply.Applier
-	// Logs reads the logs of control plane pods that do not start.
-	Logs LogReader
-	// Hosted reaches the API servers of hosted control planes.
-	Hosted HostedClusters
-	// Members changes who the members of etcd are.
-	Members EtcdMembers
-	// Nodes makes node events arrive.
-	Nodes NodeWatcher
-	// Issuer makes certificates.
+	// Applier performs all writes to the management cluster.
+	Applier   *apply.Applier
+	Events    *events.Recorder
+	Logs      LogReader
+	Workloads WorkloadClusters
+	Members   EtcdMembers
+	// Nodes is set by SetupWithManager.
+	Nodes  NodeWatcher
 	Issuer pki.Issuer
-	// Clock gives the one time of each pass.
-	Clock clock.PassiveClock
-	// Provider is what this release brings into pods.
+	// Clock is read once per reconcile.
+	Clock    clock.PassiveClock
 	Provider desired.Provider
 	// WatchFilter limits the controller to objects with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
-	// StartTime is how long the status of a new control plane tells its first and its last step, and none between: each would
-	// be true for a second, and have Cluster API write the Cluster and its Machines again. For that long its children are
-	// made one in each pass.
-	StartTime time.Duration
-	// SyncPeriod is the longest time between two passes over a control plane; zero for no limit. Each comes at a moment of its own
-	// in the second half of that time.
+	// SyncPeriod is the maximum time between two reconciles of a control plane, or 0 for no limit. The actual interval
+	// is random and at least half as long.
 	SyncPeriod time.Duration
 
-	turns turns
-	// foreign holds a notOurs by the UID of a control plane.
-	foreign sync.Map
+	restarts restartSchedule
 }
 
-// NodeWatcher starts watching the nodes of the management cluster when they first matter.
-type NodeWatcher interface {
-	// WatchNodes may be called any number of times.
-	WatchNodes() error
-}
-
-// Reconcile brings one control plane to what its spec asks for.
+// Reconcile moves one control plane toward its spec and updates its status.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	controlPlane := &controlplanev1.K0smotronControlPlane{}
-	if err := r.Client.Get(ctx, request.NamespacedName, controlPlane); err != nil {
-		if apierrors.IsNotFound(err) {
-			return ctrl.Result{}, nil
-		}
-		return ctrl.Result{}, fmt.Errorf("getting K0smotronControlPlane: %w", err)
-	}
-	if r.WatchFilter != "" && !capilabels.HasWatchLabel(controlPlane, r.WatchFilter) {
-		return ctrl.Result{}, nil // An event of a child has led here.
+	controlPlane, err := find[controlplanev1.K0smotronControlPlane](ctx, request.NamespacedName, r.Client)
+	// Check the filter here as well, because watches on children enqueue their control plane regardless of it.
+	if controlPlane == nil || !contract.IsWatched(controlPlane, r.WatchFilter) {
+		return ctrl.Result{}, err
 	}
 	result, err := reconciliation.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
-		seen, err := r.observe(ctx, controlPlane)
+		s, err := r.observe(ctx, controlPlane.DeepCopy())
 		if err != nil {
-			reportUnread(controlPlane, err)
+			report.ObservationFailed(controlPlane, err)
 			return 0, err
 		}
-		wanted := decide(seen, r.Issuer, r.Provider)
-		err = r.apply(ctx, seen, wanted)
-		if !isStarting(seen, wanted, err) {
-			report(seen, wanted)
+		p := decide.Decide(s, r.Issuer)
+		if err = r.apply(ctx, controlPlane, s, p); !errors.Is(err, errReconcileAgain) {
+			report.Status(controlPlane, s, p)
 		}
-		seen.lookAfter(wanted.again)
-		seen.lookAfter(seen.workers.again)
-		seen.lookAfter(wait.Jitter(r.SyncPeriod/2, 1))
-		return seen.again, err
+		p.Requeue(s.PollAfter)
+		p.Requeue(wait.Jitter(r.SyncPeriod/2, 1))
+		return p.RequeueAfter, err
 	})
-	if errors.Is(err, apply.ErrLimit) {
+	if errors.Is(err, errReconcileAgain) {
 		return ctrl.Result{RequeueAfter: time.Millisecond}, nil
 	}
 	return result, err

@@ -27,7 +27,7 @@ func fromSnapshot(c *controlplanev1.K0smotronControlPlane) {
 	c.Spec.RestoreFrom = controlplanev1.RestoreSpec{SnapshotLocation: inVolume, Snapshot: "lion/1.db"}
 }
 
-// recordOf is what the snapshot of another cluster holds besides its data.
+// recordOf returns the identity that is stored in a snapshot of another cluster.
 func recordOf(t *testing.T, cluster string) *snapshots.Record {
 	t.Helper()
 	record := &snapshots.Record{Storage: storage, Prefix: "/" + cluster, Pairs: map[pki.Purpose]pki.Pair{}}
@@ -42,237 +42,228 @@ func recordOf(t *testing.T, cluster string) *snapshots.Record {
 	return record
 }
 
-// restoreJob waits for the Job that fills a volume, and lets it end.
-func (w *world) restoreJob() {
-	w.t.Helper()
+// completeRestoreJob requires exactly one Job and marks it as succeeded.
+func (f *fixture) completeRestoreJob() {
+	f.t.Helper()
 	jobs := &batchv1.JobList{}
-	require.NoError(w.t, env.Client.List(w.t.Context(), jobs, inNamespace(w)))
-	require.Len(w.t, jobs.Items, 1)
+	require.NoError(f.t, env.Client.List(f.t.Context(), jobs, inNamespace(f)))
+	require.Len(f.t, jobs.Items, 1)
 	job := &jobs.Items[0]
-	require.NotEmpty(w.t, job.Spec.Template.Spec.InitContainers[0].Args)
+	require.NotEmpty(f.t, job.Spec.Template.Spec.InitContainers[0].Args)
 	job.Status.Succeeded = 1
-	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), job))
+	require.NoError(f.t, env.Client.Status().Update(f.t.Context(), job))
 }
 
-// etcdPod is the pod of the only member.
-func (w *world) etcdPod(ready corev1.ConditionStatus) *corev1.Pod {
-	w.t.Helper()
-	set := w.etcdSet()
+// etcdPod creates the pod of the first member if necessary, and sets its readiness.
+func (f *fixture) etcdPod(ready corev1.ConditionStatus) *corev1.Pod {
+	f.t.Helper()
+	set := f.etcdSet()
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{
-		Namespace: w.namespace, Name: w.names().EtcdMember(0), Labels: set.Spec.Template.Labels,
+		Namespace: f.namespace, Name: f.names().EtcdMember(0), Labels: set.Spec.Template.Labels,
 	}}
 	pod.Spec = *set.Spec.Template.Spec.DeepCopy()
 	pod.Spec.Volumes = append(pod.Spec.Volumes, corev1.Volume{Name: "data"})
-	w.make(pod)
-	env.ChangeStatus(w.t, pod, func() {
+	f.ensure(pod)
+	env.ChangeStatus(f.t, pod, func() {
 		pod.Status.Conditions = []corev1.PodCondition{{
-			Type: corev1.PodReady, Status: ready, LastTransitionTime: metav1.NewTime(w.clock.Now()),
+			Type: corev1.PodReady, Status: ready, LastTransitionTime: metav1.NewTime(f.clock.Now()),
 		}}
 	})
 	return pod
 }
 
-// TestBeginsFromASnapshot: a new cluster has the data and the CAs of the one that the snapshot was taken of, and starts nothing
-// before it has both.
-func TestBeginsFromASnapshot(t *testing.T) {
+func TestRestore_NewClusterGetsDataAndCAs(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, fromSnapshot)
-	members := &fakeMembers{hosted: w.hosted, record: recordOf(t, "lion")}
-	w.reconciler.Members = members
-	w.reconcile()
-	w.giveAddress()
-	w.reconcile()
-	assert.Zero(t, *w.etcdSet().Spec.Replicas)
-	told := w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse)
-	assert.Contains(t, told.Message, "snapshot lion/1.db is being restored")
-	told = w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
-	assert.Contains(t, told.Message, "it comes with the data")
+	f := newFixture(t, fromSnapshot)
+	members := &fakeMembers{workload: f.workload, record: recordOf(t, "lion")}
+	f.reconciler.Members = members
+	f.reconcile()
+	f.assignAddress()
+	f.reconcile()
+	assert.Zero(t, *f.etcdSet().Spec.Replicas)
+	condition := f.condition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse)
+	assert.Contains(t, condition.Message, "Restoring snapshot lion/1.db")
+	condition = f.condition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
+	assert.Contains(t, condition.Message, "from the existing etcd data")
 
-	w.restoreJob()
-	w.reconcile()
-	w.reconcile()
-	assert.EqualValues(t, 1, *w.etcdSet().Spec.Replicas)
-	assert.Empty(t, get(w, w.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{}).OwnerReferences, "volumes can be kept")
-	w.runEtcd(1)
-	w.etcdPod(corev1.ConditionTrue)
+	f.completeRestoreJob()
+	f.reconcile()
+	f.reconcile()
+	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
+	assert.Empty(t, get(f, f.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{}).OwnerReferences, "the volume must not be garbage collected")
+	f.runEtcd(1)
+	f.etcdPod(corev1.ConditionTrue)
 	known := members.record
-	members.record, members.recordFails = nil, errors.New("etcd is cut off")
-	w.reconcile() // What runs is looked after nevertheless.
-	members.record, members.recordFails = known, nil
-	w.reconcile()
+	members.record, members.recordErr = nil, errors.New("etcd is unreachable")
+	f.reconcile() // The error must not fail the reconcile.
+	members.record, members.recordErr = known, nil
+	f.reconcile()
 	for purpose, pair := range members.record.Pairs {
-		assert.Equal(t, pair.Cert, w.secret(string(purpose)).Data[pki.CertKey])
+		assert.Equal(t, pair.Cert, f.secret(string(purpose)).Data[pki.CertKey])
 	}
-	assert.Contains(t, string(w.revision().Data["k0s.yaml"]), "etcdPrefix: /lion")
+	assert.Contains(t, string(f.revision().Data["k0s.yaml"]), "etcdPrefix: /lion")
 
-	w.runK0s(1)
-	w.hosted.up()
-	w.hosted.answer.Storage = "another"
-	w.reconcile()
-	assert.Contains(t, w.is(controlplanev1.InitializedCondition, metav1.ConditionFalse).Message, "does not serve the data")
-	w.hosted.up()
+	f.runK0s(1)
+	f.workload.up()
+	f.workload.result.Storage = "another"
+	f.reconcile()
+	assert.Contains(t, f.condition(controlplanev1.InitializedCondition, metav1.ConditionFalse).Message, "does not serve the data")
+	f.workload.up()
 	for range 3 {
-		w.reconcile()
+		f.reconcile()
 	}
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-	members.record = nil // From now on nobody asks for it.
-	revision := w.revision().Name
-	w.reconcile()
-	assert.Equal(t, revision, w.revision().Name)
+	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	members.record = nil // The record is not needed after initialization.
+	revision := f.revision().Name
+	f.reconcile()
+	assert.Equal(t, revision, f.revision().Name)
 }
 
-// TestKeptVolumesAreNewer: volumes that an older control plane has left are taken up as they are.
-func TestKeptVolumesAreNewer(t *testing.T) {
+func TestRestore_PrefersRetainedVolumes(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, fromSnapshot)
-	w.make(newClaim(w.names(), w.names().EtcdClaim(0)))
-	w.reconcile()
-	assert.EqualValues(t, 1, *w.etcdSet().Spec.Replicas)
+	f := newFixture(t, fromSnapshot)
+	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
+	f.reconcile()
+	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
 	jobs := &batchv1.JobList{}
-	require.NoError(t, env.Client.List(t.Context(), jobs, inNamespace(w)))
+	require.NoError(t, env.Client.List(t.Context(), jobs, inNamespace(f)))
 	assert.Empty(t, jobs.Items)
 }
 
-// TestTheWishForASnapshotIsTakenBack: a volume that was made for it goes, and the cluster begins without.
-func TestTheWishForASnapshotIsTakenBack(t *testing.T) {
+func TestRestore_CanceledForNewClusterStartsEmpty(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, fromSnapshot)
-	w.reconcile()
-	assert.Empty(t, w.etcdSets())
-	w.reconcile()
-	assert.Zero(t, *w.etcdSet().Spec.Replicas)
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.RestoreFrom = controlplanev1.RestoreSpec{} })
-	w.reconcile()
-	claim := get(w, w.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{})
+	f := newFixture(t, fromSnapshot)
+	f.reconcile()
+	assert.Empty(t, f.etcdSets())
+	f.reconcile()
+	assert.Zero(t, *f.etcdSet().Spec.Replicas)
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.RestoreFrom = controlplanev1.RestoreSpec{} })
+	f.reconcile()
+	claim := get(f, f.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{})
 	assert.NotNil(t, claim.DeletionTimestamp)
-	claim.Finalizers = nil // Here nobody ends the protection of what is mounted.
+	claim.Finalizers = nil // envtest never removes the pvc-protection finalizer.
 	require.NoError(t, env.Client.Update(t.Context(), claim))
-	w.reconcile()
-	assert.EqualValues(t, 1, *w.etcdSet().Spec.Replicas)
+	f.reconcile()
+	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
 }
 
-// TestAVolumeThatGoesIsNoData: it may still be there when the Cluster is made again.
-func TestAVolumeThatGoesIsNoData(t *testing.T) {
+func TestRestore_IgnoresTerminatingVolume(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, fromSnapshot)
-	old := newClaim(w.names(), w.names().EtcdClaim(0))
+	f := newFixture(t, fromSnapshot)
+	old := newClaim(f.names(), f.names().EtcdClaim(0))
 	old.Finalizers = []string{"kubernetes.io/pvc-protection"}
-	w.make(old)
+	f.ensure(old)
 	require.NoError(t, env.Client.Delete(t.Context(), old))
 	for range 3 {
-		w.reconcile()
+		f.reconcile()
 	}
-	w.restoreJob()
+	f.completeRestoreJob()
 	for range 3 {
-		w.reconcile()
+		f.reconcile()
 	}
-	sets := w.etcdSets()
+	sets := f.etcdSets()
 	require.Len(t, sets, 1)
-	assert.Equal(t, w.names().EtcdStatefulSet(1), sets[0].Name)
+	assert.Equal(t, f.names().EtcdStatefulSet(1), sets[0].Name)
 	assert.EqualValues(t, 1, *sets[0].Spec.Replicas)
 }
 
-// TestACancelledRestoreIsUndone: the member was stopped for it, and goes on.
-func TestACancelledRestoreIsUndone(t *testing.T) {
+func TestRestore_CancelRestartsStoppedMember(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.ClaimName = "snapshots" }).available()
-	w.make(newClaim(w.names(), w.names().EtcdClaim(0)))
-	w.runEtcd(0)
-	pod := w.etcdPod(corev1.ConditionFalse)
-	w.step(time.Hour)
-	w.change(func(c *controlplanev1.K0smotronControlPlane) {
+	f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.ClaimName = "snapshots" }).available()
+	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
+	f.runEtcd(0)
+	pod := f.etcdPod(corev1.ConditionFalse)
+	f.step(time.Hour)
+	f.change(func(c *controlplanev1.K0smotronControlPlane) {
 		c.Annotations[contract.RestoreAnnotation] = "tiger/wrong.db"
 	})
 	for range 5 {
-		w.reconcile()
+		f.reconcile()
 	}
 	require.NoError(t, env.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
-	assert.Zero(t, *w.etcdSet().Spec.Replicas)
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.RestoreAnnotation) })
-	w.reconcile()
-	claim := get(w, w.names().EtcdClaim(1), &corev1.PersistentVolumeClaim{})
-	claim.Finalizers = nil // Here nobody ends the protection of what is mounted.
+	assert.Zero(t, *f.etcdSet().Spec.Replicas)
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.RestoreAnnotation) })
+	f.reconcile()
+	claim := get(f, f.names().EtcdClaim(1), &corev1.PersistentVolumeClaim{})
+	claim.Finalizers = nil // envtest never removes the pvc-protection finalizer.
 	require.NoError(t, env.Client.Update(t.Context(), claim))
 	for range 3 {
-		w.reconcile()
+		f.reconcile()
 	}
-	assert.EqualValues(t, 1, *w.etcdSet().Spec.Replicas)
-	assert.Len(t, w.etcdSets(), 1)
+	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
+	assert.Len(t, f.etcdSets(), 1)
 }
 
-// TestRestoreOfLostData: the etcd of a cluster that is up has lost its data, and a person names a snapshot. Another member gets it,
-// after the others were stopped, and etcd goes on from that.
-func TestRestoreOfLostData(t *testing.T) {
+func TestRestore_StopsOldMemberAndUsesNewVolume(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.ClaimName = "snapshots" }).available()
-	w.make(newClaim(w.names(), w.names().EtcdClaim(0)))
-	pod := w.etcdPod(corev1.ConditionTrue)
-	wish := func() {
-		w.change(func(c *controlplanev1.K0smotronControlPlane) {
+	f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.ClaimName = "snapshots" }).available()
+	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
+	pod := f.etcdPod(corev1.ConditionTrue)
+	requestRestore := func() {
+		f.change(func(c *controlplanev1.K0smotronControlPlane) {
 			c.Annotations[contract.RestoreAnnotation] = "tiger/1.db"
 		})
-		w.reconcile()
+		f.reconcile()
 	}
-	wish()
-	assert.NotContains(t, w.controlPlane.Annotations, contract.RestoreAnnotation, "etcd works")
-	assert.EqualValues(t, 1, *w.etcdSet().Spec.Replicas)
+	requestRestore()
+	assert.NotContains(t, f.controlPlane.Annotations, contract.RestoreAnnotation, "a healthy etcd must not be restored")
+	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
 
-	w.runEtcd(0)
+	f.runEtcd(0)
 	env.ChangeStatus(t, pod, func() {
 		pod.Status.Conditions = []corev1.PodCondition{{
-			Type: corev1.PodReady, Status: corev1.ConditionFalse, LastTransitionTime: metav1.NewTime(w.clock.Now()),
+			Type: corev1.PodReady, Status: corev1.ConditionFalse, LastTransitionTime: metav1.NewTime(f.clock.Now()),
 		}}
 	})
-	wish()
-	assert.Len(t, w.etcdSets(), 1, "it may only be starting again")
-	w.step(time.Minute)
+	requestRestore()
+	assert.Len(t, f.etcdSets(), 1, "etcd may only be restarting")
+	f.step(time.Minute)
 	for range 4 {
-		w.reconcile()
+		f.reconcile()
 	}
-	assert.Zero(t, *w.etcdSet().Spec.Replicas, "it ends first")
+	assert.Zero(t, *f.etcdSet().Spec.Replicas, "the old member must stop first")
 	jobs := &batchv1.JobList{}
-	require.NoError(t, env.Client.List(t.Context(), jobs, inNamespace(w)))
+	require.NoError(t, env.Client.List(t.Context(), jobs, inNamespace(f)))
 	require.Empty(t, jobs.Items)
 	require.NoError(t, env.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
-	w.reconcile()
-	w.restoreJob()
+	f.reconcile()
+	f.completeRestoreJob()
 	for range 3 {
-		w.reconcile()
+		f.reconcile()
 	}
-	sets := w.etcdSets()
+	sets := f.etcdSets()
 	require.Len(t, sets, 2)
 	assert.Zero(t, *sets[0].Spec.Replicas)
 	assert.EqualValues(t, 1, *sets[1].Spec.Replicas)
 	assert.False(t, desired.ForcesNewCluster(&corev1.Pod{Spec: sets[1].Spec.Template.Spec}),
-		"its data know no others, and it would have to start once more as usual")
-	assert.NotContains(t, w.controlPlane.Annotations, contract.RestoreAnnotation)
-	assert.Equal(t, storage, string(w.secret("identity").Data["storage"]), "other data are not served")
-	assert.NotNil(t, get(w, w.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{}), "what it had stays")
+		"a restored snapshot has only one member, so forcing it would cause a needless restart")
+	assert.NotContains(t, f.controlPlane.Annotations, contract.RestoreAnnotation)
+	assert.Equal(t, storage, string(f.secret("identity").Data["storage"]), "the identity must not change")
+	assert.NotNil(t, get(f, f.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{}), "the old volume must be retained")
 }
 
-// TestARestoreIsTakenBack: nothing of it stays. A pod that begins now would wait for the volume for ever, and the volume for its end.
-func TestARestoreIsTakenBack(t *testing.T) {
+func TestRestore_CancelDeletesJob(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.ClaimName = "snapshots" }).available()
-	w.make(newClaim(w.names(), w.names().EtcdClaim(0)))
-	lost := w.etcdPod(corev1.ConditionFalse)
-	w.runEtcd(0)
-	w.step(2 * time.Minute)
-	w.change(func(c *controlplanev1.K0smotronControlPlane) {
+	f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.ClaimName = "snapshots" }).available()
+	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
+	lost := f.etcdPod(corev1.ConditionFalse)
+	f.runEtcd(0)
+	f.step(2 * time.Minute)
+	f.change(func(c *controlplanev1.K0smotronControlPlane) {
 		c.Annotations[contract.RestoreAnnotation] = "tiger/1.db"
 	})
 	for range 4 {
-		w.reconcile()
+		f.reconcile()
 	}
 	require.NoError(t, env.Client.Delete(t.Context(), lost, client.GracePeriodSeconds(0)))
-	w.reconcile()
-	require.Len(t, w.jobs(), 1)
-	job := w.jobs()[0]
-	waits := &corev1.Pod{ObjectMeta: job.Spec.Template.ObjectMeta, Spec: job.Spec.Template.Spec}
-	waits.Namespace, waits.Name, waits.Labels[batchv1.JobNameLabel] = w.namespace, "waits", job.Name
-	w.make(waits)
+	f.reconcile()
+	require.Len(t, f.jobs(), 1)
+	job := f.jobs()[0]
+	pending := &corev1.Pod{ObjectMeta: job.Spec.Template.ObjectMeta, Spec: job.Spec.Template.Spec}
+	pending.Namespace, pending.Name, pending.Labels[batchv1.JobNameLabel] = f.namespace, "pending", job.Name
+	f.ensure(pending)
 
-	w.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.RestoreAnnotation) })
-	w.reconcile()
-	assert.Empty(t, w.jobs())
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.RestoreAnnotation) })
+	f.reconcile()
+	assert.Empty(t, f.jobs())
 }

@@ -13,6 +13,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr/funcr"
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -31,7 +32,9 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -41,7 +44,7 @@ import (
 
 const (
 	fieldOwner = "k0smotron-controlplane-incluster"
-	// address is what the load balancer gives.
+	// address is the address of the simulated load balancer.
 	address = "10.211.0.200"
 )
 
@@ -54,39 +57,40 @@ func TestMain(m *testing.M) {
 	}, func(e *testenv.Environment) { env = e }))
 }
 
-// world is one control plane and what is around it. Nothing runs in it by itself: the test is the kubelet, the StatefulSet
-// controller and the load balancer, and calls Reconcile.
-type world struct {
+// fixture is one control plane in its own namespace. No controller runs by default: the test calls Reconcile and simulates
+// the kubelet, the workload controllers and the load balancer.
+type fixture struct {
 	t            *testing.T
 	namespace    string
 	cluster      *clusterv1.Cluster
 	controlPlane *controlplanev1.K0smotronControlPlane
 	clock        *clocktesting.FakeClock
-	hosted       *fakeClusters
+	workload     *fakeWorkload
 	reconciler   *controller.Reconciler
+	logs         []string
 }
 
-func newWorld(t *testing.T, overrides ...func(*controlplanev1.K0smotronControlPlane)) *world {
+func newFixture(t *testing.T, overrides ...func(*controlplanev1.K0smotronControlPlane)) *fixture {
 	t.Helper()
-	return newWorldNamed(t, testenv.ClusterName, overrides...)
+	return newFixtureNamed(t, testenv.ClusterName, overrides...)
 }
 
-func newWorldNamed(t *testing.T, name string, overrides ...func(*controlplanev1.K0smotronControlPlane)) *world {
+func newFixtureNamed(t *testing.T, name string, overrides ...func(*controlplanev1.K0smotronControlPlane)) *fixture {
 	t.Helper()
-	w := &world{t: t, namespace: env.Namespace(t), clock: testenv.Clock(), hosted: &fakeClusters{}}
-	w.cluster = testenv.Cluster(w.namespace, func(c *clusterv1.Cluster) {
+	f := &fixture{t: t, namespace: env.Namespace(t), clock: testenv.Clock(), workload: &fakeWorkload{}}
+	f.cluster = testenv.Cluster(f.namespace, func(c *clusterv1.Cluster) {
 		c.Name = name
 		c.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
 			APIGroup: controlplanev1.GroupVersion.Group, Kind: "K0smotronControlPlane", Name: name,
 		}
 	})
-	env.Create(t, w.cluster)
-	w.controlPlane = newControlPlane(w.namespace, name, overrides...)
-	testenv.OwnedBy(w.controlPlane, w.cluster, clusterv1.GroupVersion.WithKind("Cluster"))
-	env.Create(t, w.controlPlane)
-	w.reconciler = newReconciler(env.Client, w.clock, w.hosted)
-	w.reconciler.Client = testenv.LikeCache(env.Client)
-	return w
+	env.Create(t, f.cluster)
+	f.controlPlane = newControlPlane(f.namespace, name, overrides...)
+	testenv.OwnedBy(f.controlPlane, f.cluster, clusterv1.GroupVersion.WithKind("Cluster"))
+	env.Create(t, f.controlPlane)
+	f.reconciler = newReconciler(env.Client, f.clock, f.workload)
+	f.reconciler.Client = testenv.LikeCache(env.Client)
+	return f
 }
 
 func newControlPlane(
@@ -108,19 +112,19 @@ func newControlPlane(
 func newReconciler(
 	c client.Client,
 	clock *clocktesting.FakeClock,
-	clusters controller.HostedClusters,
+	clusters controller.WorkloadClusters,
 ) *controller.Reconciler {
 	return &controller.Reconciler{
-		Client:   c,
-		Live:     c,
-		Applier:  apply.New(c, fieldOwner),
-		Logs:     podLog(""),
-		Hosted:   clusters,
-		Members:  &fakeMembers{},
-		Nodes:    noNodeEvents{},
-		Issuer:   pki.Issuer{Clock: clock, Random: rand.Reader},
-		Clock:    clock,
-		Provider: desired.Provider{Image: "registry.example.org/manager:v0.1.0"},
+		Client:    c,
+		Live:      c,
+		Applier:   apply.New(c, fieldOwner),
+		Logs:      podLog(""),
+		Workloads: clusters,
+		Members:   &fakeMembers{},
+		Nodes:     noNodeEvents{},
+		Issuer:    pki.Issuer{Clock: clock, Random: rand.Reader},
+		Clock:     clock,
+		Provider:  desired.Provider{Image: "registry.example.org/manager:v0.1.0"},
 	}
 }
 
@@ -129,75 +133,73 @@ type noNodeEvents struct{}
 
 func (noNodeEvents) WatchNodes() error { return nil }
 
-// fakeClusters is a hosted cluster as far as the controller asks it.
-type fakeClusters struct {
-	mutex     sync.Mutex
-	answer    controller.Answer
-	serves    bool
-	opinion   clusterconfig.Status
-	applied   []*unstructured.Unstructured
-	asked     int
-	opinions  int
-	forgotten []client.ObjectKey
-	access    controller.Access
+// fakeWorkload implements WorkloadClusters for one cluster.
+type fakeWorkload struct {
+	mutex        sync.Mutex
+	result       state.Probe
+	servesConfig bool
+	configStatus clusterconfig.Status
+	applied      []*unstructured.Unstructured
+	probeReads   int
+	statusReads  int
+	forgotten    []client.ObjectKey
+	target       controller.ProbeTarget
 }
 
-func (f *fakeClusters) Answer(access controller.Access) controller.Answer {
+func (f *fakeWorkload) Latest(target controller.ProbeTarget) state.Probe {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	f.asked++
-	f.access = access
-	return f.answer
+	f.probeReads++
+	f.target = target
+	return f.result
 }
 
-func (f *fakeClusters) ApplyConfig(
-	_ context.Context, access controller.Access, config *unstructured.Unstructured,
-) (bool, error) {
+func (f *fakeWorkload) ApplyConfig(
+	_ context.Context, target controller.ProbeTarget, config *unstructured.Unstructured,
+) (string, error) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	f.access = access
-	if f.serves {
-		f.applied = append(f.applied, config)
-		f.answer.Config = fmt.Sprint("application ", len(f.applied))
+	f.target = target
+	if !f.servesConfig {
+		return "", nil
 	}
-	return f.serves, nil
+	f.applied = append(f.applied, config)
+	f.result.ConfigHash = fmt.Sprint("application ", len(f.applied))
+	return f.result.ConfigHash, nil
 }
 
-func (f *fakeClusters) Opinion(context.Context, controller.Access) (clusterconfig.Status, error) {
+func (f *fakeWorkload) ConfigStatus(context.Context, controller.ProbeTarget) (clusterconfig.Status, error) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	f.opinions++
-	return f.opinion, nil
+	f.statusReads++
+	return f.configStatus, nil
 }
 
-func (*fakeClusters) Ask(client.ObjectKey) {}
+func (*fakeWorkload) ProbeNow(client.ObjectKey) {}
 
-func (f *fakeClusters) Forget(controlPlane client.ObjectKey) {
+func (f *fakeWorkload) Forget(controlPlane client.ObjectKey) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	f.forgotten = append(f.forgotten, controlPlane)
 }
 
-// fakeMembers is an etcd as far as members are changed in it. It tells the hosted cluster about them.
+// fakeMembers implements EtcdMembers, and publishes its member list in the probe result.
 type fakeMembers struct {
-	hosted  *fakeClusters
-	members []etcd.Member
-	lastID  uint64
-	steps   []etcd.Kind
-	// refuses is why no step is taken.
-	refuses error
-	// record is what came with a snapshot.
-	record *snapshots.Record
-	// recordFails is why that cannot be read.
-	recordFails error
+	workload  *fakeWorkload
+	members   []etcd.Member
+	lastID    uint64
+	steps     []etcd.Kind
+	changeErr error
+	record    *snapshots.Record
+	recordErr error
 }
 
 // Change implements EtcdMembers.
 func (f *fakeMembers) Change(
-	_ context.Context, _ controller.EtcdAccess, _ []etcd.Member, step controller.MemberStep,
+	_ context.Context, _ controller.EtcdAccess, _ []etcd.Member, step plan.MemberChange,
 ) error {
-	if f.refuses != nil {
-		return f.refuses
+	if f.changeErr != nil {
+		return f.changeErr
 	}
 	f.steps = append(f.steps, step.Kind)
 	at := slices.IndexFunc(f.members, func(m etcd.Member) bool { return m.ID == step.ID })
@@ -215,122 +217,124 @@ func (f *fakeMembers) Change(
 		}
 	default:
 	}
-	f.tell()
+	f.publish()
 	return nil
 }
 
 // Record implements EtcdMembers.
 func (f *fakeMembers) Record(context.Context, controller.EtcdAccess) (*snapshots.Record, error) {
-	return f.record, f.recordFails
+	return f.record, f.recordErr
 }
 
-func (f *fakeMembers) tell() {
-	f.hosted.mutex.Lock()
-	defer f.hosted.mutex.Unlock()
-	f.hosted.answer.Etcd.Members = slices.Clone(f.members)
+func (f *fakeMembers) publish() {
+	f.workload.mutex.Lock()
+	defer f.workload.mutex.Unlock()
+	f.workload.result.Etcd.Members = slices.Clone(f.members)
 }
 
-// storage is the UID of kube-system in a hosted cluster that is up.
+// storage is the UID of kube-system in the fake workload cluster.
 const storage = "5f0e3c52-7a3f-4b6e-9f43-0c8f6f1f2a01"
 
-// up lets the hosted cluster answer everything.
-func (f *fakeClusters) up() {
-	f.says(http.StatusOK, "")
+// up makes the workload cluster healthy and lets it accept every ClusterConfig.
+func (f *fakeWorkload) up() {
+	f.respond(http.StatusOK, "")
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	f.serves = true
-	f.opinion = clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}
+	f.servesConfig = true
+	f.configStatus = clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}
 }
 
-// says is what the API server answers from now on; 0 is no answer.
-func (f *fakeClusters) says(status int, message string) {
+// respond sets the probe result. Status 0 means that the API server is unreachable.
+func (f *fakeWorkload) respond(status int, message string) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
-	f.answer = controller.Answer{ProbeResult: workload.ProbeResult{StatusCode: status, Message: message}}
-	if f.answer.OK() {
-		f.answer.Storage = storage
+	f.result = state.Probe{ProbeResult: workload.ProbeResult{StatusCode: status, Message: message}}
+	if f.result.OK() {
+		f.result.Storage = storage
 	}
 }
 
-// reconcile runs a pass, and those that it leaves the rest to. None may fail. It reads the control plane again.
-func (w *world) reconcile() ctrl.Result {
-	w.t.Helper()
-	result, err := w.tryReconcile()
-	require.NoError(w.t, err)
+// reconcile runs one reconcile and any immediate requeues, requires them to succeed, and rereads the control plane.
+func (f *fixture) reconcile() ctrl.Result {
+	f.t.Helper()
+	result, err := f.tryReconcile()
+	require.NoError(f.t, err)
 	return result
 }
 
-func (w *world) tryReconcile() (ctrl.Result, error) {
-	w.t.Helper()
-	for passes := 1; ; passes++ {
-		require.Less(w.t, passes, 20, "the status is never written")
-		if result, err := w.onePass(); result.RequeueAfter != time.Millisecond {
+func (f *fixture) tryReconcile() (ctrl.Result, error) {
+	f.t.Helper()
+	for attempts := 1; ; attempts++ {
+		require.Less(f.t, attempts, 20, "the status is never written")
+		if result, err := f.reconcileOnce(); result.RequeueAfter != time.Millisecond {
 			return result, err
 		}
 	}
 }
 
-func (w *world) onePass() (ctrl.Result, error) {
-	w.t.Helper()
-	key := client.ObjectKeyFromObject(w.controlPlane)
-	result, err := w.reconciler.Reconcile(w.t.Context(), ctrl.Request{NamespacedName: key})
+func (f *fixture) reconcileOnce() (ctrl.Result, error) {
+	f.t.Helper()
+	key := client.ObjectKeyFromObject(f.controlPlane)
+	log := funcr.New(func(_, line string) { f.logs = append(f.logs, line) }, funcr.Options{})
+	result, err := f.reconciler.Reconcile(ctrl.LoggerInto(f.t.Context(), log), ctrl.Request{NamespacedName: key})
 	read := &controlplanev1.K0smotronControlPlane{}
-	if getErr := env.Client.Get(w.t.Context(), key, read); !apierrors.IsNotFound(getErr) {
-		require.NoError(w.t, getErr)
-		w.controlPlane = read
+	if getErr := env.Client.Get(f.t.Context(), key, read); !apierrors.IsNotFound(getErr) {
+		require.NoError(f.t, getErr)
+		f.controlPlane = read
 	}
 	return result, err
 }
 
-func (w *world) names() desired.Names {
-	return desired.Names{Namespace: w.namespace, Cluster: w.cluster.Name}
+func (f *fixture) names() desired.Names {
+	return desired.Names{Namespace: f.namespace, Cluster: f.cluster.Name}
 }
 
-func (w *world) podName() string { return w.names().Deployment() + "-x" }
+func (f *fixture) podName() string { return f.names().Deployment() + "-x" }
 
 // get reads a child by name.
-func get[T client.Object](w *world, name string, object T) T {
-	w.t.Helper()
-	key := client.ObjectKey{Namespace: w.namespace, Name: name}
-	require.NoError(w.t, env.Client.Get(w.t.Context(), key, object))
+func get[T client.Object](f *fixture, name string, object T) T {
+	f.t.Helper()
+	key := client.ObjectKey{Namespace: f.namespace, Name: name}
+	require.NoError(f.t, env.Client.Get(f.t.Context(), key, object))
 	return object
 }
 
-func (w *world) secret(suffix string) *corev1.Secret {
-	w.t.Helper()
-	return get(w, w.cluster.Name+"-"+suffix, &corev1.Secret{})
+func (f *fixture) secret(suffix string) *corev1.Secret {
+	f.t.Helper()
+	return get(f, f.cluster.Name+"-"+suffix, &corev1.Secret{})
 }
 
-func (w *world) deployment() *appsv1.Deployment {
-	w.t.Helper()
-	return get(w, w.names().Deployment(), &appsv1.Deployment{})
+func (f *fixture) deployment() *appsv1.Deployment {
+	f.t.Helper()
+	return get(f, f.names().Deployment(), &appsv1.Deployment{})
 }
 
-func (w *world) etcdSet() *appsv1.StatefulSet {
-	w.t.Helper()
-	return get(w, w.names().Etcd(), &appsv1.StatefulSet{})
+func (f *fixture) etcdSet() *appsv1.StatefulSet {
+	f.t.Helper()
+	return get(f, f.names().Etcd(), &appsv1.StatefulSet{})
 }
 
-// revision is what the Deployment runs.
-func (w *world) revision() *corev1.Secret {
-	w.t.Helper()
-	return get(w, desired.RevisionName(w.deployment().Spec.Template.Spec), &corev1.Secret{})
+// revision returns the Secret of the Deployment's revision.
+func (f *fixture) revision() *corev1.Secret {
+	f.t.Helper()
+	return get(f, desired.RevisionName(f.deployment().Spec.Template.Spec), &corev1.Secret{})
 }
 
-// giveAddress is the load balancer.
-func (w *world) giveAddress() {
-	w.t.Helper()
-	service := get(w, w.names().Service(), &corev1.Service{})
-	env.ChangeStatus(w.t, service, func() {
+// assignAddress simulates the load balancer.
+func (f *fixture) assignAddress() {
+	f.t.Helper()
+	service := get(f, f.names().Service(), &corev1.Service{})
+	env.ChangeStatus(f.t, service, func() {
 		service.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{IP: address}}
 	})
 }
 
-// runEtcd is the StatefulSet controller and the kubelet: the pod of etcd runs the newest template.
-func (w *world) runEtcd(ready int32) {
-	w.t.Helper()
-	set := w.etcdSet()
-	env.ChangeStatus(w.t, set, func() {
+// runEtcd simulates a completed rollout of the first etcd member, with 0 or 1 ready pods.
+func (f *fixture) runEtcd(ready int32) {
+	f.t.Helper()
+	f.etcdPod(map[int32]corev1.ConditionStatus{0: corev1.ConditionFalse, 1: corev1.ConditionTrue}[ready])
+	set := f.etcdSet()
+	env.ChangeStatus(f.t, set, func() {
 		set.Status = appsv1.StatefulSetStatus{
 			ObservedGeneration: set.Generation, Replicas: 1, ReadyReplicas: ready, AvailableReplicas: ready,
 			UpdatedReplicas: 1, CurrentReplicas: 1, CurrentRevision: "a", UpdateRevision: "a",
@@ -338,63 +342,63 @@ func (w *world) runEtcd(ready int32) {
 	})
 }
 
-// runK0s is the Deployment controller and the kubelet after a rollout: one pod runs the newest template.
-func (w *world) runK0s(ready int32) {
-	w.t.Helper()
-	w.runPod(w.podName(), map[int32]corev1.ConditionStatus{0: corev1.ConditionFalse, 1: corev1.ConditionTrue}[ready])
+// runK0s simulates a completed rollout of the k0s Deployment, with 0 or 1 ready pods.
+func (f *fixture) runK0s(ready int32) {
+	f.t.Helper()
+	f.runPod(f.podName(), map[int32]corev1.ConditionStatus{0: corev1.ConditionFalse, 1: corev1.ConditionTrue}[ready])
 }
 
-// runPod replaces a pod of k0s by one of the newest template.
-func (w *world) runPod(name string, ready corev1.ConditionStatus) {
-	w.t.Helper()
-	template := w.deployment().Spec.Template
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: name, Labels: template.Labels}}
-	require.NoError(w.t, client.IgnoreNotFound(
-		env.Client.Delete(w.t.Context(), pod.DeepCopy(), client.GracePeriodSeconds(0))))
+// runPod creates or replaces a k0s pod from the Deployment's template.
+func (f *fixture) runPod(name string, ready corev1.ConditionStatus) {
+	f.t.Helper()
+	template := f.deployment().Spec.Template
+	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: name, Labels: template.Labels}}
+	require.NoError(f.t, client.IgnoreNotFound(
+		env.Client.Delete(f.t.Context(), pod.DeepCopy(), client.GracePeriodSeconds(0))))
 	pod.Spec = *template.Spec.DeepCopy()
-	require.NoError(w.t, env.Client.Create(w.t.Context(), pod))
+	require.NoError(f.t, env.Client.Create(f.t.Context(), pod))
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}}
-	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), pod))
+	require.NoError(f.t, env.Client.Status().Update(f.t.Context(), pod))
 }
 
 // available brings the control plane up.
-func (w *world) available() *world {
-	w.t.Helper()
-	w.reconcile()
-	w.giveAddress()
-	w.reconcile()
-	w.runEtcd(1)
-	w.runK0s(1)
-	w.hosted.up()
-	w.reconcile() // is initialised
-	w.reconcile() // applies the cluster-wide configuration, and takes the verdict
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-	return w
+func (f *fixture) available() *fixture {
+	f.t.Helper()
+	f.reconcile()
+	f.assignAddress()
+	f.reconcile()
+	f.runEtcd(1)
+	f.runK0s(1)
+	f.workload.up()
+	f.reconcile() // Initializes the control plane.
+	f.reconcile() // Applies the ClusterConfig and records its status.
+	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	return f
 }
 
-// is checks a condition and returns it.
-func (w *world) is(conditionType string, status metav1.ConditionStatus) metav1.Condition {
-	w.t.Helper()
-	for _, condition := range w.controlPlane.Status.Conditions {
+// condition requires a condition to have a status, and returns the condition.
+func (f *fixture) condition(conditionType string, status metav1.ConditionStatus) metav1.Condition {
+	f.t.Helper()
+	for _, condition := range f.controlPlane.Status.Conditions {
 		if condition.Type == conditionType {
-			require.Equal(w.t, status, condition.Status, "%s: %s: %s", conditionType, condition.Reason, condition.Message)
+			require.Equal(f.t, status, condition.Status, "%s: %s: %s", conditionType, condition.Reason, condition.Message)
 			return condition
 		}
 	}
-	require.Failf(w.t, "condition is missing", "%s of %v", conditionType, w.controlPlane.Status.Conditions)
+	require.Failf(f.t, "condition is missing", "%s of %v", conditionType, f.controlPlane.Status.Conditions)
 	return metav1.Condition{}
 }
 
 // change updates the spec as a user would.
-func (w *world) change(mutate func(*controlplanev1.K0smotronControlPlane)) {
-	w.t.Helper()
-	env.Change(w.t, w.controlPlane, func() { mutate(w.controlPlane) })
+func (f *fixture) change(mutate func(*controlplanev1.K0smotronControlPlane)) {
+	f.t.Helper()
+	env.Change(f.t, f.controlPlane, func() { mutate(f.controlPlane) })
 }
 
-// step moves the clock.
-func (w *world) step(d time.Duration) { w.clock.Step(d) }
+// step advances the clock.
+func (f *fixture) step(d time.Duration) { f.clock.Step(d) }
 
-// Start implements source.Source: nothing wakes the controller but what the API server says.
-func (*fakeClusters) Start(context.Context, workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+// Start implements source.Source. The fake never enqueues a request.
+func (*fakeWorkload) Start(context.Context, workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
 	return nil
 }

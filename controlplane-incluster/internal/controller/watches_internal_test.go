@@ -17,13 +17,12 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 )
 
-// TestEventsCostWhatTheyTouch: who an event is for is found by names. Thousands of control planes are not listed for each.
-func TestEventsCostWhatTheyTouch(t *testing.T) {
+func TestWatches_MapObjectsWithoutListing(t *testing.T) {
 	t.Parallel()
 	r := &Reconciler{Client: interceptor.NewClient(nil, interceptor.Funcs{
 		Get: func(_ context.Context, _ client.WithWatch, key client.ObjectKey, object client.Object, _ ...client.GetOption) error {
-			cluster, is := object.(*clusterv1.Cluster)
-			assert.True(t, is, "%T", object)
+			cluster, ok := object.(*clusterv1.Cluster)
+			assert.True(t, ok, "%T", object)
 			cluster.Namespace, cluster.Name = key.Namespace, key.Name
 			cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
 				APIGroup: controlplanev1.GroupVersion.Group, Kind: kindName, Name: "cp",
@@ -44,5 +43,5 @@ func TestEventsCostWhatTheyTouch(t *testing.T) {
 
 	meta.Name = "machine-0"
 	meta.OwnerReferences = []metav1.OwnerReference{{Kind: "K0sWorkerConfig", Name: "machine-0", Controller: new(true)}}
-	assert.Empty(t, r.forSecret(t.Context(), &corev1.Secret{ObjectMeta: meta}), "bootstrap data are others' business")
+	assert.Empty(t, r.forSecret(t.Context(), &corev1.Secret{ObjectMeta: meta}), "bootstrap data must be ignored")
 }

@@ -151,7 +151,7 @@ func (c *Cluster) Next() Step {
 // recoveryPending reports whether the user has requested a quorum recovery and the listed members have no healthy
 // majority yet. In that case the member list is stale.
 func (c *Cluster) recoveryPending() bool {
-	return slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.Survivor }) && !c.votesWithout(&MemberState{Ordinal: -1}).HasQuorum()
+	return slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.Survivor }) && !c.Quorum().HasQuorum()
 }
 
 // recoverFromSurvivor restarts etcd from the member that the user selected. The other members are stopped first,
@@ -161,7 +161,7 @@ func (c *Cluster) recoverFromSurvivor() (Step, bool) {
 	if index < 0 {
 		return Step{}, false
 	}
-	if c.podVotes().HasQuorum() {
+	if c.quorumIgnoringList().HasQuorum() {
 		return Step{
 			Kind:    Wait,
 			Message: "skipping the requested quorum recovery: a majority of etcd pods is ready, although the manager cannot reach them",
@@ -207,20 +207,6 @@ func (c *Cluster) cancelRecovery() (Step, bool) {
 		return Step{}, false
 	}
 	return step(StartNormally, last, "is being restarted normally because the quorum recovery was canceled")
-}
-
-// podVotes counts members by pod readiness, without using etcd's member list.
-func (c *Cluster) podVotes() quorum.Votes {
-	votes := quorum.Votes{}
-	for i := range c.Members {
-		if s := &c.Members[i]; s.Exists {
-			votes.Voting++
-			if s.Healthy {
-				votes.Healthy++
-			}
-		}
-	}
-	return votes
 }
 
 // finishRecovery completes a quorum recovery once etcd responds. The survivor must be restarted normally before a member
@@ -419,7 +405,7 @@ func (c *Cluster) rollMember() (Step, bool) {
 		return Step{}, false
 	}
 	s := slices.MinFunc(outdated, byDisruption)
-	votes := c.votesWithout(s)
+	votes := c.quorumWithout(s)
 	switch {
 	case c.isDown(s):
 	case len(down) > 0:
@@ -462,7 +448,7 @@ func (c *Cluster) lostReason(s *MemberState) string {
 
 // remove removes a member if the remaining members keep quorum. A leader transfers its leadership first.
 func (c *Cluster) remove(s *MemberState, reason string) (Step, bool) {
-	switch votes := c.votesWithout(s); {
+	switch votes := c.quorumWithout(s); {
 	case s.isVoter() && !votes.HasQuorum():
 		return step(Wait, s, fmt.Sprintf("%s, but removing it would break quorum (%d of %d other members healthy, %d required)", reason, votes.Healthy,
 			votes.Voting, votes.Needed()))
@@ -470,20 +456,6 @@ func (c *Cluster) remove(s *MemberState, reason string) (Step, bool) {
 		return step(TransferLeadership, s, reason+"; transferring leadership before removing it")
 	}
 	return step(Remove, s, reason+"; removing it")
-}
-
-// votesWithout counts all voters except s.
-func (c *Cluster) votesWithout(s *MemberState) quorum.Votes {
-	votes := quorum.Votes{}
-	for i := range c.Members {
-		if other := &c.Members[i]; other.Ordinal != s.Ordinal && other.isVoter() {
-			votes.Voting++
-			if other.Healthy {
-				votes.Healthy++
-			}
-		}
-	}
-	return votes
 }
 
 func step(kind Kind, s *MemberState, detail string) (Step, bool) {

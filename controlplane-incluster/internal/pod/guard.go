@@ -27,7 +27,7 @@ import (
 
 var errNoData = errors.New(
 	"the etcd volume is empty, but the cluster had data; etcd will not start, to protect running workloads. " +
-		"Reattach the volume or restore a snapshot; see " + docs.EtcdVolumeEmpty,
+		"Reattach the volume or restore a snapshot; see " + docs.EtcdDataLost,
 )
 
 // ExitCode returns the process exit code for err: etcd.ExitCodeNoData if the cluster's data is missing, and 1 otherwise.
@@ -84,7 +84,7 @@ func (g *Guard) Check(ctx context.Context) error {
 		return fmt.Errorf(
 			"the etcd volume is empty, and no other member responds to confirm that this member is new; if "+
 				"the other members cannot be recovered, see %s (%w)",
-			docs.EtcdVolumeEmpty, err,
+			docs.EtcdDataLost, err,
 		)
 	}
 	if !isNew {

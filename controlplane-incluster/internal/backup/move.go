@@ -1,0 +1,95 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package backup
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/contract"
+)
+
+// clusterctl moves objects but not volumes, so the user first sets the move annotation. The controller stops the API
+// server, uploads a final snapshot, records its name, and then unblocks clusterctl. The target restores that snapshot.
+// The volumes at the source lose their finalizer, so they are not used if the control plane is later moved back.
+
+// planMove takes the final snapshot once no API server can write anymore.
+func planMove(s *state.State, p *plan.Plan, spec desired.Backup) {
+	deployment := s.K0s.Deployment
+	stopped := deployment != nil && *deployment.Spec.Replicas == 0 && len(s.K0s.Pods) == 0
+	if !s.IsMoveSource() || s.ReadyToMove() || !stopped || !s.EtcdAvailable() {
+		return
+	}
+	p.Requeue(time.Minute) // Jobs are not watched.
+	// The UID and generation ensure that a repeated move does not reuse the snapshot of a canceled one.
+	job := spec.Job(fmt.Sprint(deployment.UID, "move", deployment.Generation))
+	job.Spec.TTLSecondsAfterFinished = new(int32(300)) // A failed Job is recreated after it expires.
+	for _, a := range slices.Backward(attempts(s)) {
+		if a.job == job.Name && a.verified {
+			unblockMove(s, p, a.snapshot.Name)
+			return
+		}
+	}
+	if !deleteInterruptedJob(p, backedUp, job.Name, s.Backup.Pods) {
+		p.AddWithEvent(backedUp, plan.Because("taking the final snapshot for a move"), plan.Create{Object: job, MayExist: true})
+	}
+}
+
+func unblockMove(s *state.State, p *plan.Plan, snapshot string) {
+	for _, m := range s.Etcd.Members {
+		if m.Volume.State != state.VolumeMissing {
+			p.Add(backedUp, plan.PatchMetadata{Object: m.Volume.Claim, RemoveFinalizer: contract.DataFinalizer})
+		}
+	}
+	// This must be the last write, because clusterctl may pause the Cluster immediately afterward.
+	p.AddWithEvent(backedUp, plan.Eventf(plan.ReadyToMove, "Unblocked clusterctl move: snapshot %s is verified", snapshot),
+		plan.PatchMetadata{
+			Object: s.ControlPlane, RemoveAnnotation: contract.BlockMoveAnnotation,
+			SetAnnotations: map[string]string{contract.MovedDataAnnotation: snapshot},
+		}, plan.ReconcileAgain{})
+}
+
+// conflictingClaims returns the claims at the target of a move that already contain data of the cluster. They are still
+// protected, so they were never moved away and may be newer than the snapshot.
+func conflictingClaims(s *state.State) []string {
+	var names []string
+	expected := []string{s.MoveSnapshot(), cmp.Or(s.Annotation(contract.RestoreAnnotation), s.MoveSnapshot())}
+	for _, m := range s.Etcd.Members {
+		if v := m.Volume; s.IsMoveTarget() && v.HasData() && v.Protected && !slices.Contains(expected, v.RestoredFrom()) {
+			names = append(names, v.Claim.Name)
+		}
+	}
+	return names
+}
+
+// moveTargetBlocker explains why the target of a move cannot restore the final snapshot.
+func moveTargetBlocker(s *state.State) string {
+	claims := strings.Join(conflictingClaims(s), ", ")
+	if claims == "" {
+		return "Cannot restore the moved data; set spec.backup to the bucket that contains snapshot " + s.MoveSnapshot()
+	}
+	return "The control plane was moved here with snapshot " + s.MoveSnapshot() + ", but PersistentVolumeClaim " + claims +
+		" also contains data of this cluster. If the snapshot is newer, delete the claim. If the claim is newer, remove " +
+		"the annotations " + contract.MoveAnnotation + " and " + contract.MovedDataAnnotation
+}
+
+// MoveCondition reports the progress of a move at its source.
+func MoveCondition(s *state.State) conditions.Result {
+	if s.ReadyToMove() {
+		return conditions.False(controlplanev1.MovingReason, "Stopped for a move, and all data is in the bucket; run clusterctl move. "+
+			"To cancel, remove the annotation "+contract.MoveAnnotation+", but only if clusterctl has not moved the cluster")
+	}
+	notReady := slices.DeleteFunc(slices.Clone(s.Etcd.Pods), func(pod corev1.Pod) bool { return state.PodReady(&pod) })
+	return conditions.False(controlplanev1.MovingReason,
+		"Stopped for a move; waiting for the final snapshot"+lastFailure(s)+state.PodProblems(notReady))
+}

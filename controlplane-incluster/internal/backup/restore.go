@@ -1,0 +1,231 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package backup
+
+import (
+	"cmp"
+	"slices"
+	"time"
+
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/pki"
+)
+
+const (
+	etcdHealthy = controlplanev1.EtcdClusterHealthyCondition
+	// restoreGracePeriod is how long etcd must be down before a restore starts, unless its data is known to be lost.
+	restoreGracePeriod = time.Minute
+	// restorePollInterval is needed because Jobs are not watched.
+	restorePollInterval = 2 * time.Second
+)
+
+// Restore is a request to restore a snapshot. The snapshot is always written to a new volume. In an existing cluster,
+// that volume becomes the survivor of a quorum recovery: the other members are stopped first and keep their data.
+type Restore struct {
+	From controlplanev1.RestoreSpec
+	// Target is the member that receives the snapshot. It is nil until its volume exists.
+	Target *state.Member
+}
+
+// RequestedRestore returns the restore that spec.restoreFrom, the restore annotation or a move requests, or nil.
+func RequestedRestore(s *state.State) *Restore {
+	restore, snapshot := &Restore{}, s.Annotation(contract.RestoreAnnotation)
+	if snapshot == "" && s.IsMoveTarget() {
+		snapshot = s.MoveSnapshot()
+	}
+	switch spec := s.ControlPlane.Spec; {
+	case len(conflictingClaims(s)) > 0:
+	case s.IsNew() && !s.AnyMember(func(m *state.Member) bool { return m.Volume.HasData() }):
+		restore.From = spec.RestoreFrom // Retained volumes take precedence, because they are newer than any snapshot.
+	case s.Initialized() && spec.Backup.Name() != "":
+		restore.From = controlplanev1.RestoreSpec{SnapshotLocation: spec.Backup.SnapshotLocation, Snapshot: snapshot}
+	}
+	if restore.From.Snapshot == "" {
+		return nil
+	}
+	if targets := s.MembersWhere(restore.isFor); len(targets) > 0 {
+		restore.Target = targets[0]
+	}
+	return restore
+}
+
+// ActiveRestore returns the requested restore if it must proceed. It returns nil if the restore is complete or
+// unnecessary, or if etcd may only be restarting.
+func ActiveRestore(s *state.State) *Restore {
+	r := RequestedRestore(s)
+	if r == nil || !s.IsNew() && (r.complete(s) || r.unnecessary(s) || r.Target == nil && !etcdLost(s)) {
+		return nil
+	}
+	return r
+}
+
+// isFor reports whether the member's volume is waiting for the snapshot. r may be nil.
+func (r *Restore) isFor(m *state.Member) bool {
+	return r != nil && m.Volume.State == state.VolumeRestoring && !m.Volume.Deleting && m.Volume.Snapshot == r.From.Snapshot
+}
+
+// complete reports whether the member from which etcd recovers contains the snapshot.
+func (r *Restore) complete(s *state.State) bool {
+	return s.AnyMember(func(m *state.Member) bool {
+		return (s.IsSurvivor(m) || s.IsMoveTarget()) && m.LostReason() == "" && m.Volume.RestoredFrom() == r.From.Snapshot
+	})
+}
+
+// unnecessary reports whether etcd is available. Pod readiness lags by a few seconds, so it is ignored once the restore
+// has started to stop members.
+func (r *Restore) unnecessary(s *state.State) bool {
+	return s.EtcdAvailable() && (r.Target == nil || !s.AnyMember((*state.Member).StoppedForRecovery))
+}
+
+// etcdLost reports whether etcd is unavailable and no member may just be restarting.
+func etcdLost(s *state.State) bool {
+	return !s.EtcdAvailable() && !s.AnyMember(func(m *state.Member) bool {
+		since := m.ReadinessChanged()
+		return m.Enabled() && m.LostReason() == "" && (since.IsZero() || s.Now.Sub(since) < restoreGracePeriod)
+	})
+}
+
+// PlanRestore adds the next step of a restore, and cleans up after a completed or canceled one.
+func PlanRestore(s *state.State, p *plan.Plan, spec desired.Etcd) {
+	requested, active := RequestedRestore(s), ActiveRestore(s)
+	if requested != nil {
+		p.Requeue(restorePollInterval)
+	}
+	switch {
+	case active != nil:
+		active.planNextStep(s, p, spec)
+	case requested == nil && s.IsMoveTarget():
+		p.Block(etcdHealthy, controlplanev1.WaitingReason, moveTargetBlocker(s))
+	case requested == nil:
+	case requested.complete(s):
+		p.Add(etcdHealthy, clearRequest(s)...)
+	case requested.unnecessary(s):
+		p.AddWithEvent(etcdHealthy,
+			plan.Eventf(plan.RestoreSkipped, "Did not restore snapshot %s: etcd is healthy", requested.From.Snapshot),
+			clearRequest(s)...)
+	}
+	for _, m := range s.Etcd.Members {
+		if m.Volume.State == state.VolumeRestoring && !active.isFor(m) {
+			deleteCanceledTarget(s, p, m)
+		}
+	}
+}
+
+// clearRequest removes the annotations that request a restore, so that a later outage does not trigger it.
+func clearRequest(s *state.State) []plan.Action {
+	remove := func(key string) plan.Action { return plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: key} }
+	if !s.IsMoveTarget() {
+		return []plan.Action{remove(contract.RestoreAnnotation)}
+	}
+	// The move annotation is removed first, because on its own it would request another move.
+	return []plan.Action{
+		remove(contract.MoveAnnotation), remove(contract.MovedDataAnnotation), remove(contract.RestoreAnnotation),
+	}
+}
+
+func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) {
+	cause := plan.Because("restoring snapshot " + r.From.Snapshot)
+	if r.Target == nil {
+		claim := spec.EtcdClaim(state.NextOrdinal(s.Etcd.Members))
+		claim.Annotations = state.Volume{Snapshot: r.From.Snapshot}.Annotations(state.VolumeRestoring)
+		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: claim, Unowned: true})
+		return
+	}
+	volume, name := r.Target.Volume, s.Names().EtcdMember(r.Target.Ordinal)
+	// A terminating pod on a partitioned Node may still serve its own data.
+	othersRunning := s.AnyMember(func(m *state.Member) bool { return m != r.Target && (m.Enabled() || m.Pod != nil) })
+	switch job := s.Backup.RestoreJob; {
+	case !s.IsNew() && s.Annotation(contract.RecoverFromAnnotation) != name:
+		p.Add(etcdHealthy, plan.PatchMetadata{
+			Object: s.ControlPlane, SetAnnotations: map[string]string{contract.RecoverFromAnnotation: name},
+		})
+	case job != nil && job.Status.Succeeded > 0:
+		next := state.VolumeSurvivor
+		if s.IsNew() {
+			next = state.VolumeActive
+		}
+		p.AddWithEvent(etcdHealthy,
+			plan.Eventf(plan.SnapshotRestored, "Restored snapshot %s to PersistentVolumeClaim %s", r.From.Snapshot, volume.Claim.Name),
+			plan.PatchMetadata{Object: volume.Claim, SetAnnotations: volume.Annotations(next)})
+	case deleteInterruptedJob(p, etcdHealthy, r.JobName(s), s.Backup.RestorePods):
+	case job == nil && !othersRunning:
+		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: spec.RestoreJob(s.Provider, desired.Restore{
+			Ordinal: r.Target.Ordinal, Claim: volume.Claim.UID, From: r.From, Storage: s.Identity.Storage, Now: s.Now,
+		})})
+	}
+}
+
+// JobName returns the name of the restore Job. It requires a Target.
+func (r *Restore) JobName(s *state.State) string {
+	return s.Names().Restore(r.Target.Volume.Claim.UID, r.From)
+}
+
+// deleteCanceledTarget deletes a volume that never received its snapshot.
+func deleteCanceledTarget(s *state.State, p *plan.Plan, m *state.Member) {
+	cause := "the restore of snapshot " + m.Volume.Snapshot + " was canceled"
+	// A pending pod and a deleted claim would wait for each other forever.
+	for _, pod := range restorePods(s, m) {
+		p.Delete(etcdHealthy, jobOf(&pod), cause)
+	}
+	if s.Annotation(contract.RecoverFromAnnotation) == s.Names().EtcdMember(m.Ordinal) {
+		p.Add(etcdHealthy, plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: contract.RecoverFromAnnotation})
+	}
+	if m.StatefulSet != nil && !s.IsNew() {
+		p.Delete(etcdHealthy, m.StatefulSet, cause)
+	}
+	p.Add(etcdHealthy, plan.PatchMetadata{Object: m.Volume.Claim, RemoveFinalizer: contract.DataFinalizer})
+	p.Delete(etcdHealthy, m.Volume.Claim, cause)
+}
+
+// restorePods returns the restore pods that mount the volume of m, which may be nil.
+func restorePods(s *state.State, m *state.Member) []corev1.Pod {
+	return slices.DeleteFunc(slices.Clone(s.Backup.RestorePods), func(pod corev1.Pod) bool {
+		return m == nil || !slices.ContainsFunc(pod.Spec.Volumes, func(volume corev1.Volume) bool {
+			return volume.PersistentVolumeClaim != nil && volume.PersistentVolumeClaim.ClaimName == m.Volume.Claim.Name
+		})
+	})
+}
+
+// Condition reports the progress of the restore.
+func (r *Restore) Condition(s *state.State) conditions.Result {
+	pods, job := restorePods(s, r.Target), s.Backup.RestoreJob
+	if job != nil && slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return c.Type == batchv1.JobFailed && c.Status == corev1.ConditionTrue
+	}) {
+		cause := cmp.Or(state.PodProblems(pods), ": Job "+job.Name+" failed")
+		return conditions.False(controlplanev1.RestoringReason, "Cannot restore snapshot "+r.From.Snapshot+cause+
+			"; specify another snapshot, or wait for the automatic retry")
+	}
+	return conditions.False(controlplanev1.RestoringReason, "Restoring snapshot "+r.From.Snapshot+state.PodProblems(pods, s.Etcd.Pods))
+}
+
+// StartsWithData reports whether a new control plane starts from a snapshot or from volumes that predate it.
+func StartsWithData(s *state.State) bool {
+	return s.IsNew() && (s.ControlPlane.Spec.RestoreFrom.Snapshot != "" || s.AnyMember(func(m *state.Member) bool {
+		claim := m.Volume.Claim
+		return m.Volume.RestoredFrom() != "" || claim != nil && claim.CreationTimestamp.Before(&s.ControlPlane.CreationTimestamp)
+	}))
+}
+
+// WaitingForRecord reports whether the key prefix and CAs of existing data are still unknown. A snapshot must contain a
+// cluster, whereas a retained volume may be empty.
+func WaitingForRecord(s *state.State) bool {
+	record := s.Backup.Record
+	return StartsWithData(s) && (record == nil || record.Prefix == "" && s.ControlPlane.Spec.RestoreFrom.Snapshot != "")
+}
+
+// RestoredPair returns the key pair that is stored with existing data, or the zero value if it is unknown. required
+// reports whether existing data may depend on the pair, in which case it must not be generated.
+func RestoredPair(s *state.State, purpose pki.Purpose) (pair pki.Pair, required bool) {
+	record := cmp.Or(s.Backup.Record, &snapshots.Record{})
+	return record.Pairs[purpose], WaitingForRecord(s) || StartsWithData(s) && record.Prefix != ""
+}

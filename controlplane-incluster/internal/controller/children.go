@@ -1,0 +1,159 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"context"
+	"fmt"
+	"reflect"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/builder"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/handler"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/manager"
+)
+
+// To add a child object:
+//
+//  1. In package desired, add a role and a name to names.go, and write a function that builds the object. If a new spec
+//     field must not restart k0s, exclude it from K0s.InputsHash.
+//  2. In package decide, pass the object to Plan.Apply with the condition that reports failures. This provides the
+//     owner reference, drift correction and Events.
+//  3. If the object is optional or a decision needs its status, read it into state.State in observe.go. Call
+//     Plan.Delete when it is no longer desired.
+//  4. If its kind is new, add the kind to childKinds and an RBAC marker below, and run make manifests.
+//
+// +kubebuilder:rbac:groups="",resources=secrets;persistentvolumeclaims,verbs=get;list;watch;create;patch;delete
+// +kubebuilder:rbac:groups="",resources=services,verbs=get;list;watch;create;patch
+// +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch
+// +kubebuilder:rbac:groups=apps,resources=deployments;statefulsets,verbs=get;list;watch;create;patch;delete
+// +kubebuilder:rbac:groups=policy,resources=poddisruptionbudgets,verbs=get;list;watch;create;patch
+// +kubebuilder:rbac:groups=batch,resources=cronjobs,verbs=get;list;watch;create;patch;delete
+// +kubebuilder:rbac:groups=batch,resources=jobs,verbs=get;create;delete
+
+// tracking is the way in which a change to a child object is mapped to its control plane.
+type tracking int
+
+const (
+	byOwner tracking = iota
+	// byClusterLabel is for objects that the control plane does not own directly.
+	byClusterLabel
+	// byOwnerOrLabel is for Secrets, which the user can also provide.
+	byOwnerOrLabel
+	// untracked objects are neither cached nor watched.
+	untracked
+)
+
+type childKind struct {
+	object manager.Packable
+	// list is set for the kinds that a successor control plane takes over.
+	list     client.ObjectList
+	tracking tracking
+	// cacheByRole restricts the cache to objects with the role label.
+	cacheByRole bool
+}
+
+// childKinds is the inventory of child objects. It drives the cache, the watches and the handover to a successor, and
+// the controller creates no other kinds.
+func childKinds() []childKind {
+	return []childKind{
+		{object: &corev1.Secret{}, list: &corev1.SecretList{}, tracking: byOwnerOrLabel},
+		{object: &corev1.Service{}, list: &corev1.ServiceList{}, tracking: byOwner},
+		{object: &appsv1.Deployment{}, list: &appsv1.DeploymentList{}, tracking: byOwner},
+		{object: &appsv1.StatefulSet{}, list: &appsv1.StatefulSetList{}, tracking: byOwner},
+		{object: &policyv1.PodDisruptionBudget{}, list: &policyv1.PodDisruptionBudgetList{}, tracking: byOwner},
+		{object: &batchv1.CronJob{}, list: &batchv1.CronJobList{}, tracking: byOwner, cacheByRole: true},
+		{object: &batchv1.Job{}, tracking: untracked},
+		{object: &corev1.PersistentVolumeClaim{}, tracking: byClusterLabel, cacheByRole: true},
+		{object: &corev1.Pod{}, tracking: byClusterLabel, cacheByRole: true},
+	}
+}
+
+// ConfigureCache sets the provider's cache options for all kinds of child objects.
+func ConfigureCache(provider *manager.Provider) {
+	provider.Cache = map[client.Object]cache.ByObject{}
+	for _, kind := range childKinds() {
+		if kind.tracking == untracked {
+			provider.Uncached = append(provider.Uncached, kind.object)
+			continue
+		}
+		provider.Packed = append(provider.Packed, kind.object)
+		if kind.cacheByRole {
+			provider.Cache[kind.object] = cache.ByObject{Label: manager.HasLabel(contract.RoleLabel)}
+		}
+	}
+}
+
+func (r *Reconciler) watchChildren(b *builder.Builder) {
+	for _, kind := range childKinds() {
+		switch kind.tracking {
+		case byOwner:
+			b.Owns(kind.object)
+		case byClusterLabel:
+			b.Watches(kind.object, handler.EnqueueRequestsFromMapFunc(r.forClusterLabel))
+		case byOwnerOrLabel:
+			b.Watches(kind.object, handler.EnqueueRequestsFromMapFunc(r.forSecret))
+		case untracked:
+		}
+	}
+}
+
+// checkChildKind returns an error for an object whose kind is missing from the inventory.
+func (e *executor) checkChildKind(object client.Object) error {
+	if !slices.ContainsFunc(e.kinds, func(k childKind) bool { return reflect.TypeOf(k.object) == reflect.TypeOf(object) }) {
+		return fmt.Errorf("%T is not listed in childKinds", object)
+	}
+	return nil
+}
+
+func (e *executor) orphanChildren(ctx context.Context) error {
+	for _, kind := range e.kinds {
+		if kind.list == nil {
+			continue
+		}
+		err := e.Live.List(ctx, kind.list, client.InNamespace(e.controlPlane.Namespace),
+			client.MatchingLabels(contract.ClusterLabels(e.state.Cluster.Name)))
+		if err != nil {
+			return fmt.Errorf("listing child objects: %w", err)
+		}
+		err = meta.EachListItem(kind.list, func(item runtime.Object) error {
+			child, _ := item.(client.Object)
+			e.changed = e.changed || metav1.IsControlledBy(child, e.controlPlane)
+			return e.writer.Disown(ctx, e.controlPlane, child)
+		})
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
+func (e *executor) releaseVolumes(ctx context.Context, action plan.ReleaseVolumes) error {
+	claims := &corev1.PersistentVolumeClaimList{}
+	if err := listByRole(ctx, e.Live, e.state, desired.RoleEtcd, claims); err != nil {
+		return err
+	}
+	for i := range claims.Items {
+		err := e.writer.RemoveFinalizer(ctx, &claims.Items[i], contract.DataFinalizer)
+		if err == nil && action.Delete {
+			err = e.writer.Delete(ctx, &claims.Items[i])
+		}
+		if err != nil {
+			return err
+		}
+	}
+	return nil
+}

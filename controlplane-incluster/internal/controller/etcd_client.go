@@ -1,0 +1,194 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"context"
+	"crypto/tls"
+	"crypto/x509"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"net"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	"go.etcd.io/etcd/api/v3/v3rpc/rpctypes"
+	clientv3 "go.etcd.io/etcd/client/v3"
+	"go.uber.org/zap"
+	"google.golang.org/grpc"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/pki"
+)
+
+// etcdPollInterval applies while etcd has a learner or its record cannot be read.
+const etcdPollInterval = 2 * time.Second
+
+// EtcdMembers provides access to a managed etcd.
+type EtcdMembers interface {
+	// Change performs one membership change. It fails without any change if etcd's member list differs from members.
+	Change(ctx context.Context, access EtcdAccess, members []etcd.Member, step plan.MemberChange) error
+	// Record reads the cluster identity that a backup stored in etcd. Without one, it only detects the key prefix.
+	Record(ctx context.Context, access EtcdAccess) (*snapshots.Record, error)
+}
+
+// EtcdAccess describes how to connect to an etcd.
+type EtcdAccess struct {
+	// Addresses maps the host:port in each member's certificate to the pod's IP address and port.
+	Addresses map[string]string
+	CA        pki.CA
+}
+
+func etcdAccess(s *state.State, ca pki.CA) EtcdAccess {
+	access, port := EtcdAccess{Addresses: map[string]string{}, CA: ca}, strconv.Itoa(etcd.ClientPort)
+	for _, pod := range s.Etcd.Pods {
+		if state.PodReady(&pod) {
+			host := net.JoinHostPort(s.Names().EtcdMemberHost(pod.Name), port)
+			access.Addresses[host] = net.JoinHostPort(pod.Status.PodIP, port)
+		}
+	}
+	return access
+}
+
+// errEtcdNotReady means that a request should be retried, for example because a learner has not caught up.
+var errEtcdNotReady = errors.New("etcd is not ready for this request")
+
+// EtcdClient implements [EtcdMembers]. It issues a new client certificate for each call.
+type EtcdClient struct {
+	Issuer pki.Issuer
+}
+
+// Change implements [EtcdMembers].
+func (c EtcdClient) Change(ctx context.Context, access EtcdAccess, members []etcd.Member, step plan.MemberChange) error {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	connection, err := c.connect(access)
+	if err != nil {
+		return err
+	}
+	defer func() { _ = connection.Close() }()
+	list, err := connection.MemberList(ctx)
+	if err != nil {
+		return fmt.Errorf("listing etcd members: %w", err)
+	}
+	current := etcd.MembersOf(list.Members, 0)
+	if !etcd.SameMembers(current, members) {
+		return errEtcdNotReady
+	}
+	switch step.Kind {
+	case etcd.Add:
+		_, err = connection.MemberAddAsLearner(ctx, []string{step.PeerURL})
+	case etcd.Promote:
+		_, err = connection.MemberPromote(ctx, step.ID)
+	case etcd.Remove:
+		_, err = connection.MemberRemove(ctx, step.ID)
+	case etcd.TransferLeadership:
+		err = transferLeadership(ctx, connection, current, step.ID)
+	default:
+		return fmt.Errorf("unsupported etcd membership change %s", step.Kind)
+	}
+	for _, retryable := range []error{
+		rpctypes.ErrMemberLearnerNotReady, rpctypes.ErrUnhealthy, rpctypes.ErrMemberNotEnoughStarted, rpctypes.ErrTooManyLearners,
+	} {
+		if err != nil && errors.Is(rpctypes.Error(err), retryable) {
+			return errEtcdNotReady
+		}
+	}
+	if err != nil {
+		return fmt.Errorf("changing etcd members: %w", err)
+	}
+	return nil
+}
+
+// Record implements [EtcdMembers].
+func (c EtcdClient) Record(ctx context.Context, access EtcdAccess) (*snapshots.Record, error) {
+	connection, err := c.connect(access)
+	if err != nil {
+		return nil, err
+	}
+	defer func() { _ = connection.Close() }()
+	stored, err := connection.Get(ctx, snapshots.RecordKey)
+	if err != nil {
+		return nil, fmt.Errorf("reading the cluster record from etcd: %w", err)
+	}
+	record := &snapshots.Record{}
+	for _, kv := range stored.Kvs {
+		if err := json.Unmarshal(kv.Value, record); err != nil {
+			return nil, fmt.Errorf("reading the cluster record from etcd: %w", err)
+		}
+	}
+	if record.Prefix != "" {
+		return record, nil
+	}
+	// A snapshot from another tool has no record. All of its keys start with the same /<prefix>/.
+	first, err := connection.Get(ctx, "/", clientv3.WithPrefix(), clientv3.WithLimit(1), clientv3.WithKeysOnly())
+	if err != nil {
+		return nil, fmt.Errorf("detecting the key prefix in etcd: %w", err)
+	}
+	for _, kv := range first.Kvs {
+		prefix, _, _ := strings.Cut(strings.TrimPrefix(string(kv.Key), "/"), "/")
+		record.Prefix = "/" + prefix
+	}
+	return record, nil
+}
+
+func (c EtcdClient) connect(access EtcdAccess) (*clientv3.Client, error) {
+	if len(access.Addresses) == 0 {
+		return nil, errEtcdNotReady
+	}
+	endpoints := make([]string, 0, len(access.Addresses))
+	for _, host := range slices.Sorted(maps.Keys(access.Addresses)) {
+		endpoints = append(endpoints, "https://"+host)
+	}
+	// Dial the pod's IP address, because DNS records for a new pod appear with a delay.
+	dial := grpc.WithContextDialer(func(ctx context.Context, host string) (net.Conn, error) {
+		return (&net.Dialer{}).DialContext(ctx, "tcp", access.Addresses[host])
+	})
+	pair, err := c.Issuer.Issue(access.CA, pki.EtcdClient())
+	if err != nil {
+		return nil, err
+	}
+	certificate, err := tls.X509KeyPair(pair.Cert, pair.Key)
+	if err != nil {
+		return nil, fmt.Errorf("parsing the etcd client certificate: %w", err)
+	}
+	authorities := x509.NewCertPool()
+	authorities.AddCert(access.CA.Certificate)
+	connection, err := clientv3.New(clientv3.Config{
+		Endpoints: endpoints, Logger: zap.NewNop(),
+		DialOptions:        []grpc.DialOption{dial, grpc.WithMaxHeaderListSize(maxEtcdResponse)},
+		MaxCallSendMsgSize: maxEtcdResponse, MaxCallRecvMsgSize: maxEtcdResponse,
+		TLS: &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{certificate}, RootCAs: authorities},
+	})
+	if err != nil {
+		return nil, fmt.Errorf("connecting to etcd: %w", err)
+	}
+	return connection, nil
+}
+
+// transferLeadership makes another voter the leader. Only the current leader accepts this request.
+func transferLeadership(ctx context.Context, connection *clientv3.Client, members []etcd.Member, leader uint64) error {
+	for _, endpoint := range connection.Endpoints() {
+		status, err := connection.Status(ctx, endpoint)
+		if err != nil || status.Header.MemberId != leader {
+			continue
+		}
+		connection.SetEndpoints(endpoint)
+		for _, member := range members {
+			if member.ID != leader && !member.Learner {
+				if _, err = connection.MoveLeader(ctx, member.ID); err == nil {
+					return nil
+				}
+			}
+		}
+		return err
+	}
+	return errEtcdNotReady
+}

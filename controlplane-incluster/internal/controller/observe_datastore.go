@@ -1,0 +1,197 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/pki"
+)
+
+// readDatastore reads the inputs that the datastore requires.
+func (r *Reconciler) readDatastore(ctx context.Context, s *state.State) (err error) {
+	required := datastore.For(s).Requirements()
+	if required.ManagedEtcd {
+		if err := r.readEtcd(ctx, s); err != nil {
+			return err
+		}
+		return errors.Join(r.readCanary(ctx, s), r.readRestore(ctx, s), r.readBackups(ctx, s))
+	}
+	s.DatastoreSecret, err = find[corev1.Secret](ctx, named(s, required.SecretName), r.Client, r.Live)
+	if s.DatastoreSecret != nil && required.ExclusiveDatabase && !s.Initialized() {
+		return r.readDatabaseOwner(ctx, s)
+	}
+	return err
+}
+
+func (r *Reconciler) readDatabaseOwner(ctx context.Context, s *state.State) error {
+	all := &controlplanev1.K0smotronControlPlaneList{}
+	if err := r.Client.List(ctx, all, client.UnsafeDisableDeepCopy); err != nil {
+		return fmt.Errorf("listing K0smotronControlPlanes: %w", err)
+	}
+	for i := range all.Items {
+		other := &all.Items[i]
+		if !datastore.HasDatabasePriority(other, s.ControlPlane) {
+			continue
+		}
+		key := client.ObjectKey{Namespace: other.Namespace, Name: other.Spec.Storage.Kine.DataSourceSecretName}
+		secret, err := find[corev1.Secret](ctx, key, r.Client, r.Live)
+		if err != nil {
+			return err
+		}
+		if datastore.SameDatabase(s.DatastoreSecret, secret) {
+			s.DatabaseOwner = other.Namespace + "/" + other.Name
+		}
+	}
+	return nil
+}
+
+func (r *Reconciler) readEtcd(ctx context.Context, s *state.State) error {
+	sets := &appsv1.StatefulSetList{}
+	err := listByRole(ctx, r.Client, s, desired.RoleEtcd, sets)
+	if err == nil && len(sets.Items) == 0 {
+		// If the cache lacks a member that was just created, a second member would start its own cluster.
+		err = listByRole(ctx, r.Live, s, desired.RoleEtcd, sets)
+	}
+	if err != nil {
+		return err
+	}
+	for i := range sets.Items {
+		memberFor(s, sets.Items[i].Name).StatefulSet = &sets.Items[i]
+	}
+	if err := r.readVolumes(ctx, s); err != nil {
+		return err
+	}
+	if s.Etcd.Pods, err = listPods(ctx, r.Client, s, desired.RoleEtcd); err != nil {
+		return err
+	}
+	for i := range s.Etcd.Pods {
+		memberFor(s, s.Etcd.Pods[i].Name).Pod = &s.Etcd.Pods[i]
+	}
+	if s.ReinitializeBlocked() {
+		// Keep protecting the data. The annotation contains the storage ID that RecordedIdentity has cleared.
+		s.Identity.Storage = s.Annotation(contract.ReinitializeAnnotation)
+	}
+	s.Etcd.ServerSecret, err = find[corev1.Secret](ctx, named(s, s.Names().EtcdServer()), r.Client)
+	return err
+}
+
+func (r *Reconciler) readVolumes(ctx context.Context, s *state.State) error {
+	claims := &corev1.PersistentVolumeClaimList{}
+	if err := listByRole(ctx, r.Client, s, desired.RoleEtcd, claims); err != nil {
+		return err
+	}
+	for i := range claims.Items {
+		memberFor(s, claims.Items[i].Name).Volume = state.VolumeOf(&claims.Items[i])
+	}
+	// A claim that the user created to recover data may lack the labels that the list and the cache select.
+	for _, m := range s.MembersWhere(func(m *state.Member) bool { return m.Volume.State == state.VolumeMissing }) {
+		claim, err := find[corev1.PersistentVolumeClaim](ctx, named(s, s.Names().EtcdClaim(m.Ordinal)), r.Client, r.Live)
+		if err != nil {
+			return err
+		}
+		m.Volume = state.VolumeOf(claim)
+	}
+	return nil
+}
+
+// memberFor returns the member for an object name or peer URL, and adds it to the snapshot if necessary. For a name
+// that belongs to no member, it returns a placeholder that is not part of the snapshot.
+func memberFor(s *state.State, name string) *state.Member {
+	ordinal, ok := s.Names().EtcdOrdinal(name)
+	if !ok {
+		return &state.Member{}
+	}
+	i, found := slices.BinarySearchFunc(s.Etcd.Members, ordinal, func(m *state.Member, n int) int { return m.Ordinal - n })
+	if !found {
+		s.Etcd.Members = slices.Insert(s.Etcd.Members, i, &state.Member{Ordinal: ordinal})
+	}
+	return s.Etcd.Members[i]
+}
+
+func (r *Reconciler) readCanary(ctx context.Context, s *state.State) (err error) {
+	s.Etcd.Canary, err = find[appsv1.Deployment](ctx, named(s, s.Names().EtcdCanary()), r.Client)
+	if s.Etcd.Canary != nil {
+		s.Etcd.CanaryPods, err = listPods(ctx, r.Client, s, desired.RoleEtcdCanary)
+	}
+	changing := s.Etcd.Canary != nil || s.ControlPlane.Generation != s.ControlPlane.Status.ObservedGeneration
+	members := s.MembersWhere(func(m *state.Member) bool { return m.StatefulSet != nil })
+	if err != nil || !changing || len(members) != 1 {
+		return err
+	}
+	if claim := members[0].Volume.Claim; claim != nil && claim.Spec.VolumeName != "" {
+		key := client.ObjectKey{Name: claim.Spec.VolumeName}
+		s.Etcd.PersistentVolume, err = find[corev1.PersistentVolume](ctx, key, r.Live)
+	}
+	return err
+}
+
+func (r *Reconciler) readRestore(ctx context.Context, s *state.State) (err error) {
+	if s.AnyMember(func(m *state.Member) bool { return m.Volume.State == state.VolumeRestoring }) {
+		if s.Backup.RestorePods, err = listPods(ctx, r.Client, s, desired.RoleRestore); err != nil {
+			return err
+		}
+	}
+	switch restore := backup.RequestedRestore(s); {
+	case restore != nil && restore.Target != nil:
+		s.Backup.RestoreJob, err = find[batchv1.Job](ctx, named(s, restore.JobName(s)), r.Live)
+	case restore == nil && backup.StartsWithData(s) && state.CountReady(s.Etcd.Pods) > 0:
+		r.readRecord(ctx, s)
+	}
+	return err
+}
+
+func (r *Reconciler) readRecord(ctx context.Context, s *state.State) {
+	ca, err := pki.ParseCA(s.StoredPair(pki.EtcdCA))
+	if err != nil {
+		return // Reported by CertificatesAvailable.
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	if s.Backup.Record, s.Backup.RecordErr = r.Members.Record(ctx, etcdAccess(s, ca)); s.Backup.RecordErr != nil {
+		poll(s, etcdPollInterval)
+	}
+}
+
+func (r *Reconciler) readBackups(ctx context.Context, s *state.State) (err error) {
+	s.Backup.CronJob, err = find[batchv1.CronJob](ctx, named(s, s.Names().Backup()), r.Client)
+	if err != nil || s.ControlPlane.Spec.Backup.Name() == "" {
+		return err
+	}
+	if s.Backup.Pods, err = listPods(ctx, r.Client, s, desired.RoleBackup); err != nil {
+		return err
+	}
+	jobs := strings.Fields(s.Annotation(backup.JobAnnotation))
+	if s.Backup.CronJob != nil {
+		for _, active := range s.Backup.CronJob.Status.Active {
+			jobs = append(jobs, active.Name)
+		}
+	}
+	for _, name := range jobs {
+		job, err := find[batchv1.Job](ctx, named(s, name), r.Live)
+		if err != nil {
+			return err
+		}
+		createdSince := func(pod corev1.Pod) bool { return !pod.CreationTimestamp.Before(&job.CreationTimestamp) }
+		if job != nil && !slices.ContainsFunc(s.Backup.Pods, createdSince) {
+			s.Backup.PendingJobs = append(s.Backup.PendingJobs, state.PendingJob{Name: name, Warning: r.warning(ctx, job)})
+			poll(s, stuckAfter)
+		}
+	}
+	return nil
+}

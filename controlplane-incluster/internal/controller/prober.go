@@ -1,0 +1,319 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"context"
+	"fmt"
+	"net/http"
+	"reflect"
+	"slices"
+	"strings"
+	"sync"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/client-go/util/workqueue"
+	"k8s.io/utils/clock"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/clusterconfig"
+	"github.com/k0smotron/k0smotron/shared/k0sconfig"
+	"github.com/k0smotron/k0smotron/shared/workload"
+)
+
+// WorkloadClusters provides access to the API servers of hosted control planes.
+type WorkloadClusters interface {
+	// Latest returns the most recent probe result without blocking, and uses target for future probes.
+	Latest(target ProbeTarget) state.Probe
+	// ApplyConfig applies the ClusterConfig and returns the new ConfigHash. It returns "" if k0s does not serve the
+	// kind yet.
+	ApplyConfig(ctx context.Context, target ProbeTarget, config *unstructured.Unstructured) (string, error)
+	// ConfigStatus returns the status that k0s reports for the last applied ClusterConfig.
+	ConfigStatus(ctx context.Context, target ProbeTarget) (clusterconfig.Status, error)
+	// ProbeNow schedules an immediate probe.
+	ProbeNow(controlPlane client.ObjectKey)
+	// Forget stops probing a control plane.
+	Forget(controlPlane client.ObjectKey)
+}
+
+// ProbeTarget describes how to probe one control plane.
+type ProbeTarget struct {
+	ControlPlane client.ObjectKey
+	// Kubeconfig is the admin kubeconfig for the control plane endpoint. It is empty while no pod is ready.
+	Kubeconfig []byte
+	// Routes are the ready pods and the load balancer addresses. A change triggers an immediate probe.
+	Routes []string
+	// Etcd contains the host:port of the maintenance sidecar of each etcd pod.
+	Etcd []string
+	// Components are the components whose leases are checked.
+	Components []string
+}
+
+const (
+	// probeWorkers is the number of concurrent probes. An unreachable cluster occupies one for requestTimeout.
+	probeWorkers = 32
+	// probeInterval applies to a healthy cluster.
+	probeInterval = 20 * time.Second
+	// initialBackoff follows the first failed probe. It doubles up to probeInterval.
+	initialBackoff = 500 * time.Millisecond
+	// leaseRecheckInterval applies while a lease has not been renewed since the previous probe.
+	leaseRecheckInterval = 5 * time.Second
+	// fastProbeInterval applies for fastProbePeriod after a ClusterConfig change, which makes k0s restart components.
+	fastProbeInterval, fastProbePeriod = time.Second, leaseTimeout + 2*leaseRecheckInterval
+	// failureThreshold is the number of consecutive failures after which a healthy API server is reported as down.
+	failureThreshold = 3
+)
+
+// Prober probes all workload clusters in the background, so that an unreachable one never blocks a reconcile worker.
+// It is a source for the controller, and enqueues a control plane when its result changes.
+type Prober struct {
+	pool       *workload.Pool
+	pods       *http.Client
+	fieldOwner string
+	probeQueue workqueue.TypedDelayingInterface[client.ObjectKey]
+
+	mutex          sync.Mutex
+	clusters       map[client.ObjectKey]*probedCluster
+	reconcileQueue workqueue.TypedRateLimitingInterface[reconcile.Request]
+}
+
+type probedCluster struct {
+	target   ProbeTarget
+	result   state.Probe
+	failures int
+	etcd     etcdProbe
+	leases   leases
+	// configChanged is when an existing ClusterConfig was last changed.
+	configChanged time.Time
+}
+
+// NewProber returns a Prober that writes to workload clusters as fieldOwner.
+func NewProber(options workload.DirectOptions, fieldOwner string) *Prober {
+	kinds := meta.NewDefaultRESTMapper(nil)
+	kinds.Add(configVersion().WithKind("ClusterConfig"), meta.RESTScopeNamespace)
+	kinds.Add(corev1.SchemeGroupVersion.WithKind("Event"), meta.RESTScopeNamespace)
+	options.Mapper = kinds
+	return &Prober{
+		pool: workload.NewPool(options), fieldOwner: fieldOwner, clusters: map[client.ObjectKey]*probedCluster{},
+		pods: &http.Client{
+			Transport:     &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: maxEtcdResponse},
+			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+		},
+		probeQueue: workqueue.NewTypedDelayingQueue[client.ObjectKey](),
+	}
+}
+
+// Start implements source.Source. Probing continues until ctx is canceled.
+func (p *Prober) Start(ctx context.Context, reconcileQueue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+	p.mutex.Lock()
+	p.reconcileQueue = reconcileQueue
+	p.mutex.Unlock()
+	context.AfterFunc(ctx, p.probeQueue.ShutDown)
+	for range probeWorkers {
+		go p.work(ctx)
+	}
+	return nil
+}
+
+func (p *Prober) work(ctx context.Context) {
+	for {
+		key, shutdown := p.probeQueue.Get()
+		if shutdown {
+			return
+		}
+		if delay := p.probe(ctx, key); delay > 0 {
+			p.probeQueue.AddAfter(key, delay)
+		}
+		p.probeQueue.Done(key)
+	}
+}
+
+// Latest implements [WorkloadClusters].
+func (p *Prober) Latest(target ProbeTarget) state.Probe {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	probed, found := p.clusters[target.ControlPlane]
+	if !found {
+		probed = &probedCluster{}
+		p.clusters[target.ControlPlane] = probed
+	}
+	if len(target.Kubeconfig) == 0 &&
+		len(target.Routes) > 0 { // The Secret is being recreated, and the old kubeconfig is still valid.
+		target.Kubeconfig = probed.target.Kubeconfig
+	}
+	if !slices.Equal(probed.target.Kubeconfig, target.Kubeconfig) || !slices.Equal(probed.target.Routes, target.Routes) ||
+		!slices.Equal(probed.target.Etcd, target.Etcd) {
+		probed.failures, probed.leases = 0, nil
+		p.probeQueue.Add(target.ControlPlane)
+	}
+	probed.target = target
+	if len(target.Kubeconfig) == 0 {
+		probed.result.ProbeResult, probed.result.Pending = workload.ProbeResult{}, true
+	}
+	return probed.result
+}
+
+// probe probes one cluster and returns the delay until the next probe, or 0 if the cluster was forgotten.
+func (p *Prober) probe(ctx context.Context, key client.ObjectKey) time.Duration {
+	p.mutex.Lock()
+	probed, found := p.clusters[key]
+	if !found {
+		p.mutex.Unlock()
+		return 0
+	}
+	target, config := probed.target, probed.result.ConfigHash
+	p.mutex.Unlock()
+
+	result, renewTimes := p.probeAPIServer(ctx, target)
+	result.Etcd = probed.etcd.run(ctx, p.pods, target.Etcd)
+
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	result.StoppedComponents = probed.result.StoppedComponents // Keep the previous value if the leases could not be read.
+	if result.ConfigHash == "" || probed.result.ConfigHash != config {
+		result.ConfigHash = probed.result.ConfigHash // The read failed, or ApplyConfig ran during this probe.
+	}
+	var recheck bool
+	now := clock.RealClock{}.Now()
+	if renewTimes != nil {
+		probed.leases, recheck = probed.leases.observe(now, probed.configChanged, target.Components, renewTimes)
+		result.StoppedComponents = probed.leases.stopped(now)
+	}
+	if probed.update(result) {
+		p.reconcileQueue.Add(reconcile.Request{NamespacedName: key})
+	}
+	switch {
+	case result.OK() && now.Sub(probed.configChanged) < fastProbePeriod:
+		return fastProbeInterval
+	case recheck:
+		return leaseRecheckInterval
+	case result.Etcd.HasLearner():
+		return etcdPollInterval
+	case result.OK():
+		return probeInterval
+	default:
+		return min(probeInterval, initialBackoff<<min(probed.failures-1, 6))
+	}
+}
+
+// update stores a result and reports whether it changed. After a success, it ignores failures below the threshold.
+func (c *probedCluster) update(result state.Probe) bool {
+	c.failures++
+	if result.OK() {
+		c.failures = 0
+	}
+	result.Pending = c.result.Pending && !result.OK() && (len(c.target.Kubeconfig) == 0 || c.failures <= failureThreshold)
+	if reflect.DeepEqual(result, c.result) || c.result.OK() && !result.OK() && c.failures < failureThreshold {
+		return false
+	}
+	c.result = result
+	return true
+}
+
+func (p *Prober) probeAPIServer(ctx context.Context, target ProbeTarget) (state.Probe, map[string]string) {
+	if len(target.Kubeconfig) == 0 {
+		return state.Probe{}, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	defer p.pool.Forget(target.ControlPlane) // Every probe uses a new connection.
+	response := p.pool.Probe(ctx, target.ControlPlane, target.Kubeconfig, "/readyz")
+	if !response.OK() {
+		return state.Probe{ProbeResult: response}, nil
+	}
+	direct, err := p.pool.Get(target.ControlPlane, target.Kubeconfig)
+	if err != nil {
+		return state.Probe{ProbeResult: workload.ProbeResult{Message: err.Error()}}, nil
+	}
+	storage, response := direct.StorageID(ctx)
+	renewTimes, _ := direct.LeaseRenewTimes(ctx)
+	return state.Probe{ProbeResult: response, Storage: storage, ConfigHash: p.readConfigHash(ctx, target)}, renewTimes
+}
+
+// ProbeNow implements [WorkloadClusters].
+func (p *Prober) ProbeNow(controlPlane client.ObjectKey) { p.probeQueue.Add(controlPlane) }
+
+// Forget implements [WorkloadClusters].
+func (p *Prober) Forget(controlPlane client.ObjectKey) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	delete(p.clusters, controlPlane)
+	p.pool.Forget(controlPlane)
+}
+
+// ApplyConfig implements [WorkloadClusters]. Previously applied fields that config omits are removed.
+func (p *Prober) ApplyConfig(ctx context.Context, target ProbeTarget, config *unstructured.Unstructured) (string, error) {
+	cluster, err := p.cluster(target)
+	if err != nil {
+		return "", err
+	}
+	if done, err := cluster.Apply(ctx, config); err != nil || !done {
+		return "", err
+	}
+	applied := p.readConfigHash(ctx, target)
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if probed, found := p.clusters[target.ControlPlane]; found && applied != "" {
+		if probed.result.ConfigHash != hashManagedFields(nil) {
+			probed.configChanged = clock.RealClock{}.Now()
+			p.probeQueue.Add(target.ControlPlane)
+		}
+		probed.result.ConfigHash = applied
+	}
+	return applied, nil
+}
+
+// readConfigHash hashes this provider's managedFields entry of the ClusterConfig. It returns "" on an error.
+func (p *Prober) readConfigHash(ctx context.Context, target ProbeTarget) string {
+	cluster, err := p.cluster(target)
+	if err != nil {
+		return ""
+	}
+	live := &metav1.PartialObjectMetadata{}
+	live.SetGroupVersionKind(configVersion().WithKind("ClusterConfig"))
+	err = cluster.Client.Get(ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0s"}, live)
+	if err != nil && !apierrors.IsNotFound(err) {
+		return ""
+	}
+	// The entry loses every field that another client changes, and its timestamp is that of the last apply.
+	owned := slices.DeleteFunc(live.ManagedFields, func(entry metav1.ManagedFieldsEntry) bool {
+		return entry.Manager != p.fieldOwner || entry.Operation != metav1.ManagedFieldsOperationApply
+	})
+	return hashManagedFields(owned)
+}
+
+func hashManagedFields(owned []metav1.ManagedFieldsEntry) string {
+	hash, _ := k0sconfig.Hash("1", slices.Concat(owned)) // Concat converts an empty slice to nil.
+	return strings.TrimPrefix(hash, "1-")                // Keeps the annotation short enough for kubectl describe.
+}
+
+// ConfigStatus implements [WorkloadClusters].
+func (p *Prober) ConfigStatus(ctx context.Context, target ProbeTarget) (clusterconfig.Status, error) {
+	cluster, err := p.cluster(target)
+	if err != nil {
+		return clusterconfig.Status{}, err
+	}
+	return cluster.Status(ctx, configVersion())
+}
+
+func (p *Prober) cluster(target ProbeTarget) (clusterconfig.Access, error) {
+	direct, err := p.pool.Get(target.ControlPlane, target.Kubeconfig)
+	if err != nil {
+		return clusterconfig.Access{}, fmt.Errorf("connecting to the workload cluster: %w", err)
+	}
+	reader, err := direct.Client()
+	return clusterconfig.Access{Client: reader, FieldOwner: p.fieldOwner}, err
+}
+
+// configVersion returns the API version of k0s's ClusterConfig.
+func configVersion() schema.GroupVersion {
+	return schema.GroupVersion{Group: "k0s.k0sproject.io", Version: "v1beta1"}
+}

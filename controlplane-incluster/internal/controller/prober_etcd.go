@@ -1,0 +1,81 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"context"
+	"encoding/json"
+	"net/http"
+	"slices"
+	"time"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/shared/limits"
+)
+
+const (
+	// etcdProbeTimeout limits each request. If a NetworkPolicy blocks the manager, every request takes this long.
+	etcdProbeTimeout = 2 * time.Second
+	// etcdProbesToSkip is the number of probes that are skipped after no member has responded.
+	etcdProbesToSkip = 3
+)
+
+// etcdProbe reads the status of one etcd from its maintenance sidecars, which work independently of the manager.
+type etcdProbe struct {
+	addresses []string
+	report    etcd.Report
+	skip      int
+}
+
+// run queries the members until one returns the member list. If none responds, it returns the previous report without
+// the member list, which is only valid while a quorum confirms it. Changed addresses discard the previous report.
+func (p *etcdProbe) run(ctx context.Context, client *http.Client, addresses []string) etcd.Report {
+	if !slices.Equal(addresses, p.addresses) {
+		*p = etcdProbe{addresses: addresses}
+	}
+	if p.skip > 0 {
+		p.skip--
+		return p.report
+	}
+	responded := len(addresses) == 0
+	p.report.Members, p.report.Newest = nil, ""
+	newest := uint64(0)
+	for _, address := range addresses {
+		report, err := getReport(ctx, client, "http://"+address)
+		if err != nil {
+			continue
+		}
+		report.Newest = p.report.Newest
+		if report.Index > newest {
+			newest, report.Newest = report.Index, address
+		}
+		report.Index = 0
+		p.report, responded = report, true
+		if len(report.Members) > 0 {
+			break
+		}
+	}
+	if !responded {
+		p.skip = etcdProbesToSkip
+	}
+	return p.report
+}
+
+// maxEtcdResponse limits responses from etcd pods, whose images the user controls, in bytes.
+const maxEtcdResponse = 64 << 10
+
+func getReport(ctx context.Context, client *http.Client, url string) (etcd.Report, error) {
+	ctx, cancel := context.WithTimeout(ctx, etcdProbeTimeout)
+	defer cancel()
+	request, err := http.NewRequestWithContext(ctx, http.MethodGet, url, http.NoBody)
+	if err != nil {
+		return etcd.Report{}, err
+	}
+	response, err := client.Do(request)
+	if err != nil {
+		return etcd.Report{}, err
+	}
+	defer func() { _ = response.Body.Close() }()
+	report := etcd.Report{}
+	return report, json.NewDecoder(limits.JSONReader(response.Body, maxEtcdResponse)).Decode(&report)
+}

@@ -1,0 +1,130 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"cmp"
+	"context"
+	"fmt"
+	"slices"
+	"strconv"
+	"strings"
+	"time"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
+)
+
+const (
+	// stuckAfter is how long a startup stage may take before Events and logs are searched for the cause.
+	stuckAfter = 10 * time.Second
+	// tailLines covers at least one restart of a failing component, which k0s restarts every five seconds.
+	tailLines = 200
+)
+
+// LogReader reads container logs.
+type LogReader interface {
+	// Tail returns the last lines of a container's log.
+	Tail(ctx context.Context, pod client.ObjectKey, container string) (string, error)
+}
+
+// diagnoseStuckPods finds startup problems that appear only in Events or logs. It stores each cause in the status
+// message of the snapshot's copy of the pod.
+func (r *Reconciler) diagnoseStuckPods(ctx context.Context, s *state.State) {
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	for _, pods := range [][]corev1.Pod{s.K0s.Pods, s.Etcd.Pods, s.Etcd.CanaryPods} {
+		for i := range pods {
+			pods[i].Status.Message = cmp.Or(r.diagnose(ctx, s, &pods[i]), pods[i].Status.Message)
+		}
+	}
+	for _, m := range s.Etcd.Members {
+		if set := m.StatefulSet; set != nil && set.Status.ObservedGeneration > 0 && set.Status.Replicas == 0 {
+			poll(s, stuckAfter)
+			s.Etcd.PodWarning = cmp.Or(r.warning(ctx, set), s.Etcd.PodWarning)
+		}
+	}
+}
+
+// diagnose explains why a pod is waiting for its volumes, or why k0s is waiting for a component. It returns "" otherwise.
+func (r *Reconciler) diagnose(ctx context.Context, s *state.State, pod *corev1.Pod) string {
+	stuck := func(since metav1.Time) bool {
+		if since.IsZero() {
+			return false
+		}
+		elapsed := s.Now.Sub(since.Time)
+		poll(s, max(stuckAfter, elapsed/2)) // Back off for pods that have been stuck for a long time.
+		return elapsed >= stuckAfter
+	}
+	sandbox := state.PodCondition(pod, corev1.PodReadyToStartContainers)
+	if sandbox.Status == corev1.ConditionFalse && pod.DeletionTimestamp.IsZero() && stuck(sandbox.LastTransitionTime) {
+		return r.warning(ctx, pod)
+	}
+	for _, c := range pod.Status.ContainerStatuses {
+		starting := c.Name == desired.ContainerK0s && c.State.Running != nil && !ptr.Deref(c.Started, true)
+		if starting && stuck(c.State.Running.StartedAt) {
+			if log, err := r.Logs.Tail(ctx, client.ObjectKeyFromObject(pod), c.Name); err == nil {
+				return lastComponentFailure(log)
+			}
+		}
+	}
+	return ""
+}
+
+// warning returns the message of the object's most frequent warning Event, which is more stable than the latest one.
+func (r *Reconciler) warning(ctx context.Context, object client.Object) string {
+	warnings := &corev1.EventList{}
+	err := r.Live.List(ctx, warnings, client.InNamespace(object.GetNamespace()),
+		client.MatchingFields{"involvedObject.uid": string(object.GetUID()), "type": corev1.EventTypeWarning})
+	if err != nil || len(warnings.Items) == 0 {
+		return ""
+	}
+	return conditions.Stable(slices.MaxFunc(warnings.Items, func(a, b corev1.Event) int {
+		return cmp.Or(cmp.Compare(a.Count, b.Count), a.LastTimestamp.Compare(b.LastTimestamp.Time))
+	}).Message)
+}
+
+// lastComponentFailure extracts the last output of a component that exited from the k0s log. k0s restarts such a
+// component indefinitely and does not fail itself.
+func lastComponentFailure(log string) string {
+	lastOutput, failure := map[string]string{}, ""
+	for line := range strings.Lines(log) {
+		_, name, _ := strings.Cut(line, " component=")
+		_, rest, _ := strings.Cut(line, " msg=")
+		quoted, err := strconv.QuotedPrefix(rest)
+		if err != nil {
+			continue
+		}
+		message, err := strconv.Unquote(quoted)
+		component, stream, _ := strings.Cut(strings.TrimSpace(name), " ")
+		switch {
+		case err != nil || component == "":
+		case strings.HasPrefix(stream, "stream="):
+			lastOutput[component] = message
+		case strings.Contains(message, "terminated unexpectedly"):
+			failure = component + " keeps exiting: " + cmp.Or(lastOutput[component], "see the logs of the k0s container")
+		}
+	}
+	return state.Excerpt(failure)
+}
+
+// PodLogs reads logs through the management cluster's API server.
+type PodLogs struct{ Client corev1client.PodsGetter }
+
+// Tail implements [LogReader].
+func (l PodLogs) Tail(ctx context.Context, pod client.ObjectKey, container string) (string, error) {
+	log, err := l.Client.Pods(pod.Namespace).GetLogs(pod.Name, &corev1.PodLogOptions{
+		Container: container, TailLines: new(int64(tailLines)),
+	}).DoRaw(ctx)
+	if err != nil {
+		return "", fmt.Errorf("reading the log of pod %s: %w", pod.Name, err)
+	}
+	return string(log), nil
+}

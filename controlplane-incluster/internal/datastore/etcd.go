@@ -1,0 +1,153 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package datastore
+
+import (
+	"fmt"
+	"maps"
+
+	"k8s.io/utils/ptr"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/pki"
+)
+
+// managedEtcd runs etcd in the management cluster, with one StatefulSet and one volume per member.
+type managedEtcd struct{ *state.State }
+
+func (managedEtcd) Requirements() Requirements { return Requirements{ManagedEtcd: true} }
+
+func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
+	ca, err := pki.ParseCA(p.Pairs[pki.EtcdCA])
+	if err != nil {
+		p.Block(condition, controlplanev1.WaitingReason, "Waiting for the etcd CA")
+		return
+	}
+	if err := e.planServerCertificates(p, issuer, ca); err != nil {
+		p.Failed[condition] = err
+		return
+	}
+	spec := desired.Etcd{
+		Names:        e.Names(),
+		Settings:     e.ControlPlane.Spec.Storage.Etcd,
+		Pods:         e.ControlPlane.Spec.PodSettings,
+		Members:      e.replicas(),
+		Claim:        e.SmallestClaim(),
+		CurrentImage: e.currentImage(),
+		ForceRollout: e.forceRollout(),
+		Reinitialize: !e.Initialized() && e.Annotation(contract.ReinitializeAnnotation) != "",
+		CAExpiry:     ca.Certificate.NotAfter,
+	}
+	if _, err := spec.Image(); err != nil {
+		p.Block(controlplanev1.ConfigurationAppliedCondition, controlplanev1.InvalidConfigurationReason, err.Error())
+	}
+	p.Apply(condition, spec.Service(), spec.PeerService())
+	backup.PlanRestore(e.State, p, spec)
+	members := e.desiredMembers()
+	e.releaseDeletedVolumes(p, members)
+	if err := e.planStatefulSets(p, spec, members); err != nil {
+		p.Failed[condition] = err
+		return
+	}
+	if max(spec.Members, len(members)) > 1 {
+		p.Apply(condition, desired.PodDisruptionBudget(e.Names(), desired.RoleEtcd, e.Names().Etcd()))
+	}
+	e.planMembershipStep(p, members)
+}
+
+func (e managedEtcd) Connection() Connection {
+	connection := Connection{
+		Usable: !backup.WaitingForRecord(e.State),
+		Prefix: e.Identity.KeyPrefix(e.Names()),
+		// The relay is never removed, so that scaling down and hibernating do not cause a k0s rollout.
+		Relayed: ptr.Deref(e.ControlPlane.Spec.Storage.Etcd.Replicas, e.SpecReplicas()) > 1 || e.K0s.Revision.Relayed(),
+	}
+	if record := e.Backup.Record; record != nil && record.Prefix != "" {
+		connection.Prefix = record.Prefix
+	}
+	return connection
+}
+
+// ClientCertificate renews the certificate with every scheduled restart, which avoids a separate rollout for it.
+func (e managedEtcd) ClientCertificate(p *plan.Plan, issuer pki.Issuer) (pki.Pair, error) {
+	pair := e.K0s.Revision.EtcdClient()
+	if !e.K0s.RestartAt.IsZero() {
+		return pair, nil
+	}
+	ca, err := pki.ParseCA(p.Pairs[pki.EtcdCA])
+	if err != nil {
+		return pki.Pair{}, fmt.Errorf("parsing the etcd CA: %w", err)
+	}
+	renewal := pki.RenewalOf(pki.RenewalInput{Now: e.Now, CA: ca, Desired: pki.EtcdClient(), Current: pair})
+	if renewal.Due() || e.RestartDue() {
+		pair, err = issuer.Issue(ca, pki.EtcdClient())
+	}
+	p.TrackCertificate(pair)
+	return pair, err
+}
+
+// planServerCertificates issues and renews the server and peer certificates. etcd reloads them without a restart.
+func (e managedEtcd) planServerCertificates(p *plan.Plan, issuer pki.Issuer, ca pki.CA) error {
+	data, event := map[string][]byte{}, plan.Event{}
+	if e.Etcd.ServerSecret != nil {
+		maps.Copy(data, e.Etcd.ServerSecret.Data)
+	}
+	for _, certificate := range desired.EtcdCertificates(e.Names()) {
+		pair := pki.Pair{Cert: data[certificate.CertKey], Key: data[certificate.PrivateKeyKey]}
+		renewal := pki.RenewalOf(pki.RenewalInput{Now: e.Now, CA: ca, Desired: certificate.Leaf, Current: pair})
+		if renewal.Due() {
+			issued, err := issuer.Issue(ca, certificate.Leaf)
+			if err != nil {
+				return err
+			}
+			pair, event = issued, plan.RenewalEvent(e.Names().EtcdServer(), renewal)
+		}
+		data[certificate.CertKey], data[certificate.PrivateKeyKey] = pair.Cert, pair.Key
+		p.TrackCertificate(pair)
+	}
+	p.AddWithEvent(condition, event, plan.Apply{Object: desired.EtcdServerSecret(e.Names(), ca, data)})
+	return nil
+}
+
+// replicas returns the desired number of members.
+func (e managedEtcd) replicas() int {
+	switch explicit := e.ControlPlane.Spec.Storage.Etcd.Replicas; {
+	case !e.Initialized(): // Start with one member, or with the members whose volumes were retained.
+		return max(1, len(e.Probe.Etcd.Members))
+	case explicit != nil:
+		return int(*explicit)
+	case e.SpecReplicas() == 0: // Keep the size from before the hibernation.
+		current := e.MembersWhere(func(m *state.Member) bool { return m.Enabled() && m.Volume.State != state.VolumeRestoring })
+		return min(3, max(1, len(current)))
+	case e.K0sReplicas() > 1:
+		return 3
+	}
+	return 1
+}
+
+// currentImage returns the oldest etcd image that is serving the cluster's data, or "" before initialization.
+func (e managedEtcd) currentImage() string {
+	oldest := ""
+	for _, m := range e.Etcd.Members {
+		if m.StatefulSet == nil || !e.Initialized() {
+			continue
+		}
+		if image, _ := desired.EtcdImages(m.StatefulSet); oldest == "" || etcd.MinorsAhead(oldest, image) < 0 {
+			oldest = image
+		}
+	}
+	return oldest
+}
+
+// forceRollout reports whether spec.rollout.after applies to etcd. The canary records the request, because RolloutDue
+// becomes false as soon as k0s has its new revision.
+func (e managedEtcd) forceRollout() bool {
+	recorded := e.Etcd.Canary != nil && desired.CanaryForcesRollout(e.Etcd.Canary)
+	return e.RolloutDue() || recorded && !e.ControlPlane.Spec.Rollout.After.IsZero()
+}

@@ -1,0 +1,106 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package datastore
+
+import (
+	"fmt"
+	"net"
+	"time"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/docs"
+)
+
+func (e managedEtcd) Health(p *plan.Plan) conditions.Result {
+	if restore := backup.ActiveRestore(e.State); restore != nil {
+		return restore.Condition(e.State)
+	}
+	problems := state.PodProblems(e.Etcd.Pods) + state.PodCreationProblem(e.Etcd.PodWarning)
+	unhealthy := func(message string) conditions.Result {
+		return conditions.False(controlplanev1.NotHealthyReason, message)
+	}
+	switch status, deleted := e.Probe.Etcd, e.lastDeletedClaim(); {
+	case status.Alarm == etcd.AlarmCorrupt:
+		return unhealthy("etcd has detected data corruption and rejects all requests; restore a snapshot, see " + docs.EtcdDataLost)
+	case status.Alarm == etcd.AlarmNoSpace:
+		return unhealthy("The etcd database is full and rejects all writes except deletions; " + e.freeSpaceAdvice() +
+			". Writes then resume automatically")
+	case deleted != "":
+		return unhealthy("PersistentVolumeClaim " + deleted + " is being deleted. Its data is retained, but etcd cannot restart" +
+			problems + "; see " + docs.EtcdVolumeDeleted)
+	case !e.Quorum().HasQuorum():
+		return unhealthy(e.noQuorumMessage(p, problems) + e.snapshotAdvice())
+	case status.FullPercent > 0:
+		return conditions.True(controlplanev1.NearlyFullReason, fmt.Sprintf(
+			"The etcd database is more than %d%% full and will reject writes at 100%%; %s", status.FullPercent, e.freeSpaceAdvice()))
+	case p.EtcdStep.Message != "" && (e.MembersListed() || len(p.EtcdStatefulSets) != e.replicas()):
+		return conditions.True(controlplanev1.HealthyReason, p.EtcdStep.Message+problems)
+	}
+	return conditions.True(controlplanev1.HealthyReason, "")
+}
+
+// lastDeletedClaim returns the name of a deleted claim if no voting member has an intact one, and "" otherwise.
+func (e managedEtcd) lastDeletedClaim() string {
+	deleted := ""
+	for _, m := range e.Etcd.Members {
+		switch {
+		case m.Volume.State == state.VolumeMissing, e.MembersListed() && (m.Entry == nil || m.Entry.Learner):
+		case !m.Volume.Deleting:
+			return ""
+		case e.IsNew() && !e.NeedsStatefulSet(m): // The claim belongs to an earlier cluster with the same name.
+		default:
+			deleted = m.Volume.Claim.Name
+		}
+	}
+	return deleted
+}
+
+func (e managedEtcd) noQuorumMessage(p *plan.Plan, problems string) string {
+	waiting, votes := "Waiting for etcd to become ready"+problems, e.Quorum()
+	switch {
+	case !e.Initialized():
+		return waiting
+	case e.AnyMember((*state.Member).StoppedForRecovery), p.EtcdStep.Kind == etcd.Stop, p.EtcdStep.Kind == etcd.ForceNewCluster:
+		return waiting + "; " + p.EtcdStep.Message
+	case votes.Voting <= 1:
+		return waiting
+	case e.Annotation(contract.ReinitializeAnnotation) == e.Identity.Storage:
+		return waiting + "; reinitializing an etcd with several members also requires the annotation " +
+			contract.RecoverFromAnnotation + ", see " + docs.Reinitialize
+	}
+	message := fmt.Sprintf("etcd has no quorum (%d of %d members ready, %d required)%s",
+		votes.Healthy, votes.Voting, votes.Needed(), problems)
+	newest, _, _ := net.SplitHostPort(e.Probe.Etcd.Newest)
+	for _, pod := range e.Etcd.Pods {
+		if newest != "" && newest == pod.Status.PodIP {
+			message += "; of the reachable members, " + pod.Name + " has the newest data"
+		}
+	}
+	return message + "; if the failed members cannot be recovered, see " + docs.EtcdQuorumLost
+}
+
+// snapshotAdvice names the last verified snapshot if a member is lost and no recovery is in progress.
+func (e managedEtcd) snapshotAdvice() string {
+	last := backup.Status(e.State).LastVerified
+	lost := e.AnyMember(func(m *state.Member) bool { return m.LostReason() != "" })
+	if !lost || last.Name == "" || e.AnyMember((*state.Member).StoppedForRecovery) {
+		return ""
+	}
+	return " (as a last resort, see " + docs.EtcdDataLost + " to restore snapshot " + last.Name +
+		", which discards all writes after " + last.Time.UTC().Format(time.RFC3339) + ")"
+}
+
+// freeSpaceAdvice only suggests a larger volume while the quota is below etcd's own limit.
+func (e managedEtcd) freeSpaceAdvice() string {
+	const deletion = "delete unneeded objects in the workload cluster"
+	if claim := e.SmallestClaim(); claim != nil && etcd.Quota(*claim.Spec.Resources.Requests.Storage()) == etcd.MaxQuota {
+		return deletion
+	}
+	return "increase spec.storage.etcd.persistence.size or " + deletion
+}

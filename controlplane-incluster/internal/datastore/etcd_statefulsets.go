@@ -1,0 +1,166 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package datastore
+
+import (
+	"cmp"
+	"slices"
+	"strings"
+
+	appsv1 "k8s.io/api/apps/v1"
+	"k8s.io/utils/ptr"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
+)
+
+// desiredMembers returns the members that need a StatefulSet.
+func (e managedEtcd) desiredMembers() []*state.Member {
+	restore := backup.ActiveRestore(e.State)
+	isTarget := func(m *state.Member) bool { return restore != nil && m == restore.Target }
+	if e.IsMoveTarget() || restore != nil && e.IsNew() {
+		// The data must come from the snapshot, not from an empty or leftover volume.
+		return e.MembersWhere(isTarget)
+	}
+	members := e.MembersWhere(func(m *state.Member) bool { return e.NeedsStatefulSet(m) || isTarget(m) })
+	if len(members) == 0 {
+		return []*state.Member{{Ordinal: state.NextOrdinal(e.Etcd.Members)}}
+	}
+	return members
+}
+
+// planStatefulSets applies the StatefulSets. It sets p.EtcdStatefulSets, in the order of members, and p.EtcdStep.
+func (e managedEtcd) planStatefulSets(p *plan.Plan, spec desired.Etcd, members []*state.Member) error {
+	for _, m := range members {
+		set, deferred, err := spec.StatefulSet(e.Provider, desired.EtcdMember{
+			Ordinal: m.Ordinal, InitialCluster: e.initialCluster(m, len(members)), Live: m.StatefulSet,
+		})
+		if err != nil {
+			return err
+		}
+		if deferred && !slices.Contains(p.DeferredUpdates, "etcd") {
+			p.DeferredUpdates = append(p.DeferredUpdates, "etcd")
+		}
+		p.EtcdStatefulSets = append(p.EtcdStatefulSets, set)
+	}
+	updated := e.selectMemberToUpdate(p, spec, members)
+	for i, m := range members {
+		if source := e.templateSource(m); source != nil && m != updated {
+			if err := spec.KeepTemplate(source, p.EtcdStatefulSets[i]); err != nil {
+				return err
+			}
+		}
+		e.applyStatefulSet(p, m, p.EtcdStatefulSets[i])
+		e.planVolume(p, spec, m)
+	}
+	return nil
+}
+
+// selectMemberToUpdate returns the one member that may get the desired pod template in this reconcile, or nil.
+func (e managedEtcd) selectMemberToUpdate(p *plan.Plan, spec desired.Etcd, members []*state.Member) *state.Member {
+	switch {
+	case e.ScaledToZero(): // A new template cannot be tested while no pod runs.
+	case len(members) == 1 && spec.Members == 1 && !members[0].Stopped() && e.Annotation(contract.RecoverFromAnnotation) == "":
+		if e.planCanary(p, spec, members[0].StatefulSet, p.EtcdStatefulSets[0]) {
+			return members[0]
+		}
+	default:
+		if p.EtcdStep = e.nextMembershipStep(p, members); p.EtcdStep.Kind == etcd.Roll {
+			return memberAt(members, p.EtcdStep.Ordinal)
+		}
+	}
+	return nil
+}
+
+// planCanary tests a changed pod template in a separate Deployment, and reports whether the template may be applied.
+// With a single member, a template that fails to start would take the API server down.
+func (e managedEtcd) planCanary(p *plan.Plan, spec desired.Etcd, live, set *appsv1.StatefulSet) bool {
+	switch {
+	case !e.Initialized() || live == nil || desired.SameTemplate(live, set):
+		if e.Etcd.Canary != nil {
+			p.Delete(condition, e.Etcd.Canary, "no etcd change is waiting to be tested")
+		}
+	case !desired.CanaryReady(e.Etcd.Canary, set):
+		p.EtcdCanary = spec.Canary(set, e.Etcd.PersistentVolume)
+		p.AddWithEvent(condition, plan.Because("testing a new etcd pod template"), plan.Apply{Object: p.EtcdCanary})
+		return false
+	}
+	return true
+}
+
+// templateSource returns the StatefulSet whose template a member runs until it is updated: its own or, for a new member,
+// that of a ready member. It returns nil if there is neither.
+func (e managedEtcd) templateSource(m *state.Member) *appsv1.StatefulSet {
+	ready := e.MembersWhere(func(other *state.Member) bool { return other.StatefulSet != nil && other.Ready() })
+	if m.StatefulSet != nil || len(ready) == 0 || e.IsMoveTarget() {
+		return m.StatefulSet
+	}
+	return ready[0].StatefulSet
+}
+
+func (e managedEtcd) applyStatefulSet(p *plan.Plan, m *state.Member, set *appsv1.StatefulSet) {
+	live, stopCause := m.StatefulSet, e.stopCause(m)
+	desired.ApplyStartMode(live, set)
+	if stopCause != "" {
+		set.Spec.Replicas = new(int32(0))
+	}
+	if live == nil {
+		p.Apply(condition, set)
+		return
+	}
+	var event plan.Event
+	switch {
+	case *set.Spec.Replicas != ptr.Deref(live.Spec.Replicas, 1):
+		event = plan.Eventf(plan.Scaled, "Scaled StatefulSet %s to %d: %s", set.Name, *set.Spec.Replicas,
+			cmp.Or(stopCause, "the etcd member is required to run"))
+	case !desired.SameTemplate(live, set):
+		event = plan.Eventf(plan.EtcdMemberRestarted, "Restarting etcd member %s: its pod template changed",
+			e.Names().EtcdMember(m.Ordinal))
+	}
+	// Live prevents recreating a StatefulSet that the user has just deleted, which could start an abandoned member.
+	p.AddWithEvent(condition, event, plan.Apply{Object: set, Live: live})
+}
+
+// stopCause explains why a member must not run, or returns "".
+func (e managedEtcd) stopCause(m *state.Member) string {
+	switch {
+	case m.Volume.State == state.VolumeRestoring:
+		return "its volume is waiting for a snapshot"
+	case m.Stopped():
+		return "etcd is recovering from another member"
+	case m.Leaving() && e.MembersListed() && m.Entry == nil:
+		return "the member was removed from etcd"
+	case e.EtcdScaledToZero():
+		return "the control plane is scaled to zero"
+	}
+	return ""
+}
+
+// initialCluster returns etcd's --initial-cluster for a member that joins an existing cluster, or "".
+func (e managedEtcd) initialCluster(m *state.Member, total int) string {
+	if justAdded := m.Entry != nil && m.Entry.Name == ""; !justAdded {
+		if total == 1 || m.StatefulSet != nil {
+			return ""
+		}
+		// The StatefulSet of one of several members is being recreated. If its volume is empty, the member must fail
+		// instead of starting a new cluster.
+		return e.Names().EtcdMember(m.Ordinal) + "=" + e.peerURL(m.Ordinal)
+	}
+	peers := make([]string, 0, len(e.Probe.Etcd.Members))
+	for _, entry := range e.Probe.Etcd.Members {
+		name := entry.Name
+		if ordinal, ok := e.Names().EtcdOrdinal(entry.PeerURL); ok {
+			name = e.Names().EtcdMember(ordinal)
+		}
+		peers = append(peers, name+"="+entry.PeerURL)
+	}
+	return strings.Join(peers, ",")
+}
+
+func (e managedEtcd) peerURL(ordinal int) string {
+	return etcd.URL(e.Names().EtcdMemberHost(e.Names().EtcdMember(ordinal)), etcd.PeerPort)
+}

@@ -1,0 +1,51 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package decide computes the plan for one reconcile from a snapshot. It performs no I/O and does not modify the snapshot.
+//
+// Each file decides one subject, and a problem with one subject never stops the maintenance of the others. A new
+// control plane starts in the order of these dependencies:
+//
+//	CAs ─┬─ etcd certificates ── etcd
+//	     ├─ Service address ── endpoint ─┬─ revision ── k0s Deployment ── API server responds ── initialized
+//	     └───────────────────────────────┴─ kubeconfig, join information
+//
+// A hosted control plane never waits for infrastructure, because the infrastructure waits for its endpoint.
+package decide
+
+import (
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/pki"
+)
+
+// Decide returns the plan for a snapshot. issuer generates keys and certificates, and is the only source of randomness.
+func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
+	p := plan.New()
+	switch {
+	case s.Cluster == nil || len(s.Cluster.PauseCauses) > 0:
+	case s.Cluster.Successor != "":
+		planHandover(s, p)
+	case readyForDeletion(s):
+		planDeletion(s, p)
+	default:
+		store := datastore.For(s)
+		planProtection(s, p)
+		planCertificates(s, p, issuer)
+		planService(s, p)
+		// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
+		p.AddWithEvent(controlplanev1.EtcdClusterHealthyCondition, plan.Because("pods use it to verify the cluster's identity"),
+			plan.Apply{Object: desired.IdentitySecret(s.Names(), s.Identity, s.ControlPlane.UID)})
+		store.Plan(p, issuer)
+		planK0s(s, p, store, issuer)
+		planKubeconfig(s, p, issuer)
+		planInfrastructure(s, p)
+		backup.Plan(s, p)
+		planInitialization(s, p, store)
+		planClusterConfig(s, p)
+	}
+	return p
+}

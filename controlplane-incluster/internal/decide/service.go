@@ -1,0 +1,35 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package decide
+
+import (
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+)
+
+// planService applies the API server Service and determines the endpoint. k0s cannot start before the endpoint is
+// known, because it is part of the serving certificate and the configuration.
+func planService(s *state.State, p *plan.Plan) {
+	const condition = controlplanev1.EndpointReadyCondition
+	service := s.DesiredService()
+	if err := desired.CheckServiceLB(desired.AddedLoadBalancerPorts(service, s.Service), s.ControlPlaneNodes); err != nil {
+		p.Block(condition, controlplanev1.InvalidConfigurationReason, err.Error())
+	} else {
+		p.Apply(condition, service)
+	}
+	p.Endpoint = desired.DecideEndpoint(desired.EndpointInput{
+		Published:       s.Identity.Endpoint,
+		Spec:            s.ControlPlane.Spec.ControlPlaneEndpoint,
+		ExternalAddress: s.ControlPlane.Spec.ExternalAddress,
+		Service:         s.Service,
+		Nodes:           s.Nodes,
+	})
+	if p.Endpoint.WaitingFor != "" {
+		p.Block(condition, controlplanev1.WaitingReason, "Waiting for "+p.Endpoint.WaitingFor)
+	}
+	if p.Endpoint.Problem != "" {
+		p.Block(condition, controlplanev1.EndpointUnreachableReason, p.Endpoint.Problem)
+	}
+}

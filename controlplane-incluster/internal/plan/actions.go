@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+)
+
+// Action is one write. The types in this file are its only implementations.
+type Action interface{ isAction() }
+
+// Apply creates or updates an object with server-side apply.
+type Apply struct {
+	Object client.Object
+	// Live, if set, restricts the write to this existing object, so that a stale cache cannot undo a deletion.
+	Live client.Object
+	// Unowned omits the owner reference to the control plane.
+	Unowned bool
+	// SpecField, if set, is reported as invalid when the API server rejects the object as invalid.
+	SpecField string
+}
+
+// Create creates an object that is never overwritten. Unless MayExist is set, an existing object aborts the plan,
+// because the plan is then based on outdated state.
+type Create struct {
+	Object            client.Object
+	Unowned, MayExist bool
+}
+
+// Delete deletes an object.
+type Delete struct{ Object client.Object }
+
+// Adopt makes the control plane the controller of an object, unless the object has a different controller.
+type Adopt struct{ Object client.Object }
+
+// PatchMetadata changes annotations and finalizers in one write. It fails if the object changed after it was observed.
+type PatchMetadata struct {
+	Object                        client.Object
+	SetAnnotations                map[string]string
+	RemoveAnnotation              string
+	AddFinalizer, RemoveFinalizer string
+}
+
+// ExpandVolume changes the spec of Claim to that of Expanded.
+type ExpandVolume struct{ Claim, Expanded *corev1.PersistentVolumeClaim }
+
+// MemberChange adds an etcd member at PeerURL, or changes the member with ID.
+type MemberChange struct {
+	Kind    etcd.Kind
+	PeerURL string
+	ID      uint64
+}
+
+// Initialize records the identity of the cluster and publishes its endpoint. It is skipped if any step has failed.
+type Initialize struct{ Identity desired.Identity }
+
+// ApplyClusterConfig applies the ClusterConfig in the workload cluster and records its fingerprint, which starts with
+// FingerprintPrefix, in [contract.AppliedConfigAnnotation].
+type ApplyClusterConfig struct {
+	Config            map[string]any
+	FingerprintPrefix string
+}
+
+// ProvisionInfrastructure sets the endpoint of an InfraCluster and marks it as provisioned.
+type ProvisionInfrastructure struct {
+	Object   *unstructured.Unstructured
+	Endpoint desired.Endpoint
+}
+
+// OrphanChildren removes the control plane's owner reference from its child objects.
+type OrphanChildren struct{}
+
+// ReleaseVolumes removes the finalizer from all etcd volumes, and deletes them if Delete is set. It lists the volumes
+// when it is executed, because a StatefulSet can create one until it is deleted.
+type ReleaseVolumes struct{ Delete bool }
+
+// StopProbing stops the background probes of the control plane.
+type StopProbing struct{}
+
+// ReconcileAgain follows a write that makes the snapshot outdated. The status is left to an immediate next reconcile.
+type ReconcileAgain struct{}
+
+func (Apply) isAction()                   {}
+func (Create) isAction()                  {}
+func (Delete) isAction()                  {}
+func (Adopt) isAction()                   {}
+func (PatchMetadata) isAction()           {}
+func (ExpandVolume) isAction()            {}
+func (MemberChange) isAction()            {}
+func (Initialize) isAction()              {}
+func (ApplyClusterConfig) isAction()      {}
+func (ProvisionInfrastructure) isAction() {}
+func (OrphanChildren) isAction()          {}
+func (ReleaseVolumes) isAction()          {}
+func (StopProbing) isAction()             {}
+func (ReconcileAgain) isAction()          {}

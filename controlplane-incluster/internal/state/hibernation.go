@@ -1,0 +1,41 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package state
+
+import (
+	"k8s.io/utils/ptr"
+)
+
+// With spec.replicas 0, a control plane hibernates:
+//
+//  1. The k0s Deployment is scaled to zero (K0sReplicas).
+//  2. When the k0s pods are gone, the etcd StatefulSets are scaled to zero (EtcdScaledToZero).
+//  3. The backup CronJob is suspended, and etcd membership changes and rollouts are paused (ScaledToZero).
+//  4. EndpointReady, EtcdClusterHealthy, ControlPlaneComponentsHealthy and therefore Available are False with the
+//     reason Hibernated (ScaledToZero).
+//
+// Volumes, Services and Secrets are retained. Preparing a clusterctl move stops the control plane in the same way.
+
+// SpecReplicas returns spec.replicas, which defaults to 1.
+func (s *State) SpecReplicas() int32 { return ptr.Deref(s.ControlPlane.Spec.Replicas, 1) }
+
+// ScaledToZero reports whether the control plane must not run, because of hibernation or a move. A hibernated control
+// plane wakes up while workers are being deleted, because Cluster API needs the API server to drain their Nodes.
+func (s *State) ScaledToZero() bool {
+	neededByWorkers := s.Cluster.MachineDeleting || len(s.Cluster.Workers) > 0
+	return s.SpecReplicas() == 0 && !neededByWorkers || s.IsMoveSource()
+}
+
+// K0sReplicas returns the desired number of k0s pods.
+func (s *State) K0sReplicas() int32 {
+	if s.ScaledToZero() {
+		return 0
+	}
+	return max(1, s.SpecReplicas())
+}
+
+// EtcdScaledToZero reports whether all etcd members must be stopped. etcd stops last: the API server needs it to shut
+// down cleanly, and a move needs it for the final snapshot.
+func (s *State) EtcdScaledToZero() bool {
+	return s.ScaledToZero() && len(s.K0s.Pods) == 0 && (!s.IsMoveSource() || s.ReadyToMove())
+}

@@ -1,0 +1,178 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package state defines the snapshot of a hosted control plane on which one reconcile is based, and the facts derived
+// from it. Package controller fills in the snapshot. It is read-only from then on, including the objects it points to.
+package state
+
+import (
+	"time"
+
+	appsv1 "k8s.io/api/apps/v1"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/shared/clusterconfig"
+	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/workload"
+)
+
+// State contains everything that one reconcile observed. Objects that do not exist are nil.
+type State struct {
+	// Now is the only time that decisions use.
+	Now time.Time
+	// Provider contains the image and environment that this manager adds to pods.
+	Provider desired.Provider
+	// PollAfter is the delay after which inputs without a watch must be read again, or 0.
+	PollAfter time.Duration
+
+	ControlPlane *controlplanev1.K0smotronControlPlane
+	// Cluster is nil if the control plane has no Cluster. NoClusterMessage then explains why.
+	Cluster          *Cluster
+	NoClusterMessage string
+
+	// Identity is recorded at initialization, on the control plane and in IdentitySecret.
+	Identity       desired.Identity
+	IdentitySecret *corev1.Secret
+	// PairSecrets has an entry for every CA and key pair that the control plane requires.
+	PairSecrets map[pki.Purpose]*corev1.Secret
+	Kubeconfig  []byte
+
+	Service *corev1.Service
+	// Nodes is only read if the endpoint is the address of a Node.
+	Nodes []corev1.Node
+	// ControlPlaneNodes is only read if the Service is about to get a new load balancer port.
+	ControlPlaneNodes []metav1.PartialObjectMetadata
+
+	K0s    K0s
+	Etcd   Etcd
+	Backup Backup
+	// DatastoreSecret contains the user's credentials for kine or an external etcd.
+	DatastoreSecret *corev1.Secret
+	// DatabaseOwner is the namespace/name of another control plane that already uses the same kine database.
+	DatabaseOwner string
+
+	Probe Probe
+	// ConfigStatus is only read while k0s has not yet reconciled the last applied ClusterConfig.
+	ConfigStatus clusterconfig.Status
+}
+
+// Cluster is the information that a control plane needs from Cluster API.
+type Cluster struct {
+	Name     string
+	Network  desired.Network
+	Endpoint clusterv1.APIEndpoint
+	// PauseCauses is not empty if reconciliation is paused.
+	PauseCauses []string
+	// Successor is the name of a different control plane that the Cluster now references.
+	Successor       string
+	SuccessorExists bool
+	// Workers are the names of the objects of WorkerKind that block the deletion of the control plane.
+	Workers    []string
+	WorkerKind string
+	// MachineDeleting reports whether a Machine is being deleted. It is only read if spec.replicas is 0.
+	MachineDeleting bool
+	// Infrastructure is set if the user delegated the InfraCluster to this provider and it is not provisioned yet.
+	Infrastructure *unstructured.Unstructured
+}
+
+// K0s is the state of the control plane pods.
+type K0s struct {
+	Deployment *appsv1.Deployment
+	// Pods are pending or running. LastTerminated contains at most one pod that has failed or completed.
+	Pods, LastTerminated []corev1.Pod
+	// Revision is the revision that the Deployment runs, or the newest one if the Deployment was deleted.
+	Revision        *desired.Revision
+	RevisionSecrets []corev1.Secret
+	// RestartAt is set if a restart is due but is delayed while other control planes restart.
+	RestartAt time.Time
+}
+
+// Backup is the state of the backup and restore Jobs.
+type Backup struct {
+	CronJob *batchv1.CronJob
+	// Pods are the backup pods, oldest first.
+	Pods        []corev1.Pod
+	PendingJobs []PendingJob
+
+	RestoreJob  *batchv1.Job
+	RestorePods []corev1.Pod
+	// Record is read from etcd if a new control plane starts with existing data. RecordErr is set if that failed.
+	Record    *snapshots.Record
+	RecordErr error
+}
+
+// PendingJob is a backup Job without a pod. Warning is the message of its most frequent warning Event, if any.
+type PendingJob struct{ Name, Warning string }
+
+// Probe is the latest result of probing the API server, through the control plane endpoint, and the etcd pods.
+type Probe struct {
+	workload.ProbeResult
+
+	// Pending is true from the time when no pod is ready until the endpoint responds or fails repeatedly. A load
+	// balancer needs a moment to route to a pod that has just become ready.
+	Pending bool
+	// Storage is the UID of the kube-system namespace.
+	Storage string
+	Etcd    etcd.Report
+	// StoppedComponents names the components that are not renewing their leader election lease.
+	StoppedComponents string
+	// ConfigHash changes whenever the ClusterConfig fields that this provider owns change. It is empty if unknown.
+	ConfigHash string
+}
+
+// Names returns the names of the child objects. It requires a Cluster.
+func (s *State) Names() desired.Names {
+	return desired.Names{Namespace: s.ControlPlane.Namespace, Cluster: s.Cluster.Name}
+}
+
+// ClusterKey returns the namespace and name of the Cluster.
+func (s *State) ClusterKey() types.NamespacedName {
+	return types.NamespacedName{Namespace: s.ControlPlane.Namespace, Name: s.Cluster.Name}
+}
+
+// Annotation returns the value of an annotation of the control plane.
+func (s *State) Annotation(key string) string { return s.ControlPlane.Annotations[key] }
+
+// HasAnnotation reports whether the control plane has an annotation, even with an empty value.
+func (s *State) HasAnnotation(key string) bool {
+	return metav1.HasAnnotation(s.ControlPlane.ObjectMeta, key)
+}
+
+// Initialized reports whether the cluster has data to protect. It is false again during a reinitialization.
+func (s *State) Initialized() bool { return !s.Identity.IsZero() }
+
+// IsNew reports whether the cluster has never been initialized.
+func (s *State) IsNew() bool { return s.Identity.Cluster == "" }
+
+// Deleting reports whether the control plane is being deleted.
+func (s *State) Deleting() bool { return !s.ControlPlane.DeletionTimestamp.IsZero() }
+
+// DesiredService returns the API server Service as the spec describes it.
+func (s *State) DesiredService() *corev1.Service {
+	return desired.Service(s.Names(), s.ControlPlane.Spec.ControlPlaneSettings, s.Identity.Endpoint, s.Service)
+}
+
+// StoredPair returns the key pair in the Secret for purpose, or the zero value if the Secret does not exist.
+func (s *State) StoredPair(purpose pki.Purpose) pki.Pair {
+	secret := s.PairSecrets[purpose]
+	if secret == nil {
+		return pki.Pair{}
+	}
+	return pki.Pair{Cert: secret.Data[pki.CertKey], Key: secret.Data[pki.PrivateKeyKey]}
+}
+
+// Sooner returns the shorter of two delays, where 0 means never.
+func Sooner(a, b time.Duration) time.Duration {
+	if a == 0 || b == 0 {
+		return max(a, b)
+	}
+	return min(a, b)
+}

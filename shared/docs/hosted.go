@@ -1,0 +1,23 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package docs
+
+// Links in errors from the init containers of hosted control planes.
+const (
+	// EtcdDataLost explains how to recover when an etcd member has lost its data.
+	EtcdDataLost = BaseURL + "troubleshooting/hosted/#etcd-data-lost"
+	// EtcdPrefixInUse explains how to adopt existing data in an external etcd.
+	EtcdPrefixInUse = BaseURL + "troubleshooting/hosted/#external-etcd-prefix-in-use"
+)
+
+// Links in the conditions of hosted control planes.
+const (
+	// EtcdQuorumLost explains how to recover etcd from one surviving member.
+	EtcdQuorumLost = BaseURL + "troubleshooting/hosted/#etcd-quorum-lost"
+	// EtcdVolumeDeleted explains how to keep the data of a deleted PersistentVolumeClaim.
+	EtcdVolumeDeleted = BaseURL + "troubleshooting/hosted/#etcd-pvc-deleted"
+	// Reinitialize explains how to replace a cluster that has lost its data with an empty one.
+	Reinitialize = BaseURL + "troubleshooting/hosted/#reinitializing-a-cluster"
+	// HostedMove explains how to prepare a clusterctl move.
+	HostedMove = BaseURL + "hosted/move/"
+)
