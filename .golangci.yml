@@ -156,7 +156,10 @@ linters:
             - "**/internal/state/**"
             - "**/internal/decide/**"
             - "**/internal/report/**"
-            - "**/internal/storage/**"
+            - "**/internal/plan/**"
+            - "**/internal/datastore/**"
+            - "**/internal/backup/**"
+            - "**/internal/etcd/**"
             - "**/shared/k0sconfig/**"
             - "**/shared/k0sversion/**"
             - "!$test"
@@ -166,6 +169,12 @@ linters:
             - {pkg: net/http, desc: pure packages perform no I/O}
             - {pkg: k8s.io/client-go, desc: pure packages perform no I/O}
             - {pkg: github.com/go-logr/logr, desc: return results for the controller to log}
+            - {pkg: go.etcd.io/etcd/client, desc: pure packages perform no I/O}
+        hosted-decisions-do-not-write:
+          files: ["**/controlplane-incluster/internal/{state,plan,decide,datastore,backup,report}/**"]
+          deny:
+            - {pkg: github.com/k0smotron/k0smotron/shared/apply, desc: add an action to the plan}
+            - {pkg: github.com/k0smotron/k0smotron/shared/events, desc: add an Event to the plan}
         shared-imports-no-provider:
           files: ["**/shared/**"]
           deny:

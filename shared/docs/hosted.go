@@ -19,5 +19,5 @@ const (
 	// Reinitialize explains how to replace a cluster that has lost its data with an empty one.
 	Reinitialize = BaseURL + "troubleshooting/hosted/#reinitializing-a-cluster"
 	// HostedMove explains how to prepare a clusterctl move.
-	HostedMove = BaseURL + "hosted/move/"
+	HostedMove = BaseURL + "hosted/move/#procedure"
 )

@@ -9,11 +9,13 @@ rules:
   resources:
   - events
   verbs:
+  - create
   - list
 - apiGroups:
   - ""
   resources:
   - nodes
+  - pods
   verbs:
   - get
   - list
@@ -37,15 +39,6 @@ rules:
   - pods/log
   verbs:
   - get
-- apiGroups:
-  - ""
-  resources:
-  - pods
-  verbs:
-  - delete
-  - get
-  - list
-  - watch
 - apiGroups:
   - ""
   resources:
