@@ -29,6 +29,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/host"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -133,53 +134,11 @@ func (w *fixture) reconcile() {
 func (w *fixture) provision() {
 	w.Helper()
 	names := desired.Names{Namespace: w.cluster.Namespace, Cluster: w.cluster.Name}
-	w.reconcile()
-	w.assignAddress(names.Service())
-	w.reconcile()
-	w.runEtcd(names.Etcd())
-	w.runK0s(names.Deployment())
-	for range 10 {
+	pods := host.Host{Client: env.Client, Names: names, Address: address}
+	for range 12 {
 		w.reconcile()
+		require.NoError(w.T, pods.Sync(w.Context()))
 	}
-}
-
-func (w *fixture) assignAddress(name string) {
-	w.Helper()
-	service := &corev1.Service{ObjectMeta: metav1.ObjectMeta{Namespace: w.cluster.Namespace, Name: name}}
-	env.Get(w.T, service)
-	service.Status.LoadBalancer.Ingress = []corev1.LoadBalancerIngress{{IP: address}}
-	require.NoError(w.T, env.Client.Status().Update(w.Context(), service))
-}
-
-// runEtcd simulates the StatefulSet controller.
-func (w *fixture) runEtcd(name string) {
-	w.Helper()
-	set := &appsv1.StatefulSet{ObjectMeta: metav1.ObjectMeta{Namespace: w.cluster.Namespace, Name: name}}
-	env.Get(w.T, set)
-	set.Status = appsv1.StatefulSetStatus{
-		ObservedGeneration: set.Generation, Replicas: 1, ReadyReplicas: 1, AvailableReplicas: 1,
-		UpdatedReplicas: 1, CurrentReplicas: 1, CurrentRevision: "a", UpdateRevision: "a",
-	}
-	require.NoError(w.T, env.Client.Status().Update(w.Context(), set))
-}
-
-// runK0s simulates the Deployment controller and the kubelet.
-func (w *fixture) runK0s(name string) {
-	w.Helper()
-	deployment := &appsv1.Deployment{ObjectMeta: metav1.ObjectMeta{Namespace: w.cluster.Namespace, Name: name}}
-	env.Get(w.T, deployment)
-	deployment.Status = appsv1.DeploymentStatus{
-		ObservedGeneration: deployment.Generation, Replicas: 1, ReadyReplicas: 1, AvailableReplicas: 1, UpdatedReplicas: 1,
-	}
-	require.NoError(w.T, env.Client.Status().Update(w.Context(), deployment))
-	template := deployment.Spec.Template
-	env.Create(w.T, &corev1.Pod{
-		ObjectMeta: metav1.ObjectMeta{Namespace: deployment.Namespace, Name: name + "-x", Labels: template.Labels},
-		Spec:       template.Spec,
-		Status: corev1.PodStatus{
-			Conditions: []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}},
-		},
-	})
 }
 
 // checkContract resolves the control plane through the CRD's contract label and reads its fields by path, as Cluster API

@@ -98,5 +98,5 @@ func TestEndpoint_ReportsAddressLostWithDeletedService(t *testing.T) {
 	f.reconcile()
 	f.reconcile()
 	condition := f.condition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)
-	assert.Contains(t, condition.Message, "make "+address+" free")
+	assert.Contains(t, condition.Message, "release "+address)
 }

@@ -52,7 +52,7 @@ func TestEndpoint_ReportsChangedLoadBalancerAddress(t *testing.T) {
 	require.NoError(t, env.Client.Status().Update(t.Context(), service))
 	f.reconcile()
 	condition := f.condition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)
-	assert.Contains(t, condition.Message, "machines use the address "+address+", and Service tiger-api has 10.211.0.201")
+	assert.Contains(t, condition.Message, "machines use the address "+address+", but Service tiger-api has 10.211.0.201")
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
 	assert.Equal(t, address, f.controlPlane.Spec.ControlPlaneEndpoint.Host)
 	assert.Equal(t, before.Generation, f.deployment().Generation)

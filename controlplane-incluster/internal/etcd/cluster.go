@@ -162,6 +162,9 @@ func (c *Cluster) recoverFromSurvivor() (Step, bool) {
 		return Step{}, false
 	}
 	if c.quorumIgnoringList().HasQuorum() {
+		if survivor := &c.Members[index]; survivor.ForceNewCluster && survivor.Healthy {
+			return step(Wait, survivor, "is running as a single-member cluster; waiting for its member list")
+		}
 		return Step{
 			Kind:    Wait,
 			Message: "skipping the requested quorum recovery: a majority of etcd pods is ready, although the manager cannot reach them",

@@ -35,7 +35,7 @@ func TestFullDatabase(t *testing.T) {
 		})
 	}
 	// Keep writing after the first rejection, because defragmentation frees some space.
-	const full = "the database is full"
+	const full = "database is full"
 	reportsFull := func() bool { // Match the message, because load alone can briefly make etcd unhealthy.
 		now, _ := progress.Condition(cluster.Get(t, controlPlane, cluster.Name), healthy.Type)
 		return strings.Contains(now.Message, full)

@@ -120,7 +120,7 @@ func loseQuorum(t *testing.T, cluster framework.Cluster) (sets []string) {
 	for _, set := range sets[:2] { // Delete them sequentially, so that the third member has every committed write.
 		lab.Kubectl(t, "delete", "pod", set+"-0", "--grace-period=0", "--force")
 	}
-	cluster.WaitForMessage(t, etcdHealthy(cluster).With("False"), "When most members are gone", 2*time.Minute)
+	cluster.WaitForMessage(t, etcdHealthy(cluster).With("False"), "#etcd-quorum-lost", 2*time.Minute)
 	return sets
 }
 

@@ -40,7 +40,7 @@ func testProviderUpgrade(t *testing.T, cluster framework.Cluster) {
 	lab.RestartManagersWithArgs(t, map[string][]string{
 		framework.ControlPlaneManager: {"--pod-env=" + variable + "=next"}, framework.BootstrapManager: nil,
 	})
-	cluster.WaitForMessage(t, rollingOut, "renders k0s in another way; what runs stays as it is", time.Minute)
+	cluster.WaitForMessage(t, rollingOut, "has an updated pod template for k0s", time.Minute)
 	after := cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
 	require.Empty(t, cmp.Diff(before.WithoutStatus(), after.WithoutStatus()), "a provider upgrade must not change any object")
 	require.Empty(t, env())

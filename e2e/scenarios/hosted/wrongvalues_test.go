@@ -38,7 +38,7 @@ var wrongValues = []wrongValue{
 	{"restoreFrom", `{"claimName": "nowhere", "snapshot": "nowhere.db"}`, ""}, // Ignored after initialization.
 	{"k0sConfig", `{"spec": {"api": {"extraArgs": {"no-such-flag": "1"}}}}`, "no-such-flag"},
 	{"k0sConfig", `{"spec": {"api": {"extraArgs": {"audit-policy-file": "/nowhere"}}}}`, "/nowhere"},
-	{"k0sConfig", `{"spec": {"scheduler": {"extraArgs": {"no-such-flag": "1"}}}}`, "kube-scheduler: not running"},
+	{"k0sConfig", `{"spec": {"scheduler": {"extraArgs": {"no-such-flag": "1"}}}}`, "kube-scheduler stopped running"},
 	{"k0sConfig", `{"spec": {"network": {"podCIDR": "10.1.0.0/16"}}}`, "podCIDR"},
 	{"resources", `{"requests": {"memory": "1Ti"}}`, "Insufficient memory"},
 	{"controlPlaneFlags", `["--no-such-flag"]`, "no-such-flag"},

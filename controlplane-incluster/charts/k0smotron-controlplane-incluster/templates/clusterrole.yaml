@@ -13,11 +13,13 @@ rules:
   resources:
   - events
   verbs:
+  - create
   - list
 - apiGroups:
   - ""
   resources:
   - nodes
+  - pods
   verbs:
   - get
   - list
@@ -41,15 +43,6 @@ rules:
   - pods/log
   verbs:
   - get
-- apiGroups:
-  - ""
-  resources:
-  - pods
-  verbs:
-  - delete
-  - get
-  - list
-  - watch
 - apiGroups:
   - ""
   resources:
