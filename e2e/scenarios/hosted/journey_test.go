@@ -92,6 +92,7 @@ func testUpgrade(t *testing.T, cluster framework.Cluster) {
 	release, _ := lab.UpgradeTarget(t)
 	before := lab.Kubectl(t, "get", "pods", "--selector", podsOf(cluster), "-o", "name")
 	system := cluster.SystemWorkloads(t)
+	verifyEvents := cluster.ExpectEvents(t, controlPlane, "RolloutStarted")
 	cluster.InstallWriteWebhook(t)
 	writer, stopReading := cluster.StartWriter(t), cluster.StartLogReader(t)
 	time.Sleep(2 * time.Second) // Let the writer complete some writes first.
@@ -109,6 +110,7 @@ func testUpgrade(t *testing.T, cluster framework.Cluster) {
 	assert.LessOrEqual(t, writer.Stop(t), time.Second)
 	assert.LessOrEqual(t, stopReading(), time.Second)
 	assert.Equal(t, system, cluster.SystemWorkloads(t))
+	verifyEvents()
 }
 
 // testReplicas scales to two k0s pods, deletes the first and scales back, without interrupting webhooks or log requests.

@@ -45,6 +45,8 @@ func TestEtcdMembership(t *testing.T) {
 		})
 	}
 	for i, claim := range etcdObjects(t, cluster, "persistentvolumeclaims") {
+		verifyEvents := cluster.ExpectEvents(t, controlPlane,
+			"EtcdMemberAdded", "EtcdMemberPromoted", "EtcdMemberRemoved", "VolumeReleased", "StatefulSetDeleted")
 		during(claim+" deleted", func() {
 			lab.Kubectl(t, "delete", claim, "--wait=false")
 			if i > 0 { // The first member runs until it is replaced. The others are killed and cannot restart.
@@ -59,6 +61,7 @@ func TestEtcdMembership(t *testing.T) {
 			})
 			scaleEtcd(t, cluster, 3)
 		})
+		verifyEvents()
 	}
 	recoverQuorum(t, cluster)
 	for _, count := range []int{5, 3, 1} {

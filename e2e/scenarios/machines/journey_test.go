@@ -130,6 +130,8 @@ func upgradeK0s(t *testing.T, cluster framework.Cluster) {
 	lab.RequireRealK0s(t)
 	version, sum := lab.UpgradeTarget(t)
 	before := cluster.ControllerNames(t)
+	verifyEvents := cluster.ExpectEvents(t, "K0sControlPlane",
+		"MachineCreated", "ControllerJoined", "MachineDeleted", "EtcdMemberRemovalRequested", "MachineReleased")
 	var machineCounts []int
 	outage := whileWriting(t, cluster, func() {
 		// Also change the infrastructure template, to force a rollout even if only one k0s release is available.
@@ -144,6 +146,7 @@ func upgradeK0s(t *testing.T, cluster framework.Cluster) {
 	assert.LessOrEqual(t, slices.Max(machineCounts), 4, "number of Machines during the rollout")
 	running := lab.Kubectl(t, "get", "k0scontrolplane", cluster.Name, "-o", "jsonpath={.status.version}")
 	assert.Equal(t, version, running)
+	verifyEvents()
 }
 
 // rollOutWithManagerKills replaces the oldest controller (all controllers with LONG=1) using RecreateDeleteFirst, and kills
