@@ -64,7 +64,11 @@ func TestStore_EncryptsSnapshots(t *testing.T) {
 	key := newKey(t)
 	empty := t.TempDir()
 	require.ErrorContains(t, newStore(t, objects, key).Download(t.Context(), empty, name), "is encrypted with another key")
-	require.NoError(t, newStore(t, objects, key+old).Download(t.Context(), empty, name+".age"), "a previous key must still decrypt")
+	require.NoError(
+		t,
+		newStore(t, objects, key+old).Download(t.Context(), empty, name+".age"),
+		"a previous key must still decrypt",
+	)
 	next := nameAt(1)
 	require.NoError(t, objects.WriteAll(t.Context(), name+".verified", nil, nil))
 	require.ErrorContains(
@@ -78,7 +82,11 @@ func TestStore_EncryptsSnapshots(t *testing.T) {
 	empty = t.TempDir()
 	require.ErrorContains(t, newStore(t, objects, old).Download(t.Context(), empty, name), "may be damaged")
 	assert.NoFileExists(t, filepath.Join(empty, name))
-	require.ErrorContains(t, newStore(t, objects, old).Download(t.Context(), empty, nameAt(1)), "does not exist in the bucket")
+	require.ErrorContains(
+		t,
+		newStore(t, objects, old).Download(t.Context(), empty, nameAt(1)),
+		"does not exist in the bucket",
+	)
 }
 
 func TestStore_DeletesExpiredSnapshots(t *testing.T) {
@@ -109,6 +117,10 @@ func TestNew_RejectsInvalidKeys(t *testing.T) {
 	t.Parallel()
 	for _, keys := range []string{"", "secret", "age1nxmcu2kdr3y93p8k7j0ekwvgqe9wnkepaglmwavzzrxqv4d9d5zqdy3hzd"} {
 		_, err := bucket.New(memblob.OpenBucket(nil), keys)
-		assert.EqualError(t, err, "encryption-key must contain the output of age-keygen: a line that starts with AGE-SECRET-KEY-1")
+		assert.EqualError(
+			t,
+			err,
+			"encryption-key must contain the output of age-keygen: a line that starts with AGE-SECRET-KEY-1",
+		)
 	}
 }

@@ -35,10 +35,10 @@ const (
 
 const (
 	volumeSnapshots = "snapshots"
-	volumeWork      = "work"
+	volumeWork      = "scratch"
 
 	snapshotsPath = "/snapshots"
-	workPath      = "/work"
+	workPath      = "/scratch"
 
 	// reportPath is the file that the kubelet copies into the container's termination message.
 	reportPath = "/dev/termination-log"
@@ -231,7 +231,10 @@ func etcdutl(image string, limits corev1.ResourceList, args []string, mounts []c
 func (b Backup) etcdContainer() corev1.Container {
 	container := asNativeSidecar(containerOf(b.Etcd.Spec.Containers, ContainerEtcd))
 	container.SecurityContext = asEtcdUser()
-	container.Env = slices.DeleteFunc(container.Env, func(e corev1.EnvVar) bool { return e.Name == etcd.EnvForceNewCluster })
+	container.Env = slices.DeleteFunc(
+		container.Env,
+		func(e corev1.EnvVar) bool { return e.Name == etcd.EnvForceNewCluster },
+	)
 	container.VolumeMounts = []corev1.VolumeMount{{Name: volumeWork, MountPath: etcd.VolumePath}, certificatesMount()}
 	return container
 }

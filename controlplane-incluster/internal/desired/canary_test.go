@@ -40,5 +40,9 @@ func TestCanary_UsesVolumeNodeAffinity(t *testing.T) {
 		return corev1.NodeSelectorTerm{MatchExpressions: append(term("fast").MatchExpressions, term(key).MatchExpressions...)}
 	}
 	assert.Equal(t, selector(both("zone-a"), both("zone-b")), requested(withAffinity))
-	assert.Equal(t, selector(term("fast")), withAffinity.Pods.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution)
+	assert.Equal(
+		t,
+		selector(term("fast")),
+		withAffinity.Pods.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution,
+	)
 }

@@ -21,17 +21,23 @@ func TestCheckNetworkChange(t *testing.T) {
 		before, after map[string]any
 		want          string
 	}{
-		"Unchanged":          {},
-		"ExplicitDefault":    {after: config(map[string]any{"podCIDR": "10.244.0.0/16", "provider": "kuberouter"})},
-		"DefaultDropped":     {before: config(map[string]any{"serviceCIDR": "10.96.0.0/12"})},
-		"Pods":               {after: config(map[string]any{"podCIDR": "10.1.0.0/16"}), want: "spec.network.podCIDR"},
-		"Services":           {before: config(map[string]any{"serviceCIDR": "10.1.0.0/16"}), want: "spec.network.serviceCIDR"},
-		"Domain":             {after: config(map[string]any{"clusterDomain": "a.b"}), want: "from cluster.local to a.b"},
-		"Provider":           {after: config(map[string]any{"provider": "calico"}), want: "spec.network.provider"},
-		"MutableField":       {after: config(map[string]any{"kubeProxy": map[string]any{"disabled": true}})},
-		"SpecIsNotAnObject":  {before: map[string]any{"spec": 7}, after: map[string]any{"spec": []any{}}},
-		"ValueIsNotAString":  {after: config(map[string]any{"podCIDR": 7})},
-		"ReportsFirstChange": {after: config(map[string]any{"provider": "calico", "podCIDR": "10.1.0.0/16"}), want: "podCIDR"},
+		"Unchanged":       {},
+		"ExplicitDefault": {after: config(map[string]any{"podCIDR": "10.244.0.0/16", "provider": "kuberouter"})},
+		"DefaultDropped":  {before: config(map[string]any{"serviceCIDR": "10.96.0.0/12"})},
+		"Pods":            {after: config(map[string]any{"podCIDR": "10.1.0.0/16"}), want: "spec.network.podCIDR"},
+		"Services": {
+			before: config(map[string]any{"serviceCIDR": "10.1.0.0/16"}),
+			want:   "spec.network.serviceCIDR",
+		},
+		"Domain":            {after: config(map[string]any{"clusterDomain": "a.b"}), want: "from cluster.local to a.b"},
+		"Provider":          {after: config(map[string]any{"provider": "calico"}), want: "spec.network.provider"},
+		"MutableField":      {after: config(map[string]any{"kubeProxy": map[string]any{"disabled": true}})},
+		"SpecIsNotAnObject": {before: map[string]any{"spec": 7}, after: map[string]any{"spec": []any{}}},
+		"ValueIsNotAString": {after: config(map[string]any{"podCIDR": 7})},
+		"ReportsFirstChange": {
+			after: config(map[string]any{"provider": "calico", "podCIDR": "10.1.0.0/16"}),
+			want:  "podCIDR",
+		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

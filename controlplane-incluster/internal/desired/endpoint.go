@@ -159,7 +159,8 @@ func (in EndpointInput) mismatch() string {
 
 // hint returns advice if the LoadBalancer Service has no address.
 func (in EndpointInput) hint() string {
-	if in.Service == nil || in.Service.Spec.Type != corev1.ServiceTypeLoadBalancer || len(LoadBalancerHosts(in.Service)) > 0 {
+	if in.Service == nil || in.Service.Spec.Type != corev1.ServiceTypeLoadBalancer ||
+		len(LoadBalancerHosts(in.Service)) > 0 {
 		return ""
 	}
 	return in.restoreAddressAdvice("no address")

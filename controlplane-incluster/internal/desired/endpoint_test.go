@@ -36,8 +36,18 @@ func TestService_RestoresPublishedNodePorts(t *testing.T) {
 	}
 	none := controlplanev1.ServiceSpec{}
 	assert.Equal(t, []int32{31234, 31235}, ports("api.example.com", none, nil))
-	assert.Equal(t, []int32{31234, 31235}, ports("api.example.com", none, service(none, 31234, 31235)), "restored ports must be kept")
-	assert.Equal(t, []int32{0, 0}, ports("api.example.com", none, service(none, 30001, 30002)), "existing ports must not change")
+	assert.Equal(
+		t,
+		[]int32{31234, 31235},
+		ports("api.example.com", none, service(none, 31234, 31235)),
+		"restored ports must be kept",
+	)
+	assert.Equal(
+		t,
+		[]int32{0, 0},
+		ports("api.example.com", none, service(none, 30001, 30002)),
+		"existing ports must not change",
+	)
 	assert.Equal(t, []int32{0, 31235}, ports("api.example.com:31234", none, nil), "the address's port is not a node port")
 	assert.Equal(t, []int32{30500, 31235}, ports("api.example.com", controlplanev1.ServiceSpec{APIPort: 30500}, nil))
 }

@@ -78,7 +78,10 @@ func TestStatefulSet_KeepsInitialClusterOfJoiningMember(t *testing.T) {
 	first, _, err := rendering.StatefulSet(provider, desired.EtcdMember{})
 	require.NoError(t, err)
 	const initialCluster = "tiger-etcd-0=https://a:2380,tiger-etcd-1-0=https://b:2380"
-	second, _, err := rendering.StatefulSet(desired.Provider{Image: "new"}, desired.EtcdMember{Ordinal: 1, InitialCluster: initialCluster})
+	second, _, err := rendering.StatefulSet(
+		desired.Provider{Image: "new"},
+		desired.EtcdMember{Ordinal: 1, InitialCluster: initialCluster},
+	)
 	require.NoError(t, err)
 	environment := func(set *appsv1.StatefulSet) map[string]string {
 		values := map[string]string{}

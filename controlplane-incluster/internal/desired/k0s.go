@@ -117,7 +117,10 @@ func (k K0s) InputsHash() (string, error) {
 	settings.Service, settings.ExternalAddress, settings.Storage = controlplanev1.ServiceSpec{}, "", controlplanev1.StorageSpec{}
 	settings.KubeconfigSecretMetadata, settings.Backup = clusterv1.ObjectMeta{}, controlplanev1.BackupSpec{}
 	settings.Persistence = nil
-	hash, err := k0sconfig.Hash("1", []any{settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.externalDatastore() + k.relayHost()})
+	hash, err := k0sconfig.Hash(
+		"1",
+		[]any{settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.externalDatastore() + k.relayHost()},
+	)
 	if err != nil {
 		return "", fmt.Errorf("hashing the settings of the control plane: %w", err)
 	}
@@ -323,7 +326,13 @@ func DisabledComponents(settings controlplanev1.ControlPlaneSettings) []string {
 // copyFilesContainer copies certificates and configuration into the k0s data directory. k0s changes the owners and modes
 // of its keys, which is not possible on a Secret volume.
 func (k K0s) copyFilesContainer(image string, config k0sconfig.Config) corev1.Container {
-	container := sidecar("copy-files", image, "--from="+filesPath, "--to="+dataDir, "--hold-manifests="+strings.Join(k.stacks(config), ","))
+	container := sidecar(
+		"copy-files",
+		image,
+		"--from="+filesPath,
+		"--to="+dataDir,
+		"--hold-manifests="+strings.Join(k.stacks(config), ","),
+	)
 	container.VolumeMounts = []corev1.VolumeMount{
 		{Name: volumeFiles, MountPath: filesPath, ReadOnly: true},
 		{Name: volumeData, MountPath: dataDir},

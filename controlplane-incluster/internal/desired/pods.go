@@ -45,7 +45,11 @@ func podTemplate(
 	}
 	maps.Copy(labels, names.Selector(role))
 	for i := range spec.Containers {
-		spec.Containers[i].Env = withDefault(withDefault(spec.Containers[i].Env, "GOGC", servingGOGC), "GODEBUG", disableHeapProfile)
+		spec.Containers[i].Env = withDefault(
+			withDefault(spec.Containers[i].Env, "GOGC", servingGOGC),
+			"GODEBUG",
+			disableHeapProfile,
+		)
 	}
 	spec.AutomountServiceAccountToken, spec.EnableServiceLinks = new(false), new(false)
 	spec.NodeSelector, spec.Affinity, spec.Tolerations = settings.NodeSelector, settings.Affinity, settings.Tolerations

@@ -46,8 +46,14 @@ func (e Etcd) RestoreJob(provider Provider, r Restore) *batchv1.Job {
 	settings.Patches = nil // Patches apply only to k0s and etcd pods.
 	data := []corev1.VolumeMount{{Name: volumeData, MountPath: etcd.VolumePath}}
 	remove := helper("remove", provider.Image, "--dir="+restoringPath)
-	install := helper("install-data", provider.Image, "--from="+restoringPath, "--to="+etcd.DataDir, "--storage="+r.Storage,
-		"--snapshot="+r.From.Snapshot)
+	install := helper(
+		"install-data",
+		provider.Image,
+		"--from="+restoringPath,
+		"--to="+etcd.DataDir,
+		"--storage="+r.Storage,
+		"--snapshot="+r.From.Snapshot,
+	)
 	remove.SecurityContext, install.SecurityContext = asEtcdUser(), asEtcdUser()
 	remove.VolumeMounts, install.VolumeMounts = data, data
 	initContainers := []corev1.Container{remove, e.restoreContainer(r, data)}

@@ -62,7 +62,11 @@ func Service(
 			keepNodePorts(service, spec.ExternalAddress, published, live)
 		}
 	case corev1.ServiceTypeLoadBalancer:
-		service.Spec.LoadBalancerIP = requestedAddress(published, live, func(s *corev1.Service) string { return s.Spec.LoadBalancerIP })
+		service.Spec.LoadBalancerIP = requestedAddress(
+			published,
+			live,
+			func(s *corev1.Service) string { return s.Spec.LoadBalancerIP },
+		)
 	default:
 		service.Spec.ClusterIP = requestedAddress(published, live, func(s *corev1.Service) string { return s.Spec.ClusterIP })
 	}

@@ -151,7 +151,8 @@ func (c *Cluster) Next() Step {
 // recoveryPending reports whether the user has requested a quorum recovery and the listed members have no healthy
 // majority yet. In that case the member list is stale.
 func (c *Cluster) recoveryPending() bool {
-	return slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.Survivor }) && !c.Quorum().HasQuorum()
+	return slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.Survivor }) &&
+		!c.Quorum().HasQuorum()
 }
 
 // recoverFromSurvivor restarts etcd from the member that the user selected. The other members are stopped first,
@@ -183,8 +184,12 @@ func (c *Cluster) recoverFromSurvivor() (Step, bool) {
 		return step(ForceNewCluster, survivor, "is being restarted as a single-member cluster to recover quorum")
 	}
 	if c.Members[index].Empty {
-		return step(Wait, &c.Members[index], "cannot be used for quorum recovery because its volume is empty; set annotation "+
-			recoverFromAnnotation+" to another pod, or remove it to restart the stopped members")
+		return step(
+			Wait,
+			&c.Members[index],
+			"cannot be used for quorum recovery because its volume is empty; set annotation "+
+				recoverFromAnnotation+" to another pod, or remove it to restart the stopped members",
+		)
 	}
 	return step(Wait, &c.Members[index], "is starting as a single-member cluster")
 }
@@ -317,7 +322,8 @@ func (c *Cluster) viableMembers() int {
 // that case the later checks run instead: an updated pod template may fix the voter.
 func (c *Cluster) addMember() (Step, bool) {
 	viable := c.viableMembers()
-	if viable >= c.Replicas || slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.isVoter() && !s.Healthy }) {
+	if viable >= c.Replicas ||
+		slices.ContainsFunc(c.Members, func(s MemberState) bool { return s.isVoter() && !s.Healthy }) {
 		return Step{}, false
 	}
 	return Step{
@@ -453,8 +459,17 @@ func (c *Cluster) lostReason(s *MemberState) string {
 func (c *Cluster) remove(s *MemberState, reason string) (Step, bool) {
 	switch votes := c.quorumWithout(s); {
 	case s.isVoter() && !votes.HasQuorum():
-		return step(Wait, s, fmt.Sprintf("%s, but removing it would break quorum (%d of %d other members healthy, %d required)", reason, votes.Healthy,
-			votes.Voting, votes.Needed()))
+		return step(
+			Wait,
+			s,
+			fmt.Sprintf(
+				"%s, but removing it would break quorum (%d of %d other members healthy, %d required)",
+				reason,
+				votes.Healthy,
+				votes.Voting,
+				votes.Needed(),
+			),
+		)
 	case s.Leader:
 		return step(TransferLeadership, s, reason+"; transferring leadership before removing it")
 	}

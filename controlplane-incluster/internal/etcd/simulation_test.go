@@ -252,8 +252,15 @@ func (sim *simulator) checkConverged() {
 		sim.violate("%d volumes were created after the last fault", sim.volumesCreated)
 	}
 	voting, healthy := sim.votes()
-	if voting != sim.desired || healthy != sim.desired || len(sim.replicas) != sim.desired || len(sim.members) != sim.desired {
-		sim.violate("stuck: %d of %d voters healthy, %d StatefulSets, %d desired", healthy, voting, len(sim.replicas), sim.desired)
+	if voting != sim.desired || healthy != sim.desired || len(sim.replicas) != sim.desired ||
+		len(sim.members) != sim.desired {
+		sim.violate(
+			"stuck: %d of %d voters healthy, %d StatefulSets, %d desired",
+			healthy,
+			voting,
+			len(sim.replicas),
+			sim.desired,
+		)
 	}
 	for _, p := range sim.replicas {
 		if p.desired != sim.desiredSettings {

@@ -240,9 +240,18 @@ func (sim *simulator) observe() *etcd.Cluster {
 	c := &etcd.Cluster{Now: at(sim.now), Replicas: sim.desired, Listed: sim.hasQuorum()}
 	for _, p := range sim.replicas {
 		observed := etcd.MemberState{
-			Ordinal: p.ordinal, Exists: p.exists, Leaving: p.leaving, Outdated: p.desired != sim.desiredSettings, Healthy: p.responsive && sim.hasQuorum(),
-			PodGone: p.node || sim.now-p.diedAt > 300, Survivor: p.ordinal == sim.survivor, Stopped: p.stopped, ForceNewCluster: p.forceNewCluster,
-			Abandoned: p.abandoned, Empty: p.exists && p.node && !p.stopped && (!p.volume || p.index < 0) && sim.now >= p.startsAt,
+			Ordinal:  p.ordinal,
+			Exists:   p.exists,
+			Leaving:  p.leaving,
+			Outdated: p.desired != sim.desiredSettings,
+			Healthy:  p.responsive && sim.hasQuorum(),
+			PodGone: p.node ||
+				sim.now-p.diedAt > 300,
+			Survivor:        p.ordinal == sim.survivor,
+			Stopped:         p.stopped,
+			ForceNewCluster: p.forceNewCluster,
+			Abandoned:       p.abandoned,
+			Empty:           p.exists && p.node && !p.stopped && (!p.volume || p.index < 0) && sim.now >= p.startsAt,
 		}
 		if sim.now-p.changed < detectionDelay && sim.random.IntN(2) == 0 {
 			observed.Healthy = !p.responsive // The pod status is stale.
@@ -343,7 +352,10 @@ func (sim *simulator) do(step etcd.Step, write func(string, func())) {
 		write("stops the member", func() { p.stopped, p.forceNewCluster = true, false })
 	case etcd.ForceNewCluster:
 		write("forces a new cluster", func() {
-			if slices.ContainsFunc(sim.members, func(o *member) bool { return o != m && o.replica.exists && !o.replica.stopped }) {
+			if slices.ContainsFunc(
+				sim.members,
+				func(o *member) bool { return o != m && o.replica.exists && !o.replica.stopped },
+			) {
 				sim.violate("a new cluster was forced before all other members were stopped")
 			}
 			p.stopped, p.forceNewCluster = false, true
@@ -408,7 +420,8 @@ func (sim *simulator) remove(m *member) {
 // hasUndetectedFailure reports whether another voter failed too recently for the manager to have noticed.
 func (sim *simulator) hasUndetectedFailure(except *replica) bool {
 	return slices.ContainsFunc(sim.members, func(m *member) bool {
-		return m.replica != except && !m.learner && !sim.runs(m) && (m.replica.responsive || sim.now-m.replica.changed <= detectionDelay+tick)
+		return m.replica != except && !m.learner && !sim.runs(m) &&
+			(m.replica.responsive || sim.now-m.replica.changed <= detectionDelay+tick)
 	})
 }
 
@@ -452,7 +465,10 @@ func (sim *simulator) requestAndCancelRecovery() {
 	sim.recordEvent("user cancels recovery", sim.replicas[0])
 	sim.runUntilStable()
 	for _, p := range sim.replicas {
-		recoveryStarted := slices.ContainsFunc(sim.replicas, func(o *replica) bool { return o.forceNewCluster && o.volume && o.index >= 0 })
+		recoveryStarted := slices.ContainsFunc(
+			sim.replicas,
+			func(o *replica) bool { return o.forceNewCluster && o.volume && o.index >= 0 },
+		)
 		if p.stopped && !p.abandoned && !recoveryStarted {
 			sim.violate("member %d is still stopped after the recovery was canceled", p.ordinal)
 		}

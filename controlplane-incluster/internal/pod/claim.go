@@ -98,11 +98,18 @@ func (c *PrefixClaim) verifyData(ctx context.Context, client clientv3.KV, prefix
 		return fmt.Errorf("reading prefix %s from etcd at %s: %w", prefix, strings.Join(c.Endpoints, ", "), err)
 	}
 	if len(response.Kvs) == 0 {
-		return fmt.Errorf("etcd prefix %s has no data, but the cluster is initialized; revert spec.storage.external.endpoints", prefix)
+		return fmt.Errorf(
+			"etcd prefix %s has no data, but the cluster is initialized; revert spec.storage.external.endpoints",
+			prefix,
+		)
 	}
 	// An encrypted namespace cannot be checked here. The health sidecar checks it later through the API server.
-	if value := response.Kvs[0].Value; !bytes.Contains(value, []byte(storageID)) && !bytes.HasPrefix(value, []byte("k8s:enc:")) {
-		return fmt.Errorf("etcd prefix %s contains the data of another cluster; revert spec.storage.external.endpoints", prefix)
+	if value := response.Kvs[0].Value; !bytes.Contains(value, []byte(storageID)) &&
+		!bytes.HasPrefix(value, []byte("k8s:enc:")) {
+		return fmt.Errorf(
+			"etcd prefix %s contains the data of another cluster; revert spec.storage.external.endpoints",
+			prefix,
+		)
 	}
 	return nil
 }

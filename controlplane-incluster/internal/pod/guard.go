@@ -134,9 +134,10 @@ func skipRevisions(tx *bbolt.Tx) error {
 	keys := tx.Bucket([]byte("key"))
 	last, _ := keys.Cursor().Last()
 	before := binary.BigEndian.Uint64(last)
-	skipped := snapshots.RevisionsToSkip(int64(before), clock.RealClock{}.Now()) //nolint:gosec // etcd revisions are int64.
-	revision := make([]byte, 17)                                                 // The format is <main>_<sub>, 8 bytes each.
-	binary.BigEndian.PutUint64(revision, before+uint64(skipped))                 //nolint:gosec // It is never negative.
+	//nolint:gosec // etcd revisions are non-negative int64 values.
+	skipped := uint64(snapshots.RevisionsToSkip(int64(before), clock.RealClock{}.Now()))
+	revision := make([]byte, 17) // The format is <main>_<sub>, 8 bytes each.
+	binary.BigEndian.PutUint64(revision, before+skipped)
 	revision[8] = '_'
 	return errors.Join(keys.Put(revision, nil), tx.Bucket([]byte("meta")).Put([]byte("scheduledCompactRev"), revision))
 }

@@ -97,7 +97,12 @@ func TestGuard_RecoversFromLearner(t *testing.T) {
 	require.NoError(t, os.WriteFile(storage, []byte("uid"), 0o600))
 	guard := pod.Guard{Data: second.Data, Storage: storage, PeerURL: second.PeerURL, State: "new", ForceNewCluster: true}
 	second.Stop()
-	require.ErrorContains(t, guard.Check(t.Context()), "contains no Kubernetes cluster", "the learner has no cluster data yet")
+	require.ErrorContains(
+		t,
+		guard.Check(t.Context()),
+		"contains no Kubernetes cluster",
+		"the learner has no cluster data yet",
+	)
 
 	const key = "/registry/namespaces/kube-system"
 	_, err = first.Client.Put(t.Context(), key, "uid")

@@ -113,7 +113,10 @@ type Health struct {
 // NewHealth returns a Health for the API server on a local port. It returns an error if it cannot issue a client
 // certificate from the CA in pkiDir.
 func NewHealth(pkiDir string, port int, storageFile string) (*Health, error) {
-	config, err := newTLSConfig(pkiDir, pkix.Name{CommonName: "k0smotron-health", Organization: []string{"system:masters"}})
+	config, err := newTLSConfig(
+		pkiDir,
+		pkix.Name{CommonName: "k0smotron-health", Organization: []string{"system:masters"}},
+	)
 	if err != nil {
 		return nil, err
 	}

@@ -137,7 +137,7 @@ func TestCreate(t *testing.T) {
 		},
 		"BackupWithoutLocation": {
 			spec: minimal + `backup: {schedule: "@daily"}`,
-			want: []string{"spec.backup", "claimName or bucket"},
+			want: []string{"spec.backup", "exactly one of claimName and bucket"},
 		},
 		"BackupWithTwoLocations": {
 			spec: minimal + "backup: {claimName: a, bucket: {url: gs://a, secretName: a}}",

@@ -130,7 +130,10 @@ func TestUpdate(t *testing.T) {
 			after:  minimal + "k0sConfig: {spec: {network: {podCIDR: 10.1.0.0/16}}}",
 			want:   []string{"spec.k0sConfig", "podCIDR", "10.244.0.0/16"},
 		},
-		"ConfigPodsExplicitDefault": {before: minimal, after: minimal + "k0sConfig: {spec: {network: {podCIDR: 10.244.0.0/16}}}"},
+		"ConfigPodsExplicitDefault": {
+			before: minimal,
+			after:  minimal + "k0sConfig: {spec: {network: {podCIDR: 10.244.0.0/16}}}",
+		},
 		"ConfigServices": {
 			before: minimal + "k0sConfig: {spec: {network: {serviceCIDR: 10.1.0.0/16}}}",
 			after:  minimal + "k0sConfig: {spec: {network: {serviceCIDR: 10.2.0.0/16}}}",
@@ -204,9 +207,14 @@ func TestUpdate_ValidatesAgainstRunningVersions(t *testing.T) {
 			after:   "v1.35.7+k0s.0",
 			want:    "downgraded",
 		},
-		"DowngradeDuringRollout": {running: []string{"v1.35.7", "v1.36.3"}, before: "v1.36.3", after: "v1.35.7", want: "downgraded"},
-		"TooOld":                 {before: "v1.36.3+k0s.2", after: "v1.36.0+k0s.0", want: "use v1.36.1 or later"},
-		"PatchDowngrade":         {running: []string{"v1.36.3+k0s.2"}, before: "v1.36.3+k0s.2", after: "v1.36.2+k0s.0"},
+		"DowngradeDuringRollout": {
+			running: []string{"v1.35.7", "v1.36.3"},
+			before:  "v1.36.3",
+			after:   "v1.35.7",
+			want:    "downgraded",
+		},
+		"TooOld":         {before: "v1.36.3+k0s.2", after: "v1.36.0+k0s.0", want: "use v1.36.1 or later"},
+		"PatchDowngrade": {running: []string{"v1.36.3+k0s.2"}, before: "v1.36.3+k0s.2", after: "v1.36.2+k0s.0"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -172,9 +172,11 @@ func validateMoveUpdate(before, after *controlplanev1.K0smotronControlPlane) fie
 	case moving && before.Annotations[contract.MovedDataAnnotation] != "" &&
 		hasReason(before, controlplanev1.AvailableCondition, controlplanev1.MovingReason) &&
 		before.Spec.Backup.Name() != after.Spec.Backup.Name():
-		return field.ErrorList{field.Forbidden(field.NewPath("spec", "backup"), "the location cannot change while the snapshot "+
-			"for a move is in "+before.Spec.Backup.Name()+"; remove the annotation "+contract.MoveAnnotation+
-			" first, and set it again after the change")}
+		return field.ErrorList{
+			field.Forbidden(field.NewPath("spec", "backup"), "the location cannot change while the snapshot "+
+				"for a move is in "+before.Spec.Backup.Name()+"; remove the annotation "+contract.MoveAnnotation+
+				" first, and set it again after the change"),
+		}
 	}
 	return nil
 }

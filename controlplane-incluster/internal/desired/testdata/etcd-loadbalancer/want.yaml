@@ -657,7 +657,7 @@ spec:
             - --url=s3://backups?region=eu-central-1
             - --credentials=/credentials
             - --volume=/snapshots
-            - --work=/work
+            - --work=/scratch
             - --keep=7
             command:
             - /bucket
@@ -693,8 +693,8 @@ spec:
             - mountPath: /credentials
               name: credentials
               readOnly: true
-            - mountPath: /work
-              name: work
+            - mountPath: /scratch
+              name: scratch
           enableServiceLinks: false
           hostAliases:
           - hostnames:
@@ -742,7 +742,7 @@ spec:
             - --prefix=/tiger
             - --volume=/snapshots
             - --dir=tiger-5f0e3c52
-            - --work=/work
+            - --work=/scratch
             - --report=/dev/termination-log
             command:
             - /manager
@@ -778,13 +778,13 @@ spec:
               readOnly: true
             - mountPath: /snapshots
               name: snapshots
-            - mountPath: /work
-              name: work
+            - mountPath: /scratch
+              name: scratch
           - args:
             - --url=s3://backups?region=eu-central-1
             - --credentials=/credentials
             - --volume=/snapshots
-            - --work=/work
+            - --work=/scratch
             command:
             - /bucket
             - upload
@@ -819,11 +819,11 @@ spec:
             - mountPath: /credentials
               name: credentials
               readOnly: true
-            - mountPath: /work
-              name: work
+            - mountPath: /scratch
+              name: scratch
           - args:
-            - /work/snapshot.db
-            - --data-dir=/work/data
+            - /scratch/snapshot.db
+            - --data-dir=/scratch/data
             command:
             - etcdutl
             - snapshot
@@ -848,8 +848,8 @@ spec:
             - mountPath: /snapshots
               name: snapshots
               readOnly: true
-            - mountPath: /work
-              name: work
+            - mountPath: /scratch
+              name: scratch
           - args:
             - --data-dir=/var/lib/etcd/data
             - --listen-client-urls=https://0.0.0.0:2379
@@ -910,7 +910,7 @@ spec:
             terminationMessagePolicy: FallbackToLogsOnError
             volumeMounts:
             - mountPath: /var/lib/etcd
-              name: work
+              name: scratch
             - mountPath: /etc/etcd/pki
               name: certificates
               readOnly: true
@@ -971,7 +971,7 @@ spec:
             - --api-port=6443
             - --pki=/files/pki
             - --storage=/identity/storage
-            - --work=/work
+            - --work=/scratch
             - --volume=/snapshots
             - --keep=7
             command:
@@ -1008,8 +1008,8 @@ spec:
               readOnly: true
             - mountPath: /snapshots
               name: snapshots
-            - mountPath: /work
-              name: work
+            - mountPath: /scratch
+              name: scratch
           restartPolicy: Never
           securityContext:
             fsGroup: 0
@@ -1073,7 +1073,7 @@ spec:
               defaultMode: 288
               secretName: tiger-etcd-server
           - emptyDir: {}
-            name: work
+            name: scratch
           - emptyDir: {}
             name: snapshots
           - name: credentials

@@ -703,7 +703,7 @@ spec:
             - --api-port=6443
             - --pki=/files/pki
             - --storage=/identity/storage
-            - --work=/work
+            - --work=/scratch
             - --volume=/snapshots
             - --keep=3
             command:
@@ -740,8 +740,8 @@ spec:
               readOnly: true
             - mountPath: /snapshots
               name: snapshots
-            - mountPath: /work
-              name: work
+            - mountPath: /scratch
+              name: scratch
           enableServiceLinks: false
           hostAliases:
           - hostnames:
@@ -791,7 +791,7 @@ spec:
             - --prefix=/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
             - --volume=/snapshots
             - --dir=a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-5f0e3c52
-            - --work=/work
+            - --work=/scratch
             - --report=/dev/termination-log
             command:
             - /manager
@@ -827,11 +827,11 @@ spec:
               readOnly: true
             - mountPath: /snapshots
               name: snapshots
-            - mountPath: /work
-              name: work
+            - mountPath: /scratch
+              name: scratch
           - args:
-            - /work/snapshot.db
-            - --data-dir=/work/data
+            - /scratch/snapshot.db
+            - --data-dir=/scratch/data
             command:
             - etcdutl
             - snapshot
@@ -856,8 +856,8 @@ spec:
             - mountPath: /snapshots
               name: snapshots
               readOnly: true
-            - mountPath: /work
-              name: work
+            - mountPath: /scratch
+              name: scratch
           - args:
             - --data-dir=/var/lib/etcd/data
             - --listen-client-urls=https://0.0.0.0:2379
@@ -918,7 +918,7 @@ spec:
             terminationMessagePolicy: FallbackToLogsOnError
             volumeMounts:
             - mountPath: /var/lib/etcd
-              name: work
+              name: scratch
             - mountPath: /etc/etcd/pki
               name: certificates
               readOnly: true
@@ -1066,7 +1066,7 @@ spec:
               defaultMode: 288
               secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-etcd-server
           - emptyDir: {}
-            name: work
+            name: scratch
           - name: snapshots
             persistentVolumeClaim:
               claimName: snapshots
