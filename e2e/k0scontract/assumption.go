@@ -55,6 +55,9 @@ func Assumptions(sources []Source) []Assumption {
 	for _, source := range sources {
 		all = append(all, source.Assumptions...)
 	}
-	slices.SortFunc(all, func(a, b Assumption) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) })
+	slices.SortFunc(
+		all,
+		func(a, b Assumption) int { return cmp.Or(cmp.Compare(a.Kind, b.Kind), cmp.Compare(a.Name, b.Name)) },
+	)
 	return slices.Compact(all)
 }

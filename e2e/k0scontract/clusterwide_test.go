@@ -53,8 +53,13 @@ func (c *controlPlane) caseClusterWide(t *testing.T) {
 	)
 	applied, err = objects.Apply(t.Context(), "k0s", changed, options)
 	require.NoError(t, err)
-	require.Eventually(t, func() bool { return c.reconcileResult(t, applied.GetResourceVersion()) == "SuccessfulReconcile" },
-		waitTimeout, time.Second, "k0s must report the result in an Event")
+	require.Eventually(
+		t,
+		func() bool { return c.reconcileResult(t, applied.GetResourceVersion()) == "SuccessfulReconcile" },
+		waitTimeout,
+		time.Second,
+		"k0s must report the result in an Event",
+	)
 	require.Eventually(t, func() bool {
 		return strings.Contains(c.commandLine(t.Context(), "kube-controller-manager"), "--node-cidr-mask-size=25\n")
 	}, waitTimeout, time.Second, "the controller manager must get the new flag")

@@ -221,7 +221,12 @@ func (c *controlPlane) caseFilesAreUsed(t *testing.T) {
 	assert.Equal(t, string(c.pairs[pki.KubernetesCA].Cert), authority.Data["client-ca-file"])
 	apiServer := c.commandLine(t.Context(), "kube-apiserver")
 	assert.Contains(t, apiServer, "--service-account-signing-key-file=/var/lib/k0s/pki/sa.key\n")
-	assert.Contains(t, apiServer, "--egress-selector-config-file=/var/lib/k0s/pki/egress.conf\n", "must override the k0s default")
+	assert.Contains(
+		t,
+		apiServer,
+		"--egress-selector-config-file=/var/lib/k0s/pki/egress.conf\n",
+		"must override the k0s default",
+	)
 	for file, content := range c.files {
 		assert.Equal(t, string(content), c.read(t, "/var/lib/k0s/"+file), "k0s must not modify %s", file)
 		mode := strings.TrimSpace(c.output(t, "stat", "-c", "%a", "/var/lib/k0s/"+file))

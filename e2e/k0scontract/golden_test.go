@@ -23,7 +23,12 @@ func TestEveryGoldenOutputHasACase(t *testing.T) {
 	for _, source := range sources {
 		for _, assumption := range source.Assumptions {
 			if _, found := k0scontract.CaseOf(assumption); !found {
-				t.Errorf("%s relies on %s %q, which no case of the k0s contract covers", source.Path, assumption.Kind, assumption.Name)
+				t.Errorf(
+					"%s relies on %s %q, which no case of the k0s contract covers",
+					source.Path,
+					assumption.Kind,
+					assumption.Name,
+				)
 			}
 		}
 	}

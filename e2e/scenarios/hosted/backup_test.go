@@ -209,8 +209,11 @@ func takeVerifiedSnapshot(t *testing.T, cluster framework.Cluster) (snapshot str
 		}
 		return nil
 	})
-	cluster.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "True"},
-		time.Minute)
+	cluster.WaitForCondition(
+		t,
+		framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "True"},
+		time.Minute,
+	)
 	return last("lastVerified"), taken
 }
 

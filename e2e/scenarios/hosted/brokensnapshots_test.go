@@ -59,8 +59,12 @@ func breakSnapshots(t *testing.T, bucket string, foreign []byte) {
 	for _, tc := range broken {
 		serve(tc.content)
 		lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/backup=")
-		cluster.WaitForMessage(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "False"},
-			tc.verify, 5*time.Minute)
+		cluster.WaitForMessage(
+			t,
+			framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "False"},
+			tc.verify,
+			5*time.Minute,
+		)
 	}
 	useBucket(bucket)
 

@@ -61,7 +61,11 @@ func TestCrossClusterMove(t *testing.T) {
 	own := "--selector=cluster.x-k8s.io/cluster-name=" + f.Name
 	lab.Kubectl(t, "delete", "pods", own, "--grace-period=0", "--force")
 	move.waitForRecovery(t, "moved back, with power cuts before, during and after clusterctl", 15*time.Minute)
-	assert.Empty(t, secondary.Kubectl(t, "get", "deployments,statefulsets", own, "-o", "name"), "no second copy may remain")
+	assert.Empty(
+		t,
+		secondary.Kubectl(t, "get", "deployments,statefulsets", own, "-o", "name"),
+		"no second copy may remain",
+	)
 	f.writer.Stop(t)
 }
 
@@ -181,7 +185,13 @@ func (m moveFixture) failNodePermanently(t *testing.T) {
 		}
 		return nil
 	})
-	m.secondary.Kubectl(t, "taint", "node", node, "node.kubernetes.io/out-of-service=:NoExecute") // Releases its pods and PVCs.
+	m.secondary.Kubectl(
+		t,
+		"taint",
+		"node",
+		node,
+		"node.kubernetes.io/out-of-service=:NoExecute",
+	) // Releases its pods and PVCs.
 	scaleEtcd(t, m.Cluster, 3)
 	switchOn()
 	m.waitForRecovery(t, "node with an etcd member and the k0s pod lost", maxFailoverOutage)

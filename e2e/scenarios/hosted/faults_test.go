@@ -71,7 +71,11 @@ func (f *faultFixture) addressTaken(t *testing.T) fault {
 			// Pause the Cluster instead of stopping the manager, so that the manager keeps its open connections.
 			lab.Kubectl(t, "patch", "cluster", f.Name, "--type=merge", "--patch", `{"spec":{"paused":true}}`)
 			defer f.Unpause(t)
-			f.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: f.Name, Type: "Paused", Status: "True"}, reportTimeout)
+			f.WaitForCondition(
+				t,
+				framework.Condition{Kind: controlPlane, Name: f.Name, Type: "Paused", Status: "True"},
+				reportTimeout,
+			)
 			lab.Kubectl(t, "delete", "service", f.Name+"-api")
 			t.Cleanup(func() { free(t) })
 			require.NoError(t, mgmt.Apply(t.Context(), lab.Paths, fmt.Sprintf(`{apiVersion: v1, kind: Service,

@@ -43,11 +43,16 @@ func TestEveryField(t *testing.T) {
 	manifests, err := os.ReadFile(everyField)
 	require.NoError(t, err)
 
-	cluster := lab.Create(t, "fields", fastStart(), withManifests(strings.NewReplacer(values...).Replace(string(manifests))),
+	cluster := lab.Create(
+		t,
+		"fields",
+		fastStart(),
+		withManifests(strings.NewReplacer(values...).Replace(string(manifests))),
 		framework.Patch("MachineDeployment",
 			`{spec: {template: {spec: {bootstrap: {configRef: {name: fields-every}}}}}}`),
 		framework.Patch("K0smotronControlPlane", `[{op: add, path: /spec/k0sConfig/spec/workerProfiles/-, value: {
-			name: fields, values: {failCgroupV1: false, localStorageCapacityIsolation: false, maxPods: 42}}}]`))
+			name: fields, values: {failCgroupV1: false, localStorageCapacityIsolation: false, maxPods: 42}}}]`),
+	)
 	cluster.WaitForAvailable(t, 8*time.Minute)
 
 	machine := cluster.Machine(t)

@@ -25,8 +25,11 @@ const maxMemberOutage = 5 * time.Second
 // contention with other scenarios would distort the measured outages.
 func TestEtcdMembership(t *testing.T) {
 	cluster := lab.Create(t, "members", withoutWorkers())
-	cluster.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
-		5*time.Minute)
+	cluster.WaitForCondition(
+		t,
+		framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
+		5*time.Minute,
+	)
 	during := func(name string, do func()) {
 		t.Helper()
 		writer, start := cluster.StartWriter(t), time.Now()
@@ -94,7 +97,10 @@ func upgradeBoth(t *testing.T, cluster framework.Cluster) {
 		if strings.Count(running, next) != 3 {
 			return fmt.Errorf("members run %s", running)
 		}
-		return cluster.CheckCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "RollingOut", Status: "False"})
+		return cluster.CheckCondition(
+			t,
+			framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "RollingOut", Status: "False"},
+		)
 	})
 	scaleEtcd(t, cluster, 3)
 }

@@ -42,7 +42,11 @@ func testProviderUpgrade(t *testing.T, cluster framework.Cluster) {
 	})
 	cluster.WaitForMessage(t, rollingOut, "has an updated pod template for k0s", time.Minute)
 	after := cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
-	require.Empty(t, cmp.Diff(before.WithoutStatus(), after.WithoutStatus()), "a provider upgrade must not change any object")
+	require.Empty(
+		t,
+		cmp.Diff(before.WithoutStatus(), after.WithoutStatus()),
+		"a provider upgrade must not change any object",
+	)
 	require.Empty(t, env())
 
 	lab.Kubectl(t, "patch", "k0smotroncontrolplane", cluster.Name, "--type=merge", "--patch",
@@ -56,8 +60,11 @@ func testProviderUpgrade(t *testing.T, cluster framework.Cluster) {
 		}
 		return nil
 	})
-	cluster.WaitForCondition(t, framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
-		5*time.Minute)
+	cluster.WaitForCondition(
+		t,
+		framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "Available", Status: "True"},
+		5*time.Minute,
+	)
 	cluster.WaitForAvailable(t, 5*time.Minute)
 	changed := cluster.WaitForNoWrites(t, 10*time.Second, 3*time.Minute)
 	status, _ := progress.Condition(cluster.Get(t, rollingOut.Kind, rollingOut.Name), rollingOut.Type)

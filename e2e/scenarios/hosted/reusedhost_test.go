@@ -81,7 +81,9 @@ func forgeReport(t *testing.T, cluster framework.Cluster, machine string) {
 	require.NotEmpty(t, reports.Items)
 	require.NoError(t, cluster.Workload(t).Create(t.Context(), &certificatesv1.CertificateSigningRequest{
 		ObjectMeta: metav1.ObjectMeta{
-			Name: "forged", Labels: labels, Annotations: map[string]string{"k0smotron.io/bootstrap-error": strings.Repeat("x", 40<<10)},
+			Name:        "forged",
+			Labels:      labels,
+			Annotations: map[string]string{"k0smotron.io/bootstrap-error": strings.Repeat("x", 40<<10)},
 		},
 		Spec: reports.Items[0].Spec,
 	}))

@@ -266,7 +266,10 @@ func (f *faultFixture) checkRecovered(t *testing.T, before childGroups) error {
 	if err := f.checkConditions(t); err != nil {
 		return err
 	}
-	if err := f.CheckCondition(t, framework.Condition{Kind: "Cluster", Name: f.Name, Type: "Available", Status: "True"}); err != nil {
+	if err := f.CheckCondition(
+		t,
+		framework.Condition{Kind: "Cluster", Name: f.Name, Type: "Available", Status: "True"},
+	); err != nil {
 		return err
 	}
 	now := f.childGroups(t)
