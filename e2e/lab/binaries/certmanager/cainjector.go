@@ -19,7 +19,7 @@ import (
 	metricsserver "sigs.k8s.io/controller-runtime/pkg/metrics/server"
 )
 
-// runInjector runs the injectors until ctx ends.
+// runInjector runs the CA injectors until ctx is canceled.
 func runInjector(ctx context.Context) error {
 	scheme, err := injectorScheme()
 	if err != nil {
@@ -29,7 +29,7 @@ func runInjector(ctx context.Context) error {
 	if err != nil {
 		return fmt.Errorf("loading client configuration: %w", err)
 	}
-	// The injectors make their field owner of it, and cannot apply without one.
+	// Server-side apply requires a field manager, which the injectors derive from the user agent.
 	config.UserAgent = "cert-manager-cainjector"
 	manager, err := ctrl.NewManager(config, ctrl.Options{
 		Scheme:  scheme,

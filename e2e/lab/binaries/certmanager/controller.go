@@ -27,8 +27,8 @@ import (
 // workers is the number of goroutines of each control loop.
 const workers = 2
 
-// runController runs every registered control loop until ctx ends.
-// There is no leader election: the Deployment has one replica and replaces it by Recreate.
+// runController runs all registered controllers until ctx is canceled. Leader election is unnecessary because the
+// Deployment has one replica and the Recreate strategy.
 func runController(ctx context.Context) error {
 	factory, err := controller.NewContextFactory(ctx, options())
 	if err != nil {

@@ -1,11 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command certmanager runs cert-manager's own controllers, wired as a library:
-// `certmanager controller` signs Certificates of SelfSigned and CA issuers,
-// `certmanager cainjector` writes CA bundles into webhook configurations, CRDs
-// and APIServices. cert-manager publishes its binaries as nested modules that
-// cannot be required from outside; the code below is only their start-up.
-// The ACME, Vault and Venafi issuers and the validating webhook are left out.
+// Command certmanager runs cert-manager's controllers from its Go packages, because cert-manager's own commands are
+// nested modules that cannot be imported. `certmanager controller` issues Certificates for SelfSigned and CA issuers.
+// `certmanager cainjector` injects CA bundles into webhook configurations, CRDs and APIServices. The ACME, Vault and
+// Venafi issuers and the validating webhook are not included.
 package main
 
 import (
@@ -32,7 +30,7 @@ func main() {
 
 func run(ctx context.Context, args []string) error {
 	if len(args) != 1 {
-		return fmt.Errorf("want one argument, controller or cainjector, got %d", len(args))
+		return fmt.Errorf("expected one argument, controller or cainjector, got %d", len(args))
 	}
 	switch args[0] {
 	case "controller":
@@ -40,6 +38,6 @@ func run(ctx context.Context, args []string) error {
 	case "cainjector":
 		return runInjector(ctx)
 	default:
-		return fmt.Errorf("unknown role %q: want controller or cainjector", args[0])
+		return fmt.Errorf("unknown role %q: expected controller or cainjector", args[0])
 	}
 }

@@ -1,12 +1,12 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Command coredns is CoreDNS with only the plugins that a Kubernetes cluster's Corefile names.
-// The full program carries the client libraries of every cloud and takes many times longer to build.
+// Command coredns is CoreDNS with only the plugins that a Kubernetes Corefile uses. The full build includes many cloud
+// SDKs and takes much longer.
 package main
 
 import (
 	"github.com/coredns/coredns/coremain"
-	// Plugins register themselves; their order is CoreDNS's own, not that of this list.
+	// Plugins register themselves on import. The import order does not affect the plugin order.
 	_ "github.com/coredns/coredns/plugin/bind"
 	_ "github.com/coredns/coredns/plugin/cache"
 	_ "github.com/coredns/coredns/plugin/errors"
