@@ -20,22 +20,22 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// infra is where the infrastructure is named.
+// infra is a valid machineTemplate.
 const infra = "machineTemplate: {spec: {infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: A, name: a}}}\n"
 
 // minimal is the shortest spec that is accepted.
 const minimal = "version: v1.36.3+k0s.2\n" + infra
 
-// machines is a spec with more fields of machineTemplate.spec.
+// machines returns a spec with additional fields in machineTemplate.spec.
 func machines(fields string) string {
 	return "version: v1.36.3+k0s.2\nmachineTemplate: {spec: {infrastructureRef: " +
 		"{apiGroup: infrastructure.cluster.x-k8s.io, kind: A, name: a}, " + fields + "}}\n"
 }
 
-type refusal struct{ spec, message string }
+type rejection struct{ spec, message string }
 
-// refusals has a case for every rule about a single object, by hand, that is not mere length.
-var refusals = map[string]refusal{
+// rejections has a case for every validation rule except length limits.
+var rejections = map[string]rejection{
 	"NoVersion":       {infra, "spec.version: Required value"},
 	"VersionNonsense": {"version: latest\n" + infra, "version must be vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N"},
 	"VersionOther":    {"version: v1.36.3+k3s1\n" + infra, "version must be vX.Y.Z"},
@@ -49,7 +49,7 @@ var refusals = map[string]refusal{
 		"version: v1.36.3+k0s.2\nmachineTemplate: {infrastructureRef: {apiVersion: a.example.org/v1beta1, kind: A, name: b}, " +
 			"spec: {infrastructureRef: {apiGroup: a.example.org, kind: A, name: a}}}",
 		"spec.machineTemplate.infrastructureRef: Invalid value: machineTemplate.infrastructureRef and " +
-			"machineTemplate.spec.infrastructureRef name different templates",
+			"machineTemplate.spec.infrastructureRef refer to different templates",
 	},
 	"NoGroup": {
 		"version: v1.36.3\nmachineTemplate: {infrastructureRef: {kind: A, name: a}}",
@@ -63,13 +63,13 @@ var refusals = map[string]refusal{
 		"version: v1.36.3+k0s.2\nmachineTemplate: {spec: {infrastructureRef: {kind: A, name: a}}}",
 		"infrastructureRef.apiGroup: Required value",
 	},
-	"InPlace":         {minimal + "updateStrategy: InPlace", "updateStrategy InPlace does not exist yet: write Recreate"},
+	"InPlace":         {minimal + "updateStrategy: InPlace", "updateStrategy InPlace is not supported yet; use Recreate"},
 	"StrategyUnknown": {minimal + "updateStrategy: Rolling", "updateStrategy must be Recreate or RecreateDeleteFirst"},
 	"DeleteFirstAlone": {
 		minimal + "updateStrategy: RecreateDeleteFirst",
-		"updateStrategy RecreateDeleteFirst needs at least 3 replicas",
+		"updateStrategy RecreateDeleteFirst requires at least 3 replicas",
 	},
-	"DeleteFirstTwo": {minimal + "updateStrategy: RecreateDeleteFirst\nreplicas: 2", "needs at least 3 replicas"},
+	"DeleteFirstTwo": {minimal + "updateStrategy: RecreateDeleteFirst\nreplicas: 2", "requires at least 3 replicas"},
 	"NamingNotRandom": {
 		minimal + `machineNaming: {template: "{{ .cluster.name }}-a"}`,
 		"machineNaming.template must contain {{ .random }} exactly once",
@@ -80,13 +80,13 @@ var refusals = map[string]refusal{
 	},
 	"NamingUnknown": {
 		minimal + `machineNaming: {template: "{{ .machine.name }}-{{ .random }}"}`,
-		"machineNaming.template is made of lower-case letters",
+		"machineNaming.template may contain only lowercase letters",
 	},
 	"NamingCode": {
-		minimal + `machineNaming: {template: "{{ printf .random }}"}`, "machineNaming.template is made of lower-case letters",
+		minimal + `machineNaming: {template: "{{ printf .random }}"}`, "machineNaming.template may contain only lowercase letters",
 	},
 	"NamingUpperCase": {
-		minimal + `machineNaming: {template: "A-{{ .random }}"}`, "machineNaming.template is made of lower-case letters",
+		minimal + `machineNaming: {template: "A-{{ .random }}"}`, "machineNaming.template may contain only lowercase letters",
 	},
 	"NamingDash": {
 		minimal + `machineNaming: {template: "{{ .random }}-"}`,
@@ -127,7 +127,7 @@ var accepted = map[string]string{
 	"VersionSuffix": "version: v1.36.3+k0s\n" + infra,
 	"VersionOfTag":  "version: v1.36.3-k0s.2\n" + infra,
 	"Three":         minimal + "replicas: 3",
-	"Two":           minimal + "replicas: 2", // With kine; the webhook knows.
+	"Two":           minimal + "replicas: 2", // Valid with kine; the webhook checks the storage type.
 	"DeleteFirst":   minimal + "replicas: 3\nupdateStrategy: RecreateDeleteFirst",
 	"Rollout":       minimal + `rollout: {after: "2026-06-01T12:00:00Z", before: {certificatesExpiryDays: 30}}`,
 	"Naming":        minimal + `machineNaming: {template: "{{.cluster.name}}-cp-{{ .random }}-{{ .k0sControlPlane.name }}"}`,
@@ -138,10 +138,10 @@ var accepted = map[string]string{
 		`args: [--enable-worker], preInstalledK0s: true, files: [{path: /etc/a, content: b}]}`,
 }
 
-func TestAdmissionRefuses(t *testing.T) {
+func TestSchema_RejectsInvalidSpecs(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
-	for name, test := range refusals {
+	for name, test := range rejections {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			err := env.Client.Create(t.Context(), controlPlane(t, namespace, name, test.spec), strict)
@@ -150,7 +150,7 @@ func TestAdmissionRefuses(t *testing.T) {
 	}
 }
 
-func TestAdmissionAccepts(t *testing.T) {
+func TestSchema_AcceptsValidSpecs(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
 	for name, spec := range accepted {
@@ -161,8 +161,7 @@ func TestAdmissionAccepts(t *testing.T) {
 	}
 }
 
-// TestUpdates has a case for every rule about a change.
-func TestUpdates(t *testing.T) {
+func TestSchema_ValidatesUpdates(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
 	version := func(version string) string { return "version: " + version + "\n" + infra }
@@ -175,7 +174,7 @@ func TestUpdates(t *testing.T) {
 		"Shrink": {
 			minimal + "replicas: 3\nupdateStrategy: RecreateDeleteFirst",
 			minimal + "updateStrategy: RecreateDeleteFirst",
-			"write Recreate",
+			"use Recreate",
 		},
 		"ShrinkAgain": {before: minimal + "replicas: 3\nupdateStrategy: RecreateDeleteFirst", after: minimal},
 		"Template": {
@@ -199,22 +198,21 @@ func TestUpdates(t *testing.T) {
 	}
 }
 
-// TestEveryRuleHasACase compares the messages of our own rules in the schema with those that the tables provoke.
-func TestEveryRuleHasACase(t *testing.T) {
+func TestSchema_EveryRuleIsTested(t *testing.T) {
 	t.Parallel()
-	provoked := strings.Builder{}
+	triggered := strings.Builder{}
 	namespace := env.Namespace(t)
-	for name, test := range refusals {
+	for name, test := range rejections {
 		if err := env.Client.Create(t.Context(), controlPlane(t, namespace, name, test.spec), strict); err != nil {
-			provoked.WriteString(err.Error())
+			triggered.WriteString(err.Error())
 		}
 	}
-	whole := *definition(t, controlPlanes).Spec.Versions[0].Schema.OpenAPIV3Schema
-	spec := whole.Properties["spec"]
-	// Rules of the bootstrap provider's types have their cases there; those about changes are above.
+	full := *definition(t, controlPlanes).Spec.Versions[0].Schema.OpenAPIV3Schema
+	spec := full.Properties["spec"]
+	// The bootstrap provider tests the rules of its own types.
 	others := []string{"k0sConfigSpec", "kubeconfigSecretMetadata"}
 	for _, message := range messages(spec, others...) {
-		assert.Contains(t, provoked.String(), message)
+		assert.Contains(t, triggered.String(), message)
 	}
 }
 
@@ -231,8 +229,7 @@ func messages(schema apiextensionsv1.JSONSchemaProps, without ...string) []strin
 	return all
 }
 
-// TestStored: what nobody wrote is stored, so that a later release that takes something else leaves this object alone.
-func TestStored(t *testing.T) {
+func TestSchema_PersistsDefaults(t *testing.T) {
 	t.Parallel()
 	object := controlPlane(t, env.Namespace(t), "stored", minimal)
 	require.NoError(t, env.Client.Create(t.Context(), object, strict))
@@ -241,26 +238,24 @@ func TestStored(t *testing.T) {
 	assert.Equal(t, int64(1), spec["replicas"])
 }
 
-// TestTopology: what the topology controller applies over and over changes nothing the second time.
-func TestTopology(t *testing.T) {
+func TestSchema_RepeatedApplyIsNoOp(t *testing.T) {
 	t.Parallel()
-	wish := controlPlane(t, env.Namespace(t), "topology", minimal)
+	manifest := controlPlane(t, env.Namespace(t), "topology", minimal)
 	apply := func() *unstructured.Unstructured {
-		written := wish.DeepCopy()
+		written := manifest.DeepCopy()
 		require.NoError(t, env.Client.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(written),
 			client.FieldOwner("capi-topology"), client.ForceOwnership))
 		return written
 	}
 	first := apply()
 	for _, entry := range first.GetManagedFields() {
-		assert.NotContains(t, entry.FieldsV1.GetRawString(), "f:updateStrategy", "what is filled in is nobody's")
+		assert.NotContains(t, entry.FieldsV1.GetRawString(), "f:updateStrategy", "defaulted fields have no owner")
 		assert.NotContains(t, entry.FieldsV1.GetRawString(), "f:replicas")
 	}
 	assert.Equal(t, first.Object, apply().Object)
 }
 
-// TestScale: the scale subresource reads and writes the number of Machines, by the rules of the field.
-func TestScale(t *testing.T) {
+func TestSchema_ValidatesScaleSubresource(t *testing.T) {
 	t.Parallel()
 	created := controlPlane(t, env.Namespace(t), "scaled", minimal+"replicas: 3\nupdateStrategy: RecreateDeleteFirst")
 	require.NoError(t, env.Client.Create(t.Context(), created, strict))
@@ -273,20 +268,19 @@ func TestScale(t *testing.T) {
 	require.NoError(t, env.Client.SubResource("scale").Update(t.Context(), object, client.WithSubResourceBody(scale)))
 	scale.Spec.Replicas = 1
 	err := env.Client.SubResource("scale").Update(t.Context(), object, client.WithSubResourceBody(scale))
-	testenv.AssertRejected(t, err, "needs at least 3 replicas")
+	testenv.AssertRejected(t, err, "requires at least 3 replicas")
 }
 
-// TestTemplate: the settings of a template follow the same rules, and nothing is filled in.
-func TestTemplate(t *testing.T) {
+func TestSchema_ValidatesTemplateWithoutDefaulting(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
-	cases := map[string]refusal{
+	cases := map[string]rejection{
 		"Empty":       {spec: "{}"},
 		"DeleteFirst": {spec: "{updateStrategy: RecreateDeleteFirst}"},
 		"Settings": {
 			spec: "{machineTemplate: {metadata: {labels: {a: b}}, spec: {taints: [" + taint + "]}}, k0sConfigSpec: {args: [--debug]}}",
 		},
-		"InPlace":        {"{updateStrategy: InPlace}", "updateStrategy InPlace does not exist yet"},
+		"InPlace":        {"{updateStrategy: InPlace}", "updateStrategy InPlace is not supported yet"},
 		"Naming":         {"{machineNaming: {template: a}}", "exactly once"},
 		"Version":        {spec: "{version: v1.36.3}"},
 		"Replicas":       {"{replicas: 3}", "unknown field"},
@@ -308,7 +302,7 @@ func TestTemplate(t *testing.T) {
 	}
 }
 
-// strict has unknown fields refused, as kubectl does.
+// strict rejects unknown fields, as kubectl does.
 var strict = client.FieldValidation("Strict")
 
 func controlPlane(t *testing.T, namespace, name, spec string) *unstructured.Unstructured {

@@ -4,60 +4,60 @@ package v1beta2
 
 import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-// Conditions of a K0sControlPlane. Where the meaning is that of KubeadmControlPlane, so is the name.
+// Conditions of a K0sControlPlane. They use KubeadmControlPlane's names where the meaning is the same.
 const (
-	// AvailableCondition is True while the control plane works: it is not being deleted, has been initialised, its
-	// certificates exist, etcd has its quorum and at least one controller is healthy.
+	// AvailableCondition is True if the control plane is initialized and not being deleted, its certificates exist, etcd
+	// has quorum and at least one controller is healthy.
 	AvailableCondition = clusterv1.AvailableCondition
 
-	// InitializedCondition is True once the API server has answered through the endpoint of the Cluster.
+	// InitializedCondition is True once the API server has responded through the control plane endpoint.
 	InitializedCondition = "Initialized"
 
-	// CertificatesAvailableCondition is True while every certificate authority of the control plane exists and fits.
+	// CertificatesAvailableCondition is True if all certificate authorities of the cluster exist and are valid.
 	CertificatesAvailableCondition = "CertificatesAvailable"
 
-	// CertificatesCurrentCondition is True while no certificate in use expires within 90 days. k0s renews its own only
-	// when it starts, so the message names the machines to replace.
+	// CertificatesCurrentCondition is True if no certificate in use expires within 90 days. k0s renews its certificates
+	// only at startup, so the message lists the Machines to replace.
 	CertificatesCurrentCondition = "CertificatesCurrent"
 
-	// EndpointReadyCondition is True while the endpoint of the Cluster is known and leads here.
+	// EndpointReadyCondition is True if the control plane endpoint is set and routes to this cluster.
 	EndpointReadyCondition = "EndpointReady"
 
-	// BootstrapProviderReadyCondition is True while K0sControllerConfigs can be written: the bootstrap provider is
-	// installed and knows all fields that are needed.
+	// BootstrapProviderReadyCondition is True if the bootstrap provider is installed and supports all K0sControllerConfig
+	// fields that this provider sets.
 	BootstrapProviderReadyCondition = "BootstrapProviderReady"
 
-	// ConfigurationAppliedCondition is True while the configuration of k0s is what the spec asks for. It ends with k0s's
-	// own verdict about the cluster-wide part.
+	// ConfigurationAppliedCondition is True if the k0s configuration in the spec is valid and k0s has accepted its
+	// cluster-wide part.
 	ConfigurationAppliedCondition = "ConfigurationApplied"
 
-	// KonnectivityReachableCondition is True while konnectivity agents of the workers are connected. The message names the
-	// port and the address that the load balancer of the endpoint must lead on.
+	// KonnectivityReachableCondition is True if a konnectivity agent on a worker is connected, or if konnectivity is
+	// disabled. If it is False, the message contains the address that the load balancer must forward.
 	KonnectivityReachableCondition = "KonnectivityReachable"
 
-	// EtcdClusterHealthyCondition is True while every member of etcd is voting and healthy, and has a Machine.
+	// EtcdClusterHealthyCondition is True if every etcd member is a healthy voting member and has a Machine.
 	EtcdClusterHealthyCondition = "EtcdClusterHealthy"
 
-	// ControlPlaneComponentsHealthyCondition is True while the API server and k0s work on every Machine.
+	// ControlPlaneComponentsHealthyCondition is True if k0s and the API server are healthy on every Machine.
 	ControlPlaneComponentsHealthyCondition = "ControlPlaneComponentsHealthy"
 
-	// MachinesReadyCondition summarises the health of the Machines. A controller without a kubelet has no Node, and the
-	// message says so where that keeps a Machine's own Ready condition Unknown.
+	// MachinesReadyCondition summarizes the health of the controllers. It does not depend on the Ready condition of the
+	// Machines, which remains Unknown for a controller without a Node.
 	MachinesReadyCondition = clusterv1.MachinesReadyCondition
 
-	// MachinesUpToDateCondition is True while every Machine is what the spec asks for.
+	// MachinesUpToDateCondition is True if every Machine matches the spec.
 	MachinesUpToDateCondition = clusterv1.MachinesUpToDateCondition
 
 	// RollingOutCondition is True while there are Machines that are not up to date.
 	RollingOutCondition = clusterv1.RollingOutCondition
 
-	// ScalingUpCondition is True while there are fewer Machines than wished.
+	// ScalingUpCondition is True while there are fewer Machines than spec.replicas.
 	ScalingUpCondition = clusterv1.ScalingUpCondition
 
-	// ScalingDownCondition is True while there are more Machines than wished.
+	// ScalingDownCondition is True while there are more Machines than spec.replicas.
 	ScalingDownCondition = clusterv1.ScalingDownCondition
 
-	// DeletingCondition is True while the control plane is being deleted; the message names what is awaited.
+	// DeletingCondition is True while the control plane is being deleted. The message lists the remaining objects.
 	DeletingCondition = clusterv1.DeletingCondition
 
 	// PausedCondition is True while reconciliation is paused.
@@ -66,84 +66,85 @@ const (
 
 // Reasons of the conditions above.
 const (
-	// AvailableReason: the thing exists and works.
+	// AvailableReason means that the control plane, certificates or provider that the condition describes can be used.
 	AvailableReason = clusterv1.AvailableReason
-	// NotAvailableReason: the thing is missing or does not work; the message says what and how to fix it.
+	// NotAvailableReason means that the control plane or its certificates cannot be used. The message gives the cause.
 	NotAvailableReason = clusterv1.NotAvailableReason
-	// InternalErrorReason: a call failed; it is tried again.
+	// InternalErrorReason means that an API request failed and will be retried.
 	InternalErrorReason = clusterv1.InternalErrorReason
-	// ConnectionDownReason: the workload cluster has not answered for longer than the grace period.
+	// ConnectionDownReason means that the workload cluster has been unreachable for longer than the grace period.
 	ConnectionDownReason = clusterv1.ConnectionDownReason
-	// InitializedReason: the API server has answered through the endpoint.
+	// InitializedReason means that the API server has responded through the endpoint.
 	InitializedReason = "Initialized"
-	// NotInitializedReason: the API server has not answered through the endpoint yet.
+	// NotInitializedReason means that the API server has not responded through the endpoint yet.
 	NotInitializedReason = "NotInitialized"
-	// HealthyReason: every member or component is healthy.
+	// HealthyReason means that every member or component is healthy.
 	HealthyReason = "Healthy"
-	// NotHealthyReason: there is evidence that one is not.
+	// NotHealthyReason means that a member or component was observed to be unhealthy.
 	NotHealthyReason = "NotHealthy"
-	// HealthUnknownReason: there is no evidence either way for one of them.
+	// HealthUnknownReason means that the health of a member or component cannot be determined.
 	HealthUnknownReason = "HealthUnknown"
-	// WaitingReason: something outside of the control plane is awaited.
+	// WaitingReason means that the controller is waiting for another object or component.
 	WaitingReason = "Waiting"
-	// InvalidConfigurationReason: the spec asks for something that cannot be; the message names field, value and fix.
+	// InvalidConfigurationReason means that the spec cannot be applied. The message gives the field, the value and the
+	// fix.
 	InvalidConfigurationReason = "InvalidConfiguration"
-	// EndpointKnownReason: the endpoint is known and used.
+	// EndpointKnownReason means that the endpoint is set and in use.
 	EndpointKnownReason = "EndpointKnown"
-	// OtherClusterReason: at the endpoint another cluster answers.
-	OtherClusterReason = "OtherCluster"
-	// EndpointChangedReason: the Cluster names another endpoint than the one that its machines use.
+	// ClusterMismatchReason means that a different cluster responds at the endpoint.
+	ClusterMismatchReason = "ClusterMismatch"
+	// EndpointChangedReason means that the endpoint in the Cluster differs from the endpoint that the machines use.
 	EndpointChangedReason = "EndpointChanged"
-	// NotReachableReason: the cluster works, and the endpoint takes no new connections.
+	// NotReachableReason means that the cluster is running, but the endpoint accepts no new connections.
 	NotReachableReason = "NotReachable"
-	// ExpiringReason: a certificate expires soon.
+	// ExpiringReason means that a certificate expires soon.
 	ExpiringReason = "Expiring"
-	// NotInstalledReason: the provider that serves a kind is not installed.
+	// NotInstalledReason means that a compatible bootstrap provider is not installed.
 	NotInstalledReason = "NotInstalled"
-	// ReconciledReason: k0s has taken the configuration.
+	// ReconciledReason means that k0s has accepted the configuration.
 	ReconciledReason = "Reconciled"
-	// NotReconciledReason: k0s has refused the configuration.
+	// NotReconciledReason means that k0s has rejected the configuration.
 	NotReconciledReason = "NotReconciled"
-	// ReconciliationUnknownReason: k0s has not told its verdict yet.
+	// ReconciliationUnknownReason means that k0s has not processed the configuration yet.
 	ReconciliationUnknownReason = "ReconciliationUnknown"
-	// ConnectedReason: konnectivity agents are connected.
+	// ConnectedReason means that konnectivity agents are connected.
 	ConnectedReason = "Connected"
-	// NotUsedReason: konnectivity is switched off, and controllers reach nodes directly.
+	// NotUsedReason means that konnectivity is disabled and the controllers connect to Nodes directly.
 	NotUsedReason = "NotUsed"
-	// NotConnectedReason: no konnectivity agent has connected in time.
+	// NotConnectedReason means that no konnectivity agent has connected in time.
 	NotConnectedReason = "NotConnected"
-	// ReadyReason: every Machine is ready.
+	// ReadyReason means that every Machine is ready.
 	ReadyReason = clusterv1.ReadyReason
-	// NotReadyReason: a Machine is not ready.
+	// NotReadyReason means that a Machine is not ready.
 	NotReadyReason = clusterv1.NotReadyReason
-	// ReadyUnknownReason: it is not known whether a Machine is ready.
+	// ReadyUnknownReason means that it is not known whether a Machine is ready.
 	ReadyUnknownReason = clusterv1.ReadyUnknownReason
-	// NoReplicasReason: there are no Machines.
+	// NoReplicasReason means that there are no Machines.
 	NoReplicasReason = clusterv1.NoReplicasReason
-	// UpToDateReason: every Machine is what the spec asks for.
+	// UpToDateReason means that every Machine matches the spec.
 	UpToDateReason = clusterv1.UpToDateReason
-	// NotUpToDateReason: a Machine is not what the spec asks for; the message says why.
+	// NotUpToDateReason means that a Machine does not match the spec. The message lists the differences.
 	NotUpToDateReason = clusterv1.NotUpToDateReason
-	// UpToDateUnknownReason: it is not known whether a Machine is what the spec asks for.
+	// UpToDateUnknownReason means that the Machines cannot be compared with the spec.
 	UpToDateUnknownReason = clusterv1.UpToDateUnknownReason
 	// RollingOutReason: Machines are being replaced.
 	RollingOutReason = clusterv1.RollingOutReason
-	// NotRollingOutReason: no Machine needs to be replaced.
+	// NotRollingOutReason means that no Machine needs to be replaced.
 	NotRollingOutReason = clusterv1.NotRollingOutReason
-	// ScalingUpReason: there are fewer Machines than wished.
+	// ScalingUpReason means that there are fewer Machines than desired.
 	ScalingUpReason = clusterv1.ScalingUpReason
-	// NotScalingUpReason: no Machine is missing.
+	// NotScalingUpReason means that no Machine is missing.
 	NotScalingUpReason = clusterv1.NotScalingUpReason
-	// ScalingDownReason: there are more Machines than wished.
+	// ScalingDownReason means that there are more Machines than desired.
 	ScalingDownReason = clusterv1.ScalingDownReason
-	// NotScalingDownReason: there is no Machine too many.
+	// NotScalingDownReason means that there are no surplus Machines.
 	NotScalingDownReason = clusterv1.NotScalingDownReason
-	// NotDeletingReason: the object is not being deleted.
+	// NotDeletingReason means that the object is not being deleted.
 	NotDeletingReason = clusterv1.NotDeletingReason
-	// WaitingForWorkersDeletionReason: workers are left, and they need the API server.
+	// WaitingForWorkersDeletionReason means that workers still exist. Deleting them requires the API server.
 	WaitingForWorkersDeletionReason = "WaitingForWorkersDeletion"
-	// WaitingForMachineDeletionReason: Machines of the control plane are left.
+	// WaitingForMachineDeletionReason means that control plane Machines still exist.
 	WaitingForMachineDeletionReason = "WaitingForMachineDeletion"
-	// DeletionCompletedReason: nothing is left to delete.
+	// DeletionCompletedReason means that nothing is left to delete.
 	DeletionCompletedReason = clusterv1.DeletionCompletedReason
 )

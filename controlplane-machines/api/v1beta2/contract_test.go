@@ -27,8 +27,7 @@ func definition(t *testing.T, plural string) *apiextensionsv1.CustomResourceDefi
 	return crds.Read(t, "../../config/crd/bases")[plural]
 }
 
-// TestContract: where Cluster API reads and writes, there are the fields it expects, of the types it expects.
-func TestContract(t *testing.T) {
+func TestCRDs_SatisfyContract(t *testing.T) {
 	t.Parallel()
 	controlPlane := definition(t, controlPlanes)
 	crds.Check(t, controlPlane)
@@ -52,12 +51,10 @@ func TestContract(t *testing.T) {
 		"spec.machineTemplate.spec.taints[].propagation":                    "string",
 	})
 	assert.NotContains(t, crds.Fields(controlPlane), "status.externalManagedControlPlane",
-		"there are Machines behind this control plane")
+		"this control plane has Machines")
 	assert.Equal(t, []string{"k0scp"}, controlPlane.Spec.Names.ShortNames)
 }
 
-// TestTemplateHasNoTopologyFields: version, replicas and infrastructure of what is made from a template come from the
-// topology.
 func TestTemplateHasNoTopologyFields(t *testing.T) {
 	t.Parallel()
 	fields := crds.Fields(definition(t, templates))
@@ -68,28 +65,28 @@ func TestTemplateHasNoTopologyFields(t *testing.T) {
 	assert.NotContains(t, machines.Properties, "infrastructureRef")
 	assert.NotContains(t, machines.Properties["spec"].Properties, "infrastructureRef")
 
-	whole := crds.Fields(definition(t, controlPlanes))["spec"]
+	full := crds.Fields(definition(t, controlPlanes))["spec"]
 	for name := range template.Properties["spec"].Properties {
-		assert.Contains(t, whole.Properties, name, "what a template has, a control plane has")
+		assert.Contains(t, full.Properties, name, "every template field exists in the control plane")
 	}
-	wholeMachines := whole.Properties["machineTemplate"].Properties["spec"]
+	fullMachines := full.Properties["machineTemplate"].Properties["spec"]
 	for name := range machines.Properties["spec"].Properties {
-		assert.Contains(t, wholeMachines.Properties, name)
+		assert.Contains(t, fullMachines.Properties, name)
 	}
 }
 
-// TestDefaults: a default in the schema would be the user's word for ever after. replicas has one, because the scale
-// subresource reads the field itself, and updateStrategy, because it must be stored. A template has none: it would be
-// written into what is made from it.
-func TestDefaults(t *testing.T) {
+// TestCRDs_HaveOnlyRequiredDefaults guards against new schema defaults, which cannot be distinguished from user input
+// later. The scale subresource needs replicas, and updateStrategy must be persisted. A default in a template would be
+// copied into every control plane.
+func TestCRDs_HaveOnlyRequiredDefaults(t *testing.T) {
 	t.Parallel()
 	assert.Equal(t, map[string]string{"spec.replicas": "1", "spec.updateStrategy": `"Recreate"`},
 		crds.Defaults(definition(t, controlPlanes)))
 	assert.Empty(t, crds.Defaults(definition(t, templates)))
 }
 
-// TestEmptyFieldsAreLeftOut: server-side apply must not claim what nobody set.
-func TestEmptyFieldsAreLeftOut(t *testing.T) {
+// TestTypes_OmitEmptyFields ensures that server-side apply does not claim unset fields.
+func TestTypes_OmitEmptyFields(t *testing.T) {
 	t.Parallel()
 	object := &controlplanev1.K0sControlPlane{}
 	object.Spec.Version = "v1.36.3+k0s.2"
@@ -104,7 +101,7 @@ func TestEmptyFieldsAreLeftOut(t *testing.T) {
 	assert.NotContains(t, fields, "spec")
 }
 
-func TestZeroIsTold(t *testing.T) {
+func TestStatus_SerializesZeroCounts(t *testing.T) {
 	t.Parallel()
 	object := &controlplanev1.K0sControlPlane{}
 	object.Status.Replicas, object.Status.ReadyReplicas = new(int32(0)), new(int32(0))
@@ -127,17 +124,16 @@ func TestAccessors(t *testing.T) {
 	assert.False(t, object.Initialized())
 	object.Status.Initialization.ControlPlaneInitialized = new(true)
 	assert.True(t, object.Initialized())
-	assert.Equal(t, int32(1), object.WishedReplicas())
+	assert.Equal(t, int32(1), object.DesiredReplicas())
 	object.Spec.Replicas = new(int32(3))
-	assert.Equal(t, int32(3), object.WishedReplicas())
+	assert.Equal(t, int32(3), object.DesiredReplicas())
 	object.SetConditions([]metav1.Condition{{Type: clusterv1.AvailableCondition}})
 	assert.Len(t, object.GetConditions(), 1)
 	object.SetObservedGeneration(7)
 	assert.Equal(t, int64(7), object.Status.ObservedGeneration)
 }
 
-// TestConditionNames: those that Cluster API mirrors, and those that KubeadmControlPlane has too, are named as there.
-func TestConditionNames(t *testing.T) {
+func TestConditions_MatchKubeadmControlPlane(t *testing.T) {
 	t.Parallel()
 	for want, got := range map[string]string{
 		"Available": controlplanev1.AvailableCondition, "Initialized": controlplanev1.InitializedCondition,

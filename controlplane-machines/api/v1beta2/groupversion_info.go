@@ -1,10 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package v1beta2 holds the kinds of the control plane provider for Machines: K0sControlPlane, a k0s control plane that
-// runs on Machines, and its template for ClusterClasses.
+// Package v1beta2 contains the API types for k0s control planes that run on Machines: K0sControlPlane and
+// K0sControlPlaneTemplate.
 //
-// Field names follow upstream k0smotron's v1beta2 so that manifests carry over, and Cluster API's contract where the two
-// differ. A field is here only when it works.
+// Field names follow the v1beta2 API of k0sproject's k0smotron, so that existing manifests work. Where that API
+// differs from the Cluster API contract, the contract takes precedence.
 //
 // +kubebuilder:object:generate=true
 // +groupName=controlplane.cluster.x-k8s.io

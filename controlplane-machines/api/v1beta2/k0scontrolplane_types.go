@@ -11,21 +11,23 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 )
 
-// ControlPlaneFinalizer keeps a K0sControlPlane until the workers and then its Machines are gone.
-const ControlPlaneFinalizer = "k0scontrolplane.controlplane.cluster.x-k8s.io"
+// ControlPlaneFinalizer blocks the deletion of a K0sControlPlane until the workers and the control plane Machines are
+// deleted.
+const ControlPlaneFinalizer = "k0smotron.io/k0scontrolplane"
 
-// K0sControlPlaneSpec is the wished state of a control plane on Machines.
+// K0sControlPlaneSpec is the desired state of a K0sControlPlane.
 //
-// +kubebuilder:validation:XValidation:rule="!has(self.updateStrategy) || self.updateStrategy != 'RecreateDeleteFirst' || (has(self.replicas) && self.replicas >= 3)",message="updateStrategy RecreateDeleteFirst needs at least 3 replicas: with fewer, etcd cannot do without the machine that is deleted first; write Recreate",fieldPath=".updateStrategy"
+// +kubebuilder:validation:XValidation:rule="!has(self.updateStrategy) || self.updateStrategy != 'RecreateDeleteFirst' || (has(self.replicas) && self.replicas >= 3)",message="updateStrategy RecreateDeleteFirst requires at least 3 replicas, because etcd must keep quorum while a Machine is missing; use Recreate",fieldPath=".updateStrategy"
 type K0sControlPlaneSpec struct {
-	// replicas is the number of Machines: an odd number with the etcd that k0s runs, any with kine or an etcd of your own.
+	// replicas is the number of control plane Machines. It must be odd unless the cluster uses kine or an external etcd.
+	// Defaults to 1.
 	// +optional
 	// +kubebuilder:default=1
 	// +kubebuilder:validation:Minimum=1
 	Replicas *int32 `json:"replicas,omitempty"` //nolint:kubeapilinter // The scale subresource reads the field itself.
 
-	// version is the k0s version: vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N. A missing build number means +k0s.0.
-	// At most one minor version above what runs, and never a lower minor.
+	// version is the k0s version: vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N. The build number defaults to +k0s.0. The minor
+	// version must equal the running minor version or be one higher. Changing the version replaces the Machines.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=64
@@ -36,23 +38,23 @@ type K0sControlPlaneSpec struct {
 	// +required
 	MachineTemplate MachineTemplate `json:"machineTemplate,omitempty,omitzero"`
 
-	// updateStrategy is how Machines are replaced: Recreate adds a new one before it removes an old one,
-	// RecreateDeleteFirst removes an old one before it adds a new one and needs at least 3 replicas.
+	// updateStrategy specifies how Machines are replaced. Recreate creates a new Machine before deleting an old one.
+	// RecreateDeleteFirst deletes an old Machine first and requires at least 3 replicas. Defaults to Recreate.
 	// +optional
 	// +kubebuilder:default=Recreate
-	UpdateStrategy UpdateStrategy `json:"updateStrategy,omitempty"` //nolint:kubeapilinter // Stored, so that a later default leaves this object as it is.
+	UpdateStrategy UpdateStrategy `json:"updateStrategy,omitempty"` //nolint:kubeapilinter // Persisted, so that a future default does not affect existing objects.
 
-	// rollout replaces Machines by their age, though nothing that they are made of has changed.
+	// rollout configures time-based replacement of Machines, without any other change to the spec.
 	// +optional
 	Rollout RolloutSpec `json:"rollout,omitempty,omitzero"`
 
-	// remediation bounds how Machines that do not work are replaced without a person.
+	// remediation limits the automatic replacement of unhealthy Machines.
 	// +optional
 	Remediation RemediationSpec `json:"remediation,omitempty,omitzero"`
 
-	// k0sConfigSpec says how k0s is configured and installed on the machines. Cluster-wide values of k0s are applied to
-	// the running cluster; a change of anything else replaces the Machines, one at a time. The type of the storage, the
-	// ranges of pods and services, the service domain, the network provider and etcd's max-learners cannot be changed.
+	// k0sConfigSpec specifies how k0s is installed and configured. Cluster-wide k0s settings are applied to the running
+	// cluster; any other change replaces the Machines one at a time. The storage type, pod and Service CIDRs, cluster
+	// domain, network provider and etcd's max-learners are immutable.
 	// +optional
 	K0sConfigSpec bootstrapv1.K0sConfigSpec `json:"k0sConfigSpec,omitempty,omitzero"`
 
@@ -62,20 +64,20 @@ type K0sControlPlaneSpec struct {
 	// +optional
 	Konnectivity KonnectivityMode `json:"konnectivity,omitempty"`
 
-	// machineNaming says how Machines are named.
+	// machineNaming configures the names of new Machines.
 	// +optional
 	MachineNaming MachineNamingSpec `json:"machineNaming,omitempty,omitzero"`
 
-	// kubeconfigSecretMetadata is added to the Secret with the kubeconfig of the cluster.
+	// kubeconfigSecretMetadata contains labels and annotations for the cluster's kubeconfig Secret.
 	// +optional
 	KubeconfigSecretMetadata bootstrapv1.SecretMetadata `json:"kubeconfigSecretMetadata,omitempty,omitzero"`
 }
 
-// K0sControlPlaneInitializationStatus tells how far the first start has come.
+// K0sControlPlaneInitializationStatus reports the progress of the initial provisioning.
 // +kubebuilder:validation:MinProperties=1
 type K0sControlPlaneInitializationStatus struct {
-	// controlPlaneInitialized is true once the API server has answered through the endpoint of the Cluster.
-	// It never goes back.
+	// controlPlaneInitialized is true once the API server has responded through the control plane endpoint. It never
+	// reverts to false.
 	// +optional
 	ControlPlaneInitialized *bool `json:"controlPlaneInitialized,omitempty"`
 }
@@ -83,18 +85,18 @@ type K0sControlPlaneInitializationStatus struct {
 // K0sControlPlaneStatus is the observed state of a control plane on Machines.
 // +kubebuilder:validation:MinProperties=1
 type K0sControlPlaneStatus struct {
-	// conditions tell the state of the parts of this control plane.
+	// conditions describe the current state of the control plane.
 	// +optional
 	// +listType=map
 	// +listMapKey=type
 	// +kubebuilder:validation:MaxItems=32
 	Conditions []metav1.Condition `json:"conditions,omitempty"`
 
-	// initialization tells how far the first start has come.
+	// initialization reports the progress of the initial provisioning.
 	// +optional
 	Initialization K0sControlPlaneInitializationStatus `json:"initialization,omitempty,omitzero"`
 
-	// selector selects the Machines, for the scale subresource.
+	// selector is the label selector of the control plane Machines in string form. The scale subresource uses it.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=4096
@@ -105,22 +107,22 @@ type K0sControlPlaneStatus struct {
 	// +kubebuilder:validation:Minimum=0
 	Replicas *int32 `json:"replicas,omitempty"`
 
-	// readyReplicas is the number of Machines whose controller works: its API server, k0s itself and its etcd member.
+	// readyReplicas is the number of Machines on which k0s, the API server and the etcd member are healthy.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	ReadyReplicas *int32 `json:"readyReplicas,omitempty"`
 
-	// availableReplicas is the number of Machines that are ready and not about to go.
+	// availableReplicas is the number of ready Machines that are not being deleted.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	AvailableReplicas *int32 `json:"availableReplicas,omitempty"`
 
-	// upToDateReplicas is the number of Machines that are what the spec asks for.
+	// upToDateReplicas is the number of Machines that match the spec.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	UpToDateReplicas *int32 `json:"upToDateReplicas,omitempty"`
 
-	// versions lists the versions that run, the oldest first, in the form of spec.version.
+	// versions lists the running k0s versions, oldest first, in the same format as spec.version.
 	// +optional
 	// +listType=map
 	// +listMapKey=version
@@ -128,17 +130,18 @@ type K0sControlPlaneStatus struct {
 	// +kubebuilder:validation:MaxItems=100
 	Versions []clusterv1.StatusVersion `json:"versions,omitempty"`
 
-	// version is the oldest version that runs, in the form of spec.version.
+	// version is the oldest running k0s version, in the same format as spec.version.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
 	Version string `json:"version,omitempty"`
 
-	// certificatesExpiryDate is when the first of the certificates in use expires. k0s renews its own when it starts.
+	// certificatesExpiryDate is the earliest expiry time of the certificates in use. k0s renews its certificates at
+	// startup.
 	// +optional
 	CertificatesExpiryDate metav1.Time `json:"certificatesExpiryDate,omitempty,omitzero"`
 
-	// lastRemediation is the last Machine that was replaced because it did not work.
+	// lastRemediation describes the most recent replacement of an unhealthy Machine.
 	// +optional
 	LastRemediation LastRemediationStatus `json:"lastRemediation,omitempty,omitzero"`
 
@@ -157,17 +160,17 @@ type K0sControlPlaneStatus struct {
 // +kubebuilder:resource:path=k0scontrolplanes,scope=Namespaced,categories=cluster-api,shortName=k0scp
 // +kubebuilder:metadata:labels={"cluster.x-k8s.io/v1beta2=v1beta2","clusterctl.cluster.x-k8s.io="}
 // +kubebuilder:printcolumn:name="Cluster",type="string",JSONPath=".metadata.labels['cluster\\.x-k8s\\.io/cluster-name']",description="Cluster"
-// +kubebuilder:printcolumn:name="Initialized",type="boolean",JSONPath=".status.initialization.controlPlaneInitialized",description="The API server has answered through its endpoint"
-// +kubebuilder:printcolumn:name="Available",type="string",JSONPath=".status.conditions[?(@.type=='Available')].status",description="The control plane works"
-// +kubebuilder:printcolumn:name="Desired",type="integer",JSONPath=".spec.replicas",description="Wished Machines"
-// +kubebuilder:printcolumn:name="Current",type="integer",JSONPath=".status.replicas",description="Machines that exist"
-// +kubebuilder:printcolumn:name="Ready",type="integer",JSONPath=".status.readyReplicas",description="Machines whose controller works"
-// +kubebuilder:printcolumn:name="Up-to-date",type="integer",JSONPath=".status.upToDateReplicas",description="Machines that are what the spec asks for"
-// +kubebuilder:printcolumn:name="Version",type="string",JSONPath=".status.version",description="Oldest k0s version that runs"
+// +kubebuilder:printcolumn:name="Initialized",type="boolean",JSONPath=".status.initialization.controlPlaneInitialized",description="The API server has responded through the endpoint"
+// +kubebuilder:printcolumn:name="Available",type="string",JSONPath=".status.conditions[?(@.type=='Available')].status",description="The control plane is available"
+// +kubebuilder:printcolumn:name="Desired",type="integer",JSONPath=".spec.replicas",description="Desired number of Machines"
+// +kubebuilder:printcolumn:name="Current",type="integer",JSONPath=".status.replicas",description="Current number of Machines"
+// +kubebuilder:printcolumn:name="Ready",type="integer",JSONPath=".status.readyReplicas",description="Machines with a healthy controller"
+// +kubebuilder:printcolumn:name="Up-to-date",type="integer",JSONPath=".status.upToDateReplicas",description="Machines that match the spec"
+// +kubebuilder:printcolumn:name="Version",type="string",JSONPath=".status.version",description="Oldest running k0s version"
 // +kubebuilder:printcolumn:name="Strategy",type="string",JSONPath=".spec.updateStrategy",description="How Machines are replaced",priority=10
-// +kubebuilder:printcolumn:name="Etcd",type="string",JSONPath=".status.conditions[?(@.type=='EtcdClusterHealthy')].status",description="Every member of etcd is healthy",priority=10
+// +kubebuilder:printcolumn:name="Etcd",type="string",JSONPath=".status.conditions[?(@.type=='EtcdClusterHealthy')].status",description="All etcd members are healthy",priority=10
 // +kubebuilder:printcolumn:name="Paused",type="string",JSONPath=".status.conditions[?(@.type=='Paused')].status",description="Reconciliation is paused",priority=10
-// +kubebuilder:printcolumn:name="Message",type="string",JSONPath=".status.conditions[?(@.type=='Available')].message",description="What is awaited",priority=10
+// +kubebuilder:printcolumn:name="Message",type="string",JSONPath=".status.conditions[?(@.type=='Available')].message",description="Message of the Available condition",priority=10
 // +kubebuilder:printcolumn:name="Age",type="date",JSONPath=".metadata.creationTimestamp",description="Time since creation"
 type K0sControlPlane struct {
 	metav1.TypeMeta `json:",inline"`
@@ -176,11 +179,11 @@ type K0sControlPlane struct {
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is the wished state.
+	// spec is the desired state of the control plane.
 	// +required
 	Spec K0sControlPlaneSpec `json:"spec,omitempty,omitzero"`
 
-	// status is the observed state.
+	// status is the observed state of the control plane.
 	// +optional
 	Status K0sControlPlaneStatus `json:"status,omitempty,omitzero"`
 }
@@ -200,17 +203,17 @@ func (c *K0sControlPlane) SetObservedGeneration(generation int64) {
 	c.Status.ObservedGeneration = generation
 }
 
-// Initialized tells whether the API server has ever answered through the endpoint of the Cluster.
+// Initialized reports whether the API server has ever responded through the control plane endpoint.
 func (c *K0sControlPlane) Initialized() bool {
 	initialized := c.Status.Initialization.ControlPlaneInitialized
 	return initialized != nil && *initialized
 }
 
-// CertificatesExpire is when the first certificate in use expires; the zero time while that is not known.
+// CertificatesExpire returns the earliest expiry time of the certificates in use, or the zero time if it is unknown.
 func (c *K0sControlPlane) CertificatesExpire() time.Time { return c.Status.CertificatesExpiryDate.Time }
 
-// WishedReplicas is the number of Machines that the spec asks for.
-func (c *K0sControlPlane) WishedReplicas() int32 {
+// DesiredReplicas returns spec.replicas, or 1 if it is unset.
+func (c *K0sControlPlane) DesiredReplicas() int32 {
 	if c.Spec.Replicas == nil {
 		return 1
 	}
@@ -227,6 +230,6 @@ type K0sControlPlaneList struct {
 	// +optional
 	metav1.ListMeta `json:"metadata,omitempty"`
 
-	// items are the objects of the list.
+	// items is the list of K0sControlPlanes.
 	Items []K0sControlPlane `json:"items"`
 }

@@ -9,11 +9,12 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 )
 
-// K0sControlPlaneTemplateMachineTemplateSpec describes the Machines of a control plane made from a template.
+// K0sControlPlaneTemplateMachineTemplateSpec is the spec of the Machines of a control plane that is created from a
+// template.
 //
 // +kubebuilder:validation:MinProperties=1
 type K0sControlPlaneTemplateMachineTemplateSpec struct {
-	// readinessGates are more conditions of a Machine that its Ready condition depends on.
+	// readinessGates lists additional conditions to include in the Ready condition of each Machine.
 	// +optional
 	// +listType=map
 	// +listMapKey=conditionType
@@ -21,11 +22,11 @@ type K0sControlPlaneTemplateMachineTemplateSpec struct {
 	// +kubebuilder:validation:MaxItems=32
 	ReadinessGates []clusterv1.MachineReadinessGate `json:"readinessGates,omitempty"`
 
-	// deletion says how long the deletion of a Machine may wait for its Node.
+	// deletion contains the timeouts for draining and deleting the Node of a deleted Machine.
 	// +optional
 	Deletion MachineDeletionSpec `json:"deletion,omitempty,omitzero"`
 
-	// taints are the taints that Cluster API keeps on the Nodes of controllers that are nodes, too.
+	// taints are the taints that Cluster API maintains on the Nodes of the controllers.
 	// +optional
 	// +listType=map
 	// +listMapKey=key
@@ -35,12 +36,12 @@ type K0sControlPlaneTemplateMachineTemplateSpec struct {
 	Taints []clusterv1.MachineTaint `json:"taints,omitempty"`
 }
 
-// K0sControlPlaneTemplateMachineTemplate describes the Machines of a control plane made from a template.
+// K0sControlPlaneTemplateMachineTemplate describes the Machines of a control plane that is created from a template.
 //
 // +kubebuilder:validation:MinProperties=1
 type K0sControlPlaneTemplateMachineTemplate struct {
-	// metadata are labels and annotations of the Machines and of the objects behind them. What Kubernetes would refuse on
-	// those objects is refused here.
+	// metadata contains labels and annotations for the Machines, their bootstrap configs and their infrastructure
+	// machines.
 	// +optional
 	ObjectMeta clusterv1.ObjectMeta `json:"metadata,omitempty,omitzero"`
 
@@ -49,7 +50,7 @@ type K0sControlPlaneTemplateMachineTemplate struct {
 	Spec K0sControlPlaneTemplateMachineTemplateSpec `json:"spec,omitempty,omitzero"`
 }
 
-// K0sControlPlaneTemplateResourceSpec is the spec of a K0sControlPlane without what the topology controller adds.
+// K0sControlPlaneTemplateResourceSpec is a K0sControlPlaneSpec without the fields that the topology controller sets.
 type K0sControlPlaneTemplateResourceSpec struct {
 	// version is accepted for compatibility with k0sproject's k0smotron and has no effect. Cluster API overwrites it with
 	// spec.topology.version of the Cluster.
@@ -62,22 +63,22 @@ type K0sControlPlaneTemplateResourceSpec struct {
 	// +optional
 	MachineTemplate K0sControlPlaneTemplateMachineTemplate `json:"machineTemplate,omitempty,omitzero"`
 
-	// updateStrategy is how Machines are replaced: Recreate or RecreateDeleteFirst. Unset: that of a K0sControlPlane
-	// that names none.
+	// updateStrategy specifies how Machines are replaced: Recreate or RecreateDeleteFirst. If unset, the K0sControlPlane
+	// defaults to Recreate.
 	// +optional
 	UpdateStrategy UpdateStrategy `json:"updateStrategy,omitempty"`
 
-	// rollout replaces Machines by their age, though nothing that they are made of has changed.
+	// rollout configures time-based replacement of Machines, without any other change to the spec.
 	// +optional
 	Rollout RolloutSpec `json:"rollout,omitempty,omitzero"`
 
-	// remediation bounds how Machines that do not work are replaced without a person.
+	// remediation limits the automatic replacement of unhealthy Machines.
 	// +optional
 	Remediation RemediationSpec `json:"remediation,omitempty,omitzero"`
 
-	// k0sConfigSpec says how k0s is configured and installed on the machines. Cluster-wide values of k0s are applied to
-	// the running cluster; a change of anything else replaces the Machines, one at a time. The type of the storage, the
-	// ranges of pods and services, the service domain, the network provider and etcd's max-learners cannot be changed.
+	// k0sConfigSpec specifies how k0s is installed and configured. Cluster-wide k0s settings are applied to the running
+	// cluster; any other change replaces the Machines one at a time. The storage type, pod and Service CIDRs, cluster
+	// domain, network provider and etcd's max-learners cannot be changed in an existing cluster.
 	// +optional
 	K0sConfigSpec bootstrapv1.K0sConfigSpec `json:"k0sConfigSpec,omitempty,omitzero"`
 
@@ -87,37 +88,36 @@ type K0sControlPlaneTemplateResourceSpec struct {
 	// +optional
 	Konnectivity KonnectivityMode `json:"konnectivity,omitempty"`
 
-	// machineNaming says how Machines are named.
+	// machineNaming configures the names of new Machines.
 	// +optional
 	MachineNaming MachineNamingSpec `json:"machineNaming,omitempty,omitzero"`
 
-	// kubeconfigSecretMetadata is added to the Secret with the kubeconfig of the cluster.
+	// kubeconfigSecretMetadata contains labels and annotations for the cluster's kubeconfig Secret.
 	// +optional
 	KubeconfigSecretMetadata bootstrapv1.SecretMetadata `json:"kubeconfigSecretMetadata,omitempty,omitzero"`
 }
 
-// K0sControlPlaneTemplateResource describes the K0sControlPlane made from a template. The topology controller of Cluster
-// API adds replicas, version and the template of the infrastructure.
+// K0sControlPlaneTemplateResource describes the K0sControlPlane that is created from a template. Cluster API's
+// topology controller adds the replicas, the version and the infrastructure template.
 type K0sControlPlaneTemplateResource struct {
-	// metadata are labels and annotations of the object made from the template. What Kubernetes would refuse on it is
-	// refused here.
+	// metadata contains labels and annotations for the K0sControlPlane.
 	// +optional
 	ObjectMeta clusterv1.ObjectMeta `json:"metadata,omitempty,omitzero"`
 
-	// spec holds the settings of the object made from the template.
+	// spec is the desired state of the K0sControlPlane.
 	// +optional
 	Spec K0sControlPlaneTemplateResourceSpec `json:"spec,omitempty,omitzero"`
 }
 
-// K0sControlPlaneTemplateSpec is the wished state of a K0sControlPlaneTemplate.
+// K0sControlPlaneTemplateSpec is the desired state of a K0sControlPlaneTemplate.
 type K0sControlPlaneTemplateSpec struct {
-	// template is what K0sControlPlanes are made from.
+	// template describes the K0sControlPlanes that are created from this template.
 	// +required
 	Template K0sControlPlaneTemplateResource `json:"template,omitempty,omitzero"`
 }
 
-// K0sControlPlaneTemplate is what a ClusterClass makes K0sControlPlanes from. It may be changed; the topology controller
-// brings changes to the Clusters of the class.
+// K0sControlPlaneTemplate is the template from which a ClusterClass creates K0sControlPlanes. It is mutable: the
+// topology controller applies changes to all Clusters that use the ClusterClass.
 //
 // +kubebuilder:object:root=true
 // +kubebuilder:storageversion
@@ -132,7 +132,7 @@ type K0sControlPlaneTemplate struct {
 	// +optional
 	metav1.ObjectMeta `json:"metadata,omitempty"`
 
-	// spec is the wished state.
+	// spec is the desired state of the template.
 	// +required
 	Spec K0sControlPlaneTemplateSpec `json:"spec,omitempty,omitzero"`
 }
@@ -147,6 +147,6 @@ type K0sControlPlaneTemplateList struct {
 	// +optional
 	metav1.ListMeta `json:"metadata,omitempty"`
 
-	// items are the objects of the list.
+	// items is the list of K0sControlPlaneTemplates.
 	Items []K0sControlPlaneTemplate `json:"items"`
 }

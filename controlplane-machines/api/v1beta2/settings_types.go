@@ -7,11 +7,11 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// UpdateStrategy is how Machines are replaced when what they should be has changed.
+// UpdateStrategy specifies how outdated Machines are replaced.
 //
 // +kubebuilder:validation:MinLength=1
 // +kubebuilder:validation:MaxLength=32
-// +kubebuilder:validation:XValidation:rule="self != 'InPlace'",message="updateStrategy InPlace does not exist yet: write Recreate, which adds a new machine before it removes an old one, or RecreateDeleteFirst, which needs no additional machine"
+// +kubebuilder:validation:XValidation:rule="self != 'InPlace'",message="updateStrategy InPlace is not supported yet; use Recreate, which creates a new Machine before deleting an old one, or RecreateDeleteFirst, which needs no spare machine"
 // +kubebuilder:validation:XValidation:rule="self in ['InPlace', 'Recreate', 'RecreateDeleteFirst']",message="updateStrategy must be Recreate or RecreateDeleteFirst"
 type UpdateStrategy string
 
@@ -23,104 +23,106 @@ const (
 	UpdateStrategyRecreateDeleteFirst UpdateStrategy = "RecreateDeleteFirst"
 )
 
-// RolloutSpec replaces Machines by their age, one at a time, as updateStrategy says.
+// RolloutSpec configures time-based replacement of Machines. Machines are replaced one at a time, according to
+// updateStrategy.
 //
 // +kubebuilder:validation:MinProperties=1
 type RolloutSpec struct {
-	// before replaces Machines ahead of an event.
+	// before triggers a rollout before certificates expire.
 	// +optional
 	Before RolloutBeforeSpec `json:"before,omitempty,omitzero"`
 
-	// after is a moment: once it has come, every Machine that was made before it is replaced.
+	// after triggers a rollout at the given time. Every Machine that was created before that time is replaced.
 	// +optional
 	After metav1.Time `json:"after,omitempty,omitzero"`
 }
 
-// RolloutBeforeSpec says ahead of what Machines are replaced.
+// RolloutBeforeSpec triggers a rollout before certificates expire.
 //
 // +kubebuilder:validation:MinProperties=1
 type RolloutBeforeSpec struct {
-	// certificatesExpiryDays replaces a Machine this many days before the certificates expire that k0s has issued on it.
-	// They live a year. Unset: they are not waited for.
+	// certificatesExpiryDays replaces a Machine this many days before its k0s certificates expire. The certificates are
+	// valid for one year by default. If unset, certificate expiry does not trigger a rollout.
 	// +optional
 	// +kubebuilder:validation:Minimum=7
 	// +kubebuilder:validation:Maximum=180
 	CertificatesExpiryDays int32 `json:"certificatesExpiryDays,omitempty"`
 }
 
-// RemediationSpec bounds how Machines that do not work are replaced without a person: those that a MachineHealthCheck marks,
-// and those that do not join in time.
+// RemediationSpec limits the automatic replacement of Machines that fail a MachineHealthCheck or do not join in time.
 //
 // +kubebuilder:validation:MinProperties=1
 type RemediationSpec struct {
-	// maxRetry is how often in a row a Machine is replaced that was made in place of another one and does not work either.
-	// 0: never. Unset: without a limit.
+	// maxRetry is the maximum number of consecutive retries. A retry occurs when the replacement for an unhealthy Machine
+	// also fails. 0 disables retries. Defaults to unlimited.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	MaxRetry *int32 `json:"maxRetry,omitempty"`
 
-	// retryPeriodSeconds is the pause before each such retry. Unset: 15 minutes, and twice as long each time, up to a day.
+	// retryPeriodSeconds is the minimum time between a remediation and its retry. Defaults to the manager's join timeout
+	// (15 minutes), doubled for each further retry up to one day.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	RetryPeriodSeconds *int32 `json:"retryPeriodSeconds,omitempty"`
 
-	// minHealthyPeriodSeconds is how long a replacement has to work before the next failure counts as a new one instead of
-	// a retry. Unset: 3600.
+	// minHealthyPeriodSeconds is how long a replacement Machine must be healthy before a failure counts as a new
+	// remediation instead of a retry. Defaults to 3600.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	MinHealthyPeriodSeconds *int32 `json:"minHealthyPeriodSeconds,omitempty"`
 }
 
-// LastRemediationStatus is the last Machine that was replaced because it did not work.
+// LastRemediationStatus describes the most recent replacement of an unhealthy Machine.
 type LastRemediationStatus struct {
-	// machine is its name.
+	// machine is the name of the remediated Machine.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Machine string `json:"machine,omitempty"`
 
-	// time is when its replacement began.
+	// time is when the remediation started.
 	// +required
 	Time metav1.Time `json:"time,omitempty,omitzero"`
 
-	// retryCount is how many Machines in a row had been replaced before it, each made in place of the one before.
+	// retryCount is the number of consecutive failed remediations that preceded this one.
 	// +required
 	// +kubebuilder:validation:Minimum=0
 	RetryCount *int32 `json:"retryCount,omitempty"`
 }
 
-// MachineNamingSpec says how Machines are named.
+// MachineNamingSpec configures the names of new Machines.
 //
 // +kubebuilder:validation:MinProperties=1
 type MachineNamingSpec struct {
-	// template is the pattern of Machine names. {{ .random }} stands for five random characters and must occur once;
-	// {{ .cluster.name }} for the name of the Cluster and {{ .k0sControlPlane.name }} for that of this object.
-	// What would make a name longer than 63 characters is cut. Unset: {{ .k0sControlPlane.name }}-{{ .random }}.
-	// It takes effect for Machines made afterwards.
+	// template is the pattern for the names of new Machines. It must contain {{ .random }} (five random characters)
+	// exactly once, and may contain {{ .cluster.name }} and {{ .k0sControlPlane.name }}. Names are truncated to 63
+	// characters. Defaults to {{ .k0sControlPlane.name }}-{{ .random }}.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=256
-	// +kubebuilder:validation:XValidation:rule="self.matches('^([a-z0-9-]|[{][{] *[.](random|cluster[.]name|k0sControlPlane[.]name) *[}][}])+$')",message="machineNaming.template is made of lower-case letters, digits, dashes and the placeholders {{ .random }}, {{ .cluster.name }} and {{ .k0sControlPlane.name }}"
-	// +kubebuilder:validation:XValidation:rule="self.split('.random').size() == 2",message="machineNaming.template must contain {{ .random }} exactly once: no two Machines may have the same name"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([a-z0-9-]|[{][{] *[.](random|cluster[.]name|k0sControlPlane[.]name) *[}][}])+$')",message="machineNaming.template may contain only lowercase letters, digits, dashes and the placeholders {{ .random }}, {{ .cluster.name }} and {{ .k0sControlPlane.name }}"
+	// +kubebuilder:validation:XValidation:rule="self.split('.random').size() == 2",message="machineNaming.template must contain {{ .random }} exactly once, so that Machine names are unique"
 	// +kubebuilder:validation:XValidation:rule="!self.startsWith('-') && !self.endsWith('-')",message="machineNaming.template must not begin or end with a dash"
 	Template string `json:"template,omitempty"`
 }
 
-// MachineDeletionSpec says how long the deletion of a Machine may wait for its Node.
+// MachineDeletionSpec contains the timeouts for draining and deleting the Node of a deleted Machine.
 //
 // +kubebuilder:validation:MinProperties=1
 type MachineDeletionSpec struct {
-	// nodeDrainTimeoutSeconds is how long draining the Node may take. 0 or unset: as long as it takes.
+	// nodeDrainTimeoutSeconds is the maximum time to spend draining the Node. Defaults to 0, which means no limit.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	NodeDrainTimeoutSeconds *int32 `json:"nodeDrainTimeoutSeconds,omitempty"`
 
-	// nodeVolumeDetachTimeoutSeconds is how long detaching volumes may take. 0 or unset: as long as it takes.
+	// nodeVolumeDetachTimeoutSeconds is the maximum time to wait for volumes to detach. Defaults to 0, which means no
+	// limit.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	NodeVolumeDetachTimeoutSeconds *int32 `json:"nodeVolumeDetachTimeoutSeconds,omitempty"`
 
-	// nodeDeletionTimeoutSeconds is how long deleting the Node is tried. 0: for ever. Unset: Cluster API's default.
+	// nodeDeletionTimeoutSeconds is how long Cluster API retries deleting the Node. 0 means no limit. If unset, Cluster
+	// API's default applies.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	NodeDeletionTimeoutSeconds *int32 `json:"nodeDeletionTimeoutSeconds,omitempty"`
@@ -130,12 +132,12 @@ type MachineDeletionSpec struct {
 //
 // +kubebuilder:validation:MinProperties=1
 type MachineTemplateSpec struct {
-	// infrastructureRef names the template of the machines' infrastructure, in the namespace of this object. With another
-	// template the Machines are replaced, one at a time.
+	// infrastructureRef refers to the infrastructure machine template, which must be in the same namespace. Changing it
+	// replaces the Machines one at a time.
 	// +optional
 	InfrastructureRef clusterv1.ContractVersionedObjectReference `json:"infrastructureRef,omitempty,omitzero"` //nolint:kubeapilinter // Cluster API's contract calls it a Ref.
 
-	// readinessGates are more conditions of a Machine that its Ready condition depends on.
+	// readinessGates lists additional conditions to include in the Ready condition of each Machine.
 	// +optional
 	// +listType=map
 	// +listMapKey=conditionType
@@ -143,11 +145,11 @@ type MachineTemplateSpec struct {
 	// +kubebuilder:validation:MaxItems=32
 	ReadinessGates []clusterv1.MachineReadinessGate `json:"readinessGates,omitempty"`
 
-	// deletion says how long the deletion of a Machine may wait for its Node.
+	// deletion contains the timeouts for draining and deleting the Node of a deleted Machine.
 	// +optional
 	Deletion MachineDeletionSpec `json:"deletion,omitempty,omitzero"`
 
-	// taints are the taints that Cluster API keeps on the Nodes of controllers that are nodes, too.
+	// taints are the taints that Cluster API maintains on the Nodes of the controllers.
 	// +optional
 	// +listType=map
 	// +listMapKey=key
@@ -157,11 +159,11 @@ type MachineTemplateSpec struct {
 	Taints []clusterv1.MachineTaint `json:"taints,omitempty"`
 }
 
-// OlderInfrastructureRef names a template as the existing k0smotron does.
+// LegacyInfrastructureRef refers to an infrastructure machine template in the format of k0sproject's k0smotron.
 //
 // +kubebuilder:validation:XValidation:rule="!has(self.apiGroup) || !has(self.apiVersion) || (self.apiVersion + '/').startsWith(self.apiGroup + '/')",message="apiGroup and apiVersion specify different API groups; remove one of them"
 // +kubebuilder:validation:XValidation:rule="has(self.apiGroup) || has(self.apiVersion)",message="apiGroup or apiVersion is required, for example apiGroup: infrastructure.cluster.x-k8s.io"
-type OlderInfrastructureRef struct {
+type LegacyInfrastructureRef struct {
 	// apiGroup is the API group of the template. Either apiGroup or apiVersion is required.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
@@ -174,19 +176,19 @@ type OlderInfrastructureRef struct {
 	// +kubebuilder:validation:MaxLength=317
 	APIVersion string `json:"apiVersion,omitempty"`
 
-	// kind of the template.
+	// kind is the kind of the template.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
 	Kind string `json:"kind,omitempty"`
 
-	// name of the template.
+	// name is the name of the template.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	Name string `json:"name,omitempty"`
 
-	// namespace is not needed: a template is always in the namespace of the control plane.
+	// namespace is ignored. The template must be in the namespace of the control plane.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
@@ -196,11 +198,11 @@ type OlderInfrastructureRef struct {
 // MachineTemplate describes the Machines of a control plane.
 //
 // +kubebuilder:validation:MinProperties=1
-// +kubebuilder:validation:XValidation:rule="has(self.spec) && has(self.spec.infrastructureRef)",message="machineTemplate.spec.infrastructureRef is required: the template of the machines' infrastructure"
-// +kubebuilder:validation:XValidation:rule="!has(self.infrastructureRef) || !has(self.spec) || !has(self.spec.infrastructureRef) || (self.infrastructureRef.kind == self.spec.infrastructureRef.kind && self.infrastructureRef.name == self.spec.infrastructureRef.name)",message="machineTemplate.infrastructureRef and machineTemplate.spec.infrastructureRef name different templates: write one of them",fieldPath=".infrastructureRef"
+// +kubebuilder:validation:XValidation:rule="has(self.spec) && has(self.spec.infrastructureRef)",message="machineTemplate.spec.infrastructureRef is required; set it to an infrastructure machine template"
+// +kubebuilder:validation:XValidation:rule="!has(self.infrastructureRef) || !has(self.spec) || !has(self.spec.infrastructureRef) || (self.infrastructureRef.kind == self.spec.infrastructureRef.kind && self.infrastructureRef.name == self.spec.infrastructureRef.name)",message="machineTemplate.infrastructureRef and machineTemplate.spec.infrastructureRef refer to different templates; remove one of them",fieldPath=".infrastructureRef"
 type MachineTemplate struct {
-	// metadata are labels and annotations of the Machines and of the objects behind them. A change reaches them in place.
-	// What Kubernetes would refuse on those objects is refused here.
+	// metadata contains labels and annotations for the Machines, their bootstrap configs and their infrastructure
+	// machines. Changes are applied in place.
 	// +optional
 	ObjectMeta clusterv1.ObjectMeta `json:"metadata,omitempty,omitzero"`
 
@@ -208,9 +210,10 @@ type MachineTemplate struct {
 	// +optional
 	Spec MachineTemplateSpec `json:"spec,omitempty,omitzero"`
 
-	// infrastructureRef is where the existing k0smotron has spec.infrastructureRef, which is filled from it.
+	// infrastructureRef is accepted for compatibility with k0sproject's k0smotron. Its value is copied to
+	// machineTemplate.spec.infrastructureRef.
 	// +optional
-	InfrastructureRef OlderInfrastructureRef `json:"infrastructureRef,omitempty,omitzero"` //nolint:kubeapilinter // The existing k0smotron calls it so.
+	InfrastructureRef LegacyInfrastructureRef `json:"infrastructureRef,omitempty,omitzero"` //nolint:kubeapilinter // The name must match k0sproject's k0smotron.
 }
 
 // KonnectivityMode specifies whether the controllers run konnectivity.

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Names that refer to other objects are written as they are after the prefix: kustomize does not know them.
+# References to other objects include the name prefix, because kustomize does not update them.
 apiVersion: cert-manager.io/v1
 kind: Issuer
 metadata:

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# What the manager needs in its own namespace alone: the election of a leader.
+# Permissions for leader election in the manager's own namespace.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:

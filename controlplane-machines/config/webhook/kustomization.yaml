@@ -4,8 +4,8 @@ resources:
 - service.yaml
 configurations:
 - kustomizeconfig.yaml
-# The API server asks only about what there is to say something about. So while the manager is down, Cluster API can go on
-# writing owners, labels and finalizers: a refused write would send it into a back-off of many minutes.
+# Call the webhooks only for relevant changes, so that Cluster API can update owners, labels and finalizers while the
+# manager is down. A rejected write would make Cluster API back off for many minutes.
 patches:
 - target: {kind: MutatingWebhookConfiguration}
   patch: |-

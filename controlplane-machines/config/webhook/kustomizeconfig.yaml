@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Tells kustomize where webhook configurations name the Service and its namespace.
+# Lets kustomize update the Service name and namespace in the webhook configurations.
 nameReference:
 - kind: Service
   version: v1

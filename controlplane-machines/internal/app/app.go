@@ -22,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/expiry"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/manager"
@@ -32,9 +33,9 @@ import (
 const (
 	// ProviderName is the name of the provider, its field owner and user agent.
 	ProviderName = "k0smotron-controlplane-machines"
-	// metadataOwner is the field owner of labels and annotations on objects whose other fields are somebody else's.
+	// metadataOwner is the field owner of user-specified labels and annotations.
 	metadataOwner = ProviderName + "-metadata"
-	// minJoinTimeout keeps a typing error from replacing every machine while it joins.
+	// minJoinTimeout prevents a typo from causing every Machine to be replaced before it can join.
 	minJoinTimeout = time.Minute
 )
 
@@ -46,7 +47,7 @@ type Options struct {
 	JoinTimeout time.Duration
 }
 
-// Main runs the program with its arguments until ctx ends.
+// Main runs the manager with the given arguments until ctx is canceled.
 func Main(ctx context.Context, args []string) error {
 	provider, err := Provider()
 	if err != nil {
@@ -60,8 +61,8 @@ func Main(ctx context.Context, args []string) error {
 
 func (o *Options) addFlags(flags *pflag.FlagSet) {
 	flags.DurationVar(&o.JoinTimeout, "join-timeout", state.DefaultJoinTimeout,
-		"How long a machine may take from its bootstrap data to being a working controller, before it is replaced. Give "+
-			"machines that boot slowly, such as bare metal, more.")
+		"Time that a provisioned Machine has to join the control plane before it is replaced. Increase it for machines "+
+			"that boot slowly, such as bare metal.")
 }
 
 // Provider describes this provider.
@@ -82,7 +83,7 @@ func Provider() (manager.Provider, error) {
 
 func (o *Options) check() error {
 	if o.JoinTimeout < minJoinTimeout {
-		return fmt.Errorf("--join-timeout is %s, and must be %s or more: else every machine is replaced while it joins",
+		return fmt.Errorf("--join-timeout is %s but must be %s or more, so that Machines have time to join",
 			o.JoinTimeout, minJoinTimeout)
 	}
 	return nil
@@ -115,6 +116,7 @@ func (o *Options) reconciler(mgr ctrl.Manager, workloads controller.Workloads) *
 		Live:     mgr.GetAPIReader(),
 		Applier:  applier,
 		Metadata: apply.New(mgr.GetClient(), metadataOwner),
+		Events:   events.NewRecorder(mgr.GetClient(), ProviderName),
 		Tokens: jointoken.Store{
 			Reader: mgr.GetClient(), Live: mgr.GetAPIReader(), Management: applier,
 			FieldOwner: ProviderName, Clock: realClock, Random: rand.Reader,

@@ -22,8 +22,7 @@ func TestArguments(t *testing.T) {
 	require.ErrorContains(t, app.Main(t.Context(), []string{"--join-timeout=3s"}), "must be 1m0s or more")
 }
 
-// TestProviderIsThatOfItsManifests: what the manager checks at its start is what the release installs.
-func TestProviderIsThatOfItsManifests(t *testing.T) {
+func TestProvider_MatchesManifests(t *testing.T) {
 	t.Parallel()
 	provider, err := app.Provider()
 	require.NoError(t, err)
@@ -56,12 +55,11 @@ func TestProviderIsThatOfItsManifests(t *testing.T) {
 		read(t, "config/crd/bases/"+group+"_"+crd.Name[:len(crd.Name)-len("."+group)]+".yaml", &installed)
 		require.Len(t, installed.Spec.Versions, 1)
 		assert.Equal(t, []string{installed.Spec.Versions[0].Name}, crd.Versions)
-		assert.Equal(t, "v1beta2", installed.Metadata.Labels["cluster.x-k8s.io/v1beta2"], "the contract")
+		assert.Equal(t, "v1beta2", installed.Metadata.Labels["cluster.x-k8s.io/v1beta2"], "contract label")
 	}
 }
 
-// TestDeployment: the manager runs without rights on its node.
-func TestDeployment(t *testing.T) {
+func TestDeployment_RunsUnprivileged(t *testing.T) {
 	t.Parallel()
 	var deployment appsv1.Deployment
 	read(t, "config/manager/manager.yaml", &deployment)

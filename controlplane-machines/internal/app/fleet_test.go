@@ -11,32 +11,28 @@ import (
 )
 
 const (
-	// fleetSize is the number of Clusters; the environment variable FLEET_SIZE says another.
+	// fleetSize is the number of Clusters. FLEET_SIZE overrides it.
 	fleetSize = 100
-	// fleetReplicas is the number of controllers of each.
+	// fleetReplicas is the number of controllers per Cluster.
 	fleetReplicas = 3
-	// arrival is the time between two Clusters.
-	arrival = 4 * time.Second
-	// round is longer than the pause between any two looks of the manager at the same control plane, but that for
-	// konnectivity agents.
+	// createInterval is the time between the creation of two Clusters.
+	createInterval = 4 * time.Second
+	// round is longer than the manager's polling intervals, except for the konnectivity check.
 	round = 30 * time.Second
 )
 
-// BenchmarkFleet lets the manager bring up 100 Clusters with 3 controllers each, one asked for every arrival, and leaves
-// them alone then. It fails when a limit is broken: see the constants above. It wants a machine that does nothing else:
-// passes wait for whatever holds up the API server.
+// BenchmarkFleet creates 100 Clusters with 3 controllers each, leaves them idle, and fails if a limit is exceeded. Run
+// it on an idle host, because load on the API server inflates reconcile times.
 //
-// What is ours is the program as it is shipped, with all defaults, its webhooks and its workload cache; only leader election
-// is off. It has the real API server of envtest as management cluster. The outside world is played by
-// package double, a Double and a Front for each Cluster: Cluster API's core as far as it writes what the manager reads, the
-// bootstrap and the infrastructure provider, and k0s with its API server, which the manager reaches by TLS at an address of
-// its own. All of them are faster than the real ones, which is the harder case: more happens at the same time.
+// It runs the released manager with default flags, webhooks and the workload cache, but without leader election. The
+// management cluster is envtest. Package double simulates everything else, with one TLS endpoint per Cluster. The
+// simulated components are faster than real ones, which increases the concurrent load.
 //
-// The Clusters come one after the other, and so that two cores have half of their time left: the manager limits itself to 100
-// requests a second, a control plane takes a hundred in all, and each keeps the API server busy for 10 ms. If more is asked
-// for at once, a pass mostly waits for its turn, and its time tells nothing.
+// Clusters are created at a rate that leaves two cores half idle: the manager is limited to 100 requests per second, a
+// control plane needs about 100 requests, and each takes the API server 10 ms. At a higher rate, the benchmark would
+// mostly measure queuing.
 //
-// What is measured is told at [program.Program.Measure].
+// See [program.Program.Measure] for the metrics.
 func BenchmarkFleet(b *testing.B) {
 	size := program.FleetSize(b, fleetSize)
 	manager := startManager(b)

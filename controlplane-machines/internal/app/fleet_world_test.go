@@ -26,21 +26,20 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/program"
 )
 
-// turn is how often everybody outside does what is to be done. Each takes up to a quarter longer, or many would act in
-// the same moment for ever: k0s renews its leases every 5 s.
-const turn = 4 * time.Second
+// stepInterval is how often the simulated components run. With up to 25% jitter, it approximates k0s's 5-second lease
+// renewal.
+const stepInterval = 4 * time.Second
 
-// fleet is the world around the manager.
+// fleet is the set of simulated Clusters.
 type fleet struct {
-	// outside reads and writes for everybody but the manager, from a cache, so that the outside costs little.
-	outside client.Client
-	size    int
-	sites   []*site
+	// simulatorClient is the client of the simulated components. It is cached to minimize their load.
+	simulatorClient client.Client
+	size            int
+	clusters        []*simulatedCluster
 }
 
-// site is one Cluster.
-type site struct {
-	*double.Front
+type simulatedCluster struct {
+	*double.Frontend
 
 	management client.Client
 	key        client.ObjectKey
@@ -50,7 +49,7 @@ type site struct {
 func startManager(b *testing.B) *program.Program {
 	b.Helper()
 	_, err := envtest.InstallCRDs(env.Config, envtest.CRDInstallOptions{
-		Paths: []string{"../../testdata/bootstrap-crds"}, ErrorIfPathMissing: true, MaxTime: within,
+		Paths: []string{"../../testdata/bootstrap-crds"}, ErrorIfPathMissing: true, MaxTime: waitTimeout,
 	})
 	require.NoError(b, err)
 	provider, err := app.Provider()
@@ -62,46 +61,46 @@ func startManager(b *testing.B) *program.Program {
 
 func newFleet(b *testing.B, size int) *fleet {
 	b.Helper()
-	return &fleet{outside: env.CachedClient(b), size: size}
+	return &fleet{simulatorClient: env.CachedClient(b), size: size}
 }
 
-// Create asks for one Cluster after the other, and lets everybody else play.
+// Create creates the Clusters one at a time and starts their simulations.
 func (f *fleet) Create(b *testing.B) {
 	b.Helper()
 	for range f.size {
 		key := client.ObjectKey{Namespace: env.Namespace(b), Name: testenv.ClusterName}
-		s := &site{management: f.outside, key: key}
-		s.Front = double.New(double.Options{
-			Management: f.outside, Workload: k0scluster.InMemory(), Cluster: key, Clock: clock.RealClock{},
+		s := &simulatedCluster{management: f.simulatorClient, key: key}
+		s.Frontend = double.New(double.Options{
+			Management: f.simulatorClient, Workload: k0scluster.InMemory(), Cluster: key, Clock: clock.RealClock{},
 		}).Serve(b)
 		createCluster(b, key.Namespace, s.Endpoint(), fleetReplicas)
-		f.sites = append(f.sites, s)
-		testenv.RunPeriodically(b, wait.Jitter(turn, 0.25), s.turn)
-		time.Sleep(arrival)
+		f.clusters = append(f.clusters, s)
+		testenv.RunPeriodically(b, wait.Jitter(stepInterval, 0.25), s.step)
+		time.Sleep(createInterval)
 	}
 }
 
-// turn is one turn of everybody: those that the Double plays, and the rest of Cluster API's core.
-func (s *site) turn(ctx context.Context) error {
-	return errors.Join(s.Turn(ctx), s.tellInitialized(ctx), s.tellInfrastructure(ctx))
+// step advances the Double and the remaining parts of Cluster API.
+func (s *simulatedCluster) step(ctx context.Context) error {
+	return errors.Join(s.Step(ctx), s.setInitialized(ctx), s.setInfrastructureReady(ctx))
 }
 
-// tellInitialized is core: it copies from the control plane to the Cluster that it is initialised, and then connects.
-func (s *site) tellInitialized(ctx context.Context) error {
-	tiger, controlPlane := &clusterv1.Cluster{}, &controlplanev1.K0sControlPlane{}
-	if err := errors.Join(s.management.Get(ctx, s.key, tiger), s.management.Get(ctx, s.key, controlPlane)); err != nil {
+// setInitialized copies the initialization status to the Cluster, as Cluster API does.
+func (s *simulatedCluster) setInitialized(ctx context.Context) error {
+	cluster, controlPlane := &clusterv1.Cluster{}, &controlplanev1.K0sControlPlane{}
+	if err := errors.Join(s.management.Get(ctx, s.key, cluster), s.management.Get(ctx, s.key, controlPlane)); err != nil {
 		return client.IgnoreNotFound(err)
 	}
-	if !controlPlane.Initialized() || contract.ControlPlaneInitialized(tiger) {
+	if !controlPlane.Initialized() || contract.ControlPlaneInitialized(cluster) {
 		return nil
 	}
-	before := tiger.DeepCopy()
-	tiger.Status.Initialization.ControlPlaneInitialized = new(true)
-	return s.management.Status().Patch(ctx, tiger, client.MergeFrom(before))
+	before := cluster.DeepCopy()
+	cluster.Status.Initialization.ControlPlaneInitialized = new(true)
+	return s.management.Status().Patch(ctx, cluster, client.MergeFrom(before))
 }
 
-// tellInfrastructure is core: it tells since when the infrastructure of a Machine is ready.
-func (s *site) tellInfrastructure(ctx context.Context) error {
+// setInfrastructureReady sets the InfrastructureReady condition on provisioned Machines, as Cluster API does.
+func (s *simulatedCluster) setInfrastructureReady(ctx context.Context) error {
 	machines := &clusterv1.MachineList{}
 	if err := s.management.List(ctx, machines, client.InNamespace(s.key.Namespace)); err != nil {
 		return err
@@ -122,19 +121,19 @@ func (s *site) tellInfrastructure(ctx context.Context) error {
 	return nil
 }
 
-// Missing tells about a control plane that is not as asked for yet.
+// Missing describes a control plane that has not converged, or returns "".
 func (f *fleet) Missing(b *testing.B) string {
 	b.Helper()
-	for _, s := range f.sites {
+	for _, s := range f.clusters {
 		controlPlane := &controlplanev1.K0sControlPlane{}
-		if err := f.outside.Get(b.Context(), s.key, controlPlane); err != nil || !asAskedFor(controlPlane) {
+		if err := f.simulatorClient.Get(b.Context(), s.key, controlPlane); err != nil || !isConverged(controlPlane) {
 			return fmt.Sprintf("%s: %v", s.key, controlPlane.Status.Conditions)
 		}
 	}
 	return ""
 }
 
-func asAskedFor(controlPlane *controlplanev1.K0sControlPlane) bool {
+func isConverged(controlPlane *controlplanev1.K0sControlPlane) bool {
 	for _, condition := range []string{
 		controlplanev1.AvailableCondition, controlplanev1.MachinesUpToDateCondition,
 		controlplanev1.ConfigurationAppliedCondition,
@@ -146,11 +145,11 @@ func asAskedFor(controlPlane *controlplanev1.K0sControlPlane) bool {
 	return *controlPlane.Status.UpToDateReplicas == fleetReplicas && *controlPlane.Status.Replicas == fleetReplicas
 }
 
-// Touch changes every Cluster a little. Each control plane is looked at because of that, and because it is time to.
+// Touch updates every Cluster and returns the expected number of reconciles: one for the update and one periodic.
 func (f *fleet) Touch(b *testing.B) int {
 	b.Helper()
-	for _, s := range f.sites {
-		testenv.Touch(b, f.outside, s.key)
+	for _, s := range f.clusters {
+		testenv.Touch(b, f.simulatorClient, s.key)
 	}
-	return 2 * len(f.sites)
+	return 2 * len(f.clusters)
 }

@@ -24,7 +24,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/program"
 )
 
-const within = 60 * time.Second
+const waitTimeout = 60 * time.Second
 
 var env *testenv.Environment
 
@@ -36,14 +36,13 @@ func TestMain(m *testing.M) {
 	}, func(e *testenv.Environment) { env = e }))
 }
 
-// TestRun starts the program as its Deployment does. While the kinds are another provider's it is alive and not ready.
-// Once they are its own it admits and reconciles, without the bootstrap provider as far as that goes, and goes on when
-// that appears.
-func TestRun(t *testing.T) { // It sets an environment variable.
+// TestRun starts the manager as its Deployment does. The manager is live but not ready while another provider owns the
+// CRDs. Once it owns them, it serves webhooks, and creates Machines as soon as the bootstrap provider is installed.
+func TestRun(t *testing.T) { // Not parallel: it sets an environment variable.
 	provider, err := app.Provider()
 	require.NoError(t, err)
 	manager := program.New(t, env, provider)
-	manager.OwnedBy(t, "control-plane-somebody-else")
+	manager.OwnedBy(t, "control-plane-other")
 	stop := manager.Run(t, app.Main)
 	manager.WaitForStatus(t, "/healthz", http.StatusOK)
 	manager.WaitForStatus(t, "/readyz", http.StatusInternalServerError)
@@ -56,29 +55,28 @@ func TestRun(t *testing.T) { // It sets an environment variable.
 
 	controlPlane := createCluster(t, env.Namespace(t), clusterv1.APIEndpoint{Host: "127.0.0.1", Port: 1}, 1)
 	assert.Equal(t, "v1.36.3+k0s.2", controlPlane.Spec.Version, "the webhook has added the v")
-	becomes(t, controlPlane, metav1.ConditionFalse)
+	waitForBootstrapCondition(t, controlPlane, metav1.ConditionFalse)
 
 	_, err = envtest.InstallCRDs(env.Config, envtest.CRDInstallOptions{
-		Paths: []string{"../../testdata/bootstrap-crds"}, ErrorIfPathMissing: true, MaxTime: within,
+		Paths: []string{"../../testdata/bootstrap-crds"}, ErrorIfPathMissing: true, MaxTime: waitTimeout,
 	})
 	require.NoError(t, err)
-	becomes(t, controlPlane, metav1.ConditionTrue)
+	waitForBootstrapCondition(t, controlPlane, metav1.ConditionTrue)
 	require.Eventually(t, func() bool {
 		machines := &clusterv1.MachineList{}
 		err := env.Client.List(t.Context(), machines, client.InNamespace(controlPlane.Namespace))
 		return err == nil && len(machines.Items) == 1
-	}, within, 50*time.Millisecond)
+	}, waitTimeout, 50*time.Millisecond)
 }
 
-// becomes waits until it is told whether the bootstrap provider is ready.
-func becomes(t *testing.T, controlPlane *controlplanev1.K0sControlPlane, status metav1.ConditionStatus) {
+func waitForBootstrapCondition(t *testing.T, controlPlane *controlplanev1.K0sControlPlane, status metav1.ConditionStatus) {
 	t.Helper()
 	const condition = controlplanev1.BootstrapProviderReadyCondition
 	if !assert.Eventually(t, func() bool {
 		env.Get(t, controlPlane)
 		return meta.IsStatusConditionPresentAndEqual(controlPlane.Status.Conditions, condition, status)
-	}, within, 50*time.Millisecond) {
-		require.FailNow(t, "it does not come to that", "%s=%s: %v", condition, status, controlPlane.Status.Conditions)
+	}, waitTimeout, 50*time.Millisecond) {
+		require.FailNow(t, "timed out waiting", "%s=%s: %v", condition, status, controlPlane.Status.Conditions)
 	}
 }
 
@@ -106,6 +104,6 @@ func createCluster(
 	testenv.OwnedBy(controlPlane, cluster, clusterv1.GroupVersion.WithKind("Cluster"))
 	require.Eventually(t, func() bool {
 		return env.Client.Create(t.Context(), controlPlane) == nil
-	}, within, 100*time.Millisecond, "the webhook does not answer")
+	}, waitTimeout, 100*time.Millisecond, "the webhook is not reachable")
 	return controlPlane
 }

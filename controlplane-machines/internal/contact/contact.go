@@ -1,9 +1,9 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package contact reaches the workload clusters of control planes on Machines: through the workload cluster cache where
-// it is connected and answers, and directly, with the kubeconfig that we signed, where it is not or does not. The cache
-// connects up to 10 seconds late, and drops a connection that fails: a control plane has to be looked at just then. It keeps
-// one that hangs: an API server whose etcd stands still goes on answering the probe of the cache, and nothing else.
+// Package workloadclient connects to workload clusters through the cluster cache, and falls back to a direct
+// connection. The fallback is needed because the cache connects up to 10 seconds late and disconnects on failures,
+// just when health matters most. The cache also keeps a hung connection, because an API server with a stalled etcd
+// still passes its probe.
 package contact
 
 import (
@@ -18,69 +18,69 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// Timeout bounds all that one pass asks over one connection, so that a cluster that does not answer does not hold up
-// others.
+// Timeout limits the requests on one connection in one reconcile, so that an unreachable cluster does not delay other
+// clusters.
 const Timeout = 5 * time.Second
 
-// Access is a cluster and the key to it.
+// Access identifies a cluster and contains its credentials.
 type Access struct {
 	// Cluster is the namespace and name of the Cluster.
 	Cluster client.ObjectKey
-	// Kubeconfig is an admin kubeconfig that leads to the endpoint of the Cluster.
+	// Kubeconfig is an admin kubeconfig for the control plane endpoint.
 	Kubeconfig []byte
 }
 
-// Connection is a way into a workload cluster.
+// Connection contains the clients for a workload cluster.
 type Connection struct {
 	// Objects reads, from a cache if there is one.
 	Objects client.Reader
 	// Live reads and writes without a cache.
 	Live client.Client
-	// Cached tells that there is a cache, so that events can be had.
+	// Cached is true if Objects is a cache that supports watches.
 	Cached bool
 }
 
-// Look uses a connection. It is called again with another one when it fails.
-type Look func(ctx context.Context, connection Connection) error
+// ReadFunc reads from a connection. If it fails, it is called again with another connection.
+type ReadFunc func(ctx context.Context, connection Connection) error
 
-// Clusters reaches workload clusters.
+// Clusters connects to workload clusters.
 type Clusters struct {
 	cached workload.Clusters
 	pool   *workload.Pool
 }
 
-// New returns access through a cluster cache, and through a pool of direct connections.
+// New returns a Clusters that uses the given cache and pool of direct connections.
 func New(cached workload.Clusters, pool *workload.Pool) *Clusters {
 	return &Clusters{cached: cached, pool: pool}
 }
 
-// Answer is what a new connection gets.
-type Answer struct {
+// Readiness is the result of probing the endpoint with a new connection.
+type Readiness struct {
 	workload.ProbeResult
 
-	// Cluster is the UID of the namespace kube-system where it has led; empty when that is not known.
-	Cluster types.UID
+	// ClusterUID is the UID of the responding cluster's kube-system namespace. It is empty if unknown.
+	ClusterUID types.UID
 }
 
-// Ready asks the API server, through the endpoint of the Cluster, whether it is ready, and of which cluster it is.
-func (c *Clusters) Ready(ctx context.Context, access Access) Answer {
-	answer := Answer{ProbeResult: c.pool.Probe(ctx, access.Cluster, access.Kubeconfig, "/readyz")}
-	if direct, err := c.pool.Get(access.Cluster, access.Kubeconfig); err == nil && answer.OK() {
+// Ready probes the API server through the control plane endpoint and returns its readiness and cluster UID.
+func (c *Clusters) Ready(ctx context.Context, access Access) Readiness {
+	result := Readiness{ProbeResult: c.pool.Probe(ctx, access.Cluster, access.Kubeconfig, "/readyz")}
+	if direct, err := c.pool.Get(access.Cluster, access.Kubeconfig); err == nil && result.OK() {
 		uid, _ := direct.StorageID(ctx)
-		answer.Cluster = types.UID(uid)
+		result.ClusterUID = types.UID(uid)
 	}
-	return answer
+	return result
 }
 
-// Reach lets look use a way into a cluster, and another one if it fails, each for Timeout. Behind a load balancer, a
-// connection leads to the same API server for as long as it lasts, and that one may hang while the others work: so the
-// second way is a connection of its own, and a new one when it has failed before.
-func (c *Clusters) Reach(ctx context.Context, access Access, look Look) error {
-	cacheErr := look.over(ctx, func() (Connection, error) { return c.throughCache(ctx, access.Cluster) })
+// Reach calls read with the cached connection and, if that fails, with a direct one. Each attempt is limited to
+// Timeout. A load balancer pins a connection to one API server, which may hang, so a failed direct connection is
+// closed.
+func (c *Clusters) Reach(ctx context.Context, access Access, read ReadFunc) error {
+	cacheErr := read.run(ctx, func() (Connection, error) { return c.cachedConnection(ctx, access.Cluster) })
 	if cacheErr == nil {
 		return nil
 	}
-	err := look.over(ctx, func() (Connection, error) { return c.directly(access) })
+	err := read.run(ctx, func() (Connection, error) { return c.directConnection(access) })
 	if err == nil {
 		return nil
 	}
@@ -88,7 +88,7 @@ func (c *Clusters) Reach(ctx context.Context, access Access, look Look) error {
 	return fmt.Errorf("reaching the workload cluster: %w", errors.Join(cacheErr, err))
 }
 
-func (l Look) over(ctx context.Context, connect func() (Connection, error)) error {
+func (l ReadFunc) run(ctx context.Context, connect func() (Connection, error)) error {
 	connection, err := connect()
 	if err != nil {
 		return err
@@ -98,7 +98,7 @@ func (l Look) over(ctx context.Context, connect func() (Connection, error)) erro
 	return l(ctx, connection)
 }
 
-func (c *Clusters) directly(access Access) (Connection, error) {
+func (c *Clusters) directConnection(access Access) (Connection, error) {
 	direct, err := c.pool.Get(access.Cluster, access.Kubeconfig)
 	if err != nil {
 		return Connection{}, err
@@ -110,7 +110,7 @@ func (c *Clusters) directly(access Access) (Connection, error) {
 	return Connection{Objects: live, Live: live}, nil
 }
 
-func (c *Clusters) throughCache(ctx context.Context, cluster client.ObjectKey) (Connection, error) {
+func (c *Clusters) cachedConnection(ctx context.Context, cluster client.ObjectKey) (Connection, error) {
 	live, err := c.cached.Live(ctx, cluster)
 	if err != nil {
 		return Connection{}, err

@@ -29,7 +29,7 @@ import (
 
 var cluster = client.ObjectKey{Namespace: "zoo", Name: "tiger"}
 
-// connections is a cluster cache that is connected, or says why not.
+// connections is a fake cluster cache that returns a fixed client or error.
 type connections struct {
 	connected client.Client
 	err       error
@@ -49,7 +49,7 @@ func clusters(cached workload.Clusters) *contact.Clusters {
 	return contact.New(cached, workload.NewPool(workload.DirectOptions{Timeout: contact.Timeout}))
 }
 
-// api is a server that answers everything with a status, and counts connections.
+// api is a server that responds with a fixed status code and counts connections.
 type api struct {
 	access contact.Access
 	status atomic.Int32
@@ -89,91 +89,88 @@ func TestReady(t *testing.T) {
 	t.Parallel()
 	c := clusters(connections{})
 	server := serve(t, http.StatusOK)
-	answer := c.Ready(t.Context(), server.access)
-	assert.True(t, answer.OK())
-	assert.EqualValues(t, "stripes", answer.Cluster)
+	result := c.Ready(t.Context(), server.access)
+	assert.True(t, result.OK())
+	assert.EqualValues(t, "stripes", result.ClusterUID)
 	server.status.Store(http.StatusInternalServerError)
 	assert.False(t, c.Ready(t.Context(), server.access).OK())
 	c.Forget(cluster)
-	evidence := c.Ready(t.Context(), contact.Access{Cluster: cluster, Kubeconfig: []byte("nonsense")})
-	assert.False(t, evidence.OK())
-	assert.Contains(t, evidence.Message, "kubeconfig")
+	invalid := c.Ready(t.Context(), contact.Access{Cluster: cluster, Kubeconfig: []byte("nonsense")})
+	assert.False(t, invalid.OK())
+	assert.Contains(t, invalid.Message, "kubeconfig")
 }
 
-// looks notes the connections that it was given, and fails over those that are cached, or not.
-type looks struct {
-	over   []contact.Connection
-	failed map[bool]error
+// readRecorder records the connections that it is given. failed contains the error to return, keyed by
+// Connection.Cached.
+type readRecorder struct {
+	connections []contact.Connection
+	failed      map[bool]error
 }
 
-func (l *looks) look(ctx context.Context, connection contact.Connection) error {
-	l.over = append(l.over, connection)
-	// Whatever the answer is: there has been a request.
+func (l *readRecorder) read(ctx context.Context, connection contact.Connection) error {
+	l.connections = append(l.connections, connection)
+	// The result is irrelevant; the request only opens the connection.
 	_ = connection.Live.Get(ctx, client.ObjectKey{Namespace: "zoo", Name: "keeper"}, &corev1.ConfigMap{})
 	return l.failed[connection.Cached]
 }
 
-func TestReachThroughTheCache(t *testing.T) {
+func TestReach_UsesCache(t *testing.T) {
 	t.Parallel()
 	connected := fake.NewClientBuilder().Build()
 	c := clusters(connections{connected: connected})
-	var l looks
-	require.NoError(t, c.Reach(t.Context(), contact.Access{Cluster: cluster}, l.look))
-	require.Len(t, l.over, 1)
-	assert.Equal(t, contact.Connection{Objects: connected, Live: connected, Cached: true}, l.over[0])
+	var l readRecorder
+	require.NoError(t, c.Reach(t.Context(), contact.Access{Cluster: cluster}, l.read))
+	require.Len(t, l.connections, 1)
+	assert.Equal(t, contact.Connection{Objects: connected, Live: connected, Cached: true}, l.connections[0])
 }
 
-// TestReachDirectly: while the cache is not connected, there is another way.
-func TestReachDirectly(t *testing.T) {
+func TestReach_FallsBackToDirectConnection(t *testing.T) {
 	t.Parallel()
 	c := clusters(connections{err: conditions.Waiting(workload.NotConnected, "not connected", 0)})
 	server := serve(t, http.StatusOK)
-	var l looks
-	require.NoError(t, c.Reach(t.Context(), server.access, l.look))
-	require.Len(t, l.over, 1)
-	assert.False(t, l.over[0].Cached)
+	var l readRecorder
+	require.NoError(t, c.Reach(t.Context(), server.access, l.read))
+	require.Len(t, l.connections, 1)
+	assert.False(t, l.connections[0].Cached)
 	assert.Equal(t, int32(1), server.dialed.Load())
 
-	err := c.Reach(t.Context(), contact.Access{Cluster: cluster, Kubeconfig: []byte("nonsense")}, l.look)
+	err := c.Reach(t.Context(), contact.Access{Cluster: cluster, Kubeconfig: []byte("nonsense")}, l.read)
 	require.ErrorContains(t, err, "not connected")
 	require.ErrorContains(t, err, "kubeconfig")
-	assert.Len(t, l.over, 1)
+	assert.Len(t, l.connections, 1)
 }
 
-// TestReachAnotherServer: a connection leads to one API server, which may hang, so another one is made, anew as long as
-// it fails, and kept when it does not.
-func TestReachAnotherServer(t *testing.T) {
+func TestReach_ReconnectsOnlyAfterFailure(t *testing.T) {
 	t.Parallel()
 	c := clusters(connections{connected: fake.NewClientBuilder().Build()})
 	server := serve(t, http.StatusOK)
 	hangs, fails := errors.New("the cached one hangs"), errors.New("the direct one fails")
 
-	both := looks{failed: map[bool]error{true: hangs, false: fails}}
-	err := c.Reach(t.Context(), server.access, both.look)
+	both := readRecorder{failed: map[bool]error{true: hangs, false: fails}}
+	err := c.Reach(t.Context(), server.access, both.read)
 	require.ErrorIs(t, err, hangs)
 	require.ErrorIs(t, err, fails)
-	assert.Len(t, both.over, 2)
+	assert.Len(t, both.connections, 2)
 
-	one := looks{failed: map[bool]error{true: hangs}}
+	one := readRecorder{failed: map[bool]error{true: hangs}}
 	for range 3 {
-		require.NoError(t, c.Reach(t.Context(), server.access, one.look))
+		require.NoError(t, c.Reach(t.Context(), server.access, one.read))
 	}
-	assert.Len(t, one.over, 6)
-	assert.Equal(t, int32(2), server.dialed.Load(), "one that failed, and one for all that followed")
+	assert.Len(t, one.connections, 6)
+	assert.Equal(t, int32(2), server.dialed.Load(), "one failed connection and one reused connection")
 }
 
-// TestLookIsBounded: what is asked over a connection has an end.
-func TestLookIsBounded(t *testing.T) {
+func TestReach_SetsDeadline(t *testing.T) {
 	t.Parallel()
 	c := clusters(connections{connected: fake.NewClientBuilder().Build()})
-	looked := false
+	called := false
 	require.NoError(t, c.Reach(t.Context(), contact.Access{Cluster: cluster},
 		func(ctx context.Context, _ contact.Connection) error {
-			looked = true
+			called = true
 			end, bounded := ctx.Deadline()
 			assert.True(t, bounded)
 			assert.LessOrEqual(t, time.Until(end), contact.Timeout)
 			return nil
 		}))
-	assert.True(t, looked)
+	assert.True(t, called)
 }

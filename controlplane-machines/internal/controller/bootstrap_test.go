@@ -25,8 +25,9 @@ import (
 
 const configCRD = "k0scontrollerconfigs.bootstrap.cluster.x-k8s.io"
 
-// definitionSeen shows the definition of configs otherwise than it is; nil means that there is none.
-func definitionSeen(change func(*metav1.PartialObjectMetadata) bool) client.WithWatch {
+// withConfigCRD returns a client that sees a modified K0sControllerConfig CRD. If change returns false, the CRD is not
+// found.
+func withConfigCRD(change func(*metav1.PartialObjectMetadata) bool) client.WithWatch {
 	return interceptor.NewClient(env.Client, interceptor.Funcs{Get: func(
 		ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption,
 	) error {
@@ -39,8 +40,8 @@ func definitionSeen(change func(*metav1.PartialObjectMetadata) bool) client.With
 	}})
 }
 
-// TestBootstrapProvider: without it, or with another one, that is told and nothing is made; a deletion does not need it.
-func TestBootstrapProvider(t *testing.T) {
+// TestReconcile_UnusableBootstrapProvider verifies that the problem is reported and blocks creation, but not deletion.
+func TestReconcile_UnusableBootstrapProvider(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		change  func(*metav1.PartialObjectMetadata) bool
@@ -67,54 +68,52 @@ func TestBootstrapProvider(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t)
-			w.reconciler = w.newReconciler(definitionSeen(tc.change))
-			w.reconcile()
-			w.reconcile()
-			condition := w.is(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionFalse)
+			f := newFixture(t)
+			f.reconciler = f.newReconciler(withConfigCRD(tc.change))
+			f.reconcile()
+			f.reconcile()
+			condition := f.requireCondition(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionFalse)
 			assert.Contains(t, condition.Message, tc.message)
-			assert.Empty(t, w.names())
+			assert.Empty(t, f.names())
 
-			w.reconciler = w.newReconciler(env.Client)
-			w.settled()
-			w.is(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionTrue)
-			w.reconciler = w.newReconciler(definitionSeen(tc.change))
-			require.NoError(t, env.Client.Delete(t.Context(), w.controlPlane))
-			w.endsNow()
+			f.reconciler = f.newReconciler(env.Client)
+			f.settled()
+			f.requireCondition(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionTrue)
+			f.reconciler = f.newReconciler(withConfigCRD(tc.change))
+			require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+			f.finishDeletion()
 		})
 	}
 }
 
-// TestBootstrapProviderRefuses: a field that the installed provider does not know is told, and heals.
-func TestBootstrapProviderRefuses(t *testing.T) {
+func TestReconcile_ReportsRejectedConfig(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	var refuses atomic.Bool
-	refuses.Store(true)
-	w.reconciler = w.newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{Apply: func(
+	f := newFixture(t)
+	var rejects atomic.Bool
+	rejects.Store(true)
+	f.reconciler = f.newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{Apply: func(
 		ctx context.Context, c client.WithWatch, object runtime.ApplyConfiguration, options ...client.ApplyOption,
 	) error {
 		named, ok := object.(interface{ GetKind() string })
-		if ok && named.GetKind() == "K0sControllerConfig" && refuses.Load() {
+		if ok && named.GetKind() == "K0sControllerConfig" && rejects.Load() {
 			return errors.New(`failed to create typed patch object: .spec.args: field not declared in schema`)
 		}
 		return c.Apply(ctx, object, options...)
 	}}))
-	w.reconcile()
-	_, err := w.tryReconcile()
+	f.reconcile()
+	_, err := f.tryReconcile()
 	require.Error(t, err)
-	assert.Contains(t, w.is(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionFalse).Message, "upgrade it")
-	assert.Empty(t, w.names(), "the Machine comes last")
-	refuses.Store(false)
-	w.settled()
-	w.is(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionTrue)
+	assert.Contains(t, f.requireCondition(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionFalse).Message, "upgrade it")
+	assert.Empty(t, f.names(), "the Machine is created last")
+	rejects.Store(false)
+	f.settled()
+	f.requireCondition(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionTrue)
 }
 
-// TestOlderInfrastructure: a provider that serves the contract v1beta1 alone will do.
-func TestOlderInfrastructure(t *testing.T) {
+func TestReconcile_SupportsV1Beta1Infrastructure(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.reconciler = w.newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{Get: func(
+	f := newFixture(t)
+	f.reconciler = f.newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{Get: func(
 		ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption,
 	) error {
 		err := c.Get(ctx, key, object, options...)
@@ -124,5 +123,5 @@ func TestOlderInfrastructure(t *testing.T) {
 		}
 		return err
 	}}))
-	w.settled()
+	f.settled()
 }

@@ -18,21 +18,21 @@ import (
 )
 
 const (
-	// cacheDelay gives the cache time to deliver what was seen live.
+	// cacheDelay is the time that the cache gets to catch up with the API server.
 	cacheDelay = time.Second
-	// startDelay is the pause between two looks at a cluster that is about to start.
-	startDelay = 2 * time.Second
+	// initPollInterval is the interval between checks of a cluster that is initializing.
+	initPollInterval = 2 * time.Second
 )
 
-// initialise records, once, that the cluster is up: its first controller works, and the API server has answered through the
-// endpoint, which is what the machines that join will use.
-func (r *Reconciler) initialise(ctx context.Context, o *observation) (bool, error) {
+// markInitialized sets controlPlaneInitialized once the first controller is healthy and the API server responds
+// through the endpoint, which joining machines use. It returns true if it changed the status.
+func (r *Reconciler) markInitialized(ctx context.Context, o *observation) (bool, error) {
 	if o.ControlPlane.Initialized() || o.deleting() {
 		return false, nil
 	}
 	if !o.State.WasInitialized() {
-		awaited, err := r.awaited(ctx, o)
-		if o.Awaited = awaited; awaited != "" || err != nil {
+		pending, err := r.checkInitialization(ctx, o)
+		if o.InitializationMessage = pending; pending != "" || err != nil {
 			return false, err
 		}
 	}
@@ -40,38 +40,39 @@ func (r *Reconciler) initialise(ctx context.Context, o *observation) (bool, erro
 	return true, nil
 }
 
-// awaited says what the cluster still waits for; nothing when it is up.
-func (r *Reconciler) awaited(ctx context.Context, o *observation) (string, error) {
-	if !o.hasHealthy() {
-		if o.worthALook() {
-			o.lookAfter(startDelay)
+// checkInitialization returns the reason why the cluster is not initialized yet, or "" if it is.
+func (r *Reconciler) checkInitialization(ctx context.Context, o *observation) (string, error) {
+	if !o.hasHealthyController() {
+		if o.shouldReadWorkload() {
+			o.requeueAfter(initPollInterval)
 		}
-		return "waiting for a controller to work", nil
+		return "Waiting for a healthy controller", nil
 	}
 	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
 	defer cancel()
-	if evidence := r.Workloads.Ready(ctx, o.access); !evidence.OK() {
-		o.lookAfter(startDelay)
-		return "waiting for the API server to answer at " + o.server() + ": " + evidence.Message, nil
+	if result := r.Workloads.Ready(ctx, o.access); !result.OK() {
+		o.requeueAfter(initPollInterval)
+		return "Waiting for the API server to respond at " + o.serverURL() + ": " + result.Message, nil
 	}
-	live, err := r.live(ctx, o)
-	if err != nil || live.hasHealthy() {
+	live, err := r.observeLive(ctx, o)
+	if err != nil || live.hasHealthyController() {
 		return "", err
 	}
-	o.lookAfter(startDelay)
-	return "waiting for a controller to work: the one that did is being deleted", nil
+	o.requeueAfter(initPollInterval)
+	return "Waiting for a healthy controller; the only healthy Machine is being deleted", nil
 }
 
-// hasHealthy tells whether a controller works that stays.
-func (o *observation) hasHealthy() bool {
-	return o.State.Current && slices.ContainsFunc(o.State.Machines, func(m state.Machine) bool {
+// hasHealthyController reports whether there is a healthy controller that is not being deleted.
+func (o *observation) hasHealthyController() bool {
+	return o.State.Reachable && slices.ContainsFunc(o.State.Machines, func(m state.Machine) bool {
 		return m.IsHealthy() && !m.IsDeleting()
 	})
 }
 
-// live is the same pass with the Machines as they are now, and, before one is made to leave, the members: another may be leaving.
-func (r *Reconciler) live(ctx context.Context, o *observation) (*observation, error) {
-	machines, _, err := machinesOf(ctx, r.Live, o)
+// observeLive returns a copy of o with the Machines read from the API server. Before a member is removed, it also
+// rereads the EtcdMembers, because another member may be leaving.
+func (r *Reconciler) observeLive(ctx context.Context, o *observation) (*observation, error) {
+	machines, _, err := listMachines(ctx, r.Live, o)
 	if err != nil {
 		return nil, err
 	}
@@ -85,65 +86,63 @@ func (r *Reconciler) live(ctx context.Context, o *observation) (*observation, er
 			return nil, err
 		}
 	}
-	live.picture(r.JoinTimeout)
+	live.buildState(r.JoinTimeout)
 	return &live, nil
 }
 
-// change does the one thing that is decided, and tells whether there was one. Whoever decides from a cache may decide from
-// yesterday: before anything is done, everything is read from the API server, and decided again. Only a name is recorded without
-// that: it makes nothing, and the write fails when the control plane is not the one that was read.
-func (r *Reconciler) change(ctx context.Context, o *observation) (bool, error) {
+// decideAndExecute executes the next action, and returns true if the reconcile should end. The cache may be stale, so
+// the decision is repeated with live objects first. Reserving a name skips that step: it creates nothing, and the
+// write fails if the control plane has changed.
+func (r *Reconciler) decideAndExecute(ctx context.Context, o *observation) (bool, error) {
 	o.Action = decide.Decide(o.State)
-	o.lookAfter(o.Action.After)
-	if !o.Action.Acts() {
-		ctrl.LoggerFrom(ctx).V(4).Info("Changing nothing", "reason", o.Action.Reason, "message", o.Action.Message)
-		return o.deleting(), r.end(ctx, o)
+	o.requeueAfter(o.Action.RequeueAfter)
+	if !o.Action.Mutates() {
+		ctrl.LoggerFrom(ctx).V(4).Info("No action required", "reason", o.Action.Reason, "message", o.Action.Message)
+		return o.deleting(), r.finishDeletion(ctx, o)
 	}
-	if o.Action.RecordsName() {
-		return true, r.recordName(ctx, o)
+	if o.Action.ReservesName() {
+		return true, r.reserveName(ctx, o)
 	}
-	current, err := r.isCurrent(ctx, o)
+	current, err := r.isCacheCurrent(ctx, o)
 	if err != nil {
 		return true, err
 	}
-	live, err := r.live(ctx, o)
+	live, err := r.observeLive(ctx, o)
 	if err != nil {
 		return true, err
 	}
 	live.Action = decide.Decide(live.State)
-	if !current || !sameChange(live.Action, o.Action) {
-		o.lookAfter(cacheDelay)
+	if !current || !sameAction(live.Action, o.Action) {
+		o.requeueAfter(cacheDelay)
 		return true, nil
 	}
-	ctrl.LoggerFrom(ctx).Info("Changing machines", "action", o.Action.Kind, "reason", o.Action.Reason,
-		"machine", o.Action.Machine, "message", o.Action.Message)
-	err = r.act(ctx, live)
+	err = r.execute(ctx, live)
 	o.Bootstrap = live.Bootstrap
 	if o.Action.Kind != decide.Create && o.Action.Kind != decide.Delete {
-		o.lookAfter(leaveDelay)
+		o.requeueAfter(removalPollInterval)
 	}
 	return true, err
 }
 
-func (r *Reconciler) act(ctx context.Context, o *observation) error {
+func (r *Reconciler) execute(ctx context.Context, o *observation) error {
 	switch o.Action.Kind {
 	case decide.Create:
-		return r.create(ctx, o)
+		return r.createMachine(ctx, o)
 	case decide.Delete:
-		return r.remove(ctx, o)
+		return r.deleteMachine(ctx, o)
 	default:
-		return r.leave(ctx, o)
+		return r.executeRemovalStep(ctx, o)
 	}
 }
 
-// sameChange leaves texts out: they count Machines.
-func sameChange(a, b decide.Action) bool {
-	a.Message, a.Reason, a.After = b.Message, b.Reason, b.After
+// sameAction compares two actions, ignoring the fields that do not affect execution.
+func sameAction(a, b decide.Action) bool {
+	a.Message, a.Reason, a.RequeueAfter = b.Message, b.Reason, b.RequeueAfter
 	return a == b
 }
 
-// isCurrent tells whether the cache has the control plane as it is.
-func (r *Reconciler) isCurrent(ctx context.Context, o *observation) (bool, error) {
+// isCacheCurrent reports whether the cached control plane matches the one in the API server.
+func (r *Reconciler) isCacheCurrent(ctx context.Context, o *observation) (bool, error) {
 	live := &controlplanev1.K0sControlPlane{}
 	exists, err := lookup(ctx, r.Live, client.ObjectKeyFromObject(o.ControlPlane), live)
 	if err != nil {
@@ -152,17 +151,17 @@ func (r *Reconciler) isCurrent(ctx context.Context, o *observation) (bool, error
 	return exists && live.UID == o.ControlPlane.UID && live.ResourceVersion == o.ControlPlane.ResourceVersion, nil
 }
 
-// end ends the life of a control plane that is being deleted and of which nothing is left.
-func (r *Reconciler) end(ctx context.Context, o *observation) error {
+// finishDeletion removes the finalizer from a deleted control plane once it has no Machines.
+func (r *Reconciler) finishDeletion(ctx context.Context, o *observation) error {
 	if !o.deleting() || o.Action.Kind != decide.Nothing {
 		return nil
 	}
-	live, err := r.live(ctx, o)
+	live, err := r.observeLive(ctx, o)
 	if err != nil {
 		return err
 	}
 	if len(live.machines) > 0 {
-		o.lookAfter(cacheDelay)
+		o.requeueAfter(cacheDelay)
 		return nil
 	}
 	r.Workloads.Forget(o.clusterKey())

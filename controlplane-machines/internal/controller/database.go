@@ -16,11 +16,12 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/docs"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-// readDatabase makes sure that a storage outside of the controllers is the one that the cluster has its data in. A controller with
-// another one would serve an empty cluster behind the same endpoint.
+// readDatabase verifies that the external storage is the one that contains the cluster's data. A controller with a
+// different database would serve an empty cluster at the same endpoint.
 func (r *Reconciler) readDatabase(ctx context.Context, o *observation) error {
 	if o.managesEtcd() || !o.isConfigured() {
 		return nil
@@ -31,8 +32,8 @@ func (r *Reconciler) readDatabase(ctx context.Context, o *observation) error {
 	}
 	if own == "" {
 		ref := o.ControlPlane.Spec.K0sConfigSpec.KineDataSourceSecret
-		o.waitForDatabase("waiting for the key " + ref.Key + " in Secret " + ref.Name +
-			", which spec.k0sConfigSpec.kineDataSourceSecret names")
+		o.waitForDatabase("Waiting for key " + ref.Key + " in Secret " + ref.Name +
+			" (spec.k0sConfigSpec.kineDataSourceSecret)")
 		return nil
 	}
 	fingerprint, err := k0sconfig.Hash("1", own)
@@ -40,30 +41,31 @@ func (r *Reconciler) readDatabase(ctx context.Context, o *observation) error {
 		return err
 	}
 	recorded := state.Recorded(o.ControlPlane, o.Cluster, contract.DatabaseAnnotation)
-	known := state.KnownCluster(o.ControlPlane, o.Cluster) != ""
+	known := state.RecordedClusterUID(o.ControlPlane, o.Cluster) != ""
 	switch {
 	case recorded == "" || !known && len(o.machines) == 0:
 		o.database = fingerprint
 	case recorded != fingerprint && known:
-		o.waitForDatabase("the data source of kine, or the endpoints or the prefix of etcd, are not those that the cluster " +
-			"has its data in: set them back. If the same data are at a new address, see the page what-to-do")
+		o.waitForDatabase("The kine data source, or the endpoints or prefix of the external etcd, changed after " +
+			"initialization; revert the change. If the data has moved to a new address, see " +
+			docs.MachinesDatabaseChanged)
 	}
 	if o.everInitialized() || len(o.machines) > 0 {
 		return nil
 	}
-	return r.readOtherUsers(ctx, o, own)
+	return r.checkDatabaseUnused(ctx, o, own)
 }
 
-// readOtherUsers makes sure, before the first machine knows it, that the storage is no other cluster's, as after a manifest was
-// copied.
-func (r *Reconciler) readOtherUsers(ctx context.Context, o *observation, own string) error {
+// checkDatabaseUnused verifies, before the first Machine is created, that no other control plane uses the database.
+// That can happen when a manifest is copied.
+func (r *Reconciler) checkDatabaseUnused(ctx context.Context, o *observation, own string) error {
 	all := &controlplanev1.K0sControlPlaneList{}
 	if err := r.Client.List(ctx, all, client.UnsafeDisableDeepCopy); err != nil {
 		return fmt.Errorf("listing K0sControlPlanes: %w", err)
 	}
 	for i := range all.Items {
 		other := &all.Items[i]
-		if !wasFirst(other, o.ControlPlane) {
+		if !hasPrecedence(other, o.ControlPlane) {
 			continue
 		}
 		database, err := r.databaseOf(ctx, other)
@@ -71,24 +73,25 @@ func (r *Reconciler) readOtherUsers(ctx context.Context, o *observation, own str
 			return err
 		}
 		if database == own {
-			o.waitForDatabase("the database is that of K0sControlPlane " + other.Namespace + "/" + other.Name +
-				", and two clusters in one database destroy each other: give each its own")
+			o.waitForDatabase("The database is already used by K0sControlPlane " + other.Namespace + "/" + other.Name +
+				". Sharing it would corrupt both clusters; configure a separate database")
 		}
 	}
 	return nil
 }
 
-// waitForDatabase lets no Machine be made. Nothing tells when the reason is gone.
+// waitForDatabase blocks the creation of Machines. It requeues, because no watch reports when the problem is fixed.
 func (o *observation) waitForDatabase(message string) {
 	o.Configuration = report.Problem{Reason: controlplanev1.InvalidConfigurationReason, Message: message}
-	o.lookAfter(templateDelay)
+	o.requeueAfter(inputPollInterval)
 }
 
-// databaseOf is where a cluster keeps its state; empty where that is on its controllers, or not known yet.
+// databaseOf identifies the external storage of a control plane. It returns "" for managed etcd, or if the data source
+// is missing.
 func (r *Reconciler) databaseOf(ctx context.Context, of *controlplanev1.K0sControlPlane) (string, error) {
 	document, err := k0sconfig.Parse(of.Spec.K0sConfigSpec.K0s.Raw)
 	if err != nil || k0sconfig.ManagesEtcd(document) {
-		return "", nil //nolint:nilerr // Nothing is made from a document that cannot be read.
+		return "", nil //nolint:nilerr // An invalid configuration creates no Machines.
 	}
 	etcd, isEtcd, _ := unstructured.NestedMap(document, "spec", "storage", "etcd", "externalCluster")
 	if kind, _, _ := unstructured.NestedString(document, "spec", "storage", "type"); isEtcd && kind != "kine" {
@@ -96,7 +99,7 @@ func (r *Reconciler) databaseOf(ctx context.Context, of *controlplanev1.K0sContr
 	}
 	source, _, _ := unstructured.NestedString(document, "spec", "storage", "kine", "dataSource")
 	if ref := of.Spec.K0sConfigSpec.KineDataSourceSecret; ref.Name != "" {
-		secret := &corev1.Secret{} // Not in the cache: users do not label theirs.
+		secret := &corev1.Secret{} // Read live: the cache contains only Secrets with a cluster label.
 		if _, err := lookup(ctx, r.Live, client.ObjectKey{Namespace: of.Namespace, Name: ref.Name}, secret); err != nil {
 			return "", err
 		}
@@ -108,8 +111,9 @@ func (r *Reconciler) databaseOf(ctx context.Context, of *controlplanev1.K0sContr
 	return k0sconfig.Database(source), nil
 }
 
-// wasFirst tells whether another control plane keeps a database that both name: one that has machines, else the older.
-func wasFirst(other, own *controlplanev1.K0sControlPlane) bool {
+// hasPrecedence reports whether other keeps a database that both control planes specify, because it has Machines or is
+// older.
+func hasPrecedence(other, own *controlplanev1.K0sControlPlane) bool {
 	if other.UID == own.UID {
 		return false
 	}

@@ -16,8 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// TestDatabaseOfAnother: two clusters in one database destroy each other, so a copied manifest makes no machine.
-func TestDatabaseOfAnother(t *testing.T) {
+func TestReconcile_RejectsSharedDatabase(t *testing.T) {
 	t.Parallel()
 	for name, test := range map[string]struct {
 		storage string
@@ -36,28 +35,28 @@ func TestDatabaseOfAnother(t *testing.T) {
 					c.Spec.K0sConfigSpec.KineDataSourceSecret = bootstrapv1.KeyReference{Name: test.secret, Key: "url"}
 				}
 			}
-			source := func(w *world, user string) {
+			source := func(f *fixture, user string) {
 				env.Create(t, &corev1.Secret{
-					ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "source"},
+					ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: "source"},
 					StringData: map[string]string{"url": "postgres://" + user + ":secret@10.0.0.9/secret\n"},
 				})
 			}
-			first := newWorld(t, stored)
+			first := newFixture(t, stored)
 			if test.secret != "" {
 				first.reconcile()
-				assert.Contains(t, first.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
-					"waiting for the key url in Secret source")
+				assert.Contains(t, first.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
+					"Waiting for key url in Secret source")
 				assert.Empty(t, first.names())
 			}
 			source(first, "tiger")
 			first.until("a Machine", func() bool { return ptr.Deref(first.controlPlane.Status.Replicas, 0) == 1 })
-			copied := newWorld(t, stored)
+			copied := newFixture(t, stored)
 			source(copied, "lion")
 			for range 3 {
 				copied.step()
 			}
-			assert.Contains(t, copied.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
-				"the database is that of K0sControlPlane "+first.namespace+"/tiger")
+			assert.Contains(t, copied.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
+				"already used by K0sControlPlane "+first.namespace+"/tiger")
 			assert.Empty(t, copied.names())
 
 			first.controlPlane.Finalizers = nil
@@ -68,36 +67,35 @@ func TestDatabaseOfAnother(t *testing.T) {
 	}
 }
 
-// TestDatabaseStays: a controller with another database would serve an empty cluster behind the same endpoint.
-func TestDatabaseStays(t *testing.T) {
+func TestReconcile_BlocksDatabaseChange(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(c *controlplanev1.K0sControlPlane) {
+	f := newFixture(t, func(c *controlplanev1.K0sControlPlane) {
 		c.Spec.K0sConfigSpec.K0s.Raw = []byte(`{"spec":{"storage":{"type":"kine"}}}`)
 		c.Spec.K0sConfigSpec.KineDataSourceSecret = bootstrapv1.KeyReference{Name: "source", Key: "url"}
 	})
-	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: "source"}}
+	secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: "source"}}
 	env.Create(t, secret)
 	source := func(url string) {
 		env.Change(t, secret, func() { secret.Data = map[string][]byte{"url": []byte("postgres://" + url)} })
 	}
 	source("tiger:first@10.0.0.9/stays")
-	w.settled()
+	f.settled()
 
 	source("tiger:first@10.0.0.10/stays")
-	w.change(replicas(2))
+	f.change(replicas(2))
 	for range 5 {
-		w.step()
+		f.step()
 	}
-	assert.Len(t, w.names(), 1)
-	assert.Contains(t, w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message, "set them back")
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	assert.Len(t, f.names(), 1)
+	assert.Contains(t, f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message, "revert the change")
+	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 
 	source("tiger:second@10.0.0.9/stays")
-	assert.Len(t, w.settled().names(), 2, "another password is no other database")
+	assert.Len(t, f.settled().names(), 2, "a password change is allowed")
 
 	source("tiger:second@10.0.0.10/stays")
-	w.change(func(c *controlplanev1.K0sControlPlane) { delete(c.Annotations, contract.DatabaseAnnotation) })
-	w.change(replicas(3))
-	assert.Len(t, w.settled().names(), 3, "a person has said that the data have moved")
-	assert.Contains(t, w.controlPlane.Annotations, contract.DatabaseAnnotation)
+	f.change(func(c *controlplanev1.K0sControlPlane) { delete(c.Annotations, contract.DatabaseAnnotation) })
+	f.change(replicas(3))
+	assert.Len(t, f.settled().names(), 3, "removing the annotation confirms the move")
+	assert.Contains(t, f.controlPlane.Annotations, contract.DatabaseAnnotation)
 }

@@ -33,29 +33,27 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// The API servers of these tests are fake ones, which are enough for the order of reads and writes, and fast: some
-// hundred runs are made.
+// These tests run hundreds of times and check only the order of reads and writes, so they use fake clients.
 
-// TestFaults brings a control plane up with every single fault that can happen on the way. It always ends as if nothing
-// had happened, with one Machine.
-func TestFaults(t *testing.T) {
+// TestReconcile_ConvergesAfterEachFault injects every possible single fault while a control plane is created.
+func TestReconcile_ConvergesAfterEachFault(t *testing.T) {
 	t.Parallel()
-	faults.Run(t, (&play{}).scenario())
+	faults.Run(t, (&faultEnv{}).scenario())
 }
 
-// play is the outside world of all runs of a scenario.
-type play struct {
+// faultEnv is the simulated environment of the fault injection runs.
+type faultEnv struct {
 	mutex  sync.Mutex
 	double *double.Double
 	clock  *clocktesting.FakeClock
 }
 
-func (p *play) scenario() faults.Scenario {
+func (p *faultEnv) scenario() faults.Scenario {
 	return faults.Scenario{
-		NewEnvironment: p.newWorld,
+		NewEnvironment: p.newFixture,
 		Start:          p.start,
 		Advance:        p.advance,
-		Normalize:      normalise,
+		Normalize:      normalize,
 		Kinds: []client.ObjectList{
 			&controlplanev1.K0sControlPlaneList{}, &corev1.SecretList{}, &clusterv1.MachineList{},
 			&bootstrapv1.K0sControllerConfigList{}, infrastructureList(testenv.InfraMachineKind),
@@ -63,7 +61,7 @@ func (p *play) scenario() faults.Scenario {
 	}
 }
 
-func (p *play) newWorld(tb testing.TB) faults.Environment {
+func (p *faultEnv) newFixture(tb testing.TB) faults.Environment {
 	tb.Helper()
 	const namespace = "faults"
 	cluster := testenv.Cluster(namespace, provisioned)
@@ -73,13 +71,13 @@ func (p *play) newWorld(tb testing.TB) faults.Environment {
 	testenv.OwnedBy(controlPlane, cluster, clusterv1.GroupVersion.WithKind("Cluster"))
 	infra := &unstructured.Unstructured{}
 	infra.SetGroupVersionKind(testenv.InfraGroupVersion.WithKind(testenv.InfraMachineKind))
-	scheme := runtime.NewScheme() // The fake client goes through all kinds at every write.
+	scheme := runtime.NewScheme() // A small scheme speeds up the fake client.
 	few := runtime.NewSchemeBuilder(corev1.AddToScheme, apiextensionsv1.AddToScheme, clusterv1.AddToScheme,
 		controlplanev1.AddToScheme, bootstrapv1.AddToScheme)
 	require.NoError(tb, few.AddToScheme(scheme))
 	management := fake.NewClientBuilder().WithScheme(scheme).WithReturnManagedFields().
 		WithObjects(cluster, controlPlane, testenv.InfraMachineTemplate(namespace, template, map[string]any{"size": "m"})).
-		WithObjects(definitions(tb)...).
+		WithObjects(requiredCRDs(tb)...).
 		WithStatusSubresource(controlPlane, cluster, &clusterv1.Machine{}, &bootstrapv1.K0sControllerConfig{}, infra).
 		Build()
 	p.mutex.Lock()
@@ -91,8 +89,8 @@ func (p *play) newWorld(tb testing.TB) faults.Environment {
 	return faults.Environment{Management: management, Namespace: namespace}
 }
 
-// definitions are those of the kinds that are found by their definitions.
-func definitions(tb testing.TB) []client.Object {
+// requiredCRDs returns the CRDs that the controller looks up.
+func requiredCRDs(tb testing.TB) []client.Object {
 	tb.Helper()
 	objects := make([]client.Object, 0, 4)
 	for _, crd := range testenv.InfrastructureCRDs() {
@@ -103,10 +101,10 @@ func definitions(tb testing.TB) []client.Object {
 	}})
 }
 
-// start makes a manager with nothing but its clients.
-func (p *play) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
-	reconciler := newReconciler(clients.Management, clients.ManagementLive, p.clock, playedFor{p.double})
-	reconciler.Random = drawing{}
+// start returns a reconciler with no in-memory state.
+func (p *faultEnv) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
+	reconciler := newReconciler(clients.Management, clients.ManagementLive, p.clock, faultWorkloads{p.double})
+	reconciler.Random = zeroReader{}
 	reconciler.Issuer.Random = rand.Reader
 	key := client.ObjectKey{Namespace: clients.Namespace, Name: testenv.ClusterName}
 	return func(ctx context.Context) error {
@@ -115,63 +113,63 @@ func (p *play) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
 	}
 }
 
-// drawing always draws the same.
-type drawing struct{}
+// zeroReader makes the generated names deterministic.
+type zeroReader struct{}
 
-func (drawing) Read(bytes []byte) (int, error) {
+func (zeroReader) Read(bytes []byte) (int, error) {
 	for i := range bytes {
 		bytes[i] = 0
 	}
 	return len(bytes), nil
 }
 
-// playedFor is the way into the workload cluster of a run.
-type playedFor struct{ *double.Double }
+// faultWorkloads connects to the simulated workload cluster of a run.
+type faultWorkloads struct{ *double.Double }
 
-func (p playedFor) Ready(context.Context, contact.Access) contact.Answer {
-	if !p.Answers() {
-		return contact.Answer{ProbeResult: workload.ProbeResult{Message: "the API server cannot be reached"}}
+func (p faultWorkloads) Ready(context.Context, contact.Access) contact.Readiness {
+	if !p.Reachable() {
+		return contact.Readiness{ProbeResult: workload.ProbeResult{Message: "the API server cannot be reached"}}
 	}
-	return contact.Answer{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}}
+	return contact.Readiness{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}}
 }
 
-func (p playedFor) Reach(ctx context.Context, access contact.Access, look contact.Look) error {
-	return reach(ctx, p.Double, access, look)
+func (p faultWorkloads) Reach(ctx context.Context, access contact.Access, read contact.ReadFunc) error {
+	return reach(ctx, p.Double, access, read)
 }
 
-func (playedFor) Forget(client.ObjectKey) {}
+func (faultWorkloads) Forget(client.ObjectKey) {}
 
-// advance is everybody else, and the time between two passes.
-func (p *play) advance(ctx context.Context, _ faults.Environment) error {
-	p.clock.Step(lookEvery)
-	return p.double.Turn(ctx)
+// advance moves the clock and the simulated components forward between two reconciles.
+func (p *faultEnv) advance(ctx context.Context, _ faults.Environment) error {
+	p.clock.Step(stepInterval)
+	return p.double.Step(ctx)
 }
 
-// normalise takes out what is drawn by lot: keys, certificates, and what is computed from them; and when things happened.
-func normalise(object *unstructured.Unstructured) {
+// normalize masks random and time-dependent values.
+func normalize(object *unstructured.Unstructured) {
 	if object.GetKind() == "Secret" {
 		data, _, _ := unstructured.NestedMap(object.Object, "data")
 		for key := range data {
-			data[key] = "<drawn>"
+			data[key] = "<masked>"
 		}
 		_ = unstructured.SetNestedMap(object.Object, data, "data")
 	}
 	annotations := object.GetAnnotations()
 	for key := range annotations {
-		drawn := key == contract.CreatedAtAnnotation || key == contract.KeysAnnotation
-		if drawn || strings.HasPrefix(key, "applied.k0smotron.io/") {
-			annotations[key] = "<drawn>"
+		random := key == contract.CreatedAtAnnotation || key == contract.KeysAnnotation
+		if random || strings.HasPrefix(key, "applied.k0smotron.io/") {
+			annotations[key] = "<masked>"
 		}
 	}
 	object.SetAnnotations(annotations)
 	unstructured.RemoveNestedField(object.Object, "status", "certificatesExpiryDate")
 }
 
-// BenchmarkIdle is one pass over a control plane at rest: what a manager spends on each at every look.
+// BenchmarkIdle measures one reconcile of a healthy control plane.
 func BenchmarkIdle(b *testing.B) {
-	p := &play{}
-	world := p.newWorld(b)
-	reconciler := newReconciler(world.Management, world.Management, p.clock, playedFor{p.double})
+	p := &faultEnv{}
+	world := p.newFixture(b)
+	reconciler := newReconciler(world.Management, world.Management, p.clock, faultWorkloads{p.double})
 	request := ctrl.Request{NamespacedName: client.ObjectKey{Namespace: world.Namespace, Name: testenv.ClusterName}}
 	for range 20 {
 		_, err := reconciler.Reconcile(b.Context(), request)

@@ -22,17 +22,18 @@ import (
 
 func equalMaps(a, b map[string]string) bool { return maps.Equal(a, b) }
 
-// versions are the resource versions of everything in the namespace: equal means that nothing was written.
-func (w *world) versions() map[string]string {
-	w.t.Helper()
+// versions returns the resource versions of the objects in the namespace, to detect writes.
+func (f *fixture) versions() map[string]string {
+	f.t.Helper()
 	versions := map[string]string{}
 	for _, list := range []client.ObjectList{
-		&controlplanev1.K0sControlPlaneList{}, &corev1.SecretList{}, &clusterv1.MachineList{}, &clusterv1.ClusterList{},
+		&controlplanev1.K0sControlPlaneList{}, &corev1.SecretList{}, &corev1.EventList{},
+		&clusterv1.MachineList{}, &clusterv1.ClusterList{},
 		&bootstrapv1.K0sControllerConfigList{}, infrastructureList(testenv.InfraMachineKind),
 		infrastructureList(testenv.InfraMachineTemplateKind),
 	} {
-		require.NoError(w.t, env.Client.List(w.t.Context(), list, client.InNamespace(w.namespace)))
-		require.NoError(w.t, meta.EachListItem(list, func(item runtime.Object) error {
+		require.NoError(f.t, env.Client.List(f.t.Context(), list, client.InNamespace(f.namespace)))
+		require.NoError(f.t, meta.EachListItem(list, func(item runtime.Object) error {
 			object, err := meta.Accessor(item)
 			if err == nil {
 				versions[kindOf(list)+"/"+object.GetName()] = object.GetResourceVersion()
@@ -60,72 +61,72 @@ func kindOf(list client.ObjectList) string {
 	return kinds[0].Kind
 }
 
-// machines are the Machines that exist, oldest first.
-func (w *world) machines() []clusterv1.Machine {
-	w.t.Helper()
+// machines returns the control plane Machines.
+func (f *fixture) machines() []clusterv1.Machine {
+	f.t.Helper()
 	list := &clusterv1.MachineList{}
-	require.NoError(w.t, env.Client.List(w.t.Context(), list, client.InNamespace(w.namespace),
+	require.NoError(f.t, env.Client.List(f.t.Context(), list, client.InNamespace(f.namespace),
 		client.HasLabels{clusterv1.MachineControlPlaneLabel}))
 	return list.Items
 }
 
-func (w *world) names() []string {
-	w.t.Helper()
+func (f *fixture) names() []string {
+	f.t.Helper()
 	names := make([]string, 0)
-	for _, machine := range w.machines() {
+	for _, machine := range f.machines() {
 		names = append(names, machine.Name)
 	}
 	return names
 }
 
 // get reads an object by name.
-func get[T client.Object](w *world, name string, object T) T {
-	w.t.Helper()
-	key := client.ObjectKey{Namespace: w.namespace, Name: name}
-	require.NoError(w.t, env.Client.Get(w.t.Context(), key, object))
+func get[T client.Object](f *fixture, name string, object T) T {
+	f.t.Helper()
+	key := client.ObjectKey{Namespace: f.namespace, Name: name}
+	require.NoError(f.t, env.Client.Get(f.t.Context(), key, object))
 	return object
 }
 
-func (w *world) infrastructure(name string) *unstructured.Unstructured {
-	w.t.Helper()
+func (f *fixture) infrastructure(name string) *unstructured.Unstructured {
+	f.t.Helper()
 	object := &unstructured.Unstructured{}
 	object.SetGroupVersionKind(testenv.InfraGroupVersion.WithKind(testenv.InfraMachineKind))
-	return get(w, name, object)
+	return get(f, name, object)
 }
 
-// is checks a condition and returns it.
-func (w *world) is(conditionType string, status metav1.ConditionStatus) metav1.Condition {
-	w.t.Helper()
-	condition := w.condition(conditionType)
-	require.Equal(w.t, status, condition.Status, "%s", w.conditions())
+// requireCondition checks the status of a condition and returns the condition.
+func (f *fixture) requireCondition(conditionType string, status metav1.ConditionStatus) metav1.Condition {
+	f.t.Helper()
+	condition := f.condition(conditionType)
+	require.Equal(f.t, status, condition.Status, "%s", f.conditions())
 	return condition
 }
 
-func (w *world) condition(conditionType string) metav1.Condition {
-	w.t.Helper()
-	condition := meta.FindStatusCondition(w.controlPlane.Status.Conditions, conditionType)
-	require.NotNil(w.t, condition, "%s of %s", conditionType, w.conditions())
+func (f *fixture) condition(conditionType string) metav1.Condition {
+	f.t.Helper()
+	condition := meta.FindStatusCondition(f.controlPlane.Status.Conditions, conditionType)
+	require.NotNil(f.t, condition, "%s of %s", conditionType, f.conditions())
 	return *condition
 }
 
-func (w *world) conditions() string {
-	lines := make([]string, 0, len(w.controlPlane.Status.Conditions))
-	for _, c := range w.controlPlane.Status.Conditions {
+func (f *fixture) conditions() string {
+	lines := make([]string, 0, len(f.controlPlane.Status.Conditions))
+	for _, c := range f.controlPlane.Status.Conditions {
 		lines = append(lines, c.Type+"="+string(c.Status)+" "+c.Reason+": "+c.Message)
 	}
 	return "\n" + strings.Join(lines, "\n")
 }
 
 // change updates the spec as a user would.
-func (w *world) change(mutate func(*controlplanev1.K0sControlPlane)) {
-	w.t.Helper()
-	env.Change(w.t, w.controlPlane, func() { mutate(w.controlPlane) })
+func (f *fixture) change(mutate func(*controlplanev1.K0sControlPlane)) {
+	f.t.Helper()
+	env.Change(f.t, f.controlPlane, func() { mutate(f.controlPlane) })
 }
 
-// gone tells whether an object does not exist any more.
-func (w *world) gone(object client.Object) bool {
-	w.t.Helper()
-	err := env.Client.Get(w.t.Context(), client.ObjectKeyFromObject(object), object)
-	require.NoError(w.t, client.IgnoreNotFound(err))
+// gone reports whether an object no longer exists.
+func (f *fixture) gone(object client.Object) bool {
+	f.t.Helper()
+	err := env.Client.Get(f.t.Context(), client.ObjectKeyFromObject(object), object)
+	require.NoError(f.t, client.IgnoreNotFound(err))
 	return err != nil
 }

@@ -25,46 +25,46 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// hindrance keeps Machines from being made, and is taken away again.
-type hindrance struct {
-	begin, end func(*world)
-	// message is what people read.
+// blockerCase is a problem that blocks the creation of Machines.
+type blockerCase struct {
+	inject, fix func(*fixture)
+	// message is a substring of the expected message.
 	message string
-	// told is the condition that is False then, if there is one.
-	told string
+	// condition is the type of the condition that becomes False, if any.
+	condition string
 }
 
-func hindrances() map[string]hindrance {
-	return map[string]hindrance{
+func blockerCases() map[string]blockerCase {
+	return map[string]blockerCase{
 		"TemplateMissing": {
-			begin: func(w *world) {
-				require.NoError(w.t, env.Client.Delete(w.t.Context(), testenv.InfraMachineTemplate(w.namespace, template, nil)))
+			inject: func(f *fixture) {
+				require.NoError(f.t, env.Client.Delete(f.t.Context(), testenv.InfraMachineTemplate(f.namespace, template, nil)))
 			},
-			end: func(w *world) {
-				env.Create(w.t, testenv.InfraMachineTemplate(w.namespace, template, map[string]any{"size": "m"}))
+			fix: func(f *fixture) {
+				env.Create(f.t, testenv.InfraMachineTemplate(f.namespace, template, map[string]any{"size": "m"}))
 			},
 			message: testenv.InfraMachineTemplateKind + " " + template,
 		},
-		"ConfigurationRefused": {
-			begin: func(w *world) { w.change(k0s(`{"spec":{"api":{"port":"x"}}}`)) },
-			end:   func(w *world) { w.change(k0s(`{}`)) },
-			told:  controlplanev1.ConfigurationAppliedCondition, message: "spec.api.port",
+		"ConfigurationRejected": {
+			inject:    func(f *fixture) { f.change(k0s(`{"spec":{"api":{"port":"x"}}}`)) },
+			fix:       func(f *fixture) { f.change(k0s(`{}`)) },
+			condition: controlplanev1.ConfigurationAppliedCondition, message: "spec.api.port",
 		},
 		"RangesChanged": {
-			begin: func(w *world) { w.clusterPods("10.9.0.0/16") },
-			end:   func(w *world) { w.clusterPods() },
-			told:  controlplanev1.ConfigurationAppliedCondition, message: "cannot change from 10.244.0.0/16 to 10.9.0.0/16",
+			inject:    func(f *fixture) { f.setPodCIDRs("10.9.0.0/16") },
+			fix:       func(f *fixture) { f.setPodCIDRs() },
+			condition: controlplanev1.ConfigurationAppliedCondition, message: "cannot change from 10.244.0.0/16 to 10.9.0.0/16",
 		},
 		"BootstrapProviderMissing": {
-			begin: func(w *world) {
-				w.reconciler = w.newReconciler(definitionSeen(func(*metav1.PartialObjectMetadata) bool { return false }))
+			inject: func(f *fixture) {
+				f.reconciler = f.newReconciler(withConfigCRD(func(*metav1.PartialObjectMetadata) bool { return false }))
 			},
-			end:  func(w *world) { w.reconciler = w.newReconciler(env.Client) },
-			told: controlplanev1.BootstrapProviderReadyCondition, message: "clusterctl init --bootstrap k0smotron",
+			fix:       func(f *fixture) { f.reconciler = f.newReconciler(env.Client) },
+			condition: controlplanev1.BootstrapProviderReadyCondition, message: "clusterctl init --bootstrap k0smotron",
 		},
-		"LabelRefused": {
-			begin:   func(w *world) { w.change(labelled("no label at all")) },
-			end:     func(w *world) { w.change(labelled("fine")) },
+		"LabelRejected": {
+			inject:  func(f *fixture) { f.change(withTeamLabel("invalid label value")) },
+			fix:     func(f *fixture) { f.change(withTeamLabel("fine")) },
 			message: "spec.machineTemplate",
 		},
 	}
@@ -74,203 +74,197 @@ func k0s(config string) func(*controlplanev1.K0sControlPlane) {
 	return func(c *controlplanev1.K0sControlPlane) { c.Spec.K0sConfigSpec.K0s.Raw = []byte(config) }
 }
 
-// clusterPods changes the ranges of pods in the Cluster, which Cluster API allows.
-func (w *world) clusterPods(blocks ...string) {
-	w.t.Helper()
-	env.Change(w.t, w.cluster, func() { w.cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = blocks })
+// setPodCIDRs changes the pod CIDRs of the Cluster, which Cluster API allows.
+func (f *fixture) setPodCIDRs(blocks ...string) {
+	f.t.Helper()
+	env.Change(f.t, f.cluster, func() { f.cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = blocks })
 }
 
-func labelled(value string) func(*controlplanev1.K0sControlPlane) {
+func withTeamLabel(value string) func(*controlplanev1.K0sControlPlane) {
 	return func(c *controlplanev1.K0sControlPlane) {
 		c.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"team": value}
 	}
 }
 
-// TestHeld: what is needed to make Machines may be missing while a cluster is up. Its controllers are judged and let go as
-// ever, people read what is missing, and no Machine is made until it is there.
-func TestHeld(t *testing.T) {
+// TestReconcile_BlockersOnlyPreventCreation verifies that health reporting and Machine deletion continue while an
+// input is missing or invalid.
+func TestReconcile_BlockersOnlyPreventCreation(t *testing.T) {
 	t.Parallel()
-	for name, h := range hindrances() {
+	for name, h := range blockerCases() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, replicas(3)).settled()
-			before := w.names()
-			join := get(w, contract.JoinInfoName(w.cluster.Name), &corev1.Secret{}).Data
-			shared := w.clusterConfig().Object["spec"]
-			h.begin(w)
-			w.change(replicas(5))
+			f := newFixture(t, replicas(3)).settled()
+			before := f.names()
+			join := get(f, contract.JoinInfoName(f.cluster.Name), &corev1.Secret{}).Data
+			shared := f.clusterConfig().Object["spec"]
+			h.inject(f)
+			f.change(replicas(5))
 			for range 8 {
-				w.step() // Konnectivity is looked at once a minute.
+				f.step() // Konnectivity is checked once a minute.
 			}
-			w.isHeld(h)
-			assert.Equal(t, before, w.names())
-			assert.Equal(t, join, get(w, contract.JoinInfoName(w.cluster.Name), &corev1.Secret{}).Data)
-			assert.Equal(t, shared, w.clusterConfig().Object["spec"])
-			w.idles()
+			f.assertBlocked(h)
+			assert.Equal(t, before, f.names())
+			assert.Equal(t, join, get(f, contract.JoinInfoName(f.cluster.Name), &corev1.Secret{}).Data)
+			assert.Equal(t, shared, f.clusterConfig().Object["spec"])
+			f.assertIdle()
 
-			w.double.Kill(before[2])
-			w.until("the controller that is down is seen", func() bool {
-				return w.controlPlane.Status.ReadyReplicas != nil && *w.controlPlane.Status.ReadyReplicas == 2
+			f.double.Kill(before[2])
+			f.until("the failed controller is detected", func() bool {
+				return f.controlPlane.Status.ReadyReplicas != nil && *f.controlPlane.Status.ReadyReplicas == 2
 			})
-			w.remove(before[2])
-			w.until("its end", func() bool { return len(w.names()) == 2 })
-			assert.Equal(t, before[:2], w.names(), "none is made in its place")
-			w.isHeld(h)
+			f.remove(before[2])
+			f.until("the Machine is deleted", func() bool { return len(f.names()) == 2 })
+			assert.Equal(t, before[:2], f.names(), "no replacement is created")
+			f.assertBlocked(h)
 
-			h.end(w)
-			w.change(replicas(3))
-			w.settled()
-			w.is(controlplanev1.MachinesUpToDateCondition, metav1.ConditionTrue)
-			w.is(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionTrue)
+			h.fix(f)
+			f.change(replicas(3))
+			f.settled()
+			f.requireCondition(controlplanev1.MachinesUpToDateCondition, metav1.ConditionTrue)
+			f.requireCondition(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionTrue)
 		})
 	}
 }
 
-func (w *world) isHeld(h hindrance) {
-	w.t.Helper()
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-	assert.Contains(w.t, w.condition(controlplanev1.MachinesUpToDateCondition).Message, h.message)
-	assert.Contains(w.t, w.is(controlplanev1.ScalingUpCondition, metav1.ConditionTrue).Message,
-		"no Machine is made or replaced: ")
-	if h.told != "" {
-		assert.Contains(w.t, w.is(h.told, metav1.ConditionFalse).Message, h.message)
+func (f *fixture) assertBlocked(h blockerCase) {
+	f.t.Helper()
+	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	assert.Contains(f.t, f.condition(controlplanev1.MachinesUpToDateCondition).Message, h.message)
+	assert.Contains(f.t, f.requireCondition(controlplanev1.ScalingUpCondition, metav1.ConditionTrue).Message,
+		"Cannot create or replace Machines: ")
+	if h.condition != "" {
+		assert.Contains(f.t, f.requireCondition(h.condition, metav1.ConditionFalse).Message, h.message)
 	}
 }
 
-// TestHeldRollout: no Machine goes for one that cannot be made, and those that are too many go all the same.
-func TestHeldRollout(t *testing.T) {
+func TestReconcile_BlockerStopsRolloutButNotScaleDown(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3), deleteFirst).settled()
-	before := w.names()
-	w.change(otherTemplate)
+	f := newFixture(t, replicas(3), deleteFirst).settled()
+	before := f.names()
+	f.change(otherTemplate)
 	for range 8 {
-		w.step()
+		f.step()
 	}
-	assert.Equal(t, before, w.names())
-	assert.Contains(t, w.is(controlplanev1.RollingOutCondition, metav1.ConditionTrue).Message, "large")
+	assert.Equal(t, before, f.names())
+	assert.Contains(t, f.requireCondition(controlplanev1.RollingOutCondition, metav1.ConditionTrue).Message, "large")
 
-	w.change(func(c *controlplanev1.K0sControlPlane) {
+	f.change(func(c *controlplanev1.K0sControlPlane) {
 		replicas(1)(c)
 		c.Spec.UpdateStrategy = controlplanev1.UpdateStrategyRecreate
 	})
-	w.until("one voter", func() bool { return len(w.double.Voters()) == 1 })
+	f.until("one voter", func() bool { return len(f.double.Voters()) == 1 })
 	for range 8 {
-		w.step()
+		f.step()
 	}
-	assert.Len(t, w.names(), 1)
-	w.is(controlplanev1.MachinesUpToDateCondition, metav1.ConditionFalse)
+	assert.Len(t, f.names(), 1)
+	f.requireCondition(controlplanev1.MachinesUpToDateCondition, metav1.ConditionFalse)
 }
 
-// TestFailuresAreTold: what keeps failing in the middle of a pass is read in the conditions, and goes with its cause.
-func TestFailuresAreTold(t *testing.T) {
+func TestReconcile_ReportsPersistentErrors(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3)).settled()
+	f := newFixture(t, replicas(3)).settled()
 	var fails atomic.Bool
 	fails.Store(true)
-	w.reconciler = w.newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{Delete: func(
+	f.reconciler = f.newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{Delete: func(
 		ctx context.Context, c client.WithWatch, object client.Object, options ...client.DeleteOption,
 	) error {
 		if _, isMachine := object.(*clusterv1.Machine); isMachine && fails.Load() {
-			return errors.New("no machine may go today")
+			return errors.New("injected delete failure")
 		}
 		return c.Delete(ctx, object, options...)
 	}}))
-	w.change(replicas(1))
+	f.change(replicas(1))
 	for range 6 {
-		if _, err := w.tryReconcile(); err != nil {
-			require.ErrorContains(t, err, "no machine may go today")
+		if _, err := f.tryReconcile(); err != nil {
+			require.ErrorContains(t, err, "injected delete failure")
 		}
-		require.NoError(t, w.double.Turn(t.Context()))
-		w.clock.Step(lookEvery)
+		require.NoError(t, f.double.Step(t.Context()))
+		f.clock.Step(stepInterval)
 	}
-	for _, told := range []string{controlplanev1.MachinesReadyCondition, controlplanev1.ScalingDownCondition} {
-		assert.Contains(t, w.is(told, metav1.ConditionTrue).Message, "no machine may go today")
+	for _, reported := range []string{controlplanev1.MachinesReadyCondition, controlplanev1.ScalingDownCondition} {
+		assert.Contains(t, f.requireCondition(reported, metav1.ConditionTrue).Message, "injected delete failure")
 	}
+	assert.NotContains(t, f.eventReasons(""), "MachineDeleted", "a failed write emits no Event")
 	fails.Store(false)
-	w.settled()
-	assert.NotContains(t, w.conditions(), "no machine may go today")
+	f.settled()
+	assert.NotContains(t, f.conditions(), "injected delete failure")
 }
 
-// TestAccessFails: a cluster that is up is looked at, told and let go of although its Secrets cannot be written, and what
-// fails is told. Nothing is written for that again and again.
-func TestAccessFails(t *testing.T) {
+func TestReconcile_ContinuesWhenSecretWritesFail(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3)).settled()
+	f := newFixture(t, replicas(3)).settled()
 	var fails atomic.Bool
 	fails.Store(true)
-	w.reconciler = w.newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{Apply: func(
+	f.reconciler = f.newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{Apply: func(
 		ctx context.Context, c client.WithWatch, object runtime.ApplyConfiguration, options ...client.ApplyOption,
 	) error {
 		named, ok := object.(interface{ GetKind() string })
 		if ok && named.GetKind() == "Secret" && fails.Load() {
-			return errors.New("no Secret today")
+			return errors.New("injected Secret failure")
 		}
 		return c.Apply(ctx, object, options...)
 	}}))
-	w.change(func(c *controlplanev1.K0sControlPlane) {
+	f.change(func(c *controlplanev1.K0sControlPlane) {
 		c.Spec.KubeconfigSecretMetadata.Labels = map[string]bootstrapv1.LabelValue{"team": "zoo"}
 	})
 	for range 8 {
-		w.step()
+		f.step()
 	}
-	assert.Equal(t, int32(3), *w.controlPlane.Status.ReadyReplicas)
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-	w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
-	assert.Contains(t, w.is(controlplanev1.MachinesReadyCondition, metav1.ConditionTrue).Message, "no Secret today")
-	w.idles()
-	name := w.names()[0]
-	w.remove(name)
-	w.until("its end", func() bool { return !slices.Contains(w.names(), name) })
+	assert.Equal(t, int32(3), *f.controlPlane.Status.ReadyReplicas)
+	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
+	assert.Contains(t, f.requireCondition(controlplanev1.MachinesReadyCondition, metav1.ConditionTrue).Message, "injected Secret failure")
+	f.assertIdle()
+	name := f.names()[0]
+	f.remove(name)
+	f.until("the Machine is deleted", func() bool { return !slices.Contains(f.names(), name) })
 	fails.Store(false)
-	w.settled()
-	assert.NotContains(t, w.conditions(), "no Secret today")
+	f.settled()
+	assert.NotContains(t, f.conditions(), "injected Secret failure")
 }
 
-// TestAJoinerGoesWhileHeld: also where no config can be made, it is known what a machine was told, and nothing of it is left
-// behind.
-func TestAJoinerGoesWhileHeld(t *testing.T) {
+func TestReconcile_CleansUpJoinerWithoutBootstrapProvider(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
-	first := w.names()
-	w.double.NextJoinerDies()
-	w.change(replicas(3))
+	f := newFixture(t).settled()
+	first := f.names()
+	f.double.NextJoinerDies()
+	f.change(replicas(3))
 	var joiner string
-	w.until("a joiner that was told", func() bool {
-		for _, machine := range w.machines() {
+	f.until("a joining Machine is provisioned", func() bool {
+		for _, machine := range f.machines() {
 			if machine.Name != first[0] && machine.Status.Initialization.InfrastructureProvisioned != nil {
 				joiner = machine.Name
 			}
 		}
 		return joiner != ""
 	})
-	tokens := w.reconciler.Tokens
-	config := get(w, joiner, &bootstrapv1.K0sControllerConfig{})
-	record, err := tokens.Record(t.Context(), config, w.cluster.Name, jointoken.Controller)
+	tokens := f.reconciler.Tokens
+	config := get(f, joiner, &bootstrapv1.K0sControllerConfig{})
+	record, err := tokens.Record(t.Context(), config, f.cluster.Name, jointoken.Controller)
 	require.NoError(t, err)
-	require.NoError(t, tokens.Ensure(t.Context(), w.workload, record))
+	require.NoError(t, tokens.Ensure(t.Context(), f.workload, record))
 	foreign := func(crd *metav1.PartialObjectMetadata) bool {
-		crd.Labels[clusterv1.ProviderNameLabel] = "bootstrap-of-somebody-else"
+		crd.Labels[clusterv1.ProviderNameLabel] = "bootstrap-other"
 		return true
 	}
-	w.reconciler = w.newReconciler(definitionSeen(foreign))
-	w.remove(joiner)
-	w.until("its end", func() bool { return !slices.Contains(w.names(), joiner) })
-	w.is(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionFalse)
-	assert.Zero(t, w.double.Learners(), "nothing of it is left in etcd")
-	valid, err := tokens.IsValid(t.Context(), w.workload, record)
+	f.reconciler = f.newReconciler(withConfigCRD(foreign))
+	f.remove(joiner)
+	f.until("the Machine is deleted", func() bool { return !slices.Contains(f.names(), joiner) })
+	f.requireCondition(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionFalse)
+	assert.Zero(t, f.double.Learners(), "the learner is removed")
+	valid, err := tokens.IsValid(t.Context(), f.workload, record)
 	require.NoError(t, err)
-	assert.False(t, valid, "what it could have joined with is worthless")
+	assert.False(t, valid, "the join token is revoked")
 }
 
-// TestNotHeldBeforeTheClusterIsUp: a new cluster waits, and says for what.
-func TestNotHeldBeforeTheClusterIsUp(t *testing.T) {
+func TestReconcile_NewClusterWaitsForTemplate(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	missing := hindrances()["TemplateMissing"]
-	missing.begin(w)
-	w.reconcile()
-	assert.Contains(t, w.is(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message, missing.message)
-	assert.NotContains(t, w.controlPlane.Annotations, contract.NextMachineAnnotation)
-	missing.end(w)
-	w.settled()
+	f := newFixture(t)
+	missing := blockerCases()["TemplateMissing"]
+	missing.inject(f)
+	f.reconcile()
+	assert.Contains(t, f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message, missing.message)
+	assert.NotContains(t, f.controlPlane.Annotations, contract.NextMachineAnnotation)
+	missing.fix(f)
+	f.settled()
 }

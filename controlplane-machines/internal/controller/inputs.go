@@ -37,16 +37,16 @@ import (
 const (
 	// configCRD is the CRD of K0sControllerConfig.
 	configCRD = "k0scontrollerconfigs.bootstrap.cluster.x-k8s.io"
-	// bootstrapProvider is what the label cluster.x-k8s.io/provider of that CRD says.
+	// bootstrapProvider is the expected cluster.x-k8s.io/provider label of configCRD.
 	bootstrapProvider = "bootstrap-k0smotron"
-	// servedDelay is the pause until we look again for a kind whose CRD is there and that is not served yet.
-	servedDelay = 2 * time.Second
-	// templateDelay is the pause until we look again for a template, which is not watched.
-	templateDelay = 15 * time.Second
+	// crdPollInterval is the requeue delay while a CRD exists but is not served yet.
+	crdPollInterval = 2 * time.Second
+	// inputPollInterval is the requeue delay for inputs that are not watched, such as the machine template.
+	inputPollInterval = 15 * time.Second
 )
 
-// Labels of CRDs; their values list the versions that serve a contract. Cluster API takes infrastructure of the older one
-// where it does not serve the newer.
+// CRD labels that list the API versions for each contract. The older contract is used only if the newer one is not
+// supported.
 const (
 	contractLabel      = "cluster.x-k8s.io/v1beta2"
 	olderContractLabel = "cluster.x-k8s.io/v1beta1"
@@ -56,32 +56,31 @@ func configKind() schema.GroupVersionKind {
 	return bootstrapv1.GroupVersion.WithKind("K0sControllerConfig")
 }
 
-// ownLabels are on everything that was made for a Machine.
+// ownLabels returns the labels that identify the configs and infrastructure machines of the control plane.
 func (o *observation) ownLabels() map[string]string {
 	labels := contract.ClusterLabels(o.Cluster.Name)
 	labels[clusterv1.MachineControlPlaneNameLabel] = contract.MachineNameValue(o.ControlPlane.Name)
 	return labels
 }
 
-// readEndpoint waits for the Cluster's infrastructure, and for its endpoint, which is in everything that a Machine is made
-// of.
+// readEndpoint reports a problem until the Cluster's infrastructure is provisioned and its endpoint is set.
 func (o *observation) readEndpoint() {
 	waits := func(message string) {
 		o.Endpoint = report.Problem{Reason: controlplanev1.WaitingReason, Message: message}
 	}
-	o.keepEndpoint()
+	o.useRecordedEndpoint()
 	switch {
-	case !contract.InfrastructureProvisioned(o.Cluster) && !o.everInitialized(): // Later it may be mended, and moved.
-		waits("waiting for the infrastructure of Cluster " + o.Cluster.Name + " to be provisioned")
+	case !contract.InfrastructureProvisioned(o.Cluster) && !o.everInitialized(): // A later repair or move can reset the flag.
+		waits("Waiting for the infrastructure of Cluster " + o.Cluster.Name + " to be provisioned")
 	case !o.Cluster.Spec.ControlPlaneEndpoint.IsValid():
-		waits("waiting for spec.controlPlaneEndpoint of Cluster " + o.Cluster.Name +
-			": the infrastructure provider sets it, or you do")
+		waits("Waiting for spec.controlPlaneEndpoint of Cluster " + o.Cluster.Name +
+			"; set it if the infrastructure provider does not")
 	}
 }
 
-// keepEndpoint lets the pass go by the endpoint that the machines use, whatever the Cluster names now: controllers that were made
-// for another one would lack the old name in their certificates.
-func (o *observation) keepEndpoint() {
+// useRecordedEndpoint replaces a changed endpoint with the recorded one for this reconcile. Controllers created for a
+// new endpoint would lack the old name in their certificates.
+func (o *observation) useRecordedEndpoint() {
 	recorded := state.Recorded(o.ControlPlane, o.Cluster, contract.EndpointAnnotation)
 	named := o.Cluster.Spec.ControlPlaneEndpoint
 	host, port, _ := net.SplitHostPort(recorded)
@@ -90,26 +89,25 @@ func (o *observation) keepEndpoint() {
 		return
 	}
 	o.Cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: host, Port: int32(number)}
-	o.OtherEndpoint = report.Problem{
+	o.EndpointChanged = report.Problem{
 		Reason: controlplanev1.EndpointChangedReason,
-		Message: "the machines use " + recorded + ", but spec.controlPlaneEndpoint of Cluster " + o.Cluster.Name + " is " +
-			named.String() + ": set it back. No Machine is made or replaced until then",
+		Message: "The machines use " + recorded + ", but spec.controlPlaneEndpoint of Cluster " + o.Cluster.Name + " is " +
+			named.String() + ". No Machine is created or replaced until the change is reverted",
 	}
 }
 
-// readConfiguration computes the configuration of the cluster. What is wrong with the user's part is told, and nothing is
-// made from it.
+// readConfiguration computes the k0s configuration. Invalid settings are reported and block new Machines.
 func (o *observation) readConfiguration() {
 	if o.deleting() || !o.Endpoint.IsZero() {
 		return
 	}
-	configuration, err := desired.NewConfiguration(o.Facts)
+	configuration, err := desired.NewConfiguration(o.Params)
 	if running := o.oldestConfig(); err == nil && running != nil && o.everInitialized() {
 		err = desired.CheckImmutable(running, configuration)
 	}
 	fingerprint := ""
 	if err == nil {
-		inputs := []any{configuration.ClusterWide, state.KnownCluster(o.ControlPlane, o.Cluster)}
+		inputs := []any{configuration.ClusterWide, state.RecordedClusterUID(o.ControlPlane, o.Cluster)}
 		fingerprint, err = k0sconfig.Hash("1", inputs)
 	}
 	if err != nil {
@@ -121,10 +119,10 @@ func (o *observation) readConfiguration() {
 	o.configuration, o.fingerprint = configuration, fingerprint
 }
 
-// isConfigured tells that the configuration of the cluster is known.
+// isConfigured reports whether a valid k0s configuration was computed.
 func (o *observation) isConfigured() bool { return o.configuration.Document != nil }
 
-// oldestConfig is the config of the oldest Machine that has one; nil when none has.
+// oldestConfig returns the config of the oldest Machine that has one, or nil.
 func (o *observation) oldestConfig() *bootstrapv1.K0sControllerConfig {
 	for _, machine := range o.machines {
 		if config := byName(o.configs, machine.Name); config != nil {
@@ -134,33 +132,33 @@ func (o *observation) oldestConfig() *bootstrapv1.K0sControllerConfig {
 	return nil
 }
 
-// readBootstrap reads the configs of controllers, and whether they can be written. Their CRD wakes all control planes when it
-// appears.
+// readBootstrap checks that the bootstrap provider is usable and reads the configs. A watch on the CRD triggers a
+// reconcile when the provider is installed.
 func (r *Reconciler) readBootstrap(ctx context.Context, o *observation) error {
-	crd := definition(configCRD)
+	crd := crdMetadata(configCRD)
 	exists, err := lookup(ctx, r.Client, client.ObjectKey{Name: configCRD}, crd)
 	if err != nil {
 		return err
 	}
-	if message := unusable(exists, crd.Labels); message != "" {
+	if message := bootstrapProviderProblem(exists, crd.Labels); message != "" {
 		o.Bootstrap = report.Problem{Reason: controlplanev1.NotInstalledReason, Message: message}
 		return nil
 	}
 	return r.readConfigs(ctx, o)
 }
 
-// unusable says why configs cannot be written; nothing when they can.
-func unusable(exists bool, labels map[string]string) string {
+// bootstrapProviderProblem returns the reason why K0sControllerConfigs cannot be created, or "".
+func bootstrapProviderProblem(exists bool, labels map[string]string) string {
 	owner := labels[clusterv1.ProviderNameLabel]
 	switch {
 	case !exists:
-		return "waiting for the bootstrap provider: install it with clusterctl init --bootstrap k0smotron"
+		return "The bootstrap provider is not installed; run clusterctl init --bootstrap k0smotron"
 	case owner != "" && owner != bootstrapProvider:
-		return fmt.Sprintf("the kind K0sControllerConfig belongs to the provider %s, and %s is needed: remove that one and "+
-			"install ours with clusterctl init --bootstrap k0smotron", owner, bootstrapProvider)
+		return fmt.Sprintf("The K0sControllerConfig CRD belongs to provider %s instead of %s; uninstall that provider "+
+			"and run clusterctl init --bootstrap k0smotron", owner, bootstrapProvider)
 	case !slices.Contains(strings.Split(labels[contractLabel], "_"), bootstrapv1.GroupVersion.Version):
-		return "the bootstrap provider does not serve K0sControllerConfig " + bootstrapv1.GroupVersion.Version +
-			": upgrade it with clusterctl upgrade apply"
+		return "The bootstrap provider does not serve K0sControllerConfig " + bootstrapv1.GroupVersion.Version +
+			"; upgrade it with clusterctl upgrade apply"
 	}
 	return ""
 }
@@ -173,9 +171,9 @@ func (r *Reconciler) readConfigs(ctx context.Context, o *observation) error {
 	err := r.Client.List(ctx, list, client.InNamespace(o.ControlPlane.Namespace), client.MatchingLabels(o.ownLabels()))
 	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
 		o.Bootstrap = report.Problem{
-			Reason: controlplanev1.NotInstalledReason, Message: "waiting for K0sControllerConfig to be served",
+			Reason: controlplanev1.NotInstalledReason, Message: "Waiting for the K0sControllerConfig API to be served",
 		}
-		o.lookAfter(servedDelay)
+		o.requeueAfter(crdPollInterval)
 		return nil
 	}
 	if err != nil {
@@ -187,8 +185,8 @@ func (r *Reconciler) readConfigs(ctx context.Context, o *observation) error {
 	return nil
 }
 
-// readInfrastructure reads all infrastructure that bears our labels, of the kind that is asked for and of the kinds that
-// Machines refer to. A kind that is not served any more has no objects.
+// readInfrastructure lists the infrastructure machines of every kind that the template or a Machine refers to. Kinds
+// that are no longer served are skipped.
 func (r *Reconciler) readInfrastructure(ctx context.Context, o *observation) error {
 	for _, kind := range o.infrastructureKinds() {
 		gvk, served, err := r.servedVersion(ctx, kind)
@@ -234,10 +232,11 @@ func (o *observation) infrastructureKinds() []schema.GroupKind {
 	})
 }
 
-// servedVersion is the newest version of a kind that serves the newest contract; false when the kind is not installed.
+// servedVersion returns the newest version of a kind for the newest supported contract. It returns false if the CRD is
+// not installed.
 func (r *Reconciler) servedVersion(ctx context.Context, kind schema.GroupKind) (schema.GroupVersionKind, bool, error) {
 	name := capicontract.CalculateCRDName(kind.Group, kind.Kind)
-	crd := definition(name)
+	crd := crdMetadata(name)
 	exists, err := lookup(ctx, r.Client, client.ObjectKey{Name: name}, crd)
 	if err != nil || !exists {
 		return schema.GroupVersionKind{}, false, err
@@ -246,13 +245,13 @@ func (r *Reconciler) servedVersion(ctx context.Context, kind schema.GroupKind) (
 	newest := slices.MaxFunc(versions, version.CompareKubeAwareVersionStrings)
 	if newest == "" {
 		return schema.GroupVersionKind{}, false, fmt.Errorf(
-			"kind %s has no version with the contract v1beta2 or v1beta1: upgrade its provider", kind)
+			"kind %s supports neither contract v1beta2 nor v1beta1; upgrade its provider", kind)
 	}
 	return kind.WithVersion(newest), true, nil
 }
 
-// definition is the metadata of a CRD, to be read into.
-func definition(name string) *metav1.PartialObjectMetadata {
+// crdMetadata returns an empty object for reading the metadata of a CRD.
+func crdMetadata(name string) *metav1.PartialObjectMetadata {
 	crd := &metav1.PartialObjectMetadata{}
 	crd.SetGroupVersionKind(schema.GroupVersionKind{
 		Group: "apiextensions.k8s.io", Version: "v1", Kind: "CustomResourceDefinition",
@@ -261,26 +260,26 @@ func definition(name string) *metav1.PartialObjectMetadata {
 	return crd
 }
 
-// readTemplate reads the template of the machines. One that is missing is told before a Machine is decided upon.
+// readTemplate reads the infrastructure machine template. A missing template is recorded as a blocker.
 func (r *Reconciler) readTemplate(ctx context.Context, o *observation) error {
 	if o.deleting() {
 		return nil
 	}
 	ref := o.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
-	named := ref.Kind + " " + ref.Name + ", which spec.machineTemplate.spec.infrastructureRef names"
+	named := ref.Kind + " " + ref.Name + " (spec.machineTemplate.spec.infrastructureRef)"
 	template, err := external.GetObjectFromContractVersionedRef(ctx, r.Client, ref, o.ControlPlane.Namespace)
 	switch {
 	case apierrors.IsNotFound(err):
 		o.Template = report.Problem{
-			Reason: controlplanev1.WaitingReason, Message: "waiting for " + named + ", to exist",
+			Reason: controlplanev1.WaitingReason, Message: "Waiting for " + named + " to be created",
 		}
-		o.lookAfter(templateDelay)
+		o.requeueAfter(inputPollInterval)
 	case err != nil:
 		o.Template = report.Problem{
 			Reason:  controlplanev1.InvalidConfigurationReason,
-			Message: "reading " + named + ": " + conditions.Stable(err.Error()),
+			Message: "Cannot read " + named + ": " + conditions.Stable(err.Error()),
 		}
-		o.lookAfter(templateDelay)
+		o.requeueAfter(inputPollInterval)
 	default:
 		o.template = template
 	}

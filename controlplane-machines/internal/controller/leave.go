@@ -23,57 +23,67 @@ import (
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
-// leaveDelay is the pause between two looks at a Machine that leaves, where no event tells.
-const leaveDelay = 5 * time.Second
+// removalPollInterval is the requeue delay during a member removal, because not every step triggers a watch.
+const removalPollInterval = 5 * time.Second
 
-// leave goes one step further with a member that leaves.
-func (r *Reconciler) leave(ctx context.Context, o *observation) error {
+// executeRemovalStep performs one step of removing an etcd member.
+func (r *Reconciler) executeRemovalStep(ctx context.Context, o *observation) error {
 	name := o.Action.Machine
 	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
 	defer cancel()
 	switch o.Action.Kind {
 	case decide.RequestLeave, decide.Evict:
-		return r.leaveRequested(ctx, o, name)
+		return r.requestLeave(ctx, o, name)
 	case decide.RevokeToken:
-		return r.tokenRevoked(ctx, o, byName(o.machines, name))
-	case decide.AskEtcd:
-		return r.workload(o).Apply(ctx, nil, k0snode.Question(o.now, o.Action.Address))
+		return r.revokeToken(ctx, o, byName(o.machines, name))
+	case decide.QueryEtcd:
+		applier := r.workloadApplier(o)
+		if o.Action.Address != "" { // A query without a removal needs no Event.
+			applier = r.emitOnChange(applier, o)
+		}
+		return applier.Apply(ctx, nil, k0snode.MemberListRequest(o.now, o.Action.Address))
 	case decide.RemoveObjects:
-		return r.objectsRemoved(ctx, o, name)
+		return r.deleteK0sObjects(ctx, o, name)
 	case decide.Release:
-		return r.released(ctx, o, byName(o.machines, name))
+		return r.releaseMachine(ctx, o, byName(o.machines, name))
 	default:
-		return fmt.Errorf("nobody knows how to do %s", o.Action.Kind)
+		return fmt.Errorf("unknown action %s", o.Action.Kind)
 	}
 }
 
-// workload writes to the workload cluster.
-func (r *Reconciler) workload(o *observation) *apply.Applier {
+// workloadApplier returns an Applier for the workload cluster.
+func (r *Reconciler) workloadApplier(o *observation) *apply.Applier {
 	return apply.New(o.connection.Live, r.FieldOwner)
 }
 
-// leaveRequested asks k0s to let a member leave etcd; or to evict one that is down, without giving it time to leave by itself. A
-// member that is gone meanwhile is not made again.
-func (r *Reconciler) leaveRequested(ctx context.Context, o *observation, name string) error {
+// requestLeave requests the removal or eviction of a member through its EtcdMember. It does not recreate a deleted
+// EtcdMember.
+func (r *Reconciler) requestLeave(ctx context.Context, o *observation, name string) error {
 	live := k0snode.EtcdMemberObject(name)
 	exists, err := lookup(ctx, o.connection.Live, client.ObjectKey{Name: name}, live)
 	if err != nil || !exists {
 		return err
 	}
 	if o.Action.Kind == decide.Evict {
-		return r.workload(o).ApplyExisting(ctx, live, k0snode.Unguarded(name))
+		return r.emitOnChange(r.workloadApplier(o), o).ApplyExisting(ctx, live, k0snode.EvictionPatch(name))
 	}
-	asked := live.DeepCopy()
-	asked.Object["spec"] = map[string]any{"leave": true}
-	return r.workload(o).PatchSpec(ctx, live, asked)
+	updated := live.DeepCopy()
+	updated.Object["spec"] = map[string]any{"leave": true}
+	if err := r.workloadApplier(o).PatchSpec(ctx, live, updated); err != nil {
+		return err
+	}
+	r.emitAction(ctx, o)
+	return nil
 }
 
-// tokenRevoked takes the join token of a machine that never joined, so that it cannot join any more, and then writes down
-// when that was. A machine without a token has none to be taken. The record of the token stays: it is bootstrap's.
-func (r *Reconciler) tokenRevoked(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
-	record, found, err := r.tokenOf(ctx, o, machine)
+// revokeToken invalidates the join token of a Machine, if it has one, and records the time. The token record belongs
+// to the bootstrap provider and is kept.
+func (r *Reconciler) revokeToken(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
+	record, found, err := r.findToken(ctx, o, machine)
 	if found && err == nil {
-		err = r.Tokens.Invalidate(ctx, o.connection.Live, record)
+		tokens := r.Tokens
+		tokens.Observer = func(ctx context.Context, _ apply.Change) { r.emitAction(ctx, o) }
+		err = tokens.Invalidate(ctx, o.connection.Live, record)
 	}
 	if err != nil {
 		return err
@@ -81,11 +91,11 @@ func (r *Reconciler) tokenRevoked(ctx context.Context, o *observation, machine *
 	return r.Applier.Annotate(ctx, machine, contract.JoinRevokedAnnotation, o.now.UTC().Format(time.RFC3339))
 }
 
-// released lets Cluster API terminate the machine. The token of one that never joined is looked at a last time: a
-// bootstrap manager that died in the middle of a pass may have made it valid again. Then it counts as not revoked.
-func (r *Reconciler) released(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
+// releaseMachine removes the pre-terminate hook. For a Machine that never joined, it first checks the token again,
+// because an interrupted bootstrap reconcile may have recreated it. In that case the revocation starts over.
+func (r *Reconciler) releaseMachine(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
 	if o.Action.Reason == decide.ReasonNeverJoined && o.connection.Live != nil {
-		valid, err := r.tokenValid(ctx, o, machine)
+		valid, err := r.isTokenValid(ctx, o, machine)
 		if err != nil {
 			return err
 		}
@@ -93,26 +103,30 @@ func (r *Reconciler) released(ctx context.Context, o *observation, machine *clus
 			return r.Applier.RemoveAnnotation(ctx, machine, contract.JoinRevokedAnnotation)
 		}
 	}
-	return r.Applier.RemoveAnnotation(ctx, machine, contract.LeaveHookAnnotation)
+	if err := r.Applier.RemoveAnnotation(ctx, machine, contract.LeaveHookAnnotation); err != nil {
+		return err
+	}
+	r.emitAction(ctx, o)
+	return nil
 }
 
-func (r *Reconciler) tokenValid(ctx context.Context, o *observation, machine *clusterv1.Machine) (bool, error) {
-	record, found, err := r.tokenOf(ctx, o, machine)
+func (r *Reconciler) isTokenValid(ctx context.Context, o *observation, machine *clusterv1.Machine) (bool, error) {
+	record, found, err := r.findToken(ctx, o, machine)
 	if err != nil || !found {
 		return false, err
 	}
 	return r.Tokens.IsValid(ctx, o.connection.Live, record)
 }
 
-// tokenOf is the recorded join token of a machine. The record belongs to the config and goes with it: without one there is
-// none. Both are read live: a cache does not show what somebody has taken the labels off, and a token that is overlooked lets the
-// machine join while it goes. What somebody else's kind of config looks like is not known, so no more than its metadata is read.
-func (r *Reconciler) tokenOf(
+// findToken returns the join token record of a Machine, which is owned by its config. Both are read live: the cache
+// omits objects without labels, and a missed token would let the machine join during its deletion. Only the config's
+// metadata is read, because the CRD may belong to another provider.
+func (r *Reconciler) findToken(
 	ctx context.Context, o *observation, machine *clusterv1.Machine,
 ) (jointoken.Record, bool, error) {
 	config := &metav1.PartialObjectMetadata{}
 	config.SetGroupVersionKind(configKind())
-	err := r.Live.Get(ctx, o.object(machine.Name), config)
+	err := r.Live.Get(ctx, o.objectKey(machine.Name), config)
 	if apierrors.IsNotFound(err) || meta.IsNoMatchError(err) {
 		return jointoken.Record{}, false, nil
 	}
@@ -124,31 +138,32 @@ func (r *Reconciler) tokenOf(
 	return tokens.Find(ctx, config)
 }
 
-// objectsRemoved removes what k0s wrote about a controller that has left. The member goes last: it is by it that the
-// others are found.
-func (r *Reconciler) objectsRemoved(ctx context.Context, o *observation, name string) error {
-	for _, object := range remains(o.State, name) {
-		if err := r.workload(o).Delete(ctx, object); err != nil {
+// deleteK0sObjects deletes the objects that k0s created for a removed controller. The EtcdMember is deleted last,
+// because it is needed to find the others.
+func (r *Reconciler) deleteK0sObjects(ctx context.Context, o *observation, name string) error {
+	applier := r.emitOnChange(r.workloadApplier(o), o)
+	for _, object := range k0sObjects(o.State, name) {
+		if err := applier.Delete(ctx, object); err != nil {
 			return err
 		}
 	}
 	return nil
 }
 
-func remains(s *state.State, name string) []client.Object {
+func k0sObjects(s *state.State, name string) []client.Object {
 	var objects []client.Object
-	for _, m := range slices.Concat(s.Machines, s.Strays) {
+	for _, m := range slices.Concat(s.Machines, s.OrphanedMembers) {
 		if m.Name != name {
 			continue
 		}
-		if left := m.Leave.Remains; left.Lease != "" {
-			objects = append(objects, k0snode.LeaseObject(left.Lease))
+		if names := m.Leave.Objects; names.Lease != "" {
+			objects = append(objects, k0snode.LeaseObject(names.Lease))
 		}
-		if left := m.Leave.Remains; left.ControlNode != "" {
-			objects = append(objects, k0snode.ControlNodeObject(left.ControlNode))
+		if names := m.Leave.Objects; names.ControlNode != "" {
+			objects = append(objects, k0snode.ControlNodeObject(names.ControlNode))
 		}
-		if left := m.Leave.Remains; left.EtcdMember != "" {
-			objects = append(objects, k0snode.EtcdMemberObject(left.EtcdMember))
+		if names := m.Leave.Objects; names.EtcdMember != "" {
+			objects = append(objects, k0snode.EtcdMemberObject(names.EtcdMember))
 		}
 	}
 	return objects

@@ -28,372 +28,362 @@ import (
 )
 
 // remove deletes a Machine as a user would.
-func (w *world) remove(name string) {
-	w.t.Helper()
-	require.NoError(w.t, env.Client.Delete(w.t.Context(), get(w, name, &clusterv1.Machine{})))
+func (f *fixture) remove(name string) {
+	f.t.Helper()
+	require.NoError(f.t, env.Client.Delete(f.t.Context(), get(f, name, &clusterv1.Machine{})))
 }
 
-// TestAMachineIsDeletedByHand: it leaves etcd first, nothing of it stays in the workload cluster, and it is replaced.
-func TestAMachineIsDeletedByHand(t *testing.T) {
+func TestReconcile_ReplacesDeletedMachine(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3)).settled()
-	name := w.names()[1]
-	w.remove(name)
-	w.until("its end", func() bool { return !slices.Contains(w.names(), name) })
-	w.settled()
-	assert.NotContains(t, w.double.Voters(), name)
-	assert.Len(t, w.double.Voters(), 3)
-	w.nothingWrittenAbout(name)
+	f := newFixture(t, replicas(3)).settled()
+	name := f.names()[1]
+	f.remove(name)
+	f.until("the Machine is deleted", func() bool { return !slices.Contains(f.names(), name) })
+	f.settled()
+	assert.NotContains(t, f.double.Voters(), name)
+	assert.Len(t, f.double.Voters(), 3)
+	f.assertNoK0sObjects(name)
 }
 
-// TestLabelsAreTakenOff: a Machine stays ours, gets its labels back, and no other is made for it.
-func TestLabelsAreTakenOff(t *testing.T) {
+func TestReconcile_RestoresRemovedLabels(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
-	names := w.names()
-	machine := get(w, names[0], &clusterv1.Machine{})
-	machine.Labels = contract.ClusterLabels(w.cluster.Name) // Cluster API puts that one back.
+	f := newFixture(t).settled()
+	names := f.names()
+	machine := get(f, names[0], &clusterv1.Machine{})
+	machine.Labels = contract.ClusterLabels(f.cluster.Name) // Cluster API restores this label.
 	require.NoError(t, env.Client.Update(t.Context(), machine))
 	for range 5 {
-		w.step()
+		f.step()
 	}
-	assert.Equal(t, names, w.names())
-	w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue)
+	assert.Equal(t, names, f.names())
+	f.requireCondition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue)
 }
 
-// TestMachinesAreDeletedInSilence: they stay, however long it lasts, and though the manager is restarted meanwhile: nobody
-// can say whether etcd needs them. When the cluster answers again they are replaced, one after the other.
-func TestMachinesAreDeletedInSilence(t *testing.T) {
+// TestReconcile_KeepsDeletedMachinesWhileUnreachable covers a long outage and a manager restart. The Machines are
+// replaced once the cluster is reachable again.
+func TestReconcile_KeepsDeletedMachinesWhileUnreachable(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3)).settled()
-	names := w.names()
-	w.double.Disconnect()
-	w.remove(names[0])
-	w.remove(names[1])
+	f := newFixture(t, replicas(3)).settled()
+	names := f.names()
+	f.double.Disconnect()
+	f.remove(names[0])
+	f.remove(names[1])
 	for range 10 {
-		w.step()
-		w.clock.Step(time.Hour)
+		f.step()
+		f.clock.Step(time.Hour)
 	}
-	w.reconciler = w.newReconciler(env.Client)
+	f.reconciler = f.newReconciler(env.Client)
 	for range 10 {
-		w.step()
+		f.step()
 	}
-	assert.Equal(t, names, w.names())
-	assert.Contains(t, w.is(controlplanev1.MachinesReadyCondition, metav1.ConditionUnknown).Message,
-		"waiting for the API of the workload cluster to answer")
-	w.double.Connect()
-	w.until("others", func() bool {
-		return len(w.double.Voters()) == 3 && !slices.Contains(w.names(), names[0]) && !slices.Contains(w.names(), names[1])
+	assert.Equal(t, names, f.names())
+	assert.Contains(t, f.requireCondition(controlplanev1.MachinesReadyCondition, metav1.ConditionUnknown).Message,
+		"Waiting for the workload cluster to become reachable, to verify")
+	f.double.Connect()
+	f.until("the Machines are replaced", func() bool {
+		return len(f.double.Voters()) == 3 && !slices.Contains(f.names(), names[0]) && !slices.Contains(f.names(), names[1])
 	})
-	w.settled()
-	w.nothingWrittenAbout(names[0])
-	w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue)
+	f.settled()
+	f.assertNoK0sObjects(names[0])
+	f.requireCondition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue)
 }
 
-// TestTheOnlyMachineIsDeletedByHand: it stays until another one has the data.
-func TestTheOnlyMachineIsDeletedByHand(t *testing.T) {
+func TestReconcile_ReplacesOnlyMachineWithoutDataLoss(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
-	name := w.names()[0]
-	w.remove(name)
-	w.until("its end", func() bool { return !slices.Contains(w.names(), name) })
-	assert.Len(t, w.double.Voters(), 1)
-	w.settled()
-	w.nothingWrittenAbout(name)
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	f := newFixture(t).settled()
+	name := f.names()[0]
+	f.remove(name)
+	f.until("the Machine is deleted", func() bool { return !slices.Contains(f.names(), name) })
+	assert.Len(t, f.double.Voters(), 1)
+	f.settled()
+	f.assertNoK0sObjects(name)
+	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
 
-// TestATokenThatIsMadeValidAgain counts as not revoked: the machine is held until it has been worthless long enough.
-func TestATokenThatIsMadeValidAgain(t *testing.T) {
+func TestReconcile_RevokesRecreatedTokenAgain(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
-	first := w.names()[0]
-	w.double.Hold(double.Joining)
-	w.change(replicas(3))
-	w.until("a second machine", func() bool { return len(w.names()) == 2 })
-	joiner := slices.DeleteFunc(w.names(), func(name string) bool { return name == first })[0]
-	w.until("its data", func() bool {
-		return get(w, joiner, &clusterv1.Machine{}).Spec.Bootstrap.DataSecretName != nil
+	f := newFixture(t).settled()
+	first := f.names()[0]
+	f.double.Pause(double.Joining)
+	f.change(replicas(3))
+	f.until("a second machine", func() bool { return len(f.names()) == 2 })
+	joiner := slices.DeleteFunc(f.names(), func(name string) bool { return name == first })[0]
+	f.until("the bootstrap data exists", func() bool {
+		return get(f, joiner, &clusterv1.Machine{}).Spec.Bootstrap.DataSecretName != nil
 	})
-	tokens := w.reconciler.Tokens
-	config := get(w, joiner, &bootstrapv1.K0sControllerConfig{})
-	record, err := tokens.Record(t.Context(), config, w.cluster.Name, jointoken.Controller)
+	tokens := f.reconciler.Tokens
+	config := get(f, joiner, &bootstrapv1.K0sControllerConfig{})
+	record, err := tokens.Record(t.Context(), config, f.cluster.Name, jointoken.Controller)
 	require.NoError(t, err)
 	invalid := func() bool {
-		valid, err := tokens.IsValid(t.Context(), w.workload, record)
+		valid, err := tokens.IsValid(t.Context(), f.workload, record)
 		require.NoError(t, err)
 		return !valid
 	}
 	revoked := func() string {
-		return get(w, joiner, &clusterv1.Machine{}).Annotations[contract.JoinRevokedAnnotation]
+		return get(f, joiner, &clusterv1.Machine{}).Annotations[contract.JoinRevokedAnnotation]
 	}
 
-	require.NoError(t, tokens.Ensure(t.Context(), w.workload, record))
-	config.Labels = nil // What somebody takes off hides no token.
+	require.NoError(t, tokens.Ensure(t.Context(), f.workload, record))
+	config.Labels = nil // The token must be found even without labels.
 	require.NoError(t, env.Client.Update(t.Context(), config))
-	w.remove(joiner)
-	w.until("its revocation", invalid)
+	f.remove(joiner)
+	f.until("the token is revoked", invalid)
 	once := revoked()
 	assert.NotEmpty(t, once)
-	require.NoError(t, tokens.Ensure(t.Context(), w.workload, record))
-	w.until("another revocation", invalid)
+	require.NoError(t, tokens.Ensure(t.Context(), f.workload, record))
+	f.until("the token is revoked again", invalid)
 	assert.Greater(t, revoked(), once)
+	assert.Equal(t, []string{"MachineCreated", "JoinTokenRevoked", "JoinTokenRevoked"}, f.eventReasons(joiner))
 	_, found, err := tokens.Find(t.Context(), config)
 	require.NoError(t, err)
-	assert.True(t, found, "the record is bootstrap's")
-	w.until("its end", func() bool { return !slices.Contains(w.names(), joiner) })
+	assert.True(t, found, "the bootstrap provider's record is kept")
+	f.until("the Machine is deleted", func() bool { return !slices.Contains(f.names(), joiner) })
 }
 
-func (w *world) nothingWrittenAbout(name string) {
-	w.t.Helper()
+func (f *fixture) assertNoK0sObjects(name string) {
+	f.t.Helper()
 	for _, kind := range []string{k0scluster.EtcdMemberKind.Kind, k0scluster.ControlNodeKind.Kind} {
-		for _, object := range w.written(kind) {
-			assert.NotEqual(w.t, name, object.GetName(), kind)
+		for _, object := range f.k0sObjects(kind) {
+			assert.NotEqual(f.t, name, object.GetName(), kind)
 		}
 	}
 }
 
-func (w *world) written(kind string) []unstructured.Unstructured {
-	w.t.Helper()
+func (f *fixture) k0sObjects(kind string) []unstructured.Unstructured {
+	f.t.Helper()
 	gvk := k0scluster.EtcdMemberKind
 	if kind == k0scluster.ControlNodeKind.Kind {
 		gvk = k0scluster.ControlNodeKind
 	}
-	objects, err := k0scluster.List(w.t.Context(), w.workload, gvk)
-	require.NoError(w.t, err)
+	objects, err := k0scluster.List(f.t.Context(), f.workload, gvk)
+	require.NoError(f.t, err)
 	return objects
 }
 
-// TestTwoMachinesAreDeletedByHand: they leave one after the other.
-func TestTwoMachinesAreDeletedByHand(t *testing.T) {
+func TestReconcile_ReplacesTwoDeletedMachines(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3)).settled()
-	names := w.names()
-	w.remove(names[0])
-	w.remove(names[2])
-	w.until("their end", func() bool {
-		now := w.names()
+	f := newFixture(t, replicas(3)).settled()
+	names := f.names()
+	f.remove(names[0])
+	f.remove(names[2])
+	f.until("both Machines are deleted", func() bool {
+		now := f.names()
 		return !slices.Contains(now, names[0]) && !slices.Contains(now, names[2])
 	})
-	w.settled()
-	assert.Len(t, w.double.Voters(), 3)
+	f.settled()
+	assert.Len(t, f.double.Voters(), 3)
 }
 
-// TestNothingIsRemovedBesideADeadMember: a rollout stops while a member is down, says so, and goes on when it is back.
-func TestNothingIsRemovedBesideADeadMember(t *testing.T) {
+func TestReconcile_PausesRolloutWhileMemberIsDown(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3)).settled()
-	env.Create(t, testenv.InfraMachineTemplate(w.namespace, "large", map[string]any{"size": "l"}))
-	names := w.names()
-	w.double.Freeze(names[2])
+	f := newFixture(t, replicas(3)).settled()
+	env.Create(t, testenv.InfraMachineTemplate(f.namespace, "large", map[string]any{"size": "l"}))
+	names := f.names()
+	f.double.Freeze(names[2])
 	for range 6 {
-		w.step()
+		f.step()
 	}
-	w.change(otherTemplate)
+	f.change(otherTemplate)
 	for range 12 {
-		w.step()
+		f.step()
 	}
-	assert.Equal(t, names, w.names())
-	w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse)
-	w.is(controlplanev1.ControlPlaneComponentsHealthyCondition, metav1.ConditionFalse)
-	machine := get(w, names[2], &clusterv1.Machine{})
+	assert.Equal(t, names, f.names())
+	f.requireCondition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse)
+	f.requireCondition(controlplanev1.ControlPlaneComponentsHealthyCondition, metav1.ConditionFalse)
+	machine := get(f, names[2], &clusterv1.Machine{})
 	assert.Equal(t, metav1.ConditionFalse, conditions.Get(machine, contract.K0sControllerHealthyCondition).Status)
 
-	w.double.Thaw(names[2])
-	w.until("others", func() bool {
-		return !slices.ContainsFunc(w.names(), func(name string) bool { return slices.Contains(names, name) })
+	f.double.Thaw(names[2])
+	f.until("the Machines are replaced", func() bool {
+		return !slices.ContainsFunc(f.names(), func(name string) bool { return slices.Contains(names, name) })
 	})
-	w.settled()
-	assert.Len(t, w.double.Voters(), 3)
+	f.settled()
+	assert.Len(t, f.double.Voters(), 3)
 }
 
-// TestAJoinerDies: a machine that is no member in time is replaced, and nothing of it stays in etcd.
-func TestAJoinerDies(t *testing.T) {
+func TestReconcile_RemediatesFailedJoin(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
-	first := w.names()[0]
-	w.double.NextJoinerDies()
-	w.change(replicas(3))
-	w.until("the learner", func() bool { return w.double.Learners() == 1 })
-	dead := slices.DeleteFunc(w.names(), func(name string) bool { return name == first })[0]
-	w.clock.Step(state.DefaultJoinTimeout)
-	w.until("its end", func() bool { return !slices.Contains(w.names(), dead) })
-	assert.Zero(t, w.double.Learners())
-	w.until("three voters", func() bool { return len(w.double.Voters()) == 3 })
-	w.settled()
-	w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue)
+	f := newFixture(t).settled()
+	first := f.names()[0]
+	f.double.NextJoinerDies()
+	f.change(replicas(3))
+	f.until("the learner", func() bool { return f.double.Learners() == 1 })
+	dead := slices.DeleteFunc(f.names(), func(name string) bool { return name == first })[0]
+	f.clock.Step(state.DefaultJoinTimeout)
+	f.until("the Machine is deleted", func() bool { return !slices.Contains(f.names(), dead) })
+	assert.Zero(t, f.double.Learners())
+	assert.Equal(t, []string{"MachineCreated", "MachineRemediated", "EtcdMemberRemovalRequested", "MachineReleased"},
+		f.eventReasons(dead))
+	f.until("three voters", func() bool { return len(f.double.Voters()) == 3 })
+	f.settled()
+	f.requireCondition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue)
 }
 
-// TestContactIsLost: for a while nothing changes, then nothing is known, and nothing is made or removed. With the contact
-// everything comes back.
-func TestContactIsLost(t *testing.T) {
+func TestReconcile_DoesNotScaleWhileUnreachable(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3)).settled()
-	names := w.names()
-	w.double.Disconnect()
+	f := newFixture(t, replicas(3)).settled()
+	names := f.names()
+	f.double.Disconnect()
 	for range 6 {
-		w.step()
+		f.step()
 	}
-	assert.True(t, contract.IsHealthyMember(get(w, names[0], &clusterv1.Machine{})), "a minute of silence is no evidence")
-	w.change(replicas(1))
+	assert.True(t, contract.IsHealthyMember(get(f, names[0], &clusterv1.Machine{})), "a one-minute outage is within the grace period")
+	f.change(replicas(1))
 	for range 36 {
-		w.step()
+		f.step()
 	}
-	assert.Equal(t, names, w.names())
-	machine := get(w, names[0], &clusterv1.Machine{})
+	assert.Equal(t, names, f.names())
+	machine := get(f, names[0], &clusterv1.Machine{})
 	assert.Equal(t, metav1.ConditionUnknown, conditions.Get(machine, contract.EtcdMemberHealthyCondition).Status)
-	w.is(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionUnknown)
+	f.requireCondition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionUnknown)
 
-	w.double.Connect()
-	w.until("one voter", func() bool { return len(w.double.Voters()) == 1 })
-	w.settled()
+	f.double.Connect()
+	f.until("one voter", func() bool { return len(f.double.Voters()) == 1 })
+	f.settled()
 }
 
-// TestDeletion waits for workers, and then needs nobody's answer.
-func TestDeletion(t *testing.T) {
+func TestReconcile_DeletionWaitsOnlyForWorkers(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3)).settled()
-	names := w.names()
-	worker := testenv.Machine(w.namespace, "worker")
+	f := newFixture(t, replicas(3)).settled()
+	names := f.names()
+	worker := testenv.Machine(f.namespace, "worker")
 	env.Create(t, worker)
-	require.NoError(t, env.Client.Delete(t.Context(), w.controlPlane))
-	w.step()
-	w.step()
+	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.step()
+	f.step()
 	assert.Equal(t, controlplanev1.WaitingForWorkersDeletionReason,
-		w.is(controlplanev1.DeletingCondition, metav1.ConditionTrue).Reason)
+		f.requireCondition(controlplanev1.DeletingCondition, metav1.ConditionTrue).Reason)
 	for _, name := range names {
-		assert.Nil(t, get(w, name, &clusterv1.Machine{}).DeletionTimestamp)
+		assert.Nil(t, get(f, name, &clusterv1.Machine{}).DeletionTimestamp)
 	}
 
 	require.NoError(t, env.Client.Delete(t.Context(), worker))
-	w.double.Disconnect()
-	for _, name := range names[:1] { // Whose infrastructure is gone already.
-		require.NoError(t, env.Client.Delete(t.Context(), w.infrastructure(name)))
+	f.double.Disconnect()
+	for _, name := range names[:1] { // One infrastructure machine is already deleted.
+		require.NoError(t, env.Client.Delete(t.Context(), f.infrastructure(name)))
 	}
-	env.Get(t, w.cluster)
-	w.endsNow()
+	env.Get(t, f.cluster)
+	f.finishDeletion()
 }
 
-// endsNow is the rest of a deletion.
-func (w *world) endsNow() {
-	w.t.Helper()
+// finishDeletion reconciles until the deleted control plane is gone.
+func (f *fixture) finishDeletion() {
+	f.t.Helper()
 	for range 20 {
-		if w.gone(w.controlPlane.DeepCopy()) {
+		if f.gone(f.controlPlane.DeepCopy()) {
 			return
 		}
-		w.reconcile()
-		require.NoError(w.t, w.double.Turn(w.t.Context()))
+		f.reconcile()
+		require.NoError(f.t, f.double.Step(f.t.Context()))
 	}
-	require.Failf(w.t, "it does not end", "%s", w.conditions())
+	require.Failf(f.t, "the control plane was not deleted", "%s", f.conditions())
 }
 
-// TestDeletionBeforeTheFirstMachine: there is nothing to wait for, whatever is missing.
-func TestDeletionBeforeTheFirstMachine(t *testing.T) {
+func TestReconcile_DeletionBeforeFirstMachine(t *testing.T) {
 	t.Parallel()
-	for name, prepare := range map[string]func(w *world){
-		"AtOnce":     func(*world) {},
-		"NameOnly":   func(w *world) { w.reconcile() },
-		"HalfMade":   func(w *world) { w.halfMade() },
-		"WithoutAll": func(w *world) { require.NoError(w.t, env.Client.Delete(w.t.Context(), w.cluster)) },
+	for name, prepare := range map[string]func(f *fixture){
+		"Immediately":      func(*fixture) {},
+		"NameOnly":         func(f *fixture) { f.reconcile() },
+		"PartiallyCreated": func(f *fixture) { f.createPartialMachine() },
+		"WithoutCluster":   func(f *fixture) { require.NoError(f.t, env.Client.Delete(f.t.Context(), f.cluster)) },
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t)
-			w.controlPlane.Finalizers = []string{controlplanev1.ControlPlaneFinalizer}
-			require.NoError(t, env.Client.Update(t.Context(), w.controlPlane))
-			prepare(w)
-			require.NoError(t, env.Client.Delete(t.Context(), w.controlPlane))
-			w.endsNow()
-			assert.Empty(t, w.names())
+			f := newFixture(t)
+			f.controlPlane.Finalizers = []string{controlplanev1.ControlPlaneFinalizer}
+			require.NoError(t, env.Client.Update(t.Context(), f.controlPlane))
+			prepare(f)
+			require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+			f.finishDeletion()
+			assert.Empty(t, f.names())
 		})
 	}
 }
 
-// halfMade is what a manager leaves that dies before it makes the Machine.
-func (w *world) halfMade() {
-	w.t.Helper()
-	w.reconcile()
-	name := w.controlPlane.Annotations[contract.NextMachineAnnotation]
-	infra := testenv.InfraMachine(w.namespace, name, "")
+// createPartialMachine simulates a manager that crashed before it created the Machine.
+func (f *fixture) createPartialMachine() {
+	f.t.Helper()
+	f.reconcile()
+	name := f.controlPlane.Annotations[contract.NextMachineAnnotation]
+	infra := testenv.InfraMachine(f.namespace, name, "")
 	infra.SetLabels(map[string]string{
-		clusterv1.ClusterNameLabel: w.cluster.Name, clusterv1.MachineControlPlaneNameLabel: w.controlPlane.Name,
+		clusterv1.ClusterNameLabel: f.cluster.Name, clusterv1.MachineControlPlaneNameLabel: f.controlPlane.Name,
 	})
 	infra.SetAnnotations(map[string]string{
 		clusterv1.TemplateClonedFromNameAnnotation:      template,
 		clusterv1.TemplateClonedFromGroupKindAnnotation: "TestMachineTemplate.infrastructure.cluster.x-k8s.io",
 	})
-	env.Create(w.t, infra)
+	env.Create(f.t, infra)
 }
 
-// TestHalfMadeIsFinished: the next pass goes on under the same name.
-func TestHalfMadeIsFinished(t *testing.T) {
+func TestReconcile_CompletesPartialMachine(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.halfMade()
-	name := w.controlPlane.Annotations[contract.NextMachineAnnotation]
-	w.reconcile()
-	assert.Equal(t, []string{name}, w.names())
-	w.settled()
-	assert.Equal(t, []string{name}, w.names())
+	f := newFixture(t)
+	f.createPartialMachine()
+	name := f.controlPlane.Annotations[contract.NextMachineAnnotation]
+	f.reconcile()
+	assert.Equal(t, []string{name}, f.names())
+	f.settled()
+	assert.Equal(t, []string{name}, f.names())
 }
 
-// TestHalfMadeIsRemoved: what was begun from another template is not finished.
-func TestHalfMadeIsRemoved(t *testing.T) {
+func TestReconcile_DeletesOutdatedPartialMachine(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.halfMade()
-	name := w.controlPlane.Annotations[contract.NextMachineAnnotation]
-	env.Create(t, testenv.InfraMachineTemplate(w.namespace, "large", map[string]any{"size": "l"}))
-	w.change(otherTemplate)
-	w.settled()
-	assert.NotContains(t, w.names(), name)
+	f := newFixture(t)
+	f.createPartialMachine()
+	name := f.controlPlane.Annotations[contract.NextMachineAnnotation]
+	env.Create(t, testenv.InfraMachineTemplate(f.namespace, "large", map[string]any{"size": "l"}))
+	f.change(otherTemplate)
+	f.settled()
+	assert.NotContains(t, f.names(), name)
+	assert.Equal(t, []string{"MachineDeleted"}, f.eventReasons(name))
 	assert.Equal(t, "large",
-		w.infrastructure(w.names()[0]).GetAnnotations()[clusterv1.TemplateClonedFromNameAnnotation])
+		f.infrastructure(f.names()[0]).GetAnnotations()[clusterv1.TemplateClonedFromNameAnnotation])
 }
 
-// TestSomebodyElsesConfig has the name that was recorded: it is neither used nor changed.
-func TestSomebodyElsesConfig(t *testing.T) {
+func TestReconcile_DoesNotAdoptForeignConfig(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.reconcile()
-	name := w.controlPlane.Annotations[contract.NextMachineAnnotation]
+	f := newFixture(t)
+	f.reconcile()
+	name := f.controlPlane.Annotations[contract.NextMachineAnnotation]
 	require.NotEmpty(t, name)
 	foreign := &bootstrapv1.K0sControllerConfig{
-		ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: name},
+		ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: name},
 		Spec:       bootstrapv1.K0sControllerConfigSpec{Role: bootstrapv1.ControllerRoleJoining},
 	}
 	env.Create(t, foreign)
-	_, err := w.tryReconcile()
+	_, err := f.tryReconcile()
 	require.ErrorContains(t, err, "K0sControllerConfig "+name+" exists and does not belong to this control plane")
-	assert.Empty(t, w.names())
-	assert.Equal(t, foreign.ResourceVersion, get(w, name, &bootstrapv1.K0sControllerConfig{}).ResourceVersion)
+	assert.Empty(t, f.names())
+	assert.Equal(t, foreign.ResourceVersion, get(f, name, &bootstrapv1.K0sControllerConfig{}).ResourceVersion)
 
 	require.NoError(t, env.Client.Delete(t.Context(), foreign))
-	w.settled()
-	assert.Equal(t, []string{name}, w.names())
+	f.settled()
+	assert.Equal(t, []string{name}, f.names())
 }
 
-// alreadyLeaving is a cluster in which a member was asked to leave, and the cache does not show that yet.
+// alreadyLeaving simulates a leave request that is visible in live reads but not in the cache.
 type alreadyLeaving struct {
-	playedWorkloads
+	fakeWorkloads
 
 	member string
 }
 
-func (a alreadyLeaving) Reach(ctx context.Context, access contact.Access, look contact.Look) error {
-	return a.playedWorkloads.Reach(ctx, access, func(ctx context.Context, connection contact.Connection) error {
-		connection.Live = showsLeave{Client: connection.Live, member: a.member}
-		return look(ctx, connection)
+func (a alreadyLeaving) Reach(ctx context.Context, access contact.Access, read contact.ReadFunc) error {
+	return a.fakeWorkloads.Reach(ctx, access, func(ctx context.Context, connection contact.Connection) error {
+		connection.Live = leaveInjectingClient{Client: connection.Live, member: a.member}
+		return read(ctx, connection)
 	})
 }
 
-type showsLeave struct {
+type leaveInjectingClient struct {
 	client.Client
 
 	member string
 }
 
-func (s showsLeave) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
+func (s leaveInjectingClient) List(ctx context.Context, list client.ObjectList, options ...client.ListOption) error {
 	err := s.Client.List(ctx, list, options...)
 	if objects, ok := list.(*unstructured.UnstructuredList); ok {
 		for _, object := range objects.Items {
@@ -405,18 +395,17 @@ func (s showsLeave) List(ctx context.Context, list client.ObjectList, options ..
 	return err
 }
 
-// TestOneLeavesAtATime: also when the cache lacks that another one is leaving.
-func TestOneLeavesAtATime(t *testing.T) {
+func TestReconcile_RemovesOneMemberAtATimeWithStaleCache(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3)).settled()
-	names := w.names()
-	w.reconciler.Workloads = alreadyLeaving{playedWorkloads{w}, names[1]}
-	w.remove(names[0])
+	f := newFixture(t, replicas(3)).settled()
+	names := f.names()
+	f.reconciler.Workloads = alreadyLeaving{fakeWorkloads{f}, names[1]}
+	f.remove(names[0])
 	for range 25 {
-		w.step()
+		f.step()
 	}
-	require.Contains(t, w.double.Voters(), names[0])
+	require.Contains(t, f.double.Voters(), names[0])
 
-	w.reconciler.Workloads = playedWorkloads{w}
-	w.until("its end", func() bool { return !slices.Contains(w.names(), names[0]) })
+	f.reconciler.Workloads = fakeWorkloads{f}
+	f.until("the Machine is deleted", func() bool { return !slices.Contains(f.names(), names[0]) })
 }

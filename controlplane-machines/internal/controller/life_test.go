@@ -24,189 +24,184 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestOneController follows the life of the smallest control plane, from nothing to nothing.
-func TestOneController(t *testing.T) {
+func TestReconcile_SingleReplicaLifecycle(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.reconcile()
-	name := w.controlPlane.Annotations[contract.NextMachineAnnotation]
+	f := newFixture(t)
+	f.reconcile()
+	name := f.controlPlane.Annotations[contract.NextMachineAnnotation]
 	require.NotEmpty(t, name, "a name is recorded first")
-	assert.Empty(t, w.names())
+	assert.Empty(t, f.names())
 
-	w.reconcile()
-	require.Equal(t, []string{name}, w.names())
-	machine := get(w, name, &clusterv1.Machine{})
-	assert.True(t, metav1.IsControlledBy(machine, w.controlPlane))
+	f.reconcile()
+	require.Equal(t, []string{name}, f.names())
+	machine := get(f, name, &clusterv1.Machine{})
+	assert.True(t, metav1.IsControlledBy(machine, f.controlPlane))
 	assert.Contains(t, machine.Annotations, contract.LeaveHookAnnotation)
-	config := get(w, name, &bootstrapv1.K0sControllerConfig{})
+	config := get(f, name, &bootstrapv1.K0sControllerConfig{})
 	assert.Equal(t, bootstrapv1.ControllerRoleFirst, config.Spec.Role)
-	assert.Equal(t, testenv.ClusterName, w.infrastructure(name).GetLabels()[clusterv1.ClusterNameLabel])
+	assert.Equal(t, testenv.ClusterName, f.infrastructure(name).GetLabels()[clusterv1.ClusterNameLabel])
 
-	w.settled()
-	w.is(controlplanev1.InitializedCondition, metav1.ConditionTrue)
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-	assert.NotContains(t, w.controlPlane.Annotations, contract.NextMachineAnnotation, "the name is forgotten")
-	assert.True(t, contract.IsHealthyMember(get(w, name, &clusterv1.Machine{})))
-	assert.Equal(t, []string{name}, w.double.Voters())
-	w.checkSecrets()
-	w.ends()
+	f.settled()
+	f.requireCondition(controlplanev1.InitializedCondition, metav1.ConditionTrue)
+	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	assert.NotContains(t, f.controlPlane.Annotations, contract.NextMachineAnnotation, "the reservation is cleared")
+	assert.True(t, contract.IsHealthyMember(get(f, name, &clusterv1.Machine{})))
+	assert.Equal(t, []string{name}, f.double.Voters())
+	f.checkSecrets()
+	f.deleteControlPlane()
 }
 
-// checkSecrets: what machines and people need is there, and belongs to the control plane.
-func (w *world) checkSecrets() {
-	w.t.Helper()
-	names := []string{contract.KubeconfigName(w.cluster.Name), contract.JoinInfoName(w.cluster.Name)}
+// checkSecrets verifies that all Secrets exist and are owned by the control plane.
+func (f *fixture) checkSecrets() {
+	f.t.Helper()
+	names := []string{contract.KubeconfigName(f.cluster.Name), contract.JoinInfoName(f.cluster.Name)}
 	for _, purpose := range pki.Purposes() {
-		names = append(names, purpose.SecretName(w.cluster.Name))
+		names = append(names, purpose.SecretName(f.cluster.Name))
 	}
 	for _, name := range names {
-		secret := get(w, name, &corev1.Secret{})
-		assert.True(w.t, metav1.IsControlledBy(secret, w.controlPlane), name)
-		assert.Equal(w.t, w.cluster.Name, secret.Labels[clusterv1.ClusterNameLabel], name)
+		secret := get(f, name, &corev1.Secret{})
+		assert.True(f.t, metav1.IsControlledBy(secret, f.controlPlane), name)
+		assert.Equal(f.t, f.cluster.Name, secret.Labels[clusterv1.ClusterNameLabel], name)
 	}
 }
 
-// ends deletes the control plane.
-func (w *world) ends() {
-	w.t.Helper()
-	require.NoError(w.t, env.Client.Delete(w.t.Context(), w.controlPlane))
+// deleteControlPlane deletes the control plane and waits until it is gone.
+func (f *fixture) deleteControlPlane() {
+	f.t.Helper()
+	require.NoError(f.t, env.Client.Delete(f.t.Context(), f.controlPlane))
 	for range 20 {
-		if w.gone(w.controlPlane.DeepCopy()) {
+		if f.gone(f.controlPlane.DeepCopy()) {
 			break
 		}
-		_, err := w.tryReconcile()
-		require.NoError(w.t, err)
-		require.NoError(w.t, w.double.Turn(w.t.Context()))
-		w.clock.Step(lookEvery)
+		_, err := f.tryReconcile()
+		require.NoError(f.t, err)
+		require.NoError(f.t, f.double.Step(f.t.Context()))
+		f.clock.Step(stepInterval)
 	}
-	assert.True(w.t, w.gone(w.controlPlane.DeepCopy()), "%s", w.conditions())
-	assert.Empty(w.t, w.names())
+	assert.True(f.t, f.gone(f.controlPlane.DeepCopy()), "%s", f.conditions())
+	assert.Empty(f.t, f.names())
 }
 
-// TestASharedTemplate: whoever else owns the template of the machines stays an owner, and no two fight.
-func TestASharedTemplate(t *testing.T) {
+func TestReconcile_KeepsOtherTemplateOwners(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	another := testenv.Cluster(w.namespace, func(c *clusterv1.Cluster) { c.Name = "another" })
+	f := newFixture(t)
+	another := testenv.Cluster(f.namespace, func(c *clusterv1.Cluster) { c.Name = "another" })
 	env.Create(t, another)
-	shared := testenv.InfraMachineTemplate(w.namespace, template, nil)
+	shared := testenv.InfraMachineTemplate(f.namespace, template, nil)
 	env.Get(t, shared)
 	shared.SetOwnerReferences([]metav1.OwnerReference{{
 		APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: another.Name, UID: another.UID,
 	}})
 	require.NoError(t, env.Client.Update(t.Context(), shared))
-	w.settled()
+	f.settled()
 	env.Get(t, shared)
 	owners := make([]string, 0, 2)
 	for _, owner := range shared.GetOwnerReferences() {
 		owners = append(owners, owner.Name)
 	}
-	assert.Equal(t, []string{another.Name, w.cluster.Name}, owners)
+	assert.Equal(t, []string{another.Name, f.cluster.Name}, owners)
 }
 
-// TestThreeControllers: they come one after the other, and none before the one before it works.
-func TestThreeControllers(t *testing.T) {
+func TestReconcile_JoinsControllersOneAtATime(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3))
-	most := 0
-	w.until("three voters", func() bool {
-		voters := len(w.double.Voters())
-		assert.LessOrEqual(t, len(w.names()), voters+1, "one joins at a time")
-		most = max(most, len(w.names()))
+	f := newFixture(t, replicas(3))
+	peak := 0
+	f.until("three voters", func() bool {
+		voters := len(f.double.Voters())
+		assert.LessOrEqual(t, len(f.names()), voters+1, "one joins at a time")
+		peak = max(peak, len(f.names()))
 		return voters == 3
 	})
-	w.settled()
-	assert.Equal(t, 3, most)
-	assert.Equal(t, int32(3), *w.controlPlane.Status.Replicas)
-	assert.Equal(t, int32(3), *w.controlPlane.Status.ReadyReplicas)
-	assert.Equal(t, int32(3), *w.controlPlane.Status.UpToDateReplicas)
-	assert.Equal(t, release, w.controlPlane.Status.Version)
+	f.settled()
+	assert.Equal(t, 3, peak)
+	assert.Equal(t, int32(3), *f.controlPlane.Status.Replicas)
+	assert.Equal(t, int32(3), *f.controlPlane.Status.ReadyReplicas)
+	assert.Equal(t, int32(3), *f.controlPlane.Status.UpToDateReplicas)
+	assert.Equal(t, release, f.controlPlane.Status.Version)
 	first := 0
-	for _, name := range w.names() {
-		if get(w, name, &bootstrapv1.K0sControllerConfig{}).Spec.Role == bootstrapv1.ControllerRoleFirst {
+	for _, name := range f.names() {
+		if get(f, name, &bootstrapv1.K0sControllerConfig{}).Spec.Role == bootstrapv1.ControllerRoleFirst {
 			first++
 		}
 	}
 	assert.Equal(t, 1, first)
-	w.rests()
-	w.ends()
+	f.assertIdleAcrossRestart()
+	f.deleteControlPlane()
 }
 
-// rests: passes over a control plane at rest write nothing, also after the manager was started again.
-func (w *world) rests() {
-	w.t.Helper()
-	w.idles()
-	w.reconciler = w.newReconciler(env.Client)
-	w.idles()
+// assertIdleAcrossRestart verifies that nothing is written before or after a manager restart.
+func (f *fixture) assertIdleAcrossRestart() {
+	f.t.Helper()
+	f.assertIdle()
+	f.reconciler = f.newReconciler(env.Client)
+	f.assertIdle()
 }
 
-// idles: passes write nothing. Transition times are moved back before: they are full seconds of the real clock, and a
-// condition that turns twice within a pass would not be seen by them otherwise.
-func (w *world) idles() {
-	w.t.Helper()
-	for i := range w.controlPlane.Status.Conditions {
-		since := &w.controlPlane.Status.Conditions[i].LastTransitionTime
+// assertIdle verifies that reconciles write nothing. It backdates the transition times first, because their one-second
+// resolution would hide a condition that flaps within a reconcile.
+func (f *fixture) assertIdle() {
+	f.t.Helper()
+	for i := range f.controlPlane.Status.Conditions {
+		since := &f.controlPlane.Status.Conditions[i].LastTransitionTime
 		since.Time = since.Add(-time.Hour)
 	}
-	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), w.controlPlane))
-	before, told := w.versions(), w.conditions()
+	require.NoError(f.t, env.Client.Status().Update(f.t.Context(), f.controlPlane))
+	before, reported := f.versions(), f.conditions()
 	for range 3 {
-		w.step()
+		f.step()
 	}
-	assert.Equal(w.t, before, w.versions())
-	assert.Equal(w.t, told, w.conditions())
+	assert.Equal(f.t, before, f.versions())
+	assert.Equal(f.t, reported, f.conditions())
 }
 
-// TestScale goes from one to three and back. Who leaves does so before its machine is gone.
-func TestScale(t *testing.T) {
+func TestReconcile_ScalesUpAndDown(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
-	w.change(replicas(3))
-	w.until("three voters", func() bool { return len(w.double.Voters()) == 3 })
-	w.settled()
-	w.change(replicas(1))
-	w.until("one voter", func() bool { return len(w.double.Voters()) == 1 })
-	w.settled()
-	assert.Equal(t, w.names(), w.double.Voters())
-	w.is(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	f := newFixture(t).settled()
+	f.change(replicas(3))
+	f.until("three voters", func() bool { return len(f.double.Voters()) == 3 })
+	f.settled()
+	f.change(replicas(1))
+	f.until("one voter", func() bool { return len(f.double.Voters()) == 1 })
+	f.settled()
+	assert.Equal(t, f.names(), f.double.Voters())
+	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
 
-// TestRollout replaces every Machine when the version or the template changes, and keeps the quorum.
-func TestRollout(t *testing.T) {
+func TestReconcile_RolloutReplacesAllMachines(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		replicas int32
 		strategy func(*controlplanev1.K0sControlPlane)
 		change   func(*controlplanev1.K0sControlPlane)
-		most     int
+		peak     int
 	}{
-		"One": {replicas: 1, change: otherTemplate, most: 2},
+		"One": {replicas: 1, change: otherTemplate, peak: 2},
 		"Three": {
-			replicas: 3, change: func(c *controlplanev1.K0sControlPlane) { c.Spec.Version = "v1.36.4+k0s.0" }, most: 4,
+			replicas: 3, change: func(c *controlplanev1.K0sControlPlane) { c.Spec.Version = "v1.36.4+k0s.0" }, peak: 4,
 		},
-		"DeleteFirst": {replicas: 3, strategy: deleteFirst, change: otherTemplate, most: 3},
+		"DeleteFirst": {replicas: 3, strategy: deleteFirst, change: otherTemplate, peak: 3},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t, replicas(tc.replicas))
+			f := newFixture(t, replicas(tc.replicas))
 			if tc.strategy != nil {
-				w.change(tc.strategy)
+				f.change(tc.strategy)
 			}
-			env.Create(t, testenv.InfraMachineTemplate(w.namespace, "large", map[string]any{"size": "l"}))
-			w.settled()
-			before := w.names()
-			w.change(tc.change)
-			most := 0
-			w.until("others", func() bool {
-				now := w.names()
-				most = max(most, len(now))
+			env.Create(t, testenv.InfraMachineTemplate(f.namespace, "large", map[string]any{"size": "l"}))
+			f.settled()
+			before := f.names()
+			f.change(tc.change)
+			peak := 0
+			f.until("the Machines are replaced", func() bool {
+				now := f.names()
+				peak = max(peak, len(now))
 				return !slices.ContainsFunc(before, func(name string) bool { return slices.Contains(now, name) })
 			})
-			w.settled()
-			assert.Equal(t, tc.most, most)
-			assert.Len(t, w.double.Voters(), int(tc.replicas))
-			w.is(controlplanev1.MachinesUpToDateCondition, metav1.ConditionTrue)
+			f.settled()
+			assert.Equal(t, tc.peak, peak)
+			assert.Len(t, f.double.Voters(), int(tc.replicas))
+			f.requireCondition(controlplanev1.MachinesUpToDateCondition, metav1.ConditionTrue)
 		})
 	}
 }
@@ -215,128 +210,121 @@ func otherTemplate(c *controlplanev1.K0sControlPlane) {
 	c.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "large"
 }
 
-// TestInPlace: labels, annotations and timeouts reach what exists, and nothing is replaced.
-func TestInPlace(t *testing.T) {
+func TestReconcile_UpdatesMachinesInPlace(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
-	name := w.names()[0]
-	w.change(func(c *controlplanev1.K0sControlPlane) {
+	f := newFixture(t).settled()
+	name := f.names()[0]
+	f.change(func(c *controlplanev1.K0sControlPlane) {
 		c.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"team": "zoo"}
 		c.Spec.MachineTemplate.ObjectMeta.Annotations = map[string]string{"note": "feed"}
 		c.Spec.MachineTemplate.Spec.Deletion.NodeDrainTimeoutSeconds = new(int32(60))
 	})
-	w.settled()
-	require.Equal(t, []string{name}, w.names())
-	machine := get(w, name, &clusterv1.Machine{})
+	f.settled()
+	require.Equal(t, []string{name}, f.names())
+	machine := get(f, name, &clusterv1.Machine{})
 	assert.Equal(t, int32(60), *machine.Spec.Deletion.NodeDrainTimeoutSeconds)
-	for _, object := range []client.Object{machine, get(w, name, &bootstrapv1.K0sControllerConfig{}), w.infrastructure(name)} {
+	for _, object := range []client.Object{machine, get(f, name, &bootstrapv1.K0sControllerConfig{}), f.infrastructure(name)} {
 		assert.Equal(t, "zoo", object.GetLabels()["team"], "%T", object)
 		assert.Equal(t, "feed", object.GetAnnotations()["note"], "%T", object)
 	}
-	w.change(func(c *controlplanev1.K0sControlPlane) {
+	f.change(func(c *controlplanev1.K0sControlPlane) {
 		c.Spec.MachineTemplate.ObjectMeta.Labels, c.Spec.MachineTemplate.ObjectMeta.Annotations = nil, nil
 	})
-	w.settled()
-	for _, object := range []client.Object{get(w, name, &clusterv1.Machine{}), w.infrastructure(name)} {
-		assert.NotContains(t, object.GetLabels(), "team", "what is no longer wished for goes")
+	f.settled()
+	for _, object := range []client.Object{get(f, name, &clusterv1.Machine{}), f.infrastructure(name)} {
+		assert.NotContains(t, object.GetLabels(), "team", "a label removed from the spec is removed")
 		assert.NotContains(t, object.GetAnnotations(), "note")
-		assert.Equal(t, w.cluster.Name, object.GetLabels()[clusterv1.ClusterNameLabel], "ours stay")
+		assert.Equal(t, f.cluster.Name, object.GetLabels()[clusterv1.ClusterNameLabel], "the cluster label is kept")
 	}
 }
 
-// TestFailureDomains: controllers are spread.
-func TestFailureDomains(t *testing.T) {
+func TestReconcile_SpreadsAcrossFailureDomains(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3))
+	f := newFixture(t, replicas(3))
 	for _, name := range []string{"a", "b", "c"} {
-		w.cluster.Status.FailureDomains = append(w.cluster.Status.FailureDomains,
+		f.cluster.Status.FailureDomains = append(f.cluster.Status.FailureDomains,
 			clusterv1.FailureDomain{Name: name, ControlPlane: new(true)})
 	}
-	require.NoError(t, env.Client.Status().Update(t.Context(), w.cluster))
-	w.settled()
+	require.NoError(t, env.Client.Status().Update(t.Context(), f.cluster))
+	f.settled()
 	domains := make([]string, 0, 3)
-	for _, machine := range w.machines() {
+	for _, machine := range f.machines() {
 		domains = append(domains, machine.Spec.FailureDomain)
 	}
 	slices.Sort(domains)
 	assert.Equal(t, []string{"a", "b", "c"}, domains)
 }
 
-// TestStatusIsRestored: what tells that the cluster is up is lost with the status, and comes back without a second first
-// controller.
-func TestStatusIsRestored(t *testing.T) {
+func TestReconcile_RecoversLostStatus(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3)).settled()
-	before := w.names()
-	w.controlPlane.Status = controlplanev1.K0sControlPlaneStatus{}
-	w.controlPlane.Status.Replicas = new(int32(0))
-	require.NoError(t, env.Client.Status().Update(t.Context(), w.controlPlane))
-	w.cluster.Status.Initialization.ControlPlaneInitialized = nil
-	require.NoError(t, env.Client.Status().Update(t.Context(), w.cluster))
-	w.reconciler = w.newReconciler(env.Client)
-	w.reconcile()
-	assert.True(t, w.controlPlane.Initialized())
-	w.settled()
-	assert.Equal(t, before, w.names())
+	f := newFixture(t, replicas(3)).settled()
+	before := f.names()
+	f.controlPlane.Status = controlplanev1.K0sControlPlaneStatus{}
+	f.controlPlane.Status.Replicas = new(int32(0))
+	require.NoError(t, env.Client.Status().Update(t.Context(), f.controlPlane))
+	f.cluster.Status.Initialization.ControlPlaneInitialized = nil
+	require.NoError(t, env.Client.Status().Update(t.Context(), f.cluster))
+	f.reconciler = f.newReconciler(env.Client)
+	f.reconcile()
+	assert.True(t, f.controlPlane.Initialized())
+	f.settled()
+	assert.Equal(t, before, f.names())
 }
 
-// TestForeignControllers: a cluster that has controllers of somebody else's is left alone.
-func TestForeignControllers(t *testing.T) {
+func TestReconcile_StopsAtForeignMachines(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	machine := testenv.Machine(w.namespace, "theirs")
+	f := newFixture(t)
+	machine := testenv.Machine(f.namespace, "foreign")
 	machine.Labels[clusterv1.MachineControlPlaneLabel] = ""
 	env.Create(t, machine)
-	w.reconcile()
-	assert.Contains(t, w.is(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message, "theirs")
-	assert.Len(t, w.names(), 1)
-	assert.NotContains(t, w.controlPlane.Annotations, contract.NextMachineAnnotation)
+	f.reconcile()
+	assert.Contains(t, f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message, "foreign")
+	assert.Len(t, f.names(), 1)
+	assert.NotContains(t, f.controlPlane.Annotations, contract.NextMachineAnnotation)
 }
 
-// TestPause: a paused control plane is not touched.
-func TestPause(t *testing.T) {
+func TestReconcile_WritesNothingWhilePaused(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.cluster.Spec.Paused = new(true)
-	require.NoError(t, env.Client.Update(t.Context(), w.cluster))
-	w.reconcile()
-	w.is(controlplanev1.PausedCondition, metav1.ConditionTrue)
-	before := w.versions()
-	w.reconcile()
-	assert.Equal(t, before, w.versions())
-	assert.Empty(t, w.controlPlane.Finalizers)
-	env.Get(t, w.cluster)
-	w.cluster.Spec.Paused = new(false)
-	require.NoError(t, env.Client.Update(t.Context(), w.cluster))
-	w.settled()
-	w.is(controlplanev1.PausedCondition, metav1.ConditionFalse)
+	f := newFixture(t)
+	f.cluster.Spec.Paused = new(true)
+	require.NoError(t, env.Client.Update(t.Context(), f.cluster))
+	f.reconcile()
+	f.requireCondition(controlplanev1.PausedCondition, metav1.ConditionTrue)
+	before := f.versions()
+	f.reconcile()
+	assert.Equal(t, before, f.versions())
+	assert.Empty(t, f.controlPlane.Finalizers)
+	env.Get(t, f.cluster)
+	f.cluster.Spec.Paused = new(false)
+	require.NoError(t, env.Client.Update(t.Context(), f.cluster))
+	f.settled()
+	f.requireCondition(controlplanev1.PausedCondition, metav1.ConditionFalse)
 }
 
-// TestWaits: what is missing is named, and nothing is made before it is there.
-func TestWaits(t *testing.T) {
+func TestReconcile_WaitsForPrerequisites(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
-		prepare   func(w *world)
+		prepare   func(f *fixture)
 		condition string
 		message   string
 	}{
 		"Infrastructure": {
-			prepare: func(w *world) {
-				w.cluster.Status.Initialization.InfrastructureProvisioned = nil
-				require.NoError(w.t, env.Client.Status().Update(w.t.Context(), w.cluster))
+			prepare: func(f *fixture) {
+				f.cluster.Status.Initialization.InfrastructureProvisioned = nil
+				require.NoError(f.t, env.Client.Status().Update(f.t.Context(), f.cluster))
 			},
 			condition: controlplanev1.EndpointReadyCondition, message: "infrastructure of Cluster",
 		},
 		"Endpoint": {
-			prepare: func(w *world) {
-				w.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{}
-				require.NoError(w.t, env.Client.Update(w.t.Context(), w.cluster))
+			prepare: func(f *fixture) {
+				f.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{}
+				require.NoError(f.t, env.Client.Update(f.t.Context(), f.cluster))
 			},
 			condition: controlplanev1.EndpointReadyCondition, message: "controlPlaneEndpoint",
 		},
 		"Template": {
-			prepare: func(w *world) {
-				w.change(func(c *controlplanev1.K0sControlPlane) {
+			prepare: func(f *fixture) {
+				f.change(func(c *controlplanev1.K0sControlPlane) {
 					c.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "nowhere"
 				})
 			},
@@ -346,101 +334,97 @@ func TestWaits(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			w := newWorld(t)
-			tc.prepare(w)
+			f := newFixture(t)
+			tc.prepare(f)
 			for range 3 {
-				w.reconcile()
+				f.reconcile()
 			}
-			assert.Contains(t, w.is(tc.condition, metav1.ConditionFalse).Message, tc.message)
-			assert.Empty(t, w.names())
-			assert.Zero(t, *w.controlPlane.Status.Replicas, "counters are explicit zeros")
+			assert.Contains(t, f.requireCondition(tc.condition, metav1.ConditionFalse).Message, tc.message)
+			assert.Empty(t, f.names())
+			assert.Zero(t, *f.controlPlane.Status.Replicas, "counters are explicit zeros")
 		})
 	}
 }
 
-// TestRestoredBeforeItsCAs: a control plane that comes back with its records alone waits for its CAs, and makes no others.
-func TestRestoredBeforeItsCAs(t *testing.T) {
+func TestReconcile_RestoredControlPlaneWaitsForCAs(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, func(c *controlplanev1.K0sControlPlane) {
+	f := newFixture(t, func(c *controlplanev1.K0sControlPlane) {
 		cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: testenv.ClusterName}}
-		c.Annotations = map[string]string{contract.ClusterUIDAnnotation: state.Record(cluster, "ours")}
+		c.Annotations = map[string]string{contract.ClusterUIDAnnotation: state.FormatRecord(cluster, "ours")}
 	})
-	w.step()
-	assert.Contains(t, w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse).Message, "is missing")
-	assert.Empty(t, w.names())
+	f.step()
+	assert.Contains(t, f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse).Message, "is missing")
+	assert.Empty(t, f.names())
 }
 
-// TestKeysStayTheClusters: a Secret whose key is rotated, as by cert-manager, cuts nobody off, and nothing is made of it.
-func TestKeysStayTheClusters(t *testing.T) {
+func TestReconcile_RejectsRotatedKeys(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
-	before := w.names()
-	access := get(w, contract.KubeconfigName(w.cluster.Name), &corev1.Secret{})
+	f := newFixture(t).settled()
+	before := f.names()
+	access := get(f, contract.KubeconfigName(f.cluster.Name), &corev1.Secret{})
 	for _, purpose := range pki.Purposes() {
-		secret := get(w, purpose.SecretName(w.cluster.Name), &corev1.Secret{})
-		pair, err := w.reconciler.Issuer.Pair(purpose)
+		secret := get(f, purpose.SecretName(f.cluster.Name), &corev1.Secret{})
+		pair, err := f.reconciler.Issuer.Pair(purpose)
 		require.NoError(t, err)
 		own := secret.DeepCopy()
 		env.Change(t, secret, func() { secret.Data[pki.CertKey], secret.Data[pki.PrivateKeyKey] = pair.Cert, pair.Key })
-		w.change(replicas(3))
+		f.change(replicas(3))
 		for range 3 {
-			w.step()
+			f.step()
 		}
-		assert.Contains(t, w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse).Message,
-			"secret "+secret.Name+": key tls.key: it is another one than the cluster was initialized with")
-		assert.Equal(t, before, w.names())
-		assert.Equal(t, access.Data, get(w, access.Name, &corev1.Secret{}).Data)
-		assert.True(t, conditions.IsTrue(get(w, before[0], &clusterv1.Machine{}), contract.K0sControllerHealthyCondition))
+		assert.Contains(t, f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse).Message,
+			"secret "+secret.Name+": key tls.key: differs from the key that the cluster was initialized with")
+		assert.Equal(t, before, f.names())
+		assert.Equal(t, access.Data, get(f, access.Name, &corev1.Secret{}).Data)
+		assert.True(t, conditions.IsTrue(get(f, before[0], &clusterv1.Machine{}), contract.K0sControllerHealthyCondition))
 
 		env.Change(t, secret, func() { secret.Data = own.Data })
-		w.change(replicas(1))
-		w.settled()
-		w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
+		f.change(replicas(1))
+		f.settled()
+		f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
 	}
 }
 
-// TestCertificatesAreLost: a CA that is missing from a cluster that was up is told, nothing is made or removed, and the
-// controllers are still looked at.
-func TestCertificatesAreLost(t *testing.T) {
+func TestReconcile_DoesNotRegenerateMissingCA(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
-	before := w.names()
-	ca := get(w, pki.KubernetesCA.SecretName(w.cluster.Name), &corev1.Secret{})
+	f := newFixture(t).settled()
+	before := f.names()
+	ca := get(f, pki.KubernetesCA.SecretName(f.cluster.Name), &corev1.Secret{})
 	require.NoError(t, env.Client.Delete(t.Context(), ca.DeepCopy()))
-	w.change(replicas(3))
+	f.change(replicas(3))
 	for range 5 {
-		w.step()
+		f.step()
 	}
-	w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
-	assert.Equal(t, before, w.names())
-	assert.True(t, conditions.IsTrue(get(w, before[0], &clusterv1.Machine{}), contract.K0sControllerHealthyCondition))
+	f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
+	assert.Equal(t, before, f.names())
+	assert.True(t, conditions.IsTrue(get(f, before[0], &clusterv1.Machine{}), contract.K0sControllerHealthyCondition))
 
 	ca.ResourceVersion, ca.UID = "", ""
 	require.NoError(t, env.Client.Create(t.Context(), ca))
-	w.settled()
-	w.is(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
-	assert.Len(t, w.names(), 3, fmt.Sprint(w.names()))
+	f.settled()
+	f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
+	assert.Len(t, f.names(), 3, fmt.Sprint(f.names()))
 }
 
 func TestReconcile_RollsOutKonnectivityChange(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(1)).settled()
-	old := w.names()[0]
-	w.change(func(c *controlplanev1.K0sControlPlane) { c.Spec.Konnectivity = controlplanev1.KonnectivityDisabled })
-	w.until("the Machine is replaced", func() bool { return len(w.names()) == 1 && w.names()[0] != old })
-	config := get(w, w.settled().names()[0], &bootstrapv1.K0sControllerConfig{})
+	f := newFixture(t, replicas(1)).settled()
+	old := f.names()[0]
+	f.change(func(c *controlplanev1.K0sControlPlane) { c.Spec.Konnectivity = controlplanev1.KonnectivityDisabled })
+	f.until("the Machine is replaced", func() bool { return len(f.names()) == 1 && f.names()[0] != old })
+	config := get(f, f.settled().names()[0], &bootstrapv1.K0sControllerConfig{})
 	assert.Contains(t, config.Spec.Args, bootstrapv1.ControllerArg("--disable-components=konnectivity-server"))
-	w.is(controlplanev1.RollingOutCondition, metav1.ConditionFalse)
+	f.requireCondition(controlplanev1.RollingOutCondition, metav1.ConditionFalse)
 }
 
 func TestReconcile_RecordsPeerAddress(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(1)).settled()
-	machine := &w.machines()[0]
+	f := newFixture(t, replicas(1)).settled()
+	machine := &f.machines()[0]
 	peer := contract.JoinAddress(machine)
 	require.NotEmpty(t, peer)
 	machine.Status.Addresses = []clusterv1.MachineAddress{{Type: clusterv1.MachineInternalIP, Address: "192.0.2.7"}}
 	require.NoError(t, env.Client.Status().Update(t.Context(), machine))
-	w.reconcile()
-	assert.Equal(t, peer, contract.JoinAddress(&w.machines()[0]))
+	f.reconcile()
+	assert.Equal(t, peer, contract.JoinAddress(&f.machines()[0]))
 }

@@ -27,38 +27,37 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// syncMachines writes on each Machine what is known about its controller, and brings what may change in place to what the
-// spec says today: on the Machine, its config and its infrastructure. What fails with one of them stops no other. It tells
-// whether it has recorded which controllers were seen to vote, or to have left: their Machines follow in the next pass.
+// syncMachines updates the conditions and in-place fields of every Machine. A failure on one Machine does not affect
+// the others. It returns true if it recorded a membership change; that Machine is then updated in the next reconcile.
 func (r *Reconciler) syncMachines(ctx context.Context, o *observation) (bool, error) {
 	recorded, failed := false, make([]error, 0, len(o.machines))
 	for i := range o.State.Machines {
 		m := &o.State.Machines[i]
-		if m.HalfMade() {
+		if m.IsPartial() {
 			continue
 		}
-		news, err := r.memberRecorded(ctx, o, m)
-		if err == nil && !news {
-			err = r.machineSynced(ctx, o, m)
+		changed, err := r.recordMembership(ctx, o, m)
+		if err == nil && !changed {
+			err = r.syncMachine(ctx, o, m)
 		}
 		if err != nil {
 			failed = append(failed, fmt.Errorf("machine %s: %w", m.Name, err))
 		}
-		recorded = recorded || news
+		recorded = recorded || changed
 	}
-	o.State.Obstacles = o.obstacles()
+	o.State.Blockers = o.blockers()
 	if recorded {
-		o.lookAfter(cacheDelay)
+		o.requeueAfter(cacheDelay)
 	}
 	return recorded, errors.Join(failed...)
 }
 
-// memberRecorded records that a controller was seen voting, or to have left: its EtcdMember may be lost, and then it must
-// not be taken for one that never joined. It tells whether that was news.
-func (r *Reconciler) memberRecorded(ctx context.Context, o *observation, m *state.Machine) (bool, error) {
+// recordMembership annotates a Machine when it becomes a voter or leaves etcd, so that a lost EtcdMember does not make
+// it look as if it never joined. It returns true if the annotation changed.
+func (r *Reconciler) recordMembership(ctx context.Context, o *observation, m *state.Machine) (bool, error) {
 	var record string
 	switch {
-	case !o.State.Current:
+	case !o.State.Reachable:
 	case m.Membership == state.Voting:
 		record = contract.MemberJoined
 	case m.Membership == state.Left:
@@ -67,99 +66,104 @@ func (r *Reconciler) memberRecorded(ctx context.Context, o *observation, m *stat
 	if record == "" || record == m.Object.Annotations[contract.WasMemberAnnotation] {
 		return false, nil
 	}
-	return true, r.Applier.Annotate(ctx, m.Object, contract.WasMemberAnnotation, record)
+	err := r.Applier.Annotate(ctx, m.Object, contract.WasMemberAnnotation, record)
+	if err == nil && record == contract.MemberJoined {
+		r.Events.Normal(ctx, o.ControlPlane, eventControllerJoined, "Machine "+m.Name+" joined the control plane",
+			"machine", m.Name)
+	}
+	return true, err
 }
 
 // recordPeerAddress publishes the address of a voting member for joining controllers. The infrastructure provider may report an
 // address on another network, or none.
 func (r *Reconciler) recordPeerAddress(ctx context.Context, o *observation, m *state.Machine) error {
-	if !o.State.Current || m.Membership != state.Voting || net.ParseIP(m.Address) == nil ||
+	if !o.State.Reachable || m.Membership != state.Voting || net.ParseIP(m.Address) == nil ||
 		m.Address == contract.JoinAddress(m.Object) {
 		return nil
 	}
 	return r.Applier.Annotate(ctx, m.Object, contract.PeerAddressAnnotation, m.Address)
 }
 
-// machineSynced leaves the objects behind a Machine to themselves while they go. A wish that an API server refuses is told,
-// and no Machine is made with it.
-func (r *Reconciler) machineSynced(ctx context.Context, o *observation, m *state.Machine) error {
+// syncMachine updates the conditions and in-place fields of one Machine. If the API server rejects the in-place
+// update, the error is reported and blocks new Machines.
+func (r *Reconciler) syncMachine(ctx context.Context, o *observation, m *state.Machine) error {
 	// Record the address first: the bootstrap provider uses it as soon as the conditions report a healthy member.
 	if err := r.recordPeerAddress(ctx, o, m); err != nil {
 		return err
 	}
-	told, before := report.MachineConditions(o.State, m), slices.Clone(m.Object.Status.Conditions)
-	for _, condition := range told {
-		o.followed = meta.SetStatusCondition(&before, condition) || o.followed
+	reported, before := report.MachineConditions(o.State, m), slices.Clone(m.Object.Status.Conditions)
+	for _, condition := range reported {
+		o.triggeredReconcile = meta.SetStatusCondition(&before, condition) || o.triggeredReconcile
 	}
-	err := r.Applier.ApplyConditions(ctx, m.Object, told...)
-	if err != nil || o.deleting() || o.inOrder {
+	err := r.Applier.ApplyConditions(ctx, m.Object, reported...)
+	if err != nil || o.deleting() || o.maintenanceCurrent {
 		return err
 	}
-	err = r.updatedInPlace(ctx, o, m.Object)
+	err = r.updateInPlace(ctx, o, m.Object)
 	if apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsForbidden(err) {
-		o.refusals = []string{"what spec.machineTemplate asks for is refused: " + conditions.Stable(err.Error())}
-		o.lookAfter(failureDelay)
+		o.rejections = []string{"spec.machineTemplate was rejected: " + conditions.Stable(err.Error())}
+		o.requeueAfter(failureRetryInterval)
 		return nil
 	}
 	return err
 }
 
-func (r *Reconciler) updatedInPlace(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
-	if err := r.Applier.ApplyExisting(ctx, machine, desired.MachineInPlace(o.Facts, machine)); err != nil {
+func (r *Reconciler) updateInPlace(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
+	if err := r.Applier.ApplyExisting(ctx, machine, desired.MachineInPlace(o.Params, machine)); err != nil {
 		return err
 	}
 	if config := byName(o.configs, machine.Name); config != nil && config.DeletionTimestamp.IsZero() {
-		if err := r.labelled(ctx, o, config); err != nil {
+		if err := r.applyMetadata(ctx, o, config); err != nil {
 			return err
 		}
 	}
 	if infra := byName(o.infrastructure, machine.Name); infra != nil && infra.GetDeletionTimestamp().IsZero() {
-		return r.labelled(ctx, o, infra)
+		return r.applyMetadata(ctx, o, infra)
 	}
 	return nil
 }
 
-// labelled gives an object behind a Machine the labels and annotations that the spec says today. It was made with ours, so
-// while the user wishes for none, and has not before, there is nothing to do.
-func (r *Reconciler) labelled(ctx context.Context, o *observation, live client.Object) error {
-	wishes := o.ControlPlane.Spec.MachineTemplate.ObjectMeta
-	if len(wishes.Labels)+len(wishes.Annotations) == 0 && !r.Metadata.HasApplied(live) {
+// applyMetadata applies spec.machineTemplate.metadata to a config or infrastructure machine. It skips the write if no
+// metadata is or was specified.
+func (r *Reconciler) applyMetadata(ctx context.Context, o *observation, live client.Object) error {
+	metadata := o.ControlPlane.Spec.MachineTemplate.ObjectMeta
+	if len(metadata.Labels)+len(metadata.Annotations) == 0 && !r.Metadata.HasApplied(live) {
 		return nil
 	}
 	child := desired.Child{Kind: configKind(), Name: live.GetName()}
 	if infrastructure, ok := live.(*unstructured.Unstructured); ok {
 		child.Kind = infrastructure.GroupVersionKind()
 	}
-	if err := r.Metadata.ApplyExisting(ctx, live, desired.Metadata(o.Facts, child)); err != nil {
-		return fmt.Errorf("labelling what belongs to Machine %s: %w", child.Name, err)
+	if err := r.Metadata.ApplyExisting(ctx, live, desired.Metadata(o.Params, child)); err != nil {
+		return fmt.Errorf("applying metadata to the objects of Machine %s: %w", child.Name, err)
 	}
 	return nil
 }
 
-// recordName records a name that nobody has, and does no more: whatever happens next, it happens under this name.
-func (r *Reconciler) recordName(ctx context.Context, o *observation) error {
-	random, err := randomText(r.Random)
+// reserveName generates an unused name for the next Machine and records it on the control plane.
+func (r *Reconciler) reserveName(ctx context.Context, o *observation) error {
+	random, err := randomSuffix(r.Random)
 	if err != nil {
 		return err
 	}
-	name := desired.MachineName(o.Facts, random)
-	taken, err := lookup(ctx, r.Live, o.object(name), &clusterv1.Machine{})
+	name := desired.MachineName(o.Params, random)
+	taken, err := lookup(ctx, r.Live, o.objectKey(name), &clusterv1.Machine{})
 	if err != nil {
 		return err
 	}
 	if taken {
-		return fmt.Errorf("the name %s, drawn for the next Machine, is taken: another one is drawn", name)
+		return fmt.Errorf("generated Machine name %s is already in use; retrying with another name", name)
 	}
 	return r.Applier.Annotate(ctx, o.ControlPlane, contract.NextMachineAnnotation, name)
 }
 
-// alphabet is what names are drawn from: no vowels, so that no words come out.
+// alphabet contains the characters of the random suffix. It has no vowels, to avoid forming words.
 const alphabet = "bcdfghjklmnpqrstvwxz2456789"
 
-func randomText(random io.Reader) (string, error) {
+func randomSuffix(random io.Reader) (string, error) {
 	bytes := make([]byte, desired.RandomLength)
 	if _, err := io.ReadFull(random, bytes); err != nil {
-		return "", fmt.Errorf("drawing a name: %w", err)
+		return "", fmt.Errorf("generating a Machine name: %w", err)
 	}
 	for i := range bytes {
 		bytes[i] = alphabet[int(bytes[i])%len(alphabet)]
@@ -167,9 +171,9 @@ func randomText(random io.Reader) (string, error) {
 	return string(bytes), nil
 }
 
-// clearName forgets the recorded name once its Machine exists: nothing is removed or let go while a name could be used a
-// second time.
-func (r *Reconciler) clearName(ctx context.Context, o *observation) (bool, error) {
+// clearReservedName removes the reservation once its Machine exists. It runs before any deletion, so that a name is
+// never reused.
+func (r *Reconciler) clearReservedName(ctx context.Context, o *observation) (bool, error) {
 	recorded := o.ControlPlane.Annotations[contract.NextMachineAnnotation]
 	if recorded == "" || byName(o.machines, recorded) == nil {
 		return false, nil
@@ -177,55 +181,55 @@ func (r *Reconciler) clearName(ctx context.Context, o *observation) (bool, error
 	return true, r.Applier.RemoveAnnotation(ctx, o.ControlPlane, contract.NextMachineAnnotation)
 }
 
-// create makes what is missing of a Machine: infrastructure, config, and last the Machine, which binds them. Until it is
-// there neither of them does anything.
-func (r *Reconciler) create(ctx context.Context, o *observation) error {
+// createMachine creates the infrastructure machine and the config if they are missing, and then the Machine. Providers
+// ignore the first two until the Machine exists.
+func (r *Reconciler) createMachine(ctx context.Context, o *observation) error {
 	hash, err := desired.InputsHash(desired.ConfigSpec(o.ControlPlane))
 	if err != nil {
 		return err
 	}
-	if err := r.infrastructureMade(ctx, o); err != nil {
+	if err := r.ensureInfraMachine(ctx, o); err != nil {
 		return err
 	}
-	if err := r.configMade(ctx, o); err != nil {
+	if err := r.ensureConfig(ctx, o); err != nil {
 		return err
 	}
-	placement := desired.Placement{
-		Name: o.Action.Machine, FailureDomain: o.Action.FailureDomain, Made: o.now, Replacements: o.Action.Replacements,
+	options := desired.MachineOptions{
+		Name: o.Action.Machine, FailureDomain: o.Action.FailureDomain, CreatedAt: o.now, Replacements: o.Action.Replacements,
 	}
-	return r.Applier.Apply(ctx, nil, desired.Machine(o.Facts, placement, hash))
+	return r.emitOnChange(r.Applier, o).Apply(ctx, nil, desired.Machine(o.Params, options, hash))
 }
 
-func (r *Reconciler) infrastructureMade(ctx context.Context, o *observation) error {
+func (r *Reconciler) ensureInfraMachine(ctx context.Context, o *observation) error {
 	name := o.Action.Machine
 	if existing := byName(o.infrastructure, name); existing != nil {
-		return r.labelled(ctx, o, existing)
+		return r.applyMetadata(ctx, o, existing)
 	}
-	machine, err := desired.InfraMachine(o.Facts, name, o.template)
+	machine, err := desired.InfraMachine(o.Params, name, o.template)
 	if err != nil {
 		return err
 	}
 	err = r.Applier.Create(ctx, nil, machine)
 	if errors.Is(err, apply.ErrExists) {
-		err = r.isOursLive(ctx, o, machine)
+		err = r.getOwnedLive(ctx, o, machine)
 	}
 	if err != nil {
 		return err
 	}
-	return r.labelled(ctx, o, machine)
+	return r.applyMetadata(ctx, o, machine)
 }
 
-// isOursLive tells an object of an earlier pass, which the cache does not hold yet, from somebody else's, and reads it.
-func (r *Reconciler) isOursLive(ctx context.Context, o *observation, object *unstructured.Unstructured) error {
+// getOwnedLive reads an object that is not cached yet, and verifies that it belongs to the control plane.
+func (r *Reconciler) getOwnedLive(ctx context.Context, o *observation, object *unstructured.Unstructured) error {
 	kind, name := object.GetKind(), object.GetName()
 	if err := r.Live.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
 		return fmt.Errorf("getting %s %s: %w", kind, name, err)
 	}
-	return o.checkOurs(kind, object)
+	return o.checkOwned(kind, object)
 }
 
-// checkOurs refuses to use an object that bears the recorded name by chance.
-func (o *observation) checkOurs(kind string, object client.Object) error {
+// checkOwned returns an error for an unrelated object that happens to have the reserved name.
+func (o *observation) checkOwned(kind string, object client.Object) error {
 	for key, value := range o.ownLabels() {
 		if object.GetLabels()[key] != value {
 			return fmt.Errorf("%s %s exists and does not belong to this control plane: remove it", kind, object.GetName())
@@ -234,29 +238,29 @@ func (o *observation) checkOurs(kind string, object client.Object) error {
 	return nil
 }
 
-// configMade applies the config: an API server refuses fields that the installed bootstrap provider does not know, where
-// it would drop them silently otherwise.
-func (r *Reconciler) configMade(ctx context.Context, o *observation) error {
+// ensureConfig creates the config if it is missing. It uses server-side apply, which rejects fields that the installed
+// bootstrap provider does not know instead of dropping them.
+func (r *Reconciler) ensureConfig(ctx context.Context, o *observation) error {
 	name := o.Action.Machine
 	config := &bootstrapv1.K0sControllerConfig{}
-	exists, err := lookup(ctx, r.Live, o.object(name), config)
+	exists, err := lookup(ctx, r.Live, o.objectKey(name), config)
 	switch {
 	case err != nil:
 	case exists:
-		err = o.checkOurs("K0sControllerConfig", config)
+		err = o.checkOwned("K0sControllerConfig", config)
 	default:
-		config, err = r.configApplied(ctx, o, name)
+		config, err = r.applyConfig(ctx, o, name)
 	}
 	if err != nil {
 		return err
 	}
-	return r.labelled(ctx, o, config)
+	return r.applyMetadata(ctx, o, config)
 }
 
-func (r *Reconciler) configApplied(
+func (r *Reconciler) applyConfig(
 	ctx context.Context, o *observation, name string,
 ) (*bootstrapv1.K0sControllerConfig, error) {
-	config, err := desired.ControllerConfig(o.Facts, name, bootstrapv1.ControllerRole(o.Action.Role), o.configuration)
+	config, err := desired.ControllerConfig(o.Params, name, bootstrapv1.ControllerRole(o.Action.Role), o.configuration)
 	if err != nil {
 		return nil, err
 	}
@@ -265,17 +269,18 @@ func (r *Reconciler) configApplied(
 	if undeclared || apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) {
 		o.Bootstrap = report.Problem{
 			Reason: controlplanev1.InvalidConfigurationReason,
-			Message: "the bootstrap provider refuses the config of a controller; if it is older than this provider, " +
-				"upgrade it: " + conditions.Stable(err.Error()),
+			Message: "The bootstrap provider rejected the K0sControllerConfig; upgrade it if it is older than " +
+				"this provider: " + conditions.Stable(err.Error()),
 		}
 	}
 	return config, err
 }
 
-// remove takes away what there is of a name. The record of the name goes first: it could be used again otherwise.
-func (r *Reconciler) remove(ctx context.Context, o *observation) error {
+// deleteMachine deletes a Machine, or the objects of a partially created one. It clears the name reservation first, so
+// that the name is not reused.
+func (r *Reconciler) deleteMachine(ctx context.Context, o *observation) error {
 	name := o.Action.Machine
-	if err := r.remedyRecorded(ctx, o); err != nil {
+	if err := r.recordRemediation(ctx, o); err != nil {
 		return err
 	}
 	if o.ControlPlane.Annotations[contract.NextMachineAnnotation] == name {
@@ -283,26 +288,27 @@ func (r *Reconciler) remove(ctx context.Context, o *observation) error {
 			return err
 		}
 	}
+	applier := r.emitOnChange(r.Applier, o)
 	if machine := byName(o.machines, name); machine != nil {
-		return r.Applier.Delete(ctx, machine)
+		return applier.Delete(ctx, machine)
 	}
 	if config := byName(o.configs, name); config != nil {
-		if err := r.Applier.Delete(ctx, config); err != nil {
+		if err := applier.Delete(ctx, config); err != nil {
 			return err
 		}
 	}
 	if infrastructure := byName(o.infrastructure, name); infrastructure != nil {
-		return r.Applier.Delete(ctx, infrastructure)
+		return applier.Delete(ctx, infrastructure)
 	}
 	return nil
 }
 
-// remedyRecorded records that a Machine is replaced because it does not work, so that retries are counted.
-func (r *Reconciler) remedyRecorded(ctx context.Context, o *observation) error {
-	if o.Action.Remedy.Machine == "" {
+// recordRemediation stores the remediation on the control plane, so that retries can be counted.
+func (r *Reconciler) recordRemediation(ctx context.Context, o *observation) error {
+	if o.Action.Remediation.Machine == "" {
 		return nil
 	}
-	record, err := o.Action.Remedy.Record()
+	record, err := o.Action.Remediation.Marshal()
 	if err != nil {
 		return err
 	}

@@ -35,19 +35,21 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-const within = 60 * time.Second
+const waitTimeout = 60 * time.Second
 
-// requests counts what a manager asks of the management cluster.
+// requests records the manager's requests to the management cluster.
 type requests struct {
 	mutex sync.Mutex
 	lines []string
 }
 
-// counted returns a transport that counts, watches and discovery left out: they are not per control plane.
+// counted returns a transport that records requests, except for watches and discovery, which do not scale with control
+// planes.
 func (r *requests) counted(next http.RoundTripper) http.RoundTripper {
 	return roundTripper(func(request *http.Request) (*http.Response, error) {
 		query := request.URL.Query()
@@ -78,7 +80,7 @@ type roundTripper func(*http.Request) (*http.Response, error)
 
 func (f roundTripper) RoundTrip(request *http.Request) (*http.Response, error) { return f(request) }
 
-// noConnections connects nothing: the workload cluster in memory cannot be watched.
+// noConnections is a no-op, because the in-memory workload cluster cannot be watched.
 type noConnections struct{}
 
 func (noConnections) Source(handler.MapFunc) source.Source {
@@ -87,98 +89,96 @@ func (noConnections) Source(handler.MapFunc) source.Source {
 
 func (noConnections) Watch(context.Context, client.ObjectKey, clustercache.Watcher) error { return nil }
 
-// start runs the controller as the manager does: with a cache, watches, a work queue, and the rights of the release. The
-// clock is the real one.
-func (w *world) start() *requests {
-	w.t.Helper()
+// start runs the controller in a manager with a cache, watches, the released RBAC role and the real clock.
+func (f *fixture) start() *requests {
+	f.t.Helper()
 	counter := &requests{}
-	config := env.WithRole(w.t, testenv.Role(w.t, managersRole)).Config
+	config := env.WithRole(f.t, testenv.Role(f.t, managerRole)).Config
 	config.Wrap(counter.counted)
-	mgr := w.manager(config)
-	w.double = double.New(double.Options{
-		Management: env.Client, Workload: w.workload, Cluster: client.ObjectKeyFromObject(w.cluster),
+	mgr := f.manager(config)
+	f.double = double.New(double.Options{
+		Management: env.Client, Workload: f.workload, Cluster: client.ObjectKeyFromObject(f.cluster),
 		Clock: clock.RealClock{},
 	})
-	reconciler := newReconciler(mgr.GetClient(), mgr.GetAPIReader(), w.clock, playedWorkloads{w})
+	reconciler := newReconciler(mgr.GetClient(), mgr.GetAPIReader(), f.clock, fakeWorkloads{f})
 	reconciler.Clock, reconciler.Issuer.Clock = clock.RealClock{}, clock.RealClock{}
+	reconciler.Events = events.NewRecorder(mgr.GetClient(), fieldOwner)
 	reconciler.Applier = apply.New(mgr.GetClient(), fieldOwner)
-	require.NoError(w.t,
+	require.NoError(f.t,
 		reconciler.SetupWithManager(mgr, noConnections{}, controller.Options{SkipNameValidation: new(true)}))
-	go func() { assert.NoError(w.t, mgr.Start(w.t.Context())) }()
-	w.double.Play(w.t, 100*time.Millisecond)
+	go func() { assert.NoError(f.t, mgr.Start(f.t.Context())) }()
+	f.double.Start(f.t, 100*time.Millisecond)
 	return counter
 }
 
-func (w *world) manager(config *rest.Config) ctrl.Manager {
-	w.t.Helper()
+func (f *fixture) manager(config *rest.Config) ctrl.Manager {
+	f.t.Helper()
 	ofCluster, err := labels.Parse(clusterv1.ClusterNameLabel)
-	require.NoError(w.t, err)
+	require.NoError(f.t, err)
 	mgr, err := ctrl.NewManager(config, ctrl.Options{
 		Scheme: env.Scheme, Metrics: metricsserver.Options{BindAddress: "0"},
 		Cache: cache.Options{
-			DefaultNamespaces: map[string]cache.Config{w.namespace: {}},
+			DefaultNamespaces: map[string]cache.Config{f.namespace: {}},
 			ByObject:          map[client.Object]cache.ByObject{&corev1.Secret{}: {Label: ofCluster}},
 			DefaultTransform:  cache.TransformStripManagedFields(),
 		},
 		Client: client.Options{Cache: &client.CacheOptions{Unstructured: true}},
 	})
-	require.NoError(w.t, err)
+	require.NoError(f.t, err)
 	return mgr
 }
 
-// becomes waits until a condition has a status.
-func (w *world) becomes(conditionType string, status metav1.ConditionStatus) {
-	w.t.Helper()
-	if !assert.Eventually(w.t, func() bool {
-		env.Get(w.t, w.controlPlane)
-		w.mirror()
-		return meta.IsStatusConditionPresentAndEqual(w.controlPlane.Status.Conditions, conditionType, status)
-	}, within, 50*time.Millisecond) {
-		require.FailNow(w.t, "it does not come to that", "%s=%s; conditions: %s", conditionType, status, w.conditions())
+func (f *fixture) waitForCondition(conditionType string, status metav1.ConditionStatus) {
+	f.t.Helper()
+	if !assert.Eventually(f.t, func() bool {
+		env.Get(f.t, f.controlPlane)
+		f.simulateCore()
+		return meta.IsStatusConditionPresentAndEqual(f.controlPlane.Status.Conditions, conditionType, status)
+	}, waitTimeout, 50*time.Millisecond) {
+		require.FailNow(f.t, "timed out waiting", "%s=%s; conditions: %s", conditionType, status, f.conditions())
 	}
 }
 
-// TestManager runs one controller as the manager does, and lets happen what should wake it.
-func TestManager(t *testing.T) {
+func TestManager_ReactsToWatchEvents(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	counter := w.start()
-	w.becomes(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-	w.becomes(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
+	f := newFixture(t)
+	counter := f.start()
+	f.waitForCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	f.waitForCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
 	lines := counter.take()
 	t.Logf("%d requests up to Available, %d of them writes\n%s", len(lines), len(writes(lines)), strings.Join(lines, "\n"))
 	assert.LessOrEqual(t, len(writes(lines)), 40)
-	w.restsAsAManager(counter)
+	f.assertNoIdleRequests(counter)
 
-	ca := get(w, pki.KubernetesCA.SecretName(w.cluster.Name), &corev1.Secret{})
+	ca := get(f, pki.KubernetesCA.SecretName(f.cluster.Name), &corev1.Secret{})
 	require.NoError(t, env.Client.Delete(t.Context(), ca.DeepCopy()))
-	w.becomes(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
+	f.waitForCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
 	ca.ResourceVersion, ca.UID = "", ""
 	require.NoError(t, env.Client.Create(t.Context(), ca))
-	w.becomes(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
+	f.waitForCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
 
-	worker := testenv.Machine(w.namespace, "worker")
+	worker := testenv.Machine(f.namespace, "worker")
 	env.Create(t, worker)
-	require.NoError(t, env.Client.Delete(t.Context(), w.controlPlane))
-	w.becomes(controlplanev1.DeletingCondition, metav1.ConditionTrue)
+	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.waitForCondition(controlplanev1.DeletingCondition, metav1.ConditionTrue)
 	require.NoError(t, env.Client.Delete(t.Context(), worker))
-	require.Eventually(t, func() bool { return w.gone(w.controlPlane.DeepCopy()) }, within, 50*time.Millisecond)
+	require.Eventually(t, func() bool { return f.gone(f.controlPlane.DeepCopy()) }, waitTimeout, 50*time.Millisecond)
 }
 
-// restsAsAManager: at rest nothing is asked of the management cluster.
-func (w *world) restsAsAManager(counter *requests) {
-	w.t.Helper()
-	before := w.versions()
-	require.Eventually(w.t, func() bool {
-		now := w.versions()
+// assertNoIdleRequests verifies that an idle manager sends no requests to the management cluster.
+func (f *fixture) assertNoIdleRequests(counter *requests) {
+	f.t.Helper()
+	before := f.versions()
+	require.Eventually(f.t, func() bool {
+		now := f.versions()
 		same := equalMaps(before, now)
 		before = now
 		return same
-	}, within, 3*time.Second)
+	}, waitTimeout, 3*time.Second)
 	counter.take()
-	time.Sleep(12 * time.Second) // A look at the leases is among them.
-	assert.Empty(w.t, counter.take())
-	assert.Equal(w.t, before, w.versions())
-	env.Get(w.t, w.controlPlane)
-	assert.NotContains(w.t, w.controlPlane.Annotations, contract.NextMachineAnnotation)
+	time.Sleep(12 * time.Second) // Long enough to include a lease check.
+	assert.Empty(f.t, counter.take())
+	assert.Equal(f.t, before, f.versions())
+	env.Get(f.t, f.controlPlane)
+	assert.NotContains(f.t, f.controlPlane.Annotations, contract.NextMachineAnnotation)
 }

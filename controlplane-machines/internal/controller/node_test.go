@@ -14,23 +14,23 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 )
 
-// A Node that comes later than k0s, or fails alone, changes the status of the control plane. Nothing else has Cluster API look at
-// the Cluster, whose ControlPlaneMachinesReady would stay as it is until the next resync.
-func TestTheHealthOfANodeIsTold(t *testing.T) {
+// TestReconcile_ReportsNodeHealth verifies that Node health changes the status. Otherwise Cluster API would not
+// refresh the Cluster's ControlPlaneMachinesReady condition until its next resync.
+func TestReconcile_ReportsNodeHealth(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
+	f := newFixture(t).settled()
 	for _, status := range []metav1.ConditionStatus{
 		metav1.ConditionUnknown, metav1.ConditionTrue, metav1.ConditionFalse, metav1.ConditionTrue,
 	} {
-		machine := w.machines()[0]
+		machine := f.machines()[0]
 		meta.SetStatusCondition(&machine.Status.Conditions,
-			metav1.Condition{Type: clusterv1.MachineNodeHealthyCondition, Status: status, Reason: "Played"})
+			metav1.Condition{Type: clusterv1.MachineNodeHealthyCondition, Status: status, Reason: "Simulated"})
 		require.NoError(t, env.Client.Status().Update(t.Context(), &machine))
-		w.step()
+		f.step()
 		want := ""
 		if status != metav1.ConditionTrue {
-			want = "* Machine " + machine.Name + ": k0s works, but it has no healthy Node: see its NodeHealthy"
+			want = "* Machine " + machine.Name + ": k0s is healthy, but the Node is not; see the NodeHealthy condition"
 		}
-		assert.Equal(t, want, w.is(controlplanev1.MachinesReadyCondition, metav1.ConditionTrue).Message)
+		assert.Equal(t, want, f.requireCondition(controlplanev1.MachinesReadyCondition, metav1.ConditionTrue).Message)
 	}
 }

@@ -31,92 +31,95 @@ import (
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 )
 
-// machinePoolDelay is the pause between two looks for MachinePools, which are not watched.
-const machinePoolDelay = 10 * time.Second
+// machinePoolPollInterval is the requeue delay while MachinePools exist, because they are not watched.
+const machinePoolPollInterval = 10 * time.Second
 
-// observation is all that a pass has read, and, for the report, what it has come to.
+// observation contains everything that one reconcile has read, and its outcome for the status.
 type observation struct {
-	report.Pass
+	report.Input
 
 	now time.Time
-	// again is when to look again at the latest; zero when only events matter.
-	again time.Duration
-	// followed tells that the pass has ended early or has written a Machine: the next one follows at once.
-	followed bool
+	// requeueDelay is the maximum time until the next reconcile, or zero for no requeue.
+	requeueDelay time.Duration
+	// triggeredReconcile is true if a write of this reconcile immediately triggers another one.
+	triggeredReconcile bool
 
-	// machines are ours, oldest first; infrastructure and configs are what bears their names or is half-made.
+	// machines are sorted oldest first. infrastructure and configs include objects that have no Machine.
 	machines       []*clusterv1.Machine
 	infrastructure []*unstructured.Unstructured
 	configs        []*bootstrapv1.K0sControllerConfig
-	// template is what infrastructure is cloned from; nil when it is missing, or not needed.
+	// template is the infrastructure machine template. It is nil if it is missing or not needed.
 	template *unstructured.Unstructured
-	// workers counts who still needs a control plane that is being deleted.
+	// workers is the number of workers that block the deletion of the control plane.
 	workers int
-	// configuration is the k0s configuration of the cluster; empty while the spec has none that can be used.
+	// configuration is the k0s configuration. It is empty if the spec is invalid.
 	configuration desired.Configuration
-	// fingerprint is that of its part that is applied to the running cluster, and of which cluster that is.
+	// fingerprint is a hash of the cluster-wide configuration and the cluster UID.
 	fingerprint string
-	// database is a fingerprint of the storage outside of the controllers, if that is to be recorded.
+	// database is the hash of the external storage location, if it needs to be recorded.
 	database string
-	// refusals are what API servers have said to wishes for the Machines that exist.
-	refusals []string
-	// versions are those of what upkeep goes by; inOrder tells that it has just been done with the same.
-	versions []string
-	inOrder  bool
+	// rejections are the API server's errors for in-place updates of Machines.
+	rejections []string
+	// versions are the resource versions of the maintenance inputs. maintenanceCurrent is true if maintenance recently
+	// succeeded with the same versions.
+	versions           []string
+	maintenanceCurrent bool
 
-	// access leads to the workload cluster, connection into it; each is empty when there is no way.
+	// access and connection are the credentials and clients for the workload cluster. They are empty if unavailable.
 	access     contact.Access
 	connection contact.Connection
-	// k0s is what k0s has written; nil when the workload cluster did not answer.
+	// k0s contains the k0s objects of the workload cluster. It is nil if the cluster is unreachable.
 	k0s *k0snode.Objects
-	// asked is the kubeconfig that it was asked with.
-	asked []byte
-	// before is what the last look has left.
-	before state.Memory
+	// usedKubeconfig is the kubeconfig with which the k0s objects were read.
+	usedKubeconfig []byte
+	// history is the health history from the previous reconcile.
+	history state.History
 }
 
-// isServed tells that the control plane belongs to a Cluster, to nobody else's, and is not paused.
-func (o *observation) isServed() bool {
-	return o.Cluster != nil && o.Unserved.IsZero() && len(o.Paused) == 0
+// shouldReconcile reports whether the control plane has a Cluster, is its only control plane, and is not paused.
+func (o *observation) shouldReconcile() bool {
+	return o.Cluster != nil && o.Ownership.IsZero() && len(o.Paused) == 0
 }
 
 func (o *observation) deleting() bool { return !o.ControlPlane.DeletionTimestamp.IsZero() }
 
 func (o *observation) clusterKey() client.ObjectKey { return client.ObjectKeyFromObject(o.Cluster) }
 
-func (o *observation) object(name string) client.ObjectKey {
+func (o *observation) objectKey(name string) client.ObjectKey {
 	return client.ObjectKey{Namespace: o.ControlPlane.Namespace, Name: name}
 }
 
-// lookAfter asks for another pass, in addition to what events start.
-func (o *observation) lookAfter(after time.Duration) {
-	if after > 0 && (o.again == 0 || after < o.again) {
-		o.again = after
+// requeueAfter schedules another reconcile. The shortest positive delay wins.
+func (o *observation) requeueAfter(after time.Duration) {
+	if after > 0 && (o.requeueDelay == 0 || after < o.requeueDelay) {
+		o.requeueDelay = after
 	}
 }
 
-// failed notes what has ended a pass. A conflict says nothing: it is repeated at once.
-func (o *observation) failed(ctx context.Context, err error) {
+// recordFailure stores an error for the status. Conflicts are omitted, because they are retried immediately.
+func (o *observation) recordFailure(ctx context.Context, err error) {
 	if err != nil && !apierrors.IsConflict(err) && ctx.Err() == nil {
 		o.Failure = conditions.Stable(err.Error())
 	}
 }
 
-// everInitialized tells whether the cluster has ever been up. The status alone does not decide: it is lost when objects
-// are moved to another management cluster. A Machine that has its bootstrap data has the certificates by heart.
+// everInitialized reports whether the cluster's certificates may be in use. The status is not sufficient: it is lost
+// in a move, and bootstrap data contains the certificates before the cluster starts.
 func (o *observation) everInitialized() bool {
 	return o.ControlPlane.Initialized() || contract.ControlPlaneInitialized(o.Cluster) ||
-		state.KnownCluster(o.ControlPlane, o.Cluster) != "" ||
-		slices.ContainsFunc(o.machines, hasData)
+		state.RecordedClusterUID(o.ControlPlane, o.Cluster) != "" ||
+		slices.ContainsFunc(o.machines, hasBootstrapData)
 }
 
-func hasData(machine *clusterv1.Machine) bool { return machine.Spec.Bootstrap.DataSecretName != nil }
+func hasBootstrapData(machine *clusterv1.Machine) bool {
+	return machine.Spec.Bootstrap.DataSecretName != nil
+}
 
-// readTime bounds the reads of a pass. A kind that the API server cannot list, as when the conversion webhook of its provider is
-// down, fills no cache, and would keep a worker for ever.
-const readTime = 20 * time.Second
+// readTimeout limits the reads of one reconcile. If a kind cannot be listed, for example because its conversion
+// webhook is down, its cache never syncs and would block the worker forever.
+const readTimeout = 20 * time.Second
 
-// observe reads everything that a pass judges by. What is missing of a wish is a fact like any other.
+// observe performs all reads. Missing or invalid inputs are recorded in o instead of being returned as errors.
 func (r *Reconciler) observe(ctx context.Context, o *observation) error {
 	if err := r.findCluster(ctx, o); err != nil || o.Cluster == nil {
 		return err
@@ -125,12 +128,12 @@ func (r *Reconciler) observe(ctx context.Context, o *observation) error {
 	if len(o.Paused) > 0 {
 		return nil
 	}
-	bounded, cancel := context.WithTimeout(ctx, readTime)
+	bounded, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
 	for _, read := range []func(context.Context, *observation) error{
 		r.readMachines, r.readInfrastructure, r.readBootstrap, r.readWorkers, r.readTemplate, r.readKubeconfig,
 	} {
-		if err := read(bounded, o); err != nil || !o.Unserved.IsZero() {
+		if err := read(bounded, o); err != nil || !o.Ownership.IsZero() {
 			return err
 		}
 	}
@@ -139,19 +142,19 @@ func (r *Reconciler) observe(ctx context.Context, o *observation) error {
 	if err := r.readDatabase(ctx, o); err != nil {
 		return err
 	}
-	r.look(ctx, o)
-	return r.readUpkeep(ctx, o)
+	r.observeWorkload(ctx, o)
+	return r.checkMaintenance(ctx, o)
 }
 
-// findCluster waits for the owner. Without its Cluster a control plane can only be deleted.
+// findCluster reads the owning Cluster. Without a Cluster, a control plane can only be deleted.
 func (r *Reconciler) findCluster(ctx context.Context, o *observation) error {
 	cluster, err := contract.OwnerCluster(ctx, r.Client, o.ControlPlane)
 	wait, missing := errors.AsType[*conditions.WaitError](err)
 	switch {
 	case missing && o.deleting():
-		o.Cluster = lostCluster(o.ControlPlane)
+		o.Cluster = placeholderCluster(o.ControlPlane)
 	case missing:
-		o.Unserved = report.Problem{Reason: wait.Reason, Message: wait.Message}
+		o.Ownership = report.Problem{Reason: wait.Reason, Message: wait.Message}
 	case err != nil:
 		return err
 	default:
@@ -160,8 +163,8 @@ func (r *Reconciler) findCluster(ctx context.Context, o *observation) error {
 	return nil
 }
 
-// lostCluster stands for a Cluster that is gone: its name is all that is needed to clean up behind it.
-func lostCluster(controlPlane *controlplanev1.K0sControlPlane) *clusterv1.Cluster {
+// placeholderCluster represents a deleted Cluster. Cleanup needs only its name.
+func placeholderCluster(controlPlane *controlplanev1.K0sControlPlane) *clusterv1.Cluster {
 	cluster := &clusterv1.Cluster{}
 	cluster.Namespace = controlPlane.Namespace
 	cluster.Name = controlPlane.Labels[clusterv1.ClusterNameLabel]
@@ -174,45 +177,45 @@ func lostCluster(controlPlane *controlplanev1.K0sControlPlane) *clusterv1.Cluste
 }
 
 func (r *Reconciler) readMachines(ctx context.Context, o *observation) error {
-	machines, foreign, err := machinesOf(ctx, r.Client, o)
+	machines, foreign, err := listMachines(ctx, r.Client, o)
 	o.machines = machines
 	if len(foreign) > 0 && !o.deleting() {
-		o.Unserved = report.Problem{
+		o.Ownership = report.Problem{
 			Reason: controlplanev1.WaitingReason,
-			Message: "the Cluster has Machines of controllers that belong to somebody else, and one cluster cannot have two " +
-				"owners: remove " + strings.Join(foreign, ", "),
+			Message: "The Cluster has control plane Machines that this K0sControlPlane does not own; reconciliation " +
+				"resumes when they are removed: " + strings.Join(foreign, ", "),
 		}
 	}
 	return err
 }
 
-// machinesOf are the Machines of the control plane, oldest first, and the names of controllers of somebody else's. A cluster
-// that has such is left alone: nobody could tell which of them count.
-func machinesOf(
+// listMachines returns the Machines of the control plane, oldest first, and the names of the Cluster's control plane
+// Machines that it does not own. Quorum cannot be evaluated safely while such Machines exist.
+func listMachines(
 	ctx context.Context, reader client.Reader, o *observation,
 ) (machines []*clusterv1.Machine, foreign []string, err error) {
 	list := &clusterv1.MachineList{}
-	if err := listOf(ctx, reader, list, o, client.UnsafeDisableDeepCopy); err != nil { // Most are workers.
+	if err := listForCluster(ctx, reader, list, o, client.UnsafeDisableDeepCopy); err != nil { // Avoid copying the workers.
 		return nil, nil, fmt.Errorf("listing Machines: %w", err)
 	}
 	for i := range list.Items {
 		switch machine := &list.Items[i]; {
-		case state.IsOurs(machine, o.ControlPlane):
+		case state.IsOwned(machine, o.ControlPlane):
 			machines = append(machines, machine.DeepCopy())
 		case contract.IsControlPlaneMachine(machine):
 			foreign = append(foreign, machine.Name)
 		}
 	}
 	slices.Sort(foreign)
-	slices.SortFunc(machines, older)
+	slices.SortFunc(machines, compareAge)
 	return machines, foreign, nil
 }
 
-func older(a, b *clusterv1.Machine) int {
+func compareAge(a, b *clusterv1.Machine) int {
 	return cmp.Or(a.CreationTimestamp.Compare(b.CreationTimestamp.Time), strings.Compare(a.Name, b.Name))
 }
 
-// byName is the object of that name; nil when there is none.
+// byName returns the object with the given name, or nil.
 func byName[T client.Object](objects []T, name string) (found T) {
 	if i := slices.IndexFunc(objects, func(object T) bool { return object.GetName() == name }); i >= 0 {
 		return objects[i]
@@ -220,20 +223,19 @@ func byName[T client.Object](objects []T, name string) (found T) {
 	return found
 }
 
-// readWorkers counts who still needs a control plane that is being deleted: nodes are drained and deleted through its API
-// server. Machines are read from the cache, and when that has none, from the API server, because what follows cannot be
-// undone.
+// readWorkers counts the workers that block the deletion of the control plane, because draining them requires the API
+// server. An empty result from the cache is confirmed with a live read, because the deletion cannot be undone.
 func (r *Reconciler) readWorkers(ctx context.Context, o *observation) error {
 	if !o.deleting() {
 		return nil
 	}
 	for _, reader := range []client.Reader{r.Client, r.Live} {
 		machines := &clusterv1.MachineList{}
-		if err := listOf(ctx, reader, machines, o); err != nil {
+		if err := listForCluster(ctx, reader, machines, o); err != nil {
 			return fmt.Errorf("listing Machines: %w", err)
 		}
 		for i := range machines.Items {
-			if m := &machines.Items[i]; !contract.IsControlPlaneMachine(m) && !state.IsOurs(m, o.ControlPlane) {
+			if m := &machines.Items[i]; !contract.IsControlPlaneMachine(m) && !state.IsOwned(m, o.ControlPlane) {
 				o.workers++
 			}
 		}
@@ -244,11 +246,11 @@ func (r *Reconciler) readWorkers(ctx context.Context, o *observation) error {
 	return r.readPools(ctx, o)
 }
 
-// readPools counts MachinePools. A core without them has none; so they are not watched either.
+// readPools counts the MachinePools. Their CRD is optional, so they are not watched.
 func (r *Reconciler) readPools(ctx context.Context, o *observation) error {
 	pools := &metav1.PartialObjectMetadataList{}
 	pools.SetGroupVersionKind(clusterv1.GroupVersion.WithKind("MachinePoolList"))
-	err := listOf(ctx, r.Live, pools, o)
+	err := listForCluster(ctx, r.Live, pools, o)
 	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
 		return nil
 	}
@@ -256,28 +258,28 @@ func (r *Reconciler) readPools(ctx context.Context, o *observation) error {
 		return fmt.Errorf("listing MachinePools: %w", err)
 	}
 	if o.workers = len(pools.Items); o.workers > 0 {
-		o.lookAfter(machinePoolDelay)
+		o.requeueAfter(machinePoolPollInterval)
 	}
 	return nil
 }
 
-// listOf lists the objects of the Cluster.
-func listOf(
+// listForCluster lists the objects that have the Cluster's name label.
+func listForCluster(
 	ctx context.Context, reader client.Reader, list client.ObjectList, o *observation, options ...client.ListOption,
 ) error {
 	return reader.List(ctx, list, append(options, client.InNamespace(o.ControlPlane.Namespace),
 		client.MatchingLabels(contract.ClusterLabels(o.Cluster.Name)))...)
 }
 
-// readKubeconfig takes the kubeconfig that is there, if there is one.
+// readKubeconfig reads the kubeconfig Secret, if it exists.
 func (r *Reconciler) readKubeconfig(ctx context.Context, o *observation) error {
 	secret := &corev1.Secret{}
-	_, err := lookup(ctx, r.Client, o.object(contract.KubeconfigName(o.Cluster.Name)), secret)
+	_, err := lookup(ctx, r.Client, o.objectKey(contract.KubeconfigName(o.Cluster.Name)), secret)
 	o.access = contact.Access{Cluster: o.clusterKey(), Kubeconfig: secret.Data[kubeconfig.SecretKey]}
 	return err
 }
 
-// lookup reads an object and says whether there is one.
+// lookup reads an object and reports whether it exists.
 func lookup(ctx context.Context, reader client.Reader, key client.ObjectKey, object client.Object) (bool, error) {
 	err := reader.Get(ctx, key, object)
 	if apierrors.IsNotFound(err) {

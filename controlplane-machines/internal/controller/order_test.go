@@ -18,71 +18,67 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// TestTheFinalizerComesFirst: nothing is made before a deletion is sure to clean it up.
-func TestTheFinalizerComesFirst(t *testing.T) {
+func TestReconcile_AddsFinalizerFirst(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	request := ctrl.Request{NamespacedName: client.ObjectKeyFromObject(w.controlPlane)}
-	_, err := w.reconciler.Reconcile(t.Context(), request)
+	f := newFixture(t)
+	request := ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.controlPlane)}
+	_, err := f.reconciler.Reconcile(t.Context(), request)
 	require.NoError(t, err)
-	env.Get(t, w.controlPlane)
-	assert.Contains(t, w.controlPlane.Finalizers, controlplanev1.ControlPlaneFinalizer)
+	env.Get(t, f.controlPlane)
+	assert.Contains(t, f.controlPlane.Finalizers, controlplanev1.ControlPlaneFinalizer)
 	secrets := &corev1.SecretList{}
-	require.NoError(t, env.Client.List(t.Context(), secrets, client.InNamespace(w.namespace)))
+	require.NoError(t, env.Client.List(t.Context(), secrets, client.InNamespace(f.namespace)))
 	assert.Empty(t, secrets.Items)
 
-	w.reconcile()
-	w.checkSecrets()
+	f.reconcile()
+	f.checkSecrets()
 }
 
-// TestRecordsComeFirst: a pass that records a member goes no further, and tells what follows from it in the next one.
-func TestRecordsComeFirst(t *testing.T) {
+func TestReconcile_StopsAfterRecordingMembership(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3))
+	f := newFixture(t, replicas(3))
 	var members []string
-	for pass := 0; pass < 120 && len(members) < 3; pass++ {
-		before, name := w.machines(), w.controlPlane.Annotations[contract.NextMachineAnnotation]
-		w.reconcile()
-		for _, was := range before {
-			is := get(w, was.Name, &clusterv1.Machine{})
-			if was.Annotations[contract.WasMemberAnnotation] != is.Annotations[contract.WasMemberAnnotation] {
-				members = append(members, was.Name)
-				assert.Equal(t, was.Status, is.Status)
-				assert.Equal(t, name, w.controlPlane.Annotations[contract.NextMachineAnnotation])
-				assert.Len(t, w.machines(), len(before))
+	for i := 0; i < 120 && len(members) < 3; i++ {
+		before, name := f.machines(), f.controlPlane.Annotations[contract.NextMachineAnnotation]
+		f.reconcile()
+		for _, old := range before {
+			current := get(f, old.Name, &clusterv1.Machine{})
+			if old.Annotations[contract.WasMemberAnnotation] != current.Annotations[contract.WasMemberAnnotation] {
+				members = append(members, old.Name)
+				assert.Equal(t, old.Status, current.Status)
+				assert.Equal(t, name, f.controlPlane.Annotations[contract.NextMachineAnnotation])
+				assert.Len(t, f.machines(), len(before))
 			}
 		}
-		w.between()
+		f.advance()
 	}
-	assert.ElementsMatch(t, w.names(), members)
+	assert.ElementsMatch(t, f.names(), members)
 }
 
-// TestTheReportIsLeftNotForLong: a pass that records leaves the status to the one that it starts, but not after a new spec
-// or a pause, and not for ever when somebody takes every record away again.
-func TestTheReportIsLeftNotForLong(t *testing.T) {
+func TestReconcile_LimitsSkippedStatusUpdates(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t).settled()
-	w.change(replicas(3))
-	w.reconcile()
-	require.Contains(t, w.controlPlane.Annotations, contract.NextMachineAnnotation)
-	w.is(controlplanev1.ScalingUpCondition, metav1.ConditionTrue)
+	f := newFixture(t).settled()
+	f.change(replicas(3))
+	f.reconcile()
+	require.Contains(t, f.controlPlane.Annotations, contract.NextMachineAnnotation)
+	f.requireCondition(controlplanev1.ScalingUpCondition, metav1.ConditionTrue)
 
-	w.controlPlane.Status.Replicas = new(int32(9))
-	w.told(w.controlPlane)
-	told := make([]int32, 4)
-	for i := range told {
-		w.change(func(c *controlplanev1.K0sControlPlane) { delete(c.Annotations, contract.NextMachineAnnotation) })
-		result := w.reconcile()
-		if told[i] = *w.controlPlane.Status.Replicas; told[i] == 9 {
-			assert.Equal(t, time.Second, result.RequeueAfter, "in case no event comes")
+	f.controlPlane.Status.Replicas = new(int32(9))
+	f.updateStatus(f.controlPlane)
+	reported := make([]int32, 4)
+	for i := range reported {
+		f.change(func(c *controlplanev1.K0sControlPlane) { delete(c.Annotations, contract.NextMachineAnnotation) })
+		result := f.reconcile()
+		if reported[i] = *f.controlPlane.Status.Replicas; reported[i] == 9 {
+			assert.Equal(t, time.Second, result.RequeueAfter, "a skipped update requeues in case no watch event follows")
 		}
 	}
-	assert.Equal(t, []int32{9, 9, 9, 1}, told)
+	assert.Equal(t, []int32{9, 9, 9, 1}, reported)
 
 	for _, paused := range []bool{true, false} {
-		env.Change(t, w.cluster, func() { w.cluster.Spec.Paused = &paused })
-		w.reconcile()
+		env.Change(t, f.cluster, func() { f.cluster.Spec.Paused = &paused })
+		f.reconcile()
 	}
-	require.Len(t, w.machines(), 2)
-	w.is(controlplanev1.PausedCondition, metav1.ConditionFalse)
+	require.Len(t, f.machines(), 2)
+	f.requireCondition(controlplanev1.PausedCondition, metav1.ConditionFalse)
 }

@@ -2,17 +2,15 @@
 
 // Package controller reconciles K0sControlPlane: a k0s control plane that runs on Machines.
 //
-// Every pass has four movements:
+// A reconcile has four phases:
 //
-//	observe  all reads, also in the workload cluster      observe.go inputs.go workload.go
-//	upkeep   what runs is looked after, whatever a wish   access.go machines.go workload.go upkeep.go
-//	         has wrong with it
-//	change   one thing happens to the Machines            change.go leave.go
-//	report   all conditions and counters                  package report
+//  1. Observe: read the management cluster (observe.go, inputs.go) and the workload cluster (workload.go).
+//  2. Maintain: update Secrets and existing Machines, even if the spec is invalid (secrets.go, machines.go).
+//  3. Act: execute one action (actions.go, etcd_members.go) and emit its Event (events.go).
+//  4. Report: compute the status (package report).
 //
-// What exists is put together by package state, and judged by package decide: it says which Machine comes, which one goes, or
-// why neither does. Infrastructure comes first: the endpoint is the infrastructure's, and it is in everything that a Machine
-// is made of.
+// Package state builds the snapshot and package decide selects the action. Nothing is created until the infrastructure
+// provider has set the control plane endpoint.
 package controller
 
 import (
@@ -35,66 +33,67 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
-// Workloads reaches the workload clusters of control planes.
+// Workloads provides access to workload clusters.
 type Workloads interface {
-	// Ready asks the API server, through the endpoint of the Cluster, whether it is ready, and of which cluster it is.
-	Ready(ctx context.Context, access contact.Access) contact.Answer
-	// Reach lets look use a way into the cluster, and another one if it fails.
-	Reach(ctx context.Context, access contact.Access, look contact.Look) error
+	// Ready probes the API server through the control plane endpoint and returns its readiness and cluster UID.
+	Ready(ctx context.Context, access contact.Access) contact.Readiness
+	// Reach calls read with a connection to the cluster, and retries with another connection on failure.
+	Reach(ctx context.Context, access contact.Access, look contact.ReadFunc) error
 	// Forget closes the connections to a cluster that is gone.
 	Forget(cluster client.ObjectKey)
 }
 
-// Watcher makes events arrive of kinds that are not known when the manager starts. Every method may be called in every
-// pass: a watch that exists costs nothing.
+// Watcher adds watches for kinds that are unknown at startup. Its methods are idempotent.
 type Watcher interface {
 	// WatchConfigs watches the configs of the bootstrap provider, once their kind is served.
 	WatchConfigs() error
 	// WatchInfrastructure watches the kind of an infrastructure object.
 	WatchInfrastructure(ctx context.Context, object *unstructured.Unstructured) error
-	// WatchWorkload watches what k0s writes in a workload cluster that is connected.
+	// WatchWorkload watches a k0s kind in a connected workload cluster.
 	WatchWorkload(ctx context.Context, cluster client.ObjectKey, kind *unstructured.Unstructured) error
 }
 
-// Reconciler reconciles K0sControlPlanes. All fields are needed.
+// Reconciler reconciles K0sControlPlanes. All fields except WatchFilter are required.
 type Reconciler struct {
 	// Client reads from the cache.
 	Client client.Reader
-	// Live reads from the API server; only right before something is created or deleted.
+	// Live reads directly from the API server, where a stale cache would be unsafe.
 	Live client.Reader
 	// Applier is the only writer of objects.
 	Applier *apply.Applier
-	// Metadata writes, as a field owner of its own, the labels and annotations that users wish for objects whose other
-	// fields are somebody else's by then.
+	// Metadata applies user-specified labels and annotations under a separate field owner.
 	Metadata *apply.Applier
-	// Tokens keeps the join tokens that bootstrap has made, so that one can be revoked.
+	// Events records each action as an Event and a log line.
+	Events *events.Recorder
+	// Tokens finds and revokes the join tokens that the bootstrap provider creates.
 	Tokens jointoken.Store
-	// Workloads reaches the workload clusters.
+	// Workloads provides access to workload clusters.
 	Workloads Workloads
-	// Watcher makes events arrive.
+	// Watcher adds watches at run time.
 	Watcher Watcher
-	// FieldOwner is under which name objects are written to workload clusters.
+	// FieldOwner is the field owner for writes to workload clusters.
 	FieldOwner string
-	// Issuer makes certificates.
+	// Issuer issues certificates.
 	Issuer pki.Issuer
-	// Clock gives the one time of each pass.
+	// Clock provides the current time.
 	Clock clock.PassiveClock
-	// Random is the source of names: crypto/rand.Reader.
+	// Random is the source of the random suffix in Machine names.
 	Random io.Reader
 	// JoinTimeout is how long a Machine may take to become a member.
 	JoinTimeout time.Duration
 	// WatchFilter limits the controller to objects with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
 
-	memories memories
+	memories memoryStore
 }
 
-// Reconcile brings one control plane one step nearer to what its spec asks for.
+// Reconcile moves one control plane a step toward its desired state.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	controlPlane := &controlplanev1.K0sControlPlane{}
 	if err := r.Client.Get(ctx, request.NamespacedName, controlPlane); err != nil {
@@ -105,48 +104,48 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, fmt.Errorf("getting K0sControlPlane: %w", err)
 	}
 	if !contract.IsWatched(controlPlane, r.WatchFilter) {
-		return ctrl.Result{}, nil // An event of a child has led here.
+		return ctrl.Result{}, nil // Watches on child objects are not filtered.
 	}
 	return reconciliation.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
-		o := &observation{Pass: report.Pass{Facts: desired.Facts{ControlPlane: controlPlane}}, now: r.Clock.Now()}
+		o := &observation{Input: report.Input{Params: desired.Params{ControlPlane: controlPlane}}, now: r.Clock.Now()}
 		err := r.observe(ctx, o)
-		if err == nil && o.isServed() {
-			err = r.serve(ctx, o)
+		if err == nil && o.shouldReconcile() {
+			err = r.maintainAndAct(ctx, o)
 		}
-		o.failed(ctx, err)
-		if !r.leavesReport(o) {
-			o.Status()
+		o.recordFailure(ctx, err)
+		if !r.skipStatusUpdate(o) {
+			o.SetStatus()
 		}
-		return o.again, err
+		return o.requeueDelay, err
 	})
 }
 
-// mostUnreported is how many passes in a row may leave the report to the next one.
-const mostUnreported = 3
+// maxSkippedStatusUpdates is the maximum number of consecutive reconciles that skip the status update.
+const maxSkippedStatusUpdates = 3
 
-// leavesReport tells that the next pass reports in place of this one. What a pass records, or tells on a Machine, starts that one
-// at once, so its own report would be true for a moment, and have Cluster API write the Cluster again. A new spec, the end of a
-// pause, the initialisation and a failure are never left.
-func (r *Reconciler) leavesReport(o *observation) bool {
-	memory := r.memories.of(o.ControlPlane)
-	leaves := o.followed && o.Failure == "" && memory.mayLeave > 0 &&
+// skipStatusUpdate reports whether to leave the status to the next reconcile. If this reconcile has triggered another
+// one, its status would be short-lived and would cause needless updates of the Cluster. A spec change, an unpause, the
+// initialization and a failure are always reported.
+func (r *Reconciler) skipStatusUpdate(o *observation) bool {
+	memory := r.memories.get(o.ControlPlane)
+	skip := o.triggeredReconcile && o.Failure == "" && memory.statusSkipsLeft > 0 &&
 		o.ControlPlane.Status.ObservedGeneration == o.ControlPlane.Generation
 	switch {
-	case leaves:
-		memory.mayLeave--
-		o.lookAfter(cacheDelay)
-	case o.isServed():
-		memory.mayLeave = mostUnreported
+	case skip:
+		memory.statusSkipsLeft--
+		o.requeueAfter(cacheDelay)
+	case o.shouldReconcile():
+		memory.statusSkipsLeft = maxSkippedStatusUpdates
 	default:
-		memory.mayLeave = 0
+		memory.statusSkipsLeft = 0
 	}
-	r.memories.keep(o.ControlPlane, memory)
-	return leaves
+	r.memories.set(o.ControlPlane, memory)
+	return skip
 }
 
-// serve does what there is to do for a control plane that belongs to a Cluster and is not paused. Whatever is recorded ends
-// the pass: the next one is decided with it.
-func (r *Reconciler) serve(ctx context.Context, o *observation) error {
+// maintainAndAct performs the writes of a reconcile. A step that records new state ends the reconcile, so that the
+// next decision is based on that state.
+func (r *Reconciler) maintainAndAct(ctx context.Context, o *observation) error {
 	switch finalized := controllerutil.ContainsFinalizer(o.ControlPlane, controlplanev1.ControlPlaneFinalizer); {
 	case o.deleting() && !finalized:
 		return nil
@@ -156,22 +155,22 @@ func (r *Reconciler) serve(ctx context.Context, o *observation) error {
 		return nil
 	}
 	for _, record := range []func(context.Context, *observation) (bool, error){
-		r.keepAccess, r.knowCluster, r.syncMachines, r.clearName,
+		r.reconcileSecrets, r.recordIdentity, r.syncMachines, r.clearReservedName,
 	} {
-		if news, err := record(ctx, o); news || err != nil {
-			o.followed = err == nil
+		if changed, err := record(ctx, o); changed || err != nil {
+			o.triggeredReconcile = err == nil
 			return err
 		}
 	}
-	if news, err := r.initialise(ctx, o); news || err != nil {
-		o.followed = false
+	if changed, err := r.markInitialized(ctx, o); changed || err != nil {
+		o.triggeredReconcile = false
 		return err
 	}
-	if acted, err := r.change(ctx, o); acted || err != nil {
-		o.followed = err == nil && o.Action.Kind == decide.Create
+	if acted, err := r.decideAndExecute(ctx, o); acted || err != nil {
+		o.triggeredReconcile = err == nil && o.Action.Kind == decide.Create
 		return err
 	}
-	r.configureCluster(ctx, o)
-	r.rememberUpkeep(o)
+	r.reconcileClusterConfig(ctx, o)
+	r.recordMaintenance(o)
 	return nil
 }

@@ -13,41 +13,38 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// managersRole is the role that the release installs.
-const managersRole = "../../config/rbac/role.yaml"
+// managerRole is the ClusterRole that the release installs.
+const managerRole = "../../config/rbac/role.yaml"
 
-// TestRights: with the rights of the release, and no others, a control plane comes up, changes, and goes.
-func TestRights(t *testing.T) {
+func TestRBAC_SufficientForLifecycle(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t, replicas(3))
-	env.Create(t, testenv.InfraMachineTemplate(w.namespace, "large", map[string]any{"size": "l"}))
-	w.reconciler = w.newReconciler(env.WithRole(t, testenv.Role(t, managersRole)).Client)
-	w.settled()
-	w.change(otherTemplate)
-	w.settled()
-	w.change(replicas(1))
-	w.settled()
-	worker := testenv.Machine(w.namespace, "worker")
+	f := newFixture(t, replicas(3))
+	env.Create(t, testenv.InfraMachineTemplate(f.namespace, "large", map[string]any{"size": "l"}))
+	f.reconciler = f.newReconciler(env.WithRole(t, testenv.Role(t, managerRole)).Client)
+	f.settled()
+	f.change(otherTemplate)
+	f.settled()
+	f.change(replicas(1))
+	f.settled()
+	worker := testenv.Machine(f.namespace, "worker")
 	env.Create(t, worker)
-	require.NoError(t, env.Client.Delete(t.Context(), w.controlPlane))
-	w.step()
+	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.step()
 	require.NoError(t, env.Client.Delete(t.Context(), worker))
-	w.endsNow()
+	f.finishDeletion()
 }
 
-// TestNoOtherRights: what a control plane provider could be abused for is not among the rights.
-func TestNoOtherRights(t *testing.T) {
+func TestRBAC_GrantsNoDangerousPermissions(t *testing.T) {
 	t.Parallel()
-	testenv.CheckPermissions(t, testenv.Role(t, managersRole), "configmaps")
+	testenv.CheckPermissions(t, testenv.Role(t, managerRole), "configmaps")
 }
 
-// TestMissingRights: a right that is missing is told, with what could not be done.
-func TestMissingRights(t *testing.T) {
+func TestRBAC_MissingPermissionReturnsError(t *testing.T) {
 	t.Parallel()
-	w := newWorld(t)
-	w.reconciler = w.newReconciler(env.WithRole(t, &rbacv1.ClusterRole{}).Client)
-	_, err := w.tryReconcile()
+	f := newFixture(t)
+	f.reconciler = f.newReconciler(env.WithRole(t, &rbacv1.ClusterRole{}).Client)
+	_, err := f.tryReconcile()
 	require.Error(t, err)
 	assert.True(t, apierrors.IsForbidden(err), "%v", err)
-	assert.Empty(t, w.machines())
+	assert.Empty(t, f.machines())
 }

@@ -23,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
+	"github.com/go-logr/logr/funcr"
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
@@ -32,6 +33,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -41,12 +43,12 @@ import (
 
 const (
 	fieldOwner = "k0smotron-controlplane-machines"
-	// release is a k0s that tells everything about its controllers.
+	// release is a k0s version that sets all EtcdMember labels.
 	release = "v1.36.3+k0s.2"
-	// template is the name of the template of the machines.
+	// template is the name of the infrastructure machine template.
 	template = "medium"
-	// lookEvery is the time between two passes: k0s has renewed its leases meanwhile.
-	lookEvery = 10 * time.Second
+	// stepInterval is the simulated time between reconciles. It is long enough for a lease renewal.
+	stepInterval = 10 * time.Second
 )
 
 var env *testenv.Environment
@@ -58,9 +60,9 @@ func TestMain(m *testing.M) {
 	}, func(e *testenv.Environment) { env = e }))
 }
 
-// world is one control plane and what is around it. Nothing runs in it by itself: a test reconciles, and lets everybody
-// else take a turn.
-type world struct {
+// fixture is one control plane and its simulated environment. Nothing runs in the background; tests advance it step by
+// step.
+type fixture struct {
 	t            *testing.T
 	namespace    string
 	cluster      *clusterv1.Cluster
@@ -69,26 +71,28 @@ type world struct {
 	double       *double.Double
 	workload     client.WithWatch
 	reconciler   *controller.Reconciler
+	// logs contains the lines that the reconciler logged at the default verbosity.
+	logs []string
 }
 
-func newWorld(t *testing.T, overrides ...func(*controlplanev1.K0sControlPlane)) *world {
+func newFixture(t *testing.T, overrides ...func(*controlplanev1.K0sControlPlane)) *fixture {
 	t.Helper()
-	w := &world{
+	f := &fixture{
 		t: t, namespace: env.Namespace(t), clock: clocktesting.NewFakeClock(time.Now()), workload: k0scluster.InMemory(),
 	}
-	w.cluster = testenv.Cluster(w.namespace, provisioned)
-	env.Create(t, w.cluster, testenv.InfraMachineTemplate(w.namespace, template, map[string]any{"size": "m"}))
-	w.controlPlane = newControlPlane(w.namespace, overrides...)
-	testenv.OwnedBy(w.controlPlane, w.cluster, clusterv1.GroupVersion.WithKind("Cluster"))
-	env.Create(t, w.controlPlane)
-	w.double = double.New(double.Options{
-		Management: env.Client, Workload: w.workload, Cluster: client.ObjectKeyFromObject(w.cluster), Clock: w.clock,
+	f.cluster = testenv.Cluster(f.namespace, provisioned)
+	env.Create(t, f.cluster, testenv.InfraMachineTemplate(f.namespace, template, map[string]any{"size": "m"}))
+	f.controlPlane = newControlPlane(f.namespace, overrides...)
+	testenv.OwnedBy(f.controlPlane, f.cluster, clusterv1.GroupVersion.WithKind("Cluster"))
+	env.Create(t, f.controlPlane)
+	f.double = double.New(double.Options{
+		Management: env.Client, Workload: f.workload, Cluster: client.ObjectKeyFromObject(f.cluster), Clock: f.clock,
 	})
-	w.reconciler = w.newReconciler(env.Client)
-	return w
+	f.reconciler = f.newReconciler(env.Client)
+	return f
 }
 
-// provisioned is a Cluster whose infrastructure is ready, and that refers to the control plane.
+// provisioned marks a Cluster's infrastructure as ready and sets its control plane reference.
 func provisioned(cluster *clusterv1.Cluster) {
 	cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "10.0.0.1", Port: 6443}
 	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
@@ -124,9 +128,11 @@ func deleteFirst(c *controlplanev1.K0sControlPlane) {
 	c.Spec.UpdateStrategy = controlplanev1.UpdateStrategyRecreateDeleteFirst
 }
 
-// newReconciler is a manager that remembers nothing of an earlier one.
-func (w *world) newReconciler(c client.WithWatch) *controller.Reconciler {
-	return newReconciler(testenv.LikeCache(c), c, w.clock, playedWorkloads{w})
+// newReconciler returns a reconciler with no in-memory state, as after a manager restart.
+func (f *fixture) newReconciler(c client.WithWatch) *controller.Reconciler {
+	reconciler := newReconciler(testenv.LikeCache(c), c, f.clock, fakeWorkloads{f})
+	reconciler.Events = events.NewRecorder(c, fieldOwner)
+	return reconciler
 }
 
 func newReconciler(
@@ -142,7 +148,7 @@ func newReconciler(
 			Reader: c, Live: live, Management: applier, FieldOwner: fieldOwner, Clock: clock, Random: rand.Reader,
 		},
 		Workloads:  workloads,
-		Watcher:    noEvents{},
+		Watcher:    noopWatcher{},
 		FieldOwner: fieldOwner,
 		Issuer:     pki.Issuer{Clock: clock, Random: rand.Reader},
 		Clock:      clock,
@@ -152,34 +158,34 @@ func newReconciler(
 	}
 }
 
-// noEvents is for tests that call Reconcile themselves.
-type noEvents struct{}
+// noopWatcher is for tests that call Reconcile directly.
+type noopWatcher struct{}
 
-func (noEvents) WatchConfigs() error { return nil }
+func (noopWatcher) WatchConfigs() error { return nil }
 
-func (noEvents) WatchInfrastructure(context.Context, *unstructured.Unstructured) error { return nil }
+func (noopWatcher) WatchInfrastructure(context.Context, *unstructured.Unstructured) error { return nil }
 
-func (noEvents) WatchWorkload(context.Context, client.ObjectKey, *unstructured.Unstructured) error {
+func (noopWatcher) WatchWorkload(context.Context, client.ObjectKey, *unstructured.Unstructured) error {
 	return nil
 }
 
-// playedWorkloads is the way into the workload cluster that is played.
-type playedWorkloads struct{ *world }
+// fakeWorkloads connects to the simulated workload cluster.
+type fakeWorkloads struct{ *fixture }
 
-func (p playedWorkloads) Ready(context.Context, contact.Access) contact.Answer {
-	if !p.double.Answers() {
-		return contact.Answer{ProbeResult: workload.ProbeResult{Message: "the API server cannot be reached"}}
+func (p fakeWorkloads) Ready(context.Context, contact.Access) contact.Readiness {
+	if !p.double.Reachable() {
+		return contact.Readiness{ProbeResult: workload.ProbeResult{Message: "the API server cannot be reached"}}
 	}
-	return contact.Answer{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}}
+	return contact.Readiness{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}}
 }
 
-func (p playedWorkloads) Reach(ctx context.Context, access contact.Access, look contact.Look) error {
-	return reach(ctx, p.double, access, look)
+func (p fakeWorkloads) Reach(ctx context.Context, access contact.Access, read contact.ReadFunc) error {
+	return reach(ctx, p.double, access, read)
 }
 
-// reach is the way into a workload cluster in memory, while it answers.
-func reach(ctx context.Context, played *double.Double, access contact.Access, look contact.Look) error {
-	connected, err := double.NewClusters(played).Client(ctx, access.Cluster)
+// reach calls read with the in-memory workload cluster, if it is reachable.
+func reach(ctx context.Context, simulated *double.Double, access contact.Access, read contact.ReadFunc) error {
+	connected, err := double.NewClusters(simulated).Client(ctx, access.Cluster)
 	if err != nil {
 		return err
 	}
@@ -187,10 +193,10 @@ func reach(ctx context.Context, played *double.Double, access contact.Access, lo
 	if watching, ok := connected.(client.WithWatch); ok {
 		live = interceptor.NewClient(watching, interceptor.Funcs{List: withoutFields})
 	}
-	return look(ctx, contact.Connection{Objects: live, Live: live, Cached: true})
+	return read(ctx, contact.Connection{Objects: live, Live: live, Cached: true})
 }
 
-// withoutFields lists events without the selector of fields, which needs an index where there is no API server.
+// withoutFields drops the field selector when listing Events, because the fake client would need an index for it.
 func withoutFields(
 	ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption,
 ) error {
@@ -200,114 +206,115 @@ func withoutFields(
 	return c.List(ctx, list, options...)
 }
 
-func (playedWorkloads) Forget(client.ObjectKey) {}
+func (fakeWorkloads) Forget(client.ObjectKey) {}
 
-// reconcile runs one pass that must not fail, and reads the control plane again.
-func (w *world) reconcile() ctrl.Result {
-	w.t.Helper()
-	result, err := w.tryReconcile()
-	require.NoError(w.t, err)
+// reconcile runs a reconcile that must succeed, and reloads the control plane.
+func (f *fixture) reconcile() ctrl.Result {
+	f.t.Helper()
+	result, err := f.tryReconcile()
+	require.NoError(f.t, err)
 	return result
 }
 
-// tryReconcile also runs the passes that the finalizer, the keys and the kubeconfig start once they are there.
-func (w *world) tryReconcile() (ctrl.Result, error) {
-	w.t.Helper()
+// tryReconcile reconciles, and repeats while doing so adds the finalizer, the keys or the kubeconfig.
+func (f *fixture) tryReconcile() (ctrl.Result, error) {
+	f.t.Helper()
 	prepared := func() string {
 		secret := &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
-			Namespace: w.namespace, Name: contract.KubeconfigName(w.cluster.Name),
+			Namespace: f.namespace, Name: contract.KubeconfigName(f.cluster.Name),
 		}}
-		return fmt.Sprint(w.controlPlane.Finalizers, w.controlPlane.Annotations[contract.KeysAnnotation], w.gone(secret))
+		return fmt.Sprint(f.controlPlane.Finalizers, f.controlPlane.Annotations[contract.KeysAnnotation], f.gone(secret))
 	}
 	before := prepared()
-	key := client.ObjectKeyFromObject(w.controlPlane)
-	result, err := w.reconciler.Reconcile(w.t.Context(), ctrl.Request{NamespacedName: key})
+	key := client.ObjectKeyFromObject(f.controlPlane)
+	logger := funcr.New(func(_, line string) { f.logs = append(f.logs, line) }, funcr.Options{})
+	result, err := f.reconciler.Reconcile(ctrl.LoggerInto(f.t.Context(), logger), ctrl.Request{NamespacedName: key})
 	read := &controlplanev1.K0sControlPlane{}
-	if getErr := env.Client.Get(w.t.Context(), key, read); !apierrors.IsNotFound(getErr) {
-		require.NoError(w.t, getErr)
-		w.controlPlane = read
+	if getErr := env.Client.Get(f.t.Context(), key, read); !apierrors.IsNotFound(getErr) {
+		require.NoError(f.t, getErr)
+		f.controlPlane = read
 	}
 	if err == nil && prepared() != before {
-		return w.tryReconcile()
+		return f.tryReconcile()
 	}
 	return result, err
 }
 
-// step is one pass, one turn of everybody else, and the time between two looks.
-func (w *world) step() {
-	w.t.Helper()
-	w.reconcile()
-	w.between()
+// step reconciles once and advances the environment.
+func (f *fixture) step() {
+	f.t.Helper()
+	f.reconcile()
+	f.advance()
 }
 
-// between is what happens between two passes.
-func (w *world) between() {
-	w.t.Helper()
-	w.mirror()
-	require.NoError(w.t, w.double.Turn(w.t.Context()))
-	require.Empty(w.t, w.double.Alarms())
-	w.clock.Step(lookEvery)
+// advance moves the simulated components and the clock forward.
+func (f *fixture) advance() {
+	f.t.Helper()
+	f.simulateCore()
+	require.NoError(f.t, f.double.Step(f.t.Context()))
+	require.Empty(f.t, f.double.Violations())
+	f.clock.Step(stepInterval)
 }
 
-// mirror is core: it copies from the control plane to the Cluster that it is initialised.
-func (w *world) mirror() {
-	w.t.Helper()
-	w.tellInfrastructure()
-	env.Get(w.t, w.cluster)
-	done := w.cluster.Status.Initialization.ControlPlaneInitialized
-	if !w.controlPlane.Initialized() || (done != nil && *done) {
+// simulateCore copies the initialization status to the Cluster, as Cluster API does.
+func (f *fixture) simulateCore() {
+	f.t.Helper()
+	f.setInfrastructureReady()
+	env.Get(f.t, f.cluster)
+	done := f.cluster.Status.Initialization.ControlPlaneInitialized
+	if !f.controlPlane.Initialized() || (done != nil && *done) {
 		return
 	}
-	w.cluster.Status.Initialization.ControlPlaneInitialized = new(true)
-	w.told(w.cluster)
+	f.cluster.Status.Initialization.ControlPlaneInitialized = new(true)
+	f.updateStatus(f.cluster)
 }
 
-// told writes a status, unless somebody else has written meanwhile, as in a test with a manager: then the next turn does.
-func (w *world) told(object client.Object) {
-	w.t.Helper()
-	if err := env.Client.Status().Update(w.t.Context(), object); !apierrors.IsConflict(err) {
-		require.NoError(w.t, err)
+// updateStatus writes the status. It ignores conflicts with a running manager, because the next step retries.
+func (f *fixture) updateStatus(object client.Object) {
+	f.t.Helper()
+	if err := env.Client.Status().Update(f.t.Context(), object); !apierrors.IsConflict(err) {
+		require.NoError(f.t, err)
 	}
 }
 
-// tellInfrastructure is core: it tells since when the infrastructure of a Machine is ready.
-func (w *world) tellInfrastructure() {
-	w.t.Helper()
-	for _, machine := range w.machines() {
+// setInfrastructureReady sets the InfrastructureReady condition on provisioned Machines, as Cluster API does.
+func (f *fixture) setInfrastructureReady() {
+	f.t.Helper()
+	for _, machine := range f.machines() {
 		ready := machine.Status.Initialization.InfrastructureProvisioned
 		if ready == nil || !*ready || conditions.Get(&machine, clusterv1.InfrastructureReadyCondition) != nil {
 			continue
 		}
 		condition := metav1.Condition{
 			Type: clusterv1.InfrastructureReadyCondition, Status: metav1.ConditionTrue, Reason: clusterv1.ReadyReason,
-			LastTransitionTime: metav1.NewTime(w.clock.Now()),
+			LastTransitionTime: metav1.NewTime(f.clock.Now()),
 		}
 		machine.Status.Conditions = append(machine.Status.Conditions, condition)
-		w.told(&machine)
+		f.updateStatus(&machine)
 	}
 }
 
-// until takes steps until something is so.
-func (w *world) until(what string, so func() bool) {
-	w.t.Helper()
+// until runs steps until done returns true.
+func (f *fixture) until(description string, done func() bool) {
+	f.t.Helper()
 	for range 120 {
-		if so() {
+		if done() {
 			return
 		}
-		w.step()
+		f.step()
 	}
-	require.Failf(w.t, "it does not come to that", "%s; conditions: %s; machines: %v", what, w.conditions(), w.names())
+	require.Failf(f.t, "timed out waiting", "%s; conditions: %s; machines: %v", description, f.conditions(), f.names())
 }
 
-// settled takes steps until nothing is written any more, and all is as asked for.
-func (w *world) settled() *world {
-	w.t.Helper()
+// settled runs steps until the control plane is initialized, has the desired replicas and no longer changes.
+func (f *fixture) settled() *fixture {
+	f.t.Helper()
 	before := map[string]string{}
-	w.until("rest", func() bool {
-		now := w.versions()
-		rest := equalMaps(before, now)
+	f.until("a steady state", func() bool {
+		now := f.versions()
+		unchanged := equalMaps(before, now)
 		before = now
-		return rest && len(w.names()) == int(w.controlPlane.WishedReplicas()) && w.controlPlane.Initialized()
+		return unchanged && len(f.names()) == int(f.controlPlane.DesiredReplicas()) && f.controlPlane.Initialized()
 	})
-	return w
+	return f
 }

@@ -14,20 +14,20 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// upkeepEvery is how often it is done although nothing has changed: certificates grow old.
-const upkeepEvery = 5 * time.Minute
+// maintenanceInterval is how often maintenance runs without any change, so that certificates are renewed.
+const maintenanceInterval = 5 * time.Minute
 
-// upkeep is the last time that Secrets, and what changes in place on Machines, were found in order. Finding that again would be more
-// than half of each pass at rest. Who comes and who goes is decided anew in every pass.
-type upkeep struct {
-	// versions are those of all objects that it went by; nil when one was missing.
+// maintenanceResult records when the Secrets and the in-place Machine fields were last verified. Verifying them would
+// take more than half of every idle reconcile. Scaling decisions are never cached.
+type maintenanceResult struct {
+	// versions are the resource versions of all inputs. They are nil if an input was missing.
 	versions []string
 	at       time.Time
 	pairs    map[pki.Purpose]pki.Pair
 }
 
-// readUpkeep finds out whether anything that upkeep goes by has changed since the last one.
-func (r *Reconciler) readUpkeep(ctx context.Context, o *observation) error {
+// checkMaintenance determines whether maintenance can be skipped because its inputs have not changed.
+func (r *Reconciler) checkMaintenance(ctx context.Context, o *observation) error {
 	if o.template == nil || !o.isConfigured() {
 		return nil
 	}
@@ -38,20 +38,20 @@ func (r *Reconciler) readUpkeep(ctx context.Context, o *observation) error {
 	}
 	for _, name := range names {
 		secret := &corev1.Secret{}
-		if exists, err := lookup(ctx, r.Client, o.object(name), secret); !exists {
+		if exists, err := lookup(ctx, r.Client, o.objectKey(name), secret); !exists {
 			return err
 		}
 		versions = append(versions, secret.ResourceVersion)
 	}
 	o.versions = slices.Concat(versions, versionsOf(o.machines), versionsOf(o.configs), versionsOf(o.infrastructure))
-	last := r.memories.of(o.ControlPlane).upkeep
-	if slices.Equal(last.versions, o.versions) && o.now.Sub(last.at) < upkeepEvery {
-		o.inOrder, o.Pairs, o.State.Certificates = true, last.pairs, true
+	last := r.memories.get(o.ControlPlane).maintenance
+	if slices.Equal(last.versions, o.versions) && o.now.Sub(last.at) < maintenanceInterval {
+		o.maintenanceCurrent, o.Pairs, o.State.HasCertificates = true, last.pairs, true
 	}
 	return nil
 }
 
-// versionsOf does not depend on the order in which a cache lists.
+// versionsOf returns the names and resource versions of the objects, sorted because the cache lists in random order.
 func versionsOf[T client.Object](objects []T) []string {
 	versions := make([]string, 0, len(objects))
 	for _, object := range objects {
@@ -61,12 +61,12 @@ func versionsOf[T client.Object](objects []T) []string {
 	return versions
 }
 
-// rememberUpkeep is the end of a pass that has come through.
-func (r *Reconciler) rememberUpkeep(o *observation) {
-	if o.inOrder || o.Pairs == nil || o.Failure != "" || len(o.refusals) > 0 {
+// recordMaintenance stores the inputs of a successful maintenance run.
+func (r *Reconciler) recordMaintenance(o *observation) {
+	if o.maintenanceCurrent || o.Pairs == nil || o.Failure != "" || len(o.rejections) > 0 {
 		return
 	}
-	memory := r.memories.of(o.ControlPlane)
-	memory.upkeep = upkeep{versions: o.versions, at: o.now, pairs: o.Pairs}
-	r.memories.keep(o.ControlPlane, memory)
+	memory := r.memories.get(o.ControlPlane)
+	memory.maintenance = maintenanceResult{versions: o.versions, at: o.now, pairs: o.Pairs}
+	r.memories.set(o.ControlPlane, memory)
 }

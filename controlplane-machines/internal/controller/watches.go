@@ -36,35 +36,37 @@ import (
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
-// What the manager may do, and what for.
+// RBAC permissions of the manager.
 //
-// Its own kinds:
+// The provider's own kinds:
 // +kubebuilder:rbac:groups=controlplane.cluster.x-k8s.io,resources=k0scontrolplanes,verbs=get;list;watch;patch
 // +kubebuilder:rbac:groups=controlplane.cluster.x-k8s.io,resources=k0scontrolplanes/status,verbs=patch
 // +kubebuilder:rbac:groups=controlplane.cluster.x-k8s.io,resources=k0scontrolplanes/finalizers,verbs=update
-// The contract with Cluster API; MachinePools are only waited for at a deletion:
+// Cluster API kinds. MachinePools are listed only during deletion:
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters,verbs=get;list;watch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machines,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machines/status,verbs=patch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinepools,verbs=list
-// What a Machine is made of; the kinds of infrastructure are not known before:
+// Bootstrap configs and infrastructure machines, whose kinds are not known in advance:
 // +kubebuilder:rbac:groups=bootstrap.cluster.x-k8s.io,resources=k0scontrollerconfigs,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=infrastructure.cluster.x-k8s.io,resources=*,verbs=get;list;watch;create;patch;delete
-// Which kinds are served, in which version, and whose they are:
+// Discovery of installed providers and their API versions:
 // +kubebuilder:rbac:groups=apiextensions.k8s.io,resources=customresourcedefinitions,verbs=get;list;watch
-// CAs are created, the kubeconfig and how to join are applied, and the records of join tokens are read:
+// CAs, the kubeconfig, the join Secret and join token records:
 // +kubebuilder:rbac:groups="",resources=secrets,verbs=get;list;watch;create;patch
-// Metrics for those who may read them:
+// Events on control planes:
+// +kubebuilder:rbac:groups="",resources=events,verbs=create
+// Authentication and authorization for the metrics endpoint:
 // +kubebuilder:rbac:groups=authentication.k8s.io,resources=tokenreviews,verbs=create
 // +kubebuilder:rbac:groups=authorization.k8s.io,resources=subjectaccessreviews,verbs=create
 
-// Kind is the lower-case kind that this controller reconciles, as flags and logs name it.
+// Kind is the lowercase kind, as used in flags and logs.
 const Kind = "k0scontrolplane"
 
-// kindName is the kind as objects and references name it.
+// kindName is the kind as used in object references.
 const kindName = "K0sControlPlane"
 
-// Connections tells when workload clusters are connected, and lets events of them arrive.
+// Connections provides connection events and watches for workload clusters.
 type Connections interface {
 	// Source returns a source of events about connections.
 	Source(requests handler.MapFunc) source.Source
@@ -72,8 +74,8 @@ type Connections interface {
 	Watch(ctx context.Context, cluster client.ObjectKey, watcher clustercache.Watcher) error
 }
 
-// SetupWithManager registers the controller and its watches. Everything it waits for wakes it, but the leases of
-// controllers: they change every few seconds, and are read when it is time to.
+// SetupWithManager registers the controller and its watches. Controller leases change every few seconds, so they are
+// polled instead of watched.
 func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, connections Connections, options controller.Options) error {
 	log := mgr.GetLogger().WithValues("controller", Kind)
 	built, err := ctrl.NewControllerManagedBy(mgr).
@@ -85,7 +87,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, connections Connections,
 			builder.WithPredicates(onlyDeletions())).
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.forSecret)).
 		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(forCluster)).
-		WatchesMetadata(definition(""), handler.EnqueueRequestsFromMapFunc(r.forDefinition)).
+		WatchesMetadata(crdMetadata(""), handler.EnqueueRequestsFromMapFunc(r.forCRD)).
 		WatchesRawSource(connections.Source(forCluster)).
 		WithOptions(options).
 		Build(reconciliation.RequeueOnConflict(r))
@@ -96,7 +98,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, connections Connections,
 	return nil
 }
 
-// forCluster finds the control plane of a Cluster: pause, infrastructure and the endpoint come from there.
+// forCluster maps a Cluster to its control plane.
 func forCluster(_ context.Context, object client.Object) []reconcile.Request {
 	cluster, ok := object.(*clusterv1.Cluster)
 	if !ok {
@@ -109,7 +111,7 @@ func forCluster(_ context.Context, object client.Object) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: cluster.Namespace, Name: ref.Name}}}
 }
 
-// forWorker finds the control plane that waits for a worker to go.
+// forWorker maps a deleted worker to a control plane whose deletion is waiting for it.
 func (r *Reconciler) forWorker(ctx context.Context, object client.Object) []reconcile.Request {
 	name := object.GetLabels()[clusterv1.ClusterNameLabel]
 	return r.requests(ctx, object.GetNamespace(), func(controlPlane *controlplanev1.K0sControlPlane) bool {
@@ -117,7 +119,7 @@ func (r *Reconciler) forWorker(ctx context.Context, object client.Object) []reco
 	})
 }
 
-// forSecret finds the control planes that own a Secret, or whose certificates it may hold.
+// forSecret maps a Secret to the control planes that own it or use its certificates.
 func (r *Reconciler) forSecret(ctx context.Context, object client.Object) []reconcile.Request {
 	cluster := object.GetLabels()[clusterv1.ClusterNameLabel]
 	supplied := isCertificate(cluster, object.GetName())
@@ -127,18 +129,18 @@ func (r *Reconciler) forSecret(ctx context.Context, object client.Object) []reco
 	})
 }
 
-// forDefinition finds everybody when the bootstrap provider appears, changes or goes.
-func (r *Reconciler) forDefinition(ctx context.Context, object client.Object) []reconcile.Request {
+// forCRD maps the K0sControllerConfig CRD to all control planes.
+func (r *Reconciler) forCRD(ctx context.Context, object client.Object) []reconcile.Request {
 	if object.GetName() != configCRD {
 		return nil
 	}
 	return r.requests(ctx, metav1.NamespaceAll, func(*controlplanev1.K0sControlPlane) bool { return true })
 }
 
-// forOwned finds the control plane that an object bears the name of.
+// forOwned maps an object to the control plane in its control plane name label.
 func (r *Reconciler) forOwned(ctx context.Context, object client.Object) []reconcile.Request {
-	name, labelled := object.GetLabels()[clusterv1.MachineControlPlaneNameLabel]
-	if !labelled {
+	name, labeled := object.GetLabels()[clusterv1.MachineControlPlaneNameLabel]
+	if !labeled {
 		return nil
 	}
 	return r.requests(ctx, object.GetNamespace(), func(controlPlane *controlplanev1.K0sControlPlane) bool {
@@ -147,25 +149,24 @@ func (r *Reconciler) forOwned(ctx context.Context, object client.Object) []recon
 }
 
 func (r *Reconciler) requests(
-	ctx context.Context, namespace string, wanted func(*controlplanev1.K0sControlPlane) bool,
+	ctx context.Context, namespace string, matches func(*controlplanev1.K0sControlPlane) bool,
 ) []reconcile.Request {
 	controlPlanes := &controlplanev1.K0sControlPlaneList{}
 	err := r.Client.List(ctx, controlPlanes, client.InNamespace(namespace), client.UnsafeDisableDeepCopy)
 	if err != nil {
-		ctrl.LoggerFrom(ctx).Error(err, "Listing control planes for an event")
+		ctrl.LoggerFrom(ctx).Error(err, "Failed to list control planes for a watch event")
 		return nil
 	}
 	var requests []reconcile.Request
 	for i := range controlPlanes.Items {
-		if wanted(&controlPlanes.Items[i]) {
+		if matches(&controlPlanes.Items[i]) {
 			requests = append(requests, reconcile.Request{NamespacedName: client.ObjectKeyFromObject(&controlPlanes.Items[i])})
 		}
 	}
 	return requests
 }
 
-// onlyDeletions lets only the end of an object through: a deletion waits for workers to be gone, nothing else about them
-// matters.
+// onlyDeletions accepts only delete events.
 func onlyDeletions() predicate.Predicate {
 	none := predicate.NewPredicateFuncs(func(client.Object) bool { return false })
 	none.DeleteFunc = func(event.DeleteEvent) bool { return true }
@@ -242,21 +243,21 @@ func (w *watcher) WatchWorkload(ctx context.Context, cluster client.ObjectKey, k
 	return nil
 }
 
-// contentChanged spares the resyncs of a cache.
+// contentChanged ignores cache resyncs.
 func contentChanged() predicate.Funcs {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, okBefore := e.ObjectOld.(*unstructured.Unstructured)
 		after, okAfter := e.ObjectNew.(*unstructured.Unstructured)
-		return !okBefore || !okAfter || !apiequality.Semantic.DeepEqual(told(before), told(after))
+		return !okBefore || !okAfter || !apiequality.Semantic.DeepEqual(relevantFields(before), relevantFields(after))
 	}}
 }
 
-// told is what k0s says in an object.
-func told(object *unstructured.Unstructured) []any {
+// relevantFields returns the parts of a k0s object that affect a reconcile.
+func relevantFields(object *unstructured.Unstructured) []any {
 	return []any{object.Object["spec"], object.Object["status"], object.GetLabels(), object.GetDeletionTimestamp()}
 }
 
-// isCertificate tells whether a Secret of that name holds certificates of the Cluster.
+// isCertificate reports whether name is the name of one of the Cluster's certificate Secrets.
 func isCertificate(cluster, name string) bool {
 	purpose, of := strings.CutPrefix(name, cluster+"-")
 	return of && slices.Contains(pki.Purposes(), pki.Purpose(purpose))

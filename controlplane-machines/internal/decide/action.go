@@ -8,163 +8,158 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
-// Kind is what an Action does.
+// Kind is the type of an Action.
 type Kind string
 
-// What is done about the control plane.
+// Actions on the control plane.
 const (
-	// Create makes the objects of a Machine that do not exist yet, in the order infrastructure, config, Machine; or, with
-	// no name, records one and does no more.
+	// Create creates the infrastructure machine, the config and the Machine, skipping those that exist. If Action.Machine
+	// is empty, it only reserves a name.
 	Create Kind = "Create"
-	// Delete clears the record of the name, if it is recorded, and then deletes what there is of it: a Machine, which is
-	// held until it may go, or the config and infrastructure of a half-made one.
+	// Delete clears the name reservation and deletes the Machine, or the objects of a partially created machine.
 	Delete Kind = "Delete"
 	// Wait does nothing because something else must happen first.
 	Wait Kind = "Wait"
-	// Nothing does nothing because all is as wanted.
+	// Nothing means that the control plane matches its spec.
 	Nothing Kind = "Nothing"
 )
 
-// What is done about a member that leaves, in the order of an orderly leave. k0s itself moves its leadership elsewhere
-// before a leader leaves, and etcd does with its own, so there is no action for that.
+// Actions that remove an etcd member. k0s and etcd transfer leadership on their own, so there is no action for that.
 const (
-	// RequestLeave sets spec.leave of the EtcdMember: k0s lets it leave.
+	// RequestLeave sets spec.leave on the EtcdMember, which makes k0s remove the member.
 	RequestLeave Kind = "RequestLeave"
-	// Evict makes k0s remove a member that is down at once, instead of giving it five minutes to leave by itself.
+	// Evict makes k0s remove a failed member immediately, instead of waiting five minutes for it to leave.
 	Evict Kind = "Evict"
-	// RevokeToken revokes the join token of the Machine in the workload cluster, and when that has succeeded, or there is
-	// no token, records the time on the Machine.
+	// RevokeToken revokes the Machine's join token, if it has one, and then records the time on the Machine.
 	RevokeToken Kind = "RevokeToken"
-	// AskEtcd has a controller write down etcd's own list of members, and first remove the member at Address, if there is
-	// one.
-	AskEtcd Kind = "AskEtcd"
-	// RemoveObjects deletes what k0s has written about the controller.
+	// QueryEtcd requests etcd's member list from the controllers. If Action.Address is set, that member is removed first.
+	QueryEtcd Kind = "QueryEtcd"
+	// RemoveObjects deletes the EtcdMember, ControlNode and Lease of the controller.
 	RemoveObjects Kind = "RemoveObjects"
 	// Release removes the hook from the Machine, and lets Cluster API terminate it.
 	Release Kind = "Release"
 )
 
-// Action is what a pass does.
+// Action is the decision of one reconcile.
 type Action struct {
-	// Kind tells what.
+	// Kind is the type of the action.
 	Kind Kind
-	// Reason is why, for machines: one of the constants below.
+	// Reason is one of the Reason constants.
 	Reason string
-	// Message is for people: what happens next, why, and what to do where somebody must act. It is the same from pass to
-	// pass while the facts are.
+	// Message explains the action in conditions and Events. It is stable as long as the state does not change.
 	Message string
-	// Machine is the name of what it is done to. Empty with Create: a new name is recorded first.
+	// Machine is the name of the affected machine. It is empty for a Create that only reserves a name.
 	Machine string
-	// Role, FailureDomain and Replacements are those of a created Machine.
+	// Role, FailureDomain and Replacements describe the Machine to create.
 	Role          state.Role
 	FailureDomain string
 	Replacements  int32
-	// Address is that of a member that AskEtcd removes.
+	// Address is the peer address of the member that QueryEtcd removes.
 	Address string
-	// Remedy is what Delete records first about a Machine that does not work; nothing for any other.
-	Remedy state.Remedy
-	// After is when time alone changes the answer; zero when only events do.
-	After time.Duration
+	// Remediation is recorded before an unhealthy Machine is deleted. It is zero for other deletions.
+	Remediation state.RemediationRecord
+	// RequeueAfter is the delay after which a timeout changes the decision, or zero.
+	RequeueAfter time.Duration
 }
 
-// RecordsName tells that a name is recorded and nothing else is done.
-func (a Action) RecordsName() bool { return a.Kind == Create && a.Machine == "" }
+// ReservesName reports whether the action only reserves the name of the next Machine.
+func (a Action) ReservesName() bool { return a.Kind == Create && a.Machine == "" }
 
-// Acts tells that something is done.
-func (a Action) Acts() bool { return a.Kind != Wait && a.Kind != Nothing && a.Kind != "" }
+// Mutates reports whether the action writes to a cluster.
+func (a Action) Mutates() bool { return a.Kind != Wait && a.Kind != Nothing && a.Kind != "" }
 
 // Reasons of Create and Delete.
 const (
 	// ReasonInitializing creates the first Machine.
 	ReasonInitializing = "Initializing"
-	// ReasonScalingUp creates because there are too few.
+	// ReasonScalingUp creates a Machine because there are too few.
 	ReasonScalingUp = "ScalingUp"
-	// ReasonScalingDown deletes because there are too many.
+	// ReasonScalingDown deletes a Machine because there are too many.
 	ReasonScalingDown = "ScalingDown"
-	// ReasonRollingOut creates or deletes because some are outdated.
+	// ReasonRollingOut creates or deletes a Machine to replace an outdated one.
 	ReasonRollingOut = "RollingOut"
-	// ReasonHalfMade deletes what was begun and is not wanted any more.
-	ReasonHalfMade = "HalfMade"
+	// ReasonPartiallyCreated deletes a partially created machine that is no longer needed.
+	ReasonPartiallyCreated = "PartiallyCreated"
 	// ReasonJoinTimedOut deletes a Machine that did not become a member in time.
 	ReasonJoinTimedOut = "JoinTimedOut"
-	// ReasonUnhealthy deletes a Machine that a MachineHealthCheck condemns.
+	// ReasonUnhealthy deletes a Machine that fails a MachineHealthCheck.
 	ReasonUnhealthy = "Unhealthy"
-	// ReasonNotJoined deletes a Machine that has not joined and is not wanted any more.
+	// ReasonNotJoined deletes an outdated or surplus Machine that has not joined yet.
 	ReasonNotJoined = "NotJoined"
-	// ReasonDeleting deletes because the control plane is being deleted.
+	// ReasonDeleting deletes a Machine because the control plane is being deleted.
 	ReasonDeleting = "Deleting"
 )
 
-// Reasons of what is done about a member that leaves.
+// Reasons of the actions that remove an etcd member.
 const (
-	// ReasonClusterDeleted: the cluster ends, so nobody needs a quorum.
+	// ReasonClusterDeleted means that the whole cluster is being deleted, so quorum does not matter.
 	ReasonClusterDeleted = "ClusterDeleted"
-	// ReasonNoMembers: k0s runs no etcd: there is nothing to leave.
+	// ReasonNoMembers means that the cluster uses external storage, so there is no etcd member to remove.
 	ReasonNoMembers = "NoMembers"
-	// ReasonNeverJoined: the machine is no member of etcd, and cannot become one any more.
+	// ReasonNeverJoined means that the machine is not an etcd member and can no longer become one.
 	ReasonNeverJoined = "NeverJoined"
-	// ReasonMemberLeft: the member has left.
+	// ReasonMemberLeft means that the member has left.
 	ReasonMemberLeft = "MemberLeft"
-	// ReasonLeaveRequested: the member is made to leave.
+	// ReasonLeaveRequested means that the member is being removed.
 	ReasonLeaveRequested = "LeaveRequested"
 )
 
-// Reasons of Wait for a Machine that leaves.
+// Reasons of Wait for a deleted Machine.
 const (
-	// ReasonReleased: the hook is gone: the machine is being terminated.
+	// ReasonReleased means that the hook was removed and the machine is being terminated.
 	ReasonReleased = "Released"
-	// ReasonWaitingForDrain: Cluster API has not come to the hook yet: it drains the Node, or waits for pre-drain hooks.
+	// ReasonWaitingForDrain means that Cluster API is draining the Node or waiting for pre-drain hooks.
 	ReasonWaitingForDrain = "WaitingForDrain"
-	// ReasonWaitingForOtherHooks: hooks of others come first, because with ours the machine ends.
+	// ReasonWaitingForOtherHooks means that other pre-terminate hooks have not finished.
 	ReasonWaitingForOtherHooks = "WaitingForOtherHooks"
-	// ReasonWaitingForAPI: the workload cluster does not answer.
+	// ReasonWaitingForAPI means that the workload cluster is unreachable.
 	ReasonWaitingForAPI = "WaitingForAPI"
-	// ReasonWaitingForJoin: the machine may have asked to join before its token was revoked.
+	// ReasonWaitingForJoin means that a join request from before the token revocation may still be in flight.
 	ReasonWaitingForJoin = "WaitingForJoin"
-	// ReasonWaitingForEtcd: no controller has said yet whether the machine is a member of etcd.
+	// ReasonWaitingForEtcd means that no controller has reported etcd's member list yet.
 	ReasonWaitingForEtcd = "WaitingForEtcd"
-	// ReasonWaitingForTurn: another member leaves first.
-	ReasonWaitingForTurn = "WaitingForTurn"
-	// ReasonWaitingForSuccessor: too few others hold the data of the cluster: another machine joins first.
-	ReasonWaitingForSuccessor = "WaitingForSuccessor"
-	// ReasonWaitingForQuorum: without it, too few of the others would be healthy.
+	// ReasonWaitingForOtherMember means that another member is leaving.
+	ReasonWaitingForOtherMember = "WaitingForOtherMember"
+	// ReasonWaitingForReplacement means that too few other healthy members exist, so a replacement must join first.
+	ReasonWaitingForReplacement = "WaitingForReplacement"
+	// ReasonWaitingForQuorum means that the remaining members would not have quorum.
 	ReasonWaitingForQuorum = "WaitingForQuorum"
-	// ReasonWaitingForLeave: k0s was asked and has not done it yet.
+	// ReasonWaitingForLeave means that k0s has not completed the requested removal.
 	ReasonWaitingForLeave = "WaitingForLeave"
 )
 
 // Reasons of Wait for the control plane.
 const (
-	// ReasonWaitingForWorkersDeletion: the control plane goes after the workers.
+	// ReasonWaitingForWorkersDeletion means that the workers must be deleted before the control plane.
 	ReasonWaitingForWorkersDeletion = "WaitingForWorkersDeletion"
-	// ReasonWaitingForMachineDeletion: the control plane is being deleted, and so are its Machines.
+	// ReasonWaitingForMachineDeletion means that the control plane is being deleted, and so are its Machines.
 	ReasonWaitingForMachineDeletion = "WaitingForMachineDeletion"
-	// ReasonWaitingForCertificates: CAs are missing.
+	// ReasonWaitingForCertificates means that CAs are missing.
 	ReasonWaitingForCertificates = "WaitingForCertificates"
-	// ReasonWaitingForEndpoint: the address of the API server is not known.
+	// ReasonWaitingForEndpoint means that the address of the API server is not known.
 	ReasonWaitingForEndpoint = "WaitingForEndpoint"
-	// ReasonContactLost: the workload cluster does not answer.
-	ReasonContactLost = "ContactLost"
-	// ReasonStrayMember: a member without a Machine is not known to be dead.
-	ReasonStrayMember = "StrayMember"
-	// ReasonMachineDeleting: a Machine is on its way out.
+	// ReasonConnectionDown means that the workload cluster is unreachable.
+	ReasonConnectionDown = "ConnectionDown"
+	// ReasonOrphanedMember means that an etcd member has no Machine.
+	ReasonOrphanedMember = "OrphanedMember"
+	// ReasonMachineDeleting means that a Machine is being deleted.
 	ReasonMachineDeleting = "MachineDeleting"
-	// ReasonWaitingForInitialization: the first Machine has not started the cluster yet.
+	// ReasonWaitingForInitialization means that the first Machine has not started the cluster yet.
 	ReasonWaitingForInitialization = "WaitingForInitialization"
-	// ReasonMembersLost: there is no member left that another could join.
+	// ReasonMembersLost means that no member is left for a new controller to join.
 	ReasonMembersLost = "MembersLost"
-	// ReasonMachineJoining: a Machine is on its way in, or it cannot be told whether it is.
+	// ReasonMachineJoining means that a Machine is joining, or that its membership is unknown.
 	ReasonMachineJoining = "MachineJoining"
-	// ReasonMemberUnhealthy: a member does not work.
+	// ReasonMemberUnhealthy means that a member is not healthy.
 	ReasonMemberUnhealthy = "MemberUnhealthy"
-	// ReasonObstacles: something that a Machine is made from is missing, or refused.
-	ReasonObstacles = "Obstacles"
+	// ReasonCreationBlocked means that an input for new Machines, such as the template, is missing or invalid.
+	ReasonCreationBlocked = "CreationBlocked"
 )
 
 // Reasons of Nothing.
 const (
-	// ReasonAsWanted: the right number, all up to date.
-	ReasonAsWanted = "AsWanted"
-	// ReasonDeletionCompleted: the control plane is being deleted and nothing is left of it.
+	// ReasonUpToDate means that the desired number of Machines exists and all are up to date.
+	ReasonUpToDate = "UpToDate"
+	// ReasonDeletionCompleted means that the control plane is being deleted and has no Machines left.
 	ReasonDeletionCompleted = "DeletionCompleted"
 )

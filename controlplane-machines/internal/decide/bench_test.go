@@ -14,10 +14,10 @@ import (
 // BenchmarkDecide measures a decision about five machines.
 func BenchmarkDecide(b *testing.B) {
 	for name, s := range map[string]state.State{
-		"Nothing": atRest(5, inDomains("a", "b", "c", "a", "b")),
-		"Create":  atRest(5, allOutdated, recorded("cp-9"), inDomains("a", "b", "c", "a", "b")),
-		"Delete":  atRest(5, want(3), inDomains("a", "b", "c", "a", "b")),
-		"Wait":    atRest(5, want(3), machine("cp-2", sick)),
+		"Nothing": healthyState(5, inDomains("a", "b", "c", "a", "b")),
+		"Create":  healthyState(5, allOutdated, reserved("cp-9"), inDomains("a", "b", "c", "a", "b")),
+		"Delete":  healthyState(5, withReplicas(3), inDomains("a", "b", "c", "a", "b")),
+		"Wait":    healthyState(5, withReplicas(3), machine("cp-2", unhealthyMember)),
 	} {
 		b.Run(name, func(b *testing.B) {
 			b.ReportAllocs()

@@ -14,16 +14,16 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
-// decision is one row of a table: a snapshot, and what follows from it.
+// decision is a test case for Decide.
 type decision struct {
 	reason   string
 	snapshot state.State
 	want     decide.Action
-	// message are words that a person must read.
+	// message lists substrings of the expected message.
 	message []string
 }
 
-func decided(t *testing.T, cases map[string]decision) {
+func runDecisions(t *testing.T, cases map[string]decision) {
 	t.Helper()
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -55,121 +55,121 @@ func deletes(name, reason string) decide.Action {
 func waits(reason string) decide.Action { return decide.Action{Kind: decide.Wait, Reason: reason} }
 
 func waitsFor(reason string, after time.Duration) decide.Action {
-	return decide.Action{Kind: decide.Wait, Reason: reason, After: after}
+	return decide.Action{Kind: decide.Wait, Reason: reason, RequeueAfter: after}
 }
 
 func nothing(reason string) decide.Action {
 	return decide.Action{Kind: decide.Nothing, Reason: reason}
 }
 
-func TestDeletionOfTheControlPlane(t *testing.T) {
+func TestDecide_ControlPlaneDeletion(t *testing.T) {
 	t.Parallel()
 	deleting := func(workers int) change {
 		return func(s *state.State) { s.Deletion = state.Deletion{Requested: true, Workers: workers} }
 	}
-	decided(t, map[string]decision{
+	runDecisions(t, map[string]decision{
 		"WorkersFirst": {
-			reason: "workers are deleted through the API server", snapshot: atRest(3, deleting(2)),
-			want: waits(decide.ReasonWaitingForWorkersDeletion), message: []string{"2 other Machines"},
+			reason: "workers are deleted through the API server", snapshot: healthyState(3, deleting(2)),
+			want: waits(decide.ReasonWaitingForWorkersDeletion), message: []string{"2 worker Machines"},
 		},
 		"ThenMachines": {
-			reason: "nobody needs the quorum", snapshot: atRest(3, deleting(0)),
+			reason: "quorum no longer matters", snapshot: healthyState(3, deleting(0)),
 			want: deletes("cp-1", decide.ReasonDeleting), message: []string{"cp-1", "control plane is being deleted"},
 		},
 		"InParallel": {
-			reason: "the next goes while one is still going", snapshot: atRest(3, deleting(0), machine("cp-1", ending)),
+			reason: "deletions do not wait for each other", snapshot: healthyState(3, deleting(0), machine("cp-1", terminating)),
 			want: deletes("cp-2", decide.ReasonDeleting),
 		},
-		"APIDead": {
-			reason: "contact is not needed", snapshot: atRest(1, deleting(0), noContact),
+		"APIUnreachable": {
+			reason: "the workload cluster is not needed", snapshot: healthyState(1, deleting(0), unreachable),
 			want: deletes("cp-1", decide.ReasonDeleting),
 		},
-		"HalfMade": {
-			reason:   "what a crash left goes too",
-			snapshot: atRest(0, deleting(0), recorded("cp-9"), machine("cp-9", begun(state.First))),
+		"Partial": {
+			reason:   "partially created machines are deleted too",
+			snapshot: healthyState(0, deleting(0), reserved("cp-9"), machine("cp-9", partial(state.First))),
 			want:     deletes("cp-9", decide.ReasonDeleting),
 		},
-		"UntilTheyAreGone": {
-			reason: "the object stays until then", snapshot: atRest(1, deleting(0), machine("cp-1", ending)),
+		"WaitsForMachines": {
+			reason: "the finalizer remains until the Machines are deleted", snapshot: healthyState(1, deleting(0), machine("cp-1", terminating)),
 			want: waits(decide.ReasonWaitingForMachineDeletion), message: []string{"cp-1"},
 		},
 		"Done": {
-			reason: "nothing is left", snapshot: atRest(0, deleting(0)), want: nothing(decide.ReasonDeletionCompleted),
+			reason: "nothing is left", snapshot: healthyState(0, deleting(0)), want: nothing(decide.ReasonDeletionCompleted),
 		},
 	})
 }
 
-func TestWhatMachinesAreMadeOf(t *testing.T) {
+func TestDecide_Prerequisites(t *testing.T) {
 	t.Parallel()
-	noCertificates := func(s *state.State) { s.Certificates = false }
-	noEndpoint := func(s *state.State) { s.Endpoint = false }
-	decided(t, map[string]decision{
+	noCertificates := func(s *state.State) { s.HasCertificates = false }
+	noEndpoint := func(s *state.State) { s.HasEndpoint = false }
+	runDecisions(t, map[string]decision{
 		"NoCertificates": {
-			reason: "nothing is touched without CAs", snapshot: atRest(3, noCertificates, want(5)),
+			reason: "nothing is touched without CAs", snapshot: healthyState(3, noCertificates, withReplicas(5)),
 			want: waits(decide.ReasonWaitingForCertificates), message: []string{"CAs"},
 		},
 		"NoCertificatesDelete": {
-			reason: "nothing is removed either", snapshot: atRest(3, noCertificates, want(1)),
+			reason: "nothing is removed either", snapshot: healthyState(3, noCertificates, withReplicas(1)),
 			want: waits(decide.ReasonWaitingForCertificates),
 		},
 		"NoEndpoint": {
-			reason: "the endpoint is baked in", snapshot: atRest(0, noEndpoint, want(1)),
+			reason: "the endpoint is part of the configuration", snapshot: healthyState(0, noEndpoint, withReplicas(1)),
 			want: waits(decide.ReasonWaitingForEndpoint), message: []string{"endpoint"},
 		},
 	})
 }
 
-func TestNumberAndAge(t *testing.T) {
+func TestDecide_ScalingAndRollout(t *testing.T) {
 	t.Parallel()
-	decided(t, map[string]decision{
-		"AtRest": {
-			reason: "all as wanted", snapshot: atRest(3),
-			want: nothing(decide.ReasonAsWanted), message: []string{"3 of 3 wanted machines exist, 3 of them up to date"},
+	runDecisions(t, map[string]decision{
+		"Idle": {
+			reason: "the Machines match the spec", snapshot: healthyState(3),
+			want: nothing(decide.ReasonUpToDate), message: []string{"3 desired, 3 current, 3 up to date"},
 		},
-		"ScaleUpRecordsAName": {
-			reason: "the name comes first", snapshot: atRest(1, want(3)),
-			want: creates("", decide.ReasonScalingUp), message: []string{"1 of 3", "name is recorded first"},
+		"ScaleUpReservesName": {
+			reason: "the name is reserved first", snapshot: healthyState(1, withReplicas(3)),
+			want: creates("", decide.ReasonScalingUp), message: []string{"3 desired, 1 current", "reserving its name"},
 		},
 		"ScaleUp": {
-			reason: "then the Machine", snapshot: atRest(1, want(3), recorded("cp-9")),
-			want: creates("cp-9", decide.ReasonScalingUp), message: []string{"a machine is added", "1 of 3"},
+			reason: "the Machine gets the reserved name", snapshot: healthyState(1, withReplicas(3), reserved("cp-9")),
+			want: creates("cp-9", decide.ReasonScalingUp), message: []string{"Creating Machine cp-9 to scale up", "3 desired, 1 current"},
 		},
 		"ScaleDown": {
-			reason: "the oldest goes", snapshot: atRest(3, want(1)),
-			want: deletes("cp-1", decide.ReasonScalingDown), message: []string{"cp-1 is removed", "3 of 1"},
+			reason: "the oldest Machine is deleted", snapshot: healthyState(3, withReplicas(1)),
+			want: deletes("cp-1", decide.ReasonScalingDown), message: []string{"Deleting Machine cp-1", "1 desired, 3 current"},
 		},
 		"RecreateAddsFirst": {
-			reason: "one more than replicas", snapshot: atRest(3, allOutdated, recorded("cp-9")),
-			want: creates("cp-9", decide.ReasonRollingOut), message: []string{"0 of them up to date"},
+			reason: "one more than replicas", snapshot: healthyState(3, allOutdated, reserved("cp-9")),
+			want: creates("cp-9", decide.ReasonRollingOut), message: []string{"0 up to date"},
 		},
 		"RecreateThenRemoves": {
-			reason: "no more than replicas + 1", snapshot: atRest(4, allOutdated, machine("cp-4", upToDate), want(3)),
+			reason: "no more than replicas + 1", snapshot: healthyState(4, allOutdated, machine("cp-4", upToDate), withReplicas(3)),
 			want: deletes("cp-1", decide.ReasonRollingOut), message: []string{"v1.35.7 is not v1.36.3"},
 		},
 		"RecreateOfOne": {
-			reason: "one becomes two", snapshot: atRest(1, allOutdated, recorded("cp-9")),
+			reason: "a single replica surges to two", snapshot: healthyState(1, allOutdated, reserved("cp-9")),
 			want: creates("cp-9", decide.ReasonRollingOut),
 		},
 		"DeleteFirst": {
-			reason: "no more than replicas", snapshot: atRest(3, allOutdated, deleteFirst),
+			reason: "no more than replicas", snapshot: healthyState(3, allOutdated, deleteFirst),
 			want: deletes("cp-1", decide.ReasonRollingOut),
 		},
 		"DeleteFirstThenAdds": {
-			reason: "two of three", snapshot: atRest(2, allOutdated, deleteFirst, want(3), recorded("cp-9")),
+			reason: "only two of three replicas exist", snapshot: healthyState(2, allOutdated, deleteFirst, withReplicas(3), reserved("cp-9")),
 			want: creates("cp-9", decide.ReasonRollingOut),
 		},
 		"DeleteFirstBelowThree": {
 			reason:   "with one replica it would delete the cluster",
-			snapshot: atRest(1, allOutdated, deleteFirst, recorded("cp-9")),
+			snapshot: healthyState(1, allOutdated, deleteFirst, reserved("cp-9")),
 			want:     creates("cp-9", decide.ReasonRollingOut),
-			message:  []string{"RecreateDeleteFirst needs 3 replicas"},
+			message:  []string{"RecreateDeleteFirst requires 3 replicas"},
 		},
-		"Both": {
-			reason:   "fewer and newer: one up to date is added, then outdated ones go",
-			snapshot: atRest(5, allOutdated, want(3)), want: deletes("cp-1", decide.ReasonRollingOut),
+		"ScaleDownDuringRollout": {
+			reason:   "surplus outdated Machines are deleted first",
+			snapshot: healthyState(5, allOutdated, withReplicas(3)), want: deletes("cp-1", decide.ReasonRollingOut),
 		},
 		"EvenNumber": {
-			reason: "admission refuses it; the decision is safe", snapshot: atRest(3, want(4), recorded("cp-9")),
+			reason: "the decision is safe although admission rejects even counts", snapshot: healthyState(3, withReplicas(4), reserved("cp-9")),
 			want: creates("cp-9", decide.ReasonScalingUp),
 		},
 	})
@@ -177,58 +177,58 @@ func TestNumberAndAge(t *testing.T) {
 
 func upToDate(m *state.Machine) { m.Outdated = nil }
 
-func TestNamesComeFirst(t *testing.T) {
+func TestDecide_NameReservation(t *testing.T) {
 	t.Parallel()
-	decided(t, map[string]decision{
-		"HalfMadeIsFinished": {
-			reason:   "under its name",
-			snapshot: atRest(1, want(3), recorded("cp-9"), machine("cp-9", begun(state.Joining))),
+	runDecisions(t, map[string]decision{
+		"PartialIsFinished": {
+			reason:   "creation continues under the reserved name",
+			snapshot: healthyState(1, withReplicas(3), reserved("cp-9"), machine("cp-9", partial(state.Joining))),
 			want:     creates("cp-9", decide.ReasonScalingUp),
 		},
-		"HalfMadeIsNotCounted": {
-			reason:   "nothing is wanted, so it goes",
-			snapshot: atRest(3, recorded("cp-9"), machine("cp-9", begun(state.Joining))),
-			want:     deletes("cp-9", decide.ReasonHalfMade), message: []string{"no longer wanted"},
+		"PartialIsNotCounted": {
+			reason:   "no additional Machine is needed",
+			snapshot: healthyState(3, reserved("cp-9"), machine("cp-9", partial(state.Joining))),
+			want:     deletes("cp-9", decide.ReasonPartiallyCreated), message: []string{"no longer needed"},
 		},
-		"HalfMadeOutdated": {
-			reason:   "it would be replaced at once",
-			snapshot: atRest(1, want(3), recorded("cp-9"), machine("cp-9", begun(state.Joining), outOfDate)),
-			want:     deletes("cp-9", decide.ReasonHalfMade),
+		"PartialOutdated": {
+			reason:   "the Machine would be replaced immediately",
+			snapshot: healthyState(1, withReplicas(3), reserved("cp-9"), machine("cp-9", partial(state.Joining), outOfDate)),
+			want:     deletes("cp-9", decide.ReasonPartiallyCreated),
 		},
-		"HalfMadeOfAnotherName": {
+		"PartialOfAnotherName": {
 			reason:   "only the recorded name is finished",
-			snapshot: atRest(1, want(3), recorded("cp-9"), machine("cp-8", begun(state.Joining))),
-			want:     deletes("cp-8", decide.ReasonHalfMade),
+			snapshot: healthyState(1, withReplicas(3), reserved("cp-9"), machine("cp-8", partial(state.Joining))),
+			want:     deletes("cp-8", decide.ReasonPartiallyCreated),
 		},
-		"HalfMadeOfAnotherRole": {
-			reason:   "a first controller of a cluster that has begun never starts",
-			snapshot: atRest(1, want(3), recorded("cp-9"), machine("cp-9", begun(state.First))),
-			want:     deletes("cp-9", decide.ReasonHalfMade),
+		"PartialOfAnotherRole": {
+			reason:   "an initialized cluster must not get a first controller",
+			snapshot: healthyState(1, withReplicas(3), reserved("cp-9"), machine("cp-9", partial(state.First))),
+			want:     deletes("cp-9", decide.ReasonPartiallyCreated),
 		},
-		"HalfMadeOnlyInfrastructure": {
+		"PartialOnlyInfrastructure": {
 			reason: "without config there is no role yet",
-			snapshot: atRest(1, want(3), recorded("cp-9"), machine("cp-9", func(m *state.Machine) {
+			snapshot: healthyState(1, withReplicas(3), reserved("cp-9"), machine("cp-9", func(m *state.Machine) {
 				m.Parts.Infrastructure = true
 			})),
 			want: creates("cp-9", decide.ReasonScalingUp),
 		},
-		"HalfMadeGoesWithoutContact": {
-			reason:   "nothing of it ever ran",
-			snapshot: atRest(3, noContact, machine("cp-9", begun(state.Joining))),
-			want:     deletes("cp-9", decide.ReasonHalfMade),
+		"PartialDeletedWhileUnreachable": {
+			reason:   "the machine never ran",
+			snapshot: healthyState(3, unreachable, machine("cp-9", partial(state.Joining))),
+			want:     deletes("cp-9", decide.ReasonPartiallyCreated),
 		},
-		"HalfMadeIsGoing": {
-			reason:   "until it is gone",
-			snapshot: atRest(1, want(3), recorded("cp-9"), machine("cp-9", begun(state.Joining), leaving)),
+		"PartialBeingDeleted": {
+			reason:   "the deletion must finish first",
+			snapshot: healthyState(1, withReplicas(3), reserved("cp-9"), machine("cp-9", partial(state.Joining), draining)),
 			want:     waits(decide.ReasonMachineDeleting),
 		},
-		"SpentName": {
-			reason: "its Machine exists: the next gets another", snapshot: atRest(1, want(3), recorded("cp-1")),
+		"UsedName": {
+			reason: "the reserved name is in use, so a new one is needed", snapshot: healthyState(1, withReplicas(3), reserved("cp-1")),
 			want: creates("", decide.ReasonScalingUp),
 		},
 		"UnusedName": {
-			reason: "a name without objects harms nobody", snapshot: atRest(3, recorded("cp-9")),
-			want: nothing(decide.ReasonAsWanted),
+			reason: "an unused reservation is harmless", snapshot: healthyState(3, reserved("cp-9")),
+			want: nothing(decide.ReasonUpToDate),
 		},
 	})
 }

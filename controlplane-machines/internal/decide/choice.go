@@ -9,97 +9,107 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
-// minDeleteFirst is from how many replicas on a member may be removed before its successor is there.
-const minDeleteFirst = 3
+// minDeleteFirstReplicas is the minimum number of replicas for deleting a member before its replacement exists.
+const minDeleteFirstReplicas = 3
 
-// wishes work out what is wanted: one more and where, or one less and which.
-func wishes() Chain {
+// scaleChecks decide whether to add or remove a Machine during scaling and rollouts, and select the Machine to delete.
+// Each rule narrows the candidates, unless no candidate matches it:
+//
+//  1. Machines with the annotation cluster.x-k8s.io/delete-machine
+//  2. outdated Machines that are unhealthy
+//  3. outdated Machines
+//  4. Machines in a failure domain that the Cluster no longer offers
+//  5. Machines in the failure domain with the most Machines
+//
+// The oldest remaining candidate is deleted. Machines that need remediation (remediation.go) and outdated Machines
+// that have not joined (deleteSuperseded) are deleted before this selection takes effect.
+func scaleChecks() Chain {
 	return Chain{
 		{
-			Name: "Replicas", changes: replicas,
-			Prevents: "the number of machines, or their version, is never what was asked for",
+			Name: "Replicas", run: compareReplicas,
+			Prevents: "the number or version of the Machines never matches the spec",
 		},
 		{
-			Name: "Surge", changes: surge,
-			Prevents: "a rollout creates more machines than replicas + 1, or than replicas with RecreateDeleteFirst",
+			Name: "Surge", run: limitSurge,
+			Prevents: "a rollout exceeds replicas + 1 Machines, or replicas with RecreateDeleteFirst",
 		},
 		{
-			Name: "DeleteMark", changes: deleteMark,
-			Prevents: "another machine is removed than the one that the user has marked",
+			Name: "DeleteAnnotation", run: preferAnnotated,
+			Prevents: "the delete-machine annotation is ignored",
 		},
 		{
-			Name: "Outdated", changes: outdated,
-			Prevents: "a rollout removes the machines that it has just created, or waits for ever for one that it could remove",
+			Name: "Outdated", run: preferOutdated,
+			Prevents: "a rollout deletes new Machines, or waits forever for an unhealthy outdated Machine",
 		},
 		{
-			Name: "FailureDomains", changes: failureDomains,
-			Prevents: "machines gather in one failure domain",
+			Name: "FailureDomains", run: balanceFailureDomains,
+			Prevents: "Machines accumulate in one failure domain",
 		},
 	}
 }
 
-// replicas works out what is wanted.
-func replicas(p *plan) *Action {
+// compareReplicas sets the intent from the number of existing and up-to-date Machines.
+func compareReplicas(p *plan) *Action {
 	switch {
 	case p.upToDate < p.Replicas:
-		p.want = oneMore
+		p.intent = addMachine
 	case len(p.machines) > p.Replicas:
-		p.want = oneLess
+		p.intent = removeMachine
 	}
 	return nil
 }
 
-// surge makes room first where there are as many Machines as there may be.
-func surge(p *plan) *Action {
-	if p.want == oneMore && len(p.machines) >= p.Replicas+p.surge() {
-		p.want = oneLess
+// limitSurge deletes a Machine first if the maximum number of Machines already exists.
+func limitSurge(p *plan) *Action {
+	if p.intent == addMachine && len(p.machines) >= p.Replicas+p.maxSurge() {
+		p.intent = removeMachine
 	}
 	return nil
 }
 
-// deleteMark prefers what the user wants to go.
-func deleteMark(p *plan) *Action {
-	p.prefer(isMarked)
+// preferAnnotated prefers Machines that the user has marked for deletion.
+func preferAnnotated(p *plan) *Action {
+	p.prefer(hasDeleteAnnotation)
 	return nil
 }
 
-// outdated prefers what must be replaced anyway, and of that what does not work.
-func outdated(p *plan) *Action {
+// preferOutdated prefers outdated Machines, and among them the unhealthy ones.
+func preferOutdated(p *plan) *Action {
 	p.prefer(func(m *state.Machine) bool { return m.IsOutdated() && !m.IsHealthy() })
 	p.prefer((*state.Machine).IsOutdated)
 	return nil
 }
 
-// failureDomains adds where the fewest are and prefers to remove where the most are.
-func failureDomains(p *plan) *Action {
+// balanceFailureDomains adds to the emptiest failure domain and prefers to delete from the fullest.
+func balanceFailureDomains(p *plan) *Action {
 	if len(p.FailureDomains) == 0 {
 		return nil
 	}
-	p.domain = p.emptiest()
-	p.prefer(p.isMisplaced)
-	fullest := p.fullest()
+	p.domain = p.emptiestDomain()
+	p.prefer(p.isInRemovedDomain)
+	fullest := p.fullestDomain()
 	p.prefer(func(m *state.Machine) bool { return m.FailureDomain == fullest })
 	return nil
 }
 
-// surge is how many Machines there may be above replicas while outdated ones are replaced.
-func (p *plan) surge() int {
-	if p.Strategy == state.RecreateDeleteFirst && p.Replicas >= minDeleteFirst {
+// maxSurge returns how many Machines may exist in addition to replicas during a rollout.
+func (p *plan) maxSurge() int {
+	if p.Strategy == state.RecreateDeleteFirst && p.Replicas >= minDeleteFirstReplicas {
 		return 0
 	}
 	return 1
 }
 
-// prefer narrows the candidates to those that are so, if there are any.
-func (p *plan) prefer(so func(*state.Machine) bool) {
-	if slices.ContainsFunc(p.candidates, so) {
-		p.candidates = slices.DeleteFunc(p.candidates, func(m *state.Machine) bool { return !so(m) })
+// prefer narrows the candidates to those that match, unless none does.
+func (p *plan) prefer(matches func(*state.Machine) bool) {
+	if slices.ContainsFunc(p.candidates, matches) {
+		p.candidates = slices.DeleteFunc(p.candidates, func(m *state.Machine) bool { return !matches(m) })
 	}
 }
 
-// target is the Machine to be removed: the oldest candidate. It is nil when none is to be removed.
-func (p *plan) target() *state.Machine {
-	if p.want != oneLess || len(p.candidates) == 0 {
+// machineToDelete returns the oldest candidate, or nil if no Machine should be deleted.
+func (p *plan) machineToDelete() *state.Machine {
+	if p.intent != removeMachine || len(p.candidates) == 0 {
 		return nil
 	}
 	return slices.MinFunc(p.candidates, func(a, b *state.Machine) int {
@@ -107,45 +117,45 @@ func (p *plan) target() *state.Machine {
 	})
 }
 
-// isMisplaced tells that a Machine is where no control plane should be any more.
-func (p *plan) isMisplaced(m *state.Machine) bool {
+// isInRemovedDomain reports whether the Machine's failure domain is no longer available for control planes.
+func (p *plan) isInRemovedDomain(m *state.Machine) bool {
 	return !slices.Contains(p.FailureDomains, m.FailureDomain)
 }
 
-// emptiest is the failure domain with the fewest Machines that are up to date, then with the fewest at all: the outdated
-// ones are going to leave.
-func (p *plan) emptiest() string {
+// emptiestDomain returns the failure domain with the fewest up-to-date Machines. Outdated Machines only break ties,
+// because they will be deleted.
+func (p *plan) emptiestDomain() string {
 	return slices.MinFunc(p.FailureDomains, func(a, b string) int {
-		if n := p.in(a, isCurrent) - p.in(b, isCurrent); n != 0 {
+		if n := p.countInDomain(a, isUpToDate) - p.countInDomain(b, isUpToDate); n != 0 {
 			return n
 		}
-		return p.in(a, anyMachine) - p.in(b, anyMachine)
+		return p.countInDomain(a, anyMachine) - p.countInDomain(b, anyMachine)
 	})
 }
 
-// fullest is the failure domain with the most Machines among those with a candidate.
-func (p *plan) fullest() string {
+// fullestDomain returns the failure domain with the most Machines, among the domains that contain a candidate.
+func (p *plan) fullestDomain() string {
 	if len(p.candidates) == 0 {
 		return ""
 	}
 	return slices.MaxFunc(p.candidates, func(a, b *state.Machine) int {
-		return p.in(a.FailureDomain, anyMachine) - p.in(b.FailureDomain, anyMachine)
+		return p.countInDomain(a.FailureDomain, anyMachine) - p.countInDomain(b.FailureDomain, anyMachine)
 	}).FailureDomain
 }
 
-// in counts the Machines of a failure domain that are so.
-func (p *plan) in(domain string, so func(*state.Machine) bool) int {
+// countInDomain counts the matching Machines in a failure domain.
+func (p *plan) countInDomain(domain string, matches func(*state.Machine) bool) int {
 	n := 0
 	for _, m := range p.machines {
-		if m.FailureDomain == domain && so(m) {
+		if m.FailureDomain == domain && matches(m) {
 			n++
 		}
 	}
 	return n
 }
 
-func isCurrent(m *state.Machine) bool { return !m.IsOutdated() }
+func isUpToDate(m *state.Machine) bool { return !m.IsOutdated() }
 
 func anyMachine(*state.Machine) bool { return true }
 
-func isMarked(m *state.Machine) bool { return m.DeleteMark }
+func hasDeleteAnnotation(m *state.Machine) bool { return m.HasDeleteAnnotation }

@@ -9,46 +9,46 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
-func TestDeletionInProgress(t *testing.T) {
+func TestDecide_WaitsForDeletion(t *testing.T) {
 	t.Parallel()
-	decided(t, map[string]decision{
+	runDecisions(t, map[string]decision{
 		"NoCreate": {
-			reason: "it counts until it is gone", snapshot: atRest(3, deleteFirst, machine("cp-1", leaving)),
+			reason: "a deleted Machine counts until it is gone", snapshot: healthyState(3, deleteFirst, machine("cp-1", draining)),
 			want:    waits(decide.ReasonMachineDeleting),
-			message: []string{"cp-1 is being deleted", "next, a machine is added"},
+			message: []string{"cp-1 is being deleted", "next step: Creating a Machine"},
 		},
 		"NoDelete": {
-			reason: "one at a time", snapshot: atRest(5, want(1), machine("cp-1", leaving)),
-			want: waits(decide.ReasonMachineDeleting), message: []string{"next, machine cp-2 is removed"},
+			reason: "one at a time", snapshot: healthyState(5, withReplicas(1), machine("cp-1", draining)),
+			want: waits(decide.ReasonMachineDeleting), message: []string{"next step: Deleting Machine cp-2"},
 		},
-		"NothingElseWanted": {
-			reason: "people see what goes on", snapshot: atRest(4, want(3), machine("cp-1", leaving)),
+		"NoOtherChange": {
+			reason: "the deletion is reported", snapshot: healthyState(4, withReplicas(3), machine("cp-1", draining)),
 			want: waits(decide.ReasonMachineDeleting),
 		},
 	})
 }
 
-func TestHealth(t *testing.T) {
+func TestDecide_RequiresHealthyMembers(t *testing.T) {
 	t.Parallel()
-	decided(t, map[string]decision{
+	runDecisions(t, map[string]decision{
 		"NoCreate": {
-			reason: "a member that is down comes first", snapshot: atRest(3, want(5), machine("cp-2", sick)),
+			reason: "an unhealthy member blocks scaling up", snapshot: healthyState(3, withReplicas(5), machine("cp-2", unhealthyMember)),
 			want: waits(decide.ReasonMemberUnhealthy),
 			message: []string{
-				"cp-2 is not healthy (lease not renewed)", "next, a machine is added", "kubectl delete machine cp-2",
+				"cp-2 is not healthy (lease not renewed)", "next step: Creating a Machine", "kubectl delete machine cp-2",
 			},
 		},
 		"NoDelete": {
-			reason: "another one would be missing", snapshot: atRest(3, want(1), machine("cp-2", sick)),
-			want: waits(decide.ReasonMemberUnhealthy), message: []string{"next, machine cp-1 is removed"},
+			reason: "an unhealthy member blocks scaling down", snapshot: healthyState(3, withReplicas(1), machine("cp-2", unhealthyMember)),
+			want: waits(decide.ReasonMemberUnhealthy), message: []string{"next step: Deleting Machine cp-1"},
 		},
 		"Unknown": {
-			reason: "unknown is not healthy", snapshot: atRest(3, want(1), machine("cp-2", healthUnknown)),
+			reason: "unknown is not healthy", snapshot: healthyState(3, withReplicas(1), machine("cp-2", healthUnknown)),
 			want: waits(decide.ReasonMemberUnhealthy),
 		},
-		"NobodyKnowsWhich": {
+		"UnknownWithExternalStorage": {
 			reason: "without etcd, leases are only counted",
-			snapshot: atRest(3, want(1), elsewhereStored, func(s *state.State) {
+			snapshot: healthyState(3, withReplicas(1), externalStorage, func(s *state.State) {
 				for i := range s.Machines {
 					healthUnknown(&s.Machines[i])
 				}
@@ -56,44 +56,44 @@ func TestHealth(t *testing.T) {
 			want: waits(
 				decide.ReasonMemberUnhealthy,
 			),
-			message: []string{"not every controller is known to work", "kubectl delete machine;"},
+			message: []string{"Waiting for all controllers to be healthy", "kubectl delete machine;"},
 		},
-		"AtRest": {
-			reason: "there is nothing to be done", snapshot: atRest(3, machine("cp-2", sick)),
-			want: nothing(decide.ReasonAsWanted),
+		"Idle": {
+			reason: "there is nothing to be done", snapshot: healthyState(3, machine("cp-2", unhealthyMember)),
+			want: nothing(decide.ReasonUpToDate),
 		},
-		"TheSickOneItself": {
-			reason: "marked, it may go", snapshot: atRest(3, want(1), machine("cp-2", sick, marked)),
+		"UnhealthyIsMarked": {
+			reason: "the unhealthy Machine is the one marked for deletion", snapshot: healthyState(3, withReplicas(1), machine("cp-2", unhealthyMember, marked)),
 			want: deletes("cp-2", decide.ReasonScalingDown), message: []string{"marked for deletion"},
 		},
-		"TheSickOneIsOutdated": {
-			reason: "it goes first", snapshot: atRest(3, deleteFirst, allOutdated, machine("cp-2", sick)),
+		"UnhealthyIsOutdated": {
+			reason: "an unhealthy outdated Machine is deleted first", snapshot: healthyState(3, deleteFirst, allOutdated, machine("cp-2", unhealthyMember)),
 			want: deletes("cp-2", decide.ReasonRollingOut),
 		},
-		"Contact": {
-			reason: "nothing is known", snapshot: atRest(3, want(1), noContact),
-			want: waits(decide.ReasonContactLost), message: []string{"next, machine cp-1 is removed"},
+		"Unreachable": {
+			reason: "the health of the members is unknown", snapshot: healthyState(3, withReplicas(1), unreachable),
+			want: waits(decide.ReasonConnectionDown), message: []string{"next step: Deleting Machine cp-1"},
 		},
-		"ContactAtRest": {
-			reason:   "people see why nothing would be done",
-			snapshot: atRest(3, noContact),
-			want:     waits(decide.ReasonContactLost),
+		"UnreachableWhileIdle": {
+			reason:   "the outage is reported even if no change is needed",
+			snapshot: healthyState(3, unreachable),
+			want:     waits(decide.ReasonConnectionDown),
 		},
-		"OnlyTheSickOneStays": {
-			reason: "the last that works stays", snapshot: atRest(2, want(1), machine("cp-2", sick)),
+		"OnlyUnhealthyWouldRemain": {
+			reason: "the last healthy member is kept", snapshot: healthyState(2, withReplicas(1), machine("cp-2", unhealthyMember)),
 			want: waits(decide.ReasonMemberUnhealthy),
 		},
 	})
 }
 
-func TestWhichOneGoes(t *testing.T) {
+func TestDecide_SelectsMachineToDelete(t *testing.T) {
 	t.Parallel()
-	decided(t, map[string]decision{
+	runDecisions(t, map[string]decision{
 		"MarkedAndOutdated": {
-			reason: "before marked, before outdated",
-			snapshot: atRest(
+			reason: "a Machine that is both marked and outdated has the highest priority",
+			snapshot: healthyState(
 				5,
-				want(3),
+				withReplicas(3),
 				machine("cp-2", outOfDate),
 				machine("cp-3", marked),
 				machine("cp-4", marked, outOfDate),
@@ -102,40 +102,40 @@ func TestWhichOneGoes(t *testing.T) {
 			message: []string{"marked for deletion; outdated"},
 		},
 		"Marked": {
-			reason:   "before outdated",
-			snapshot: atRest(4, want(3), machine("cp-2", outOfDate), machine("cp-3", marked)),
+			reason:   "marked Machines precede outdated ones",
+			snapshot: healthyState(4, withReplicas(3), machine("cp-2", outOfDate), machine("cp-3", marked)),
 			want:     deletes("cp-3", decide.ReasonRollingOut),
 		},
-		"SickAndOutdated": {
-			reason:   "before outdated",
-			snapshot: atRest(4, want(3), machine("cp-1", outOfDate), machine("cp-2", outOfDate, sick)),
+		"UnhealthyAndOutdated": {
+			reason:   "unhealthy Machines precede other outdated ones",
+			snapshot: healthyState(4, withReplicas(3), machine("cp-1", outOfDate), machine("cp-2", outOfDate, unhealthyMember)),
 			want:     deletes("cp-2", decide.ReasonRollingOut),
 		},
 		"Outdated": {
-			reason: "before all others", snapshot: atRest(4, want(3), machine("cp-3", outOfDate)),
+			reason: "outdated Machines precede up-to-date ones", snapshot: healthyState(4, withReplicas(3), machine("cp-3", outOfDate)),
 			want: deletes("cp-3", decide.ReasonRollingOut),
 		},
 		"FullestDomain": {
-			reason: "for balance", snapshot: atRest(5, want(3), inDomains("a", "b", "b", "c", "b")),
+			reason: "failure domains are balanced", snapshot: healthyState(5, withReplicas(3), inDomains("a", "b", "b", "c", "b")),
 			want: deletes("cp-2", decide.ReasonScalingDown),
 		},
 		"FullestDomainOfTheOutdated": {
-			reason:   "age counts before balance",
-			snapshot: atRest(4, want(3), inDomains("a", "b", "b", "c"), machine("cp-4", outOfDate)),
+			reason:   "being outdated takes precedence over balance",
+			snapshot: healthyState(4, withReplicas(3), inDomains("a", "b", "b", "c"), machine("cp-4", outOfDate)),
 			want:     deletes("cp-4", decide.ReasonRollingOut),
 		},
 		"MarkedInAnotherDomain": {
-			reason:   "the user's choice counts before balance",
-			snapshot: atRest(5, want(3), inDomains("a", "b", "b", "c", "b"), machine("cp-4", marked)),
+			reason:   "the annotation takes precedence over balance",
+			snapshot: healthyState(5, withReplicas(3), inDomains("a", "b", "b", "c", "b"), machine("cp-4", marked)),
 			want:     deletes("cp-4", decide.ReasonScalingDown),
 		},
-		"DomainThatIsGone": {
-			reason: "it should not be there", snapshot: atRest(4, want(3), inDomains("a", "a", "x", "b")),
+		"RemovedDomain": {
+			reason: "Machines in a removed failure domain are deleted first", snapshot: healthyState(4, withReplicas(3), inDomains("a", "a", "x", "b")),
 			want: deletes("cp-3", decide.ReasonScalingDown),
 		},
 		"SameAge": {
-			reason: "names decide, so that every pass decides alike",
-			snapshot: atRest(3, want(1), func(s *state.State) {
+			reason: "the name is a deterministic tie-breaker",
+			snapshot: healthyState(3, withReplicas(1), func(s *state.State) {
 				for i := range s.Machines {
 					s.Machines[i].Created = now
 				}
@@ -145,25 +145,25 @@ func TestWhichOneGoes(t *testing.T) {
 	})
 }
 
-func TestWhereTheNextOneGoes(t *testing.T) {
+func TestDecide_SelectsFailureDomain(t *testing.T) {
 	t.Parallel()
 	rolling := createsIn("b")
 	rolling.Reason = decide.ReasonRollingOut
-	decided(t, map[string]decision{
+	runDecisions(t, map[string]decision{
 		"Emptiest": {
-			reason: "for balance", snapshot: atRest(2, want(3), inDomains("a", "b")), want: createsIn("c"),
+			reason: "failure domains are balanced", snapshot: healthyState(2, withReplicas(3), inDomains("a", "b")), want: createsIn("c"),
 			message: []string{"in failure domain c"},
 		},
 		"EmptiestOfTheUpToDate": {
-			reason: "the outdated ones are going to leave",
-			snapshot: atRest(4, want(5), inDomains("a", "b", "c", "c"), func(s *state.State) {
+			reason: "outdated Machines will be deleted",
+			snapshot: healthyState(4, withReplicas(5), inDomains("a", "b", "c", "c"), func(s *state.State) {
 				outOfDate(&s.Machines[1])
 			}),
 			want: rolling,
 		},
-		"OrderOfTheCluster": {
-			reason:   "the first of equals",
-			snapshot: atRest(3, want(5), inDomains("a", "b", "c")),
+		"Tie": {
+			reason:   "the first failure domain wins a tie",
+			snapshot: healthyState(3, withReplicas(5), inDomains("a", "b", "c")),
 			want:     createsIn("a"),
 		},
 	})

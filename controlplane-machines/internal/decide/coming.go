@@ -8,237 +8,245 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
-// This file answers why no Machine comes or goes: of the checks below, the first that has something to say ends the pass, and
-// its message stands in the conditions of the control plane. Nothing is asked while Paused is True, EndpointReady is False, or
-// Available names what the control plane lacks to be served. How many there should be, and which one goes, is in choice.go.
+// This file contains the preflight checks, which explain why no Machine is created or deleted. The first check that
+// returns an action ends the reconcile, and its message appears in the ScalingUp, ScalingDown or RollingOut condition.
+// The checks do not run if the control plane is paused, has no Cluster or usable endpoint, or if the Cluster has
+// Machines of another control plane.
 
-// gates are passed before anything is wished for.
-func gates() Chain {
+// prerequisiteChecks run before the scale checks.
+func prerequisiteChecks() Chain {
 	return Chain{
 		{
-			Name: "ControlPlaneDeletion", changes: controlPlaneDeletion,
-			Prevents: "a control plane that is being deleted goes on creating machines, or goes before its workers",
-			Waits:    []string{ReasonWaitingForWorkersDeletion, ReasonWaitingForMachineDeletion},
+			Name: "ControlPlaneDeletion", run: deleteControlPlane,
+			Prevents:    "a deleted control plane keeps creating Machines, or is deleted before its workers",
+			WaitReasons: []string{ReasonWaitingForWorkersDeletion, ReasonWaitingForMachineDeletion},
 		},
 		{
-			Name: "Certificates", changes: certificates,
-			Prevents: "a machine is made with other CAs than the cluster's, or with none",
-			Waits:    []string{ReasonWaitingForCertificates},
+			Name: "Certificates", run: requireCertificates,
+			Prevents:    "a Machine is created without the cluster's CAs",
+			WaitReasons: []string{ReasonWaitingForCertificates},
 		},
 		{
-			Name: "Endpoint", changes: endpoint,
-			Prevents: "a machine is made that does not know the address of its own cluster",
-			Waits:    []string{ReasonWaitingForEndpoint},
+			Name: "Endpoint", run: requireEndpoint,
+			Prevents:    "a Machine is created without the control plane endpoint",
+			WaitReasons: []string{ReasonWaitingForEndpoint},
 		},
 	}
 }
 
-// tidying removes what has no vote to lose, and first what needs no contact for that.
-func tidying() Chain {
+// cleanupChecks remove failed and leftover machines. The first check works even if the workload cluster is
+// unreachable.
+func cleanupChecks() Chain {
 	return Chain{
 		{
-			Name: "HalfMade", changes: halfMade,
-			Prevents: "what a crash left of a machine that is no longer wanted stays for ever",
+			Name: "PartiallyCreated", run: deletePartial,
+			Prevents: "a partially created machine is never deleted",
 		},
 		{
-			Name: "Contact", changes: contact,
-			Prevents: "members are removed by what was true before contact was lost",
-			Waits:    []string{ReasonContactLost},
+			Name: "Connection", run: requireConnection,
+			Prevents:    "members are removed based on stale information",
+			WaitReasons: []string{ReasonConnectionDown},
 		},
 		{
-			Name: "Remediation", changes: remediation,
-			Prevents: "a machine that died while joining, or that does not work, blocks the control plane for ever",
+			Name: "Remediation", run: remediate,
+			Prevents: "an unhealthy Machine, or one that failed to join, blocks the control plane forever",
 		},
 		{
-			Name: "StrayMember", changes: strayMember,
-			Prevents: "a member whose machine is gone keeps its vote, unseen",
-			Waits:    []string{ReasonStrayMember},
+			Name: "OrphanedMember", run: removeOrphanedMembers,
+			Prevents:    "an etcd member without a Machine keeps its vote unnoticed",
+			WaitReasons: []string{ReasonOrphanedMember},
 		},
 	}
 }
 
-// settling lets every Machine arrive or go before the next step.
-func settling() Chain {
+// progressChecks wait until no Machine is joining or being deleted.
+func progressChecks() Chain {
 	return Chain{
 		{
-			Name: "Superseded", changes: superseded,
-			Prevents: "a machine that cannot join blocks the change of the spec that would mend it",
+			Name: "Superseded", run: deleteSuperseded,
+			Prevents: "a Machine that cannot join blocks the spec change that would fix it",
 		},
 		{
-			Name: "DeletionInProgress", changes: deletionInProgress,
-			Prevents: "a second member is removed, or one added, while another is still leaving",
-			Waits:    []string{ReasonMachineDeleting},
+			Name: "DeletionInProgress", run: waitForDeletion,
+			Prevents:    "a member is added or removed while another member is leaving",
+			WaitReasons: []string{ReasonMachineDeleting},
 		},
 		{
-			Name: "Initialization", changes: initialization,
-			Prevents: "a second first controller starts a second, empty cluster",
-			Waits:    []string{ReasonWaitingForInitialization, ReasonMembersLost},
+			Name: "Initialization", run: waitForInitialization,
+			Prevents:    "two controllers initialize separate clusters",
+			WaitReasons: []string{ReasonWaitingForInitialization, ReasonMembersLost},
 		},
 		{
-			Name: "Joining", changes: joining,
-			Prevents: "a voter is removed before its successor votes",
-			Waits:    []string{ReasonMachineJoining},
+			Name: "Joining", run: waitForJoin,
+			Prevents:    "a voter is removed before its replacement is a voter",
+			WaitReasons: []string{ReasonMachineJoining},
 		},
 	}
 }
 
-// safety judges the step itself.
-func safety() Chain {
+// safetyChecks verify that the intended creation or deletion is safe.
+func safetyChecks() Chain {
 	return Chain{
 		{
-			Name: "Health", changes: health,
-			Prevents: "members are added and removed while one that stays is down",
-			Waits:    []string{ReasonMemberUnhealthy},
+			Name: "Health", run: requireHealthyMembers,
+			Prevents:    "members are added or removed while a remaining member is down",
+			WaitReasons: []string{ReasonMemberUnhealthy},
 		},
 		{
-			Name: "Obstacles", changes: obstacles,
-			Prevents: "a machine goes for one that cannot be made",
-			Waits:    []string{ReasonObstacles},
+			Name: "CreationBlocked", run: requireNoBlockers,
+			Prevents:    "a Machine is deleted although its replacement cannot be created",
+			WaitReasons: []string{ReasonCreationBlocked},
 		},
 	}
 }
 
-// controlPlaneDeletion removes everything once the workers are gone, all at the same time: nobody needs the quorum any
-// more.
-func controlPlaneDeletion(p *plan) *Action {
+// deleteControlPlane deletes all Machines once the workers are gone. Quorum no longer matters, so it does not wait
+// between Machines.
+func deleteControlPlane(p *plan) *Action {
 	if !p.Deletion.Requested {
 		return nil
 	}
 	if p.Deletion.Workers > 0 {
 		return p.wait(ReasonWaitingForWorkersDeletion, fmt.Sprintf(
-			"%d other Machines and MachinePools of the Cluster are deleted first, through this API server", p.Deletion.Workers))
+			"Waiting for %d worker Machines or MachinePools to be deleted", p.Deletion.Workers))
 	}
 	for i := range p.Machines {
 		if m := &p.Machines[i]; !m.IsDeleting() {
-			return remove(m.Name, ReasonDeleting, "machine "+m.Name+" is removed: the control plane is being deleted")
+			return deleteAction(m.Name, ReasonDeleting, "Deleting Machine "+m.Name+
+				" because the control plane is being deleted")
 		}
 	}
 	if len(p.Machines) > 0 {
-		return p.wait(ReasonWaitingForMachineDeletion, "machines are being deleted: "+names(p.Machines))
+		return p.wait(ReasonWaitingForMachineDeletion, "Waiting for Machines to be deleted: "+names(p.Machines))
 	}
-	return &Action{Kind: Nothing, Reason: ReasonDeletionCompleted, Message: "no machine is left"}
+	return &Action{Kind: Nothing, Reason: ReasonDeletionCompleted, Message: "All Machines are deleted"}
 }
 
-// certificates: what is made without the cluster's CAs can never belong to it.
-func certificates(p *plan) *Action {
-	if p.Certificates {
+// requireCertificates waits for the CAs, because a controller that starts without them can never join the cluster.
+func requireCertificates(p *plan) *Action {
+	if p.HasCertificates {
 		return nil
 	}
-	return p.wait(ReasonWaitingForCertificates, "no machine is created or removed until all CAs of the cluster exist")
+	return p.wait(ReasonWaitingForCertificates, "No Machine is created or deleted until all CAs of the cluster exist")
 }
 
-// endpoint: its address is in the certificates and the configuration of every controller.
-func endpoint(p *plan) *Action {
-	if p.Endpoint {
+// requireEndpoint waits for the endpoint, which is part of every controller's certificates and configuration.
+func requireEndpoint(p *plan) *Action {
+	if p.HasEndpoint {
 		return nil
 	}
 	return p.wait(ReasonWaitingForEndpoint,
-		"no machine is created or removed until the Cluster has a control plane endpoint")
+		"No Machine is created or deleted until the Cluster has a control plane endpoint")
 }
 
-// halfMade removes what is not going to be finished. It never ran, so nothing depends on it.
-func halfMade(p *plan) *Action {
+// deletePartial deletes partially created machines that will not be completed. They never ran, so this is always safe.
+func deletePartial(p *plan) *Action {
 	for i := range p.Machines {
-		if m := &p.Machines[i]; m.HalfMade() && !m.IsDeleting() && !p.finishes(m) {
-			return remove(m.Name, ReasonHalfMade, "what was made of machine "+m.Name+" is removed: it is no longer wanted so")
+		if m := &p.Machines[i]; m.IsPartial() && !m.IsDeleting() && !p.willComplete(m) {
+			return deleteAction(m.Name, ReasonPartiallyCreated, "Deleting partially created Machine "+m.Name+
+				" because it is outdated or no longer needed")
 		}
 	}
 	return nil
 }
 
-// contact: before the cluster has begun, and when all its machines are gone, there is nobody to talk to.
-func contact(p *plan) *Action {
-	if p.Current || !p.HasBegun() || !p.hasMachine() {
+// requireConnection waits for the workload cluster, unless the cluster is not initialized or has no Machines.
+func requireConnection(p *plan) *Action {
+	if p.Reachable || !p.MayBeInitialized() || !p.hasMachine() {
 		return nil
 	}
-	return p.wait(ReasonContactLost, contactMessage(p))
+	return p.wait(ReasonConnectionDown, connectionDownMessage(p))
 }
 
-// strayMember removes the vote of a member that is dead and has no Machine, and stops at any other: somebody may have
-// joined it by hand. Of a cluster that never began, or that has no machine any more, members do not matter.
-func strayMember(p *plan) *Action {
-	if !p.HasBegun() || !p.hasMachine() {
+// removeOrphanedMembers removes failed etcd members that have no Machine. Any other orphaned member blocks changes,
+// because an operator may have joined it manually. The check is skipped if the cluster is not initialized or has no
+// Machines.
+func removeOrphanedMembers(p *plan) *Action {
+	if !p.MayBeInitialized() || !p.hasMachine() {
 		return nil
 	}
-	for i := range p.Strays {
-		if m := &p.Strays[i]; m.Membership == state.Left {
-			return act(RemoveObjects, m, ReasonMemberLeft, "what k0s wrote about "+m.Name+" is removed: it has left etcd")
+	for i := range p.OrphanedMembers {
+		if m := &p.OrphanedMembers[i]; m.Membership == state.Left {
+			return memberAction(RemoveObjects, m, ReasonMemberLeft, "Deleting the k0s objects of controller "+m.Name+
+				", which has left etcd")
 		}
-		if m := &p.Strays[i]; isRemovable(m) {
-			return act(RequestLeave, m, ReasonStrayMember,
-				"member "+m.Name+" is removed from etcd: it is down and has no machine")
+		if m := &p.OrphanedMembers[i]; isRemovable(m) {
+			return memberAction(RequestLeave, m, ReasonOrphanedMember,
+				"Removing etcd member "+m.Name+" because it is down and has no Machine")
 		}
 	}
-	for i := range p.Strays {
-		if m := &p.Strays[i]; m.MayVote() {
-			return p.wait(ReasonStrayMember, strayMessage(m))
+	for i := range p.OrphanedMembers {
+		if m := &p.OrphanedMembers[i]; m.MayVote() {
+			return p.wait(ReasonOrphanedMember, orphanedMemberMessage(m))
 		}
 	}
 	return nil
 }
 
-// deletionInProgress lets a Machine go entirely before anything else changes. One that cannot go before it has a successor
-// gets one.
-func deletionInProgress(p *plan) *Action {
+// waitForDeletion blocks other changes while a Machine is being deleted, unless that Machine is waiting for its
+// replacement.
+func waitForDeletion(p *plan) *Action {
 	for i := range p.Machines {
 		m := &p.Machines[i]
-		if m.IsDeleting() && (p.want != oneMore || !p.awaitsSuccessor(m)) {
-			return p.wait(ReasonMachineDeleting, "machine "+m.Name+" is being deleted: it is drained and leaves etcd")
+		if m.IsDeleting() && (p.intent != addMachine || !p.needsReplacement(m)) {
+			return p.wait(ReasonMachineDeleting, "Machine "+m.Name+" is being deleted")
 		}
 	}
 	return nil
 }
 
-// superseded removes a Machine that has not joined and is not wanted any more as it is. It may never join as it is.
-func superseded(p *plan) *Action {
+// deleteSuperseded deletes an outdated or surplus Machine that has not joined. Waiting for it could block forever.
+func deleteSuperseded(p *plan) *Action {
 	for _, m := range p.machines {
 		if p.isSuperseded(m) {
-			return remove(m.Name, ReasonNotJoined, "machine "+m.Name+" is removed before it has joined"+because(m)+
-				": it is no longer wanted so")
+			return deleteAction(m.Name, ReasonNotJoined, "Deleting Machine "+m.Name+describeSelection(m)+
+				", which has not joined and is no longer needed")
 		}
 	}
 	return nil
 }
 
-// initialization: one controller starts the cluster, once, and until it has, it is alone. After that there must be somebody
-// to join. Where a cluster answers before there is a Machine, a first controller would start another one beside it.
-func initialization(p *plan) *Action {
+// waitForInitialization ensures that exactly one controller initializes the cluster. No other Machine is created until
+// it has, and later Machines need a member to join. If a cluster responds before any Machine exists, a first
+// controller would create a second cluster.
+func waitForInitialization(p *plan) *Action {
 	switch {
-	case !p.HasBegun() && len(p.machines) > 0:
+	case !p.MayBeInitialized() && len(p.machines) > 0:
 		m := p.machines[0]
-		return p.waitFor(p.JoinTimeLeft(m), ReasonWaitingForInitialization, p.startingMessage(m))
-	case (p.HasBegun() || p.Current) && len(p.machines)+len(p.leaving) == 0 && p.Etcd.Managed:
-		return p.wait(ReasonMembersLost, p.lostMessage())
+		return p.waitFor(p.JoinTimeLeft(m), ReasonWaitingForInitialization, p.initializingMessage(m))
+	case (p.MayBeInitialized() || p.Reachable) && len(p.machines)+len(p.pendingDeletions) == 0 && p.Etcd.Managed:
+		return p.wait(ReasonMembersLost, p.membersLostMessage())
 	default:
 		return nil
 	}
 }
 
-// lostMessage tells a cluster that runs without Machines, as after a restore of an old backup of the management cluster,
-// from one whose data may be lost. No Machine could join the first: bootstrap joins through the Machines of others.
-func (p *plan) lostMessage() string {
-	const restore = "Do not delete this Cluster, nor its members of etcd: restore a backup of the management cluster " +
-		"that has their Machines"
+// membersLostMessage distinguishes a cluster that runs without Machines, as after a restore of an old management
+// cluster backup, from one whose data may be lost. A new Machine can join neither, because the bootstrap provider
+// finds members through their Machines.
+func (p *plan) membersLostMessage() string {
+	const restore = "Do not delete this Cluster or its etcd members. Restore a management cluster backup that " +
+		"contains the Machines"
 	switch {
-	case p.Current && p.Known:
-		return "the cluster works, but none of its controllers has a Machine. " + restore
-	case p.Current:
-		return "a cluster with the CAs of this one answers at the endpoint already, and none of its controllers has a " +
-			"Machine. " + restore + ". If it is another cluster, lead the endpoint away from it"
+	case p.Reachable && p.HasClusterUID:
+		return "The cluster is running, but none of its controllers has a Machine. " + restore
+	case p.Reachable:
+		return "A cluster with the same CAs already responds at the endpoint, but none of its controllers " +
+			"has a Machine. " + restore + ". If it is a different cluster, remove it from the endpoint"
 	default:
-		return "no machine is left that another could join, and the API does not answer: a machine made now would start " +
-			"another, empty cluster. If controllers still run, as after a restore of an old backup of the management " +
-			"cluster, restore one that has their Machines. If none does, the data are lost. Delete this Cluster then, and " +
-			"create a new one, whose control plane has no annotation " + contract.ClusterUIDAnnotation + " or " + contract.KeysAnnotation
+		return "No Machine is left and the API server is unreachable; a new Machine would start an empty cluster. If " +
+			"controllers are still running, restore a management cluster backup that contains their Machines. Otherwise " +
+			"the data is lost. Delete this Cluster in that case, and recreate it without the K0sControlPlane annotations " +
+			contract.ClusterUIDAnnotation + " and " + contract.KeysAnnotation + ". See " + docs.MachinesNoMachinesLeft
 	}
 }
 
-// joining: whoever may be becoming a member must have become one, or be gone, before the next step. Before the cluster has
-// begun there is nothing to join.
-func joining(p *plan) *Action {
-	if !p.HasBegun() {
+// waitForJoin blocks changes to an initialized cluster until every Machine is a voting member.
+func waitForJoin(p *plan) *Action {
+	if !p.MayBeInitialized() {
 		return nil
 	}
 	for _, m := range p.machines {
@@ -249,103 +257,107 @@ func joining(p *plan) *Action {
 	return nil
 }
 
-// health: every member that stays must work. None that has arrived goes for one whose Node is still awaited.
-func health(p *plan) *Action {
-	m, found := p.other(func(m *state.Machine) bool { return m.IsVoting() && !m.IsHealthy() })
-	if found && p.want != neither {
+// requireHealthyMembers requires all remaining members to be healthy. It also keeps a fully joined Machine until the
+// other Machines have their Nodes.
+func requireHealthyMembers(p *plan) *Action {
+	m, found := p.findRemaining(func(m *state.Machine) bool { return m.IsVoting() && !m.IsHealthy() })
+	if found && p.intent != noChange {
 		return p.wait(ReasonMemberUnhealthy, p.unhealthyMessage(m))
 	}
-	if p.want != oneLess || !p.target().HasArrived() {
+	if p.intent != removeMachine || !p.machineToDelete().IsFullyJoined() {
 		return nil
 	}
-	if m, found = p.other(func(m *state.Machine) bool { return !m.HasArrived() }); found {
-		return p.wait(ReasonMemberUnhealthy, "machine "+p.target().Name+" stays until the Node of machine "+m.Name+
-			" is there: NodeReady of that Machine says what is awaited")
+	if m, found = p.findRemaining(func(m *state.Machine) bool { return !m.IsFullyJoined() }); found {
+		return p.wait(ReasonMemberUnhealthy, "Machine "+p.machineToDelete().Name+" is kept until Machine "+m.Name+
+			" has a Node; see the NodeReady condition of Machine "+m.Name)
 	}
 	return nil
 }
 
-// obstacles keep a Machine from being made, and one from going whose place it would take. What is too many goes all the same.
-func obstacles(p *plan) *Action {
-	if len(p.Obstacles) == 0 || p.want == neither || p.want == oneLess && len(p.machines) > p.Replicas {
+// requireNoBlockers blocks the creation of Machines, and deletions that would need a replacement. Scaling down is
+// allowed.
+func requireNoBlockers(p *plan) *Action {
+	if len(p.Blockers) == 0 || p.intent == noChange || p.intent == removeMachine && len(p.machines) > p.Replicas {
 		return nil
 	}
-	return p.wait(ReasonObstacles, "no Machine is made or replaced: "+strings.Join(p.Obstacles, "; "))
+	return p.wait(ReasonCreationBlocked, "Cannot create or replace Machines: "+strings.Join(p.Blockers, "; "))
 }
 
-// contactMessage names the way out where a controller that takes up a database may never come up: silence does not tell it
-// from one that works and cannot be reached, so nothing is decided on it.
-func contactMessage(p *plan) string {
-	const message = "no machine is created or removed while the API of the workload cluster does not answer"
+// connectionDownMessage adds advice if a new controller with external storage may have failed to start. That looks the
+// same as a network failure, so the user must decide.
+func connectionDownMessage(p *plan) string {
+	const message = "No Machine is created or deleted while the workload cluster is unreachable"
 	for _, m := range p.machines {
-		if !p.Etcd.Managed && !m.WasMember && !m.Data.Consumed.IsZero() {
-			return message + "; if the controller of machine " + m.Name + " does not come up, have it replaced: " +
-				"kubectl delete machine " + m.Name
+		if !p.Etcd.Managed && !m.WasMember && !m.Bootstrap.ConsumedAt.IsZero() {
+			return message + "; if the controller on Machine " + m.Name +
+				" does not start, replace it: kubectl delete machine " + m.Name
 		}
 	}
 	return message
 }
 
-// startingMessage leaves it to people whether a first controller that is late goes: it may work behind a load balancer that
-// does not, and a new one would not help.
-func (p *plan) startingMessage(m *state.Machine) string {
-	if p.Current && len(p.Strays) > 0 {
-		return "a cluster with the CAs of this one answers at the endpoint already, and machine " + m.Name + " starts no " +
-			"other beside it. If it is the cluster of this control plane, delete that Machine, and restore a backup of the " +
-			"management cluster that has the Machines of its controllers; else lead the endpoint away from it"
+// initializingMessage leaves the replacement of an overdue first controller to the user. The cause may be the load
+// balancer, in which case a new Machine would not help.
+func (p *plan) initializingMessage(m *state.Machine) string {
+	if p.Reachable && len(p.OrphanedMembers) > 0 {
+		return "A cluster with the same CAs already responds at the endpoint, so Machine " + m.Name +
+			" will not initialize a new one. If that cluster belongs to this control plane, delete that Machine and " +
+			"restore a management cluster backup that contains the original Machines. Otherwise, remove that cluster " +
+			"from the endpoint"
 	}
 	if !p.isOverdue(m) {
-		return "machine " + m.Name + " starts the cluster, which all others join"
+		return "Machine " + m.Name + " is initializing the cluster"
 	}
-	return "no API server has answered within " + minutes(p.JoinTimeout) + " since machine " + m.Name +
-		" took its bootstrap data. Look at the load balancer and at the log on the machine, and correct the spec, " +
-		"which replaces it, or have it replaced: kubectl delete machine " + m.Name
+	return "The API server did not respond within " + formatMinutes(p.JoinTimeout) + " after Machine " + m.Name +
+		" was provisioned. Check the load balancer and the machine's logs. To replace the Machine, correct the spec " +
+		"or run: kubectl delete machine " + m.Name
 }
 
 func (p *plan) joiningMessage(m *state.Machine) string {
 	switch {
 	case m.Membership == state.Left:
-		return "machine " + m.Name + " has left etcd" + p.deadline(m)
-	case !m.NeverJoined():
-		return "it is not known whether machine " + m.Name + " is a member of etcd: its EtcdMember is missing or does not " +
-			"tell. A restart of k0s on it writes it anew"
-	case !m.Data.Written:
-		return "machine " + m.Name + " waits for its bootstrap data"
-	case m.Data.Consumed.IsZero():
-		return "machine " + m.Name + " waits for its infrastructure"
+		return "Machine " + m.Name + " has left etcd" + p.describeDeadline(m)
+	case !m.IsNotJoined():
+		return "The etcd membership of Machine " + m.Name + " is unknown because its EtcdMember is missing or " +
+			"incomplete. Restart k0s on the machine to recreate it"
+	case !m.Bootstrap.Written:
+		return "Machine " + m.Name + " is waiting for bootstrap data"
+	case m.Bootstrap.ConsumedAt.IsZero():
+		return "Machine " + m.Name + " is waiting for infrastructure"
 	default:
-		return "machine " + m.Name + " is joining" + p.deadline(m)
+		return "Machine " + m.Name + " is joining" + p.describeDeadline(m)
 	}
 }
 
-// deadline tells what happens when a Machine does not get there.
-func (p *plan) deadline(m *state.Machine) string {
-	if why := p.awaitsRemedy(m); why != "" {
-		return "; " + why
+// describeDeadline returns a message suffix that explains what happens if the Machine does not join.
+func (p *plan) describeDeadline(m *state.Machine) string {
+	if explanation := p.deferralMessage(m); explanation != "" {
+		return "; " + explanation
 	}
-	if m.Data.Consumed.IsZero() {
+	if m.Bootstrap.ConsumedAt.IsZero() {
 		return ""
 	}
-	return "; it is replaced if it has not within " + minutes(p.JoinTimeout) + " of taking its bootstrap data"
+	return "; it will be replaced unless it joins within " + formatMinutes(p.JoinTimeout) + " of being provisioned"
 }
 
-// unhealthyMessage names the Machine to look at, unless nobody knows which it is.
+// unhealthyMessage names the unhealthy Machine if it can be identified.
 func (p *plan) unhealthyMessage(m *state.Machine) string {
 	if !p.Etcd.Managed && m.Health == state.HealthUnknown {
-		return "not every controller is known to work (" + m.HealthMessage + "), and all that stay must. Find the one that " +
-			"does not, with k0s status on the machines, and repair it, or have its Machine replaced: kubectl delete machine"
+		return "Waiting for all controllers to be healthy (" + m.HealthMessage + "). Run k0s status on each machine to " +
+			"find the unhealthy controller, then repair it or replace it with kubectl delete machine"
 	}
-	message := "machine " + m.Name + " is not healthy"
+	message := "Machine " + m.Name + " is not healthy"
 	if m.HealthMessage != "" {
 		message += " (" + m.HealthMessage + ")"
 	}
-	return message + ", and every member that stays must be. Repair it, or have it replaced: kubectl delete machine " + m.Name
+	return message + ", which blocks scaling and rollouts. Repair it, or replace it: kubectl delete machine " +
+		m.Name
 }
 
-func strayMessage(m *state.Machine) string {
-	if m.Leave.Asked {
-		return "member " + m.Name + " of etcd has no machine and is leaving"
+func orphanedMemberMessage(m *state.Machine) string {
+	if m.Leave.Requested {
+		return "etcd member " + m.Name + " has no Machine and is leaving"
 	}
-	return "member " + m.Name + " of etcd has no machine. If it is not needed, remove it, in the workload cluster: kubectl " +
+	return "etcd member " + m.Name + " has no Machine. If it is not needed, run in the workload cluster: kubectl " +
 		"patch etcdmember " + m.Name + ` --type=merge -p '{"spec":{"leave":true}}'`
 }

@@ -1,30 +1,32 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package decide says what one pass over a control plane on Machines does: which Machine comes, which one goes, or why
-// neither does. [Decide] is a pure function of the state, so it is tried on random histories of machines, etcd, networks,
-// managers and people by the hundred thousand; the histories know nothing of how it decides.
+// Package decide selects the action of one reconcile: create a Machine, delete a Machine, remove an etcd member, or
+// wait. [Decide] is a pure function of the state. A simulator tests it against random failures of machines, etcd,
+// networks and managers.
 //
-// # The chain
+// # Checks
 //
-// [Checks] is one ordered list. Its first part is asked about every Machine that is being deleted: may it be let go, and
-// what has to happen before? The second part works out what is wanted (one Machine more, one less, neither) and whether
-// that is safe now. A check can answer with an action, which ends the pass; it can change or narrow what is wanted; or it
-// can pass. leaving.go has the first part. Of the second, choice.go has what is wanted, and coming.go why it waits.
+// [Checks] is an ordered list. Each check either returns an action, which ends the decision, or refines the plan.
 //
-// # Silence is no evidence
+//   - machine_deletion.go: when a deleted Machine may leave etcd and be terminated
+//   - scale.go: whether to add or remove a Machine, and which one
+//   - preflight.go: why scaling or a rollout must wait
+//   - remediation.go: when an unhealthy Machine is replaced
 //
-// Nothing is let go, made or removed because somebody does not answer. The quorum is judged at the moment at which a member
-// is made to leave, whatever has led there.
+// # Unreachable does not mean failed
 //
-// # Names come first
+// An unreachable cluster never causes a creation, deletion or termination. Quorum is evaluated immediately before a
+// member is removed, regardless of why its Machine was deleted.
 //
-// Create without a name records one, and the pass ends. Only the next one creates, under the recorded name, all objects
-// of the Machine. So however often a pass is repeated or dies in between, it continues the same Machine: there are no two.
+// # Name reservation
 //
-// # One at a time
+// One reconcile reserves the name of a new Machine, and the next one creates the objects. A retried or interrupted
+// reconcile therefore continues with the same Machine and cannot create a duplicate.
 //
-// A pass changes one thing. While a Machine is on its way in or out, no member is added or removed, with two exceptions: a
-// Machine that cannot leave before it has a successor gets one, and what never became a member is removed.
+// # One change at a time
+//
+// No member is added or removed while a Machine is joining or being deleted. There are two exceptions: a deleted
+// Machine that is waiting for a replacement gets one, and a Machine that never joined can be deleted.
 package decide
 
 import (
@@ -33,77 +35,79 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
-// Check is one link of the chain.
+// Check is one step of the decision.
 type Check struct {
-	// Name is what tests and documentation call it.
+	// Name identifies the check in tests and documentation.
 	Name string
-	// Prevents is what happens without it.
+	// Prevents describes the failure that would occur without the check.
 	Prevents string
-	// Waits are the reasons for which it makes a pass wait, or holds a Machine.
-	Waits []string
-	// leaves answers for a Machine that is being deleted.
-	leaves func(*plan, *state.Machine) *Action
-	// changes answers for the control plane; it may change what is wanted.
-	changes func(*plan) *Action
+	// WaitReasons lists the reasons of the Wait actions that the check can return.
+	WaitReasons []string
+	// forDeleted evaluates a Machine that is being deleted.
+	forDeleted func(*plan, *state.Machine) *Action
+	// run evaluates the control plane and may modify the plan.
+	run func(*plan) *Action
 }
 
 // Chain is an ordered list of checks.
 type Chain []Check
 
-// Checks is the chain that decides. Its order is part of it.
+// Checks returns all checks. Their order is significant.
 func Checks() Chain {
-	return slices.Concat(leaving(), gates(), wishes(), tidying(), settling(), safety())
+	return slices.Concat(draining(), prerequisiteChecks(), scaleChecks(), cleanupChecks(), progressChecks(), safetyChecks())
 }
 
-// Decide answers with the one thing that a pass does.
+// Decide returns the next action for a control plane.
 func Decide(s *state.State) Action { return Checks().Decide(s) }
 
-// Decide asks the checks in order: first about the Machines that leave, then about the control plane.
+// Decide runs the checks in order, first for each deleted Machine and then for the control plane.
 func (c Chain) Decide(s *state.State) Action {
 	p := newPlan(s)
 	for i := range s.Machines {
 		m := &s.Machines[i]
-		if !m.IsDeleting() || m.HalfMade() {
+		if !m.IsDeleting() || m.IsPartial() {
 			continue
 		}
-		step := c.leave(p, m)
-		if step.Acts() {
+		step := c.decideDeletion(p, m)
+		if step.Mutates() {
 			return step
 		}
-		p.leaving = append(p.leaving, step)
+		p.pendingDeletions = append(p.pendingDeletions, step)
 	}
-	action := c.change(p)
-	for _, step := range p.leaving {
-		if step.After > 0 && (action.After == 0 || step.After < action.After) {
-			action.After = step.After
+	action := c.decideControlPlane(p)
+	for _, step := range p.pendingDeletions {
+		if step.RequeueAfter > 0 && (action.RequeueAfter == 0 || step.RequeueAfter < action.RequeueAfter) {
+			action.RequeueAfter = step.RequeueAfter
 		}
 	}
 	return action
 }
 
-func (c Chain) change(p *plan) Action {
+func (c Chain) decideControlPlane(p *plan) Action {
 	for _, check := range c {
-		if check.changes == nil {
+		if check.run == nil {
 			continue
 		}
-		if action := check.changes(p); action != nil {
+		if action := check.run(p); action != nil {
 			return *action
 		}
 	}
-	return p.done()
+	return p.intendedAction()
 }
 
-// Leave says what is done next about a Machine that is being deleted, or what it is held for.
-func Leave(s *state.State, m *state.Machine) Action { return Checks().leave(newPlan(s), m) }
+// DeletionStep returns the next action for a Machine that is being deleted, or the reason why it must wait.
+func DeletionStep(s *state.State, m *state.Machine) Action {
+	return Checks().decideDeletion(newPlan(s), m)
+}
 
-func (c Chain) leave(p *plan, m *state.Machine) Action {
+func (c Chain) decideDeletion(p *plan, m *state.Machine) Action {
 	for _, check := range c {
-		if check.leaves == nil {
+		if check.forDeleted == nil {
 			continue
 		}
-		if action := check.leaves(p, m); action != nil {
+		if action := check.forDeleted(p, m); action != nil {
 			return *action
 		}
 	}
-	return *letGo(p, m)
+	return *removeMember(p, m)
 }

@@ -18,16 +18,13 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 )
 
-// whatToDoPage says what people do about everything that they may be told.
-const whatToDoPage = "../../testdata/docs/troubleshooting/machines.md"
+const troubleshootingPage = "../../testdata/docs/troubleshooting/machines.md"
 
-// TestDocsSayWhatToDo: the page has a row for every reason for which a pass waits or a Machine is held, and for every
-// condition, and names every reason of a condition.
-func TestDocsSayWhatToDo(t *testing.T) {
+func TestDocs_CoverAllConditionsAndReasons(t *testing.T) {
 	t.Parallel()
 	const conditions = "Conditions of a K0sControlPlane"
 	for _, check := range decide.Checks() {
-		for _, reason := range check.Waits {
+		for _, reason := range check.WaitReasons {
 			assertRow(t, "Why nothing happens", reason)
 		}
 	}
@@ -43,26 +40,26 @@ func TestDocsSayWhatToDo(t *testing.T) {
 	}
 }
 
-// assertRow wants a row of the section's table whose first cell names it.
+// assertRow asserts that the section has a table row with name in its first cell.
 func assertRow(t *testing.T, heading, name string) {
 	t.Helper()
 	row := regexp.MustCompile("(?m)^\\| [^|]*`" + regexp.QuoteMeta(name) + "`[^|]*\\|")
 	assert.Regexp(t, row, section(t, heading), "%s is not in the table of %q", name, heading)
 }
 
-// section is what stands under a heading of the page.
+// section returns the text under a heading of the page.
 func section(t *testing.T, heading string) string {
 	t.Helper()
-	content, err := os.ReadFile(whatToDoPage)
+	content, err := os.ReadFile(troubleshootingPage)
 	require.NoError(t, err)
 	_, rest, found := strings.Cut(string(content), "\n## "+heading+"\n")
-	require.True(t, found, "%s has no section %q", whatToDoPage, heading)
+	require.True(t, found, "%s has no section %q", troubleshootingPage, heading)
 	text, _, _ := strings.Cut(rest, "\n## ")
 	return text
 }
 
-// constants are the values of the untyped constants of a file whose names match. Those that Cluster API defines are called
-// like their values, with the kind of thing behind.
+// constants returns the values of the untyped constants in a file whose names match. For aliases of Cluster API
+// constants, the value is derived from the name.
 func constants(t *testing.T, path string, names *regexp.Regexp) []string {
 	t.Helper()
 	file, err := parser.ParseFile(token.NewFileSet(), path, nil, 0)

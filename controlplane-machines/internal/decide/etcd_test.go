@@ -8,47 +8,47 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 )
 
-// maxLearners is how many learners etcd takes.
+// maxLearners is etcd's limit of learners.
 const maxLearners = 5
 
-// etcd is the membership, and the log as far as clients were told that it is written.
+// etcd simulates etcd's membership and its acknowledged writes.
 type etcd struct {
-	world   *world
-	members []*vote
-	// acknowledged is the last entry that a client was told of.
+	simulator *simulator
+	members   []*peer
+	// acknowledged is the index of the last write acknowledged to a client.
 	acknowledged int
-	leader       *vote
+	leader       *peer
 }
 
-// vote is one entry in the membership.
-type vote struct {
+// peer is a member of the simulated etcd.
+type peer struct {
 	node *node
-	// votes: it is no learner. started: its etcd has run.
-	votes, started bool
-	// index is the last entry on its disk.
+	// voter is false for a learner. started is true once the member's etcd has run.
+	voter, started bool
+	// index is the last log entry on the member's disk.
 	index int
 }
 
-// alive tells that its etcd answers. That of a controller whose API server does not start is restarted every two minutes.
-func (v *vote) alive() bool {
-	return v.started && v.node.on && (!v.node.wish.flawed || v.node.serving || v.node.world.now%120 != 0)
+// alive reports whether the member responds. If its API server cannot start, k0s restarts etcd every two minutes.
+func (v *peer) alive() bool {
+	return v.started && v.node.running && (!v.node.revision.badConfig || v.node.serving || v.node.simulator.now%120 != 0)
 }
 
-func (e *etcd) settle(n *node) {
-	if !e.world.elsewhere {
-		n.vote = &vote{node: n, votes: true, started: true}
-		e.members = append(e.members, n.vote)
+func (e *etcd) addEstablished(n *node) {
+	if !e.simulator.externalStorage {
+		n.peer = &peer{node: n, voter: true, started: true}
+		e.members = append(e.members, n.peer)
 	}
-	n.votedSince = e.world.now
-	n.called = e.world.now
-	e.world.serve(n)
+	n.votedSince = e.simulator.now
+	n.joinRequestedAt = e.simulator.now
+	e.simulator.serve(n)
 }
 
 // count returns how many members vote, and how many of those are alive.
 func (e *etcd) count() (int, int) {
 	total, alive := 0, 0
 	for _, v := range e.members {
-		if v.votes {
+		if v.voter {
 			total++
 			if v.alive() {
 				alive++
@@ -58,79 +58,80 @@ func (e *etcd) count() (int, int) {
 	return total, alive
 }
 
-func (e *etcd) holds() bool {
+func (e *etcd) hasQuorum() bool {
 	total, alive := e.count()
 	return total > 0 && alive >= total/2+1
 }
 
-// begin is what a first controller does: it starts a cluster of its own.
-func (e *etcd) begin(n *node) {
-	if e.world.begun && !e.world.torn {
-		e.world.violate("%s starts a second, empty cluster", n.name)
+// initialize starts a new cluster on a first controller.
+func (e *etcd) initialize(n *node) {
+	if e.simulator.initialized && !e.simulator.forceDeleted {
+		e.simulator.violate("%s starts a second, empty cluster", n.name)
 	}
 	e.members = nil
-	n.called, n.votedSince = e.world.now, e.world.now
-	n.vote = &vote{node: n, votes: true, started: true}
-	e.members = append(e.members, n.vote)
-	e.world.changed("%s starts the cluster", n.name)
+	n.joinRequestedAt, n.votedSince = e.simulator.now, e.simulator.now
+	n.peer = &peer{node: n, voter: true, started: true}
+	e.members = append(e.members, n.peer)
+	e.simulator.changed("%s starts the cluster", n.name)
 }
 
-// ask is the join call of a controller. It is repeated until it is answered: etcd adds nobody while a voter is down.
-func (e *etcd) ask(n *node) {
-	w := e.world
+// requestJoin simulates a join request, which k0s retries until it succeeds. etcd adds no member while a voter is
+// down.
+func (e *etcd) requestJoin(n *node) {
+	sim := e.simulator
 	total, alive := e.count()
-	if total != alive || n.revoked || !w.serves() || !w.balancer || !e.hasPlace(n.address) {
+	if total != alive || n.revoked || !sim.serves() || !sim.balancer || !e.canAdd(n.address) {
 		return
 	}
-	n.called = w.now
-	n.vote = &vote{node: n}
-	e.members = append(e.members, n.vote)
-	w.changed("etcd adds %s as a learner", n.name)
-	if n.fate.diesAfter {
-		w.saw("died while joining")
-		w.lose(n, "between its join call and its first start")
+	n.joinRequestedAt = sim.now
+	n.peer = &peer{node: n}
+	e.members = append(e.members, n.peer)
+	sim.changed("etcd adds %s as a learner", n.name)
+	if n.behavior.diesAfter {
+		sim.cover("died while joining")
+		sim.lose(n, "between its join call and its first start")
 	}
 }
 
-// hasPlace: an address is used once, and learners are limited.
-func (e *etcd) hasPlace(address string) bool {
+// canAdd reports whether the address is unused and the learner limit allows another member.
+func (e *etcd) canAdd(address string) bool {
 	learners := 0
 	for _, v := range e.members {
 		if v.node.address == address {
 			return false
 		}
-		if !v.votes {
+		if !v.voter {
 			learners++
 		}
 	}
 	return learners < maxLearners
 }
 
-// tick is what the leaders of etcd and of k0s do.
+// tick simulates the etcd and k0s leaders.
 func (e *etcd) tick() {
-	if e.world.elsewhere || !e.holds() {
+	if e.simulator.externalStorage || !e.hasQuorum() {
 		return
 	}
 	e.elect()
 	e.promote()
 	e.write()
-	if !e.world.serves() {
+	if !e.simulator.serves() {
 		return
 	}
 	for _, v := range slices.Clone(e.members) {
 		if v.node.member != nil && v.node.member.Leave {
-			e.letGo(v)
+			e.processLeave(v)
 		}
 	}
-	for _, n := range e.world.nodes {
-		if n.member != nil && n.vote == nil && n.member.Joined == k0snode.JoinedTrue {
-			n.tell(func(m *k0snode.EtcdMember) { m.Joined = k0snode.JoinedFalse })
+	for _, n := range e.simulator.nodes {
+		if n.member != nil && n.peer == nil && n.member.Joined == k0snode.JoinedTrue {
+			n.updateMember(func(m *k0snode.EtcdMember) { m.Joined = k0snode.JoinedFalse })
 		}
 	}
 }
 
-// tell writes its EtcdMember.
-func (n *node) tell(do func(*k0snode.EtcdMember)) {
+// updateMember modifies the node's EtcdMember, if it exists.
+func (n *node) updateMember(do func(*k0snode.EtcdMember)) {
 	if n.member == nil {
 		return
 	}
@@ -146,12 +147,12 @@ func (e *etcd) elect() {
 	}
 	e.leader = nil
 	for _, v := range e.members {
-		if v.votes && v.alive() && (e.leader == nil || v.index > e.leader.index) {
+		if v.voter && v.alive() && (e.leader == nil || v.index > e.leader.index) {
 			e.leader = v
 		}
 	}
-	if e.leader.index < e.acknowledged && !e.world.torn {
-		e.world.violate("acknowledged writes are lost: the new leader %s has %d of %d", e.leader.node.name,
+	if e.leader.index < e.acknowledged && !e.simulator.forceDeleted {
+		e.simulator.violate("acknowledged writes are lost: the new leader %s has %d of %d", e.leader.node.name,
 			e.leader.index, e.acknowledged)
 	}
 }
@@ -159,10 +160,10 @@ func (e *etcd) elect() {
 // promote makes one learner that has caught up a voter.
 func (e *etcd) promote() {
 	for _, v := range e.members {
-		if !v.votes && v.alive() {
-			v.votes, v.index, v.node.votedSince = true, e.acknowledged, e.world.now
-			e.world.saw("learner")
-			e.world.changed("%s votes", v.node.name)
+		if !v.voter && v.alive() {
+			v.voter, v.index, v.node.votedSince = true, e.acknowledged, e.simulator.now
+			e.simulator.cover("learner")
+			e.simulator.changed("%s votes", v.node.name)
 			return
 		}
 	}
@@ -170,36 +171,37 @@ func (e *etcd) promote() {
 
 // write lets a client write. One voter may lag behind.
 func (e *etcd) write() {
-	if !e.world.begun || !e.world.serves() {
+	if !e.simulator.initialized || !e.simulator.serves() {
 		return
 	}
 	total, alive := e.count()
 	lag := never
 	if alive > total/2+1 {
-		lag = e.world.now / tick % len(e.members)
+		lag = e.simulator.now / tick % len(e.members)
 	}
 	e.acknowledged++
 	for i, v := range e.members {
-		if v.votes && v.alive() && (i != lag || v == e.leader) {
+		if v.voter && v.alive() && (i != lag || v == e.leader) {
 			v.index = e.acknowledged
 		}
 	}
 }
 
-// letGo is how k0s lets a member go that was asked to leave: alive, it removes itself, unless it is the only one that works;
-// dead, the leader removes it after a while, or at once where its EtcdMember names no invocation.
-func (e *etcd) letGo(v *vote) {
-	w, n := e.world, v.node
-	others := w.some(func(o *node) bool { return o != n && o.works() })
+// processLeave simulates how k0s handles a leave request. A running member removes itself, unless it is the only
+// healthy one. The leader removes a failed member after a timeout, or immediately if its EtcdMember has no invocation
+// label.
+func (e *etcd) processLeave(v *peer) {
+	sim, n := e.simulator, v.node
+	others := sim.anyNode(func(o *node) bool { return o != n && o.isHealthy() })
 	switch {
 	case !others:
 	case v.alive() && n.serving && n.stopping == never && n.member.Invocation != "":
-		n.stopping = w.now
-	case v.alive() && n.serving && n.stopping != never && w.now < n.stopping+2*tick:
+		n.stopping = sim.now
+	case v.alive() && n.serving && n.stopping != never && sim.now < n.stopping+2*tick:
 		if n.member.Invocation == "" {
-			w.violate("%s is removed from etcd while it leaves by itself: k0s's leader waits for an answer for ever", n.name)
+			sim.violate("%s is evicted while it removes itself, which blocks the k0s leader forever", n.name)
 		}
-	case !v.alive() && n.member.Invocation != "" && w.now < n.renewed+eviction:
+	case !v.alive() && n.member.Invocation != "" && sim.now < n.renewed+evictionTimeout:
 	default:
 		if v == e.leader {
 			e.leader = nil
@@ -208,51 +210,52 @@ func (e *etcd) letGo(v *vote) {
 	}
 }
 
-// remove commits the removal. Before a leader leaves, another one has all that it has.
-func (e *etcd) remove(v *vote) {
-	w, n := e.world, v.node
-	held := e.holds()
-	e.members = slices.DeleteFunc(e.members, func(o *vote) bool { return o == v })
-	n.vote, n.serving = nil, false
-	if heir := e.heir(); heir != nil && v.alive() {
-		heir.index = e.acknowledged
+// remove commits the removal. A running member first replicates its log to another voter.
+func (e *etcd) remove(v *peer) {
+	sim, n := e.simulator, v.node
+	hadQuorum := e.hasQuorum()
+	e.members = slices.DeleteFunc(e.members, func(o *peer) bool { return o == v })
+	n.peer, n.serving = nil, false
+	if mostCurrent := e.mostCurrent(); mostCurrent != nil && v.alive() {
+		mostCurrent.index = e.acknowledged
 	}
-	w.changed("%s has left etcd", n.name)
-	if held && !e.holds() && !e.excused(n) {
+	sim.changed("%s has left etcd", n.name)
+	if hadQuorum && !e.hasQuorum() && !e.lossWasUnavoidable(n) {
 		total, alive := e.count()
-		w.violate("etcd loses its quorum because %s has left: %d of %d members are alive", n.name, alive, total)
+		sim.violate("etcd loses its quorum because %s has left: %d of %d members are alive", n.name, alive, total)
 	}
 }
 
-func (e *etcd) heir() *vote {
-	var heir *vote
+func (e *etcd) mostCurrent() *peer {
+	var mostCurrent *peer
 	for _, v := range e.members {
-		if v.votes && v.alive() && (heir == nil || v.index > heir.index) {
-			heir = v
+		if v.voter && v.alive() && (mostCurrent == nil || v.index > mostCurrent.index) {
+			mostCurrent = v
 		}
 	}
-	return heir
+	return mostCurrent
 }
 
-// excused: a member died after the other one was already asked to leave, or too shortly before to be seen.
-func (e *etcd) excused(n *node) bool {
-	return slices.ContainsFunc(e.members, func(v *vote) bool {
-		return v.votes && !v.alive() && v.node.downSince > n.asked-detection
+// lossWasUnavoidable reports whether another member failed after the leave request for n, or too shortly before it to
+// be detected.
+func (e *etcd) lossWasUnavoidable(n *node) bool {
+	return slices.ContainsFunc(e.members, func(v *peer) bool {
+		return v.voter && !v.alive() && v.node.downSince > n.leaveRequestedAt-detectionDelay
 	})
 }
 
-// lostDisk observes what goes with a disk.
-func (e *etcd) lostDisk(n *node, held bool) {
-	w := e.world
+// checkDiskLoss verifies that terminating a machine loses neither quorum nor data.
+func (e *etcd) checkDiskLoss(n *node, hadQuorum bool) {
+	sim := e.simulator
 	switch {
-	case n.vote == nil || !w.cp.DeletionTimestamp.IsZero():
-	case !w.begun:
-		// The cluster was never said to be there: the next first controller may start it.
-		e.members, e.leader, n.vote, n.member = nil, nil, nil, nil
-	case w.torn:
-	case n.vote.votes && held && !e.holds():
-		w.violate("etcd loses its quorum because %s is gone", n.name)
-	case n.vote.votes && !held:
-		w.violate("%s is gone while etcd has no quorum: its copy of the data may have been the last", n.name)
+	case n.peer == nil || !sim.cp.DeletionTimestamp.IsZero():
+	case !sim.initialized:
+		// The cluster was never reported as initialized, so another first controller may start over.
+		e.members, e.leader, n.peer, n.member = nil, nil, nil, nil
+	case sim.forceDeleted:
+	case n.peer.voter && hadQuorum && !e.hasQuorum():
+		sim.violate("etcd loses its quorum because %s is gone", n.name)
+	case n.peer.voter && !hadQuorum:
+		sim.violate("%s is gone while etcd has no quorum: its copy of the data may have been the last", n.name)
 	}
 }

@@ -8,63 +8,63 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
-// Defects are chains with a mistake that has cost a cluster before, by what it did.
+// Defects returns chains that each reintroduce a past bug, keyed by a description of the bug.
 func Defects() map[string]Chain {
 	return map[string]Chain{
-		"ARestartedManagerLetsGo": mistaken("NothingToLeave", func(p *plan, m *state.Machine) *Action {
-			if p.Current || !p.Answered.IsZero() {
-				return nothingToLeave(p, m)
+		"ReleasesAfterManagerRestart": withDeletionCheck("NonMember", func(p *plan, m *state.Machine) *Action {
+			if p.Reachable || !p.LastReachable.IsZero() {
+				return releaseNonMember(p, m)
 			}
-			return release(m, ReasonNoMembers, "the API has never answered")
+			return release(m, ReasonNoMembers, "the API was never reachable")
 		}),
-		"SilenceLetsGo": mistaken("NothingToLeave", func(p *plan, m *state.Machine) *Action {
-			if p.Current || p.Answered.IsZero() || p.Now.Sub(p.Answered) < 10*time.Minute {
-				return nothingToLeave(p, m)
+		"ReleasesWhileUnreachable": withDeletionCheck("NonMember", func(p *plan, m *state.Machine) *Action {
+			if p.Reachable || p.LastReachable.IsZero() || p.Now.Sub(p.LastReachable) < 10*time.Minute {
+				return releaseNonMember(p, m)
 			}
-			return release(m, ReasonNoMembers, "the API has not answered for 10 minutes")
+			return release(m, ReasonNoMembers, "the API has been unreachable for 10 minutes")
 		}),
-		"SilenceLetsGoWithoutEtcd": mistaken("NothingToLeave", func(p *plan, m *state.Machine) *Action {
-			if p.Current || p.Etcd.Managed {
-				return nothingToLeave(p, m)
+		"ReleasesWhileUnreachableWithoutEtcd": withDeletionCheck("NonMember", func(p *plan, m *state.Machine) *Action {
+			if p.Reachable || p.Etcd.Managed {
+				return releaseNonMember(p, m)
 			}
-			return release(m, ReasonNoMembers, "the data are not on it")
+			return release(m, ReasonNoMembers, "the machine stores no data")
 		}),
-		"TheOnlyOneGoes": mistaken("Successor", func(p *plan, m *state.Machine) *Action {
-			if p.healthyBeside(m) == 0 {
-				return release(m, ReasonNoMembers, "there is no other member that it could leave")
+		"ReleasesLastMember": withDeletionCheck("Replacement", func(p *plan, m *state.Machine) *Action {
+			if p.countOtherHealthy(m) == 0 {
+				return release(m, ReasonNoMembers, "it is the only member")
 			}
-			return successor(p, m)
+			return requireReplacement(p, m)
 		}),
-		"TheFirstDeletedGoesFirst": mistaken("Requested", func(p *plan, m *state.Machine) *Action {
+		"RemovesInDeletionOrder": withDeletionCheck("LeaveInProgress", func(p *plan, m *state.Machine) *Action {
 			for i := range p.Machines {
 				if other := &p.Machines[i]; other.IsDeleting() && other.DeletingSince.Before(m.DeletingSince) {
-					return hold(m, ReasonWaitingForTurn, other.Name+" was deleted before")
+					return blockDeletion(m, ReasonWaitingForOtherMember, other.Name+" was deleted before")
 				}
 			}
-			return requested(p, m)
+			return waitForLeave(p, m)
 		}),
-		"NoMemberWithoutItsObject": mistaken("NotSeen", func(p *plan, m *state.Machine) *Action {
-			if m.Membership == state.NotSeen && p.isOverdue(m) {
+		"IgnoresUnregisteredMember": withDeletionCheck("Unregistered", func(p *plan, m *state.Machine) *Action {
+			if m.Membership == state.Unregistered && p.isOverdue(m) {
 				return release(m, ReasonNeverJoined, "it did not become a member in time")
 			}
-			return notSeen(p, m)
+			return unregistered(p, m)
 		}),
-		"ReplacedWithoutEnd": mistakenly("Remediation", func(p *plan) *Action {
+		"RetriesWithoutBackoff": withCheck("Remediation", func(p *plan) *Action {
 			p.Remediation.Last.Time = time.Time{}
-			return remediation(p)
+			return remediate(p)
 		}),
 	}
 }
 
-func mistaken(name string, leaves func(*plan, *state.Machine) *Action) Chain {
-	return replaced(name, func(check *Check) { check.leaves = leaves })
+func withDeletionCheck(name string, forDeleted func(*plan, *state.Machine) *Action) Chain {
+	return replaceCheck(name, func(check *Check) { check.forDeleted = forDeleted })
 }
 
-func mistakenly(name string, changes func(*plan) *Action) Chain {
-	return replaced(name, func(check *Check) { check.changes = changes })
+func withCheck(name string, run func(*plan) *Action) Chain {
+	return replaceCheck(name, func(check *Check) { check.run = run })
 }
 
-func replaced(name string, change func(*Check)) Chain {
+func replaceCheck(name string, change func(*Check)) Chain {
 	chain := Checks()
 	for i := range chain {
 		if chain[i].Name == name {

@@ -22,54 +22,56 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
-// number reads a number from the environment.
-func number(t *testing.T, name string, otherwise uint64) uint64 {
+// envUint reads an unsigned integer from an environment variable.
+func envUint(t *testing.T, name string, fallback uint64) uint64 {
 	t.Helper()
 	text, set := os.LookupEnv(name)
 	if !set {
-		return otherwise
+		return fallback
 	}
 	n, err := strconv.ParseUint(text, 10, 64)
 	require.NoError(t, err, name)
 	return n
 }
 
-// TestHistories plays random histories. SIMULATION_RUNS sets their number; SIMULATION_SEED plays the one with that seed and prints it.
-func TestHistories(t *testing.T) {
+// TestSimulation runs random scenarios. SIMULATION_RUNS sets their number. SIMULATION_SEED runs a single scenario and
+// prints its trace.
+func TestSimulation(t *testing.T) {
 	t.Parallel()
-	if seed := number(t, "SIMULATION_SEED", 0); seed != 0 {
-		h := newHistory(seed)
-		t.Logf("history %d:\n%s", seed, h.script(decide.Checks()))
-		require.Empty(t, h.play(decide.Checks(), nil).violation)
+	if seed := envUint(t, "SIMULATION_SEED", 0); seed != 0 {
+		sc := newScenario(seed)
+		t.Logf("seed %d:\n%s", seed, sc.trace(decide.Checks()))
+		require.Empty(t, sc.run(decide.Checks(), nil).violation)
 		return
 	}
-	count := number(t, "SIMULATION_RUNS", exhaustive.Simulations())
+	count := envUint(t, "SIMULATION_RUNS", exhaustive.Simulations())
 	if testing.Short() || raceDetector {
 		count = min(count, 1_000)
 	}
-	seen, failed := playAll(decide.Checks(), count)
-	t.Logf("%d histories of 20 to 59 steps, and then a still world. How many contained:\n%s", count, table(seen))
+	seen, failed := runScenarios(decide.Checks(), count)
+	t.Logf("Ran %d scenarios of 20 to 59 steps. Scenarios per coverage label:\n%s", count, table(seen))
 	if failed != 0 {
-		h := newHistory(failed).shorten(func(h history) bool { return h.play(decide.Checks(), nil).violation != "" })
-		t.Fatalf("history %d fails (SIMULATION_SEED=%d plays it alone). What matters of it:\n%s", failed, failed,
-			h.script(decide.Checks()))
+		sc := newScenario(failed).minimize(func(sc scenario) bool { return sc.run(decide.Checks(), nil).violation != "" })
+		t.Fatalf("seed %d fails (reproduce with SIMULATION_SEED=%d). Minimized trace:\n%s", failed, failed,
+			sc.trace(decide.Checks()))
 	}
-	assert.GreaterOrEqual(t, 2*float64(seen[hardHistory]), float64(count), hardHistory)
-	for _, what := range expected() {
-		assert.NotZero(t, seen[what], "no history contained: %s", what)
+	assert.GreaterOrEqual(t, 2*float64(seen[combinedFaults]), float64(count), combinedFaults)
+	for _, name := range requiredCoverage() {
+		assert.NotZero(t, seen[name], "no scenario covered %s", name)
 	}
 }
 
-// TestHistories_RegressionSeeds runs every seed that has ever failed. Add the seed when you fix a failure.
-func TestHistories_RegressionSeeds(t *testing.T) {
+// TestSimulation_RegressionSeeds runs every seed that has ever failed. Add the seed when you fix a failure.
+func TestSimulation_RegressionSeeds(t *testing.T) {
 	t.Parallel()
 	for _, seed := range []uint64{492_135, 959_444} {
-		assert.Empty(t, newHistory(seed).play(decide.Checks(), nil).violation, "SIMULATION_SEED=%d", seed)
+		assert.Empty(t, newScenario(seed).run(decide.Checks(), nil).violation, "SIMULATION_SEED=%d", seed)
 	}
 }
 
-// TestHistoriesFindDefects: some history fails without each check of the chain, and with each mistake that was made before.
-func TestHistoriesFindDefects(t *testing.T) {
+// TestSimulation_DetectsDefects verifies that the simulation fails if any check is removed or a past bug is
+// reintroduced.
+func TestSimulation_DetectsDefects(t *testing.T) {
 	t.Parallel()
 	if !exhaustive.Enabled() || raceDetector {
 		t.Skip("runs up to 100,000 simulations per defect; set EXHAUSTIVE=1 and disable the race detector")
@@ -80,27 +82,27 @@ func TestHistoriesFindDefects(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(chains)) {
 		t.Run(name, func(t *testing.T) {
-			_, failed := playAll(chains[name], number(t, "SIMULATION_RUNS", exhaustive.Simulations()))
-			require.NotZero(t, failed, "no history fails")
-			t.Logf("history %d fails: %s", failed, newHistory(failed).play(chains[name], nil).violation)
+			_, failed := runScenarios(chains[name], envUint(t, "SIMULATION_RUNS", exhaustive.Simulations()))
+			require.NotZero(t, failed, "the defect was not detected")
+			t.Logf("seed %d fails: %s", failed, newScenario(failed).run(chains[name], nil).violation)
 		})
 	}
 }
 
-// playAll plays the histories 1 to count on all processors. It returns what they contained, and one that failed.
-func playAll(chain decide.Chain, count uint64) (map[string]int, uint64) {
+// runScenarios runs the seeds 1 to count in parallel. It returns the coverage counts and a failing seed, or 0.
+func runScenarios(chain decide.Chain, count uint64) (map[string]int, uint64) {
 	var next, failed atomic.Uint64
 	var mutex sync.Mutex
 	var wait sync.WaitGroup
 	total := map[string]int{}
-	defer debug.SetGCPercent(debug.SetGCPercent(800)) // What is kept is little.
+	defer debug.SetGCPercent(debug.SetGCPercent(800)) // The live heap is small.
 	for range runtime.GOMAXPROCS(0) {
 		wait.Go(func() {
 			seen := map[string]int{}
 			for seed := next.Add(1); seed <= count && failed.Load() == 0; seed = next.Add(1) {
-				result := newHistory(seed).play(chain, nil)
-				for _, what := range result.seen {
-					seen[what]++
+				result := newScenario(seed).run(chain, nil)
+				for _, name := range result.coverage {
+					seen[name]++
 				}
 				if result.violation != "" {
 					failed.CompareAndSwap(0, seed)
@@ -108,8 +110,8 @@ func playAll(chain decide.Chain, count uint64) (map[string]int, uint64) {
 			}
 			mutex.Lock()
 			defer mutex.Unlock()
-			for what, n := range seen {
-				total[what] += n
+			for name, n := range seen {
+				total[name] += n
 			}
 		})
 	}
@@ -117,8 +119,8 @@ func playAll(chain decide.Chain, count uint64) (map[string]int, uint64) {
 	return total, failed.Load()
 }
 
-// expected is what must have been tried: every fault, every action, every reason to wait.
-func expected() []string {
+// requiredCoverage lists the faults, actions and wait reasons that the scenarios must exercise.
+func requiredCoverage() []string {
 	list := []string{
 		"crash",
 		"an outage of days",
@@ -126,63 +128,63 @@ func expected() []string {
 		"learner",
 		"died while joining",
 		"lost machine",
-		"etcd's own list",
+		"member list",
 		"follows a message",
-		"lets a machine go",
+		"manual hook removal",
 		"replicas",
 		"version",
 		"template",
-		"flaw",
+		"bad config",
 		"revert",
 		"strategy",
 		"mark",
 		"health check",
 		"deletion",
-		"lose",
+		"machine failure",
 		"freeze",
-		"return",
+		"restart machine",
 		"balancer",
-		"astray",
+		"misroute",
 		"unlabel",
 		"first etcd stuck",
 		"restart",
 		"certificates",
 		"endpoint",
 		"kubectl delete machine",
-		"tear out",
-		"forget",
+		"force delete",
+		"delete EtcdMember",
 		"lose status",
-		"made again",
+		"recreated",
 		"copied manifest",
 		"converged",
-		"quorum lost for good",
+		"quorum permanently lost",
 		"Create Initializing",
 		"Create ScalingUp",
 		"Create RollingOut",
 		"Delete ScalingDown",
 		"Delete RollingOut",
-		"Delete HalfMade",
+		"Delete PartiallyCreated",
 		"Delete JoinTimedOut",
 		"Delete Unhealthy",
 		"Delete NotJoined",
 		"Delete Deleting",
-		"RequestLeave StrayMember",
+		"RequestLeave OrphanedMember",
 		"RequestLeave LeaveRequested",
 		"Evict LeaveRequested",
 		"RevokeToken WaitingForJoin",
-		"AskEtcd WaitingForEtcd",
-		"AskEtcd LeaveRequested",
+		"QueryEtcd WaitingForEtcd",
+		"QueryEtcd LeaveRequested",
 		"RemoveObjects MemberLeft",
 		"Release ClusterDeleted",
 		"Release NoMembers",
 		"Release NeverJoined",
 		"Release MemberLeft",
-		"Nothing AsWanted",
+		"Nothing UpToDate",
 		"Nothing DeletionCompleted",
 	}
 	for _, check := range decide.Checks() {
-		for _, reason := range check.Waits {
-			if reason != decide.ReasonWaitingForOtherHooks { // Nobody plays them.
+		for _, reason := range check.WaitReasons {
+			if reason != decide.ReasonWaitingForOtherHooks { // Other hooks are not simulated.
 				list = append(list, "Wait "+reason)
 			}
 		}
@@ -190,44 +192,44 @@ func expected() []string {
 	return list
 }
 
-// shorten leaves out of a history whatever it fails without.
-func (h history) shorten(fails func(history) bool) history {
-	for size := len(h.steps) / 2; size > 0; size /= 2 {
-		for from := 0; from+size <= len(h.steps); {
-			shorter := h
-			shorter.steps = slices.Delete(slices.Clone(h.steps), from, from+size)
+// minimize removes the steps that are not needed to reproduce a failure.
+func (sc scenario) minimize(fails func(scenario) bool) scenario {
+	for size := len(sc.steps) / 2; size > 0; size /= 2 {
+		for from := 0; from+size <= len(sc.steps); {
+			shorter := sc
+			shorter.steps = slices.Delete(slices.Clone(sc.steps), from, from+size)
 			if fails(shorter) {
-				h = shorter
+				sc = shorter
 			} else {
 				from += size
 			}
 		}
 	}
-	return h.simplify(fails)
+	return sc.simplify(fails)
 }
 
-// simplify starts a history as plainly as it still fails.
-func (h history) simplify(fails func(history) bool) history {
-	for _, plainer := range []func(*history){
-		func(h *history) { h.misery = 0 },
-		func(h *history) { h.domains = nil },
-		func(h *history) { h.elsewhere = false },
-		func(h *history) { h.members, h.replicas = 3, 3 },
-		func(h *history) { h.members, h.replicas = 1, 1 },
+// simplify selects the simplest initial state that still fails.
+func (sc scenario) simplify(fails func(scenario) bool) scenario {
+	for _, simplification := range []func(*scenario){
+		func(sc *scenario) { sc.failurePercent = 0 },
+		func(sc *scenario) { sc.domains = nil },
+		func(sc *scenario) { sc.externalStorage = false },
+		func(sc *scenario) { sc.members, sc.replicas = 3, 3 },
+		func(sc *scenario) { sc.members, sc.replicas = 1, 1 },
 	} {
-		shorter := h
-		plainer(&shorter)
+		shorter := sc
+		simplification(&shorter)
 		if fails(shorter) {
-			h = shorter
+			sc = shorter
 		}
 	}
-	return h
+	return sc
 }
 
 func table(seen map[string]int) string {
 	var out strings.Builder
-	for _, what := range slices.Sorted(maps.Keys(seen)) {
-		fmt.Fprintf(&out, "%8d  %s\n", seen[what], what)
+	for _, name := range slices.Sorted(maps.Keys(seen)) {
+		fmt.Fprintf(&out, "%8d  %s\n", seen[name], name)
 	}
 	return out.String()
 }

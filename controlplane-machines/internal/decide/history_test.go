@@ -18,100 +18,101 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// history is a start and what happens after it. The same history always goes the same way.
-type history struct {
+// scenario is an initial state and a sequence of steps. Running it is deterministic.
+type scenario struct {
 	profile
 	steps []step
 }
 
-// step is one thing that happens, with a number to choose from.
+// step is one simulated event. arg selects its target or variant.
 type step struct {
-	happens string
-	arg     int
+	kind string
+	arg  int
 }
 
-// happenings are the steps, as often as they come up. What ends machines comes with everything: people delete them, and the
-// manager is restarted or cannot reach the cluster just then.
-var happenings = func() []string {
+// stepKinds lists each kind of step as often as its weight. Deletions, restarts and outages are frequent, so that they
+// coincide. Changing the order or the weights invalidates the regression seeds.
+var stepKinds = func() []string {
 	var list []string
-	for happens, weight := range map[string]int{
-		"pass": 90, "time": 60, "replicas": 8, "version": 5, "template": 4, "flaw": 3, "revert": 3, "mark": 4, "strategy": 2,
-		"lose": 3, "freeze": 8, "return": 8, "balancer": 10, "certificates": 2, "endpoint": 1, "obstacle": 3, "delete": 1,
-		"workers": 2, "astray": 4, "unlabel": 4,
-		"health check": 6, "kubectl delete machine": 10, "restart": 10, "tear out": 1, "forget": 1, "lose status": 1,
+	for _, entry := range []struct {
+		kind   string
+		weight int
+	}{
+		{"misroute", 4}, {"balancer", 10}, {"certificates", 2}, {"delete", 1}, {"endpoint", 1}, {"bad config", 3},
+		{"delete EtcdMember", 1}, {"freeze", 8}, {"health check", 6}, {"kubectl delete machine", 10}, {"machine failure", 3},
+		{"lose status", 1}, {"mark", 4}, {"missing template", 3}, {"reconcile", 90}, {"replicas", 8}, {"restart", 10},
+		{"restart machine", 8}, {"revert", 3}, {"strategy", 2}, {"force delete", 1}, {"template", 4}, {"time", 60},
+		{"unlabel", 4}, {"version", 5}, {"workers", 2},
 	} {
-		for range weight {
-			list = append(list, happens)
-		}
+		list = append(list, slices.Repeat([]string{entry.kind}, entry.weight)...)
 	}
-	slices.Sort(list)
 	return list
 }()
 
-// newHistory rolls one.
-func newHistory(seed uint64) history {
+// newScenario generates the scenario for a seed.
+func newScenario(seed uint64) scenario {
 	r := rand.New(rand.NewPCG(seed, 0))
 	const recreate, deleteFirst = controlplanev1.UpdateStrategyRecreate, controlplanev1.UpdateStrategyRecreateDeleteFirst
-	h := history{profile: profile{
-		seed:      seed,
-		members:   pick(r, 0, 1, 1, 3, 3, 5),
-		replicas:  pick(r, 1, 3, 3, 5),
-		strategy:  pick(r, recreate, recreate, deleteFirst),
-		elsewhere: r.IntN(6) == 0,
-		domains:   pick(r, nil, nil, []string{"a"}, []string{"a", "b"}, []string{"a", "b", "c"}),
-		misery:    pick(r, 0, 10, 40, 80),
+	sc := scenario{profile: profile{
+		seed:            seed,
+		members:         pick(r, 0, 1, 1, 3, 3, 5),
+		replicas:        pick(r, 1, 3, 3, 5),
+		strategy:        pick(r, recreate, recreate, deleteFirst),
+		externalStorage: r.IntN(6) == 0,
+		domains:         pick(r, nil, nil, []string{"a"}, []string{"a", "b"}, []string{"a", "b", "c"}),
+		failurePercent:  pick(r, 0, 10, 40, 80),
 	}}
-	if h.members > 0 && r.IntN(4) > 0 {
-		h.replicas = h.members
+	if sc.members > 0 && r.IntN(4) > 0 {
+		sc.replicas = sc.members
 	}
 	for range 20 + r.IntN(40) {
-		h.steps = append(h.steps, step{happens: happenings[r.IntN(len(happenings))], arg: r.IntN(1 << 20)})
+		sc.steps = append(sc.steps, step{kind: stepKinds[r.IntN(len(stepKinds))], arg: r.IntN(1 << 20)})
 	}
-	return h
+	return sc
 }
 
 func pick[T any](r *rand.Rand, from ...T) T { return from[r.IntN(len(from))] }
 
-// hardHistory is what half of all histories must contain.
-const hardHistory = "restarts, silence and people"
+// combinedFaults is the coverage label that at least half of all scenarios must have.
+const combinedFaults = "restart, outage and manual deletion"
 
-// outcome is what a history came to.
+// outcome is the result of a scenario.
 type outcome struct {
 	violation string
-	seen      sightings
+	coverage  coverageLabels
 }
 
-// play plays a history, lets the world stand still until it has come to rest, and judges.
-func (h history) play(chain decide.Chain, trace func(string)) outcome {
-	w := newWorld(h.profile, chain, trace)
-	for _, s := range h.steps {
-		w.step(s)
-		w.remember()
-		if w.violation != "" {
+// run executes the steps, clears all faults, and verifies that the control plane converges.
+func (sc scenario) run(chain decide.Chain, trace func(string)) outcome {
+	sim := newSimulator(sc.profile, chain, trace)
+	for _, s := range sc.steps {
+		sim.step(s)
+		sim.updateCache()
+		if sim.violation != "" {
 			break
 		}
 	}
-	if w.violation == "" && w.wish.flawed && h.seed%4 == 0 {
-		w.endure()
+	if sim.violation == "" && sim.revision.badConfig && sc.seed%4 == 0 {
+		sim.checkRetryBackoff()
 	}
-	if w.violation == "" && h.seed%8 == 1 {
-		w.makeAgain()
+	if sim.violation == "" && sc.seed%8 == 1 {
+		sim.recreateFromManifests()
 	}
-	if w.violation == "" {
-		w.standStill()
-		w.judgeRest()
+	if sim.violation == "" {
+		sim.converge()
+		sim.checkFinalState()
 	}
-	if !slices.ContainsFunc([]string{"restart", "silence", "kubectl delete machine"}, w.seen.lacks) {
-		w.saw(hardHistory)
+	if !slices.ContainsFunc([]string{"restart", "unreachable", "kubectl delete machine"}, sim.coverage.lacks) {
+		sim.cover(combinedFaults)
 	}
-	return outcome{violation: w.violation, seen: w.seen}
+	return outcome{violation: sim.violation, coverage: sim.coverage}
 }
 
-// script plays a history once more and writes down what happens.
-func (h history) script(chain decide.Chain) string {
+// trace runs the scenario and returns its log.
+func (sc scenario) trace(chain decide.Chain) string {
 	var lines []string
-	h.play(chain, func(line string) {
-		// What is decided and done again and again is told once.
+	sc.run(chain, func(line string) {
+		// Collapse repeated lines.
 		if len(lines) == 0 || lines[len(lines)-1][8:] != line[8:] {
 			lines = append(lines, line)
 		}
@@ -119,293 +120,292 @@ func (h history) script(chain decide.Chain) string {
 	return strings.Join(lines, "\n")
 }
 
-func (w *world) step(s step) {
+func (sim *simulator) step(s step) {
 	some := func(list []int) int { return list[s.arg%len(list)] }
-	switch s.happens {
-	case "pass":
-		// Two looks show whether a lease is renewed.
-		w.pass(reading{crash: never})
-		w.advance(tick)
-		w.pass(reading{
-			age: some([]int{0, 0, 1, 2, 3}), silent: s.arg>>4%8 == 0, crash: []int{never, never, never, 0, 1, 2, 3}[s.arg>>8%7],
+	switch s.kind {
+	case "reconcile":
+		// Detecting a lease renewal takes two reconciles.
+		sim.reconcile(reconcileFaults{crash: never})
+		sim.advance(tick)
+		sim.reconcile(reconcileFaults{
+			cacheAge: some([]int{0, 0, 1, 2, 3}), unreachable: s.arg>>4%8 == 0, crash: []int{never, never, never, 0, 1, 2, 3}[s.arg>>8%7],
 		})
 	case "time":
-		w.advance(some([]int{10, 30, 30, 60, 60, 120, 300, 960, 7200}))
-		if !w.reachable() && s.arg>>8%256 == 0 {
-			w.saw("an outage of days")
-			w.advance(2 * 24 * 3600)
+		sim.advance(some([]int{10, 30, 30, 60, 60, 120, 300, 960, 7200}))
+		if !sim.reachable() && s.arg>>8%256 == 0 {
+			sim.cover("an outage of days")
+			sim.advance(2 * 24 * 3600)
 		}
 	case "replicas":
 		replicas := some([]int{1, 3, 3, 5, 5, 3, 1, 5, 3, 1})
-		w.spec("replicas", func(spec *controlplanev1.K0sControlPlaneSpec) { spec.Replicas = new(int32(replicas)) })
+		sim.updateSpec("replicas", func(spec *controlplanev1.K0sControlPlaneSpec) { spec.Replicas = new(int32(replicas)) })
 	case "strategy":
-		w.spec("strategy", func(spec *controlplanev1.K0sControlPlaneSpec) {
+		sim.updateSpec("strategy", func(spec *controlplanev1.K0sControlPlaneSpec) {
 			spec.UpdateStrategy = []controlplanev1.UpdateStrategy{
 				controlplanev1.UpdateStrategyRecreate, controlplanev1.UpdateStrategyRecreateDeleteFirst,
 			}[s.arg%2]
 		})
 	case "version":
-		w.want(s.happens, generation{version: s.arg % 8, template: w.wish.template, broken: w.wish.broken})
+		sim.setRevision(s.kind, revision{version: s.arg % 8, template: sim.revision.template, badTemplate: sim.revision.badTemplate})
 	case "template":
-		w.want(s.happens, generation{version: w.wish.version, template: s.arg % 8, broken: s.arg%8 == 4})
-	case "flaw":
-		w.want(s.happens, generation{version: w.wish.version, template: w.wish.template, broken: w.wish.broken, flawed: true})
+		sim.setRevision(s.kind, revision{version: sim.revision.version, template: s.arg % 8, badTemplate: s.arg%8 == 4})
+	case "bad config":
+		sim.setRevision(s.kind, revision{version: sim.revision.version, template: sim.revision.template, badTemplate: sim.revision.badTemplate, badConfig: true})
 	case "revert":
-		w.want(s.happens, generation{})
+		sim.setRevision(s.kind, revision{})
 	case "delete":
 		if s.arg%4 == 0 {
-			w.edit(func(cp *controlplanev1.K0sControlPlane) { cp.DeletionTimestamp = new(metav1.NewTime(at(w.now))) })
-			w.happened("deletion", "the control plane is deleted")
+			sim.edit(func(cp *controlplanev1.K0sControlPlane) { cp.DeletionTimestamp = new(metav1.NewTime(at(sim.now))) })
+			sim.recordStep("deletion", "the control plane is deleted")
 		}
 	case "workers":
-		w.workers = 0
+		sim.workers = 0
 	default:
-		w.fault(s)
+		sim.fault(s)
 	}
 }
 
-// want changes how machines should be.
-func (w *world) want(what string, wish generation) {
-	w.wish = wish
-	w.spec(what, func(spec *controlplanev1.K0sControlPlaneSpec) { *spec = specOf(*spec, wish, w.elsewhere) })
+// setRevision changes the desired Machine settings.
+func (sim *simulator) setRevision(name string, revision revision) {
+	sim.revision = revision
+	sim.updateSpec(name, func(spec *controlplanev1.K0sControlPlaneSpec) { *spec = specOf(*spec, revision, sim.externalStorage) })
 }
 
-// spec is what a user does to the control plane object.
-func (w *world) spec(what string, change func(*controlplanev1.K0sControlPlaneSpec)) {
-	w.edit(func(cp *controlplanev1.K0sControlPlane) {
+// updateSpec simulates a user's update of the spec.
+func (sim *simulator) updateSpec(name string, change func(*controlplanev1.K0sControlPlaneSpec)) {
+	sim.edit(func(cp *controlplanev1.K0sControlPlane) {
 		change(&cp.Spec)
 		cp.Generation++
 	})
-	w.happened(what, "user: %s; now %d replicas, %s, %+v", what, *w.cp.Spec.Replicas, w.cp.Spec.UpdateStrategy, w.wish)
+	sim.recordStep(name, "user: %s; now %d replicas, %s, %+v", name, *sim.cp.Spec.Replicas, sim.cp.Spec.UpdateStrategy, sim.revision)
 }
 
-// fault is a step that people or fate bring about.
-func (w *world) fault(s step) {
-	switch s.happens {
+// fault injects a failure or a manual intervention.
+func (sim *simulator) fault(s step) {
+	switch s.kind {
 	case "mark":
-		w.one(s, (*node).stays, func(n *node) {
-			w.chosen = true
+		sim.onOneNode(s, (*node).isActive, func(n *node) {
+			sim.userSelected = true
 			n.annotate("cluster.x-k8s.io/delete-machine", "")
 		})
-	case "lose":
-		w.one(s, func(n *node) bool { return n.on && n.stays() }, func(n *node) { w.lose(n, "power") })
+	case "machine failure":
+		sim.onOneNode(s, func(n *node) bool { return n.running && n.isActive() }, func(n *node) { sim.lose(n, "power") })
 	case "freeze":
-		w.one(s, func(n *node) bool { return n.on && n.machine != nil }, w.down)
-	case "return":
-		w.one(s, func(n *node) bool { return !n.on && !n.lost && !n.gone && n.consumed != never }, w.comeBack)
+		sim.onOneNode(s, func(n *node) bool { return n.running && n.machine != nil }, sim.down)
+	case "restart machine":
+		sim.onOneNode(s, func(n *node) bool { return !n.running && !n.lost && !n.gone && n.consumed != never }, sim.restartMachine)
 	case "health check":
-		w.one(s, (*node).stays, func(n *node) {
-			w.chosen = true
-			n.condemn()
+		sim.onOneNode(s, (*node).isActive, func(n *node) {
+			sim.userSelected = true
+			n.failHealthCheck()
 		})
 	case "kubectl delete machine":
-		w.one(s, (*node).stays, func(n *node) {
-			w.chosen = true
-			w.deleteMachine(n)
+		sim.onOneNode(s, (*node).isActive, func(n *node) {
+			sim.userSelected = true
+			sim.deleteMachine(n)
 		})
-	case "tear out":
-		w.one(s, func(n *node) bool { return n.stays() && n.member != nil }, func(n *node) {
-			w.torn = true
-			w.end(n)
+	case "force delete":
+		sim.onOneNode(s, func(n *node) bool { return n.isActive() && n.member != nil }, func(n *node) {
+			sim.forceDeleted = true
+			sim.destroy(n)
 		})
-	case "forget":
-		w.one(s, func(n *node) bool { return n.member != nil && n.works() }, func(n *node) { n.member = nil })
+	case "delete EtcdMember":
+		sim.onOneNode(s, func(n *node) bool { return n.member != nil && n.isHealthy() }, func(n *node) { n.member = nil })
 	case "restart":
-		w.memory = state.Memory{}
-		w.happened(s.happens, "the manager is restarted")
-		w.pass(reading{silent: s.arg%2 == 0, crash: never})
+		sim.history = state.History{}
+		sim.recordStep(s.kind, "the manager is restarted")
+		sim.reconcile(reconcileFaults{unreachable: s.arg%2 == 0, crash: never})
 	case "balancer":
-		w.balancer = !w.balancer
-		w.happened(s.happens, "the load balancer works: %t", w.balancer)
-	case "astray":
-		w.astray = !w.astray
-		w.happened(s.happens, "the load balancer leads to another cluster: %t", w.astray)
+		sim.balancer = !sim.balancer
+		sim.recordStep(s.kind, "the load balancer works: %t", sim.balancer)
+	case "misroute":
+		sim.misrouted = !sim.misrouted
+		sim.recordStep(s.kind, "the load balancer routes to a different cluster: %t", sim.misrouted)
 	case "unlabel":
-		w.one(s, func(n *node) bool { return n.machine != nil }, func(n *node) { // Cluster API puts back one of them.
-			n.change(func(m *clusterv1.Machine) { m.Labels = contract.ClusterLabels(w.cluster.Name) })
+		sim.onOneNode(s, func(n *node) bool { return n.machine != nil }, func(n *node) { // Cluster API restores the cluster label.
+			n.change(func(m *clusterv1.Machine) { m.Labels = contract.ClusterLabels(sim.cluster.Name) })
 		})
-	case "obstacle":
-		w.obstacle = !w.obstacle
-		w.happened(s.happens, "something that machines are made from is missing: %t", w.obstacle)
+	case "missing template":
+		sim.blocked = !sim.blocked
+		sim.recordStep(s.kind, "the template is missing: %t", sim.blocked)
 	case "certificates":
-		w.certificates = !w.certificates
-		w.happened(s.happens, "certificates exist: %t", w.certificates)
+		sim.certificates = !sim.certificates
+		sim.recordStep(s.kind, "certificates exist: %t", sim.certificates)
 	case "endpoint":
-		w.saw(s.happens)
-		w.publish(!w.cluster.Spec.ControlPlaneEndpoint.IsValid())
+		sim.cover(s.kind)
+		sim.setEndpoint(!sim.cluster.Spec.ControlPlaneEndpoint.IsValid())
 	case "lose status":
-		w.edit(func(cp *controlplanev1.K0sControlPlane) { cp.Status.Initialization.ControlPlaneInitialized = nil })
-		w.happened(s.happens, "the status of the control plane is lost")
+		sim.edit(func(cp *controlplanev1.K0sControlPlane) { cp.Status.Initialization.ControlPlaneInitialized = nil })
+		sim.recordStep(s.kind, "the status of the control plane is lost")
 	}
 }
 
-// comeBack starts a machine again. k0s withdraws a request to leave, and writes its EtcdMember anew.
-func (w *world) comeBack(n *node) {
-	n.on, n.downSince = true, never
-	if n.serving && !w.elsewhere && n.vote != nil {
-		w.serve(n)
+// restartMachine starts a stopped machine. k0s recreates its EtcdMember, which clears any leave request.
+func (sim *simulator) restartMachine(n *node) {
+	n.running, n.downSince = true, never
+	if n.serving && !sim.externalStorage && n.peer != nil {
+		sim.serve(n)
 	}
 }
 
-// one does something to one of the nodes that are so.
-func (w *world) one(s step, so func(*node) bool, do func(*node)) {
-	var able []*node
-	for _, n := range w.nodes {
-		if so(n) {
-			able = append(able, n)
+// onOneNode applies do to one of the matching nodes.
+func (sim *simulator) onOneNode(s step, matches func(*node) bool, do func(*node)) {
+	var eligible []*node
+	for _, n := range sim.nodes {
+		if matches(n) {
+			eligible = append(eligible, n)
 		}
 	}
-	if len(able) > 0 {
-		n := able[s.arg%len(able)]
-		w.happened(s.happens, "%s: %s", s.happens, n.name)
+	if len(eligible) > 0 {
+		n := eligible[s.arg%len(eligible)]
+		sim.recordStep(s.kind, "%s: %s", s.kind, n.name)
 		do(n)
 	}
 }
 
-func (w *world) happened(what, format string, args ...any) {
-	w.saw(what)
-	w.changed(format, args...)
+func (sim *simulator) recordStep(name, format string, args ...any) {
+	sim.cover(name)
+	sim.changed(format, args...)
 }
 
-// endure leaves a spec that cannot work as it is for six hours. New machines do not mend it, so few may be made.
-func (w *world) endure() {
-	const few = 9
-	w.log("nobody corrects the spec")
-	before := w.serial
-	for end := w.now + 6*3600; w.now < end && w.violation == ""; w.advance(100) {
-		w.pass(reading{crash: never})
-		w.advance(tick)
-		w.pass(reading{crash: never})
+// checkRetryBackoff keeps a bad configuration for six hours and verifies that only a few Machines are created.
+func (sim *simulator) checkRetryBackoff() {
+	const limit = 9
+	sim.log("the bad configuration is left in place")
+	before := sim.serial
+	for end := sim.now + 6*3600; sim.now < end && sim.violation == ""; sim.advance(100) {
+		sim.reconcile(reconcileFaults{crash: never})
+		sim.advance(tick)
+		sim.reconcile(reconcileFaults{crash: never})
 	}
-	if made := w.serial - before; made > few {
-		w.violate("%d machines are made in six hours with a spec that cannot work", made)
+	if created := sim.serial - before; created > limit {
+		sim.violate("%d Machines were created in six hours with a bad configuration", created)
 	}
 }
 
-// makeAgain makes the control plane again from its manifests while its cluster works, and restores an hour later what
-// there was.
-func (w *world) makeAgain() {
-	w.mend()
-	if !w.begun || w.elsewhere || !w.reachable() || !w.cp.DeletionTimestamp.IsZero() {
+// recreateFromManifests recreates the control plane while its cluster is running, and restores the original objects an
+// hour later.
+func (sim *simulator) recreateFromManifests() {
+	sim.clearFaults()
+	if !sim.initialized || sim.externalStorage || !sim.reachable() || !sim.cp.DeletionTimestamp.IsZero() {
 		return
 	}
-	w.happened("made again", "the management cluster is lost, and the control plane is made again from its manifests")
-	cp, before := w.cp, map[*node]node{}
-	w.edit(func(cp *controlplanev1.K0sControlPlane) {
+	sim.recordStep("the management cluster is lost and the control plane is recreated from its manifests", "the management cluster is lost, and the control plane is made again from its manifests")
+	cp, before := sim.cp, map[*node]node{}
+	sim.edit(func(cp *controlplanev1.K0sControlPlane) {
 		cp.Annotations, cp.Status = map[string]string{}, controlplanev1.K0sControlPlaneStatus{}
 	})
-	for _, n := range w.nodes {
+	for _, n := range sim.nodes {
 		before[n] = *n
 		n.machine, n.config, n.infra = nil, nil, nil
 	}
-	for range remembered {
-		w.remember()
+	for range cacheDepth {
+		sim.updateCache()
 	}
-	w.memory = state.Memory{}
-	for end := w.now + 3600; w.now < end && w.reachable() && w.violation == ""; w.advance(100) {
-		w.pass(reading{crash: never})
-		if w.some((*node).exists) {
-			w.violate("a machine is made beside a cluster that works")
+	sim.history = state.History{}
+	for end := sim.now + 3600; sim.now < end && sim.reachable() && sim.violation == ""; sim.advance(100) {
+		sim.reconcile(reconcileFaults{crash: never})
+		if sim.anyNode((*node).exists) {
+			sim.violate("a Machine was created although the cluster is already running")
 		}
 	}
-	w.cp = cp
+	sim.cp = cp
 	for n, was := range before {
 		n.machine, n.config, n.infra = was.machine, was.config, was.infra
 	}
-	w.happened("restored", "a backup of the management cluster is restored")
+	sim.recordStep("restored", "a backup of the management cluster is restored")
 }
 
-// standStill ends all faults and lets time pass until nothing changes any more. People do what they are told.
-func (w *world) standStill() {
-	w.mend()
-	for quiet, wait, end := 0, tick, w.now+patience; quiet < 3600; {
-		before := w.changes
-		w.pass(reading{crash: never})
-		w.advance(tick)
-		action := w.pass(reading{crash: never})
+// converge clears all faults and runs until nothing changes. The simulated user follows the advice in messages.
+func (sim *simulator) converge() {
+	sim.clearFaults()
+	for quiet, wait, end := 0, tick, sim.now+convergenceTimeout; quiet < 3600; {
+		before := sim.changes
+		sim.reconcile(reconcileFaults{crash: never})
+		sim.advance(tick)
+		action := sim.reconcile(reconcileFaults{crash: never})
 		if quiet > 600 {
-			w.heed(action)
+			sim.followAdvice(action)
 		}
-		if action.Kind == decide.Wait && action.After > 0 {
-			wait = max(wait, min(int(action.After/time.Second), 900))
+		if action.Kind == decide.Wait && action.RequeueAfter > 0 {
+			wait = max(wait, min(int(action.RequeueAfter/time.Second), 900))
 		}
-		if w.some(func(n *node) bool { return n.on && n.fate.stuck }) {
-			wait = min(wait, 100) // Looks that are further apart are silence, in which nobody joins too late.
+		if sim.anyNode(func(n *node) bool { return n.running && n.behavior.stuck }) {
+			wait = min(wait, 100) // Longer gaps count as outages, which extend the join timeout.
 		}
-		w.advance(wait)
-		if w.changes != before {
+		sim.advance(wait)
+		if sim.changes != before {
 			quiet, wait = 0, tick
 		} else {
 			quiet, wait = quiet+wait, min(2*wait, 600)
 		}
-		if w.now > end {
-			w.violate("a still world does not come to rest")
+		if sim.now > end {
+			sim.violate("the control plane does not converge without faults")
 		}
-		if w.violation != "" {
+		if sim.violation != "" {
 			return
 		}
 	}
 }
 
-// publish lets the Cluster have an endpoint or none.
-func (w *world) publish(published bool) {
-	w.cluster = w.cluster.DeepCopy()
-	w.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{}
+// setEndpoint sets or clears the Cluster's endpoint.
+func (sim *simulator) setEndpoint(published bool) {
+	sim.cluster = sim.cluster.DeepCopy()
+	sim.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{}
 	if published {
-		w.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "192.0.2.10", Port: 6443}
+		sim.cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{Host: "192.0.2.10", Port: 6443}
 	}
-	w.changed("the Cluster has an endpoint: %t", published)
+	sim.changed("the Cluster has an endpoint: %t", published)
 }
 
-// mend ends all faults.
-func (w *world) mend() {
-	w.log("the world stands still")
-	w.publish(true)
-	w.still, w.balancer, w.astray, w.certificates, w.obstacle, w.workers = true, true, false, true, false, 0
-	if w.wish.broken || w.wish.flawed {
-		const unused = 8 // Under the name of a template that was broken, a machine made from that would pass for a good one.
-		w.want("mends the spec", generation{version: w.wish.version, template: unused})
+func (sim *simulator) clearFaults() {
+	sim.log("all faults are cleared")
+	sim.setEndpoint(true)
+	sim.faultsCleared, sim.balancer, sim.misrouted, sim.certificates, sim.blocked, sim.workers = true, true, false, true, false, 0
+	if sim.revision.badTemplate || sim.revision.badConfig {
+		const unused = 8 // Reusing the name of a bad template would make its Machines look up to date.
+		sim.setRevision("fix spec", revision{version: sim.revision.version, template: unused})
 	}
-	for _, n := range w.nodes {
-		if !n.on && !n.lost && !n.gone && n.consumed != never {
-			w.comeBack(n)
+	for _, n := range sim.nodes {
+		if !n.running && !n.lost && !n.gone && n.consumed != never {
+			sim.restartMachine(n)
 		}
 	}
-	w.remember()
+	sim.updateCache()
 }
 
-// heed does what people are told: a machine that does not work is replaced or let go, and a controller that has lost its
-// EtcdMember is restarted.
-func (w *world) heed(action decide.Action) {
-	_, name, told := strings.Cut(action.Message, "kubectl delete machine ")
+// followAdvice simulates a user who acts on messages: failed Machines are deleted or released, controllers without an
+// EtcdMember are restarted, and orphaned members are removed.
+func (sim *simulator) followAdvice(action decide.Action) {
+	_, name, advised := strings.Cut(action.Message, "kubectl delete machine ")
 	name, _, _ = strings.Cut(name, ";")
-	for _, n := range w.nodes {
+	for _, n := range sim.nodes {
 		switch {
-		case n.lost && n.deleting() && n.hooked() && strings.Contains(n.heldFor, "kubectl annotate machine "+n.name):
-			w.saw("lets a machine go")
-			w.changed("user: lets %s go", n.name)
-			w.unhook(n)
+		case n.lost && n.deleting() && n.hooked() && strings.Contains(n.waitMessage, "kubectl annotate machine "+n.name):
+			sim.cover("manual hook removal")
+			sim.changed("user: removes the hook of %s", n.name)
+			sim.unhook(n)
 			return
-		case !n.stays():
-		case told && n.name == name, n.lost && w.reachable():
-			w.saw("follows a message")
-			w.changed("user: kubectl delete machine %s", n.name)
-			w.chosen = true
-			w.deleteMachine(n)
+		case !n.isActive():
+		case advised && n.name == name, n.lost && sim.reachable():
+			sim.cover("follows a message")
+			sim.changed("user: kubectl delete machine %s", n.name)
+			sim.userSelected = true
+			sim.deleteMachine(n)
 			return
 		}
 	}
-	for _, n := range w.nodes {
-		if n.works() && n.vote != nil && n.member == nil && n.machine != nil && w.etcd.holds() {
-			w.changed("user: restarts k0s on %s", n.name)
-			w.serve(n)
+	for _, n := range sim.nodes {
+		if n.isHealthy() && n.peer != nil && n.member == nil && n.machine != nil && sim.etcd.hasQuorum() {
+			sim.changed("user: restarts k0s on %s", n.name)
+			sim.serve(n)
 		}
 	}
-	for _, n := range w.nodes {
-		if n.machine == nil && n.member != nil && n.member.Joined == k0snode.JoinedTrue && !n.member.Leave && w.reachable() {
-			w.changed("user: asks member %s to leave", n.name)
-			n.asked = w.now
-			n.tell(func(m *k0snode.EtcdMember) { m.Leave = true })
+	for _, n := range sim.nodes {
+		if n.machine == nil && n.member != nil && n.member.Joined == k0snode.JoinedTrue && !n.member.Leave && sim.reachable() {
+			sim.changed("user: requests the removal of member %s", n.name)
+			n.leaveRequestedAt = sim.now
+			n.updateMember(func(m *k0snode.EtcdMember) { m.Leave = true })
 		}
 	}
 }

@@ -11,10 +11,10 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// judgeCreate observes a creation in the truth.
-func (w *world) judgeCreate(n *node, action decide.Action) {
+// checkCreate verifies a creation against the true state of the simulation.
+func (sim *simulator) checkCreate(n *node, action decide.Action) {
 	others := 0
-	for _, o := range w.nodes {
+	for _, o := range sim.nodes {
 		if o == n {
 			continue
 		}
@@ -22,38 +22,38 @@ func (w *world) judgeCreate(n *node, action decide.Action) {
 			others++
 		}
 		if action.Role == state.First && o.isFirst() {
-			w.violate("%s is created as a second first controller beside %s", n.name, o.name)
+			sim.violate("%s is created as a first controller although %s exists", n.name, o.name)
 		}
 	}
-	replicas := int(*w.cp.Spec.Replicas)
+	replicas := int(*sim.cp.Spec.Replicas)
 	switch {
-	case (n.gone || n.machine != nil) && !w.torn:
-		w.violate("the name %s is used twice", n.name)
-	case others+1 > replicas+w.surge()+w.leaving():
-		w.violate("%s is created beside %d machines, with %d replicas and %s", n.name, others, replicas,
-			w.cp.Spec.UpdateStrategy)
-	case others-w.leaving() > 2*replicas+1:
-		w.violate("%d machines are made where %d are wanted", others+1, replicas)
-	case !w.certificates || w.obstacle || !w.cluster.Spec.ControlPlaneEndpoint.IsValid():
-		w.violate("%s is created without what it is made from", n.name)
-	case action.Role == state.First && w.begun && !w.torn:
-		w.violate("%s is created as a second first controller", n.name)
-	case !w.cp.DeletionTimestamp.IsZero():
-		w.violate("%s is created for a control plane that is being deleted", n.name)
+	case (n.gone || n.machine != nil) && !sim.forceDeleted:
+		sim.violate("the name %s is used twice", n.name)
+	case others+1 > replicas+sim.surge()+sim.countDeleting():
+		sim.violate("%s is created in addition to %d machines, with %d replicas and %s", n.name, others, replicas,
+			sim.cp.Spec.UpdateStrategy)
+	case others-sim.countDeleting() > 2*replicas+1:
+		sim.violate("%d machines exist for %d replicas", others+1, replicas)
+	case !sim.certificates || sim.blocked || !sim.cluster.Spec.ControlPlaneEndpoint.IsValid():
+		sim.violate("%s is created although its prerequisites are missing", n.name)
+	case action.Role == state.First && sim.initialized && !sim.forceDeleted:
+		sim.violate("%s is created as a second first controller", n.name)
+	case !sim.cp.DeletionTimestamp.IsZero():
+		sim.violate("%s is created for a control plane that is being deleted", n.name)
 	}
 }
 
-func (w *world) surge() int {
-	if w.cp.Spec.UpdateStrategy == controlplanev1.UpdateStrategyRecreateDeleteFirst && *w.cp.Spec.Replicas >= 3 {
+func (sim *simulator) surge() int {
+	if sim.cp.Spec.UpdateStrategy == controlplanev1.UpdateStrategyRecreateDeleteFirst && *sim.cp.Spec.Replicas >= 3 {
 		return 0
 	}
 	return 1
 }
 
-// leaving counts the machines that people have deleted: another one may have to come first.
-func (w *world) leaving() int {
+// countDeleting counts the deleted Machines, each of which may need an early replacement.
+func (sim *simulator) countDeleting() int {
 	count := 0
-	for _, n := range w.nodes {
+	for _, n := range sim.nodes {
 		if n.deleting() {
 			count++
 		}
@@ -61,135 +61,136 @@ func (w *world) leaving() int {
 	return count
 }
 
-// judgeDelete observes which Machine the manager deletes: what users have marked goes first, then what is outdated.
-func (w *world) judgeDelete(n *node) {
+// checkDelete verifies that annotated Machines are deleted first, and then outdated ones.
+func (sim *simulator) checkDelete(n *node) {
 	switch {
-	case !w.cp.DeletionTimestamp.IsZero():
-		if w.workers > 0 {
-			w.violate("%s is deleted before the workers", n.name)
+	case !sim.cp.DeletionTimestamp.IsZero():
+		if sim.workers > 0 {
+			sim.violate("%s is deleted before the workers", n.name)
 		}
 		return
-	case !w.begun || n.votedSince == never || w.now-n.votedSince <= detection || n.vote == nil && !w.elsewhere,
+	case !sim.initialized || n.votedSince == never || sim.now-n.votedSince <= detectionDelay || n.peer == nil && !sim.externalStorage,
 		n.member == nil && (!n.serving || n.machine.Annotations[contract.WasMemberAnnotation] == ""):
-		return // It has no vote, or nobody could know that it has one.
-	case n.condemned():
-		return // It is held until it may go, as any other that is deleted.
-	case !n.works():
-		w.chosen = true
+		return // The node is not a voter, or the manager cannot know that it is.
+	case n.failsHealthCheck():
+		return // The deletion checks protect remediated Machines.
+	case !n.isHealthy():
+		sim.userSelected = true
 	}
-	w.judgeLoss(n)
-	if isMarked(n) {
+	sim.checkRemainingMembers(n)
+	if hasDeleteAnnotation(n) {
 		return
 	}
-	for _, o := range w.nodes {
+	for _, o := range sim.nodes {
 		switch {
-		case !o.stays():
-		case isMarked(o):
-			w.violate("%s is deleted although %s is marked", n.name, o.name)
-		case o.wish != w.wish && n.wish == w.wish:
-			w.violate("%s is deleted although it is up to date and %s is not", n.name, o.name)
+		case !o.isActive():
+		case hasDeleteAnnotation(o):
+			sim.violate("%s is deleted although %s is marked", n.name, o.name)
+		case o.revision != sim.revision && n.revision == sim.revision:
+			sim.violate("%s is deleted although it is up to date and %s is not", n.name, o.name)
 		}
 	}
 }
 
-// judgeLoss observes what stays when nobody but the manager deletes: a quorum, and as many voters as the strategy promises.
-func (w *world) judgeLoss(n *node) {
-	total, alive, stay := 0, 0, 0
-	for _, o := range w.nodes {
-		if o == n || o.gone || w.elsewhere && o.votedSince == never || !w.elsewhere && (o.vote == nil || !o.vote.votes) {
+// checkRemainingMembers verifies that a deletion by the manager leaves a quorum and as many voters as the strategy
+// guarantees.
+func (sim *simulator) checkRemainingMembers(n *node) {
+	total, alive, remaining := 0, 0, 0
+	for _, o := range sim.nodes {
+		if o == n || o.gone || sim.externalStorage && o.votedSince == never || !sim.externalStorage && (o.peer == nil || !o.peer.voter) {
 			continue
 		}
 		total++
-		if o.works() || w.now-o.downSince <= detection {
+		if o.isHealthy() || sim.now-o.downSince <= detectionDelay {
 			alive++
 		}
-		if o.stays() {
-			stay++
+		if o.isActive() {
+			remaining++
 		}
 	}
-	promised := int(*w.cp.Spec.Replicas) + w.surge() - 1
+	promised := int(*sim.cp.Spec.Replicas) + sim.surge() - 1
 	switch {
-	case w.torn || w.leaving() > 0:
-	case w.elsewhere && alive == 0, !w.elsewhere && alive < total/2+1:
-		w.violate("deleting %s leaves %d of %d members alive", n.name, alive, total)
-	case stay < promised && n.works():
-		w.violate("deleting %s leaves %d members where %s promises %d", n.name, stay, w.cp.Spec.UpdateStrategy, promised)
+	case sim.forceDeleted || sim.countDeleting() > 0:
+	case sim.externalStorage && alive == 0, !sim.externalStorage && alive < total/2+1:
+		sim.violate("deleting %s leaves %d of %d members alive", n.name, alive, total)
+	case remaining < promised && n.isHealthy():
+		sim.violate("deleting %s leaves %d members where %s promises %d", n.name, remaining, sim.cp.Spec.UpdateStrategy, promised)
 	}
 }
 
-// judgeRelease observes which machine the manager lets end. What that does to etcd, etcd observes by itself.
-func (w *world) judgeRelease(n *node) {
-	drained := n.machine.DeletionTimestamp.Add(time.Duration(n.fate.drain) * time.Second)
+// checkRelease verifies the removal of the hook. The simulated etcd checks the effect on quorum.
+func (sim *simulator) checkRelease(n *node) {
+	drained := n.machine.DeletionTimestamp.Add(time.Duration(n.behavior.drain) * time.Second)
 	switch {
-	case !w.cp.DeletionTimestamp.IsZero():
-	case at(w.now).Before(drained):
-		w.violate("%s is let go before it is drained", n.name)
-	case w.elsewhere && n.works() && n.machine.Annotations[contract.WasMemberAnnotation] != "" &&
-		!w.some(func(o *node) bool { return o != n && o.machine != nil && o.votedSince != never }):
-		w.violate("%s is let go before another controller has served", n.name)
+	case !sim.cp.DeletionTimestamp.IsZero():
+	case at(sim.now).Before(drained):
+		sim.violate("%s is released before it is drained", n.name)
+	case sim.externalStorage && n.isHealthy() && n.machine.Annotations[contract.WasMemberAnnotation] != "" &&
+		!sim.anyNode(func(o *node) bool { return o != n && o.machine != nil && o.votedSince != never }):
+		sim.violate("%s is released before another controller is running", n.name)
 	}
 }
 
-func isMarked(n *node) bool {
+func hasDeleteAnnotation(n *node) bool {
 	_, marked := n.machine.Annotations["cluster.x-k8s.io/delete-machine"]
 	return marked
 }
 
-// judgeRest observes a world that has come to rest.
-func (w *world) judgeRest() {
-	if w.violation != "" {
+// checkFinalState verifies the state after convergence.
+func (sim *simulator) checkFinalState() {
+	if sim.violation != "" {
 		return
 	}
-	if bound := 6 + 4*int(*w.cp.Spec.Replicas); w.made > bound {
-		w.violate("%d machines are made and thrown away in a still world", w.made)
+	if bound := 6 + 4*int(*sim.cp.Spec.Replicas); sim.created > bound {
+		sim.violate("%d machines were created after all faults were cleared", sim.created)
 	}
-	deleted := !w.cp.DeletionTimestamp.IsZero()
+	deleted := !sim.cp.DeletionTimestamp.IsZero()
 	switch {
-	case w.elsewhere && w.some((*node).deleting):
-		w.violate("stuck: a machine is held that has no data")
-	case !deleted && !w.reachable() && (w.begun || w.some(func(n *node) bool {
+	case sim.externalStorage && sim.anyNode((*node).deleting):
+		sim.violate("stuck: the deletion of a Machine without data is blocked")
+	case !deleted && !sim.reachable() && (sim.initialized || sim.anyNode(func(n *node) bool {
 		return n.machine != nil && n.machine.Annotations[contract.WasMemberAnnotation] != ""
 	})):
-		w.saw("quorum lost for good")
-		return // Machines that were lost have taken it along.
-	case deleted && w.some((*node).exists):
-		w.violate("stuck: the control plane is being deleted and is still there")
+		sim.cover("quorum permanently lost")
+		return // The injected failures destroyed quorum.
+	case deleted && sim.anyNode((*node).exists):
+		sim.violate("stuck: the control plane is being deleted and is still there")
 	case !deleted:
-		w.judgeConverged()
+		sim.checkConverged()
 	}
-	w.saw("converged")
+	sim.cover("converged")
 }
 
-func (w *world) judgeConverged() {
-	wanted := int(*w.cp.Spec.Replicas)
+func (sim *simulator) checkConverged() {
+	replicas := int(*sim.cp.Spec.Replicas)
 	machines, count := 0, map[string]int{}
-	for _, n := range w.nodes {
+	for _, n := range sim.nodes {
 		switch {
-		case n.machine != nil && n.wish != w.wish:
-			w.violate("stuck: %s is still outdated", n.name)
-		case n.machine != nil && (!n.works() || n.deleting()):
-			w.violate("stuck: %s does not work, or is still being deleted", n.name)
-		case n.condemned():
-			w.violate("stuck: %s stays, although its health check fails", n.name)
+		case n.machine != nil && n.revision != sim.revision:
+			sim.violate("stuck: %s is still outdated", n.name)
+		case n.machine != nil && (!n.isHealthy() || n.deleting()):
+			sim.violate("stuck: %s is unhealthy or still being deleted", n.name)
+		case n.failsHealthCheck():
+			sim.violate("stuck: %s fails its health check but is not remediated", n.name)
 		case n.machine != nil:
 			machines++
 			count[n.machine.Spec.FailureDomain]++
 		case n.exists():
-			w.violate("what was made of %s is left behind", n.name)
+			sim.violate("partially created machine %s was not deleted", n.name)
 		case n.member != nil:
-			w.violate("stuck: member %s has no machine", n.name)
+			sim.violate("stuck: member %s has no machine", n.name)
 		}
 	}
-	if machines != wanted {
-		w.violate("stuck: %d machines, %d wanted", machines, wanted)
+	if machines != replicas {
+		sim.violate("stuck: %d machines, %d desired", machines, replicas)
 	}
-	if total, alive := w.etcd.count(); !w.elsewhere && !w.torn && (total != wanted || alive != wanted) {
-		w.violate("stuck: %d of %d members alive, %d wanted", alive, total, wanted)
+	if total, alive := sim.etcd.count(); !sim.externalStorage && !sim.forceDeleted && (total != replicas || alive != replicas) {
+		sim.violate("stuck: %d of %d members alive, %d desired", alive, total, replicas)
 	}
-	for _, a := range w.domains {
-		for _, b := range w.domains {
-			if count[a] > count[b]+1 && !w.chosen && !w.torn {
-				w.violate("failure domains are not balanced: %d in %s, %d in %s", count[a], a, count[b], b)
+	for _, a := range sim.domains {
+		for _, b := range sim.domains {
+			if count[a] > count[b]+1 && !sim.userSelected && !sim.forceDeleted {
+				sim.violate("failure domains are not balanced: %d in %s, %d in %s", count[a], a, count[b], b)
 			}
 		}
 	}

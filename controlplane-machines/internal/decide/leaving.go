@@ -14,246 +14,252 @@ import (
 )
 
 const (
-	// joinGrace is how long a call may take by which a machine asked to join before its token was revoked.
-	joinGrace = time.Minute
-	// askAgain is after what time etcd is asked once more to remove a member that is still there.
-	askAgain = 30 * time.Second
-	// askForAlive is the shortest pause between two questions which members are alive.
-	askForAlive = 3 * time.Minute
+	// joinGracePeriod is how long a join request can remain in flight after its token was revoked.
+	joinGracePeriod = time.Minute
+	// removalRetryInterval is the delay before the removal of a member by address is retried.
+	removalRetryInterval = 30 * time.Second
+	// minLivenessInterval is the minimum time between two queries for the liveness of the members.
+	minLivenessInterval = 3 * time.Minute
 )
 
-// leaving are asked about each Machine that is being deleted, until one answers. What passes them all is made to leave.
-func leaving() Chain {
+// deletionChecks run for each Machine that is being deleted. If none returns an action, its etcd member is removed.
+func draining() Chain {
 	return Chain{
 		{
-			Name: "Hook", leaves: hook,
-			Prevents: "a machine is let go before it is drained, or while somebody else still needs it",
-			Waits:    []string{ReasonReleased, ReasonWaitingForDrain, ReasonWaitingForOtherHooks},
+			Name: "Hook", forDeleted: waitForHooks,
+			Prevents:    "a Machine is terminated before it is drained, or before other hooks finish",
+			WaitReasons: []string{ReasonReleased, ReasonWaitingForDrain, ReasonWaitingForOtherHooks},
 		},
 		{
-			Name: "NothingToLeave", leaves: nothingToLeave,
-			Prevents: "a machine that holds nothing is never let go",
-			Waits:    []string{ReasonWaitingForAPI},
+			Name: "NonMember", forDeleted: releaseNonMember,
+			Prevents:    "a Machine without an etcd member is never terminated",
+			WaitReasons: []string{ReasonWaitingForAPI},
 		},
 		{
-			Name: "Left", leaves: left,
-			Prevents: "a machine whose member has left is never let go",
+			Name: "Left", forDeleted: releaseIfLeft,
+			Prevents: "a Machine whose member has left is never terminated",
 		},
 		{
-			Name: "NotSeen", leaves: notSeen,
-			Prevents: "a machine takes a vote with it that only etcd knows of",
-			Waits:    []string{ReasonWaitingForJoin, ReasonWaitingForEtcd},
+			Name: "Unregistered", forDeleted: unregistered,
+			Prevents:    "a voter without an EtcdMember is terminated without leaving etcd",
+			WaitReasons: []string{ReasonWaitingForJoin, ReasonWaitingForEtcd},
 		},
 		{
-			Name: "Requested", leaves: requested,
-			Prevents: "a member is asked to leave again and again, and one that is down keeps its vote for minutes",
-			Waits:    []string{ReasonWaitingForLeave, ReasonWaitingForTurn},
+			Name: "LeaveInProgress", forDeleted: waitForLeave,
+			Prevents:    "a removal is requested repeatedly, and a failed member keeps its vote for minutes",
+			WaitReasons: []string{ReasonWaitingForLeave, ReasonWaitingForOtherMember},
 		},
 		{
-			Name: "Successor", leaves: successor,
-			Prevents: "the last copy of the data goes with its machine",
-			Waits:    []string{ReasonWaitingForSuccessor},
+			Name: "Replacement", forDeleted: requireReplacement,
+			Prevents:    "the last copy of the data is deleted with its Machine",
+			WaitReasons: []string{ReasonWaitingForReplacement},
 		},
 		{
-			Name: "QuorumWithout", leaves: quorumWithout,
-			Prevents: "the members that stay are no quorum",
-			Waits:    []string{ReasonWaitingForQuorum},
+			Name: "Quorum", forDeleted: requireQuorum,
+			Prevents:    "the remaining members lose quorum",
+			WaitReasons: []string{ReasonWaitingForQuorum},
 		},
 	}
 }
 
-// hook lets Cluster API and others finish, unless all ends: with our hook the machine ends.
-func hook(p *plan, m *state.Machine) *Action {
+// waitForHooks waits for the drain and for other pre-terminate hooks, unless the whole cluster is being deleted.
+func waitForHooks(p *plan, m *state.Machine) *Action {
 	switch {
-	case !m.Leave.Hook:
-		return hold(m, ReasonReleased, "the machine is being terminated")
+	case !m.Leave.HasHook:
+		return blockDeletion(m, ReasonReleased, "The machine is being terminated")
 	case p.Deletion.Requested && p.Deletion.Workers == 0:
-		return act(Release, m, ReasonClusterDeleted, "the cluster is being deleted: etcd ends with it")
+		return memberAction(Release, m, ReasonClusterDeleted, "The whole cluster is being deleted")
 	case !m.Leave.Drained:
-		return hold(m, ReasonWaitingForDrain, "waiting for Cluster API to drain the Node and to detach its volumes")
+		return blockDeletion(m, ReasonWaitingForDrain, "Waiting for Cluster API to drain the Node and detach its volumes")
 	case len(m.Leave.OtherHooks) > 0:
-		return hold(m, ReasonWaitingForOtherHooks, "waiting for other hooks: "+strings.Join(m.Leave.OtherHooks, ", "))
+		return blockDeletion(m, ReasonWaitingForOtherHooks, "Waiting for other pre-terminate hooks: "+
+			strings.Join(m.Leave.OtherHooks, ", "))
 	default:
 		return nil
 	}
 }
 
-// nothingToLeave lets go what nobody needs, whoever answers. Every member is held while nobody can say what the others can do
-// without: a load balancer that fails, a manager that has just started, and a cluster that is lost for good look the same
-// from here.
-func nothingToLeave(p *plan, m *state.Machine) *Action {
+// releaseNonMember releases a Machine that cannot be an etcd member. All other Machines wait while the workload
+// cluster is unreachable, because a failed load balancer, a manager restart and a lost cluster are indistinguishable.
+func releaseNonMember(p *plan, m *state.Machine) *Action {
 	switch {
 	case !p.Etcd.Managed:
-		return withoutEtcd(p, m)
-	case !m.Data.Written && !m.MayVote() && m.Membership != state.Left:
-		return release(m, ReasonNeverJoined, "the machine was never told how to join etcd")
-	case !p.HasBegun() && !p.Current:
-		return release(m, ReasonNeverJoined, "the machine has not started its cluster")
-	case !p.Current:
-		return hold(m, ReasonWaitingForAPI, "waiting for the API of the workload cluster to answer: until then nobody knows "+
-			"whether etcd can do without this member")
+		return releaseWithExternalStorage(p, m)
+	case !m.Bootstrap.Written && !m.MayVote() && m.Membership != state.Left:
+		return release(m, ReasonNeverJoined, "The machine never received bootstrap data")
+	case !p.MayBeInitialized() && !p.Reachable:
+		return release(m, ReasonNeverJoined, "The machine never initialized the cluster")
+	case !p.Reachable:
+		return blockDeletion(m, ReasonWaitingForAPI, "Waiting for the workload cluster to become reachable, to verify that etcd "+
+			"keeps quorum without this member")
 	default:
 		return nil
 	}
 }
 
-// withoutEtcd keeps a controller for the API that it serves: the data are elsewhere.
-func withoutEtcd(p *plan, m *state.Machine) *Action {
+// releaseWithExternalStorage releases a Machine once another controller can serve the API. The Machine stores no
+// cluster data.
+func releaseWithExternalStorage(p *plan, m *state.Machine) *Action {
 	switch {
-	case !p.Current && m.WasMember:
-		return hold(m, ReasonWaitingForAPI, "waiting for the API of the workload cluster to answer: until then nobody knows "+
-			"whether this is the only controller that works. The data are not on it: if it is lost for good, let it go with "+
-			"kubectl annotate machine "+m.Name+" "+contract.LeaveHookAnnotation+"-")
-	case p.Current && !p.othersServe(m):
-		return hold(m, ReasonWaitingForSuccessor,
-			"it may be the only controller that works: another machine takes over first")
+	case !p.Reachable && m.WasMember:
+		return blockDeletion(m, ReasonWaitingForAPI, "Waiting for the workload cluster to become reachable, because this may be "+
+			"the only healthy controller. The machine stores no cluster data. If it is permanently lost, run: kubectl "+
+			"annotate machine "+m.Name+" "+contract.LeaveHookAnnotation+"-")
+	case p.Reachable && !p.hasOtherController(m):
+		return blockDeletion(m, ReasonWaitingForReplacement,
+			"Waiting for a replacement, because this may be the only healthy controller")
 	default:
-		return release(m, ReasonNoMembers, "k0s runs no etcd here: there is nothing to leave")
+		return release(m, ReasonNoMembers, "The cluster uses external storage, so there is no etcd member to remove")
 	}
 }
 
-// othersServe tells, where k0s runs no etcd, that another controller has been seen at work that does not go first. Without etcd k0s
-// does not tell which of them work now.
-func (p *plan) othersServe(m *state.Machine) bool {
+// hasOtherController reports whether another controller has been observed running and will outlive m. With external
+// storage, k0s does not report which controllers are currently healthy.
+func (p *plan) hasOtherController(m *state.Machine) bool {
 	return slices.ContainsFunc(p.Machines, func(other state.Machine) bool {
-		stays := !other.IsDeleting() || other.Leave.Hook && other.Name > m.Name
+		stays := !other.IsDeleting() || other.Leave.HasHook && other.Name > m.Name
 		return other.Name != m.Name && other.IsVoting() && other.Health != state.Unhealthy && stays
 	})
 }
 
-func left(_ *plan, m *state.Machine) *Action {
-	if m.Membership != state.Left && (m.Membership != state.NotSeen || !m.HasLeft) {
+func releaseIfLeft(_ *plan, m *state.Machine) *Action {
+	if m.Membership != state.Left && (m.Membership != state.Unregistered || !m.HasLeft) {
 		return nil
 	}
 	return release(m, ReasonMemberLeft, "etcd member "+m.Name+" has left")
 }
 
-// notSeen finds out about a machine that has no EtcdMember. It may be a learner, or a voter whose API server never served;
-// or it may become one until it is gone. So its token is revoked, and then etcd itself is asked.
-func notSeen(p *plan, m *state.Machine) *Action {
-	if m.Membership != state.NotSeen {
+// resolveUnregistered determines whether a Machine without an EtcdMember is in etcd. It may be a learner, or a voter
+// whose API server never started, or it may still join. The check revokes the join token and then queries etcd.
+func unregistered(p *plan, m *state.Machine) *Action {
+	if m.Membership != state.Unregistered {
 		return nil
 	}
 	if m.Leave.TokenRevoked.IsZero() {
-		return act(RevokeToken, m, ReasonWaitingForJoin,
-			"the machine was not seen as a member of etcd: revoking its join token, so that it does not become one now")
+		return memberAction(RevokeToken, m, ReasonWaitingForJoin,
+			"Revoking the join token of Machine "+m.Name+", so that it cannot join etcd while it is being deleted")
 	}
-	since := m.Leave.TokenRevoked.Add(joinGrace)
+	since := m.Leave.TokenRevoked.Add(joinGracePeriod)
 	if left := since.Sub(p.Now); left > 0 {
-		step := hold(m, ReasonWaitingForJoin, "the machine may have asked to join etcd before its token was revoked")
-		step.After = left
+		step := blockDeletion(m, ReasonWaitingForJoin, "Waiting for any join request from before the token revocation to complete")
+		step.RequeueAfter = left
 		return step
 	}
-	if list := p.Etcd.List; list.Answered.Before(since) {
-		if list.Asked.Before(since) {
-			return act(AskEtcd, m, ReasonWaitingForEtcd, "asking etcd for its members")
+	if list := p.Etcd.List; list.AsOf.Before(since) {
+		if list.RequestedAt.Before(since) {
+			return memberAction(QueryEtcd, m, ReasonWaitingForEtcd, "Requesting the etcd member list")
 		}
-		return hold(m, ReasonWaitingForEtcd, "waiting for a controller to say whether etcd has this machine as a "+
-			"member: the service k0smotron-etcd on the others does")
+		return blockDeletion(m, ReasonWaitingForEtcd, "Waiting for the k0smotron-etcd service on another controller to report "+
+			"the etcd member list")
 	}
-	if _, listed := p.Listed(m); !listed {
-		return release(m, ReasonNeverJoined, "etcd says that the machine is no member")
+	if _, listed := p.FindPeer(m); !listed {
+		return release(m, ReasonNeverJoined, "The machine is not in the etcd member list")
 	}
 	return nil
 }
 
-// requested waits for k0s. A controller that starts again withdraws the request: then it is made again. One that is leaving by itself
-// is left alone: of two removals at a time etcd answers one, and k0s's leader would wait for the other one for ever.
-func requested(p *plan, m *state.Machine) *Action {
+// waitForLeave waits for k0s to complete a requested removal. A restarting controller clears the request, which is
+// then repeated. A member that is removing itself is not evicted: etcd responds to only one of two concurrent
+// removals, and the k0s leader would wait for the other forever.
+func waitForLeave(p *plan, m *state.Machine) *Action {
 	switch {
-	case !m.Leave.Asked:
-		return turn(p, m)
-	case m.Leave.Guarded && !m.Leave.Itself && m.Health == state.Unhealthy && p.canDoWithout(m):
-		return act(Evict, m, ReasonLeaveRequested, "etcd member "+m.Name+" is down: it is removed at once")
+	case !m.Leave.Requested:
+		return waitForOtherMember(p, m)
+	case m.Leave.Graceful && !m.Leave.RemovingItself && m.Health == state.Unhealthy && p.keepsQuorumWithout(m):
+		return memberAction(Evict, m, ReasonLeaveRequested, "Removing etcd member "+m.Name+
+			" without a grace period because it is down")
 	default:
-		return hold(m, ReasonWaitingForLeave, fmt.Sprintf("waiting for etcd member %s to leave; k0s says: %s", m.Name,
-			cmp.Or(m.Leave.Answer, "nothing yet")))
+		return blockDeletion(m, ReasonWaitingForLeave, fmt.Sprintf("Waiting for etcd member %s to leave; k0s status: %s", m.Name,
+			cmp.Or(m.Leave.Message, "not reported yet")))
 	}
 }
 
-// turn has members leave one after the other.
-func turn(p *plan, m *state.Machine) *Action {
+// waitForOtherMember ensures that members leave one at a time.
+func waitForOtherMember(p *plan, m *state.Machine) *Action {
 	for other := range p.Members() {
-		if other.Name != m.Name && other.Leave.Asked {
-			return hold(m, ReasonWaitingForTurn, "waiting for "+other.Name+" to leave: members leave etcd one at a time")
+		if other.Name != m.Name && other.Leave.Requested {
+			return blockDeletion(m, ReasonWaitingForOtherMember, "Waiting for etcd member "+other.Name+" to leave first")
 		}
 	}
-	own, _ := p.Listed(m)
-	if list := p.Etcd.List; list.Removes != "" && list.Removes != own && list.Answered.Before(list.Asked) {
-		return hold(m, ReasonWaitingForTurn, "waiting for the member at "+list.Removes+" to leave: members leave etcd one "+
-			"at a time")
+	own, _ := p.FindPeer(m)
+	if list := p.Etcd.List; list.RemoveAddress != "" && list.RemoveAddress != own && list.AsOf.Before(list.RequestedAt) {
+		return blockDeletion(m, ReasonWaitingForOtherMember, "Waiting for the etcd member at "+list.RemoveAddress+" to leave first")
 	}
 	return nil
 }
 
-// deleteTheDead is safe advice in every state: a Machine that is deleted is held as long as etcd needs it.
-const deleteTheDead = "delete the Machine of one that cannot be repaired, which then goes first"
+// deleteFailedAdvice is safe in every state, because a deleted Machine is not terminated while etcd needs it.
+const deleteFailedAdvice = "Repair the unhealthy members. If a member cannot be repaired, delete its Machine, which " +
+	"is then removed first"
 
-// successor keeps two copies of the data, or one where one replica is wanted. Of a member that does not work it is enough
-// that there is another one that does.
-func successor(p *plan, m *state.Machine) *Action {
+// requireReplacement keeps two healthy copies of the data, or one if there is a single replica. Removing an unhealthy
+// member requires only one other healthy member.
+func requireReplacement(p *plan, m *state.Machine) *Action {
 	needed := 1
-	if m.Membership != state.NotSeen && m.Health != state.Unhealthy {
+	if m.Membership != state.Unregistered && m.Health != state.Unhealthy {
 		needed = max(1, min(2, p.Replicas))
 	}
-	if p.healthyBeside(m) >= needed {
+	if p.countOtherHealthy(m) >= needed {
 		return nil
 	}
-	message := "it is one of the last members of etcd that work: another machine takes over first"
+	message := "Waiting for a replacement, because too few other etcd members are healthy"
 	if slices.ContainsFunc(p.machines, func(other *state.Machine) bool { return other.Health == state.Unhealthy }) {
-		message += ", and none joins while a member is down: repair it, or " + deleteTheDead
+		message += ". No Machine can join while a member is down. " + deleteFailedAdvice
 	}
-	return hold(m, ReasonWaitingForSuccessor, message)
+	return blockDeletion(m, ReasonWaitingForReplacement, message)
 }
 
-// canDoWithout tells that etcd works once a member has left.
-func (p *plan) canDoWithout(m *state.Machine) bool {
+// keepsQuorumWithout reports whether etcd has quorum after the member leaves.
+func (p *plan) keepsQuorumWithout(m *state.Machine) bool {
 	return p.QuorumWithout(m.Name).HasQuorum() || p.IsDispensable(m)
 }
 
-// quorumWithout judges what is left, whatever has led here.
-func quorumWithout(p *plan, m *state.Machine) *Action {
-	if p.canDoWithout(m) {
+// requireQuorum blocks a removal that would break quorum, regardless of why the Machine was deleted.
+func requireQuorum(p *plan, m *state.Machine) *Action {
+	if p.keepsQuorumWithout(m) {
 		return nil
 	}
-	// Others may vote whose API server is down. That is asked ever more rarely.
-	asked := p.Etcd.List.Asked
-	if !m.IsHealthy() && p.Now.Sub(asked) > max(askForAlive, asked.Sub(m.DeletingSince)) {
-		return act(AskEtcd, m, ReasonWaitingForQuorum, "asking etcd which of its members are alive")
+	// Members whose API server is down may still vote, so query etcd directly, with exponential backoff.
+	asked := p.Etcd.List.RequestedAt
+	if !m.IsHealthy() && p.Now.Sub(asked) > max(minLivenessInterval, asked.Sub(m.DeletingSince)) {
+		return memberAction(QueryEtcd, m, ReasonWaitingForQuorum, "Checking which etcd members are alive")
 	}
 	others := p.QuorumWithout(m.Name)
-	return hold(m, ReasonWaitingForQuorum, fmt.Sprintf(
-		"of the %d other voting members of etcd %d are known to be healthy, and %d are needed: waiting for them to recover; "+
-			deleteTheDead,
+	return blockDeletion(m, ReasonWaitingForQuorum, fmt.Sprintf(
+		"Removing this member would break etcd quorum (%d other voters, %d healthy, %d required). "+deleteFailedAdvice,
 		others.Voting, others.Healthy, others.Needed()))
 }
 
-// letGo makes a member leave: by its EtcdMember, or through a controller that sees it in etcd's own list.
-func letGo(p *plan, m *state.Machine) *Action {
-	if m.Membership != state.NotSeen {
-		return act(RequestLeave, m, ReasonLeaveRequested, "asking etcd member "+m.Name+" to leave")
+// removeMember removes a member through its EtcdMember or, if it has none, by its peer address.
+func removeMember(p *plan, m *state.Machine) *Action {
+	if m.Membership != state.Unregistered {
+		return memberAction(RequestLeave, m, ReasonLeaveRequested, "Removing etcd member "+m.Name+
+			" because its Machine is being deleted")
 	}
 	list := p.Etcd.List
-	if left := list.Asked.Add(askAgain).Sub(p.Now); list.Removes != "" && (left > 0 || list.Answered.Before(list.Asked)) {
-		step := hold(m, ReasonWaitingForLeave, "waiting for etcd to remove the member, which never served")
-		step.After = max(left, 0)
+	if left := list.RequestedAt.Add(removalRetryInterval).Sub(p.Now); list.RemoveAddress != "" && (left > 0 || list.AsOf.Before(list.RequestedAt)) {
+		step := blockDeletion(m, ReasonWaitingForLeave, "Waiting for etcd to remove the unregistered member")
+		step.RequeueAfter = max(left, 0)
 		return step
 	}
-	step := act(AskEtcd, m, ReasonLeaveRequested, "etcd has the machine as a member that never served: it is removed")
-	step.Address, _ = p.Listed(m)
+	step := memberAction(QueryEtcd, m, ReasonLeaveRequested, "Removing the unregistered etcd member of Machine "+m.Name+
+		" because the Machine is being deleted")
+	step.Address, _ = p.FindPeer(m)
 	return step
 }
 
-// release removes what k0s wrote about the controller, as far as it is seen, and then lets the machine go.
-func release(m *state.Machine, reason, why string) *Action {
-	if m.Leave.Remains != (state.Remains{}) {
-		return act(RemoveObjects, m, reason, why+": removing what k0s wrote about its controller")
+// release deletes the controller's remaining k0s objects, and then allows the machine to be terminated.
+func release(m *state.Machine, reason, explanation string) *Action {
+	if m.Leave.Objects != (state.K0sObjectNames{}) {
+		return memberAction(RemoveObjects, m, reason, explanation+"; deleting the k0s objects of controller "+m.Name)
 	}
-	return act(Release, m, reason, why)
+	return memberAction(Release, m, reason, explanation)
 }
 
-func act(kind Kind, m *state.Machine, reason, message string) *Action {
+func memberAction(kind Kind, m *state.Machine, reason, message string) *Action {
 	return &Action{Kind: kind, Machine: m.Name, Reason: reason, Message: message}
 }
 
-func hold(m *state.Machine, reason, message string) *Action { return act(Wait, m, reason, message) }
+func blockDeletion(m *state.Machine, reason, message string) *Action {
+	return memberAction(Wait, m, reason, message)
+}

@@ -15,25 +15,25 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
-// notSeen has its bootstrap data and no EtcdMember; its token was revoked so long ago.
-func notSeen(revoked time.Duration) func(*state.Machine) {
+// unregistered simulates a Machine with bootstrap data but no EtcdMember, whose token was revoked the given time ago.
+func unregistered(revoked time.Duration) func(*state.Machine) {
 	return func(m *state.Machine) {
-		m.Membership, m.WasMember, m.Health = state.NotSeen, false, state.HealthUnknown
+		m.Membership, m.WasMember, m.Health = state.Unregistered, false, state.HealthUnknown
 		m.Address, m.Leave.TokenRevoked = "10.0.0.1", now.Add(-revoked)
 	}
 }
 
-// listed is etcd's own answer to a question of a while ago.
+// listed sets a member list of the given age.
 func listed(ago time.Duration, names ...string) change {
 	return func(s *state.State) {
-		s.Etcd.List = k0snode.MemberList{Asked: now.Add(-ago), Answered: now.Add(-ago)}
+		s.Etcd.List = k0snode.MemberList{RequestedAt: now.Add(-ago), AsOf: now.Add(-ago)}
 		for _, name := range names {
 			s.Etcd.List.Peers = append(s.Etcd.List.Peers, k0snode.Peer{Name: name, Address: "10.0.0." + name[3:]})
 		}
 	}
 }
 
-// alive are members whose etcd has answered, too.
+// alive adds responding members to the member list.
 func alive(names ...string) change {
 	return func(s *state.State) {
 		for _, name := range names {
@@ -42,214 +42,214 @@ func alive(names ...string) change {
 	}
 }
 
-func remains(m *state.Machine) { m.Leave.Remains = state.Remains{EtcdMember: m.Name} }
+func withK0sObjects(m *state.Machine) { m.Leave.Objects = state.K0sObjectNames{EtcdMember: m.Name} }
 
-func asked(m *state.Machine) { m.Leave.Asked, m.Leave.Guarded = true, true }
+func leaveRequested(m *state.Machine) { m.Leave.Requested, m.Leave.Graceful = true, true }
 
-// TestLeave: what is done about cp-1, which is being deleted and drained.
-func TestLeave(t *testing.T) {
+// TestDeletionStep checks the next step for cp-1, which is deleted and drained.
+func TestDeletionStep(t *testing.T) {
 	t.Parallel()
 	cp1 := func(do ...func(*state.Machine)) change {
 		return machine("cp-1", append([]func(*state.Machine){drained}, do...)...)
 	}
 	cases := map[string]struct {
-		reason string
-		state  state.State
-		kind   decide.Kind
-		why    string
+		reason     string
+		state      state.State
+		kind       decide.Kind
+		wantReason string
 	}{
-		"Orderly": {"the others are a quorum", atRest(3, cp1()), decide.RequestLeave, decide.ReasonLeaveRequested},
+		"Orderly": {"the other members have quorum", healthyState(3, cp1()), decide.RequestLeave, decide.ReasonLeaveRequested},
 		"NotDrained": {
-			"pods move first", atRest(3, cp1(func(m *state.Machine) { m.Leave.Drained = false })),
+			"the Node must be drained first", healthyState(3, cp1(func(m *state.Machine) { m.Leave.Drained = false })),
 			decide.Wait, decide.ReasonWaitingForDrain,
 		},
 		"OtherHooks": {
-			"with ours the machine ends", atRest(3, cp1(func(m *state.Machine) { m.Leave.OtherHooks = []string{"x"} })),
+			"other hooks must finish first", healthyState(3, cp1(func(m *state.Machine) { m.Leave.OtherHooks = []string{"x"} })),
 			decide.Wait, decide.ReasonWaitingForOtherHooks,
 		},
 		"Released": {
-			"nothing holds it", atRest(3, cp1(func(m *state.Machine) { m.Leave.Hook = false })),
+			"the hook is already removed", healthyState(3, cp1(func(m *state.Machine) { m.Leave.HasHook = false })),
 			decide.Wait, decide.ReasonReleased,
 		},
-		"Silence": {
-			"D1, D3: however long it lasts, whoever has just started", atRest(3, noContact, cp1(func(m *state.Machine) {
+		"Unreachable": {
+			"no outage is long enough to justify a release", healthyState(3, unreachable, cp1(func(m *state.Machine) {
 				m.DeletingSince, m.Membership = now.Add(-100*time.Hour), state.Unknown
 			})), decide.Wait, decide.ReasonWaitingForAPI,
 		},
-		"TheOnlyOne": {
-			"D2: its data would go with it", atRest(1, cp1()), decide.Wait, decide.ReasonWaitingForSuccessor,
+		"LastMember": {
+			"the only copy of the data would be lost", healthyState(1, cp1()), decide.Wait, decide.ReasonWaitingForReplacement,
 		},
-		"TheOnlyOneAndASuccessor": {
-			"which has the data", atRest(2, want(1), cp1()), decide.RequestLeave, decide.ReasonLeaveRequested,
+		"LastMemberWithReplacement": {
+			"the replacement has the data", healthyState(2, withReplicas(1), cp1()), decide.RequestLeave, decide.ReasonLeaveRequested,
 		},
 		"OneOfTheLastTwo": {
-			"with three replicas there are always two copies", atRest(2, want(3), cp1()),
-			decide.Wait, decide.ReasonWaitingForSuccessor,
+			"with three replicas there are always two copies", healthyState(2, withReplicas(3), cp1()),
+			decide.Wait, decide.ReasonWaitingForReplacement,
 		},
-		"DeadBesideOne": {
-			"it holds nothing that could be saved", atRest(2, want(3), cp1(sick)),
+		"FailedWithOneHealthyPeer": {
+			"a failed member provides no usable copy", healthyState(2, withReplicas(3), cp1(unhealthyMember)),
 			decide.RequestLeave, decide.ReasonLeaveRequested,
 		},
-		"BesideADeadOne": {
-			"one of two would be left", atRest(4, want(3), cp1(), machine("cp-2", sick), machine("cp-3", sick)),
-			decide.Wait, decide.ReasonWaitingForSuccessor,
+		"HealthyWithFailedPeers": {
+			"only one healthy member would remain", healthyState(4, withReplicas(3), cp1(), machine("cp-2", unhealthyMember), machine("cp-3", unhealthyMember)),
+			decide.Wait, decide.ReasonWaitingForReplacement,
 		},
 		"QuorumAtRisk": {
-			"two of four would be left", atRest(5, cp1(), machine("cp-2", sick), machine("cp-3", sick)),
+			"only two of four members would be healthy", healthyState(5, cp1(), machine("cp-2", unhealthyMember), machine("cp-3", unhealthyMember)),
 			decide.Wait, decide.ReasonWaitingForQuorum,
 		},
-		"DeadAtRisk": {
-			"others may vote whose API server is down",
-			atRest(5, cp1(sick), machine("cp-2", sick), machine("cp-3", sick)),
-			decide.AskEtcd, decide.ReasonWaitingForQuorum,
+		"FailedWithQuorumAtRisk": {
+			"members whose API server is down may still vote",
+			healthyState(5, cp1(unhealthyMember), machine("cp-2", unhealthyMember), machine("cp-3", unhealthyMember)),
+			decide.QueryEtcd, decide.ReasonWaitingForQuorum,
 		},
-		"SilentAtRisk": {
-			"it gives no vote, and three others do",
-			atRest(
+		"FailedWithRespondingPeers": {
+			"the member is down and three others respond",
+			healthyState(
 				5,
-				cp1(sick),
-				machine("cp-2", sick),
-				machine("cp-3", sick),
+				cp1(unhealthyMember),
+				machine("cp-2", unhealthyMember),
+				machine("cp-3", unhealthyMember),
 				listed(time.Minute, "cp-1"),
 				alive("cp-2", "cp-4", "cp-5"),
 			),
 			decide.RequestLeave,
 			decide.ReasonLeaveRequested,
 		},
-		"AliveAndUseless": {
-			"its etcd works and its API server does not; three others are enough",
-			atRest(
-				5, cp1(sick), machine("cp-2", sick), machine("cp-3", sick), listed(time.Minute),
+		"AliveAndDispensable": {
+			"only the member's etcd runs, and the others have quorum",
+			healthyState(
+				5, cp1(unhealthyMember), machine("cp-2", unhealthyMember), machine("cp-3", unhealthyMember), listed(time.Minute),
 				alive("cp-1", "cp-2", "cp-3", "cp-4", "cp-5"),
 			),
 			decide.RequestLeave,
 			decide.ReasonLeaveRequested,
 		},
 		"AliveAndNeeded": {
-			"without its vote two of four are left",
-			atRest(
-				5, cp1(sick), machine("cp-2", sick), machine("cp-3", sick), listed(time.Minute, "cp-2", "cp-3"),
+			"only two of the four other members respond",
+			healthyState(
+				5, cp1(unhealthyMember), machine("cp-2", unhealthyMember), machine("cp-3", unhealthyMember), listed(time.Minute, "cp-2", "cp-3"),
 				alive("cp-1", "cp-4", "cp-5"),
 			),
 			decide.Wait,
 			decide.ReasonWaitingForQuorum,
 		},
-		"AllSilent": {
-			"the machine that was asked could ask nobody",
-			atRest(
+		"NoMemberResponds": {
+			"the reporting controller could not reach any member",
+			healthyState(
 				5,
-				cp1(sick),
-				machine("cp-2", sick),
-				machine("cp-3", sick),
+				cp1(unhealthyMember),
+				machine("cp-2", unhealthyMember),
+				machine("cp-3", unhealthyMember),
 				listed(time.Minute, "cp-1", "cp-2", "cp-3", "cp-4", "cp-5"),
 			),
 			decide.Wait,
 			decide.ReasonWaitingForQuorum,
 		},
-		"SilentLongAgo": {
-			"it may be back",
-			atRest(
+		"StaleMemberList": {
+			"the member list is too old",
+			healthyState(
 				5,
-				cp1(sick),
-				machine("cp-2", sick),
-				machine("cp-3", sick),
+				cp1(unhealthyMember),
+				machine("cp-2", unhealthyMember),
+				machine("cp-3", unhealthyMember),
 				listed(time.Hour, "cp-1"),
 				alive("cp-2", "cp-4", "cp-5"),
 			),
-			decide.AskEtcd,
+			decide.QueryEtcd,
 			decide.ReasonWaitingForQuorum,
 		},
-		"Turn": {
-			"one at a time", atRest(5, cp1(), machine("cp-2", drained, asked)), decide.Wait, decide.ReasonWaitingForTurn,
+		"OtherMemberLeaving": {
+			"one at a time", healthyState(5, cp1(), machine("cp-2", drained, leaveRequested)), decide.Wait, decide.ReasonWaitingForOtherMember,
 		},
-		"Asked": {"k0s does it", atRest(3, cp1(asked)), decide.Wait, decide.ReasonWaitingForLeave},
-		"AskedAndDead": {
-			"it cannot leave by itself", atRest(3, cp1(asked, sick)), decide.Evict, decide.ReasonLeaveRequested,
+		"LeaveRequested": {"k0s performs the removal", healthyState(3, cp1(leaveRequested)), decide.Wait, decide.ReasonWaitingForLeave},
+		"RequestedAndFailed": {
+			"a failed member cannot remove itself", healthyState(3, cp1(leaveRequested, unhealthyMember)), decide.Evict, decide.ReasonLeaveRequested,
 		},
-		"AskedAndLeaving": {
-			"it leaves by itself", atRest(3, cp1(asked, sick, func(m *state.Machine) { m.Leave.Itself = true })),
+		"RequestedAndLeaving": {
+			"the member is removing itself", healthyState(3, cp1(leaveRequested, unhealthyMember, func(m *state.Machine) { m.Leave.RemovingItself = true })),
 			decide.Wait, decide.ReasonWaitingForLeave,
 		},
 		"Left": {
-			"it costs nothing", atRest(3, cp1(func(m *state.Machine) { m.Membership = state.Left })),
+			"quorum is not affected", healthyState(3, cp1(func(m *state.Machine) { m.Membership = state.Left })),
 			decide.Release, decide.ReasonMemberLeft,
 		},
-		"LeftSomething": {
-			"its objects go first", atRest(3, cp1(remains, func(m *state.Machine) { m.Membership = state.Left })),
+		"LeftWithObjects": {
+			"the k0s objects are deleted first", healthyState(3, cp1(withK0sObjects, func(m *state.Machine) { m.Membership = state.Left })),
 			decide.RemoveObjects, decide.ReasonMemberLeft,
 		},
-		"NotSeen": {
-			"N1: it may join until its token is worthless",
-			atRest(3, cp1(notSeen(0), func(m *state.Machine) { m.Leave.TokenRevoked = time.Time{} })),
+		"Unregistered": {
+			"the machine can join until its token is revoked",
+			healthyState(3, cp1(unregistered(0), func(m *state.Machine) { m.Leave.TokenRevoked = time.Time{} })),
 			decide.RevokeToken, decide.ReasonWaitingForJoin,
 		},
-		"NotSeenYet": {
-			"its last call may still be answered", atRest(3, cp1(notSeen(time.Second))),
+		"UnregisteredJustRevoked": {
+			"a join request may still be in flight", healthyState(3, cp1(unregistered(time.Second))),
 			decide.Wait, decide.ReasonWaitingForJoin,
 		},
-		"NotSeenAsks": {
-			"only etcd knows", atRest(3, cp1(notSeen(time.Hour))), decide.AskEtcd, decide.ReasonWaitingForEtcd,
+		"UnregisteredQueriesEtcd": {
+			"only etcd can confirm the membership", healthyState(3, cp1(unregistered(time.Hour))), decide.QueryEtcd, decide.ReasonWaitingForEtcd,
 		},
-		"NotSeenOldAnswer": {
-			"it may have joined after that", atRest(3, cp1(notSeen(time.Hour)), listed(time.Hour, "cp-2", "cp-3")),
-			decide.AskEtcd, decide.ReasonWaitingForEtcd,
+		"UnregisteredStaleList": {
+			"the machine may have joined after the list was taken", healthyState(3, cp1(unregistered(time.Hour)), listed(time.Hour, "cp-2", "cp-3")),
+			decide.QueryEtcd, decide.ReasonWaitingForEtcd,
 		},
-		"NotSeenNoAnswer": {
-			"without a fresh answer it is held", atRest(3, cp1(notSeen(time.Hour)), func(s *state.State) {
-				s.Etcd.List.Asked = now.Add(-30 * time.Minute)
+		"UnregisteredNoResponse": {
+			"a recent member list is required", healthyState(3, cp1(unregistered(time.Hour)), func(s *state.State) {
+				s.Etcd.List.RequestedAt = now.Add(-30 * time.Minute)
 			}), decide.Wait, decide.ReasonWaitingForEtcd,
 		},
 		"NoMember": {
-			"etcd says so", atRest(3, cp1(notSeen(time.Hour)), listed(time.Minute, "cp-2", "cp-3")),
+			"etcd does not list the machine", healthyState(3, cp1(unregistered(time.Hour)), listed(time.Minute, "cp-2", "cp-3")),
 			decide.Release, decide.ReasonNeverJoined,
 		},
-		"MemberThatNeverServed": {
-			"N1: its vote goes first", atRest(2, want(1), cp1(notSeen(time.Hour)), listed(time.Minute, "cp-1", "cp-2")),
-			decide.AskEtcd, decide.ReasonLeaveRequested,
+		"UnregisteredMember": {
+			"the member must be removed first", healthyState(2, withReplicas(1), cp1(unregistered(time.Hour)), listed(time.Minute, "cp-1", "cp-2")),
+			decide.QueryEtcd, decide.ReasonLeaveRequested,
 		},
-		"MemberThatNeverServedIsNeeded": {
-			"the other one does not work", atRest(2, want(1), cp1(notSeen(time.Hour)), machine("cp-2", sick),
+		"UnregisteredMemberIsNeeded": {
+			"the other member is unhealthy", healthyState(2, withReplicas(1), cp1(unregistered(time.Hour)), machine("cp-2", unhealthyMember),
 				listed(time.Minute, "cp-1", "cp-2")),
-			decide.Wait, decide.ReasonWaitingForSuccessor,
+			decide.Wait, decide.ReasonWaitingForReplacement,
 		},
-		"NeverGivenData": {
-			"it cannot have joined", atRest(3, noContact, cp1(func(m *state.Machine) {
-				m.Membership, m.WasMember, m.Data = state.NotMember, false, state.Data{}
+		"NoBootstrapData": {
+			"it cannot have joined", healthyState(3, unreachable, cp1(func(m *state.Machine) {
+				m.Membership, m.WasMember, m.Bootstrap = state.NotMember, false, state.BootstrapData{}
 			})), decide.Release, decide.ReasonNeverJoined,
 		},
-		"FirstThatNeverBegan": {
-			"there is no cluster", fresh(machine("cp-1", started(state.First, time.Hour), drained)),
+		"NeverInitialized": {
+			"there is no cluster", uninitialized(machine("cp-1", started(state.First, time.Hour), drained)),
 			decide.Release, decide.ReasonNeverJoined,
 		},
 		"ClusterDeleted": {
-			"nobody needs the quorum", atRest(3, noContact, cp1(), func(s *state.State) { s.Deletion.Requested = true }),
+			"quorum no longer matters", healthyState(3, unreachable, cp1(), func(s *state.State) { s.Deletion.Requested = true }),
 			decide.Release, decide.ReasonClusterDeleted,
 		},
 		"ClusterDeletedWithWorkers": {
-			"they are drained through it", atRest(3, cp1(), func(s *state.State) {
+			"the workers still need the API server", healthyState(3, cp1(), func(s *state.State) {
 				s.Deletion = state.Deletion{Requested: true, Workers: 1}
 			}), decide.RequestLeave, decide.ReasonLeaveRequested,
 		},
-		"Elsewhere": {
-			"there is nothing to leave", atRest(3, cp1(), elsewhereStored), decide.Release, decide.ReasonNoMembers,
+		"ExternalStorage": {
+			"there is nothing to leave", healthyState(3, cp1(), externalStorage), decide.Release, decide.ReasonNoMembers,
 		},
-		"ElsewhereTheOnlyOne": {
-			"somebody has to answer", atRest(1, cp1(), elsewhereStored), decide.Wait, decide.ReasonWaitingForSuccessor,
+		"ExternalStorageLastController": {
+			"one controller must serve the API", healthyState(1, cp1(), externalStorage), decide.Wait, decide.ReasonWaitingForReplacement,
 		},
-		"ElsewhereSilent": {
-			"it may be the only one that works", atRest(1, cp1(healthUnknown), elsewhereStored, noContact),
+		"ExternalStorageUnreachable": {
+			"the controller may be the only healthy one", healthyState(1, cp1(healthUnknown), externalStorage, unreachable),
 			decide.Wait, decide.ReasonWaitingForAPI,
 		},
-		"ElsewhereNeverSeen": {
-			"nobody has been served by it", atRest(1, cp1(notSeen(0)), elsewhereStored, noContact),
+		"ExternalStorageNeverRan": {
+			"the controller never ran", healthyState(1, cp1(unregistered(0)), externalStorage, unreachable),
 			decide.Release, decide.ReasonNoMembers,
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			step := decide.Leave(&tc.state, tc.state.Machine("cp-1"))
-			want := decide.Action{Kind: tc.kind, Reason: tc.why, Machine: "cp-1"}
+			step := decide.DeletionStep(&tc.state, tc.state.Machine("cp-1"))
+			want := decide.Action{Kind: tc.kind, Reason: tc.wantReason, Machine: "cp-1"}
 			ignored := cmpopts.IgnoreFields(decide.Action{}, "Message", "After", "Address")
 			assert.Empty(t, cmp.Diff(want, step, ignored), "%s; message: %s", tc.reason, step.Message)
 			assert.NotEmpty(t, step.Message)
@@ -257,22 +257,21 @@ func TestLeave(t *testing.T) {
 	}
 }
 
-// TestOrderOfLeaving: who leaves first is the one whose leaving keeps the quorum, not the one that was deleted first (D6).
-func TestOrderOfLeaving(t *testing.T) {
+func TestDecide_RemovalOrderPreservesQuorum(t *testing.T) {
 	t.Parallel()
-	dead := func(m *state.Machine) { sick(m); drained(m) }
-	decided(t, map[string]decision{
-		"TheDeadOne": {
-			reason: "the healthy one is needed until then", snapshot: atRest(3, machine("cp-1", drained), machine("cp-3", dead)),
+	dead := func(m *state.Machine) { unhealthyMember(m); drained(m) }
+	runDecisions(t, map[string]decision{
+		"FailedMemberFirst": {
+			reason: "the healthy member is needed until the failed one is removed", snapshot: healthyState(3, machine("cp-1", drained), machine("cp-3", dead)),
 			want: decide.Action{Kind: decide.RequestLeave, Machine: "cp-3", Reason: decide.ReasonLeaveRequested},
 		},
-		"ASuccessorForTheOnlyOne": {
-			reason:   "kubectl delete machine replaces, also the only one",
-			snapshot: atRest(1, machine("cp-1", drained), recorded("cp-9")),
+		"ReplacesLastMember": {
+			reason:   "deleting the only Machine replaces it",
+			snapshot: healthyState(1, machine("cp-1", drained), reserved("cp-9")),
 			want:     creates("cp-9", decide.ReasonScalingUp),
 		},
-		"ASuccessorThatDies": {
-			reason: "another one is made", snapshot: atRest(1, machine("cp-1", drained),
+		"ReplacementFails": {
+			reason: "a failed replacement is remediated", snapshot: healthyState(1, machine("cp-1", drained),
 				machine("cp-9", started(state.Joining, time.Hour))),
 			want: deletes("cp-9", decide.ReasonJoinTimedOut),
 		},

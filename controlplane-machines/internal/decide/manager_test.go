@@ -16,47 +16,47 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// remembered is how many old states of the cache can still be read.
-const remembered = 4
+// cacheDepth is the number of past snapshots that a stale cache can return.
+const cacheDepth = 4
 
-// management is a state of the management cluster.
+// management is a snapshot of the management cluster.
 type management struct {
 	cp    *controlplanev1.K0sControlPlane
 	nodes []node
 }
 
-// remember puts the state of the management cluster into the cache.
-func (w *world) remember() {
-	w.newest = (w.newest + 1) % remembered
-	slot := &w.cache[w.newest]
-	slot.cp, slot.nodes = w.cp, slot.nodes[:0]
-	for _, n := range w.nodes {
+// updateCache adds the current snapshot to the cache.
+func (sim *simulator) updateCache() {
+	sim.newest = (sim.newest + 1) % cacheDepth
+	slot := &sim.cache[sim.newest]
+	slot.cp, slot.nodes = sim.cp, slot.nodes[:0]
+	for _, n := range sim.nodes {
 		slot.nodes = append(slot.nodes, *n)
 	}
 }
 
-// reading is how a pass of the manager goes.
-type reading struct {
-	// age is how many states old what it reads first is.
-	age int
-	// silent: the one look at the workload cluster fails.
-	silent bool
-	// crash is before which of its writes the manager dies; never lets it live.
+// reconcileFaults are the faults that affect one reconcile.
+type reconcileFaults struct {
+	// cacheAge is how many snapshots the cache lags behind.
+	cacheAge int
+	// unreachable makes the read of the workload cluster fail.
+	unreachable bool
+	// crash is the index of the write before which the manager crashes, or never.
 	crash int
 }
 
-// objects are what a pass has read.
-func (w *world) objects(m management, workload *k0snode.Objects) state.Objects {
+// objects returns the input for state.Build.
+func (sim *simulator) objects(m management, workload *k0snode.Objects) state.Objects {
 	o := state.Objects{
-		Now: at(w.now), JoinTimeout: state.DefaultJoinTimeout, ControlPlane: m.cp, Cluster: w.cluster,
-		Certificates: w.certificates, Workers: w.workers, ManagesEtcd: !w.elsewhere, Workload: workload,
+		Now: at(sim.now), JoinTimeout: state.DefaultJoinTimeout, ControlPlane: m.cp, Cluster: sim.cluster,
+		HasCertificates: sim.certificates, Workers: sim.workers, ManagesEtcd: !sim.externalStorage, Workload: workload,
 	}
-	if w.obstacle {
-		o.Obstacles = []string{"the template is missing"}
+	if sim.blocked {
+		o.Blockers = []string{"the template is missing"}
 	}
 	for i := range m.nodes {
 		n := &m.nodes[i]
-		if n.machine != nil && state.IsOurs(n.machine, m.cp) {
+		if n.machine != nil && state.IsOwned(n.machine, m.cp) {
 			o.Machines = append(o.Machines, n.machine)
 		}
 		if n.config != nil {
@@ -69,24 +69,24 @@ func (w *world) objects(m management, workload *k0snode.Objects) state.Objects {
 	return o
 }
 
-// look reads what k0s has written, if its API answers.
-func (w *world) look(r reading) *k0snode.Objects {
-	if r.silent || !w.balancer || !w.astray && !w.serves() {
-		w.saw("silence")
+// readWorkload returns the k0s objects, or nil if the workload cluster is unreachable.
+func (sim *simulator) readWorkload(r reconcileFaults) *k0snode.Objects {
+	if r.unreachable || !sim.balancer || !sim.misrouted && !sim.serves() {
+		sim.cover("unreachable")
 		return nil
 	}
-	if w.astray {
-		if state.KnownCluster(w.cp, w.cluster) != "" {
+	if sim.misrouted {
+		if state.RecordedClusterUID(sim.cp, sim.cluster) != "" {
 			return nil
 		}
-		return &k0snode.Objects{Cluster: "another", List: k0snode.MemberList{
-			Asked: at(w.now), Answered: at(w.now), Peers: []k0snode.Peer{{Name: "stranger", Alive: true}},
+		return &k0snode.Objects{ClusterUID: "another", List: k0snode.MemberList{
+			RequestedAt: at(sim.now), AsOf: at(sim.now), Peers: []k0snode.Peer{{Name: "foreign", Alive: true}},
 		}}
 	}
-	objects := &k0snode.Objects{Cluster: w.uid()}
-	for _, n := range w.nodes {
-		if n.machine != nil && state.AsksEtcd(n.machine) {
-			objects.List = w.list
+	objects := &k0snode.Objects{ClusterUID: sim.uid()}
+	for _, n := range sim.nodes {
+		if n.machine != nil && state.NeedsMemberList(n.machine) {
+			objects.List = sim.list
 		}
 		if n.member != nil {
 			objects.Members = append(objects.Members, *n.member)
@@ -105,123 +105,123 @@ func (w *world) look(r reading) *k0snode.Objects {
 	return objects
 }
 
-// pass is one pass of the manager: it reads, from a cache that may be old, records what must not be forgotten, and decides.
-// Before it does anything but record a name, it reads live and decides again.
-func (w *world) pass(r reading) decide.Action {
-	if r.age > 0 {
-		w.saw("stale read")
+// reconcile simulates one reconcile: it reads from a possibly stale cache, records state and decides. Like the real
+// controller, it repeats the decision with live objects before any action except reserving a name.
+func (sim *simulator) reconcile(r reconcileFaults) decide.Action {
+	if r.cacheAge > 0 {
+		sim.cover("stale read")
 	}
-	workload := w.look(r)
-	before := w.memory
-	cached := w.cache[(w.newest-r.age+remembered)%remembered]
-	s, next := state.Build(w.objects(cached, workload), before)
-	w.memory = next
-	writes := &writer{world: w, left: r.crash}
-	defer w.remember()
-	if w.recorded(&s, workload, writes) {
+	workload := sim.readWorkload(r)
+	before := sim.history
+	cached := sim.cache[(sim.newest-r.cacheAge+cacheDepth)%cacheDepth]
+	s, next := state.Build(sim.objects(cached, workload), before)
+	sim.history = next
+	writes := &writer{simulator: sim, left: r.crash}
+	defer sim.updateCache()
+	if sim.recordState(&s, workload, writes) {
 		return decide.Action{}
 	}
-	action := w.chain.Decide(&s)
-	if action.RecordsName() && cached.cp != w.cp {
-		return decide.Action{} // The API server answers with a conflict.
+	action := sim.chain.Decide(&s)
+	if action.ReservesName() && cached.cp != sim.cp {
+		return decide.Action{} // The API server would return a conflict.
 	}
-	if action.Acts() && !action.RecordsName() {
-		live := management{cp: w.cp}
-		for _, n := range w.nodes {
+	if action.Mutates() && !action.ReservesName() {
+		live := management{cp: sim.cp}
+		for _, n := range sim.nodes {
 			live.nodes = append(live.nodes, *n)
 		}
-		s, _ = state.Build(w.objects(live, workload), before)
-		again := w.chain.Decide(&s)
+		s, _ = state.Build(sim.objects(live, workload), before)
+		again := sim.chain.Decide(&s)
 		if again.Kind != action.Kind || again.Machine != action.Machine || again.Role != action.Role {
 			return decide.Action{}
 		}
 		action = again
 	}
-	w.saw(string(action.Kind) + " " + action.Reason)
-	w.log("decides %s %s %s: %s", action.Kind, action.Machine, action.Reason, action.Message)
+	sim.cover(string(action.Kind) + " " + action.Reason)
+	sim.log("decides %s %s %s: %s", action.Kind, action.Machine, action.Reason, action.Message)
 	for i := range s.Machines {
-		if m := &s.Machines[i]; m.IsDeleting() && !m.HalfMade() {
-			step := decide.Leave(&s, m)
-			w.saw(string(step.Kind) + " " + step.Reason)
-			w.log("%s: %s", m.Name, step.Message)
-			if n := w.node(m.Name); n != nil { // A cache may still have one that is gone.
-				n.heldFor = step.Message
+		if m := &s.Machines[i]; m.IsDeleting() && !m.IsPartial() {
+			step := decide.DeletionStep(&s, m)
+			sim.cover(string(step.Kind) + " " + step.Reason)
+			sim.log("%s: %s", m.Name, step.Message)
+			if n := sim.node(m.Name); n != nil { // The cache may contain a deleted Machine.
+				n.waitMessage = step.Message
 			}
 		}
 	}
-	w.execute(action, writes)
+	sim.execute(action, writes)
 	return action
 }
 
-// writer counts writes, and dies before one of them. Who comes after it remembers nothing.
+// writer performs writes and crashes before a selected one. A crash clears the manager's memory.
 type writer struct {
-	world *world
-	left  int
-	dead  bool
+	simulator *simulator
+	left      int
+	dead      bool
 }
 
-func (c *writer) write(what func(), format string, args ...any) {
+func (c *writer) write(name func(), format string, args ...any) {
 	if c.dead {
 		return
 	}
 	if c.left == 0 {
-		c.dead, c.world.memory = true, state.Memory{}
-		c.world.saw("crash")
-		c.world.log("the manager dies before it writes: "+format, args...)
+		c.dead, c.simulator.history = true, state.History{}
+		c.simulator.cover("crash")
+		c.simulator.log("the manager crashes before it "+format, args...)
 		return
 	}
 	c.left--
-	what()
-	c.world.changed(format, args...)
+	name()
+	c.simulator.changed(format, args...)
 }
 
-// recorded writes down what later passes rely on, and tells whether that was news: it ends the pass.
-func (w *world) recorded(s *state.State, workload *k0snode.Objects, writes *writer) bool {
-	news := false
+// recordState persists the state that later reconciles rely on. It returns true if the reconcile should end.
+func (sim *simulator) recordState(s *state.State, workload *k0snode.Objects, writes *writer) bool {
+	changed := false
 	for i := range s.Machines {
 		m := &s.Machines[i]
-		n := w.node(m.Name)
-		if m.HalfMade() || n == nil || n.machine == nil {
+		n := sim.node(m.Name)
+		if m.IsPartial() || n == nil || n.machine == nil {
 			continue
 		}
 		record := map[state.Membership]string{
 			state.Voting: contract.MemberJoined, state.Left: contract.MemberLeft,
 		}[m.Membership]
-		if s.Current && record != "" && n.machine.Annotations[contract.WasMemberAnnotation] != record {
+		if s.Reachable && record != "" && n.machine.Annotations[contract.WasMemberAnnotation] != record {
 			writes.write(func() { n.annotate(contract.WasMemberAnnotation, record) }, "records that %s has %s", m.Name, record)
-			news = true
+			changed = true
 		}
-		if w.cp.Annotations[contract.NextMachineAnnotation] == m.Name {
-			writes.write(func() { w.recordName("") }, "clears the name %s", m.Name)
-			news = true
+		if sim.cp.Annotations[contract.NextMachineAnnotation] == m.Name {
+			writes.write(func() { sim.recordName("") }, "clears the name %s", m.Name)
+			changed = true
 		}
 	}
-	if !s.Known && s.IsRecognized() {
+	if !s.HasClusterUID && s.IsIdentityConfirmed() {
 		writes.write(func() {
-			w.begun = true // Whoever may use it has been able to since.
-			w.record(contract.ClusterUIDAnnotation, state.Record(w.cluster, string(workload.Cluster)))
-		}, "knows the cluster")
+			sim.initialized = true // Users may have written data from now on.
+			sim.record(contract.ClusterUIDAnnotation, state.FormatRecord(sim.cluster, string(workload.ClusterUID)))
+		}, "records the cluster UID")
 	}
-	if news || s.Initialized || !s.WasInitialized() && !slices.ContainsFunc(s.Machines, func(m state.Machine) bool {
-		n := w.node(m.Name)
-		return m.IsHealthy() && !m.IsDeleting() && n != nil && n.stays()
+	if changed || s.Initialized || !s.WasInitialized() && !slices.ContainsFunc(s.Machines, func(m state.Machine) bool {
+		n := sim.node(m.Name)
+		return m.IsHealthy() && !m.IsDeleting() && n != nil && n.isActive()
 	}) {
-		return news
+		return changed
 	}
 	writes.write(func() {
-		w.begun = true
-		w.edit(func(cp *controlplanev1.K0sControlPlane) {
+		sim.initialized = true
+		sim.edit(func(cp *controlplanev1.K0sControlPlane) {
 			cp.Status.Initialization.ControlPlaneInitialized = new(true)
 		})
-	}, "records that the cluster is initialised")
+	}, "records that the cluster is initialized")
 	return true
 }
 
-func (w *world) recordName(name string) { w.record(contract.NextMachineAnnotation, name) }
+func (sim *simulator) recordName(name string) { sim.record(contract.NextMachineAnnotation, name) }
 
 // record writes an annotation of the control plane, or removes it.
-func (w *world) record(key, value string) {
-	w.edit(func(cp *controlplanev1.K0sControlPlane) {
+func (sim *simulator) record(key, value string) {
+	sim.edit(func(cp *controlplanev1.K0sControlPlane) {
 		cp.Annotations[key] = value
 		if value == "" {
 			delete(cp.Annotations, key)
@@ -229,107 +229,107 @@ func (w *world) record(key, value string) {
 	})
 }
 
-func (w *world) recordRemedy(remedy state.Remedy) {
-	record, err := remedy.Record()
+func (sim *simulator) recordRemediation(remediation state.RemediationRecord) {
+	record, err := remediation.Marshal()
 	if err != nil {
 		panic(err)
 	}
-	w.record(contract.LastRemediationAnnotation, record)
+	sim.record(contract.LastRemediationAnnotation, record)
 }
 
-// execute does what is decided.
-func (w *world) execute(action decide.Action, writes *writer) {
-	n := w.node(action.Machine)
-	if n == nil && action.Acts() && action.Kind != decide.Create {
-		w.violate("%s %s: there is no such machine", action.Kind, action.Machine)
+// execute performs an action.
+func (sim *simulator) execute(action decide.Action, writes *writer) {
+	n := sim.node(action.Machine)
+	if n == nil && action.Mutates() && action.Kind != decide.Create {
+		sim.violate("%s %s: there is no such machine", action.Kind, action.Machine)
 		return
 	}
 	switch action.Kind {
 	case decide.Create:
-		w.create(action, writes)
+		sim.create(action, writes)
 		return
 	case decide.Delete:
-		if remedy := action.Remedy; remedy.Machine != "" {
-			writes.write(func() { w.recordRemedy(remedy) }, "records that %s does not work", n.name)
+		if remediation := action.Remediation; remediation.Machine != "" {
+			writes.write(func() { sim.recordRemediation(remediation) }, "records the remediation of %s", n.name)
 		}
-		w.delete(n, writes)
+		sim.delete(n, writes)
 		return
 	case decide.Wait, decide.Nothing:
 		return
 	case decide.Release:
-		w.judgeRelease(n)
-		writes.write(func() { w.unhook(n) }, "releases %s", n.name)
+		sim.checkRelease(n)
+		writes.write(func() { sim.unhook(n) }, "releases %s", n.name)
 		return
 	default:
 	}
-	if !w.reachable() {
+	if !sim.reachable() {
 		return
 	}
 	switch action.Kind {
 	case decide.RequestLeave:
 		writes.write(func() {
-			n.asked = w.now
-			n.tell(func(m *k0snode.EtcdMember) { m.Leave = true })
-		}, "asks member %s to leave", n.name)
+			n.leaveRequestedAt = sim.now
+			n.updateMember(func(m *k0snode.EtcdMember) { m.Leave = true })
+		}, "requests the removal of member %s", n.name)
 	case decide.Evict:
-		writes.write(func() { n.tell(func(m *k0snode.EtcdMember) { m.Invocation = "" }) }, "has %s removed at once", n.name)
+		writes.write(func() { n.updateMember(func(m *k0snode.EtcdMember) { m.Invocation = "" }) }, "evicts %s", n.name)
 	case decide.RevokeToken:
 		writes.write(func() { n.revoked = true }, "revokes the token of %s", n.name)
 		writes.write(func() {
-			n.annotate(contract.JoinRevokedAnnotation, at(w.now).Format(time.RFC3339))
+			n.annotate(contract.JoinRevokedAnnotation, at(sim.now).Format(time.RFC3339))
 		}, "records that the token of %s is revoked", n.name)
-	case decide.AskEtcd:
+	case decide.QueryEtcd:
 		writes.write(func() {
-			n.asked = w.now
-			w.list.Asked, w.list.Removes = at(w.now), action.Address
-		}, "asks etcd for its members, without the one at %q", action.Address)
+			n.leaveRequestedAt = sim.now
+			sim.list.RequestedAt, sim.list.RemoveAddress = at(sim.now), action.Address
+		}, "requests the member list and the removal of %q", action.Address)
 	case decide.RemoveObjects:
 		writes.write(func() { n.controlNode, n.renewed = false, never }, "removes ControlNode %s", n.name)
 		writes.write(func() { n.member = nil }, "removes EtcdMember %s", n.name)
 	default:
-		w.violate("nobody knows how to do %s", action.Kind)
+		sim.violate("unknown action %s", action.Kind)
 	}
 }
 
-func (w *world) create(action decide.Action, writes *writer) {
-	if action.RecordsName() {
-		name := w.newName()
-		writes.write(func() { w.recordName(name) }, "records the name %s", name)
+func (sim *simulator) create(action decide.Action, writes *writer) {
+	if action.ReservesName() {
+		name := sim.newName()
+		writes.write(func() { sim.recordName(name) }, "records the name %s", name)
 		return
 	}
-	n := w.node(action.Machine)
+	n := sim.node(action.Machine)
 	if n == nil {
-		n = w.born(action.Machine)
+		n = sim.addNode(action.Machine)
 	}
-	w.judgeCreate(n, action)
-	for _, edit := range n.missing(w, action) {
-		writes.write(edit.do, "%s, %s", edit.told, action.Role)
+	sim.checkCreate(n, action)
+	for _, edit := range n.missing(sim, action) {
+		writes.write(edit.do, "%s, %s", edit.description, action.Role)
 	}
-	w.nodes = slices.DeleteFunc(w.nodes, func(o *node) bool { return o == n && !n.exists() })
+	sim.nodes = slices.DeleteFunc(sim.nodes, func(o *node) bool { return o == n && !n.exists() })
 }
 
-func (w *world) delete(n *node, writes *writer) {
-	if w.cp.Annotations[contract.NextMachineAnnotation] == n.name {
-		writes.write(func() { w.recordName("") }, "clears the name %s", n.name)
+func (sim *simulator) delete(n *node, writes *writer) {
+	if sim.cp.Annotations[contract.NextMachineAnnotation] == n.name {
+		writes.write(func() { sim.recordName("") }, "clears the name %s", n.name)
 	}
 	if n.machine == nil {
 		writes.write(func() { n.config = nil }, "removes config %s", n.name)
 		writes.write(func() { n.infra, n.gone = nil, true }, "removes infrastructure %s", n.name)
 		return
 	}
-	w.judgeDelete(n)
-	writes.write(func() { w.deleteMachine(n) }, "deletes Machine %s", n.name)
+	sim.checkDelete(n)
+	writes.write(func() { sim.deleteMachine(n) }, "deletes Machine %s", n.name)
 }
 
-// deleteMachine is kubectl delete machine.
-func (w *world) deleteMachine(n *node) {
+// deleteMachine simulates kubectl delete machine.
+func (sim *simulator) deleteMachine(n *node) {
 	if !n.deleting() {
-		n.change(func(m *clusterv1.Machine) { m.DeletionTimestamp = new(metav1.NewTime(at(w.now))) })
+		n.change(func(m *clusterv1.Machine) { m.DeletionTimestamp = new(metav1.NewTime(at(sim.now))) })
 	}
 }
 
-// unhook lets Cluster API end a machine.
-func (w *world) unhook(n *node) {
-	n.released = w.now
+// unhook removes the pre-terminate hook.
+func (sim *simulator) unhook(n *node) {
+	n.released = sim.now
 	n.change(func(m *clusterv1.Machine) { delete(m.Annotations, contract.LeaveHookAnnotation) })
 }

@@ -22,91 +22,90 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// node is a machine of the model: its objects, and the thing itself.
+// node is a simulated machine together with its API objects.
 type node struct {
-	world  *world
-	name   string
-	serial int
-	wish   generation
-	fate   fate
+	simulator *simulator
+	name      string
+	serial    int
+	revision  revision
+	behavior  behavior
 
-	// Objects in the management cluster. A write makes a new one, so that caches keep the old.
+	// Objects in the management cluster. They are copied on write, so that cached snapshots do not change.
 	machine *clusterv1.Machine
 	config  *bootstrapv1.K0sControllerConfig
 	infra   *unstructured.Unstructured
 
-	// The machine: running; broken for good; all of it gone; since when it is down.
-	on, lost, gone bool
-	downSince      int
-	consumed       int
-	address        string
-	revoked        bool
+	// The machine itself. lost means that it failed permanently, and gone that it was terminated.
+	running, lost, gone bool
+	downSince           int
+	consumed            int
+	address             string
+	revoked             bool
 
-	// vote is its entry in etcd, called when it asked for it. serving: its API server does. votedSince is when it became a
-	// voter.
-	vote       *vote
-	called     int
-	serving    bool
-	votedSince int
+	// peer is the node's etcd member. serving is true while its API server runs. votedSince is when it became a voter.
+	peer            *peer
+	joinRequestedAt int
+	serving         bool
+	votedSince      int
 
-	// Objects in the workload cluster. asked is when its member was asked to leave, renewed when it last renewed its lease.
-	member         *k0snode.EtcdMember
-	controlNode    bool
-	asked, renewed int
-	// stopping is when k0s stopped in good order to leave etcd.
+	// Objects in the workload cluster. renewed is the time of the last lease renewal.
+	member                    *k0snode.EtcdMember
+	controlNode               bool
+	leaveRequestedAt, renewed int
+	// stopping is when k0s shut down cleanly to leave etcd.
 	stopping int
-	// released is when its hook was removed, heldFor what people last read about it before.
-	released int
-	heldFor  string
+	// released is when the hook was removed. waitMessage is the last message about the deletion.
+	released    int
+	waitMessage string
 }
 
-// fate is what will become of a machine.
-type fate struct {
+// behavior contains the random durations and failures of a machine.
+type behavior struct {
 	provision, boot, start, drain, terminate int
-	// diesBefore and diesAfter: it dies before or after it asks to join. stuck: its etcd never starts.
+	// diesBefore and diesAfter make the machine fail before or after its join request. With stuck, its etcd never starts.
 	diesBefore, diesAfter, stuck bool
 }
 
-// born makes the node of a name that nothing has yet.
-func (w *world) born(name string) *node {
+// addNode adds a node that has no objects yet.
+func (sim *simulator) addNode(name string) *node {
 	serial, _ := strconv.Atoi(name[len("cp-"):])
 	n := &node{
-		world: w, name: name, serial: serial, wish: w.wish, consumed: never, downSince: never, called: never, asked: never,
+		simulator: sim, name: name, serial: serial, revision: sim.revision, consumed: never, downSince: never, joinRequestedAt: never, leaveRequestedAt: never,
 		renewed: never, votedSince: never, released: never, stopping: never,
 	}
-	r := w.roll(1, serial)
-	n.fate = fate{
+	r := sim.newRand(1, serial)
+	n.behavior = behavior{
 		provision: 10 + r.IntN(60), boot: 10 + r.IntN(40), start: 10 + r.IntN(20), drain: r.IntN(40),
 		terminate: 10 + r.IntN(60),
 	}
-	if bad := r.IntN(100) < w.misery; bad && !w.still {
+	if bad := r.IntN(100) < sim.failurePercent; bad && !sim.faultsCleared {
 		switch r.IntN(5) {
 		case 0:
-			n.fate.diesBefore = true
+			n.behavior.diesBefore = true
 		case 1, 2:
-			n.fate.diesAfter = true
+			n.behavior.diesAfter = true
 		case 3:
-			n.fate.stuck = true
+			n.behavior.stuck = true
 		default:
-			n.fate.boot = 800 + r.IntN(400)
+			n.behavior.boot = 800 + r.IntN(400)
 		}
 	}
-	w.nodes = append(w.nodes, n)
+	sim.nodes = append(sim.nodes, n)
 	return n
 }
 
-// specOf is how a wish is written.
+// specOf returns spec with the settings of a revision.
 func specOf(
 	spec controlplanev1.K0sControlPlaneSpec,
-	wish generation,
+	revision revision,
 	elsewhere bool,
 ) controlplanev1.K0sControlPlaneSpec {
-	spec.Version = "v1.36." + strconv.Itoa(1+wish.version)
+	spec.Version = "v1.36." + strconv.Itoa(1+revision.version)
 	spec.MachineTemplate.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
-		APIGroup: "infrastructure.cluster.x-k8s.io", Kind: "TestMachineTemplate", Name: "t" + strconv.Itoa(wish.template),
+		APIGroup: "infrastructure.cluster.x-k8s.io", Kind: "TestMachineTemplate", Name: "t" + strconv.Itoa(revision.template),
 	}
 	spec.K0sConfigSpec.Args = nil
-	if wish.flawed {
+	if revision.badConfig {
 		spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--kine-flaw"}
 	}
 	if elsewhere {
@@ -115,86 +114,86 @@ func specOf(
 	return spec
 }
 
-// configs are the configs of controllers as the provider makes them, which takes a while: once for each wish.
+// configs caches one rendered config per revision, because rendering is slow.
 var configs sync.Map
 
-func (w *world) configOf(name string, role state.Role) *bootstrapv1.K0sControllerConfig {
-	facts := desired.Facts{Cluster: w.cluster, ControlPlane: w.cp}
-	key := fmt.Sprint(w.cp.Spec.Version, w.wish.flawed, w.elsewhere, role)
-	made, known := configs.Load(key)
+func (sim *simulator) configOf(name string, role state.Role) *bootstrapv1.K0sControllerConfig {
+	params := desired.Params{Cluster: sim.cluster, ControlPlane: sim.cp}
+	key := fmt.Sprint(sim.cp.Spec.Version, sim.revision.badConfig, sim.externalStorage, role)
+	created, known := configs.Load(key)
 	if !known {
-		configuration, err := desired.NewConfiguration(facts)
+		configuration, err := desired.NewConfiguration(params)
 		if err != nil {
 			panic(err)
 		}
-		config, err := desired.ControllerConfig(facts, name, bootstrapv1.ControllerRole(role), configuration)
+		config, err := desired.ControllerConfig(params, name, bootstrapv1.ControllerRole(role), configuration)
 		if err != nil {
 			panic(err)
 		}
-		made, _ = configs.LoadOrStore(key, config)
+		created, _ = configs.LoadOrStore(key, config)
 	}
-	config := *made.(*bootstrapv1.K0sControllerConfig)
+	config := *created.(*bootstrapv1.K0sControllerConfig)
 	config.Name = name
 	return &config
 }
 
-// makeAll makes the objects that are missing.
-func (n *node) makeAll(w *world, action decide.Action) {
-	for _, write := range n.missing(w, action) {
+// createAll creates the missing objects.
+func (n *node) createAll(sim *simulator, action decide.Action) {
+	for _, write := range n.missing(sim, action) {
 		write.do()
 	}
 }
 
-// edit is one write, and how it is told.
+// edit is a write and its description for the trace.
 type edit struct {
-	do   func()
-	told string
+	do          func()
+	description string
 }
 
-func (n *node) missing(w *world, action decide.Action) []edit {
-	facts := desired.Facts{Cluster: w.cluster, ControlPlane: w.cp}
+func (n *node) missing(sim *simulator, action decide.Action) []edit {
+	params := desired.Params{Cluster: sim.cluster, ControlPlane: sim.cp}
 	var edits []edit
 	if n.infra == nil {
 		edits = append(edits, edit{func() {
 			template := &unstructured.Unstructured{}
 			template.SetAPIVersion("infrastructure.cluster.x-k8s.io/v1beta2")
 			template.SetKind("TestMachineTemplate")
-			template.SetName(w.cp.Spec.MachineTemplate.Spec.InfrastructureRef.Name)
-			infra, err := desired.InfraMachine(facts, n.name, template)
+			template.SetName(sim.cp.Spec.MachineTemplate.Spec.InfrastructureRef.Name)
+			infra, err := desired.InfraMachine(params, n.name, template)
 			if err != nil {
 				panic(err)
 			}
-			n.infra, n.wish = infra, w.wish
-			if n.gone { // Its name was still recorded: this is another machine.
-				n.on, n.lost, n.gone, n.address, n.consumed, n.called, n.vote = false, false, false, "", never, never, nil
+			n.infra, n.revision = infra, sim.revision
+			if n.gone { // The name was still reserved, so this is a new machine.
+				n.running, n.lost, n.gone, n.address, n.consumed, n.joinRequestedAt, n.peer = false, false, false, "", never, never, nil
 			}
 		}, "creates infrastructure " + n.name})
 	}
 	if n.config == nil {
 		edits = append(edits, edit{func() {
-			n.config = w.configOf(n.name, action.Role)
-			n.wish.version, n.wish.flawed = w.wish.version, w.wish.flawed
+			n.config = sim.configOf(n.name, action.Role)
+			n.revision.version, n.revision.badConfig = sim.revision.version, sim.revision.badConfig
 		}, "creates config " + n.name})
 	}
 	if n.machine == nil {
 		edits = append(edits, edit{func() {
-			hash, err := desired.InputsHash(w.cp.Spec.K0sConfigSpec)
+			hash, err := desired.InputsHash(sim.cp.Spec.K0sConfigSpec)
 			if err != nil {
 				panic(err)
 			}
-			n.machine = desired.Machine(facts, desired.Placement{
+			n.machine = desired.Machine(params, desired.MachineOptions{
 				Name: n.name, FailureDomain: action.FailureDomain, Replacements: action.Replacements,
 			}, hash)
-			n.machine.CreationTimestamp = metav1.NewTime(at(w.now))
-			if w.still {
-				w.made++
+			n.machine.CreationTimestamp = metav1.NewTime(at(sim.now))
+			if sim.faultsCleared {
+				sim.created++
 			}
 		}, "creates Machine " + n.name})
 	}
 	return edits
 }
 
-// change writes the Machine.
+// change updates the Machine.
 func (n *node) change(do func(*clusterv1.Machine)) {
 	n.machine = n.machine.DeepCopy()
 	do(n.machine)
@@ -204,8 +203,8 @@ func (n *node) annotate(key, value string) {
 	n.change(func(m *clusterv1.Machine) { metav1.SetMetaDataAnnotation(&m.ObjectMeta, key, value) })
 }
 
-// condemn is what a MachineHealthCheck does.
-func (n *node) condemn() {
+// failHealthCheck sets the conditions that a failing MachineHealthCheck sets.
+func (n *node) failHealthCheck() {
 	n.change(func(m *clusterv1.Machine) {
 		for _, kind := range []string{clusterv1.MachineHealthCheckSucceededCondition, clusterv1.MachineOwnerRemediatedCondition} {
 			m.Status.Conditions = append(
@@ -216,7 +215,7 @@ func (n *node) condemn() {
 	})
 }
 
-func (n *node) condemned() bool {
+func (n *node) failsHealthCheck() bool {
 	return n.machine != nil && conditions.Get(n.machine, clusterv1.MachineOwnerRemediatedCondition) != nil
 }
 
@@ -224,7 +223,7 @@ func (n *node) exists() bool { return n.machine != nil || n.config != nil || n.i
 
 func (n *node) deleting() bool { return n.machine != nil && !n.machine.DeletionTimestamp.IsZero() }
 
-func (n *node) stays() bool { return n.machine != nil && !n.deleting() }
+func (n *node) isActive() bool { return n.machine != nil && !n.deleting() }
 
 func (n *node) hooked() bool {
 	if n.machine == nil {
@@ -234,62 +233,63 @@ func (n *node) hooked() bool {
 	return hooked
 }
 
-// works tells that its controller does.
-func (n *node) works() bool { return n.on && n.serving }
+// isHealthy reports whether the controller is running.
+func (n *node) isHealthy() bool { return n.running && n.serving }
 
-// isFirst tells that it starts the cluster.
+// isFirst reports whether the node initializes the cluster.
 func (n *node) isFirst() bool {
 	return n.config != nil && n.config.Spec.Role == bootstrapv1.ControllerRoleFirst
 }
 
 // bootstrap writes bootstrap data: for one first controller, and for others once there is a member to join.
-func (w *world) bootstrap(n *node) {
-	if !n.stays() || n.config == nil || n.machine.Spec.Bootstrap.DataSecretName != nil {
+func (sim *simulator) bootstrap(n *node) {
+	if !n.isActive() || n.config == nil || n.machine.Spec.Bootstrap.DataSecretName != nil {
 		return
 	}
 	if n.isFirst() {
-		if w.lock != 0 && w.lock != n.serial {
+		if sim.lock != 0 && sim.lock != n.serial {
 			return
 		}
-		w.lock = n.serial
-	} else if !w.joinable(n) {
+		sim.lock = n.serial
+	} else if !sim.joinable(n) {
 		return
 	}
-	w.bootstrapped(n)
-	w.changed("bootstrap data of %s is written", n.name)
+	sim.bootstrapped(n)
+	sim.changed("bootstrap data of %s is written", n.name)
 }
 
-// joinable tells that a controller that works lets another one join. When none is left, a database is taken up without.
-func (w *world) joinable(n *node) bool {
-	if w.elsewhere && !w.some(func(o *node) bool { return o != n && o.machine != nil }) {
+// joinable reports whether a healthy controller exists for n to join. With external storage, a sole Machine needs
+// none.
+func (sim *simulator) joinable(n *node) bool {
+	if sim.externalStorage && !sim.anyNode(func(o *node) bool { return o != n && o.machine != nil }) {
 		return true
 	}
-	return w.cp.Initialized() && w.some(func(o *node) bool {
-		return o != n && (w.elsewhere || o.member != nil) && o.works() && (o.stays() || o.hooked())
+	return sim.cp.Initialized() && sim.anyNode(func(o *node) bool {
+		return o != n && (sim.externalStorage || o.member != nil) && o.isHealthy() && (o.isActive() || o.hooked())
 	})
 }
 
-func (*world) bootstrapped(n *node) {
+func (*simulator) bootstrapped(n *node) {
 	n.change(func(m *clusterv1.Machine) { m.Spec.Bootstrap.DataSecretName = new(m.Name) })
 }
 
-// provision makes infrastructure take the data.
-func (w *world) provision(n *node) {
-	if n.machine == nil || n.infra == nil || n.consumed != never || n.wish.broken || n.deleting() && !n.hooked() ||
+// provision starts the machine once its bootstrap data exists.
+func (sim *simulator) provision(n *node) {
+	if n.machine == nil || n.infra == nil || n.consumed != never || n.revision.badTemplate || n.deleting() && !n.hooked() ||
 		n.machine.Spec.Bootstrap.DataSecretName == nil ||
-		at(w.now).Before(n.machine.CreationTimestamp.Add(time.Duration(n.fate.provision)*time.Second)) {
+		at(sim.now).Before(n.machine.CreationTimestamp.Add(time.Duration(n.behavior.provision)*time.Second)) {
 		return
 	}
-	w.provisioned(n)
-	w.changed("infrastructure starts %s at %s", n.name, n.address)
+	sim.provisioned(n)
+	sim.changed("infrastructure starts %s at %s", n.name, n.address)
 }
 
-func (w *world) provisioned(n *node) {
-	n.consumed, n.on = w.now, true
-	for r := w.roll(2, n.serial); n.address == ""; {
-		// An address that no machine has. A member of one that is gone may still have it.
+func (sim *simulator) provisioned(n *node) {
+	n.consumed, n.running = sim.now, true
+	for r := sim.newRand(2, n.serial); n.address == ""; {
+		// Pick an address that no machine uses. The etcd member of a terminated machine may still have it.
 		address := "10.0.0." + strconv.Itoa(1+r.IntN(48))
-		if !w.some(func(o *node) bool { return o.address == address && !o.gone }) {
+		if !sim.anyNode(func(o *node) bool { return o.address == address && !o.gone }) {
 			n.address = address
 		}
 	}
@@ -298,79 +298,79 @@ func (w *world) provisioned(n *node) {
 		m.Status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: n.address}}
 		m.Status.Conditions = append(m.Status.Conditions, metav1.Condition{
 			Type: clusterv1.MachineInfrastructureReadyCondition, Status: metav1.ConditionTrue,
-			LastTransitionTime: metav1.NewTime(at(w.now)),
+			LastTransitionTime: metav1.NewTime(at(sim.now)),
 		})
 	})
 }
 
-// run is what k0s does on the machine.
-func (w *world) run(n *node) {
-	if !n.on || n.consumed == never || n.serving || w.now < n.consumed+n.fate.boot {
+// run simulates k0s on the machine.
+func (sim *simulator) run(n *node) {
+	if !n.running || n.consumed == never || n.serving || sim.now < n.consumed+n.behavior.boot {
 		return
 	}
 	switch {
-	case n.fate.diesBefore:
-		w.lose(n, "before it asks to join")
-	case w.elsewhere:
-		w.serve(n)
-	case n.fate.stuck && (n.isFirst() || n.vote != nil):
+	case n.behavior.diesBefore:
+		sim.lose(n, "before its join request")
+	case sim.externalStorage:
+		sim.serve(n)
+	case n.behavior.stuck && (n.isFirst() || n.peer != nil):
 		if n.isFirst() {
-			w.saw("first etcd stuck")
+			sim.cover("first etcd stuck")
 		}
-	case n.vote != nil && n.vote.votes && n.vote.started:
-		w.serve(n)
-	case n.vote != nil && !n.vote.started:
-		if w.now >= n.called+n.fate.start && w.etcd.holds() {
-			n.vote.started = true
+	case n.peer != nil && n.peer.voter && n.peer.started:
+		sim.serve(n)
+	case n.peer != nil && !n.peer.started:
+		if sim.now >= n.joinRequestedAt+n.behavior.start && sim.etcd.hasQuorum() {
+			n.peer.started = true
 		}
-	case n.vote == nil && n.isFirst() && n.called == never:
-		w.etcd.begin(n)
-	case n.vote == nil && n.called == never:
-		w.etcd.ask(n)
+	case n.peer == nil && n.isFirst() && n.joinRequestedAt == never:
+		sim.etcd.initialize(n)
+	case n.peer == nil && n.joinRequestedAt == never:
+		sim.etcd.requestJoin(n)
 	}
 }
 
-// serve starts its API server, and with that it writes about itself.
-func (w *world) serve(n *node) {
-	if n.wish.flawed || !w.elsewhere && !w.etcd.holds() {
+// serve starts the API server and creates the controller's k0s objects.
+func (sim *simulator) serve(n *node) {
+	if n.revision.badConfig || !sim.externalStorage && !sim.etcd.hasQuorum() {
 		return
 	}
-	if w.elsewhere && n.votedSince == never {
-		n.votedSince = w.now
+	if sim.externalStorage && n.votedSince == never {
+		n.votedSince = sim.now
 	}
-	n.serving, n.controlNode, n.renewed, n.stopping = true, true, w.now, never
-	if !w.elsewhere {
+	n.serving, n.controlNode, n.renewed, n.stopping = true, true, sim.now, never
+	if !sim.externalStorage {
 		n.member = &k0snode.EtcdMember{
 			Name: n.name, Joined: k0snode.JoinedTrue, Lease: "k0s-ctrl-" + n.name, Invocation: n.name, PeerAddress: n.address,
 		}
 	}
-	w.changed("%s serves", n.name)
+	sim.changed("%s serves", n.name)
 }
 
-// renew renews its lease, which needs its API server and a quorum.
-func (w *world) renew(n *node) {
-	if n.works() && n.stopping == never && (w.elsewhere || w.etcd.holds() && n.vote != nil) {
-		n.renewed = w.now
+// renew renews the node's lease, which requires its API server and quorum.
+func (sim *simulator) renew(n *node) {
+	if n.isHealthy() && n.stopping == never && (sim.externalStorage || sim.etcd.hasQuorum() && n.peer != nil) {
+		n.renewed = sim.now
 	}
 }
 
-func (w *world) lose(n *node, when string) {
+func (sim *simulator) lose(n *node, when string) {
 	n.lost = true
-	w.down(n)
-	w.saw("lost machine")
-	w.changed("%s is lost for good, %s", n.name, when)
+	sim.down(n)
+	sim.cover("lost machine")
+	sim.changed("%s fails permanently (%s)", n.name, when)
 }
 
-func (w *world) down(n *node) { n.on, n.downSince = false, w.now }
+func (sim *simulator) down(n *node) { n.running, n.downSince = false, sim.now }
 
-// terminate is what Cluster API does with a Machine that is being deleted: drain, wait for hooks, end it.
-func (w *world) terminate(n *node) {
+// terminate simulates Cluster API's deletion of a Machine: drain, wait for hooks, destroy.
+func (sim *simulator) terminate(n *node) {
 	if !n.deleting() {
 		return
 	}
 	since := int(n.machine.DeletionTimestamp.Sub(epoch) / time.Second)
 	switch {
-	case w.now < since+n.fate.drain:
+	case sim.now < since+n.behavior.drain:
 	case n.hooked():
 		if len(n.machine.Status.Conditions) == 0 ||
 			n.machine.Status.Conditions[len(n.machine.Status.Conditions)-1].Type != clusterv1.MachineDeletingCondition {
@@ -381,19 +381,19 @@ func (w *world) terminate(n *node) {
 				})
 			})
 		}
-	case w.now >= max(n.released, since)+n.fate.terminate:
-		w.end(n)
+	case sim.now >= max(n.released, since)+n.behavior.terminate:
+		sim.destroy(n)
 	}
 }
 
-// end is the end of a machine, of its disk and of its objects.
-func (w *world) end(n *node) {
-	held := w.etcd.holds()
-	n.on, n.gone, n.serving, n.downSince = false, true, false, w.now
+// destroy removes a machine, its disk and its objects.
+func (sim *simulator) destroy(n *node) {
+	hadQuorum := sim.etcd.hasQuorum()
+	n.running, n.gone, n.serving, n.downSince = false, true, false, sim.now
 	n.machine, n.config, n.infra = nil, nil, nil
-	if w.lock == n.serial && !w.begun {
-		w.lock = 0
+	if sim.lock == n.serial && !sim.initialized {
+		sim.lock = 0
 	}
-	w.changed("%s is gone", n.name)
-	w.etcd.lostDisk(n, held)
+	sim.changed("%s is gone", n.name)
+	sim.etcd.checkDiskLoss(n, hadQuorum)
 }

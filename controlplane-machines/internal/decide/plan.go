@@ -11,37 +11,37 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
-// want is what the number and age of the Machines asks for.
-type want int
+// intent is the change that the replica count and the outdated Machines call for.
+type withReplicas int
 
 const (
-	neither want = iota
-	oneMore
-	oneLess
+	noChange withReplicas = iota
+	addMachine
+	removeMachine
 )
 
-// plan is the state and what the chain has made of it so far.
+// plan is the state together with the intermediate results of the checks.
 type plan struct {
 	*state.State
 
-	want want
-	// machines are the Machines that exist and stay, as far as nobody has decided otherwise.
+	intent withReplicas
+	// machines are the existing Machines that are not being deleted.
 	machines []*state.Machine
-	// upToDate counts those that are as wanted.
+	// upToDate is the number of machines that match the spec.
 	upToDate int
-	// candidates are those of machines that may be removed, when one less is wanted.
+	// candidates are the machines that may be selected for deletion.
 	candidates []*state.Machine
-	// domain is the failure domain of the next Machine, when one more is wanted.
+	// domain is the failure domain of the next Machine.
 	domain string
-	// leaving is what the Machines that are being deleted are held for.
-	leaving []Action
+	// pendingDeletions contains the Wait action of each Machine that is being deleted.
+	pendingDeletions []Action
 }
 
 func newPlan(s *state.State) *plan {
 	p := &plan{State: s, machines: make([]*state.Machine, 0, len(s.Machines))}
 	for i := range s.Machines {
 		m := &s.Machines[i]
-		if m.HalfMade() || m.IsDeleting() {
+		if m.IsPartial() || m.IsDeleting() {
 			continue
 		}
 		p.machines = append(p.machines, m)
@@ -56,108 +56,117 @@ func newPlan(s *state.State) *plan {
 	return p
 }
 
-// role is the part of the next Machine.
-func (p *plan) role() state.Role {
-	if p.HasBegun() {
+// nextRole returns the role of the next Machine.
+func (p *plan) nextRole() state.Role {
+	if p.MayBeInitialized() {
 		return state.Joining
 	}
 	return state.First
 }
 
-// finishes tells that a half-made Machine is the one that is wanted next.
-func (p *plan) finishes(m *state.Machine) bool {
-	return p.want == oneMore && m.Name == p.NextMachine && !m.IsOutdated() && (m.Role == "" || m.Role == p.role())
+// willComplete reports whether a partially created machine can become the next Machine.
+func (p *plan) willComplete(m *state.Machine) bool {
+	return p.intent == addMachine && m.Name == p.NextMachine && !m.IsOutdated() && (m.Role == "" || m.Role == p.nextRole())
 }
 
-// other returns a Machine that stays and is so.
-func (p *plan) other(so func(*state.Machine) bool) (*state.Machine, bool) {
-	target := p.target()
-	i := slices.IndexFunc(p.machines, func(m *state.Machine) bool { return m != target && so(m) })
+// findRemaining returns a matching Machine other than the one selected for deletion.
+func (p *plan) findRemaining(matches func(*state.Machine) bool) (*state.Machine, bool) {
+	target := p.machineToDelete()
+	i := slices.IndexFunc(p.machines, func(m *state.Machine) bool { return m != target && matches(m) })
 	if i < 0 {
 		return nil, false
 	}
 	return p.machines[i], true
 }
 
-// done is what is done when nothing speaks against it.
-func (p *plan) done() Action {
-	switch p.want {
-	case oneMore:
+// intendedAction returns the action to take when all checks have passed.
+func (p *plan) intendedAction() Action {
+	switch p.intent {
+	case addMachine:
 		return p.create()
-	case oneLess:
-		return *remove(p.target().Name, p.cause(), p.step())
+	case removeMachine:
+		return *deleteAction(p.machineToDelete().Name, p.reason(), p.describeIntent())
 	default:
-		return Action{Kind: Nothing, Reason: ReasonAsWanted, Message: "nothing is to be done: " + p.count()}
+		return Action{Kind: Nothing, Reason: ReasonUpToDate, Message: "No change is needed: " + p.describeReplicas()}
 	}
 }
 
 func (p *plan) create() Action {
 	action := Action{
-		Kind: Create, Reason: p.cause(), Message: p.step(), Role: p.role(), FailureDomain: p.domain,
+		Kind: Create, Reason: p.reason(), Message: p.describeIntent(), Role: p.nextRole(), FailureDomain: p.domain,
 		Replacements: p.replacements(),
 	}
-	spent := slices.ContainsFunc(p.Machines, func(m state.Machine) bool {
-		return m.Name == p.NextMachine && !m.HalfMade()
+	nameUsed := slices.ContainsFunc(p.Machines, func(m state.Machine) bool {
+		return m.Name == p.NextMachine && !m.IsPartial()
 	})
-	if p.NextMachine == "" || spent {
-		action.Message += "; its name is recorded first"
+	if p.NextMachine == "" || nameUsed {
+		action.Message += "; reserving its name first"
 		return action
 	}
-	action.Machine = p.NextMachine
+	action.Machine, action.Message = p.NextMachine, p.describeCreate("Machine "+p.NextMachine)
 	return action
 }
 
-// cause is the reason of a Create or Delete.
-func (p *plan) cause() string {
+// reason returns the reason of a Create or Delete action.
+func (p *plan) reason() string {
 	switch {
-	case p.role() == state.First:
+	case p.nextRole() == state.First:
 		return ReasonInitializing
 	case p.upToDate < len(p.machines):
 		return ReasonRollingOut
-	case p.want == oneLess:
+	case p.intent == removeMachine:
 		return ReasonScalingDown
 	default:
 		return ReasonScalingUp
 	}
 }
 
-// step says for people what is wanted next, and why.
-func (p *plan) step() string {
-	switch p.want {
-	case oneMore:
-		return "a machine is added" + p.place() + ": " + p.count() + p.below()
-	case oneLess:
-		return "machine " + p.target().Name + " is removed" + because(p.target()) + ": " + p.count()
+// describeIntent returns the message for the intended creation or deletion, or "" if there is none.
+func (p *plan) describeIntent() string {
+	switch p.intent {
+	case addMachine:
+		return p.describeCreate("a Machine")
+	case removeMachine:
+		return "Deleting Machine " + p.machineToDelete().Name + describeSelection(p.machineToDelete()) + ": " + p.describeReplicas()
 	default:
 		return ""
 	}
 }
 
-func (p *plan) place() string {
+func (p *plan) describeCreate(machine string) string {
+	purpose := map[string]string{
+		ReasonInitializing: " to initialize the cluster",
+		ReasonRollingOut:   " to replace an outdated Machine",
+		ReasonScalingUp:    " to scale up",
+	}[p.reason()]
+	return "Creating " + machine + p.describeDomain() + purpose + ": " + p.describeReplicas() + p.describeFallback()
+}
+
+func (p *plan) describeDomain() string {
 	if p.domain == "" {
 		return ""
 	}
 	return " in failure domain " + p.domain
 }
 
-func (p *plan) count() string {
-	return fmt.Sprintf("%d of %d wanted machines exist, %d of them up to date", len(p.machines), p.Replicas, p.upToDate)
+func (p *plan) describeReplicas() string {
+	return fmt.Sprintf("%d desired, %d current, %d up to date", p.Replicas, len(p.machines), p.upToDate)
 }
 
-// below tells where the strategy is not followed.
-func (p *plan) below() string {
-	if p.Strategy != state.RecreateDeleteFirst || p.surge() == 0 || p.upToDate == len(p.machines) {
+// describeFallback returns a note if RecreateDeleteFirst falls back to Recreate.
+func (p *plan) describeFallback() string {
+	if p.Strategy != state.RecreateDeleteFirst || p.maxSurge() == 0 || p.upToDate == len(p.machines) {
 		return ""
 	}
-	return fmt.Sprintf(" (%s needs %d replicas: with less, a machine is added first)",
-		state.RecreateDeleteFirst, minDeleteFirst)
+	return fmt.Sprintf(" (%s requires %d replicas, so the new Machine is created first)",
+		state.RecreateDeleteFirst, minDeleteFirstReplicas)
 }
 
-func because(m *state.Machine) string {
+func describeSelection(m *state.Machine) string {
 	switch {
-	case m.DeleteMark && m.IsOutdated():
+	case m.HasDeleteAnnotation && m.IsOutdated():
 		return " (marked for deletion; outdated: " + strings.Join(m.Outdated, ", ") + ")"
-	case m.DeleteMark:
+	case m.HasDeleteAnnotation:
 		return " (marked for deletion)"
 	case m.IsOutdated():
 		return " (outdated: " + strings.Join(m.Outdated, ", ") + ")"
@@ -166,62 +175,61 @@ func because(m *state.Machine) string {
 	}
 }
 
-// remove is a Delete.
-func remove(name, reason, message string) *Action {
+func deleteAction(name, reason, message string) *Action {
 	return &Action{Kind: Delete, Machine: name, Reason: reason, Message: message}
 }
 
-// wait is a Wait that tells what comes after it.
+// wait returns a Wait action whose message includes the next step.
 func (p *plan) wait(reason, message string) *Action { return p.waitFor(0, reason, message) }
 
 func (p *plan) waitFor(after time.Duration, reason, message string) *Action {
-	if step := p.step(); step != "" {
-		message += "; next, " + step
+	if step := p.describeIntent(); step != "" {
+		message += "; next step: " + step
 	}
-	return &Action{Kind: Wait, Reason: reason, Message: message, After: max(after, 0)}
+	return &Action{Kind: Wait, Reason: reason, Message: message, RequeueAfter: max(after, 0)}
 }
 
-// isOverdue tells that a Machine has had its time to become a member.
+// isOverdue reports whether the join timeout of a Machine has expired.
 func (p *plan) isOverdue(m *state.Machine) bool {
-	return !m.Data.Consumed.IsZero() && p.JoinTimeLeft(m) <= 0
+	return !m.Bootstrap.ConsumedAt.IsZero() && p.JoinTimeLeft(m) <= 0
 }
 
-// mayWork tells that a member is not known to be down.
-func mayWork(m state.Machine) bool { return m.IsVoting() && m.Health != state.Unhealthy }
+// mayBeHealthy reports whether m is a voter that is not known to be down.
+func mayBeHealthy(m state.Machine) bool { return m.IsVoting() && m.Health != state.Unhealthy }
 
-// hasMachine tells that a Machine exists, even if it is going.
+// hasMachine reports whether any Machine exists, including Machines that are being deleted.
 func (p *plan) hasMachine() bool {
-	return slices.ContainsFunc(p.Machines, func(m state.Machine) bool { return !m.HalfMade() })
+	return slices.ContainsFunc(p.Machines, func(m state.Machine) bool { return !m.IsPartial() })
 }
 
-// isSuperseded tells that a Machine that has not joined is not wanted as it is: because the spec has changed, or, before it
-// has started, because there are too many. In the second case, a mark of the user's on another Machine goes before.
+// isSuperseded reports whether a Machine that has not joined is outdated, or is surplus and not yet provisioned. In
+// the second case, a delete annotation on another Machine takes precedence.
 func (p *plan) isSuperseded(m *state.Machine) bool {
 	switch {
-	case !m.NeverJoined() || m.Membership == state.Left:
+	case !m.IsNotJoined() || m.Membership == state.Left:
 		return false
 	case m.IsOutdated():
 		return true
-	case m.Data.Consumed.IsZero() && p.want == oneLess && p.upToDate == len(p.machines):
-		return m.DeleteMark || !slices.ContainsFunc(p.machines, isMarked)
+	case m.Bootstrap.ConsumedAt.IsZero() && p.intent == removeMachine && p.upToDate == len(p.machines):
+		return m.HasDeleteAnnotation || !slices.ContainsFunc(p.machines, hasDeleteAnnotation)
 	default:
 		return false
 	}
 }
 
-// awaitsSuccessor tells that a Machine is held until another one has taken over. A manager that has just started does not
-// know yet which members work.
-func (p *plan) awaitsSuccessor(m *state.Machine) bool {
+// needsReplacement reports whether the deletion of m is waiting for a replacement. It returns false while the health
+// of a voter is unknown, as after a manager restart.
+func (p *plan) needsReplacement(m *state.Machine) bool {
 	undecided := p.Etcd.Managed && slices.ContainsFunc(p.Machines, func(m state.Machine) bool {
 		return m.IsVoting() && m.Health == state.HealthUnknown
 	})
-	return p.HasBegun() && !undecided && slices.ContainsFunc(p.leaving, func(step Action) bool {
-		return step.Machine == m.Name && step.Reason == ReasonWaitingForSuccessor
+	return p.MayBeInitialized() && !undecided && slices.ContainsFunc(p.pendingDeletions, func(step Action) bool {
+		return step.Machine == m.Name && step.Reason == ReasonWaitingForReplacement
 	})
 }
 
-// healthyBeside counts the other Machines whose members work and stay.
-func (p *plan) healthyBeside(m *state.Machine) int {
+// countOtherHealthy counts the healthy members other than m.
+func (p *plan) countOtherHealthy(m *state.Machine) int {
 	count := 0
 	for i := range p.Machines {
 		if other := &p.Machines[i]; other.Name != m.Name && other.IsHealthy() {
@@ -231,10 +239,10 @@ func (p *plan) healthyBeside(m *state.Machine) int {
 	return count
 }
 
-// isRemovable tells that a member is known to be down and not leaving yet. Removing it harms nobody: etcd answers, so the
-// others are a quorum even with it, and are one all the more without it.
+// isRemovable reports whether a member is down and not yet leaving. Removing it is safe: etcd is responding, so the
+// other members already have quorum.
 func isRemovable(m *state.Machine) bool {
-	return m.MayVote() && !m.Leave.Asked && m.Health == state.Unhealthy
+	return m.MayVote() && !m.Leave.Requested && m.Health == state.Unhealthy
 }
 
 func names(machines []state.Machine) string {
@@ -245,8 +253,8 @@ func names(machines []state.Machine) string {
 	return strings.Join(list, ", ")
 }
 
-// minutes is a time as people say it; one that is no number of whole minutes as Go prints it.
-func minutes(d time.Duration) string {
+// formatMinutes formats whole minutes as "15 minutes", and other durations in Go's notation.
+func formatMinutes(d time.Duration) string {
 	if d%time.Minute != 0 || d == time.Minute {
 		return d.String()
 	}

@@ -4,5 +4,5 @@
 
 package decide_test
 
-// raceDetector tells that everything takes ten times as long.
+// raceDetector is true if the race detector is enabled, which makes simulations ten times slower.
 const raceDetector = true

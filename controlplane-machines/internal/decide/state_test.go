@@ -9,23 +9,23 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
-// States for tables: a control plane at rest, and what can be different about it.
+// This file contains builders for the states in the table tests.
 
 var now = time.Date(2030, 6, 1, 12, 0, 0, 0, time.UTC)
 
 type change func(*state.State)
 
-// atRest has members that all work; the first is the oldest.
-func atRest(members int, changes ...change) state.State {
+// healthyState returns a control plane with healthy members, oldest first.
+func healthyState(members int, changes ...change) state.State {
 	s := state.State{
-		Now: now, Replicas: members, Strategy: state.Recreate, Initialized: members > 0, Certificates: true,
-		JoinTimeout: state.DefaultJoinTimeout, Endpoint: true, Current: true, Etcd: state.Etcd{Managed: true},
+		Now: now, Replicas: members, Strategy: state.Recreate, Initialized: members > 0, HasCertificates: true,
+		JoinTimeout: state.DefaultJoinTimeout, HasEndpoint: true, Reachable: true, Etcd: state.Etcd{Managed: true},
 	}
 	for i := range members {
 		s.Machines = append(s.Machines, state.Machine{
 			Name: fmt.Sprintf("cp-%d", i+1), Parts: state.Parts{Infrastructure: true, Config: true, Machine: true},
 			Created: now.Add(time.Duration(i-100) * time.Hour), Role: state.Joining, WasMember: true,
-			Data:       state.Data{Written: true, Consumed: now.Add(time.Duration(i-100) * time.Hour)},
+			Bootstrap:  state.BootstrapData{Written: true, ConsumedAt: now.Add(time.Duration(i-100) * time.Hour)},
 			Membership: state.Voting, Health: state.Healthy,
 		})
 	}
@@ -35,7 +35,7 @@ func atRest(members int, changes ...change) state.State {
 	return s
 }
 
-// machine changes one Machine.
+// machine modifies the named Machine, adding it if necessary.
 func machine(name string, do ...func(*state.Machine)) change {
 	return func(s *state.State) {
 		for i := range s.Machines {
@@ -54,20 +54,20 @@ func machine(name string, do ...func(*state.Machine)) change {
 	}
 }
 
-func want(n int) change { return func(s *state.State) { s.Replicas = n } }
+func withReplicas(n int) change { return func(s *state.State) { s.Replicas = n } }
 
 func deleteFirst(s *state.State) { s.Strategy = state.RecreateDeleteFirst }
 
-func recorded(name string) change { return func(s *state.State) { s.NextMachine = name } }
+func reserved(name string) change { return func(s *state.State) { s.NextMachine = name } }
 
-func elsewhereStored(s *state.State) { s.Etcd = state.Etcd{} }
+func externalStorage(s *state.State) { s.Etcd = state.Etcd{} }
 
-func noContact(s *state.State) { s.Current = false }
+func unreachable(s *state.State) { s.Reachable = false }
 
-// stray is a member without a Machine.
-func stray(health state.Health) change {
+// orphan adds an etcd member without a Machine.
+func orphan(health state.Health) change {
 	return func(s *state.State) {
-		s.Strays = append(s.Strays, state.Machine{Name: "cp-0", Membership: state.Voting, Health: health})
+		s.OrphanedMembers = append(s.OrphanedMembers, state.Machine{Name: "cp-0", Membership: state.Voting, Health: health})
 	}
 }
 
@@ -88,45 +88,45 @@ func allOutdated(s *state.State) {
 
 func outOfDate(m *state.Machine) { m.Outdated = []string{"version v1.35.7 is not v1.36.3"} }
 
-func sick(m *state.Machine) {
+func unhealthyMember(m *state.Machine) {
 	m.Health, m.HealthMessage = state.Unhealthy, "lease not renewed"
 }
 
 func healthUnknown(m *state.Machine) { m.Health = state.HealthUnknown }
 
-func marked(m *state.Machine) { m.DeleteMark = true }
+func marked(m *state.Machine) { m.HasDeleteAnnotation = true }
 
-// leaving is being deleted, and drained.
-func leaving(m *state.Machine) { m.DeletingSince, m.Leave.Hook = now.Add(-time.Minute), true }
+// draining marks a Machine as deleted but not yet drained.
+func draining(m *state.Machine) { m.DeletingSince, m.Leave.HasHook = now.Add(-time.Minute), true }
 
-// drained is being deleted, and has come to our hook.
+// drained marks a Machine as deleted and waiting for the pre-terminate hook.
 func drained(m *state.Machine) {
-	leaving(m)
+	draining(m)
 	m.Leave.Drained = true
 }
 
-// ending is being terminated.
-func ending(m *state.Machine) { m.DeletingSince = now.Add(-time.Minute) }
+// terminating marks a Machine as deleted and released.
+func terminating(m *state.Machine) { m.DeletingSince = now.Add(-time.Minute) }
 
-// begun is half made: the config with its role, and no Machine.
-func begun(role state.Role) func(*state.Machine) {
+// partial simulates a config and an infrastructure machine without a Machine.
+func partial(role state.Role) func(*state.Machine) {
 	return func(m *state.Machine) {
 		m.Parts, m.Role = state.Parts{Infrastructure: true, Config: true}, role
 	}
 }
 
-// started took its bootstrap data some time ago and is no member yet.
+// started simulates a Machine that was provisioned the given time ago and has not joined.
 func started(role state.Role, ago time.Duration) func(*state.Machine) {
 	return func(m *state.Machine) {
 		unstarted(role)(m)
-		m.Data.Consumed, m.Membership = now.Add(-ago), state.NotSeen
+		m.Bootstrap.ConsumedAt, m.Membership = now.Add(-ago), state.Unregistered
 	}
 }
 
-// unstarted has its bootstrap data and waits for infrastructure.
+// unstarted simulates a Machine that has bootstrap data but is not provisioned.
 func unstarted(role state.Role) func(*state.Machine) {
 	return func(m *state.Machine) {
 		m.Parts, m.Role = state.Parts{Infrastructure: true, Config: true, Machine: true}, role
-		m.Created, m.Data.Written = now.Add(-time.Hour), true
+		m.Created, m.Bootstrap.Written = now.Add(-time.Hour), true
 	}
 }

@@ -20,148 +20,147 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// The world is a model of everything around the decisions: machines and their disks, infrastructure, bootstrap, k0s with its
-// etcd, a load balancer, the manager with its caches, and people who do what our messages say. It holds nothing of our own
-// decisions: the manager in it reads objects and runs the code that ships. What is safe and what is not, the world observes
-// by itself. Times are seconds; it moves in ticks.
+// The simulator models the environment of the decisions: machines and disks, the infrastructure and bootstrap
+// providers, k0s and etcd, a load balancer, the manager's cache, and users who follow the advice in messages. It runs
+// the production state and decide packages, and checks safety independently of them. All times are in seconds.
 const (
 	tick = 10
-	// never is a time that has not come.
+	// never is the value of an unset time.
 	never = -1
-	// eviction is after what time k0s removes a dead member that was asked to leave.
-	eviction = 300
-	// patience is how long a still world may take to come to rest: enough to replace every machine more than once.
-	patience = 24 * 3600
-	// detection is within what time a death is seen by the manager.
-	detection = 75
+	// evictionTimeout is how long k0s waits before it removes a failed member with a leave request.
+	evictionTimeout = 300
+	// convergenceTimeout is long enough to replace every Machine more than once.
+	convergenceTimeout = 24 * 3600
+	// detectionDelay is the maximum time that the manager needs to detect a failure.
+	detectionDelay = 75
 )
 
-// profile is what a history starts with and how bad its luck is.
+// profile is the initial state and the failure rate of a scenario.
 type profile struct {
 	seed     uint64
 	members  int
 	replicas int
 	strategy controlplanev1.UpdateStrategy
-	// elsewhere: the state of the cluster is in a database that k0s does not run.
-	elsewhere bool
-	domains   []string
-	// misery is the share of machines, in percent, with a bad fate.
-	misery int
+	// externalStorage is true if the cluster uses kine.
+	externalStorage bool
+	domains         []string
+	// failurePercent is the percentage of machines that fail to start or start late.
+	failurePercent int
 }
 
-// generation is one wish for how machines should be.
-type generation struct {
+// revision is one version of the desired Machine settings.
+type revision struct {
 	version, template int
-	// broken: infrastructure cannot deliver it. flawed: the API server does not start with its configuration; etcd does.
-	broken, flawed bool
+	// With badTemplate, provisioning never completes. With badConfig, etcd starts but the API server does not.
+	badTemplate, badConfig bool
 }
 
-// world is the state of everything.
-type world struct {
+// simulator is the complete state of a simulation.
+type simulator struct {
 	profile
 
-	now     int
-	cp      *controlplanev1.K0sControlPlane
-	cluster *clusterv1.Cluster
-	wish    generation
-	workers int
-	// certificates exist; balancer leads to the controllers, or astray: to those of another cluster with the same CAs; obstacle:
-	// something that machines are made from is missing.
-	certificates, balancer, astray, obstacle bool
-	nodes                                    []*node
-	etcd                                     etcd
-	list                                     k0snode.MemberList
-	// lock is the serial of the first controller, as bootstrap's init lock holds it.
+	now      int
+	cp       *controlplanev1.K0sControlPlane
+	cluster  *clusterv1.Cluster
+	revision revision
+	workers  int
+	// certificates and balancer are true while the CAs exist and the load balancer works. misrouted sends requests to a
+	// different cluster with the same CAs. blocked simulates a missing template.
+	certificates, balancer, misrouted, blocked bool
+	nodes                                      []*node
+	etcd                                       etcd
+	list                                       k0snode.MemberList
+	// lock is the serial number of the node that holds the bootstrap provider's init lock.
 	lock   int
 	serial int
-	// begun: a cluster was ever initialised, whatever the status says.
-	begun bool
-	// still: no more faults; whoever is born now has a good fate. made counts the machines made since.
-	still bool
-	made  int
+	// initialized is true once the cluster was initialized, even if the status is lost.
+	initialized bool
+	// faultsCleared disables new faults. created counts the Machines created since then.
+	faultsCleared bool
+	created       int
 
-	memory state.Memory
-	cache  [remembered]management
-	newest int
-	chain  decide.Chain
-	seen   sightings
-	trace  func(string)
-	// changes counts what has changed, to see when the world has come to rest.
+	history  state.History
+	cache    [cacheDepth]management
+	newest   int
+	chain    decide.Chain
+	coverage coverageLabels
+	trace    func(string)
+	// changes counts state changes, to detect convergence.
 	changes int
-	// torn tells that machines were torn out behind everybody's back: what is lost with them is lost. chosen tells that
-	// people have chosen which machines go: that comes before the balance of failure domains.
-	torn, chosen bool
-	violation    string
+	// forceDeleted is true once a Machine was removed without its hook, which excuses data loss. userSelected is true once
+	// the user chose a Machine to delete, which excuses unbalanced failure domains.
+	forceDeleted, userSelected bool
+	violation                  string
 }
 
-func newWorld(p profile, chain decide.Chain, trace func(string)) *world {
-	w := &world{profile: p, chain: chain, trace: trace, certificates: true, balancer: true, workers: 2}
-	w.etcd.world = w
-	w.cluster = &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "zoo", Name: "tiger"}}
-	w.publish(true)
+func newSimulator(p profile, chain decide.Chain, trace func(string)) *simulator {
+	sim := &simulator{profile: p, chain: chain, trace: trace, certificates: true, balancer: true, workers: 2}
+	sim.etcd.simulator = sim
+	sim.cluster = &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "zoo", Name: "tiger"}}
+	sim.setEndpoint(true)
 	for _, name := range p.domains {
-		w.cluster.Status.FailureDomains = append(w.cluster.Status.FailureDomains,
+		sim.cluster.Status.FailureDomains = append(sim.cluster.Status.FailureDomains,
 			clusterv1.FailureDomain{Name: name, ControlPlane: new(true)})
 	}
-	w.cp = &controlplanev1.K0sControlPlane{ObjectMeta: metav1.ObjectMeta{
+	sim.cp = &controlplanev1.K0sControlPlane{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "zoo", Name: "stripes", UID: "uid", Generation: 1, Annotations: map[string]string{},
 	}}
-	w.cp.Spec.Replicas, w.cp.Spec.UpdateStrategy = new(int32(p.replicas)), p.strategy
-	w.cp.Spec = specOf(w.cp.Spec, w.wish, p.elsewhere)
-	w.log("start: %d members, %d replicas, %s, elsewhere %t, failure domains %v, %d%% bad luck", p.members, p.replicas,
-		p.strategy, p.elsewhere, p.domains, p.misery)
+	sim.cp.Spec.Replicas, sim.cp.Spec.UpdateStrategy = new(int32(p.replicas)), p.strategy
+	sim.cp.Spec = specOf(sim.cp.Spec, sim.revision, p.externalStorage)
+	sim.log("start: %d members, %d replicas, %s, external storage %t, failure domains %v, failure rate %d%%", p.members, p.replicas,
+		p.strategy, p.externalStorage, p.domains, p.failurePercent)
 	for range p.members {
-		w.settle()
+		sim.addEstablishedNode()
 	}
 	if p.members == 0 && p.seed%2 == 0 {
-		w.record(contract.ClusterUIDAnnotation, "lion/1")
-		w.happened("copied manifest", "the manifest was copied from the Cluster lion")
+		sim.record(contract.ClusterUIDAnnotation, "lion/1")
+		sim.recordStep("copied manifest", "the manifest was copied from the Cluster lion")
 	}
-	for range remembered {
-		w.remember()
+	for range cacheDepth {
+		sim.updateCache()
 	}
-	return w
+	return sim
 }
 
 // edit changes the control plane object. Caches keep the old one.
-func (w *world) edit(change func(*controlplanev1.K0sControlPlane)) {
-	w.cp = w.cp.DeepCopy()
-	change(w.cp)
+func (sim *simulator) edit(change func(*controlplanev1.K0sControlPlane)) {
+	sim.cp = sim.cp.DeepCopy()
+	change(sim.cp)
 }
 
-// settle adds a machine that has been a member for long.
-func (w *world) settle() {
-	w.newName()
-	n := w.born("cp-" + strconv.Itoa(w.serial))
+// addEstablishedNode adds a machine that is already a healthy member.
+func (sim *simulator) addEstablishedNode() {
+	sim.newName()
+	n := sim.addNode("cp-" + strconv.Itoa(sim.serial))
 	role := state.Joining
-	if len(w.nodes) == 1 {
-		role, w.lock = state.First, n.serial
+	if len(sim.nodes) == 1 {
+		role, sim.lock = state.First, n.serial
 	}
 	domain := ""
-	if len(w.domains) > 0 {
-		domain = w.domains[(len(w.nodes)-1)%len(w.domains)]
+	if len(sim.domains) > 0 {
+		domain = sim.domains[(len(sim.nodes)-1)%len(sim.domains)]
 	}
-	n.makeAll(w, decide.Action{Role: role, FailureDomain: domain})
-	n.fate = fate{}
-	w.bootstrapped(n)
-	w.provisioned(n)
+	n.createAll(sim, decide.Action{Role: role, FailureDomain: domain})
+	n.behavior = behavior{}
+	sim.bootstrapped(n)
+	sim.provisioned(n)
 	n.annotate(contract.WasMemberAnnotation, contract.MemberJoined)
-	w.etcd.settle(n)
-	w.edit(func(cp *controlplanev1.K0sControlPlane) {
+	sim.etcd.addEstablished(n)
+	sim.edit(func(cp *controlplanev1.K0sControlPlane) {
 		cp.Status.Initialization.ControlPlaneInitialized = new(true)
 	})
-	w.record(contract.ClusterUIDAnnotation, state.Record(w.cluster, string(w.uid())))
-	w.begun = true
-	w.now += 100
+	sim.record(contract.ClusterUIDAnnotation, state.FormatRecord(sim.cluster, string(sim.uid())))
+	sim.initialized = true
+	sim.now += 100
 }
 
-func (w *world) newName() string {
-	w.serial++
-	return "cp-" + strconv.Itoa(w.serial)
+func (sim *simulator) newName() string {
+	sim.serial++
+	return "cp-" + strconv.Itoa(sim.serial)
 }
 
-func (w *world) node(name string) *node {
-	for _, n := range w.nodes {
+func (sim *simulator) node(name string) *node {
+	for _, n := range sim.nodes {
 		if n.name == name {
 			return n
 		}
@@ -169,108 +168,110 @@ func (w *world) node(name string) *node {
 	return nil
 }
 
-// some tells whether one of the nodes is so.
-func (w *world) some(so func(*node) bool) bool { return slices.ContainsFunc(w.nodes, so) }
+// anyNode reports whether any node matches.
+func (sim *simulator) anyNode(matches func(*node) bool) bool {
+	return slices.ContainsFunc(sim.nodes, matches)
+}
 
-// advance lets time pass.
-func (w *world) advance(duration int) {
-	for end := w.now + duration; w.now < end; {
-		w.now += tick
-		w.tick()
-		if end-w.now < remembered*tick { // Nobody could read the states before.
-			w.remember()
+// advance runs the simulation for the given number of seconds.
+func (sim *simulator) advance(duration int) {
+	for end := sim.now + duration; sim.now < end; {
+		sim.now += tick
+		sim.tick()
+		if end-sim.now < cacheDepth*tick { // Earlier snapshots would be evicted before they are read.
+			sim.updateCache()
 		}
 	}
 }
 
-// tick is what all but the manager do in ten seconds.
-func (w *world) tick() {
-	for _, n := range w.nodes {
-		w.bootstrap(n)
-		w.provision(n)
-		w.run(n)
+// tick simulates ten seconds of everything except the manager.
+func (sim *simulator) tick() {
+	for _, n := range sim.nodes {
+		sim.bootstrap(n)
+		sim.provision(n)
+		sim.run(n)
 	}
-	w.etcd.tick()
-	for _, n := range w.nodes {
-		w.renew(n)
-		w.terminate(n)
+	sim.etcd.tick()
+	for _, n := range sim.nodes {
+		sim.renew(n)
+		sim.terminate(n)
 	}
-	w.answer()
-	// What nothing is left of is forgotten.
-	w.nodes = slices.DeleteFunc(w.nodes, func(n *node) bool {
-		return n.gone && n.member == nil && n.vote == nil && !n.controlNode
+	sim.serveMemberList()
+	// Drop nodes that have no remaining objects.
+	sim.nodes = slices.DeleteFunc(sim.nodes, func(n *node) bool {
+		return n.gone && n.member == nil && n.peer == nil && !n.controlNode
 	})
 }
 
-// reachable tells whether the API of the workload cluster answers the manager.
-func (w *world) reachable() bool { return w.balancer && !w.astray && w.serves() }
+// reachable reports whether the manager can reach the workload cluster.
+func (sim *simulator) reachable() bool { return sim.balancer && !sim.misrouted && sim.serves() }
 
-// uid is that of the cluster: whoever starts it makes another one.
-func (w *world) uid() types.UID { return types.UID(strconv.Itoa(w.lock)) }
+// uid returns the cluster UID, which differs for each first controller.
+func (sim *simulator) uid() types.UID { return types.UID(strconv.Itoa(sim.lock)) }
 
-// serves tells that some API server works.
-func (w *world) serves() bool {
-	return (w.elsewhere || w.etcd.holds()) && w.some(func(n *node) bool { return n.on && n.serving })
+// serves reports whether any API server is healthy.
+func (sim *simulator) serves() bool {
+	return (sim.externalStorage || sim.etcd.hasQuorum()) && sim.anyNode(func(n *node) bool { return n.running && n.serving })
 }
 
-// answer is what the service on the controllers does with a question about the members of etcd.
-func (w *world) answer() {
-	if w.list.Answered.Equal(w.list.Asked) || !w.serves() || at(w.now).Sub(w.list.Asked) < 2*tick*time.Second {
+// serveMemberList simulates the k0smotron-etcd service.
+func (sim *simulator) serveMemberList() {
+	if sim.list.AsOf.Equal(sim.list.RequestedAt) || !sim.serves() || at(sim.now).Sub(sim.list.RequestedAt) < 2*tick*time.Second {
 		return
 	}
-	if address := w.list.Removes; address != "" {
-		for _, v := range slices.Clone(w.etcd.members) {
+	if address := sim.list.RemoveAddress; address != "" {
+		for _, v := range slices.Clone(sim.etcd.members) {
 			if v.node.address == address {
-				w.etcd.remove(v)
+				sim.etcd.remove(v)
 			}
 		}
 	}
-	w.list.Answered, w.list.Peers = w.list.Asked, nil
-	for _, v := range w.etcd.members {
+	sim.list.AsOf, sim.list.Peers = sim.list.RequestedAt, nil
+	for _, v := range sim.etcd.members {
 		peer := k0snode.Peer{Address: v.node.address, Alive: v.alive()}
 		if v.started {
 			peer.Name = v.node.name
 		}
-		w.list.Peers = append(w.list.Peers, peer)
+		sim.list.Peers = append(sim.list.Peers, peer)
 	}
-	w.saw("etcd's own list")
-	w.changed("a controller lists %d members of etcd", len(w.list.Peers))
+	sim.cover("member list")
+	sim.changed("a controller lists %d members of etcd", len(sim.list.Peers))
 }
 
-func (w *world) changed(format string, args ...any) {
-	w.changes++
-	w.log(format, args...)
+func (sim *simulator) changed(format string, args ...any) {
+	sim.changes++
+	sim.log(format, args...)
 }
 
-func (w *world) log(format string, args ...any) {
-	if w.trace != nil {
-		w.trace(fmt.Sprintf("%6ds  ", w.now) + fmt.Sprintf(format, args...))
-	}
-}
-
-// violate records the first thing that must never happen.
-func (w *world) violate(format string, args ...any) {
-	if w.violation == "" {
-		w.violation = fmt.Sprintf(format, args...)
-		w.log("VIOLATION: %s", w.violation)
+func (sim *simulator) log(format string, args ...any) {
+	if sim.trace != nil {
+		sim.trace(fmt.Sprintf("%6ds  ", sim.now) + fmt.Sprintf(format, args...))
 	}
 }
 
-// sightings are the names of what a history contained.
-type sightings []string
-
-func (s sightings) lacks(what string) bool { return !slices.Contains(s, what) }
-
-func (w *world) saw(what string) {
-	if w.seen.lacks(what) {
-		w.seen = append(w.seen, what)
+// violate records the first violated invariant.
+func (sim *simulator) violate(format string, args ...any) {
+	if sim.violation == "" {
+		sim.violation = fmt.Sprintf(format, args...)
+		sim.log("VIOLATION: %s", sim.violation)
 	}
 }
 
-// roll is a number that depends on nothing but the history and what it is for, so that a shortened history keeps the rest
-// of its luck.
-func (w *world) roll(what uint64, serial int) *rand.Rand {
-	return rand.New(rand.NewPCG(w.seed^what<<56, uint64(serial)))
+// coverageLabels lists the situations that occurred in a scenario.
+type coverageLabels []string
+
+func (s coverageLabels) lacks(name string) bool { return !slices.Contains(s, name) }
+
+func (sim *simulator) cover(name string) {
+	if sim.coverage.lacks(name) {
+		sim.coverage = append(sim.coverage, name)
+	}
+}
+
+// newRand returns a generator that depends only on the seed, the purpose and the node, so that removing steps from a
+// scenario does not change the other random values.
+func (sim *simulator) newRand(purpose uint64, serial int) *rand.Rand {
+	return rand.New(rand.NewPCG(sim.seed^purpose<<56, uint64(serial)))
 }
 
 var epoch = time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)

@@ -18,19 +18,20 @@ import (
 
 // Configuration is the k0s configuration of a cluster.
 type Configuration struct {
-	// Document is all of it. Bootstrap adds what differs between machines and renders what belongs on them.
+	// Document is the complete configuration. The bootstrap provider adds per-machine values and renders the node-local
+	// part.
 	Document map[string]any
 	// ClusterWide is the object to apply to the running cluster.
 	ClusterWide map[string]any
-	// Ports are where k0s listens.
+	// Ports are the ports that k0s listens on.
 	Ports k0sconfig.Ports
-	// ManagesEtcd tells whether k0s runs etcd on the controllers.
+	// ManagesEtcd is true if k0s runs etcd on the controllers.
 	ManagesEtcd bool
 }
 
-// maxLearners is how many learners etcd may have unless the user says otherwise. A machine that dies while it joins can leave
-// one behind that is never promoted, and with etcd's own limit of one nobody could join any more. It stays as it is for ever:
-// etcd applies it per member, and members with different limits would not agree.
+// maxLearners is the default limit of etcd learners. A machine that fails while joining can leave a learner behind,
+// which would block all joins with etcd's default of one. Never change this value: all members must use the same
+// limit.
 const maxLearners = "5"
 
 func learnersPath() []string { return []string{"spec", "storage", "etcd", "extraArgs", "max-learners"} }
@@ -40,9 +41,9 @@ func learners(limit string) map[string]any {
 	return map[string]any{"spec": map[string]any{"storage": map[string]any{"etcd": etcd}}}
 }
 
-// NewConfiguration computes the configuration from the user's document and the Cluster. What is wrong with the user's part
-// comes back as k0sconfig.ConfigErrors.
-func NewConfiguration(f Facts) (Configuration, error) {
+// NewConfiguration computes the configuration from the user's document and the Cluster. Invalid settings are returned
+// as k0sconfig.ConfigErrors.
+func NewConfiguration(f Params) (Configuration, error) {
 	version, err := k0sversion.Parse(f.ControlPlane.Spec.Version)
 	if err != nil {
 		return Configuration{}, fmt.Errorf("spec.version: %w", err)
@@ -51,25 +52,25 @@ func NewConfiguration(f Facts) (Configuration, error) {
 	if err != nil {
 		return Configuration{}, fmt.Errorf("spec.k0sConfigSpec.k0s: %w", err)
 	}
-	effective, err := k0sconfig.Effective(user, k0sFacts(f, version, user))
+	effective, err := k0sconfig.Effective(user, clusterSettings(f, version, user))
 	if err != nil {
 		return Configuration{}, fmt.Errorf("spec.k0sConfigSpec.k0s: %w", err)
 	}
-	document := whole(effective)
-	openHealth(document)
+	document := mergeParts(effective)
+	allowAnonymousHealthChecks(document)
 	managed := k0sconfig.ManagesEtcd(user)
 	if managed {
-		overlay(document, learners(maxLearners))
+		addDefaults(document, learners(maxLearners))
 	}
 	return Configuration{
 		Document: document, ClusterWide: effective.ClusterWide, Ports: effective.Ports, ManagesEtcd: managed,
 	}, nil
 }
 
-// k0sFacts are what the Cluster says. Where konnectivity is reached is left to k0s: at the host of the API. With load balancing
-// on the nodes k0s takes no address from outside; the endpoint is a name of the API servers all the same, for people and for
-// machines that join.
-func k0sFacts(f Facts, version k0sversion.Version, user map[string]any) k0sconfig.Inputs {
+// clusterSettings returns the k0s settings that come from the Cluster. k0s defaults the konnectivity address to the
+// API host. Node-local load balancing does not allow an external address, so the endpoint is then added as a SAN for
+// users and joining machines.
+func clusterSettings(f Params, version k0sversion.Version, user map[string]any) k0sconfig.Inputs {
 	endpoint, network := f.Cluster.Spec.ControlPlaneEndpoint, f.Cluster.Spec.ClusterNetwork
 	facts := k0sconfig.Inputs{
 		Version: version,
@@ -81,21 +82,21 @@ func k0sFacts(f Facts, version k0sversion.Version, user map[string]any) k0sconfi
 		ServiceDomain: network.ServiceDomain,
 	}
 	if apiPort(user) != "" {
-		facts.API.Port = 0 // What the user says about k0s itself stands.
+		facts.API.Port = 0 // The port in the k0s configuration takes precedence.
 	}
-	if balancesOnNodes(user) {
+	if usesNodeLocalLB(user) {
 		facts.API.ExternalHost, facts.API.ExternalPort, facts.SANs = "", 0, []string{endpoint.Host}
 	}
 	return facts
 }
 
-// balancesOnNodes tells whether k0s on each node chooses a controller.
-func balancesOnNodes(document map[string]any) bool {
+// usesNodeLocalLB reports whether node-local load balancing is enabled.
+func usesNodeLocalLB(document map[string]any) bool {
 	enabled, _ := valueAt(document, "spec", "network", "nodeLocalLoadBalancing", "enabled").(bool)
 	return enabled
 }
 
-// apiPort is where the API server listens by a k0s configuration; empty when that says nothing.
+// apiPort returns spec.api.port of a k0s configuration, or "" if it is unset.
 func apiPort(document map[string]any) string {
 	if port := valueAt(document, "spec", "api", "port"); port != nil {
 		return fmt.Sprint(port)
@@ -103,38 +104,38 @@ func apiPort(document map[string]any) string {
 	return ""
 }
 
-// openHealth lets load balancers ask /readyz without a login, as kubeadm's API servers do; anonymous requests have no other
-// rights. What the user says about them stands.
-func openHealth(document map[string]any) {
+// allowAnonymousHealthChecks lets load balancers request /readyz without credentials, as kubeadm does. The user's
+// authentication settings take precedence.
+func allowAnonymousHealthChecks(document map[string]any) {
 	arguments, _ := valueAt(document, "spec", "api", "extraArgs").(map[string]any)
 	if arguments["authentication-config"] == nil {
-		overlay(document, map[string]any{"spec": map[string]any{"api": map[string]any{
+		addDefaults(document, map[string]any{"spec": map[string]any{"api": map[string]any{
 			"extraArgs": map[string]any{"anonymous-auth": "true"},
 		}}})
 	}
 }
 
-// whole puts the two parts of a configuration together again.
-func whole(effective k0sconfig.Config) map[string]any {
+// mergeParts combines the node-local and cluster-wide parts of a configuration.
+func mergeParts(effective k0sconfig.Config) map[string]any {
 	document := runtime.DeepCopyJSON(effective.NodeLocal)
-	overlay(document, runtime.DeepCopyJSON(map[string]any{"spec": effective.ClusterWide["spec"]}))
+	addDefaults(document, runtime.DeepCopyJSON(map[string]any{"spec": effective.ClusterWide["spec"]}))
 	return document
 }
 
-// overlay adds what is not there yet: what is in both parts says the same in both.
-func overlay(document, more map[string]any) {
-	for key, value := range more {
+// addDefaults recursively adds the values that document does not set.
+func addDefaults(document, defaults map[string]any) {
+	for key, value := range defaults {
 		object, isObject := value.(map[string]any)
 		existing, both := document[key].(map[string]any)
 		if isObject && both {
-			overlay(existing, object)
+			addDefaults(existing, object)
 		} else if document[key] == nil {
 			document[key] = value
 		}
 	}
 }
 
-// valueAt is the value at a path, nil when there is none.
+// valueAt returns the value at a path, or nil.
 func valueAt(document map[string]any, path ...string) any {
 	var value any = document
 	for _, key := range path {
@@ -144,9 +145,10 @@ func valueAt(document map[string]any, path ...string) any {
 	return value
 }
 
-// AsNode makes a controller a Node, too, as Cluster API expects of every Machine, unless the user says otherwise. k0s cannot
-// do that where its own load balancer has virtual servers.
-func AsNode(spec *bootstrapv1.K0sConfigSpec) *bootstrapv1.K0sConfigSpec {
+// WithWorkerDefault returns a copy of spec with --enable-worker, because Cluster API expects a Node for every Machine.
+// The flag is not added if the user sets it, or with keepalived virtual servers, which k0s does not support on
+// workers.
+func WithWorkerDefault(spec *bootstrapv1.K0sConfigSpec) *bootstrapv1.K0sConfigSpec {
 	const flag = "--enable-worker"
 	node := spec.DeepCopy()
 	document, _ := k0sconfig.Parse(spec.K0s.Raw)
@@ -160,33 +162,33 @@ func AsNode(spec *bootstrapv1.K0sConfigSpec) *bootstrapv1.K0sConfigSpec {
 	return node
 }
 
-// ControllerConfig is the config of a controller. It is made once: its role is fixed, and another setting is another
-// Machine.
+// ControllerConfig returns the bootstrap config of a new controller. A config is never updated; changed settings
+// replace the Machine.
 func ControllerConfig(
-	f Facts, name string, role bootstrapv1.ControllerRole, configuration Configuration,
+	f Params, name string, role bootstrapv1.ControllerRole, configuration Configuration,
 ) (*bootstrapv1.K0sControllerConfig, error) {
 	document, err := json.Marshal(configuration.Document)
 	if err != nil {
-		return nil, fmt.Errorf("writing the k0s configuration: %w", err)
+		return nil, fmt.Errorf("encoding the k0s configuration: %w", err)
 	}
 	config := &bootstrapv1.K0sControllerConfig{ObjectMeta: f.meta(name)}
 	config.OwnerReferences = append(config.OwnerReferences, f.owner())
 	config.Spec.Role = role
 	config.Spec.Version = f.ControlPlane.Spec.Version
-	config.Spec.K0sConfigSpec = *AsNode(new(ConfigSpec(f.ControlPlane)))
+	config.Spec.K0sConfigSpec = *WithWorkerDefault(new(ConfigSpec(f.ControlPlane)))
 	config.Spec.K0s = runtime.RawExtension{Raw: document}
 	if configuration.ManagesEtcd {
-		addEtcdMembers(&config.Spec.K0sConfigSpec)
+		addEtcdMembersService(&config.Spec.K0sConfigSpec)
 	}
 	return config, nil
 }
 
-// inputsSchema is the version of the meaning of inputs. Raising it replaces every Machine: instead, let new inputs be absent when
-// they are not used, so that the hash of old ones stays.
+// inputsSchema is the version of the hash format. Changing it replaces every Machine. Instead, omit new inputs when
+// they are unset, so that existing hashes remain valid.
 const inputsSchema = "1"
 
-// inputSections are the sections of a k0s configuration that a machine is made with, and inputNetwork the keys of
-// spec.network. Everything else is applied to the running cluster. A section may be added here when k0s gets a new one.
+// inputSections and inputNetwork list the node-local keys of spec and spec.network in a k0s configuration. All other
+// keys are applied to the running cluster. New k0s sections can be added here.
 func inputSections() []string {
 	return []string{"api", "storage", "installConfig", "konnectivity", "featureGates"}
 }
@@ -198,9 +200,9 @@ func inputNetwork() []string {
 	}
 }
 
-// InputsHash is the fingerprint of what a user may write that a machine is made with: the node-local part of the k0s
-// configuration, arguments, files, commands and the download. It is recorded on the Machine. While it stays the same the
-// Machine is left as it is, whatever a newer release of this provider would make of it.
+// InputsHash hashes the settings that require a new Machine: the node-local k0s configuration, arguments, files,
+// commands and download settings. It covers the user's input and not the rendered output, so upgrading the provider
+// replaces no Machine.
 func InputsHash(spec bootstrapv1.K0sConfigSpec) (string, error) {
 	user, err := k0sconfig.Parse(spec.K0s.Raw)
 	if err != nil {
@@ -212,64 +214,64 @@ func InputsHash(spec bootstrapv1.K0sConfigSpec) (string, error) {
 	}
 	inputs := *spec.DeepCopy()
 	inputs.K0s = runtime.RawExtension{Raw: document}
-	// It is about the Secret, not the machine.
+	// Secret metadata does not affect the machine.
 	inputs.SecretMetadata = bootstrapv1.SecretMetadata{}
 	return k0sconfig.Hash(inputsSchema, inputs)
 }
 
-// nodeInputs is the part of a configuration that a machine is made with. What is empty is not there.
+// nodeInputs returns the node-local part of a configuration, without empty sections.
 func nodeInputs(document map[string]any) map[string]any {
 	spec, _ := document["spec"].(map[string]any)
-	inputs := picked(spec, inputSections())
+	inputs := pick(spec, inputSections())
 	network, _ := spec["network"].(map[string]any)
-	some := picked(network, inputNetwork())
-	if balancesOnNodes(document) { // It decides which address machines are given.
-		some["nodeLocalLoadBalancing"] = true
+	subset := pick(network, inputNetwork())
+	if usesNodeLocalLB(document) { // This setting determines the API address on the machines.
+		subset["nodeLocalLoadBalancing"] = true
 	}
-	if len(some) > 0 {
-		inputs["network"] = some
+	if len(subset) > 0 {
+		inputs["network"] = subset
 	}
 	return inputs
 }
 
-func picked(object map[string]any, keys []string) map[string]any {
-	some := map[string]any{}
+func pick(object map[string]any, keys []string) map[string]any {
+	subset := map[string]any{}
 	for _, key := range keys {
 		if value := object[key]; value != nil {
-			some[key] = value
+			subset[key] = value
 		}
 	}
-	return some
+	return subset
 }
 
-// Change is a value of a k0s configuration that must not change.
+// Change describes a forbidden change of an immutable k0s setting.
 type Change struct {
-	// Path is where it stands in the document.
+	// Path is the path of the setting in the k0s configuration.
 	Path string
-	// Message says what would change, why it cannot, and how to get there.
+	// Message gives the old and new values, the reason and the fix.
 	Message string
 }
 
-// immutable is a value that a cluster is made with.
-type immutable struct {
+// immutableField is a setting that is fixed when the cluster is created.
+type immutableField struct {
 	path []string
-	// fallback is what k0s takes when there is none; empty when there is no such value.
+	// fallback is k0s's default value, if there is one.
 	fallback string
-	// why says why it cannot change, and how to get there.
-	why string
+	// advice explains why the setting is immutable and what to do instead.
+	advice string
 }
 
 const (
-	moveAway = "create a new Cluster with it and move the workload"
-	byHeart  = "nodes and pods have it by heart; set it back, or " + moveAway
+	migrateAdvice = "create a new Cluster and move the workloads"
+	networkAdvice = "existing Nodes and pods depend on it; revert the change, or " + migrateAdvice
 )
 
-// immutables are all of them, besides the kind of storage.
-func immutables() []immutable {
-	network := func(fallback string, path ...string) immutable {
-		return immutable{path: append([]string{"spec", "network"}, path...), fallback: fallback, why: byHeart}
+// immutableFields returns all immutable settings except the storage type.
+func immutableFields() []immutableField {
+	network := func(fallback string, path ...string) immutableField {
+		return immutableField{path: append([]string{"spec", "network"}, path...), fallback: fallback, advice: networkAdvice}
 	}
-	return []immutable{
+	return []immutableField{
 		network("10.244.0.0/16", "podCIDR"),
 		network("10.96.0.0/12", "serviceCIDR"),
 		network("cluster.local", "clusterDomain"),
@@ -278,46 +280,43 @@ func immutables() []immutable {
 		network("", "dualStack", "IPv6serviceCIDR"),
 		{
 			path: learnersPath(), fallback: maxLearners,
-			why: "every member of etcd must have the same limit from its first start on; set it back, or " +
-				moveAway,
+			advice: "all etcd members must use the same limit; revert the change, or " + migrateAdvice,
 		},
 	}
 }
 
-// ImmutableChanges are the values that a cluster is made with and that differ between two configurations.
+// ImmutableChanges returns the immutable settings that differ between two configurations.
 func ImmutableChanges(before, after map[string]any) []Change {
 	var changes []Change
-	if was, is := storageKind(before), storageKind(after); was != is {
+	if oldValue, newValue := storageKind(before), storageKind(after); oldValue != newValue {
 		changes = append(changes, Change{
-			Path: "spec.storage",
-			Message: fmt.Sprintf("the storage cannot change from %s to %s: the data of the cluster would stay behind; set it "+
-				"back, or %s", was, is, moveAway),
+			Path:    "spec.storage",
+			Message: fmt.Sprintf("the storage cannot change from %s to %s: data is not migrated; revert the change, or %s", oldValue, newValue, migrateAdvice),
 		})
 	}
-	for _, value := range immutables() {
-		if was, is := value.of(before), value.of(after); was != is {
-			changes = append(changes, value.change(was, is))
+	for _, value := range immutableFields() {
+		if oldValue, newValue := value.valueIn(before), value.valueIn(after); oldValue != newValue {
+			changes = append(changes, value.change(oldValue, newValue))
 		}
 	}
 	return changes
 }
 
-// CheckImmutable refuses a configuration that differs from what a running controller was made with in a value that a cluster
-// is made with. Admission of control planes sees only the user's document: Cluster API lets the ranges and the service
-// domain of a Cluster change at any time.
-func CheckImmutable(running *bootstrapv1.K0sControllerConfig, wanted Configuration) error {
-	made, err := k0sconfig.Parse(running.Spec.K0s.Raw)
+// CheckImmutable returns an error if an immutable setting differs from the config of a running controller. The webhook
+// cannot catch every case, because Cluster API allows changes to spec.clusterNetwork of the Cluster.
+func CheckImmutable(running *bootstrapv1.K0sControllerConfig, target Configuration) error {
+	current, err := k0sconfig.Parse(running.Spec.K0s.Raw)
 	if err != nil {
 		return fmt.Errorf("k0s configuration of K0sControllerConfig %s: %w", running.Name, err)
 	}
-	changes := ImmutableChanges(made, wanted.Document)
-	if was, is := apiPort(made), apiPort(wanted.Document); was != "" && is != "" && was != is {
-		port := immutable{
+	changes := ImmutableChanges(current, target.Document)
+	if oldValue, newValue := apiPort(current), apiPort(target.Document); oldValue != "" && newValue != "" && oldValue != newValue {
+		port := immutableField{
 			path: []string{"spec", "api", "port"},
-			why: "load balancers lead to one port of all controllers; set it " +
-				"back, there or in apiServerPort, or " + moveAway,
+			advice: "the load balancer uses the same port for all controllers; revert spec.api.port or apiServerPort, or " +
+				migrateAdvice,
 		}
-		changes = append(changes, port.change(was, is))
+		changes = append(changes, port.change(oldValue, newValue))
 	}
 	if len(changes) == 0 {
 		return nil
@@ -332,15 +331,15 @@ func CheckImmutable(running *bootstrapv1.K0sControllerConfig, wanted Configurati
 func storageKind(document map[string]any) string {
 	switch {
 	case k0sconfig.ManagesEtcd(document):
-		return "the etcd that k0s runs"
+		return "managed etcd"
 	case valueAt(document, "spec", "storage", "etcd", "externalCluster") != nil:
-		return "an etcd of the user"
+		return "external etcd"
 	default:
 		return fmt.Sprint(valueAt(document, "spec", "storage", "type"))
 	}
 }
 
-func (i immutable) of(document map[string]any) string {
+func (i immutableField) valueIn(document map[string]any) string {
 	value, _ := valueAt(document, i.path...).(string)
 	if value == "" {
 		return i.fallback
@@ -348,22 +347,22 @@ func (i immutable) of(document map[string]any) string {
 	return value
 }
 
-func (i immutable) change(was, is string) Change {
+func (i immutableField) change(oldValue, newValue string) Change {
 	path := strings.Join(i.path, ".")
 	return Change{
 		Path:    path,
-		Message: fmt.Sprintf("%s cannot change from %s to %s: %s", path, shown(was), shown(is), i.why),
+		Message: fmt.Sprintf("%s cannot change from %s to %s: %s", path, displayValue(oldValue), displayValue(newValue), i.advice),
 	}
 }
 
-func shown(value string) string {
+func displayValue(value string) string {
 	if value == "" {
-		return "nothing"
+		return "(unset)"
 	}
 	return value
 }
 
-// The service that tells who the members of etcd are: see package k0snode.
+// The k0smotron-etcd service reports etcd's member list. See k0snode.MemberList.
 //
 //go:embed controller/etcd-members.sh
 var etcdMembersScript string
@@ -371,12 +370,12 @@ var etcdMembersScript string
 //go:embed controller/k0smotron-etcd.service
 var etcdMembersUnit string
 
-// addEtcdMembers puts the service on a controller. It starts before the commands of the user, which may fail. The fingerprint
-// of the user's settings does not know of it, so a newer one replaces no Machine.
-func addEtcdMembers(spec *bootstrapv1.K0sConfigSpec) {
+// addEtcdMembersService installs the k0smotron-etcd service. It starts before the user's commands, which may fail. It
+// is not part of InputsHash, so changing it replaces no Machine.
+func addEtcdMembersService(spec *bootstrapv1.K0sConfigSpec) {
 	dataDir := "/var/lib/k0s"
 	for _, argument := range spec.Args {
-		if value, is := strings.CutPrefix(string(argument), "--data-dir="); is {
+		if value, found := strings.CutPrefix(string(argument), "--data-dir="); found {
 			dataDir = value
 		}
 	}

@@ -15,10 +15,9 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 )
 
-// TestConfigurationIsWhole: the document says all that its two parts say.
-func TestConfigurationIsWhole(t *testing.T) {
+func TestNewConfiguration_MergesBothParts(t *testing.T) {
 	t.Parallel()
-	f := facts(
+	f := params(
 		version,
 		`{"spec":{"api":{"sans":["a"]},"network":{"provider":"calico","calico":{"mode":"vxlan"}},"telemetry":{"enabled":false}}}`,
 	)
@@ -39,11 +38,10 @@ func TestConfigurationIsWhole(t *testing.T) {
 	assert.Empty(t, cmp.Diff(want, configuration.Document))
 	assert.True(t, configuration.ManagesEtcd)
 	assert.Equal(t, 6443, configuration.Ports.API)
-	assert.NotContains(t, configuration.ClusterWide["spec"], "storage", "the other part stays as it is")
+	assert.NotContains(t, configuration.ClusterWide["spec"], "storage", "the cluster-wide part is not modified")
 }
 
-// TestInfrastructure: what people have in front of their controllers, or have not.
-func TestInfrastructure(t *testing.T) {
+func TestNewConfiguration_APISettings(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		port     int32
@@ -53,7 +51,7 @@ func TestInfrastructure(t *testing.T) {
 		"PublishedAt443": {port: 443, want: map[string]any{
 			"externalAddress": "192.0.2.10:6443", "port": int64(443), "extraArgs": map[string]any{"anonymous-auth": "true"},
 		}},
-		"UsersPort": {
+		"PortOverride": {
 			port: 443, document: `{"spec":{"api":{"port":7443}}}`,
 			want: map[string]any{
 				"externalAddress": "192.0.2.10:6443", "port": int64(7443), "extraArgs": map[string]any{"anonymous-auth": "true"},
@@ -81,7 +79,7 @@ func TestInfrastructure(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := facts(version, tc.document)
+			f := params(version, tc.document)
 			f.Cluster.Spec.ClusterNetwork.APIServerPort = tc.port
 			configuration, err := desired.NewConfiguration(f)
 			require.NoError(t, err)
@@ -92,11 +90,10 @@ func TestInfrastructure(t *testing.T) {
 	}
 }
 
-// TestVirtualAddress: k0s's own address needs no load balancer. With virtual servers k0s cannot run a kubelet beside them.
-func TestVirtualAddress(t *testing.T) {
+func TestControllerConfig_NoWorkerWithVirtualServers(t *testing.T) {
 	t.Parallel()
 	for servers, isNode := range map[string]bool{`[]`: true, `[{"ipAddress":"192.0.2.10"}]`: false} {
-		f := facts(
+		f := params(
 			version,
 			`{"spec":{"network":{"controlPlaneLoadBalancing":{"enabled":true,"type":"Keepalived","keepalived":{
 			"vrrpInstances":[{"virtualIPs":["192.0.2.10/24"],"authPass":"tiger"}],"virtualServers":`+servers+`}}}}}`,
@@ -121,7 +118,7 @@ func TestRunsKonnectivity(t *testing.T) {
 	}
 }
 
-func TestConfigurationRefuses(t *testing.T) {
+func TestNewConfiguration_RejectsInvalidInput(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct{ version, document, want string }{
 		"Version":       {"latest", "", "spec.version"},
@@ -132,16 +129,15 @@ func TestConfigurationRefuses(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			_, err := desired.NewConfiguration(facts(tc.version, tc.document))
+			_, err := desired.NewConfiguration(params(tc.version, tc.document))
 			require.ErrorContains(t, err, tc.want)
 		})
 	}
 }
 
-// TestConfigurationIsCopied: what is built shares nothing with what the user wrote.
-func TestConfigurationIsCopied(t *testing.T) {
+func TestControllerConfig_DoesNotAliasSpec(t *testing.T) {
 	t.Parallel()
-	f := facts(version, `{"spec":{"api":{"sans":["a"]}}}`)
+	f := params(version, `{"spec":{"api":{"sans":["a"]}}}`)
 	f.ControlPlane.Spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--debug"}
 	before := f.ControlPlane.DeepCopy()
 	configuration, err := desired.NewConfiguration(f)
@@ -153,10 +149,9 @@ func TestConfigurationIsCopied(t *testing.T) {
 	assert.Empty(t, cmp.Diff(before, f.ControlPlane))
 }
 
-// TestEtcdMembersOnFlatcar: the service finds k0s where bootstrap puts it.
-func TestEtcdMembersOnFlatcar(t *testing.T) {
+func TestControllerConfig_UsesIgnitionBinaryPath(t *testing.T) {
 	t.Parallel()
-	f := facts(version, `{}`)
+	f := params(version, `{}`)
 	f.ControlPlane.Spec.K0sConfigSpec.Provisioner.Type = "ignition"
 	configuration, err := desired.NewConfiguration(f)
 	require.NoError(t, err)
@@ -171,16 +166,15 @@ func TestEtcdMembersOnFlatcar(t *testing.T) {
 	t.Error("the service is missing")
 }
 
-// TestLearners: every member of etcd gets the same limit, the user's or ours.
-func TestLearners(t *testing.T) {
+func TestNewConfiguration_MaxLearners(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		document string
 		want     any
 	}{
-		"Ours":  {`{}`, map[string]any{"max-learners": "5"}},
-		"Users": {learners("2"), map[string]any{"max-learners": "2"}},
-		"Kine":  {`{"spec":{"storage":{"type":"kine"}}}`, nil},
+		"Default":  {`{}`, map[string]any{"max-learners": "5"}},
+		"Override": {learners("2"), map[string]any{"max-learners": "2"}},
+		"Kine":     {`{"spec":{"storage":{"type":"kine"}}}`, nil},
 		"External": {
 			`{"spec":{"storage":{"etcd":{"externalCluster":{"endpoints":["https://a:2379"],"etcdPrefix":"a"}}}}}`, nil,
 		},
@@ -188,7 +182,7 @@ func TestLearners(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			configuration, err := desired.NewConfiguration(facts(version, tc.document))
+			configuration, err := desired.NewConfiguration(params(version, tc.document))
 			require.NoError(t, err)
 			arguments, found, err := unstructured.NestedFieldNoCopy(
 				configuration.Document, "spec", "storage", "etcd", "extraArgs")
@@ -211,7 +205,7 @@ func TestControllerConfig_DisablesKonnectivity(t *testing.T) {
 		disable + `"helm"`:              {worker, disable + "helm,konnectivity-server"},
 		disable + "konnectivity-server": {worker, disable + "konnectivity-server"},
 	} {
-		f := facts(version, "")
+		f := params(version, "")
 		f.ControlPlane.Spec.Konnectivity, f.ControlPlane.Spec.K0sConfigSpec.Args = "Disabled", args{argument}
 		config, err := desired.ControllerConfig(f, "tiger-x7k2p", "", desired.Configuration{})
 		require.NoError(t, err)

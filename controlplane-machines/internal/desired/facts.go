@@ -1,11 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package desired computes the objects of a control plane on Machines from the user's settings and the facts of the
-// cluster. Nothing in it reads or writes anything: objects and facts in, objects out.
+// Package desired builds the child objects of a K0sControlPlane and compares Machines with the spec. It performs no
+// I/O.
 //
-// A Machine, its K0sControllerConfig and its infrastructure have the same name. Config and infrastructure are made once
-// and never changed: another setting is another Machine. What a user may change in place, the metadata of all three and
-// some fields of the Machine, has builders of its own: [MachineInPlace] and [Metadata].
+// A Machine, its K0sControllerConfig and its infrastructure machine have the same name. Most settings can be changed
+// only by replacing the Machine. [MachineInPlace] and [Metadata] build the fields that are updated in place.
 package desired
 
 import (
@@ -19,52 +18,52 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// Facts are what a control plane is computed from.
-type Facts struct {
-	// Cluster is the Cluster; its endpoint and ranges are final.
+// Params are the inputs of the builders.
+type Params struct {
+	// Cluster provides the endpoint and the network settings.
 	Cluster *clusterv1.Cluster
-	// ControlPlane is what the user wrote.
+	// ControlPlane provides the spec.
 	ControlPlane *controlplanev1.K0sControlPlane
 }
 
-// labels are those that tell whose child an object is. They never change, and no label of a user replaces them.
-func (f Facts) labels() map[string]string {
+// labels returns the labels that identify a child object. They never change and override the user's labels.
+func (f Params) labels() map[string]string {
 	labels := contract.ClusterLabels(f.Cluster.Name)
 	labels[clusterv1.MachineControlPlaneLabel] = ""
 	labels[clusterv1.MachineControlPlaneNameLabel] = contract.MachineNameValue(f.ControlPlane.Name)
 	return labels
 }
 
-// allLabels are the user's for Machines, and ours.
-func (f Facts) allLabels() map[string]string {
-	return united(f.ControlPlane.Spec.MachineTemplate.ObjectMeta.Labels, f.labels())
+// allLabels returns the labels from the machine template merged with the identifying labels.
+func (f Params) allLabels() map[string]string {
+	return mergeMaps(f.ControlPlane.Spec.MachineTemplate.ObjectMeta.Labels, f.labels())
 }
 
-func (f Facts) annotations() map[string]string {
+func (f Params) annotations() map[string]string {
 	return f.ControlPlane.Spec.MachineTemplate.ObjectMeta.Annotations
 }
 
-// meta is the metadata of a child.
-func (f Facts) meta(name string) metav1.ObjectMeta {
+// meta returns the metadata of a child object.
+func (f Params) meta(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: f.ControlPlane.Namespace, Name: name, Labels: f.labels()}
 }
 
-// owner makes the control plane an owner, and not the controller: that will be the Machine. Cluster API removes this
-// owner then; until it has, an object whose Machine was never made goes with the control plane.
-func (f Facts) owner() metav1.OwnerReference {
+// owner returns a non-controller reference to the control plane. Cluster API replaces it when a Machine adopts the
+// object. Until then, it ensures that the object is garbage collected.
+func (f Params) owner() metav1.OwnerReference {
 	return metav1.OwnerReference{
 		APIVersion: controlplanev1.GroupVersion.String(), Kind: "K0sControlPlane",
 		Name: f.ControlPlane.Name, UID: f.ControlPlane.UID,
 	}
 }
 
-// Selector selects the Machines of the control plane, for the scale subresource.
-func Selector(f Facts) string {
+// Selector returns the label selector of the control plane Machines, for the scale subresource.
+func Selector(f Params) string {
 	return fmt.Sprintf("%s=%s,%s", clusterv1.ClusterNameLabel, f.Cluster.Name, clusterv1.MachineControlPlaneLabel)
 }
 
-// united are all keys of both; of those in both, the second one's values.
-func united(first, second map[string]string) map[string]string {
+// mergeMaps returns the union of two maps. Values in second take precedence.
+func mergeMaps(first, second map[string]string) map[string]string {
 	all := make(map[string]string, len(first)+len(second))
 	maps.Copy(all, first)
 	maps.Copy(all, second)

@@ -21,7 +21,7 @@ import (
 
 const namespace = "zoo"
 
-// golden is one case: what a user and the management cluster have, and which Machine is made.
+// golden is the input of a golden test.
 type golden struct {
 	Cluster       *clusterv1.Cluster              `json:"cluster"`
 	ControlPlane  *controlplanev1.K0sControlPlane `json:"controlPlane"`
@@ -31,23 +31,23 @@ type golden struct {
 	FailureDomain string                          `json:"failureDomain"`
 }
 
-// TestGolden renders every folder of testdata: want.yaml holds all objects of one Machine and of its cluster,
-// cluster-wide.yaml what is applied to the running cluster.
+// TestGolden renders every directory in testdata. want.yaml contains the child objects, and cluster-wide.yaml the
+// configuration for the running cluster.
 func TestGolden(t *testing.T) {
 	t.Parallel()
-	folders, err := filepath.Glob("testdata/*/in.yaml")
+	inputs, err := filepath.Glob("testdata/*/in.yaml")
 	require.NoError(t, err)
-	require.NotEmpty(t, folders)
-	for _, input := range folders {
-		folder := filepath.Dir(input)
-		t.Run(filepath.Base(folder), func(t *testing.T) {
+	require.NotEmpty(t, inputs)
+	for _, input := range inputs {
+		dir := filepath.Dir(input)
+		t.Run(filepath.Base(dir), func(t *testing.T) {
 			t.Parallel()
 			objects, configuration := readGolden(t, input).render(t)
 			scheme := testenv.MustScheme(controlplanev1.AddToScheme, bootstrapv1.AddToScheme)
-			testenv.GoldenObjects(t, scheme, filepath.Join(folder, "want.yaml"), objects...)
+			testenv.GoldenObjects(t, scheme, filepath.Join(dir, "want.yaml"), objects...)
 			clusterWide, err := yaml.Marshal(configuration.ClusterWide)
 			require.NoError(t, err)
-			testenv.Golden(t, filepath.Join(folder, "cluster-wide.yaml"), clusterWide)
+			testenv.Golden(t, filepath.Join(dir, "cluster-wide.yaml"), clusterWide)
 		})
 	}
 }
@@ -65,7 +65,7 @@ func readGolden(t *testing.T, path string) golden {
 
 func (g golden) render(t *testing.T) ([]client.Object, desired.Configuration) {
 	t.Helper()
-	facts := desired.Facts{Cluster: g.Cluster, ControlPlane: g.ControlPlane}
+	facts := desired.Params{Cluster: g.Cluster, ControlPlane: g.ControlPlane}
 	configuration, err := desired.NewConfiguration(facts)
 	require.NoError(t, err)
 	name := desired.MachineName(facts, g.Random)
@@ -79,7 +79,7 @@ func (g golden) render(t *testing.T) ([]client.Object, desired.Configuration) {
 	require.NoError(t, err)
 	return []client.Object{
 		infrastructure, config,
-		desired.Machine(facts, desired.Placement{Name: name, FailureDomain: g.FailureDomain}, hash),
+		desired.Machine(facts, desired.MachineOptions{Name: name, FailureDomain: g.FailureDomain}, hash),
 		desired.Metadata(facts, desired.Child{Kind: infrastructure.GroupVersionKind(), Name: name}),
 		join, desired.KubeconfigMetadata(facts),
 	}, configuration

@@ -16,8 +16,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// facts are those of a control plane with the given version and k0s document.
-func facts(version, document string) desired.Facts {
+// params returns the Params for the given version and k0s configuration.
+func params(version, document string) desired.Params {
 	cluster := testenv.Cluster(namespace, testenv.Initialized("192.0.2.10", 6443))
 	controlPlane := &controlplanev1.K0sControlPlane{
 		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "stripes", UID: "uid"},
@@ -27,7 +27,7 @@ func facts(version, document string) desired.Facts {
 		APIGroup: "infrastructure.cluster.x-k8s.io", Kind: "TestMachineTemplate", Name: "new",
 	}
 	controlPlane.Spec.K0sConfigSpec.K0s.Raw = []byte(document)
-	return desired.Facts{Cluster: cluster, ControlPlane: controlPlane}
+	return desired.Params{Cluster: cluster, ControlPlane: controlPlane}
 }
 
 const version = "v1.36.3+k0s.2"
@@ -40,21 +40,21 @@ func template() *unstructured.Unstructured {
 	}}
 }
 
-// made is a Machine and what is behind it.
-type made struct {
+// machineObjects is a Machine and its infrastructure machine.
+type machineObjects struct {
 	Machine        *clusterv1.Machine
 	Infrastructure *unstructured.Unstructured
 }
 
-// liveOf is a Machine as it was made a moment ago.
-func liveOf(t *testing.T) (desired.Facts, made) {
+// upToDateMachine returns Params and a Machine that was created from them.
+func upToDateMachine(t *testing.T) (desired.Params, machineObjects) {
 	t.Helper()
-	f := facts(version, "")
+	f := params(version, "")
 	hash, err := desired.InputsHash(f.ControlPlane.Spec.K0sConfigSpec)
 	require.NoError(t, err)
 	infrastructure, err := desired.InfraMachine(f, "m1", template())
 	require.NoError(t, err)
-	return f, made{Machine: desired.Machine(f, desired.Placement{Name: "m1"}, hash), Infrastructure: infrastructure}
+	return f, machineObjects{Machine: desired.Machine(f, desired.MachineOptions{Name: "m1"}, hash), Infrastructure: infrastructure}
 }
 
 func document(t *testing.T, text string) map[string]any {
@@ -68,8 +68,8 @@ func learners(count string) string {
 	return `{"spec":{"storage":{"etcd":{"extraArgs":{"max-learners":"` + count + `"}}}}}`
 }
 
-// nodeLocal is what is in a document and not in the part for the running cluster, or in both.
-func nodeLocal(t *testing.T, f desired.Facts) map[string]any {
+// nodeLocal returns the node-local sections of the computed configuration.
+func nodeLocal(t *testing.T, f desired.Params) map[string]any {
 	t.Helper()
 	configuration, err := desired.NewConfiguration(f)
 	require.NoError(t, err)

@@ -14,7 +14,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 )
 
-// TestImmutableChanges has a case for every value that a cluster is made with.
 func TestImmutableChanges(t *testing.T) {
 	t.Parallel()
 	const external = `{"spec":{"storage":{"etcd":{"externalCluster":{"endpoints":["a"]}}}}}`
@@ -30,19 +29,19 @@ func TestImmutableChanges(t *testing.T) {
 				`"podCIDR":"10.244.0.0/16","serviceCIDR":"10.96.0.0/12","clusterDomain":"cluster.local","provider":"kuberouter"`,
 			),
 		},
-		"StorageSpelled": {before: `{}`, after: `{"spec":{"storage":{"type":"etcd"}}}`},
+		"StorageExplicit": {before: `{}`, after: `{"spec":{"storage":{"type":"etcd"}}}`},
 		"StorageKine": {
 			`{}`,
 			`{"spec":{"storage":{"type":"kine"}}}`,
-			[]string{"from the etcd that k0s runs to kine", "move the workload"},
+			[]string{"from managed etcd to kine", "move the workload"},
 		},
-		"StorageExternal": {`{}`, external, []string{"to an etcd of the user"}},
-		"StorageBack":     {external, `{}`, []string{"from an etcd of the user to the etcd that k0s runs"}},
+		"StorageExternal": {`{}`, external, []string{"to external etcd"}},
+		"StorageBack":     {external, `{}`, []string{"from external etcd to managed etcd"}},
 		"StorageSame":     {before: external, after: external},
 		"Pods": {
 			`{}`,
 			network(`"podCIDR":"10.1.0.0/16"`),
-			[]string{"spec.network.podCIDR cannot change from 10.244.0.0/16 to 10.1.0.0/16", "set it back"},
+			[]string{"spec.network.podCIDR cannot change from 10.244.0.0/16 to 10.1.0.0/16", "revert the change"},
 		},
 		"Services": {`{}`, network(`"serviceCIDR":"10.1.0.0/16"`), []string{"spec.network.serviceCIDR cannot change"}},
 		"Domain": {
@@ -55,12 +54,12 @@ func TestImmutableChanges(t *testing.T) {
 			`{}`,
 			[]string{"spec.network.provider cannot change from calico to kuberouter"},
 		},
-		"SecondPods": {
+		"IPv6Pods": {
 			`{}`,
 			network(`"dualStack":{"IPv6podCIDR":"fd00::/108"}`),
-			[]string{"IPv6podCIDR cannot change from nothing to fd00::/108"},
+			[]string{"IPv6podCIDR cannot change from (unset) to fd00::/108"},
 		},
-		"SecondServices": {
+		"IPv6Services": {
 			`{}`,
 			network(`"dualStack":{"IPv6serviceCIDR":"fd00::/108"}`),
 			[]string{"IPv6serviceCIDR cannot change"},
@@ -68,12 +67,12 @@ func TestImmutableChanges(t *testing.T) {
 		"Learners": {
 			`{}`,
 			learners("7"),
-			[]string{"max-learners cannot change from 5 to 7", "every member of etcd"},
+			[]string{"max-learners cannot change from 5 to 7", "all etcd members"},
 		},
-		"LearnersSpelled": {before: `{}`, after: learners("5")},
-		"OtherArguments":  {before: `{}`, after: `{"spec":{"storage":{"etcd":{"extraArgs":{"a":"b"}}}}}`},
-		"OtherNetwork":    {before: `{}`, after: network(`"kubeProxy":{"mode":"ipvs"}`)},
-		"SeveralAtOnce": {
+		"LearnersExplicit": {before: `{}`, after: learners("5")},
+		"OtherArguments":   {before: `{}`, after: `{"spec":{"storage":{"etcd":{"extraArgs":{"a":"b"}}}}}`},
+		"OtherNetwork":     {before: `{}`, after: network(`"kubeProxy":{"mode":"ipvs"}`)},
+		"Multiple": {
 			`{}`,
 			`{"spec":{"storage":{"type":"kine"},"network":{"provider":"custom"}}}`,
 			[]string{"spec.storage", "spec.network.provider"},
@@ -83,19 +82,18 @@ func TestImmutableChanges(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			changes := desired.ImmutableChanges(document(t, tc.before), document(t, tc.after))
-			var told strings.Builder
+			var messages strings.Builder
 			for _, change := range changes {
-				told.WriteString(change.Path + ": " + change.Message + "\n")
+				messages.WriteString(change.Path + ": " + change.Message + "\n")
 			}
-			assert.Equal(t, tc.want == nil, len(changes) == 0, told.String())
+			assert.Equal(t, tc.want == nil, len(changes) == 0, messages.String())
 			for _, word := range tc.want {
-				assert.Contains(t, told.String(), word)
+				assert.Contains(t, messages.String(), word)
 			}
 		})
 	}
 }
 
-// TestCheckImmutable: what a running controller was made with holds, whoever changes it. What cannot be read is told.
 func TestCheckImmutable(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
@@ -106,9 +104,9 @@ func TestCheckImmutable(t *testing.T) {
 		"Same": {network: pods("10.1.0.0/16")},
 		"Pods": {
 			network: pods("10.9.0.0/16"),
-			want:    []string{"spec.clusterNetwork", "podCIDR cannot change from 10.1.0.0/16 to 10.9.0.0/16", "set it back"},
+			want:    []string{"spec.clusterNetwork", "podCIDR cannot change from 10.1.0.0/16 to 10.9.0.0/16", "revert the change"},
 		},
-		"NoneAnyMore": {
+		"Removed": {
 			want: []string{"podCIDR cannot change from 10.1.0.0/16 to 10.244.0.0/16", "serviceCIDR cannot change"},
 		},
 		"SecondFamily": {
@@ -116,7 +114,7 @@ func TestCheckImmutable(t *testing.T) {
 				Pods:     clusterv1.NetworkRanges{CIDRBlocks: []string{"10.1.0.0/16", "fd01::/108"}},
 				Services: clusterv1.NetworkRanges{CIDRBlocks: []string{"10.2.0.0/16", "fd02::/108"}},
 			},
-			want: []string{"IPv6podCIDR cannot change from nothing to fd01::/108"},
+			want: []string{"IPv6podCIDR cannot change from (unset) to fd01::/108"},
 		},
 		"Port": {
 			network: func() clusterv1.ClusterNetwork {
@@ -124,27 +122,27 @@ func TestCheckImmutable(t *testing.T) {
 				network.APIServerPort = 443
 				return network
 			}(),
-			want: []string{"spec.api.port cannot change from 6443 to 443", "set it back, there or in apiServerPort"},
+			want: []string{"spec.api.port cannot change from 6443 to 443", "revert spec.api.port or apiServerPort"},
 		},
 		"Unreadable": {network: pods("10.1.0.0/16"), broken: true, want: []string{"K0sControllerConfig m1"}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := facts(version, "")
+			f := params(version, "")
 			f.Cluster.Spec.ClusterNetwork = pods("10.1.0.0/16")
-			made, err := desired.NewConfiguration(f)
+			created, err := desired.NewConfiguration(f)
 			require.NoError(t, err)
-			running, err := desired.ControllerConfig(f, "m1", bootstrapv1.ControllerRoleFirst, made)
+			running, err := desired.ControllerConfig(f, "m1", bootstrapv1.ControllerRoleFirst, created)
 			require.NoError(t, err)
 			if tc.broken {
 				running.Spec.K0s.Raw = []byte("{")
 			}
 
 			f.Cluster.Spec.ClusterNetwork = tc.network
-			wanted, err := desired.NewConfiguration(f)
+			target, err := desired.NewConfiguration(f)
 			require.NoError(t, err)
-			err = desired.CheckImmutable(running, wanted)
+			err = desired.CheckImmutable(running, target)
 			if tc.want == nil {
 				require.NoError(t, err)
 				return
@@ -156,7 +154,7 @@ func TestCheckImmutable(t *testing.T) {
 	}
 }
 
-// pods is a network with one range of pods, and always the same one of services.
+// pods returns a network with the given pod CIDR and a fixed Service CIDR.
 func pods(block string) clusterv1.ClusterNetwork {
 	return clusterv1.ClusterNetwork{
 		Pods:     clusterv1.NetworkRanges{CIDRBlocks: []string{block}},

@@ -13,11 +13,10 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 )
 
-// TestInputs: a change rolls exactly where it cannot be applied to what runs.
-func TestInputs(t *testing.T) {
+func TestInputsHash_ChangesOnlyWithNodeLocalSettings(t *testing.T) {
 	t.Parallel()
 	hash := func(change func(*bootstrapv1.K0sConfigSpec)) string {
-		spec := facts(version, `{"spec":{"api":{"port":6443},"network":{"provider":"calico"},"telemetry":{"enabled":true}}}`).
+		spec := params(version, `{"spec":{"api":{"port":6443},"network":{"provider":"calico"},"telemetry":{"enabled":true}}}`).
 			ControlPlane.Spec.K0sConfigSpec
 		change(&spec)
 		hash, err := desired.InputsHash(spec)
@@ -56,15 +55,15 @@ func TestInputs(t *testing.T) {
 	}
 }
 
-// TestInputsStay: the hash that is recorded on Machines must be what the next release computes, or every control plane
-// would be replaced. Never change what is wanted here.
-func TestInputsStay(t *testing.T) {
+// TestInputsHash_IsStable pins the hashes. Never update them: a different hash would replace every Machine after a
+// provider upgrade.
+func TestInputsHash_IsStable(t *testing.T) {
 	t.Parallel()
 	for document, want := range map[string]string{
 		"": "1-ec8fec1c9ce3b2f44c84b3d2015b2f05dcf1688f60656f494706d3dba00fc824",
 		`{"spec":{"api":{"sans":["a"]},"network":{"podCIDR":"10.1.0.0/16"}}}`: "1-384a7a435c6db6e973fa3b4fdd44f2913a7117939766b26b8505a4612011adb0",
 	} {
-		spec := facts(version, document).ControlPlane.Spec.K0sConfigSpec
+		spec := params(version, document).ControlPlane.Spec.K0sConfigSpec
 		spec.Args = []bootstrapv1.ControllerArg{"--debug"}
 		got, err := desired.InputsHash(spec)
 		require.NoError(t, err)
@@ -72,10 +71,9 @@ func TestInputsStay(t *testing.T) {
 	}
 }
 
-// TestInputsAreWhatMachinesGet: whatever the library writes on machines is among the inputs, and nothing else.
-func TestInputsAreWhatMachinesGet(t *testing.T) {
+func TestInputsHash_MatchesRenderedNodeConfig(t *testing.T) {
 	t.Parallel()
-	before, err := desired.InputsHash(facts(version, "").ControlPlane.Spec.K0sConfigSpec)
+	before, err := desired.InputsHash(params(version, "").ControlPlane.Spec.K0sConfigSpec)
 	require.NoError(t, err)
 	for section, document := range map[string]string{
 		"api": `{"api":{"port":7443}}`, "storage": `{"storage":{"etcd":{"extraArgs":{"a":"b"}}}}`,
@@ -88,10 +86,10 @@ func TestInputsAreWhatMachinesGet(t *testing.T) {
 		"lb":        `{"network":{"controlPlaneLoadBalancing":{"enabled":false}}}`,
 		"lbOnNodes": `{"network":{"nodeLocalLoadBalancing":{"enabled":true}}}`,
 	} {
-		f := facts(version, `{"spec":`+document+`}`)
+		f := params(version, `{"spec":`+document+`}`)
 		hash, err := desired.InputsHash(f.ControlPlane.Spec.K0sConfigSpec)
 		require.NoError(t, err)
 		onMachines := nodeLocal(t, f)
-		assert.Equal(t, hash != before, cmp.Diff(nodeLocal(t, facts(version, "")), onMachines) != "", section)
+		assert.Equal(t, hash != before, cmp.Diff(nodeLocal(t, params(version, "")), onMachines) != "", section)
 	}
 }

@@ -23,62 +23,63 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// Placement says which Machine is made, and where.
-type Placement struct {
-	// Name is the name of the Machine and of what is behind it.
+// MachineOptions contains the values that are specific to one new Machine.
+type MachineOptions struct {
+	// Name is the name of the Machine, its config and its infrastructure machine.
 	Name string
-	// FailureDomain is where the machine runs; empty leaves it to the infrastructure.
+	// FailureDomain is the failure domain. If it is empty, the infrastructure provider chooses one.
 	FailureDomain string
-	// Made is when it is made.
-	Made time.Time
-	// Replacements is how many Machines in a row did not work before it.
+	// CreatedAt is the creation time.
+	CreatedAt time.Time
+	// Replacements is the number of consecutive remediations that led to this Machine.
 	Replacements int32
 }
 
-// records are what the Machine tells about itself later.
-func (p Placement) records() map[string]string {
+// annotations returns the annotations that store the options on the Machine.
+func (o MachineOptions) annotations() map[string]string {
 	records := map[string]string{}
-	if !p.Made.IsZero() {
-		records[contract.CreatedAtAnnotation] = p.Made.UTC().Format(time.RFC3339)
+	if !o.CreatedAt.IsZero() {
+		records[contract.CreatedAtAnnotation] = o.CreatedAt.UTC().Format(time.RFC3339)
 	}
-	if p.Replacements > 0 {
-		records[contract.ReplacementsAnnotation] = strconv.Itoa(int(p.Replacements))
+	if o.Replacements > 0 {
+		records[contract.ReplacementsAnnotation] = strconv.Itoa(int(o.Replacements))
 	}
 	return records
 }
 
-// Made is when a Machine was made; zero for one that is about to be.
-func Made(machine *clusterv1.Machine) time.Time {
-	made, err := time.Parse(time.RFC3339, machine.Annotations[contract.CreatedAtAnnotation])
-	if err != nil || machine.CreationTimestamp.Time.Before(made) {
+// CreationTime returns the original creation time of a Machine, which survives a move. It is zero if the Machine does
+// not exist yet.
+func CreationTime(machine *clusterv1.Machine) time.Time {
+	created, err := time.Parse(time.RFC3339, machine.Annotations[contract.CreatedAtAnnotation])
+	if err != nil || machine.CreationTimestamp.Time.Before(created) {
 		return machine.CreationTimestamp.Time
 	}
-	return made
+	return created
 }
 
-// Machine is a new Machine. The hash is that of InputsHash.
-func Machine(f Facts, placement Placement, inputsHash string) *clusterv1.Machine {
+// Machine returns a new Machine. inputsHash is the result of [InputsHash].
+func Machine(f Params, options MachineOptions, inputsHash string) *clusterv1.Machine {
 	ref := f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
-	machine := &clusterv1.Machine{ObjectMeta: f.meta(placement.Name)}
+	machine := &clusterv1.Machine{ObjectMeta: f.meta(options.Name)}
 	machine.Spec = clusterv1.MachineSpec{
 		ClusterName: f.Cluster.Name,
 		Version:     f.ControlPlane.Spec.Version,
 		Bootstrap: clusterv1.Bootstrap{ConfigRef: clusterv1.ContractVersionedObjectReference{
-			APIGroup: bootstrapv1.GroupVersion.Group, Kind: "K0sControllerConfig", Name: placement.Name,
+			APIGroup: bootstrapv1.GroupVersion.Group, Kind: "K0sControllerConfig", Name: options.Name,
 		}},
 		InfrastructureRef: clusterv1.ContractVersionedObjectReference{
-			APIGroup: ref.APIGroup, Kind: strings.TrimSuffix(ref.Kind, clusterv1.TemplateSuffix), Name: placement.Name,
+			APIGroup: ref.APIGroup, Kind: strings.TrimSuffix(ref.Kind, clusterv1.TemplateSuffix), Name: options.Name,
 		},
-		FailureDomain: placement.FailureDomain,
+		FailureDomain: options.FailureDomain,
 	}
-	f.settle(machine, united(placement.records(),
+	f.setInPlaceFields(machine, mergeMaps(options.annotations(),
 		map[string]string{contract.LeaveHookAnnotation: "", contract.InputsHashAnnotation: inputsHash}))
 	return machine
 }
 
-// MachineInPlace is a Machine that exists, with what may change in place as the spec says today, and everything else as
-// it is. A hook that was released is not put back.
-func MachineInPlace(f Facts, live *clusterv1.Machine) *clusterv1.Machine {
+// MachineInPlace returns the apply configuration for an existing Machine, with the in-place fields taken from the
+// current spec. It does not restore the hook of a deleted Machine that was released.
+func MachineInPlace(f Params, live *clusterv1.Machine) *clusterv1.Machine {
 	machine := &clusterv1.Machine{ObjectMeta: f.meta(live.Name)}
 	machine.Spec = clusterv1.MachineSpec{
 		ClusterName:       live.Spec.ClusterName,
@@ -98,17 +99,17 @@ func MachineInPlace(f Facts, live *clusterv1.Machine) *clusterv1.Machine {
 	if _, hooked := live.Annotations[contract.LeaveHookAnnotation]; hooked || live.DeletionTimestamp.IsZero() {
 		kept[contract.LeaveHookAnnotation] = ""
 	}
-	f.settle(machine, kept)
+	f.setInPlaceFields(machine, kept)
 	return machine
 }
 
-// settle fills in the owner, and what may change in place.
-func (f Facts) settle(machine *clusterv1.Machine, ours map[string]string) {
+// setInPlaceFields sets the owner and the fields that can be updated in place.
+func (f Params) setInPlaceFields(machine *clusterv1.Machine, managed map[string]string) {
 	machine.OwnerReferences = []metav1.OwnerReference{
 		*metav1.NewControllerRef(f.ControlPlane, controlplanev1.GroupVersion.WithKind("K0sControlPlane")),
 	}
 	machine.Labels = f.allLabels()
-	machine.Annotations = united(f.annotations(), ours)
+	machine.Annotations = mergeMaps(f.annotations(), managed)
 	settings := f.ControlPlane.Spec.MachineTemplate.Spec.DeepCopy()
 	machine.Spec.ReadinessGates = settings.ReadinessGates
 	machine.Spec.Taints = settings.Taints
@@ -119,8 +120,8 @@ func (f Facts) settle(machine *clusterv1.Machine, ours map[string]string) {
 	}
 }
 
-// InfraMachine is the infrastructure of a new Machine, cloned from its template. It is made once.
-func InfraMachine(f Facts, name string, template *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+// InfraMachine clones the infrastructure machine for a new Machine from the template.
+func InfraMachine(f Params, name string, template *unstructured.Unstructured) (*unstructured.Unstructured, error) {
 	owner := f.owner()
 	machine, err := external.GenerateTemplate(&external.GenerateTemplateInput{
 		Template: template.DeepCopy(),
@@ -139,18 +140,17 @@ func InfraMachine(f Facts, name string, template *unstructured.Unstructured) (*u
 	return machine, nil
 }
 
-// Child names an object behind a Machine.
+// Child identifies the config or the infrastructure machine of a Machine.
 type Child struct {
-	// Kind is its kind.
+	// Kind is the kind of the object.
 	Kind schema.GroupVersionKind
-	// Name is its name.
+	// Name is the name of the object.
 	Name string
 }
 
-// Metadata is the intent that gives a child of a Machine, its config or its infrastructure, the labels and annotations
-// that the spec says today. It has no other fields, so it must have a field owner of its own, and be applied to what
-// exists.
-func Metadata(f Facts, child Child) *unstructured.Unstructured {
+// Metadata returns an apply patch with the labels and annotations from the machine template. It contains no other
+// fields, so apply it only to an existing object and with a separate field owner.
+func Metadata(f Params, child Child) *unstructured.Unstructured {
 	object := &unstructured.Unstructured{Object: map[string]any{}}
 	object.SetGroupVersionKind(child.Kind)
 	object.SetNamespace(f.ControlPlane.Namespace)
@@ -162,22 +162,22 @@ func Metadata(f Facts, child Child) *unstructured.Unstructured {
 	return object
 }
 
-// clonedFrom tells which template infrastructure was cloned from, from its annotations.
+// clonedFrom returns the template from which an infrastructure machine was cloned.
 func clonedFrom(annotations map[string]string) (groupKind, name string) {
 	return annotations[clusterv1.TemplateClonedFromGroupKindAnnotation], annotations[clusterv1.TemplateClonedFromNameAnnotation]
 }
 
-// defaultNaming is the pattern of names of control planes that have none.
+// defaultNaming is the default of spec.machineNaming.template.
 const defaultNaming = "{{ .k0sControlPlane.name }}-{{ .random }}"
 
-// RandomLength is how many random characters tell the names of two Machines apart.
+// RandomLength is the number of random characters in a Machine name.
 const RandomLength = 5
 
 var placeholder = regexp.MustCompile(`\{\{ *\.(random|cluster\.name|k0sControlPlane\.name) *\}\}`)
 
-// MachineName is the name of a Machine with the given random characters. What would make it longer than a name may be is
-// cut, never the random part.
-func MachineName(f Facts, random string) string {
+// MachineName renders the naming template with the given random characters. Long names are truncated, but the random
+// part is always kept.
+func MachineName(f Params, random string) string {
 	template := cmp.Or(f.ControlPlane.Spec.MachineNaming.Template, defaultNaming)
 	var before, after strings.Builder
 	part := &before
@@ -200,16 +200,16 @@ func MachineName(f Facts, random string) string {
 		rest = rest[found[1]:]
 	}
 	room := contract.NameLimit - len(random)
-	end := strings.TrimRight(cut(after.String(), room/2), "-.")
-	return beginning(before.String(), room-len(end)) + random + end
+	end := strings.TrimRight(truncate(after.String(), room/2), "-.")
+	return truncatePrefix(before.String(), room-len(end)) + random + end
 }
 
-// beginning is the start of a name with a dash in place of what is cut.
-func beginning(text string, limit int) string {
+// truncatePrefix shortens text to limit characters. A shortened result ends with a dash.
+func truncatePrefix(text string, limit int) string {
 	if len(text) <= limit {
 		return text
 	}
-	return strings.TrimRight(cut(text, limit-1), "-.") + "-"
+	return strings.TrimRight(truncate(text, limit-1), "-.") + "-"
 }
 
-func cut(text string, limit int) string { return text[:min(len(text), limit)] }
+func truncate(text string, limit int) string { return text[:min(len(text), limit)] }

@@ -35,12 +35,12 @@ func TestMachineName(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := facts(version, "")
+			f := params(version, "")
 			f.Cluster.Name, f.ControlPlane.Name = tc.cluster, tc.controlPlane
 			f.ControlPlane.Spec.MachineNaming.Template = tc.template
 			got := desired.MachineName(f, "abcde")
 			assert.LessOrEqual(t, len(got), contract.NameLimit)
-			assert.Contains(t, got, "abcde", "what tells two names apart is never cut")
+			assert.Contains(t, got, "abcde", "the random part is never truncated")
 			assert.Empty(t, validation.IsDNS1123Subdomain(got))
 			if tc.want != "" {
 				assert.Equal(t, tc.want, got)
@@ -51,13 +51,13 @@ func TestMachineName(t *testing.T) {
 
 func TestSelector(t *testing.T) {
 	t.Parallel()
-	selector, err := metav1.ParseToLabelSelector(desired.Selector(facts(version, "")))
+	selector, err := metav1.ParseToLabelSelector(desired.Selector(params(version, "")))
 	require.NoError(t, err)
 	matches, err := metav1.LabelSelectorAsSelector(selector)
 	require.NoError(t, err)
 	assert.True(
 		t,
-		matches.Matches(labels.Set(desired.Machine(facts(version, ""), desired.Placement{Name: "m1"}, "").Labels)),
+		matches.Matches(labels.Set(desired.Machine(params(version, ""), desired.MachineOptions{Name: "m1"}, "").Labels)),
 	)
 	assert.False(t, matches.Matches(labels.Set(testenv.Machine(namespace, "worker-1").Labels)))
 }

@@ -15,9 +15,9 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
-// JoinSecret tells machines how to join. ca is the certificate of the cluster's CA in PEM. Controllers join through the
-// address of a member where one is known; the address here is for when none is.
-func JoinSecret(f Facts, configuration Configuration, ca []byte) (*corev1.Secret, error) {
+// JoinSecret returns the Secret with the join information. ca is the PEM-encoded cluster CA certificate. The
+// controller URL is a fallback for when no member address is known.
+func JoinSecret(f Params, configuration Configuration, ca []byte) (*corev1.Secret, error) {
 	endpoint := f.Cluster.Spec.ControlPlaneEndpoint
 	secret, err := contract.JoinInfoSecret(client.ObjectKeyFromObject(f.Cluster), contract.JoinInfo{
 		WorkerURL:     address(endpoint.Host, int(endpoint.Port)),
@@ -34,19 +34,19 @@ func address(host string, port int) string {
 	return "https://" + net.JoinHostPort(host, strconv.Itoa(port))
 }
 
-// KubeconfigMetadata is the intent that gives the Secret with the kubeconfig the user's labels and annotations. Like
-// Metadata it needs a field owner of its own and must be applied to what exists.
-func KubeconfigMetadata(f Facts) *corev1.Secret {
-	wished := f.ControlPlane.Spec.KubeconfigSecretMetadata
+// KubeconfigMetadata returns an apply patch with spec.kubeconfigSecretMetadata. As with [Metadata], apply it only to
+// an existing Secret and with a separate field owner.
+func KubeconfigMetadata(f Params) *corev1.Secret {
+	metadata := f.ControlPlane.Spec.KubeconfigSecretMetadata
 	labels, annotations := map[string]string{}, map[string]string{}
-	for key, value := range wished.Labels {
+	for key, value := range metadata.Labels {
 		labels[key] = string(value)
 	}
-	for key, value := range wished.Annotations {
+	for key, value := range metadata.Annotations {
 		annotations[key] = string(value)
 	}
 	return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
 		Namespace: f.Cluster.Namespace, Name: contract.KubeconfigName(f.Cluster.Name),
-		Labels: united(labels, contract.ClusterLabels(f.Cluster.Name)), Annotations: annotations,
+		Labels: mergeMaps(labels, contract.ClusterLabels(f.Cluster.Name)), Annotations: annotations,
 	}}
 }

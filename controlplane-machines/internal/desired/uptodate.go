@@ -17,99 +17,107 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// Inputs is what [InputsHash] says of one generation of a control plane.
-type Inputs struct {
-	of         types.UID
+// SpecDigest caches the values that are derived from one generation of the spec.
+type SpecDigest struct {
+	uid        types.UID
 	generation int64
 	hash       string
 	err        error
-	// CertificatesLife is how long the certificates live that k0s issues on a controller when it starts.
-	CertificatesLife time.Duration
+	// CertificateValidity is the validity period of the certificates that k0s issues at startup.
+	CertificateValidity time.Duration
 }
 
-// Comparison tells which Machines are what the spec asks for.
+// Comparison determines whether Machines are up to date.
 type Comparison struct {
-	facts Facts
-	now   time.Time
-	// Inputs are those of the spec, for the next Comparison.
-	Inputs Inputs
+	params Params
+	now    time.Time
+	// Digest can be passed to the next call of Compare.
+	Digest SpecDigest
 }
 
-// Compare reads the spec, once for all Machines, and once for each generation: that would be most of a pass at rest.
-func Compare(f Facts, now time.Time, known Inputs) Comparison {
+// Compare returns a Comparison for the current spec. It reuses known if the generation is unchanged, because hashing
+// would dominate an idle reconcile.
+func Compare(f Params, now time.Time, known SpecDigest) Comparison {
 	meta := f.ControlPlane.ObjectMeta
-	if meta.Generation == 0 || known.of != meta.UID || known.generation != meta.Generation {
-		known = Inputs{of: meta.UID, generation: meta.Generation}
+	if meta.Generation == 0 || known.uid != meta.UID || known.generation != meta.Generation {
+		known = SpecDigest{uid: meta.UID, generation: meta.Generation}
 		known.hash, known.err = InputsHash(ConfigSpec(f.ControlPlane))
-		document, _ := k0sconfig.Parse(f.ControlPlane.Spec.K0sConfigSpec.K0s.Raw) // What is wrong with it, the hash says.
-		known.CertificatesLife = k0sconfig.CertificateValidity(document)
+		document, _ := k0sconfig.Parse(f.ControlPlane.Spec.K0sConfigSpec.K0s.Raw) // InputsHash reports parse errors.
+		known.CertificateValidity = k0sconfig.CertificateValidity(document)
 	}
-	return Comparison{facts: f, now: now, Inputs: known}
+	return Comparison{params: f, now: now, Digest: known}
 }
 
-// Reasons says why a Machine is not what the spec asks for; nothing means that it is. Wishes are compared with the wishes it
-// was made from: what a newer release of this provider would render makes no difference. Of infrastructure that is not there
-// nothing is said.
-func (c Comparison) Reasons(machine *clusterv1.Machine, infrastructure *unstructured.Unstructured) ([]string, error) {
-	if c.Inputs.err != nil {
-		return nil, c.Inputs.err
+// OutdatedReasons returns the reasons why a Machine is out of date, or nil if it is up to date. It checks:
+//
+//   - the k0s version
+//   - the infrastructure template, unless infrastructure is nil
+//   - the node-local part of spec.k0sConfigSpec, and spec.konnectivity (see [InputsHash])
+//   - spec.rollout.after and spec.rollout.before
+//
+// If the Machine has no hash annotation, package state compares its K0sControllerConfig with the spec instead. An
+// error means that the spec cannot be parsed.
+func (c Comparison) OutdatedReasons(machine *clusterv1.Machine, infrastructure *unstructured.Unstructured) ([]string, error) {
+	if c.Digest.err != nil {
+		return nil, c.Digest.err
 	}
 	var reasons []string
-	if reason := versionReason(machine.Spec.Version, c.facts.ControlPlane.Spec.Version); reason != "" {
+	if reason := versionReason(machine.Spec.Version, c.params.ControlPlane.Spec.Version); reason != "" {
 		reasons = append(reasons, reason)
 	}
-	if reason := templateReason(c.facts, infrastructure); reason != "" {
+	if reason := templateReason(c.params, infrastructure); reason != "" {
 		reasons = append(reasons, reason)
 	}
-	recorded, made := machine.Annotations[contract.InputsHashAnnotation]
-	if made && recorded != c.Inputs.hash {
-		reasons = append(reasons, "spec.k0sConfigSpec has changed since the machine was made")
+	recorded, found := machine.Annotations[contract.InputsHashAnnotation]
+	if found && recorded != c.Digest.hash {
+		reasons = append(reasons, "spec.k0sConfigSpec has changed")
 	}
-	if reason := c.ageReason(c.facts.ControlPlane.Spec.Rollout, Made(machine)); reason != "" {
+	if reason := c.ageReason(c.params.ControlPlane.Spec.Rollout, CreationTime(machine)); reason != "" {
 		reasons = append(reasons, reason)
 	}
 	return reasons, nil
 }
 
-// ageReason tells what is too old. What is about to be made has no age yet. Where certificates live so shortly that a new Machine
-// would be too old, it is replaced when half of their life is over.
-func (c Comparison) ageReason(rollout controlplanev1.RolloutSpec, made time.Time) string {
+// ageReason applies spec.rollout to an existing Machine. Certificate expiry never triggers a rollout before half of
+// the validity has passed; otherwise short-lived certificates would cause an endless rollout.
+func (c Comparison) ageReason(rollout controlplanev1.RolloutSpec, created time.Time) string {
 	after, before := rollout.After.Time, time.Duration(rollout.Before.CertificatesExpiryDays)*24*time.Hour
-	end, now := made.Add(c.Inputs.CertificatesLife), c.now
+	end, now := created.Add(c.Digest.CertificateValidity), c.now
 	switch {
-	case made.IsZero():
+	case created.IsZero():
 		return ""
-	case made.Before(after) && !now.Before(after):
-		return "it was made before " + after.UTC().Format(time.RFC3339) + ", the time in spec.rollout.after"
-	case before > 0 && end.Add(-min(before, c.Inputs.CertificatesLife/2)).Before(now):
-		return "its certificates expire on " + end.UTC().Format(time.DateOnly)
+	case created.Before(after) && !now.Before(after):
+		return "created before spec.rollout.after (" + after.UTC().Format(time.RFC3339) + ")"
+	case before > 0 && end.Add(-min(before, c.Digest.CertificateValidity/2)).Before(now):
+		return "certificates expire on " + end.UTC().Format(time.DateOnly)
 	default:
 		return ""
 	}
 }
 
-// versionReason compares as k0s does: vX.Y.Z is the first build of it. What is no version is compared as text.
-func versionReason(has, wanted string) string {
-	if has == wanted {
+// versionReason compares versions as k0s does, so vX.Y.Z equals vX.Y.Z+k0s.0. Invalid versions are compared as
+// strings.
+func versionReason(current, target string) string {
+	if current == target {
 		return ""
 	}
-	running, errHas := k0sversion.Parse(has)
-	wish, errWanted := k0sversion.Parse(wanted)
-	if errHas == nil && errWanted == nil && running.Compare(wish) == 0 {
+	running, errCurrent := k0sversion.Parse(current)
+	targetVersion, errTarget := k0sversion.Parse(target)
+	if errCurrent == nil && errTarget == nil && running.Compare(targetVersion) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("version is %s, and %s is asked for", has, wanted)
+	return fmt.Sprintf("version is %s, desired %s", current, target)
 }
 
-func templateReason(f Facts, infrastructure *unstructured.Unstructured) string {
+func templateReason(f Params, infrastructure *unstructured.Unstructured) string {
 	if infrastructure == nil {
 		return ""
 	}
 	ref := f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
-	wanted := schema.GroupKind{Group: ref.APIGroup, Kind: ref.Kind}.String()
+	target := schema.GroupKind{Group: ref.APIGroup, Kind: ref.Kind}.String()
 	groupKind, name := clonedFrom(infrastructure.GetAnnotations())
-	if groupKind == wanted && name == ref.Name {
+	if groupKind == target && name == ref.Name {
 		return ""
 	}
-	return fmt.Sprintf("infrastructure was made from %s %s, and %s %s is asked for", groupKind, name, wanted, ref.Name)
+	return fmt.Sprintf("infrastructure template is %s %s, desired %s %s", groupKind, name, target, ref.Name)
 }

@@ -15,102 +15,101 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 )
 
-// now is when tests compare.
 var now = time.Date(2026, 6, 1, 12, 0, 0, 0, time.UTC)
 
-func TestReasons(t *testing.T) {
+func TestOutdatedReasons(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
-		change func(*desired.Facts, *made)
+		change func(*desired.Params, *machineObjects)
 		want   []string
 	}{
-		"UpToDate": {change: func(*desired.Facts, *made) {}},
+		"UpToDate": {change: func(*desired.Params, *machineObjects) {}},
 		"Version": {
-			change: func(f *desired.Facts, _ *made) { f.ControlPlane.Spec.Version = "v1.36.3+k0s.3" },
-			want:   []string{"version is v1.36.3+k0s.2, and v1.36.3+k0s.3 is asked for"},
+			change: func(f *desired.Params, _ *machineObjects) { f.ControlPlane.Spec.Version = "v1.36.3+k0s.3" },
+			want:   []string{"version is v1.36.3+k0s.2, desired v1.36.3+k0s.3"},
 		},
-		"VersionSpelledOtherwise": {
-			change: func(f *desired.Facts, l *made) {
+		"EquivalentVersion": {
+			change: func(f *desired.Params, l *machineObjects) {
 				f.ControlPlane.Spec.Version, l.Machine.Spec.Version = "v1.36.3", "v1.36.3+k0s.0"
 			},
 		},
 		"VersionOfImageTag": {
-			change: func(f *desired.Facts, _ *made) { f.ControlPlane.Spec.Version = "v1.36.3-k0s.2" },
+			change: func(f *desired.Params, _ *machineObjects) { f.ControlPlane.Spec.Version = "v1.36.3-k0s.2" },
 		},
-		"VersionIsNone": {
-			change: func(_ *desired.Facts, l *made) { l.Machine.Spec.Version = "" },
-			want:   []string{"version is , and v1.36.3+k0s.2 is asked for"},
+		"VersionMissing": {
+			change: func(_ *desired.Params, l *machineObjects) { l.Machine.Spec.Version = "" },
+			want:   []string{"version is , desired v1.36.3+k0s.2"},
 		},
-		"VersionsAreNone": {
-			change: func(f *desired.Facts, l *made) {
+		"EqualInvalidVersions": {
+			change: func(f *desired.Params, l *machineObjects) {
 				f.ControlPlane.Spec.Version, l.Machine.Spec.Version = "latest", "latest"
 			},
 		},
 		"Template": {
-			change: func(f *desired.Facts, _ *made) {
+			change: func(f *desired.Params, _ *machineObjects) {
 				f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "newer"
 			},
-			want: []string{"infrastructure was made from TestMachineTemplate.infrastructure.cluster.x-k8s.io new, and " +
-				"TestMachineTemplate.infrastructure.cluster.x-k8s.io newer is asked for"},
+			want: []string{"infrastructure template is TestMachineTemplate.infrastructure.cluster.x-k8s.io new, desired " +
+				"TestMachineTemplate.infrastructure.cluster.x-k8s.io newer"},
 		},
 		"TemplateKind": {
-			change: func(f *desired.Facts, _ *made) {
+			change: func(f *desired.Params, _ *machineObjects) {
 				f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Kind = "OtherMachineTemplate"
 			},
-			want: []string{"infrastructure was made from TestMachineTemplate.infrastructure.cluster.x-k8s.io new, and " +
-				"OtherMachineTemplate.infrastructure.cluster.x-k8s.io new is asked for"},
+			want: []string{"infrastructure template is TestMachineTemplate.infrastructure.cluster.x-k8s.io new, desired " +
+				"OtherMachineTemplate.infrastructure.cluster.x-k8s.io new"},
 		},
-		"MadeBefore": {
-			change: func(f *desired.Facts, l *made) {
+		"CreatedBeforeRolloutAfter": {
+			change: func(f *desired.Params, l *machineObjects) {
 				f.ControlPlane.Spec.Rollout.After = metav1.NewTime(now)
 				l.Machine.CreationTimestamp = metav1.NewTime(now.Add(-time.Second))
 			},
-			want: []string{"it was made before 2026-06-01T12:00:00Z, the time in spec.rollout.after"},
+			want: []string{"created before spec.rollout.after (2026-06-01T12:00:00Z)"},
 		},
-		"MadeBeforeWhatIsToCome": {
-			change: func(f *desired.Facts, l *made) {
+		"RolloutAfterInFuture": {
+			change: func(f *desired.Params, l *machineObjects) {
 				f.ControlPlane.Spec.Rollout.After = metav1.NewTime(now.Add(time.Second))
 				l.Machine.CreationTimestamp = metav1.NewTime(now.Add(-time.Hour))
 			},
 		},
-		"MadeSince": {
-			change: func(f *desired.Facts, l *made) {
+		"CreatedAtRolloutAfter": {
+			change: func(f *desired.Params, l *machineObjects) {
 				f.ControlPlane.Spec.Rollout.After = metav1.NewTime(now.Add(-time.Hour))
 				l.Machine.CreationTimestamp = metav1.NewTime(now.Add(-time.Hour))
 			},
 		},
 		"CertificatesExpire": {
-			change: func(f *desired.Facts, l *made) {
+			change: func(f *desired.Params, l *machineObjects) {
 				f.ControlPlane.Spec.Rollout.Before.CertificatesExpiryDays = 30
 				l.Machine.CreationTimestamp = metav1.NewTime(now.AddDate(0, 0, -336))
 			},
-			want: []string{"its certificates expire on 2026-06-30"},
+			want: []string{"certificates expire on 2026-06-30"},
 		},
-		"CertificatesLast": {
-			change: func(f *desired.Facts, l *made) {
+		"CertificatesStillValid": {
+			change: func(f *desired.Params, l *machineObjects) {
 				f.ControlPlane.Spec.Rollout.Before.CertificatesExpiryDays = 30
 				l.Machine.CreationTimestamp = metav1.NewTime(now.AddDate(0, 0, -334))
 			},
 		},
 		"InfrastructureIsGone": {
-			change: func(f *desired.Facts, l *made) {
+			change: func(f *desired.Params, l *machineObjects) {
 				f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "newer"
 				l.Infrastructure = nil
 			},
 		},
 		"Configuration": {
-			change: func(f *desired.Facts, _ *made) {
+			change: func(f *desired.Params, _ *machineObjects) {
 				f.ControlPlane.Spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--debug"}
 			},
-			want: []string{"spec.k0sConfigSpec has changed since the machine was made"},
+			want: []string{"spec.k0sConfigSpec has changed"},
 		},
 		"ClusterWide": {
-			change: func(f *desired.Facts, _ *made) {
+			change: func(f *desired.Params, _ *machineObjects) {
 				f.ControlPlane.Spec.K0sConfigSpec.K0s.Raw = []byte(`{"spec":{"telemetry":{"enabled":false}}}`)
 			},
 		},
 		"InPlace": {
-			change: func(f *desired.Facts, _ *made) {
+			change: func(f *desired.Params, _ *machineObjects) {
 				f.ControlPlane.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"a": "b"}
 				f.ControlPlane.Spec.MachineTemplate.Spec.Deletion.NodeDrainTimeoutSeconds = new(int32(5))
 				f.ControlPlane.Spec.MachineNaming.Template = "{{ .random }}"
@@ -119,31 +118,31 @@ func TestReasons(t *testing.T) {
 			},
 		},
 		"Everything": {
-			change: func(f *desired.Facts, _ *made) {
+			change: func(f *desired.Params, _ *machineObjects) {
 				f.ControlPlane.Spec.Version = "v1.37.0"
 				f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "newer"
 				f.ControlPlane.Spec.K0sConfigSpec.PreK0sCommands = []string{"a"}
 			},
 			want: []string{
-				"version is v1.36.3+k0s.2, and v1.37.0 is asked for",
-				"infrastructure was made from TestMachineTemplate.infrastructure.cluster.x-k8s.io new, and " +
-					"TestMachineTemplate.infrastructure.cluster.x-k8s.io newer is asked for",
-				"spec.k0sConfigSpec has changed since the machine was made",
+				"version is v1.36.3+k0s.2, desired v1.37.0",
+				"infrastructure template is TestMachineTemplate.infrastructure.cluster.x-k8s.io new, desired " +
+					"TestMachineTemplate.infrastructure.cluster.x-k8s.io newer",
+				"spec.k0sConfigSpec has changed",
 			},
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f, live := liveOf(t)
+			f, live := upToDateMachine(t)
 			tc.change(&f, &live)
-			reasons, err := desired.Compare(f, now, desired.Inputs{}).Reasons(live.Machine, live.Infrastructure)
+			reasons, err := desired.Compare(f, now, desired.SpecDigest{}).OutdatedReasons(live.Machine, live.Infrastructure)
 			require.NoError(t, err)
 			assert.Equal(t, tc.want, reasons)
 		})
 	}
-	f, live := liveOf(t)
+	f, live := upToDateMachine(t)
 	f.ControlPlane.Spec.K0sConfigSpec.K0s.Raw = []byte("{")
-	_, err := desired.Compare(f, now, desired.Inputs{}).Reasons(live.Machine, live.Infrastructure)
+	_, err := desired.Compare(f, now, desired.SpecDigest{}).OutdatedReasons(live.Machine, live.Infrastructure)
 	require.ErrorContains(t, err, "spec.k0sConfigSpec.k0s")
 }

@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package k0snode reads what k0s writes into its own cluster about its controllers, and names those objects. What they mean
-// is package state's matter.
+// Package k0snode reads the objects that k0s creates for its controllers in the workload cluster. Package state
+// interprets them.
 package k0snode
 
 import (
@@ -20,11 +20,11 @@ import (
 const (
 	// leaseLabel names the lease that the controller of the member renews.
 	leaseLabel = "k0s.k0sproject.io/controller-lease"
-	// invocationLabel is the invocation of k0s that the member belongs to: what it holds its lease with.
+	// invocationLabel identifies the k0s process of the member. It matches the holder of the lease.
 	invocationLabel = "k0s.k0sproject.io/shutdown-on-leave"
 )
 
-// LeasePrefix begins the names of the controllers' leases in the namespace kube-node-lease.
+// LeasePrefix is the name prefix of the controller leases in the kube-node-lease namespace.
 const LeasePrefix = "k0s-ctrl-"
 
 // etcdMemberKind and controlNodeKind are kinds that k0s writes. Neither is namespaced.
@@ -36,71 +36,71 @@ func controlNodeKind() schema.GroupVersionKind {
 	return schema.GroupVersionKind{Group: "autopilot.k0sproject.io", Version: "v1beta2", Kind: "ControlNode"}
 }
 
-// Joined is what an EtcdMember says about its membership.
+// Joined is the status of the Joined condition of an EtcdMember.
 type Joined string
 
 // The values of Joined, as k0s writes them.
 const (
-	// JoinedTrue: it is a voting member.
+	// JoinedTrue means that the member is a voter.
 	JoinedTrue Joined = "True"
-	// JoinedFalse: it has left, or etcd does not know it any more.
+	// JoinedFalse means that the member has left or is no longer in etcd.
 	JoinedFalse Joined = "False"
-	// JoinedUnknown: it has not been said.
+	// JoinedUnknown means that k0s has not set the condition.
 	JoinedUnknown Joined = "Unknown"
 )
 
-// EtcdMember is what an EtcdMember object says.
+// EtcdMember contains the relevant fields of an EtcdMember object.
 type EtcdMember struct {
-	// Name is that of the member, and of its Machine.
+	// Name is the name of the member and of its Machine.
 	Name string
-	// Joined is its membership.
+	// Joined is the membership status.
 	Joined Joined
-	// Leave tells that it was asked to leave.
+	// Leave is true if the removal of the member was requested.
 	Leave bool
-	// Lease is the name of its controller's lease; empty when k0s does not name it.
+	// Lease is the name of the controller's lease. It may be empty.
 	Lease string
-	// Invocation is the invocation of k0s it belongs to; empty when k0s does not name it.
+	// Invocation identifies the k0s process. It may be empty.
 	Invocation string
-	// PeerAddress is where the other members reach it.
+	// PeerAddress is the address that other members connect to.
 	PeerAddress string
-	// Message is k0s's own text about the last change that was asked for.
+	// Message is k0s's status message for the last request.
 	Message string
 }
 
-// ControlNode is what a ControlNode object says.
+// ControlNode contains the relevant fields of a ControlNode object.
 type ControlNode struct {
-	// Name is that of its Machine.
+	// Name is the name of the Machine.
 	Name string
-	// Version is the k0s release that runs.
+	// Version is the running k0s version.
 	Version string
 }
 
-// Lease is what the lease of a controller says.
+// Lease contains the relevant fields of a controller's Lease.
 type Lease struct {
 	// Name is the name of the lease.
 	Name string
-	// Holder is the invocation of k0s that holds it; empty when it was released.
+	// Holder identifies the k0s process that holds the lease. It is empty if the lease was released.
 	Holder string
-	// Renewed is when it was renewed last, by the clock of the controller: good only to be compared with itself.
+	// Renewed is the last renewal time by the controller's clock. Compare it only with earlier values of the same lease.
 	Renewed time.Time
 }
 
-// etcdMemberOf reads an object. What is missing or of another type is not said.
-func etcdMemberOf(object *unstructured.Unstructured) EtcdMember {
+// parseEtcdMember ignores fields that are missing or have an unexpected type.
+func parseEtcdMember(object *unstructured.Unstructured) EtcdMember {
 	labels := object.GetLabels()
 	leave, _, _ := unstructured.NestedBool(object.Object, "spec", "leave")
 	return EtcdMember{
 		Name:        object.GetName(),
-		Joined:      joinedOf(object),
+		Joined:      parseJoined(object),
 		Leave:       leave,
 		Lease:       labels[leaseLabel],
 		Invocation:  labels[invocationLabel],
-		PeerAddress: text(object, "status", "peerAddress"),
-		Message:     text(object, "status", "message"),
+		PeerAddress: nestedString(object, "status", "peerAddress"),
+		Message:     nestedString(object, "status", "message"),
 	}
 }
 
-func joinedOf(object *unstructured.Unstructured) Joined {
+func parseJoined(object *unstructured.Unstructured) Joined {
 	list, _, _ := unstructured.NestedSlice(object.Object, "status", "conditions")
 	for _, entry := range list {
 		condition, _ := entry.(map[string]any)
@@ -115,11 +115,11 @@ func joinedOf(object *unstructured.Unstructured) Joined {
 	return JoinedUnknown
 }
 
-func controlNodeOf(object *unstructured.Unstructured) ControlNode {
-	return ControlNode{Name: object.GetName(), Version: text(object, "status", "k0sVersion")}
+func parseControlNode(object *unstructured.Unstructured) ControlNode {
+	return ControlNode{Name: object.GetName(), Version: nestedString(object, "status", "k0sVersion")}
 }
 
-func leaseOf(object *coordinationv1.Lease) Lease {
+func parseLease(object *coordinationv1.Lease) Lease {
 	lease := Lease{Name: object.Name}
 	if object.Spec.HolderIdentity != nil {
 		lease.Holder = *object.Spec.HolderIdentity
@@ -130,26 +130,26 @@ func leaseOf(object *coordinationv1.Lease) Lease {
 	return lease
 }
 
-func text(object *unstructured.Unstructured, path ...string) string {
+func nestedString(object *unstructured.Unstructured, path ...string) string {
 	value, _, _ := unstructured.NestedString(object.Object, path...)
 	return limits.Line(value)
 }
 
-// EtcdMemberObject is a member's object by name, to be deleted or watched.
+// EtcdMemberObject returns an empty EtcdMember with the given name.
 func EtcdMemberObject(name string) *unstructured.Unstructured { return named(etcdMemberKind(), name) }
 
-// Unguarded is the intent to apply to a member that is down and was asked to leave: k0s gives it five minutes to come back and
-// leave by itself, unless its EtcdMember names no invocation.
-func Unguarded(name string) *unstructured.Unstructured {
+// EvictionPatch returns an apply patch that clears the invocation label of an EtcdMember. With that label, k0s waits
+// five minutes for a failed member to leave on its own.
+func EvictionPatch(name string) *unstructured.Unstructured {
 	member := EtcdMemberObject(name)
 	member.SetLabels(map[string]string{invocationLabel: ""})
 	return member
 }
 
-// ControlNodeObject is a controller's object by name, to be deleted or watched.
+// ControlNodeObject returns an empty ControlNode with the given name.
 func ControlNodeObject(name string) *unstructured.Unstructured { return named(controlNodeKind(), name) }
 
-// LeaseObject is a controller's lease by name, to be deleted.
+// LeaseObject returns an empty controller Lease with the given name.
 func LeaseObject(name string) *coordinationv1.Lease {
 	return &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: corev1.NamespaceNodeLease, Name: name}}
 }

@@ -25,38 +25,38 @@ import (
 	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
-// Objects are what k0s has written into its cluster.
+// Objects contains the k0s objects of a workload cluster.
 type Objects struct {
-	// Cluster is the UID of the namespace kube-system, which tells one cluster from any other.
-	Cluster types.UID
-	// Members are the EtcdMembers: none where k0s runs no etcd.
+	// ClusterUID is the UID of the kube-system namespace, which identifies the cluster.
+	ClusterUID types.UID
+	// Members are the EtcdMembers. There are none with external storage.
 	Members []EtcdMember
-	// ControlNodes are the ControlNodes: none where autopilot is disabled.
+	// ControlNodes is empty if autopilot is disabled.
 	ControlNodes []ControlNode
-	// Leases are those of controllers.
+	// Leases are the controller leases.
 	Leases []Lease
-	// List is etcd's own list of members, as far as it was asked for; see [Reader.MemberList].
+	// List is etcd's member list, if it was read with [Reader.MemberList].
 	List MemberList
 }
 
 // Reader reads from a workload cluster.
 type Reader struct {
-	// Objects reads EtcdMembers and ControlNodes, as unstructured objects: a cache serves well.
+	// Objects reads EtcdMembers and ControlNodes as unstructured objects. It may be a cache.
 	Objects client.Reader
-	// Leases reads Leases. It must not be a cache: that a lease is not renewed is evidence, and a cache whose watch has
-	// stopped looks the same; besides, it would receive an event of every Node every 10 seconds. The leases that EtcdMembers
-	// name are read one by one, so the size of the cluster does not matter.
+	// Leases must not be a cache: a stalled watch would look like a lease that is not renewed, and a cache would receive
+	// every Node's heartbeat. Leases that EtcdMembers refer to are read by name, so the cost does not depend on the
+	// cluster size.
 	Leases client.Reader
 }
 
-// Read reads everything. A kind that is not served is not there: k0s runs no etcd, or autopilot is disabled, or neither
-// has been started yet.
+// Read reads all objects except the member list. A kind that is not served is treated as empty, because etcd or
+// autopilot may be disabled or not started yet.
 func (r Reader) Read(ctx context.Context) (Objects, error) {
 	members, err := Members(ctx, r.Objects)
 	if err != nil {
 		return Objects{}, err
 	}
-	nodes, err := list(ctx, r.Objects, controlNodeKind(), controlNodeOf)
+	nodes, err := list(ctx, r.Objects, controlNodeKind(), parseControlNode)
 	if err != nil {
 		return Objects{}, err
 	}
@@ -70,12 +70,12 @@ func (r Reader) Read(ctx context.Context) (Objects, error) {
 	if client.IgnoreNotFound(err) != nil {
 		return Objects{}, fmt.Errorf("getting the namespace %s: %w", metav1.NamespaceSystem, err)
 	}
-	return Objects{Cluster: system.UID, Members: members, ControlNodes: nodes, Leases: leases}, nil
+	return Objects{ClusterUID: system.UID, Members: members, ControlNodes: nodes, Leases: leases}, nil
 }
 
-// Members reads the EtcdMembers alone.
+// Members reads only the EtcdMembers.
 func Members(ctx context.Context, reader client.Reader) ([]EtcdMember, error) {
-	return list(ctx, reader, etcdMemberKind(), etcdMemberOf)
+	return list(ctx, reader, etcdMemberKind(), parseEtcdMember)
 }
 
 func list[T any](
@@ -97,7 +97,7 @@ func list[T any](
 	return values, nil
 }
 
-// leases reads those that the members name, or looks through all of them where a member names none.
+// leases reads the leases that the members refer to. It lists all leases if a member has no lease label.
 func (r Reader) leases(ctx context.Context, members []EtcdMember) ([]Lease, error) {
 	names, all := leaseNames(members)
 	if !all {
@@ -113,12 +113,12 @@ func (r Reader) leases(ctx context.Context, members []EtcdMember) ([]Lease, erro
 		if err != nil {
 			return nil, fmt.Errorf("getting lease %s: %w", name, err)
 		}
-		leases = append(leases, leaseOf(object))
+		leases = append(leases, parseLease(object))
 	}
 	return leases, nil
 }
 
-// leaseNames are the leases that members name, and whether these are all leases that matter.
+// leaseNames returns the leases that the members refer to, and whether that list is complete.
 func leaseNames(members []EtcdMember) ([]string, bool) {
 	names := make([]string, 0, len(members))
 	for _, member := range members {
@@ -141,61 +141,61 @@ func (r Reader) allLeases(ctx context.Context) ([]Lease, error) {
 	var leases []Lease
 	for i := range objects.Items {
 		if strings.HasPrefix(objects.Items[i].Name, LeasePrefix) {
-			leases = append(leases, leaseOf(&objects.Items[i]))
+			leases = append(leases, parseLease(&objects.Items[i]))
 		}
 	}
 	return leases, nil
 }
 
-// MemberList is what etcd itself says about its members. It listens on the controllers alone, so it is asked through a
-// ConfigMap, which the service k0smotron-etcd on each of them reads and answers. A question is known by its time, by our
-// clock, so an answer is never older than it seems.
+// MemberList is the member list as reported by etcd. etcd accepts clients only on the controllers, so the manager
+// writes a request to a ConfigMap, and the k0smotron-etcd service on the controllers responds there. A response
+// carries the time of its request, so it is never older than it appears.
 type MemberList struct {
-	// Asked is when the last question was asked; zero when none was.
-	Asked time.Time
-	// Removes is the address of the member that is removed before the answer; empty when there is none.
-	Removes string
-	// Answered is when the question was asked that Peers answer; zero when there is no answer.
-	Answered time.Time
-	// Peers are all members: learners and those that have never served, too.
+	// RequestedAt is the time of the last request, or zero.
+	RequestedAt time.Time
+	// RemoveAddress is the peer address of the member to remove before listing. It may be empty.
+	RemoveAddress string
+	// AsOf is the time of the request that Peers responds to. It is zero if there is no response.
+	AsOf time.Time
+	// Peers lists all members, including learners and members without an EtcdMember.
 	Peers []Peer
 }
 
-// Peer is a member in etcd's own list.
+// Peer is an entry in etcd's member list.
 type Peer struct {
-	// Name is that of its Machine; empty until the member has started.
+	// Name is the name of the Machine. It is empty until the member has started.
 	Name string
-	// Address is where the other members reach it.
+	// Address is the peer address.
 	Address string
-	// Alive tells that its etcd answered there, whatever its API server does.
+	// Alive is true if etcd responded at Address, regardless of the API server's health.
 	Alive bool
 }
 
-// Keys of the ConfigMap, as the service knows them.
+// ConfigMap keys. They must match etcd-members.sh.
 const (
-	askedKey    = "asked"
-	removeKey   = "remove"
-	answeredKey = "answered"
-	membersKey  = "members"
-	aliveKey    = "alive"
+	requestedKey = "requested"
+	removeKey    = "remove"
+	completedKey = "completed"
+	membersKey   = "members"
+	aliveKey     = "alive"
 )
 
-// Question is the intent to apply to the ConfigMap, to have the member at an address removed, if there is one, and all
-// members listed.
-func Question(now time.Time, remove string) *corev1.ConfigMap {
-	question := &corev1.ConfigMap{
+// MemberListRequest returns the ConfigMap to apply in order to request the member list. If remove is not empty, the
+// member with that peer address is removed first.
+func MemberListRequest(now time.Time, remove string) *corev1.ConfigMap {
+	request := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "k0smotron-etcd"},
-		Data:       map[string]string{askedKey: now.UTC().Format(time.RFC3339)},
+		Data:       map[string]string{requestedKey: now.UTC().Format(time.RFC3339)},
 	}
 	if remove != "" {
-		question.Data[removeKey] = remove
+		request.Data[removeKey] = remove
 	}
-	return question
+	return request
 }
 
-// MemberList reads the last question and its answer.
+// MemberList reads the last request and its response.
 func (r Reader) MemberList(ctx context.Context) (MemberList, error) {
-	object := Question(time.Time{}, "")
+	object := MemberListRequest(time.Time{}, "")
 	err := r.Leases.Get(ctx, client.ObjectKeyFromObject(object), object)
 	if apierrors.IsNotFound(err) {
 		return MemberList{}, nil
@@ -203,34 +203,34 @@ func (r Reader) MemberList(ctx context.Context) (MemberList, error) {
 	if err != nil {
 		return MemberList{}, fmt.Errorf("getting ConfigMap %s: %w", object.Name, err)
 	}
-	return memberListOf(object.Data), nil
+	return parseMemberList(object.Data), nil
 }
 
-// memberListOf reads the ConfigMap. What cannot be read is no answer.
-func memberListOf(data map[string]string) MemberList {
-	list := MemberList{Asked: timeOf(data[askedKey]), Removes: data[removeKey]}
-	var answer struct {
+// parseMemberList parses the ConfigMap data. A malformed response counts as no response.
+func parseMemberList(data map[string]string) MemberList {
+	list := MemberList{RequestedAt: parseTime(data[requestedKey]), RemoveAddress: data[removeKey]}
+	var response struct {
 		Members map[string]string `json:"members"`
 	}
-	if json.Unmarshal([]byte(data[membersKey]), &answer) != nil || len(answer.Members) == 0 {
+	if json.Unmarshal([]byte(data[membersKey]), &response) != nil || len(response.Members) == 0 {
 		return list
 	}
 	alive := strings.Fields(data[aliveKey])
-	for _, name := range slices.Sorted(maps.Keys(answer.Members)) {
-		peer, err := url.Parse(answer.Members[name])
+	for _, name := range slices.Sorted(maps.Keys(response.Members)) {
+		peer, err := url.Parse(response.Members[name])
 		if err != nil {
 			return list
 		}
 		list.Peers = append(list.Peers, Peer{
 			Name: limits.Line(name), Address: limits.Line(peer.Hostname()),
-			Alive: slices.Contains(alive, answer.Members[name]),
+			Alive: slices.Contains(alive, response.Members[name]),
 		})
 	}
-	list.Answered = timeOf(data[answeredKey])
+	list.AsOf = parseTime(data[completedKey])
 	return list
 }
 
-func timeOf(text string) time.Time {
+func parseTime(text string) time.Time {
 	t, err := time.Parse(time.RFC3339, text)
 	if err != nil {
 		return time.Time{}

@@ -23,21 +23,21 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// newK0s is a release that names leases.
+// newK0s is a k0s version that sets the lease label.
 const newK0s = "v1.36.3+k0s.2"
 
-// answers is a workload cluster that answers with what it is told to, and remembers what it was asked.
-type answers struct {
+// fakeReader returns fixed objects and records the requests.
+type fakeReader struct {
 	members, nodes []unstructured.Unstructured
 	leases         []coordinationv1.Lease
 	failing        map[string]error
-	asked          []string
+	requests       []string
 }
 
-var _ client.Reader = &answers{}
+var _ client.Reader = &fakeReader{}
 
-func (a *answers) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
-	a.asked = append(a.asked, "get "+key.String())
+func (a *fakeReader) Get(_ context.Context, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+	a.requests = append(a.requests, "get "+key.String())
 	if err := a.failing["get"]; err != nil {
 		return err
 	}
@@ -50,10 +50,10 @@ func (a *answers) Get(_ context.Context, key client.ObjectKey, into client.Objec
 	return apierrors.NewNotFound(schema.GroupResource{Resource: "leases"}, key.Name)
 }
 
-func (a *answers) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
+func (a *fakeReader) List(_ context.Context, into client.ObjectList, _ ...client.ListOption) error {
 	switch list := into.(type) {
 	case *coordinationv1.LeaseList:
-		a.asked = append(a.asked, "list leases")
+		a.requests = append(a.requests, "list leases")
 		list.Items = a.leases
 		return a.failing["LeaseList"]
 	case *unstructured.UnstructuredList:
@@ -69,12 +69,12 @@ func (a *answers) List(_ context.Context, into client.ObjectList, _ ...client.Li
 	return errors.New("unexpected list")
 }
 
-func (a *answers) read(t *testing.T) (k0snode.Objects, error) {
+func (a *fakeReader) read(t *testing.T) (k0snode.Objects, error) {
 	t.Helper()
 	return k0snode.Reader{Objects: a, Leases: a}.Read(t.Context())
 }
 
-// etcdMember is an object as k0s writes it.
+// etcdMember returns an EtcdMember as k0s creates it.
 func etcdMember(name string, labels map[string]any, joined string) unstructured.Unstructured {
 	return unstructured.Unstructured{Object: map[string]any{
 		"metadata": map[string]any{"name": name, "labels": labels},
@@ -107,7 +107,7 @@ func labels() map[string]any {
 
 func TestRead(t *testing.T) {
 	t.Parallel()
-	a := &answers{
+	a := &fakeReader{
 		members: []unstructured.Unstructured{etcdMember("m1", labels(), "True"), etcdMember("m9", nil, "False")},
 		nodes: []unstructured.Unstructured{{Object: map[string]any{
 			"metadata": map[string]any{"name": "m1"}, "status": map[string]any{"k0sVersion": newK0s},
@@ -139,31 +139,30 @@ func TestRead(t *testing.T) {
 	assert.Equal(
 		t,
 		[]string{"get kube-node-lease/k0s-ctrl-host1", "get /kube-system"},
-		a.asked,
+		a.requests,
 		"leases of Nodes are not read",
 	)
 }
 
-// TestReadAllLeases: where one member does not name its lease, any lease may be the one.
-func TestReadAllLeases(t *testing.T) {
+func TestRead_ListsLeasesWithoutLeaseLabel(t *testing.T) {
 	t.Parallel()
 	cases := map[string][]unstructured.Unstructured{
-		"NoMembers":     nil,
-		"OneIsUnnamed":  {etcdMember("m1", labels(), "True"), etcdMember("m2", nil, "True")},
-		"NobodyIsNamed": {etcdMember("m2", nil, "Unknown")},
-		"AllHaveLeft":   {etcdMember("m2", nil, "False")},
+		"NoMembers":       nil,
+		"OneWithoutLabel": {etcdMember("m1", labels(), "True"), etcdMember("m2", nil, "True")},
+		"AllWithoutLabel": {etcdMember("m2", nil, "Unknown")},
+		"AllHaveLeft":     {etcdMember("m2", nil, "False")},
 	}
 	for name, members := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			a := &answers{members: members, leases: []coordinationv1.Lease{
+			a := &fakeReader{members: members, leases: []coordinationv1.Lease{
 				leaseObject("worker-1", "worker-1"),
 				leaseObject("k0s-ctrl-host1", ""),
 				leaseObject("k0s-ctrl-host2", "def"),
 			}}
 			got, err := a.read(t)
 			require.NoError(t, err)
-			assert.Equal(t, []string{"list leases", "get /kube-system"}, a.asked)
+			assert.Equal(t, []string{"list leases", "get /kube-system"}, a.requests)
 			require.Len(t, got.Leases, 2)
 			assert.Equal(t, k0snode.Lease{Name: "k0s-ctrl-host1"}, got.Leases[0])
 		})
@@ -172,16 +171,15 @@ func TestReadAllLeases(t *testing.T) {
 
 func TestReadMissingLease(t *testing.T) {
 	t.Parallel()
-	a := &answers{members: []unstructured.Unstructured{etcdMember("m1", labels(), "True")}}
+	a := &fakeReader{members: []unstructured.Unstructured{etcdMember("m1", labels(), "True")}}
 	got, err := a.read(t)
 	require.NoError(t, err)
 	assert.Empty(t, got.Leases)
 }
 
-// TestReadStrangeObjects: what is not there, or is of another type, is not said.
-func TestReadStrangeObjects(t *testing.T) {
+func TestRead_IgnoresMalformedFields(t *testing.T) {
 	t.Parallel()
-	strange := []map[string]any{
+	malformed := []map[string]any{
 		{"metadata": map[string]any{"name": "m1"}},
 		{"metadata": map[string]any{"name": "m1"}, "status": "none", "spec": []any{}},
 		{"metadata": map[string]any{"name": "m1"}, "status": map[string]any{"conditions": map[string]any{}}},
@@ -192,8 +190,8 @@ func TestReadStrangeObjects(t *testing.T) {
 			"conditions": []any{map[string]any{"type": "Joined", "status": "Perhaps"}},
 		}},
 	}
-	for _, object := range strange {
-		a := &answers{
+	for _, object := range malformed {
+		a := &fakeReader{
 			members: []unstructured.Unstructured{{Object: object}},
 			nodes:   []unstructured.Unstructured{{Object: object}},
 		}
@@ -204,15 +202,15 @@ func TestReadStrangeObjects(t *testing.T) {
 	}
 }
 
-// TestReadFailures: a kind that is not served is not there; anything else is an error that says what was read.
-func TestReadFailures(t *testing.T) {
+// TestRead_Errors verifies that a kind that is not served counts as empty, and that other errors name the failed read.
+func TestRead_Errors(t *testing.T) {
 	t.Parallel()
 	for _, kind := range []string{"EtcdMemberList", "ControlNodeList"} {
 		for name, err := range map[string]error{
 			"NoMatch":  &meta.NoKindMatchError{},
 			"NotFound": apierrors.NewNotFound(schema.GroupResource{}, ""),
 		} {
-			_, got := (&answers{failing: map[string]error{kind: err}}).read(t)
+			_, got := (&fakeReader{failing: map[string]error{kind: err}}).read(t)
 			require.NoError(t, got, "%s %s", kind, name)
 		}
 	}
@@ -220,11 +218,11 @@ func TestReadFailures(t *testing.T) {
 	for kind, message := range map[string]string{
 		"EtcdMemberList": "listing EtcdMembers", "ControlNodeList": "listing ControlNodes", "LeaseList": "listing leases",
 	} {
-		_, err := (&answers{failing: map[string]error{kind: broken}}).read(t)
+		_, err := (&fakeReader{failing: map[string]error{kind: broken}}).read(t)
 		require.ErrorIs(t, err, broken)
 		require.ErrorContains(t, err, message)
 	}
-	a := &answers{
+	a := &fakeReader{
 		members: []unstructured.Unstructured{etcdMember("m1", labels(), "True")}, failing: map[string]error{"get": broken},
 	}
 	_, err := a.read(t)

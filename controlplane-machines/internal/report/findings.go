@@ -15,43 +15,29 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 )
 
-// verdict is what a condition says.
-type verdict struct {
-	status          metav1.ConditionStatus
-	reason, message string
-}
-
-func yes(reason, message string) verdict { return verdict{metav1.ConditionTrue, reason, message} }
-
-func no(problem Problem) verdict {
-	return verdict{metav1.ConditionFalse, problem.Reason, problem.Message}
-}
-
-func unsure(reason, message string) verdict { return verdict{metav1.ConditionUnknown, reason, message} }
-
-// findings are what speaks against a condition: evidence, and what is not known.
+// findings collects the messages that make a summary condition False or Unknown.
 type findings struct {
-	against, unknown []string
+	failures, unknown []string
 }
 
-// add takes what conditions of a Machine say that are not True. Where they say the same, it is said once.
-func (f *findings) add(m *state.Machine, told ...metav1.Condition) {
-	f.against = append(f.against, lines(m, metav1.ConditionFalse, told)...)
-	f.unknown = append(f.unknown, lines(m, metav1.ConditionUnknown, told)...)
+// add collects the conditions of a Machine that are not True. Conditions with the same message share one line.
+func (f *findings) add(m *state.Machine, reported ...metav1.Condition) {
+	f.failures = append(f.failures, lines(m, metav1.ConditionFalse, reported)...)
+	f.unknown = append(f.unknown, lines(m, metav1.ConditionUnknown, reported)...)
 }
 
-func lines(m *state.Machine, status metav1.ConditionStatus, told []metav1.Condition) []string {
+func lines(m *state.Machine, status metav1.ConditionStatus, reported []metav1.Condition) []string {
 	types := map[string][]string{}
 	var messages []string
-	for i := range told {
-		if told[i].Status != status {
+	for i := range reported {
+		if reported[i].Status != status {
 			continue
 		}
-		message := told[i].Message
+		message := reported[i].Message
 		if _, known := types[message]; !known {
 			messages = append(messages, message)
 		}
-		types[message] = append(types[message], told[i].Type)
+		types[message] = append(types[message], reported[i].Type)
 	}
 	for i, message := range messages {
 		messages[i] = fmt.Sprintf("Machine %s: %s: %s", m.Name, strings.Join(types[message], ", "), message)
@@ -59,68 +45,69 @@ func lines(m *state.Machine, status metav1.ConditionStatus, told []metav1.Condit
 	return messages
 }
 
-// stray is a member without a Machine. It votes, so it is told even when it works.
-func (f *findings) stray(member *state.Machine) {
+// addOrphanedMember reports an etcd member without a Machine. It affects quorum, so it is reported even if it is
+// healthy.
+func (f *findings) addOrphanedMember(member *state.Machine) {
 	if !member.MayVote() {
 		return
 	}
-	how := "it is not known whether it works"
+	health := "health unknown"
 	switch member.Health {
 	case state.Healthy:
-		how = "it works"
+		health = "healthy"
 	case state.Unhealthy:
-		how = "it does not work"
+		health = "unhealthy"
 	case state.HealthUnknown:
 	}
-	if member.Leave.Asked {
-		how += ", and it is leaving"
+	if member.Leave.Requested {
+		health += ", leaving"
 	}
-	f.against = append(f.against, "EtcdMember "+member.Name+" has no Machine: "+how)
+	f.failures = append(f.failures, "EtcdMember "+member.Name+" has no Machine ("+health+")")
 }
 
-// part counts a condition that is not True. One that no pass has come to yet says nothing.
-func (f *findings) part(controlPlane conditions.Getter, conditionType string) {
-	told := conditions.Get(controlPlane, conditionType)
-	if told == nil {
+// addCondition collects a condition of the control plane that is False or Unknown. A missing condition is ignored.
+func (f *findings) addCondition(controlPlane conditions.Getter, conditionType string) {
+	reported := conditions.Get(controlPlane, conditionType)
+	if reported == nil {
 		return
 	}
-	line := conditionType + ": " + cmp.Or(told.Message, told.Reason)
-	switch told.Status {
+	line := conditionType + ": " + cmp.Or(reported.Message, reported.Reason)
+	switch reported.Status {
 	case metav1.ConditionFalse:
-		f.against = append(f.against, line)
+		f.failures = append(f.failures, line)
 	case metav1.ConditionUnknown:
 		f.unknown = append(f.unknown, line)
 	case metav1.ConditionTrue:
 	}
 }
 
-// healthVerdict tells silence from a lack of evidence.
-func (f *findings) healthVerdict(p Pass) verdict {
-	if len(p.machines()) == 0 && len(f.against) == 0 {
-		f.unknown = append(f.unknown, "there is no Machine")
+// summarizeHealth is like summarize, but uses the reason ConnectionDown while the workload cluster is unreachable.
+func (f *findings) summarizeHealth(in Input) conditions.Result {
+	if len(in.machines()) == 0 && len(f.failures) == 0 {
+		f.unknown = append(f.unknown, "No Machine exists")
 	}
 	unknown := controlplanev1.HealthUnknownReason
-	if !p.State.Current && (!p.State.Answered.IsZero() || p.ControlPlane.Initialized()) {
+	if !in.State.Reachable && (!in.State.LastReachable.IsZero() || in.ControlPlane.Initialized()) {
 		unknown = controlplanev1.ConnectionDownReason
 	}
-	return f.verdict(controlplanev1.HealthyReason, controlplanev1.NotHealthyReason, unknown)
+	return f.summarize(controlplanev1.HealthyReason, controlplanev1.NotHealthyReason, unknown)
 }
 
-// verdict is False by evidence, else Unknown by the lack of it, with the reason for each. All that was found is listed.
-func (f *findings) verdict(yes, no, unknown string) verdict {
-	v := verdict{status: metav1.ConditionTrue, reason: yes}
+// summarize returns False if there are failures, otherwise Unknown if there are unknowns, and otherwise True. The
+// message lists all findings.
+func (f *findings) summarize(trueReason, falseReason, unknownReason string) conditions.Result {
+	result := conditions.True(trueReason, "")
 	if len(f.unknown) > 0 {
-		v.status, v.reason = metav1.ConditionUnknown, unknown
+		result.Status, result.Reason = metav1.ConditionUnknown, unknownReason
 	}
-	if len(f.against) > 0 {
-		v.status, v.reason = metav1.ConditionFalse, no
+	if len(f.failures) > 0 {
+		result.Status, result.Reason = metav1.ConditionFalse, falseReason
 	}
-	v.message = list(slices.Concat(f.against, f.unknown))
-	return v
+	result.Message = bulletList(slices.Concat(f.failures, f.unknown))
+	return result
 }
 
-// list is one line for each.
-func list(lines []string) string {
+func bulletList(lines []string) string {
 	if len(lines) == 0 {
 		return ""
 	}

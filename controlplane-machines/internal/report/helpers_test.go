@@ -23,58 +23,58 @@ import (
 
 const release = "v1.36.3+k0s.2"
 
-// pass is one that has done nothing, about a control plane that changes are made to.
-type pass struct {
-	report.Pass
+// fixture wraps the input of SetStatus.
+type fixture struct {
+	report.Input
 }
 
-type change func(*pass)
+type change func(*fixture)
 
-// atRest has so many machines, m1 the oldest, all healthy and up to date.
-func atRest(replicas int, changes ...change) pass {
+// healthyFixture returns a control plane with healthy, up-to-date Machines. m1 is the oldest.
+func healthyFixture(replicas int, changes ...change) fixture {
 	controlPlane := &controlplanev1.K0sControlPlane{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "zoo", Name: "stripes", Generation: 4,
 	}}
 	controlPlane.Spec.Version = release
 	controlPlane.Status.Initialization.ControlPlaneInitialized = new(true)
-	p := pass{report.Pass{
-		Facts: desired.Facts{Cluster: testenv.Cluster("zoo"), ControlPlane: controlPlane},
+	f := fixture{report.Input{
+		Params: desired.Params{Cluster: testenv.Cluster("zoo"), ControlPlane: controlPlane},
 		State: &state.State{
 			Now: testenv.Now, JoinTimeout: state.DefaultJoinTimeout, Replicas: replicas, Strategy: state.Recreate,
-			Initialized: true, Certificates: true, Endpoint: true, Current: true, Answered: testenv.Now,
-			Etcd: state.Etcd{Managed: true}, CertificatesLife: pki.LeafValidity,
+			Initialized: true, HasCertificates: true, HasEndpoint: true, Reachable: true, LastReachable: testenv.Now,
+			Etcd: state.Etcd{Managed: true}, CertificateValidity: pki.LeafValidity,
 		},
-		Pairs:   map[pki.Purpose]pki.Pair{},
-		Opinion: clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled},
+		Pairs:        map[pki.Purpose]pki.Pair{},
+		ConfigStatus: clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled},
 	}}
 	for i := range replicas {
-		addMachine(&p, "m"+string(rune('1'+i)))
+		addMachine(&f, "m"+string(rune('1'+i)))
 	}
 	for _, apply := range changes {
-		apply(&p)
+		apply(&f)
 	}
-	return p
+	return f
 }
 
-// addMachine adds a machine that has joined an hour ago.
-func addMachine(p *pass, name string) {
+// addMachine adds a Machine that joined an hour ago.
+func addMachine(f *fixture, name string) {
 	object := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: name, Generation: 2}}
 	object.Spec.Version = release
-	p.State.Machines = append(p.State.Machines, state.Machine{
+	f.State.Machines = append(f.State.Machines, state.Machine{
 		Name:   name,
 		Object: object,
 		Parts:  state.Parts{Infrastructure: true, Config: true, Machine: true},
-		Created: p.State.Now.Add(
+		Created: f.State.Now.Add(
 			-time.Hour,
 		),
-		Role:       state.Joining,
-		Data:       state.Data{Written: true, Consumed: p.State.Now.Add(-time.Hour)},
-		Membership: state.Voting,
-		WasMember:  true,
-		Health:     state.Healthy,
-		Shown:      state.Healthy,
-		Version:    version(release),
-		Leave:      state.Leave{Hook: true},
+		Role:           state.Joining,
+		Bootstrap:      state.BootstrapData{Written: true, ConsumedAt: f.State.Now.Add(-time.Hour)},
+		Membership:     state.Voting,
+		WasMember:      true,
+		Health:         state.Healthy,
+		ReportedHealth: state.Healthy,
+		Version:        version(release),
+		Leave:          state.LeaveProgress{HasHook: true},
 	})
 }
 
@@ -86,89 +86,89 @@ func version(text string) k0sversion.Version {
 	return parsed
 }
 
-// status is what is told once the pass has decided.
-func (p pass) status() controlplanev1.K0sControlPlaneStatus {
-	p.Action = decide.Decide(p.State)
-	p.Status()
-	return p.ControlPlane.Status
+// status runs the decision and returns the resulting status.
+func (f fixture) status() controlplanev1.K0sControlPlaneStatus {
+	f.Action = decide.Decide(f.State)
+	f.SetStatus()
+	return f.ControlPlane.Status
 }
 
-func (p pass) condition(conditionType string) *metav1.Condition {
-	return conditions.Get(p.ControlPlane, conditionType)
+func (f fixture) condition(conditionType string) *metav1.Condition {
+	return conditions.Get(f.ControlPlane, conditionType)
 }
 
 func machine(name string, set func(*state.Machine)) change {
-	return func(p *pass) { set(p.State.Machine(name)) }
+	return func(f *fixture) { set(f.State.Machine(name)) }
 }
 
-// every sets something on all Machines.
+// every modifies all Machines.
 func every(set func(*state.Machine)) change {
-	return func(p *pass) {
-		for i := range p.State.Machines {
-			set(&p.State.Machines[i])
+	return func(f *fixture) {
+		for i := range f.State.Machines {
+			set(&f.State.Machines[i])
 		}
 	}
 }
 
-func sick(name string) change {
+func unhealthy(name string) change {
 	return machine(name, func(m *state.Machine) {
-		m.Health, m.Shown, m.HealthMessage = state.Unhealthy, state.Unhealthy, "k0s has not renewed its lease"
+		m.Health, m.ReportedHealth, m.HealthMessage = state.Unhealthy, state.Unhealthy, "k0s has not renewed its lease"
 	})
 }
 
 func outdated(m *state.Machine) {
-	m.Outdated = []string{"version is v1.36.3+k0s.2, and v1.36.4 is asked for"}
+	m.Outdated = []string{"version is v1.36.3+k0s.2, desired v1.36.4"}
 }
 
-// joining makes the youngest Machine one that has no EtcdMember yet.
+// joining simulates that m3 has no EtcdMember yet.
 var joining = machine("m3", func(m *state.Machine) {
-	m.Membership, m.WasMember, m.Health, m.Shown = state.NotSeen, false, state.HealthUnknown, state.HealthUnknown
-	m.HealthMessage, m.Version = "has not been seen as a member of etcd: it may be joining", k0sversion.Version{}
+	m.Membership, m.WasMember, m.Health, m.ReportedHealth = state.Unregistered, false, state.HealthUnknown, state.HealthUnknown
+	m.HealthMessage, m.Version = "The controller is not an etcd member yet; it may be joining", k0sversion.Version{}
 })
 
-// waiting makes it one that has not been told how to join.
-func waiting(p *pass) {
-	joining(p)
-	m := p.State.Machine("m3")
-	m.Membership, m.Data, m.HealthMessage = state.NotMember, state.Data{}, "was not started yet"
+// withoutBootstrapData simulates that m3 has no bootstrap data yet.
+func withoutBootstrapData(f *fixture) {
+	joining(f)
+	m := f.State.Machine("m3")
+	m.Membership, m.Bootstrap, m.HealthMessage = state.NotMember, state.BootstrapData{}, "The controller has not started yet"
 }
 
-// leaving deletes it; it is drained by now.
+// leaving marks m3 as deleted and drained.
 var leaving = machine("m3", func(m *state.Machine) {
 	m.DeletingSince, m.Leave.Drained = testenv.Now.Add(-time.Minute), true
 })
 
-// silent is a workload cluster that does not answer any more.
-func silent(p *pass) {
-	p.State.Current, p.State.Answered = false, p.State.Now.Add(-time.Minute)
-	every(func(m *state.Machine) { m.Membership, m.Health = state.Unknown, state.HealthUnknown })(p)
+// unreachable simulates an outage within the grace period.
+func unreachable(f *fixture) {
+	f.State.Reachable, f.State.LastReachable = false, f.State.Now.Add(-time.Minute)
+	every(func(m *state.Machine) { m.Membership, m.Health = state.Unknown, state.HealthUnknown })(f)
 }
 
-// lost is one that has not answered for longer than verdicts are shown.
-func lost(p *pass) {
-	silent(p)
+// connectionDown simulates an outage that has outlasted the grace period.
+func connectionDown(f *fixture) {
+	unreachable(f)
 	every(func(m *state.Machine) {
-		m.Shown, m.HealthMessage = state.HealthUnknown, "the workload cluster has not answered since 2030-01-01T11:50:00Z"
-	})(p)
+		m.ReportedHealth, m.HealthMessage = state.HealthUnknown, "The workload cluster has been unreachable since 2030-01-01T11:50:00Z"
+	})(f)
 }
 
-func kine(p *pass) { p.State.Etcd.Managed = false }
+func kine(f *fixture) { f.State.Etcd.Managed = false }
 
-func noMachines(p *pass) { p.State.Machines = nil }
+func noMachines(f *fixture) { f.State.Machines = nil }
 
-func deletedControlPlane(p *pass) { p.State.Deletion.Requested = true }
+func deletedControlPlane(f *fixture) { f.State.Deletion.Requested = true }
 
-func notInitialized(p *pass) {
-	p.State.Initialized, p.ControlPlane.Status.Initialization.ControlPlaneInitialized = false, nil
-	p.Awaited = "waiting for the first controller"
+func notInitialized(f *fixture) {
+	f.State.Initialized, f.ControlPlane.Status.Initialization.ControlPlaneInitialized = false, nil
+	f.InitializationMessage = "Waiting for a healthy controller"
 }
 
-func stray(member state.Machine) change {
-	return func(p *pass) { p.State.Strays = append(p.State.Strays, member) }
+func orphan(member state.Machine) change {
+	return func(f *fixture) { f.State.OrphanedMembers = append(f.State.OrphanedMembers, member) }
 }
 
-// only leaves the youngest Machine, which starts the cluster.
-func only(p *pass) {
-	p.State.Machines = slices.Clone(p.State.Machines[2:])
-	p.State.Machines[0].Role = state.First
+// onlyFirstController keeps only m3 and makes it the first controller.
+func onlyFirstController(f *fixture) {
+	f.State.Machines = slices.Clone(f.State.Machines[2:])
+	f.State.Machines[0].Role = state.First
 }

@@ -14,132 +14,129 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
-	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
-// Reasons of the conditions of Machines, beside those that control planes have, too.
+// Reasons that are used only in Machine conditions.
 const (
-	// NotStartedReason: the machine has no bootstrap data yet, or does not run yet.
+	// NotStartedReason means that the machine has no bootstrap data or is not provisioned yet.
 	NotStartedReason = "NotStarted"
-	// NotVotingReason: the controller was not seen as a voting member of etcd.
+	// NotVotingReason means that the controller is not a voting etcd member yet.
 	NotVotingReason = "NotVoting"
-	// RemediationDeletingReason: the Machine is being replaced. KubeadmControlPlane has the same, and the next one.
+	// RemediationDeletingReason means that the Machine is being deleted.
 	RemediationDeletingReason = "MachineDeleting"
-	// RemediationDeferredReason: it is not replaced yet.
+	// RemediationDeferredReason means that the Machine cannot be remediated yet.
 	RemediationDeferredReason = "RemediationDeferred"
-	// RemediationNotNeededReason: its health check does not fail any more.
+	// RemediationNotNeededReason means that the health check no longer fails.
 	RemediationNotNeededReason = "NotNeeded"
-	// LeavingReason: the member was asked to leave etcd.
+	// LeavingReason means that the removal of the etcd member was requested.
 	LeavingReason = "Leaving"
-	// LeftReason: the member has left etcd.
+	// LeftReason means that the member has left etcd.
 	LeftReason = "Left"
 )
 
-// MachineConditions are the conditions of a Machine: whether its controller works, and whether it is up to date. There is
-// none about etcd where k0s runs none.
+// MachineConditions returns the health, UpToDate and OwnerRemediated conditions of a Machine. EtcdMemberHealthy is
+// omitted with external storage.
 func MachineConditions(s *state.State, m *state.Machine) []metav1.Condition {
-	told := append(healthConditions(s, m), condition(s, m, clusterv1.MachineUpToDateCondition, upToDateVerdict(m)))
+	reported := append(healthConditions(s, m), condition(s, m, clusterv1.MachineUpToDateCondition, upToDateCondition(m)))
 	if conditions.Get(m.Object, clusterv1.MachineOwnerRemediatedCondition) != nil {
-		told = append(told, condition(s, m, clusterv1.MachineOwnerRemediatedCondition, remediationVerdict(s, m)))
+		reported = append(reported, condition(s, m, clusterv1.MachineOwnerRemediatedCondition, ownerRemediatedCondition(s, m)))
 	}
-	return told
+	return reported
 }
 
-// remediationVerdict answers a MachineHealthCheck. Once True, it may ask again.
-func remediationVerdict(s *state.State, m *state.Machine) verdict {
+// ownerRemediatedCondition responds to a MachineHealthCheck. Setting it to True lets the health check request
+// remediation again.
+func ownerRemediatedCondition(s *state.State, m *state.Machine) conditions.Result {
 	check := conditions.Get(m.Object, clusterv1.MachineHealthCheckSucceededCondition)
 	switch {
 	case m.IsDeleting():
-		return verdict{metav1.ConditionFalse, RemediationDeletingReason, decide.Leave(s, m).Message}
-	case m.Condemned != "":
-		return verdict{metav1.ConditionFalse, RemediationDeferredReason, decide.Remediation(s, m)}
+		return conditions.False(RemediationDeletingReason, decide.DeletionStep(s, m).Message)
+	case m.HealthCheckFailure != "":
+		return conditions.False(RemediationDeferredReason, decide.RemediationMessage(s, m))
 	case check != nil && check.Status == metav1.ConditionFalse:
-		return verdict{
-			metav1.ConditionFalse, RemediationDeferredReason,
-			"the controller runs no kubelet, so no Node appears, which is no reason to replace it",
-		}
+		return conditions.False(
+			RemediationDeferredReason,
+			"The Node startup timeout is ignored because the controller runs no kubelet",
+		)
 	default:
-		return verdict{status: metav1.ConditionTrue, reason: RemediationNotNeededReason}
+		return conditions.True(RemediationNotNeededReason, "")
 	}
 }
 
-// healthConditions are those that tell whether the controller works. One lease proves k0s and its API server, and that is
-// all that is known.
+// healthConditions returns the health conditions of a Machine. The conditions for k0s and the API server are equal,
+// because both derive from the same lease.
 func healthConditions(s *state.State, m *state.Machine) []metav1.Condition {
-	told := []metav1.Condition{
-		condition(s, m, contract.APIServerHealthyCondition, controllerVerdict(s, m)),
-		condition(s, m, contract.K0sControllerHealthyCondition, controllerVerdict(s, m)),
+	reported := []metav1.Condition{
+		condition(s, m, contract.APIServerHealthyCondition, controllerCondition(s, m)),
+		condition(s, m, contract.K0sControllerHealthyCondition, controllerCondition(s, m)),
 	}
 	if s.Etcd.Managed {
-		told = append(told, condition(s, m, contract.EtcdMemberHealthyCondition, memberVerdict(s, m)))
+		reported = append(reported, condition(s, m, contract.EtcdMemberHealthyCondition, etcdMemberCondition(s, m)))
 	}
-	return told
+	return reported
 }
 
-func condition(s *state.State, m *state.Machine, conditionType string, v verdict) metav1.Condition {
-	return metav1.Condition{
-		Type: conditionType, Status: v.status, Reason: v.reason, Message: limits.Message(v.message),
-		ObservedGeneration: m.Object.Generation, LastTransitionTime: metav1.NewTime(s.Now),
-	}
+func condition(s *state.State, m *state.Machine, conditionType string, result conditions.Result) metav1.Condition {
+	c := result.Condition(conditionType)
+	c.ObservedGeneration, c.LastTransitionTime = m.Object.Generation, metav1.NewTime(s.Now)
+	return c
 }
 
-func controllerVerdict(s *state.State, m *state.Machine) verdict {
-	unknown := verdict{metav1.ConditionUnknown, controlplanev1.HealthUnknownReason, m.HealthMessage}
+func controllerCondition(s *state.State, m *state.Machine) conditions.Result {
+	unknown := conditions.Unknown(controlplanev1.HealthUnknownReason, m.HealthMessage)
 	switch {
-	case m.Shown == state.Healthy:
-		return verdict{status: metav1.ConditionTrue, reason: controlplanev1.HealthyReason}
-	case m.Shown == state.Unhealthy:
-		// What people were told before the manager was restarted has no message any more.
-		return verdict{
-			metav1.ConditionFalse,
+	case m.ReportedHealth == state.Healthy:
+		return conditions.True(controlplanev1.HealthyReason, "")
+	case m.ReportedHealth == state.Unhealthy:
+		// The original message is lost when the manager restarts.
+		return conditions.False(
 			controlplanev1.NotHealthyReason,
-			cmp.Or(m.HealthMessage, "did not work when last seen"),
-		}
-	case !m.Data.Written:
-		unknown.reason, unknown.message = NotStartedReason, "the machine waits for its bootstrap data"
-	case m.Data.Consumed.IsZero():
-		unknown.reason, unknown.message = NotStartedReason, "the machine waits for its infrastructure"
-	case !s.Current:
-		unknown.reason = controlplanev1.ConnectionDownReason
-	case m.Membership == state.NotSeen:
-		unknown.reason = NotVotingReason
+			cmp.Or(m.HealthMessage, "The controller was unhealthy when last observed"),
+		)
+	case !m.Bootstrap.Written:
+		unknown.Reason, unknown.Message = NotStartedReason, "Waiting for bootstrap data"
+	case m.Bootstrap.ConsumedAt.IsZero():
+		unknown.Reason, unknown.Message = NotStartedReason, "Waiting for infrastructure"
+	case !s.Reachable:
+		unknown.Reason = controlplanev1.ConnectionDownReason
+	case m.Membership == state.Unregistered:
+		unknown.Reason = NotVotingReason
 	}
 	return unknown
 }
 
-// memberVerdict is about the member of etcd.
-func memberVerdict(s *state.State, m *state.Machine) verdict {
+func etcdMemberCondition(s *state.State, m *state.Machine) conditions.Result {
 	switch {
 	case m.Membership == state.Left:
-		return verdict{metav1.ConditionFalse, LeftReason, "the member has left etcd"}
-	case m.Membership == state.NotSeen && m.WasMember:
-		return verdict{
-			metav1.ConditionFalse, controlplanev1.NotHealthyReason,
-			"the EtcdMember of the controller is missing: a restart of k0s on the machine writes it anew",
-		}
-	case m.Leave.Asked:
-		return verdict{metav1.ConditionFalse, LeavingReason, "the member was asked to leave etcd"}
+		return conditions.False(LeftReason, "The member has left etcd")
+	case m.Membership == state.Unregistered && m.WasMember:
+		return conditions.False(
+			controlplanev1.NotHealthyReason,
+			"The EtcdMember is missing; restart k0s on the machine to recreate it",
+		)
+	case m.Leave.Requested:
+		return conditions.False(LeavingReason, "The member is leaving etcd")
 	default:
-		return controllerVerdict(s, m)
+		return controllerCondition(s, m)
 	}
 }
 
-func upToDateVerdict(m *state.Machine) verdict {
+func upToDateCondition(m *state.Machine) conditions.Result {
 	switch {
 	case m.OutdatedError != nil:
-		return verdict{
-			metav1.ConditionUnknown, controlplanev1.UpToDateUnknownReason,
-			"what is asked for cannot be read: " + m.OutdatedError.Error(),
-		}
+		return conditions.Unknown(
+			controlplanev1.UpToDateUnknownReason,
+			"Cannot compare the Machine with the spec: "+m.OutdatedError.Error(),
+		)
 	case m.IsOutdated():
-		return verdict{metav1.ConditionFalse, clusterv1.MachineNotUpToDateReason, "* " + strings.Join(m.Outdated, "\n* ")}
+		return conditions.False(clusterv1.MachineNotUpToDateReason, "* "+strings.Join(m.Outdated, "\n* "))
 	default:
-		return verdict{status: metav1.ConditionTrue, reason: clusterv1.MachineUpToDateReason}
+		return conditions.True(clusterv1.MachineUpToDateReason, "")
 	}
 }
 
-// works tells whether the controller of a Machine does.
-func works(s *state.State, m *state.Machine) bool {
-	return controllerVerdict(s, m).status == metav1.ConditionTrue &&
-		(!s.Etcd.Managed || memberVerdict(s, m).status == metav1.ConditionTrue)
+// isHealthy reports whether all health conditions of a Machine are True.
+func isHealthy(s *state.State, m *state.Machine) bool {
+	return controllerCondition(s, m).Status == metav1.ConditionTrue &&
+		(!s.Etcd.Managed || etcdMemberCondition(s, m).Status == metav1.ConditionTrue)
 }

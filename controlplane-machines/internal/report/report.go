@@ -1,13 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package report tells people and other programs how a control plane on Machines is: its status, and the conditions of its
-// Machines. It reads and writes nothing.
+// Package report computes the status of a K0sControlPlane and the conditions of its Machines. It performs no I/O.
 package report
 
 import (
 	"cmp"
-	"fmt"
-	"maps"
 	"slices"
 	"strings"
 	"time"
@@ -25,89 +22,83 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Problem is what is wrong with something that Machines are made from, and what to do about it. The zero value: nothing is.
+// Problem is the reason and message for a missing or invalid input. The zero value means that there is no problem.
 type Problem struct{ Reason, Message string }
 
-// IsZero tells that nothing is wrong.
+// IsZero reports whether there is no problem.
 func (p Problem) IsZero() bool { return p == Problem{} }
 
-// Pass is what a pass has seen, and what it has come to. All conditions and counters follow from it, and from nothing else.
-type Pass struct {
-	// Facts are the control plane, whose status is filled, and its Cluster.
-	desired.Facts
-	// Unserved is why nothing is done for the control plane at all.
-	Unserved Problem
-	// Paused are the reasons why nothing may be touched.
+// Input contains the observations and the outcome of one reconcile. The status is computed from it alone.
+type Input struct {
+	// Params contains the control plane, whose status is updated, and its Cluster.
+	desired.Params
+	// Ownership is set if the control plane has no Cluster, or if the Cluster has Machines of another control plane.
+	Ownership Problem
+	// Paused lists the reasons why reconciliation is paused.
 	Paused []string
-	// Bootstrap, Endpoint, Template, Certificates and Configuration are problems with what Machines are made from.
+	// Bootstrap, Endpoint, Template, Certificates and Configuration are problems with the inputs for new Machines.
 	Bootstrap, Endpoint, Template, Certificates, Configuration Problem
-	// OtherEndpoint tells that the Cluster names another one than it was initialised with. All goes on with the old one.
-	OtherEndpoint Problem
-	// Unreachable is why a client that comes now gets nothing through the endpoint; empty while it does.
-	Unreachable string
-	// CertificatesLives is how long the certificates of k0s live on Machines where that may not be what the spec says.
-	CertificatesLives map[string]time.Duration
-	// Pairs are the certificates that the cluster runs with.
+	// EndpointChanged is set if the Cluster's endpoint changed after initialization. The original endpoint remains in use.
+	EndpointChanged Problem
+	// ProbeFailure is the reason why new connections to the endpoint fail. It is empty if they succeed.
+	ProbeFailure string
+	// CertificateValidities contains the certificate validity period of each outdated Machine, which may differ from the
+	// spec.
+	CertificateValidities map[string]time.Duration
+	// Pairs are the CAs and the service account key of the cluster.
 	Pairs map[pki.Purpose]pki.Pair
-	// State is the picture that the pass was decided from; nil when what exists could not be read.
+	// State is the snapshot of this reconcile. It is nil if a read failed.
 	State *state.State
-	// Agents are the konnectivity agents, Opinion is what k0s says about the cluster-wide configuration.
-	Agents  Agents
-	Opinion clusterconfig.Status
-	// Awaited is what the first start still waits for.
-	Awaited string
-	// Action is what the pass has decided; the zero value when it has not come so far.
+	// Agents is the state of the konnectivity agents. ConfigStatus is k0s's status for the cluster-wide configuration.
+	Agents       Agents
+	ConfigStatus clusterconfig.Status
+	// InitializationMessage explains why the cluster is not initialized yet.
+	InitializationMessage string
+	// Action is the decision of this reconcile. It is zero if the reconcile ended earlier.
 	Action decide.Action
-	// Failure is the error that ended the pass; empty when there was none.
+	// Failure is the error that ended the reconcile, if any.
 	Failure string
 }
 
-// Status fills the status of the control plane: counters, versions, selector, and all conditions. Of one that is paused all
-// but Paused stays as it is.
-func (p Pass) Status() {
-	if p.Cluster != nil {
-		p.tell(controlplanev1.PausedCondition, p.paused())
+// SetStatus sets the replica counts, versions, selector and conditions on the control plane. While it is paused, only
+// the Paused condition is updated.
+func (in Input) SetStatus() {
+	if in.Cluster != nil {
+		conditions.Set(in.ControlPlane, controlplanev1.PausedCondition, in.paused())
 	}
-	switch {
-	case len(p.Paused) > 0:
-		return
-	case !p.Unserved.IsZero():
-		p.tell(controlplanev1.AvailableCondition, no(p.Unserved))
-		return
-	case p.State == nil:
-		if p.Failure != "" {
-			p.tell(controlplanev1.AvailableCondition, unsure(controlplanev1.InternalErrorReason, p.Failure))
-		}
+	if len(in.Paused) > 0 {
 		return
 	}
-	p.counters()
-	p.versions()
-	p.ControlPlane.Status.LastRemediation, _ = state.LastRemediation(p.ControlPlane)
-	if end := p.firstEnd(); !end.IsZero() {
-		p.ControlPlane.Status.CertificatesExpiryDate = metav1.NewTime(end)
+	if !in.Ownership.IsZero() || in.State == nil {
+		conditions.Set(in.ControlPlane, controlplanev1.AvailableCondition, in.availableWithoutState())
+		return
 	}
-	for _, judge := range judges() {
-		p.tell(judge.condition, judge.of(p))
+	in.setReplicaCounts()
+	in.setVersions()
+	in.ControlPlane.Status.LastRemediation, _ = state.LastRemediation(in.ControlPlane)
+	if end := in.earliestExpiry(); !end.IsZero() {
+		in.ControlPlane.Status.CertificatesExpiryDate = metav1.NewTime(end)
 	}
+	conditions.Evaluate(in.ControlPlane, in, rules()...)
 }
 
-// machines are those that exist, also those that are being deleted.
-func (p Pass) machines() []*state.Machine {
-	machines := make([]*state.Machine, 0, len(p.State.Machines))
-	for i := range p.State.Machines {
-		if m := &p.State.Machines[i]; !m.HalfMade() {
+// machines returns the existing Machines, including those that are being deleted.
+func (in Input) machines() []*state.Machine {
+	machines := make([]*state.Machine, 0, len(in.State.Machines))
+	for i := range in.State.Machines {
+		if m := &in.State.Machines[i]; !m.IsPartial() {
 			machines = append(machines, m)
 		}
 	}
 	return machines
 }
 
-// counters count Machines by our own conditions. All are there, as 0 where nothing is counted.
-func (p Pass) counters() {
+// setReplicaCounts sets the selector and all replica counts, including those that are zero.
+func (in Input) setReplicaCounts() {
 	var all, ready, available, upToDate int32
-	for _, m := range p.machines() {
+	for _, m := range in.machines() {
 		all++
-		if works(p.State, m) {
+		if isHealthy(in.State, m) {
 			ready++
 			if !m.IsDeleting() {
 				available++
@@ -117,21 +108,21 @@ func (p Pass) counters() {
 			upToDate++
 		}
 	}
-	status := &p.ControlPlane.Status
-	status.Selector = desired.Selector(p.Facts)
+	status := &in.ControlPlane.Status
+	status.Selector = desired.Selector(in.Params)
 	status.Replicas, status.ReadyReplicas = new(all), new(ready)
 	status.AvailableReplicas, status.UpToDateReplicas = new(available), new(upToDate)
 }
 
-// versions tell what runs, in the form in which the user wrote the version. While nothing is known, the last report stands:
-// what ran last is nearer to the truth than what is wished.
-func (p Pass) versions() {
-	spec, err := k0sversion.Parse(p.ControlPlane.Spec.Version)
+// setVersions reports the running versions in the format of spec.version. If none is known, the previous status is
+// kept, because it is more accurate than the spec.
+func (in Input) setVersions() {
+	spec, err := k0sversion.Parse(in.ControlPlane.Spec.Version)
 	if err != nil {
 		return
 	}
 	counts, running := map[string]int32{}, map[string]k0sversion.Version{}
-	for _, m := range p.machines() {
+	for _, m := range in.machines() {
 		if !m.Version.IsZero() {
 			text := k0sversion.Reported(spec, m.Version)
 			counts[text]++
@@ -141,7 +132,7 @@ func (p Pass) versions() {
 	if len(counts) == 0 {
 		return
 	}
-	status := &p.ControlPlane.Status
+	status := &in.ControlPlane.Status
 	status.Versions = nil
 	for text, count := range counts {
 		status.Versions = append(status.Versions, clusterv1.StatusVersion{Version: text, Replicas: count})
@@ -152,18 +143,7 @@ func (p Pass) versions() {
 	status.Version = status.Versions[0].Version
 }
 
-func (p Pass) tell(conditionType string, v verdict) {
-	switch v.status {
-	case metav1.ConditionTrue:
-		conditions.Set(p.ControlPlane, conditionType, conditions.True(v.reason, v.message))
-	case metav1.ConditionFalse:
-		conditions.Set(p.ControlPlane, conditionType, conditions.False(v.reason, v.message))
-	case metav1.ConditionUnknown:
-		conditions.Set(p.ControlPlane, conditionType, conditions.Unknown(v.reason, v.message))
-	}
-}
-
-func (p Pass) works(m *state.Machine) bool { return works(p.State, m) }
+func (in Input) isHealthy(m *state.Machine) bool { return isHealthy(in.State, m) }
 
 func outdated(machines []*state.Machine) []string {
 	var lines []string
@@ -175,119 +155,62 @@ func outdated(machines []*state.Machine) []string {
 	return lines
 }
 
-func (p Pass) wanted() int {
-	if p.State.Deletion.Requested {
+func (in Input) desiredReplicas() int {
+	if in.State.Deletion.Requested {
 		return 0
 	}
-	return p.State.Replicas
+	return in.State.Replicas
 }
 
-func (p Pass) withNext(head string) string {
-	next := p.next()
+func (in Input) withNextSteps(head string) string {
+	next := in.nextSteps()
 	if next == "" {
 		return head
 	}
 	return head + "\nNext:\n" + next
 }
 
-const failedMessage = "the last attempt has failed, and is repeated: "
+const failedMessage = "The last reconcile failed and will be retried: "
 
-// next says what happens next, and how far the Machines that leave have come.
-func (p Pass) next() string {
+// nextSteps lists the next action, any blockers and the progress of deletions.
+func (in Input) nextSteps() string {
 	var parts []string
-	leaver := p.State.Machine(p.Action.Machine)
-	if p.Action.Kind != "" && p.Action.Kind != decide.Nothing && (leaver == nil || !leaver.IsDeleting()) {
-		parts = append(parts, p.Action.Message)
+	target := in.State.Machine(in.Action.Machine)
+	if in.Action.Kind != "" && in.Action.Kind != decide.Nothing && (target == nil || !target.IsDeleting()) {
+		parts = append(parts, in.Action.Message)
 	}
-	if p.Failure != "" {
-		parts = append(parts, failedMessage+p.Failure)
+	if in.Failure != "" {
+		parts = append(parts, failedMessage+in.Failure)
 	}
-	if p.Action.Reason != decide.ReasonObstacles {
-		for _, obstacle := range p.State.Obstacles {
-			parts = append(parts, "no Machine is made or replaced: "+obstacle)
+	if in.Action.Reason != decide.ReasonCreationBlocked {
+		for _, blocker := range in.State.Blockers {
+			parts = append(parts, "Cannot create or replace Machines: "+blocker)
 		}
 	}
-	return list(append(parts, p.leaving()...))
+	return bulletList(append(parts, in.deletionSteps()...))
 }
 
-// leaving is what is done next about each Machine that leaves.
-func (p Pass) leaving() []string {
+// deletionSteps returns the next step of each Machine that is being deleted.
+func (in Input) deletionSteps() []string {
 	var steps []string
-	for _, m := range p.machines() {
+	for _, m := range in.machines() {
 		if m.IsDeleting() {
-			steps = append(steps, "Machine "+m.Name+": "+decide.Leave(p.State, m).Message)
+			steps = append(steps, "Machine "+m.Name+": "+decide.DeletionStep(in.State, m).Message)
 		}
 	}
 	return steps
 }
 
-// Agents are the konnectivity agents of the workers. The zero value: nobody has looked.
+// Agents is the state of the konnectivity agents on the workers.
 type Agents struct {
-	// Known tells that somebody has looked.
-	Known bool
-	// Off tells that k0s runs no konnectivity server: controllers reach nodes directly.
-	Off bool
-	// NodeSince is when a Node was created, one of them; zero when there is none.
-	NodeSince time.Time
-	// Connected tells that an agent works.
+	// Observed is false until the agents have been checked.
+	Observed bool
+	// Disabled is true if k0s runs no konnectivity server.
+	Disabled bool
+	// NodeCreated is the creation time of one worker Node. It is zero if there are no workers.
+	NodeCreated time.Time
+	// Connected is true if at least one agent is ready.
 	Connected bool
-	// Address is where workers look for the controllers.
+	// Address is the address that the agents connect to.
 	Address string
-}
-
-// ending is a certificate in use, by what people know it by, and its end.
-type ending struct {
-	name string
-	at   time.Time
-}
-
-// authorities are the CAs.
-func (p Pass) authorities() []ending {
-	var all []ending
-	for _, purpose := range pki.Purposes() {
-		pair, exists := p.Pairs[purpose]
-		if !exists || !purpose.IsCA() {
-			continue
-		}
-		if certificate, err := pki.ParseCertificate(pair.Cert); err == nil { // It was checked when it was read.
-			name := fmt.Sprintf("%s (%s)", purpose.SecretName(p.Cluster.Name), certificate.NotAfter.UTC().Format(time.DateOnly))
-			all = append(all, ending{name, certificate.NotAfter})
-		}
-	}
-	return all
-}
-
-// olderThanTheirCA are the Machines that were made before a CA was renewed with the same key.
-func (p Pass) olderThanTheirCA() []string {
-	var names []string
-	for _, m := range p.machines() {
-		if slices.ContainsFunc(slices.Collect(maps.Values(p.Pairs)), func(pair pki.Pair) bool {
-			ca, err := pki.ParseCertificate(pair.Cert)
-			return err == nil && ca.NotBefore.After(m.Created)
-		}) {
-			names = append(names, m.Name)
-		}
-	}
-	return names
-}
-
-// leaves are the certificates that k0s issues on controllers. It renews them only when it starts, which nobody sees from
-// outside: counted is from the creation of the Machine, so a date may be too early, and never too late.
-func (p Pass) leaves() []ending {
-	var all []ending
-	for _, m := range p.machines() {
-		all = append(all, ending{m.Name, m.Created.Add(cmp.Or(p.CertificatesLives[m.Name], p.State.CertificatesLife))})
-	}
-	return all
-}
-
-// firstEnd is when the first certificate in use expires.
-func (p Pass) firstEnd() time.Time {
-	var first time.Time
-	for _, certificate := range append(p.authorities(), p.leaves()...) {
-		if first.IsZero() || certificate.at.Before(first) {
-			first = certificate.at
-		}
-	}
-	return first
 }

@@ -24,66 +24,66 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// scenarios are what people see in situations that happen.
+// scenarios returns the cases of the golden test.
 func scenarios() map[string][]change {
 	newer := every(outdated)
 	return map[string][]change{
-		"at-rest": nil,
-		"nothing-yet": {
+		"healthy": nil,
+		"no-machines": {
 			notInitialized,
 			noMachines,
-			func(p *pass) { p.State.Current, p.State.Answered = false, time.Time{} },
+			func(f *fixture) { f.State.Reachable, f.State.LastReachable = false, time.Time{} },
 		},
-		"first-starting": {notInitialized, waiting, only},
-		"first-late": {notInitialized, only, func(p *pass) {
-			p.Action = decide.Action{
+		"first-starting": {notInitialized, withoutBootstrapData, onlyFirstController},
+		"first-late": {notInitialized, onlyFirstController, func(f *fixture) {
+			f.Action = decide.Action{
 				Kind:    decide.Wait,
 				Reason:  decide.ReasonWaitingForInitialization,
-				Message: "no API server has answered within 15 minutes",
+				Message: "The API server did not respond within 15 minutes",
 			}
 		}},
-		"scaling-up":   {joining},
-		"scaling-down": {func(p *pass) { p.State.Replicas = 1 }, leaving},
-		"rolling-out":  {newer},
-		"sick":         {sick("m2"), newer},
-		"quorum-lost":  {sick("m2"), sick("m3"), newer},
-		"silent":       {silent},
-		"lost":         {lost},
-		"never-joined": {joining, leaving},
-		"stray": {
-			stray(state.Machine{Name: "by-hand", Membership: state.Voting, Health: state.Healthy}),
-			stray(state.Machine{
-				Name: "dead", Membership: state.Voting, Health: state.Unhealthy, Leave: state.Leave{Asked: true},
+		"scaling-up":      {joining},
+		"scaling-down":    {func(f *fixture) { f.State.Replicas = 1 }, leaving},
+		"rolling-out":     {newer},
+		"unhealthy":       {unhealthy("m2"), newer},
+		"quorum-lost":     {unhealthy("m2"), unhealthy("m3"), newer},
+		"unreachable":     {unreachable},
+		"connection-down": {connectionDown},
+		"never-joined":    {joining, leaving},
+		"orphaned-members": {
+			orphan(state.Machine{Name: "by-hand", Membership: state.Voting, Health: state.Healthy}),
+			orphan(state.Machine{
+				Name: "dead", Membership: state.Voting, Health: state.Unhealthy, Leave: state.LeaveProgress{Requested: true},
 			}),
-			stray(state.Machine{Name: "unclear", Membership: state.Unknown, Health: state.HealthUnknown}),
+			orphan(state.Machine{Name: "unclear", Membership: state.Unknown, Health: state.HealthUnknown}),
 		},
-		"certificates-missing": {func(p *pass) {
-			p.State.Certificates = false
-			p.Pairs, p.Certificates = nil, report.Problem{
+		"certificates-missing": {func(f *fixture) {
+			f.State.HasCertificates = false
+			f.Pairs, f.Certificates = nil, report.Problem{
 				Reason: controlplanev1.NotAvailableReason, Message: "Secret tiger-ca is missing",
 			}
 		}},
-		"deleting-with-workers": {deletedControlPlane, func(p *pass) { p.State.Deletion.Workers = 2 }},
+		"deleting-with-workers": {deletedControlPlane, func(f *fixture) { f.State.Deletion.Workers = 2 }},
 		"deleting":              {deletedControlPlane, leaving},
 		"deleted":               {deletedControlPlane, noMachines},
 		"kine":                  {kine},
-		"kine-down":             {kine, sick("m1"), sick("m2"), sick("m3"), silent},
-		"with-nodes":            {every(func(m *state.Machine) { m.Kubelet = true })},
+		"kine-down":             {kine, unhealthy("m1"), unhealthy("m2"), unhealthy("m3"), unreachable},
+		"with-nodes":            {every(func(m *state.Machine) { m.RunsKubelet = true })},
 		"mixed-versions":        {newer, machine("m3", func(m *state.Machine) { m.Version = version("v1.36.4+k0s.0") })},
 	}
 }
 
-// TestStatus renders the whole status for each. Time alone changes nothing.
-func TestStatus(t *testing.T) {
+// TestSetStatus_Golden also verifies that the status does not change when only time advances.
+func TestSetStatus_Golden(t *testing.T) {
 	t.Parallel()
 	for name, changes := range scenarios() {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := atRest(3, changes...)
-			first := p.status()
+			f := healthyFixture(3, changes...)
+			first := f.status()
 			status := *first.DeepCopy()
-			p.State.Now = p.State.Now.Add(5)
-			assert.Equal(t, status, p.status())
+			f.State.Now = f.State.Now.Add(5)
+			assert.Equal(t, status, f.status())
 			for i := range status.Conditions {
 				status.Conditions[i].LastTransitionTime = metav1.Time{}
 			}
@@ -94,26 +94,24 @@ func TestStatus(t *testing.T) {
 	}
 }
 
-// TestVersionsStand: what ran last is told as long as nothing else is known.
-func TestVersionsStand(t *testing.T) {
+func TestSetStatus_KeepsLastKnownVersions(t *testing.T) {
 	t.Parallel()
-	p := atRest(3)
-	assert.Equal(t, []clusterv1.StatusVersion{{Version: release, Replicas: 3}}, p.status().Versions)
+	f := healthyFixture(3)
+	assert.Equal(t, []clusterv1.StatusVersion{{Version: release, Replicas: 3}}, f.status().Versions)
 	for _, form := range []string{"v1.36.3-k0s.2", "v1.36.3"} {
-		p.ControlPlane.Spec.Version = form
-		assert.Equal(t, form, p.status().Version, "in the form of the spec")
+		f.ControlPlane.Spec.Version = form
+		assert.Equal(t, form, f.status().Version, "the version uses the format of the spec")
 	}
-	every(func(m *state.Machine) { m.Version = k0sversion.Version{} })(&p)
-	assert.Equal(t, "v1.36.3", p.status().Version)
-	p.ControlPlane.Spec.Version = "nonsense"
-	assert.Equal(t, "v1.36.3", p.status().Version)
+	every(func(m *state.Machine) { m.Version = k0sversion.Version{} })(&f)
+	assert.Equal(t, "v1.36.3", f.status().Version)
+	f.ControlPlane.Spec.Version = "nonsense"
+	assert.Equal(t, "v1.36.3", f.status().Version)
 }
 
-// TestAvailable: when a control plane counts as one that works.
-func TestAvailable(t *testing.T) {
+func TestSetStatus_Available(t *testing.T) {
 	t.Parallel()
-	refused := func(p *pass) {
-		p.Configuration = report.Problem{
+	rejected := func(f *fixture) {
+		f.Configuration = report.Problem{
 			Reason: controlplanev1.InvalidConfigurationReason, Message: "spec.k0sConfigSpec.k0s: no",
 		}
 	}
@@ -123,33 +121,32 @@ func TestAvailable(t *testing.T) {
 		changes  []change
 		want     metav1.ConditionStatus
 	}{
-		"Healthy":  {"all work", 3, nil, metav1.ConditionTrue},
-		"OneSick":  {"two of three", 3, []change{sick("m1")}, metav1.ConditionTrue},
-		"TwoSick":  {"one of three", 3, []change{sick("m1"), sick("m2")}, metav1.ConditionFalse},
-		"OnlySick": {"none", 1, []change{sick("m1")}, metav1.ConditionFalse},
-		"Lost":     {"nobody knows", 3, []change{lost}, metav1.ConditionUnknown},
-		"Silent":   {"for a moment", 3, []change{silent}, metav1.ConditionTrue},
-		"Joiner":   {"two of three", 3, []change{joining}, metav1.ConditionTrue},
-		"KineOneWorks": {
-			"no quorum", 3, []change{kine, sick("m1"), sick("m2")}, metav1.ConditionTrue,
+		"Healthy":            {"all controllers are healthy", 3, nil, metav1.ConditionTrue},
+		"OneUnhealthy":       {"two of three controllers healthy", 3, []change{unhealthy("m1")}, metav1.ConditionTrue},
+		"TwoUnhealthy":       {"one of three controllers healthy", 3, []change{unhealthy("m1"), unhealthy("m2")}, metav1.ConditionFalse},
+		"OnlyUnhealthy":      {"the only controller is unhealthy", 1, []change{unhealthy("m1")}, metav1.ConditionFalse},
+		"ConnectionDown":     {"the grace period has expired", 3, []change{connectionDown}, metav1.ConditionUnknown},
+		"BrieflyUnreachable": {"the outage is within the grace period", 3, []change{unreachable}, metav1.ConditionTrue},
+		"Joiner":             {"two of three controllers healthy", 3, []change{joining}, metav1.ConditionTrue},
+		"KineOneHealthy": {
+			"external storage needs no quorum", 3, []change{kine, unhealthy("m1"), unhealthy("m2")}, metav1.ConditionTrue,
 		},
-		"NoMachine":                  {"nothing works", 0, nil, metav1.ConditionFalse},
-		"ConfigurationRefused":       {"what runs, runs on", 1, []change{refused}, metav1.ConditionTrue},
-		"ConfigurationRefusedBefore": {"nothing will run", 1, []change{notInitialized, refused}, metav1.ConditionFalse},
+		"NoMachine":                    {"no controller exists", 0, nil, metav1.ConditionFalse},
+		"ConfigurationRejected":        {"the running control plane is not affected", 1, []change{rejected}, metav1.ConditionTrue},
+		"RejectedBeforeInitialization": {"the control plane cannot start", 1, []change{notInitialized, rejected}, metav1.ConditionFalse},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := atRest(tc.replicas, tc.changes...)
-			p.status()
-			available := p.condition(controlplanev1.AvailableCondition)
+			f := healthyFixture(tc.replicas, tc.changes...)
+			f.status()
+			available := f.condition(controlplanev1.AvailableCondition)
 			assert.Equal(t, tc.want, available.Status, "%s: %s", tc.reason, available.Message)
 		})
 	}
 }
 
-// told is a condition in one line.
-func told(condition metav1.Condition) string {
+func formatCondition(condition metav1.Condition) string {
 	line := condition.Type + "=" + string(condition.Status) + " " + condition.Reason
 	if condition.Message != "" {
 		line += ": " + condition.Message
@@ -157,7 +154,6 @@ func told(condition metav1.Condition) string {
 	return line
 }
 
-// TestMachineConditions: what people see on the youngest of three Machines.
 func TestMachineConditions(t *testing.T) {
 	t.Parallel()
 	const upToDate, healthy = "UpToDate=True UpToDate", "True Healthy"
@@ -173,47 +169,46 @@ func TestMachineConditions(t *testing.T) {
 		changes []change
 		want    []string
 	}{
-		"Healthy": {want: same(healthy)},
-		"Sick":    {[]change{sick("m3")}, same("False NotHealthy: k0s has not renewed its lease")},
-		"Silent":  {[]change{silent}, same(healthy)},
-		"Lost": {
-			[]change{lost},
-			same("Unknown ConnectionDown: the workload cluster has not answered since 2030-01-01T11:50:00Z"),
+		"Healthy":            {want: same(healthy)},
+		"Unhealthy":          {[]change{unhealthy("m3")}, same("False NotHealthy: k0s has not renewed its lease")},
+		"BrieflyUnreachable": {[]change{unreachable}, same(healthy)},
+		"ConnectionDown": {
+			[]change{connectionDown},
+			same("Unknown ConnectionDown: The workload cluster has been unreachable since 2030-01-01T11:50:00Z"),
 		},
-		"NoData": {[]change{waiting}, same("Unknown NotStarted: the machine waits for its bootstrap data")},
+		"NoData": {[]change{withoutBootstrapData}, same("Unknown NotStarted: Waiting for bootstrap data")},
 		"NoInfrastructure": {
-			[]change{waiting, machine("m3", func(m *state.Machine) { m.Data.Written = true })},
-			same("Unknown NotStarted: the machine waits for its infrastructure"),
+			[]change{withoutBootstrapData, machine("m3", func(m *state.Machine) { m.Bootstrap.Written = true })},
+			same("Unknown NotStarted: Waiting for infrastructure"),
 		},
 		"Joining": {
 			[]change{joining},
-			same("Unknown NotVoting: has not been seen as a member of etcd: it may be joining"),
+			same("Unknown NotVoting: The controller is not an etcd member yet; it may be joining"),
 		},
 		"Leaving": {
-			[]change{machine("m3", func(m *state.Machine) { m.Leave.Asked = true })},
-			member("False Leaving: the member was asked to leave etcd"),
+			[]change{machine("m3", func(m *state.Machine) { m.Leave.Requested = true })},
+			member("False Leaving: The member is leaving etcd"),
 		},
 		"Left": {
 			[]change{machine("m3", func(m *state.Machine) { m.Membership = state.Left })},
-			member("False Left: the member has left etcd"),
+			member("False Left: The member has left etcd"),
 		},
 		"MemberMissing": {
-			[]change{machine("m3", func(m *state.Machine) { m.Membership = state.NotSeen })},
-			member("False NotHealthy: the EtcdMember of the controller is missing: a restart of k0s on the machine writes " +
-				"it anew"),
+			[]change{machine("m3", func(m *state.Machine) { m.Membership = state.Unregistered })},
+			member("False NotHealthy: The EtcdMember is missing; restart k0s on the machine to recreate it"),
 		},
 		"Kine": {[]change{kine}, []string{"APIServerHealthy=" + healthy, "K0sControllerHealthy=" + healthy, upToDate}},
 		"Outdated": {[]change{every(outdated)}, append(same(healthy)[:3],
-			"UpToDate=False NotUpToDate: * version is v1.36.3+k0s.2, and v1.36.4 is asked for")},
-		"Condemned": {
+			"UpToDate=False NotUpToDate: * version is v1.36.3+k0s.2, desired v1.36.4")},
+		"HealthCheckFailed": {
 			[]change{machine("m3", func(m *state.Machine) {
-				m.Condemned = "it is broken"
+				m.HealthCheckFailure = "it is broken"
 				m.Object.Status.Conditions = []metav1.Condition{{Type: clusterv1.MachineOwnerRemediatedCondition}}
 			})},
 			append(
 				same(healthy),
-				"OwnerRemediated=False RemediationDeferred: it is replaced when its turn has come, and the API "+
-					"of the cluster answers",
+				"OwnerRemediated=False RemediationDeferred: The Machine will be replaced once the workload cluster is "+
+					"reachable and no other Machine is being replaced",
 			),
 		},
 		"HealthyAgain": {
@@ -224,17 +219,17 @@ func TestMachineConditions(t *testing.T) {
 		},
 		"Unreadable": {
 			[]change{machine("m3", func(m *state.Machine) { m.OutdatedError = assert.AnError })},
-			append(same(healthy)[:3], "UpToDate=Unknown UpToDateUnknown: what is asked for cannot be read: "+
+			append(same(healthy)[:3], "UpToDate=Unknown UpToDateUnknown: Cannot compare the Machine with the spec: "+
 				assert.AnError.Error()),
 		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			p := atRest(3, tc.changes...)
+			f := healthyFixture(3, tc.changes...)
 			var lines []string
-			for _, condition := range report.MachineConditions(p.State, p.State.Machine("m3")) {
-				lines = append(lines, told(condition))
+			for _, condition := range report.MachineConditions(f.State, f.State.Machine("m3")) {
+				lines = append(lines, formatCondition(condition))
 				assert.EqualValues(t, 2, condition.ObservedGeneration)
 			}
 			assert.Equal(t, tc.want, lines)
@@ -242,8 +237,7 @@ func TestMachineConditions(t *testing.T) {
 	}
 }
 
-// TestARenewedCA: controllers have the one that was there when they were made, and it ends sooner than that in the Secret.
-func TestARenewedCA(t *testing.T) {
+func TestSetStatus_ReportsMachinesWithOldCA(t *testing.T) {
 	t.Parallel()
 	for age, status := range map[time.Duration]metav1.ConditionStatus{
 		0: metav1.ConditionFalse, 2 * time.Hour: metav1.ConditionTrue, // The Machines are an hour old.
@@ -251,8 +245,8 @@ func TestARenewedCA(t *testing.T) {
 		clock := clocktesting.NewFakePassiveClock(testenv.Now.Add(-age))
 		pair, err := pki.Issuer{Clock: clock, Random: rand.Reader}.Pair(pki.KubernetesCA)
 		require.NoError(t, err)
-		p := atRest(1, func(p *pass) { p.Pairs[pki.KubernetesCA] = pair })
-		p.status()
-		assert.Equal(t, status, p.condition(controlplanev1.CertificatesCurrentCondition).Status, age)
+		f := healthyFixture(1, func(f *fixture) { f.Pairs[pki.KubernetesCA] = pair })
+		f.status()
+		assert.Equal(t, status, f.condition(controlplanev1.CertificatesCurrentCondition).Status, age)
 	}
 }

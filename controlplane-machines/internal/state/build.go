@@ -25,36 +25,36 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// Objects are what a pass has read. None of them is changed.
+// Objects contains the objects that one reconcile has read. Build does not modify them.
 type Objects struct {
-	// Now is the one time of the pass.
+	// Now is the time at which the reconcile started.
 	Now time.Time
 	// JoinTimeout is how long a Machine may take to become a member.
 	JoinTimeout time.Duration
-	// ControlPlane is the object that the pass is about, Cluster the Cluster that it belongs to.
+	// ControlPlane is the object being reconciled. Cluster is its owner.
 	ControlPlane *controlplanev1.K0sControlPlane
 	Cluster      *clusterv1.Cluster
-	// Machines are the Machines of the control plane, oldest first, also those that are being deleted.
+	// Machines are the control plane Machines, oldest first, including those that are being deleted.
 	Machines []*clusterv1.Machine
-	// Configs and Infrastructure are what is behind them, and what was made for a Machine that does not exist.
+	// Configs and Infrastructure are the bootstrap configs and infrastructure machines, including those without a Machine.
 	Configs        []*bootstrapv1.K0sControllerConfig
 	Infrastructure []*unstructured.Unstructured
-	// Certificates tells that all CAs exist and fit.
-	Certificates bool
-	// Obstacles are why no Machine can be made or replaced.
-	Obstacles []string
-	// Workers counts the other Machines and MachinePools of the Cluster; needed only when the control plane is being
-	// deleted.
+	// HasCertificates is true if all CAs exist and are valid.
+	HasCertificates bool
+	// Blockers are the reasons why no Machine can be created or replaced.
+	Blockers []string
+	// Workers is the number of worker Machines or MachinePools. It is set only while the control plane is being deleted.
 	Workers int
-	// ManagesEtcd tells that k0s runs etcd on the controllers.
+	// ManagesEtcd is true if k0s runs etcd on the controllers.
 	ManagesEtcd bool
-	// Workload is what k0s has written; nil when the workload cluster did not answer, or was not asked.
+	// Workload contains the k0s objects from the workload cluster. It is nil if the cluster is unreachable or was not
+	// queried.
 	Workload *k0snode.Objects
 }
 
-// IsOurs tells whether a Machine belongs to the control plane, also when somebody has taken its labels off. One that bears the name
-// of the control plane and has no owner was ours before it was restored from a backup.
-func IsOurs(machine *clusterv1.Machine, controlPlane *controlplanev1.K0sControlPlane) bool {
+// IsOwned reports whether a Machine belongs to the control plane. The controller reference takes precedence, because
+// labels can be removed. A Machine without a controller, as after a restore from a backup, is matched by its labels.
+func IsOwned(machine *clusterv1.Machine, controlPlane *controlplanev1.K0sControlPlane) bool {
 	if owner := metav1.GetControllerOfNoCopy(machine); owner != nil {
 		return owner.UID == controlPlane.UID
 	}
@@ -62,70 +62,73 @@ func IsOurs(machine *clusterv1.Machine, controlPlane *controlplanev1.K0sControlP
 		machine.Labels[clusterv1.MachineControlPlaneNameLabel] == contract.MachineNameValue(controlPlane.Name)
 }
 
-// KnownCluster is the UID of the namespace kube-system in the cluster of a control plane; empty until it is recorded.
-func KnownCluster(controlPlane *controlplanev1.K0sControlPlane, cluster *clusterv1.Cluster) types.UID {
+// RecordedClusterUID returns the recorded UID of the workload cluster's kube-system namespace, or "" if there is none
+// yet.
+func RecordedClusterUID(controlPlane *controlplanev1.K0sControlPlane, cluster *clusterv1.Cluster) types.UID {
 	return types.UID(Recorded(controlPlane, cluster, contract.ClusterUIDAnnotation))
 }
 
-// Recorded is what an annotation of the control plane tells about its Cluster; nothing when it is about another one.
+// Recorded returns the value stored in an annotation of the control plane. It returns "" if the value was recorded for
+// a different Cluster, as in a copied manifest.
 func Recorded(controlPlane *controlplanev1.K0sControlPlane, cluster *clusterv1.Cluster, annotation string) string {
-	value, found := strings.CutPrefix(controlPlane.Annotations[annotation], Record(cluster, ""))
+	value, found := strings.CutPrefix(controlPlane.Annotations[annotation], FormatRecord(cluster, ""))
 	if !found {
 		return ""
 	}
 	return value
 }
 
-// Record is the value of an annotation that Recorded reads.
-func Record(cluster *clusterv1.Cluster, value string) string {
+// FormatRecord returns the annotation value from which [Recorded] reads value.
+func FormatRecord(cluster *clusterv1.Cluster, value string) string {
 	return contract.ClusterHash(client.ObjectKeyFromObject(cluster)) + "/" + value
 }
 
-// AsksEtcd tells that etcd's own list of members is needed: a Machine leaves, and only etcd knows whether it is one,
-// and which of the others are alive.
-func AsksEtcd(machine *clusterv1.Machine) bool { return !machine.DeletionTimestamp.IsZero() }
+// NeedsMemberList reports whether decisions about a Machine require etcd's member list. For a deleted Machine, only
+// etcd can confirm whether it is a member and which other members are alive.
+func NeedsMemberList(machine *clusterv1.Machine) bool { return !machine.DeletionTimestamp.IsZero() }
 
-// Build makes the picture from what was read and from what the look before has left, and returns what the next one needs.
-func Build(o Objects, memory Memory) (State, Memory) {
-	comparison := desired.Compare(o.facts(), o.Now, memory.inputs)
+// Build computes the State from the observed objects and the History of the previous reconcile. It also returns the
+// History for the next reconcile.
+func Build(o Objects, history History) (State, History) {
+	comparison := desired.Compare(o.params(), o.Now, history.digest)
 	s := State{
-		Now:            o.Now,
-		JoinTimeout:    o.JoinTimeout,
-		Replicas:       int(o.ControlPlane.WishedReplicas()),
-		Strategy:       Strategy(o.ControlPlane.Spec.UpdateStrategy),
-		Deletion:       Deletion{Requested: !o.ControlPlane.DeletionTimestamp.IsZero(), Workers: o.Workers},
-		Initialized:    o.ControlPlane.Initialized() || contract.ControlPlaneInitialized(o.Cluster),
-		Known:          KnownCluster(o.ControlPlane, o.Cluster) != "",
-		Certificates:   o.Certificates,
-		Obstacles:      o.Obstacles,
-		Endpoint:       o.Cluster.Spec.ControlPlaneEndpoint.IsValid(),
-		FailureDomains: o.failureDomains(),
-		Remediation:    o.remediation(),
-		NextMachine:    o.ControlPlane.Annotations[contract.NextMachineAnnotation],
-		Machines:       o.machines(comparison),
-		Etcd:           Etcd{Managed: o.ManagesEtcd},
+		Now:             o.Now,
+		JoinTimeout:     o.JoinTimeout,
+		Replicas:        int(o.ControlPlane.DesiredReplicas()),
+		Strategy:        Strategy(o.ControlPlane.Spec.UpdateStrategy),
+		Deletion:        Deletion{Requested: !o.ControlPlane.DeletionTimestamp.IsZero(), Workers: o.Workers},
+		Initialized:     o.ControlPlane.Initialized() || contract.ControlPlaneInitialized(o.Cluster),
+		HasClusterUID:   RecordedClusterUID(o.ControlPlane, o.Cluster) != "",
+		HasCertificates: o.HasCertificates,
+		Blockers:        o.Blockers,
+		HasEndpoint:     o.Cluster.Spec.ControlPlaneEndpoint.IsValid(),
+		FailureDomains:  o.failureDomains(),
+		Remediation:     o.remediation(),
+		NextMachine:     o.ControlPlane.Annotations[contract.NextMachineAnnotation],
+		Machines:        o.machines(comparison),
+		Etcd:            Etcd{Managed: o.ManagesEtcd},
 
-		CertificatesLife: comparison.Inputs.CertificatesLife,
+		CertificateValidity: comparison.Digest.CertificateValidity,
 	}
 	if o.Workload != nil {
 		s.Etcd.List = o.Workload.List
 	}
-	next := s.judge(o.Workload, memory)
-	if !s.Known && s.HasBegun() && !s.isOurs(s.Etcd.List) {
-		s.Etcd.List.Answered = time.Time{}
+	next := s.evaluateHealth(o.Workload, history)
+	if !s.HasClusterUID && s.MayBeInitialized() && !s.listsOwnMachine(s.Etcd.List) {
+		s.Etcd.List.AsOf = time.Time{}
 	}
-	next.inputs = comparison.Inputs
+	next.digest = comparison.Digest
 	return s, next
 }
 
-// defaultMinHealthyPeriod is that of KubeadmControlPlane.
+// defaultMinHealthyPeriod matches the default of KubeadmControlPlane.
 const defaultMinHealthyPeriod = time.Hour
 
 func (o Objects) remediation() Remediation {
 	spec := o.ControlPlane.Spec.Remediation
-	seconds := func(value *int32, otherwise time.Duration) time.Duration {
+	seconds := func(value *int32, fallback time.Duration) time.Duration {
 		if value == nil {
-			return otherwise
+			return fallback
 		}
 		return time.Duration(*value) * time.Second
 	}
@@ -137,12 +140,13 @@ func (o Objects) remediation() Remediation {
 		r.MaxRetry = *spec.MaxRetry
 	}
 	if last, found := LastRemediation(o.ControlPlane); found {
-		r.Last = Remedy{Machine: last.Machine, Time: last.Time.UTC(), Retries: *last.RetryCount}
+		r.Last = RemediationRecord{Machine: last.Machine, Time: last.Time.UTC(), Retries: *last.RetryCount}
 	}
 	return r
 }
 
-// LastRemediation is the recorded one. What a person has made unreadable counts as none.
+// LastRemediation returns the remediation that is recorded on the control plane. It returns false if the annotation is
+// missing or malformed.
 func LastRemediation(controlPlane *controlplanev1.K0sControlPlane) (controlplanev1.LastRemediationStatus, bool) {
 	var last controlplanev1.LastRemediationStatus
 	err := json.Unmarshal([]byte(controlPlane.Annotations[contract.LastRemediationAnnotation]), &last)
@@ -152,8 +156,8 @@ func LastRemediation(controlPlane *controlplanev1.K0sControlPlane) (controlplane
 	return last, true
 }
 
-// Record is how a remedy is recorded on the control plane.
-func (r Remedy) Record() (string, error) {
+// Marshal returns the annotation value that [LastRemediation] reads.
+func (r RemediationRecord) Marshal() (string, error) {
 	record, err := json.Marshal(controlplanev1.LastRemediationStatus{
 		Machine: r.Machine, Time: metav1.NewTime(r.Time), RetryCount: new(r.Retries),
 	})
@@ -163,7 +167,7 @@ func (r Remedy) Record() (string, error) {
 	return string(record), nil
 }
 
-// failureDomains are those that control planes may use.
+// failureDomains returns the sorted names of the failure domains that are suitable for control planes.
 func (o Objects) failureDomains() []string {
 	var names []string
 	for _, domain := range o.Cluster.Status.FailureDomains {
@@ -175,101 +179,101 @@ func (o Objects) failureDomains() []string {
 	return names
 }
 
-// machines are the Machines, oldest first, and then what is half-made, by name.
+// machines returns the Machines, oldest first, followed by the partially created machines in name order.
 func (o Objects) machines(comparison desired.Comparison) []Machine {
 	machines := make([]Machine, 0, len(o.Machines))
-	made := map[string]bool{}
+	hasMachine := map[string]bool{}
 	for _, machine := range o.Machines {
-		made[machine.Name] = true
+		hasMachine[machine.Name] = true
 		machines = append(machines, o.machine(machine, comparison))
 	}
-	var rest []string
+	var childNames []string
 	for _, config := range o.Configs {
-		made[config.Name] = made[config.Name] || ofMachine(config)
-		rest = append(rest, config.Name)
+		hasMachine[config.Name] = hasMachine[config.Name] || isControlledByMachine(config)
+		childNames = append(childNames, config.Name)
 	}
 	for _, object := range o.Infrastructure {
-		made[object.GetName()] = made[object.GetName()] || ofMachine(object)
-		rest = append(rest, object.GetName())
+		hasMachine[object.GetName()] = hasMachine[object.GetName()] || isControlledByMachine(object)
+		childNames = append(childNames, object.GetName())
 	}
-	slices.Sort(rest)
-	for _, name := range slices.Compact(rest) {
-		if !made[name] {
-			machines = append(machines, o.halfMade(name, comparison))
+	slices.Sort(childNames)
+	for _, name := range slices.Compact(childNames) {
+		if !hasMachine[name] {
+			machines = append(machines, o.partialMachine(name, comparison))
 		}
 	}
 	return machines
 }
 
-// ofMachine tells that a Machine has taken an object: then it is not half-made, also where somebody has taken the labels off that
-// Machine by which we find it.
-func ofMachine(object metav1.Object) bool {
+// isControlledByMachine reports whether a Machine has adopted the object. Such an object is in use even if its Machine
+// has lost its labels and is missing from the list.
+func isControlledByMachine(object metav1.Object) bool {
 	owner := metav1.GetControllerOfNoCopy(object)
 	return owner != nil && owner.Kind == "Machine"
 }
 
-func (o Objects) facts() desired.Facts {
-	return desired.Facts{Cluster: o.Cluster, ControlPlane: o.ControlPlane}
+func (o Objects) params() desired.Params {
+	return desired.Params{Cluster: o.Cluster, ControlPlane: o.ControlPlane}
 }
 
 func (o Objects) machine(machine *clusterv1.Machine, comparison desired.Comparison) Machine {
 	_, marked := machine.Annotations[clusterv1.DeleteMachineAnnotation]
-	_, remedied := machine.Annotations[clusterv1.RemediateMachineAnnotation]
+	_, remediate := machine.Annotations[clusterv1.RemediateMachineAnnotation]
 	record := machine.Annotations[contract.WasMemberAnnotation]
-	made := Machine{
-		Name:          machine.Name,
-		Object:        machine,
-		Parts:         Parts{Machine: true},
-		Created:       desired.Made(machine),
-		DeletingSince: timeOf(machine.DeletionTimestamp),
-		FailureDomain: machine.Spec.FailureDomain,
-		DeleteMark:    marked,
-		RemedyMark:    remedied,
-		Data:          o.data(machine),
-		Address:       o.address(machine),
-		WasMember:     record == contract.MemberJoined,
-		HasLeft:       record == contract.MemberLeft,
-		Shown:         reported(machine),
-		Leave:         leaveOf(machine),
+	result := Machine{
+		Name:                   machine.Name,
+		Object:                 machine,
+		Parts:                  Parts{Machine: true},
+		Created:                desired.CreationTime(machine),
+		DeletingSince:          timeOf(machine.DeletionTimestamp),
+		FailureDomain:          machine.Spec.FailureDomain,
+		HasDeleteAnnotation:    marked,
+		HasRemediateAnnotation: remediate,
+		Bootstrap:              o.bootstrapData(machine),
+		Address:                o.address(machine),
+		WasMember:              record == contract.MemberJoined,
+		HasLeft:                record == contract.MemberLeft,
+		ReportedHealth:         reportedHealth(machine),
+		Leave:                  leaveProgress(machine),
 	}
-	o.addParts(&made)
-	made.Node = machine.Status.NodeRef.IsDefined()
+	o.addParts(&result)
+	result.HasNode = machine.Status.NodeRef.IsDefined()
 	healthy := conditions.Get(machine, clusterv1.MachineNodeHealthyCondition)
-	made.NodeAmiss = healthy != nil && healthy.Status != metav1.ConditionTrue
+	result.NodeUnhealthy = healthy != nil && healthy.Status != metav1.ConditionTrue
 	if config := o.config(machine.Name); config != nil {
-		made.Kubelet = made.Node || config.Spec.RunsWorker()
+		result.RunsKubelet = result.HasNode || config.Spec.RunsWorker()
 	} else {
-		made.Kubelet = made.Node || desired.AsNode(&o.ControlPlane.Spec.K0sConfigSpec).RunsWorker()
+		result.RunsKubelet = result.HasNode || desired.WithWorkerDefault(&o.ControlPlane.Spec.K0sConfigSpec).RunsWorker()
 	}
-	if made.Condemned = made.condemned(); made.Condemned != "" {
-		made.CondemnedSince = conditions.Get(machine, clusterv1.MachineHealthCheckSucceededCondition).LastTransitionTime.Time
+	if result.HealthCheckFailure = result.healthCheckFailure(); result.HealthCheckFailure != "" {
+		result.HealthCheckFailedAt = conditions.Get(machine, clusterv1.MachineHealthCheckSucceededCondition).LastTransitionTime.Time
 	}
 	if count, err := strconv.ParseInt(machine.Annotations[contract.ReplacementsAnnotation], 10, 32); err == nil {
-		made.Replacements = int32(count)
+		result.Replacements = int32(count)
 	}
-	made.Outdated, made.OutdatedError = comparison.Reasons(machine, o.infrastructure(machine.Name))
+	result.Outdated, result.OutdatedError = comparison.OutdatedReasons(machine, o.infrastructure(machine.Name))
 	_, recorded := machine.Annotations[contract.InputsHashAnnotation]
-	if config := o.config(machine.Name); !recorded && config != nil && !o.isAsMadeNow(config) {
-		made.Outdated = append(made.Outdated, configOutdated)
+	if config := o.config(machine.Name); !recorded && config != nil && !o.configMatchesSpec(config) {
+		result.Outdated = append(result.Outdated, configOutdated)
 	}
-	return made
+	return result
 }
 
-// condemned is why a MachineHealthCheck wants a Machine replaced; empty when none does. That a Node does not appear says
-// nothing about a controller that has none.
-func (m *Machine) condemned() string {
+// healthCheckFailure returns the reason why a MachineHealthCheck requests remediation, or "". A Node startup timeout
+// is ignored for a controller without a kubelet.
+func (m *Machine) healthCheckFailure() string {
 	checked := conditions.Get(m.Object, clusterv1.MachineHealthCheckSucceededCondition)
 	owner := conditions.Get(m.Object, clusterv1.MachineOwnerRemediatedCondition)
 	if checked == nil || owner == nil || checked.Status != metav1.ConditionFalse ||
 		owner.Status != metav1.ConditionFalse ||
-		!m.Kubelet && checked.Reason == clusterv1.MachineHealthCheckNodeStartupTimeoutReason {
+		!m.RunsKubelet && checked.Reason == clusterv1.MachineHealthCheckNodeStartupTimeoutReason {
 		return ""
 	}
 	return cmp.Or(checked.Message, checked.Reason)
 }
 
-// reported is what the conditions of a Machine say about its controller.
-func reported(machine *clusterv1.Machine) Health {
+// reportedHealth returns the controller health from the current conditions of a Machine.
+func reportedHealth(machine *clusterv1.Machine) Health {
 	condition := conditions.Get(machine, contract.K0sControllerHealthyCondition)
 	switch {
 	case condition == nil || condition.Status == metav1.ConditionUnknown:
@@ -281,14 +285,14 @@ func reported(machine *clusterv1.Machine) Health {
 	}
 }
 
-func leaveOf(machine *clusterv1.Machine) Leave {
+func leaveProgress(machine *clusterv1.Machine) LeaveProgress {
 	revoked, err := time.Parse(time.RFC3339, machine.Annotations[contract.JoinRevokedAnnotation])
 	if err != nil {
-		revoked = time.Time{} // It is revoked again, which costs nothing.
+		revoked = time.Time{} // The token is then revoked again, which is harmless.
 	}
 	_, hooked := machine.Annotations[contract.LeaveHookAnnotation]
-	leave := Leave{Hook: hooked, TokenRevoked: revoked}
-	// Cluster API says that it waits for hooks after it has drained the Node, and goes on saying so.
+	leave := LeaveProgress{HasHook: hooked, TokenRevoked: revoked}
+	// Cluster API sets this reason after draining the Node, and keeps it until the hooks are removed.
 	deleting := conditions.Get(machine, clusterv1.MachineDeletingCondition)
 	leave.Drained = deleting != nil && deleting.Reason == clusterv1.MachineDeletingWaitingForPreTerminateHookReason
 	for key := range machine.Annotations {
@@ -300,7 +304,7 @@ func leaveOf(machine *clusterv1.Machine) Leave {
 	return leave
 }
 
-// addParts tells what is behind a name.
+// addParts records which of the config and the infrastructure machine exist, and the role from the config.
 func (o Objects) addParts(machine *Machine) {
 	machine.Parts.Infrastructure = o.infrastructure(machine.Name) != nil
 	config := o.config(machine.Name)
@@ -315,7 +319,7 @@ func (o Objects) addParts(machine *Machine) {
 	machine.Parts.Config = true
 }
 
-// config is the config of that name; nil when there is none.
+// config returns the bootstrap config with the given name, or nil.
 func (o Objects) config(name string) *bootstrapv1.K0sControllerConfig {
 	for _, config := range o.Configs {
 		if config.Name == name {
@@ -325,7 +329,7 @@ func (o Objects) config(name string) *bootstrapv1.K0sControllerConfig {
 	return nil
 }
 
-// infrastructure is the infrastructure of that name; nil when there is none.
+// infrastructure returns the infrastructure machine with the given name, or nil.
 func (o Objects) infrastructure(name string) *unstructured.Unstructured {
 	for _, object := range o.Infrastructure {
 		if object.GetName() == name {
@@ -335,37 +339,38 @@ func (o Objects) infrastructure(name string) *unstructured.Unstructured {
 	return nil
 }
 
-// data is what is known about the bootstrap data of a Machine. Infrastructure is provisioned after it has taken them.
-func (o Objects) data(machine *clusterv1.Machine) Data {
-	data := Data{Written: machine.Spec.Bootstrap.DataSecretName != nil}
+// bootstrapData returns the state of a Machine's bootstrap data. Provisioned infrastructure implies that the data was
+// consumed.
+func (o Objects) bootstrapData(machine *clusterv1.Machine) BootstrapData {
+	data := BootstrapData{Written: machine.Spec.Bootstrap.DataSecretName != nil}
 	if config := o.config(machine.Name); config != nil && config.Status.DataSecretName != "" {
 		data.Written = true
 	}
 	if provisioned := machine.Status.Initialization.InfrastructureProvisioned; provisioned != nil && *provisioned {
-		data.Written, data.Consumed = true, o.runsSince(machine)
+		data.Written, data.ConsumedAt = true, o.provisionedAt(machine)
 	}
 	return data
 }
 
-// runsSince is since when infrastructure runs with its bootstrap data: by InfrastructureReady, which starts anew when
-// infrastructure fails later, and by the phase, which does not. The earlier one counts. Until Cluster API has told either,
-// it is now: a time that is too early would end a Machine.
-func (o Objects) runsSince(machine *clusterv1.Machine) time.Time {
-	told := []time.Time{o.Now}
+// provisionedAt returns when the infrastructure was provisioned. InfrastructureReady transitions again after a later
+// failure and the phase does not, so the earlier of their times is used. If neither is set, it returns the current
+// time: an estimate that is too early could trigger the join timeout.
+func (o Objects) provisionedAt(machine *clusterv1.Machine) time.Time {
+	times := []time.Time{o.Now}
 	if ready := conditions.Get(machine, clusterv1.MachineInfrastructureReadyCondition); ready != nil &&
 		ready.Status == metav1.ConditionTrue {
-		told = append(told, ready.LastTransitionTime.Time)
+		times = append(times, ready.LastTransitionTime.Time)
 	}
 	switch machine.Status.GetTypedPhase() {
 	case clusterv1.MachinePhaseProvisioned, clusterv1.MachinePhaseRunning:
-		told = append(told, machine.Status.LastUpdated.Time)
+		times = append(times, machine.Status.LastUpdated.Time)
 	default:
 	}
-	told = slices.DeleteFunc(told, time.Time.IsZero)
-	return slices.MinFunc(told, time.Time.Compare)
+	times = slices.DeleteFunc(times, time.Time.IsZero)
+	return slices.MinFunc(times, time.Time.Compare)
 }
 
-// address is where a Machine may be a member of etcd: what its infrastructure has reported.
+// address returns the likely etcd peer address of a Machine, as reported by its infrastructure.
 func (o Objects) address(machine *clusterv1.Machine) string {
 	if address := internalAddress(machine.Status.Addresses); address != "" {
 		return address
@@ -381,7 +386,7 @@ func (o Objects) address(machine *clusterv1.Machine) string {
 	return internalAddress(addresses)
 }
 
-// internalAddress is the one that other controllers use.
+// internalAddress returns the first internal IP address, or else the first external one.
 func internalAddress(addresses []clusterv1.MachineAddress) string {
 	for _, kind := range []clusterv1.MachineAddressType{clusterv1.MachineInternalIP, clusterv1.MachineExternalIP} {
 		for _, address := range addresses {
@@ -393,31 +398,32 @@ func internalAddress(addresses []clusterv1.MachineAddress) string {
 	return ""
 }
 
-// halfMade is what exists of a name without its Machine. It is being deleted when all of it is.
-func (o Objects) halfMade(name string, comparison desired.Comparison) Machine {
-	made := Machine{Name: name, Membership: NotMember, Health: HealthUnknown}
-	o.addParts(&made)
+// partialMachine describes a config or infrastructure machine that has no Machine. The result counts as deleting only
+// if all of its objects are being deleted.
+func (o Objects) partialMachine(name string, comparison desired.Comparison) Machine {
+	result := Machine{Name: name, Membership: NotMember, Health: HealthUnknown}
+	o.addParts(&result)
 	var since []time.Time
 	if config := o.config(name); config != nil {
-		made.Created = config.CreationTimestamp.Time
+		result.Created = config.CreationTimestamp.Time
 		since = append(since, timeOf(config.DeletionTimestamp))
 	}
 	if object := o.infrastructure(name); object != nil {
 		created := object.GetCreationTimestamp()
-		made.Created = created.Time
+		result.Created = created.Time
 		since = append(since, timeOf(object.GetDeletionTimestamp()))
 	}
 	if !slices.ContainsFunc(since, time.Time.IsZero) {
-		made.DeletingSince = slices.MaxFunc(since, time.Time.Compare)
+		result.DeletingSince = slices.MaxFunc(since, time.Time.Compare)
 	}
-	made.Outdated = o.halfMadeOutdated(name, comparison)
-	return made
+	result.Outdated = o.partialMachineOutdated(name, comparison)
+	return result
 }
 
-const configOutdated = "its config was made from other settings"
+const configOutdated = "K0sControllerConfig does not match spec.k0sConfigSpec"
 
-// halfMadeOutdated tells whether what was made is what would be made now.
-func (o Objects) halfMadeOutdated(name string, comparison desired.Comparison) []string {
+// partialMachineOutdated returns the differences between a partially created machine and the spec.
+func (o Objects) partialMachineOutdated(name string, comparison desired.Comparison) []string {
 	machine := &clusterv1.Machine{}
 	machine.Name = name
 	machine.Spec.Version = o.ControlPlane.Spec.Version
@@ -425,29 +431,30 @@ func (o Objects) halfMadeOutdated(name string, comparison desired.Comparison) []
 	if config != nil {
 		machine.Spec.Version = config.Spec.Version
 	}
-	outdated, err := comparison.Reasons(machine, o.infrastructure(name))
+	outdated, err := comparison.OutdatedReasons(machine, o.infrastructure(name))
 	if err != nil {
 		return nil
 	}
-	if config != nil && !o.isAsMadeNow(config) {
+	if config != nil && !o.configMatchesSpec(config) {
 		outdated = append(outdated, configOutdated)
 	}
 	return outdated
 }
 
-// isAsMadeNow compares a config with what it would be. What cannot be made now differs in nothing.
-func (o Objects) isAsMadeNow(config *bootstrapv1.K0sControllerConfig) bool {
-	configuration, err := desired.NewConfiguration(o.facts())
+// configMatchesSpec reports whether a config equals the config that the current spec would produce. It returns true if
+// the comparison fails, so that an invalid spec replaces no Machine.
+func (o Objects) configMatchesSpec(config *bootstrapv1.K0sControllerConfig) bool {
+	configuration, err := desired.NewConfiguration(o.params())
 	if err != nil {
 		return true
 	}
-	wanted, err := desired.ControllerConfig(o.facts(), config.Name, config.Spec.Role, configuration)
+	rendered, err := desired.ControllerConfig(o.params(), config.Name, config.Spec.Role, configuration)
 	if err != nil {
 		return true
 	}
-	has, errHas := desired.InputsHash(config.Spec.K0sConfigSpec)
-	wish, errWish := desired.InputsHash(wanted.Spec.K0sConfigSpec)
-	return errHas != nil || errWish != nil || has == wish
+	currentHash, errCurrent := desired.InputsHash(config.Spec.K0sConfigSpec)
+	desiredHash, errDesired := desired.InputsHash(rendered.Spec.K0sConfigSpec)
+	return errCurrent != nil || errDesired != nil || currentHash == desiredHash
 }
 
 func timeOf(stamp *metav1.Time) time.Time {

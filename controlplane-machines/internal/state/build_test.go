@@ -20,12 +20,11 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-var whole = state.Parts{Infrastructure: true, Config: true, Machine: true}
+var allParts = state.Parts{Infrastructure: true, Config: true, Machine: true}
 
-// TestMachine: what is made of a healthy Machine, field by field.
-func TestMachine(t *testing.T) {
+func TestBuild_MachineFields(t *testing.T) {
 	t.Parallel()
-	o := atRest(t, 3, func(_ *testing.T, o *state.Objects) {
+	o := healthyObjects(t, 3, func(_ *testing.T, o *state.Objects) {
 		last(o).Spec.FailureDomain = "a"
 		last(o).Annotations[clusterv1.DeleteMachineAnnotation] = ""
 		last(o).Annotations[contract.JoinRevokedAnnotation] = testenv.Now.Format(time.RFC3339)
@@ -38,47 +37,46 @@ func TestMachine(t *testing.T) {
 	version, err := k0sversion.Parse(release)
 	assert.NoError(t, err)
 	want := state.Machine{
-		Name:          "m3",
-		Object:        last(&o),
-		Parts:         whole,
-		Created:       testenv.Now.Add(-2*time.Hour + 2*time.Minute),
-		DeletingSince: testenv.Now.Add(-time.Second),
-		FailureDomain: "a",
-		DeleteMark:    true,
-		Role:          state.Joining,
-		Data:          state.Data{Written: true, Consumed: testenv.Now.Add(-time.Hour)},
-		Address:       "10.0.0.3",
-		Kubelet:       true,
-		Membership:    state.Voting,
-		WasMember:     true,
-		Health:        state.Healthy,
-		Serves:        true,
-		Shown:         state.Healthy,
-		Version:       version,
-		Leave: state.Leave{
-			Hook: true, Drained: true, OtherHooks: []string{"pre-terminate.delete.hook.machine.cluster.x-k8s.io/other"},
-			TokenRevoked: testenv.Now, Guarded: true,
-			Remains: state.Remains{EtcdMember: "m3", ControlNode: "m3", Lease: "k0s-ctrl-m3"},
+		Name:                "m3",
+		Object:              last(&o),
+		Parts:               allParts,
+		Created:             testenv.Now.Add(-2*time.Hour + 2*time.Minute),
+		DeletingSince:       testenv.Now.Add(-time.Second),
+		FailureDomain:       "a",
+		HasDeleteAnnotation: true,
+		Role:                state.Joining,
+		Bootstrap:           state.BootstrapData{Written: true, ConsumedAt: testenv.Now.Add(-time.Hour)},
+		Address:             "10.0.0.3",
+		RunsKubelet:         true,
+		Membership:          state.Voting,
+		WasMember:           true,
+		Health:              state.Healthy,
+		RenewsLease:         true,
+		ReportedHealth:      state.Healthy,
+		Version:             version,
+		Leave: state.LeaveProgress{
+			HasHook: true, Drained: true, OtherHooks: []string{"pre-terminate.delete.hook.machine.cluster.x-k8s.io/other"},
+			TokenRevoked: testenv.Now, Graceful: true,
+			Objects: state.K0sObjectNames{EtcdMember: "m3", ControlNode: "m3", Lease: "k0s-ctrl-m3"},
 		},
 	}
 	assert.Equal(t, want, machineOf(t, o, "m3"))
 	assert.Equal(t, state.First, machineOf(t, o, "m1").Role)
 }
 
-// TestState changes one thing after the other.
-func TestState(t *testing.T) {
+func TestBuild_StateFields(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		change change
 		want   func(*state.State)
 	}{
-		"AtRest": {change: func(*testing.T, *state.Objects) {}, want: func(*state.State) {}},
+		"Idle": {change: func(*testing.T, *state.Objects) {}, want: func(*state.State) {}},
 		"Replicas": {
-			change: wish(func(c *controlplanev1.K0sControlPlane) { c.Spec.Replicas = nil }),
+			change: withControlPlane(func(c *controlplanev1.K0sControlPlane) { c.Spec.Replicas = nil }),
 			want:   func(s *state.State) { s.Replicas = 1 },
 		},
 		"Strategy": {
-			change: wish(func(c *controlplanev1.K0sControlPlane) {
+			change: withControlPlane(func(c *controlplanev1.K0sControlPlane) {
 				c.Spec.UpdateStrategy = controlplanev1.UpdateStrategyRecreateDeleteFirst
 			}),
 			want: func(s *state.State) { s.Strategy = state.RecreateDeleteFirst },
@@ -98,18 +96,18 @@ func TestState(t *testing.T) {
 			want: func(s *state.State) { s.Initialized = false },
 		},
 		"StatusLost": {
-			change: wish(func(c *controlplanev1.K0sControlPlane) { c.Status = controlplanev1.K0sControlPlaneStatus{} }),
+			change: withControlPlane(func(c *controlplanev1.K0sControlPlane) { c.Status = controlplanev1.K0sControlPlaneStatus{} }),
 			want:   func(*state.State) {},
 		},
 		"NoCertificates": {
-			change: func(_ *testing.T, o *state.Objects) { o.Certificates = false },
-			want:   func(s *state.State) { s.Certificates = false },
+			change: func(_ *testing.T, o *state.Objects) { o.HasCertificates = false },
+			want:   func(s *state.State) { s.HasCertificates = false },
 		},
 		"NoEndpoint": {
 			change: func(_ *testing.T, o *state.Objects) {
 				o.Cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{}
 			},
-			want: func(s *state.State) { s.Endpoint = false },
+			want: func(s *state.State) { s.HasEndpoint = false },
 		},
 		"FailureDomains": {
 			change: func(_ *testing.T, o *state.Objects) {
@@ -123,11 +121,11 @@ func TestState(t *testing.T) {
 			want: func(s *state.State) { s.FailureDomains = []string{"a", "b"} },
 		},
 		"Remediation": {
-			change: wish(func(c *controlplanev1.K0sControlPlane) {
+			change: withControlPlane(func(c *controlplanev1.K0sControlPlane) {
 				c.Spec.Remediation = controlplanev1.RemediationSpec{
 					MaxRetry: new(int32(2)), RetryPeriodSeconds: new(int32(60)), MinHealthyPeriodSeconds: new(int32(0)),
 				}
-				record, err := state.Remedy{Machine: "m0", Time: testenv.Now, Retries: 1}.Record()
+				record, err := state.RemediationRecord{Machine: "m0", Time: testenv.Now, Retries: 1}.Marshal()
 				if err != nil {
 					panic(err)
 				}
@@ -135,12 +133,12 @@ func TestState(t *testing.T) {
 			}),
 			want: func(s *state.State) {
 				s.Remediation = state.Remediation{
-					Last: state.Remedy{Machine: "m0", Time: testenv.Now, Retries: 1}, MaxRetry: 2, RetryPeriod: time.Minute,
+					Last: state.RemediationRecord{Machine: "m0", Time: testenv.Now, Retries: 1}, MaxRetry: 2, RetryPeriod: time.Minute,
 				}
 			},
 		},
 		"NextMachine": {
-			change: wish(func(c *controlplanev1.K0sControlPlane) { c.Annotations[contract.NextMachineAnnotation] = "m4" }),
+			change: withControlPlane(func(c *controlplanev1.K0sControlPlane) { c.Annotations[contract.NextMachineAnnotation] = "m4" }),
 			want:   func(s *state.State) { s.NextMachine = "m4" },
 		},
 		"Kine": {
@@ -151,15 +149,15 @@ func TestState(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := atRest(t, 3, tc.change)
+			o := healthyObjects(t, 3, tc.change)
 			got := build(o)
 			want := state.State{
-				Now: testenv.Now, Replicas: 3, Strategy: state.Recreate, Initialized: true, Certificates: true,
-				JoinTimeout: state.DefaultJoinTimeout, Endpoint: true, Current: true, Answered: testenv.Now, Since: got.Since,
-				LookAgain: 20 * time.Second, Machines: got.Machines, Etcd: state.Etcd{Managed: true},
+				Now: testenv.Now, Replicas: 3, Strategy: state.Recreate, Initialized: true, HasCertificates: true,
+				JoinTimeout: state.DefaultJoinTimeout, HasEndpoint: true, Reachable: true, LastReachable: testenv.Now, ReachableSince: got.ReachableSince,
+				RequeueAfter: 20 * time.Second, Machines: got.Machines, Etcd: state.Etcd{Managed: true},
 				Remediation: state.Remediation{MaxRetry: -1, RetryPeriod: -1, MinHealthyPeriod: time.Hour},
 
-				CertificatesLife: pki.LeafValidity,
+				CertificateValidity: pki.LeafValidity,
 			}
 			tc.want(&want)
 			assert.Equal(t, want, got)
@@ -168,81 +166,80 @@ func TestState(t *testing.T) {
 	}
 }
 
-// TestData: when a controller may join, and since when it should have.
-func TestData(t *testing.T) {
+func TestBuild_BootstrapData(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		reason string
 		change func(*state.Objects)
-		want   state.Data
+		want   state.BootstrapData
 	}{
-		"Nothing": {reason: "bootstrap is at work", change: func(*state.Objects) {}},
-		"OfTheConfig": {
-			reason: "the Machine does not know yet",
+		"Nothing": {reason: "the data does not exist yet", change: func(*state.Objects) {}},
+		"SetOnConfig": {
+			reason: "the Machine does not refer to the Secret yet",
 			change: func(o *state.Objects) { o.Configs[2].Status.DataSecretName = "m3" },
-			want:   state.Data{Written: true},
+			want:   state.BootstrapData{Written: true},
 		},
-		"OfTheMachine": {
-			reason: "infrastructure may take it any time",
+		"SetOnMachine": {
+			reason: "the infrastructure may consume the data at any time",
 			change: func(o *state.Objects) { last(o).Spec.Bootstrap.DataSecretName = new("m3") },
-			want:   state.Data{Written: true},
+			want:   state.BootstrapData{Written: true},
 		},
 		"Consumed": {
-			reason: "infrastructure tells when",
+			reason: "InfrastructureReady provides the time",
 			change: func(o *state.Objects) { provisioned(o, metav1.ConditionTrue) },
-			want:   state.Data{Written: true, Consumed: testenv.Now.Add(-time.Minute)},
+			want:   state.BootstrapData{Written: true, ConsumedAt: testenv.Now.Add(-time.Minute)},
 		},
-		"ConsumedSomeTime": {
-			reason: "it is not known when: rather late than early",
+		"ConsumedAtUnknownTime": {
+			reason: "an unknown time defaults to now",
 			change: func(o *state.Objects) { provisioned(o, metav1.ConditionUnknown) },
-			want:   state.Data{Written: true, Consumed: testenv.Now},
+			want:   state.BootstrapData{Written: true, ConsumedAt: testenv.Now},
 		},
-		"ConsumedUntold": {
-			reason: "nobody has said when",
+		"ConsumedWithoutCondition": {
+			reason: "a missing condition defaults to now",
 			change: func(o *state.Objects) {
 				provisioned(o, metav1.ConditionTrue)
 				last(o).Status.Conditions = nil
 			},
-			want: state.Data{Written: true, Consumed: testenv.Now},
+			want: state.BootstrapData{Written: true, ConsumedAt: testenv.Now},
 		},
-		"FailedSince": {
-			reason: "its time goes on while infrastructure fails",
+		"InfrastructureFailing": {
+			reason: "the timeout keeps running while the infrastructure fails",
 			change: func(o *state.Objects) {
 				provisioned(o, metav1.ConditionFalse)
 				inPhase(o, clusterv1.MachinePhaseProvisioned)
 			},
-			want: state.Data{Written: true, Consumed: testenv.Now.Add(-20 * time.Minute)},
+			want: state.BootstrapData{Written: true, ConsumedAt: testenv.Now.Add(-20 * time.Minute)},
 		},
-		"FailedOnce": {
-			reason: "it does not start anew",
+		"InfrastructureRecovered": {
+			reason: "the timeout does not restart after a recovery",
 			change: func(o *state.Objects) {
 				provisioned(o, metav1.ConditionTrue)
 				inPhase(o, clusterv1.MachinePhaseRunning)
 			},
-			want: state.Data{Written: true, Consumed: testenv.Now.Add(-20 * time.Minute)},
+			want: state.BootstrapData{Written: true, ConsumedAt: testenv.Now.Add(-20 * time.Minute)},
 		},
-		"PhaseBefore": {
-			reason: "a phase of another kind tells nothing",
+		"EarlierPhase": {
+			reason: "the time of an earlier phase is ignored",
 			change: func(o *state.Objects) {
 				provisioned(o, metav1.ConditionTrue)
 				inPhase(o, clusterv1.MachinePhaseProvisioning)
 			},
-			want: state.Data{Written: true, Consumed: testenv.Now.Add(-time.Minute)},
+			want: state.BootstrapData{Written: true, ConsumedAt: testenv.Now.Add(-time.Minute)},
 		},
 		"NotProvisioned": {
-			reason: "it says so",
+			reason: "the infrastructure is not provisioned",
 			change: func(o *state.Objects) {
 				last(o).Status.Initialization.InfrastructureProvisioned = new(false)
 			},
 		},
-		"NoConfig": {reason: "it was deleted by hand", change: func(o *state.Objects) { o.Configs = o.Configs[:2] }},
+		"NoConfig": {reason: "the config was deleted manually", change: func(o *state.Objects) { o.Configs = o.Configs[:2] }},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := atRest(t, 3, waiting)
+			o := healthyObjects(t, 3, withoutBootstrapData)
 			tc.change(&o)
-			assert.Equal(t, tc.want, machineOf(t, o, "m3").Data, tc.reason)
+			assert.Equal(t, tc.want, machineOf(t, o, "m3").Bootstrap, tc.reason)
 		})
 	}
 }
@@ -255,34 +252,32 @@ func provisioned(o *state.Objects, status metav1.ConditionStatus) {
 	}}
 }
 
-// inPhase puts the youngest Machine into a phase, twenty minutes ago.
+// inPhase sets the phase of the newest Machine, as of twenty minutes ago.
 func inPhase(o *state.Objects, phase clusterv1.MachinePhase) {
 	last(o).Status.SetTypedPhase(phase)
 	last(o).Status.LastUpdated = metav1.NewTime(o.Now.Add(-20 * time.Minute))
 }
 
-// TestOutdated: a Machine is compared with what is asked for.
-func TestOutdated(t *testing.T) {
+func TestBuild_DetectsOutdatedMachine(t *testing.T) {
 	t.Parallel()
-	o := atRest(t, 3)
+	o := healthyObjects(t, 3)
 	assert.Empty(t, machineOf(t, o, "m3").Outdated)
 	o.ControlPlane.Spec.Version = "v1.36.4"
 	o.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "newer"
 	assert.Len(t, machineOf(t, o, "m3").Outdated, 2)
 	o.Infrastructure[2].SetAnnotations(nil)
-	assert.Len(t, machineOf(t, o, "m3").Outdated, 2, "infrastructure that was made from nothing is not what is asked for")
+	assert.Len(t, machineOf(t, o, "m3").Outdated, 2, "infrastructure without template annotations is outdated")
 	o.Infrastructure = nil
-	assert.Equal(t, []string{"version is v1.36.3+k0s.2, and v1.36.4 is asked for"}, machineOf(t, o, "m3").Outdated,
-		"of what is not there nothing is said")
+	assert.Equal(t, []string{"version is v1.36.3+k0s.2, desired v1.36.4"}, machineOf(t, o, "m3").Outdated,
+		"missing infrastructure is not compared")
 	o.ControlPlane.Spec.K0sConfigSpec.K0s.Raw = []byte("[")
-	assert.Empty(t, machineOf(t, o, "m3").Outdated, "what cannot be read replaces nothing")
+	assert.Empty(t, machineOf(t, o, "m3").Outdated, "an invalid spec must not trigger a rollout")
 }
 
-// TestCondemned: what a MachineHealthCheck says counts, unless it waits for a Node that does not come.
-func TestCondemned(t *testing.T) {
+func TestBuild_HealthCheckFailure(t *testing.T) {
 	t.Parallel()
 	marked := func(reason string, kubelet bool) string {
-		o := atRest(t, 1)
+		o := healthyObjects(t, 1)
 		for _, kind := range []string{clusterv1.MachineHealthCheckSucceededCondition, clusterv1.MachineOwnerRemediatedCondition} {
 			last(&o).Status.Conditions = append(last(&o).Status.Conditions, metav1.Condition{
 				Type: kind, Status: metav1.ConditionFalse, Reason: reason, Message: "it is broken",
@@ -291,30 +286,29 @@ func TestCondemned(t *testing.T) {
 		if !kubelet {
 			o.Configs[0].Spec.Args = []bootstrapv1.ControllerArg{"--enable-worker=false"}
 		}
-		return machineOf(t, o, "m1").Condemned
+		return machineOf(t, o, "m1").HealthCheckFailure
 	}
-	o := atRest(t, 1)
-	assert.Empty(t, machineOf(t, o, "m1").Condemned)
+	o := healthyObjects(t, 1)
+	assert.Empty(t, machineOf(t, o, "m1").HealthCheckFailure)
 	assert.Equal(t, "it is broken", marked("UnhealthyNode", false))
 	assert.Equal(t, "it is broken", marked(clusterv1.MachineHealthCheckNodeStartupTimeoutReason, true))
 	assert.Empty(t, marked(clusterv1.MachineHealthCheckNodeStartupTimeoutReason, false))
 }
 
-// TestParts: what is missing behind a Machine is told.
-func TestParts(t *testing.T) {
+func TestBuild_ReportsMissingParts(t *testing.T) {
 	t.Parallel()
-	o := atRest(t, 1)
-	assert.Equal(t, whole, machineOf(t, o, "m1").Parts)
+	o := healthyObjects(t, 1)
+	assert.Equal(t, allParts, machineOf(t, o, "m1").Parts)
 	o.Configs, o.Infrastructure = nil, nil
 	machine := machineOf(t, o, "m1")
 	assert.Equal(t, state.Parts{Machine: true}, machine.Parts)
 	assert.Empty(t, machine.Role)
 }
 
-// TestNothingOfAMachineIsHalfMade: somebody has taken the labels off a Machine by which we find it. Its machine runs.
-func TestNothingOfAMachineIsHalfMade(t *testing.T) {
+// TestBuild_AdoptedObjectsAreNotPartial covers a running Machine that is not listed because its labels were removed.
+func TestBuild_AdoptedObjectsAreNotPartial(t *testing.T) {
 	t.Parallel()
-	o := atRest(t, 1)
+	o := healthyObjects(t, 1)
 	owner := metav1.OwnerReference{
 		APIVersion: clusterv1.GroupVersion.String(),
 		Kind:       "Machine",
@@ -325,31 +319,30 @@ func TestNothingOfAMachineIsHalfMade(t *testing.T) {
 	for _, config := range o.Configs {
 		config.OwnerReferences = []metav1.OwnerReference{owner}
 	}
-	s, _ := state.Build(o, state.Memory{})
+	s, _ := state.Build(o, state.History{})
 	assert.Empty(t, s.Machines)
 }
 
-// TestListOfAnother: etcd of a cluster that has none of our Machines tells nothing about our members. A machine that has not
-// begun a cluster has none to lose.
-func TestListOfAnother(t *testing.T) {
+// TestBuild_IgnoresForeignMemberList verifies that a list without any owned Machine is trusted only before
+// initialization.
+func TestBuild_IgnoresForeignMemberList(t *testing.T) {
 	t.Parallel()
-	answered := func(replicas int, began bool) bool {
-		o := atRest(t, replicas)
+	trusted := func(replicas int, initialized bool) bool {
+		o := healthyObjects(t, replicas)
 		o.Cluster.Status.Initialization.ControlPlaneInitialized = nil
 		o.ControlPlane.Status.Initialization.ControlPlaneInitialized = nil
-		if !began {
+		if !initialized {
 			delete(o.Machines[0].Annotations, contract.WasMemberAnnotation)
 		}
-		o.Workload = &k0snode.Objects{List: k0snode.MemberList{Answered: o.Now, Peers: []k0snode.Peer{{Name: "stranger"}}}}
-		return !build(o).Etcd.List.Answered.IsZero()
+		o.Workload = &k0snode.Objects{List: k0snode.MemberList{AsOf: o.Now, Peers: []k0snode.Peer{{Name: "foreign"}}}}
+		return !build(o).Etcd.List.AsOf.IsZero()
 	}
-	assert.True(t, answered(1, false))
-	assert.False(t, answered(1, true))
-	assert.False(t, answered(2, false))
+	assert.True(t, trusted(1, false))
+	assert.False(t, trusted(1, true))
+	assert.False(t, trusted(2, false))
 }
 
-// TestHalfMade: what has no Machine comes after those that have, and is as wanted, or not.
-func TestHalfMade(t *testing.T) {
+func TestBuild_PartialMachine(t *testing.T) {
 	t.Parallel()
 	deleted := stamped(testenv.Now)
 	cases := map[string]struct {
@@ -358,17 +351,17 @@ func TestHalfMade(t *testing.T) {
 		want   func(*state.Machine)
 	}{
 		"Both": {
-			reason: "a crash before the Machine",
+			reason: "the manager crashed before creating the Machine",
 			change: func(*state.Objects) {},
 			want:   func(*state.Machine) {},
 		},
 		"InfrastructureOnly": {
-			reason: "a crash before the config",
+			reason: "the manager crashed before creating the config",
 			change: func(o *state.Objects) { o.Configs = nil },
 			want:   func(m *state.Machine) { m.Parts.Config, m.Role = false, "" },
 		},
 		"ConfigOnly": {
-			reason: "a crash while it was removed",
+			reason: "the manager crashed during the deletion",
 			change: func(o *state.Objects) { o.Infrastructure = nil },
 			want:   func(m *state.Machine) { m.Parts.Infrastructure = false },
 		},
@@ -378,7 +371,7 @@ func TestHalfMade(t *testing.T) {
 			want:   func(*state.Machine) {},
 		},
 		"Deleted": {
-			reason: "it is on its way out",
+			reason: "all objects are being deleted",
 			change: func(o *state.Objects) {
 				o.Configs[0].DeletionTimestamp = deleted
 				o.Infrastructure[0].SetDeletionTimestamp(deleted)
@@ -386,33 +379,33 @@ func TestHalfMade(t *testing.T) {
 			want: func(m *state.Machine) { m.DeletingSince = testenv.Now },
 		},
 		"OtherVersion": {
-			reason: "another one is asked for now",
+			reason: "spec.version has changed",
 			change: func(o *state.Objects) { o.Configs[0].Spec.Version = "v1.36.2" },
 			want: func(m *state.Machine) {
-				m.Outdated = []string{"version is v1.36.2, and v1.36.3+k0s.2 is asked for"}
+				m.Outdated = []string{"version is v1.36.2, desired v1.36.3+k0s.2"}
 			},
 		},
 		"OtherSettings": {
-			reason: "they have changed since",
+			reason: "spec.k0sConfigSpec has changed",
 			change: func(o *state.Objects) {
 				o.ControlPlane.Spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--debug"}
 			},
 			want: func(m *state.Machine) {
-				m.Outdated = []string{"its config was made from other settings"}
+				m.Outdated = []string{"K0sControllerConfig does not match spec.k0sConfigSpec"}
 			},
 		},
-		"SettingsThatCannotBeRead": {
-			reason: "nothing can be said",
+		"MalformedSpec": {
+			reason: "a failed comparison reports no difference",
 			change: func(o *state.Objects) { o.ControlPlane.Spec.K0sConfigSpec.K0s.Raw = []byte("[") },
 			want:   func(*state.Machine) {},
 		},
-		"ConfigThatCannotBeRead": {
-			reason: "nothing can be said",
+		"MalformedConfig": {
+			reason: "a failed comparison reports no difference",
 			change: func(o *state.Objects) { o.Configs[0].Spec.K0s.Raw = []byte("[") },
 			want:   func(*state.Machine) {},
 		},
-		"SettingsThatCannotBe": {
-			reason: "nothing can be said",
+		"InvalidSpec": {
+			reason: "a failed comparison reports no difference",
 			change: func(o *state.Objects) {
 				o.ControlPlane.Spec.K0sConfigSpec.K0s.Raw = []byte(`{"spec":{"api":{"port":"x"}}}`)
 			},
@@ -422,8 +415,8 @@ func TestHalfMade(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			o := atRest(t, 0)
-			addHalf(t, &o, "m7")
+			o := healthyObjects(t, 0)
+			addPartial(t, &o, "m7")
 			tc.change(&o)
 			want := state.Machine{
 				Name: "m7", Parts: state.Parts{Infrastructure: true, Config: true}, Role: state.Joining,
@@ -435,9 +428,9 @@ func TestHalfMade(t *testing.T) {
 	}
 }
 
-func TestOrder(t *testing.T) {
+func TestBuild_OrdersMachines(t *testing.T) {
 	t.Parallel()
-	o := atRest(t, 2)
+	o := healthyObjects(t, 2)
 	for _, name := range []string{"z", "a", "b"} {
 		o.Infrastructure = append(o.Infrastructure, testenv.InfraMachine(namespace, name, ""))
 	}
@@ -448,11 +441,10 @@ func TestOrder(t *testing.T) {
 	assert.Equal(t, []string{"m1", "m2", "a", "b", "z"}, names)
 }
 
-// TestWasMember: only what was recorded on the Machine counts.
-func TestWasMember(t *testing.T) {
+func TestBuild_ReadsMembershipAnnotation(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]bool{contract.MemberJoined: true, contract.MemberLeft: false, "": false} {
-		o := atRest(t, 1)
+		o := healthyObjects(t, 1)
 		o.Machines[0].Annotations[contract.WasMemberAnnotation] = value
 		assert.Equal(t, want, machineOf(t, o, "m1").WasMember, value)
 	}

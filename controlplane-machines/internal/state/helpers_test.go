@@ -25,18 +25,18 @@ const (
 	release   = "v1.36.3+k0s.2"
 )
 
-// change is made to what was read.
+// change modifies the input of Build.
 type change func(*testing.T, *state.Objects)
 
-// atRest is what is read of a control plane of so many machines, m1 the oldest, all healthy and up to date.
-func atRest(t *testing.T, replicas int, changes ...change) state.Objects {
+// healthyObjects returns a control plane with healthy, up-to-date Machines. m1 is the oldest.
+func healthyObjects(t *testing.T, replicas int, changes ...change) state.Objects {
 	t.Helper()
 	o := state.Objects{
-		Now:          testenv.Now,
-		JoinTimeout:  state.DefaultJoinTimeout,
-		Cluster:      testenv.Cluster(namespace, testenv.Initialized("192.0.2.10", 6443)),
-		ControlPlane: newControlPlane(replicas),
-		Certificates: true, ManagesEtcd: true,
+		Now:             testenv.Now,
+		JoinTimeout:     state.DefaultJoinTimeout,
+		Cluster:         testenv.Cluster(namespace, testenv.Initialized("192.0.2.10", 6443)),
+		ControlPlane:    newControlPlane(replicas),
+		HasCertificates: true, ManagesEtcd: true,
 		Workload: &k0snode.Objects{},
 	}
 	for i := range replicas {
@@ -62,14 +62,14 @@ func newControlPlane(replicas int) *controlplanev1.K0sControlPlane {
 	return controlPlane
 }
 
-// addMachine adds a machine that has joined an hour ago.
+// addMachine adds a Machine that joined an hour ago.
 func addMachine(t *testing.T, o *state.Objects, name string) {
 	t.Helper()
 	address := "10.0.0." + name[1:]
-	addHalf(t, o, name)
+	addPartial(t, o, name)
 	hash, err := desired.InputsHash(o.ControlPlane.Spec.K0sConfigSpec)
 	require.NoError(t, err)
-	machine := desired.Machine(facts(o), desired.Placement{Name: name}, hash)
+	machine := desired.Machine(params(o), desired.MachineOptions{Name: name}, hash)
 	machine.CreationTimestamp = metav1.NewTime(o.Now.Add(-2 * time.Hour).Add(time.Duration(len(o.Machines)) * time.Minute))
 	machine.Annotations[contract.WasMemberAnnotation] = contract.MemberJoined
 	machine.Spec.Bootstrap.DataSecretName = new(name)
@@ -91,33 +91,33 @@ func addMachine(t *testing.T, o *state.Objects, name string) {
 	})
 }
 
-// addHalf adds what is made before the Machine.
-func addHalf(t *testing.T, o *state.Objects, name string) {
+// addPartial adds a config and an infrastructure machine.
+func addPartial(t *testing.T, o *state.Objects, name string) {
 	t.Helper()
 	template := testenv.InfraMachineTemplate(namespace, "new", map[string]any{})
-	infrastructure, err := desired.InfraMachine(facts(o), name, template)
+	infrastructure, err := desired.InfraMachine(params(o), name, template)
 	require.NoError(t, err)
-	configuration, err := desired.NewConfiguration(facts(o))
+	configuration, err := desired.NewConfiguration(params(o))
 	require.NoError(t, err)
 	role := bootstrapv1.ControllerRoleJoining
 	if name == "m1" {
 		role = bootstrapv1.ControllerRoleFirst
 	}
-	config, err := desired.ControllerConfig(facts(o), name, role, configuration)
+	config, err := desired.ControllerConfig(params(o), name, role, configuration)
 	require.NoError(t, err)
 	o.Infrastructure = append(o.Infrastructure, infrastructure)
 	o.Configs = append(o.Configs, config)
 }
 
-func facts(o *state.Objects) desired.Facts {
-	return desired.Facts{Cluster: o.Cluster, ControlPlane: o.ControlPlane}
+func params(o *state.Objects) desired.Params {
+	return desired.Params{Cluster: o.Cluster, ControlPlane: o.ControlPlane}
 }
 
-// stopped are leases that nobody renews.
+// stopped is the renewal time that marks a lease as no longer renewed.
 var stopped = testenv.Now.Add(-time.Hour)
 
-// look builds the state some time before o, when what was renewed since had an older time.
-func look(o state.Objects, before time.Duration, memory state.Memory) (state.State, state.Memory) {
+// buildAt builds the state as of the given time before o.Now, renewing all leases that are not stopped.
+func buildAt(o state.Objects, before time.Duration, history state.History) (state.State, state.History) {
 	o.Now = o.Now.Add(-before)
 	if o.Workload != nil {
 		workload := *o.Workload
@@ -129,43 +129,43 @@ func look(o state.Objects, before time.Duration, memory state.Memory) (state.Sta
 		}
 		o.Workload = &workload
 	}
-	return state.Build(o, memory)
+	return state.Build(o, history)
 }
 
-// build makes the state of a manager that has looked twice before.
+// build returns the state after three consecutive reconciles.
 func build(o state.Objects) state.State {
-	_, memory := look(o, 50*time.Second, state.Memory{})
-	_, memory = look(o, 25*time.Second, memory)
-	s, _ := look(o, 0, memory)
+	_, history := buildAt(o, 50*time.Second, state.History{})
+	_, history = buildAt(o, 25*time.Second, history)
+	s, _ := buildAt(o, 0, history)
 	return s
 }
 
-// last is the youngest Machine.
+// last returns the newest Machine.
 func last(o *state.Objects) *clusterv1.Machine { return o.Machines[len(o.Machines)-1] }
 
 func stamped(at time.Time) *metav1.Time { return new(metav1.NewTime(at)) }
 
-// waiting makes the youngest Machine one that has not been told how to join.
-func waiting(_ *testing.T, o *state.Objects) {
+// withoutBootstrapData resets the newest Machine to before its bootstrap data existed.
+func withoutBootstrapData(_ *testing.T, o *state.Objects) {
 	machine := last(o)
 	delete(machine.Annotations, contract.WasMemberAnnotation)
 	machine.Spec.Bootstrap.DataSecretName = nil
 	machine.Status = clusterv1.MachineStatus{}
-	forget(o)
+	unregister(o)
 }
 
-// forget takes away what k0s has written about the youngest Machine.
-func forget(o *state.Objects) {
+// unregister removes the k0s objects of the newest Machine.
+func unregister(o *state.Objects) {
 	o.Workload.Members = o.Workload.Members[:max(len(o.Workload.Members)-1, 0)]
 	o.Workload.ControlNodes = o.Workload.ControlNodes[:len(o.Workload.ControlNodes)-1]
 	o.Workload.Leases = o.Workload.Leases[:len(o.Workload.Leases)-1]
 }
 
-func wish(set func(*controlplanev1.K0sControlPlane)) change {
+func withControlPlane(set func(*controlplanev1.K0sControlPlane)) change {
 	return func(_ *testing.T, o *state.Objects) { set(o.ControlPlane) }
 }
 
-// machineOf is a Machine of the state.
+// machineOf builds the state and returns the named Machine.
 func machineOf(t *testing.T, o state.Objects, name string) state.Machine {
 	t.Helper()
 	s := build(o)

@@ -12,54 +12,57 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// k0s renews the lease k0s-ctrl-<node> every 5 seconds, through its own kube-apiserver and its own member of etcd. A lease
-// that is renewed therefore proves k0s, the API server, the member, and that the member takes part in a quorum.
+// Controller health is derived from leases. k0s renews the lease k0s-ctrl-<node> every 5 seconds through its local API
+// server and etcd member. A renewal therefore shows that all three are healthy and that the member is part of a
+// quorum.
 //
-// The clock of a controller may be wrong, so what stands in the lease is not compared with ours. What counts is when, by
-// our clock, the lease was seen to change.
+// A controller's clock may be wrong, so the renewal time is never compared with the manager's clock. Instead, the
+// manager records when it observes a change of the lease.
 const (
-	// renewalLimit is how long ago a lease may have been renewed for its controller to be healthy. k0s gives up after 15
+	// renewalLimit is the maximum age of the last renewal of a healthy controller. k0s's own renewal deadline is 15
 	// seconds.
 	renewalLimit = 30 * time.Second
-	// gracePeriod is for how long the last verdict is shown when there is no new evidence. Nothing is decided on it.
+	// gracePeriod is how long conditions keep reporting the last known health without a new observation.
 	gracePeriod = 5 * time.Minute
-	// restartPeriod is the same after a restart of the manager, which has seen no evidence itself.
-	restartPeriod = time.Minute
-	// strayPatience is how long a member without a Machine is down before it counts as dead: it may be one that somebody has
-	// joined by hand, and starts anew.
-	strayPatience = 5 * time.Minute
-	// leavingPeriod is how long k0s may take to remove a member that it has stopped. It takes seconds.
-	leavingPeriod = time.Minute
-	// lookSoon is longer than k0s takes between two renewals, so that the second of two looks finds a new one.
-	lookSoon = 10 * time.Second
-	// lookLater keeps verdicts current: two looks are never further apart than the limit.
-	lookLater = 20 * time.Second
+	// restartGracePeriod replaces gracePeriod after a manager restart, when the age of the last observation is unknown.
+	restartGracePeriod = time.Minute
+	// orphanGracePeriod is how long a member without a Machine must be down to count as failed. It may be a manually
+	// joined controller that is restarting.
+	orphanGracePeriod = 5 * time.Minute
+	// selfRemovalTimeout is how long a stopped controller may take to remove its own etcd member. It normally takes
+	// seconds.
+	selfRemovalTimeout = time.Minute
+	// shortPollInterval applies while health is undetermined. It exceeds the renewal interval, so the next check sees a
+	// renewal.
+	shortPollInterval = 10 * time.Second
+	// pollInterval is the normal interval between checks. It must be shorter than renewalLimit.
+	pollInterval = 20 * time.Second
 )
 
-// Memory is what one look at a workload cluster leaves behind for the next one: evidence, and what people were told. A
-// manager that was restarted has none, and needs two looks before it can say that a lease is renewed. It does not grow.
-type Memory struct {
-	// answered is when the workload cluster answered last, since the time from which on it always has.
-	answered, since time.Time
-	leases          map[string]sighting
-	shown           map[string]verdict
-	inputs          desired.Inputs
-	// controllers is how many there were, and fewer when that last fell.
+// History carries lease observations and reported health from one reconcile to the next. It is kept in memory only, so
+// a restarted manager needs two reconciles to detect a renewal. Its size is bounded by the number of controllers.
+type History struct {
+	// lastReachable is when the workload cluster last responded. reachableSince is when its last outage ended.
+	lastReachable, reachableSince time.Time
+	leases                        map[string]leaseObservation
+	reported                      map[string]healthResult
+	digest                        desired.SpecDigest
+	// controllers is the number of controllers. shrunkAt is when that number last decreased.
 	controllers int
-	fewer       time.Time
+	shrunkAt    time.Time
 }
 
-// sighting is a lease and when, by our clock, it was seen to be as it is.
-type sighting struct {
+// leaseObservation is a lease with the times, by the manager's clock, between which it last changed.
+type leaseObservation struct {
 	lease k0snode.Lease
-	// since is when it was first seen like this.
+	// since is when the current value was first observed.
 	since time.Time
-	// before is when it was last seen otherwise; zero when it never was. It was written between the two.
+	// before is when the previous value was last observed. It is zero if no change has been observed.
 	before time.Time
 }
 
-// health is whether the lease is being renewed; unknown when it was not looked at often enough to say.
-func (s sighting) health(now time.Time) Health {
+// health returns whether the lease is being renewed, or HealthUnknown if there are too few observations.
+func (s leaseObservation) health(now time.Time) Health {
 	switch {
 	case !s.before.IsZero() && now.Sub(s.before) <= renewalLimit:
 		return Healthy
@@ -70,199 +73,199 @@ func (s sighting) health(now time.Time) Health {
 	}
 }
 
-// verdict is what the evidence says about a controller.
-type verdict struct {
+// healthResult is the evaluated health of one controller.
+type healthResult struct {
 	health  Health
 	message string
-	// passing tells that the next look may say more: until then the verdict before is shown.
-	passing bool
-	// decided is when, by our clock, there was evidence; votes tells that it was a voting member then.
-	decided time.Time
-	votes   bool
+	// pending is true if the next check may determine the health. Until then, the previous result is reported.
+	pending bool
+	// observedAt is when the health was determined. wasVoter is true if the controller was a voting member then.
+	observedAt time.Time
+	wasVoter   bool
 }
 
-// look is one look at a workload cluster that has answered.
-type look struct {
+// evaluator derives membership and health from one successful read of the workload cluster.
+type buildAt struct {
 	state   *State
 	objects *k0snode.Objects
 	members map[string]k0snode.EtcdMember
 	nodes   map[string]k0snode.ControlNode
-	leases  map[string]sighting
-	// fewer is when a controller last went.
-	fewer time.Time
+	leases  map[string]leaseObservation
+	// shrunkAt is when the number of controllers last decreased.
+	shrunkAt time.Time
 }
 
-// judge tells of all controllers whether they are members and whether they work.
-func (s *State) judge(objects *k0snode.Objects, memory Memory) Memory {
+// evaluateHealth sets the membership and health of every controller, and collects the orphaned members.
+func (s *State) evaluateHealth(objects *k0snode.Objects, history History) History {
 	if objects == nil {
-		return s.judgeSilence(memory)
+		return s.evaluateUnreachable(history)
 	}
-	l := look{
+	e := buildAt{
 		state: s, objects: objects, members: map[string]k0snode.EtcdMember{}, nodes: map[string]k0snode.ControlNode{},
-		leases: memory.sight(objects.Leases, s.Now),
+		leases: history.observeLeases(objects.Leases, s.Now),
 	}
 	for _, member := range objects.Members {
-		l.members[member.Name] = member
+		e.members[member.Name] = member
 	}
 	for _, node := range objects.ControlNodes {
-		l.nodes[node.Name] = node
+		e.nodes[node.Name] = node
 	}
-	s.Current, s.Answered, s.LookAgain = true, s.Now, lookLater
-	if s.Since = memory.since; s.Now.Sub(memory.answered) > afterSilence {
-		s.Since = s.Now
+	s.Reachable, s.LastReachable, s.RequeueAfter = true, s.Now, pollInterval
+	if s.ReachableSince = history.reachableSince; s.Now.Sub(history.lastReachable) > outageGracePeriod {
+		s.ReachableSince = s.Now
 	}
-	count, _ := l.controllers()
-	if l.fewer = memory.fewer; count < memory.controllers {
-		l.fewer = s.Now
+	count, _ := e.controllers()
+	if e.shrunkAt = history.shrunkAt; count < history.controllers {
+		e.shrunkAt = s.Now
 	}
-	next := Memory{
-		controllers: count,
-		fewer:       l.fewer,
-		answered:    s.Now,
-		since:       s.Since,
-		leases:      l.leases,
-		shown:       map[string]verdict{},
+	next := History{
+		controllers:    count,
+		shrunkAt:       e.shrunkAt,
+		lastReachable:  s.Now,
+		reachableSince: s.ReachableSince,
+		leases:         e.leases,
+		reported:       map[string]healthResult{},
 	}
 	for i := range s.Machines {
-		if m := &s.Machines[i]; !m.HalfMade() {
-			next.shown[m.Name] = l.judge(m, memory)
+		if m := &s.Machines[i]; !m.IsPartial() {
+			next.reported[m.Name] = e.evaluateMachine(m, history)
 		}
 	}
 	for _, member := range objects.Members {
 		if !s.exists(member.Name) {
-			stray := Machine{Name: member.Name}
-			l.judge(&stray, Memory{})
-			if since := l.leases[member.Lease].since; s.Now.Sub(since) < strayPatience && stray.Health == Unhealthy {
-				stray.Health = HealthUnknown
+			orphan := Machine{Name: member.Name}
+			e.evaluateMachine(&orphan, History{})
+			if since := e.leases[member.Lease].since; s.Now.Sub(since) < orphanGracePeriod && orphan.Health == Unhealthy {
+				orphan.Health = HealthUnknown
 			}
-			s.Strays = append(s.Strays, stray)
+			s.OrphanedMembers = append(s.OrphanedMembers, orphan)
 		}
 	}
 	return next
 }
 
-func (l *look) judge(m *Machine, memory Memory) verdict {
-	member := l.members[m.Name]
-	m.Membership = l.membership(m)
-	m.Leave.Asked, m.Leave.Answer, m.Leave.Guarded = member.Leave, member.Message, member.Invocation != ""
-	lease, exists := l.leases[member.Lease]
-	m.Leave.Itself = member.Leave && exists && lease.lease.Holder == "" && l.state.Now.Sub(lease.since) < leavingPeriod
-	m.Leave.Remains = l.remains(m.Name)
+func (e *buildAt) evaluateMachine(m *Machine, history History) healthResult {
+	member := e.members[m.Name]
+	m.Membership = e.membership(m)
+	m.Leave.Requested, m.Leave.Message, m.Leave.Graceful = member.Leave, member.Message, member.Invocation != ""
+	lease, exists := e.leases[member.Lease]
+	m.Leave.RemovingItself = member.Leave && exists && lease.lease.Holder == "" && e.state.Now.Sub(lease.since) < selfRemovalTimeout
+	m.Leave.Objects = e.objectNames(m.Name)
 	if member.PeerAddress != "" {
 		m.Address = member.PeerAddress
 	}
-	list := l.objects.List
-	m.Leave.Removed = list.Removes != "" && list.Removes == m.Address && m.Created.Before(list.Asked)
-	if running, err := k0sversion.Parse(l.nodes[m.Name].Version); err == nil {
+	list := e.objects.List
+	m.Leave.RequestedByAddress = list.RemoveAddress != "" && list.RemoveAddress == m.Address && m.Created.Before(list.RequestedAt)
+	if running, err := k0sversion.Parse(e.nodes[m.Name].Version); err == nil {
 		m.Version = running
 	} else if m.IsVoting() && m.Object != nil { // With --disable-components=autopilot there is no ControlNode.
 		m.Version, _ = k0sversion.Parse(m.Object.Spec.Version)
 	}
-	m.Serves = l.leases[k0snode.LeasePrefix+m.Name].health(l.state.Now) == Healthy
-	v := l.verdict(m)
+	m.RenewsLease = e.leases[k0snode.LeasePrefix+m.Name].health(e.state.Now) == Healthy
+	v := e.controllerHealth(m)
 	m.Health = v.health
-	if v.passing {
-		l.state.LookAgain = lookSoon
-		v = memory.before(m, l.state.Now).kept(v, l.state.Now)
+	if v.pending {
+		e.state.RequeueAfter = shortPollInterval
+		v = history.lastReported(m, e.state.Now).withGracePeriod(v, e.state.Now)
 	} else {
-		v.decided = l.state.Now
+		v.observedAt = e.state.Now
 	}
-	m.Shown, m.HealthMessage, v.votes = v.health, v.message, m.Membership == Voting
+	m.ReportedHealth, m.HealthMessage, v.wasVoter = v.health, v.message, m.Membership == Voting
 	return v
 }
 
-func (l *look) membership(m *Machine) Membership {
-	member, known := l.members[m.Name]
+func (e *buildAt) membership(m *Machine) Membership {
+	member, known := e.members[m.Name]
 	switch {
-	case !l.state.Etcd.Managed:
-		return l.presence(m)
+	case !e.state.Etcd.Managed:
+		return e.membershipWithoutEtcd(m)
 	case !known && m.HasLeft:
 		return Left
-	case !known && m.Data.Written:
-		return NotSeen
+	case !known && m.Bootstrap.Written:
+		return Unregistered
 	case !known:
 		return NotMember
 	case member.Joined == k0snode.JoinedTrue:
 		return Voting
 	case member.Joined == k0snode.JoinedFalse:
 		return Left
-	case m.Data.Written:
-		return NotSeen // k0s makes the object before it says so. Whether it may vote is asked of etcd itself.
+	case m.Bootstrap.Written:
+		return Unregistered // k0s creates the EtcdMember before it sets Joined, so only etcd can confirm the membership.
 	default:
 		return Unknown
 	}
 }
 
-// presence stands for membership where there are no members: a controller that has been seen at work is taken for a full
-// one. It is seen by its ControlNode, or, where there are none, by the lease that it holds.
-func (l *look) presence(m *Machine) Membership {
-	_, seen := l.nodes[m.Name]
+// membershipWithoutEtcd returns the equivalent of membership for external storage. A controller counts as Voting once
+// it has a ControlNode or, if autopilot is disabled, once all controllers renew their leases.
+func (e *buildAt) membershipWithoutEtcd(m *Machine) Membership {
+	_, seen := e.nodes[m.Name]
 	switch {
 	case seen || m.WasMember:
 		return Voting
-	case !m.Data.Written:
+	case !m.Bootstrap.Written:
 		return NotMember
-	case len(l.nodes) == 0 && l.counted().health == Healthy:
+	case len(e.nodes) == 0 && e.aggregateHealth().health == Healthy:
 		return Voting
 	default:
-		return NotSeen
+		return Unregistered
 	}
 }
 
-func (l *look) verdict(m *Machine) verdict {
+func (e *buildAt) controllerHealth(m *Machine) healthResult {
 	switch {
-	case !l.state.Etcd.Managed && !m.Data.Written:
-		return verdict{health: HealthUnknown, message: "was not started yet"}
-	case !l.state.Etcd.Managed:
-		return l.counted()
+	case !e.state.Etcd.Managed && !m.Bootstrap.Written:
+		return healthResult{health: HealthUnknown, message: "The controller has not started yet"}
+	case !e.state.Etcd.Managed:
+		return e.aggregateHealth()
 	}
 	switch m.Membership {
 	case Voting:
-		return l.ofLease(l.members[m.Name])
-	case NotSeen:
-		return verdict{health: HealthUnknown, message: "has not been seen as a member of etcd: it may be joining"}
+		return e.leaseHealth(e.members[m.Name])
+	case Unregistered:
+		return healthResult{health: HealthUnknown, message: "The controller is not an etcd member yet; it may be joining"}
 	case Left:
-		return verdict{health: Unhealthy, message: "has left etcd"}
+		return healthResult{health: Unhealthy, message: "The controller has left etcd"}
 	case NotMember:
-		return verdict{health: HealthUnknown, message: "was not started yet"}
+		return healthResult{health: HealthUnknown, message: "The controller has not started yet"}
 	default:
-		return verdict{health: HealthUnknown, message: "EtcdMember " + m.Name + " does not say whether it has joined"}
+		return healthResult{health: HealthUnknown, message: "EtcdMember " + m.Name + " does not report whether it has joined"}
 	}
 }
 
-// ofLease judges by the lease that the member names.
-func (l *look) ofLease(member k0snode.EtcdMember) verdict {
+// leaseHealth evaluates the lease that an EtcdMember refers to.
+func (e *buildAt) leaseHealth(member k0snode.EtcdMember) healthResult {
 	name := member.Lease
-	seen, exists := l.leases[name]
+	seen, exists := e.leases[name]
 	switch {
 	case !exists:
-		return verdict{health: Unhealthy, message: fmt.Sprintf("k0s does not run: lease %s does not exist", name)}
+		return healthResult{health: Unhealthy, message: fmt.Sprintf("k0s is not running: lease %s does not exist", name)}
 	case seen.lease.Holder == "":
-		return verdict{health: Unhealthy, message: fmt.Sprintf("k0s has stopped: it has released its lease %s", name)}
+		return healthResult{health: Unhealthy, message: fmt.Sprintf("k0s has stopped and released its lease %s", name)}
 	case member.Invocation != "" && seen.lease.Holder != member.Invocation:
-		return verdict{health: Unhealthy, message: fmt.Sprintf(
-			"k0s is starting, or another machine has the same host name: lease %s is held by another start of k0s", name)}
+		return healthResult{health: Unhealthy, message: fmt.Sprintf(
+			"Lease %s is held by a different k0s process: k0s is restarting, or another machine has the same hostname", name)}
 	}
-	switch seen.health(l.state.Now) {
+	switch seen.health(e.state.Now) {
 	case Healthy:
-		return verdict{health: Healthy}
+		return healthResult{health: Healthy}
 	case Unhealthy:
-		return verdict{health: Unhealthy, message: fmt.Sprintf(
-			"k0s has not renewed its lease %s since %s: k0s, its API server or its etcd member does not work",
-			name, stamp(seen.since))}
+		return healthResult{health: Unhealthy, message: fmt.Sprintf(
+			"k0s has not renewed its lease %s since %s: k0s, its API server or its etcd member is unhealthy",
+			name, formatTime(seen.since))}
 	default:
-		return verdict{health: HealthUnknown, passing: true, message: "waiting to see lease " + name + " being renewed"}
+		return healthResult{health: HealthUnknown, pending: true, message: "Waiting for lease " + name + " to be renewed"}
 	}
 }
 
-// counted judges all controllers at once where k0s runs no etcd: nothing names whose lease is whose. Every k0s holds at
-// most one, so when as many are renewed as there are machines that may run a controller, all of them work; when none is,
-// none does; in between it is not known which.
-func (l *look) counted() verdict {
-	machines, joining := l.controllers()
+// aggregateHealth evaluates all controllers together. With external storage there are no EtcdMembers to map leases to
+// Machines, but each controller holds at most one lease. All controllers are healthy if there are as many renewed
+// leases as controllers, and unhealthy if there are none. Otherwise their health is unknown.
+func (e *buildAt) aggregateHealth() healthResult {
+	machines, joining := e.controllers()
 	renewed, undecided := 0, 0
-	for _, seen := range l.leases {
-		switch health := seen.health(l.state.Now); {
+	for _, seen := range e.leases {
+		switch health := seen.health(e.state.Now); {
 		case seen.lease.Holder == "":
 		case health == Healthy:
 			renewed++
@@ -271,139 +274,140 @@ func (l *look) counted() verdict {
 		}
 	}
 	switch {
-	case l.state.Now.Sub(l.fewer) <= renewalLimit:
-		return verdict{
+	case e.state.Now.Sub(e.shrunkAt) <= renewalLimit:
+		return healthResult{
 			health:  HealthUnknown,
-			passing: true,
-			message: "waiting until the lease of a controller that went does not count any more",
+			pending: true,
+			message: "Waiting for the lease of a deleted controller to expire",
 		}
 	case renewed >= machines:
-		return verdict{health: Healthy}
+		return healthResult{health: Healthy}
 	case renewed+undecided == 0:
-		return verdict{health: Unhealthy, message: "no controller renews its lease"}
+		return healthResult{health: Unhealthy, message: "No controller is renewing its lease"}
 	case renewed+undecided >= machines:
-		return verdict{
-			health: HealthUnknown, passing: true, message: "waiting to see the leases of the controllers being renewed",
+		return healthResult{
+			health: HealthUnknown, pending: true, message: "Waiting for the controller leases to be renewed",
 		}
 	case renewed+undecided >= machines-joining:
-		return verdict{
-			health: HealthUnknown, passing: true,
-			message: "a controller that joins has no lease yet; without etcd k0s does not tell which is whose",
+		return healthResult{
+			health: HealthUnknown, pending: true,
+			message: "Waiting for a joining controller to acquire its lease",
 		}
 	}
-	return verdict{health: HealthUnknown, message: fmt.Sprintf(
-		"%d of %d controllers renew their lease; without etcd k0s does not tell which", renewed+undecided, machines)}
+	return healthResult{health: HealthUnknown, message: fmt.Sprintf(
+		"%d of %d controllers are renewing their lease; with external storage, k0s does not report which ones", renewed+undecided, machines)}
 }
 
-// controllers is how many machines may run a controller, and how many of them have not been seen at work yet.
-func (l *look) controllers() (count, joining int) {
-	for i := range l.state.Machines {
-		m := &l.state.Machines[i]
-		if !m.Data.Written {
+// controllers returns the number of Machines that may be running a controller, and how many of them have not
+// registered yet.
+func (e *buildAt) controllers() (count, joining int) {
+	for i := range e.state.Machines {
+		m := &e.state.Machines[i]
+		if !m.Bootstrap.Written {
 			continue
 		}
 		count++
-		if _, seen := l.nodes[m.Name]; !seen && !m.WasMember && len(l.nodes) > 0 {
+		if _, seen := e.nodes[m.Name]; !seen && !m.WasMember && len(e.nodes) > 0 {
 			joining++
 		}
 	}
 	return count, joining
 }
 
-// remains are the objects that k0s has written about a controller.
-func (l *look) remains(name string) Remains {
-	var r Remains
-	if _, exists := l.nodes[name]; exists {
+// objectNames returns the names of the objects that k0s has created for a controller.
+func (e *buildAt) objectNames(name string) K0sObjectNames {
+	var r K0sObjectNames
+	if _, exists := e.nodes[name]; exists {
 		r.ControlNode = name
 	}
-	if member, exists := l.members[name]; exists {
+	if member, exists := e.members[name]; exists {
 		r.EtcdMember = name
-		if _, exists := l.leases[member.Lease]; exists {
+		if _, exists := e.leases[member.Lease]; exists {
 			r.Lease = member.Lease
 		}
 	}
 	return r
 }
 
-// sight compares leases with those of the look before. A lease that was not there before may be old: it was perhaps not
-// asked for.
-func (m Memory) sight(leases []k0snode.Lease, now time.Time) map[string]sighting {
-	sightings := make(map[string]sighting, len(leases))
+// observeLeases compares the leases with the previous observations. A newly listed lease does not count as renewed: it
+// may be a stale lease that was not read before.
+func (m History) observeLeases(leases []k0snode.Lease, now time.Time) map[string]leaseObservation {
+	sightings := make(map[string]leaseObservation, len(leases))
 	for _, lease := range leases {
 		known, seen := m.leases[lease.Name]
 		switch {
 		case !seen:
-			known = sighting{lease: lease, since: now}
+			known = leaseObservation{lease: lease, since: now}
 		case known.lease.Holder != lease.Holder || !known.lease.Renewed.Equal(lease.Renewed):
-			known = sighting{lease: lease, since: now, before: m.answered}
+			known = leaseObservation{lease: lease, since: now, before: m.lastReachable}
 		}
 		sightings[lease.Name] = known
 	}
 	return sightings
 }
 
-// before is what people were told last: what is remembered, or what the conditions of the Machine say.
-func (m Memory) before(machine *Machine, now time.Time) verdict {
-	if known, remembered := m.shown[machine.Name]; remembered {
+// lastReported returns the previously reported health. After a manager restart it comes from the Machine's conditions.
+func (m History) lastReported(machine *Machine, now time.Time) healthResult {
+	if known, remembered := m.reported[machine.Name]; remembered {
 		return known
 	}
-	return verdict{health: machine.Shown, decided: now.Add(restartPeriod - gracePeriod)}
+	return healthResult{health: machine.ReportedHealth, observedAt: now.Add(restartGracePeriod - gracePeriod)}
 }
 
-// kept is the verdict as it was before, for as long as the grace period allows.
-func (v verdict) kept(news verdict, now time.Time) verdict {
-	if v.health == "" || v.health == HealthUnknown || now.Sub(v.decided) > gracePeriod {
-		news.decided = v.decided
-		return news
+// withGracePeriod returns v while its grace period lasts, and latest afterward.
+func (v healthResult) withGracePeriod(latest healthResult, now time.Time) healthResult {
+	if v.health == "" || v.health == HealthUnknown || now.Sub(v.observedAt) > gracePeriod {
+		latest.observedAt = v.observedAt
+		return latest
 	}
 	return v
 }
 
-// judgeSilence shows what was known, for the grace period. Nothing is known any more once a voter is gone that has not left:
-// the others may have lost their quorum with it.
-func (s *State) judgeSilence(memory Memory) Memory {
-	s.Answered, s.LookAgain = memory.answered, lookLater
-	news := verdict{health: HealthUnknown, message: memory.silent()}
-	lost := memory.lost(s)
-	shown := maps.Clone(memory.shown)
+// evaluateUnreachable keeps reporting the last known health during the grace period. If the Machine of a voter has
+// disappeared without leaving etcd, all health becomes unknown immediately, because quorum may be lost.
+func (s *State) evaluateUnreachable(history History) History {
+	s.LastReachable, s.RequeueAfter = history.lastReachable, pollInterval
+	latest := healthResult{health: HealthUnknown, message: history.unreachableMessage()}
+	lost := history.lostVoter(s)
+	shown := maps.Clone(history.reported)
 	if shown == nil {
-		shown = map[string]verdict{}
+		shown = map[string]healthResult{}
 	}
 	for i := range s.Machines {
 		m := &s.Machines[i]
-		if m.HalfMade() {
+		if m.IsPartial() {
 			continue
 		}
-		v := memory.before(m, s.Now)
+		v := history.lastReported(m, s.Now)
 		shown[m.Name] = v
 		if lost {
-			v = news
+			v = latest
 		}
-		v = v.kept(news, s.Now)
-		m.Membership, m.Health, m.Shown, m.HealthMessage = m.unseen(), HealthUnknown, v.health, v.message
+		v = v.withGracePeriod(latest, s.Now)
+		m.Membership, m.Health, m.ReportedHealth, m.HealthMessage = m.recordedMembership(), HealthUnknown, v.health, v.message
 	}
-	memory.shown = shown
-	return memory
+	history.reported = shown
+	return history
 }
 
-// unseen is the membership of a Machine while nobody can be asked.
-func (m *Machine) unseen() Membership {
+// recordedMembership returns the membership of a Machine while the workload cluster is unreachable.
+func (m *Machine) recordedMembership() Membership {
 	switch {
 	case m.HasLeft:
 		return Left
 	case m.WasMember:
 		return Unknown
-	case m.Data.Written:
-		return NotSeen
+	case m.Bootstrap.Written:
+		return Unregistered
 	default:
 		return NotMember
 	}
 }
 
-// lost tells that the Machine of a voter is gone which was not seen to leave.
-func (m Memory) lost(s *State) bool {
-	for name, v := range m.shown {
-		if v.votes && !s.exists(name) {
+// lostVoter reports whether the Machine of a voting member has disappeared without leaving etcd.
+func (m History) lostVoter(s *State) bool {
+	for name, v := range m.reported {
+		if v.wasVoter && !s.exists(name) {
 			return true
 		}
 	}
@@ -412,14 +416,14 @@ func (m Memory) lost(s *State) bool {
 
 func (s *State) exists(name string) bool {
 	m := s.Machine(name)
-	return m != nil && !m.HalfMade()
+	return m != nil && !m.IsPartial()
 }
 
-func (m Memory) silent() string {
-	if m.answered.IsZero() {
-		return "the workload cluster has not answered yet"
+func (m History) unreachableMessage() string {
+	if m.lastReachable.IsZero() {
+		return "The workload cluster has not been reachable yet"
 	}
-	return "the workload cluster has not answered since " + stamp(m.answered)
+	return "The workload cluster has been unreachable since " + formatTime(m.lastReachable)
 }
 
-func stamp(t time.Time) string { return t.UTC().Format(time.RFC3339) }
+func formatTime(t time.Time) string { return t.UTC().Format(time.RFC3339) }

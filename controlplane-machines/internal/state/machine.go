@@ -10,101 +10,102 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// Role is the part that a controller plays when it starts. It is fixed in its K0sControllerConfig.
+// Role specifies whether a controller initializes or joins the cluster. It is immutable in the K0sControllerConfig.
 type Role string
 
 const (
-	// First starts the cluster.
+	// First initializes the cluster.
 	First Role = "First"
-	// Joining joins it.
+	// Joining joins an existing cluster.
 	Joining Role = "Joining"
 )
 
-// Membership is what a Machine is in etcd.
+// Membership is the etcd membership status of a Machine.
 type Membership string
 
 const (
-	// NotMember has not been given the data to join with, or there are no members. The zero value is the same.
+	// NotMember means that the Machine has no bootstrap data and cannot have joined. The zero value is equivalent.
 	NotMember Membership = "NotMember"
-	// NotSeen has been given its data and has no EtcdMember. It may be a learner or a voter: only etcd itself can tell.
-	NotSeen Membership = "NotSeen"
-	// Voting has an EtcdMember that is Joined.
+	// Unregistered means that the Machine has bootstrap data but no joined EtcdMember. It may still be a learner or a
+	// voter, which only etcd's member list shows.
+	Unregistered Membership = "Unregistered"
+	// Voting means that the Joined condition of the EtcdMember is True.
 	Voting Membership = "Voting"
-	// Left has an EtcdMember that is Joined no more.
+	// Left means that the Joined condition of the EtcdMember is False.
 	Left Membership = "Left"
-	// Unknown is what cannot be told. It is taken for a voter that does not answer.
+	// Unknown means that the membership cannot be determined. The Machine counts as an unhealthy voter.
 	Unknown Membership = "Unknown"
 )
 
-// Health is whether a member works: its API server and its etcd, as the lease proves that it renews through both.
+// Health is the health of a controller, including its API server and etcd member, as derived from its lease.
 type Health string
 
 const (
-	// Healthy renews its lease. Everything else, the zero value too, counts as unhealthy.
+	// Healthy means that the lease is being renewed. No other value counts toward quorum.
 	Healthy Health = "Healthy"
-	// Unhealthy renews it no more.
+	// Unhealthy means that the lease is no longer being renewed.
 	Unhealthy Health = "Unhealthy"
-	// HealthUnknown is what cannot be told.
+	// HealthUnknown means that the health cannot be determined.
 	HealthUnknown Health = "Unknown"
 )
 
-// Machine is everything that is known about one machine of the control plane, from the first object of its name to the
-// last. A member of etcd without a Machine is one with neither parts nor data.
+// Machine is the observed state of one control plane machine. It also represents partially created machines, and
+// orphaned etcd members, for which Parts and Bootstrap are empty.
 type Machine struct {
-	// Name is the name of all its objects, and of its member of etcd.
+	// Name is shared by the Machine, its config, its infrastructure machine and its etcd member.
 	Name string
-	// Object is the Machine as it was read; nil where there is none.
+	// Object is the Cluster API Machine, or nil if it does not exist.
 	Object *clusterv1.Machine
-	// Parts tells which objects exist.
+	// Parts records which objects exist.
 	Parts Parts
 	// Created is when the Machine was created.
 	Created time.Time
-	// DeletingSince is when the deletion of the Machine, or of what there is of a half-made one, was requested; zero when
-	// it was not.
+	// DeletingSince is the deletion timestamp. It is zero if the machine is not being deleted.
 	DeletingSince time.Time
-	// FailureDomain is where it runs; empty without failure domains.
+	// FailureDomain is empty if the infrastructure has no failure domains.
 	FailureDomain string
-	// DeleteMark tells that a user wants it to go first: the annotation cluster.x-k8s.io/delete-machine.
-	DeleteMark bool
-	// Condemned is why a MachineHealthCheck wants it replaced; empty when none does.
-	Condemned string
-	// CondemnedSince is since when.
-	CondemnedSince time.Time
-	// Replacements is how many Machines in a row did not work before it took their place.
+	// HasDeleteAnnotation is true if the Machine has the annotation cluster.x-k8s.io/delete-machine.
+	HasDeleteAnnotation bool
+	// HealthCheckFailure is the reason why a MachineHealthCheck requests remediation. It is empty if none does.
+	HealthCheckFailure string
+	// HealthCheckFailedAt is when the health check started to fail.
+	HealthCheckFailedAt time.Time
+	// Replacements is the number of consecutive remediations that led to the creation of this Machine.
 	Replacements int32
-	// RemedyMark tells that a user wants it to be remediated first: the annotation cluster.x-k8s.io/remediate-machine.
-	RemedyMark bool
-	// Outdated is why it differs from what the control plane wants, for people; empty when it does not.
+	// HasRemediateAnnotation is true if the Machine has the annotation cluster.x-k8s.io/remediate-machine.
+	HasRemediateAnnotation bool
+	// Outdated describes the differences from the spec. It is empty if the Machine is up to date.
 	Outdated []string
-	// OutdatedError is why that cannot be told.
+	// OutdatedError is set if the Machine could not be compared with the spec.
 	OutdatedError error
-	// Role is the role in its config; empty without config.
+	// Role is the role in the config. It is empty if there is no config.
 	Role Role
-	// Data is its bootstrap data.
-	Data Data
-	// Address is where it is, or may become, a member of etcd; empty when it has reported none.
+	// Bootstrap is the state of the bootstrap data.
+	Bootstrap BootstrapData
+	// Address is the actual or expected etcd peer address. It is empty if none is reported.
 	Address string
-	// Kubelet tells that it has a Node, or gets one; Node that it has one; NodeAmiss that Cluster API finds no healthy one.
-	Kubelet, Node, NodeAmiss bool
+	// RunsKubelet is true if the Machine has or will have a Node. HasNode is true once the Node exists. NodeUnhealthy is
+	// true if the Machine has a NodeHealthy condition that is not True.
+	RunsKubelet, HasNode, NodeUnhealthy bool
 
-	// Membership is what it is in etcd.
+	// Membership is the etcd membership status.
 	Membership Membership
-	// WasMember tells that it has been seen voting before, HasLeft that it has been seen to leave after that. Both are
-	// recorded on the Machine, so that a member whose EtcdMember is lost is not mistaken for one that never joined.
+	// WasMember and HasLeft are true if the Machine was last observed as a voter, or as having left etcd. They are stored
+	// in an annotation, so that a member whose EtcdMember is deleted is not mistaken for one that never joined.
 	WasMember, HasLeft bool
-	// Health is whether it works, by what was seen in this pass.
+	// Health is the health observed in this reconcile. Decisions use this value.
 	Health Health
-	// Serves tells that its k0s renews its lease, which takes a vote in etcd, whatever its EtcdMember says.
-	Serves bool
-	// Shown is what people are told: a verdict stands for a while when there is no new evidence. HealthMessage says why it
-	// does not work.
-	Shown         Health
-	HealthMessage string
-	// Version is the k0s release that runs; zero when it is not known.
+	// RenewsLease is true if the controller renews its lease. That implies a vote in etcd, even without an EtcdMember.
+	RenewsLease bool
+	// ReportedHealth is the health shown in conditions. It keeps its last value for a grace period while Health cannot be
+	// observed. HealthMessage explains any value other than Healthy.
+	ReportedHealth Health
+	HealthMessage  string
+	// Version is the running k0s version. It is zero if unknown.
 	Version k0sversion.Version
 
-	// Leave is how far it has come on its way out.
-	Leave Leave
+	// Leave is the progress of the removal from etcd.
+	Leave LeaveProgress
 }
 
 // Parts are the objects that a Machine consists of, in the order in which they are created.
@@ -114,67 +115,67 @@ type Parts struct {
 	Machine        bool
 }
 
-// Data is the bootstrap data of a Machine.
-type Data struct {
-	// Written tells that its Secret exists: from then on the controller may join at any time.
+// BootstrapData is the state of the bootstrap data of a Machine.
+type BootstrapData struct {
+	// Written is true once the data Secret exists. From then on, the controller may join at any time.
 	Written bool
-	// Consumed is when infrastructure took it: since when the controller should be starting. Zero: not yet.
-	Consumed time.Time
+	// ConsumedAt is when the infrastructure was provisioned with the data. It is zero until then.
+	ConsumedAt time.Time
 }
 
-// Leave is how far a Machine has come on its way out.
-type Leave struct {
-	// Removed tells that etcd was asked to remove it by its address, which nothing else about it says.
-	Removed bool
-	// Hook tells that our hook is on the Machine: without it, it is being terminated.
-	Hook bool
-	// Drained tells that Cluster API has come to the hooks: the Node is drained, or needs no draining.
+// LeaveProgress tracks the removal of a Machine from etcd.
+type LeaveProgress struct {
+	// RequestedByAddress is true if the removal was requested by peer address instead of through the EtcdMember.
+	RequestedByAddress bool
+	// HasHook is true if this provider's pre-terminate hook is set. Without it, a deleted Machine is terminated.
+	HasHook bool
+	// Drained is true once Cluster API has drained the Node, if necessary, and waits for pre-terminate hooks.
 	Drained bool
-	// OtherHooks are the names of hooks of others on it. With ours the machine ends, so they come first.
+	// OtherHooks lists the pre-terminate hooks of other controllers. They must finish before the member leaves.
 	OtherHooks []string
-	// TokenRevoked is when its join token was revoked; zero when it was not.
+	// TokenRevoked is when the join token was revoked, or zero.
 	TokenRevoked time.Time
-	// Asked tells that its member was asked to leave etcd, Answer what k0s says about that.
-	Asked  bool
-	Answer string
-	// Guarded tells that k0s gives a member that is down five minutes to leave by itself.
-	Guarded bool
-	// Itself tells that k0s has just stopped for that on the machine, in good order, and is about to remove the member.
-	Itself bool
-	// Remains are what k0s has written about the controller.
-	Remains Remains
+	// Requested is true if spec.leave is set on the EtcdMember. Message is k0s's status message for that request.
+	Requested bool
+	Message   string
+	// Graceful is true if k0s would wait five minutes for a failed member to leave on its own.
+	Graceful bool
+	// RemovingItself is true if k0s has just shut down cleanly on the machine and is about to remove its member.
+	RemovingItself bool
+	// Objects are the k0s objects to delete after the member has left.
+	Objects K0sObjectNames
 }
 
-// Remains are the names of the objects that k0s writes about a controller in the workload cluster, and never removes.
-// Empty ones are not there.
-type Remains struct{ EtcdMember, ControlNode, Lease string }
+// K0sObjectNames names the objects that k0s creates for a controller in the workload cluster and never deletes. A name
+// is empty if the object does not exist.
+type K0sObjectNames struct{ EtcdMember, ControlNode, Lease string }
 
-// HasArrived tells that nothing of it is awaited any more: k0s ends, and starts again, when its kubelet cannot start.
-func (m *Machine) HasArrived() bool { return m.IsVoting() && (m.Node || !m.Kubelet) }
+// IsFullyJoined reports whether the Machine is a voter and has its Node, if it runs a kubelet. The Node matters
+// because k0s exits and restarts if its kubelet cannot start.
+func (m *Machine) IsFullyJoined() bool { return m.IsVoting() && (m.HasNode || !m.RunsKubelet) }
 
-// HalfMade tells that objects of this name exist without their Machine. Nothing of it has ever run: infrastructure and
-// bootstrap data are made for Machines alone.
-func (m *Machine) HalfMade() bool { return !m.Parts.Machine }
+// IsPartial reports whether only the config or the infrastructure machine exists. Such a machine has never run,
+// because providers ignore objects that no Machine owns.
+func (m *Machine) IsPartial() bool { return !m.Parts.Machine }
 
-// IsDeleting tells that it is on its way out.
+// IsDeleting reports whether the machine is being deleted.
 func (m *Machine) IsDeleting() bool { return !m.DeletingSince.IsZero() }
 
-// IsOutdated tells that it differs from what is wanted.
+// IsOutdated reports whether the machine differs from the spec.
 func (m *Machine) IsOutdated() bool { return len(m.Outdated) > 0 }
 
-// IsVoting tells that it is a full member.
+// IsVoting reports whether the machine is a voting etcd member.
 func (m *Machine) IsVoting() bool { return m.Membership == Voting }
 
-// IsHealthy tells that it is a full member that works and stays: it was neither asked to leave nor is its machine being
-// terminated.
+// IsHealthy reports whether the machine is a healthy voter that is neither leaving etcd nor being terminated.
 func (m *Machine) IsHealthy() bool {
-	return m.IsVoting() && m.Health == Healthy && !m.Leave.Asked && !m.Leave.Removed && (!m.IsDeleting() || m.Leave.Hook)
+	return m.IsVoting() && m.Health == Healthy && !m.Leave.Requested && !m.Leave.RequestedByAddress && (!m.IsDeleting() || m.Leave.HasHook)
 }
 
-// NeverJoined tells that it was never seen as a member, or has left.
-func (m *Machine) NeverJoined() bool {
+// IsNotJoined reports whether the machine was never observed as a member, or has left etcd.
+func (m *Machine) IsNotJoined() bool {
 	switch m.Membership {
-	case NotMember, NotSeen, "":
+	case NotMember, Unregistered, "":
 		return !m.WasMember
 	case Left:
 		return true
@@ -183,7 +184,7 @@ func (m *Machine) NeverJoined() bool {
 	}
 }
 
-// MayVote tells that etcd may count on its vote, alive or not.
+// MayVote reports whether etcd may count the machine as a voter, regardless of its health.
 func (m *Machine) MayVote() bool {
 	switch m.Membership {
 	case Voting, Unknown:
@@ -191,6 +192,6 @@ func (m *Machine) MayVote() bool {
 	case Left:
 		return false
 	default:
-		return !m.HasLeft && (m.WasMember || m.Data.Written)
+		return !m.HasLeft && (m.WasMember || m.Bootstrap.Written)
 	}
 }

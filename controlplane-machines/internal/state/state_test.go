@@ -11,7 +11,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
-func TestHasBegun(t *testing.T) {
+func TestMayBeInitialized(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		reason string
@@ -19,47 +19,47 @@ func TestHasBegun(t *testing.T) {
 		want   bool
 	}{
 		"Nothing":     {reason: "there is nothing yet"},
-		"Initialized": {reason: "the status says so", state: state.State{Initialized: true}, want: true},
+		"Initialized": {reason: "the status reports initialization", state: state.State{Initialized: true}, want: true},
 		"First": {
-			reason: "it may still be starting",
+			reason: "the first controller may still be starting",
 			state: state.State{Machines: []state.Machine{
-				{Name: "a", Parts: whole, Role: state.First, Membership: state.NotSeen},
+				{Name: "a", Parts: allParts, Role: state.First, Membership: state.Unregistered},
 			}},
 		},
 		"FirstIsAMember": {
-			reason: "it has started the cluster",
+			reason: "the first controller has initialized the cluster",
 			state: state.State{Machines: []state.Machine{
-				{Name: "a", Parts: whole, Role: state.First, Membership: state.Voting},
+				{Name: "a", Parts: allParts, Role: state.First, Membership: state.Voting},
 			}},
 			want: true,
 		},
 		"FirstWasAMember": {
-			reason: "contact and status may be lost",
+			reason: "the connection and the status may both be lost",
 			state: state.State{Machines: []state.Machine{
-				{Name: "a", Parts: whole, Role: state.First, Membership: state.Unknown, WasMember: true},
+				{Name: "a", Parts: allParts, Role: state.First, Membership: state.Unknown, WasMember: true},
 			}},
 			want: true,
 		},
 		"Joining": {
-			reason: "only a cluster that has begun is joined",
+			reason: "Machines join only an initialized cluster",
 			state: state.State{Machines: []state.Machine{
-				{Name: "a", Parts: whole, Role: state.Joining},
+				{Name: "a", Parts: allParts, Role: state.Joining},
 			}},
 			want: true,
 		},
 		"Two": {
-			reason: "a second is created only then",
+			reason: "a second Machine is created only after initialization",
 			state: state.State{
-				Machines: []state.Machine{{Name: "a", Parts: whole}, {Name: "b", Parts: whole}},
+				Machines: []state.Machine{{Name: "a", Parts: allParts}, {Name: "b", Parts: allParts}},
 			},
 			want: true,
 		},
-		"Known":           {reason: "status and Machines may be lost", state: state.State{Known: true}, want: true},
-		"StrangerAnswers": {reason: "that is not this cluster", state: state.State{Current: true}},
-		"HalfMade": {
-			reason: "nothing of it has run",
+		"ClusterUIDRecorded":     {reason: "status and Machines may be lost", state: state.State{HasClusterUID: true}, want: true},
+		"UnknownClusterResponds": {reason: "the response may come from a different cluster", state: state.State{Reachable: true}},
+		"PartiallyCreated": {
+			reason: "a partially created machine never ran",
 			state: state.State{Machines: []state.Machine{
-				{Name: "a", Parts: whole, Role: state.First},
+				{Name: "a", Parts: allParts, Role: state.First},
 				{Name: "b", Parts: state.Parts{Config: true}, Role: state.Joining},
 			}},
 		},
@@ -67,7 +67,7 @@ func TestHasBegun(t *testing.T) {
 	for name, test := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			assert.Equal(t, test.want, test.state.HasBegun(), test.reason)
+			assert.Equal(t, test.want, test.state.MayBeInitialized(), test.reason)
 		})
 	}
 }
@@ -77,11 +77,11 @@ func TestJoinTimeLeft(t *testing.T) {
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	s := state.State{Now: now, JoinTimeout: 15 * time.Minute}
 	m := &state.Machine{}
-	assert.Equal(t, 15*time.Minute, s.JoinTimeLeft(m), "its time begins with its data")
-	m.Data.Consumed = now.Add(-10 * time.Minute)
+	assert.Equal(t, 15*time.Minute, s.JoinTimeLeft(m), "the timeout starts after provisioning")
+	m.Bootstrap.ConsumedAt = now.Add(-10 * time.Minute)
 	assert.Equal(t, 5*time.Minute, s.JoinTimeLeft(m))
-	m.Data.Consumed = now.Add(-20 * time.Minute)
+	m.Bootstrap.ConsumedAt = now.Add(-20 * time.Minute)
 	assert.Equal(t, -5*time.Minute, s.JoinTimeLeft(m))
-	s.Since = now.Add(-time.Minute)
-	assert.Equal(t, time.Minute, s.JoinTimeLeft(m), "it could not join while nothing answered")
+	s.ReachableSince = now.Add(-time.Minute)
+	assert.Equal(t, time.Minute, s.JoinTimeLeft(m), "an outage extends the timeout")
 }

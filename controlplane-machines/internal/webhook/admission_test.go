@@ -33,7 +33,7 @@ import (
 const minimal = "version: v1.36.3+k0s.2\n" +
 	"machineTemplate: {spec: {infrastructureRef: {apiGroup: infrastructure.cluster.x-k8s.io, kind: A, name: a}}}\n"
 
-// create asks a real API server, which asks the webhooks.
+// create creates a control plane through a real API server, which calls the webhooks.
 func create(t *testing.T, spec string) (*unstructured.Unstructured, error) {
 	t.Helper()
 	var fields map[string]any
@@ -50,14 +50,13 @@ func createKind(t *testing.T, kind string, fields map[string]any) (*unstructured
 	return o, env.Client.Create(t.Context(), o)
 }
 
-// TestServed: the API server asks, and hears the answers.
-func TestServed(t *testing.T) {
+func TestAdmission_DefaultsAndValidates(t *testing.T) {
 	t.Parallel()
 	o, err := create(t, "version: 1.36.3+k0s.2\n"+minimal[len("version: v1.36.3+k0s.2\n"):])
 	require.NoError(t, err)
 	version, _, err := unstructured.NestedString(o.Object, "spec", "version")
 	require.NoError(t, err)
-	assert.Equal(t, "v1.36.3+k0s.2", version, "the one value that is filled in")
+	assert.Equal(t, "v1.36.3+k0s.2", version, "the v prefix is added")
 
 	_, err = create(t, minimal+"k0sConfigSpec: {k0s: {spec: {nonsense: 1}}}")
 	assert.True(t, apierrors.IsInvalid(err), "%v", err)
@@ -80,8 +79,7 @@ func TestServed(t *testing.T) {
 	require.ErrorContains(t, err, "podCIDR cannot change")
 }
 
-// TestOlderInfrastructureRef: a manifest of the existing k0smotron names the template elsewhere, and so does its next version.
-func TestOlderInfrastructureRef(t *testing.T) {
+func TestAdmission_CopiesLegacyInfrastructureRef(t *testing.T) {
 	t.Parallel()
 	o, err := create(t, "version: v1.36.3+k0s.2\nmachineTemplate: {infrastructureRef: "+
 		"{apiVersion: infrastructure.cluster.x-k8s.io/v1beta1, kind: A, name: a, namespace: default}}")
@@ -99,15 +97,14 @@ func TestOlderInfrastructureRef(t *testing.T) {
 	require.NoError(t, unstructured.SetNestedField(o.Object, "b", "spec", "machineTemplate", "infrastructureRef", "name"))
 	require.NoError(t, env.Client.Update(t.Context(), o))
 	assert.Equal(t, "b", named("spec", "infrastructureRef", "name"))
-	assert.Equal(t, "b", named("infrastructureRef", "name"), "it stays where the user wrote it")
+	assert.Equal(t, "b", named("infrastructureRef", "name"), "the legacy field is kept")
 
 	newer := []string{"spec", "machineTemplate", "spec", "infrastructureRef", "name"}
 	require.NoError(t, unstructured.SetNestedField(o.Object, "c", newer...))
-	require.ErrorContains(t, env.Client.Update(t.Context(), o), "name different templates")
+	require.ErrorContains(t, env.Client.Update(t.Context(), o), "refer to different templates")
 }
 
-// TestScaleIsServed: kubectl scale follows the rule of the field.
-func TestScaleIsServed(t *testing.T) {
+func TestAdmission_ValidatesScale(t *testing.T) {
 	t.Parallel()
 	scale := func(o *unstructured.Unstructured, replicas int32) error {
 		object := &controlplanev1.K0sControlPlane{}
@@ -130,8 +127,7 @@ func TestScaleIsServed(t *testing.T) {
 	require.NoError(t, scale(kine, 2))
 }
 
-// TestScale: what the API server asks about a number alone.
-func TestScale(t *testing.T) {
+func TestScale_Handle(t *testing.T) {
 	t.Parallel()
 	scheme := testenv.MustScheme(controlplanev1.AddToScheme)
 	etcd, kine := controlPlane(version, "", 1), controlPlane(version, kine, 1)
@@ -177,8 +173,8 @@ func scaleOf(replicas int32) string {
 	return string(text)
 }
 
-// TestMatchConditions: the patches of the configurations are about the webhooks that they mean, so that Cluster API's own
-// writes never wait for the manager.
+// TestMatchConditions verifies that every webhook has match conditions, so that Cluster API's own writes never depend
+// on the manager.
 func TestMatchConditions(t *testing.T) {
 	t.Parallel()
 	text, err := os.ReadFile("../../config/webhook/kustomization.yaml")

@@ -24,7 +24,7 @@ func recordKonnectivityDefault(controlPlane, old *controlplanev1.K0sControlPlane
 		mode = desired.KonnectivityDefault(old)
 	case metav1.HasAnnotation(controlPlane.ObjectMeta, contract.KonnectivityDefaultAnnotation): // Moved or restored.
 		mode = desired.KonnectivityDefault(controlPlane)
-	case desired.AsNode(&controlPlane.Spec.K0sConfigSpec).RunsWorker():
+	case desired.WithWorkerDefault(&controlPlane.Spec.K0sConfigSpec).RunsWorker():
 		mode = controlplanev1.KonnectivityDisabled
 	}
 	metav1.SetMetaDataAnnotation(&controlPlane.ObjectMeta, contract.KonnectivityDefaultAnnotation, string(mode))
@@ -48,7 +48,7 @@ func konnectivityWarnings(controlPlane *controlplanev1.K0sControlPlane) admissio
 		return nil
 	}
 	var warnings admission.Warnings
-	if !desired.AsNode(&spec).RunsWorker() {
+	if !desired.WithWorkerDefault(&spec).RunsWorker() {
 		warnings = append(warnings, "konnectivity is disabled and the controllers are not Nodes, so webhooks and metrics "+
 			"fail unless the controllers have routes to pods and Services; set spec.konnectivity to Enabled")
 	}

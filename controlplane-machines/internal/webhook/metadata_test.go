@@ -18,7 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// metadataCases are labels and annotations, and words of the refusal.
+// metadataCases returns labels and annotations with substrings of the expected error.
 func metadataCases() map[string]struct {
 	meta clusterv1.ObjectMeta
 	want []string
@@ -67,8 +67,8 @@ func metadataCases() map[string]struct {
 	}
 }
 
-// metadataPlaces are where a control plane has metadata of other objects, by its path.
-var metadataPlaces = map[string]func(*testing.T, *controlplanev1.K0sControlPlane, clusterv1.ObjectMeta){
+// metadataSetters sets each metadata field of a control plane, keyed by field path.
+var metadataSetters = map[string]func(*testing.T, *controlplanev1.K0sControlPlane, clusterv1.ObjectMeta){
 	"spec.machineTemplate.metadata": func(_ *testing.T, c *controlplanev1.K0sControlPlane, meta clusterv1.ObjectMeta) {
 		c.Spec.MachineTemplate.ObjectMeta = meta
 	},
@@ -82,8 +82,8 @@ var metadataPlaces = map[string]func(*testing.T, *controlplanev1.K0sControlPlane
 	},
 }
 
-// templatePlaces are the same of a template, and that of the control planes made from it.
-var templatePlaces = map[string]func(*testing.T, *controlplanev1.K0sControlPlaneTemplate, clusterv1.ObjectMeta){
+// templateSetters sets each metadata field of a template, keyed by field path.
+var templateSetters = map[string]func(*testing.T, *controlplanev1.K0sControlPlaneTemplate, clusterv1.ObjectMeta){
 	"spec.template.metadata": func(_ *testing.T, c *controlplanev1.K0sControlPlaneTemplate, meta clusterv1.ObjectMeta) {
 		c.Spec.Template.ObjectMeta = meta
 	},
@@ -106,7 +106,7 @@ var templatePlaces = map[string]func(*testing.T, *controlplanev1.K0sControlPlane
 	},
 }
 
-// convert writes metadata in another type of the same form.
+// convert copies between types with the same JSON form.
 func convert(t *testing.T, from, to any) {
 	t.Helper()
 	text, err := json.Marshal(from)
@@ -114,85 +114,82 @@ func convert(t *testing.T, from, to any) {
 	require.NoError(t, json.Unmarshal(text, to))
 }
 
-// at puts the path before the words that begin with a dot.
-func at(place string, words []string) []string {
+// withPath prefixes path to the words that start with a dot.
+func withPath(path string, words []string) []string {
 	var all []string
 	for _, word := range words {
 		if strings.HasPrefix(word, ".") {
-			word = place + word
+			word = path + word
 		}
 		all = append(all, word)
 	}
 	return all
 }
 
-// TestMetadata: what the API server would refuse on a Machine or a Secret is refused here, at each place.
-func TestMetadata(t *testing.T) {
+func TestValidate_RejectsInvalidMetadata(t *testing.T) {
 	t.Parallel()
 	for name, tc := range metadataCases() {
-		for place, set := range metadataPlaces {
-			t.Run(place+"/"+name, func(t *testing.T) {
+		for path, set := range metadataSetters {
+			t.Run(path+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				before := controlPlane(version, "", 1)
 				after := before.DeepCopy()
 				set(t, after, tc.meta)
 				_, err := webhook.ControlPlane{}.ValidateCreate(t.Context(), after)
-				check(t, err, at(place, tc.want))
+				check(t, err, withPath(path, tc.want))
 				_, err = webhook.ControlPlane{}.ValidateUpdate(t.Context(), before, after)
-				check(t, err, at(place, tc.want))
+				check(t, err, withPath(path, tc.want))
 				_, err = webhook.ControlPlane{}.ValidateUpdate(t.Context(), after, before)
-				require.NoError(t, err, "it can be taken out")
+				require.NoError(t, err, "invalid metadata can be removed")
 			})
 		}
-		for place, set := range templatePlaces {
-			t.Run(place+"/"+name, func(t *testing.T) {
+		for path, set := range templateSetters {
+			t.Run(path+"/"+name, func(t *testing.T) {
 				t.Parallel()
-				before := settings(t, "{}")
+				before := newTemplate(t, "{}")
 				after := before.DeepCopy()
 				set(t, after, tc.meta)
 				_, err := webhook.Template{}.ValidateCreate(t.Context(), after)
-				check(t, err, at(place, tc.want))
+				check(t, err, withPath(path, tc.want))
 				_, err = webhook.Template{}.ValidateUpdate(t.Context(), before, after)
-				check(t, err, at(place, tc.want))
+				check(t, err, withPath(path, tc.want))
 				_, err = webhook.Template{}.ValidateUpdate(t.Context(), after, before)
-				require.NoError(t, err, "it can be taken out")
+				require.NoError(t, err, "invalid metadata can be removed")
 			})
 		}
 	}
 }
 
-// TestMetadataStays: what was let in before is not judged again, whatever else changes, and does not hide other problems.
-func TestMetadataStays(t *testing.T) {
+func TestValidateUpdate_IgnoresUnchangedMetadata(t *testing.T) {
 	t.Parallel()
 	bad := clusterv1.ObjectMeta{Labels: map[string]string{"a b": "c"}}
-	for place, set := range metadataPlaces {
+	for path, set := range metadataSetters {
 		before := controlPlane(version, "", 1)
 		set(t, before, bad)
 		after := before.DeepCopy()
 		_, err := webhook.ControlPlane{}.ValidateUpdate(t.Context(), before, after)
-		require.NoError(t, err, place)
+		require.NoError(t, err, path)
 		after.Spec.Replicas = new(int32(3))
 		_, err = webhook.ControlPlane{}.ValidateUpdate(t.Context(), before, after)
-		require.NoError(t, err, place)
+		require.NoError(t, err, path)
 		after.Spec.Replicas = new(int32(4))
 		_, err = webhook.ControlPlane{}.ValidateUpdate(t.Context(), before, after)
 		check(t, err, []string{"must be odd"})
-		assert.NotContains(t, err.Error(), place)
+		assert.NotContains(t, err.Error(), path)
 		_, err = webhook.ControlPlane{}.ValidateUpdate(t.Context(), controlPlane(version, "", 1), after)
-		check(t, err, []string{"must be odd", place + ".labels"})
+		check(t, err, []string{"must be odd", path + ".labels"})
 	}
-	for place, set := range templatePlaces {
-		before := settings(t, "{}")
+	for path, set := range templateSetters {
+		before := newTemplate(t, "{}")
 		set(t, before, bad)
 		after := before.DeepCopy()
 		after.Spec.Template.Spec.UpdateStrategy = controlplanev1.UpdateStrategyRecreate
 		_, err := webhook.Template{}.ValidateUpdate(t.Context(), before, after)
-		require.NoError(t, err, place)
+		require.NoError(t, err, path)
 	}
 }
 
-// TestMetadataServed: the API server hears it, also where the schema has rules of its own.
-func TestMetadataServed(t *testing.T) {
+func TestAdmission_RejectsInvalidMetadata(t *testing.T) {
 	t.Parallel()
 	good := "labels: {team: zoo}, annotations: {example.org/a: anything at all}"
 	for name, kind := range map[string]string{
@@ -201,20 +198,20 @@ func TestMetadataServed(t *testing.T) {
 		"annotations: {'two words': zoo}":  ".annotations",
 		"annotations: {a-.b/c: something}": ".annotations",
 	} {
-		for place, text := range map[string]string{
+		for path, text := range map[string]string{
 			"machineTemplate.metadata":     "machineTemplate: {metadata: {META}}",
 			"kubeconfigSecretMetadata":     "kubeconfigSecretMetadata: {META}",
 			"k0sConfigSpec.secretMetadata": "k0sConfigSpec: {secretMetadata: {META}}",
 		} {
-			t.Run(place+"/"+name, func(t *testing.T) {
+			t.Run(path+"/"+name, func(t *testing.T) {
 				t.Parallel()
 				o, err := createKind(t, "K0sControlPlane", controlPlaneWith(t, strings.Replace(text, "META", good, 1)))
 				require.NoError(t, err)
 				bad := controlPlaneWith(t, strings.Replace(text, "META", name, 1))
 				require.NoError(t, unstructured.SetNestedMap(o.Object, bad, "spec"))
-				testenv.AssertRejected(t, env.Client.Update(t.Context(), o), "spec."+place+kind)
+				testenv.AssertRejected(t, env.Client.Update(t.Context(), o), "spec."+path+kind)
 				_, err = createKind(t, "K0sControlPlaneTemplate", templateWith(t, strings.Replace(text, "META", name, 1)))
-				testenv.AssertRejected(t, err, "spec.template.spec."+place+kind)
+				testenv.AssertRejected(t, err, "spec.template.spec."+path+kind)
 			})
 		}
 	}
@@ -224,7 +221,7 @@ func TestMetadataServed(t *testing.T) {
 	testenv.AssertRejected(t, err, `spec.template.metadata.labels: Invalid value: "b c"`)
 }
 
-// controlPlaneWith is the shortest spec with more fields.
+// controlPlaneWith returns the minimal spec with additional fields.
 func controlPlaneWith(t *testing.T, more string) map[string]any {
 	t.Helper()
 	var fields, added map[string]any

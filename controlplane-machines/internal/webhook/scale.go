@@ -17,21 +17,21 @@ import (
 
 // +kubebuilder:webhook:path=/validate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolplane-scale,mutating=false,failurePolicy=fail,sideEffects=None,groups=controlplane.cluster.x-k8s.io,resources=k0scontrolplanes/scale,verbs=update,versions=v1beta2,name=scale.k0scontrolplane.controlplane.cluster.x-k8s.io,admissionReviewVersions=v1
 
-// ScalePath is where the API server asks about the scale subresource.
+// ScalePath is the path of the webhook for the scale subresource.
 const ScalePath = "/validate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolplane-scale"
 
-// Scale judges the scale subresource of K0sControlPlanes. The API server shows it the number alone, and never asks the
-// other webhook about it, so that an even number of members of etcd could come in this way.
+// Scale validates the scale subresource of K0sControlPlanes. Scale requests bypass the main webhook, so they could
+// otherwise set an even number of etcd members.
 type Scale struct {
-	// Reader reads K0sControlPlanes, live.
+	// Reader reads K0sControlPlanes without a cache.
 	Reader client.Reader
-	// Decoder reads the request; its scheme knows Scale.
+	// Decoder decodes requests. Its scheme must include autoscaling/v1.
 	Decoder admission.Decoder
 }
 
 var _ admission.Handler = Scale{}
 
-// Handle refuses an even number where k0s runs etcd.
+// Handle rejects an even number of replicas with managed etcd.
 func (s Scale) Handle(ctx context.Context, request admission.Request) admission.Response {
 	scale := &autoscalingv1.Scale{}
 	if err := s.Decoder.Decode(request, scale); err != nil {
@@ -41,13 +41,13 @@ func (s Scale) Handle(ctx context.Context, request admission.Request) admission.
 	key := client.ObjectKey{Namespace: request.Namespace, Name: request.Name}
 	if err := s.Reader.Get(ctx, key, controlPlane); err != nil {
 		if apierrors.IsNotFound(err) {
-			return admission.Allowed("there is nothing to scale")
+			return admission.Allowed("the control plane does not exist")
 		}
 		return admission.Errored(http.StatusInternalServerError, fmt.Errorf("reading the control plane: %w", err))
 	}
-	read, _ := reading(controlPlane)
-	if problems := replicas(scale.Spec.Replicas, read.document); len(problems) > 0 {
-		return admission.Denied(problems.ToAggregate().Error())
+	parsed, _ := parseSpec(controlPlane)
+	if errs := validateReplicas(scale.Spec.Replicas, parsed.document); len(errs) > 0 {
+		return admission.Denied(errs.ToAggregate().Error())
 	}
 	return admission.Allowed("")
 }

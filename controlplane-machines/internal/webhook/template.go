@@ -15,7 +15,7 @@ import (
 
 // +kubebuilder:webhook:path=/validate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolplanetemplate,mutating=false,failurePolicy=fail,sideEffects=None,groups=controlplane.cluster.x-k8s.io,resources=k0scontrolplanetemplates,verbs=create;update,versions=v1beta2,name=validate.k0scontrolplanetemplate.controlplane.cluster.x-k8s.io,admissionReviewVersions=v1
 
-// Template judges what in K0sControlPlaneTemplates holds for every control plane made from them. It keeps no state.
+// Template validates K0sControlPlaneTemplates.
 type Template struct{}
 
 var _ admission.Validator[*controlplanev1.K0sControlPlaneTemplate] = Template{}
@@ -25,17 +25,17 @@ var _ admission.Validator[*controlplanev1.K0sControlPlaneTemplate] = Template{}
 func (Template) ValidateCreate(
 	_ context.Context, template *controlplanev1.K0sControlPlaneTemplate,
 ) (admission.Warnings, error) {
-	return versionWarning(template), judged(&controlplanev1.K0sControlPlaneTemplate{}, template)
+	return versionWarning(template), validateTemplate(&controlplanev1.K0sControlPlaneTemplate{}, template)
 }
 
-// ValidateUpdate checks what changes.
+// ValidateUpdate validates the changed fields.
 func (Template) ValidateUpdate(
 	_ context.Context, before, after *controlplanev1.K0sControlPlaneTemplate,
 ) (admission.Warnings, error) {
-	return versionWarning(after), judged(before, after)
+	return versionWarning(after), validateTemplate(before, after)
 }
 
-// ValidateDelete lets everything go.
+// ValidateDelete allows every deletion.
 func (Template) ValidateDelete(context.Context, *controlplanev1.K0sControlPlaneTemplate) (admission.Warnings, error) {
 	return nil, nil
 }
@@ -47,16 +47,16 @@ func versionWarning(template *controlplanev1.K0sControlPlaneTemplate) admission.
 	return admission.Warnings{"spec.template.spec.version has no effect: set spec.topology.version of the Cluster instead"}
 }
 
-func judged(before, after *controlplanev1.K0sControlPlaneTemplate) error {
-	was, is := before.Spec.Template, after.Spec.Template
-	problems := newDocument(was.Spec.K0sConfigSpec, is.Spec.K0sConfigSpec)
-	problems = append(problems, newMetadata(metadataOfTemplate(was), metadataOfTemplate(is))...)
-	problems = append(problems,
-		validateKonnectivity(field.NewPath("spec", "template", "spec"), is.Spec.Konnectivity, is.Spec.K0sConfigSpec)...)
-	return invalid("K0sControlPlaneTemplate", after.Name, problems)
+func validateTemplate(before, after *controlplanev1.K0sControlPlaneTemplate) error {
+	previous, current := before.Spec.Template, after.Spec.Template
+	errs := validateTemplateStorage(previous.Spec.K0sConfigSpec, current.Spec.K0sConfigSpec)
+	errs = append(errs, validateMetadata(metadataOfTemplate(previous), metadataOfTemplate(current))...)
+	errs = append(errs,
+		validateKonnectivity(field.NewPath("spec", "template", "spec"), current.Spec.Konnectivity, current.Spec.K0sConfigSpec)...)
+	return invalid("K0sControlPlaneTemplate", after.Name, errs)
 }
 
-func newDocument(before, after bootstrapv1.K0sConfigSpec) field.ErrorList {
+func validateTemplateStorage(before, after bootstrapv1.K0sConfigSpec) field.ErrorList {
 	if string(before.K0s.Raw) == string(after.K0s.Raw) && before.KineDataSourceSecret == after.KineDataSourceSecret {
 		return nil
 	}
@@ -64,5 +64,5 @@ func newDocument(before, after bootstrapv1.K0sConfigSpec) field.ErrorList {
 	if err == nil {
 		err = k0sconfig.CheckForMachines(user, after.KineDataSourceSecret.Name != "")
 	}
-	return problemsOf(err, field.NewPath("spec", "template", "spec", "k0sConfigSpec", "k0s"))
+	return toFieldErrors(err, field.NewPath("spec", "template", "spec", "k0sConfigSpec", "k0s"))
 }

@@ -15,16 +15,15 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/webhook"
 )
 
-// settings is a template with the given settings for control planes.
-func settings(t *testing.T, spec string) *controlplanev1.K0sControlPlaneTemplate {
+// newTemplate returns a template with the given control plane spec.
+func newTemplate(t *testing.T, spec string) *controlplanev1.K0sControlPlaneTemplate {
 	t.Helper()
 	template := &controlplanev1.K0sControlPlaneTemplate{}
 	require.NoError(t, yaml.UnmarshalStrict([]byte(spec), &template.Spec.Template.Spec))
 	return template
 }
 
-// TestTemplateServed: the API server asks about templates, too, and hears the answers.
-func TestTemplateServed(t *testing.T) {
+func TestAdmission_ValidatesTemplate(t *testing.T) {
 	t.Parallel()
 	fields := func(document string) map[string]any {
 		var fields map[string]any
@@ -37,15 +36,14 @@ func TestTemplateServed(t *testing.T) {
 
 	o, err := createKind(t, "K0sControlPlaneTemplate", fields(kine))
 	require.NoError(t, err)
-	require.NoError(t, unstructured.SetNestedMap(o.Object, fields(natsOf1), "spec"))
+	require.NoError(t, unstructured.SetNestedMap(o.Object, fields(embeddedNATS), "spec"))
 	err = env.Client.Update(t.Context(), o)
 	assert.True(t, apierrors.IsInvalid(err), "%v", err)
 	require.ErrorContains(t, err, "NATS server embedded")
 	require.NoError(t, env.Client.Delete(t.Context(), o))
 }
 
-// TestTemplate has a case for every rule about a template, and about a change of one.
-func TestTemplate(t *testing.T) {
+func TestTemplate_Validate(t *testing.T) {
 	t.Parallel()
 	document := func(text string) string { return "k0sConfigSpec: {k0s: " + text + "}" }
 	cases := map[string]struct {
@@ -55,26 +53,26 @@ func TestTemplate(t *testing.T) {
 		"Empty":    {after: "{}"},
 		"Etcd":     {after: document(`{"spec":{"storage":{"type":"etcd"}}}`)},
 		"Database": {after: document(kine)},
-		"Unknown":  {after: document(broken)}, // The version, and with it what k0s knows, comes from the topology.
+		"Unknown":  {after: document(broken)}, // Valid keys depend on the version, which the topology sets.
 		"SQLite":   {after: document(sqlite), want: []string{"spec.template." + dataSource, "is not set", "use etcd"}},
-		"NATS":     {after: document(natsOf1), want: []string{"spec.template." + dataSource, "nats://…", "?noEmbed"}},
+		"NATS":     {after: document(embeddedNATS), want: []string{"spec.template." + dataSource, "nats://…", "?noEmbed"}},
 		"NotAMap": {
 			after: document("[]"),
 			want:  []string{"spec.template.spec.k0sConfigSpec.k0s", "reading k0s configuration"},
 		},
-		"Becomes": {before: document(kine), after: document(sqlite), want: []string{dataSource}},
-		"Stays":   {before: document(sqlite), after: document(sqlite) + "\nupdateStrategy: Recreate"},
-		"Leaves":  {before: document(sqlite), after: "{}"},
+		"BecomesInvalid":   {before: document(kine), after: document(sqlite), want: []string{dataSource}},
+		"InvalidUnchanged": {before: document(sqlite), after: document(sqlite) + "\nupdateStrategy: Recreate"},
+		"BecomesValid":     {before: document(sqlite), after: "{}"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			after := settings(t, tc.after)
+			after := newTemplate(t, tc.after)
 			var err error
 			if tc.before == "" {
 				_, err = webhook.Template{}.ValidateCreate(t.Context(), after)
 			} else {
-				_, err = webhook.Template{}.ValidateUpdate(t.Context(), settings(t, tc.before), after)
+				_, err = webhook.Template{}.ValidateUpdate(t.Context(), newTemplate(t, tc.before), after)
 			}
 			check(t, err, tc.want)
 			_, err = webhook.Template{}.ValidateDelete(t.Context(), after)

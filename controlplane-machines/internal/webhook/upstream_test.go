@@ -8,9 +8,9 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
-// TestManifestsOfUpstream: what people bring from the existing k0smotron is accepted, or refused once with everything
-// that has to change.
-func TestManifestsOfUpstream(t *testing.T) {
+// TestAdmission_UpstreamManifests verifies that manifests for k0sproject's k0smotron are accepted, or rejected with
+// one error that lists all required changes.
+func TestAdmission_UpstreamManifests(t *testing.T) {
 	t.Parallel()
 	env.Upstream(t, map[string]testenv.Manifest{
 		"api-group": {},
@@ -23,7 +23,7 @@ func TestManifestsOfUpstream(t *testing.T) {
 		},
 		"tunnels": {
 			Rejection: []string{
-				"spec.updateStrategy: ", "write Recreate",
+				"spec.updateStrategy: ", "use Recreate",
 				"spec.k0sConfigSpec.tunneling: ", "remove tunneling",
 				"spec.k0sConfigSpec.preStartCommands: ", "renamed to preK0sCommands",
 				"spec.k0sConfigSpec.customUserDataRef: ", "moved to provisioner.customUserDataRef",

@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package webhook does at admission what the schema cannot say: it adds the leading v of spec.version, which the contract
-// asks of providers, and it checks spec.k0sConfigSpec.k0s, whose fields the schema does not know, and the labels and
-// annotations of what a control plane is made of. In templates it checks what does not depend on the topology.
+// Package webhook implements the defaulting and validation that the CRD schema cannot express: the version prefix, the
+// k0s configuration, and the metadata for child objects. In templates, it validates the fields that do not depend on
+// the topology.
 package webhook
 
 import (
@@ -53,7 +53,7 @@ func SetupWithManager(mgr ctrl.Manager) error {
 	return nil
 }
 
-// ControlPlane judges K0sControlPlanes. It keeps no state.
+// ControlPlane defaults and validates K0sControlPlanes.
 type ControlPlane struct{}
 
 var (
@@ -61,8 +61,8 @@ var (
 	_ admission.Validator[*controlplanev1.K0sControlPlane] = ControlPlane{}
 )
 
-// Default adds the leading v of the version, and takes the template of the infrastructure from where the existing k0smotron
-// has it. It also records the default of spec.konnectivity.
+// Default adds the "v" prefix to the version, copies the legacy infrastructureRef to its current location, and records
+// the default of spec.konnectivity.
 func (ControlPlane) Default(ctx context.Context, controlPlane *controlplanev1.K0sControlPlane) error {
 	if version := controlPlane.Spec.Version; version != "" && !strings.HasPrefix(version, "v") {
 		controlPlane.Spec.Version = "v" + version
@@ -70,10 +70,10 @@ func (ControlPlane) Default(ctx context.Context, controlPlane *controlplanev1.K0
 	old := oldObject(ctx)
 	recordKonnectivityDefault(controlPlane, old)
 	template := &controlPlane.Spec.MachineTemplate
-	older, ref := template.InfrastructureRef, &template.Spec.InfrastructureRef
-	if older.Name != "" && (ref.Name == "" || old == nil || older != old.Spec.MachineTemplate.InfrastructureRef) {
-		group, _, _ := strings.Cut(cmp.Or(older.APIGroup, older.APIVersion), "/")
-		*ref = clusterv1.ContractVersionedObjectReference{APIGroup: group, Kind: older.Kind, Name: older.Name}
+	legacy, ref := template.InfrastructureRef, &template.Spec.InfrastructureRef
+	if legacy.Name != "" && (ref.Name == "" || old == nil || legacy != old.Spec.MachineTemplate.InfrastructureRef) {
+		group, _, _ := strings.Cut(cmp.Or(legacy.APIGroup, legacy.APIVersion), "/")
+		*ref = clusterv1.ContractVersionedObjectReference{APIGroup: group, Kind: legacy.Kind, Name: legacy.Name}
 	}
 	return nil
 }
@@ -90,86 +90,86 @@ func oldObject(ctx context.Context) *controlplanev1.K0sControlPlane {
 	return old
 }
 
-// ValidateCreate checks the k0s configuration, the number of members of etcd, and labels and annotations.
+// ValidateCreate validates the version, the k0s configuration, the replica count and the metadata.
 func (ControlPlane) ValidateCreate(
 	_ context.Context, controlPlane *controlplanev1.K0sControlPlane,
 ) (admission.Warnings, error) {
-	read, problems := reading(controlPlane)
-	if len(problems) == 0 {
-		problems = replicas(controlPlane.WishedReplicas(), read.document)
+	parsed, errs := parseSpec(controlPlane)
+	if len(errs) == 0 {
+		errs = validateReplicas(controlPlane.DesiredReplicas(), parsed.document)
 	}
 	var none controlplanev1.K0sControlPlaneSpec
-	problems = append(problems, newMetadata(metadataOf(none), metadataOf(controlPlane.Spec))...)
-	problems = append(problems,
+	errs = append(errs, validateMetadata(metadataOf(none), metadataOf(controlPlane.Spec))...)
+	errs = append(errs,
 		validateKonnectivity(field.NewPath("spec"), controlPlane.Spec.Konnectivity, controlPlane.Spec.K0sConfigSpec)...)
 	return konnectivityWarnings(controlPlane),
-		invalid("K0sControlPlane", controlPlane.Name, append(problems, versionChange(nil, read.version)...))
+		invalid("K0sControlPlane", controlPlane.Name, append(errs, validateVersionChange(nil, parsed.version)...))
 }
 
-// ValidateUpdate checks what changes. An object that stays as it is passes: it must be possible to delete one that a newer
-// release would refuse.
+// ValidateUpdate validates only the changed fields, so that an object that a newer release would reject can still be
+// deleted.
 func (ControlPlane) ValidateUpdate(
 	_ context.Context, before, after *controlplanev1.K0sControlPlane,
 ) (admission.Warnings, error) {
-	was, is := before.Spec.K0sConfigSpec, after.Spec.K0sConfigSpec
-	sameDocument := string(was.K0s.Raw) == string(is.K0s.Raw) && was.KineDataSourceSecret == is.KineDataSourceSecret
+	previous, current := before.Spec.K0sConfigSpec, after.Spec.K0sConfigSpec
+	sameDocument := string(previous.K0s.Raw) == string(current.K0s.Raw) && previous.KineDataSourceSecret == current.KineDataSourceSecret
 	sameVersion := before.Spec.Version == after.Spec.Version
-	unusable := newMetadata(metadataOf(before.Spec), metadataOf(after.Spec))
-	unusable = append(unusable, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, is)...)
-	if sameDocument && sameVersion && before.WishedReplicas() == after.WishedReplicas() {
-		return konnectivityWarnings(after), invalid("K0sControlPlane", after.Name, unusable)
+	otherErrs := validateMetadata(metadataOf(before.Spec), metadataOf(after.Spec))
+	otherErrs = append(otherErrs, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, current)...)
+	if sameDocument && sameVersion && before.DesiredReplicas() == after.DesiredReplicas() {
+		return konnectivityWarnings(after), invalid("K0sControlPlane", after.Name, otherErrs)
 	}
-	read, problems := reading(after)
+	parsed, errs := parseSpec(after)
 	if sameDocument && sameVersion {
-		problems = nil // It was let in before.
+		errs = nil // The unchanged configuration was accepted before.
 	}
-	if len(problems) == 0 {
-		problems = append(changes(before, read), replicas(after.WishedReplicas(), read.document)...)
+	if len(errs) == 0 {
+		errs = append(validateImmutable(before, parsed), validateReplicas(after.DesiredReplicas(), parsed.document)...)
 	}
 	if !sameVersion {
-		problems = append(problems, versionChange(before.Status.Versions, read.version)...)
+		errs = append(errs, validateVersionChange(before.Status.Versions, parsed.version)...)
 	}
-	return konnectivityWarnings(after), invalid("K0sControlPlane", after.Name, append(problems, unusable...))
+	return konnectivityWarnings(after), invalid("K0sControlPlane", after.Name, append(errs, otherErrs...))
 }
 
-// ValidateDelete lets everything go.
+// ValidateDelete allows every deletion.
 func (ControlPlane) ValidateDelete(context.Context, *controlplanev1.K0sControlPlane) (admission.Warnings, error) {
 	return nil, nil
 }
 
 func replicasPath() *field.Path { return field.NewPath("spec", "replicas") }
 
-// replicas refuses an even number of members of etcd.
-func replicas(wished int32, document map[string]any) field.ErrorList {
-	if wished%2 == 1 || !k0sconfig.ManagesEtcd(document) {
+// validateReplicas rejects an even number of replicas with managed etcd.
+func validateReplicas(count int32, document map[string]any) field.ErrorList {
+	if count%2 == 1 || !k0sconfig.ManagesEtcd(document) {
 		return nil
 	}
-	return field.ErrorList{field.Invalid(replicasPath(), wished, evenMessage(wished))}
+	return field.ErrorList{field.Invalid(replicasPath(), count, evenMessage(count))}
 }
 
-func evenMessage(wished int32) string {
-	return fmt.Sprintf("must be odd with the etcd that k0s runs: %d members bear the loss of no more members than %d do; "+
-		"write %d or %d", wished, wished-1, max(wished-1, 1), wished+1)
+func evenMessage(count int32) string {
+	return fmt.Sprintf("must be odd with managed etcd, because %d members tolerate no more failures than %d; "+
+		"use %d or %d", count, count-1, max(count-1, 1), count+1)
 }
 
-// versionChange judges a version by those that run. What is no version is refused elsewhere.
-func versionChange(running []clusterv1.StatusVersion, wanted k0sversion.Version) field.ErrorList {
-	if wanted.IsZero() {
+// validateVersionChange validates a version against the running versions. parseSpec rejects malformed versions.
+func validateVersionChange(running []clusterv1.StatusVersion, target k0sversion.Version) field.ErrorList {
+	if target.IsZero() {
 		return nil
 	}
-	if err := k0sversion.CheckChange(running, wanted); err != nil {
-		return field.ErrorList{field.Invalid(field.NewPath("spec", "version"), wanted.String(), err.Error())}
+	if err := k0sversion.CheckChange(running, target); err != nil {
+		return field.ErrorList{field.Invalid(field.NewPath("spec", "version"), target.String(), err.Error())}
 	}
 	return nil
 }
 
-// changes refuses other values where a cluster is made with them.
-func changes(before *controlplanev1.K0sControlPlane, after document) field.ErrorList {
-	was, problems := reading(before)
-	if len(problems) > 0 {
-		return nil // It was not usable before, so nothing runs with it.
+// validateImmutable rejects changes to immutable k0s settings.
+func validateImmutable(before *controlplanev1.K0sControlPlane, after parsedSpec) field.ErrorList {
+	previous, errs := parseSpec(before)
+	if len(errs) > 0 {
+		return nil // The old configuration was invalid, so no Machine uses it.
 	}
-	found := desired.ImmutableChanges(was.document, after.document)
+	found := desired.ImmutableChanges(previous.document, after.document)
 	list := make(field.ErrorList, 0, len(found))
 	for _, change := range found {
 		list = append(list, field.Forbidden(documentPath().Child(change.Path), change.Message))
@@ -177,86 +177,86 @@ func changes(before *controlplanev1.K0sControlPlane, after document) field.Error
 	return list
 }
 
-func invalid(kind, name string, problems field.ErrorList) error {
-	if len(problems) == 0 {
+func invalid(kind, name string, errs field.ErrorList) error {
+	if len(errs) == 0 {
 		return nil
 	}
-	return apierrors.NewInvalid(controlplanev1.GroupVersion.WithKind(kind).GroupKind(), name, problems)
+	return apierrors.NewInvalid(controlplanev1.GroupVersion.WithKind(kind).GroupKind(), name, errs)
 }
 
-// document is the user's k0s configuration and the version that will read it.
-type document struct {
+// parsedSpec is the parsed k0s version and configuration.
+type parsedSpec struct {
 	version  k0sversion.Version
 	document map[string]any
 }
 
 func documentPath() *field.Path { return field.NewPath("spec", "k0sConfigSpec", "k0s") }
 
-// reading reads the configuration and checks it against what is known at admission: addresses and ranges come later, and
-// the controller checks against them.
-func reading(controlPlane *controlplanev1.K0sControlPlane) (document, field.ErrorList) {
+// parseSpec parses and validates the version and the k0s configuration. The controller later validates the
+// configuration against the Cluster's endpoint and CIDRs.
+func parseSpec(controlPlane *controlplanev1.K0sControlPlane) (parsedSpec, field.ErrorList) {
 	version, err := k0sversion.Parse(controlPlane.Spec.Version)
 	if err != nil {
-		return document{}, field.ErrorList{
+		return parsedSpec{}, field.ErrorList{
 			field.Invalid(field.NewPath("spec", "version"), controlPlane.Spec.Version, err.Error()),
 		}
 	}
 	user, err := k0sconfig.Parse(controlPlane.Spec.K0sConfigSpec.K0s.Raw)
 	if err != nil {
-		return document{version: version}, problemsOf(err, documentPath())
+		return parsedSpec{version: version}, toFieldErrors(err, documentPath())
 	}
 	_, err = k0sconfig.Effective(user, k0sconfig.Inputs{Version: version})
 	storage := k0sconfig.CheckForMachines(user, controlPlane.Spec.K0sConfigSpec.KineDataSourceSecret.Name != "")
-	return document{version: version, document: user},
-		append(problemsOf(err, documentPath()), problemsOf(storage, documentPath())...)
+	return parsedSpec{version: version, document: user},
+		append(toFieldErrors(err, documentPath()), toFieldErrors(storage, documentPath())...)
 }
 
-// problemsOf turns what is wrong with the user's document, which stands at place, into errors with the path of each.
-func problemsOf(err error, place *field.Path) field.ErrorList {
-	var problems k0sconfig.ConfigErrors
-	if !errors.As(err, &problems) {
+// toFieldErrors converts errors in the k0s configuration at path into field errors.
+func toFieldErrors(err error, path *field.Path) field.ErrorList {
+	var errs k0sconfig.ConfigErrors
+	if !errors.As(err, &errs) {
 		if err != nil {
-			return field.ErrorList{field.Invalid(place, "(document)", err.Error())}
+			return field.ErrorList{field.Invalid(path, "(document)", err.Error())}
 		}
 		return nil
 	}
-	list := make(field.ErrorList, 0, len(problems))
-	for _, problem := range problems {
-		list = append(list, field.Invalid(place.Child(problem.Path), problem.Value, problem.Message+"; "+problem.Fix))
+	list := make(field.ErrorList, 0, len(errs))
+	for _, problem := range errs {
+		list = append(list, field.Invalid(path.Child(problem.Path), problem.Value, problem.Message+"; "+problem.Fix))
 	}
 	return list
 }
 
-// metadata are labels and annotations that other objects get, and where they stand.
+// metadata is a set of labels and annotations for child objects, with its field path.
 type metadata struct {
-	place *field.Path
+	path  *field.Path
 	value clusterv1.ObjectMeta
 }
 
 func metadataOf(spec controlplanev1.K0sControlPlaneSpec) []metadata {
-	place := field.NewPath("spec")
+	path := field.NewPath("spec")
 	return []metadata{
-		{place.Child("machineTemplate", "metadata"), spec.MachineTemplate.ObjectMeta},
-		{place.Child("kubeconfigSecretMetadata"), ofSecret(spec.KubeconfigSecretMetadata)},
-		{place.Child("k0sConfigSpec", "secretMetadata"), ofSecret(spec.K0sConfigSpec.SecretMetadata)},
+		{path.Child("machineTemplate", "metadata"), spec.MachineTemplate.ObjectMeta},
+		{path.Child("kubeconfigSecretMetadata"), secretObjectMeta(spec.KubeconfigSecretMetadata)},
+		{path.Child("k0sConfigSpec", "secretMetadata"), secretObjectMeta(spec.K0sConfigSpec.SecretMetadata)},
 	}
 }
 
 func metadataOfTemplate(template controlplanev1.K0sControlPlaneTemplateResource) []metadata {
-	place := field.NewPath("spec", "template")
+	path := field.NewPath("spec", "template")
 	return []metadata{
-		{place.Child("metadata"), template.ObjectMeta},
-		{place.Child("spec", "machineTemplate", "metadata"), template.Spec.MachineTemplate.ObjectMeta},
-		{place.Child("spec", "kubeconfigSecretMetadata"), ofSecret(template.Spec.KubeconfigSecretMetadata)},
-		{place.Child("spec", "k0sConfigSpec", "secretMetadata"), ofSecret(template.Spec.K0sConfigSpec.SecretMetadata)},
+		{path.Child("metadata"), template.ObjectMeta},
+		{path.Child("spec", "machineTemplate", "metadata"), template.Spec.MachineTemplate.ObjectMeta},
+		{path.Child("spec", "kubeconfigSecretMetadata"), secretObjectMeta(template.Spec.KubeconfigSecretMetadata)},
+		{path.Child("spec", "k0sConfigSpec", "secretMetadata"), secretObjectMeta(template.Spec.K0sConfigSpec.SecretMetadata)},
 	}
 }
 
-func ofSecret(secret bootstrapv1.SecretMetadata) clusterv1.ObjectMeta {
-	return clusterv1.ObjectMeta{Labels: plain(secret.Labels), Annotations: plain(secret.Annotations)}
+func secretObjectMeta(secret bootstrapv1.SecretMetadata) clusterv1.ObjectMeta {
+	return clusterv1.ObjectMeta{Labels: toStringMap(secret.Labels), Annotations: toStringMap(secret.Annotations)}
 }
 
-func plain[V ~string](values map[string]V) map[string]string {
+func toStringMap[V ~string](values map[string]V) map[string]string {
 	texts := make(map[string]string, len(values))
 	for key, value := range values {
 		texts[key] = string(value)
@@ -264,13 +264,12 @@ func plain[V ~string](values map[string]V) map[string]string {
 	return texts
 }
 
-// newMetadata refuses what the API server would refuse on the objects that get it: nothing of the control plane could be
-// made then. What stands there already is not judged.
-func newMetadata(before, after []metadata) field.ErrorList {
+// validateMetadata rejects changed labels and annotations that the API server would reject on the child objects.
+func validateMetadata(before, after []metadata) field.ErrorList {
 	var list field.ErrorList
-	for i, is := range after {
-		if !equality.Semantic.DeepEqual(before[i].value, is.value) {
-			list = append(list, is.value.Validate(is.place)...)
+	for i, current := range after {
+		if !equality.Semantic.DeepEqual(before[i].value, current.value) {
+			list = append(list, current.value.Validate(current.path)...)
 		}
 	}
 	return list

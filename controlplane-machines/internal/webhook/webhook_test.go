@@ -33,7 +33,7 @@ func TestDefault(t *testing.T) {
 		"1.36.3":        "v1.36.3",
 		"1.36.3+k0s.2":  "v1.36.3+k0s.2",
 		"v1.36.3+k0s.2": "v1.36.3+k0s.2",
-		"latest":        "vlatest", // refused by the schema all the same
+		"latest":        "vlatest", // The schema rejects it later.
 		"":              "",
 	} {
 		c := controlPlane(version, "", 1)
@@ -41,23 +41,22 @@ func TestDefault(t *testing.T) {
 		require.NoError(t, webhook.ControlPlane{}.Default(t.Context(), c))
 		assert.Equal(t, want, c.Spec.Version)
 		others.Spec.Version = want
-		assert.Empty(t, cmp.Diff(others.Spec, c.Spec), "nothing else is filled in")
+		assert.Empty(t, cmp.Diff(others.Spec, c.Spec), "no other field is defaulted")
 	}
 }
 
 const (
-	kine     = `{"spec":{"storage":{"type":"kine","kine":{"dataSource":"postgres://u@h/db"}}}}`
-	sqlite   = `{"spec":{"storage":{"type":"kine"}}}`
-	natsOf1  = `{"spec":{"storage":{"type":"kine","kine":{"dataSource":"nats://h:4222"}}}}`
-	nats     = `{"spec":{"storage":{"type":"kine","kine":{"dataSource":"nats://h:4222?noEmbed"}}}}`
-	external = `{"spec":{"storage":{"etcd":{"externalCluster":{"endpoints":["https://a:2379"],"etcdPrefix":"a"}}}}}`
-	broken   = `{"spec":{"nonsense":1}}`
+	kine         = `{"spec":{"storage":{"type":"kine","kine":{"dataSource":"postgres://u@h/db"}}}}`
+	sqlite       = `{"spec":{"storage":{"type":"kine"}}}`
+	embeddedNATS = `{"spec":{"storage":{"type":"kine","kine":{"dataSource":"nats://h:4222"}}}}`
+	nats         = `{"spec":{"storage":{"type":"kine","kine":{"dataSource":"nats://h:4222?noEmbed"}}}}`
+	external     = `{"spec":{"storage":{"etcd":{"externalCluster":{"endpoints":["https://a:2379"],"etcdPrefix":"a"}}}}}`
+	broken       = `{"spec":{"nonsense":1}}`
 )
 
 const dataSource = "spec.k0sConfigSpec.k0s.spec.storage.kine.dataSource"
 
-// TestCreate has a case for every rule about a single object.
-func TestCreate(t *testing.T) {
+func TestValidateCreate(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
 		version, document string
@@ -66,8 +65,8 @@ func TestCreate(t *testing.T) {
 	}{
 		"Minimal": {version: version, replicas: 1},
 		"Three":   {version: version, replicas: 3},
-		"Two":     {version, "", 2, []string{"spec.replicas", "must be odd", "write 1 or 3"}},
-		"Four":    {version, "", 4, []string{"spec.replicas", "write 3 or 5"}},
+		"Two":     {version, "", 2, []string{"spec.replicas", "must be odd", "use 1 or 3"}},
+		"Four":    {version, "", 4, []string{"spec.replicas", "use 3 or 5"}},
 		"TwoKine": {version: version, document: kine, replicas: 2},
 		"TwoNATS": {version: version, document: nats, replicas: 2},
 		"SQLite":  {version, sqlite, 1, []string{dataSource, "is not set", "even with one replica", "use etcd"}},
@@ -79,7 +78,7 @@ func TestCreate(t *testing.T) {
 			version, `{"spec":{"storage":{"type":"kine","kine":{"dataSource":"postgres://u:hunter2@h/db"}}}}`, 1,
 			[]string{dataSource, "contains a password", "k0sConfigSpec.kineDataSourceSecret"},
 		},
-		"NATSInKine":  {version, natsOf1, 3, []string{dataSource, "nats://…", "NATS server embedded", "?noEmbed"}},
+		"NATSInKine":  {version, embeddedNATS, 3, []string{dataSource, "nats://…", "NATS server embedded", "?noEmbed"}},
 		"TwoExternal": {version: version, document: external, replicas: 2},
 		"TwoEtcd":     {version, `{"spec":{"storage":{"type":"etcd"}}}`, 2, []string{"must be odd"}},
 		"OneAddress": {
@@ -112,23 +111,22 @@ func check(t *testing.T, err error, want []string) {
 	for _, word := range want {
 		assert.ErrorContains(t, err, word)
 	}
-	assert.NotContains(t, err.Error(), "hunter", "it may be secret")
+	assert.NotContains(t, err.Error(), "hunter", "errors must not contain passwords")
 }
 
-// TestVersionsThatRun judge the next one: an upgrade that goes on has machines of the version before, and one that has never
-// come up can be taken back.
-func TestVersionsThatRun(t *testing.T) {
+// TestValidateUpdate_UsesRunningVersions covers an upgrade in progress and the rollback of a version that never ran.
+func TestValidateUpdate_UsesRunningVersions(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
-		running   []string
-		from, to  string
-		complaint []string
+		running  []string
+		from, to string
+		wantErr  []string
 	}{
-		"NothingKnown":  {from: "v1.35.7", to: version},
-		"NextMinor":     {running: []string{"v1.35.7"}, from: "v1.35.7", to: version},
-		"StillUpgraded": {[]string{"v1.34.10"}, "v1.35.7", version, []string{"spec.version", "skips a minor version after v1.34.10"}},
-		"NeverRan":      {running: []string{"v1.35.7"}, from: version, to: "v1.35.7"},
-		"HasRun":        {[]string{"v1.35.7", version}, version, "v1.35.7", []string{"spec.version", "cannot be downgraded"}},
+		"NothingKnown":      {from: "v1.35.7", to: version},
+		"NextMinor":         {running: []string{"v1.35.7"}, from: "v1.35.7", to: version},
+		"UpgradeInProgress": {[]string{"v1.34.10"}, "v1.35.7", version, []string{"spec.version", "skips a minor version after v1.34.10"}},
+		"NeverRan":          {running: []string{"v1.35.7"}, from: version, to: "v1.35.7"},
+		"HasRun":            {[]string{"v1.35.7", version}, version, "v1.35.7", []string{"spec.version", "cannot be downgraded"}},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
@@ -140,15 +138,14 @@ func TestVersionsThatRun(t *testing.T) {
 			after := before.DeepCopy()
 			after.Spec.Version = tc.to
 			_, err := webhook.ControlPlane{}.ValidateUpdate(t.Context(), before, after)
-			check(t, err, tc.complaint)
+			check(t, err, tc.wantErr)
 			_, err = webhook.ControlPlane{}.ValidateUpdate(t.Context(), before, before)
-			require.NoError(t, err, "what is not changed is not refused")
+			require.NoError(t, err, "an unchanged version is accepted")
 		})
 	}
 }
 
-// TestUpdate has a case for every rule about a change.
-func TestUpdate(t *testing.T) {
+func TestValidateUpdate(t *testing.T) {
 	t.Parallel()
 	type state struct {
 		version, document string
@@ -160,32 +157,32 @@ func TestUpdate(t *testing.T) {
 		before, after state
 		want          []string
 	}{
-		"Nothing":       {before: of(""), after: of("")},
-		"Value":         {before: of(""), after: of(`{"spec":{"telemetry":{"enabled":false}}}`)},
-		"Upgrade":       {before: state{"v1.35.7+k0s.0", "", 3}, after: of("")},
-		"Scale":         {before: of(""), after: state{version, "", 5}},
-		"ScaleEven":     {of(""), state{version, "", 4}, []string{"spec.replicas", "must be odd"}},
-		"ScaleEvenKine": {before: of(kine), after: state{version, kine, 4}},
-		"SQLite":        {of(kine), of(sqlite), []string{dataSource, "is not set"}},
-		"SQLiteStays":   {before: of(sqlite), after: of(sqlite)},
-		"SQLiteUpgrade": {state{"v1.35.7+k0s.0", sqlite, 1}, state{version, sqlite, 1}, []string{dataSource}},
-		"SQLiteToEtcd":  {before: of(sqlite), after: of("")}, // There was never more than one machine, and nothing to lose.
-		"Storage":       {of(""), of(kine), []string{"spec.k0sConfigSpec.k0s.spec.storage", "move the workload"}},
+		"Nothing":         {before: of(""), after: of("")},
+		"Value":           {before: of(""), after: of(`{"spec":{"telemetry":{"enabled":false}}}`)},
+		"Upgrade":         {before: state{"v1.35.7+k0s.0", "", 3}, after: of("")},
+		"Scale":           {before: of(""), after: state{version, "", 5}},
+		"ScaleEven":       {of(""), state{version, "", 4}, []string{"spec.replicas", "must be odd"}},
+		"ScaleEvenKine":   {before: of(kine), after: state{version, kine, 4}},
+		"SQLite":          {of(kine), of(sqlite), []string{dataSource, "is not set"}},
+		"SQLiteUnchanged": {before: of(sqlite), after: of(sqlite)},
+		"SQLiteUpgrade":   {state{"v1.35.7+k0s.0", sqlite, 1}, state{version, sqlite, 1}, []string{dataSource}},
+		"SQLiteToEtcd":    {before: of(sqlite), after: of("")}, // SQLite is invalid, so there is no data to lose.
+		"Storage":         {of(""), of(kine), []string{"spec.k0sConfigSpec.k0s.spec.storage", "move the workload"}},
 		"Pods": {
 			of(""),
 			of(network(`"podCIDR":"10.1.0.0/16"`)),
-			[]string{"podCIDR", "10.244.0.0/16", "set it back"},
+			[]string{"podCIDR", "10.244.0.0/16", "revert the change"},
 		},
-		"PodsSpelled": {before: of(""), after: of(network(`"podCIDR":"10.244.0.0/16"`))},
-		"Services":    {of(""), of(network(`"serviceCIDR":"10.1.0.0/16"`)), []string{"serviceCIDR"}},
-		"Domain":      {of(""), of(network(`"clusterDomain":"zoo.local"`)), []string{"clusterDomain", "new Cluster"}},
-		"Provider":    {of(""), of(network(`"provider":"calico"`)), []string{"provider", "kuberouter to calico"}},
+		"PodsExplicit": {before: of(""), after: of(network(`"podCIDR":"10.244.0.0/16"`))},
+		"Services":     {of(""), of(network(`"serviceCIDR":"10.1.0.0/16"`)), []string{"serviceCIDR"}},
+		"Domain":       {of(""), of(network(`"clusterDomain":"zoo.local"`)), []string{"clusterDomain", "new Cluster"}},
+		"Provider":     {of(""), of(network(`"provider":"calico"`)), []string{"provider", "kuberouter to calico"}},
 		"Learners": {
 			of(""),
 			of(`{"spec":{"storage":{"etcd":{"extraArgs":{"max-learners":"7"}}}}}`),
 			[]string{"max-learners"},
 		},
-		"SeveralAtOnce": {
+		"Multiple": {
 			of(""),
 			state{version, network(`"provider":"calico","podCIDR":"10.1.0.0/16"`), 2},
 			[]string{"provider", "podCIDR", "replicas"},
@@ -196,11 +193,11 @@ func TestUpdate(t *testing.T) {
 			state{"v1.35.7+k0s.0", `{"spec":{"metricsServer":{}}}`, 3},
 			[]string{"spec.metricsServer"},
 		},
-		"BrokenStays":     {before: of(broken), after: of(broken)},
+		"BrokenUnchanged": {before: of(broken), after: of(broken)},
 		"BrokenScales":    {before: of(broken), after: state{version, broken, 5}},
 		"BrokenScalesBad": {of(broken), state{version, broken, 4}, []string{"must be odd"}},
 		"BrokenBecomesGood": {
-			before: of(broken), after: of(network(`"podCIDR":"10.1.0.0/16"`)), // Nothing runs with what cannot be used.
+			before: of(broken), after: of(network(`"podCIDR":"10.1.0.0/16"`)), // No Machine uses the invalid configuration.
 		},
 	}
 	for name, tc := range cases {
@@ -214,8 +211,7 @@ func TestUpdate(t *testing.T) {
 	}
 }
 
-// TestOldReleases: a release that is too old is refused, and one that runs stays.
-func TestOldReleases(t *testing.T) {
+func TestValidate_RejectsOldVersionUnlessUnchanged(t *testing.T) {
 	t.Parallel()
 	for version, want := range map[string][]string{
 		"v1.30.14+k0s.0": {"spec.version", "too old: use v1.35.5 or later"},

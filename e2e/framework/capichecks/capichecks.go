@@ -78,7 +78,7 @@ func finalizers(controlPlane string) map[string]func(types.NamespacedName) []str
 		}
 	}
 	return map[string]func(types.NamespacedName) []string{
-		controlPlane: always("k0scontrolplane.controlplane.cluster.x-k8s.io"),
+		controlPlane: always("k0smotron.io/k0scontrolplane"),
 		"LabCluster": always(infrav1.ClusterFinalizer), // Guards the removal of the load balancer.
 		"LabMachine": always(infrav1.MachineFinalizer),
 	}

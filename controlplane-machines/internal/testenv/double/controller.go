@@ -19,44 +19,44 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// state is what k0s does on a machine.
+// state is the lifecycle state of a simulated controller.
 type state string
 
 const (
-	// booting: k0s was not started yet, or waits to be let in.
+	// booting means that k0s has not started or is waiting to join.
 	booting state = "booting"
-	// joining: it was added to etcd and has not started it yet.
+	// joining means that the member was added to etcd but has not started.
 	joining state = "joining"
-	// working: it serves.
-	working state = "working"
-	// down: its processes are stopped, killed or frozen.
+	// running means that the controller is healthy.
+	running state = "working"
+	// down means that the processes are stopped, killed or frozen.
 	down state = "down"
-	// left: it has left etcd and idles.
+	// left means that the controller has left etcd.
 	left state = "left"
 )
 
-// controller is k0s on a machine.
+// controller simulates k0s on one machine.
 type controller struct {
 	name, host, address string
-	// starts counts its processes: each has an invocation of its own.
+	// starts counts the k0s starts. Each start has its own invocation ID.
 	starts  int
 	release k0sversion.Version
 	since   time.Time
 	state   state
-	// first creates the cluster, worker has a Node, member has an etcd of its own.
+	// first initializes the cluster, worker runs a kubelet, and member runs etcd.
 	first, worker, member bool
-	// learners is how many learners its etcd allows at a time.
+	// learners is etcd's learner limit.
 	learners int
-	// told tells that this start has told the cluster of itself, joined that one ever has.
-	told, joined bool
+	// registered is true once the current process has created its objects. joined is true once any process has.
+	registered, joined bool
 }
 
 func (c *controller) lease() string      { return "k0s-ctrl-" + c.host }
 func (c *controller) providerID() string { return "test:///" + c.name }
 func (c *controller) invocation() string { return fmt.Sprintf("%s-run-%d", c.host, c.starts) }
-func (c *controller) works() bool        { return c.state == working && c.told }
+func (c *controller) isRunning() bool    { return c.state == running && c.registered }
 
-// boot makes the machine of a Machine from its data.
+// boot creates the simulated controller for a Machine.
 func (d *Double) boot(machine *clusterv1.Machine, config *bootstrapv1.K0sControllerConfig) (*controller, error) {
 	document, err := k0sconfig.Parse(config.Spec.K0s.Raw)
 	if err != nil {
@@ -66,10 +66,10 @@ func (d *Double) boot(machine *clusterv1.Machine, config *bootstrapv1.K0sControl
 	if err != nil {
 		return nil, fmt.Errorf("reading the version of %s: %w", machine.Name, err)
 	}
-	d.made++
+	d.hostCount++
 	booted := &controller{
 		name: machine.Name, release: release, state: booting, starts: 1, since: d.options.Clock.Now(),
-		host: fmt.Sprintf("host-%d", d.made), address: fmt.Sprintf("10.0.0.%d", 10+d.made),
+		host: fmt.Sprintf("host-%d", d.hostCount), address: fmt.Sprintf("10.0.0.%d", 10+d.hostCount),
 		first: config.Spec.Role == bootstrapv1.ControllerRoleFirst, worker: config.Spec.RunsWorker(),
 		member: k0sconfig.ManagesEtcd(document), learners: maxLearners(document),
 	}
@@ -77,7 +77,7 @@ func (d *Double) boot(machine *clusterv1.Machine, config *bootstrapv1.K0sControl
 	return booted, nil
 }
 
-// maxLearners is etcd's limit: one, unless it is told another.
+// maxLearners returns the configured learner limit, or etcd's default of one.
 func maxLearners(document map[string]any) int {
 	text, _, _ := unstructured.NestedString(document, "spec", "storage", "etcd", "extraArgs", "max-learners")
 	limit, err := strconv.Atoi(text)
@@ -87,41 +87,41 @@ func maxLearners(document map[string]any) int {
 	return limit
 }
 
-// run is one turn of k0s on all machines, and then of its leader.
+// run advances every controller, and then the leader.
 func (d *Double) run(ctx context.Context) error {
 	for _, name := range slices.Sorted(maps.Keys(d.controllers)) {
-		if err := d.act(ctx, d.controllers[name]); err != nil {
+		if err := d.stepController(ctx, d.controllers[name]); err != nil {
 			return fmt.Errorf("running k0s on %s: %w", name, err)
 		}
 	}
-	return d.lead(ctx)
+	return d.stepLeader(ctx)
 }
 
-func (d *Double) act(ctx context.Context, c *controller) error {
+func (d *Double) stepController(ctx context.Context, c *controller) error {
 	switch c.state {
 	case booting:
-		return d.begin(ctx, c)
+		return d.start(ctx, c)
 	case joining:
 		return d.startMember(ctx, c)
-	case working:
-		return d.work(ctx, c)
+	case running:
+		return d.heartbeat(ctx, c)
 	default:
 		return nil
 	}
 }
 
-// begin creates the cluster or asks to be let in.
-func (d *Double) begin(ctx context.Context, c *controller) error {
+// start initializes the cluster or sends a join request.
+func (d *Double) start(ctx context.Context, c *controller) error {
 	switch {
-	case d.held[Joining] || d.options.Clock.Now().Sub(c.since) < d.options.JoinDelay:
+	case d.paused[Joining] || d.options.Clock.Now().Sub(c.since) < d.options.JoinDelay:
 		return nil
-	case c.first && d.founded:
-		d.alarm("%s is about to create a second cluster", c.name)
+	case c.first && d.initialized:
+		d.violate("%s is about to create a second cluster", c.name)
 		c.state = down
 		return nil
 	case c.first || !c.member:
-		return d.open(ctx, c)
-	case !d.answers() || d.etcd.learners() >= c.learners:
+		return d.startStandalone(ctx, c)
+	case !d.serving() || d.etcd.learners() >= c.learners:
 		return nil
 	}
 	d.etcd.add(c.name, c.address).learner = true
@@ -132,46 +132,46 @@ func (d *Double) begin(ctx context.Context, c *controller) error {
 	return nil
 }
 
-// open starts a controller that needs nobody: the first one, and any where k0s runs no etcd.
-func (d *Double) open(ctx context.Context, c *controller) error {
+// startStandalone starts a controller that does not join etcd: the first one, or any with external storage.
+func (d *Double) startStandalone(ctx context.Context, c *controller) error {
 	if c.member && d.etcd.members[c.name] == nil {
 		d.etcd.add(c.name, c.address)
 	}
-	c.state, d.founded = working, true
+	c.state, d.initialized = running, true
 	return d.register(ctx, c)
 }
 
-// startMember starts etcd, has it promoted, and tells the cluster.
+// startMember starts and promotes the etcd member, and registers the controller.
 func (d *Double) startMember(ctx context.Context, c *controller) error {
 	m := d.etcd.members[c.name]
 	if m == nil { // It was removed meanwhile.
 		c.state = left
 		return nil
 	}
-	m.learner, c.state = false, working
+	m.learner, c.state = false, running
 	return d.register(ctx, c)
 }
 
-// work renews the lease, or leaves when the leader says so.
-func (d *Double) work(ctx context.Context, c *controller) error {
-	if !c.told {
+// heartbeat renews the lease, or leaves etcd if the leader has requested a shutdown.
+func (d *Double) heartbeat(ctx context.Context, c *controller) error {
+	if !c.registered {
 		return d.register(ctx, c)
 	}
 	if c.member && !d.hasQuorum() {
 		return nil
 	}
-	told, err := d.toldToLeave(ctx, c)
+	requested, err := d.shutdownRequested(ctx, c)
 	if err != nil {
 		return err
 	}
-	if told {
+	if requested {
 		return d.leave(ctx, c)
 	}
 	return d.renew(ctx, c.lease(), c.invocation())
 }
 
-// forget ends machines whose Machines vanished without a word: somebody took the finalizer away.
-func (d *Double) forget(machines []*clusterv1.Machine) {
+// powerOffMissing powers off the machines whose Machines were force-deleted.
+func (d *Double) powerOffMissing(machines []*clusterv1.Machine) {
 	for name := range d.controllers {
 		if !slices.ContainsFunc(machines, func(m *clusterv1.Machine) bool { return m.Name == name }) {
 			d.powerOff(name)
@@ -179,23 +179,23 @@ func (d *Double) forget(machines []*clusterv1.Machine) {
 	}
 }
 
-// powerOff ends a machine. Its member stays in etcd unless it has left.
+// powerOff terminates a machine without removing its etcd member.
 func (d *Double) powerOff(name string) {
 	watch := d.watchQuorum()
 	delete(d.controllers, name)
 	watch("machine " + name + " was terminated")
 }
 
-// watchQuorum is called before something is done; what it returns raises the alarm when that took the quorum away.
+// watchQuorum returns a function to call after an operation. It records a violation if the operation broke quorum.
 func (d *Double) watchQuorum() func(done string) {
 	had := d.hasQuorum()
 	return func(done string) {
-		if had && !d.ending && !d.hasQuorum() {
-			d.alarm("%s, and etcd has lost its quorum: voters are %v", done, d.etcd.voters())
+		if had && !d.clusterDeleting && !d.hasQuorum() {
+			d.violate("%s, and etcd has lost its quorum: voters are %v", done, d.etcd.voters())
 		}
 	}
 }
 
-func (d *Double) alarm(format string, args ...any) {
-	d.alarms = append(d.alarms, fmt.Sprintf(format, args...))
+func (d *Double) violate(format string, args ...any) {
+	d.violations = append(d.violations, fmt.Sprintf(format, args...))
 }

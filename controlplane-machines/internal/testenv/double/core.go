@@ -24,8 +24,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
 )
 
-// caring is one turn of those who look after one Machine.
-type caring struct {
+// machineReconciler simulates Cluster API and the providers for one Machine.
+type machineReconciler struct {
 	*Double
 
 	cluster *clusterv1.Cluster
@@ -33,19 +33,19 @@ type caring struct {
 	all     []*clusterv1.Machine
 }
 
-func (c caring) turn(ctx context.Context) error {
-	step := c.lookAfter
+func (c machineReconciler) step(ctx context.Context) error {
+	step := c.reconcile
 	if !c.machine.DeletionTimestamp.IsZero() {
 		step = c.terminate
 	}
 	if err := step(ctx); err != nil {
-		return fmt.Errorf("looking after Machine %s: %w", c.machine.Name, err)
+		return fmt.Errorf("reconciling Machine %s: %w", c.machine.Name, err)
 	}
 	return nil
 }
 
-// lookAfter has core's order. What does not exist yet is awaited.
-func (c caring) lookAfter(ctx context.Context) error {
+// reconcile follows the order of Cluster API's Machine controller and skips missing objects.
+func (c machineReconciler) reconcile(ctx context.Context) error {
 	config, infra := &bootstrapv1.K0sControllerConfig{}, c.infraMachine()
 	config.Namespace, config.Name = c.machine.Namespace, c.machine.Spec.Bootstrap.ConfigRef.Name
 	for _, child := range []client.Object{config, infra} {
@@ -53,7 +53,7 @@ func (c caring) lookAfter(ctx context.Context) error {
 			return err
 		}
 	}
-	if err := c.giveData(ctx, config); err != nil {
+	if err := c.createBootstrapData(ctx, config); err != nil {
 		return err
 	}
 	if err := c.provision(ctx, config, infra); err != nil {
@@ -62,15 +62,15 @@ func (c caring) lookAfter(ctx context.Context) error {
 	return c.report(ctx, config, infra)
 }
 
-func (c caring) infraMachine() *unstructured.Unstructured {
+func (c machineReconciler) infraMachine() *unstructured.Unstructured {
 	ref := c.machine.Spec.InfrastructureRef
 	infra := k0scluster.Empty(testenv.InfraGroupVersion.WithKind(ref.Kind), ref.Name)
 	infra.SetNamespace(c.machine.Namespace)
 	return infra
 }
 
-// adopt reads an object behind the Machine and makes the Machine its controller, in the place of the control plane.
-func (c caring) adopt(ctx context.Context, child client.Object) error {
+// adopt reads a child object and replaces its control plane owner with the Machine.
+func (c machineReconciler) adopt(ctx context.Context, child client.Object) error {
 	err := c.options.Management.Get(ctx, client.ObjectKeyFromObject(child), child)
 	if err != nil {
 		return client.IgnoreNotFound(err)
@@ -86,15 +86,15 @@ func (c caring) adopt(ctx context.Context, child client.Object) error {
 	})
 }
 
-// report copies to the Machine what config and infrastructure say.
-func (c caring) report(ctx context.Context, config *bootstrapv1.K0sControllerConfig, infra client.Object) error {
+// report copies the status of the config and the infrastructure machine to the Machine.
+func (c machineReconciler) report(ctx context.Context, config *bootstrapv1.K0sControllerConfig, infra client.Object) error {
 	if err := patch(ctx, c.options.Management, c.machine, func() error {
 		controllerutil.AddFinalizer(c.machine, clusterv1.MachineFinalizer)
 		if name := config.Status.DataSecretName; name != "" {
 			c.machine.Spec.Bootstrap.DataSecretName = new(name)
 		}
-		if made := c.controllers[c.machine.Name]; made != nil && infra.GetUID() != "" {
-			c.machine.Spec.ProviderID = made.providerID()
+		if host := c.controllers[c.machine.Name]; host != nil && infra.GetUID() != "" {
+			c.machine.Spec.ProviderID = host.providerID()
 		}
 		return nil
 	}); err != nil {
@@ -103,33 +103,33 @@ func (c caring) report(ctx context.Context, config *bootstrapv1.K0sControllerCon
 	return patchStatus(ctx, c.options.Management, c.machine, func() { c.fillStatus(config) })
 }
 
-func (c caring) fillStatus(config *bootstrapv1.K0sControllerConfig) {
+func (c machineReconciler) fillStatus(config *bootstrapv1.K0sControllerConfig) {
 	status := &c.machine.Status
 	status.Phase = string(clusterv1.MachinePhasePending)
 	if config.Status.DataSecretName != "" {
 		status.Initialization.BootstrapDataSecretCreated = new(true)
 		status.Phase = string(clusterv1.MachinePhaseProvisioning)
 	}
-	made := c.controllers[c.machine.Name]
-	if made == nil {
+	host := c.controllers[c.machine.Name]
+	if host == nil {
 		return
 	}
 	status.Phase = string(clusterv1.MachinePhaseProvisioned)
 	status.Initialization.InfrastructureProvisioned = new(true)
-	status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: made.address}}
-	if made.worker && made.joined {
+	status.Addresses = clusterv1.MachineAddresses{{Type: clusterv1.MachineInternalIP, Address: host.address}}
+	if host.worker && host.joined {
 		status.Phase = string(clusterv1.MachinePhaseRunning)
-		status.NodeRef = clusterv1.MachineNodeReference{Name: made.host}
+		status.NodeRef = clusterv1.MachineNodeReference{Name: host.host}
 	}
 }
 
-// terminate ends a Machine, unless there are hooks on it.
-func (c caring) terminate(ctx context.Context) error {
+// terminate completes the deletion of a Machine once it has no hooks.
+func (c machineReconciler) terminate(ctx context.Context) error {
 	switch {
 	case c.hooked(clusterv1.PreDrainDeleteHookAnnotationPrefix):
-		return c.waits(ctx, clusterv1.MachineDeletingWaitingForPreDrainHookReason)
+		return c.reportWaiting(ctx, clusterv1.MachineDeletingWaitingForPreDrainHookReason)
 	case c.hooked(clusterv1.PreTerminateDeleteHookAnnotationPrefix):
-		return c.waits(ctx, clusterv1.MachineDeletingWaitingForPreTerminateHookReason)
+		return c.reportWaiting(ctx, clusterv1.MachineDeletingWaitingForPreTerminateHookReason)
 	}
 	c.powerOff(c.machine.Name)
 	config := &bootstrapv1.K0sControllerConfig{}
@@ -145,19 +145,19 @@ func (c caring) terminate(ctx context.Context) error {
 	})
 }
 
-func (c caring) hooked(prefix string) bool {
+func (c machineReconciler) hooked(prefix string) bool {
 	return slices.ContainsFunc(slices.Collect(maps.Keys(c.machine.Annotations)), func(key string) bool {
 		return strings.HasPrefix(key, prefix)
 	})
 }
 
-func (c caring) waits(ctx context.Context, reason string) error {
+func (c machineReconciler) reportWaiting(ctx context.Context, reason string) error {
 	return patchStatus(ctx, c.options.Management, c.machine, func() {
 		conditions.Set(c.machine, clusterv1.MachineDeletingCondition, conditions.True(reason, "waiting for hooks"))
 	})
 }
 
-// patch writes what change has changed, and nothing when that is nothing.
+// patch applies change and writes the object if it differs.
 func patch(ctx context.Context, c client.Client, object client.Object, change func() error) error {
 	before, ok := object.DeepCopyObject().(client.Object)
 	if !ok {
@@ -189,8 +189,8 @@ func patchStatus(ctx context.Context, c client.Client, object client.Object, cha
 
 type properties = map[string]apiextensionsv1.JSONSchemaProps
 
-// Definitions are the CustomResourceDefinitions that k0s installs, as far as they matter.
-func Definitions() []*apiextensionsv1.CustomResourceDefinition {
+// CRDs returns simplified versions of the CRDs that k0s installs.
+func CRDs() []*apiextensionsv1.CustomResourceDefinition {
 	open := apiextensionsv1.JSONSchemaProps{Type: "object", XPreserveUnknownFields: new(true)}
 	return []*apiextensionsv1.CustomResourceDefinition{
 		definition(

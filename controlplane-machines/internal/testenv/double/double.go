@@ -1,39 +1,33 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package double stands in for all that a control plane on Machines needs and no test environment runs. A test or a
-// benchmark has the real reconciler, a real API server as management cluster, and this.
+// Package double is a test double for the components around a K0sControlPlane. Tests and benchmarks combine it with
+// the real reconciler and a real management API server.
 //
-// # What it plays
+// # Simulated components
 //
-//   - Cluster API's core, for Machines: finalizer, ownership of config and infrastructure, what it copies from them, hooks
-//     at deletion.
-//   - The bootstrap provider: it gives the first controller its data when the infrastructure of the Cluster is there, any
-//     other when another Machine is a healthy member by its conditions.
-//   - The infrastructure provider, for the test infrastructure of shared/testenv: it makes a machine as soon as there are
-//     data for it, with a providerID and an internal address.
-//   - k0s on these machines: EtcdMember, ControlNode and lease, a leader that lets members leave, a ClusterConfig, and a
-//     Node where the controller runs workloads.
-//   - etcd, as far as it matters: voters, learners and the quorum, and the service that lists its members. While there is none, k0s writes nothing and the
-//     workload cluster does not answer.
+//   - Cluster API's Machine controller: finalizer, ownership, status and deletion hooks.
+//   - The bootstrap provider: data for the first controller, and for the others once a healthy member exists.
+//   - The infrastructure provider: a machine with a provider ID and an address, as soon as bootstrap data exists.
+//   - k0s: EtcdMember, ControlNode, Lease, ClusterConfig, Node, and the leader that removes members.
+//   - etcd: voters, learners, quorum and the k0smotron-etcd service. Without quorum, the cluster is unreachable.
 //
-// Host names differ from Machine names, and the clock of the machines is behind, so that nothing can be guessed.
+// Hostnames differ from Machine names and the machines' clocks are skewed, so that code cannot rely on either.
 //
-// # How it is played
+// # Usage
 //
-// Nothing happens by itself: Turn lets everybody do once what is to be done, so a test alternates passes and turns and
-// is the same at every run. Where managers run, Play takes turns until the test ends. A controller needs two turns to
-// join, and two to leave: what happens in between can be tested. A Double is safe for concurrent use.
+// Step advances every component once, so tests that alternate reconciles and steps are deterministic. Start runs steps
+// in the background. Joining and leaving each take two steps. A Double is safe for concurrent use.
 //
-// A workload cluster is an API server's (Server), or in memory (InMemory). Serve puts one in memory behind an address of its
-// own, so that a manager with all its connections, and many workload clusters, can run in one process.
+// The workload cluster is a real API server ([Server]) or an in-memory client. Serve exposes an in-memory cluster over
+// TLS, so that one process can simulate many clusters.
 //
-// Faults are methods: Kill, Freeze, Stop, Restart, NextJoinerDies, Disconnect. Alarms tells what must never happen: a
-// second cluster under the same name, or a quorum that was lost.
+// Kill, Freeze, Stop, Restart, NextJoinerDies and Disconnect inject faults. Violations reports a second cluster or a
+// loss of quorum.
 //
-// # What it does not play
+// # Limitations
 //
-// Drain and volumes; join tokens; the data of etcd; the API server's certificates: the workload cluster's clients are an
-// administrator's. All kinds are served from the start, although k0s serves EtcdMember only where it runs etcd.
+// Draining, volumes, join tokens, etcd data and client authentication are not simulated. All kinds are always served,
+// although k0s serves EtcdMember only with managed etcd.
 package double
 
 import (
@@ -61,13 +55,13 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
 )
 
-// Options say whose part is played, and how.
+// Options configures a Double.
 type Options struct {
 	// Management is the management cluster. Its scheme must know Cluster API and K0sControllerConfig.
 	Management client.Client
-	// Workload is the workload cluster: that of a Server, emptied, or one in memory.
+	// Workload is the workload cluster: an emptied [Server] or an in-memory client.
 	Workload client.Client
-	// Cluster is the Cluster whose Machines are looked after.
+	// Cluster identifies the Cluster to simulate.
 	Cluster client.ObjectKey
 	// Clock is the time for delays and leases.
 	Clock clock.PassiveClock
@@ -75,70 +69,70 @@ type Options struct {
 	JoinDelay time.Duration
 }
 
-// Part is a part that can be held back.
-type Part string
+// Component is a simulated component that can be paused.
+type Component string
 
-// The parts.
+// The components that can be paused.
 const (
-	// Bootstrap gives Machines their data.
-	Bootstrap Part = "Bootstrap"
-	// Infrastructure makes machines.
-	Infrastructure Part = "Infrastructure"
+	// Bootstrap creates bootstrap data.
+	Bootstrap Component = "Bootstrap"
+	// Infrastructure provisions machines.
+	Infrastructure Component = "Infrastructure"
 	// Joining starts k0s on machines.
-	Joining Part = "Joining"
+	Joining Component = "Joining"
 )
 
-// Double plays everybody around one Cluster.
+// Double simulates the environment of one Cluster.
 type Double struct {
 	options Options
 
-	mutex        sync.Mutex
-	held         map[Part]bool
-	controllers  map[string]*controller
-	etcd         etcd
-	leader       string
-	founded      bool
-	disconnected bool
-	joinerDies   bool
-	ending       bool
-	made         int
-	renewals     int
-	alarms       []string
+	mutex           sync.Mutex
+	paused          map[Component]bool
+	controllers     map[string]*controller
+	etcd            etcd
+	leader          string
+	initialized     bool
+	disconnected    bool
+	joinerDies      bool
+	clusterDeleting bool
+	hostCount       int
+	renewals        int
+	violations      []string
 }
 
-// New has no machines yet.
+// New returns a Double without machines.
 func New(options Options) *Double {
 	return &Double{
 		options:     options,
-		held:        map[Part]bool{},
+		paused:      map[Component]bool{},
 		controllers: map[string]*controller{},
 		etcd:        etcd{members: map[string]*member{}},
 	}
 }
 
-// Turn lets everybody do once what is to be done: first those who look after Machines, then k0s on every machine. An
-// error leaves the rest of its Machine undone, until the next turn.
-func (d *Double) Turn(ctx context.Context) error {
+// Step reconciles every Machine and then advances k0s on every machine. After an error, the affected Machine is
+// skipped until the next step.
+func (d *Double) Step(ctx context.Context) error {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	cluster := &clusterv1.Cluster{}
 	if err := client.IgnoreNotFound(d.options.Management.Get(ctx, d.options.Cluster, cluster)); err != nil {
 		return fmt.Errorf("getting Cluster: %w", err)
 	}
-	d.ending = cluster.Name == "" || !cluster.DeletionTimestamp.IsZero()
+	d.clusterDeleting = cluster.Name == "" || !cluster.DeletionTimestamp.IsZero()
 	machines, err := d.machines(ctx)
 	if err != nil {
 		return err
 	}
 	errs := make([]error, 0, len(machines)+1)
 	for _, machine := range machines {
-		errs = append(errs, caring{Double: d, cluster: cluster, machine: machine, all: machines}.turn(ctx))
+		errs = append(errs, machineReconciler{Double: d, cluster: cluster, machine: machine, all: machines}.step(ctx))
 	}
-	d.forget(machines)
+	d.powerOffMissing(machines)
 	return errors.Join(append(errs, d.run(ctx))...)
 }
 
-// machines are the control-plane Machines of the Cluster, by name.
+// machines returns the control plane Machines, sorted by name.
 func (d *Double) machines(ctx context.Context) ([]*clusterv1.Machine, error) {
 	found := &clusterv1.MachineList{}
 	if err := d.options.Management.List(ctx, found, client.InNamespace(d.options.Cluster.Namespace),
@@ -154,41 +148,40 @@ func (d *Double) machines(ctx context.Context) ([]*clusterv1.Machine, error) {
 	return machines, nil
 }
 
-// Play takes turns until the test ends.
-func (d *Double) Play(t testing.TB, every time.Duration) {
+// Start calls Step at the given interval until the test ends.
+func (d *Double) Start(t testing.TB, every time.Duration) {
 	t.Helper()
-	testenv.RunPeriodically(t, every, d.Turn)
+	testenv.RunPeriodically(t, every, d.Step)
 }
 
-// Front is the address of a workload cluster in memory that a Double plays.
-type Front struct {
+// Frontend serves the in-memory workload cluster of a Double over TLS.
+type Frontend struct {
 	*k0scluster.Server
 
 	double *Double
 }
 
-// Serve puts a Front before the workload cluster until the test ends. From then on turns are taken by Front.Turn.
-func (d *Double) Serve(t testing.TB) *Front {
+// Serve starts a Frontend that runs until the test ends. Afterward, call [Frontend.Step] instead of [Double.Step].
+func (d *Double) Serve(t testing.TB) *Frontend {
 	t.Helper()
-	return &Front{double: d, Server: k0scluster.Serve(t, k0scluster.Options{
+	return &Frontend{double: d, Server: k0scluster.Serve(t, k0scluster.Options{
 		Management: d.options.Management, Cluster: d.options.Cluster, Workload: d.options.Workload,
 	})}
 }
 
-// Turn is a turn of the Double. Whether the cluster answers is what it was at the end of the turn: a request does not wait
-// for a turn to end.
-func (f *Front) Turn(ctx context.Context) error {
-	err := f.double.Turn(ctx)
-	f.Open(f.double.Answers())
+// Step advances the Double and then updates the reachability, so that requests never wait for a step.
+func (f *Frontend) Step(ctx context.Context) error {
+	err := f.double.Step(ctx)
+	f.Open(f.double.Reachable())
 	return err
 }
 
-// startTime is how long an API server may take to start or to stop: a busy machine is no reason to fail.
-const startTime = 2 * time.Minute
+// startTimeout limits the start and stop of an API server. It is generous, to tolerate busy hosts.
+const startTimeout = 2 * time.Minute
 
-// Server is the API server of a workload cluster. One serves all tests of a package, one after the other.
+// Server is a workload API server that the tests of a package use sequentially.
 type Server struct {
-	// Config is an administrator's.
+	// Config has admin credentials.
 	Config *rest.Config
 	// Client reads and writes without a cache.
 	Client client.WithWatch
@@ -196,14 +189,14 @@ type Server struct {
 	server *envtest.Environment
 }
 
-// StartServer starts an API server that serves Kubernetes and what k0s adds. It must be stopped.
+// StartServer starts an API server with the k0s CRDs. The caller must stop it.
 func StartServer() (*Server, error) {
 	scheme, err := testenv.Scheme()
 	if err != nil {
 		return nil, err
 	}
 	server := &envtest.Environment{
-		CRDs: Definitions(), Scheme: scheme, ControlPlaneStartTimeout: startTime, ControlPlaneStopTimeout: startTime,
+		CRDs: CRDs(), Scheme: scheme, ControlPlaneStartTimeout: startTimeout, ControlPlaneStopTimeout: startTimeout,
 	}
 	config, err := server.Start()
 	if err != nil {
@@ -225,8 +218,8 @@ func (s *Server) Stop() error {
 	return nil
 }
 
-// Main is the body of a TestMain that needs a workload cluster and a management cluster: it starts both, hands them over,
-// runs the tests and stops both. The result is the exit code.
+// Main implements TestMain. It starts a management and a workload cluster, passes them to use, runs the tests and
+// returns the exit code.
 func Main(m *testing.M, options testenv.Options, use func(*testenv.Environment, *Server)) int {
 	code, err := runBoth(m, options, use)
 	if err != nil {
@@ -253,7 +246,7 @@ func runBoth(
 	return m.Run(), nil
 }
 
-// Empty removes what k0s, and whoever else, has written for an earlier test: the workload cluster is a new one.
+// Empty deletes the objects left by earlier tests and returns the client.
 func (s *Server) Empty(t testing.TB) client.WithWatch {
 	t.Helper()
 	for _, kind := range []schema.GroupVersionKind{k0scluster.EtcdMemberKind, k0scluster.ControlNodeKind} {

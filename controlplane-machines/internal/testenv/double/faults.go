@@ -7,21 +7,21 @@ import (
 	"slices"
 )
 
-// Kill ends all processes on a machine at once, as a power cut does: the lease is renewed no more.
+// Kill simulates a power failure. The lease is no longer renewed.
 func (d *Double) Kill(machine string) { d.set(machine, down) }
 
-// Freeze stops all processes on a machine where they are. From outside it looks like Kill; Thaw lets them go on.
+// Freeze suspends all processes on a machine until Thaw is called.
 func (d *Double) Freeze(machine string) { d.set(machine, down) }
 
-// Thaw lets go on what was frozen: the same start of k0s.
-func (d *Double) Thaw(machine string) { d.set(machine, working) }
+// Thaw resumes a frozen machine with the same k0s invocation.
+func (d *Double) Thaw(machine string) { d.set(machine, running) }
 
-// Stop ends k0s in an orderly way: it releases its lease and stays a member.
+// Stop shuts down k0s cleanly. The controller releases its lease and remains a member.
 func (d *Double) Stop(ctx context.Context, machine string) error {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	c := d.controllers[machine]
-	if c == nil || c.state != working {
+	if c == nil || c.state != running {
 		return nil
 	}
 	if err := d.renew(ctx, c.lease(), ""); err != nil {
@@ -31,8 +31,8 @@ func (d *Double) Stop(ctx context.Context, machine string) error {
 	return nil
 }
 
-// Restart starts k0s again on a machine where it works or is down: another invocation. A machine that died while it
-// joined stays down: etcd knows its address already, and refuses it.
+// Restart restarts k0s with a new invocation. A machine that failed while joining remains down, because etcd rejects
+// its duplicate address.
 func (d *Double) Restart(machine string) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
@@ -42,12 +42,12 @@ func (d *Double) Restart(machine string) {
 	}
 	switch {
 	case c.joined:
-		c.state = working
+		c.state = running
 	case d.etcd.members[machine] == nil:
 		c.state = booting
 	}
 	c.starts++
-	c.told = false
+	c.registered = false
 }
 
 func (d *Double) set(machine string, to state) {
@@ -58,44 +58,43 @@ func (d *Double) set(machine string, to state) {
 	}
 }
 
-// NextJoinerDies lets the next controller that joins die between the moment when etcd has added it and the first start of
-// its etcd. It leaves a member behind that nobody sees from outside.
+// NextJoinerDies makes the next joining controller fail after it is added to etcd, leaving a learner without an
+// EtcdMember.
 func (d *Double) NextJoinerDies() {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.joinerDies = true
 }
 
-// Hold keeps one from doing its part until Release.
-func (d *Double) Hold(part Part) {
+// Pause stops a component until Resume is called.
+func (d *Double) Pause(part Component) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	d.held[part] = true
+	d.paused[part] = true
 }
 
-// Release lets it do its part again.
-func (d *Double) Release(part Part) {
+// Resume restarts a paused component.
+func (d *Double) Resume(part Component) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	delete(d.held, part)
+	delete(d.paused, part)
 }
 
-// Disconnect cuts the management cluster off: the workload cluster works on and does not answer.
+// Disconnect makes the workload cluster unreachable while it keeps running.
 func (d *Double) Disconnect() {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.disconnected = true
 }
 
-// Connect ends it.
+// Connect reverts Disconnect.
 func (d *Double) Connect() {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	d.disconnected = false
 }
 
-// RemoveMember is a person who removes a member from etcd on a controller: one that nobody sees from outside, or any. Its
-// etcd ends, and k0s with it.
+// RemoveMember simulates the manual removal of an etcd member, which stops its controller.
 func (d *Double) RemoveMember(machine string) {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
@@ -105,38 +104,37 @@ func (d *Double) RemoveMember(machine string) {
 	}
 }
 
-// Answers tells whether the API server of the workload cluster answers the management cluster: for the probe of the
-// reconciler.
-func (d *Double) Answers() bool {
+// Reachable reports whether the management cluster can reach the workload API server.
+func (d *Double) Reachable() bool {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	return !d.disconnected && d.answers()
+	return !d.disconnected && d.serving()
 }
 
-// answers tells whether any API server works.
-func (d *Double) answers() bool {
-	names := d.workingNames()
+// serving reports whether any API server is healthy.
+func (d *Double) serving() bool {
+	names := d.runningNames()
 	return slices.ContainsFunc(names, func(name string) bool { return !d.controllers[name].member || d.hasQuorum() })
 }
 
-// Voters are the members of etcd with a voice, as etcd knows them, sorted.
+// Voters returns the sorted names of the voting etcd members.
 func (d *Double) Voters() []string {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	return d.etcd.voters()
 }
 
-// Learners counts the members of etcd without a voice: those that join, and those that were left behind.
+// Learners returns the number of etcd learners.
 func (d *Double) Learners() int {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
 	return d.etcd.learners()
 }
 
-// Alarms tell what must never happen and did, because a machine was created, terminated or asked to leave. Faults of the
-// test raise none by themselves, nor does anything while the Cluster is being deleted.
-func (d *Double) Alarms() []string {
+// Violations returns the safety violations caused by creating, terminating or removing a machine. Injected faults and
+// the deletion of the Cluster cause none.
+func (d *Double) Violations() []string {
 	d.mutex.Lock()
 	defer d.mutex.Unlock()
-	return slices.Clone(d.alarms)
+	return slices.Clone(d.violations)
 }

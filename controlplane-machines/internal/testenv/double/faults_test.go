@@ -19,54 +19,51 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// TestDeathsAreSeen: what the provider judges of a controller that does not work, and of one that works again.
-func TestDeathsAreSeen(t *testing.T) {
+func TestDouble_FailureAndRecoveryAreObservable(t *testing.T) {
 	tests := map[string]struct {
-		die, live func(w *world)
+		die, live func(f *fixture)
 	}{
-		"Killed":  {func(w *world) { w.Kill("m3") }, func(w *world) { w.Restart("m3") }},
-		"Frozen":  {func(w *world) { w.Freeze("m3") }, func(w *world) { w.Thaw("m3") }},
-		"Stopped": {func(w *world) { require.NoError(w.t, w.Stop(w.t.Context(), "m3")) }, func(w *world) { w.Restart("m3") }},
+		"Killed":  {func(f *fixture) { f.Kill("m3") }, func(f *fixture) { f.Restart("m3") }},
+		"Frozen":  {func(f *fixture) { f.Freeze("m3") }, func(f *fixture) { f.Thaw("m3") }},
+		"Stopped": {func(f *fixture) { require.NoError(f.t, f.Stop(f.t.Context(), "m3")) }, func(f *fixture) { f.Restart("m3") }},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
-			w.members(nil, "m1", "m2", "m3")
-			test.die(w)
-			report := w.judge(6, "m1", "m2", "m3")
+			f := newFixture(t)
+			f.startMembers(nil, "m1", "m2", "m3")
+			test.die(f)
+			report := f.observe(6, "m1", "m2", "m3")
 			assert.Equal(t, state.Unhealthy, report.Machine("m3").Health, report.Machine("m3").HealthMessage)
 			assert.Equal(t, state.Voting, report.Machine("m3").Membership)
 			assert.True(t, report.Machine("m1").IsHealthy())
-			assert.True(t, w.Answers())
+			assert.True(t, f.Reachable())
 
-			test.live(w)
-			report = w.judge(4, "m1", "m2", "m3")
+			test.live(f)
+			report = f.observe(4, "m1", "m2", "m3")
 			assert.True(t, report.Machine("m3").IsHealthy(), report.Machine("m3").HealthMessage)
-			assert.Empty(t, w.Alarms())
+			assert.Empty(t, f.Violations())
 		})
 	}
 }
 
-// TestNothingWorksWithoutAQuorum: nothing is written, and nobody answers, until there is one again.
-func TestNothingWorksWithoutAQuorum(t *testing.T) {
-	w := newWorld(t)
-	w.members(nil, "m1", "m2", "m3")
-	w.Kill("m2")
-	w.Kill("m3")
-	w.turns(1)
-	assert.False(t, w.Answers())
-	renewed := w.objects().Leases[0].Renewed
-	w.turns(2)
-	assert.Equal(t, renewed, w.objects().Leases[0].Renewed)
-	w.Restart("m2")
-	w.turns(2)
-	assert.True(t, w.Answers())
-	assert.True(t, w.objects().Leases[0].Renewed.After(renewed))
-	assert.Empty(t, w.Alarms(), "the test did it")
+func TestDouble_UnreachableWithoutQuorum(t *testing.T) {
+	f := newFixture(t)
+	f.startMembers(nil, "m1", "m2", "m3")
+	f.Kill("m2")
+	f.Kill("m3")
+	f.steps(1)
+	assert.False(t, f.Reachable())
+	renewed := f.objects().Leases[0].Renewed
+	f.steps(2)
+	assert.Equal(t, renewed, f.objects().Leases[0].Renewed)
+	f.Restart("m2")
+	f.steps(2)
+	assert.True(t, f.Reachable())
+	assert.True(t, f.objects().Leases[0].Renewed.After(renewed))
+	assert.Empty(t, f.Violations(), "injected faults are not violations")
 }
 
-// TestJoinerDies: it leaves a learner behind that nobody sees and that is in the way of others, unless etcd allows more.
-func TestJoinerDies(t *testing.T) {
+func TestDouble_FailedJoinLeavesLearner(t *testing.T) {
 	for name, test := range map[string]struct {
 		limit string
 		free  bool
@@ -75,97 +72,93 @@ func TestJoinerDies(t *testing.T) {
 		"FiveAllowed": {`{"spec":{"storage":{"etcd":{"extraArgs":{"max-learners":"5"}}}}}`, true},
 	} {
 		t.Run(name, func(t *testing.T) {
-			w := newWorld(t)
+			f := newFixture(t)
 			limit := k0s(test.limit)
-			w.members([]alter{limit}, "m1", "m2")
-			w.NextJoinerDies()
-			w.controller("m3", limit, joins)
-			w.turns(3)
-			assert.Equal(t, []string{"m1", "m2"}, w.Voters())
-			assert.Equal(t, 1, w.Learners())
-			assert.Nil(t, w.etcdMember("m3"))
-			w.Restart("m3")
-			w.turns(2)
-			assert.Nil(t, w.etcdMember("m3"), "it is never resumed")
+			f.startMembers([]option{limit}, "m1", "m2")
+			f.NextJoinerDies()
+			f.createController("m3", limit, joins)
+			f.steps(3)
+			assert.Equal(t, []string{"m1", "m2"}, f.Voters())
+			assert.Equal(t, 1, f.Learners())
+			assert.Nil(t, f.etcdMember("m3"))
+			f.Restart("m3")
+			f.steps(2)
+			assert.Nil(t, f.etcdMember("m3"), "a failed join is never resumed")
 
-			w.controller("m4", limit, joins)
-			w.turns(3)
-			assert.Equal(t, test.free, w.etcdMember("m4") != nil)
-			w.RemoveMember("m3")
-			w.turns(2)
-			assert.Equal(t, []string{"m1", "m2", "m4"}, w.Voters())
+			f.createController("m4", limit, joins)
+			f.steps(3)
+			assert.Equal(t, test.free, f.etcdMember("m4") != nil)
+			f.RemoveMember("m3")
+			f.steps(2)
+			assert.Equal(t, []string{"m1", "m2", "m4"}, f.Voters())
 		})
 	}
 }
 
-// TestKilledBeforeItJoined: it starts again and joins.
-func TestKilledBeforeItJoined(t *testing.T) {
-	w := newWorld(t)
-	w.Hold(double.Joining)
-	w.controller("m1")
-	w.turns(1)
-	w.Kill("m1")
-	w.Release(double.Joining)
-	w.turns(2)
-	assert.Nil(t, w.etcdMember("m1"))
-	w.Thaw("m1")
-	w.turns(1)
-	assert.Nil(t, w.etcdMember("m1"), "there was nothing to thaw")
-	w.Restart("m1")
-	w.turns(1)
-	assert.NotNil(t, w.etcdMember("m1"))
+func TestDouble_JoinsAfterEarlyRestart(t *testing.T) {
+	f := newFixture(t)
+	f.Pause(double.Joining)
+	f.createController("m1")
+	f.steps(1)
+	f.Kill("m1")
+	f.Resume(double.Joining)
+	f.steps(2)
+	assert.Nil(t, f.etcdMember("m1"))
+	f.Thaw("m1")
+	f.steps(1)
+	assert.Nil(t, f.etcdMember("m1"), "there was nothing to thaw")
+	f.Restart("m1")
+	f.steps(1)
+	assert.NotNil(t, f.etcdMember("m1"))
 }
 
-// TestMemberRemovedByHand: the leader tells that it is gone.
-func TestMemberRemovedByHand(t *testing.T) {
-	w := newWorld(t)
-	w.members(nil, "m1", "m2", "m3")
-	w.RemoveMember("m3")
-	w.turns(1)
-	assert.Equal(t, k0snode.JoinedFalse, w.etcdMember("m3").Joined)
-	w.Restart("m3")
-	w.turns(2)
-	assert.Equal(t, []string{"m1", "m2"}, w.Voters(), "its data are of a member that is gone")
+func TestDouble_ReportsManuallyRemovedMember(t *testing.T) {
+	f := newFixture(t)
+	f.startMembers(nil, "m1", "m2", "m3")
+	f.RemoveMember("m3")
+	f.steps(1)
+	assert.Equal(t, k0snode.JoinedFalse, f.etcdMember("m3").Joined)
+	f.Restart("m3")
+	f.steps(2)
+	assert.Equal(t, []string{"m1", "m2"}, f.Voters(), "a removed member cannot rejoin")
 }
 
-// TestAlarms: what the provider must never do is told.
-func TestAlarms(t *testing.T) {
+func TestDouble_ReportsViolations(t *testing.T) {
 	t.Run("SecondFirst", func(t *testing.T) {
-		w := newWorld(t)
-		w.members(nil, "m1")
-		w.controller("m2")
-		w.turns(2)
-		require.Len(t, w.Alarms(), 1)
-		assert.Contains(t, w.Alarms()[0], "second cluster")
-		assert.Equal(t, []string{"m1"}, w.Voters())
+		f := newFixture(t)
+		f.startMembers(nil, "m1")
+		f.createController("m2")
+		f.steps(2)
+		require.Len(t, f.Violations(), 1)
+		assert.Contains(t, f.Violations()[0], "second cluster")
+		assert.Equal(t, []string{"m1"}, f.Voters())
 	})
 	t.Run("QuorumLost", func(t *testing.T) {
-		w := newWorld(t)
-		w.members(nil, "m1", "m2")
-		w.unhook("m2", contract.LeaveHookAnnotation)
-		require.NoError(t, env.Client.Delete(t.Context(), w.machine("m2")))
-		w.turns(2)
-		require.Len(t, w.Alarms(), 1)
-		assert.Contains(t, w.Alarms()[0], "machine m2 was terminated, and etcd has lost its quorum")
+		f := newFixture(t)
+		f.startMembers(nil, "m1", "m2")
+		f.unhook("m2", contract.LeaveHookAnnotation)
+		require.NoError(t, env.Client.Delete(t.Context(), f.machine("m2")))
+		f.steps(2)
+		require.Len(t, f.Violations(), 1)
+		assert.Contains(t, f.Violations()[0], "machine m2 was terminated, and etcd has lost its quorum")
 	})
 	t.Run("ClusterDeleted", func(t *testing.T) {
-		w := newWorld(t)
-		w.members(nil, "m1", "m2")
-		require.NoError(t, env.Client.Delete(t.Context(), w.cluster))
-		w.unhook("m2", contract.LeaveHookAnnotation)
-		require.NoError(t, env.Client.Delete(t.Context(), w.machine("m2")))
-		w.turns(2)
-		assert.Empty(t, w.Alarms())
+		f := newFixture(t)
+		f.startMembers(nil, "m1", "m2")
+		require.NoError(t, env.Client.Delete(t.Context(), f.cluster))
+		f.unhook("m2", contract.LeaveHookAnnotation)
+		require.NoError(t, env.Client.Delete(t.Context(), f.machine("m2")))
+		f.steps(2)
+		assert.Empty(t, f.Violations())
 	})
 }
 
-// TestClusters: the access of the reconciler follows what answers.
-func TestClusters(t *testing.T) {
-	w := newWorld(t)
-	key := client.ObjectKeyFromObject(w.cluster)
-	clusters := double.NewClusters(w.Double)
+func TestClusters_FollowReachability(t *testing.T) {
+	f := newFixture(t)
+	key := client.ObjectKeyFromObject(f.cluster)
+	clusters := double.NewClusters(f.Double)
 	watcher := clustercache.NewWatcher(clustercache.WatcherOptions{Name: "nodes", Kind: &corev1.Node{}})
-	refused := func() {
+	assertNotConnected := func() {
 		t.Helper()
 		var wait *conditions.WaitError
 		_, err := clusters.Client(t.Context(), key)
@@ -173,32 +166,31 @@ func TestClusters(t *testing.T) {
 		assert.Equal(t, workload.NotConnected, wait.Reason)
 		require.ErrorAs(t, clusters.Watch(t.Context(), key, watcher), &wait)
 	}
-	refused()
-	w.members(nil, "m1")
+	assertNotConnected()
+	f.startMembers(nil, "m1")
 	connected, err := clusters.Live(t.Context(), key)
 	require.NoError(t, err)
 	assert.NotNil(t, connected)
 	require.NoError(t, clusters.Watch(t.Context(), key, watcher))
 	assert.Equal(t, []string{"nodes"}, clusters.Watches(key))
 
-	w.Disconnect()
-	refused()
-	w.turns(1)
-	w.Connect()
+	f.Disconnect()
+	assertNotConnected()
+	f.steps(1)
+	f.Connect()
 	_, err = clusters.Client(t.Context(), key)
 	require.NoError(t, err)
-	assert.Nil(t, clusters.Of(client.ObjectKey{Name: "other"}))
+	assert.Nil(t, clusters.Get(client.ObjectKey{Name: "other"}))
 	_, err = clusters.Client(t.Context(), client.ObjectKey{Name: "other"})
 	require.Error(t, err)
 }
 
-// TestEmpty: nothing of one test is seen by the next.
-func TestEmpty(t *testing.T) {
-	w := newWorld(t)
-	w.members(nil, "m1")
-	require.NotEmpty(t, w.leases())
+func TestServer_Empty(t *testing.T) {
+	f := newFixture(t)
+	f.startMembers(nil, "m1")
+	require.NotEmpty(t, f.leases())
 	server.Empty(t)
-	assert.Empty(t, w.objects().Members)
-	assert.Empty(t, w.objects().ControlNodes)
-	assert.Empty(t, w.leases())
+	assert.Empty(t, f.objects().Members)
+	assert.Empty(t, f.objects().ControlNodes)
+	assert.Empty(t, f.leases())
 }

@@ -25,19 +25,18 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
 )
 
-// TestFront: a client and a cache see through TLS what is in memory, and k0s takes its configuration.
-func TestFront(t *testing.T) {
-	w := newWorld(t, func(o *double.Options) { o.Workload = k0scluster.InMemory() })
-	front := w.Serve(t)
-	config := w.certified(front)
+func TestFrontend_ServesClientsAndCaches(t *testing.T) {
+	f := newFixture(t, func(o *double.Options) { o.Workload = k0scluster.InMemory() })
+	front := f.Serve(t)
+	config := f.restConfig(front)
 	direct, err := client.New(config, client.Options{Scheme: env.Scheme})
 	require.NoError(t, err)
 	_, err = k0scluster.List(t.Context(), direct, k0scluster.EtcdMemberKind)
-	require.Error(t, err, "nobody answers yet")
+	require.Error(t, err, "no controller is running yet")
 
-	w.controller("m1")
+	f.createController("m1")
 	for range 2 {
-		require.NoError(t, front.Turn(t.Context()))
+		require.NoError(t, front.Step(t.Context()))
 	}
 	watching, err := cache.New(config, cache.Options{Scheme: env.Scheme})
 	require.NoError(t, err)
@@ -48,34 +47,34 @@ func TestFront(t *testing.T) {
 		require.NoError(t, err)
 		return objects
 	}
-	assert.Equal(t, w.objects(), read())
+	assert.Equal(t, f.objects(), read())
 
-	w.askToLeave("m1")
+	f.requestLeave("m1")
 	require.Eventually(t, func() bool { return read().Members[0].Leave }, 10*time.Second, 10*time.Millisecond)
 
 	access := clusterconfig.Access{Client: direct, FieldOwner: "test"}
-	wanted := testenv.ClusterConfig(map[string]any{"a": "1"})
-	done, err := access.Apply(t.Context(), wanted)
+	clusterConfig := testenv.ClusterConfig(map[string]any{"a": "1"})
+	done, err := access.Apply(t.Context(), clusterConfig)
 	require.NoError(t, err)
 	assert.True(t, done)
-	opinion, err := access.Status(t.Context(), wanted.GroupVersionKind().GroupVersion())
+	status, err := access.Status(t.Context(), clusterConfig.GroupVersionKind().GroupVersion())
 	require.NoError(t, err)
-	assert.Equal(t, clusterconfig.OutcomeReconciled, opinion.Outcome)
+	assert.Equal(t, clusterconfig.OutcomeReconciled, status.Outcome)
 
 	nodes := &metav1.PartialObjectMetadataList{}
 	nodes.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
 	require.NoError(t, direct.List(t.Context(), nodes))
 	assert.Empty(t, nodes.Items)
-	missing := direct.Get(t.Context(), client.ObjectKey{Name: "nobody"}, k0snode.EtcdMemberObject("nobody"))
+	missing := direct.Get(t.Context(), client.ObjectKey{Name: "missing"}, k0snode.EtcdMemberObject("missing"))
 	assert.True(t, apierrors.IsNotFound(missing), "%v", missing)
 }
 
-// certified makes the CA, and is the access of somebody who trusts it.
-func (w *world) certified(front *double.Front) *rest.Config {
-	w.t.Helper()
+// restConfig creates the cluster CA and returns a client configuration that trusts it.
+func (f *fixture) restConfig(front *double.Frontend) *rest.Config {
+	f.t.Helper()
 	pair, err := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}.Pair(pki.KubernetesCA)
-	require.NoError(w.t, err)
-	env.Create(w.t, testenv.Secret(w.namespace, pki.KubernetesCA.SecretName(w.cluster.Name), map[string]string{
+	require.NoError(f.t, err)
+	env.Create(f.t, testenv.Secret(f.namespace, pki.KubernetesCA.SecretName(f.cluster.Name), map[string]string{
 		corev1.TLSCertKey: string(pair.Cert), corev1.TLSPrivateKeyKey: string(pair.Key),
 	}))
 	return &rest.Config{

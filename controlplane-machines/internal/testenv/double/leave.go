@@ -19,39 +19,39 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
 )
 
-// What k0s says about members that are to leave.
+// Status messages that k0s sets on EtcdMembers.
 const (
-	saysOnlyOne = "The only active controller cannot leave the etcd cluster" +
+	messageOnlyOne = "The only active controller cannot leave the etcd cluster" +
 		"; either bring another controller online or clear spec.leave"
-	saysYields      = "Waiting for another controller to take over"
-	saysNoLease     = "No k0s controller lease found"
-	saysActive      = "Member is still active; waiting for it to shutdown"
-	saysOtherHolder = "Unexpected lease holder"
-	saysOffline     = "Member is offline; waiting for it to leave"
-	saysRemoved     = "Member removed from cluster"
-	saysUnknown     = "No such member ID"
+	messageYields      = "Waiting for another controller to take over"
+	messageNoLease     = "No k0s controller lease found"
+	messageActive      = "Member is still active; waiting for it to shutdown"
+	messageOtherHolder = "Unexpected lease holder"
+	messageOffline     = "Member is offline; waiting for it to leave"
+	messageRemoved     = "Member removed from cluster"
+	messageUnknown     = "No such member ID"
 )
 
-// offlineFor is how long ago a controller must have renewed its lease for the leader to remove its member.
-const offlineFor = 5 * time.Minute
+// offlineTimeout is how old a lease must be before the leader removes its member.
+const offlineTimeout = 5 * time.Minute
 
-// workingNames are the controllers that work, sorted.
-func (d *Double) workingNames() []string {
+// runningNames returns the sorted names of the healthy controllers.
+func (d *Double) runningNames() []string {
 	return slices.DeleteFunc(slices.Sorted(maps.Keys(d.controllers)), func(name string) bool {
-		return !d.controllers[name].works()
+		return !d.controllers[name].isRunning()
 	})
 }
 
-// lead is one turn of the leader.
-func (d *Double) lead(ctx context.Context) error {
-	names := d.workingNames()
+// stepLeader advances the k0s leader.
+func (d *Double) stepLeader(ctx context.Context) error {
+	names := d.runningNames()
 	if len(names) == 0 || len(d.etcd.members) == 0 || !d.hasQuorum() {
 		return nil
 	}
 	if !slices.Contains(names, d.leader) {
 		d.leader = names[0]
 	}
-	if err := d.list(ctx); err != nil {
+	if err := d.serveMemberList(ctx); err != nil {
 		return err
 	}
 	objects, err := k0scluster.List(ctx, d.options.Workload, k0scluster.EtcdMemberKind)
@@ -59,49 +59,49 @@ func (d *Double) lead(ctx context.Context) error {
 		return err
 	}
 	for i := range objects {
-		if err := d.oversee(ctx, &objects[i]); err != nil {
-			return fmt.Errorf("overseeing member %s: %w", objects[i].GetName(), err)
+		if err := d.reconcileMember(ctx, &objects[i]); err != nil {
+			return fmt.Errorf("reconciling member %s: %w", objects[i].GetName(), err)
 		}
 	}
 	return nil
 }
 
-// oversee brings one member to what is wanted of it.
-func (d *Double) oversee(ctx context.Context, object *unstructured.Unstructured) error {
+// reconcileMember processes the leave request of one EtcdMember.
+func (d *Double) reconcileMember(ctx context.Context, object *unstructured.Unstructured) error {
 	id, _, _ := unstructured.NestedString(object.Object, "status", "memberID")
 	leave, _, _ := unstructured.NestedBool(object.Object, "spec", "leave")
 	switch {
 	case id == "":
 		return nil
 	case !d.etcd.knows(id):
-		return d.says(ctx, object, saysUnknown)
+		return d.setMemberStatus(ctx, object, messageUnknown)
 	case !leave:
 		return nil
 	case object.GetName() == d.leader:
-		return d.says(ctx, object, d.yield())
+		return d.setMemberStatus(ctx, object, d.yield())
 	}
-	waits, err := d.waitsFor(ctx, object)
+	waits, err := d.leaveBlocker(ctx, object)
 	if err != nil {
 		return err
 	}
 	if waits != "" {
-		return d.says(ctx, object, waits)
+		return d.setMemberStatus(ctx, object, waits)
 	}
 	return d.removeMember(ctx, object)
 }
 
-// yield hands the lead to another controller.
+// yield transfers leadership to another controller.
 func (d *Double) yield() string {
-	others := slices.DeleteFunc(d.workingNames(), func(name string) bool { return name == d.leader })
+	others := slices.DeleteFunc(d.runningNames(), func(name string) bool { return name == d.leader })
 	if len(others) == 0 {
-		return saysOnlyOne
+		return messageOnlyOne
 	}
 	d.leader = others[0]
-	return saysYields
+	return messageYields
 }
 
-// waitsFor is what a leave waits for: for nothing where the invocation is not named.
-func (d *Double) waitsFor(ctx context.Context, object *unstructured.Unstructured) (string, error) {
+// leaveBlocker returns the reason why a removal must wait, or "". A member without an invocation label never waits.
+func (d *Double) leaveBlocker(ctx context.Context, object *unstructured.Unstructured) (string, error) {
 	labels := object.GetLabels()
 	invocation := labels[invocationLabel]
 	if invocation == "" {
@@ -113,38 +113,38 @@ func (d *Double) waitsFor(ctx context.Context, object *unstructured.Unstructured
 	}
 	err := d.options.Workload.Get(ctx, key, lease)
 	if apierrors.IsNotFound(err) {
-		return saysNoLease, nil
+		return messageNoLease, nil
 	}
 	if err != nil {
 		return "", fmt.Errorf("getting lease %s: %w", key.Name, err)
 	}
-	return d.waitsForHolder(ctx, object, lease)
+	return d.leaseBlocker(ctx, object, lease)
 }
 
-func (d *Double) waitsForHolder(
+func (d *Double) leaseBlocker(
 	ctx context.Context, object *unstructured.Unstructured, lease *coordinationv1.Lease,
 ) (string, error) {
 	holder, age := *lease.Spec.HolderIdentity, d.now().Sub(lease.Spec.RenewTime.Time)
 	labels := object.GetLabels()
 	switch {
-	case holder == "" || age > leaseLife:
-		if age < offlineFor {
-			return saysOffline, nil
+	case holder == "" || age > leaseDuration:
+		if age < offlineTimeout {
+			return messageOffline, nil
 		}
 		return "", nil
 	case holder != labels[invocationLabel]:
-		return saysOtherHolder, nil
+		return messageOtherHolder, nil
 	case labels[shutdownLabel] == holder:
-		return saysActive, nil
+		return messageActive, nil
 	}
-	return saysActive, patch(ctx, d.options.Workload, object, func() error {
+	return messageActive, patch(ctx, d.options.Workload, object, func() error {
 		labels[shutdownLabel] = holder
 		object.SetLabels(labels)
 		return nil
 	})
 }
 
-// removeMember takes a member out of etcd for it.
+// removeMember removes a member from etcd on behalf of the leader.
 func (d *Double) removeMember(ctx context.Context, object *unstructured.Unstructured) error {
 	name := object.GetName()
 	watch := d.watchQuorum()
@@ -153,24 +153,24 @@ func (d *Double) removeMember(ctx context.Context, object *unstructured.Unstruct
 		c.state = left
 	}
 	watch("member " + name + " was removed")
-	return d.says(ctx, object, saysRemoved)
+	return d.setMemberStatus(ctx, object, messageRemoved)
 }
 
-// says writes what there is to say. What is not in etcd any more has left.
-func (d *Double) says(ctx context.Context, object *unstructured.Unstructured, message string) error {
+// setMemberStatus sets the status message, and marks the member as left if it is no longer in etcd.
+func (d *Double) setMemberStatus(ctx context.Context, object *unstructured.Unstructured, message string) error {
 	status := statusOf(object)
 	return patchStatus(ctx, d.options.Workload, object, func() {
 		status["message"] = message
 		delete(status, "reconcileStatus")
-		if message == saysUnknown || message == saysRemoved {
+		if message == messageUnknown || message == messageRemoved {
 			status["reconcileStatus"] = "Success"
 			d.setJoined(status, "False", message)
 		}
 	})
 }
 
-// toldToLeave tells whether the leader has asked this start of k0s to shut down.
-func (d *Double) toldToLeave(ctx context.Context, c *controller) (bool, error) {
+// shutdownRequested reports whether the leader has requested the shutdown of the current k0s process.
+func (d *Double) shutdownRequested(ctx context.Context, c *controller) (bool, error) {
 	if !c.member || c.name == d.leader {
 		return false, nil
 	}
@@ -182,7 +182,7 @@ func (d *Double) toldToLeave(ctx context.Context, c *controller) (bool, error) {
 	return leave && object.GetLabels()[shutdownLabel] == c.invocation(), nil
 }
 
-// leave stops a controller and takes it out of etcd: its lease is released, and the leader tells that it has left.
+// leave stops a controller, releases its lease and removes it from etcd.
 func (d *Double) leave(ctx context.Context, c *controller) error {
 	watch := d.watchQuorum()
 	if err := d.renew(ctx, c.lease(), ""); err != nil {

@@ -29,32 +29,31 @@ const (
 )
 
 const (
-	// behind is how far the clocks of the machines are behind ours.
-	behind = time.Hour
-	// leaseLife is how long a lease is good.
-	leaseLife = time.Minute
+	// clockSkew is how far the machines' clocks are behind the manager's.
+	clockSkew     = time.Hour
+	leaseDuration = time.Minute
 )
 
-// register tells the cluster of a controller, as each does at its start.
+// register creates the objects that a controller creates at startup.
 func (d *Double) register(ctx context.Context, c *controller) error {
 	if c.member && !d.hasQuorum() {
-		return nil // There is no API server yet. The next turn tries again.
+		return nil // There is no API server yet. The next step retries.
 	}
-	for _, tell := range []func(context.Context, *controller) error{
+	for _, register := range []func(context.Context, *controller) error{
 		d.registerConfig, d.registerNode, d.registerControlNode, d.registerMember,
 	} {
-		if err := tell(ctx, c); err != nil {
+		if err := register(ctx, c); err != nil {
 			return err
 		}
 	}
 	if err := d.renew(ctx, c.lease(), c.invocation()); err != nil {
 		return err
 	}
-	c.told, c.joined = true, true
+	c.registered, c.joined = true, true
 	return nil
 }
 
-// registerConfig makes the configuration that is shared, once.
+// registerConfig creates the ClusterConfig if it does not exist.
 func (d *Double) registerConfig(ctx context.Context, _ *controller) error {
 	config := k0scluster.Empty(k0scluster.ClusterConfigKind, "k0s")
 	config.SetNamespace(metav1.NamespaceSystem)
@@ -93,7 +92,7 @@ func (d *Double) registerControlNode(ctx context.Context, c *controller) error {
 	})
 }
 
-// registerMember makes the EtcdMember, or renews that of an earlier start: a request to leave is withdrawn.
+// registerMember creates or updates the EtcdMember, which clears any leave request.
 func (d *Double) registerMember(ctx context.Context, c *controller) error {
 	if !c.member {
 		return nil
@@ -113,7 +112,7 @@ func (d *Double) registerMember(ctx context.Context, c *controller) error {
 	})
 }
 
-// labels are those of its EtcdMember.
+// labels returns the labels of the controller's EtcdMember.
 func (c *controller) labels(existing map[string]string) map[string]string {
 	labels := maps.Clone(existing)
 	if labels == nil {
@@ -124,7 +123,7 @@ func (c *controller) labels(existing map[string]string) map[string]string {
 	return labels
 }
 
-// ensure creates an object, or changes the one that is there.
+// ensure creates or updates an object.
 func (d *Double) ensure(ctx context.Context, object client.Object, change func()) error {
 	err := d.options.Workload.Get(ctx, client.ObjectKeyFromObject(object), object)
 	if apierrors.IsNotFound(err) {
@@ -150,14 +149,14 @@ func (d *Double) renew(ctx context.Context, name, holder string) error {
 	d.renewals++
 	return d.ensure(ctx, lease, func() {
 		lease.Spec.HolderIdentity = new(holder)
-		lease.Spec.LeaseDurationSeconds = new(int32(leaseLife.Seconds()))
-		// A clock that stands still is no reason for two renewals to look the same.
+		lease.Spec.LeaseDurationSeconds = new(int32(leaseDuration.Seconds()))
+		// Make each renewal unique, even if the fake clock has not advanced.
 		lease.Spec.RenewTime = new(metav1.NewMicroTime(d.now().Add(time.Duration(d.renewals) * time.Microsecond)))
 	})
 }
 
-// now is the time by the clocks of the machines.
-func (d *Double) now() time.Time { return d.options.Clock.Now().Add(-behind) }
+// now returns the time on the machines.
+func (d *Double) now() time.Time { return d.options.Clock.Now().Add(-clockSkew) }
 
 func statusOf(object *unstructured.Unstructured) map[string]any {
 	status, ok := object.Object["status"].(map[string]any)
@@ -168,7 +167,7 @@ func statusOf(object *unstructured.Unstructured) map[string]any {
 	return status
 }
 
-// setJoined sets the one condition there is. Its time changes only with its value.
+// setJoined sets the Joined condition. The transition time changes only with the status.
 func (d *Double) setJoined(status map[string]any, value, message string) {
 	since := d.now().UTC().Format(time.RFC3339)
 	if list, _ := status["conditions"].([]any); len(list) > 0 {
@@ -181,20 +180,20 @@ func (d *Double) setJoined(status map[string]any, value, message string) {
 	}}
 }
 
-// member is a member of etcd, as etcd knows it.
+// member is an entry in etcd's member list.
 type member struct {
 	id      string
 	address string
 	learner bool
 }
 
-// etcd is the membership: what no one outside sees.
+// etcd is the internal membership state, which the Kubernetes API does not expose.
 type etcd struct {
 	members map[string]*member
 	issued  int
 }
 
-// add makes a member. Its id is a new one at every join.
+// add adds a member with a new ID.
 func (e *etcd) add(name, address string) *member {
 	e.issued++
 	added := &member{id: fmt.Sprintf("%x", 0xa0000+e.issued), address: address}
@@ -212,7 +211,7 @@ func (e *etcd) learners() int {
 	return count
 }
 
-// voters are the names of those that have a voice, sorted.
+// voters returns the sorted names of the voting members.
 func (e *etcd) voters() []string {
 	names := slices.Sorted(maps.Keys(e.members))
 	return slices.DeleteFunc(names, func(name string) bool { return e.members[name].learner })
@@ -227,24 +226,24 @@ func (e *etcd) knows(id string) bool {
 	return false
 }
 
-// hasQuorum tells whether enough voters work.
+// hasQuorum reports whether a majority of the voters is running.
 func (d *Double) hasQuorum() bool {
 	voters := d.etcd.voters()
 	up := 0
 	for _, name := range voters {
-		if c := d.controllers[name]; c != nil && c.state == working {
+		if c := d.controllers[name]; c != nil && c.state == running {
 			up++
 		}
 	}
 	return len(voters) > 0 && up > len(voters)/2
 }
 
-// list answers a question about the members of etcd, as the provider's service on the controllers does.
-func (d *Double) list(ctx context.Context) error {
-	question := &corev1.ConfigMap{}
+// serveMemberList simulates the k0smotron-etcd service.
+func (d *Double) serveMemberList(ctx context.Context) error {
+	request := &corev1.ConfigMap{}
 	key := client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0smotron-etcd"}
-	err := d.options.Workload.Get(ctx, key, question)
-	if apierrors.IsNotFound(err) || err == nil && question.Data["answered"] == question.Data["asked"] {
+	err := d.options.Workload.Get(ctx, key, request)
+	if apierrors.IsNotFound(err) || err == nil && request.Data["completed"] == request.Data["requested"] {
 		return nil
 	}
 	if err != nil {
@@ -252,7 +251,7 @@ func (d *Double) list(ctx context.Context) error {
 	}
 	peers := map[string]string{}
 	for name, m := range d.etcd.members {
-		if m.address == question.Data["remove"] {
+		if m.address == request.Data["remove"] {
 			watch := d.watchQuorum()
 			delete(d.etcd.members, name)
 			watch("member " + name + " was removed")
@@ -263,12 +262,12 @@ func (d *Double) list(ctx context.Context) error {
 		}
 		peers[name] = "https://" + m.address + ":2380"
 	}
-	answer, err := json.Marshal(map[string]any{"members": peers})
+	response, err := json.Marshal(map[string]any{"members": peers})
 	if err != nil {
 		return fmt.Errorf("writing the members: %w", err)
 	}
-	return patch(ctx, d.options.Workload, question, func() error {
-		question.Data["answered"], question.Data["members"] = question.Data["asked"], string(answer)
+	return patch(ctx, d.options.Workload, request, func() error {
+		request.Data["completed"], request.Data["members"] = request.Data["requested"], string(response)
 		return nil
 	})
 }

@@ -22,7 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// dataSecret is the Secret with the data of a config.
+// dataSecret returns the bootstrap data Secret of a config.
 func dataSecret(config *bootstrapv1.K0sControllerConfig) *corev1.Secret {
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: config.Namespace, Name: config.Name},
@@ -31,9 +31,9 @@ func dataSecret(config *bootstrapv1.K0sControllerConfig) *corev1.Secret {
 	}
 }
 
-// giveData is the bootstrap provider.
-func (c caring) giveData(ctx context.Context, config *bootstrapv1.K0sControllerConfig) error {
-	if config.UID == "" || config.Status.DataSecretName != "" || c.held[Bootstrap] || !c.mayStart(config.Spec.Role) {
+// createBootstrapData simulates the bootstrap provider.
+func (c machineReconciler) createBootstrapData(ctx context.Context, config *bootstrapv1.K0sControllerConfig) error {
+	if config.UID == "" || config.Status.DataSecretName != "" || c.paused[Bootstrap] || !c.mayStart(config.Spec.Role) {
 		return nil
 	}
 	secret := dataSecret(config)
@@ -50,8 +50,8 @@ func (c caring) giveData(ctx context.Context, config *bootstrapv1.K0sControllerC
 	})
 }
 
-// mayStart tells whether a controller of a role may be given its data.
-func (c caring) mayStart(role bootstrapv1.ControllerRole) bool {
+// mayStart reports whether a controller with the given role may receive bootstrap data.
+func (c machineReconciler) mayStart(role bootstrapv1.ControllerRole) bool {
 	if role == bootstrapv1.ControllerRoleFirst {
 		provisioned := c.cluster.Status.Initialization.InfrastructureProvisioned
 		return provisioned != nil && *provisioned
@@ -64,41 +64,41 @@ func (c caring) mayStart(role bootstrapv1.ControllerRole) bool {
 	return false
 }
 
-// provision is the infrastructure provider: the machine is there at once, and boots.
-func (c caring) provision(
+// provision simulates the infrastructure provider. The machine boots immediately.
+func (c machineReconciler) provision(
 	ctx context.Context, config *bootstrapv1.K0sControllerConfig, infra *unstructured.Unstructured,
 ) error {
-	if config.Status.DataSecretName == "" || infra.GetUID() == "" || c.held[Infrastructure] {
+	if config.Status.DataSecretName == "" || infra.GetUID() == "" || c.paused[Infrastructure] {
 		return nil
 	}
-	made, known := c.controllers[c.machine.Name]
+	host, known := c.controllers[c.machine.Name]
 	if !known {
 		booted, err := c.boot(c.machine, config)
 		if err != nil {
 			return err
 		}
-		made = booted
+		host = booted
 	}
-	return c.tell(ctx, infra, made)
+	return c.updateInfraMachine(ctx, infra, host)
 }
 
-// tell writes what the infrastructure provider knows of a machine.
-func (c caring) tell(ctx context.Context, infra *unstructured.Unstructured, made *controller) error {
+// updateInfraMachine sets the provider ID and the status of the infrastructure machine.
+func (c machineReconciler) updateInfraMachine(ctx context.Context, infra *unstructured.Unstructured, host *controller) error {
 	if err := patch(ctx, c.options.Management, infra, func() error {
-		return unstructured.SetNestedField(infra.Object, made.providerID(), "spec", "providerID")
+		return unstructured.SetNestedField(infra.Object, host.providerID(), "spec", "providerID")
 	}); err != nil {
 		return err
 	}
 	return patchStatus(ctx, c.options.Management, infra, func() {
 		infra.Object["status"] = map[string]any{
 			"initialization": map[string]any{"provisioned": true},
-			"addresses":      []any{map[string]any{"type": "InternalIP", "address": made.address}},
+			"addresses":      []any{map[string]any{"type": "InternalIP", "address": host.address}},
 		}
 	})
 }
 
-// Clusters is the access of a reconciler to workload clusters. It connects while they answer, and reads without a cache,
-// so that a pass sees what the turn before it did.
+// Clusters implements workload.Clusters for Doubles. It reads without a cache, so a reconcile sees the result of the
+// previous step.
 type Clusters struct {
 	mutex   sync.Mutex
 	doubles map[client.ObjectKey]*Double
@@ -107,7 +107,7 @@ type Clusters struct {
 
 var _ workload.Clusters = (*Clusters)(nil)
 
-// NewClusters gives access to the clusters that are played.
+// NewClusters returns a Clusters for the given Doubles.
 func NewClusters(doubles ...*Double) *Clusters {
 	clusters := &Clusters{doubles: map[client.ObjectKey]*Double{}, watches: map[client.ObjectKey][]string{}}
 	for _, d := range doubles {
@@ -116,36 +116,36 @@ func NewClusters(doubles ...*Double) *Clusters {
 	return clusters
 }
 
-// Add gives access to one more.
+// Add registers a Double.
 func (c *Clusters) Add(d *Double) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	c.doubles[d.options.Cluster] = d
 }
 
-// Of is who plays a cluster; nil when nobody does.
-func (c *Clusters) Of(cluster client.ObjectKey) *Double {
+// Get returns the Double of a cluster, or nil.
+func (c *Clusters) Get(cluster client.ObjectKey) *Double {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	return c.doubles[cluster]
 }
 
-// Client is the workload cluster, or a wait.
+// Client returns the client of a workload cluster, or a wait error if the cluster is unreachable.
 func (c *Clusters) Client(_ context.Context, cluster client.ObjectKey) (client.Client, error) {
-	d := c.Of(cluster)
-	if d == nil || !d.Answers() {
+	d := c.Get(cluster)
+	if d == nil || !d.Reachable() {
 		return nil, conditions.Waiting(
 			workload.NotConnected, "waiting for the connection to workload cluster "+cluster.Name, time.Second)
 	}
 	return d.options.Workload, nil
 }
 
-// Live is the same: there is no cache.
+// Live is the same as Client.
 func (c *Clusters) Live(ctx context.Context, cluster client.ObjectKey) (client.Client, error) {
 	return c.Client(ctx, cluster)
 }
 
-// Watch notes what would be watched: tests reconcile by themselves.
+// Watch records the watch without starting it.
 func (c *Clusters) Watch(ctx context.Context, cluster client.ObjectKey, watcher clustercache.Watcher) error {
 	if _, err := c.Client(ctx, cluster); err != nil {
 		return err
@@ -156,7 +156,7 @@ func (c *Clusters) Watch(ctx context.Context, cluster client.ObjectKey, watcher 
 	return nil
 }
 
-// Watches are the names of what was asked to be watched, in order and as often as it was.
+// Watches returns the names passed to Watch, in call order.
 func (c *Clusters) Watches(cluster client.ObjectKey) []string {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()

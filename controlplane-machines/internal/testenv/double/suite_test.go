@@ -43,8 +43,8 @@ func TestMain(m *testing.M) {
 	}, func(e *testenv.Environment, s *double.Server) { env, server = e, s }))
 }
 
-// world is a Cluster whose control plane is made by hand.
-type world struct {
+// fixture is a Cluster whose control plane Machines the test creates directly.
+type fixture struct {
 	t         *testing.T
 	namespace string
 	clock     *clocktesting.FakeClock
@@ -53,32 +53,32 @@ type world struct {
 	*double.Double
 }
 
-func newWorld(t *testing.T, overrides ...func(*double.Options)) *world {
+func newFixture(t *testing.T, overrides ...func(*double.Options)) *fixture {
 	t.Helper()
-	w := &world{t: t, namespace: env.Namespace(t), clock: testenv.Clock()}
-	w.cluster = testenv.Cluster(w.namespace, func(c *clusterv1.Cluster) {
+	f := &fixture{t: t, namespace: env.Namespace(t), clock: testenv.Clock()}
+	f.cluster = testenv.Cluster(f.namespace, func(c *clusterv1.Cluster) {
 		c.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
 			APIGroup: "controlplane.cluster.x-k8s.io", Kind: "K0sControlPlane", Name: c.Name,
 		}
 		c.Status.Initialization.InfrastructureProvisioned = new(true)
 	})
-	env.Create(t, w.cluster)
-	options := double.Options{Management: env.Client, Cluster: client.ObjectKeyFromObject(w.cluster), Clock: w.clock}
+	env.Create(t, f.cluster)
+	options := double.Options{Management: env.Client, Cluster: client.ObjectKeyFromObject(f.cluster), Clock: f.clock}
 	for _, override := range overrides {
 		override(&options)
 	}
 	if options.Workload == nil {
 		options.Workload = server.Empty(t)
 	}
-	w.workload, _ = options.Workload.(client.WithWatch)
-	w.Double = double.New(options)
-	return w
+	f.workload, _ = options.Workload.(client.WithWatch)
+	f.Double = double.New(options)
+	return f
 }
 
-// alter changes a new controller's Machine and config.
-type alter func(*clusterv1.Machine, *bootstrapv1.K0sControllerConfig)
+// option modifies the Machine and config of a new controller.
+type option func(*clusterv1.Machine, *bootstrapv1.K0sControllerConfig)
 
-func k0s(document string) alter {
+func k0s(document string) option {
 	return func(_ *clusterv1.Machine, config *bootstrapv1.K0sControllerConfig) {
 		config.Spec.K0s.Raw = []byte(document)
 	}
@@ -88,18 +88,18 @@ func joins(_ *clusterv1.Machine, config *bootstrapv1.K0sControllerConfig) {
 	config.Spec.Role = bootstrapv1.ControllerRoleJoining
 }
 
-// controller makes a Machine with all that is behind it, as the reconciler does.
-func (w *world) controller(name string, changes ...alter) {
-	w.t.Helper()
-	machine := testenv.Machine(w.namespace, name, testenv.BootstrappedBy("K0sControllerConfig", name))
+// createController creates a Machine, its config and its infrastructure machine.
+func (f *fixture) createController(name string, changes ...option) {
+	f.t.Helper()
+	machine := testenv.Machine(f.namespace, name, testenv.BootstrappedBy("K0sControllerConfig", name))
 	machine.Labels[clusterv1.MachineControlPlaneLabel] = ""
 	machine.Annotations = map[string]string{contract.LeaveHookAnnotation: ""}
 	machine.Spec.Version = newest
 	config := &bootstrapv1.K0sControllerConfig{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace: w.namespace, Name: name, Labels: contract.ClusterLabels(w.cluster.Name),
+			Namespace: f.namespace, Name: name, Labels: contract.ClusterLabels(f.cluster.Name),
 			OwnerReferences: []metav1.OwnerReference{{
-				APIVersion: "controlplane.cluster.x-k8s.io/v1beta2", Kind: "K0sControlPlane", Name: w.cluster.Name, UID: "1",
+				APIVersion: "controlplane.cluster.x-k8s.io/v1beta2", Kind: "K0sControlPlane", Name: f.cluster.Name, UID: "1",
 			}},
 		},
 		Spec: bootstrapv1.K0sControllerConfigSpec{Role: bootstrapv1.ControllerRoleFirst},
@@ -107,52 +107,52 @@ func (w *world) controller(name string, changes ...alter) {
 	for _, change := range changes {
 		change(machine, config)
 	}
-	env.Create(w.t, testenv.InfraMachine(w.namespace, name, ""), config, machine)
+	env.Create(f.t, testenv.InfraMachine(f.namespace, name, ""), config, machine)
 }
 
-// healthy marks a Machine as the reconciler does when its controller works.
-func (w *world) healthy(name string) {
-	w.t.Helper()
-	machine := w.machine(name)
+// markHealthy sets the health conditions of a Machine to True.
+func (f *fixture) markHealthy(name string) {
+	f.t.Helper()
+	machine := f.machine(name)
 	for _, condition := range []string{
 		contract.APIServerHealthyCondition, contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition,
 	} {
 		conditions.Set(machine, condition, conditions.True("Healthy", ""))
 	}
-	require.NoError(w.t, env.Client.Status().Update(w.t.Context(), machine))
+	require.NoError(f.t, env.Client.Status().Update(f.t.Context(), machine))
 }
 
-// members makes a control plane of the named controllers.
-func (w *world) members(changes []alter, names ...string) {
-	w.t.Helper()
-	w.controller(names[0], changes...)
-	w.turns(2)
-	w.healthy(names[0])
+// startMembers creates the named controllers and waits until they are voters.
+func (f *fixture) startMembers(changes []option, names ...string) {
+	f.t.Helper()
+	f.createController(names[0], changes...)
+	f.steps(2)
+	f.markHealthy(names[0])
 	for _, name := range names[1:] {
-		w.controller(name, append([]alter{joins}, changes...)...)
-		w.turns(3)
+		f.createController(name, append([]option{joins}, changes...)...)
+		f.steps(3)
 	}
-	require.Equal(w.t, names, w.Voters())
+	require.Equal(f.t, names, f.Voters())
 }
 
-func (w *world) turns(count int) {
-	w.t.Helper()
+func (f *fixture) steps(count int) {
+	f.t.Helper()
 	for range count {
-		require.NoError(w.t, w.Turn(w.t.Context()))
+		require.NoError(f.t, f.Step(f.t.Context()))
 	}
 }
 
-func (w *world) machine(name string) *clusterv1.Machine {
-	w.t.Helper()
-	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: w.namespace, Name: name}}
-	env.Get(w.t, machine)
+func (f *fixture) machine(name string) *clusterv1.Machine {
+	f.t.Helper()
+	machine := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: name}}
+	env.Get(f.t, machine)
 	return machine
 }
 
-// etcdMember is an EtcdMember; nil when there is none.
-func (w *world) etcdMember(name string) *k0snode.EtcdMember {
-	w.t.Helper()
-	objects := w.objects()
+// etcdMember returns the named EtcdMember, or nil.
+func (f *fixture) etcdMember(name string) *k0snode.EtcdMember {
+	f.t.Helper()
+	objects := f.objects()
 	for i := range objects.Members {
 		if objects.Members[i].Name == name {
 			return &objects.Members[i]
@@ -161,79 +161,79 @@ func (w *world) etcdMember(name string) *k0snode.EtcdMember {
 	return nil
 }
 
-// objects are what the provider reads.
-func (w *world) objects() k0snode.Objects {
-	w.t.Helper()
-	objects, err := k0snode.Reader{Objects: w.workload, Leases: w.workload}.Read(w.t.Context())
-	require.NoError(w.t, err)
+// objects returns the k0s objects as the provider reads them.
+func (f *fixture) objects() k0snode.Objects {
+	f.t.Helper()
+	objects, err := k0snode.Reader{Objects: f.workload, Leases: f.workload}.Read(f.t.Context())
+	require.NoError(f.t, err)
 	return objects
 }
 
-// leases are all leases of controllers.
-func (w *world) leases() []coordinationv1.Lease {
-	w.t.Helper()
+// leases returns all controller leases.
+func (f *fixture) leases() []coordinationv1.Lease {
+	f.t.Helper()
 	list := &coordinationv1.LeaseList{}
-	require.NoError(w.t, w.workload.List(w.t.Context(), list, client.InNamespace(corev1.NamespaceNodeLease)))
+	require.NoError(f.t, f.workload.List(f.t.Context(), list, client.InNamespace(corev1.NamespaceNodeLease)))
 	return list.Items
 }
 
-// askToLeave sets spec.leave, as the provider does.
-func (w *world) askToLeave(name string) {
-	w.t.Helper()
+// requestLeave sets spec.leave, as the provider does.
+func (f *fixture) requestLeave(name string) {
+	f.t.Helper()
 	object := k0snode.EtcdMemberObject(name)
-	require.NoError(w.t, w.workload.Get(w.t.Context(), client.ObjectKey{Name: name}, object))
-	require.NoError(w.t, unstructured.SetNestedField(object.Object, true, "spec", "leave"))
-	require.NoError(w.t, w.workload.Update(w.t.Context(), object))
+	require.NoError(f.t, f.workload.Get(f.t.Context(), client.ObjectKey{Name: name}, object))
+	require.NoError(f.t, unstructured.SetNestedField(object.Object, true, "spec", "leave"))
+	require.NoError(f.t, f.workload.Update(f.t.Context(), object))
 }
 
-// judge is what the provider makes of looks that are 10 seconds apart, with a turn between them.
-func (w *world) judge(looks int, names ...string) state.State {
-	w.t.Helper()
+// observe returns the provider's state after the given number of reconciles, with one step before each.
+func (f *fixture) observe(reconciles int, names ...string) state.State {
+	f.t.Helper()
 	var (
-		memory state.Memory
-		judged state.State
+		memory state.History
+		result state.State
 	)
 	objects := state.Objects{
-		Cluster: testenv.Cluster(w.namespace), ControlPlane: &controlplanev1.K0sControlPlane{}, ManagesEtcd: true,
+		Cluster: testenv.Cluster(f.namespace), ControlPlane: &controlplanev1.K0sControlPlane{}, ManagesEtcd: true,
 	}
 	for _, name := range names {
-		machine := testenv.Machine(w.namespace, name)
+		machine := testenv.Machine(f.namespace, name)
 		machine.Spec.Bootstrap.DataSecretName = new(name)
 		objects.Machines = append(objects.Machines, machine)
 	}
-	for range looks {
-		w.turns(1)
-		written := w.objects()
-		objects.Now, objects.Workload = w.clock.Now(), &written
-		judged, memory = state.Build(objects, memory)
-		w.clock.Step(lookEvery)
+	for range reconciles {
+		f.steps(1)
+		written := f.objects()
+		objects.Now, objects.Workload = f.clock.Now(), &written
+		result, memory = state.Build(objects, memory)
+		f.clock.Step(reconcileInterval)
 	}
-	return judged
+	return result
 }
 
-// versions are the resource versions of everything but leases.
-func (w *world) versions() string {
-	w.t.Helper()
+// versions returns the resource versions of all objects except leases.
+func (f *fixture) versions() string {
+	f.t.Helper()
 	var all strings.Builder
 	note := func(reader client.Client, list client.ObjectList, options ...client.ListOption) {
-		require.NoError(w.t, reader.List(w.t.Context(), list, options...))
+		require.NoError(f.t, reader.List(f.t.Context(), list, options...))
 		content, err := runtime.DefaultUnstructuredConverter.ToUnstructured(list)
-		require.NoError(w.t, err)
+		require.NoError(f.t, err)
 		items, _, _ := unstructured.NestedSlice(content, "items")
 		for _, item := range items {
 			object := unstructured.Unstructured{Object: item.(map[string]any)}
 			all.WriteString(object.GetKind() + object.GetName() + object.GetResourceVersion() + "\n")
 		}
 	}
-	mine := client.InNamespace(w.namespace)
+	mine := client.InNamespace(f.namespace)
 	note(env.Client, &clusterv1.MachineList{}, mine)
 	note(env.Client, &bootstrapv1.K0sControllerConfigList{}, mine)
 	note(env.Client, &corev1.SecretList{}, mine)
-	note(w.workload, &corev1.NodeList{})
-	members, err := k0scluster.List(w.t.Context(), w.workload, k0scluster.EtcdMemberKind)
-	require.NoError(w.t, err)
-	nodes, err := k0scluster.List(w.t.Context(), w.workload, k0scluster.ControlNodeKind)
-	require.NoError(w.t, err)
+	note(f.workload, &corev1.NodeList{})
+	members, err := k0scluster.List(f.t.Context(), f.workload, k0scluster.EtcdMemberKind)
+	require.NoError(f.t, err)
+	nodes, err := k0scluster.List(f.t.Context(), f.workload, k0scluster.ControlNodeKind)
+	require.NoError(f.t, err)
 	for _, object := range append(members, nodes...) {
 		all.WriteString(object.GetName() + object.GetResourceVersion() + "\n")
 	}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The user's limit of learners wins over ours.
+# The user's learner limit overrides the default.
 cluster:
   metadata: {name: tiger}
   spec: {controlPlaneEndpoint: {host: 192.0.2.10, port: 6443}}

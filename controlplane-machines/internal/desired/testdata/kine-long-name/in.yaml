@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# Without etcd there is nothing to say about learners. Names are cut, and labels with them.
+# kine needs no learner limit. Long names and label values are truncated.
 cluster:
   metadata: {name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit}
   spec: {controlPlaneEndpoint: {host: tiger.example.org, port: 6443}}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# The first controller of a cluster whose owner wishes for nothing.
+# The first controller of a cluster with default settings.
 cluster:
   metadata: {name: tiger}
   spec: {controlPlaneEndpoint: {host: 192.0.2.10, port: 6443}}

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Values of the wrong type, as templates and YAML make them.
+# Values of the wrong type, as produced by templating and unquoted YAML.
 apiVersion: controlplane.cluster.x-k8s.io/v1beta2
 kind: K0sControlPlane
 metadata: {name: otter, namespace: default}

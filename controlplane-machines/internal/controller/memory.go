@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"sync"
+	"time"
+
+	"k8s.io/apimachinery/pkg/types"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/shared/clusterconfig"
+)
+
+// memory is the in-memory state that is kept between reconciles of one control plane. It is discarded when the manager
+// restarts or the control plane's UID changes.
+type memory struct {
+	uid     types.UID
+	history state.History
+	// watched is true once the k0s objects are watched and can be read from the cache.
+	watched bool
+	// agents is the result of the last konnectivity check.
+	agents          report.Agents
+	agentsCheckedAt time.Time
+	probe           probeState
+	mismatch        clusterMismatch
+	maintenance     maintenanceResult
+	// statusSkipsLeft is how many more reconciles may skip the status update. It is zero until a full status has been
+	// written.
+	statusSkipsLeft int
+	// configStatus is k0s's status for the configuration that fingerprint identifies.
+	configStatus    clusterconfig.Status
+	fingerprint     string
+	configAppliedAt time.Time
+}
+
+type memoryStore struct {
+	mutex   sync.Mutex
+	entries map[client.ObjectKey]memory
+}
+
+func (m *memoryStore) get(controlPlane client.Object) memory {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	entry := m.entries[client.ObjectKeyFromObject(controlPlane)]
+	if entry.uid != controlPlane.GetUID() {
+		return memory{uid: controlPlane.GetUID()}
+	}
+	return entry
+}
+
+func (m *memoryStore) set(controlPlane client.Object, entry memory) {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	if m.entries == nil {
+		m.entries = map[client.ObjectKey]memory{}
+	}
+	m.entries[client.ObjectKeyFromObject(controlPlane)] = entry
+}
+
+func (m *memoryStore) forget(controlPlane client.ObjectKey) {
+	m.mutex.Lock()
+	defer m.mutex.Unlock()
+	delete(m.entries, controlPlane)
+}

@@ -1,0 +1,98 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package report
+
+import (
+	"fmt"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/quorum"
+)
+
+// available computes the Available condition. It is False if:
+//
+//   - the control plane is being deleted,
+//   - one of the requiredConditions is False, or
+//   - too few controllers are healthy (checkQuorum).
+//
+// It is Unknown if any of these cannot be determined, or if the workload cluster is unreachable. See also
+// availableWithoutState.
+func (in Input) available() conditions.Result {
+	if in.State.Deletion.Requested {
+		return conditions.False(controlplanev1.NotAvailableReason, "The control plane is being deleted")
+	}
+	var found findings
+	for _, conditionType := range in.requiredConditions() {
+		found.addCondition(in.ControlPlane, conditionType)
+	}
+	in.checkQuorum(&found)
+	if in.ProbeFailure != "" && !in.State.Reachable { // Do not wait for the grace period of the controller health.
+		found.unknown = append(found.unknown, in.unreachableMessage("check the load balancer and whether etcd has quorum"))
+	}
+	return found.summarize(controlplanev1.AvailableReason, controlplanev1.NotAvailableReason,
+		controlplanev1.HealthUnknownReason)
+}
+
+// requiredConditions returns the conditions that Available depends on. The inputs for new Machines count only before
+// initialization, because a rejected change does not affect a running control plane.
+func (in Input) requiredConditions() []string {
+	if in.ControlPlane.Initialized() {
+		required := []string{controlplanev1.CertificatesAvailableCondition, controlplanev1.InitializedCondition}
+		if in.Endpoint.Reason == controlplanev1.ClusterMismatchReason || in.ProbeFailure != "" {
+			required = append(required, controlplanev1.EndpointReadyCondition)
+		}
+		return required
+	}
+	return []string{
+		controlplanev1.BootstrapProviderReadyCondition, controlplanev1.EndpointReadyCondition,
+		controlplanev1.ConfigurationAppliedCondition, controlplanev1.CertificatesAvailableCondition,
+		controlplanev1.InitializedCondition,
+	}
+}
+
+// checkQuorum requires a healthy majority of the etcd voters, or one healthy controller with external storage. If too
+// many controllers have unknown health, a response from the API server is sufficient. A controller is healthy
+// while it renews its lease (see state/health.go).
+func (in Input) checkQuorum(found *findings) {
+	machines := in.machines()
+	healthy, unhealthy, votes := 0, 0, 0
+	for _, m := range machines {
+		switch {
+		case in.isHealthy(m):
+			healthy++
+		case m.ReportedHealth == state.Unhealthy:
+			unhealthy++
+		}
+		if in.isHealthy(m) || m.WasMember || m.Membership == state.Voting {
+			votes++
+		}
+	}
+	needed := 1
+	if in.State.Etcd.Managed {
+		needed = quorum.Votes{Voting: votes}.Needed()
+	}
+	line := fmt.Sprintf("%d of %d controllers are healthy, %d required", healthy, len(machines), needed)
+	switch {
+	case healthy >= needed:
+	case len(machines)-unhealthy < needed || len(machines) == 0:
+		found.failures = append(found.failures, line)
+	case !in.State.Reachable:
+		found.unknown = append(found.unknown, line)
+	}
+}
+
+// availableWithoutState computes Available for a reconcile that ended before it built a state. It is False if the
+// control plane has no Cluster, or if the Cluster has control plane Machines of another owner. It is Unknown if a read
+// failed.
+func (in Input) availableWithoutState() conditions.Result {
+	switch {
+	case !in.Ownership.IsZero():
+		return conditions.False(in.Ownership.Reason, in.Ownership.Message)
+	case in.Failure != "":
+		return conditions.Unknown(controlplanev1.InternalErrorReason, in.Failure)
+	default:
+		return conditions.Unchanged()
+	}
+}
