@@ -17,10 +17,10 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/webhook"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/expiry"
@@ -102,9 +102,9 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		return err
 	}
 	pool := workload.NewPool(workload.DirectOptions{
-		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(ProviderName), Timeout: contact.Timeout,
+		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(ProviderName), Timeout: workloadclient.Timeout,
 	})
-	reconciler := o.reconciler(mgr, contact.New(connections, pool))
+	reconciler := o.reconciler(mgr, workloadclient.New(connections, pool))
 	return reconciler.SetupWithManager(mgr, connections, o.Manager.Concurrency(controller.Kind))
 }
 

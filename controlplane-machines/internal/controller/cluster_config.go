@@ -8,7 +8,7 @@ import (
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -44,7 +44,7 @@ func (r *Reconciler) reconcileClusterConfig(ctx context.Context, o *observation)
 	if !o.isConfigured() || o.deleting() || o.k0s == nil || !o.State.HasClusterUID {
 		return
 	}
-	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 	defer cancel()
 	if err := r.syncClusterConfig(ctx, o); err != nil {
 		o.ConfigStatus = clusterconfig.Status{

@@ -8,8 +8,8 @@ import (
 
 	"k8s.io/apimachinery/pkg/types"
 
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 )
 
 const (
@@ -56,7 +56,7 @@ func (r *Reconciler) probeEndpoint(ctx context.Context, o *observation, before p
 	if !o.shouldReadWorkload() || !o.ControlPlane.Initialized() || o.now.Before(before.next) && unreachable == before.unreachable {
 		return before
 	}
-	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 	defer cancel()
 	result := r.Workloads.Ready(ctx, o.access)
 	if other.observe(result.ClusterUID, state.RecordedClusterUID(o.ControlPlane, o.Cluster)); other.probesLeft > 0 {

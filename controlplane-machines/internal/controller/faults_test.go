@@ -24,8 +24,8 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
@@ -126,14 +126,14 @@ func (zeroReader) Read(bytes []byte) (int, error) {
 // faultWorkloads connects to the simulated workload cluster of a run.
 type faultWorkloads struct{ *double.Double }
 
-func (p faultWorkloads) Ready(context.Context, contact.Access) contact.Readiness {
+func (p faultWorkloads) Ready(context.Context, workloadclient.Access) workloadclient.Readiness {
 	if !p.Reachable() {
-		return contact.Readiness{ProbeResult: workload.ProbeResult{Message: "the API server cannot be reached"}}
+		return workloadclient.Readiness{ProbeResult: workload.ProbeResult{Message: "the API server cannot be reached"}}
 	}
-	return contact.Readiness{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}}
+	return workloadclient.Readiness{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}}
 }
 
-func (p faultWorkloads) Reach(ctx context.Context, access contact.Access, read contact.ReadFunc) error {
+func (p faultWorkloads) Reach(ctx context.Context, access workloadclient.Access, read workloadclient.ReadFunc) error {
 	return reach(ctx, p.Double, access, read)
 }
 

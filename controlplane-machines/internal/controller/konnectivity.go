@@ -16,8 +16,8 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 )
 
 const (
@@ -30,7 +30,7 @@ const (
 // observeAgents checks whether the konnectivity agents on workers are connected. If a load balancer forwards only the
 // API port, Nodes are Ready but logs, exec and webhooks fail.
 func observeAgents(ctx context.Context, o *observation) {
-	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 	defer cancel()
 	agents, err := readAgents(ctx, o.connection.Live)
 	if err != nil {

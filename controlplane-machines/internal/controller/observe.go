@@ -21,11 +21,11 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
@@ -66,8 +66,8 @@ type observation struct {
 	maintenanceCurrent bool
 
 	// access and connection are the credentials and clients for the workload cluster. They are empty if unavailable.
-	access     contact.Access
-	connection contact.Connection
+	access     workloadclient.Access
+	connection workloadclient.Connection
 	// k0s contains the k0s objects of the workload cluster. It is nil if the cluster is unreachable.
 	k0s *k0snode.Objects
 	// usedKubeconfig is the kubeconfig with which the k0s objects were read.
@@ -275,7 +275,7 @@ func listForCluster(
 func (r *Reconciler) readKubeconfig(ctx context.Context, o *observation) error {
 	secret := &corev1.Secret{}
 	_, err := lookup(ctx, r.Client, o.objectKey(contract.KubeconfigName(o.Cluster.Name)), secret)
-	o.access = contact.Access{Cluster: o.clusterKey(), Kubeconfig: secret.Data[kubeconfig.SecretKey]}
+	o.access = workloadclient.Access{Cluster: o.clusterKey(), Kubeconfig: secret.Data[kubeconfig.SecretKey]}
 	return err
 }
 

@@ -27,10 +27,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
@@ -42,9 +42,9 @@ import (
 // Workloads provides access to workload clusters.
 type Workloads interface {
 	// Ready probes the API server through the control plane endpoint and returns its readiness and cluster UID.
-	Ready(ctx context.Context, access contact.Access) contact.Readiness
+	Ready(ctx context.Context, access workloadclient.Access) workloadclient.Readiness
 	// Reach calls read with a connection to the cluster, and retries with another connection on failure.
-	Reach(ctx context.Context, access contact.Access, look contact.ReadFunc) error
+	Reach(ctx context.Context, access workloadclient.Access, look workloadclient.ReadFunc) error
 	// Forget closes the connections to a cluster that is gone.
 	Forget(cluster client.ObjectKey)
 }

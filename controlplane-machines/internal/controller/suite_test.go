@@ -26,10 +26,10 @@ import (
 	"github.com/go-logr/logr/funcr"
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -172,19 +172,19 @@ func (noopWatcher) WatchWorkload(context.Context, client.ObjectKey, *unstructure
 // fakeWorkloads connects to the simulated workload cluster.
 type fakeWorkloads struct{ *fixture }
 
-func (p fakeWorkloads) Ready(context.Context, contact.Access) contact.Readiness {
+func (p fakeWorkloads) Ready(context.Context, workloadclient.Access) workloadclient.Readiness {
 	if !p.double.Reachable() {
-		return contact.Readiness{ProbeResult: workload.ProbeResult{Message: "the API server cannot be reached"}}
+		return workloadclient.Readiness{ProbeResult: workload.ProbeResult{Message: "the API server cannot be reached"}}
 	}
-	return contact.Readiness{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}}
+	return workloadclient.Readiness{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}}
 }
 
-func (p fakeWorkloads) Reach(ctx context.Context, access contact.Access, read contact.ReadFunc) error {
+func (p fakeWorkloads) Reach(ctx context.Context, access workloadclient.Access, read workloadclient.ReadFunc) error {
 	return reach(ctx, p.double, access, read)
 }
 
 // reach calls read with the in-memory workload cluster, if it is reachable.
-func reach(ctx context.Context, simulated *double.Double, access contact.Access, read contact.ReadFunc) error {
+func reach(ctx context.Context, simulated *double.Double, access workloadclient.Access, read workloadclient.ReadFunc) error {
 	connected, err := double.NewClusters(simulated).Client(ctx, access.Cluster)
 	if err != nil {
 		return err
@@ -193,7 +193,7 @@ func reach(ctx context.Context, simulated *double.Double, access contact.Access,
 	if watching, ok := connected.(client.WithWatch); ok {
 		live = interceptor.NewClient(watching, interceptor.Funcs{List: withoutFields})
 	}
-	return read(ctx, contact.Connection{Objects: live, Live: live, Cached: true})
+	return read(ctx, workloadclient.Connection{Objects: live, Live: live, Cached: true})
 }
 
 // withoutFields drops the field selector when listing Events, because the fake client would need an index for it.

@@ -16,11 +16,11 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
@@ -127,7 +127,7 @@ func (o *observation) shouldReadWorkload() bool {
 // readK0sObjects reads the k0s objects from the workload cluster, and stores the working connection in o.
 func (r *Reconciler) readK0sObjects(ctx context.Context, o *observation, memory memory) (*k0snode.Objects, error) {
 	var objects k0snode.Objects
-	err := r.Workloads.Reach(ctx, o.access, func(ctx context.Context, connection contact.Connection) error {
+	err := r.Workloads.Reach(ctx, o.access, func(ctx context.Context, connection workloadclient.Connection) error {
 		reader := k0snode.Reader{Objects: connection.Objects, Leases: connection.Live}
 		if !memory.watched {
 			reader.Objects = connection.Live // The first read from a cache would block until the cache has synced.

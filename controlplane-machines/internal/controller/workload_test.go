@@ -19,8 +19,8 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -91,8 +91,8 @@ func TestReconcile_IgnoresDifferentCluster(t *testing.T) {
 // alwaysReachable is a workload cluster that responds although it has no Machines.
 type alwaysReachable struct{ fakeWorkloads }
 
-func (a alwaysReachable) Reach(ctx context.Context, _ contact.Access, read contact.ReadFunc) error {
-	return read(ctx, contact.Connection{Objects: a.workload, Live: a.workload})
+func (a alwaysReachable) Reach(ctx context.Context, _ workloadclient.Access, read workloadclient.ReadFunc) error {
+	return read(ctx, workloadclient.Connection{Objects: a.workload, Live: a.workload})
 }
 
 // TestReconcile_DoesNotReinitializeRunningCluster covers a control plane that was recreated from its manifests.
@@ -222,8 +222,8 @@ func TestReconcile_ReportsExpiringCertificates(t *testing.T) {
 // failingProbe is an endpoint that keeps existing connections but accepts no new ones.
 type failingProbe struct{ fakeWorkloads }
 
-func (failingProbe) Ready(context.Context, contact.Access) contact.Readiness {
-	return contact.Readiness{ProbeResult: workload.ProbeResult{Message: "no such host"}}
+func (failingProbe) Ready(context.Context, workloadclient.Access) workloadclient.Readiness {
+	return workloadclient.Readiness{ProbeResult: workload.ProbeResult{Message: "no such host"}}
 }
 
 func TestReconcile_ReportsFailingEndpointProbe(t *testing.T) {
@@ -248,7 +248,7 @@ func TestReconcile_ReportsFailingEndpointProbe(t *testing.T) {
 // unreachableCluster fails both existing and new connections.
 type unreachableCluster struct{ failingProbe }
 
-func (unreachableCluster) Reach(context.Context, contact.Access, contact.ReadFunc) error {
+func (unreachableCluster) Reach(context.Context, workloadclient.Access, workloadclient.ReadFunc) error {
 	return context.DeadlineExceeded
 }
 
@@ -312,8 +312,8 @@ type routedTo struct {
 	cluster types.UID
 }
 
-func (l routedTo) Ready(ctx context.Context, access contact.Access) contact.Readiness {
-	return contact.Readiness{ProbeResult: l.fakeWorkloads.Ready(ctx, access).ProbeResult, ClusterUID: l.cluster}
+func (l routedTo) Ready(ctx context.Context, access workloadclient.Access) workloadclient.Readiness {
+	return workloadclient.Readiness{ProbeResult: l.fakeWorkloads.Ready(ctx, access).ProbeResult, ClusterUID: l.cluster}
 }
 
 func TestReconcile_ProbeDetectsClusterMismatch(t *testing.T) {

@@ -14,10 +14,10 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
@@ -29,7 +29,7 @@ const removalPollInterval = 5 * time.Second
 // executeRemovalStep performs one step of removing an etcd member.
 func (r *Reconciler) executeRemovalStep(ctx context.Context, o *observation) error {
 	name := o.Action.Machine
-	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 	defer cancel()
 	switch o.Action.Kind {
 	case decide.RequestLeave, decide.Evict:

@@ -4,7 +4,7 @@
 // connection. The fallback is needed because the cache connects up to 10 seconds late and disconnects on failures,
 // just when health matters most. The cache also keeps a hung connection, because an API server with a stalled etcd
 // still passes its probe.
-package contact
+package workloadclient
 
 import (
 	"context"

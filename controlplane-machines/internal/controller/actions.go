@@ -11,10 +11,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 )
 
 const (
@@ -48,7 +48,7 @@ func (r *Reconciler) checkInitialization(ctx context.Context, o *observation) (s
 		}
 		return "Waiting for a healthy controller", nil
 	}
-	ctx, cancel := context.WithTimeout(ctx, contact.Timeout)
+	ctx, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 	defer cancel()
 	if result := r.Workloads.Ready(ctx, o.access); !result.OK() {
 		o.requeueAfter(initPollInterval)
@@ -79,7 +79,7 @@ func (r *Reconciler) observeLive(ctx context.Context, o *observation) (*observat
 	live := *o
 	live.machines = machines
 	if o.Action.Kind == decide.RequestLeave || o.Action.Kind == decide.Evict {
-		bounded, cancel := context.WithTimeout(ctx, contact.Timeout)
+		bounded, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 		defer cancel()
 		live.k0s = new(*o.k0s)
 		if live.k0s.Members, err = k0snode.Members(bounded, o.connection.Live); err != nil {

@@ -17,9 +17,9 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
@@ -370,8 +370,8 @@ type alreadyLeaving struct {
 	member string
 }
 
-func (a alreadyLeaving) Reach(ctx context.Context, access contact.Access, read contact.ReadFunc) error {
-	return a.fakeWorkloads.Reach(ctx, access, func(ctx context.Context, connection contact.Connection) error {
+func (a alreadyLeaving) Reach(ctx context.Context, access workloadclient.Access, read workloadclient.ReadFunc) error {
+	return a.fakeWorkloads.Reach(ctx, access, func(ctx context.Context, connection workloadclient.Connection) error {
 		connection.Live = leaveInjectingClient{Client: connection.Live, member: a.member}
 		return read(ctx, connection)
 	})

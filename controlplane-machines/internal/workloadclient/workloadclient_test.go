@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package contact_test
+package workloadclient_test
 
 import (
 	"context"
@@ -22,7 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/contact"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
@@ -45,13 +45,13 @@ func (c connections) Live(context.Context, client.ObjectKey) (client.Client, err
 
 func (connections) Watch(context.Context, client.ObjectKey, clustercache.Watcher) error { return nil }
 
-func clusters(cached workload.Clusters) *contact.Clusters {
-	return contact.New(cached, workload.NewPool(workload.DirectOptions{Timeout: contact.Timeout}))
+func clusters(cached workload.Clusters) *workloadclient.Clusters {
+	return workloadclient.New(cached, workload.NewPool(workload.DirectOptions{Timeout: workloadclient.Timeout}))
 }
 
 // api is a server that responds with a fixed status code and counts connections.
 type api struct {
-	access contact.Access
+	access workloadclient.Access
 	status atomic.Int32
 	dialed atomic.Int32
 }
@@ -81,7 +81,7 @@ func serve(t *testing.T, status int32) *api {
 	config.CurrentContext = "x"
 	text, err := clientcmd.Write(*config)
 	require.NoError(t, err)
-	a.access = contact.Access{Cluster: cluster, Kubeconfig: text}
+	a.access = workloadclient.Access{Cluster: cluster, Kubeconfig: text}
 	return a
 }
 
@@ -95,7 +95,7 @@ func TestReady(t *testing.T) {
 	server.status.Store(http.StatusInternalServerError)
 	assert.False(t, c.Ready(t.Context(), server.access).OK())
 	c.Forget(cluster)
-	invalid := c.Ready(t.Context(), contact.Access{Cluster: cluster, Kubeconfig: []byte("nonsense")})
+	invalid := c.Ready(t.Context(), workloadclient.Access{Cluster: cluster, Kubeconfig: []byte("nonsense")})
 	assert.False(t, invalid.OK())
 	assert.Contains(t, invalid.Message, "kubeconfig")
 }
@@ -103,11 +103,11 @@ func TestReady(t *testing.T) {
 // readRecorder records the connections that it is given. failed contains the error to return, keyed by
 // Connection.Cached.
 type readRecorder struct {
-	connections []contact.Connection
+	connections []workloadclient.Connection
 	failed      map[bool]error
 }
 
-func (l *readRecorder) read(ctx context.Context, connection contact.Connection) error {
+func (l *readRecorder) read(ctx context.Context, connection workloadclient.Connection) error {
 	l.connections = append(l.connections, connection)
 	// The result is irrelevant; the request only opens the connection.
 	_ = connection.Live.Get(ctx, client.ObjectKey{Namespace: "zoo", Name: "keeper"}, &corev1.ConfigMap{})
@@ -119,9 +119,9 @@ func TestReach_UsesCache(t *testing.T) {
 	connected := fake.NewClientBuilder().Build()
 	c := clusters(connections{connected: connected})
 	var l readRecorder
-	require.NoError(t, c.Reach(t.Context(), contact.Access{Cluster: cluster}, l.read))
+	require.NoError(t, c.Reach(t.Context(), workloadclient.Access{Cluster: cluster}, l.read))
 	require.Len(t, l.connections, 1)
-	assert.Equal(t, contact.Connection{Objects: connected, Live: connected, Cached: true}, l.connections[0])
+	assert.Equal(t, workloadclient.Connection{Objects: connected, Live: connected, Cached: true}, l.connections[0])
 }
 
 func TestReach_FallsBackToDirectConnection(t *testing.T) {
@@ -134,7 +134,7 @@ func TestReach_FallsBackToDirectConnection(t *testing.T) {
 	assert.False(t, l.connections[0].Cached)
 	assert.Equal(t, int32(1), server.dialed.Load())
 
-	err := c.Reach(t.Context(), contact.Access{Cluster: cluster, Kubeconfig: []byte("nonsense")}, l.read)
+	err := c.Reach(t.Context(), workloadclient.Access{Cluster: cluster, Kubeconfig: []byte("nonsense")}, l.read)
 	require.ErrorContains(t, err, "not connected")
 	require.ErrorContains(t, err, "kubeconfig")
 	assert.Len(t, l.connections, 1)
@@ -164,12 +164,12 @@ func TestReach_SetsDeadline(t *testing.T) {
 	t.Parallel()
 	c := clusters(connections{connected: fake.NewClientBuilder().Build()})
 	called := false
-	require.NoError(t, c.Reach(t.Context(), contact.Access{Cluster: cluster},
-		func(ctx context.Context, _ contact.Connection) error {
+	require.NoError(t, c.Reach(t.Context(), workloadclient.Access{Cluster: cluster},
+		func(ctx context.Context, _ workloadclient.Connection) error {
 			called = true
 			end, bounded := ctx.Deadline()
 			assert.True(t, bounded)
-			assert.LessOrEqual(t, time.Until(end), contact.Timeout)
+			assert.LessOrEqual(t, time.Until(end), workloadclient.Timeout)
 			return nil
 		}))
 	assert.True(t, called)
