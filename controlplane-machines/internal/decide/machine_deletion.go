@@ -220,8 +220,8 @@ func requireQuorum(p *plan, m *state.Machine) *Action {
 		return nil
 	}
 	// Members whose API server is down may still vote, so query etcd directly, with exponential backoff.
-	asked := p.Etcd.List.RequestedAt
-	if !m.IsHealthy() && p.Now.Sub(asked) > max(minLivenessInterval, asked.Sub(m.DeletingSince)) {
+	lastQuery := p.Etcd.List.RequestedAt
+	if !m.IsHealthy() && p.Now.Sub(lastQuery) > max(minLivenessInterval, lastQuery.Sub(m.DeletingSince)) {
 		return memberAction(QueryEtcd, m, ReasonWaitingForQuorum, "Checking which etcd members are alive")
 	}
 	others := p.QuorumWithout(m.Name)

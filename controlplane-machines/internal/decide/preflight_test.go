@@ -53,12 +53,12 @@ func TestDecide_Initialization(t *testing.T) {
 			want:     waits(decide.ReasonWaitingForInitialization),
 			message:  []string{"within 15 minutes", "kubectl delete machine cp-1"},
 		},
-		"ReplacedByANewTemplate": {
+		"ReplacedByNewTemplate": {
 			reason:   "the template was fixed before the Machine started",
 			snapshot: uninitialized(machine("cp-1", unstarted(state.First), outOfDate)),
 			want:     deletes("cp-1", decide.ReasonNotJoined),
 		},
-		"ReplacedByANewConfiguration": {
+		"ReplacedByNewConfiguration": {
 			reason:   "the Machine may never start, and it has no data",
 			snapshot: uninitialized(machine("cp-1", started(state.First, time.Minute), outOfDate)),
 			want:     deletes("cp-1", decide.ReasonNotJoined),

@@ -171,7 +171,7 @@ func revertFailingCommand(t *testing.T, cluster framework.Cluster) {
 		}, "the machine reports", 4*time.Minute)
 		if framework.LongRun() {
 			cluster.WaitForMessage(t, framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "RollingOut", Status: "True"},
-				"maxRetry allows no other", 40*time.Minute)
+				"maxRetry is reached", 40*time.Minute)
 		}
 		cluster.PatchControlPlane(t, `{"spec":{"remediation":null,"k0sConfigSpec":{"preK0sCommands":null}}}`)
 		cluster.WaitForStable(t, 1, 10*time.Minute)

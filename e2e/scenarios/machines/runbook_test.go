@@ -104,7 +104,7 @@ func loadBalancerDown(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
 	diagnosis := strings.Split(strings.TrimSpace(runbookCommands(t, "The API is out of reach")), "\n")
 	withLoadBalancerDown(t, cluster, func() {
-		cluster.WaitForMessage(t, available(cluster).With("Unknown"), "new connections to", detectionTimeout)
+		cluster.WaitForMessage(t, available(cluster).With("Unknown"), "New connections to", detectionTimeout)
 		// The test's KUBECONFIG path does not exist on the machine.
 		output, err := lab.Exec(t, before[0], "env", "-u", "KUBECONFIG", "sh", "-ec", diagnosis[len(diagnosis)-1])
 		require.NoError(t, err)

@@ -162,7 +162,7 @@ func replacePoweredOffController(t *testing.T, cluster framework.Cluster) {
 // The deletion of a healthy controller is blocked until a failed controller has been deleted. The block must survive a
 // manager restart while the API is unreachable.
 func deletionBlockedByFailedMember(t *testing.T, cluster framework.Cluster) {
-	const advice = "delete the Machine of one that cannot be repaired"
+	const advice = "If a member cannot be repaired, delete its Machine"
 	before := cluster.ControllerNames(t)
 	dead, blocked := before[0], before[1]
 	whileWriting(t, cluster, func() {
