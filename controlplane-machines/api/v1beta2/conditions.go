@@ -127,7 +127,7 @@ const (
 	NotUpToDateReason = clusterv1.NotUpToDateReason
 	// UpToDateUnknownReason means that the Machines cannot be compared with the spec.
 	UpToDateUnknownReason = clusterv1.UpToDateUnknownReason
-	// RollingOutReason: Machines are being replaced.
+	// RollingOutReason means that Machines are being replaced.
 	RollingOutReason = clusterv1.RollingOutReason
 	// NotRollingOutReason means that no Machine needs to be replaced.
 	NotRollingOutReason = clusterv1.NotRollingOutReason

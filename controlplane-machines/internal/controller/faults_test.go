@@ -168,13 +168,13 @@ func normalize(object *unstructured.Unstructured) {
 // BenchmarkIdle measures one reconcile of a healthy control plane.
 func BenchmarkIdle(b *testing.B) {
 	p := &faultEnv{}
-	world := p.newFixture(b)
-	reconciler := newReconciler(world.Management, world.Management, p.clock, faultWorkloads{p.double})
-	request := ctrl.Request{NamespacedName: client.ObjectKey{Namespace: world.Namespace, Name: testenv.ClusterName}}
+	environment := p.newFixture(b)
+	reconciler := newReconciler(environment.Management, environment.Management, p.clock, faultWorkloads{p.double})
+	request := ctrl.Request{NamespacedName: client.ObjectKey{Namespace: environment.Namespace, Name: testenv.ClusterName}}
 	for range 20 {
 		_, err := reconciler.Reconcile(b.Context(), request)
 		require.NoError(b, err)
-		require.NoError(b, p.advance(b.Context(), world))
+		require.NoError(b, p.advance(b.Context(), environment))
 	}
 	b.ReportAllocs()
 	for b.Loop() {

@@ -350,7 +350,7 @@ func TestReconcile_RestoredControlPlaneWaitsForCAs(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, func(c *controlplanev1.K0sControlPlane) {
 		cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: c.Namespace, Name: testenv.ClusterName}}
-		c.Annotations = map[string]string{contract.ClusterUIDAnnotation: state.FormatRecord(cluster, "ours")}
+		c.Annotations = map[string]string{contract.ClusterUIDAnnotation: state.FormatRecord(cluster, "original")}
 	})
 	f.step()
 	assert.Contains(t, f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse).Message, "is missing")

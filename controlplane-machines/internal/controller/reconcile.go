@@ -44,7 +44,7 @@ type Workloads interface {
 	// Ready probes the API server through the control plane endpoint and returns its readiness and cluster UID.
 	Ready(ctx context.Context, access workloadclient.Access) workloadclient.Readiness
 	// Reach calls read with a connection to the cluster, and retries with another connection on failure.
-	Reach(ctx context.Context, access workloadclient.Access, look workloadclient.ReadFunc) error
+	Reach(ctx context.Context, access workloadclient.Access, read workloadclient.ReadFunc) error
 	// Forget closes the connections to a cluster that is gone.
 	Forget(cluster client.ObjectKey)
 }

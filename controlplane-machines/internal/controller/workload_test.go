@@ -72,9 +72,9 @@ func TestReconcile_IgnoresDifferentCluster(t *testing.T) {
 		return &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: metav1.NamespaceSystem, UID: uid}}
 	}
 	require.NoError(t, f.workload.Delete(t.Context(), system("")))
-	require.NoError(t, f.workload.Create(t.Context(), system("ours")))
+	require.NoError(t, f.workload.Create(t.Context(), system("original")))
 	f.settled()
-	assert.Equal(t, "ours", state.Recorded(f.controlPlane, f.cluster, contract.ClusterUIDAnnotation))
+	assert.Equal(t, "original", state.Recorded(f.controlPlane, f.cluster, contract.ClusterUIDAnnotation))
 
 	require.NoError(t, f.workload.Delete(t.Context(), system("")))
 	require.NoError(t, f.workload.Create(t.Context(), system("another")))
@@ -319,14 +319,14 @@ func (l routedTo) Ready(ctx context.Context, access workloadclient.Access) workl
 func TestReconcile_ProbeDetectsClusterMismatch(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).settled()
-	ours := routedTo{fakeWorkloads{f}, state.RecordedClusterUID(f.controlPlane, f.cluster)}
+	original := routedTo{fakeWorkloads{f}, state.RecordedClusterUID(f.controlPlane, f.cluster)}
 	f.reconciler.Workloads = routedTo{fakeWorkloads{f}, "another"}
 	f.clock.Step(time.Minute)
 	for range 4 { // The load balancer alternates between the clusters.
 		f.step()
 		assert.Contains(t, f.requireCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message, "UID another")
 		f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
-		f.reconciler.Workloads = ours
+		f.reconciler.Workloads = original
 	}
 	f.until("the mismatch is cleared", func() bool {
 		return f.condition(controlplanev1.AvailableCondition).Status == metav1.ConditionTrue

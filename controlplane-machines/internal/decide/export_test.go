@@ -47,7 +47,7 @@ func Defects() map[string]Chain {
 			if m.Membership == state.Unregistered && p.isOverdue(m) {
 				return release(m, ReasonNeverJoined, "it did not become a member in time")
 			}
-			return unregistered(p, m)
+			return resolveUnregistered(p, m)
 		}),
 		"RetriesWithoutBackoff": withCheck("Remediation", func(p *plan) *Action {
 			p.Remediation.Last.Time = time.Time{}

@@ -23,7 +23,7 @@ const (
 )
 
 // deletionChecks run for each Machine that is being deleted. If none returns an action, its etcd member is removed.
-func draining() Chain {
+func deletionChecks() Chain {
 	return Chain{
 		{
 			Name: "Hook", forDeleted: waitForHooks,
@@ -40,7 +40,7 @@ func draining() Chain {
 			Prevents: "a Machine whose member has left is never terminated",
 		},
 		{
-			Name: "Unregistered", forDeleted: unregistered,
+			Name: "Unregistered", forDeleted: resolveUnregistered,
 			Prevents:    "a voter without an EtcdMember is terminated without leaving etcd",
 			WaitReasons: []string{ReasonWaitingForJoin, ReasonWaitingForEtcd},
 		},
@@ -117,8 +117,8 @@ func releaseWithExternalStorage(p *plan, m *state.Machine) *Action {
 // storage, k0s does not report which controllers are currently healthy.
 func (p *plan) hasOtherController(m *state.Machine) bool {
 	return slices.ContainsFunc(p.Machines, func(other state.Machine) bool {
-		stays := !other.IsDeleting() || other.Leave.HasHook && other.Name > m.Name
-		return other.Name != m.Name && other.IsVoting() && other.Health != state.Unhealthy && stays
+		outlives := !other.IsDeleting() || other.Leave.HasHook && other.Name > m.Name
+		return other.Name != m.Name && other.IsVoting() && other.Health != state.Unhealthy && outlives
 	})
 }
 
@@ -131,7 +131,7 @@ func releaseIfLeft(_ *plan, m *state.Machine) *Action {
 
 // resolveUnregistered determines whether a Machine without an EtcdMember is in etcd. It may be a learner, or a voter
 // whose API server never started, or it may still join. The check revokes the join token and then queries etcd.
-func unregistered(p *plan, m *state.Machine) *Action {
+func resolveUnregistered(p *plan, m *state.Machine) *Action {
 	if m.Membership != state.Unregistered {
 		return nil
 	}

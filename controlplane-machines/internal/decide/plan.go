@@ -12,10 +12,10 @@ import (
 )
 
 // intent is the change that the replica count and the outdated Machines call for.
-type withReplicas int
+type intent int
 
 const (
-	noChange withReplicas = iota
+	noChange intent = iota
 	addMachine
 	removeMachine
 )
@@ -24,7 +24,7 @@ const (
 type plan struct {
 	*state.State
 
-	intent withReplicas
+	intent intent
 	// machines are the existing Machines that are not being deleted.
 	machines []*state.Machine
 	// upToDate is the number of machines that match the spec.

@@ -98,7 +98,7 @@ func (sim *simulator) addNode(name string) *node {
 func specOf(
 	spec controlplanev1.K0sControlPlaneSpec,
 	revision revision,
-	elsewhere bool,
+	externalStorage bool,
 ) controlplanev1.K0sControlPlaneSpec {
 	spec.Version = "v1.36." + strconv.Itoa(1+revision.version)
 	spec.MachineTemplate.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
@@ -106,9 +106,9 @@ func specOf(
 	}
 	spec.K0sConfigSpec.Args = nil
 	if revision.badConfig {
-		spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--kine-flaw"}
+		spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--bad-config"}
 	}
-	if elsewhere {
+	if externalStorage {
 		spec.K0sConfigSpec.K0s.Raw = []byte(`{"spec":{"storage":{"type":"kine","kine":{"dataSource":"postgres://db"}}}}`)
 	}
 	return spec

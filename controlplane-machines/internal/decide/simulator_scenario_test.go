@@ -290,7 +290,7 @@ func (sim *simulator) recreateFromManifests() {
 	if !sim.initialized || sim.externalStorage || !sim.reachable() || !sim.cp.DeletionTimestamp.IsZero() {
 		return
 	}
-	sim.recordStep("the management cluster is lost and the control plane is recreated from its manifests", "the management cluster is lost, and the control plane is made again from its manifests")
+	sim.recordStep("recreated", "the management cluster is lost and the control plane is recreated from its manifests")
 	cp, before := sim.cp, map[*node]node{}
 	sim.edit(func(cp *controlplanev1.K0sControlPlane) {
 		cp.Annotations, cp.Status = map[string]string{}, controlplanev1.K0sControlPlaneStatus{}

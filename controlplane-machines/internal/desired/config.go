@@ -43,16 +43,16 @@ func learners(limit string) map[string]any {
 
 // NewConfiguration computes the configuration from the user's document and the Cluster. Invalid settings are returned
 // as k0sconfig.ConfigErrors.
-func NewConfiguration(f Params) (Configuration, error) {
-	version, err := k0sversion.Parse(f.ControlPlane.Spec.Version)
+func NewConfiguration(p Params) (Configuration, error) {
+	version, err := k0sversion.Parse(p.ControlPlane.Spec.Version)
 	if err != nil {
 		return Configuration{}, fmt.Errorf("spec.version: %w", err)
 	}
-	user, err := k0sconfig.Parse(f.ControlPlane.Spec.K0sConfigSpec.K0s.Raw)
+	user, err := k0sconfig.Parse(p.ControlPlane.Spec.K0sConfigSpec.K0s.Raw)
 	if err != nil {
 		return Configuration{}, fmt.Errorf("spec.k0sConfigSpec.k0s: %w", err)
 	}
-	effective, err := k0sconfig.Effective(user, clusterSettings(f, version, user))
+	effective, err := k0sconfig.Effective(user, clusterSettings(p, version, user))
 	if err != nil {
 		return Configuration{}, fmt.Errorf("spec.k0sConfigSpec.k0s: %w", err)
 	}
@@ -70,9 +70,9 @@ func NewConfiguration(f Params) (Configuration, error) {
 // clusterSettings returns the k0s settings that come from the Cluster. k0s defaults the konnectivity address to the
 // API host. Node-local load balancing does not allow an external address, so the endpoint is then added as a SAN for
 // users and joining machines.
-func clusterSettings(f Params, version k0sversion.Version, user map[string]any) k0sconfig.Inputs {
-	endpoint, network := f.Cluster.Spec.ControlPlaneEndpoint, f.Cluster.Spec.ClusterNetwork
-	facts := k0sconfig.Inputs{
+func clusterSettings(p Params, version k0sversion.Version, user map[string]any) k0sconfig.Inputs {
+	endpoint, network := p.Cluster.Spec.ControlPlaneEndpoint, p.Cluster.Spec.ClusterNetwork
+	settings := k0sconfig.Inputs{
 		Version: version,
 		API: k0sconfig.Endpoint{
 			ExternalHost: endpoint.Host, ExternalPort: int(endpoint.Port), Port: int(network.APIServerPort),
@@ -82,12 +82,12 @@ func clusterSettings(f Params, version k0sversion.Version, user map[string]any) 
 		ServiceDomain: network.ServiceDomain,
 	}
 	if apiPort(user) != "" {
-		facts.API.Port = 0 // The port in the k0s configuration takes precedence.
+		settings.API.Port = 0 // The port in the k0s configuration takes precedence.
 	}
 	if usesNodeLocalLB(user) {
-		facts.API.ExternalHost, facts.API.ExternalPort, facts.SANs = "", 0, []string{endpoint.Host}
+		settings.API.ExternalHost, settings.API.ExternalPort, settings.SANs = "", 0, []string{endpoint.Host}
 	}
-	return facts
+	return settings
 }
 
 // usesNodeLocalLB reports whether node-local load balancing is enabled.
@@ -165,17 +165,17 @@ func WithWorkerDefault(spec *bootstrapv1.K0sConfigSpec) *bootstrapv1.K0sConfigSp
 // ControllerConfig returns the bootstrap config of a new controller. A config is never updated; changed settings
 // replace the Machine.
 func ControllerConfig(
-	f Params, name string, role bootstrapv1.ControllerRole, configuration Configuration,
+	p Params, name string, role bootstrapv1.ControllerRole, configuration Configuration,
 ) (*bootstrapv1.K0sControllerConfig, error) {
 	document, err := json.Marshal(configuration.Document)
 	if err != nil {
 		return nil, fmt.Errorf("encoding the k0s configuration: %w", err)
 	}
-	config := &bootstrapv1.K0sControllerConfig{ObjectMeta: f.meta(name)}
-	config.OwnerReferences = append(config.OwnerReferences, f.owner())
+	config := &bootstrapv1.K0sControllerConfig{ObjectMeta: p.meta(name)}
+	config.OwnerReferences = append(config.OwnerReferences, p.owner())
 	config.Spec.Role = role
-	config.Spec.Version = f.ControlPlane.Spec.Version
-	config.Spec.K0sConfigSpec = *WithWorkerDefault(new(ConfigSpec(f.ControlPlane)))
+	config.Spec.Version = p.ControlPlane.Spec.Version
+	config.Spec.K0sConfigSpec = *WithWorkerDefault(new(ConfigSpec(p.ControlPlane)))
 	config.Spec.K0s = runtime.RawExtension{Raw: document}
 	if configuration.ManagesEtcd {
 		addEtcdMembersService(&config.Spec.K0sConfigSpec)

@@ -17,11 +17,11 @@ import (
 
 func TestNewConfiguration_MergesBothParts(t *testing.T) {
 	t.Parallel()
-	f := params(
+	p := params(
 		version,
 		`{"spec":{"api":{"sans":["a"]},"network":{"provider":"calico","calico":{"mode":"vxlan"}},"telemetry":{"enabled":false}}}`,
 	)
-	configuration, err := desired.NewConfiguration(f)
+	configuration, err := desired.NewConfiguration(p)
 	require.NoError(t, err)
 	want := map[string]any{
 		"apiVersion": "k0s.k0sproject.io/v1beta1", "kind": "ClusterConfig", "metadata": map[string]any{"name": "k0s"},
@@ -79,9 +79,9 @@ func TestNewConfiguration_APISettings(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := params(version, tc.document)
-			f.Cluster.Spec.ClusterNetwork.APIServerPort = tc.port
-			configuration, err := desired.NewConfiguration(f)
+			p := params(version, tc.document)
+			p.Cluster.Spec.ClusterNetwork.APIServerPort = tc.port
+			configuration, err := desired.NewConfiguration(p)
 			require.NoError(t, err)
 			api, _, err := unstructured.NestedMap(configuration.Document, "spec", "api")
 			require.NoError(t, err)
@@ -93,14 +93,14 @@ func TestNewConfiguration_APISettings(t *testing.T) {
 func TestControllerConfig_NoWorkerWithVirtualServers(t *testing.T) {
 	t.Parallel()
 	for servers, isNode := range map[string]bool{`[]`: true, `[{"ipAddress":"192.0.2.10"}]`: false} {
-		f := params(
+		p := params(
 			version,
 			`{"spec":{"network":{"controlPlaneLoadBalancing":{"enabled":true,"type":"Keepalived","keepalived":{
 			"vrrpInstances":[{"virtualIPs":["192.0.2.10/24"],"authPass":"tiger"}],"virtualServers":`+servers+`}}}}}`,
 		)
-		configuration, err := desired.NewConfiguration(f)
+		configuration, err := desired.NewConfiguration(p)
 		require.NoError(t, err)
-		config, err := desired.ControllerConfig(f, "tiger-x7k2p", "", configuration)
+		config, err := desired.ControllerConfig(p, "tiger-x7k2p", "", configuration)
 		require.NoError(t, err)
 		assert.Contains(t, string(config.Spec.K0s.Raw), "192.0.2.10/24")
 		assert.Equal(t, isNode, config.Spec.RunsWorker(), servers)
@@ -137,25 +137,25 @@ func TestNewConfiguration_RejectsInvalidInput(t *testing.T) {
 
 func TestControllerConfig_DoesNotAliasSpec(t *testing.T) {
 	t.Parallel()
-	f := params(version, `{"spec":{"api":{"sans":["a"]}}}`)
-	f.ControlPlane.Spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--debug"}
-	before := f.ControlPlane.DeepCopy()
-	configuration, err := desired.NewConfiguration(f)
+	p := params(version, `{"spec":{"api":{"sans":["a"]}}}`)
+	p.ControlPlane.Spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--debug"}
+	before := p.ControlPlane.DeepCopy()
+	configuration, err := desired.NewConfiguration(p)
 	require.NoError(t, err)
-	config, err := desired.ControllerConfig(f, "m1", bootstrapv1.ControllerRoleFirst, configuration)
+	config, err := desired.ControllerConfig(p, "m1", bootstrapv1.ControllerRoleFirst, configuration)
 	require.NoError(t, err)
 	config.Spec.Args[0] = "--verbose"
 	config.Spec.K0s = runtime.RawExtension{}
-	assert.Empty(t, cmp.Diff(before, f.ControlPlane))
+	assert.Empty(t, cmp.Diff(before, p.ControlPlane))
 }
 
 func TestControllerConfig_UsesIgnitionBinaryPath(t *testing.T) {
 	t.Parallel()
-	f := params(version, `{}`)
-	f.ControlPlane.Spec.K0sConfigSpec.Provisioner.Type = "ignition"
-	configuration, err := desired.NewConfiguration(f)
+	p := params(version, `{}`)
+	p.ControlPlane.Spec.K0sConfigSpec.Provisioner.Type = "ignition"
+	configuration, err := desired.NewConfiguration(p)
 	require.NoError(t, err)
-	config, err := desired.ControllerConfig(f, "m1", bootstrapv1.ControllerRoleFirst, configuration)
+	config, err := desired.ControllerConfig(p, "m1", bootstrapv1.ControllerRoleFirst, configuration)
 	require.NoError(t, err)
 	for _, file := range config.Spec.Files {
 		if file.Path == "/etc/systemd/system/k0smotron-etcd.service" {
@@ -205,11 +205,11 @@ func TestControllerConfig_DisablesKonnectivity(t *testing.T) {
 		disable + `"helm"`:              {worker, disable + "helm,konnectivity-server"},
 		disable + "konnectivity-server": {worker, disable + "konnectivity-server"},
 	} {
-		f := params(version, "")
-		f.ControlPlane.Spec.Konnectivity, f.ControlPlane.Spec.K0sConfigSpec.Args = "Disabled", args{argument}
-		config, err := desired.ControllerConfig(f, "tiger-x7k2p", "", desired.Configuration{})
+		p := params(version, "")
+		p.ControlPlane.Spec.Konnectivity, p.ControlPlane.Spec.K0sConfigSpec.Args = "Disabled", args{argument}
+		config, err := desired.ControllerConfig(p, "tiger-x7k2p", "", desired.Configuration{})
 		require.NoError(t, err)
 		assert.Equal(t, want, config.Spec.Args)
-		assert.Equal(t, args{argument}, f.ControlPlane.Spec.K0sConfigSpec.Args, "the spec is not modified")
+		assert.Equal(t, args{argument}, p.ControlPlane.Spec.K0sConfigSpec.Args, "the spec is not modified")
 	}
 }

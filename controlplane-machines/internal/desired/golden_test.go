@@ -65,22 +65,22 @@ func readGolden(t *testing.T, path string) golden {
 
 func (g golden) render(t *testing.T) ([]client.Object, desired.Configuration) {
 	t.Helper()
-	facts := desired.Params{Cluster: g.Cluster, ControlPlane: g.ControlPlane}
-	configuration, err := desired.NewConfiguration(facts)
+	in := desired.Params{Cluster: g.Cluster, ControlPlane: g.ControlPlane}
+	configuration, err := desired.NewConfiguration(in)
 	require.NoError(t, err)
-	name := desired.MachineName(facts, g.Random)
-	infrastructure, err := desired.InfraMachine(facts, name, &unstructured.Unstructured{Object: g.Template})
+	name := desired.MachineName(in, g.Random)
+	infrastructure, err := desired.InfraMachine(in, name, &unstructured.Unstructured{Object: g.Template})
 	require.NoError(t, err)
-	config, err := desired.ControllerConfig(facts, name, g.Role, configuration)
+	config, err := desired.ControllerConfig(in, name, g.Role, configuration)
 	require.NoError(t, err)
 	hash, err := desired.InputsHash(g.ControlPlane.Spec.K0sConfigSpec)
 	require.NoError(t, err)
-	join, err := desired.JoinSecret(facts, configuration, []byte("certificate"))
+	join, err := desired.JoinSecret(in, configuration, []byte("certificate"))
 	require.NoError(t, err)
 	return []client.Object{
 		infrastructure, config,
-		desired.Machine(facts, desired.MachineOptions{Name: name, FailureDomain: g.FailureDomain}, hash),
-		desired.Metadata(facts, desired.Child{Kind: infrastructure.GroupVersionKind(), Name: name}),
-		join, desired.KubeconfigMetadata(facts),
+		desired.Machine(in, desired.MachineOptions{Name: name, FailureDomain: g.FailureDomain}, hash),
+		desired.Metadata(in, desired.Child{Kind: infrastructure.GroupVersionKind(), Name: name}),
+		join, desired.KubeconfigMetadata(in),
 	}, configuration
 }

@@ -49,12 +49,12 @@ type machineObjects struct {
 // upToDateMachine returns Params and a Machine that was created from them.
 func upToDateMachine(t *testing.T) (desired.Params, machineObjects) {
 	t.Helper()
-	f := params(version, "")
-	hash, err := desired.InputsHash(f.ControlPlane.Spec.K0sConfigSpec)
+	p := params(version, "")
+	hash, err := desired.InputsHash(p.ControlPlane.Spec.K0sConfigSpec)
 	require.NoError(t, err)
-	infrastructure, err := desired.InfraMachine(f, "m1", template())
+	infrastructure, err := desired.InfraMachine(p, "m1", template())
 	require.NoError(t, err)
-	return f, machineObjects{Machine: desired.Machine(f, desired.MachineOptions{Name: "m1"}, hash), Infrastructure: infrastructure}
+	return p, machineObjects{Machine: desired.Machine(p, desired.MachineOptions{Name: "m1"}, hash), Infrastructure: infrastructure}
 }
 
 func document(t *testing.T, text string) map[string]any {
@@ -69,9 +69,9 @@ func learners(count string) string {
 }
 
 // nodeLocal returns the node-local sections of the computed configuration.
-func nodeLocal(t *testing.T, f desired.Params) map[string]any {
+func nodeLocal(t *testing.T, p desired.Params) map[string]any {
 	t.Helper()
-	configuration, err := desired.NewConfiguration(f)
+	configuration, err := desired.NewConfiguration(p)
 	require.NoError(t, err)
 	local := map[string]any{}
 	spec := configuration.Document["spec"].(map[string]any)

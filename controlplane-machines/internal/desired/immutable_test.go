@@ -129,18 +129,18 @@ func TestCheckImmutable(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := params(version, "")
-			f.Cluster.Spec.ClusterNetwork = pods("10.1.0.0/16")
-			created, err := desired.NewConfiguration(f)
+			p := params(version, "")
+			p.Cluster.Spec.ClusterNetwork = pods("10.1.0.0/16")
+			created, err := desired.NewConfiguration(p)
 			require.NoError(t, err)
-			running, err := desired.ControllerConfig(f, "m1", bootstrapv1.ControllerRoleFirst, created)
+			running, err := desired.ControllerConfig(p, "m1", bootstrapv1.ControllerRoleFirst, created)
 			require.NoError(t, err)
 			if tc.broken {
 				running.Spec.K0s.Raw = []byte("{")
 			}
 
-			f.Cluster.Spec.ClusterNetwork = tc.network
-			target, err := desired.NewConfiguration(f)
+			p.Cluster.Spec.ClusterNetwork = tc.network
+			target, err := desired.NewConfiguration(p)
 			require.NoError(t, err)
 			err = desired.CheckImmutable(running, target)
 			if tc.want == nil {

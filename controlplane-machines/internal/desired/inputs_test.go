@@ -86,10 +86,10 @@ func TestInputsHash_MatchesRenderedNodeConfig(t *testing.T) {
 		"lb":        `{"network":{"controlPlaneLoadBalancing":{"enabled":false}}}`,
 		"lbOnNodes": `{"network":{"nodeLocalLoadBalancing":{"enabled":true}}}`,
 	} {
-		f := params(version, `{"spec":`+document+`}`)
-		hash, err := desired.InputsHash(f.ControlPlane.Spec.K0sConfigSpec)
+		p := params(version, `{"spec":`+document+`}`)
+		hash, err := desired.InputsHash(p.ControlPlane.Spec.K0sConfigSpec)
 		require.NoError(t, err)
-		onMachines := nodeLocal(t, f)
+		onMachines := nodeLocal(t, p)
 		assert.Equal(t, hash != before, cmp.Diff(nodeLocal(t, params(version, "")), onMachines) != "", section)
 	}
 }

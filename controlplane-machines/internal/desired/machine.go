@@ -58,12 +58,12 @@ func CreationTime(machine *clusterv1.Machine) time.Time {
 }
 
 // Machine returns a new Machine. inputsHash is the result of [InputsHash].
-func Machine(f Params, options MachineOptions, inputsHash string) *clusterv1.Machine {
-	ref := f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
-	machine := &clusterv1.Machine{ObjectMeta: f.meta(options.Name)}
+func Machine(p Params, options MachineOptions, inputsHash string) *clusterv1.Machine {
+	ref := p.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
+	machine := &clusterv1.Machine{ObjectMeta: p.meta(options.Name)}
 	machine.Spec = clusterv1.MachineSpec{
-		ClusterName: f.Cluster.Name,
-		Version:     f.ControlPlane.Spec.Version,
+		ClusterName: p.Cluster.Name,
+		Version:     p.ControlPlane.Spec.Version,
 		Bootstrap: clusterv1.Bootstrap{ConfigRef: clusterv1.ContractVersionedObjectReference{
 			APIGroup: bootstrapv1.GroupVersion.Group, Kind: "K0sControllerConfig", Name: options.Name,
 		}},
@@ -72,15 +72,15 @@ func Machine(f Params, options MachineOptions, inputsHash string) *clusterv1.Mac
 		},
 		FailureDomain: options.FailureDomain,
 	}
-	f.setInPlaceFields(machine, mergeMaps(options.annotations(),
+	p.setInPlaceFields(machine, mergeMaps(options.annotations(),
 		map[string]string{contract.LeaveHookAnnotation: "", contract.InputsHashAnnotation: inputsHash}))
 	return machine
 }
 
 // MachineInPlace returns the apply configuration for an existing Machine, with the in-place fields taken from the
 // current spec. It does not restore the hook of a deleted Machine that was released.
-func MachineInPlace(f Params, live *clusterv1.Machine) *clusterv1.Machine {
-	machine := &clusterv1.Machine{ObjectMeta: f.meta(live.Name)}
+func MachineInPlace(p Params, live *clusterv1.Machine) *clusterv1.Machine {
+	machine := &clusterv1.Machine{ObjectMeta: p.meta(live.Name)}
 	machine.Spec = clusterv1.MachineSpec{
 		ClusterName:       live.Spec.ClusterName,
 		Version:           live.Spec.Version,
@@ -99,18 +99,18 @@ func MachineInPlace(f Params, live *clusterv1.Machine) *clusterv1.Machine {
 	if _, hooked := live.Annotations[contract.LeaveHookAnnotation]; hooked || live.DeletionTimestamp.IsZero() {
 		kept[contract.LeaveHookAnnotation] = ""
 	}
-	f.setInPlaceFields(machine, kept)
+	p.setInPlaceFields(machine, kept)
 	return machine
 }
 
 // setInPlaceFields sets the owner and the fields that can be updated in place.
-func (f Params) setInPlaceFields(machine *clusterv1.Machine, managed map[string]string) {
+func (p Params) setInPlaceFields(machine *clusterv1.Machine, managed map[string]string) {
 	machine.OwnerReferences = []metav1.OwnerReference{
-		*metav1.NewControllerRef(f.ControlPlane, controlplanev1.GroupVersion.WithKind("K0sControlPlane")),
+		*metav1.NewControllerRef(p.ControlPlane, controlplanev1.GroupVersion.WithKind("K0sControlPlane")),
 	}
-	machine.Labels = f.allLabels()
-	machine.Annotations = mergeMaps(f.annotations(), managed)
-	settings := f.ControlPlane.Spec.MachineTemplate.Spec.DeepCopy()
+	machine.Labels = p.allLabels()
+	machine.Annotations = mergeMaps(p.annotations(), managed)
+	settings := p.ControlPlane.Spec.MachineTemplate.Spec.DeepCopy()
 	machine.Spec.ReadinessGates = settings.ReadinessGates
 	machine.Spec.Taints = settings.Taints
 	machine.Spec.Deletion = clusterv1.MachineDeletionSpec{
@@ -121,18 +121,18 @@ func (f Params) setInPlaceFields(machine *clusterv1.Machine, managed map[string]
 }
 
 // InfraMachine clones the infrastructure machine for a new Machine from the template.
-func InfraMachine(f Params, name string, template *unstructured.Unstructured) (*unstructured.Unstructured, error) {
-	owner := f.owner()
+func InfraMachine(p Params, name string, template *unstructured.Unstructured) (*unstructured.Unstructured, error) {
+	owner := p.owner()
 	machine, err := external.GenerateTemplate(&external.GenerateTemplateInput{
 		Template: template.DeepCopy(),
 		TemplateRef: &corev1.ObjectReference{
 			APIVersion: template.GetAPIVersion(), Kind: template.GetKind(), Name: template.GetName(),
 		},
-		Namespace:   f.ControlPlane.Namespace,
+		Namespace:   p.ControlPlane.Namespace,
 		Name:        name,
-		ClusterName: f.Cluster.Name,
+		ClusterName: p.Cluster.Name,
 		OwnerRef:    &owner,
-		Labels:      f.labels(),
+		Labels:      p.labels(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cloning %s %s: %w", template.GetKind(), template.GetName(), err)
@@ -150,13 +150,13 @@ type Child struct {
 
 // Metadata returns an apply patch with the labels and annotations from the machine template. It contains no other
 // fields, so apply it only to an existing object and with a separate field owner.
-func Metadata(f Params, child Child) *unstructured.Unstructured {
+func Metadata(p Params, child Child) *unstructured.Unstructured {
 	object := &unstructured.Unstructured{Object: map[string]any{}}
 	object.SetGroupVersionKind(child.Kind)
-	object.SetNamespace(f.ControlPlane.Namespace)
+	object.SetNamespace(p.ControlPlane.Namespace)
 	object.SetName(child.Name)
-	object.SetLabels(f.allLabels())
-	if annotations := maps.Clone(f.annotations()); len(annotations) > 0 {
+	object.SetLabels(p.allLabels())
+	if annotations := maps.Clone(p.annotations()); len(annotations) > 0 {
 		object.SetAnnotations(annotations)
 	}
 	return object
@@ -177,8 +177,8 @@ var placeholder = regexp.MustCompile(`\{\{ *\.(random|cluster\.name|k0sControlPl
 
 // MachineName renders the naming template with the given random characters. Long names are truncated, but the random
 // part is always kept.
-func MachineName(f Params, random string) string {
-	template := cmp.Or(f.ControlPlane.Spec.MachineNaming.Template, defaultNaming)
+func MachineName(p Params, random string) string {
+	template := cmp.Or(p.ControlPlane.Spec.MachineNaming.Template, defaultNaming)
 	var before, after strings.Builder
 	part := &before
 	rest := template
@@ -193,9 +193,9 @@ func MachineName(f Params, random string) string {
 		case "random":
 			part = &after
 		case "cluster.name":
-			part.WriteString(f.Cluster.Name)
+			part.WriteString(p.Cluster.Name)
 		default:
-			part.WriteString(f.ControlPlane.Name)
+			part.WriteString(p.ControlPlane.Name)
 		}
 		rest = rest[found[1]:]
 	}

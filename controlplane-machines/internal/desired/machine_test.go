@@ -20,26 +20,26 @@ import (
 
 func TestMachineInPlace_UpdatesOnlyInPlaceFields(t *testing.T) {
 	t.Parallel()
-	f := params(version, "")
-	created := desired.Machine(f, desired.MachineOptions{Name: "m1", FailureDomain: "a"}, "1-hash")
+	p := params(version, "")
+	created := desired.Machine(p, desired.MachineOptions{Name: "m1", FailureDomain: "a"}, "1-hash")
 	live := created.DeepCopy()
 	live.Spec.ProviderID = "test:///1"
 	live.Spec.Bootstrap.DataSecretName = new("m1")
 	live.Annotations["core.example.org/a"] = "b"
-	assert.Empty(t, cmp.Diff(created, desired.MachineInPlace(f, live)), "fields of other owners are not claimed")
+	assert.Empty(t, cmp.Diff(created, desired.MachineInPlace(p, live)), "fields of other owners are not claimed")
 
-	f.ControlPlane.Spec.Version = "v1.37.0"
-	f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "other"
-	f.ControlPlane.Spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--debug"}
-	assert.Empty(t, cmp.Diff(created, desired.MachineInPlace(f, live)), "these changes require a new Machine")
+	p.ControlPlane.Spec.Version = "v1.37.0"
+	p.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "other"
+	p.ControlPlane.Spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--debug"}
+	assert.Empty(t, cmp.Diff(created, desired.MachineInPlace(p, live)), "these changes require a new Machine")
 
-	template := &f.ControlPlane.Spec.MachineTemplate
+	template := &p.ControlPlane.Spec.MachineTemplate
 	template.ObjectMeta.Labels = map[string]string{"team": "cats", clusterv1.ClusterNameLabel: "other"}
 	template.ObjectMeta.Annotations = map[string]string{"note": "hello", contract.InputsHashAnnotation: "other"}
 	template.Spec.Deletion.NodeDrainTimeoutSeconds = new(int32(5))
 	template.Spec.ReadinessGates = []clusterv1.MachineReadinessGate{{ConditionType: "A"}}
 	template.Spec.Taints = []clusterv1.MachineTaint{{Key: "a", Effect: "NoSchedule", Propagation: "Always"}}
-	changed := desired.MachineInPlace(f, live)
+	changed := desired.MachineInPlace(p, live)
 	assert.Equal(t, "cats", changed.Labels["team"])
 	assert.Equal(t, testenv.ClusterName, changed.Labels[clusterv1.ClusterNameLabel], "identifying labels cannot be overridden")
 	assert.Equal(t, "hello", changed.Annotations["note"])
@@ -47,16 +47,16 @@ func TestMachineInPlace_UpdatesOnlyInPlaceFields(t *testing.T) {
 	assert.Equal(t, int32(5), *changed.Spec.Deletion.NodeDrainTimeoutSeconds)
 	assert.Equal(t, template.Spec.ReadinessGates, changed.Spec.ReadinessGates)
 	assert.Equal(t, template.Spec.Taints, changed.Spec.Taints)
-	assert.Empty(t, cmp.Diff(changed, desired.MachineInPlace(f, changed)))
+	assert.Empty(t, cmp.Diff(changed, desired.MachineInPlace(p, changed)))
 }
 
 func TestMachineInPlace_KeepsHookUntilReleased(t *testing.T) {
 	t.Parallel()
-	f := params(version, "")
+	p := params(version, "")
 	hooked := func(change func(*clusterv1.Machine)) bool {
-		live := desired.Machine(f, desired.MachineOptions{Name: "m1"}, "1-hash")
+		live := desired.Machine(p, desired.MachineOptions{Name: "m1"}, "1-hash")
 		change(live)
-		_, found := desired.MachineInPlace(f, live).Annotations[contract.LeaveHookAnnotation]
+		_, found := desired.MachineInPlace(p, live).Annotations[contract.LeaveHookAnnotation]
 		return found
 	}
 	deleted := func(m *clusterv1.Machine) { m.DeletionTimestamp = &metav1.Time{Time: time.Unix(1, 0)} }
@@ -69,11 +69,11 @@ func TestMachineInPlace_KeepsHookUntilReleased(t *testing.T) {
 
 func TestOutdatedReasons_IgnoresMissingHash(t *testing.T) {
 	t.Parallel()
-	f := params(version, "")
+	p := params(version, "")
 	live := testenv.Machine(namespace, "m1")
 	live.Spec.Version = version
-	assert.NotContains(t, desired.MachineInPlace(f, live).Annotations, contract.InputsHashAnnotation)
-	reasons, err := desired.Compare(f, now, desired.SpecDigest{}).OutdatedReasons(live, nil)
+	assert.NotContains(t, desired.MachineInPlace(p, live).Annotations, contract.InputsHashAnnotation)
+	reasons, err := desired.Compare(p, now, desired.SpecDigest{}).OutdatedReasons(live, nil)
 	require.NoError(t, err)
 	assert.Empty(t, reasons)
 }
@@ -92,14 +92,14 @@ func TestInfraMachine_DoesNotModifyTemplate(t *testing.T) {
 
 func TestOwnerReferences(t *testing.T) {
 	t.Parallel()
-	f := params(version, "")
-	configuration, err := desired.NewConfiguration(f)
+	p := params(version, "")
+	configuration, err := desired.NewConfiguration(p)
 	require.NoError(t, err)
-	config, err := desired.ControllerConfig(f, "m1", bootstrapv1.ControllerRoleFirst, configuration)
+	config, err := desired.ControllerConfig(p, "m1", bootstrapv1.ControllerRoleFirst, configuration)
 	require.NoError(t, err)
-	infrastructure, err := desired.InfraMachine(f, "m1", template())
+	infrastructure, err := desired.InfraMachine(p, "m1", template())
 	require.NoError(t, err)
-	machine := desired.Machine(f, desired.MachineOptions{Name: "m1"}, "1-hash")
+	machine := desired.Machine(p, desired.MachineOptions{Name: "m1"}, "1-hash")
 	for _, owned := range []metav1.Object{config, infrastructure} {
 		require.Len(t, owned.GetOwnerReferences(), 1)
 		assert.Equal(t, "uid", string(owned.GetOwnerReferences()[0].UID))
@@ -116,10 +116,10 @@ func TestJoinSecret(t *testing.T) {
 	for document, want := range map[string]string{
 		"": "https://192.0.2.10:9443", `{"spec":{"api":{"k0sApiPort":9444}}}`: "https://192.0.2.10:9444",
 	} {
-		f := params(version, document)
-		configuration, err := desired.NewConfiguration(f)
+		p := params(version, document)
+		configuration, err := desired.NewConfiguration(p)
 		require.NoError(t, err)
-		secret, err := desired.JoinSecret(f, configuration, []byte("certificate"))
+		secret, err := desired.JoinSecret(p, configuration, []byte("certificate"))
 		require.NoError(t, err)
 		info, err := contract.ParseJoinInfo(secret)
 		require.NoError(t, err)

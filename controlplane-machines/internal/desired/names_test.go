@@ -35,10 +35,10 @@ func TestMachineName(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f := params(version, "")
-			f.Cluster.Name, f.ControlPlane.Name = tc.cluster, tc.controlPlane
-			f.ControlPlane.Spec.MachineNaming.Template = tc.template
-			got := desired.MachineName(f, "abcde")
+			p := params(version, "")
+			p.Cluster.Name, p.ControlPlane.Name = tc.cluster, tc.controlPlane
+			p.ControlPlane.Spec.MachineNaming.Template = tc.template
+			got := desired.MachineName(p, "abcde")
 			assert.LessOrEqual(t, len(got), contract.NameLimit)
 			assert.Contains(t, got, "abcde", "the random part is never truncated")
 			assert.Empty(t, validation.IsDNS1123Subdomain(got))

@@ -27,39 +27,39 @@ type Params struct {
 }
 
 // labels returns the labels that identify a child object. They never change and override the user's labels.
-func (f Params) labels() map[string]string {
-	labels := contract.ClusterLabels(f.Cluster.Name)
+func (p Params) labels() map[string]string {
+	labels := contract.ClusterLabels(p.Cluster.Name)
 	labels[clusterv1.MachineControlPlaneLabel] = ""
-	labels[clusterv1.MachineControlPlaneNameLabel] = contract.MachineNameValue(f.ControlPlane.Name)
+	labels[clusterv1.MachineControlPlaneNameLabel] = contract.MachineNameValue(p.ControlPlane.Name)
 	return labels
 }
 
 // allLabels returns the labels from the machine template merged with the identifying labels.
-func (f Params) allLabels() map[string]string {
-	return mergeMaps(f.ControlPlane.Spec.MachineTemplate.ObjectMeta.Labels, f.labels())
+func (p Params) allLabels() map[string]string {
+	return mergeMaps(p.ControlPlane.Spec.MachineTemplate.ObjectMeta.Labels, p.labels())
 }
 
-func (f Params) annotations() map[string]string {
-	return f.ControlPlane.Spec.MachineTemplate.ObjectMeta.Annotations
+func (p Params) annotations() map[string]string {
+	return p.ControlPlane.Spec.MachineTemplate.ObjectMeta.Annotations
 }
 
 // meta returns the metadata of a child object.
-func (f Params) meta(name string) metav1.ObjectMeta {
-	return metav1.ObjectMeta{Namespace: f.ControlPlane.Namespace, Name: name, Labels: f.labels()}
+func (p Params) meta(name string) metav1.ObjectMeta {
+	return metav1.ObjectMeta{Namespace: p.ControlPlane.Namespace, Name: name, Labels: p.labels()}
 }
 
 // owner returns a non-controller reference to the control plane. Cluster API replaces it when a Machine adopts the
 // object. Until then, it ensures that the object is garbage collected.
-func (f Params) owner() metav1.OwnerReference {
+func (p Params) owner() metav1.OwnerReference {
 	return metav1.OwnerReference{
 		APIVersion: controlplanev1.GroupVersion.String(), Kind: "K0sControlPlane",
-		Name: f.ControlPlane.Name, UID: f.ControlPlane.UID,
+		Name: p.ControlPlane.Name, UID: p.ControlPlane.UID,
 	}
 }
 
 // Selector returns the label selector of the control plane Machines, for the scale subresource.
-func Selector(f Params) string {
-	return fmt.Sprintf("%s=%s,%s", clusterv1.ClusterNameLabel, f.Cluster.Name, clusterv1.MachineControlPlaneLabel)
+func Selector(p Params) string {
+	return fmt.Sprintf("%s=%s,%s", clusterv1.ClusterNameLabel, p.Cluster.Name, clusterv1.MachineControlPlaneLabel)
 }
 
 // mergeMaps returns the union of two maps. Values in second take precedence.

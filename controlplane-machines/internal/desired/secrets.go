@@ -17,9 +17,9 @@ import (
 
 // JoinSecret returns the Secret with the join information. ca is the PEM-encoded cluster CA certificate. The
 // controller URL is a fallback for when no member address is known.
-func JoinSecret(f Params, configuration Configuration, ca []byte) (*corev1.Secret, error) {
-	endpoint := f.Cluster.Spec.ControlPlaneEndpoint
-	secret, err := contract.JoinInfoSecret(client.ObjectKeyFromObject(f.Cluster), contract.JoinInfo{
+func JoinSecret(p Params, configuration Configuration, ca []byte) (*corev1.Secret, error) {
+	endpoint := p.Cluster.Spec.ControlPlaneEndpoint
+	secret, err := contract.JoinInfoSecret(client.ObjectKeyFromObject(p.Cluster), contract.JoinInfo{
 		WorkerURL:     address(endpoint.Host, int(endpoint.Port)),
 		ControllerURL: address(endpoint.Host, k0sconfig.JoinPort(configuration.Document)),
 		CA:            ca,
@@ -36,8 +36,8 @@ func address(host string, port int) string {
 
 // KubeconfigMetadata returns an apply patch with spec.kubeconfigSecretMetadata. As with [Metadata], apply it only to
 // an existing Secret and with a separate field owner.
-func KubeconfigMetadata(f Params) *corev1.Secret {
-	metadata := f.ControlPlane.Spec.KubeconfigSecretMetadata
+func KubeconfigMetadata(p Params) *corev1.Secret {
+	metadata := p.ControlPlane.Spec.KubeconfigSecretMetadata
 	labels, annotations := map[string]string{}, map[string]string{}
 	for key, value := range metadata.Labels {
 		labels[key] = string(value)
@@ -46,7 +46,7 @@ func KubeconfigMetadata(f Params) *corev1.Secret {
 		annotations[key] = string(value)
 	}
 	return &corev1.Secret{ObjectMeta: metav1.ObjectMeta{
-		Namespace: f.Cluster.Namespace, Name: contract.KubeconfigName(f.Cluster.Name),
-		Labels: mergeMaps(labels, contract.ClusterLabels(f.Cluster.Name)), Annotations: annotations,
+		Namespace: p.Cluster.Namespace, Name: contract.KubeconfigName(p.Cluster.Name),
+		Labels: mergeMaps(labels, contract.ClusterLabels(p.Cluster.Name)), Annotations: annotations,
 	}}
 }

@@ -37,15 +37,15 @@ type Comparison struct {
 
 // Compare returns a Comparison for the current spec. It reuses known if the generation is unchanged, because hashing
 // would dominate an idle reconcile.
-func Compare(f Params, now time.Time, known SpecDigest) Comparison {
-	meta := f.ControlPlane.ObjectMeta
+func Compare(p Params, now time.Time, known SpecDigest) Comparison {
+	meta := p.ControlPlane.ObjectMeta
 	if meta.Generation == 0 || known.uid != meta.UID || known.generation != meta.Generation {
 		known = SpecDigest{uid: meta.UID, generation: meta.Generation}
-		known.hash, known.err = InputsHash(ConfigSpec(f.ControlPlane))
-		document, _ := k0sconfig.Parse(f.ControlPlane.Spec.K0sConfigSpec.K0s.Raw) // InputsHash reports parse errors.
+		known.hash, known.err = InputsHash(ConfigSpec(p.ControlPlane))
+		document, _ := k0sconfig.Parse(p.ControlPlane.Spec.K0sConfigSpec.K0s.Raw) // InputsHash reports parse errors.
 		known.CertificateValidity = k0sconfig.CertificateValidity(document)
 	}
-	return Comparison{params: f, now: now, Digest: known}
+	return Comparison{params: p, now: now, Digest: known}
 }
 
 // OutdatedReasons returns the reasons why a Machine is out of date, or nil if it is up to date. It checks:
@@ -109,11 +109,11 @@ func versionReason(current, target string) string {
 	return fmt.Sprintf("version is %s, desired %s", current, target)
 }
 
-func templateReason(f Params, infrastructure *unstructured.Unstructured) string {
+func templateReason(p Params, infrastructure *unstructured.Unstructured) string {
 	if infrastructure == nil {
 		return ""
 	}
-	ref := f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
+	ref := p.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef
 	target := schema.GroupKind{Group: ref.APIGroup, Kind: ref.Kind}.String()
 	groupKind, name := clonedFrom(infrastructure.GetAnnotations())
 	if groupKind == target && name == ref.Name {

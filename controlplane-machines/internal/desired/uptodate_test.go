@@ -25,103 +25,103 @@ func TestOutdatedReasons(t *testing.T) {
 	}{
 		"UpToDate": {change: func(*desired.Params, *machineObjects) {}},
 		"Version": {
-			change: func(f *desired.Params, _ *machineObjects) { f.ControlPlane.Spec.Version = "v1.36.3+k0s.3" },
+			change: func(p *desired.Params, _ *machineObjects) { p.ControlPlane.Spec.Version = "v1.36.3+k0s.3" },
 			want:   []string{"version is v1.36.3+k0s.2, desired v1.36.3+k0s.3"},
 		},
 		"EquivalentVersion": {
-			change: func(f *desired.Params, l *machineObjects) {
-				f.ControlPlane.Spec.Version, l.Machine.Spec.Version = "v1.36.3", "v1.36.3+k0s.0"
+			change: func(p *desired.Params, l *machineObjects) {
+				p.ControlPlane.Spec.Version, l.Machine.Spec.Version = "v1.36.3", "v1.36.3+k0s.0"
 			},
 		},
 		"VersionOfImageTag": {
-			change: func(f *desired.Params, _ *machineObjects) { f.ControlPlane.Spec.Version = "v1.36.3-k0s.2" },
+			change: func(p *desired.Params, _ *machineObjects) { p.ControlPlane.Spec.Version = "v1.36.3-k0s.2" },
 		},
 		"VersionMissing": {
 			change: func(_ *desired.Params, l *machineObjects) { l.Machine.Spec.Version = "" },
 			want:   []string{"version is , desired v1.36.3+k0s.2"},
 		},
 		"EqualInvalidVersions": {
-			change: func(f *desired.Params, l *machineObjects) {
-				f.ControlPlane.Spec.Version, l.Machine.Spec.Version = "latest", "latest"
+			change: func(p *desired.Params, l *machineObjects) {
+				p.ControlPlane.Spec.Version, l.Machine.Spec.Version = "latest", "latest"
 			},
 		},
 		"Template": {
-			change: func(f *desired.Params, _ *machineObjects) {
-				f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "newer"
+			change: func(p *desired.Params, _ *machineObjects) {
+				p.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "newer"
 			},
 			want: []string{"infrastructure template is TestMachineTemplate.infrastructure.cluster.x-k8s.io new, desired " +
 				"TestMachineTemplate.infrastructure.cluster.x-k8s.io newer"},
 		},
 		"TemplateKind": {
-			change: func(f *desired.Params, _ *machineObjects) {
-				f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Kind = "OtherMachineTemplate"
+			change: func(p *desired.Params, _ *machineObjects) {
+				p.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Kind = "OtherMachineTemplate"
 			},
 			want: []string{"infrastructure template is TestMachineTemplate.infrastructure.cluster.x-k8s.io new, desired " +
 				"OtherMachineTemplate.infrastructure.cluster.x-k8s.io new"},
 		},
 		"CreatedBeforeRolloutAfter": {
-			change: func(f *desired.Params, l *machineObjects) {
-				f.ControlPlane.Spec.Rollout.After = metav1.NewTime(now)
+			change: func(p *desired.Params, l *machineObjects) {
+				p.ControlPlane.Spec.Rollout.After = metav1.NewTime(now)
 				l.Machine.CreationTimestamp = metav1.NewTime(now.Add(-time.Second))
 			},
 			want: []string{"created before spec.rollout.after (2026-06-01T12:00:00Z)"},
 		},
 		"RolloutAfterInFuture": {
-			change: func(f *desired.Params, l *machineObjects) {
-				f.ControlPlane.Spec.Rollout.After = metav1.NewTime(now.Add(time.Second))
+			change: func(p *desired.Params, l *machineObjects) {
+				p.ControlPlane.Spec.Rollout.After = metav1.NewTime(now.Add(time.Second))
 				l.Machine.CreationTimestamp = metav1.NewTime(now.Add(-time.Hour))
 			},
 		},
 		"CreatedAtRolloutAfter": {
-			change: func(f *desired.Params, l *machineObjects) {
-				f.ControlPlane.Spec.Rollout.After = metav1.NewTime(now.Add(-time.Hour))
+			change: func(p *desired.Params, l *machineObjects) {
+				p.ControlPlane.Spec.Rollout.After = metav1.NewTime(now.Add(-time.Hour))
 				l.Machine.CreationTimestamp = metav1.NewTime(now.Add(-time.Hour))
 			},
 		},
 		"CertificatesExpire": {
-			change: func(f *desired.Params, l *machineObjects) {
-				f.ControlPlane.Spec.Rollout.Before.CertificatesExpiryDays = 30
+			change: func(p *desired.Params, l *machineObjects) {
+				p.ControlPlane.Spec.Rollout.Before.CertificatesExpiryDays = 30
 				l.Machine.CreationTimestamp = metav1.NewTime(now.AddDate(0, 0, -336))
 			},
 			want: []string{"certificates expire on 2026-06-30"},
 		},
 		"CertificatesStillValid": {
-			change: func(f *desired.Params, l *machineObjects) {
-				f.ControlPlane.Spec.Rollout.Before.CertificatesExpiryDays = 30
+			change: func(p *desired.Params, l *machineObjects) {
+				p.ControlPlane.Spec.Rollout.Before.CertificatesExpiryDays = 30
 				l.Machine.CreationTimestamp = metav1.NewTime(now.AddDate(0, 0, -334))
 			},
 		},
 		"InfrastructureIsGone": {
-			change: func(f *desired.Params, l *machineObjects) {
-				f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "newer"
+			change: func(p *desired.Params, l *machineObjects) {
+				p.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "newer"
 				l.Infrastructure = nil
 			},
 		},
 		"Configuration": {
-			change: func(f *desired.Params, _ *machineObjects) {
-				f.ControlPlane.Spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--debug"}
+			change: func(p *desired.Params, _ *machineObjects) {
+				p.ControlPlane.Spec.K0sConfigSpec.Args = []bootstrapv1.ControllerArg{"--debug"}
 			},
 			want: []string{"spec.k0sConfigSpec has changed"},
 		},
 		"ClusterWide": {
-			change: func(f *desired.Params, _ *machineObjects) {
-				f.ControlPlane.Spec.K0sConfigSpec.K0s.Raw = []byte(`{"spec":{"telemetry":{"enabled":false}}}`)
+			change: func(p *desired.Params, _ *machineObjects) {
+				p.ControlPlane.Spec.K0sConfigSpec.K0s.Raw = []byte(`{"spec":{"telemetry":{"enabled":false}}}`)
 			},
 		},
 		"InPlace": {
-			change: func(f *desired.Params, _ *machineObjects) {
-				f.ControlPlane.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"a": "b"}
-				f.ControlPlane.Spec.MachineTemplate.Spec.Deletion.NodeDrainTimeoutSeconds = new(int32(5))
-				f.ControlPlane.Spec.MachineNaming.Template = "{{ .random }}"
-				f.ControlPlane.Spec.Replicas = new(int32(3))
-				f.ControlPlane.Spec.UpdateStrategy = controlplanev1.UpdateStrategyRecreateDeleteFirst
+			change: func(p *desired.Params, _ *machineObjects) {
+				p.ControlPlane.Spec.MachineTemplate.ObjectMeta.Labels = map[string]string{"a": "b"}
+				p.ControlPlane.Spec.MachineTemplate.Spec.Deletion.NodeDrainTimeoutSeconds = new(int32(5))
+				p.ControlPlane.Spec.MachineNaming.Template = "{{ .random }}"
+				p.ControlPlane.Spec.Replicas = new(int32(3))
+				p.ControlPlane.Spec.UpdateStrategy = controlplanev1.UpdateStrategyRecreateDeleteFirst
 			},
 		},
 		"Everything": {
-			change: func(f *desired.Params, _ *machineObjects) {
-				f.ControlPlane.Spec.Version = "v1.37.0"
-				f.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "newer"
-				f.ControlPlane.Spec.K0sConfigSpec.PreK0sCommands = []string{"a"}
+			change: func(p *desired.Params, _ *machineObjects) {
+				p.ControlPlane.Spec.Version = "v1.37.0"
+				p.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef.Name = "newer"
+				p.ControlPlane.Spec.K0sConfigSpec.PreK0sCommands = []string{"a"}
 			},
 			want: []string{
 				"version is v1.36.3+k0s.2, desired v1.37.0",
@@ -134,15 +134,15 @@ func TestOutdatedReasons(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			f, live := upToDateMachine(t)
-			tc.change(&f, &live)
-			reasons, err := desired.Compare(f, now, desired.SpecDigest{}).OutdatedReasons(live.Machine, live.Infrastructure)
+			p, live := upToDateMachine(t)
+			tc.change(&p, &live)
+			reasons, err := desired.Compare(p, now, desired.SpecDigest{}).OutdatedReasons(live.Machine, live.Infrastructure)
 			require.NoError(t, err)
 			assert.Equal(t, tc.want, reasons)
 		})
 	}
-	f, live := upToDateMachine(t)
-	f.ControlPlane.Spec.K0sConfigSpec.K0s.Raw = []byte("{")
-	_, err := desired.Compare(f, now, desired.SpecDigest{}).OutdatedReasons(live.Machine, live.Infrastructure)
+	p, live := upToDateMachine(t)
+	p.ControlPlane.Spec.K0sConfigSpec.K0s.Raw = []byte("{")
+	_, err := desired.Compare(p, now, desired.SpecDigest{}).OutdatedReasons(live.Machine, live.Infrastructure)
 	require.ErrorContains(t, err, "spec.k0sConfigSpec.k0s")
 }

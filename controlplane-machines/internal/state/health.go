@@ -85,7 +85,7 @@ type healthResult struct {
 }
 
 // evaluator derives membership and health from one successful read of the workload cluster.
-type buildAt struct {
+type evaluator struct {
 	state   *State
 	objects *k0snode.Objects
 	members map[string]k0snode.EtcdMember
@@ -100,7 +100,7 @@ func (s *State) evaluateHealth(objects *k0snode.Objects, history History) Histor
 	if objects == nil {
 		return s.evaluateUnreachable(history)
 	}
-	e := buildAt{
+	e := evaluator{
 		state: s, objects: objects, members: map[string]k0snode.EtcdMember{}, nodes: map[string]k0snode.ControlNode{},
 		leases: history.observeLeases(objects.Leases, s.Now),
 	}
@@ -144,7 +144,7 @@ func (s *State) evaluateHealth(objects *k0snode.Objects, history History) Histor
 	return next
 }
 
-func (e *buildAt) evaluateMachine(m *Machine, history History) healthResult {
+func (e *evaluator) evaluateMachine(m *Machine, history History) healthResult {
 	member := e.members[m.Name]
 	m.Membership = e.membership(m)
 	m.Leave.Requested, m.Leave.Message, m.Leave.Graceful = member.Leave, member.Message, member.Invocation != ""
@@ -174,7 +174,7 @@ func (e *buildAt) evaluateMachine(m *Machine, history History) healthResult {
 	return v
 }
 
-func (e *buildAt) membership(m *Machine) Membership {
+func (e *evaluator) membership(m *Machine) Membership {
 	member, known := e.members[m.Name]
 	switch {
 	case !e.state.Etcd.Managed:
@@ -198,7 +198,7 @@ func (e *buildAt) membership(m *Machine) Membership {
 
 // membershipWithoutEtcd returns the equivalent of membership for external storage. A controller counts as Voting once
 // it has a ControlNode or, if autopilot is disabled, once all controllers renew their leases.
-func (e *buildAt) membershipWithoutEtcd(m *Machine) Membership {
+func (e *evaluator) membershipWithoutEtcd(m *Machine) Membership {
 	_, seen := e.nodes[m.Name]
 	switch {
 	case seen || m.WasMember:
@@ -212,7 +212,7 @@ func (e *buildAt) membershipWithoutEtcd(m *Machine) Membership {
 	}
 }
 
-func (e *buildAt) controllerHealth(m *Machine) healthResult {
+func (e *evaluator) controllerHealth(m *Machine) healthResult {
 	switch {
 	case !e.state.Etcd.Managed && !m.Bootstrap.Written:
 		return healthResult{health: HealthUnknown, message: "The controller has not started yet"}
@@ -234,7 +234,7 @@ func (e *buildAt) controllerHealth(m *Machine) healthResult {
 }
 
 // leaseHealth evaluates the lease that an EtcdMember refers to.
-func (e *buildAt) leaseHealth(member k0snode.EtcdMember) healthResult {
+func (e *evaluator) leaseHealth(member k0snode.EtcdMember) healthResult {
 	name := member.Lease
 	seen, exists := e.leases[name]
 	switch {
@@ -261,7 +261,7 @@ func (e *buildAt) leaseHealth(member k0snode.EtcdMember) healthResult {
 // aggregateHealth evaluates all controllers together. With external storage there are no EtcdMembers to map leases to
 // Machines, but each controller holds at most one lease. All controllers are healthy if there are as many renewed
 // leases as controllers, and unhealthy if there are none. Otherwise their health is unknown.
-func (e *buildAt) aggregateHealth() healthResult {
+func (e *evaluator) aggregateHealth() healthResult {
 	machines, joining := e.controllers()
 	renewed, undecided := 0, 0
 	for _, seen := range e.leases {
@@ -300,7 +300,7 @@ func (e *buildAt) aggregateHealth() healthResult {
 
 // controllers returns the number of Machines that may be running a controller, and how many of them have not
 // registered yet.
-func (e *buildAt) controllers() (count, joining int) {
+func (e *evaluator) controllers() (count, joining int) {
 	for i := range e.state.Machines {
 		m := &e.state.Machines[i]
 		if !m.Bootstrap.Written {
@@ -315,7 +315,7 @@ func (e *buildAt) controllers() (count, joining int) {
 }
 
 // objectNames returns the names of the objects that k0s has created for a controller.
-func (e *buildAt) objectNames(name string) K0sObjectNames {
+func (e *evaluator) objectNames(name string) K0sObjectNames {
 	var r K0sObjectNames
 	if _, exists := e.nodes[name]; exists {
 		r.ControlNode = name
@@ -332,7 +332,7 @@ func (e *buildAt) objectNames(name string) K0sObjectNames {
 // observeLeases compares the leases with the previous observations. A newly listed lease does not count as renewed: it
 // may be a stale lease that was not read before.
 func (m History) observeLeases(leases []k0snode.Lease, now time.Time) map[string]leaseObservation {
-	sightings := make(map[string]leaseObservation, len(leases))
+	observations := make(map[string]leaseObservation, len(leases))
 	for _, lease := range leases {
 		known, seen := m.leases[lease.Name]
 		switch {
@@ -341,14 +341,14 @@ func (m History) observeLeases(leases []k0snode.Lease, now time.Time) map[string
 		case known.lease.Holder != lease.Holder || !known.lease.Renewed.Equal(lease.Renewed):
 			known = leaseObservation{lease: lease, since: now, before: m.lastReachable}
 		}
-		sightings[lease.Name] = known
+		observations[lease.Name] = known
 	}
-	return sightings
+	return observations
 }
 
 // lastReported returns the previously reported health. After a manager restart it comes from the Machine's conditions.
 func (m History) lastReported(machine *Machine, now time.Time) healthResult {
-	if known, remembered := m.reported[machine.Name]; remembered {
+	if known, found := m.reported[machine.Name]; found {
 		return known
 	}
 	return healthResult{health: machine.ReportedHealth, observedAt: now.Add(restartGracePeriod - gracePeriod)}
@@ -369,9 +369,9 @@ func (s *State) evaluateUnreachable(history History) History {
 	s.LastReachable, s.RequeueAfter = history.lastReachable, pollInterval
 	latest := healthResult{health: HealthUnknown, message: history.unreachableMessage()}
 	lost := history.lostVoter(s)
-	shown := maps.Clone(history.reported)
-	if shown == nil {
-		shown = map[string]healthResult{}
+	reported := maps.Clone(history.reported)
+	if reported == nil {
+		reported = map[string]healthResult{}
 	}
 	for i := range s.Machines {
 		m := &s.Machines[i]
@@ -379,14 +379,14 @@ func (s *State) evaluateUnreachable(history History) History {
 			continue
 		}
 		v := history.lastReported(m, s.Now)
-		shown[m.Name] = v
+		reported[m.Name] = v
 		if lost {
 			v = latest
 		}
 		v = v.withGracePeriod(latest, s.Now)
 		m.Membership, m.Health, m.ReportedHealth, m.HealthMessage = m.recordedMembership(), HealthUnknown, v.health, v.message
 	}
-	history.reported = shown
+	history.reported = reported
 	return history
 }
 

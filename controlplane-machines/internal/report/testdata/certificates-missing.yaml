@@ -50,8 +50,8 @@ conditions:
   status: "False"
   type: ScalingUp
 - lastTransitionTime: null
-  message: '* no Node is expected of a controller without a kubelet: Cluster API''s
-    own Ready of its Machine stays Unknown, and nothing here depends on it'
+  message: '* Controllers without a kubelet have no Node, so the Ready condition of
+    their Machines remains Unknown. This does not affect the control plane'
   observedGeneration: 4
   reason: Ready
   status: "True"

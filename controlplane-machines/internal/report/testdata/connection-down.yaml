@@ -2,7 +2,7 @@ availableReplicas: 0
 certificatesExpiryDate: "2031-01-01T11:00:00Z"
 conditions:
 - lastTransitionTime: null
-  message: '* 0 of 3 controllers are known to work; needed: 2'
+  message: '* 0 of 3 controllers are healthy, 2 required'
   observedGeneration: 4
   reason: HealthUnknown
   status: Unknown
@@ -21,18 +21,18 @@ conditions:
   type: Initialized
 - lastTransitionTime: null
   message: |-
-    * Machine m1: EtcdMemberHealthy: the workload cluster has not answered since 2030-01-01T11:50:00Z
-    * Machine m2: EtcdMemberHealthy: the workload cluster has not answered since 2030-01-01T11:50:00Z
-    * Machine m3: EtcdMemberHealthy: the workload cluster has not answered since 2030-01-01T11:50:00Z
+    * Machine m1: EtcdMemberHealthy: The workload cluster has been unreachable since 2030-01-01T11:50:00Z
+    * Machine m2: EtcdMemberHealthy: The workload cluster has been unreachable since 2030-01-01T11:50:00Z
+    * Machine m3: EtcdMemberHealthy: The workload cluster has been unreachable since 2030-01-01T11:50:00Z
   observedGeneration: 4
   reason: ConnectionDown
   status: Unknown
   type: EtcdClusterHealthy
 - lastTransitionTime: null
   message: |-
-    * Machine m1: APIServerHealthy, K0sControllerHealthy: the workload cluster has not answered since 2030-01-01T11:50:00Z
-    * Machine m2: APIServerHealthy, K0sControllerHealthy: the workload cluster has not answered since 2030-01-01T11:50:00Z
-    * Machine m3: APIServerHealthy, K0sControllerHealthy: the workload cluster has not answered since 2030-01-01T11:50:00Z
+    * Machine m1: APIServerHealthy, K0sControllerHealthy: The workload cluster has been unreachable since 2030-01-01T11:50:00Z
+    * Machine m2: APIServerHealthy, K0sControllerHealthy: The workload cluster has been unreachable since 2030-01-01T11:50:00Z
+    * Machine m3: APIServerHealthy, K0sControllerHealthy: The workload cluster has been unreachable since 2030-01-01T11:50:00Z
   observedGeneration: 4
   reason: ConnectionDown
   status: Unknown
@@ -57,10 +57,10 @@ conditions:
   type: ScalingUp
 - lastTransitionTime: null
   message: |-
-    * Machine m1: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: the workload cluster has not answered since 2030-01-01T11:50:00Z
-    * Machine m2: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: the workload cluster has not answered since 2030-01-01T11:50:00Z
-    * Machine m3: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: the workload cluster has not answered since 2030-01-01T11:50:00Z
-    * no Node is expected of a controller without a kubelet: Cluster API's own Ready of its Machine stays Unknown, and nothing here depends on it
+    * Machine m1: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: The workload cluster has been unreachable since 2030-01-01T11:50:00Z
+    * Machine m2: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: The workload cluster has been unreachable since 2030-01-01T11:50:00Z
+    * Machine m3: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: The workload cluster has been unreachable since 2030-01-01T11:50:00Z
+    * Controllers without a kubelet have no Node, so the Ready condition of their Machines remains Unknown. This does not affect the control plane
   observedGeneration: 4
   reason: ReadyUnknown
   status: Unknown

@@ -1,7 +1,7 @@
 availableReplicas: 0
 conditions:
 - lastTransitionTime: null
-  message: the control plane is being deleted
+  message: The control plane is being deleted
   observedGeneration: 4
   reason: NotAvailable
   status: "False"
@@ -13,13 +13,13 @@ conditions:
   status: "True"
   type: Initialized
 - lastTransitionTime: null
-  message: '* there is no Machine'
+  message: '* No Machine exists'
   observedGeneration: 4
   reason: HealthUnknown
   status: Unknown
   type: EtcdClusterHealthy
 - lastTransitionTime: null
-  message: '* there is no Machine'
+  message: '* No Machine exists'
   observedGeneration: 4
   reason: HealthUnknown
   status: Unknown

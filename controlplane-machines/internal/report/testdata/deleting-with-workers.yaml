@@ -2,7 +2,7 @@ availableReplicas: 3
 certificatesExpiryDate: "2031-01-01T11:00:00Z"
 conditions:
 - lastTransitionTime: null
-  message: the control plane is being deleted
+  message: The control plane is being deleted
   observedGeneration: 4
   reason: NotAvailable
   status: "False"
@@ -33,9 +33,9 @@ conditions:
   type: RollingOut
 - lastTransitionTime: null
   message: |-
-    3 Machines exist, 0 are wanted
+    Scaling down from 3 to 0 replicas
     Next:
-    * 2 other Machines and MachinePools of the Cluster are deleted first, through this API server
+    * Waiting for 2 worker Machines or MachinePools to be deleted
   observedGeneration: 4
   reason: ScalingDown
   status: "True"
@@ -47,8 +47,8 @@ conditions:
   status: "False"
   type: ScalingUp
 - lastTransitionTime: null
-  message: '* no Node is expected of a controller without a kubelet: Cluster API''s
-    own Ready of its Machine stays Unknown, and nothing here depends on it'
+  message: '* Controllers without a kubelet have no Node, so the Ready condition of
+    their Machines remains Unknown. This does not affect the control plane'
   observedGeneration: 4
   reason: Ready
   status: "True"
@@ -72,8 +72,7 @@ conditions:
   status: "False"
   type: Paused
 - lastTransitionTime: null
-  message: '* 2 other Machines and MachinePools of the Cluster are deleted first,
-    through this API server'
+  message: '* Waiting for 2 worker Machines or MachinePools to be deleted'
   observedGeneration: 4
   reason: WaitingForWorkersDeletion
   status: "True"

@@ -2,7 +2,7 @@ availableReplicas: 2
 certificatesExpiryDate: "2031-01-01T11:00:00Z"
 conditions:
 - lastTransitionTime: null
-  message: the control plane is being deleted
+  message: The control plane is being deleted
   observedGeneration: 4
   reason: NotAvailable
   status: "False"
@@ -33,9 +33,9 @@ conditions:
   type: RollingOut
 - lastTransitionTime: null
   message: |-
-    3 Machines exist, 0 are wanted
+    Scaling down from 3 to 0 replicas
     Next:
-    * Machine m3: the cluster is being deleted: etcd ends with it
+    * Machine m3: The whole cluster is being deleted
   observedGeneration: 4
   reason: ScalingDown
   status: "True"
@@ -48,8 +48,8 @@ conditions:
   type: ScalingUp
 - lastTransitionTime: null
   message: |-
-    * Machine m3: the cluster is being deleted: etcd ends with it
-    * no Node is expected of a controller without a kubelet: Cluster API's own Ready of its Machine stays Unknown, and nothing here depends on it
+    * Machine m3: The whole cluster is being deleted
+    * Controllers without a kubelet have no Node, so the Ready condition of their Machines remains Unknown. This does not affect the control plane
   observedGeneration: 4
   reason: Ready
   status: "True"
@@ -73,7 +73,7 @@ conditions:
   status: "False"
   type: Paused
 - lastTransitionTime: null
-  message: '* Machine m3: the cluster is being deleted: etcd ends with it'
+  message: '* Machine m3: The whole cluster is being deleted'
   observedGeneration: 4
   reason: WaitingForMachineDeletion
   status: "True"

@@ -3,8 +3,8 @@ certificatesExpiryDate: "2031-01-01T11:00:00Z"
 conditions:
 - lastTransitionTime: null
   message: |-
-    * Initialized: waiting for the first controller
-    * ConfigurationApplied: waiting for the cluster to be initialized
+    * Initialized: Waiting for a healthy controller
+    * ConfigurationApplied: Waiting for the cluster to be initialized
   observedGeneration: 4
   reason: NotAvailable
   status: "False"
@@ -16,7 +16,7 @@ conditions:
   status: "True"
   type: CertificatesAvailable
 - lastTransitionTime: null
-  message: waiting for the first controller
+  message: Waiting for a healthy controller
   observedGeneration: 4
   reason: NotInitialized
   status: "False"
@@ -47,16 +47,16 @@ conditions:
   type: ScalingDown
 - lastTransitionTime: null
   message: |-
-    1 of 3 wanted Machines exist
+    Scaling up from 1 to 3 replicas
     Next:
-    * a machine is added: 1 of 3 wanted machines exist, 1 of them up to date; its name is recorded first
+    * Creating a Machine to scale up: 3 desired, 1 current, 1 up to date; reserving its name first
   observedGeneration: 4
   reason: ScalingUp
   status: "True"
   type: ScalingUp
 - lastTransitionTime: null
-  message: '* no Node is expected of a controller without a kubelet: Cluster API''s
-    own Ready of its Machine stays Unknown, and nothing here depends on it'
+  message: '* Controllers without a kubelet have no Node, so the Ready condition of
+    their Machines remains Unknown. This does not affect the control plane'
   observedGeneration: 4
   reason: Ready
   status: "True"
@@ -80,7 +80,7 @@ conditions:
   status: "True"
   type: CertificatesCurrent
 - lastTransitionTime: null
-  message: waiting for the cluster to be initialized
+  message: Waiting for the cluster to be initialized
   observedGeneration: 4
   reason: Waiting
   status: Unknown

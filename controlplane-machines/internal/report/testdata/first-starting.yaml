@@ -3,8 +3,8 @@ certificatesExpiryDate: "2031-01-01T11:00:00Z"
 conditions:
 - lastTransitionTime: null
   message: |-
-    * Initialized: waiting for the first controller
-    * ConfigurationApplied: waiting for the cluster to be initialized
+    * Initialized: Waiting for a healthy controller
+    * ConfigurationApplied: Waiting for the cluster to be initialized
   observedGeneration: 4
   reason: NotAvailable
   status: "False"
@@ -16,20 +16,20 @@ conditions:
   status: "True"
   type: CertificatesAvailable
 - lastTransitionTime: null
-  message: waiting for the first controller
+  message: Waiting for a healthy controller
   observedGeneration: 4
   reason: NotInitialized
   status: "False"
   type: Initialized
 - lastTransitionTime: null
-  message: '* Machine m3: EtcdMemberHealthy: the machine waits for its bootstrap data'
+  message: '* Machine m3: EtcdMemberHealthy: Waiting for bootstrap data'
   observedGeneration: 4
   reason: HealthUnknown
   status: Unknown
   type: EtcdClusterHealthy
 - lastTransitionTime: null
-  message: '* Machine m3: APIServerHealthy, K0sControllerHealthy: the machine waits
-    for its bootstrap data'
+  message: '* Machine m3: APIServerHealthy, K0sControllerHealthy: Waiting for bootstrap
+    data'
   observedGeneration: 4
   reason: HealthUnknown
   status: Unknown
@@ -48,17 +48,17 @@ conditions:
   type: ScalingDown
 - lastTransitionTime: null
   message: |-
-    1 of 3 wanted Machines exist
+    Scaling up from 1 to 3 replicas
     Next:
-    * machine m3 starts the cluster, which all others join; next, a machine is added: 1 of 3 wanted machines exist, 1 of them up to date
+    * Machine m3 is initializing the cluster; next step: Creating a Machine to initialize the cluster: 3 desired, 1 current, 1 up to date
   observedGeneration: 4
   reason: ScalingUp
   status: "True"
   type: ScalingUp
 - lastTransitionTime: null
   message: |-
-    * Machine m3: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: the machine waits for its bootstrap data
-    * no Node is expected of a controller without a kubelet: Cluster API's own Ready of its Machine stays Unknown, and nothing here depends on it
+    * Machine m3: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: Waiting for bootstrap data
+    * Controllers without a kubelet have no Node, so the Ready condition of their Machines remains Unknown. This does not affect the control plane
   observedGeneration: 4
   reason: ReadyUnknown
   status: Unknown
@@ -82,7 +82,7 @@ conditions:
   status: "True"
   type: CertificatesCurrent
 - lastTransitionTime: null
-  message: waiting for the cluster to be initialized
+  message: Waiting for the cluster to be initialized
   observedGeneration: 4
   reason: Waiting
   status: Unknown

@@ -2,7 +2,7 @@ availableReplicas: 0
 certificatesExpiryDate: "2031-01-01T11:00:00Z"
 conditions:
 - lastTransitionTime: null
-  message: '* 0 of 3 controllers are known to work; needed: 1'
+  message: '* 0 of 3 controllers are healthy, 1 required'
   observedGeneration: 4
   reason: NotAvailable
   status: "False"
@@ -20,7 +20,7 @@ conditions:
   status: "True"
   type: Initialized
 - lastTransitionTime: null
-  message: no API server works, and only they tell about the database
+  message: Datastore health is unknown because no API server is healthy
   observedGeneration: 4
   reason: HealthUnknown
   status: Unknown
@@ -57,7 +57,7 @@ conditions:
     * Machine m1: APIServerHealthy, K0sControllerHealthy: k0s has not renewed its lease
     * Machine m2: APIServerHealthy, K0sControllerHealthy: k0s has not renewed its lease
     * Machine m3: APIServerHealthy, K0sControllerHealthy: k0s has not renewed its lease
-    * no Node is expected of a controller without a kubelet: Cluster API's own Ready of its Machine stays Unknown, and nothing here depends on it
+    * Controllers without a kubelet have no Node, so the Ready condition of their Machines remains Unknown. This does not affect the control plane
   observedGeneration: 4
   reason: NotReady
   status: "False"

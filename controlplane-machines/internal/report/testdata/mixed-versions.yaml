@@ -34,11 +34,11 @@ conditions:
 - lastTransitionTime: null
   message: |-
     3 of 3 Machines are not up to date
-    * Machine m1: version is v1.36.3+k0s.2, and v1.36.4 is asked for
-    * Machine m2: version is v1.36.3+k0s.2, and v1.36.4 is asked for
-    * Machine m3: version is v1.36.3+k0s.2, and v1.36.4 is asked for
+    * Machine m1: version is v1.36.3+k0s.2, desired v1.36.4
+    * Machine m2: version is v1.36.3+k0s.2, desired v1.36.4
+    * Machine m3: version is v1.36.3+k0s.2, desired v1.36.4
     Next:
-    * a machine is added: 3 of 3 wanted machines exist, 0 of them up to date; its name is recorded first
+    * Creating a Machine to replace an outdated Machine: 3 desired, 3 current, 0 up to date; reserving its name first
   observedGeneration: 4
   reason: RollingOut
   status: "True"
@@ -56,17 +56,17 @@ conditions:
   status: "False"
   type: ScalingUp
 - lastTransitionTime: null
-  message: '* no Node is expected of a controller without a kubelet: Cluster API''s
-    own Ready of its Machine stays Unknown, and nothing here depends on it'
+  message: '* Controllers without a kubelet have no Node, so the Ready condition of
+    their Machines remains Unknown. This does not affect the control plane'
   observedGeneration: 4
   reason: Ready
   status: "True"
   type: MachinesReady
 - lastTransitionTime: null
   message: |-
-    * Machine m1: version is v1.36.3+k0s.2, and v1.36.4 is asked for
-    * Machine m2: version is v1.36.3+k0s.2, and v1.36.4 is asked for
-    * Machine m3: version is v1.36.3+k0s.2, and v1.36.4 is asked for
+    * Machine m1: version is v1.36.3+k0s.2, desired v1.36.4
+    * Machine m2: version is v1.36.3+k0s.2, desired v1.36.4
+    * Machine m3: version is v1.36.3+k0s.2, desired v1.36.4
   observedGeneration: 4
   reason: NotUpToDate
   status: "False"

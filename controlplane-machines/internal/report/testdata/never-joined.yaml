@@ -20,15 +20,15 @@ conditions:
   status: "True"
   type: Initialized
 - lastTransitionTime: null
-  message: '* Machine m3: EtcdMemberHealthy: has not been seen as a member of etcd:
-    it may be joining'
+  message: '* Machine m3: EtcdMemberHealthy: The controller is not an etcd member
+    yet; it may be joining'
   observedGeneration: 4
   reason: HealthUnknown
   status: Unknown
   type: EtcdClusterHealthy
 - lastTransitionTime: null
-  message: '* Machine m3: APIServerHealthy, K0sControllerHealthy: has not been seen
-    as a member of etcd: it may be joining'
+  message: '* Machine m3: APIServerHealthy, K0sControllerHealthy: The controller is
+    not an etcd member yet; it may be joining'
   observedGeneration: 4
   reason: HealthUnknown
   status: Unknown
@@ -53,9 +53,9 @@ conditions:
   type: ScalingUp
 - lastTransitionTime: null
   message: |-
-    * Machine m3: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: has not been seen as a member of etcd: it may be joining
-    * Machine m3: the machine was not seen as a member of etcd: revoking its join token, so that it does not become one now
-    * no Node is expected of a controller without a kubelet: Cluster API's own Ready of its Machine stays Unknown, and nothing here depends on it
+    * Machine m3: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: The controller is not an etcd member yet; it may be joining
+    * Machine m3: Revoking the join token of Machine m3, so that it cannot join etcd while it is being deleted
+    * Controllers without a kubelet have no Node, so the Ready condition of their Machines remains Unknown. This does not affect the control plane
   observedGeneration: 4
   reason: ReadyUnknown
   status: Unknown

@@ -2,9 +2,9 @@ availableReplicas: 0
 conditions:
 - lastTransitionTime: null
   message: |-
-    * Initialized: waiting for the first controller
-    * 0 of 0 controllers are known to work; needed: 1
-    * ConfigurationApplied: waiting for the cluster to be initialized
+    * Initialized: Waiting for a healthy controller
+    * 0 of 0 controllers are healthy, 1 required
+    * ConfigurationApplied: Waiting for the cluster to be initialized
   observedGeneration: 4
   reason: NotAvailable
   status: "False"
@@ -16,19 +16,19 @@ conditions:
   status: "True"
   type: CertificatesAvailable
 - lastTransitionTime: null
-  message: waiting for the first controller
+  message: Waiting for a healthy controller
   observedGeneration: 4
   reason: NotInitialized
   status: "False"
   type: Initialized
 - lastTransitionTime: null
-  message: '* there is no Machine'
+  message: '* No Machine exists'
   observedGeneration: 4
   reason: HealthUnknown
   status: Unknown
   type: EtcdClusterHealthy
 - lastTransitionTime: null
-  message: '* there is no Machine'
+  message: '* No Machine exists'
   observedGeneration: 4
   reason: HealthUnknown
   status: Unknown
@@ -47,9 +47,9 @@ conditions:
   type: ScalingDown
 - lastTransitionTime: null
   message: |-
-    0 of 3 wanted Machines exist
+    Scaling up from 0 to 3 replicas
     Next:
-    * a machine is added: 0 of 3 wanted machines exist, 0 of them up to date; its name is recorded first
+    * Creating a Machine to initialize the cluster: 3 desired, 0 current, 0 up to date; reserving its name first
   observedGeneration: 4
   reason: ScalingUp
   status: "True"
@@ -79,7 +79,7 @@ conditions:
   status: "True"
   type: CertificatesCurrent
 - lastTransitionTime: null
-  message: waiting for the cluster to be initialized
+  message: Waiting for the cluster to be initialized
   observedGeneration: 4
   reason: Waiting
   status: Unknown

@@ -21,9 +21,9 @@ conditions:
   type: Initialized
 - lastTransitionTime: null
   message: |-
-    * EtcdMember by-hand has no Machine: it works
-    * EtcdMember dead has no Machine: it does not work, and it is leaving
-    * EtcdMember unclear has no Machine: it is not known whether it works
+    * EtcdMember by-hand has no Machine (healthy)
+    * EtcdMember dead has no Machine (unhealthy, leaving)
+    * EtcdMember unclear has no Machine (health unknown)
   observedGeneration: 4
   reason: NotHealthy
   status: "False"
@@ -53,8 +53,8 @@ conditions:
   status: "False"
   type: ScalingUp
 - lastTransitionTime: null
-  message: '* no Node is expected of a controller without a kubelet: Cluster API''s
-    own Ready of its Machine stays Unknown, and nothing here depends on it'
+  message: '* Controllers without a kubelet have no Node, so the Ready condition of
+    their Machines remains Unknown. This does not affect the control plane'
   observedGeneration: 4
   reason: Ready
   status: "True"

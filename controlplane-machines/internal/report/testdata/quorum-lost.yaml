@@ -2,7 +2,7 @@ availableReplicas: 1
 certificatesExpiryDate: "2031-01-01T11:00:00Z"
 conditions:
 - lastTransitionTime: null
-  message: '* 1 of 3 controllers are known to work; needed: 2'
+  message: '* 1 of 3 controllers are healthy, 2 required'
   observedGeneration: 4
   reason: NotAvailable
   status: "False"
@@ -38,11 +38,11 @@ conditions:
 - lastTransitionTime: null
   message: |-
     3 of 3 Machines are not up to date
-    * Machine m1: version is v1.36.3+k0s.2, and v1.36.4 is asked for
-    * Machine m2: version is v1.36.3+k0s.2, and v1.36.4 is asked for
-    * Machine m3: version is v1.36.3+k0s.2, and v1.36.4 is asked for
+    * Machine m1: version is v1.36.3+k0s.2, desired v1.36.4
+    * Machine m2: version is v1.36.3+k0s.2, desired v1.36.4
+    * Machine m3: version is v1.36.3+k0s.2, desired v1.36.4
     Next:
-    * machine m2 is not healthy (k0s has not renewed its lease), and every member that stays must be. Repair it, or have it replaced: kubectl delete machine m2; next, a machine is added: 3 of 3 wanted machines exist, 0 of them up to date
+    * Machine m2 is not healthy (k0s has not renewed its lease), which blocks scaling and rollouts. Repair it, or replace it: kubectl delete machine m2; next step: Creating a Machine to replace an outdated Machine: 3 desired, 3 current, 0 up to date
   observedGeneration: 4
   reason: RollingOut
   status: "True"
@@ -63,16 +63,16 @@ conditions:
   message: |-
     * Machine m2: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: k0s has not renewed its lease
     * Machine m3: APIServerHealthy, K0sControllerHealthy, EtcdMemberHealthy: k0s has not renewed its lease
-    * no Node is expected of a controller without a kubelet: Cluster API's own Ready of its Machine stays Unknown, and nothing here depends on it
+    * Controllers without a kubelet have no Node, so the Ready condition of their Machines remains Unknown. This does not affect the control plane
   observedGeneration: 4
   reason: NotReady
   status: "False"
   type: MachinesReady
 - lastTransitionTime: null
   message: |-
-    * Machine m1: version is v1.36.3+k0s.2, and v1.36.4 is asked for
-    * Machine m2: version is v1.36.3+k0s.2, and v1.36.4 is asked for
-    * Machine m3: version is v1.36.3+k0s.2, and v1.36.4 is asked for
+    * Machine m1: version is v1.36.3+k0s.2, desired v1.36.4
+    * Machine m2: version is v1.36.3+k0s.2, desired v1.36.4
+    * Machine m3: version is v1.36.3+k0s.2, desired v1.36.4
   observedGeneration: 4
   reason: NotUpToDate
   status: "False"

@@ -39,9 +39,9 @@ conditions:
   type: RollingOut
 - lastTransitionTime: null
   message: |-
-    3 Machines exist, 1 are wanted
+    Scaling down from 3 to 1 replicas
     Next:
-    * Machine m3: asking etcd member m3 to leave
+    * Machine m3: Removing etcd member m3 because its Machine is being deleted
   observedGeneration: 4
   reason: ScalingDown
   status: "True"
@@ -54,8 +54,8 @@ conditions:
   type: ScalingUp
 - lastTransitionTime: null
   message: |-
-    * Machine m3: asking etcd member m3 to leave
-    * no Node is expected of a controller without a kubelet: Cluster API's own Ready of its Machine stays Unknown, and nothing here depends on it
+    * Machine m3: Removing etcd member m3 because its Machine is being deleted
+    * Controllers without a kubelet have no Node, so the Ready condition of their Machines remains Unknown. This does not affect the control plane
   observedGeneration: 4
   reason: Ready
   status: "True"

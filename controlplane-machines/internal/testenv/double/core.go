@@ -250,10 +250,10 @@ func definition(
 ) *apiextensionsv1.CustomResourceDefinition {
 	singular := strings.ToLower(kind.Kind)
 	fields["apiVersion"], fields["kind"], fields["metadata"] = text(), text(), object(nil)
-	whole := object(fields)
+	root := object(fields)
 	version := apiextensionsv1.CustomResourceDefinitionVersion{
 		Name: kind.Version, Served: true, Storage: true,
-		Schema: &apiextensionsv1.CustomResourceValidation{OpenAPIV3Schema: &whole},
+		Schema: &apiextensionsv1.CustomResourceValidation{OpenAPIV3Schema: &root},
 	}
 	if _, reports := fields["status"]; reports {
 		version.Subresources = &apiextensionsv1.CustomResourceSubresources{

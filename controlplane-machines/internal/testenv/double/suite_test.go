@@ -225,10 +225,10 @@ func (f *fixture) versions() string {
 			all.WriteString(object.GetKind() + object.GetName() + object.GetResourceVersion() + "\n")
 		}
 	}
-	mine := client.InNamespace(f.namespace)
-	note(env.Client, &clusterv1.MachineList{}, mine)
-	note(env.Client, &bootstrapv1.K0sControllerConfigList{}, mine)
-	note(env.Client, &corev1.SecretList{}, mine)
+	inNamespace := client.InNamespace(f.namespace)
+	note(env.Client, &clusterv1.MachineList{}, inNamespace)
+	note(env.Client, &bootstrapv1.K0sControllerConfigList{}, inNamespace)
+	note(env.Client, &corev1.SecretList{}, inNamespace)
 	note(f.workload, &corev1.NodeList{})
 	members, err := k0scluster.List(f.t.Context(), f.workload, k0scluster.EtcdMemberKind)
 	require.NoError(f.t, err)

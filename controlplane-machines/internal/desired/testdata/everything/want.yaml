@@ -50,14 +50,14 @@ spec:
       #!/bin/sh
       # SPDX-License-Identifier: Apache-2.0
       #
-      # Answers what only etcd knows: who its members are. etcd listens on this machine alone, and a member whose API
-      # server has never served is seen nowhere else.
+      # Reports the etcd member list to k0smotron. etcd accepts only local clients, and a member whose API server never
+      # started appears nowhere else.
       #
       #   etcd-members.sh K0S DATA_DIR
       #
-      # k0smotron asks in the ConfigMap kube-system/k0smotron-etcd: "asked" is when, and "remove" the address of a member
-      # that is removed first, if there is one. The answer is "members", and "alive" the addresses of those whose etcd answers;
-      # "answered" says to which question.
+      # Requests are read from the ConfigMap kube-system/k0smotron-etcd: "requested" is the request time, and "remove" the
+      # optional address of a member to remove first. The response is "members", "alive" (the peer URLs that respond) and
+      # "completed" (a copy of "requested").
 
       set -u
       k0s=$1 data_dir=$2
@@ -67,14 +67,14 @@ spec:
         timeout 20 "$k0s" kubectl --namespace=kube-system "$@" 2>/dev/null
       }
 
-      # look prints the ConfigMap as it is. It costs a tenth of a kubectl, and is all that happens while nobody asks.
-      look() {
+      # poll prints the ConfigMap. It runs constantly, so it uses curl, which costs a tenth as much as kubectl.
+      poll() {
         curl --silent --max-time 20 --cacert "$data_dir/pki/ca.crt" --cert "$data_dir/pki/admin.crt" \
           --key "$data_dir/pki/admin.key" \
           "$(sed -n 's/^ *server: *//p' "$KUBECONFIG")/api/v1/namespaces/kube-system/configmaps/k0smotron-etcd" 2>/dev/null
       }
 
-      # alive prints those of the addresses $@ at which an etcd answers. It offers HTTP/2 there, and does not speak it.
+      # alive prints the peer URLs in $@ that respond. etcd advertises HTTP/2 on the peer port but does not support it.
       alive() {
         for address; do
           curl --http1.1 --silent --fail --max-time 5 --output /dev/null --cacert "$data_dir/pki/etcd/ca.crt" \
@@ -82,41 +82,41 @@ spec:
         done
       }
 
-      # answer writes down the members for the question $1, as a JSON text inside of another one.
-      answer() {
+      # respond writes the member list for request $1 as an escaped JSON string.
+      respond() {
         members=$(timeout 20 "$k0s" etcd member-list --data-dir="$data_dir") || return 1
         # shellcheck disable=SC2046 # One argument for each address.
         alive=$(alive $(printf '%s' "$members" | grep -o 'https://[^"]*'))
         members=$(printf '%s' "$members" | sed 's/\\/\\\\/g; s/"/\\"/g')
         kubectl patch configmap k0smotron-etcd --type=merge \
-          --patch="{\"data\":{\"answered\":\"$1\",\"members\":\"$members\",\"alive\":\"$alive\"}}"
+          --patch="{\"data\":{\"completed\":\"$1\",\"members\":\"$members\",\"alive\":\"$alive\"}}"
       }
 
-      settled=
+      handled=
       while sleep 10; do
-        now=$(look)
-        if [ -n "$now" ] && [ "$now" = "$settled" ]; then
+        now=$(poll)
+        if [ -n "$now" ] && [ "$now" = "$handled" ]; then
           continue
         fi
-        question=$(kubectl get configmap k0smotron-etcd --ignore-not-found \
-          --output='jsonpath={.data.asked}|{.data.answered}|{.data.remove}') || continue
-        IFS='|' read -r asked answered remove <<QUESTION
-      $question
-      QUESTION
-        if [ -z "$asked" ] || [ "$asked" = "$answered" ]; then
-          settled=$now
+        request=$(kubectl get configmap k0smotron-etcd --ignore-not-found \
+          --output='jsonpath={.data.requested}|{.data.completed}|{.data.remove}') || continue
+        IFS='|' read -r requested completed remove <<REQUEST
+      $request
+      REQUEST
+        if [ -z "$requested" ] || [ "$requested" = "$completed" ]; then
+          handled=$now
           continue
         fi
-        # Another controller may have removed it already: the answer tells.
+        # Ignore failures: another controller may have removed the member. The member list shows the result.
         [ -z "$remove" ] || timeout 20 "$k0s" etcd leave --data-dir="$data_dir" --peer-address="$remove"
-        answer "$asked"
+        respond "$requested"
       done
     path: /etc/k0s/etcd-members.sh
     permissions: "0755"
   - content: |
       # SPDX-License-Identifier: Apache-2.0
       [Unit]
-      Description=Tells k0smotron who the members of etcd are
+      Description=Report the etcd member list to k0smotron
       After=k0scontroller.service
 
       [Service]
