@@ -134,11 +134,13 @@ func (p *plan) describeIntent() string {
 }
 
 func (p *plan) describeCreate(machine string) string {
-	purpose := map[string]string{
-		ReasonInitializing: " to initialize the cluster",
-		ReasonRollingOut:   " to replace an outdated Machine",
-		ReasonScalingUp:    " to scale up",
-	}[p.reason()]
+	purpose := " to scale up"
+	switch {
+	case p.upToDate < len(p.machines):
+		purpose = " to replace an outdated Machine"
+	case p.nextRole() == state.First && len(p.machines) == 0:
+		purpose = " to initialize the cluster"
+	}
 	return "Creating " + machine + p.describeDomain() + purpose + ": " + p.describeReplicas() + p.describeFallback()
 }
 

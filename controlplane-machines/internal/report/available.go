@@ -73,7 +73,7 @@ func (in Input) checkQuorum(found *findings) {
 	if in.State.Etcd.Managed {
 		needed = quorum.Votes{Voting: votes}.Needed()
 	}
-	line := fmt.Sprintf("%d of %d controllers are healthy, %d required", healthy, len(machines), needed)
+	line := fmt.Sprintf("%d of %d controllers are known to be healthy, %d required", healthy, len(machines), needed)
 	switch {
 	case healthy >= needed:
 	case len(machines)-unhealthy < needed || len(machines) == 0:
