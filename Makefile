@@ -74,7 +74,7 @@ bench-%:
 ##@ Generated files
 
 .PHONY: generate
-generate: manifests chart ## Generate code, CRDs, roles, webhooks and charts.
+generate: manifests chart api-reference ## Generate code, CRDs, roles, webhooks, charts and the API reference.
 
 .PHONY: manifests
 manifests: $(addprefix manifests-,$(PROVIDERS)) ## Generate deep copies, CRDs, roles and webhook configurations.
@@ -85,6 +85,10 @@ manifests-%:
 .PHONY: chart
 chart: ## Generate the Helm charts from the kustomize output.
 	@$(STEP) "charts" .github/tools/dist chart
+
+.PHONY: api-reference
+api-reference: ## Generate docs/reference/api from the API types.
+	@$(STEP) "API reference" .github/tools/api-reference
 
 .PHONY: tidy
 tidy: ## Sync dependency versions across the workspace and tidy every module.
@@ -103,6 +107,16 @@ format-%:
 .PHONY: verify
 verify: ## Check that generated files are up to date and run the repository checks.
 	@.github/tools/verify
+
+##@ Documentation
+
+.PHONY: docs
+docs: ## Build the documentation site into dist/site; fails on broken links and anchors.
+	@$(STEP) "docs" .github/tools/mkdocs build --site-dir "$(abspath $(OUT))/site"
+
+.PHONY: docs-serve
+docs-serve: ## Serve a live preview of the documentation site on port 8000.
+	@.github/tools/mkdocs serve --no-strict
 
 ##@ Release
 
