@@ -50,7 +50,7 @@ func TestTroubleshooting_CoversConditionsAndReasons(t *testing.T) {
 		assertDocumented(t, page, constants(t, provider+"/api", "(Condition|Reason)$")...)
 	}
 	for _, source := range []string{"shared/contract", "shared/workload"} {
-		assertDocumented(t, "docs/troubleshooting/bootstrap.md", constants(t, source, "^Reason")...)
+		assertDocumented(t, "docs/troubleshooting/bootstrap.md", constants(t, source, "^(WaitingFor|InvalidJoinInfo|NotConnected)")...)
 	}
 }
 
@@ -67,9 +67,11 @@ func TestReference_CoversAnnotationsLabelsAndFinalizers(t *testing.T) {
 
 func TestReference_CoversEvents(t *testing.T) {
 	t.Parallel()
-	for _, provider := range []string{"bootstrap", "controlplane-incluster", "controlplane-machines"} {
-		assertDocumented(t, "docs/reference/events.md", constants(t, provider+"/internal", "^[eE]vent[A-Z]")...)
+	const page = "docs/reference/events.md"
+	for _, provider := range []string{"bootstrap", "controlplane-machines"} {
+		assertDocumented(t, page, constants(t, provider+"/internal", "^event[A-Z]")...)
 	}
+	assertDocumented(t, page, constants(t, "controlplane-incluster/internal/plan/events.go", ".")...)
 }
 
 func TestAnchors_IgnoreCodeBlocksAndPunctuation(t *testing.T) {

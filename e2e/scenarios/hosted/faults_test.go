@@ -125,7 +125,7 @@ func (f *faultFixture) claimDeleted(t *testing.T) fault {
 			lab.Kubectl(t, "delete", "persistentvolumeclaim", "data-"+f.Name+"-etcd-0", "--wait=false")
 		},
 		want: "is being deleted", fixName: "rebind the volume as documented",
-		fix: func(t *testing.T) { f.runRunbook(t, "When the claim was deleted") },
+		fix: func(t *testing.T) { f.runRunbook(t, "etcd PVC deleted") },
 	}
 }
 
@@ -189,7 +189,7 @@ func (f *faultFixture) testDataLoss(t *testing.T) {
 	require.Error(t, err, output)
 	assert.Equal(t, f.process, f.workloadProcess(t), "the workload must not restart")
 
-	f.runRunbook(t, "A new start")
+	f.runRunbook(t, "Reinitializing a cluster")
 	took := f.WaitForCondition(
 		t,
 		framework.Condition{Kind: controlPlane, Name: f.Name, Type: "Available", Status: "True"},

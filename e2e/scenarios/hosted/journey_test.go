@@ -61,7 +61,7 @@ func checkExampleOutput(t *testing.T, cluster framework.Cluster) {
 	page.Check(
 		t,
 		filepath.Join(lab.Paths.Repo, "docs", "hosted", "example-output.md"),
-		"testdata/what-you-see.md.tmpl",
+		"testdata/example-output.md.tmpl",
 		map[string]string{
 			"Get": page.NormalizeTables(lab.Kubectl(t, "get", "k0smotroncontrolplane,k0sworkerconfig,machine", "-o", "wide",
 				"--selector", "cluster.x-k8s.io/cluster-name="+cluster.Name)),

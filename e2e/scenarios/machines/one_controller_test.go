@@ -70,7 +70,7 @@ func checkExampleOutput(t *testing.T, cluster framework.Cluster, before, joiner 
 	selector := "--selector=cluster.x-k8s.io/control-plane,cluster.x-k8s.io/cluster-name=" + cluster.Name
 	const oldest = "--sort-by=.metadata.creationTimestamp"
 	docs := filepath.Join(lab.Paths.Repo, "docs", "machines")
-	page.Check(t, filepath.Join(docs, "example-output.md"), "testdata/what-you-see.md.tmpl", map[string]string{
+	page.Check(t, filepath.Join(docs, "example-output.md"), "testdata/example-output.md.tmpl", map[string]string{
 		"ControlPlanes": page.NormalizeTables(kubectl("get", "k0scontrolplane", cluster.Name, "-o", "wide")),
 		"Machines":      page.NormalizeTables(kubectl("get", "machine", "-o", "wide", selector, oldest)),
 		"Configs": page.NormalizeTables(kubectl("get", "k0scontrollerconfig", "-o", "wide", oldest,

@@ -47,7 +47,7 @@ func TestRunbook_ExpiredCertificates(t *testing.T) {
 	framework.Eventually(t, validity, func() error {
 		return checkUnavailable(t, cluster, "the certificate of the API server is not accepted: it has expired")
 	})
-	_, err := lab.Exec(t, first[0], "sh", "-ec", runbookCommands(t, "Certificates have expired"))
+	_, err := lab.Exec(t, first[0], "sh", "-ec", runbookCommands(t, "Certificates expired"))
 	require.NoError(t, err)
 	cluster.WaitForCondition(t, available(cluster).With("True"), 3*time.Minute)
 
@@ -102,7 +102,7 @@ func checkUnavailable(t *testing.T, cluster framework.Cluster, text string) erro
 // loadBalancerDown checks the documented diagnosis for an unreachable endpoint with healthy controllers.
 func loadBalancerDown(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
-	diagnosis := strings.Split(strings.TrimSpace(runbookCommands(t, "The API is out of reach")), "\n")
+	diagnosis := strings.Split(strings.TrimSpace(runbookCommands(t, "API unreachable")), "\n")
 	withLoadBalancerDown(t, cluster, func() {
 		cluster.WaitForMessage(t, available(cluster).With("Unknown"), "New connections to", detectionTimeout)
 		// The test's KUBECONFIG path does not exist on the machine.
@@ -119,7 +119,7 @@ func loadBalancerDown(t *testing.T, cluster framework.Cluster) {
 func loseQuorum(t *testing.T, cluster framework.Cluster) (survivor string, lost []string, commands string) {
 	t.Helper()
 	names := cluster.ControllerNames(t)
-	diagnosis, commands, _ := strings.Cut(runbookCommands(t, "etcd has lost its quorum"), "\n")
+	diagnosis, commands, _ := strings.Cut(runbookCommands(t, "etcd quorum lost"), "\n")
 	_, err := lab.Exec(t, names[0], "sh", "-ec", diagnosis)
 	require.NoError(t, err, "the quorum check must pass before the power cut")
 	for _, name := range names[1:] {
@@ -147,7 +147,7 @@ func permanentQuorumLoss(t *testing.T, cluster framework.Cluster) {
 	onSurvivor, _, _ := strings.Cut(commands, "kubectl delete machine")
 	out, err := lab.Exec(t, survivor, "timeout", "5m", "sh", "-ec", onSurvivor)
 	require.NoError(t, err, out)
-	require.NotContains(t, out, "do not go on")
+	require.NotContains(t, out, "do not continue")
 	framework.Eventually(t, time.Minute, func() error {
 		return cluster.Workload(t).List(t.Context(), &corev1.NamespaceList{})
 	})
