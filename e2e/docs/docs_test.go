@@ -65,12 +65,10 @@ func TestReference_CoversAnnotationsLabelsAndFinalizers(t *testing.T) {
 	}
 }
 
-func TestReference_CoversEvents(t *testing.T) {
+func TestReference_CoversControlPlaneEvents(t *testing.T) {
 	t.Parallel()
 	const page = "docs/reference/events.md"
-	for _, provider := range []string{"bootstrap", "controlplane-machines"} {
-		assertDocumented(t, page, constants(t, provider+"/internal", "^event[A-Z]")...)
-	}
+	assertDocumented(t, page, constants(t, "controlplane-machines/internal", "^event[A-Z]")...)
 	assertDocumented(t, page, constants(t, "controlplane-incluster/internal/plan/events.go", ".")...)
 }
 

@@ -22,18 +22,18 @@ const troubleshootingPage = "../../testdata/docs/troubleshooting/machines.md"
 
 func TestDocs_CoverAllConditionsAndReasons(t *testing.T) {
 	t.Parallel()
-	const conditions = "Conditions of a K0sControlPlane"
+	const conditions = "Conditions"
 	for _, check := range decide.Checks() {
 		for _, reason := range check.WaitReasons {
-			assertRow(t, "Why nothing happens", reason)
+			assertRow(t, "Blocked operations", reason)
 		}
 	}
 	for _, reason := range constants(t, "../report/machine.go", regexp.MustCompile(`Reason$`)) {
-		assertRow(t, "Conditions of a Machine", reason)
+		assertRow(t, "Machine conditions", reason)
 	}
 	api := "../../api/v1beta2/conditions.go"
 	for _, condition := range constants(t, api, regexp.MustCompile(`Condition$`)) {
-		assertRow(t, conditions, condition)
+		assert.Regexp(t, "(?m)^(###|\\|) `"+condition+"`", section(t, conditions), "missing heading or table row")
 	}
 	for _, reason := range constants(t, api, regexp.MustCompile(`Reason$`)) {
 		assert.Contains(t, section(t, conditions), "`"+reason+"`")
