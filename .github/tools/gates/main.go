@@ -28,6 +28,7 @@ func gates() []gate {
 		{"quotes in markers", checkMarkers},
 		{"sibling module versions", checkSiblings},
 		{"test inputs", checkInputs},
+		{"terminology", checkTerminology},
 		{"shell scripts", checkShell},
 	}
 }
