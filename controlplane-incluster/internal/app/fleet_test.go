@@ -62,7 +62,7 @@ func BenchmarkFleet(b *testing.B) {
 		manager.Measure(b, &fleet{size: size, client: env.CachedClient(b)}, program.Limits{
 			Controller: controller.Kind, P99: 100,
 			Unit: "cluster", Units: size + unresponsiveClusters,
-			Writes: 25 + 18, // Objects and Events.
+			Writes: 25,
 			Memory: 100 + 0.1*float64(size), Round: idlePeriod,
 		})
 	}
