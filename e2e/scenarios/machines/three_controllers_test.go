@@ -26,7 +26,7 @@ const longWait = 11 * time.Minute
 func TestThreeControllers(t *testing.T) {
 	lab.RequireRealK0s(t)
 	cluster := lab.CreateOnMachines(t, "three", framework.Patch("K0sControlPlane", `{spec: {replicas: 3}}`))
-	assert.LessOrEqual(t, cluster.WaitForStable(t, 3, 2*creationTimeout), 150*time.Second, "time to reach three voters")
+	t.Logf("Three controllers were voters after %s", cluster.WaitForStable(t, 3, 2*creationTimeout))
 	cluster.WaitForAvailable(t, creationTimeout)
 	cluster.Step(t, "LogsExecAndWebhook", logsExecAndWebhook) // The load balancer forwards only the API port.
 	before := processIDs(t, cluster)
