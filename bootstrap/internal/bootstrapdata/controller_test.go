@@ -240,13 +240,13 @@ func TestBuildController_RejectsInvalidInput(t *testing.T) {
 				c.Spec.Role = bootstrapv1.ControllerRoleJoining
 				c.K0s = document(t, `spec: {storage: {type: kine, kine: {dataSource: "sqlite:///a"}}}`)
 			},
-			`spec.k0s: spec.storage.kine.dataSource: "sqlite://…" is a file`,
+			`spec.k0s: spec.storage.kine.dataSource: "sqlite://…" is a local file`,
 		},
 		"EmbeddedNATS": {
 			func(c *bootstrapdata.Controller) {
 				c.K0s = document(t, `spec: {storage: {type: kine, kine: {dataSource: "nats://h"}}}`)
 			},
-			"uses the NATS server embedded in kine: the state of the cluster would lie on one machine",
+			"uses the NATS server embedded in kine: the cluster's data would be stored on one machine",
 		},
 		"OverwritesCAKey": {
 			func(c *bootstrapdata.Controller) { c.Files = []bootstrapdata.File{{Path: "/var/lib/k0s/pki/ca.key"}} },
