@@ -8,6 +8,7 @@ import (
 	"sync"
 	"testing"
 
+	"github.com/go-logr/logr"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -155,7 +156,7 @@ func (sim *simulator) start(_ testing.TB, clients faults.Clients) faults.Reconci
 	return func(ctx context.Context) error {
 		var all error
 		for _, configName := range sim.configs {
-			_, err := reconciler.Reconcile(ctx, request(clients.Namespace, configName))
+			_, err := reconciler.Reconcile(logr.NewContext(ctx, logr.Discard()), request(clients.Namespace, configName))
 			all = errors.Join(all, err)
 		}
 		return all
