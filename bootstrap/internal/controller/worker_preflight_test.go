@@ -72,7 +72,7 @@ func TestWorker_ReportsPreflightFailures(t *testing.T) {
 				f.create(info)
 				f.createWorker()
 			}, certificatesCondition,
-			`False InvalidJoinInfo: secret tiger-k0s-join has schema version "2", this provider reads "1": upgrade the bootstrap provider`,
+			`False InvalidJoinInfo: secret tiger-k0s-join has schema version "2", but this provider supports "1"; upgrade the bootstrap provider`,
 		},
 		"VersionMismatch": {
 			func(f *fixture) {
