@@ -15,10 +15,9 @@ import (
 const maxRetryDelay = 24 * time.Hour
 
 // remediate deletes a Machine that fails a MachineHealthCheck or did not join in time. The deletion checks protect
-// quorum. A failed join is never resumed, because etcd may already list the member. If no member is healthy, the cause
-// is probably not the Machine, and nothing is remediated.
+// quorum. A failed join is never resumed, because etcd may already list the member.
 func remediate(p *plan) *Action {
-	if !p.MayBeInitialized() || !slices.ContainsFunc(p.Machines, mayBeHealthy) {
+	if !p.canRemediate() {
 		return nil
 	}
 	broken := slices.DeleteFunc(slices.Clone(p.machines), func(m *state.Machine) bool {
@@ -36,6 +35,18 @@ func remediate(p *plan) *Action {
 	}
 	action.Remediation = state.RemediationRecord{Machine: m.Name, Time: p.Now, Retries: p.retries(m)}
 	return action
+}
+
+// canRemediate reports whether the state of the cluster allows any remediation.
+func (p *plan) canRemediate() bool {
+	if p.MayBeInitialized() {
+		// If no member is healthy, the cause is probably not one Machine.
+		return slices.ContainsFunc(p.Machines, mayBeHealthy)
+	}
+	// A first controller that never responded is replaced only at the request of a MachineHealthCheck. The join timeout
+	// is not sufficient, because the cause may be the load balancer.
+	return !p.Reachable && p.LastReachable.IsZero() && len(p.machines) == 1 &&
+		p.machines[0].HealthCheckFailure != "" && !p.machines[0].HasNode
 }
 
 // needsRemediation reports whether a Machine should be replaced now. Members are remediated one at a time, and a

@@ -74,7 +74,20 @@ func TestDecide_Remediation(t *testing.T) {
 			want: waits(decide.ReasonConnectionDown),
 		},
 		"FirstController": {
-			reason: "the user must investigate a failing first controller", snapshot: uninitialized(machine("cp-1", started(state.First, time.Minute), failsHealthCheck)),
+			reason:   "the cluster never responded",
+			snapshot: uninitialized(machine("cp-1", started(state.First, time.Minute), failsHealthCheck)),
+			want:     unhealthy("cp-1"),
+		},
+		"FirstControllerThatResponded": {
+			reason: "the cluster may have data",
+			snapshot: uninitialized(machine("cp-1", started(state.First, time.Minute), failsHealthCheck),
+				func(s *state.State) { s.LastReachable = now.Add(-time.Second) }),
+			want: waitsFor(decide.ReasonWaitingForInitialization, 14*time.Minute),
+		},
+		"FirstControllerWithNode": {
+			reason: "a Node shows that the cluster was running",
+			snapshot: uninitialized(machine("cp-1", started(state.First, time.Minute), failsHealthCheck,
+				func(m *state.Machine) { m.HasNode = true })),
 			want: waitsFor(decide.ReasonWaitingForInitialization, 14*time.Minute),
 		},
 		"FirstRetry": {
