@@ -47,7 +47,11 @@ func invocationOf(files map[string][]byte, pod corev1.Pod) (invocation, error) {
 	container := pod.Spec.Containers[index]
 	commandLine := slices.Concat(container.Command, container.Args)
 	if len(commandLine) < 2 || commandLine[0] != "k0s" || len(files[configFile]) == 0 {
-		return invocation{}, fmt.Errorf("the control plane does not run k0s with %s; its command is %q", configFile, commandLine)
+		return invocation{}, fmt.Errorf(
+			"the control plane does not run k0s with %s; its command is %q",
+			configFile,
+			commandLine,
+		)
 	}
 	inv := invocation{args: commandLine[1:], files: files}
 	for _, variable := range container.Env {

@@ -132,7 +132,13 @@ func (b *benchmark) measure(ctx context.Context, runs int) ([]result, error) {
 		if r.standalone, err = b.standalone(ctx, number, r.hosted.invocation); err != nil {
 			return nil, fmt.Errorf("standalone k0s, %s: %w", r.name, err)
 		}
-		fmt.Fprintf(b.out, "%-8s standalone %5.1f s  hosted %5.1f s\n", r.name, r.standalone.Seconds(), r.hosted.elapsed.Seconds())
+		fmt.Fprintf(
+			b.out,
+			"%-8s standalone %5.1f s  hosted %5.1f s\n",
+			r.name,
+			r.standalone.Seconds(),
+			r.hosted.elapsed.Seconds(),
+		)
 		results = append(results, r)
 	}
 	return results, nil

@@ -87,8 +87,17 @@ func (r report) printRuns(out io.Writer) error {
 		if i == 0 {
 			note = " excluded"
 		}
-		fmt.Fprintf(table, "%s\t%.1f\t%.1f\t%.2f\t%d\t%d\t%s\n", run.name, run.standalone.Seconds(), run.hosted.elapsed.Seconds(),
-			run.hosted.elapsed.Seconds()/run.standalone.Seconds(), run.hosted.writes, run.hosted.reads, note)
+		fmt.Fprintf(
+			table,
+			"%s\t%.1f\t%.1f\t%.2f\t%d\t%d\t%s\n",
+			run.name,
+			run.standalone.Seconds(),
+			run.hosted.elapsed.Seconds(),
+			run.hosted.elapsed.Seconds()/run.standalone.Seconds(),
+			run.hosted.writes,
+			run.hosted.reads,
+			note,
+		)
 	}
 	standalone, hosted := r.standalone().Seconds(), r.hosted().Seconds()
 	fmt.Fprintf(table, "median\t%.1f\t%.1f\t%.2f\t\t\t\n", standalone, hosted, r.ratio())

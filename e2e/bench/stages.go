@@ -100,7 +100,10 @@ func (trace startupTrace) bound(pod string) time.Time {
 
 // controlPlane returns the pod that runs k0s, or an empty Pod if there is none.
 func (trace startupTrace) controlPlane() corev1.Pod {
-	at := slices.IndexFunc(trace.pods, func(pod corev1.Pod) bool { return pod.Labels["k0smotron.io/role"] == "controlplane" })
+	at := slices.IndexFunc(
+		trace.pods,
+		func(pod corev1.Pod) bool { return pod.Labels["k0smotron.io/role"] == "controlplane" },
+	)
 	if at < 0 {
 		return corev1.Pod{}
 	}

@@ -26,7 +26,14 @@ func request(after float64, user, verb, resource, name string) audit.Request {
 	if verb == "apply" {
 		verb = "patch"
 	}
-	return audit.Request{At: startTime.Add(seconds(after)), User: user, Verb: verb, Resource: resource, Name: name, Code: code}
+	return audit.Request{
+		At:       startTime.Add(seconds(after)),
+		User:     user,
+		Verb:     verb,
+		Resource: resource,
+		Name:     name,
+		Code:     code,
+	}
 }
 
 func at(after float64) metav1.Time { return metav1.NewTime(startTime.Add(seconds(after))) }

@@ -29,10 +29,19 @@ func TestSegment_UsesUniqueAddresses(t *testing.T) {
 		address := netip.MustParseAddr(s.Address)
 		assert.True(t, netip.MustParsePrefix(layout.Subnet).Contains(address))
 		assert.Positive(t, address.Compare(pool.Last), "must be above the machine range")
-		assert.Negative(t, address.Compare(netip.MustParseAddr(layout.LoadBalancerFirst)), "must be below the load balancer range")
+		assert.Negative(
+			t,
+			address.Compare(netip.MustParseAddr(layout.LoadBalancerFirst)),
+			"must be below the load balancer range",
+		)
 		assert.NotEqual(t, segment(number+1).Address, s.Address)
 		assert.LessOrEqual(t, len(s.Veth), 15)
-		assert.Equal(t, []string{s.Netns, s.Veth}, footprint.LabOwned([]string{s.Netns, s.Veth}), "lab cleanup must recognize the names")
+		assert.Equal(
+			t,
+			[]string{s.Netns, s.Veth},
+			footprint.LabOwned([]string{s.Netns, s.Veth}),
+			"lab cleanup must recognize the names",
+		)
 	}
 }
 

@@ -24,7 +24,12 @@ func (p hostedClassProxy) GetClient() client.Client {
 
 type hostedClassClient struct{ client.Client }
 
-func (c hostedClassClient) Get(ctx context.Context, key client.ObjectKey, obj client.Object, opts ...client.GetOption) error {
+func (c hostedClassClient) Get(
+	ctx context.Context,
+	key client.ObjectKey,
+	obj client.Object,
+	opts ...client.GetOption,
+) error {
 	if err := c.Client.Get(ctx, key, obj, opts...); err != nil {
 		return err
 	}

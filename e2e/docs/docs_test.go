@@ -50,7 +50,10 @@ func TestTroubleshooting_CoversConditionsAndReasons(t *testing.T) {
 		assertDocumented(t, page, constants(t, provider+"/api", "(Condition|Reason)$")...)
 	}
 	for _, source := range []string{"shared/contract", "shared/workload"} {
-		assertDocumented(t, "docs/troubleshooting/bootstrap.md", constants(t, source, "^(WaitingFor|InvalidJoinInfo|NotConnected)")...)
+		assertDocumented(
+			t,
+			"docs/troubleshooting/bootstrap.md",
+			constants(t, source, "^(WaitingFor|InvalidJoinInfo|NotConnected)")...)
 	}
 }
 

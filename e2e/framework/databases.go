@@ -64,9 +64,12 @@ func (l *Lab) StartPostgres(t *testing.T, caFile string) *Database {
 		t,
 		os.WriteFile(rules, []byte("local all postgres trust\nhostssl tiger k0s 0.0.0.0/0 scram-sha-256\n"), 0o600),
 	)
-	require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: name, Args: asUser("postgres", "-D", cluster, "-p", "8485",
-		"-c", "listen_addresses="+address, "-c", "unix_socket_directories="+data, "-c", "ssl=on",
-		"-c", "ssl_cert_file="+filepath.Join(data, "server.crt"), "-c", "ssl_key_file="+filepath.Join(data, "server.key"))}))
+	require.NoError(
+		t,
+		mgmt.Start(ctx, l.Paths, process.Spec{Name: name, Args: asUser("postgres", "-D", cluster, "-p", "8485",
+			"-c", "listen_addresses="+address, "-c", "unix_socket_directories="+data, "-c", "ssl=on",
+			"-c", "ssl_cert_file="+filepath.Join(data, "server.crt"), "-c", "ssl_key_file="+filepath.Join(data, "server.key"))}),
+	)
 	statement := func(text string) error { return run(asUser("psql", "-h", data, "-p", "8485", "-c", text)) }
 	Eventually(t, time.Minute, func() error { return statement("SELECT 1") })
 	require.NoError(t, statement("CREATE USER k0s PASSWORD 'first'"))

@@ -91,7 +91,10 @@ func (o Objects) read(ctx context.Context, reader dynamic.Interface, gvr schema.
 // ForCluster returns the objects that have the cluster's name label or are named after the cluster.
 func (o Objects) ForCluster(cluster string) Objects {
 	own := maps.Clone(o)
-	maps.DeleteFunc(own, func(_ string, object unstructured.Unstructured) bool { return !belongsToCluster(&object, cluster) })
+	maps.DeleteFunc(
+		own,
+		func(_ string, object unstructured.Unstructured) bool { return !belongsToCluster(&object, cluster) },
+	)
 	return own
 }
 
@@ -105,7 +108,10 @@ func (c Cluster) Metadata(t *testing.T, kind schema.GroupVersionKind) []metav1.P
 	list := &metav1.PartialObjectMetadataList{}
 	list.SetGroupVersionKind(kind)
 	require.NoError(t, c.lab.Client.List(context.WithoutCancel(t.Context()), list, client.InNamespace(Namespace)))
-	return slices.DeleteFunc(list.Items, func(object metav1.PartialObjectMetadata) bool { return !belongsToCluster(&object, c.Name) })
+	return slices.DeleteFunc(
+		list.Items,
+		func(object metav1.PartialObjectMetadata) bool { return !belongsToCluster(&object, c.Name) },
+	)
 }
 
 // Kinds returns the sorted resource types in the snapshot, as "<plural>.<group>".

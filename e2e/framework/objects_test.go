@@ -37,7 +37,19 @@ func TestObjects_ForCluster(t *testing.T) {
 func TestCluster_Contains(t *testing.T) {
 	t.Parallel()
 	cluster := Cluster{Name: "a"}
-	own, otherNamespace, foreign := object("Secret", "a-ca", nil), object("Secret", "a-ca", nil), object("Secret", "ab-ca", nil)
+	own, otherNamespace, foreign := object(
+		"Secret",
+		"a-ca",
+		nil,
+	), object(
+		"Secret",
+		"a-ca",
+		nil,
+	), object(
+		"Secret",
+		"ab-ca",
+		nil,
+	)
 	own.SetNamespace(Namespace)
 	otherNamespace.SetNamespace("capi-system")
 	foreign.SetNamespace(Namespace)
@@ -72,7 +84,9 @@ func TestObjects_WithoutStatus(t *testing.T) {
 	assert.NotEqual(t, pod("c1", "i", "Running"), pod("c1", "j", "Running"), "the spec changed")
 
 	secret := func(data string) map[string]any {
-		return Objects{"secrets./s": object("Secret", "s", map[string]any{"data": map[string]any{"key": data}})}.WithoutStatus()
+		return Objects{
+			"secrets./s": object("Secret", "s", map[string]any{"data": map[string]any{"key": data}}),
+		}.WithoutStatus()
 	}
 	assert.NotEqual(t, secret("QQ=="), secret("Qg=="))
 	assert.NotContains(t, fmt.Sprint(secret("QQ==")), "QQ==")

@@ -53,7 +53,15 @@ func (l *Lab) CreateSecondary(t *testing.T) SecondaryLab {
 			`"namespace":"`+Namespace, `"namespace":"`+secondaryName).Replace(manifests)),
 	)
 	const namespaceFlag = "--namespace=" + secondaryName
-	l.Kubectl(t, "wait", namespaceFlag, "machinedeployments", "--all", "--for=jsonpath={.status.readyReplicas}=4", "--timeout=8m")
+	l.Kubectl(
+		t,
+		"wait",
+		namespaceFlag,
+		"machinedeployments",
+		"--all",
+		"--for=jsonpath={.status.readyReplicas}=4",
+		"--timeout=8m",
+	)
 	nodes := strings.Fields(l.Kubectl(t, "get", namespaceFlag, "machines", "-o", "jsonpath={.items[*].metadata.name}"))
 	l.importImages(t, nodes)
 
@@ -81,7 +89,14 @@ func (l *Lab) CreateSecondary(t *testing.T) SecondaryLab {
 }
 
 func (l *Lab) deleteSecondary(ctx context.Context) error {
-	_, err := l.kubectlWithRetry(ctx, "delete", "--namespace="+secondaryName, "clusters.cluster.x-k8s.io", "--all", "--timeout=5m")
+	_, err := l.kubectlWithRetry(
+		ctx,
+		"delete",
+		"--namespace="+secondaryName,
+		"clusters.cluster.x-k8s.io",
+		"--all",
+		"--timeout=5m",
+	)
 	return err
 }
 

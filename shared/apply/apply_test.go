@@ -318,7 +318,12 @@ func TestApply_TwoFieldOwnersShareObject(t *testing.T) {
 	third := spec()
 	require.NoError(t, one.Apply(t.Context(), nil, third))
 
-	assert.Equal(t, second.ResourceVersion, third.ResourceVersion, "one owner's write should not cause a write by the other")
+	assert.Equal(
+		t,
+		second.ResourceVersion,
+		third.ResourceVersion,
+		"one owner's write should not cause a write by the other",
+	)
 	assert.Equal(t, "tiger", third.Labels["app"])
 	assert.Equal(t, "1", third.Data["a"])
 }

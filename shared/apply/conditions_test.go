@@ -84,5 +84,9 @@ func TestApplyConditions_IgnoresDeletedObject(t *testing.T) {
 	gone := machine.DeepCopy()
 	require.NoError(t, env.Client.Delete(t.Context(), machine))
 	require.NoError(t, applier.ApplyConditions(t.Context(), gone, condition("A", metav1.ConditionTrue, 0)))
-	require.Error(t, env.Client.Get(t.Context(), client.ObjectKeyFromObject(gone), gone), "the object should not be recreated")
+	require.Error(
+		t,
+		env.Client.Get(t.Context(), client.ObjectKeyFromObject(gone), gone),
+		"the object should not be recreated",
+	)
 }

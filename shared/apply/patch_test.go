@@ -98,7 +98,11 @@ func TestPatchSpec_SetsEndpoint(t *testing.T) {
 
 	statusBefore := before.DeepCopy()
 	statusBefore.Status = clusterv1.ClusterStatus{}
-	require.NoError(t, applier.PatchStatus(t.Context(), statusBefore, cluster), "the object should have the new resourceVersion")
+	require.NoError(
+		t,
+		applier.PatchStatus(t.Context(), statusBefore, cluster),
+		"the object should have the new resourceVersion",
+	)
 }
 
 func TestPatchSpec_SetsNodeProviderID(t *testing.T) {

@@ -33,6 +33,10 @@ func TestFromError(t *testing.T) {
 	t.Parallel()
 	err := errors.New("failed at 2030-01-01T12:00:00Z")
 	assert.Equal(t, conditions.Unknown(conditions.InternalError, "failed at <time>"), conditions.FromError(err))
-	assert.Equal(t, conditions.False("Invalid", "failed at <time>"), conditions.FromError(conditions.Failure("Invalid", err)))
+	assert.Equal(
+		t,
+		conditions.False("Invalid", "failed at <time>"),
+		conditions.FromError(conditions.Failure("Invalid", err)),
+	)
 	assert.Equal(t, conditions.False("Waiting", "no CA"), conditions.FromError(conditions.Waiting("Waiting", "no CA", 0)))
 }

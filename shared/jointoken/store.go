@@ -91,7 +91,10 @@ func (s Store) Record(ctx context.Context, config client.Object, cluster string,
 	}
 	record, found, err = find(ctx, s.Live, config)
 	if err == nil && !found {
-		err = fmt.Errorf("recording the join token: Secret %s was created and deleted concurrently", RecordName(config.GetName()))
+		err = fmt.Errorf(
+			"recording the join token: Secret %s was created and deleted concurrently",
+			RecordName(config.GetName()),
+		)
 	}
 	return record, err
 }
@@ -201,7 +204,10 @@ func find(ctx context.Context, reader client.Reader, config client.Object) (Reco
 		return Record{}, false, fmt.Errorf("getting secret %s: %w", key.Name, err)
 	}
 	if !metav1.IsControlledBy(secret, config) {
-		return Record{}, false, fmt.Errorf("secret %s is not owned by this config; delete the Secret or rename the config", key.Name)
+		return Record{}, false, fmt.Errorf(
+			"secret %s is not owned by this config; delete the Secret or rename the config",
+			key.Name,
+		)
 	}
 	record, err := parseRecord(secret)
 	return record, err == nil, err

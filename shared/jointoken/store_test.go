@@ -120,8 +120,11 @@ func TestRecord_RejectsInvalidSecret(t *testing.T) {
 	}{
 		"NotOwned": {func(s *corev1.Secret) { s.OwnerReferences = nil }, "is not owned by this config"},
 		"BadToken": {func(s *corev1.Secret) { s.Data["token-id"] = []byte("X") }, "reading secret worker-1-token"},
-		"BadTime":  {func(s *corev1.Secret) { s.Data["expiration"] = []byte("soon") }, "key expiration is not an RFC 3339 timestamp"},
-		"BadRole":  {func(s *corev1.Secret) { s.Data["role"] = []byte("king") }, "neither worker nor controller"},
+		"BadTime": {
+			func(s *corev1.Secret) { s.Data["expiration"] = []byte("soon") },
+			"key expiration is not an RFC 3339 timestamp",
+		},
+		"BadRole": {func(s *corev1.Secret) { s.Data["role"] = []byte("king") }, "neither worker nor controller"},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

@@ -200,7 +200,10 @@ func serverFlagProblems(document map[string]any, inputs Inputs) []Problem {
 			problems = append(problems, authorizationConflict("spec.api.rawArgs", formatValue(text)))
 		case slices.Contains(managed, flag):
 			problems = append(problems, Problem{
-				Path: "spec.api.rawArgs", Value: formatValue(text), Message: "overrides a flag that the provider manages", Fix: "remove it",
+				Path:    "spec.api.rawArgs",
+				Value:   formatValue(text),
+				Message: "overrides a flag that the provider manages",
+				Fix:     "remove it",
 			})
 		}
 	}

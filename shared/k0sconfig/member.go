@@ -60,7 +60,10 @@ func addressValues(inputs Inputs) []managedValue {
 	const source = "nodeAddress"
 	values := []managedValue{{field: at("spec.api.address"), value: inputs.NodeAddress, source: source}}
 	if inputs.EtcdMember != "" {
-		values = append(values, managedValue{field: at("spec.storage.etcd.peerAddress"), value: inputs.NodeAddress, source: source})
+		values = append(
+			values,
+			managedValue{field: at("spec.storage.etcd.peerAddress"), value: inputs.NodeAddress, source: source},
+		)
 	}
 	return values
 }

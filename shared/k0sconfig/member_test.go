@@ -70,7 +70,11 @@ func TestEffective_SetsEtcdMemberName(t *testing.T) {
 		`spec.storage.etcd.extraArgs.name: "other" contradicts "tiger-a" from the name of the Machine`,
 	)
 	_, err = arguments(`spec: {storage: {etcd: {rawArgs: ["--name=other"]}}}`)
-	require.ErrorContains(t, err, "spec.storage.etcd.rawArgs: sets --name, which the provider sets to the name of the Machine; remove it")
+	require.ErrorContains(
+		t,
+		err,
+		"spec.storage.etcd.rawArgs: sets --name, which the provider sets to the name of the Machine; remove it",
+	)
 
 	inputs.EtcdMember = ""
 	got, err = arguments(`spec: {storage: {etcd: {extraArgs: {name: other}, rawArgs: ["--name=other"]}}}`)

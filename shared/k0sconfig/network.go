@@ -99,10 +99,14 @@ func dualStackProblems(document map[string]any, inputs Inputs) []Problem {
 	if !lookupAs[bool](document, field) || !specified || blocksOf(inputs.PodCIDRs).dual() {
 		return nil
 	}
-	return []Problem{{
-		Path: field.String(), Value: "true", Message: "contradicts the single-stack CIDR blocks in Cluster.spec.clusterNetwork",
-		Fix: "list the IPv6 blocks there and remove dualStack from the k0s configuration",
-	}}
+	return []Problem{
+		{
+			Path:    field.String(),
+			Value:   "true",
+			Message: "contradicts the single-stack CIDR blocks in Cluster.spec.clusterNetwork",
+			Fix:     "list the IPv6 blocks there and remove dualStack from the k0s configuration",
+		},
+	}
 }
 
 func blockProblems(source string, cidrs []string) []Problem {

@@ -150,14 +150,20 @@ func TestRenewalOf(t *testing.T) {
 		change func(*testing.T, *kubeconfig.RenewalInput)
 		reason string
 	}{
-		"Fresh":          {func(*testing.T, *kubeconfig.RenewalInput) {}, ""},
-		"BeforeHalfTime": {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(validity/2 - 5*time.Minute) }, ""},
-		"HalfTime":       {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(validity / 2) }, "Expiring"},
-		"Expired":        {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(2 * validity) }, "Expiring"},
-		"Missing":        {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = nil }, "Missing"},
-		"Unreadable":     {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = []byte("{") }, "Unreadable"},
-		"NoContext":      {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = []byte("{}") }, "Unreadable"},
-		"OtherServer":    {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Admin.Server = "https://new:6443" }, "OtherServer"},
+		"Fresh": {func(*testing.T, *kubeconfig.RenewalInput) {}, ""},
+		"BeforeHalfTime": {
+			func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(validity/2 - 5*time.Minute) },
+			"",
+		},
+		"HalfTime":   {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(validity / 2) }, "Expiring"},
+		"Expired":    {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Now = today.Add(2 * validity) }, "Expiring"},
+		"Missing":    {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = nil }, "Missing"},
+		"Unreadable": {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = []byte("{") }, "Unreadable"},
+		"NoContext":  {func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Current = []byte("{}") }, "Unreadable"},
+		"OtherServer": {
+			func(_ *testing.T, s *kubeconfig.RenewalInput) { s.Admin.Server = "https://new:6443" },
+			"OtherServer",
+		},
 		"OtherCA": {func(t *testing.T, s *kubeconfig.RenewalInput) {
 			t.Helper()
 			s.CA = clusterCA(t)

@@ -63,7 +63,11 @@ func (s Store) Ensure(
 }
 
 // getOrIssue returns the existing kubeconfig, or a new one and the reason for issuing it.
-func (s Store) getOrIssue(ctx context.Context, cluster client.ObjectKey, input RenewalInput) ([]byte, pki.Renewal, error) {
+func (s Store) getOrIssue(
+	ctx context.Context,
+	cluster client.ObjectKey,
+	input RenewalInput,
+) ([]byte, pki.Renewal, error) {
 	var renewal pki.Renewal
 	for _, reader := range []client.Reader{s.Reader, s.Live} {
 		current, err := current(ctx, reader, cluster)

@@ -37,7 +37,12 @@ func CheckYAML(document []byte) error {
 func ParseYAML(document []byte) (*yaml.Node, error) {
 	switch {
 	case len(document) > maxYAMLSize:
-		return nil, fmt.Errorf("%w: the document has %d bytes; reduce it to %d KiB", ErrTooLarge, len(document), maxYAMLSize>>10)
+		return nil, fmt.Errorf(
+			"%w: the document has %d bytes; reduce it to %d KiB",
+			ErrTooLarge,
+			len(document),
+			maxYAMLSize>>10,
+		)
 	case !utf8.Valid(document): // The parser also accepts UTF-16, in which tagDirective does not match.
 		return nil, errors.New("the document must be encoded in UTF-8")
 	case tagDirective.Match(document):

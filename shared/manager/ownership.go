@@ -85,7 +85,9 @@ func servedVersions(crd *apiextensionsv1.CustomResourceDefinition) []string {
 }
 
 // errOwnershipChanged stops a manager that started without controllers, so that it restarts with them.
-var errOwnershipChanged = errors.New("the CRDs now belong to this provider; exiting to restart with controllers enabled")
+var errOwnershipChanged = errors.New(
+	"the CRDs now belong to this provider; exiting to restart with controllers enabled",
+)
 
 // standBy fails the readiness check with reason, and stops the manager once the ownership check succeeds.
 func standBy(mgr ctrl.Manager, ownership *Ownership, reason error) error {

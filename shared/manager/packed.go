@@ -92,7 +92,12 @@ func newUnpackingCache(config *rest.Config, options cache.Options) (cache.Cache,
 }
 
 // Get implements client.Reader.
-func (u unpackingCache) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+func (u unpackingCache) Get(
+	ctx context.Context,
+	key client.ObjectKey,
+	into client.Object,
+	opts ...client.GetOption,
+) error {
 	if err := u.Cache.Get(ctx, key, into, opts...); err != nil {
 		return err
 	}

@@ -176,7 +176,11 @@ func TestIssue_VerifiesWithEveryCAKeyType(t *testing.T) {
 			require.NoError(t, issueAndVerify(t, ca, pki.EtcdClient(), client))
 			require.NoError(t, issueAndVerify(t, ca, pki.Admin(), client))
 			require.ErrorContains(t, issueAndVerify(t, ca, pki.EtcdServer("other.example.com"), server), "other.example.com")
-			require.Error(t, issueAndVerify(t, ca, pki.EtcdClient(), server), "a client certificate must not be valid for a server")
+			require.Error(
+				t,
+				issueAndVerify(t, ca, pki.EtcdClient(), server),
+				"a client certificate must not be valid for a server",
+			)
 		})
 	}
 }

@@ -42,10 +42,14 @@ func TestRenewalOf(t *testing.T) {
 			s.Desired.Usages = slices.Clone(s.Desired.Usages)
 			slices.Reverse(s.Desired.Usages)
 		}, "", ""},
-		"Missing":    {func(_ *testing.T, s *pki.RenewalInput) { s.Current = pki.Pair{} }, "Missing", "does not exist"},
-		"NoKey":      {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Key = nil }, "Unreadable", "reading key"},
-		"NoCert":     {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Cert = nil }, "Unreadable", "reading certificate"},
-		"BrokenCert": {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Cert = []byte("text") }, "Unreadable", "no PEM block"},
+		"Missing": {func(_ *testing.T, s *pki.RenewalInput) { s.Current = pki.Pair{} }, "Missing", "does not exist"},
+		"NoKey":   {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Key = nil }, "Unreadable", "reading key"},
+		"NoCert":  {func(_ *testing.T, s *pki.RenewalInput) { s.Current.Cert = nil }, "Unreadable", "reading certificate"},
+		"BrokenCert": {
+			func(_ *testing.T, s *pki.RenewalInput) { s.Current.Cert = []byte("text") },
+			"Unreadable",
+			"no PEM block",
+		},
 		"OtherKey": {func(t *testing.T, s *pki.RenewalInput) {
 			t.Helper()
 			s.Current.Key = sec1(t, ecKey(t, elliptic.P256()))

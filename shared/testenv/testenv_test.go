@@ -100,7 +100,13 @@ func TestEachRelease_ReplacesCRDsAndObjects(t *testing.T) {
 		generators = append(generators, crd.Annotations["controller-gen.kubebuilder.io/version"])
 	})
 	require.Len(t, generators, len(testenv.Releases())+1)
-	assert.Len(t, slices.Compact(generators), len(generators), "each release should have a different controller-gen version: %v", generators)
+	assert.Len(
+		t,
+		slices.Compact(generators),
+		len(generators),
+		"each release should have a different controller-gen version: %v",
+		generators,
+	)
 }
 
 // recorder is a testing.TB that records failures instead of reporting them.

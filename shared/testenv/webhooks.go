@@ -70,5 +70,9 @@ func (e *Environment) serveWebhooks(ctx context.Context, register func(ctrl.Mana
 		}
 	}()
 	started := mgr.GetWebhookServer().StartedChecker()
-	return waitFor(ctx, "the webhook server to start", func(context.Context) (bool, error) { return started(nil) == nil, nil })
+	return waitFor(
+		ctx,
+		"the webhook server to start",
+		func(context.Context) (bool, error) { return started(nil) == nil, nil },
+	)
 }

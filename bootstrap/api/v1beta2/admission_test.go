@@ -53,7 +53,8 @@ var workerRejections = map[string]rejection{
 	"ArgsTokenEnv":     {`args: [--env=K0S_TOKEN=abc]`, "the join token is set by k0smotron"},
 	"ArgsLabels":       {`args: ["--labels=a=b,k0smotron.io/c=d"]`, "labels in the k0smotron.io domain are reserved"},
 	"ArgsProfile": {
-		`{args: [--profile=a], workerProfile: b}`, "workerProfile and --profile in args are mutually exclusive; remove one of them",
+		`{args: [--profile=a], workerProfile: b}`,
+		"workerProfile and --profile in args are mutually exclusive; remove one of them",
 	},
 	"WorkerProfile": {`workerProfile: a_b`, "workerProfile must contain only lowercase letters, digits, dashes and dots"},
 	"ArgsForce":     {`args: [--force]`, "--force and --start are reserved by k0smotron"},
@@ -122,7 +123,10 @@ var workerRejections = map[string]rejection{
 		`downloadURL: oci://registry/k0s`,
 		"downloadURL must start with http:// or https://, or have the form oci://registry/repository@sha256:digest",
 	},
-	"URLSpace": {`downloadURL: "https://a/ b"`, "downloadURL must not contain spaces, control characters or non-ASCII characters"},
+	"URLSpace": {
+		`downloadURL: "https://a/ b"`,
+		"downloadURL must not contain spaces, control characters or non-ASCII characters",
+	},
 	"URLPlaceholder": {
 		`downloadURL: "https://a/{os}"`,
 		"downloadURL supports only the placeholders {version} and {arch}",
@@ -156,10 +160,16 @@ var workerRejections = map[string]rejection{
 		`nodeLabels: {node-role.kubernetes.io/gpu: ""}`,
 		"a kubelet cannot set this kubernetes.io or k8s.io label",
 	},
-	"LabelRestriction": {`nodeLabels: {node-restriction.kubernetes.io/a: b}`, "a kubelet cannot set this kubernetes.io or k8s.io label"},
-	"LabelKubernetes":  {`nodeLabels: {kubernetes.io/a: b}`, "a kubelet cannot set this kubernetes.io or k8s.io label"},
-	"LabelK8s":         {`nodeLabels: {x.k8s.io/a: b}`, "a kubelet cannot set this kubernetes.io or k8s.io label"},
-	"LabelLookalike":   {`nodeLabels: {xnode.kubernetes.io/a: b}`, "a kubelet cannot set this kubernetes.io or k8s.io label"},
+	"LabelRestriction": {
+		`nodeLabels: {node-restriction.kubernetes.io/a: b}`,
+		"a kubelet cannot set this kubernetes.io or k8s.io label",
+	},
+	"LabelKubernetes": {`nodeLabels: {kubernetes.io/a: b}`, "a kubelet cannot set this kubernetes.io or k8s.io label"},
+	"LabelK8s":        {`nodeLabels: {x.k8s.io/a: b}`, "a kubelet cannot set this kubernetes.io or k8s.io label"},
+	"LabelLookalike": {
+		`nodeLabels: {xnode.kubernetes.io/a: b}`,
+		"a kubelet cannot set this kubernetes.io or k8s.io label",
+	},
 	"LabelReserved": {
 		`nodeLabels: {k0smotron.io/machine-name: x}`,
 		"labels in the k0smotron.io domain are reserved",
@@ -202,10 +212,19 @@ var workerRejections = map[string]rejection{
 		`secretMetadata: {annotations: {applied.k0smotron.io/x: z}}`,
 		"annotations in the k0smotron.io domain are reserved",
 	},
-	"UnknownField":           {`nonsense: {}`, `unknown field "spec.nonsense"`},
-	"UnsupportedTunneling":   {`tunneling: {enabled: false}`, "spec.tunneling: Invalid value: tunneling is not supported; remove"},
-	"UnsupportedIgnition":    {`ignition: {variant: fcos, version: 1.5.0}`, "this field has moved to provisioner.ignition"},
-	"UnsupportedUserData":    {`customUserDataRef: {secretRef: {name: s, key: k}}`, "this field has moved to provisioner.customUserDataRef"},
+	"UnknownField": {`nonsense: {}`, `unknown field "spec.nonsense"`},
+	"UnsupportedTunneling": {
+		`tunneling: {enabled: false}`,
+		"spec.tunneling: Invalid value: tunneling is not supported; remove",
+	},
+	"UnsupportedIgnition": {
+		`ignition: {variant: fcos, version: 1.5.0}`,
+		"this field has moved to provisioner.ignition",
+	},
+	"UnsupportedUserData": {
+		`customUserDataRef: {secretRef: {name: s, key: k}}`,
+		"this field has moved to provisioner.customUserDataRef",
+	},
 	"UnsupportedPreCommands": {`preStartCommands: []`, "this field was renamed to preK0sCommands"},
 	"UnsupportedCommands":    {`postStartCommands: [a]`, "this field was renamed to postK0sCommands"},
 	"WorkingDir":             {`workingDir: etc`, "workingDir must be an absolute path"},
@@ -214,11 +233,17 @@ var workerRejections = map[string]rejection{
 		"url must start with http:// or https://, or have the form oci://registry/repository@sha256:digest",
 	},
 
-	"ProvisionerWindows": {`provisioner: {type: powershell}`, "type must be cloud-config or ignition; Windows machines are not supported"},
+	"ProvisionerWindows": {
+		`provisioner: {type: powershell}`,
+		"type must be cloud-config or ignition; Windows machines are not supported",
+	},
 	"ProvisionerPlatform": {
 		`provisioner: {platform: windows}`, "platform must be linux; Windows machines are not supported",
 	},
-	"ProvisionerIgnition": {`provisioner: {ignition: {variant: fcos}}`, "the ignition field requires type ignition; set the type or remove the field"},
+	"ProvisionerIgnition": {
+		`provisioner: {ignition: {variant: fcos}}`,
+		"the ignition field requires type ignition; set the type or remove the field",
+	},
 	"ProvisionerVariant": {
 		`provisioner: {type: ignition, ignition: {variant: rhcos}}`, "variant must be flatcar, fcos, openshift, r4e or fiot",
 	},
@@ -227,7 +252,8 @@ var workerRejections = map[string]rejection{
 		"additionalConfig must be Ignition JSON; convert a Butane config with `butane --strict config.bu` and use the output",
 	},
 	"InstallDirFlatcar": {
-		`{provisioner: {type: ignition}, k0sInstallDir: /usr/local/bin}`, "k0sInstallDir must not be under /usr, which is read-only on Flatcar",
+		`{provisioner: {type: ignition}, k0sInstallDir: /usr/local/bin}`,
+		"k0sInstallDir must not be under /usr, which is read-only on Flatcar",
 	},
 	"UserName": {`users: [{name: Ada}]`, "name must be a valid user name"},
 	"UserPasswords": {
@@ -245,8 +271,11 @@ var workerRejections = map[string]rejection{
 		`proxy: {httpProxy: "http://u:p@proxy:3128"}`,
 		"must be a URL such as http://proxy.example.com:3128",
 	},
-	"ProxyExclusionList": {`proxy: {noProxy: ["a,b"]}`, "each noProxy item must be one host, domain or network, without commas or spaces"},
-	"CABundleNone":       {`caBundle: {}`, "should have at least 1 properties"},
+	"ProxyExclusionList": {
+		`proxy: {noProxy: ["a,b"]}`,
+		"each noProxy item must be one host, domain or network, without commas or spaces",
+	},
+	"CABundleNone": {`caBundle: {}`, "should have at least 1 properties"},
 	"CABundleBoth": {
 		`caBundle: {content: "-----BEGIN CERTIFICATE-----", contentFrom: {secretRef: {name: s, key: k}}}`,
 		"exactly one of content and contentFrom must be set for caBundle",

@@ -33,12 +33,16 @@ var controllerRejections = map[string]rejection{
 	},
 	"ArgsHostname":     {`args: [--env=AUTOPILOT_HOSTNAME=x]`, "AUTOPILOT_HOSTNAME is set by k0smotron"},
 	"ArgsStatusSocket": {`args: [--status-socket=/x]`, "--status-socket is not supported"},
-	"ArgsSingle":       {`args: [--single]`, "--single is not supported because the controller could not be joined or replaced"},
-	"ArgsForce":        {`args: [--force]`, "--force, --start and --init-only are reserved by k0smotron"},
-	"ArgsStart":        {`args: [--start=true]`, "--force, --start and --init-only are reserved by k0smotron"},
-	"ArgsInitOnly":     {`args: [--init-only]`, "--force, --start and --init-only are reserved by k0smotron"},
+	"ArgsSingle": {
+		`args: [--single]`,
+		"--single is not supported because the controller could not be joined or replaced",
+	},
+	"ArgsForce":    {`args: [--force]`, "--force, --start and --init-only are reserved by k0smotron"},
+	"ArgsStart":    {`args: [--start=true]`, "--force, --start and --init-only are reserved by k0smotron"},
+	"ArgsInitOnly": {`args: [--init-only]`, "--force, --start and --init-only are reserved by k0smotron"},
 	"ArgsControlAPI": {
-		`args: ["--disable-components=autopilot,control-api"]`, "control-api cannot be disabled because controllers join through it; remove it from --disable-components",
+		`args: ["--disable-components=autopilot,control-api"]`,
+		"control-api cannot be disabled because controllers join through it; remove it from --disable-components",
 	},
 	"ArgsReservedLabel": {
 		`args: ["--labels=a=b,k0smotron.io/machine-name=x"]`, "labels in the k0smotron.io domain are reserved",
@@ -58,7 +62,8 @@ var controllerRejections = map[string]rejection{
 		`files: [{path: /etc/k0s/k0s.yaml, content: x}]`, "files must not include k0s.yaml in workingDir (default /etc/k0s)",
 	},
 	"FileK0sYAMLCustomWorkingDir": {
-		`{workingDir: /srv, files: [{path: /srv/k0s.yaml, content: x}]}`, "files must not include k0s.yaml in workingDir (default /etc/k0s)",
+		`{workingDir: /srv, files: [{path: /srv/k0s.yaml, content: x}]}`,
+		"files must not include k0s.yaml in workingDir (default /etc/k0s)",
 	},
 	"K0sNoObject": {`k0s: text`, "spec.k0s in body must be of type object"},
 	"NodeLabels":  {`nodeLabels: {a: b}`, `unknown field "spec.nodeLabels"`},

@@ -130,7 +130,11 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 }
 
 // configReconciler returns the reconciler for one kind of config.
-func (o *Options) configReconciler(mgr ctrl.Manager, clusters workload.Clusters, kind state.Kind) *controller.Reconciler {
+func (o *Options) configReconciler(
+	mgr ctrl.Manager,
+	clusters workload.Clusters,
+	kind state.Kind,
+) *controller.Reconciler {
 	realClock := clock.RealClock{}
 	applier := apply.New(mgr.GetClient(), ProviderName)
 	return &controller.Reconciler{

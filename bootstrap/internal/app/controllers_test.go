@@ -59,7 +59,11 @@ func TestManager_BootstrapsControllers(t *testing.T) {
 	f.createController("third", bootstrapv1.ControllerRoleJoining)
 	f.waitForControllerReason("third", bootstrapv1.ControlPlaneJoinableCondition, contract.WaitingForControlPlane)
 	env.ChangeStatus(t, cluster, func() { cluster.Status.Initialization.ControlPlaneInitialized = new(true) })
-	f.waitForControllerReason("third", bootstrapv1.ControlPlaneJoinableCondition, bootstrapv1.WaitingForHealthyControllerReason)
+	f.waitForControllerReason(
+		"third",
+		bootstrapv1.ControlPlaneJoinableCondition,
+		bootstrapv1.WaitingForHealthyControllerReason,
+	)
 	f.markHealthy("second")
 	f.waitForControllerReason("third", bootstrapv1.ReadyCondition, bootstrapv1.ReadyReason)
 	token := f.tokenOf("third")

@@ -144,7 +144,12 @@ spec:
 `), document(t, string(file.Content)))
 
 	c.K0s = document(t, `spec: {storage: {type: kine, kine: {dataSource: "postgres://u:p@h/db"}}}`)
-	assert.NotContains(t, string(controllerFiles(t, c)["/etc/k0s/k0s.yaml"].Content), "tiger", "kine needs no etcd member name")
+	assert.NotContains(
+		t,
+		string(controllerFiles(t, c)["/etc/k0s/k0s.yaml"].Content),
+		"tiger",
+		"kine needs no etcd member name",
+	)
 }
 
 func TestBuildController_AllowsPrivilegedAPIPort(t *testing.T) {

@@ -367,7 +367,12 @@ func TestScript_ReportsFailureOnNodeAfterJoin(t *testing.T) {
 			require.Error(t, m.boot(t))
 			report := m.read(t, "kubectl")
 			assert.Contains(t, report, m.path("/var/lib/k0s/kubelet.conf"), role)
-			assert.Contains(t, report, "annotate --overwrite node otter k0smotron.io/bootstrap-error=post-k0s-001: broken \n", role)
+			assert.Contains(
+				t,
+				report,
+				"annotate --overwrite node otter k0smotron.io/bootstrap-error=post-k0s-001: broken \n",
+				role,
+			)
 
 			m.write(t, "fixed", "")
 			require.NoError(t, m.boot(t), m.log(t))

@@ -55,7 +55,12 @@ func (r *Reconciler) restoreOwnerReferences(ctx context.Context, s scope) error 
 	if lock := s.InitLock.Value; lock != nil {
 		// The lock works without an owner, so a failure must not block the action. Conflicts are expected, because all
 		// controller configs of the cluster repair the same lock.
-		if err := r.Applier.AddOwner(ctx, s.Cluster.Value, lock); client.IgnoreNotFound(err) != nil && !apierrors.IsConflict(err) {
+		if err := r.Applier.AddOwner(
+			ctx,
+			s.Cluster.Value,
+			lock,
+		); client.IgnoreNotFound(err) != nil &&
+			!apierrors.IsConflict(err) {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to restore the owner reference of the init lock")
 		}
 	}

@@ -152,7 +152,12 @@ func create(tb testing.TB, objects ...client.Object) {
 }
 
 func (sim *simulator) start(_ testing.TB, clients faults.Clients) faults.Reconcile {
-	reconciler := newReconciler(sim.kind, clients.Management, clients.ManagementLive, &clusters{connected: clients.Workload})
+	reconciler := newReconciler(
+		sim.kind,
+		clients.Management,
+		clients.ManagementLive,
+		&clusters{connected: clients.Workload},
+	)
 	return func(ctx context.Context) error {
 		var all error
 		for _, configName := range sim.configs {
@@ -198,7 +203,11 @@ func (sim *simulator) boot(ctx context.Context, run faults.Environment, machineN
 	return nil
 }
 
-func (sim *simulator) dataSecretName(ctx context.Context, run faults.Environment, key client.ObjectKey) (string, error) {
+func (sim *simulator) dataSecretName(
+	ctx context.Context,
+	run faults.Environment,
+	key client.ObjectKey,
+) (string, error) {
 	if sim.kind == state.Controller {
 		object := &bootstrapv1.K0sControllerConfig{}
 		err := run.Management.Get(ctx, key, object)

@@ -27,7 +27,9 @@ func TestFirstController_CreatesBootstrapData(t *testing.T) {
 	t.Parallel()
 	f := newControllerFixture(t)
 	f.clusters.connected = nil
-	f.setUpFirst(k0s(`{"spec":{"api":{"externalAddress":"10.0.0.10"},"storage":{"etcd":{"extraArgs":{"max-learners":"5"}}}}}`))
+	f.setUpFirst(
+		k0s(`{"spec":{"api":{"externalAddress":"10.0.0.10"},"storage":{"etcd":{"extraArgs":{"max-learners":"5"}}}}}`),
+	)
 	assert.Zero(t, f.settle(), "no requeue is expected")
 
 	config := f.controllerConfig(name)
@@ -87,8 +89,12 @@ func TestInitLock_BlocksOtherMachines(t *testing.T) {
 	f.settle()
 	f.createController(other)
 	f.settleOther()
-	assert.Equal(t, "False InitLockHeld: Machine tiger-x7k2p holds the init lock (ConfigMap tiger-k0s-init) and is creating the cluster; "+
-		"delete this Machine, or delete the lock holder if its bootstrap has failed", conditionOf(f.controllerConfig(other), joinableCondition))
+	assert.Equal(
+		t,
+		"False InitLockHeld: Machine tiger-x7k2p holds the init lock (ConfigMap tiger-k0s-init) and is creating the cluster; "+
+			"delete this Machine, or delete the lock holder if its bootstrap has failed",
+		conditionOf(f.controllerConfig(other), joinableCondition),
+	)
 	assert.Nil(t, f.secret(other))
 }
 

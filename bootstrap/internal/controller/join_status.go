@@ -23,7 +23,11 @@ import (
 // join, it annotates a CertificateSigningRequest instead, because a join token can create nothing else. The report sets
 // ControlPlaneJoinable and Ready to False with the reason BootstrapFailed, and Cluster API mirrors Ready to the Machine.
 // The first controller has no token, so until it has a Node it reports only to its console and log file.
-func (r *Reconciler) getJoinStatus(ctx context.Context, reader client.Reader, s *state.State) (state.JoinStatus, error) {
+func (r *Reconciler) getJoinStatus(
+	ctx context.Context,
+	reader client.Reader,
+	s *state.State,
+) (state.JoinStatus, error) {
 	owner := s.Owner.Value
 	if owner.NodeName != "" {
 		node, err := getIfExists(ctx, reader, client.ObjectKey{Name: owner.NodeName}, &corev1.Node{})

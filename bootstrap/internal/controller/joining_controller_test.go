@@ -82,8 +82,12 @@ func TestJoiningController_BypassesStaleCache(t *testing.T) {
 	})
 	f.useClients(staleCache, env.Client)
 	f.settle()
-	assert.Equal(t, "False "+bootstrapv1.WaitingForHealthyControllerReason+": waiting for a healthy controller that this machine can join: "+
-		"Machine tiger-a has K0sControllerHealthy=False", f.condition(joinableCondition))
+	assert.Equal(
+		t,
+		"False "+bootstrapv1.WaitingForHealthyControllerReason+": waiting for a healthy controller that this machine can join: "+
+			"Machine tiger-a has K0sControllerHealthy=False",
+		f.condition(joinableCondition),
+	)
 	assert.Nil(t, f.secret(jointoken.RecordName(name)))
 	assert.Nil(t, f.secret(name))
 }

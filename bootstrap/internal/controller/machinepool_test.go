@@ -52,8 +52,18 @@ func TestMachinePool_CreatesSharedData(t *testing.T) {
 	f.setUpPool()
 	assert.Equal(t, 24*time.Hour, f.settle())
 	assert.True(t, f.isReady())
-	assert.Contains(t, f.files()["/etc/k0smotron/parameters"], "v1.36.3%2Bk0s.0", "the version must come from the template")
-	assert.NotContains(t, f.files()["/etc/k0smotron/k0s-arguments"], "machine-name", "pool instances must not have the machine name label")
+	assert.Contains(
+		t,
+		f.files()["/etc/k0smotron/parameters"],
+		"v1.36.3%2Bk0s.0",
+		"the version must come from the template",
+	)
+	assert.NotContains(
+		t,
+		f.files()["/etc/k0smotron/k0s-arguments"],
+		"machine-name",
+		"pool instances must not have the machine name label",
+	)
 	require.Len(t, f.tokens(), 1)
 	assert.Equal(t, f.joinToken().Token.SecretName(), f.tokens()[0].Name)
 }

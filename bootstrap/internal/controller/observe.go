@@ -29,7 +29,11 @@ import (
 
 // observe reads the objects that the config needs in its current phase. It also returns the workload cluster client, if one
 // was needed and available.
-func (r *Reconciler) observe(ctx context.Context, reader client.Reader, config state.Config) (*state.State, client.Client) {
+func (r *Reconciler) observe(
+	ctx context.Context,
+	reader client.Reader,
+	config state.Config,
+) (*state.State, client.Client) {
 	s := &state.State{Spec: state.SpecOf(config), Now: r.Clock.Now(), Config: config, JoinTimeout: r.JoinTimeout}
 	if s.Controller != nil {
 		s.ClusterConfig = state.Observe(k0sconfig.Parse(s.Controller.K0s.Raw))
@@ -90,7 +94,11 @@ func getOwner(ctx context.Context, reader client.Reader, config state.Config) (s
 	return state.MachineOwner(machine), nil
 }
 
-func (r *Reconciler) getToken(ctx context.Context, reader client.Reader, config state.Config) (*jointoken.Record, error) {
+func (r *Reconciler) getToken(
+	ctx context.Context,
+	reader client.Reader,
+	config state.Config,
+) (*jointoken.Record, error) {
 	store := r.Tokens
 	store.Reader = reader
 	record, found, err := store.Find(ctx, config)
@@ -181,7 +189,12 @@ func listWorkerConfigMaps(ctx context.Context, reader client.Reader) ([]string, 
 }
 
 // getIfExists reads an object. It returns nil without an error if the object does not exist.
-func getIfExists[T client.Object](ctx context.Context, reader client.Reader, key client.ObjectKey, object T) (T, error) {
+func getIfExists[T client.Object](
+	ctx context.Context,
+	reader client.Reader,
+	key client.ObjectKey,
+	object T,
+) (T, error) {
 	var none T
 	err := reader.Get(ctx, key, object)
 	if apierrors.IsNotFound(err) {

@@ -164,7 +164,11 @@ func dependenciesOf(object client.Object) []string {
 		return append(values,
 			dependencyKey("Secret", contract.JoinInfoName(cluster)), dependencyKey("Secret", contract.CAName(cluster)))
 	}
-	return append(values, dependencyKey("ConfigMap", contract.InitLockName(cluster)), dependencyKey(controlPlaneMachines, cluster))
+	return append(
+		values,
+		dependencyKey("ConfigMap", contract.InitLockName(cluster)),
+		dependencyKey(controlPlaneMachines, cluster),
+	)
 }
 
 // configOf maps a Machine or MachinePool to its bootstrap config.
@@ -191,7 +195,11 @@ func (r *Reconciler) dependentsOf(kind string) handler.MapFunc {
 
 // configsOfPeers maps a control plane Machine to the configs that may be waiting for a healthy controller or the init lock.
 func (r *Reconciler) configsOfPeers(ctx context.Context, machine client.Object) []ctrl.Request {
-	return r.configs(ctx, machine.GetNamespace(), dependencyKey(controlPlaneMachines, machine.GetLabels()[clusterv1.ClusterNameLabel]))
+	return r.configs(
+		ctx,
+		machine.GetNamespace(),
+		dependencyKey(controlPlaneMachines, machine.GetLabels()[clusterv1.ClusterNameLabel]),
+	)
 }
 
 // configs returns a request for each config with the given value in dependencyIndex.
@@ -221,7 +229,8 @@ func (r *Reconciler) configs(ctx context.Context, namespace, value string) []ctr
 func metadataChanged() predicate.Funcs {
 	return predicate.Funcs{UpdateFunc: func(e event.UpdateEvent) bool {
 		before, after := e.ObjectOld, e.ObjectNew
-		return state.HasPausedAnnotation(before) != state.HasPausedAnnotation(after) || !maps.Equal(before.GetLabels(), after.GetLabels()) ||
+		return state.HasPausedAnnotation(before) != state.HasPausedAnnotation(after) ||
+			!maps.Equal(before.GetLabels(), after.GetLabels()) ||
 			!equality.Semantic.DeepEqual(before.GetOwnerReferences(), after.GetOwnerReferences())
 	}}
 }

@@ -143,11 +143,19 @@ func TestFailureChanged(t *testing.T) {
 	t.Parallel()
 	succeeding, failing := node("tiger-x"), node("tiger-x")
 	failing.Annotations = map[string]string{bootstrapdata.ErrorAnnotation: "post-k0s-001: broken"}
-	assert.True(t, failureChanged().Create(event.CreateEvent{Object: failing}), "an existing report must be noticed after a manager restart")
+	assert.True(
+		t,
+		failureChanged().Create(event.CreateEvent{Object: failing}),
+		"an existing report must be noticed after a manager restart",
+	)
 	assert.False(t, failureChanged().Create(event.CreateEvent{Object: succeeding}))
 	assert.True(t, failureChanged().Update(event.UpdateEvent{ObjectOld: succeeding, ObjectNew: failing}))
 	assert.True(t, failureChanged().Update(event.UpdateEvent{ObjectOld: failing, ObjectNew: succeeding}))
-	assert.False(t, failureChanged().Update(event.UpdateEvent{ObjectOld: failing, ObjectNew: failing}), "heartbeats must be ignored")
+	assert.False(
+		t,
+		failureChanged().Update(event.UpdateEvent{ObjectOld: failing, ObjectNew: failing}),
+		"heartbeats must be ignored",
+	)
 	assert.True(t, failureChanged().Delete(event.DeleteEvent{Object: failing}))
 }
 

@@ -144,7 +144,10 @@ func TestWorker_ReportsPreflightFailures(t *testing.T) {
 			for range 3 {
 				_, err = f.reconcile(name)
 			}
-			if !strings.Contains(test.want, "InvalidJoinInfo") { // Invalid certificates and join information are retried with backoff.
+			if !strings.Contains(
+				test.want,
+				"InvalidJoinInfo",
+			) { // Invalid certificates and join information are retried with backoff.
 				require.NoError(t, err)
 			}
 			assert.Contains(t, f.condition(test.condition), test.want)

@@ -101,7 +101,9 @@ func checkFirstControllerData(s *state.State) error {
 	}
 	return conditions.Waiting(bootstrapv1.DataSecretMissingReason, fmt.Sprintf(
 		"Secret %s was deleted and is not recreated, because booting a first controller twice would create a second cluster; "+
-			"if k0s never started on the machine, delete the Machine", s.Owner.Value.DataSecretName), 0)
+			"if k0s never started on the machine, delete the Machine",
+		s.Owner.Value.DataSecretName,
+	), 0)
 }
 
 // checkCertificates verifies the certificates that the control plane provider publishes. This provider never creates them.

@@ -26,5 +26,10 @@ func TestDataSecret_Golden(t *testing.T) {
 	s := &state.State{Spec: state.SpecOf(config), Config: config, Cluster: state.Observe(testenv.Cluster("default"), nil)}
 	secret := DataSecret(s, []byte("#cloud-config\n"))
 	testenv.GoldenObjects(t, testenv.MustScheme(), "testdata/secret.yaml", secret)
-	assert.NotContains(t, config.Spec.SecretMetadata.Labels, "cluster.x-k8s.io/cluster-name", "the spec must not be modified")
+	assert.NotContains(
+		t,
+		config.Spec.SecretMetadata.Labels,
+		"cluster.x-k8s.io/cluster-name",
+		"the spec must not be modified",
+	)
 }

@@ -111,7 +111,10 @@ func checkCustomPaths(files, custom []bootstrapdata.File) error {
 	}
 	for _, file := range custom {
 		if generated[file.Path] {
-			return fmt.Errorf("spec.provisioner.customUserDataRef: %s is already written by k0smotron; choose another path", file.Path)
+			return fmt.Errorf(
+				"spec.provisioner.customUserDataRef: %s is already written by k0smotron; choose another path",
+				file.Path,
+			)
 		}
 	}
 	return nil

@@ -200,7 +200,9 @@ func TestInstaller_RetriesFailedFiles(t *testing.T) {
 func TestInstaller_DefersUnknownOwners(t *testing.T) {
 	t.Parallel()
 	h := newHost(t)
-	h.provision(withFiles(build(t, "minimal"), bootstrapdata.File{Path: "/srv/a b", Permissions: "0600", Owner: "created-later"}))
+	h.provision(
+		withFiles(build(t, "minimal"), bootstrapdata.File{Path: "/srv/a b", Permissions: "0600", Owner: "created-later"}),
+	)
 	assert.NoDirExists(t, h.root+"/etc/k0smotron/pending", "an unknown owner must not block preK0sCommands")
 	status, output := h.run(installer, "owners")
 	assert.NotZero(t, status)

@@ -41,7 +41,11 @@ func planMove(s *state.State, p *plan.Plan, spec desired.Backup) {
 		}
 	}
 	if !deleteInterruptedJob(p, backedUp, job.Name, s.Backup.Pods) {
-		p.AddWithEvent(backedUp, plan.Because("taking the final snapshot for a move"), plan.Create{Object: job, MayExist: true})
+		p.AddWithEvent(
+			backedUp,
+			plan.Because("taking the final snapshot for a move"),
+			plan.Create{Object: job, MayExist: true},
+		)
 	}
 }
 
@@ -86,8 +90,11 @@ func moveTargetBlocker(s *state.State) string {
 // MoveCondition reports the progress of a move at its source.
 func MoveCondition(s *state.State) conditions.Result {
 	if s.ReadyToMove() {
-		return conditions.False(controlplanev1.MovingReason, "Stopped for a move, and all data is in the bucket; run clusterctl move. "+
-			"To cancel, remove the annotation "+contract.MoveAnnotation+", but only if clusterctl has not moved the cluster")
+		return conditions.False(
+			controlplanev1.MovingReason,
+			"Stopped for a move, and all data is in the bucket; run clusterctl move. "+
+				"To cancel, remove the annotation "+contract.MoveAnnotation+", but only if clusterctl has not moved the cluster",
+		)
 	}
 	notReady := slices.DeleteFunc(slices.Clone(s.Etcd.Pods), func(pod corev1.Pod) bool { return state.PodReady(&pod) })
 	return conditions.False(controlplanev1.MovingReason,

@@ -70,7 +70,8 @@ func ActiveRestore(s *state.State) *Restore {
 
 // isFor reports whether the member's volume is waiting for the snapshot. r may be nil.
 func (r *Restore) isFor(m *state.Member) bool {
-	return r != nil && m.Volume.State == state.VolumeRestoring && !m.Volume.Deleting && m.Volume.Snapshot == r.From.Snapshot
+	return r != nil && m.Volume.State == state.VolumeRestoring && !m.Volume.Deleting &&
+		m.Volume.Snapshot == r.From.Snapshot
 }
 
 // complete reports whether the member from which etcd recovers contains the snapshot.
@@ -153,9 +154,16 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 		if s.IsNew() {
 			next = state.VolumeActive
 		}
-		p.AddWithEvent(etcdHealthy,
-			plan.Eventf(plan.SnapshotRestored, "Restored snapshot %s to PersistentVolumeClaim %s", r.From.Snapshot, volume.Claim.Name),
-			plan.PatchMetadata{Object: volume.Claim, SetAnnotations: volume.Annotations(next)})
+		p.AddWithEvent(
+			etcdHealthy,
+			plan.Eventf(
+				plan.SnapshotRestored,
+				"Restored snapshot %s to PersistentVolumeClaim %s",
+				r.From.Snapshot,
+				volume.Claim.Name,
+			),
+			plan.PatchMetadata{Object: volume.Claim, SetAnnotations: volume.Annotations(next)},
+		)
 	case deleteInterruptedJob(p, etcdHealthy, r.JobName(s), s.Backup.RestorePods):
 	case job == nil && !othersRunning:
 		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: spec.RestoreJob(s.Provider, desired.Restore{
@@ -205,7 +213,10 @@ func (r *Restore) Condition(s *state.State) conditions.Result {
 		return conditions.False(controlplanev1.RestoringReason, "Cannot restore snapshot "+r.From.Snapshot+cause+
 			"; specify another snapshot, or wait for the automatic retry")
 	}
-	return conditions.False(controlplanev1.RestoringReason, "Restoring snapshot "+r.From.Snapshot+state.PodProblems(pods, s.Etcd.Pods))
+	return conditions.False(
+		controlplanev1.RestoringReason,
+		"Restoring snapshot "+r.From.Snapshot+state.PodProblems(pods, s.Etcd.Pods),
+	)
 }
 
 // StartsWithData reports whether a new control plane starts from a snapshot or from volumes that predate it.

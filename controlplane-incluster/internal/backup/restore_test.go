@@ -42,7 +42,10 @@ func TestActiveRestore_ContinuesOnceMembersAreStopped(t *testing.T) {
 	ready.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	stopped.Annotations = map[string]string{contract.EtcdStartAnnotation: contract.EtcdStopped}
 	for ordinal := range 3 {
-		s.Etcd.Members = append(s.Etcd.Members, &state.Member{Ordinal: ordinal, StatefulSet: &appsv1.StatefulSet{}, Pod: ready})
+		s.Etcd.Members = append(
+			s.Etcd.Members,
+			&state.Member{Ordinal: ordinal, StatefulSet: &appsv1.StatefulSet{}, Pod: ready},
+		)
 	}
 	assert.Nil(t, backup.ActiveRestore(s), "etcd has recovered by itself")
 	for _, m := range s.Etcd.Members[1:] {

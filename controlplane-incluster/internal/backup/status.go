@@ -64,7 +64,11 @@ func attemptOf(pod *corev1.Pod) attempt {
 	if exit := succeeded[desired.ContainerSnapshot]; exit != nil && !unfinished(desired.ContainerUpload) &&
 		json.Unmarshal([]byte(exit.Message), &info) == nil {
 		// Use the API server's clock, because the clocks of Nodes may differ.
-		result.snapshot = controlplanev1.SnapshotStatus{Name: info.Name, Size: roundUpToMiB(info.Size), Time: pod.CreationTimestamp}
+		result.snapshot = controlplanev1.SnapshotStatus{
+			Name: info.Name,
+			Size: roundUpToMiB(info.Size),
+			Time: pod.CreationTimestamp,
+		}
 	}
 	result.verified = succeeded[desired.ContainerVerify] != nil && !unfinished(desired.ContainerMarkVerified)
 	problem := state.PodProblem(pod)
@@ -154,7 +158,10 @@ func latestResult(all []attempt, status controlplanev1.BackupStatus) conditions.
 	}
 	switch verifying := slices.ContainsFunc(all, isLatest); {
 	case status.LastVerified.Name != status.LastSnapshot.Name && !verifying:
-		return conditions.False(controlplanev1.SnapshotNotVerifiedReason, "Snapshot "+status.LastSnapshot.Name+" was never verified")
+		return conditions.False(
+			controlplanev1.SnapshotNotVerifiedReason,
+			"Snapshot "+status.LastSnapshot.Name+" was never verified",
+		)
 	case status.LastVerified.Name == "":
 		return conditions.Unknown(controlplanev1.WaitingReason, "Waiting for the first verified snapshot")
 	}

@@ -112,9 +112,14 @@ func newFixture(t *testing.T) *fixture {
 	controlPlane.Spec.Service.Type = controlplanev1.ServiceTypeLoadBalancer
 	w.create(testenv.OwnedBy(controlPlane, w.cluster, clusterv1.GroupVersion.WithKind("Cluster")))
 	w.reconciler = &controller.Reconciler{
-		Client: env.Client, Live: env.Client, Applier: apply.New(env.Client, fieldOwner),
-		Workloads: healthyCluster{}, Nodes: noNodeEvents{}, Issuer: pki.Issuer{Clock: clock, Random: rand.Reader}, Clock: clock,
-		Provider: desired.Provider{Image: "registry.example.org/manager:v0.1.0"},
+		Client:    env.Client,
+		Live:      env.Client,
+		Applier:   apply.New(env.Client, fieldOwner),
+		Workloads: healthyCluster{},
+		Nodes:     noNodeEvents{},
+		Issuer:    pki.Issuer{Clock: clock, Random: rand.Reader},
+		Clock:     clock,
+		Provider:  desired.Provider{Image: "registry.example.org/manager:v0.1.0"},
 	}
 	return w
 }

@@ -52,7 +52,12 @@ type executor struct {
 
 // apply executes the steps of p in order and records their failures in p. A failure skips the remaining steps of the
 // same condition, but not those of other conditions.
-func (r *Reconciler) apply(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane, s *state.State, p *plan.Plan) error {
+func (r *Reconciler) apply(
+	ctx context.Context,
+	controlPlane *controlplanev1.K0smotronControlPlane,
+	s *state.State,
+	p *plan.Plan,
+) error {
 	e := &executor{
 		Reconciler: r, state: s, plan: p, kinds: childKinds(), controlPlane: controlPlane,
 		copies: map[client.Object]client.Object{s.ControlPlane: controlPlane},

@@ -185,7 +185,11 @@ func TestBackup_OnDemandReportsRejectedPod(t *testing.T) {
 	job := &jobs.Items[0]
 	f.warn(job.Name, job.UID, "failed quota: tenant", 1)
 	assert.NotZero(t, f.reconcile().RequeueAfter)
-	assert.Contains(t, f.condition(controlplanev1.BackedUpCondition, metav1.ConditionFalse).Message, "failed quota: tenant")
+	assert.Contains(
+		t,
+		f.condition(controlplanev1.BackedUpCondition, metav1.ConditionFalse).Message,
+		"failed quota: tenant",
+	)
 	require.NoError(t, env.Client.Delete(t.Context(), job, client.PropagationPolicy(metav1.DeletePropagationBackground)))
 	f.reconcile()
 	f.condition(controlplanev1.BackedUpCondition, metav1.ConditionUnknown)
@@ -199,7 +203,11 @@ func TestBackup_ReportsInvalidSchedule(t *testing.T) {
 		c.Spec.Backup = controlplanev1.BackupSpec{SnapshotLocation: inVolume, Schedule: "every day"}
 	})
 	f.reconcile()
-	assert.Contains(t, f.condition(controlplanev1.BackedUpCondition, metav1.ConditionFalse).Message, "spec.backup.schedule")
+	assert.Contains(
+		t,
+		f.condition(controlplanev1.BackedUpCondition, metav1.ConditionFalse).Message,
+		"spec.backup.schedule",
+	)
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
 
@@ -228,5 +236,9 @@ func TestBackup_ScheduleWaitsForRollout(t *testing.T) {
 		c.Spec.ControlPlaneFlags = []string{"--debug"}
 	})
 	f.reconcile()
-	assert.Contains(t, f.condition(controlplanev1.BackedUpCondition, metav1.ConditionUnknown).Message, "Scheduled backups start")
+	assert.Contains(
+		t,
+		f.condition(controlplanev1.BackedUpCondition, metav1.ConditionUnknown).Message,
+		"Scheduled backups start",
+	)
 }

@@ -193,7 +193,12 @@ func TestCertificates_RenewalRestartsK0sButNotEtcd(t *testing.T) {
 	assert.Equal(t, etcd.Generation, f.etcdSet().Generation)
 	assert.NotEqual(t, revision.Data["apiserver-etcd-client.crt"], f.revision().Data["apiserver-etcd-client.crt"])
 	f.condition(controlplanev1.RollingOutCondition, metav1.ConditionTrue)
-	assert.Less(t, f.controlPlane.Status.CertificatesExpiryDate.Sub(f.clock.Now()), pki.LeafValidity/2, "the old pod's certificates are still in use")
+	assert.Less(
+		t,
+		f.controlPlane.Status.CertificatesExpiryDate.Sub(f.clock.Now()),
+		pki.LeafValidity/2,
+		"the old pod's certificates are still in use",
+	)
 
 	f.runK0s(1)
 	f.reconcile()
@@ -235,7 +240,11 @@ func TestCertificates_StaggersRestartsOfControlPlanes(t *testing.T) {
 	second.reconcile()
 	result := second.reconcile()
 	assert.Equal(t, waiting, second.revision().Name)
-	assert.Contains(t, second.condition(controlplanev1.RollingOutCondition, metav1.ConditionFalse).Message, "one at a time")
+	assert.Contains(
+		t,
+		second.condition(controlplanev1.RollingOutCondition, metav1.ConditionFalse).Message,
+		"one at a time",
+	)
 
 	first.step(result.RequeueAfter)
 	second.reconcile()

@@ -113,7 +113,10 @@ func (r *Reconciler) watchChildren(b *builder.Builder) {
 
 // checkChildKind returns an error for an object whose kind is missing from the inventory.
 func (e *executor) checkChildKind(object client.Object) error {
-	if !slices.ContainsFunc(e.kinds, func(k childKind) bool { return reflect.TypeOf(k.object) == reflect.TypeOf(object) }) {
+	if !slices.ContainsFunc(
+		e.kinds,
+		func(k childKind) bool { return reflect.TypeOf(k.object) == reflect.TypeOf(object) },
+	) {
 		return fmt.Errorf("%T is not listed in childKinds", object)
 	}
 	return nil

@@ -159,7 +159,12 @@ func (a *clusterAdapter) readWorkers(ctx context.Context, s *state.State) error 
 	return err
 }
 
-func listWorkers(ctx context.Context, reader client.Reader, s *state.State, kind string) ([]metav1.PartialObjectMetadata, error) {
+func listWorkers(
+	ctx context.Context,
+	reader client.Reader,
+	s *state.State,
+	kind string,
+) ([]metav1.PartialObjectMetadata, error) {
 	list := &metav1.PartialObjectMetadataList{}
 	list.SetGroupVersionKind(clusterv1.GroupVersion.WithKind(kind + "List"))
 	err := reader.List(ctx, list, client.InNamespace(s.ControlPlane.Namespace),

@@ -149,7 +149,9 @@ func TestCluster_OwnerTakesPrecedenceOverReferences(t *testing.T) {
 		t.Parallel()
 		f := newFixture(t)
 		f.createSecondCluster()
-		f.changeControlPlaneRef(func(r *clusterv1.ContractVersionedObjectReference) { *r = clusterv1.ContractVersionedObjectReference{} })
+		f.changeControlPlaneRef(
+			func(r *clusterv1.ContractVersionedObjectReference) { *r = clusterv1.ContractVersionedObjectReference{} },
+		)
 		f.reconcile()
 		assert.NotNil(t, f.secret("ca"), "the CA must be named after the owner")
 	})
@@ -159,7 +161,11 @@ func TestCluster_OwnerTakesPrecedenceOverReferences(t *testing.T) {
 		f.createSecondCluster()
 		require.NoError(t, env.Client.Delete(t.Context(), f.cluster))
 		f.reconcile()
-		assert.Contains(t, f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message, "Cluster tiger to exist")
+		assert.Contains(
+			t,
+			f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message,
+			"Cluster tiger to exist",
+		)
 		f.assertUntouched()
 	})
 }
@@ -228,7 +234,11 @@ func TestCluster_SuccessorTakesOverChildren(t *testing.T) {
 	env.Change(t, f.cluster, func() { f.cluster.Spec.ControlPlaneRef.Name = "another" })
 	f.reconcile()
 	assert.NotEmpty(t, f.controlPlane.Finalizers, "the successor does not exist yet")
-	assert.Contains(t, f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message, "which does not exist")
+	assert.Contains(
+		t,
+		f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message,
+		"which does not exist",
+	)
 	another := newControlPlane(f.namespace, "another")
 	testenv.OwnedBy(another, f.cluster, clusterv1.GroupVersion.WithKind("Cluster"))
 	env.Create(t, another)

@@ -40,7 +40,12 @@ func TestLeases_DetectStoppedComponent(t *testing.T) {
 	assert.Empty(t, seen.stopped(now))
 
 	seen, _ = leases(nil).observe(now, time.Time{}, both, nil)
-	assert.Equal(t, "kube-controller-manager and kube-scheduler", seen.stopped(now.Add(leaseTimeout)), "a missing lease counts as stopped")
+	assert.Equal(
+		t,
+		"kube-controller-manager and kube-scheduler",
+		seen.stopped(now.Add(leaseTimeout)),
+		"a missing lease counts as stopped",
+	)
 }
 
 // The controller manager keeps the longer timeout, because it waits for its previous lease to expire.

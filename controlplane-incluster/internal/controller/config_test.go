@@ -49,7 +49,10 @@ func TestClusterConfig_AppliedWithoutRestart(t *testing.T) {
 	assert.Empty(t, cmp.Diff(set.Spec, f.deployment().Spec))
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 
-	f.workload.configStatus = clusterconfig.Status{Outcome: clusterconfig.OutcomeRejected, Message: "spec: scheduler: nonsense"}
+	f.workload.configStatus = clusterconfig.Status{
+		Outcome: clusterconfig.OutcomeRejected,
+		Message: "spec: scheduler: nonsense",
+	}
 	f.reconcile()
 	rejected := f.condition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse)
 	assert.Contains(t, rejected.Message, "spec: scheduler: nonsense")

@@ -167,7 +167,11 @@ func TestDeletion_PollsMachinePools(t *testing.T) {
 	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
 
 	assert.Zero(t, f.reconcile(), "Machines are watched, not polled")
-	assert.Contains(t, f.condition(controlplanev1.DeletingCondition, metav1.ConditionTrue).Message, "Machines to be deleted")
+	assert.Contains(
+		t,
+		f.condition(controlplanev1.DeletingCondition, metav1.ConditionTrue).Message,
+		"Machines to be deleted",
+	)
 
 	require.NoError(t, env.Client.Delete(t.Context(), machine))
 	assert.Equal(t, 10*time.Second, f.reconcile().RequeueAfter)

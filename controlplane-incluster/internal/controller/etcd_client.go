@@ -66,7 +66,12 @@ type EtcdClient struct {
 }
 
 // Change implements [EtcdMembers].
-func (c EtcdClient) Change(ctx context.Context, access EtcdAccess, members []etcd.Member, step plan.MemberChange) error {
+func (c EtcdClient) Change(
+	ctx context.Context,
+	access EtcdAccess,
+	members []etcd.Member,
+	step plan.MemberChange,
+) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	connection, err := c.connect(access)

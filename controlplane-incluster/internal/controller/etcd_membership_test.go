@@ -174,7 +174,10 @@ func TestEtcd_ReplacesMemberWithDeletedClaim(t *testing.T) {
 	f, members := threeMembers(t)
 	lost := members.members[1]
 	ordinal, _ := f.names().EtcdOrdinal(lost.PeerURL)
-	require.NoError(t, env.Client.Delete(t.Context(), get(f, f.names().EtcdClaim(ordinal), &corev1.PersistentVolumeClaim{})))
+	require.NoError(
+		t,
+		env.Client.Delete(t.Context(), get(f, f.names().EtcdClaim(ordinal), &corev1.PersistentVolumeClaim{})),
+	)
 	f.settleMembers(members, 3)
 	for _, member := range members.members {
 		assert.NotEqual(t, lost.ID, member.ID)
@@ -282,7 +285,12 @@ func TestEtcd_RecoversFromSurvivor(t *testing.T) {
 		c.Annotations[contract.RecoverFromAnnotation] = survivor.Name
 	})
 	f.reconcile()
-	assert.Contains(t, f.controlPlane.Annotations, contract.RecoverFromAnnotation, "an outdated member list must not cancel the recovery")
+	assert.Contains(
+		t,
+		f.controlPlane.Annotations,
+		contract.RecoverFromAnnotation,
+		"an outdated member list must not cancel the recovery",
+	)
 	members.members = nil
 	members.publish()
 	startModes := func() map[string]string {

@@ -17,7 +17,11 @@ import (
 
 // DryRun runs all phases of a reconcile with writes that have no effect, and returns the encoded snapshot from before
 // and after them.
-func (r *Reconciler) DryRun(ctx context.Context, c client.Client, controlPlane *controlplanev1.K0smotronControlPlane) (before, after []byte, err error) {
+func (r *Reconciler) DryRun(
+	ctx context.Context,
+	c client.Client,
+	controlPlane *controlplanev1.K0smotronControlPlane,
+) (before, after []byte, err error) {
 	s, err := r.observe(ctx, controlPlane.DeepCopy())
 	if err != nil {
 		return nil, nil, err

@@ -231,7 +231,12 @@ func TestReconcile_SupportsClusterNamesInvalidForServices(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			f := newFixtureNamed(t, name).available()
-			assert.Equal(t, name, f.deployment().Spec.Template.Labels[clusterv1.ClusterNameLabel], "the label must contain the original name")
+			assert.Equal(
+				t,
+				name,
+				f.deployment().Spec.Template.Labels[clusterv1.ClusterNameLabel],
+				"the label must contain the original name",
+			)
 			assert.NotNil(t, get(f, name+"-ca", &corev1.Secret{}), "Cluster API's Secret names must not be changed")
 			assert.Len(t, f.children(), childCount)
 			require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
@@ -296,7 +301,12 @@ func TestInitialization_PrecedesClusterConfig(t *testing.T) {
 	f.reconcile()
 	f.condition(controlplanev1.InitializedCondition, metav1.ConditionTrue)
 	assert.Empty(t, f.workload.applied)
-	assert.EqualValues(t, storage, f.secret("identity").Data[desired.KeyStorage], "the identity Secret must be written first")
+	assert.EqualValues(
+		t,
+		storage,
+		f.secret("identity").Data[desired.KeyStorage],
+		"the identity Secret must be written first",
+	)
 }
 
 func TestInitialization_WaitsForJoinInfo(t *testing.T) {

@@ -102,7 +102,10 @@ func (f *fixture) start(changes ...func(*controller.Reconciler)) *requests {
 	for _, change := range changes {
 		change(reconciler)
 	}
-	require.NoError(f.t, reconciler.SetupWithManager(mgr, f.workload, ctrlcontroller.Options{SkipNameValidation: new(true)}))
+	require.NoError(
+		f.t,
+		reconciler.SetupWithManager(mgr, f.workload, ctrlcontroller.Options{SkipNameValidation: new(true)}),
+	)
 	go func() { assert.NoError(f.t, mgr.Start(f.t.Context())) }()
 	return counter
 }

@@ -31,7 +31,10 @@ import (
 )
 
 // observe reads the snapshot for one reconcile. It stops early if the control plane must not be reconciled.
-func (r *Reconciler) observe(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) (*state.State, error) {
+func (r *Reconciler) observe(
+	ctx context.Context,
+	controlPlane *controlplanev1.K0smotronControlPlane,
+) (*state.State, error) {
 	s := &state.State{Now: r.Clock.Now(), Provider: r.Provider, ControlPlane: controlPlane}
 	capi := &clusterAdapter{cached: r.Client, live: r.Live}
 	err := capi.readCluster(ctx, s)
@@ -227,7 +230,13 @@ func find[T any, P interface {
 	return nil, nil
 }
 
-func listByRole(ctx context.Context, reader client.Reader, s *state.State, role desired.Role, list client.ObjectList) error {
+func listByRole(
+	ctx context.Context,
+	reader client.Reader,
+	s *state.State,
+	role desired.Role,
+	list client.ObjectList,
+) error {
 	selector := client.MatchingLabels(s.Names().Selector(role))
 	if err := reader.List(ctx, list, client.InNamespace(s.ControlPlane.Namespace), selector); err != nil {
 		return fmt.Errorf("listing %s objects: %w", role, err)

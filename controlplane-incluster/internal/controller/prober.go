@@ -112,7 +112,10 @@ func NewProber(options workload.DirectOptions, fieldOwner string) *Prober {
 }
 
 // Start implements source.Source. Probing continues until ctx is canceled.
-func (p *Prober) Start(ctx context.Context, reconcileQueue workqueue.TypedRateLimitingInterface[reconcile.Request]) error {
+func (p *Prober) Start(
+	ctx context.Context,
+	reconcileQueue workqueue.TypedRateLimitingInterface[reconcile.Request],
+) error {
 	p.mutex.Lock()
 	p.reconcileQueue = reconcileQueue
 	p.mutex.Unlock()
@@ -250,7 +253,11 @@ func (p *Prober) Forget(controlPlane client.ObjectKey) {
 }
 
 // ApplyConfig implements [WorkloadClusters]. Previously applied fields that config omits are removed.
-func (p *Prober) ApplyConfig(ctx context.Context, target ProbeTarget, config *unstructured.Unstructured) (string, error) {
+func (p *Prober) ApplyConfig(
+	ctx context.Context,
+	target ProbeTarget,
+	config *unstructured.Unstructured,
+) (string, error) {
 	cluster, err := p.cluster(target)
 	if err != nil {
 		return "", err

@@ -90,7 +90,11 @@ func TestRestore_NewClusterGetsDataAndCAs(t *testing.T) {
 	f.reconcile()
 	f.reconcile()
 	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
-	assert.Empty(t, get(f, f.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{}).OwnerReferences, "the volume must not be garbage collected")
+	assert.Empty(
+		t,
+		get(f, f.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{}).OwnerReferences,
+		"the volume must not be garbage collected",
+	)
 	f.runEtcd(1)
 	f.etcdPod(corev1.ConditionTrue)
 	known := members.record
@@ -107,7 +111,11 @@ func TestRestore_NewClusterGetsDataAndCAs(t *testing.T) {
 	f.workload.up()
 	f.workload.result.Storage = "another"
 	f.reconcile()
-	assert.Contains(t, f.condition(controlplanev1.InitializedCondition, metav1.ConditionFalse).Message, "does not serve the data")
+	assert.Contains(
+		t,
+		f.condition(controlplanev1.InitializedCondition, metav1.ConditionFalse).Message,
+		"does not serve the data",
+	)
 	f.workload.up()
 	for range 3 {
 		f.reconcile()

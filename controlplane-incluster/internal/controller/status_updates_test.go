@@ -89,9 +89,12 @@ func TestStatus_StableDuringCrashLoop(t *testing.T) {
 			want: "container k0s exited with code 2",
 		},
 		"Pull": {
-			first:   corev1.ContainerStatus{State: containerWaiting("ErrImagePull")},
-			retries: []corev1.ContainerStatus{{State: containerWaiting("ImagePullBackOff")}, {State: containerWaiting("ErrImagePull")}},
-			want:    "container k0s is waiting: ImagePullBackOff",
+			first: corev1.ContainerStatus{State: containerWaiting("ErrImagePull")},
+			retries: []corev1.ContainerStatus{
+				{State: containerWaiting("ImagePullBackOff")},
+				{State: containerWaiting("ErrImagePull")},
+			},
+			want: "container k0s is waiting: ImagePullBackOff",
 		},
 	}
 	for name, tc := range cases {

@@ -68,7 +68,11 @@ func TestVolume_ExpansionRaisesQuotaWithOneRestart(t *testing.T) {
 	env.Get(t, claim)
 	assert.Equal(t, sized("10Gi"), claim.Spec.Resources.Requests)
 	f.reconcile()
-	assert.Contains(t, f.condition(controlplanev1.RollingOutCondition, metav1.ConditionTrue).Message, "an etcd volume expansion")
+	assert.Contains(
+		t,
+		f.condition(controlplanev1.RollingOutCondition, metav1.ConditionTrue).Message,
+		"an etcd volume expansion",
+	)
 	env.ChangeStatus(t, claim, func() { claim.Status.Capacity = sized("10Gi") })
 	assertQuota(4, 1)
 
@@ -121,7 +125,11 @@ func TestEtcd_UpgradesOneMinorVersionAtATime(t *testing.T) {
 		f.passCanary()
 	}
 	set("example.org/etcd:v3.8.0")
-	assert.Contains(t, f.condition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message, "v3.7 first")
+	assert.Contains(
+		t,
+		f.condition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
+		"v3.7 first",
+	)
 	assert.Equal(t, before.Generation, f.etcdSet().Generation)
 
 	set("example.org/etcd:v3.7.99")

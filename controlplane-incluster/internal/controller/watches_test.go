@@ -90,7 +90,12 @@ func TestWatches_RepairDrift(t *testing.T) {
 			env.Change(t, tc.object, func() {
 				tc.modify(tc.object)
 			})
-			require.Eventually(t, func() bool { env.Get(t, tc.object); return tc.repaired(tc.object) }, watchTimeout, 20*time.Millisecond)
+			require.Eventually(
+				t,
+				func() bool { env.Get(t, tc.object); return tc.repaired(tc.object) },
+				watchTimeout,
+				20*time.Millisecond,
+			)
 		})
 	}
 	t.Run("Deleted", func(t *testing.T) {

@@ -87,7 +87,10 @@ func (u unmanaged) requireSecret(p *plan.Plan, description, keys string) bool {
 func (u unmanaged) Health(*plan.Plan) conditions.Result {
 	switch {
 	case !u.K0s.Ready():
-		return conditions.Unknown(controlplanev1.ReconciliationUnknownReason, "Datastore health is unknown because no API server is ready")
+		return conditions.Unknown(
+			controlplanev1.ReconciliationUnknownReason,
+			"Datastore health is unknown because no API server is ready",
+		)
 	case u.Probe.StoppedComponents != "":
 		return conditions.Unknown(controlplanev1.ReconciliationUnknownReason, "The API server is ready, but "+
 			u.Probe.StoppedComponents+" cannot renew leases; check whether the database is full or read-only")

@@ -27,18 +27,25 @@ func (e managedEtcd) Health(p *plan.Plan) conditions.Result {
 	}
 	switch status, deleted := e.Probe.Etcd, e.lastDeletedClaim(); {
 	case status.Alarm == etcd.AlarmCorrupt:
-		return unhealthy("etcd has detected data corruption and rejects all requests; restore a snapshot, see " + docs.EtcdDataLost)
+		return unhealthy(
+			"etcd has detected data corruption and rejects all requests; restore a snapshot, see " + docs.EtcdDataLost,
+		)
 	case status.Alarm == etcd.AlarmNoSpace:
 		return unhealthy("The etcd database is full and rejects all writes except deletions; " + e.freeSpaceAdvice() +
 			". Writes then resume automatically")
 	case deleted != "":
-		return unhealthy("PersistentVolumeClaim " + deleted + " is being deleted. Its data is retained, but etcd cannot restart" +
-			problems + "; see " + docs.EtcdVolumeDeleted)
+		return unhealthy(
+			"PersistentVolumeClaim " + deleted + " is being deleted. Its data is retained, but etcd cannot restart" +
+				problems + "; see " + docs.EtcdVolumeDeleted,
+		)
 	case !e.Quorum().HasQuorum():
 		return unhealthy(e.noQuorumMessage(p, problems) + e.snapshotAdvice())
 	case status.FullPercent > 0:
 		return conditions.True(controlplanev1.NearlyFullReason, fmt.Sprintf(
-			"The etcd database is more than %d%% full and will reject writes at 100%%; %s", status.FullPercent, e.freeSpaceAdvice()))
+			"The etcd database is more than %d%% full and will reject writes at 100%%; %s",
+			status.FullPercent,
+			e.freeSpaceAdvice(),
+		))
 	case p.EtcdStep.Message != "" && (e.MembersListed() || len(p.EtcdStatefulSets) != e.replicas()):
 		return conditions.True(controlplanev1.HealthyReason, p.EtcdStep.Message+problems)
 	}
@@ -66,7 +73,9 @@ func (e managedEtcd) noQuorumMessage(p *plan.Plan, problems string) string {
 	switch {
 	case !e.Initialized():
 		return waiting
-	case e.AnyMember((*state.Member).StoppedForRecovery), p.EtcdStep.Kind == etcd.Stop, p.EtcdStep.Kind == etcd.ForceNewCluster:
+	case e.AnyMember((*state.Member).StoppedForRecovery),
+		p.EtcdStep.Kind == etcd.Stop,
+		p.EtcdStep.Kind == etcd.ForceNewCluster:
 		return waiting + "; " + p.EtcdStep.Message
 	case votes.Voting <= 1:
 		return waiting

@@ -29,10 +29,16 @@ func (e managedEtcd) planVolume(p *plan.Plan, spec desired.Etcd, m *state.Member
 	case !protect && m.Volume.Protected:
 		releaseVolume(p, claim, "the control plane no longer depends on its data")
 	case expanded != nil:
-		p.AddWithEvent(controlplanev1.ConfigurationAppliedCondition,
-			plan.Eventf(plan.VolumeExpansionRequested, "Expanding PersistentVolumeClaim %s: spec.storage.etcd.persistence.size is %s",
-				claim.Name, expanded.Spec.Resources.Requests.Storage()),
-			plan.ExpandVolume{Claim: claim, Expanded: expanded})
+		p.AddWithEvent(
+			controlplanev1.ConfigurationAppliedCondition,
+			plan.Eventf(
+				plan.VolumeExpansionRequested,
+				"Expanding PersistentVolumeClaim %s: spec.storage.etcd.persistence.size is %s",
+				claim.Name,
+				expanded.Spec.Resources.Requests.Storage(),
+			),
+			plan.ExpandVolume{Claim: claim, Expanded: expanded},
+		)
 	}
 }
 

@@ -27,7 +27,11 @@ func (k kine) Plan(p *plan.Plan, _ pki.Issuer) {
 		return
 	}
 	if dataSource(k.DatastoreSecret) == "" {
-		p.Block(condition, controlplanev1.WaitingReason, "Waiting for the key "+controlplanev1.KineDataSourceKey+" in "+secret)
+		p.Block(
+			condition,
+			controlplanev1.WaitingReason,
+			"Waiting for the key "+controlplanev1.KineDataSourceKey+" in "+secret,
+		)
 	} else if err := k.validate(); err != nil {
 		p.Block(condition, controlplanev1.InvalidConfigurationReason, secret+": "+err.Error())
 	}

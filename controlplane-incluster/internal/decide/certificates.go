@@ -76,7 +76,11 @@ func planPair(s *state.State, p *plan.Plan, issuer pki.Issuer, purpose pki.Purpo
 		}
 		p.WatchSecret(condition, s.Cluster.Name, secret)
 	case !choice.Use.IsZero():
-		p.AddWithEvent(condition, plan.Because(cause), plan.Create{Object: desired.PairSecret(s.Names(), purpose, choice.Use)})
+		p.AddWithEvent(
+			condition,
+			plan.Because(cause),
+			plan.Create{Object: desired.PairSecret(s.Names(), purpose, choice.Use)},
+		)
 	}
 	return choice.Use, choice.Err
 }

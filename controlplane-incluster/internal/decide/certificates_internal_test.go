@@ -32,21 +32,45 @@ func TestChoosePair(t *testing.T) {
 		"Supplied":                     {sources: pairSources{Stored: other}, use: other},
 		"SuppliedAndBroken":            {sources: pairSources{Stored: broken}, wantErr: "matching key pair"},
 		"ReplacedBeforeInitialization": {sources: pairSources{Stored: other, Running: original}, use: other},
-		"Running":                      {sources: pairSources{Stored: original, Running: original, Recorded: original.Fingerprint()}, use: original},
+		"Running": {
+			sources: pairSources{Stored: original, Running: original, Recorded: original.Fingerprint()},
+			use:     original,
+		},
 		"Emptied": {
-			sources: pairSources{SecretExists: true, Running: original, Recorded: original.Fingerprint()}, use: original, wantErr: "delete it",
+			sources: pairSources{
+				SecretExists: true,
+				Running:      original,
+				Recorded:     original.Fingerprint(),
+			},
+			use:     original,
+			wantErr: "delete it",
 		},
 		"SuppliedEmpty": {sources: pairSources{SecretExists: true}, wantErr: "add tls.crt"},
 		"Deleted":       {sources: pairSources{Running: original, Recorded: original.Fingerprint()}, use: original},
 		"Replaced": {
-			sources: pairSources{Stored: other, Running: original, Recorded: original.Fingerprint()}, use: original, wantErr: "delete it",
+			sources: pairSources{
+				Stored:   other,
+				Running:  original,
+				Recorded: original.Fingerprint(),
+			},
+			use:     original,
+			wantErr: "delete it",
 		},
 		"ReplacedAndBroken": {
-			sources: pairSources{Stored: broken, Running: original, Recorded: original.Fingerprint()}, use: original, wantErr: "delete it",
+			sources: pairSources{
+				Stored:   broken,
+				Running:  original,
+				Recorded: original.Fingerprint(),
+			},
+			use:     original,
+			wantErr: "delete it",
 		},
-		"Restored":                 {sources: pairSources{Stored: original, Recorded: original.Fingerprint()}, use: original},
-		"RestoredWithDifferentKey": {sources: pairSources{Stored: other, Recorded: original.Fingerprint()}, wantErr: "from a backup"},
-		"RestoredWithoutSecret":    {sources: pairSources{Recorded: original.Fingerprint()}, wantErr: "from a backup"},
+		"Restored": {sources: pairSources{Stored: original, Recorded: original.Fingerprint()}, use: original},
+		"RestoredWithDifferentKey": {
+			sources: pairSources{Stored: other, Recorded: original.Fingerprint()},
+			wantErr: "from a backup",
+		},
+		"RestoredWithoutSecret": {sources: pairSources{Recorded: original.Fingerprint()}, wantErr: "from a backup"},
 		"Expired": {
 			sources: pairSources{Stored: original, Now: testenv.Now.Add(20 * 365 * 24 * time.Hour)},
 			wantErr: "expired",

@@ -37,8 +37,11 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 		planCertificates(s, p, issuer)
 		planService(s, p)
 		// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
-		p.AddWithEvent(controlplanev1.EtcdClusterHealthyCondition, plan.Because("pods use it to verify the cluster's identity"),
-			plan.Apply{Object: desired.IdentitySecret(s.Names(), s.Identity, s.ControlPlane.UID)})
+		p.AddWithEvent(
+			controlplanev1.EtcdClusterHealthyCondition,
+			plan.Because("pods use it to verify the cluster's identity"),
+			plan.Apply{Object: desired.IdentitySecret(s.Names(), s.Identity, s.ControlPlane.UID)},
+		)
 		store.Plan(p, issuer)
 		planK0s(s, p, store, issuer)
 		planKubeconfig(s, p, issuer)

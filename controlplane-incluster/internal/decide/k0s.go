@@ -159,7 +159,10 @@ func planOldRevisions(s *state.State, p *plan.Plan, current string) {
 		if complete && secret.Name != current {
 			p.Delete(componentsHealthy, secret, "the rollout of revision "+current+" is complete")
 		}
-		if !slices.ContainsFunc(outdated, func(pod corev1.Pod) bool { return desired.RevisionName(pod.Spec) == secret.Name }) {
+		if !slices.ContainsFunc(
+			outdated,
+			func(pod corev1.Pod) bool { return desired.RevisionName(pod.Spec) == secret.Name },
+		) {
 			continue
 		}
 		// An unreadable old revision must not block the rollout that replaces it.

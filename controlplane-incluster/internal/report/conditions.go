@@ -117,9 +117,15 @@ func initialized(in input) conditions.Result {
 	case in.Initialized():
 		return conditions.True(controlplanev1.InitializedReason, "")
 	case in.Deleting():
-		return conditions.False(controlplanev1.NotInitializedReason, "The control plane was deleted before it was initialized")
+		return conditions.False(
+			controlplanev1.NotInitializedReason,
+			"The control plane was deleted before it was initialized",
+		)
 	}
-	return conditions.False(controlplanev1.NotInitializedReason, "Waiting for a failed write to be retried; see the other conditions")
+	return conditions.False(
+		controlplanev1.NotInitializedReason,
+		"Waiting for a failed write to be retried; see the other conditions",
+	)
 }
 
 func rollingOut(in input) conditions.Result {
@@ -175,7 +181,8 @@ func etcdChange(set *appsv1.StatefulSet) string {
 
 func resizeProblem(claim *corev1.PersistentVolumeClaim) string {
 	for _, c := range claim.Status.Conditions {
-		failed := c.Type == corev1.PersistentVolumeClaimControllerResizeError || c.Type == corev1.PersistentVolumeClaimNodeResizeError
+		failed := c.Type == corev1.PersistentVolumeClaimControllerResizeError ||
+			c.Type == corev1.PersistentVolumeClaimNodeResizeError
 		if failed && c.Status == corev1.ConditionTrue {
 			return ": " + conditions.Stable(c.Message)
 		}

@@ -43,14 +43,22 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 	in := input{s, p}
 	setFields(&target.Status, in)
 	setVersions(&target.Status, s)
-	conditions.Evaluate(target, in,
+	conditions.Evaluate(
+		target,
+		in,
 		rule(controlplanev1.CertificatesAvailableCondition, certificatesAvailable),
 		rule(controlplanev1.EndpointReadyCondition, endpointReady),
 		rule(controlplanev1.ConfigurationAppliedCondition, configurationApplied),
-		rule(controlplanev1.EtcdClusterHealthyCondition, func(in input) conditions.Result { return datastore.For(in.State).Health(in.plan) }),
+		rule(
+			controlplanev1.EtcdClusterHealthyCondition,
+			func(in input) conditions.Result { return datastore.For(in.State).Health(in.plan) },
+		),
 		rule(controlplanev1.ControlPlaneComponentsHealthyCondition, componentsHealthy),
 		rule(controlplanev1.InitializedCondition, initialized),
-		rule(controlplanev1.BackedUpCondition, func(in input) conditions.Result { return backup.BackedUp(in.State, in.plan) }),
+		rule(
+			controlplanev1.BackedUpCondition,
+			func(in input) conditions.Result { return backup.BackedUp(in.State, in.plan) },
+		),
 		rule(controlplanev1.RollingOutCondition, rollingOut),
 		rule(controlplanev1.ScalingUpCondition, scalingUp),
 		rule(controlplanev1.ScalingDownCondition, scalingDown),
@@ -67,7 +75,9 @@ func ObservationFailed(target *controlplanev1.K0smotronControlPlane, err error) 
 // rule gives precedence to a failed write, then to a move or hibernation, and then to a blocker in the plan.
 func rule(conditionType string, evaluate func(input) conditions.Result) conditions.Rule[input] {
 	needsPods := slices.Contains([]string{
-		controlplanev1.EndpointReadyCondition, controlplanev1.EtcdClusterHealthyCondition, controlplanev1.ControlPlaneComponentsHealthyCondition,
+		controlplanev1.EndpointReadyCondition,
+		controlplanev1.EtcdClusterHealthyCondition,
+		controlplanev1.ControlPlaneComponentsHealthyCondition,
 	}, conditionType)
 	return conditions.Rule[input]{Type: conditionType, Evaluate: func(in input) conditions.Result {
 		switch blocker, blocked := in.plan.Blocked[conditionType]; {
@@ -76,8 +86,11 @@ func rule(conditionType string, evaluate func(input) conditions.Result) conditio
 		case needsPods && in.IsMoveSource():
 			return backup.MoveCondition(in.State)
 		case needsPods && in.ScaledToZero():
-			return conditions.False(controlplanev1.HibernatedReason, "Hibernated because spec.replicas is 0; all data is retained. "+
-				"To resume, restore the previous value (a lower value may remove etcd members)")
+			return conditions.False(
+				controlplanev1.HibernatedReason,
+				"Hibernated because spec.replicas is 0; all data is retained. "+
+					"To resume, restore the previous value (a lower value may remove etcd members)",
+			)
 		case blocked:
 			return blocker
 		}

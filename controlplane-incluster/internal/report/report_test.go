@@ -63,7 +63,11 @@ func TestStatus_Conditions(t *testing.T) {
 		rolling    = controlplanev1.RollingOutCondition
 	)
 	deletedVolume := state.Volume{
-		Claim: &corev1.PersistentVolumeClaim{ObjectMeta: metav1.ObjectMeta{Name: "data"}}, State: state.VolumeActive, Deleting: true,
+		Claim: &corev1.PersistentVolumeClaim{
+			ObjectMeta: metav1.ObjectMeta{Name: "data"},
+		},
+		State:    state.VolumeActive,
+		Deleting: true,
 	}
 	cases := map[string]struct {
 		change             func(s *state.State, p *plan.Plan)
@@ -133,7 +137,10 @@ func TestStatus_Conditions(t *testing.T) {
 			change: func(s *state.State, p *plan.Plan) {
 				list := []etcd.Member{{ID: 1}, {ID: 2, Learner: true}}
 				s.Probe.Etcd.Members, s.Etcd.Members[0].Entry = list, &list[0]
-				s.Etcd.Members = append(s.Etcd.Members, &state.Member{Ordinal: 1, StatefulSet: &appsv1.StatefulSet{}, Entry: &list[1]})
+				s.Etcd.Members = append(
+					s.Etcd.Members,
+					&state.Member{Ordinal: 1, StatefulSet: &appsv1.StatefulSet{}, Entry: &list[1]},
+				)
 				p.EtcdStep = etcd.Step{Kind: etcd.Promote, Message: "promoting member 1"}
 			},
 			condition: etcdHealth, status: "True", message: "promoting member 1", available: "True",

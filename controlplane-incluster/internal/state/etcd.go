@@ -222,7 +222,8 @@ func (s *State) memberState(m *Member) etcd.MemberState {
 	}
 	if set != nil {
 		// Until the StatefulSet controller has observed the scale-down, it may recreate the pod and the claim.
-		member.PodGone = m.Pod == nil && ptr.Deref(set.Spec.Replicas, 1) == 0 && set.Status.ObservedGeneration == set.Generation
+		member.PodGone = m.Pod == nil && ptr.Deref(set.Spec.Replicas, 1) == 0 &&
+			set.Status.ObservedGeneration == set.Generation
 		member.KnownGood = s.AnyMember(func(other *Member) bool {
 			return other.StatefulSet != nil && desired.HasRunTemplateOf(other.StatefulSet, set)
 		})

@@ -20,7 +20,9 @@ import (
 
 func newState(members ...*state.Member) *state.State {
 	return &state.State{
-		ControlPlane: &controlplanev1.K0smotronControlPlane{}, Cluster: &state.Cluster{Name: "tiger"}, Etcd: state.Etcd{Members: members},
+		ControlPlane: &controlplanev1.K0smotronControlPlane{},
+		Cluster:      &state.Cluster{Name: "tiger"},
+		Etcd:         state.Etcd{Members: members},
 	}
 }
 

@@ -83,7 +83,8 @@ var rejections = map[string]rejection{
 		"machineNaming.template may contain only lowercase letters",
 	},
 	"NamingCode": {
-		minimal + `machineNaming: {template: "{{ printf .random }}"}`, "machineNaming.template may contain only lowercase letters",
+		minimal + `machineNaming: {template: "{{ printf .random }}"}`,
+		"machineNaming.template may contain only lowercase letters",
 	},
 	"NamingUpperCase": {
 		minimal + `machineNaming: {template: "A-{{ .random }}"}`, "machineNaming.template may contain only lowercase letters",

@@ -69,7 +69,11 @@ func TestRun(t *testing.T) { // Not parallel: it sets an environment variable.
 	}, waitTimeout, 50*time.Millisecond)
 }
 
-func waitForBootstrapCondition(t *testing.T, controlPlane *controlplanev1.K0sControlPlane, status metav1.ConditionStatus) {
+func waitForBootstrapCondition(
+	t *testing.T,
+	controlPlane *controlplanev1.K0sControlPlane,
+	status metav1.ConditionStatus,
+) {
 	t.Helper()
 	const condition = controlplanev1.BootstrapProviderReadyCondition
 	if !assert.Eventually(t, func() bool {

@@ -213,7 +213,11 @@ func TestReconcile_ContinuesWhenSecretWritesFail(t *testing.T) {
 	assert.Equal(t, int32(3), *f.controlPlane.Status.ReadyReplicas)
 	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
-	assert.Contains(t, f.requireCondition(controlplanev1.MachinesReadyCondition, metav1.ConditionTrue).Message, "injected Secret failure")
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.MachinesReadyCondition, metav1.ConditionTrue).Message,
+		"injected Secret failure",
+	)
 	f.assertIdle()
 	name := f.names()[0]
 	f.remove(name)
@@ -263,7 +267,11 @@ func TestReconcile_NewClusterWaitsForTemplate(t *testing.T) {
 	missing := blockerCases()["TemplateMissing"]
 	missing.inject(f)
 	f.reconcile()
-	assert.Contains(t, f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message, missing.message)
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
+		missing.message,
+	)
 	assert.NotContains(t, f.controlPlane.Annotations, contract.NextMachineAnnotation)
 	missing.fix(f)
 	f.settled()

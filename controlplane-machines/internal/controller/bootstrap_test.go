@@ -103,7 +103,11 @@ func TestReconcile_ReportsRejectedConfig(t *testing.T) {
 	f.reconcile()
 	_, err := f.tryReconcile()
 	require.Error(t, err)
-	assert.Contains(t, f.requireCondition(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionFalse).Message, "upgrade it")
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionFalse).Message,
+		"upgrade it",
+	)
 	assert.Empty(t, f.names(), "the Machine is created last")
 	rejects.Store(false)
 	f.settled()

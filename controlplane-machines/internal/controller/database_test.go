@@ -44,8 +44,11 @@ func TestReconcile_RejectsSharedDatabase(t *testing.T) {
 			first := newFixture(t, stored)
 			if test.secret != "" {
 				first.reconcile()
-				assert.Contains(t, first.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
-					"Waiting for key url in Secret source")
+				assert.Contains(
+					t,
+					first.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
+					"Waiting for key url in Secret source",
+				)
 				assert.Empty(t, first.names())
 			}
 			source(first, "tiger")
@@ -55,8 +58,11 @@ func TestReconcile_RejectsSharedDatabase(t *testing.T) {
 			for range 3 {
 				copied.step()
 			}
-			assert.Contains(t, copied.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
-				"already used by K0sControlPlane "+first.namespace+"/tiger")
+			assert.Contains(
+				t,
+				copied.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
+				"already used by K0sControlPlane "+first.namespace+"/tiger",
+			)
 			assert.Empty(t, copied.names())
 
 			first.controlPlane.Finalizers = nil
@@ -87,7 +93,11 @@ func TestReconcile_BlocksDatabaseChange(t *testing.T) {
 		f.step()
 	}
 	assert.Len(t, f.names(), 1)
-	assert.Contains(t, f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message, "revert the change")
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
+		"revert the change",
+	)
 	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 
 	source("tiger:second@10.0.0.9/stays")

@@ -228,7 +228,11 @@ func TestReconcile_DoesNotScaleWhileUnreachable(t *testing.T) {
 	for range 6 {
 		f.step()
 	}
-	assert.True(t, contract.IsHealthyMember(get(f, names[0], &clusterv1.Machine{})), "a one-minute outage is within the grace period")
+	assert.True(
+		t,
+		contract.IsHealthyMember(get(f, names[0], &clusterv1.Machine{})),
+		"a one-minute outage is within the grace period",
+	)
 	f.change(replicas(1))
 	for range 36 {
 		f.step()

@@ -48,12 +48,18 @@ func (s *clusterMismatch) observe(responding, known types.UID) {
 
 // probeEndpoint opens a new connection, as a new client would. Existing connections keep working after a DNS record or
 // firewall rule is removed.
-func (r *Reconciler) probeEndpoint(ctx context.Context, o *observation, before probeState, other *clusterMismatch) probeState {
+func (r *Reconciler) probeEndpoint(
+	ctx context.Context,
+	o *observation,
+	before probeState,
+	other *clusterMismatch,
+) probeState {
 	unreachable := o.k0s == nil
 	if before.unreachable && !unreachable {
 		before = probeState{}
 	}
-	if !o.shouldReadWorkload() || !o.ControlPlane.Initialized() || o.now.Before(before.next) && unreachable == before.unreachable {
+	if !o.shouldReadWorkload() || !o.ControlPlane.Initialized() ||
+		o.now.Before(before.next) && unreachable == before.unreachable {
 		return before
 	}
 	ctx, cancel := context.WithTimeout(ctx, workloadclient.Timeout)

@@ -353,7 +353,11 @@ func TestReconcile_RestoredControlPlaneWaitsForCAs(t *testing.T) {
 		c.Annotations = map[string]string{contract.ClusterUIDAnnotation: state.FormatRecord(cluster, "original")}
 	})
 	f.step()
-	assert.Contains(t, f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse).Message, "is missing")
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse).Message,
+		"is missing",
+	)
 	assert.Empty(t, f.names())
 }
 

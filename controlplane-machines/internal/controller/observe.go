@@ -195,7 +195,13 @@ func listMachines(
 	ctx context.Context, reader client.Reader, o *observation,
 ) (machines []*clusterv1.Machine, foreign []string, err error) {
 	list := &clusterv1.MachineList{}
-	if err := listForCluster(ctx, reader, list, o, client.UnsafeDisableDeepCopy); err != nil { // Avoid copying the workers.
+	if err := listForCluster(
+		ctx,
+		reader,
+		list,
+		o,
+		client.UnsafeDisableDeepCopy,
+	); err != nil { // Avoid copying the workers.
 		return nil, nil, fmt.Errorf("listing Machines: %w", err)
 	}
 	for i := range list.Items {

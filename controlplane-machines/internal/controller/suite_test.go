@@ -11,6 +11,7 @@ import (
 	"testing"
 	"time"
 
+	"github.com/go-logr/logr/funcr"
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
@@ -23,7 +24,6 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
-	"github.com/go-logr/logr/funcr"
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/controller"
@@ -184,7 +184,12 @@ func (p fakeWorkloads) Reach(ctx context.Context, access workloadclient.Access, 
 }
 
 // reach calls read with the in-memory workload cluster, if it is reachable.
-func reach(ctx context.Context, simulated *double.Double, access workloadclient.Access, read workloadclient.ReadFunc) error {
+func reach(
+	ctx context.Context,
+	simulated *double.Double,
+	access workloadclient.Access,
+	read workloadclient.ReadFunc,
+) error {
 	connected, err := double.NewClusters(simulated).Client(ctx, access.Cluster)
 	if err != nil {
 		return err

@@ -84,7 +84,11 @@ func TestReconcile_IgnoresDifferentCluster(t *testing.T) {
 		f.step()
 	}
 	assert.Equal(t, before, f.names())
-	assert.Contains(t, f.requireCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message, "UID another")
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message,
+		"UID another",
+	)
 	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
 }
 
@@ -106,7 +110,11 @@ func TestReconcile_DoesNotReinitializeRunningCluster(t *testing.T) {
 		f.step()
 		require.Empty(t, f.names())
 	}
-	assert.Contains(t, f.requireCondition(controlplanev1.ScalingUpCondition, metav1.ConditionTrue).Message, "Do not delete")
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.ScalingUpCondition, metav1.ConditionTrue).Message,
+		"Do not delete",
+	)
 }
 
 func TestReconcile_IgnoresCopiedAnnotations(t *testing.T) {
@@ -153,7 +161,11 @@ func TestReconcile_AppliesClusterConfigWithoutRollout(t *testing.T) {
 	f.emitK0sEvent("FailedReconciling", "invalid setting")
 	f.step()
 	f.step()
-	assert.Contains(t, f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message, "invalid setting")
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
+		"invalid setting",
+	)
 	assert.Equal(t, before, f.names())
 
 	// The last status is kept during an outage, but only for the same configuration.
@@ -164,7 +176,11 @@ func TestReconcile_AppliesClusterConfigWithoutRollout(t *testing.T) {
 		c.Spec.K0sConfigSpec.K0s.Raw = []byte(`{"spec":{"telemetry":{"enabled":true}}}`)
 	})
 	f.step()
-	assert.Contains(t, f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown).Message, "to become reachable")
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown).Message,
+		"to become reachable",
+	)
 	f.double.Connect()
 	f.until("the configuration is applied", func() bool {
 		enabled, _, err := unstructured.NestedBool(f.clusterConfig().Object, "spec", "telemetry", "enabled")
@@ -216,7 +232,11 @@ func TestReconcile_ReportsExpiringCertificates(t *testing.T) {
 	assert.WithinDuration(t, f.clock.Now().Add(365*24*time.Hour), end.Time, time.Hour)
 	f.clock.Step(280 * 24 * time.Hour)
 	f.settled()
-	assert.Contains(t, f.requireCondition(controlplanev1.CertificatesCurrentCondition, metav1.ConditionFalse).Message, f.names()[0])
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.CertificatesCurrentCondition, metav1.ConditionFalse).Message,
+		f.names()[0],
+	)
 }
 
 // failingProbe is an endpoint that keeps existing connections but accepts no new ones.
@@ -236,7 +256,11 @@ func TestReconcile_ReportsFailingEndpointProbe(t *testing.T) {
 		f.clock.Step(time.Minute)
 		f.step()
 	}
-	assert.Contains(t, f.requireCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message, "no such host")
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message,
+		"no such host",
+	)
 	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
 
 	f.reconciler.Workloads = open
@@ -292,7 +316,11 @@ func TestReconcile_KeepsRecordedEndpoint(t *testing.T) {
 	}
 	assert.Len(t, f.names(), 1)
 	assert.Contains(t, server(), "https://10.0.0.1:6443")
-	assert.Contains(t, f.requireCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message, "use 10.0.0.1:6443")
+	assert.Contains(
+		t,
+		f.requireCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message,
+		"use 10.0.0.1:6443",
+	)
 	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 
 	name("10.0.0.1")
@@ -324,7 +352,11 @@ func TestReconcile_ProbeDetectsClusterMismatch(t *testing.T) {
 	f.clock.Step(time.Minute)
 	for range 4 { // The load balancer alternates between the clusters.
 		f.step()
-		assert.Contains(t, f.requireCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message, "UID another")
+		assert.Contains(
+			t,
+			f.requireCondition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse).Message,
+			"UID another",
+		)
 		f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
 		f.reconciler.Workloads = original
 	}

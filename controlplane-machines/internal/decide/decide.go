@@ -54,7 +54,14 @@ type Chain []Check
 
 // Checks returns all checks. Their order is significant.
 func Checks() Chain {
-	return slices.Concat(deletionChecks(), prerequisiteChecks(), scaleChecks(), cleanupChecks(), progressChecks(), safetyChecks())
+	return slices.Concat(
+		deletionChecks(),
+		prerequisiteChecks(),
+		scaleChecks(),
+		cleanupChecks(),
+		progressChecks(),
+		safetyChecks(),
+	)
 }
 
 // Decide returns the next action for a control plane.

@@ -90,8 +90,10 @@ func TestDecide_ControlPlaneDeletion(t *testing.T) {
 			want:     deletes("cp-9", decide.ReasonDeleting),
 		},
 		"WaitsForMachines": {
-			reason: "the finalizer remains until the Machines are deleted", snapshot: healthyState(1, deleting(0), machine("cp-1", terminating)),
-			want: waits(decide.ReasonWaitingForMachineDeletion), message: []string{"cp-1"},
+			reason:   "the finalizer remains until the Machines are deleted",
+			snapshot: healthyState(1, deleting(0), machine("cp-1", terminating)),
+			want:     waits(decide.ReasonWaitingForMachineDeletion),
+			message:  []string{"cp-1"},
 		},
 		"Done": {
 			reason: "nothing is left", snapshot: healthyState(0, deleting(0)), want: nothing(decide.ReasonDeletionCompleted),
@@ -131,8 +133,13 @@ func TestDecide_ScalingAndRollout(t *testing.T) {
 			want: creates("", decide.ReasonScalingUp), message: []string{"3 desired, 1 current", "reserving its name"},
 		},
 		"ScaleUp": {
-			reason: "the Machine gets the reserved name", snapshot: healthyState(1, withReplicas(3), reserved("cp-9")),
-			want: creates("cp-9", decide.ReasonScalingUp), message: []string{"Creating Machine cp-9 to scale up", "3 desired, 1 current"},
+			reason:   "the Machine gets the reserved name",
+			snapshot: healthyState(1, withReplicas(3), reserved("cp-9")),
+			want: creates(
+				"cp-9",
+				decide.ReasonScalingUp,
+			),
+			message: []string{"Creating Machine cp-9 to scale up", "3 desired, 1 current"},
 		},
 		"ScaleDown": {
 			reason: "the oldest Machine is deleted", snapshot: healthyState(3, withReplicas(1)),
@@ -143,8 +150,10 @@ func TestDecide_ScalingAndRollout(t *testing.T) {
 			want: creates("cp-9", decide.ReasonRollingOut), message: []string{"0 up to date"},
 		},
 		"RecreateThenRemoves": {
-			reason: "no more than replicas + 1", snapshot: healthyState(4, allOutdated, machine("cp-4", upToDate), withReplicas(3)),
-			want: deletes("cp-1", decide.ReasonRollingOut), message: []string{"v1.35.7 is not v1.36.3"},
+			reason:   "no more than replicas + 1",
+			snapshot: healthyState(4, allOutdated, machine("cp-4", upToDate), withReplicas(3)),
+			want:     deletes("cp-1", decide.ReasonRollingOut),
+			message:  []string{"v1.35.7 is not v1.36.3"},
 		},
 		"RecreateOfOne": {
 			reason: "a single replica surges to two", snapshot: healthyState(1, allOutdated, reserved("cp-9")),
@@ -155,8 +164,9 @@ func TestDecide_ScalingAndRollout(t *testing.T) {
 			want: deletes("cp-1", decide.ReasonRollingOut),
 		},
 		"DeleteFirstThenAdds": {
-			reason: "only two of three replicas exist", snapshot: healthyState(2, allOutdated, deleteFirst, withReplicas(3), reserved("cp-9")),
-			want: creates("cp-9", decide.ReasonRollingOut),
+			reason:   "only two of three replicas exist",
+			snapshot: healthyState(2, allOutdated, deleteFirst, withReplicas(3), reserved("cp-9")),
+			want:     creates("cp-9", decide.ReasonRollingOut),
 		},
 		"DeleteFirstBelowThree": {
 			reason:   "with one replica it would delete the cluster",
@@ -169,8 +179,9 @@ func TestDecide_ScalingAndRollout(t *testing.T) {
 			snapshot: healthyState(5, allOutdated, withReplicas(3)), want: deletes("cp-1", decide.ReasonRollingOut),
 		},
 		"EvenNumber": {
-			reason: "the decision is safe although admission rejects even counts", snapshot: healthyState(3, withReplicas(4), reserved("cp-9")),
-			want: creates("cp-9", decide.ReasonScalingUp),
+			reason:   "the decision is safe although admission rejects even counts",
+			snapshot: healthyState(3, withReplicas(4), reserved("cp-9")),
+			want:     creates("cp-9", decide.ReasonScalingUp),
 		},
 	})
 }
@@ -223,8 +234,9 @@ func TestDecide_NameReservation(t *testing.T) {
 			want:     waits(decide.ReasonMachineDeleting),
 		},
 		"UsedName": {
-			reason: "the reserved name is in use, so a new one is needed", snapshot: healthyState(1, withReplicas(3), reserved("cp-1")),
-			want: creates("", decide.ReasonScalingUp),
+			reason:   "the reserved name is in use, so a new one is needed",
+			snapshot: healthyState(1, withReplicas(3), reserved("cp-1")),
+			want:     creates("", decide.ReasonScalingUp),
 		},
 		"UnusedName": {
 			reason: "an unused reservation is harmless", snapshot: healthyState(3, reserved("cp-9")),

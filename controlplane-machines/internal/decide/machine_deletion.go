@@ -90,8 +90,12 @@ func releaseNonMember(p *plan, m *state.Machine) *Action {
 	case !p.MayBeInitialized() && !p.Reachable:
 		return release(m, ReasonNeverJoined, "The machine never initialized the cluster")
 	case !p.Reachable:
-		return blockDeletion(m, ReasonWaitingForAPI, "Waiting for the workload cluster to become reachable, to verify that etcd "+
-			"keeps quorum without this member")
+		return blockDeletion(
+			m,
+			ReasonWaitingForAPI,
+			"Waiting for the workload cluster to become reachable, to verify that etcd "+
+				"keeps quorum without this member",
+		)
 	default:
 		return nil
 	}
@@ -102,9 +106,13 @@ func releaseNonMember(p *plan, m *state.Machine) *Action {
 func releaseWithExternalStorage(p *plan, m *state.Machine) *Action {
 	switch {
 	case !p.Reachable && m.WasMember:
-		return blockDeletion(m, ReasonWaitingForAPI, "Waiting for the workload cluster to become reachable, because this may be "+
-			"the only healthy controller. The machine stores no cluster data. If it is permanently lost, run: kubectl "+
-			"annotate machine "+m.Name+" "+contract.LeaveHookAnnotation+"-")
+		return blockDeletion(
+			m,
+			ReasonWaitingForAPI,
+			"Waiting for the workload cluster to become reachable, because this may be "+
+				"the only healthy controller. The machine stores no cluster data. If it is permanently lost, run: kubectl "+
+				"annotate machine "+m.Name+" "+contract.LeaveHookAnnotation+"-",
+		)
 	case p.Reachable && !p.hasOtherController(m):
 		return blockDeletion(m, ReasonWaitingForReplacement,
 			"Waiting for a replacement, because this may be the only healthy controller")
@@ -141,7 +149,11 @@ func resolveUnregistered(p *plan, m *state.Machine) *Action {
 	}
 	since := m.Leave.TokenRevoked.Add(joinGracePeriod)
 	if left := since.Sub(p.Now); left > 0 {
-		step := blockDeletion(m, ReasonWaitingForJoin, "Waiting for any join request from before the token revocation to complete")
+		step := blockDeletion(
+			m,
+			ReasonWaitingForJoin,
+			"Waiting for any join request from before the token revocation to complete",
+		)
 		step.RequeueAfter = left
 		return step
 	}
@@ -149,8 +161,12 @@ func resolveUnregistered(p *plan, m *state.Machine) *Action {
 		if list.RequestedAt.Before(since) {
 			return memberAction(QueryEtcd, m, ReasonWaitingForEtcd, "Requesting the etcd member list")
 		}
-		return blockDeletion(m, ReasonWaitingForEtcd, "Waiting for the k0smotron-etcd service on another controller to report "+
-			"the etcd member list")
+		return blockDeletion(
+			m,
+			ReasonWaitingForEtcd,
+			"Waiting for the k0smotron-etcd service on another controller to report "+
+				"the etcd member list",
+		)
 	}
 	if _, listed := p.FindPeer(m); !listed {
 		return release(m, ReasonNeverJoined, "The machine is not in the etcd member list")
@@ -169,8 +185,12 @@ func waitForLeave(p *plan, m *state.Machine) *Action {
 		return memberAction(Evict, m, ReasonLeaveRequested, "Removing etcd member "+m.Name+
 			" without a grace period because it is down")
 	default:
-		return blockDeletion(m, ReasonWaitingForLeave, fmt.Sprintf("Waiting for etcd member %s to leave; k0s status: %s", m.Name,
-			cmp.Or(m.Leave.Message, "not reported yet")))
+		return blockDeletion(
+			m,
+			ReasonWaitingForLeave,
+			fmt.Sprintf("Waiting for etcd member %s to leave; k0s status: %s", m.Name,
+				cmp.Or(m.Leave.Message, "not reported yet")),
+		)
 	}
 }
 
@@ -183,7 +203,11 @@ func waitForOtherMember(p *plan, m *state.Machine) *Action {
 	}
 	own, _ := p.FindPeer(m)
 	if list := p.Etcd.List; list.RemoveAddress != "" && list.RemoveAddress != own && list.AsOf.Before(list.RequestedAt) {
-		return blockDeletion(m, ReasonWaitingForOtherMember, "Waiting for the etcd member at "+list.RemoveAddress+" to leave first")
+		return blockDeletion(
+			m,
+			ReasonWaitingForOtherMember,
+			"Waiting for the etcd member at "+list.RemoveAddress+" to leave first",
+		)
 	}
 	return nil
 }
@@ -237,7 +261,9 @@ func removeMember(p *plan, m *state.Machine) *Action {
 			" because its Machine is being deleted")
 	}
 	list := p.Etcd.List
-	if left := list.RequestedAt.Add(removalRetryInterval).Sub(p.Now); list.RemoveAddress != "" && (left > 0 || list.AsOf.Before(list.RequestedAt)) {
+	if left := list.RequestedAt.Add(removalRetryInterval).
+		Sub(p.Now); list.RemoveAddress != "" &&
+		(left > 0 || list.AsOf.Before(list.RequestedAt)) {
 		step := blockDeletion(m, ReasonWaitingForLeave, "Waiting for etcd to remove the unregistered member")
 		step.RequeueAfter = max(left, 0)
 		return step

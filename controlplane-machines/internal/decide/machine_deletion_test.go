@@ -58,7 +58,12 @@ func TestDeletionStep(t *testing.T) {
 		kind       decide.Kind
 		wantReason string
 	}{
-		"Orderly": {"the other members have quorum", healthyState(3, cp1()), decide.RequestLeave, decide.ReasonLeaveRequested},
+		"Orderly": {
+			"the other members have quorum",
+			healthyState(3, cp1()),
+			decide.RequestLeave,
+			decide.ReasonLeaveRequested,
+		},
 		"NotDrained": {
 			"the Node must be drained first", healthyState(3, cp1(func(m *state.Machine) { m.Leave.Drained = false })),
 			decide.Wait, decide.ReasonWaitingForDrain,
@@ -80,7 +85,10 @@ func TestDeletionStep(t *testing.T) {
 			"the only copy of the data would be lost", healthyState(1, cp1()), decide.Wait, decide.ReasonWaitingForReplacement,
 		},
 		"LastMemberWithReplacement": {
-			"the replacement has the data", healthyState(2, withReplicas(1), cp1()), decide.RequestLeave, decide.ReasonLeaveRequested,
+			"the replacement has the data",
+			healthyState(2, withReplicas(1), cp1()),
+			decide.RequestLeave,
+			decide.ReasonLeaveRequested,
 		},
 		"OneOfTheLastTwo": {
 			"with three replicas there are always two copies", healthyState(2, withReplicas(3), cp1()),
@@ -91,12 +99,16 @@ func TestDeletionStep(t *testing.T) {
 			decide.RequestLeave, decide.ReasonLeaveRequested,
 		},
 		"HealthyWithFailedPeers": {
-			"only one healthy member would remain", healthyState(4, withReplicas(3), cp1(), machine("cp-2", unhealthyMember), machine("cp-3", unhealthyMember)),
-			decide.Wait, decide.ReasonWaitingForReplacement,
+			"only one healthy member would remain",
+			healthyState(4, withReplicas(3), cp1(), machine("cp-2", unhealthyMember), machine("cp-3", unhealthyMember)),
+			decide.Wait,
+			decide.ReasonWaitingForReplacement,
 		},
 		"QuorumAtRisk": {
-			"only two of four members would be healthy", healthyState(5, cp1(), machine("cp-2", unhealthyMember), machine("cp-3", unhealthyMember)),
-			decide.Wait, decide.ReasonWaitingForQuorum,
+			"only two of four members would be healthy",
+			healthyState(5, cp1(), machine("cp-2", unhealthyMember), machine("cp-3", unhealthyMember)),
+			decide.Wait,
+			decide.ReasonWaitingForQuorum,
 		},
 		"FailedWithQuorumAtRisk": {
 			"members whose API server is down may still vote",
@@ -128,7 +140,11 @@ func TestDeletionStep(t *testing.T) {
 		"AliveAndNeeded": {
 			"only two of the four other members respond",
 			healthyState(
-				5, cp1(unhealthyMember), machine("cp-2", unhealthyMember), machine("cp-3", unhealthyMember), listed(time.Minute, "cp-2", "cp-3"),
+				5,
+				cp1(unhealthyMember),
+				machine("cp-2", unhealthyMember),
+				machine("cp-3", unhealthyMember),
+				listed(time.Minute, "cp-2", "cp-3"),
 				alive("cp-1", "cp-4", "cp-5"),
 			),
 			decide.Wait,
@@ -160,23 +176,38 @@ func TestDeletionStep(t *testing.T) {
 			decide.ReasonWaitingForQuorum,
 		},
 		"OtherMemberLeaving": {
-			"one at a time", healthyState(5, cp1(), machine("cp-2", drained, leaveRequested)), decide.Wait, decide.ReasonWaitingForOtherMember,
+			"one at a time",
+			healthyState(5, cp1(), machine("cp-2", drained, leaveRequested)),
+			decide.Wait,
+			decide.ReasonWaitingForOtherMember,
 		},
-		"LeaveRequested": {"k0s performs the removal", healthyState(3, cp1(leaveRequested)), decide.Wait, decide.ReasonWaitingForLeave},
+		"LeaveRequested": {
+			"k0s performs the removal",
+			healthyState(3, cp1(leaveRequested)),
+			decide.Wait,
+			decide.ReasonWaitingForLeave,
+		},
 		"RequestedAndFailed": {
-			"a failed member cannot remove itself", healthyState(3, cp1(leaveRequested, unhealthyMember)), decide.Evict, decide.ReasonLeaveRequested,
+			"a failed member cannot remove itself",
+			healthyState(3, cp1(leaveRequested, unhealthyMember)),
+			decide.Evict,
+			decide.ReasonLeaveRequested,
 		},
 		"RequestedAndLeaving": {
-			"the member is removing itself", healthyState(3, cp1(leaveRequested, unhealthyMember, func(m *state.Machine) { m.Leave.RemovingItself = true })),
-			decide.Wait, decide.ReasonWaitingForLeave,
+			"the member is removing itself",
+			healthyState(3, cp1(leaveRequested, unhealthyMember, func(m *state.Machine) { m.Leave.RemovingItself = true })),
+			decide.Wait,
+			decide.ReasonWaitingForLeave,
 		},
 		"Left": {
 			"quorum is not affected", healthyState(3, cp1(func(m *state.Machine) { m.Membership = state.Left })),
 			decide.Release, decide.ReasonMemberLeft,
 		},
 		"LeftWithObjects": {
-			"the k0s objects are deleted first", healthyState(3, cp1(withK0sObjects, func(m *state.Machine) { m.Membership = state.Left })),
-			decide.RemoveObjects, decide.ReasonMemberLeft,
+			"the k0s objects are deleted first",
+			healthyState(3, cp1(withK0sObjects, func(m *state.Machine) { m.Membership = state.Left })),
+			decide.RemoveObjects,
+			decide.ReasonMemberLeft,
 		},
 		"Unregistered": {
 			"the machine can join until its token is revoked",
@@ -188,11 +219,16 @@ func TestDeletionStep(t *testing.T) {
 			decide.Wait, decide.ReasonWaitingForJoin,
 		},
 		"UnregisteredQueriesEtcd": {
-			"only etcd can confirm the membership", healthyState(3, cp1(unregistered(time.Hour))), decide.QueryEtcd, decide.ReasonWaitingForEtcd,
+			"only etcd can confirm the membership",
+			healthyState(3, cp1(unregistered(time.Hour))),
+			decide.QueryEtcd,
+			decide.ReasonWaitingForEtcd,
 		},
 		"UnregisteredStaleList": {
-			"the machine may have joined after the list was taken", healthyState(3, cp1(unregistered(time.Hour)), listed(time.Hour, "cp-2", "cp-3")),
-			decide.QueryEtcd, decide.ReasonWaitingForEtcd,
+			"the machine may have joined after the list was taken",
+			healthyState(3, cp1(unregistered(time.Hour)), listed(time.Hour, "cp-2", "cp-3")),
+			decide.QueryEtcd,
+			decide.ReasonWaitingForEtcd,
 		},
 		"UnregisteredNoResponse": {
 			"a recent member list is required", healthyState(3, cp1(unregistered(time.Hour)), func(s *state.State) {
@@ -204,13 +240,17 @@ func TestDeletionStep(t *testing.T) {
 			decide.Release, decide.ReasonNeverJoined,
 		},
 		"UnregisteredMember": {
-			"the member must be removed first", healthyState(2, withReplicas(1), cp1(unregistered(time.Hour)), listed(time.Minute, "cp-1", "cp-2")),
-			decide.QueryEtcd, decide.ReasonLeaveRequested,
+			"the member must be removed first",
+			healthyState(2, withReplicas(1), cp1(unregistered(time.Hour)), listed(time.Minute, "cp-1", "cp-2")),
+			decide.QueryEtcd,
+			decide.ReasonLeaveRequested,
 		},
 		"UnregisteredMemberIsNeeded": {
-			"the other member is unhealthy", healthyState(2, withReplicas(1), cp1(unregistered(time.Hour)), machine("cp-2", unhealthyMember),
+			"the other member is unhealthy",
+			healthyState(2, withReplicas(1), cp1(unregistered(time.Hour)), machine("cp-2", unhealthyMember),
 				listed(time.Minute, "cp-1", "cp-2")),
-			decide.Wait, decide.ReasonWaitingForReplacement,
+			decide.Wait,
+			decide.ReasonWaitingForReplacement,
 		},
 		"NoBootstrapData": {
 			"it cannot have joined", healthyState(3, unreachable, cp1(func(m *state.Machine) {
@@ -222,8 +262,10 @@ func TestDeletionStep(t *testing.T) {
 			decide.Release, decide.ReasonNeverJoined,
 		},
 		"ClusterDeleted": {
-			"quorum no longer matters", healthyState(3, unreachable, cp1(), func(s *state.State) { s.Deletion.Requested = true }),
-			decide.Release, decide.ReasonClusterDeleted,
+			"quorum no longer matters",
+			healthyState(3, unreachable, cp1(), func(s *state.State) { s.Deletion.Requested = true }),
+			decide.Release,
+			decide.ReasonClusterDeleted,
 		},
 		"ClusterDeletedWithWorkers": {
 			"the workers still need the API server", healthyState(3, cp1(), func(s *state.State) {
@@ -234,7 +276,10 @@ func TestDeletionStep(t *testing.T) {
 			"there is nothing to leave", healthyState(3, cp1(), externalStorage), decide.Release, decide.ReasonNoMembers,
 		},
 		"ExternalStorageLastController": {
-			"one controller must serve the API", healthyState(1, cp1(), externalStorage), decide.Wait, decide.ReasonWaitingForReplacement,
+			"one controller must serve the API",
+			healthyState(1, cp1(), externalStorage),
+			decide.Wait,
+			decide.ReasonWaitingForReplacement,
 		},
 		"ExternalStorageUnreachable": {
 			"the controller may be the only healthy one", healthyState(1, cp1(healthUnknown), externalStorage, unreachable),
@@ -262,8 +307,9 @@ func TestDecide_RemovalOrderPreservesQuorum(t *testing.T) {
 	dead := func(m *state.Machine) { unhealthyMember(m); drained(m) }
 	runDecisions(t, map[string]decision{
 		"FailedMemberFirst": {
-			reason: "the healthy member is needed until the failed one is removed", snapshot: healthyState(3, machine("cp-1", drained), machine("cp-3", dead)),
-			want: decide.Action{Kind: decide.RequestLeave, Machine: "cp-3", Reason: decide.ReasonLeaveRequested},
+			reason:   "the healthy member is needed until the failed one is removed",
+			snapshot: healthyState(3, machine("cp-1", drained), machine("cp-3", dead)),
+			want:     decide.Action{Kind: decide.RequestLeave, Machine: "cp-3", Reason: decide.ReasonLeaveRequested},
 		},
 		"ReplacesLastMember": {
 			reason:   "deleting the only Machine replaces it",

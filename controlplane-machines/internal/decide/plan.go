@@ -127,7 +127,9 @@ func (p *plan) describeIntent() string {
 	case addMachine:
 		return p.describeCreate("a Machine")
 	case removeMachine:
-		return "Deleting Machine " + p.machineToDelete().Name + describeSelection(p.machineToDelete()) + ": " + p.describeReplicas()
+		return "Deleting Machine " + p.machineToDelete().Name + describeSelection(
+			p.machineToDelete(),
+		) + ": " + p.describeReplicas()
 	default:
 		return ""
 	}

@@ -24,8 +24,12 @@ func first(name string) decide.Action {
 func TestDecide_Initialization(t *testing.T) {
 	t.Parallel()
 	runDecisions(t, map[string]decision{
-		"ReservesFirstName":   {reason: "the name is reserved first", snapshot: uninitialized(), want: first("")},
-		"CreatesFirstMachine": {reason: "the Machine gets the reserved name", snapshot: uninitialized(reserved("cp-1")), want: first("cp-1")},
+		"ReservesFirstName": {reason: "the name is reserved first", snapshot: uninitialized(), want: first("")},
+		"CreatesFirstMachine": {
+			reason:   "the Machine gets the reserved name",
+			snapshot: uninitialized(reserved("cp-1")),
+			want:     first("cp-1"),
+		},
 		"WaitsForFirstMachine": {
 			reason:   "other Machines wait for the first controller",
 			snapshot: uninitialized(machine("cp-1", started(state.First, 5*time.Minute))),
@@ -106,9 +110,15 @@ func TestDecide_Initialization(t *testing.T) {
 			want:     waits(decide.ReasonMembersLost), message: []string{"Do not delete", "remove it from the endpoint"},
 		},
 		"RespondsAfterManagerRestart": {
-			reason:   "a restarted manager does not know yet which members are healthy",
-			snapshot: healthyState(0, withReplicas(3), func(s *state.State) { s.HasClusterUID = true }, orphan(state.HealthUnknown)),
-			want:     waits(decide.ReasonMembersLost), message: []string{"The cluster is running"},
+			reason: "a restarted manager does not know yet which members are healthy",
+			snapshot: healthyState(
+				0,
+				withReplicas(3),
+				func(s *state.State) { s.HasClusterUID = true },
+				orphan(state.HealthUnknown),
+			),
+			want:    waits(decide.ReasonMembersLost),
+			message: []string{"The cluster is running"},
 		},
 		"ExternalStorageAllLost": {
 			reason:   "external storage outlives the Machines",
@@ -164,8 +174,10 @@ func TestDecide_JoiningMachine(t *testing.T) {
 			want: waitsFor(decide.ReasonMachineJoining, 15*time.Minute), message: []string{"bootstrap data"},
 		},
 		"WaitsForInfrastructure": {
-			reason: "the Machine is not provisioned yet", snapshot: healthyState(1, withReplicas(3), machine("cp-9", unstarted(state.Joining))),
-			want: waitsFor(decide.ReasonMachineJoining, 15*time.Minute), message: []string{"infrastructure"},
+			reason:   "the Machine is not provisioned yet",
+			snapshot: healthyState(1, withReplicas(3), machine("cp-9", unstarted(state.Joining))),
+			want:     waitsFor(decide.ReasonMachineJoining, 15*time.Minute),
+			message:  []string{"infrastructure"},
 		},
 		"EtcdMemberDeleted": {
 			reason:   "a member with a deleted EtcdMember still votes and is not overdue",
@@ -177,8 +189,9 @@ func TestDecide_JoiningMachine(t *testing.T) {
 			want: deletes("cp-9", decide.ReasonJoinTimedOut), message: []string{"Remediating Machine cp-9"},
 		},
 		"OverdueWithUnhealthyMember": {
-			reason: "the deletion removes no voter", snapshot: healthyState(3, withReplicas(5), joining(time.Hour), machine("cp-2", unhealthyMember)),
-			want: deletes("cp-9", decide.ReasonJoinTimedOut),
+			reason:   "the deletion removes no voter",
+			snapshot: healthyState(3, withReplicas(5), joining(time.Hour), machine("cp-2", unhealthyMember)),
+			want:     deletes("cp-9", decide.ReasonJoinTimedOut),
 		},
 		"OverdueWithUnknownMembers": {
 			reason:   "unknown health of other members does not block remediation",
@@ -186,12 +199,14 @@ func TestDecide_JoiningMachine(t *testing.T) {
 			want:     deletes("cp-9", decide.ReasonJoinTimedOut),
 		},
 		"OverdueWhileUnreachable": {
-			reason: "the Machine may have joined during the outage", snapshot: healthyState(3, withReplicas(5), joining(time.Hour), unreachable),
-			want: waits(decide.ReasonConnectionDown),
+			reason:   "the Machine may have joined during the outage",
+			snapshot: healthyState(3, withReplicas(5), joining(time.Hour), unreachable),
+			want:     waits(decide.ReasonConnectionDown),
 		},
 		"OverdueWithoutHealthyMember": {
-			reason: "no healthy member exists that the Machine could join", snapshot: healthyState(1, withReplicas(3), joining(time.Hour), machine("cp-1", unhealthyMember)),
-			want: waits(decide.ReasonMachineJoining),
+			reason:   "no healthy member exists that the Machine could join",
+			snapshot: healthyState(1, withReplicas(3), joining(time.Hour), machine("cp-1", unhealthyMember)),
+			want:     waits(decide.ReasonMachineJoining),
 		},
 		"Left": {
 			reason:   "the member was removed manually",
@@ -209,13 +224,18 @@ func TestDecide_JoiningMachine(t *testing.T) {
 			want:     deletes("cp-9", decide.ReasonNotJoined),
 		},
 		"NotStartedAndTooMany": {
-			reason: "an unprovisioned Machine is deleted before a member", snapshot: healthyState(3, machine("cp-9", unstarted(state.Joining))),
-			want: deletes("cp-9", decide.ReasonNotJoined),
+			reason:   "an unprovisioned Machine is deleted before a member",
+			snapshot: healthyState(3, machine("cp-9", unstarted(state.Joining))),
+			want:     deletes("cp-9", decide.ReasonNotJoined),
 		},
 		"NotStartedButAnotherIsMarked": {
 			reason:   "the annotation takes precedence",
 			snapshot: healthyState(3, machine("cp-2", marked), machine("cp-9", unstarted(state.Joining))),
-			want:     waitsFor(decide.ReasonMachineJoining, 15*time.Minute), message: []string{"next step: Deleting Machine cp-2"},
+			want: waitsFor(
+				decide.ReasonMachineJoining,
+				15*time.Minute,
+			),
+			message: []string{"next step: Deleting Machine cp-2"},
 		},
 		"NotStartedButNeeded": {
 			reason:   "the Machine replaces an outdated one",
@@ -239,12 +259,17 @@ func TestDecide_OrphanedMembers(t *testing.T) {
 			message: []string{"Removing etcd member cp-0"},
 		},
 		"Alive": {
-			reason: "an operator may have joined the member manually", snapshot: healthyState(3, withReplicas(5), orphan(state.Healthy)),
-			want: waits(decide.ReasonOrphanedMember), message: []string{"in the workload cluster: kubectl patch etcdmember cp-0"},
+			reason:   "an operator may have joined the member manually",
+			snapshot: healthyState(3, withReplicas(5), orphan(state.Healthy)),
+			want: waits(
+				decide.ReasonOrphanedMember,
+			),
+			message: []string{"in the workload cluster: kubectl patch etcdmember cp-0"},
 		},
 		"Unknown": {
-			reason: "only members that are known to be down are removed", snapshot: healthyState(3, withReplicas(1), orphan(state.HealthUnknown)),
-			want: waits(decide.ReasonOrphanedMember),
+			reason:   "only members that are known to be down are removed",
+			snapshot: healthyState(3, withReplicas(1), orphan(state.HealthUnknown)),
+			want:     waits(decide.ReasonOrphanedMember),
 		},
 		"WithUnhealthyMember": {
 			reason:   "etcd responds, so the other members have quorum",
@@ -254,7 +279,9 @@ func TestDecide_OrphanedMembers(t *testing.T) {
 		"Leaving": {
 			reason: "the removal was already requested",
 			snapshot: healthyState(3, withReplicas(5), func(s *state.State) {
-				s.OrphanedMembers = []state.Machine{{Name: "cp-0", Membership: state.Voting, Leave: state.LeaveProgress{Requested: true}}}
+				s.OrphanedMembers = []state.Machine{
+					{Name: "cp-0", Membership: state.Voting, Leave: state.LeaveProgress{Requested: true}},
+				}
 			}),
 			want: waits(decide.ReasonOrphanedMember), message: []string{"is leaving"},
 		},

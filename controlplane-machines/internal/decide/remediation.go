@@ -27,7 +27,11 @@ func remediate(p *plan) *Action {
 		return nil
 	}
 	m := slices.MinFunc(broken, func(a, b *state.Machine) int {
-		return cmp.Or(cmp.Compare(remediationRank(a), remediationRank(b)), a.Created.Compare(b.Created), cmp.Compare(a.Name, b.Name))
+		return cmp.Or(
+			cmp.Compare(remediationRank(a), remediationRank(b)),
+			a.Created.Compare(b.Created),
+			cmp.Compare(a.Name, b.Name),
+		)
 	})
 	action := deleteAction(m.Name, ReasonJoinTimedOut, "Remediating Machine "+m.Name+": "+p.remediationCause(m))
 	if m.HealthCheckFailure != "" {

@@ -43,12 +43,18 @@ func TestDecide_Remediation(t *testing.T) {
 			want: unhealthy("cp-2"), message: []string{"Remediating Machine cp-2: health check failed: Node does not"},
 		},
 		"LastMember": {
-			reason: "the hook keeps the machine until its replacement has joined", snapshot: healthyState(1, machine("cp-1", failsHealthCheck)),
-			want: unhealthy("cp-1"),
+			reason:   "the hook keeps the machine until its replacement has joined",
+			snapshot: healthyState(1, machine("cp-1", failsHealthCheck)),
+			want:     unhealthy("cp-1"),
 		},
 		"FailedMemberFirst": {
-			reason:   "the healthy members have the data",
-			snapshot: healthyState(5, machine("cp-1", failsHealthCheck), machine("cp-4", failsHealthCheck, unhealthyMember)), want: unhealthy("cp-4"),
+			reason: "the healthy members have the data",
+			snapshot: healthyState(
+				5,
+				machine("cp-1", failsHealthCheck),
+				machine("cp-4", failsHealthCheck, unhealthyMember),
+			),
+			want: unhealthy("cp-4"),
 		},
 		"AnnotatedFirst": {
 			reason: "the annotation takes precedence",
@@ -62,16 +68,23 @@ func TestDecide_Remediation(t *testing.T) {
 			want:     waits(decide.ReasonMachineDeleting),
 		},
 		"TooFew": {
-			reason:   "a healthy member is kept while a replica is missing",
-			snapshot: healthyState(2, withReplicas(3), machine("cp-2", failsHealthCheck)), want: creates("", decide.ReasonScalingUp),
+			reason: "a healthy member is kept while a replica is missing",
+			snapshot: healthyState(
+				2,
+				withReplicas(3),
+				machine("cp-2", failsHealthCheck),
+			),
+			want: creates("", decide.ReasonScalingUp),
 		},
 		"TooFewAndDead": {
-			reason: "no Machine can join until the failed member is removed", snapshot: healthyState(2, withReplicas(3), machine("cp-2", failsHealthCheck, unhealthyMember)),
-			want: unhealthy("cp-2"),
+			reason:   "no Machine can join until the failed member is removed",
+			snapshot: healthyState(2, withReplicas(3), machine("cp-2", failsHealthCheck, unhealthyMember)),
+			want:     unhealthy("cp-2"),
 		},
 		"Unreachable": {
-			reason: "an unreachable cluster justifies no deletion", snapshot: healthyState(3, unreachable, machine("cp-2", failsHealthCheck)),
-			want: waits(decide.ReasonConnectionDown),
+			reason:   "an unreachable cluster justifies no deletion",
+			snapshot: healthyState(3, unreachable, machine("cp-2", failsHealthCheck)),
+			want:     waits(decide.ReasonConnectionDown),
 		},
 		"FirstController": {
 			reason:   "the cluster never responded",
@@ -91,15 +104,27 @@ func TestDecide_Remediation(t *testing.T) {
 			want: waitsFor(decide.ReasonWaitingForInitialization, 14*time.Minute),
 		},
 		"FirstRetry": {
-			reason:   "the first retry delay of 15 minutes has passed",
-			snapshot: healthyState(2, withReplicas(3), defaultLimits, remediated("cp-0", 17*time.Minute, 0), replacement(16*time.Minute, 1)),
-			want:     deletes("cp-9", decide.ReasonJoinTimedOut),
+			reason: "the first retry delay of 15 minutes has passed",
+			snapshot: healthyState(
+				2,
+				withReplicas(3),
+				defaultLimits,
+				remediated("cp-0", 17*time.Minute, 0),
+				replacement(16*time.Minute, 1),
+			),
+			want: deletes("cp-9", decide.ReasonJoinTimedOut),
 		},
 		"SecondRetry": {
-			reason:   "the delay doubles with each retry",
-			snapshot: healthyState(2, withReplicas(3), defaultLimits, remediated("cp-0", 17*time.Minute, 1), replacement(16*time.Minute, 2)),
-			want:     waits(decide.ReasonMachineJoining),
-			message:  []string{"2 consecutive replacements have failed; the next retry is at 2030-06-01T12:13:00Z"},
+			reason: "the delay doubles with each retry",
+			snapshot: healthyState(
+				2,
+				withReplicas(3),
+				defaultLimits,
+				remediated("cp-0", 17*time.Minute, 1),
+				replacement(16*time.Minute, 2),
+			),
+			want:    waits(decide.ReasonMachineJoining),
+			message: []string{"2 consecutive replacements have failed; the next retry is at 2030-06-01T12:13:00Z"},
 		},
 		"TooManyRetries": {
 			reason: "the user has set a limit",
@@ -143,7 +168,11 @@ func TestDecide_RecordsRetryCount(t *testing.T) {
 			defaultLimits(&test.snapshot)
 			test.snapshot.Remediation.RetryPeriod = 0
 			got := decide.Decide(&test.snapshot)
-			assert.Empty(t, cmp.Diff(state.RemediationRecord{Machine: got.Machine, Time: now, Retries: test.want}, got.Remediation), got.Message)
+			assert.Empty(
+				t,
+				cmp.Diff(state.RemediationRecord{Machine: got.Machine, Time: now, Retries: test.want}, got.Remediation),
+				got.Message,
+			)
 		})
 	}
 }

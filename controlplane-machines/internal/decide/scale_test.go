@@ -13,9 +13,10 @@ func TestDecide_WaitsForDeletion(t *testing.T) {
 	t.Parallel()
 	runDecisions(t, map[string]decision{
 		"NoCreate": {
-			reason: "a deleted Machine counts until it is gone", snapshot: healthyState(3, deleteFirst, machine("cp-1", draining)),
-			want:    waits(decide.ReasonMachineDeleting),
-			message: []string{"cp-1 is being deleted", "next step: Creating a Machine"},
+			reason:   "a deleted Machine counts until it is gone",
+			snapshot: healthyState(3, deleteFirst, machine("cp-1", draining)),
+			want:     waits(decide.ReasonMachineDeleting),
+			message:  []string{"cp-1 is being deleted", "next step: Creating a Machine"},
 		},
 		"NoDelete": {
 			reason: "one at a time", snapshot: healthyState(5, withReplicas(1), machine("cp-1", draining)),
@@ -32,15 +33,18 @@ func TestDecide_RequiresHealthyMembers(t *testing.T) {
 	t.Parallel()
 	runDecisions(t, map[string]decision{
 		"NoCreate": {
-			reason: "an unhealthy member blocks scaling up", snapshot: healthyState(3, withReplicas(5), machine("cp-2", unhealthyMember)),
-			want: waits(decide.ReasonMemberUnhealthy),
+			reason:   "an unhealthy member blocks scaling up",
+			snapshot: healthyState(3, withReplicas(5), machine("cp-2", unhealthyMember)),
+			want:     waits(decide.ReasonMemberUnhealthy),
 			message: []string{
 				"cp-2 is not healthy (lease not renewed)", "next step: Creating a Machine", "kubectl delete machine cp-2",
 			},
 		},
 		"NoDelete": {
-			reason: "an unhealthy member blocks scaling down", snapshot: healthyState(3, withReplicas(1), machine("cp-2", unhealthyMember)),
-			want: waits(decide.ReasonMemberUnhealthy), message: []string{"next step: Deleting Machine cp-1"},
+			reason:   "an unhealthy member blocks scaling down",
+			snapshot: healthyState(3, withReplicas(1), machine("cp-2", unhealthyMember)),
+			want:     waits(decide.ReasonMemberUnhealthy),
+			message:  []string{"next step: Deleting Machine cp-1"},
 		},
 		"Unknown": {
 			reason: "unknown is not healthy", snapshot: healthyState(3, withReplicas(1), machine("cp-2", healthUnknown)),
@@ -63,12 +67,15 @@ func TestDecide_RequiresHealthyMembers(t *testing.T) {
 			want: nothing(decide.ReasonUpToDate),
 		},
 		"UnhealthyIsMarked": {
-			reason: "the unhealthy Machine is the one marked for deletion", snapshot: healthyState(3, withReplicas(1), machine("cp-2", unhealthyMember, marked)),
-			want: deletes("cp-2", decide.ReasonScalingDown), message: []string{"marked for deletion"},
+			reason:   "the unhealthy Machine is the one marked for deletion",
+			snapshot: healthyState(3, withReplicas(1), machine("cp-2", unhealthyMember, marked)),
+			want:     deletes("cp-2", decide.ReasonScalingDown),
+			message:  []string{"marked for deletion"},
 		},
 		"UnhealthyIsOutdated": {
-			reason: "an unhealthy outdated Machine is deleted first", snapshot: healthyState(3, deleteFirst, allOutdated, machine("cp-2", unhealthyMember)),
-			want: deletes("cp-2", decide.ReasonRollingOut),
+			reason:   "an unhealthy outdated Machine is deleted first",
+			snapshot: healthyState(3, deleteFirst, allOutdated, machine("cp-2", unhealthyMember)),
+			want:     deletes("cp-2", decide.ReasonRollingOut),
 		},
 		"Unreachable": {
 			reason: "the health of the members is unknown", snapshot: healthyState(3, withReplicas(1), unreachable),
@@ -80,8 +87,9 @@ func TestDecide_RequiresHealthyMembers(t *testing.T) {
 			want:     waits(decide.ReasonConnectionDown),
 		},
 		"OnlyUnhealthyWouldRemain": {
-			reason: "the last healthy member is kept", snapshot: healthyState(2, withReplicas(1), machine("cp-2", unhealthyMember)),
-			want: waits(decide.ReasonMemberUnhealthy),
+			reason:   "the last healthy member is kept",
+			snapshot: healthyState(2, withReplicas(1), machine("cp-2", unhealthyMember)),
+			want:     waits(decide.ReasonMemberUnhealthy),
 		},
 	})
 }
@@ -112,12 +120,14 @@ func TestDecide_SelectsMachineToDelete(t *testing.T) {
 			want:     deletes("cp-2", decide.ReasonRollingOut),
 		},
 		"Outdated": {
-			reason: "outdated Machines precede up-to-date ones", snapshot: healthyState(4, withReplicas(3), machine("cp-3", outOfDate)),
-			want: deletes("cp-3", decide.ReasonRollingOut),
+			reason:   "outdated Machines precede up-to-date ones",
+			snapshot: healthyState(4, withReplicas(3), machine("cp-3", outOfDate)),
+			want:     deletes("cp-3", decide.ReasonRollingOut),
 		},
 		"FullestDomain": {
-			reason: "failure domains are balanced", snapshot: healthyState(5, withReplicas(3), inDomains("a", "b", "b", "c", "b")),
-			want: deletes("cp-2", decide.ReasonScalingDown),
+			reason:   "failure domains are balanced",
+			snapshot: healthyState(5, withReplicas(3), inDomains("a", "b", "b", "c", "b")),
+			want:     deletes("cp-2", decide.ReasonScalingDown),
 		},
 		"FullestDomainOfTheOutdated": {
 			reason:   "being outdated takes precedence over balance",
@@ -130,8 +140,9 @@ func TestDecide_SelectsMachineToDelete(t *testing.T) {
 			want:     deletes("cp-4", decide.ReasonScalingDown),
 		},
 		"RemovedDomain": {
-			reason: "Machines in a removed failure domain are deleted first", snapshot: healthyState(4, withReplicas(3), inDomains("a", "a", "x", "b")),
-			want: deletes("cp-3", decide.ReasonScalingDown),
+			reason:   "Machines in a removed failure domain are deleted first",
+			snapshot: healthyState(4, withReplicas(3), inDomains("a", "a", "x", "b")),
+			want:     deletes("cp-3", decide.ReasonScalingDown),
 		},
 		"SameAge": {
 			reason: "the name is a deterministic tie-breaker",
@@ -151,8 +162,10 @@ func TestDecide_SelectsFailureDomain(t *testing.T) {
 	rolling.Reason = decide.ReasonRollingOut
 	runDecisions(t, map[string]decision{
 		"Emptiest": {
-			reason: "failure domains are balanced", snapshot: healthyState(2, withReplicas(3), inDomains("a", "b")), want: createsIn("c"),
-			message: []string{"in failure domain c"},
+			reason:   "failure domains are balanced",
+			snapshot: healthyState(2, withReplicas(3), inDomains("a", "b")),
+			want:     createsIn("c"),
+			message:  []string{"in failure domain c"},
 		},
 		"EmptiestOfTheUpToDate": {
 			reason: "outdated Machines will be deleted",

@@ -97,7 +97,8 @@ func (sim *simulator) checkDelete(n *node) {
 func (sim *simulator) checkRemainingMembers(n *node) {
 	total, alive, remaining := 0, 0, 0
 	for _, o := range sim.nodes {
-		if o == n || o.gone || sim.externalStorage && o.votedSince == never || !sim.externalStorage && (o.peer == nil || !o.peer.voter) {
+		if o == n || o.gone || sim.externalStorage && o.votedSince == never ||
+			!sim.externalStorage && (o.peer == nil || !o.peer.voter) {
 			continue
 		}
 		total++
@@ -114,7 +115,13 @@ func (sim *simulator) checkRemainingMembers(n *node) {
 	case sim.externalStorage && alive == 0, !sim.externalStorage && alive < total/2+1:
 		sim.violate("deleting %s leaves %d of %d members alive", n.name, alive, total)
 	case remaining < promised && n.isHealthy():
-		sim.violate("deleting %s leaves %d members where %s promises %d", n.name, remaining, sim.cp.Spec.UpdateStrategy, promised)
+		sim.violate(
+			"deleting %s leaves %d members where %s promises %d",
+			n.name,
+			remaining,
+			sim.cp.Spec.UpdateStrategy,
+			promised,
+		)
 	}
 }
 
@@ -184,7 +191,8 @@ func (sim *simulator) checkConverged() {
 	if machines != replicas {
 		sim.violate("stuck: %d machines, %d desired", machines, replicas)
 	}
-	if total, alive := sim.etcd.count(); !sim.externalStorage && !sim.forceDeleted && (total != replicas || alive != replicas) {
+	if total, alive := sim.etcd.count(); !sim.externalStorage && !sim.forceDeleted &&
+		(total != replicas || alive != replicas) {
 		sim.violate("stuck: %d of %d members alive, %d desired", alive, total, replicas)
 	}
 	for _, a := range sim.domains {

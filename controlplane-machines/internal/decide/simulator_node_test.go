@@ -70,8 +70,18 @@ type behavior struct {
 func (sim *simulator) addNode(name string) *node {
 	serial, _ := strconv.Atoi(name[len("cp-"):])
 	n := &node{
-		simulator: sim, name: name, serial: serial, revision: sim.revision, consumed: never, downSince: never, joinRequestedAt: never, leaveRequestedAt: never,
-		renewed: never, votedSince: never, released: never, stopping: never,
+		simulator:        sim,
+		name:             name,
+		serial:           serial,
+		revision:         sim.revision,
+		consumed:         never,
+		downSince:        never,
+		joinRequestedAt:  never,
+		leaveRequestedAt: never,
+		renewed:          never,
+		votedSince:       never,
+		released:         never,
+		stopping:         never,
 	}
 	r := sim.newRand(1, serial)
 	n.behavior = behavior{
@@ -275,7 +285,8 @@ func (*simulator) bootstrapped(n *node) {
 
 // provision starts the machine once its bootstrap data exists.
 func (sim *simulator) provision(n *node) {
-	if n.machine == nil || n.infra == nil || n.consumed != never || n.revision.badTemplate || n.deleting() && !n.hooked() ||
+	if n.machine == nil || n.infra == nil || n.consumed != never || n.revision.badTemplate ||
+		n.deleting() && !n.hooked() ||
 		n.machine.Spec.Bootstrap.DataSecretName == nil ||
 		at(sim.now).Before(n.machine.CreationTimestamp.Add(time.Duration(n.behavior.provision)*time.Second)) {
 		return

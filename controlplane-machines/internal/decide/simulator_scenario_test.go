@@ -38,11 +38,32 @@ var stepKinds = func() []string {
 		kind   string
 		weight int
 	}{
-		{"misroute", 4}, {"balancer", 10}, {"certificates", 2}, {"delete", 1}, {"endpoint", 1}, {"bad config", 3},
-		{"delete EtcdMember", 1}, {"freeze", 8}, {"health check", 6}, {"kubectl delete machine", 10}, {"machine failure", 3},
-		{"lose status", 1}, {"mark", 4}, {"missing template", 3}, {"reconcile", 90}, {"replicas", 8}, {"restart", 10},
-		{"restart machine", 8}, {"revert", 3}, {"strategy", 2}, {"force delete", 1}, {"template", 4}, {"time", 60},
-		{"unlabel", 4}, {"version", 5}, {"workers", 2},
+		{"misroute", 4},
+		{"balancer", 10},
+		{"certificates", 2},
+		{"delete", 1},
+		{"endpoint", 1},
+		{"bad config", 3},
+		{"delete EtcdMember", 1},
+		{"freeze", 8},
+		{"health check", 6},
+		{"kubectl delete machine", 10},
+		{"machine failure", 3},
+		{"lose status", 1},
+		{"mark", 4},
+		{"missing template", 3},
+		{"reconcile", 90},
+		{"replicas", 8},
+		{"restart", 10},
+		{"restart machine", 8},
+		{"revert", 3},
+		{"strategy", 2},
+		{"force delete", 1},
+		{"template", 4},
+		{"time", 60},
+		{"unlabel", 4},
+		{"version", 5},
+		{"workers", 2},
 	} {
 		list = append(list, slices.Repeat([]string{entry.kind}, entry.weight)...)
 	}
@@ -128,7 +149,11 @@ func (sim *simulator) step(s step) {
 		sim.reconcile(reconcileFaults{crash: never})
 		sim.advance(tick)
 		sim.reconcile(reconcileFaults{
-			cacheAge: some([]int{0, 0, 1, 2, 3}), unreachable: s.arg>>4%8 == 0, crash: []int{never, never, never, 0, 1, 2, 3}[s.arg>>8%7],
+			cacheAge: some(
+				[]int{0, 0, 1, 2, 3},
+			),
+			unreachable: s.arg>>4%8 == 0,
+			crash:       []int{never, never, never, 0, 1, 2, 3}[s.arg>>8%7],
 		})
 	case "time":
 		sim.advance(some([]int{10, 30, 30, 60, 60, 120, 300, 960, 7200}))
@@ -146,11 +171,22 @@ func (sim *simulator) step(s step) {
 			}[s.arg%2]
 		})
 	case "version":
-		sim.setRevision(s.kind, revision{version: s.arg % 8, template: sim.revision.template, badTemplate: sim.revision.badTemplate})
+		sim.setRevision(
+			s.kind,
+			revision{version: s.arg % 8, template: sim.revision.template, badTemplate: sim.revision.badTemplate},
+		)
 	case "template":
 		sim.setRevision(s.kind, revision{version: sim.revision.version, template: s.arg % 8, badTemplate: s.arg%8 == 4})
 	case "bad config":
-		sim.setRevision(s.kind, revision{version: sim.revision.version, template: sim.revision.template, badTemplate: sim.revision.badTemplate, badConfig: true})
+		sim.setRevision(
+			s.kind,
+			revision{
+				version:     sim.revision.version,
+				template:    sim.revision.template,
+				badTemplate: sim.revision.badTemplate,
+				badConfig:   true,
+			},
+		)
 	case "revert":
 		sim.setRevision(s.kind, revision{})
 	case "delete":
@@ -168,7 +204,10 @@ func (sim *simulator) step(s step) {
 // setRevision changes the desired Machine settings.
 func (sim *simulator) setRevision(name string, revision revision) {
 	sim.revision = revision
-	sim.updateSpec(name, func(spec *controlplanev1.K0sControlPlaneSpec) { *spec = specOf(*spec, revision, sim.externalStorage) })
+	sim.updateSpec(
+		name,
+		func(spec *controlplanev1.K0sControlPlaneSpec) { *spec = specOf(*spec, revision, sim.externalStorage) },
+	)
 }
 
 // updateSpec simulates a user's update of the spec.
@@ -177,7 +216,14 @@ func (sim *simulator) updateSpec(name string, change func(*controlplanev1.K0sCon
 		change(&cp.Spec)
 		cp.Generation++
 	})
-	sim.recordStep(name, "user: %s; now %d replicas, %s, %+v", name, *sim.cp.Spec.Replicas, sim.cp.Spec.UpdateStrategy, sim.revision)
+	sim.recordStep(
+		name,
+		"user: %s; now %d replicas, %s, %+v",
+		name,
+		*sim.cp.Spec.Replicas,
+		sim.cp.Spec.UpdateStrategy,
+		sim.revision,
+	)
 }
 
 // fault injects a failure or a manual intervention.
@@ -193,7 +239,11 @@ func (sim *simulator) fault(s step) {
 	case "freeze":
 		sim.onOneNode(s, func(n *node) bool { return n.running && n.machine != nil }, sim.down)
 	case "restart machine":
-		sim.onOneNode(s, func(n *node) bool { return !n.running && !n.lost && !n.gone && n.consumed != never }, sim.restartMachine)
+		sim.onOneNode(
+			s,
+			func(n *node) bool { return !n.running && !n.lost && !n.gone && n.consumed != never },
+			sim.restartMachine,
+		)
 	case "health check":
 		sim.onOneNode(s, (*node).isActive, func(n *node) {
 			sim.userSelected = true
@@ -222,9 +272,13 @@ func (sim *simulator) fault(s step) {
 		sim.misrouted = !sim.misrouted
 		sim.recordStep(s.kind, "the load balancer routes to a different cluster: %t", sim.misrouted)
 	case "unlabel":
-		sim.onOneNode(s, func(n *node) bool { return n.machine != nil }, func(n *node) { // Cluster API restores the cluster label.
-			n.change(func(m *clusterv1.Machine) { m.Labels = contract.ClusterLabels(sim.cluster.Name) })
-		})
+		sim.onOneNode(
+			s,
+			func(n *node) bool { return n.machine != nil },
+			func(n *node) { // Cluster API restores the cluster label.
+				n.change(func(m *clusterv1.Machine) { m.Labels = contract.ClusterLabels(sim.cluster.Name) })
+			},
+		)
 	case "missing template":
 		sim.blocked = !sim.blocked
 		sim.recordStep(s.kind, "the template is missing: %t", sim.blocked)
@@ -402,7 +456,8 @@ func (sim *simulator) followAdvice(action decide.Action) {
 		}
 	}
 	for _, n := range sim.nodes {
-		if n.machine == nil && n.member != nil && n.member.Joined == k0snode.JoinedTrue && !n.member.Leave && sim.reachable() {
+		if n.machine == nil && n.member != nil && n.member.Joined == k0snode.JoinedTrue && !n.member.Leave &&
+			sim.reachable() {
 			sim.changed("user: requests the removal of member %s", n.name)
 			n.leaveRequestedAt = sim.now
 			n.updateMember(func(m *k0snode.EtcdMember) { m.Leave = true })

@@ -107,8 +107,15 @@ func newSimulator(p profile, chain decide.Chain, trace func(string)) *simulator 
 	}}
 	sim.cp.Spec.Replicas, sim.cp.Spec.UpdateStrategy = new(int32(p.replicas)), p.strategy
 	sim.cp.Spec = specOf(sim.cp.Spec, sim.revision, p.externalStorage)
-	sim.log("start: %d members, %d replicas, %s, external storage %t, failure domains %v, failure rate %d%%", p.members, p.replicas,
-		p.strategy, p.externalStorage, p.domains, p.failurePercent)
+	sim.log(
+		"start: %d members, %d replicas, %s, external storage %t, failure domains %v, failure rate %d%%",
+		p.members,
+		p.replicas,
+		p.strategy,
+		p.externalStorage,
+		p.domains,
+		p.failurePercent,
+	)
 	for range p.members {
 		sim.addEstablishedNode()
 	}
@@ -211,12 +218,14 @@ func (sim *simulator) uid() types.UID { return types.UID(strconv.Itoa(sim.lock))
 
 // serves reports whether any API server is healthy.
 func (sim *simulator) serves() bool {
-	return (sim.externalStorage || sim.etcd.hasQuorum()) && sim.anyNode(func(n *node) bool { return n.running && n.serving })
+	return (sim.externalStorage || sim.etcd.hasQuorum()) &&
+		sim.anyNode(func(n *node) bool { return n.running && n.serving })
 }
 
 // serveMemberList simulates the k0smotron-etcd service.
 func (sim *simulator) serveMemberList() {
-	if sim.list.AsOf.Equal(sim.list.RequestedAt) || !sim.serves() || at(sim.now).Sub(sim.list.RequestedAt) < 2*tick*time.Second {
+	if sim.list.AsOf.Equal(sim.list.RequestedAt) || !sim.serves() ||
+		at(sim.now).Sub(sim.list.RequestedAt) < 2*tick*time.Second {
 		return
 	}
 	if address := sim.list.RemoveAddress; address != "" {

@@ -290,8 +290,13 @@ func ImmutableChanges(before, after map[string]any) []Change {
 	var changes []Change
 	if oldValue, newValue := storageKind(before), storageKind(after); oldValue != newValue {
 		changes = append(changes, Change{
-			Path:    "spec.storage",
-			Message: fmt.Sprintf("the storage cannot change from %s to %s: data is not migrated; revert the change, or %s", oldValue, newValue, migrateAdvice),
+			Path: "spec.storage",
+			Message: fmt.Sprintf(
+				"the storage cannot change from %s to %s: data is not migrated; revert the change, or %s",
+				oldValue,
+				newValue,
+				migrateAdvice,
+			),
 		})
 	}
 	for _, value := range immutableFields() {
@@ -310,7 +315,12 @@ func CheckImmutable(running *bootstrapv1.K0sControllerConfig, target Configurati
 		return fmt.Errorf("k0s configuration of K0sControllerConfig %s: %w", running.Name, err)
 	}
 	changes := ImmutableChanges(current, target.Document)
-	if oldValue, newValue := apiPort(current), apiPort(target.Document); oldValue != "" && newValue != "" && oldValue != newValue {
+	if oldValue, newValue := apiPort(
+		current,
+	), apiPort(
+		target.Document,
+	); oldValue != "" && newValue != "" &&
+		oldValue != newValue {
 		port := immutableField{
 			path: []string{"spec", "api", "port"},
 			advice: "the load balancer uses the same port for all controllers; revert spec.api.port or apiServerPort, or " +
@@ -350,8 +360,14 @@ func (i immutableField) valueIn(document map[string]any) string {
 func (i immutableField) change(oldValue, newValue string) Change {
 	path := strings.Join(i.path, ".")
 	return Change{
-		Path:    path,
-		Message: fmt.Sprintf("%s cannot change from %s to %s: %s", path, displayValue(oldValue), displayValue(newValue), i.advice),
+		Path: path,
+		Message: fmt.Sprintf(
+			"%s cannot change from %s to %s: %s",
+			path,
+			displayValue(oldValue),
+			displayValue(newValue),
+			i.advice,
+		),
 	}
 }
 

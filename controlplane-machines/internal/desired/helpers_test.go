@@ -54,7 +54,10 @@ func upToDateMachine(t *testing.T) (desired.Params, machineObjects) {
 	require.NoError(t, err)
 	infrastructure, err := desired.InfraMachine(p, "m1", template())
 	require.NoError(t, err)
-	return p, machineObjects{Machine: desired.Machine(p, desired.MachineOptions{Name: "m1"}, hash), Infrastructure: infrastructure}
+	return p, machineObjects{
+		Machine:        desired.Machine(p, desired.MachineOptions{Name: "m1"}, hash),
+		Infrastructure: infrastructure,
+	}
 }
 
 func document(t *testing.T, text string) map[string]any {

@@ -104,7 +104,11 @@ func TestCheckImmutable(t *testing.T) {
 		"Same": {network: pods("10.1.0.0/16")},
 		"Pods": {
 			network: pods("10.9.0.0/16"),
-			want:    []string{"spec.clusterNetwork", "podCIDR cannot change from 10.1.0.0/16 to 10.9.0.0/16", "revert the change"},
+			want: []string{
+				"spec.clusterNetwork",
+				"podCIDR cannot change from 10.1.0.0/16 to 10.9.0.0/16",
+				"revert the change",
+			},
 		},
 		"Removed": {
 			want: []string{"podCIDR cannot change from 10.1.0.0/16 to 10.244.0.0/16", "serviceCIDR cannot change"},

@@ -16,7 +16,10 @@ import (
 func TestInputsHash_ChangesOnlyWithNodeLocalSettings(t *testing.T) {
 	t.Parallel()
 	hash := func(change func(*bootstrapv1.K0sConfigSpec)) string {
-		spec := params(version, `{"spec":{"api":{"port":6443},"network":{"provider":"calico"},"telemetry":{"enabled":true}}}`).
+		spec := params(
+			version,
+			`{"spec":{"api":{"port":6443},"network":{"provider":"calico"},"telemetry":{"enabled":true}}}`,
+		).
 			ControlPlane.Spec.K0sConfigSpec
 		change(&spec)
 		hash, err := desired.InputsHash(spec)

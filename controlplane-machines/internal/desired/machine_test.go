@@ -41,7 +41,12 @@ func TestMachineInPlace_UpdatesOnlyInPlaceFields(t *testing.T) {
 	template.Spec.Taints = []clusterv1.MachineTaint{{Key: "a", Effect: "NoSchedule", Propagation: "Always"}}
 	changed := desired.MachineInPlace(p, live)
 	assert.Equal(t, "cats", changed.Labels["team"])
-	assert.Equal(t, testenv.ClusterName, changed.Labels[clusterv1.ClusterNameLabel], "identifying labels cannot be overridden")
+	assert.Equal(
+		t,
+		testenv.ClusterName,
+		changed.Labels[clusterv1.ClusterNameLabel],
+		"identifying labels cannot be overridden",
+	)
 	assert.Equal(t, "hello", changed.Annotations["note"])
 	assert.Equal(t, "1-hash", changed.Annotations[contract.InputsHashAnnotation])
 	assert.Equal(t, int32(5), *changed.Spec.Deletion.NodeDrainTimeoutSeconds)

@@ -57,7 +57,10 @@ func Compare(p Params, now time.Time, known SpecDigest) Comparison {
 //
 // If the Machine has no hash annotation, package state compares its K0sControllerConfig with the spec instead. An
 // error means that the spec cannot be parsed.
-func (c Comparison) OutdatedReasons(machine *clusterv1.Machine, infrastructure *unstructured.Unstructured) ([]string, error) {
+func (c Comparison) OutdatedReasons(
+	machine *clusterv1.Machine,
+	infrastructure *unstructured.Unstructured,
+) ([]string, error) {
 	if c.Digest.err != nil {
 		return nil, c.Digest.err
 	}

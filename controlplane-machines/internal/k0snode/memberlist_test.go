@@ -15,7 +15,10 @@ func TestParseMemberList(t *testing.T) {
 	request := MemberListRequest(requestedAt, "10.0.0.9").Data
 	withResponse := func(members string) map[string]string {
 		return map[string]string{
-			"requested": request["requested"], "remove": request["remove"], "completed": "2030-01-01T12:00:00Z", "members": members,
+			"requested": request["requested"],
+			"remove":    request["remove"],
+			"completed": "2030-01-01T12:00:00Z",
+			"members":   members,
 		}
 	}
 	pending := MemberList{RequestedAt: requestedAt, RemoveAddress: "10.0.0.9"}

@@ -64,7 +64,9 @@ func (in Input) caExpiries() []certificateExpiry {
 		if !exists || !purpose.IsCA() {
 			continue
 		}
-		if certificate, err := pki.ParseCertificate(pair.Cert); err == nil { // The certificate was validated when it was read.
+		if certificate, err := pki.ParseCertificate(
+			pair.Cert,
+		); err == nil { // The certificate was validated when it was read.
 			name := fmt.Sprintf("%s (%s)", purpose.SecretName(in.Cluster.Name), certificate.NotAfter.UTC().Format(time.DateOnly))
 			all = append(all, certificateExpiry{name, certificate.NotAfter})
 		}
@@ -91,7 +93,10 @@ func (in Input) machinesWithOldCA() []string {
 func (in Input) leafExpiries() []certificateExpiry {
 	var all []certificateExpiry
 	for _, m := range in.machines() {
-		all = append(all, certificateExpiry{m.Name, m.Created.Add(cmp.Or(in.CertificateValidities[m.Name], in.State.CertificateValidity))})
+		all = append(
+			all,
+			certificateExpiry{m.Name, m.Created.Add(cmp.Or(in.CertificateValidities[m.Name], in.State.CertificateValidity))},
+		)
 	}
 	return all
 }

@@ -133,7 +133,10 @@ func (in Input) initialized() conditions.Result {
 	case in.Action.Reason == decide.ReasonWaitingForInitialization && in.Action.RequeueAfter <= 0: // The join timeout has expired.
 		return conditions.False(controlplanev1.NotInitializedReason, in.Action.Message)
 	default:
-		return conditions.False(controlplanev1.NotInitializedReason, cmp.Or(in.InitializationMessage, "Waiting for a healthy controller"))
+		return conditions.False(
+			controlplanev1.NotInitializedReason,
+			cmp.Or(in.InitializationMessage, "Waiting for a healthy controller"),
+		)
 	}
 }
 
@@ -258,7 +261,10 @@ func (in Input) rollingOut() conditions.Result {
 
 func (in Input) scalingUp() conditions.Result {
 	if current, desiredReplicas := len(in.machines()), in.desiredReplicas(); current < desiredReplicas {
-		return conditions.True(controlplanev1.ScalingUpReason, in.withNextSteps(fmt.Sprintf("Scaling up from %d to %d replicas", current, desiredReplicas)))
+		return conditions.True(
+			controlplanev1.ScalingUpReason,
+			in.withNextSteps(fmt.Sprintf("Scaling up from %d to %d replicas", current, desiredReplicas)),
+		)
 	}
 	return conditions.False(controlplanev1.NotScalingUpReason, "")
 }

@@ -39,7 +39,10 @@ const (
 func MachineConditions(s *state.State, m *state.Machine) []metav1.Condition {
 	reported := append(healthConditions(s, m), condition(s, m, clusterv1.MachineUpToDateCondition, upToDateCondition(m)))
 	if conditions.Get(m.Object, clusterv1.MachineOwnerRemediatedCondition) != nil {
-		reported = append(reported, condition(s, m, clusterv1.MachineOwnerRemediatedCondition, ownerRemediatedCondition(s, m)))
+		reported = append(
+			reported,
+			condition(s, m, clusterv1.MachineOwnerRemediatedCondition, ownerRemediatedCondition(s, m)),
+		)
 	}
 	return reported
 }

@@ -121,9 +121,14 @@ func TestSetStatus_Available(t *testing.T) {
 		changes  []change
 		want     metav1.ConditionStatus
 	}{
-		"Healthy":            {"all controllers are healthy", 3, nil, metav1.ConditionTrue},
-		"OneUnhealthy":       {"two of three controllers healthy", 3, []change{unhealthy("m1")}, metav1.ConditionTrue},
-		"TwoUnhealthy":       {"one of three controllers healthy", 3, []change{unhealthy("m1"), unhealthy("m2")}, metav1.ConditionFalse},
+		"Healthy":      {"all controllers are healthy", 3, nil, metav1.ConditionTrue},
+		"OneUnhealthy": {"two of three controllers healthy", 3, []change{unhealthy("m1")}, metav1.ConditionTrue},
+		"TwoUnhealthy": {
+			"one of three controllers healthy",
+			3,
+			[]change{unhealthy("m1"), unhealthy("m2")},
+			metav1.ConditionFalse,
+		},
 		"OnlyUnhealthy":      {"the only controller is unhealthy", 1, []change{unhealthy("m1")}, metav1.ConditionFalse},
 		"ConnectionDown":     {"the grace period has expired", 3, []change{connectionDown}, metav1.ConditionUnknown},
 		"BrieflyUnreachable": {"the outage is within the grace period", 3, []change{unreachable}, metav1.ConditionTrue},
@@ -131,9 +136,19 @@ func TestSetStatus_Available(t *testing.T) {
 		"KineOneHealthy": {
 			"external storage needs no quorum", 3, []change{kine, unhealthy("m1"), unhealthy("m2")}, metav1.ConditionTrue,
 		},
-		"NoMachine":                    {"no controller exists", 0, nil, metav1.ConditionFalse},
-		"ConfigurationRejected":        {"the running control plane is not affected", 1, []change{rejected}, metav1.ConditionTrue},
-		"RejectedBeforeInitialization": {"the control plane cannot start", 1, []change{notInitialized, rejected}, metav1.ConditionFalse},
+		"NoMachine": {"no controller exists", 0, nil, metav1.ConditionFalse},
+		"ConfigurationRejected": {
+			"the running control plane is not affected",
+			1,
+			[]change{rejected},
+			metav1.ConditionTrue,
+		},
+		"RejectedBeforeInitialization": {
+			"the control plane cannot start",
+			1,
+			[]change{notInitialized, rejected},
+			metav1.ConditionFalse,
+		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

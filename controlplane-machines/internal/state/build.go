@@ -246,7 +246,10 @@ func (o Objects) machine(machine *clusterv1.Machine, comparison desired.Comparis
 		result.RunsKubelet = result.HasNode || desired.WithWorkerDefault(&o.ControlPlane.Spec.K0sConfigSpec).RunsWorker()
 	}
 	if result.HealthCheckFailure = result.healthCheckFailure(); result.HealthCheckFailure != "" {
-		result.HealthCheckFailedAt = conditions.Get(machine, clusterv1.MachineHealthCheckSucceededCondition).LastTransitionTime.Time
+		result.HealthCheckFailedAt = conditions.Get(
+			machine,
+			clusterv1.MachineHealthCheckSucceededCondition,
+		).LastTransitionTime.Time
 	}
 	if count, err := strconv.ParseInt(machine.Annotations[contract.ReplacementsAnnotation], 10, 32); err == nil {
 		result.Replacements = int32(count)

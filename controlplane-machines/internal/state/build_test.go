@@ -96,8 +96,10 @@ func TestBuild_StateFields(t *testing.T) {
 			want: func(s *state.State) { s.Initialized = false },
 		},
 		"StatusLost": {
-			change: withControlPlane(func(c *controlplanev1.K0sControlPlane) { c.Status = controlplanev1.K0sControlPlaneStatus{} }),
-			want:   func(*state.State) {},
+			change: withControlPlane(
+				func(c *controlplanev1.K0sControlPlane) { c.Status = controlplanev1.K0sControlPlaneStatus{} },
+			),
+			want: func(*state.State) {},
 		},
 		"NoCertificates": {
 			change: func(_ *testing.T, o *state.Objects) { o.HasCertificates = false },
@@ -138,8 +140,10 @@ func TestBuild_StateFields(t *testing.T) {
 			},
 		},
 		"NextMachine": {
-			change: withControlPlane(func(c *controlplanev1.K0sControlPlane) { c.Annotations[contract.NextMachineAnnotation] = "m4" }),
-			want:   func(s *state.State) { s.NextMachine = "m4" },
+			change: withControlPlane(
+				func(c *controlplanev1.K0sControlPlane) { c.Annotations[contract.NextMachineAnnotation] = "m4" },
+			),
+			want: func(s *state.State) { s.NextMachine = "m4" },
 		},
 		"Kine": {
 			change: func(_ *testing.T, o *state.Objects) { o.ManagesEtcd = false },
@@ -152,10 +156,20 @@ func TestBuild_StateFields(t *testing.T) {
 			o := healthyObjects(t, 3, tc.change)
 			got := build(o)
 			want := state.State{
-				Now: testenv.Now, Replicas: 3, Strategy: state.Recreate, Initialized: true, HasCertificates: true,
-				JoinTimeout: state.DefaultJoinTimeout, HasEndpoint: true, Reachable: true, LastReachable: testenv.Now, ReachableSince: got.ReachableSince,
-				RequeueAfter: 20 * time.Second, Machines: got.Machines, Etcd: state.Etcd{Managed: true},
-				Remediation: state.Remediation{MaxRetry: -1, RetryPeriod: -1, MinHealthyPeriod: time.Hour},
+				Now:             testenv.Now,
+				Replicas:        3,
+				Strategy:        state.Recreate,
+				Initialized:     true,
+				HasCertificates: true,
+				JoinTimeout:     state.DefaultJoinTimeout,
+				HasEndpoint:     true,
+				Reachable:       true,
+				LastReachable:   testenv.Now,
+				ReachableSince:  got.ReachableSince,
+				RequeueAfter:    20 * time.Second,
+				Machines:        got.Machines,
+				Etcd:            state.Etcd{Managed: true},
+				Remediation:     state.Remediation{MaxRetry: -1, RetryPeriod: -1, MinHealthyPeriod: time.Hour},
 
 				CertificateValidity: pki.LeafValidity,
 			}

@@ -149,13 +149,15 @@ func (e *evaluator) evaluateMachine(m *Machine, history History) healthResult {
 	m.Membership = e.membership(m)
 	m.Leave.Requested, m.Leave.Message, m.Leave.Graceful = member.Leave, member.Message, member.Invocation != ""
 	lease, exists := e.leases[member.Lease]
-	m.Leave.RemovingItself = member.Leave && exists && lease.lease.Holder == "" && e.state.Now.Sub(lease.since) < selfRemovalTimeout
+	m.Leave.RemovingItself = member.Leave && exists && lease.lease.Holder == "" &&
+		e.state.Now.Sub(lease.since) < selfRemovalTimeout
 	m.Leave.Objects = e.objectNames(m.Name)
 	if member.PeerAddress != "" {
 		m.Address = member.PeerAddress
 	}
 	list := e.objects.List
-	m.Leave.RequestedByAddress = list.RemoveAddress != "" && list.RemoveAddress == m.Address && m.Created.Before(list.RequestedAt)
+	m.Leave.RequestedByAddress = list.RemoveAddress != "" && list.RemoveAddress == m.Address &&
+		m.Created.Before(list.RequestedAt)
 	if running, err := k0sversion.Parse(e.nodes[m.Name].Version); err == nil {
 		m.Version = running
 	} else if m.IsVoting() && m.Object != nil { // With --disable-components=autopilot there is no ControlNode.
@@ -295,7 +297,10 @@ func (e *evaluator) aggregateHealth() healthResult {
 		}
 	}
 	return healthResult{health: HealthUnknown, message: fmt.Sprintf(
-		"%d of %d controllers are renewing their lease; with external storage, k0s does not report which ones", renewed+undecided, machines)}
+		"%d of %d controllers are renewing their lease; with external storage, k0s does not report which ones",
+		renewed+undecided,
+		machines,
+	)}
 }
 
 // controllers returns the number of Machines that may be running a controller, and how many of them have not

@@ -139,7 +139,11 @@ func TestBuild_OrphanedMembersGetGracePeriod(t *testing.T) {
 	_, history := buildAt(o, 6*time.Minute, state.History{})
 	later, _ := buildAt(o, 0, history)
 	assert.Equal(t, state.Unhealthy, later.OrphanedMembers[1].Health)
-	assert.Equal(t, state.K0sObjectNames{EtcdMember: "m3", ControlNode: "m3", Lease: "k0s-ctrl-m3"}, s.OrphanedMembers[1].Leave.Objects)
+	assert.Equal(
+		t,
+		state.K0sObjectNames{EtcdMember: "m3", ControlNode: "m3", Lease: "k0s-ctrl-m3"},
+		s.OrphanedMembers[1].Leave.Objects,
+	)
 }
 
 func TestBuild_AggregatesHealthWithExternalStorage(t *testing.T) {

@@ -169,7 +169,8 @@ func (m *Machine) IsVoting() bool { return m.Membership == Voting }
 
 // IsHealthy reports whether the machine is a healthy voter that is neither leaving etcd nor being terminated.
 func (m *Machine) IsHealthy() bool {
-	return m.IsVoting() && m.Health == Healthy && !m.Leave.Requested && !m.Leave.RequestedByAddress && (!m.IsDeleting() || m.Leave.HasHook)
+	return m.IsVoting() && m.Health == Healthy && !m.Leave.Requested && !m.Leave.RequestedByAddress &&
+		(!m.IsDeleting() || m.Leave.HasHook)
 }
 
 // IsNotJoined reports whether the machine was never observed as a member, or has left etcd.

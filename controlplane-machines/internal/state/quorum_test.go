@@ -20,9 +20,22 @@ func TestQuorumWithout(t *testing.T) {
 	s := state.State{
 		Machines: []state.Machine{
 			{Name: "healthy", Parts: allParts, Membership: voting, Health: state.Healthy},
-			{Name: "deleting", Parts: allParts, Membership: voting, Health: state.Healthy, DeletingSince: testenv.Now, Leave: hooked},
+			{
+				Name:          "deleting",
+				Parts:         allParts,
+				Membership:    voting,
+				Health:        state.Healthy,
+				DeletingSince: testenv.Now,
+				Leave:         hooked,
+			},
 			{Name: "terminating", Parts: allParts, Membership: voting, Health: state.Healthy, DeletingSince: testenv.Now},
-			{Name: "leaving", Parts: allParts, Membership: voting, Health: state.Healthy, Leave: state.LeaveProgress{Requested: true}},
+			{
+				Name:       "leaving",
+				Parts:      allParts,
+				Membership: voting,
+				Health:     state.Healthy,
+				Leave:      state.LeaveProgress{Requested: true},
+			},
 			{Name: "unhealthy", Parts: allParts, Membership: voting, Health: state.Unhealthy},
 			{Name: "unknown", Parts: allParts, Membership: state.Unknown},
 			{Name: "forgotten", Parts: allParts, Membership: state.Unregistered, WasMember: true},

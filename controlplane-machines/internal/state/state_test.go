@@ -54,8 +54,15 @@ func TestMayBeInitialized(t *testing.T) {
 			},
 			want: true,
 		},
-		"ClusterUIDRecorded":     {reason: "status and Machines may be lost", state: state.State{HasClusterUID: true}, want: true},
-		"UnknownClusterResponds": {reason: "the response may come from a different cluster", state: state.State{Reachable: true}},
+		"ClusterUIDRecorded": {
+			reason: "status and Machines may be lost",
+			state:  state.State{HasClusterUID: true},
+			want:   true,
+		},
+		"UnknownClusterResponds": {
+			reason: "the response may come from a different cluster",
+			state:  state.State{Reachable: true},
+		},
 		"PartiallyCreated": {
 			reason: "a partially created machine never ran",
 			state: state.State{Machines: []state.Machine{

@@ -51,8 +51,13 @@ func validateTemplate(before, after *controlplanev1.K0sControlPlaneTemplate) err
 	previous, current := before.Spec.Template, after.Spec.Template
 	errs := validateTemplateStorage(previous.Spec.K0sConfigSpec, current.Spec.K0sConfigSpec)
 	errs = append(errs, validateMetadata(metadataOfTemplate(previous), metadataOfTemplate(current))...)
-	errs = append(errs,
-		validateKonnectivity(field.NewPath("spec", "template", "spec"), current.Spec.Konnectivity, current.Spec.K0sConfigSpec)...)
+	errs = append(
+		errs,
+		validateKonnectivity(
+			field.NewPath("spec", "template", "spec"),
+			current.Spec.Konnectivity,
+			current.Spec.K0sConfigSpec,
+		)...)
 	return invalid("K0sControlPlaneTemplate", after.Name, errs)
 }
 

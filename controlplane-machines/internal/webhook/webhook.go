@@ -112,7 +112,8 @@ func (ControlPlane) ValidateUpdate(
 	_ context.Context, before, after *controlplanev1.K0sControlPlane,
 ) (admission.Warnings, error) {
 	previous, current := before.Spec.K0sConfigSpec, after.Spec.K0sConfigSpec
-	sameDocument := string(previous.K0s.Raw) == string(current.K0s.Raw) && previous.KineDataSourceSecret == current.KineDataSourceSecret
+	sameDocument := string(previous.K0s.Raw) == string(current.K0s.Raw) &&
+		previous.KineDataSourceSecret == current.KineDataSourceSecret
 	sameVersion := before.Spec.Version == after.Spec.Version
 	otherErrs := validateMetadata(metadataOf(before.Spec), metadataOf(after.Spec))
 	otherErrs = append(otherErrs, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, current)...)

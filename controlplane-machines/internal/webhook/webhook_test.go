@@ -122,11 +122,21 @@ func TestValidateUpdate_UsesRunningVersions(t *testing.T) {
 		from, to string
 		wantErr  []string
 	}{
-		"NothingKnown":      {from: "v1.35.7", to: version},
-		"NextMinor":         {running: []string{"v1.35.7"}, from: "v1.35.7", to: version},
-		"UpgradeInProgress": {[]string{"v1.34.10"}, "v1.35.7", version, []string{"spec.version", "skips a minor version after v1.34.10"}},
-		"NeverRan":          {running: []string{"v1.35.7"}, from: version, to: "v1.35.7"},
-		"HasRun":            {[]string{"v1.35.7", version}, version, "v1.35.7", []string{"spec.version", "cannot be downgraded"}},
+		"NothingKnown": {from: "v1.35.7", to: version},
+		"NextMinor":    {running: []string{"v1.35.7"}, from: "v1.35.7", to: version},
+		"UpgradeInProgress": {
+			[]string{"v1.34.10"},
+			"v1.35.7",
+			version,
+			[]string{"spec.version", "skips a minor version after v1.34.10"},
+		},
+		"NeverRan": {running: []string{"v1.35.7"}, from: version, to: "v1.35.7"},
+		"HasRun": {
+			[]string{"v1.35.7", version},
+			version,
+			"v1.35.7",
+			[]string{"spec.version", "cannot be downgraded"},
+		},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

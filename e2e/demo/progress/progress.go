@@ -46,8 +46,18 @@ func Kinds() []Kind {
 	}
 	return []Kind{
 		cluster,
-		newKind("controlplane", "v1beta2", "K0smotronControlPlane", "CertificatesAvailable", "EndpointReady", "EtcdClusterHealthy",
-			"ControlPlaneComponentsHealthy", "ConfigurationApplied", "Initialized", "Available"),
+		newKind(
+			"controlplane",
+			"v1beta2",
+			"K0smotronControlPlane",
+			"CertificatesAvailable",
+			"EndpointReady",
+			"EtcdClusterHealthy",
+			"ControlPlaneComponentsHealthy",
+			"ConfigurationApplied",
+			"Initialized",
+			"Available",
+		),
 		deployment,
 		machine,
 		newKind("bootstrap", "v1beta2", "K0sWorkerConfig", "ControlPlaneJoinable", "DataSecretAvailable"),

@@ -45,7 +45,12 @@ func TestNormalizeDescribe(t *testing.T) {
 		return filled
 	}
 	assert.Equal(t, fill("2", "2", "2", "2"), NormalizeDescribe(fill("4", "4", "4", "4")))
-	assert.Equal(t, fill("2", "3", "2", "2"), NormalizeDescribe(fill("4", "3", "4", "4")), "a stale generation must be preserved")
+	assert.Equal(
+		t,
+		fill("2", "3", "2", "2"),
+		NormalizeDescribe(fill("4", "3", "4", "4")),
+		"a stale generation must be preserved",
+	)
 	assert.Equal(t, "Status:  fine", NormalizeDescribe("Status:  fine"))
 	const a, b = "    Last Transition Time:  x\n    Message:\n    Type:  A", "    Last Transition Time:  x\n* m\n    Type:  B"
 	assert.Equal(t, "Conditions:\n"+a+"\n"+b+"\nPhase:  x", NormalizeDescribe("Conditions:\n"+b+"\n"+a+"\nPhase:  x"))
@@ -77,5 +82,10 @@ func TestNormalizeTables(t *testing.T) {
 	assert.Equal(t, want, NormalizeTables(old))
 	assert.NotEqual(t, want, NormalizeTables("NAME        READY   PAUSED   AGE   VERSION\n"+
 		"machine/a   False            57s   v1.36.3+k0s\n\nNAME   MESSAGE   AGE\nb                3s\n"))
-	assert.Equal(t, "A B   MESSAGE\nx     3m", NormalizeTables("A B   MESSAGE\nx     3m\n"), "durations outside the AGE column must be preserved")
+	assert.Equal(
+		t,
+		"A B   MESSAGE\nx     3m",
+		NormalizeTables("A B   MESSAGE\nx     3m\n"),
+		"durations outside the AGE column must be preserved",
+	)
 }

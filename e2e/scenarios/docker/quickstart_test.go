@@ -72,7 +72,11 @@ func TestQuickStart(t *testing.T) {
 func runSection(t *testing.T, dir, section string) string {
 	shell := exec.Command("bash", "-euo", "pipefail", "-c", page.Commands(t, guide, section))
 	shell.Dir = dir
-	shell.Env = append(os.Environ(), "KUBECONFIG="+lab.Paths.Kubeconfig(), "PATH="+lab.Paths.ClientPath()+":"+os.Getenv("PATH"))
+	shell.Env = append(
+		os.Environ(),
+		"KUBECONFIG="+lab.Paths.Kubeconfig(),
+		"PATH="+lab.Paths.ClientPath()+":"+os.Getenv("PATH"),
+	)
 	output, err := shell.CombinedOutput()
 	t.Logf("%s:\n%s", section, output)
 	require.NoError(t, err)

@@ -97,8 +97,12 @@ func assertMoveBlocked(t *testing.T, cluster framework.Cluster) {
 	defer cancel()
 	_, err := lab.Clusterctl(ctx, "move", "--namespace="+framework.Namespace, "--to-kubeconfig="+lab.Paths.Kubeconfig())
 	require.ErrorContains(t, err, "Move blocked by")
-	cluster.WaitForMessage(t, framework.Condition{Kind: "K0smotronControlPlane", Name: cluster.Name, Type: "Paused", Status: "True"},
-		"set its spec.paused to false", time.Minute)
+	cluster.WaitForMessage(
+		t,
+		framework.Condition{Kind: "K0smotronControlPlane", Name: cluster.Name, Type: "Paused", Status: "True"},
+		"set its spec.paused to false",
+		time.Minute,
+	)
 	lab.Kubectl(t, "patch", "cluster", cluster.Name, "--type=merge", "--patch", `{"spec":{"paused":false}}`)
 	cluster.WaitForAvailable(t, 2*time.Minute)
 }

@@ -37,7 +37,12 @@ func TestJourney(t *testing.T) {
 	}
 	cluster.Step(t, "ScaleTo3", func(t *testing.T, cluster framework.Cluster) {
 		scaleTo(t, cluster, 3)
-		assert.ElementsMatch(t, []string{"a", "b", "c"}, failureDomains(t, cluster), "controllers must be spread across failure domains")
+		assert.ElementsMatch(
+			t,
+			[]string{"a", "b", "c"},
+			failureDomains(t, cluster),
+			"controllers must be spread across failure domains",
+		)
 		framework.Eventually(t, creationTimeout, func() error { return checkSteadyConditions(t, cluster) })
 		described, err := lab.Clusterctl(t.Context(), "describe", "cluster", cluster.Name, "--namespace="+framework.Namespace)
 		require.NoError(t, err)
@@ -169,7 +174,10 @@ func rollOutWithManagerKills(t *testing.T, cluster framework.Cluster) {
 			require.LessOrEqual(t, len(now), 3, "RecreateDeleteFirst must not add a surge Machine: %v", now)
 			require.GreaterOrEqual(t, len(now), 2, "at most one Machine may be missing: %v", now)
 			if len(now) < 3 ||
-				slices.ContainsFunc(old, func(member unstructured.Unstructured) bool { return slices.Contains(now, member.GetName()) }) {
+				slices.ContainsFunc(
+					old,
+					func(member unstructured.Unstructured) bool { return slices.Contains(now, member.GetName()) },
+				) {
 				return fmt.Errorf("the rollout has not finished: %v", now)
 			}
 			return cluster.CheckCondition(t,

@@ -165,13 +165,20 @@ func revertInvalidAPIServerFlag(t *testing.T, cluster framework.Cluster) {
 func revertFailingCommand(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
 	whileWriting(t, cluster, func() {
-		cluster.PatchControlPlane(t, `{"spec":{"remediation":{"maxRetry":0},"k0sConfigSpec":{"preK0sCommands":["ls /nowhere"]}}}`)
+		cluster.PatchControlPlane(
+			t,
+			`{"spec":{"remediation":{"maxRetry":0},"k0sConfigSpec":{"preK0sCommands":["ls /nowhere"]}}}`,
+		)
 		cluster.WaitForMessage(t, framework.Condition{
 			Kind: "Machine", Name: waitForNewController(t, cluster, before), Type: "BootstrapConfigReady", Status: "False",
 		}, "the machine reports", 4*time.Minute)
 		if framework.LongRun() {
-			cluster.WaitForMessage(t, framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "RollingOut", Status: "True"},
-				"maxRetry is reached", 40*time.Minute)
+			cluster.WaitForMessage(
+				t,
+				framework.Condition{Kind: "K0sControlPlane", Name: cluster.Name, Type: "RollingOut", Status: "True"},
+				"maxRetry is reached",
+				40*time.Minute,
+			)
 		}
 		cluster.PatchControlPlane(t, `{"spec":{"remediation":null,"k0sConfigSpec":{"preK0sCommands":null}}}`)
 		cluster.WaitForStable(t, 1, 10*time.Minute)

@@ -112,7 +112,12 @@ func assertNoMachineDeleted(t *testing.T, cluster framework.Cluster, before map[
 			require.Equal(t, uid, now[name], "Machine %s was deleted while a member was unhealthy", name)
 		}
 		for _, controller := range cluster.Controllers(t) {
-			require.Nil(t, controller.GetDeletionTimestamp(), "Machine %s was deleted while a member was unhealthy", controller.GetName())
+			require.Nil(
+				t,
+				controller.GetDeletionTimestamp(),
+				"Machine %s was deleted while a member was unhealthy",
+				controller.GetName(),
+			)
 		}
 	}
 	assert.Len(t, before, 3)

@@ -220,7 +220,12 @@ func (s Scenario) run(t testing.TB, p plan) outcome {
 	return result
 }
 
-func (s Scenario) converge(ctx context.Context, inject *injector, outside Environment, start func() Reconcile) (int, error) {
+func (s Scenario) converge(
+	ctx context.Context,
+	inject *injector,
+	outside Environment,
+	start func() Reconcile,
+) (int, error) {
 	maxReconciles := s.MaxReconciles
 	if maxReconciles == 0 {
 		maxReconciles = defaultMaxReconciles
@@ -249,7 +254,11 @@ func (s Scenario) converge(ctx context.Context, inject *injector, outside Enviro
 			return n, nil
 		}
 	}
-	return maxReconciles, fmt.Errorf("did not converge after %d reconciles; last result: %w", maxReconciles, nonConvergenceCause(last))
+	return maxReconciles, fmt.Errorf(
+		"did not converge after %d reconciles; last result: %w",
+		maxReconciles,
+		nonConvergenceCause(last),
+	)
 }
 
 var errAlwaysWrites = errors.New("no error, but every reconcile writes")

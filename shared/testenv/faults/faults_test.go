@@ -215,7 +215,12 @@ func TestRun_CallsAdvance(t *testing.T) {
 	require.Empty(t, baseline.problem)
 	assert.Equal(t, 1, moved)
 	assert.Contains(t, baseline.objects, "name: outside")
-	assert.NotContains(t, strings.Join(baseline.writes, "\n"), "outside", "writes by Advance should not be subject to faults")
+	assert.NotContains(
+		t,
+		strings.Join(baseline.writes, "\n"),
+		"outside",
+		"writes by Advance should not be subject to faults",
+	)
 
 	s.Advance = func(context.Context, Environment) error { return errors.New("advance failed") }
 	assert.Contains(t, s.run(t, plan{}).problem, "advance failed")

@@ -87,7 +87,11 @@ func (c machineReconciler) adopt(ctx context.Context, child client.Object) error
 }
 
 // report copies the status of the config and the infrastructure machine to the Machine.
-func (c machineReconciler) report(ctx context.Context, config *bootstrapv1.K0sControllerConfig, infra client.Object) error {
+func (c machineReconciler) report(
+	ctx context.Context,
+	config *bootstrapv1.K0sControllerConfig,
+	infra client.Object,
+) error {
 	if err := patch(ctx, c.options.Management, c.machine, func() error {
 		controllerutil.AddFinalizer(c.machine, clusterv1.MachineFinalizer)
 		if name := config.Status.DataSecretName; name != "" {

@@ -23,9 +23,12 @@ func TestDouble_FailureAndRecoveryAreObservable(t *testing.T) {
 	tests := map[string]struct {
 		die, live func(f *fixture)
 	}{
-		"Killed":  {func(f *fixture) { f.Kill("m3") }, func(f *fixture) { f.Restart("m3") }},
-		"Frozen":  {func(f *fixture) { f.Freeze("m3") }, func(f *fixture) { f.Thaw("m3") }},
-		"Stopped": {func(f *fixture) { require.NoError(f.t, f.Stop(f.t.Context(), "m3")) }, func(f *fixture) { f.Restart("m3") }},
+		"Killed": {func(f *fixture) { f.Kill("m3") }, func(f *fixture) { f.Restart("m3") }},
+		"Frozen": {func(f *fixture) { f.Freeze("m3") }, func(f *fixture) { f.Thaw("m3") }},
+		"Stopped": {
+			func(f *fixture) { require.NoError(f.t, f.Stop(f.t.Context(), "m3")) },
+			func(f *fixture) { f.Restart("m3") },
+		},
 	}
 	for name, test := range tests {
 		t.Run(name, func(t *testing.T) {

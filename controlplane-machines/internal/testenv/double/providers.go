@@ -83,7 +83,11 @@ func (c machineReconciler) provision(
 }
 
 // updateInfraMachine sets the provider ID and the status of the infrastructure machine.
-func (c machineReconciler) updateInfraMachine(ctx context.Context, infra *unstructured.Unstructured, host *controller) error {
+func (c machineReconciler) updateInfraMachine(
+	ctx context.Context,
+	infra *unstructured.Unstructured,
+	host *controller,
+) error {
 	if err := patch(ctx, c.options.Management, infra, func() error {
 		return unstructured.SetNestedField(infra.Object, host.providerID(), "spec", "providerID")
 	}); err != nil {
