@@ -28,7 +28,6 @@ import (
 type Applier struct {
 	client     client.Client
 	fieldOwner string
-	limit      *limit
 	// upToDate contains the keys of recent comparisons that found no difference.
 	upToDate *lru.Cache
 	// lastWrites maps the UIDs of recently written objects to a lastWrite.
@@ -90,12 +89,8 @@ func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid
 		reflect.ValueOf(object).Elem().Set(reflect.ValueOf(live).Elem())
 		return nil
 	}
-	err = a.write(ctx, object, func() (bool, error) {
-		err := a.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(want),
-			client.FieldOwner(a.fieldOwner), client.ForceOwnership)
-		// If an admission webhook rewrites a desired field, every reconcile sends a request that changes nothing.
-		return live == nil || live.GetResourceVersion() != want.GetResourceVersion(), err
-	})
+	err = a.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(want),
+		client.FieldOwner(a.fieldOwner), client.ForceOwnership)
 	if err != nil {
 		return fmt.Errorf("applying %s: %w", describe(want), err)
 	}

@@ -18,9 +18,7 @@ func (a *Applier) Create(ctx context.Context, owner, object client.Object) error
 	if err := a.setController(owner, object); err != nil {
 		return err
 	}
-	err := a.write(ctx, object, func() (bool, error) {
-		return true, a.client.Create(ctx, object, client.FieldOwner(a.fieldOwner))
-	})
+	err := a.client.Create(ctx, object, client.FieldOwner(a.fieldOwner))
 	if apierrors.IsAlreadyExists(err) {
 		return fmt.Errorf("creating %s: %w", a.name(object), ErrExists)
 	}

@@ -21,10 +21,6 @@ func cacheBackoff() wait.Backoff {
 // WaitForCache waits until the cache has the object's resourceVersion or a newer one, or no longer has the object.
 // Timeouts and read errors are ignored: at worst, the next reconcile reads a stale object and retries after a conflict.
 func (a *Applier) WaitForCache(ctx context.Context, object client.Object) {
-	a.settle(ctx, object, true)
-}
-
-func (a *Applier) settle(ctx context.Context, object client.Object, mayBeGone bool) {
 	gvk, err := apiutil.GVKForObject(object, a.client.Scheme())
 	if err != nil {
 		return
@@ -36,7 +32,7 @@ func (a *Applier) settle(ctx context.Context, object client.Object, mayBeGone bo
 	_ = wait.ExponentialBackoffWithContext(ctx, cacheBackoff(), func(ctx context.Context) (bool, error) {
 		err := a.client.Get(ctx, client.ObjectKeyFromObject(object), read)
 		if err != nil {
-			return mayBeGone && apierrors.IsNotFound(err), client.IgnoreNotFound(err)
+			return apierrors.IsNotFound(err), client.IgnoreNotFound(err)
 		}
 		age, err := resourceversion.CompareResourceVersion(read.GetResourceVersion(), object.GetResourceVersion())
 		return age >= 0, err

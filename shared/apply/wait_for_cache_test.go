@@ -9,7 +9,6 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -80,49 +79,4 @@ func TestWaitForCache_TimesOut(t *testing.T) {
 	*reads = 0
 	apply.New(cache, "test").WaitForCache(stopped, written)
 	assert.LessOrEqual(t, *reads, 1, "a canceled context should stop polling")
-}
-
-// TestLimited: each pass goes on where the last one has ended, and does not end before a cache shows what it has made.
-func TestLimited(t *testing.T) {
-	t.Parallel()
-	namespace := env.Namespace(t)
-	named := func(name string) client.Object {
-		return &corev1.ConfigMap{ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name}}
-	}
-	applier, writes := countingApplier()
-	pass := func() error { return applier.Limited(2).Apply(t.Context(), nil, named("a"), named("b"), named("c")) }
-	require.ErrorIs(t, pass(), apply.ErrLimit)
-	assert.EqualValues(t, 2, writes.Load())
-	require.NoError(t, pass())
-	assert.EqualValues(t, 3, writes.Load())
-
-	cache, reads := lagging("gone", "gone", "1")
-	one := apply.New(cache, fieldOwner).Limited(1)
-	require.NoError(t, one.Create(t.Context(), nil, named("a")))
-	require.ErrorIs(t, one.Create(t.Context(), nil, named("b")), apply.ErrLimit)
-	assert.Equal(t, 3, *reads)
-
-	other := applier.Limited(2)
-	require.NoError(t, other.Apply(t.Context(), nil, named("a")))
-	require.NoError(t, other.Yield(t.Context()), "nothing was written")
-	require.NoError(t, other.Apply(t.Context(), nil, named("d")))
-	require.ErrorIs(t, other.Yield(t.Context()), apply.ErrLimit)
-}
-
-// TestLimitedGetsPastAdmission: an object that never comes back as it was sent does not use up the limit of every pass.
-func TestLimitedGetsPastAdmission(t *testing.T) {
-	t.Parallel()
-	desired := &corev1.ConfigMap{ObjectMeta: meta(env.Namespace(t), "a"), Data: map[string]string{"image": "ours"}}
-	rewritten := interceptor.NewClient(env.Client, interceptor.Funcs{
-		Get: func(ctx context.Context, c client.WithWatch, k client.ObjectKey, o client.Object, _ ...client.GetOption) error {
-			err := c.Get(ctx, k, o)
-			o.(*corev1.ConfigMap).Data = map[string]string{"image": "of a mirror"}
-			return err
-		},
-	})
-	for _, want := range []error{apply.ErrLimit, nil} {
-		pass := apply.New(rewritten, fieldOwner).Limited(1)
-		require.NoError(t, pass.Apply(t.Context(), nil, desired.DeepCopy()))
-		require.ErrorIs(t, pass.Yield(t.Context()), want)
-	}
 }
