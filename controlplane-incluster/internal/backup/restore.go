@@ -190,8 +190,7 @@ func deleteCanceledTarget(s *state.State, p *plan.Plan, m *state.Member) {
 	if m.StatefulSet != nil && !s.IsNew() {
 		p.Delete(etcdHealthy, m.StatefulSet, cause)
 	}
-	p.Add(etcdHealthy, plan.PatchMetadata{Object: m.Volume.Claim, RemoveFinalizer: contract.DataFinalizer})
-	p.Delete(etcdHealthy, m.Volume.Claim, cause)
+	p.DeleteVolume(etcdHealthy, m.Volume, cause)
 }
 
 // restorePods returns the restore pods that mount the volume of m, which may be nil.

@@ -150,12 +150,19 @@ func (e *executor) releaseVolumes(ctx context.Context, action plan.ReleaseVolume
 		return err
 	}
 	for i := range claims.Items {
-		err := e.writer.RemoveFinalizer(ctx, &claims.Items[i], contract.DataFinalizer)
-		if err == nil && action.Delete {
-			err = e.writer.Delete(ctx, &claims.Items[i])
-		}
-		if err != nil {
+		claim := &claims.Items[i]
+		protected := slices.Contains(claim.Finalizers, contract.DataFinalizer)
+		if err := e.writer.RemoveFinalizer(ctx, claim, contract.DataFinalizer); err != nil {
 			return err
+		}
+		switch {
+		case action.Delete && claim.DeletionTimestamp.IsZero():
+			if err := e.writer.Delete(ctx, claim); err != nil {
+				return err
+			}
+		case protected:
+			event := plan.VolumeReleasedEvent(claim.Name, "the control plane is being deleted")
+			e.Events.Normal(ctx, e.controlPlane, event.Reason, event.Message)
 		}
 	}
 	return nil

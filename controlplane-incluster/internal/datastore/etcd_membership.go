@@ -85,13 +85,7 @@ func (e managedEtcd) planMembershipStep(p *plan.Plan, members []*state.Member) {
 // deleteRemovedMember deletes the StatefulSet last, because it carries the mark that permits deleting the volume.
 func (e managedEtcd) deleteRemovedMember(p *plan.Plan, m *state.Member) {
 	cause := "member " + e.Names().EtcdMember(m.Ordinal) + " was removed from etcd"
-	switch claim := m.Volume.Claim; {
-	case m.Volume.Deleting:
-		releaseVolume(p, claim, cause)
-	case claim != nil:
-		p.Add(condition, plan.PatchMetadata{Object: claim, RemoveFinalizer: contract.DataFinalizer})
-		p.Delete(condition, claim, cause)
-	}
+	p.DeleteVolume(condition, m.Volume, cause)
 	p.Delete(condition, m.StatefulSet, cause)
 }
 
@@ -100,7 +94,10 @@ func (e managedEtcd) finishRecovery(p *plan.Plan, m *state.Member) {
 	for _, other := range e.Etcd.Members {
 		// Members that etcd has dropped must never start again, because they could form a second cluster.
 		if e.MembersListed() && other.StoppedForRecovery() && other.Entry == nil {
-			p.Add(condition, transition(other, state.VolumeAbandoned, contract.EtcdAbandoned)...)
+			message := "etcd has recovered without " + e.Names().EtcdMember(other.Ordinal) +
+				"; the member remains stopped and its volume is retained"
+			p.AddWithEvent(condition, plan.Event{Reason: plan.EtcdMemberAbandoned, Message: message, Warning: true},
+				transition(other, state.VolumeAbandoned, contract.EtcdAbandoned)...)
 		}
 	}
 	p.AddWithEvent(condition, plan.Event{Reason: plan.EtcdMemberResumed, Message: p.EtcdStep.Message},

@@ -5,8 +5,6 @@ package datastore
 import (
 	"slices"
 
-	corev1 "k8s.io/api/core/v1"
-
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
@@ -27,7 +25,7 @@ func (e managedEtcd) planVolume(p *plan.Plan, spec desired.Etcd, m *state.Member
 	case protect && !m.Volume.Protected:
 		p.Add(condition, plan.PatchMetadata{Object: claim, AddFinalizer: contract.DataFinalizer})
 	case !protect && m.Volume.Protected:
-		releaseVolume(p, claim, "the control plane no longer depends on its data")
+		p.ReleaseVolume(condition, claim, "the control plane no longer depends on its data")
 	case expanded != nil:
 		p.AddWithEvent(
 			controlplanev1.ConfigurationAppliedCondition,
@@ -46,13 +44,7 @@ func (e managedEtcd) planVolume(p *plan.Plan, spec desired.Etcd, m *state.Member
 func (e managedEtcd) releaseDeletedVolumes(p *plan.Plan, members []*state.Member) {
 	for _, m := range e.Etcd.Members {
 		if m.Volume.Deleting && !slices.Contains(members, m) {
-			releaseVolume(p, m.Volume.Claim, "it was deleted and no etcd member uses it")
+			p.ReleaseVolume(condition, m.Volume.Claim, "it was deleted and no etcd member uses it")
 		}
 	}
-}
-
-func releaseVolume(p *plan.Plan, claim *corev1.PersistentVolumeClaim, cause string) {
-	p.AddWithEvent(condition,
-		plan.Eventf(plan.VolumeReleased, "Removed the finalizer from PersistentVolumeClaim %s: %s", claim.Name, cause),
-		plan.PatchMetadata{Object: claim, RemoveFinalizer: contract.DataFinalizer})
 }

@@ -221,7 +221,8 @@ func (c *Cluster) cancelRecovery() (Step, bool) {
 // is added, or its next restart would discard the new member.
 func (c *Cluster) finishRecovery() (Step, bool) {
 	for i := range c.Members {
-		if s := &c.Members[i]; s.Survivor || s.ForceNewCluster || s.Stopped && s.ID != 0 {
+		// The target of an unfinished restore does not exist yet. It must not block the restart of stopped members.
+		if s := &c.Members[i]; s.Survivor || s.ForceNewCluster && s.Exists || s.Stopped && s.ID != 0 {
 			return step(StartNormally, s, "is being restarted normally because etcd has quorum again")
 		}
 	}

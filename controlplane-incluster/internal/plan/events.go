@@ -25,6 +25,7 @@ const (
 	EtcdLeadershipTransferred = "EtcdLeadershipTransferred"
 	EtcdMemberStopped         = "EtcdMemberStopped"
 	EtcdNewClusterForced      = "EtcdNewClusterForced"
+	EtcdMemberAbandoned       = "EtcdMemberAbandoned"
 	EtcdMemberResumed         = "EtcdMemberResumed"
 	VolumeExpansionRequested  = "VolumeExpansionRequested"
 	VolumeReleased            = "VolumeReleased"

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package plan
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
+)
+
+// DeleteVolume adds the steps that delete an etcd volume and its data. It adds none if the volume does not exist.
+func (p *Plan) DeleteVolume(condition string, volume state.Volume, cause string) {
+	switch {
+	case volume.Deleting:
+		p.ReleaseVolume(condition, volume.Claim, cause)
+	case volume.Claim != nil:
+		p.Add(condition, PatchMetadata{Object: volume.Claim, RemoveFinalizer: contract.DataFinalizer})
+		p.Delete(condition, volume.Claim, cause)
+	}
+}
+
+// ReleaseVolume adds a step that removes the data finalizer from a claim, which completes a pending deletion.
+func (p *Plan) ReleaseVolume(condition string, claim *corev1.PersistentVolumeClaim, cause string) {
+	p.AddWithEvent(condition, VolumeReleasedEvent(claim.Name, cause),
+		PatchMetadata{Object: claim, RemoveFinalizer: contract.DataFinalizer})
+}
+
+// VolumeReleasedEvent returns the Event for removing the data finalizer from the named claim.
+func VolumeReleasedEvent(claim, cause string) Event {
+	return Eventf(VolumeReleased, "Removed the finalizer from PersistentVolumeClaim %s: %s", claim, cause)
+}
