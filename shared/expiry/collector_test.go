@@ -48,7 +48,7 @@ func (r reader) List(_ context.Context, list client.ObjectList, _ ...client.List
 	return errors.Join(r.err, meta.SetList(list, r.objects))
 }
 
-// controlPlanes is a list of any objects.
+// controlPlanes is a list of arbitrary objects.
 type controlPlanes struct {
 	corev1.List
 

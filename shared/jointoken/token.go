@@ -27,9 +27,9 @@ var tokenPattern = regexp.MustCompile(`^([a-z0-9]{6})\.([a-z0-9]{16})$`)
 type Role string
 
 const (
-	// Worker joins at kube-apiserver.
+	// Worker joins through kube-apiserver.
 	Worker Role = "worker"
-	// Controller joins at the k0s join API.
+	// Controller joins through the k0s join API.
 	Controller Role = "controller"
 )
 

@@ -10,7 +10,7 @@ import (
 	"strings"
 )
 
-// noBuild is the build of a version that was written without one.
+// noBuild is the build number of a version that does not specify one.
 const noBuild = -1
 
 // versionPattern matches a version without leading zeros and an optional "+k0s" or "+k0s.N". Image tags use "-" instead

@@ -24,8 +24,8 @@ var (
 type quantityScanner struct {
 	// token is the current key or value, without spaces and non-ASCII characters.
 	token []byte
-	// disguised is set if the token has escapes or non-ASCII characters. Such a key can decode to any field name.
-	disguised bool
+	// encoded is set if the token has escapes or non-ASCII characters. Such a key can decode to any field name.
+	encoded bool
 	// isQuantity records, for each open object or array, whether its current key matches quantityKey.
 	isQuantity []bool
 	err        error
@@ -35,7 +35,7 @@ type quantityScanner struct {
 func (q *quantityScanner) addText(b byte) {
 	switch {
 	case b == '\\' || b >= utf8.RuneSelf:
-		q.disguised = true
+		q.encoded = true
 	case b > ' ' && b != '"' && len(q.token) < maxToken:
 		q.token = append(q.token, b)
 	}
@@ -49,7 +49,7 @@ func (q *quantityScanner) add(b byte) {
 		q.isQuantity = append(q.isQuantity, false)
 	case last < 0:
 	case b == ':':
-		q.isQuantity[last] = q.disguised || quantityKey.Match(q.token)
+		q.isQuantity[last] = q.encoded || quantityKey.Match(q.token)
 	case b == ',':
 		q.checkValue(last)
 	case b == '}' || b == ']':
@@ -59,7 +59,7 @@ func (q *quantityScanner) add(b byte) {
 		q.addText(b)
 		return
 	}
-	q.token, q.disguised = q.token[:0], false
+	q.token, q.encoded = q.token[:0], false
 }
 
 func (q *quantityScanner) checkValue(depth int) {

@@ -22,7 +22,7 @@ const ClusterName = "tiger"
 const (
 	// InfraMachineKind is an infrastructure Machine.
 	InfraMachineKind = "TestMachine"
-	// InfraMachineTemplateKind is its template.
+	// InfraMachineTemplateKind is an infrastructure machine template.
 	InfraMachineTemplateKind = "TestMachineTemplate"
 	// InfraClusterKind is an infrastructure Cluster.
 	InfraClusterKind = "TestCluster"

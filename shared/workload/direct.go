@@ -158,7 +158,7 @@ func (d *Direct) LeaseRenewTimes(ctx context.Context) (map[string]string, ProbeR
 	return renewals, result
 }
 
-// get reads a path, which may have a query.
+// get sends a GET request for a path, which may include a query string.
 func (d *Direct) get(ctx context.Context, path string) ([]byte, ProbeResult) {
 	plain, query, _ := strings.Cut(path, "?")
 	target := d.base.JoinPath(plain)

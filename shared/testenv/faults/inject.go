@@ -104,7 +104,7 @@ type call struct {
 	object identity
 	client client.Client
 	do     func() error
-	// created is the object of a create.
+	// created is the object passed to a create request.
 	created client.Object
 }
 
