@@ -44,7 +44,7 @@ func (e managedEtcd) planVolume(p *plan.Plan, spec desired.Etcd, m *state.Member
 func (e managedEtcd) releaseDeletedVolumes(p *plan.Plan, members []*state.Member) {
 	for _, m := range e.Etcd.Members {
 		if m.Volume.Deleting && !slices.Contains(members, m) {
-			p.ReleaseVolume(condition, m.Volume.Claim, "it was deleted and no etcd member uses it")
+			p.ReleaseVolume(condition, m.Volume.Claim, "the claim is being deleted and no etcd member uses it")
 		}
 	}
 }

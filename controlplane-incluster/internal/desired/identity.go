@@ -29,13 +29,13 @@ const keyIdentity = "identity.json"
 // Identity uniquely identifies a cluster. It is recorded on the control plane at initialization. Data or certificates that
 // do not match it are never served or rolled out.
 type Identity struct {
-	// Cluster is the [contract.ClusterMark] of the Cluster.
+	// Cluster is the [contract.ClusterHash] of the Cluster.
 	Cluster string `json:"cluster"`
 	// Storage is the UID of the namespace kube-system.
 	Storage string `json:"storage"`
 	// Prefix is the etcd key prefix of a cluster that was restored under a new name. It is empty otherwise.
 	Prefix string `json:"prefix,omitempty"`
-	// CAs are the fingerprints of the public keys of all pairs.
+	// CAs are the fingerprints of the public keys of the CAs and the service account key pair.
 	CAs map[pki.Purpose]string `json:"cas"`
 	// Endpoint is the address that machines and kubeconfigs use.
 	Endpoint Endpoint `json:"endpoint"`

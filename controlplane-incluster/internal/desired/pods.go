@@ -159,7 +159,7 @@ func emptyDir(name string, medium corev1.StorageMedium) corev1.Volume {
 }
 
 func containerPort(name string, port int) corev1.ContainerPort {
-	number := int32(port) //nolint:gosec // A port: k0sconfig has checked its range.
+	number := int32(port) //nolint:gosec // k0sconfig has validated the port range.
 	return corev1.ContainerPort{Name: name, ContainerPort: number, Protocol: corev1.ProtocolTCP}
 }
 

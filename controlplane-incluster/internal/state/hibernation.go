@@ -21,6 +21,7 @@ func (s *State) SpecReplicas() int32 { return ptr.Deref(s.ControlPlane.Spec.Repl
 
 // ScaledToZero reports whether the control plane must not run, because of hibernation or a move. A hibernated control
 // plane wakes up while workers are being deleted, because Cluster API needs the API server to drain their Nodes.
+// Cluster.Workers only lists workers that block the deletion of the control plane.
 func (s *State) ScaledToZero() bool {
 	neededByWorkers := s.Cluster.MachineDeleting || len(s.Cluster.Workers) > 0
 	return s.SpecReplicas() == 0 && !neededByWorkers || s.IsMoveSource()
