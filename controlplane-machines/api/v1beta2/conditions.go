@@ -64,7 +64,7 @@ const (
 	PausedCondition = clusterv1.PausedCondition
 )
 
-// Reasons of the conditions above.
+// Condition reasons.
 const (
 	// AvailableReason means that the control plane, certificates or provider that the condition describes can be used.
 	AvailableReason = clusterv1.AvailableReason

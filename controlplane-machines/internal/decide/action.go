@@ -128,7 +128,7 @@ const (
 	ReasonWaitingForLeave = "WaitingForLeave"
 )
 
-// Reasons of Wait for the control plane.
+// Reasons for a Wait action on the control plane.
 const (
 	// ReasonWaitingForWorkersDeletion means that the workers must be deleted before the control plane.
 	ReasonWaitingForWorkersDeletion = "WaitingForWorkersDeletion"

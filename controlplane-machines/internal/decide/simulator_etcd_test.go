@@ -140,7 +140,7 @@ func (n *node) updateMember(do func(*k0snode.EtcdMember)) {
 	n.member = &member
 }
 
-// elect keeps the leader or makes the alive voter with the longest log the next one.
+// elect keeps the current leader, or elects the live voter with the longest log.
 func (e *etcd) elect() {
 	if e.leader != nil && e.leader.alive() && slices.Contains(e.members, e.leader) {
 		return
@@ -157,7 +157,7 @@ func (e *etcd) elect() {
 	}
 }
 
-// promote makes one learner that has caught up a voter.
+// promote promotes one learner that has caught up.
 func (e *etcd) promote() {
 	for _, v := range e.members {
 		if !v.voter && v.alive() {
@@ -169,7 +169,7 @@ func (e *etcd) promote() {
 	}
 }
 
-// write lets a client write. One voter may lag behind.
+// write simulates a client write. One voter may lag behind.
 func (e *etcd) write() {
 	if !e.simulator.initialized || !e.simulator.serves() {
 		return

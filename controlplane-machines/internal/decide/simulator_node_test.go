@@ -251,7 +251,7 @@ func (n *node) isFirst() bool {
 	return n.config != nil && n.config.Spec.Role == bootstrapv1.ControllerRoleFirst
 }
 
-// bootstrap writes bootstrap data: for one first controller, and for others once there is a member to join.
+// bootstrap writes bootstrap data for the first controller, and for the others once an etcd member exists.
 func (sim *simulator) bootstrap(n *node) {
 	if !n.isActive() || n.config == nil || n.machine.Spec.Bootstrap.DataSecretName != nil {
 		return

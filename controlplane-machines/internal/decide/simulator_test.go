@@ -129,7 +129,7 @@ func newSimulator(p profile, chain decide.Chain, trace func(string)) *simulator 
 	return sim
 }
 
-// edit changes the control plane object. Caches keep the old one.
+// edit changes the control plane object. Caches keep the previous version.
 func (sim *simulator) edit(change func(*controlplanev1.K0sControlPlane)) {
 	sim.cp = sim.cp.DeepCopy()
 	change(sim.cp)

@@ -32,7 +32,7 @@ type Access struct {
 
 // Connection contains the clients for a workload cluster.
 type Connection struct {
-	// Objects reads, from a cache if there is one.
+	// Objects reads from the cache, if one is available.
 	Objects client.Reader
 	// Live reads and writes without a cache.
 	Live client.Client

@@ -63,7 +63,7 @@ type Options struct {
 	Workload client.Client
 	// Cluster identifies the Cluster to simulate.
 	Cluster client.ObjectKey
-	// Clock is the time for delays and leases.
+	// Clock is the time source for delays and leases.
 	Clock clock.PassiveClock
 	// JoinDelay is how long a machine takes from its creation to the start of k0s.
 	JoinDelay time.Duration
