@@ -17,7 +17,7 @@ import (
 const joinPollInterval = time.Minute
 
 // checkJoinStatus returns the blockers of a machine that already has bootstrap data: a failure that bootstrap.sh reported,
-// a Node with the wrong providerID, or the join timeout.
+// a Node with the wrong providerID, or the join timeout. See controller/join_status.go for how failures are reported.
 func checkJoinStatus(s *state.State) []Blocker {
 	node, providerID := s.JoinStatus.Value.UnmatchedNode, s.Owner.Value.ProviderID
 	switch failure := s.JoinStatus.Value.Failure; {
