@@ -152,7 +152,7 @@ func testPodKilled(t *testing.T, cluster framework.Cluster) {
 	cluster.WaitForCondition(t, inCluster.With("False"), 15*time.Second-down)
 	cluster.WaitForCondition(t, own.With("True"), 2*time.Minute)
 	cluster.WaitForCondition(t, inCluster.With("True"), 30*time.Second)
-	time.Sleep(10 * time.Second) // k0s applies its manifests soon after its start.
+	time.Sleep(10 * time.Second) // k0s applies its manifests soon after it starts.
 	assert.Equal(t, system, cluster.SystemWorkloads(t))
 }
 

@@ -40,7 +40,7 @@ func TestMachinePool(t *testing.T) {
 		}
 		return nil
 	})
-	// Another day later Kubernetes removes the first token.
+	// One more day later, Kubernetes deletes the first token.
 	workload(t, cluster.Name, "--namespace=kube-system", "delete", "secret", before[0])
 	lab.Kubectl(t, "patch", "machinepool", pool, "--type=merge", "--patch", `{"spec":{"replicas":3}}`)
 	waitForNodes(t, pool, 3)

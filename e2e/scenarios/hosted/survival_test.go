@@ -248,7 +248,7 @@ func (f *faultFixture) checkConditions(t *testing.T) error {
 		if now.Status != f.baseline[kind].Status && first == nil {
 			first = errors.New(condition)
 		}
-		// Available only repeats the others.
+		// Available only summarizes the other conditions.
 		if now != f.baseline[kind] && now.Message != "" && kind != "Available" && !slices.Contains(f.seen, condition) {
 			f.seen = append(f.seen, condition)
 		}

@@ -1,5 +1,5 @@
 # SPDX-License-Identifier: Apache-2.0
-# A worker with all fields that can be combined. everyfield_test.go lists the expected effects.
+# A worker with all fields that can be combined. every_field_test.go lists the expected effects.
 # mirror.example.com is reachable only through the proxy at ${MIRROR}.
 apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
 kind: K0sWorkerConfigTemplate
