@@ -50,6 +50,8 @@ func TestWithObserver_ReportsEachChangeOnceWithStaleCache(t *testing.T) {
 	assert.Equal(t, updated, applyTwice("c", "2"))
 	env.Change(t, cached, func() { cached.Data["a"] = "drift" })
 	assert.Equal(t, updated, applyTwice("c", "2"), "reverting drift is an update")
+	cached.Data["a"] = "rewritten by a webhook"
+	assert.Empty(t, applyTwice("c", "2"), "a request without effect is not a change")
 	require.NoError(t, env.Client.Delete(ctx, live))
 	assert.Equal(t, created, applyTwice("c", "3"), "the deleted object is still cached")
 

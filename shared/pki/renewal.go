@@ -7,7 +7,6 @@ import (
 	"crypto/x509"
 	"fmt"
 	"slices"
-	"strings"
 	"time"
 )
 
@@ -108,15 +107,7 @@ func subjectMismatch(in parsedInput) (string, bool) {
 
 func sanMismatch(in parsedInput) (string, bool) {
 	actual, desired := sansOf(in.certificate), normalizeSANs(in.Desired.SANs)
-	return fmt.Sprintf(
-			"the certificate has SANs [%s] instead of [%s]",
-			strings.Join(actual, " "),
-			strings.Join(desired, " "),
-		),
-		!slices.Equal(
-			actual,
-			desired,
-		)
+	return fmt.Sprintf("the certificate has SANs %v instead of %v", actual, desired), !slices.Equal(actual, desired)
 }
 
 func usageMismatch(in parsedInput) (string, bool) {
