@@ -50,7 +50,7 @@ conditions:
   message: |-
     Scaling up from 1 to 3 replicas
     Next:
-    * Machine m3 is initializing the cluster; next step: Creating a Machine to initialize the cluster: 3 desired, 1 current, 1 up to date
+    * Machine m3 is initializing the cluster; next step: Creating a Machine to scale up: 3 desired, 1 current, 1 up to date
   observedGeneration: 4
   reason: ScalingUp
   status: "True"

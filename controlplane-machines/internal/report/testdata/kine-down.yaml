@@ -2,7 +2,7 @@ availableReplicas: 0
 certificatesExpiryDate: "2031-01-01T11:00:00Z"
 conditions:
 - lastTransitionTime: null
-  message: '* 0 of 3 controllers are healthy, 1 required'
+  message: '* 0 of 3 controllers are known to be healthy, 1 required'
   observedGeneration: 4
   reason: NotAvailable
   status: "False"

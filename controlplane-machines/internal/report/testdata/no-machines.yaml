@@ -3,7 +3,7 @@ conditions:
 - lastTransitionTime: null
   message: |-
     * Initialized: Waiting for a healthy controller
-    * 0 of 0 controllers are healthy, 1 required
+    * 0 of 0 controllers are known to be healthy, 1 required
     * ConfigurationApplied: Waiting for the cluster to be initialized
   observedGeneration: 4
   reason: NotAvailable

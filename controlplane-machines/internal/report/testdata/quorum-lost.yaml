@@ -2,7 +2,7 @@ availableReplicas: 1
 certificatesExpiryDate: "2031-01-01T11:00:00Z"
 conditions:
 - lastTransitionTime: null
-  message: '* 1 of 3 controllers are healthy, 2 required'
+  message: '* 1 of 3 controllers are known to be healthy, 2 required'
   observedGeneration: 4
   reason: NotAvailable
   status: "False"
