@@ -30,31 +30,31 @@ spec:
       jsonPath: .metadata.labels['cluster\.x-k8s\.io/cluster-name']
       name: Cluster
       type: string
-    - description: The API server has answered through its endpoint
+    - description: The API server has responded through the endpoint
       jsonPath: .status.initialization.controlPlaneInitialized
       name: Initialized
       type: boolean
-    - description: The control plane works
+    - description: The control plane is available
       jsonPath: .status.conditions[?(@.type=='Available')].status
       name: Available
       type: string
-    - description: Wished Machines
+    - description: Desired number of Machines
       jsonPath: .spec.replicas
       name: Desired
       type: integer
-    - description: Machines that exist
+    - description: Current number of Machines
       jsonPath: .status.replicas
       name: Current
       type: integer
-    - description: Machines whose controller works
+    - description: Machines with a healthy controller
       jsonPath: .status.readyReplicas
       name: Ready
       type: integer
-    - description: Machines that are what the spec asks for
+    - description: Machines that match the spec
       jsonPath: .status.upToDateReplicas
       name: Up-to-date
       type: integer
-    - description: Oldest k0s version that runs
+    - description: Oldest running k0s version
       jsonPath: .status.version
       name: Version
       type: string
@@ -63,7 +63,7 @@ spec:
       name: Strategy
       priority: 10
       type: string
-    - description: Every member of etcd is healthy
+    - description: All etcd members are healthy
       jsonPath: .status.conditions[?(@.type=='EtcdClusterHealthy')].status
       name: Etcd
       priority: 10
@@ -73,7 +73,7 @@ spec:
       name: Paused
       priority: 10
       type: string
-    - description: What is awaited
+    - description: Message of the Available condition
       jsonPath: .status.conditions[?(@.type=='Available')].message
       name: Message
       priority: 10
@@ -105,13 +105,13 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is the wished state.
+            description: spec is the desired state of the control plane.
             properties:
               k0sConfigSpec:
                 description: |-
-                  k0sConfigSpec says how k0s is configured and installed on the machines. Cluster-wide values of k0s are applied to
-                  the running cluster; a change of anything else replaces the Machines, one at a time. The type of the storage, the
-                  ranges of pods and services, the service domain, the network provider and etcd's max-learners cannot be changed.
+                  k0sConfigSpec specifies how k0s is installed and configured. Cluster-wide k0s settings are applied to the running
+                  cluster; any other change replaces the Machines one at a time. The storage type, pod and Service CIDRs, cluster
+                  domain, network provider and etcd's max-learners are immutable.
                 properties:
                   args:
                     description: |-
@@ -720,8 +720,8 @@ spec:
                         - message: must be an IP range in CIDR notation, such as 10.0.0.0/24
                           rule: isCIDR(self)
                       interface:
-                        description: interface selects the first global address of
-                          this network interface, such as eth1. IPv4 is preferred.
+                        description: interface selects the first global IPv4 address
+                          of this network interface, such as eth1. For IPv6, use cidr.
                         maxLength: 15
                         minLength: 1
                         pattern: ^[A-Za-z0-9][A-Za-z0-9_.-]*$
@@ -1205,8 +1205,8 @@ spec:
                 - Disabled
                 type: string
               kubeconfigSecretMetadata:
-                description: kubeconfigSecretMetadata is added to the Secret with
-                  the kubeconfig of the cluster.
+                description: kubeconfigSecretMetadata contains labels and annotations
+                  for the cluster's kubeconfig Secret.
                 properties:
                   annotations:
                     additionalProperties:
@@ -1249,26 +1249,25 @@ spec:
                         || !k.matches('^([^/]*[.])?(cluster[.]x-k8s[.]io|k0smotron[.]io)/'))
                 type: object
               machineNaming:
-                description: machineNaming says how Machines are named.
+                description: machineNaming configures the names of new Machines.
                 minProperties: 1
                 properties:
                   template:
                     description: |-
-                      template is the pattern of Machine names. {{ "{{" }} .random }} stands for five random characters and must occur once;
-                      {{ "{{" }} .cluster.name }} for the name of the Cluster and {{ "{{" }} .k0sControlPlane.name }} for that of this object.
-                      What would make a name longer than 63 characters is cut. Unset: {{ "{{" }} .k0sControlPlane.name }}-{{ "{{" }} .random }}.
-                      It takes effect for Machines made afterwards.
+                      template is the pattern for the names of new Machines. It must contain {{ "{{" }} .random }} (five random characters)
+                      exactly once, and may contain {{ "{{" }} .cluster.name }} and {{ "{{" }} .k0sControlPlane.name }}. Names are truncated to 63
+                      characters. Defaults to {{ "{{" }} .k0sControlPlane.name }}-{{ "{{" }} .random }}.
                     maxLength: 256
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
-                    - message: machineNaming.template is made of lower-case letters,
+                    - message: machineNaming.template may contain only lowercase letters,
                         digits, dashes and the placeholders {{ "{{" }} .random }}, {{ "{{" }} .cluster.name
                         }} and {{ "{{" }} .k0sControlPlane.name }}
                       rule: self.matches('^([a-z0-9-]|[{][{] *[.](random|cluster[.]name|k0sControlPlane[.]name)
                         *[}][}])+$')
-                    - message: 'machineNaming.template must contain {{ "{{" }} .random }}
-                        exactly once: no two Machines may have the same name'
+                    - message: machineNaming.template must contain {{ "{{" }} .random }} exactly
+                        once, so that Machine names are unique
                       rule: self.split('.random').size() == 2
                     - message: machineNaming.template must not begin or end with a
                         dash
@@ -1279,8 +1278,9 @@ spec:
                 minProperties: 1
                 properties:
                   infrastructureRef:
-                    description: infrastructureRef is where the existing k0smotron
-                      has spec.infrastructureRef, which is filled from it.
+                    description: |-
+                      infrastructureRef is accepted for compatibility with k0sproject's k0smotron. Its value is copied to
+                      machineTemplate.spec.infrastructureRef.
                     properties:
                       apiGroup:
                         description: apiGroup is the API group of the template. Either
@@ -1295,18 +1295,18 @@ spec:
                         minLength: 1
                         type: string
                       kind:
-                        description: kind of the template.
+                        description: kind is the kind of the template.
                         maxLength: 63
                         minLength: 1
                         type: string
                       name:
-                        description: name of the template.
+                        description: name is the name of the template.
                         maxLength: 253
                         minLength: 1
                         type: string
                       namespace:
-                        description: 'namespace is not needed: a template is always
-                          in the namespace of the control plane.'
+                        description: namespace is ignored. The template must be in
+                          the namespace of the control plane.
                         maxLength: 63
                         minLength: 1
                         type: string
@@ -1324,8 +1324,8 @@ spec:
                       rule: has(self.apiGroup) || has(self.apiVersion)
                   metadata:
                     description: |-
-                      metadata are labels and annotations of the Machines and of the objects behind them. A change reaches them in place.
-                      What Kubernetes would refuse on those objects is refused here.
+                      metadata contains labels and annotations for the Machines, their bootstrap configs and their infrastructure
+                      machines. Changes are applied in place.
                     minProperties: 1
                     properties:
                       annotations:
@@ -1352,35 +1352,36 @@ spec:
                     minProperties: 1
                     properties:
                       deletion:
-                        description: deletion says how long the deletion of a Machine
-                          may wait for its Node.
+                        description: deletion contains the timeouts for draining and
+                          deleting the Node of a deleted Machine.
                         minProperties: 1
                         properties:
                           nodeDeletionTimeoutSeconds:
-                            description: 'nodeDeletionTimeoutSeconds is how long deleting
-                              the Node is tried. 0: for ever. Unset: Cluster API''s
-                              default.'
+                            description: |-
+                              nodeDeletionTimeoutSeconds is how long Cluster API retries deleting the Node. 0 means no limit. If unset, Cluster
+                              API's default applies.
                             format: int32
                             minimum: 0
                             type: integer
                           nodeDrainTimeoutSeconds:
-                            description: 'nodeDrainTimeoutSeconds is how long draining
-                              the Node may take. 0 or unset: as long as it takes.'
+                            description: nodeDrainTimeoutSeconds is the maximum time
+                              to spend draining the Node. Defaults to 0, which means
+                              no limit.
                             format: int32
                             minimum: 0
                             type: integer
                           nodeVolumeDetachTimeoutSeconds:
-                            description: 'nodeVolumeDetachTimeoutSeconds is how long
-                              detaching volumes may take. 0 or unset: as long as it
-                              takes.'
+                            description: |-
+                              nodeVolumeDetachTimeoutSeconds is the maximum time to wait for volumes to detach. Defaults to 0, which means no
+                              limit.
                             format: int32
                             minimum: 0
                             type: integer
                         type: object
                       infrastructureRef:
                         description: |-
-                          infrastructureRef names the template of the machines' infrastructure, in the namespace of this object. With another
-                          template the Machines are replaced, one at a time.
+                          infrastructureRef refers to the infrastructure machine template, which must be in the same namespace. Changing it
+                          replaces the Machines one at a time.
                         properties:
                           apiGroup:
                             description: |-
@@ -1414,8 +1415,8 @@ spec:
                         - name
                         type: object
                       readinessGates:
-                        description: readinessGates are more conditions of a Machine
-                          that its Ready condition depends on.
+                        description: readinessGates lists additional conditions to
+                          include in the Ready condition of each Machine.
                         items:
                           description: MachineReadinessGate contains the type of a
                             Machine condition to be used as a readiness gate.
@@ -1450,8 +1451,8 @@ spec:
                         - conditionType
                         x-kubernetes-list-type: map
                       taints:
-                        description: taints are the taints that Cluster API keeps
-                          on the Nodes of controllers that are nodes, too.
+                        description: taints are the taints that Cluster API maintains
+                          on the Nodes of the controllers.
                         items:
                           description: MachineTaint defines a taint equivalent to
                             corev1.Taint, but additionally having a propagation field.
@@ -1507,67 +1508,68 @@ spec:
                     type: object
                 type: object
                 x-kubernetes-validations:
-                - message: 'machineTemplate.spec.infrastructureRef is required: the
-                    template of the machines'' infrastructure'
+                - message: machineTemplate.spec.infrastructureRef is required; set
+                    it to an infrastructure machine template
                   rule: has(self.spec) && has(self.spec.infrastructureRef)
                 - fieldPath: .infrastructureRef
-                  message: 'machineTemplate.infrastructureRef and machineTemplate.spec.infrastructureRef
-                    name different templates: write one of them'
+                  message: machineTemplate.infrastructureRef and machineTemplate.spec.infrastructureRef
+                    refer to different templates; remove one of them
                   rule: '!has(self.infrastructureRef) || !has(self.spec) || !has(self.spec.infrastructureRef)
                     || (self.infrastructureRef.kind == self.spec.infrastructureRef.kind
                     && self.infrastructureRef.name == self.spec.infrastructureRef.name)'
               remediation:
-                description: remediation bounds how Machines that do not work are
-                  replaced without a person.
+                description: remediation limits the automatic replacement of unhealthy
+                  Machines.
                 minProperties: 1
                 properties:
                   maxRetry:
                     description: |-
-                      maxRetry is how often in a row a Machine is replaced that was made in place of another one and does not work either.
-                      0: never. Unset: without a limit.
+                      maxRetry is the maximum number of consecutive retries. A retry occurs when the replacement for an unhealthy Machine
+                      also fails. 0 disables retries. Defaults to unlimited.
                     format: int32
                     minimum: 0
                     type: integer
                   minHealthyPeriodSeconds:
                     description: |-
-                      minHealthyPeriodSeconds is how long a replacement has to work before the next failure counts as a new one instead of
-                      a retry. Unset: 3600.
+                      minHealthyPeriodSeconds is how long a replacement Machine must be healthy before a failure counts as a new
+                      remediation instead of a retry. Defaults to 3600.
                     format: int32
                     minimum: 0
                     type: integer
                   retryPeriodSeconds:
-                    description: 'retryPeriodSeconds is the pause before each such
-                      retry. Unset: 15 minutes, and twice as long each time, up to
-                      a day.'
+                    description: |-
+                      retryPeriodSeconds is the minimum time between a remediation and its retry. Defaults to the manager's join timeout
+                      (15 minutes), doubled for each further retry up to one day.
                     format: int32
                     minimum: 0
                     type: integer
                 type: object
               replicas:
                 default: 1
-                description: 'replicas is the number of Machines: an odd number with
-                  the etcd that k0s runs, any with kine or an etcd of your own.'
+                description: |-
+                  replicas is the number of control plane Machines. It must be odd unless the cluster uses kine or an external etcd.
+                  Defaults to 1.
                 format: int32
                 minimum: 1
                 type: integer
               rollout:
-                description: rollout replaces Machines by their age, though nothing
-                  that they are made of has changed.
+                description: rollout configures time-based replacement of Machines,
+                  without any other change to the spec.
                 minProperties: 1
                 properties:
                   after:
-                    description: 'after is a moment: once it has come, every Machine
-                      that was made before it is replaced.'
+                    description: after triggers a rollout at the given time. Every
+                      Machine that was created before that time is replaced.
                     format: date-time
                     type: string
                   before:
-                    description: before replaces Machines ahead of an event.
+                    description: before triggers a rollout before certificates expire.
                     minProperties: 1
                     properties:
                       certificatesExpiryDays:
                         description: |-
-                          certificatesExpiryDays replaces a Machine this many days before the certificates expire that k0s has issued on it.
-                          They live a year. Unset: they are not waited for.
+                          certificatesExpiryDays replaces a Machine this many days before its k0s certificates expire. The certificates are
+                          valid for one year by default. If unset, certificate expiry does not trigger a rollout.
                         format: int32
                         maximum: 180
                         minimum: 7
@@ -1577,22 +1579,22 @@ spec:
               updateStrategy:
                 default: Recreate
                 description: |-
-                  updateStrategy is how Machines are replaced: Recreate adds a new one before it removes an old one,
-                  RecreateDeleteFirst removes an old one before it adds a new one and needs at least 3 replicas.
+                  updateStrategy specifies how Machines are replaced. Recreate creates a new Machine before deleting an old one.
+                  RecreateDeleteFirst deletes an old Machine first and requires at least 3 replicas. Defaults to Recreate.
                 maxLength: 32
                 minLength: 1
                 type: string
                 x-kubernetes-validations:
-                - message: 'updateStrategy InPlace does not exist yet: write Recreate,
-                    which adds a new machine before it removes an old one, or RecreateDeleteFirst,
-                    which needs no additional machine'
+                - message: updateStrategy InPlace is not supported yet; use Recreate,
+                    which creates a new Machine before deleting an old one, or RecreateDeleteFirst,
+                    which needs no spare machine
                   rule: self != 'InPlace'
                 - message: updateStrategy must be Recreate or RecreateDeleteFirst
                   rule: self in ['InPlace', 'Recreate', 'RecreateDeleteFirst']
               version:
                 description: |-
-                  version is the k0s version: vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N. A missing build number means +k0s.0.
-                  At most one minor version above what runs, and never a lower minor.
+                  version is the k0s version: vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N. The build number defaults to +k0s.0. The minor
+                  version must equal the running minor version or be one higher. Changing the version replaces the Machines.
                 maxLength: 64
                 minLength: 1
                 type: string
@@ -1606,28 +1608,28 @@ spec:
             type: object
             x-kubernetes-validations:
             - fieldPath: .updateStrategy
-              message: 'updateStrategy RecreateDeleteFirst needs at least 3 replicas:
-                with fewer, etcd cannot do without the machine that is deleted first;
-                write Recreate'
+              message: updateStrategy RecreateDeleteFirst requires at least 3 replicas,
+                because etcd must keep quorum while a Machine is missing; use Recreate
               rule: '!has(self.updateStrategy) || self.updateStrategy != ''RecreateDeleteFirst''
                 || (has(self.replicas) && self.replicas >= 3)'
           status:
-            description: status is the observed state.
+            description: status is the observed state of the control plane.
             minProperties: 1
             properties:
               availableReplicas:
-                description: availableReplicas is the number of Machines that are
-                  ready and not about to go.
+                description: availableReplicas is the number of ready Machines that
+                  are not being deleted.
                 format: int32
                 minimum: 0
                 type: integer
               certificatesExpiryDate:
-                description: certificatesExpiryDate is when the first of the certificates
-                  in use expires. k0s renews its own when it starts.
+                description: |-
+                  certificatesExpiryDate is the earliest expiry time of the certificates in use. k0s renews its certificates at
+                  startup.
                 format: date-time
                 type: string
               conditions:
-                description: conditions tell the state of the parts of this control
+                description: conditions describe the current state of the control
                   plane.
                 items:
                   description: Condition contains details for one aspect of the current
@@ -1689,32 +1691,32 @@ spec:
                 - type
                 x-kubernetes-list-type: map
               initialization:
-                description: initialization tells how far the first start has come.
+                description: initialization reports the progress of the initial provisioning.
                 minProperties: 1
                 properties:
                   controlPlaneInitialized:
                     description: |-
-                      controlPlaneInitialized is true once the API server has answered through the endpoint of the Cluster.
-                      It never goes back.
+                      controlPlaneInitialized is true once the API server has responded through the control plane endpoint. It never
+                      reverts to false.
                     type: boolean
                 type: object
               lastRemediation:
-                description: lastRemediation is the last Machine that was replaced
-                  because it did not work.
+                description: lastRemediation describes the most recent replacement
+                  of an unhealthy Machine.
                 properties:
                   machine:
-                    description: machine is its name.
+                    description: machine is the name of the remediated Machine.
                     maxLength: 253
                     minLength: 1
                     type: string
                   retryCount:
-                    description: retryCount is how many Machines in a row had been
-                      replaced before it, each made in place of the one before.
+                    description: retryCount is the number of consecutive failed remediations
+                      that preceded this one.
                     format: int32
                     minimum: 0
                     type: integer
                   time:
-                    description: time is when its replacement began.
+                    description: time is when the remediation started.
                     format: date-time
                     type: string
                 required:
@@ -1729,8 +1731,8 @@ spec:
                 minimum: 1
                 type: integer
               readyReplicas:
-                description: 'readyReplicas is the number of Machines whose controller
-                  works: its API server, k0s itself and its etcd member.'
+                description: readyReplicas is the number of Machines on which k0s,
+                  the API server and the etcd member are healthy.
                 format: int32
                 minimum: 0
                 type: integer
@@ -1740,25 +1742,26 @@ spec:
                 minimum: 0
                 type: integer
               selector:
-                description: selector selects the Machines, for the scale subresource.
+                description: selector is the label selector of the control plane Machines
+                  in string form. The scale subresource uses it.
                 maxLength: 4096
                 minLength: 1
                 type: string
               upToDateReplicas:
-                description: upToDateReplicas is the number of Machines that are what
-                  the spec asks for.
+                description: upToDateReplicas is the number of Machines that match
+                  the spec.
                 format: int32
                 minimum: 0
                 type: integer
               version:
-                description: version is the oldest version that runs, in the form
-                  of spec.version.
+                description: version is the oldest running k0s version, in the same
+                  format as spec.version.
                 maxLength: 256
                 minLength: 1
                 type: string
               versions:
-                description: versions lists the versions that run, the oldest first,
-                  in the form of spec.version.
+                description: versions lists the running k0s versions, oldest first,
+                  in the same format as spec.version.
                 items:
                   description: StatusVersion groups version-related status information.
                   properties:

@@ -38,8 +38,8 @@ spec:
     schema:
       openAPIV3Schema:
         description: |-
-          K0sControlPlaneTemplate is what a ClusterClass makes K0sControlPlanes from. It may be changed; the topology controller
-          brings changes to the Clusters of the class.
+          K0sControlPlaneTemplate is the template from which a ClusterClass creates K0sControlPlanes. It is mutable: the
+          topology controller applies changes to all Clusters that use the ClusterClass.
         properties:
           apiVersion:
             description: |-
@@ -59,15 +59,15 @@ spec:
           metadata:
             type: object
           spec:
-            description: spec is the wished state.
+            description: spec is the desired state of the template.
             properties:
               template:
-                description: template is what K0sControlPlanes are made from.
+                description: template describes the K0sControlPlanes that are created
+                  from this template.
                 properties:
                   metadata:
-                    description: |-
-                      metadata are labels and annotations of the object made from the template. What Kubernetes would refuse on it is
-                      refused here.
+                    description: metadata contains labels and annotations for the
+                      K0sControlPlane.
                     minProperties: 1
                     properties:
                       annotations:
@@ -90,14 +90,13 @@ spec:
                         type: object
                     type: object
                   spec:
-                    description: spec holds the settings of the object made from the
-                      template.
+                    description: spec is the desired state of the K0sControlPlane.
                     properties:
                       k0sConfigSpec:
                         description: |-
-                          k0sConfigSpec says how k0s is configured and installed on the machines. Cluster-wide values of k0s are applied to
-                          the running cluster; a change of anything else replaces the Machines, one at a time. The type of the storage, the
-                          ranges of pods and services, the service domain, the network provider and etcd's max-learners cannot be changed.
+                          k0sConfigSpec specifies how k0s is installed and configured. Cluster-wide k0s settings are applied to the running
+                          cluster; any other change replaces the Machines one at a time. The storage type, pod and Service CIDRs, cluster
+                          domain, network provider and etcd's max-learners cannot be changed in an existing cluster.
                         properties:
                           args:
                             description: |-
@@ -736,9 +735,9 @@ spec:
                                     as 10.0.0.0/24
                                   rule: isCIDR(self)
                               interface:
-                                description: interface selects the first global address
-                                  of this network interface, such as eth1. IPv4 is
-                                  preferred.
+                                description: interface selects the first global IPv4
+                                  address of this network interface, such as eth1.
+                                  For IPv6, use cidr.
                                 maxLength: 15
                                 minLength: 1
                                 pattern: ^[A-Za-z0-9][A-Za-z0-9_.-]*$
@@ -1243,8 +1242,8 @@ spec:
                         - Disabled
                         type: string
                       kubeconfigSecretMetadata:
-                        description: kubeconfigSecretMetadata is added to the Secret
-                          with the kubeconfig of the cluster.
+                        description: kubeconfigSecretMetadata contains labels and
+                          annotations for the cluster's kubeconfig Secret.
                         properties:
                           annotations:
                             additionalProperties:
@@ -1287,28 +1286,26 @@ spec:
                                 || !k.matches('^([^/]*[.])?(cluster[.]x-k8s[.]io|k0smotron[.]io)/'))
                         type: object
                       machineNaming:
-                        description: machineNaming says how Machines are named.
+                        description: machineNaming configures the names of new Machines.
                         minProperties: 1
                         properties:
                           template:
                             description: |-
-                              template is the pattern of Machine names. {{ "{{" }} .random }} stands for five random characters and must occur once;
-                              {{ "{{" }} .cluster.name }} for the name of the Cluster and {{ "{{" }} .k0sControlPlane.name }} for that of this object.
-                              What would make a name longer than 63 characters is cut. Unset: {{ "{{" }} .k0sControlPlane.name }}-{{ "{{" }} .random }}.
-                              It takes effect for Machines made afterwards.
+                              template is the pattern for the names of new Machines. It must contain {{ "{{" }} .random }} (five random characters)
+                              exactly once, and may contain {{ "{{" }} .cluster.name }} and {{ "{{" }} .k0sControlPlane.name }}. Names are truncated to 63
+                              characters. Defaults to {{ "{{" }} .k0sControlPlane.name }}-{{ "{{" }} .random }}.
                             maxLength: 256
                             minLength: 1
                             type: string
                             x-kubernetes-validations:
-                            - message: machineNaming.template is made of lower-case
+                            - message: machineNaming.template may contain only lowercase
                                 letters, digits, dashes and the placeholders {{ "{{" }} .random
                                 }}, {{ "{{" }} .cluster.name }} and {{ "{{" }} .k0sControlPlane.name
                                 }}
                               rule: self.matches('^([a-z0-9-]|[{][{] *[.](random|cluster[.]name|k0sControlPlane[.]name)
                                 *[}][}])+$')
-                            - message: 'machineNaming.template must contain {{ "{{" }} .random
-                                }} exactly once: no two Machines may have the same
-                                name'
+                            - message: machineNaming.template must contain {{ "{{" }} .random
+                                }} exactly once, so that Machine names are unique
                               rule: self.split('.random').size() == 2
                             - message: machineNaming.template must not begin or end
                                 with a dash
@@ -1320,8 +1317,8 @@ spec:
                         properties:
                           metadata:
                             description: |-
-                              metadata are labels and annotations of the Machines and of the objects behind them. What Kubernetes would refuse on
-                              those objects is refused here.
+                              metadata contains labels and annotations for the Machines, their bootstrap configs and their infrastructure
+                              machines.
                             minProperties: 1
                             properties:
                               annotations:
@@ -1349,35 +1346,35 @@ spec:
                             minProperties: 1
                             properties:
                               deletion:
-                                description: deletion says how long the deletion of
-                                  a Machine may wait for its Node.
+                                description: deletion contains the timeouts for draining
+                                  and deleting the Node of a deleted Machine.
                                 minProperties: 1
                                 properties:
                                   nodeDeletionTimeoutSeconds:
-                                    description: 'nodeDeletionTimeoutSeconds is how
-                                      long deleting the Node is tried. 0: for ever.
-                                      Unset: Cluster API''s default.'
+                                    description: |-
+                                      nodeDeletionTimeoutSeconds is how long Cluster API retries deleting the Node. 0 means no limit. If unset, Cluster
+                                      API's default applies.
                                     format: int32
                                     minimum: 0
                                     type: integer
                                   nodeDrainTimeoutSeconds:
-                                    description: 'nodeDrainTimeoutSeconds is how long
-                                      draining the Node may take. 0 or unset: as long
-                                      as it takes.'
+                                    description: nodeDrainTimeoutSeconds is the maximum
+                                      time to spend draining the Node. Defaults to
+                                      0, which means no limit.
                                     format: int32
                                     minimum: 0
                                     type: integer
                                   nodeVolumeDetachTimeoutSeconds:
-                                    description: 'nodeVolumeDetachTimeoutSeconds is
-                                      how long detaching volumes may take. 0 or unset:
-                                      as long as it takes.'
+                                    description: |-
+                                      nodeVolumeDetachTimeoutSeconds is the maximum time to wait for volumes to detach. Defaults to 0, which means no
+                                      limit.
                                     format: int32
                                     minimum: 0
                                     type: integer
                                 type: object
                               readinessGates:
-                                description: readinessGates are more conditions of
-                                  a Machine that its Ready condition depends on.
+                                description: readinessGates lists additional conditions
+                                  to include in the Ready condition of each Machine.
                                 items:
                                   description: MachineReadinessGate contains the type
                                     of a Machine condition to be used as a readiness
@@ -1414,8 +1411,7 @@ spec:
                                 x-kubernetes-list-type: map
                               taints:
                                 description: taints are the taints that Cluster API
-                                  keeps on the Nodes of controllers that are nodes,
-                                  too.
+                                  maintains on the Nodes of the controllers.
                                 items:
                                   description: MachineTaint defines a taint equivalent
                                     to corev1.Taint, but additionally having a propagation
@@ -1473,50 +1469,51 @@ spec:
                             type: object
                         type: object
                       remediation:
-                        description: remediation bounds how Machines that do not work
-                          are replaced without a person.
+                        description: remediation limits the automatic replacement
+                          of unhealthy Machines.
                         minProperties: 1
                         properties:
                           maxRetry:
                             description: |-
-                              maxRetry is how often in a row a Machine is replaced that was made in place of another one and does not work either.
-                              0: never. Unset: without a limit.
+                              maxRetry is the maximum number of consecutive retries. A retry occurs when the replacement for an unhealthy Machine
+                              also fails. 0 disables retries. Defaults to unlimited.
                             format: int32
                             minimum: 0
                             type: integer
                           minHealthyPeriodSeconds:
                             description: |-
-                              minHealthyPeriodSeconds is how long a replacement has to work before the next failure counts as a new one instead of
-                              a retry. Unset: 3600.
+                              minHealthyPeriodSeconds is how long a replacement Machine must be healthy before a failure counts as a new
+                              remediation instead of a retry. Defaults to 3600.
                             format: int32
                             minimum: 0
                             type: integer
                           retryPeriodSeconds:
-                            description: 'retryPeriodSeconds is the pause before each
-                              such retry. Unset: 15 minutes, and twice as long each
-                              time, up to a day.'
+                            description: |-
+                              retryPeriodSeconds is the minimum time between a remediation and its retry. Defaults to the manager's join timeout
+                              (15 minutes), doubled for each further retry up to one day.
                             format: int32
                             minimum: 0
                             type: integer
                         type: object
                       rollout:
-                        description: rollout replaces Machines by their age, though
-                          nothing that they are made of has changed.
+                        description: rollout configures time-based replacement of
+                          Machines, without any other change to the spec.
                         minProperties: 1
                         properties:
                           after:
-                            description: 'after is a moment: once it has come, every
-                              Machine that was made before it is replaced.'
+                            description: after triggers a rollout at the given time.
+                              Every Machine that was created before that time is replaced.
                             format: date-time
                             type: string
                           before:
-                            description: before replaces Machines ahead of an event.
+                            description: before triggers a rollout before certificates
+                              expire.
                             minProperties: 1
                             properties:
                               certificatesExpiryDays:
                                 description: |-
-                                  certificatesExpiryDays replaces a Machine this many days before the certificates expire that k0s has issued on it.
-                                  They live a year. Unset: they are not waited for.
+                                  certificatesExpiryDays replaces a Machine this many days before its k0s certificates expire. The certificates are
+                                  valid for one year by default. If unset, certificate expiry does not trigger a rollout.
                                 format: int32
                                 maximum: 180
                                 minimum: 7
@@ -1525,16 +1522,16 @@ spec:
                         type: object
                       updateStrategy:
                         description: |-
-                          updateStrategy is how Machines are replaced: Recreate or RecreateDeleteFirst. Unset: that of a K0sControlPlane
-                          that names none.
+                          updateStrategy specifies how Machines are replaced: Recreate or RecreateDeleteFirst. If unset, the K0sControlPlane
+                          defaults to Recreate.
                         maxLength: 32
                         minLength: 1
                         type: string
                         x-kubernetes-validations:
-                        - message: 'updateStrategy InPlace does not exist yet: write
-                            Recreate, which adds a new machine before it removes an
-                            old one, or RecreateDeleteFirst, which needs no additional
-                            machine'
+                        - message: updateStrategy InPlace is not supported yet; use
+                            Recreate, which creates a new Machine before deleting
+                            an old one, or RecreateDeleteFirst, which needs no spare
+                            machine
                           rule: self != 'InPlace'
                         - message: updateStrategy must be Recreate or RecreateDeleteFirst
                           rule: self in ['InPlace', 'Recreate', 'RecreateDeleteFirst']
