@@ -68,7 +68,7 @@ linters:
       # Throughout the API, an empty object means the same as an omitted one. Validation cannot be added to imported types
       # such as resources, object metadata, claims and quantities.
       - linters: [kubeapilinter]
-        text: '(optional|required)fields: field \S+ has a valid zero value \(\{("": \{\})?\}\)' # "": inlined
+        text: '(optional|required)fields: field \S+ has a valid zero value \((\{"": )*\{\}+\)' # "": inlined
 issues:
   max-issues-per-linter: 0
   max-same-issues: 0

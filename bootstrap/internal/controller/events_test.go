@@ -27,7 +27,7 @@ func (f *fixture) eventMatcher() func(patterns ...string) {
 		f.t.Helper()
 		f.settle()
 		f.settle()
-		recorded := testenv.Events(f.t, env.Client, f.config(name))[seen:]
+		recorded := testenv.Events(f.t, env.Client, f.config())[seen:]
 		require.Len(f.t, recorded, len(patterns))
 		require.Len(f.t, f.logs[seen:], len(patterns))
 		for i, pattern := range patterns {

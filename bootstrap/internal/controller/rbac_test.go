@@ -40,5 +40,5 @@ func TestRBAC_IsSufficient(t *testing.T) {
 	joining.changeMachine(name, healthy)
 	joining.settle()
 	assert.Empty(t, joining.tokens())
-	assert.NotEmpty(t, testenv.Events(t, env.Client, joining.config(name)))
+	assert.NotEmpty(t, testenv.Events(t, env.Client, joining.config()))
 }

@@ -132,14 +132,14 @@ func (f *fixture) key(objectName string) client.ObjectKey {
 	return client.ObjectKey{Namespace: f.namespace, Name: objectName}
 }
 
-// config reads a config of the reconciler's kind.
-func (f *fixture) config(configName string) state.Config {
+// config reads the default config of the reconciler's kind.
+func (f *fixture) config() state.Config {
 	f.t.Helper()
 	if f.reconciler.Kind == state.Controller {
-		return f.controllerConfig(configName)
+		return f.controllerConfig(name)
 	}
 	object := &bootstrapv1.K0sWorkerConfig{}
-	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(configName), object))
+	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(name), object))
 	return object
 }
 
@@ -159,12 +159,12 @@ func (f *fixture) controllerConfig(configName string) *bootstrapv1.K0sController
 
 func (f *fixture) condition(conditionType string) string {
 	f.t.Helper()
-	return conditionOf(f.config(name), conditionType)
+	return conditionOf(f.config(), conditionType)
 }
 
 func (f *fixture) isReady() bool {
 	f.t.Helper()
-	return conditions.IsTrue(f.config(name), bootstrapv1.ReadyCondition)
+	return conditions.IsTrue(f.config(), bootstrapv1.ReadyCondition)
 }
 
 func (f *fixture) machine(machineName string) *clusterv1.Machine {
