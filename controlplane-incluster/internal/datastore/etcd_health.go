@@ -86,12 +86,13 @@ func (e managedEtcd) noQuorumMessage(p *plan.Plan, problems string) string {
 	message := fmt.Sprintf("etcd has no quorum (%d of %d members ready, %d required)%s",
 		votes.Healthy, votes.Voting, votes.Needed(), problems)
 	newest, _, _ := net.SplitHostPort(e.Probe.Etcd.Newest)
+	hint := ""
 	for _, pod := range e.Etcd.Pods {
 		if newest != "" && newest == pod.Status.PodIP {
-			message += "; of the reachable members, " + pod.Name + " has the newest data"
+			hint = "; of the reachable members, " + pod.Name + " has the newest data"
 		}
 	}
-	return message + "; if the failed members cannot be recovered, see " + docs.EtcdQuorumLost
+	return message + hint + "; if the failed members cannot be recovered, see " + docs.EtcdQuorumLost
 }
 
 // snapshotAdvice names the last verified snapshot if a member is lost and no recovery is in progress.

@@ -24,7 +24,7 @@ const (
 
 // lastConfigStatus returns k0s's last status for the current configuration. It remains valid while the cluster is
 // unreachable.
-func (o *observation) lastConfigStatus(before memory) clusterconfig.Status {
+func (o *observation) lastConfigStatus(before controlPlaneMemory) clusterconfig.Status {
 	applied := o.ControlPlane.Annotations[contract.AppliedConfigAnnotation]
 	switch {
 	case applied == clusterconfig.MarkReconciled(o.fingerprint):

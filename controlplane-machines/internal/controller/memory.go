@@ -14,9 +14,9 @@ import (
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 )
 
-// memory is the in-memory state that is kept between reconciles of one control plane. It is discarded when the manager
+// controlPlaneMemory is the state that is kept between reconciles of a control plane. It is discarded when the manager
 // restarts or the control plane's UID changes.
-type memory struct {
+type controlPlaneMemory struct {
 	uid     types.UID
 	history state.History
 	// watched is true once the k0s objects are watched and can be read from the cache.
@@ -38,24 +38,24 @@ type memory struct {
 
 type memoryStore struct {
 	mutex   sync.Mutex
-	entries map[client.ObjectKey]memory
+	entries map[client.ObjectKey]controlPlaneMemory
 }
 
-func (m *memoryStore) get(controlPlane client.Object) memory {
+func (m *memoryStore) get(controlPlane client.Object) controlPlaneMemory {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	entry := m.entries[client.ObjectKeyFromObject(controlPlane)]
 	if entry.uid != controlPlane.GetUID() {
-		return memory{uid: controlPlane.GetUID()}
+		return controlPlaneMemory{uid: controlPlane.GetUID()}
 	}
 	return entry
 }
 
-func (m *memoryStore) set(controlPlane client.Object, entry memory) {
+func (m *memoryStore) set(controlPlane client.Object, entry controlPlaneMemory) {
 	m.mutex.Lock()
 	defer m.mutex.Unlock()
 	if m.entries == nil {
-		m.entries = map[client.ObjectKey]memory{}
+		m.entries = map[client.ObjectKey]controlPlaneMemory{}
 	}
 	m.entries[client.ObjectKeyFromObject(controlPlane)] = entry
 }

@@ -205,7 +205,7 @@ func reach(
 func withoutFields(
 	ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption,
 ) error {
-	if _, events := list.(*corev1.EventList); events {
+	if _, isEvents := list.(*corev1.EventList); isEvents {
 		return c.List(ctx, list, client.InNamespace(metav1.NamespaceSystem))
 	}
 	return c.List(ctx, list, options...)
