@@ -125,7 +125,11 @@ func (o *observation) shouldReadWorkload() bool {
 }
 
 // readK0sObjects reads the k0s objects from the workload cluster, and stores the working connection in o.
-func (r *Reconciler) readK0sObjects(ctx context.Context, o *observation, memory controlPlaneMemory) (*k0snode.Objects, error) {
+func (r *Reconciler) readK0sObjects(
+	ctx context.Context,
+	o *observation,
+	memory controlPlaneMemory,
+) (*k0snode.Objects, error) {
 	var objects k0snode.Objects
 	err := r.Workloads.Reach(ctx, o.access, func(ctx context.Context, connection workloadclient.Connection) error {
 		reader := k0snode.Reader{Objects: connection.Objects, Leases: connection.Live}

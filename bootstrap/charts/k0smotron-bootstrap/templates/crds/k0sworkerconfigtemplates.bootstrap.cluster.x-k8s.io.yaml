@@ -705,8 +705,9 @@ spec:
                                 as 10.0.0.0/24
                               rule: isCIDR(self)
                           interface:
-                            description: interface selects the first global address
-                              of this network interface, such as eth1. IPv4 is preferred.
+                            description: interface selects the first global IPv4 address
+                              of this network interface, such as eth1. For IPv6, use
+                              cidr.
                             maxLength: 15
                             minLength: 1
                             pattern: ^[A-Za-z0-9][A-Za-z0-9_.-]*$
