@@ -56,7 +56,7 @@ func Run(m *testing.M, lab **Lab, providers ...string) int {
 	log.SetLogger(logr.Discard())
 	ctx := context.Background()
 	started, err := start(ctx)
-	if err == nil {
+	if err == nil && !attachOnly() {
 		err = started.reset(ctx)
 	}
 	if err == nil {
@@ -85,11 +85,17 @@ func start(ctx context.Context) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := lab.Up(ctx); err != nil {
-		return nil, err
+	if !attachOnly() {
+		if err := lab.Up(ctx); err != nil {
+			return nil, err
+		}
 	}
 	return attach(lab)
 }
+
+// attachOnly reports whether ATTACH is set. The scenarios then use the running lab without updating or cleaning it, so
+// that several test processes can share it.
+func attachOnly() bool { return os.Getenv("ATTACH") != "" }
 
 // attach connects to a running lab.
 func attach(lab *lifecycle.Lab) (*Lab, error) {
