@@ -70,11 +70,43 @@ func (l *Lab) CreateOnMachinesFromClass(t *testing.T, name string, changes ...Ch
 
 func (l *Lab) create(t *testing.T, cluster Cluster) Cluster {
 	t.Helper()
-	TrackInputs(t, l.providers...)
-	// Register the cleanup first: a failed apply can leave some objects behind.
-	t.Cleanup(func() { cluster.cleanUp(t) })
+	l.register(t, cluster) // A failed apply can leave some objects behind.
 	require.NoError(t, mgmt.Apply(t.Context(), l.Paths, cluster.manifests))
 	return cluster
+}
+
+// Prepare is like [Lab.Create], but leaves it to the caller to apply [Cluster.Manifests].
+func (l *Lab) Prepare(t *testing.T, name string) Cluster {
+	t.Helper()
+	return l.register(t, Cluster{lab: l, Name: name, manifests: l.manifests(t, "demo", name), goals: progress.Goals()})
+}
+
+// PrepareOnMachines is like [Lab.Prepare], but the control plane runs on Machines.
+func (l *Lab) PrepareOnMachines(t *testing.T, name string) Cluster {
+	t.Helper()
+	return l.register(t, Cluster{
+		lab: l, Name: name, manifests: l.manifests(t, "machines", name), goals: progress.MachineGoals(),
+	})
+}
+
+// register schedules the cluster's deletion at the end of the test.
+func (l *Lab) register(t *testing.T, cluster Cluster) Cluster {
+	t.Helper()
+	TrackInputs(t, l.providers...)
+	t.Cleanup(func() { cluster.cleanUp(t) })
+	return cluster
+}
+
+// Manifests returns the cluster's original manifests with the changes applied.
+func (c Cluster) Manifests(t *testing.T, changes ...Change) string {
+	t.Helper()
+	manifests := c.manifests
+	for _, change := range changes {
+		var err error
+		manifests, err = change(manifests)
+		require.NoError(t, err)
+	}
+	return manifests
 }
 
 // Delete deletes the cluster and waits until it is gone.

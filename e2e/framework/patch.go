@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	jsonpatch "github.com/evanphx/json-patch/v5"
@@ -34,6 +35,22 @@ func Patch(target, patch string) Change {
 			return "", fmt.Errorf("patching %s: %w", target, err)
 		}
 		return marshalObjects(objects)
+	}
+}
+
+// Remove returns a [Change] that removes one object. target has the same form as in [Patch].
+func Remove(target string) Change {
+	return func(manifests string) (string, error) {
+		objects, err := dist.Parse([]byte(manifests))
+		if err != nil {
+			return "", err
+		}
+		removed, err := find(objects, target)
+		if err != nil {
+			return "", err
+		}
+		index := slices.Index(objects, removed)
+		return marshalObjects(slices.Delete(objects, index, index+1))
 	}
 }
 
