@@ -8,3 +8,7 @@ package docs
 
 // BaseURL is the address of the documentation site, with a trailing slash.
 const BaseURL = "https://k0smotron.github.io/k0smotron/"
+
+// WebhookBlocksK0s explains how to keep a workload cluster's admission webhook from blocking either kind of control
+// plane.
+const WebhookBlocksK0s = BaseURL + "troubleshooting/#webhook-blocks-k0s"
