@@ -21,9 +21,12 @@ type intervalRange struct{ shortest, longest time.Duration }
 // Default bounds of the poll interval.
 const minPollInterval, maxPollInterval = 250 * time.Millisecond, 4 * time.Second
 
-// Kind returns the GroupVersionKind for a kind in [progress.Kinds]. It fails the test for any other kind.
+// Kind returns the GroupVersionKind for a kind in [progress.Kinds] or the backup API. It fails the test otherwise.
 func Kind(t *testing.T, name string) schema.GroupVersionKind {
 	t.Helper()
+	if name == BackupKind || name == RestoreKind {
+		return Kind(t, "K0smotronControlPlane").GroupVersion().WithKind(name)
+	}
 	for _, kind := range progress.Kinds() {
 		if kind.Kind == name {
 			return kind.GroupVersionKind

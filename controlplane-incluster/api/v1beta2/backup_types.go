@@ -22,6 +22,14 @@ type SnapshotLocation struct {
 	// the bucket. Mutually exclusive with claimName.
 	// +optional
 	Bucket BucketSpec `json:"bucket,omitempty,omitzero"`
+
+	// serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. These
+	// pods never use spec.serviceAccount, and the two must differ. Defaults to the namespace's default ServiceAccount.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=253
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$`
+	ServiceAccount string `json:"serviceAccount,omitempty"`
 }
 
 // Name returns the bucket URL or the claim name, or "" if neither is set.
@@ -52,32 +60,78 @@ type BucketSpec struct {
 type BackupSpec struct {
 	SnapshotLocation `json:",inline"`
 
-	// schedule is the backup schedule in CronJob format, for example "0 3 * * *" or "@daily". If omitted, snapshots are
-	// taken only when requested with the k0smotron.io/backup annotation.
+	// schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
+	// taken only when requested with a K0smotronBackup.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=128
 	Schedule string `json:"schedule,omitempty"`
 
-	// keep is the number of verified snapshots to retain. An old snapshot is deleted only after a newer one has been
+	// keep is the number of most recent verified snapshots to retain. An old snapshot is deleted only after a newer one has been
 	// verified. Defaults to 7.
 	// +optional
 	// +kubebuilder:validation:Minimum=1
 	// +kubebuilder:validation:Maximum=1000
 	Keep int32 `json:"keep,omitempty"`
+
+	// keepDays retains the first verified snapshot of each of this many days (UTC), in addition to keep, so that many
+	// backups in a short time cannot replace the history. Days without a snapshot do not count. Defaults to 7.
+	// +optional
+	// +kubebuilder:validation:Minimum=0
+	// +kubebuilder:validation:Maximum=1000
+	KeepDays *int32 `json:"keepDays,omitempty"`
+
+	// checkIntervalSeconds is the interval at which a Job checks that the snapshots still exist. Defaults to 3600.
+	// +optional
+	// +kubebuilder:validation:Minimum=60
+	// +kubebuilder:validation:Maximum=604800
+	CheckIntervalSeconds int32 `json:"checkIntervalSeconds,omitempty"`
 }
+
+// RestoreCertificates selects the CAs and the ServiceAccount signing key of a restored cluster.
+// +kubebuilder:validation:Enum=Restore;Generate
+type RestoreCertificates string
+
+const (
+	// RestoreCertificatesRestore uses the keys in the snapshot.
+	RestoreCertificatesRestore RestoreCertificates = "Restore"
+	// RestoreCertificatesGenerate generates new keys.
+	RestoreCertificatesGenerate RestoreCertificates = "Generate"
+)
+
+// NewerSnapshotsPolicy specifies whether newer snapshots block a restore.
+// +kubebuilder:validation:Enum=Block;Ignore
+type NewerSnapshotsPolicy string
+
+const (
+	// NewerSnapshotsBlock blocks the restore.
+	NewerSnapshotsBlock NewerSnapshotsPolicy = "Block"
+	// NewerSnapshotsIgnore restores the requested snapshot regardless of newer ones.
+	NewerSnapshotsIgnore NewerSnapshotsPolicy = "Ignore"
+)
 
 // RestoreSpec identifies the snapshot to restore.
 // +kubebuilder:validation:XValidation:rule="has(self.claimName) != has(self.bucket)",message="restoreFrom must have exactly one of claimName and bucket"
 type RestoreSpec struct {
 	SnapshotLocation `json:",inline"`
 
-	// snapshot is the path of the snapshot in the volume or bucket, as shown in status.backup of the source control plane.
+	// snapshot is the path of the snapshot in the volume or bucket, as shown by kubectl get k0smotronbackups.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
-	// +kubebuilder:validation:XValidation:rule="!self.startsWith('/') && !self.contains('..') && !self.contains('$')",message="snapshot must be a relative path without '..' or '$', for example tiger-5f0e3c52/20261220T101500Z-48213.db"
+	// +kubebuilder:validation:XValidation:rule="!self.startsWith('/') && !self.contains('..') && !self.contains('$')",message="snapshot must be a relative path without '..' or '$', for example default/tiger/5f0e3c52a1/20261220T101500Z-48213.db"
 	Snapshot string `json:"snapshot,omitempty"`
+
+	// certificates selects the CAs and the ServiceAccount signing key. Restore uses those in the snapshot, so that existing
+	// machines can reconnect. Use Generate for a test copy, so that its kubeconfig is not valid for the source cluster.
+	// Defaults to Restore.
+	// +optional
+	Certificates RestoreCertificates `json:"certificates,omitempty"`
+
+	// newerSnapshots applies if a Cluster with the same namespace and name has left a newer verified snapshot, which
+	// indicates an outdated manifest. Block reports the newer snapshot and waits. Ignore proceeds. Defaults to Block.
+	// +optional
+	NewerSnapshots NewerSnapshotsPolicy `json:"newerSnapshots,omitempty"`
 }
 
 // BackupStatus reports the most recent etcd snapshots.

@@ -29,6 +29,8 @@ func TestContract(t *testing.T) {
 	controlPlane := definition(t, "k0smotroncontrolplanes")
 	crds.Check(t, controlPlane)
 	crds.Check(t, definition(t, "k0smotroncontrolplanetemplates"))
+	crds.Check(t, definition(t, "k0smotronbackups"))
+	crds.Check(t, definition(t, "k0smotronrestores"))
 	crds.CheckControlPlane(t, controlPlane)
 	crds.CheckFields(t, controlPlane, map[string]string{
 		"spec.controlPlaneEndpoint.host":     "string",

@@ -22,6 +22,8 @@ func addKnownTypes(scheme *runtime.Scheme) error {
 	scheme.AddKnownTypes(GroupVersion,
 		&K0smotronControlPlane{}, &K0smotronControlPlaneList{},
 		&K0smotronControlPlaneTemplate{}, &K0smotronControlPlaneTemplateList{},
+		&K0smotronBackup{}, &K0smotronBackupList{},
+		&K0smotronRestore{}, &K0smotronRestoreList{},
 	)
 	metav1.AddToGroupVersion(scheme, GroupVersion)
 	return nil

@@ -82,6 +82,8 @@ func Provider() (manager.Provider, error) {
 			controlplanev1.GroupVersion,
 			"k0smotroncontrolplanes",
 			"k0smotroncontrolplanetemplates",
+			"k0smotronbackups",
+			"k0smotronrestores",
 		),
 		Webhooks: true,
 	}

@@ -1047,6 +1047,13 @@ spec:
                     - secretName
                     - url
                     type: object
+                  checkIntervalSeconds:
+                    description: checkIntervalSeconds is the interval at which a Job
+                      checks that the snapshots still exist. Defaults to 3600.
+                    format: int32
+                    maximum: 604800
+                    minimum: 60
+                    type: integer
                   claimName:
                     description: |-
                       claimName is the name of an existing PersistentVolumeClaim in the same namespace that stores the snapshots. Several
@@ -1056,18 +1063,34 @@ spec:
                     type: string
                   keep:
                     description: |-
-                      keep is the number of verified snapshots to retain. An old snapshot is deleted only after a newer one has been
+                      keep is the number of most recent verified snapshots to retain. An old snapshot is deleted only after a newer one has been
                       verified. Defaults to 7.
                     format: int32
                     maximum: 1000
                     minimum: 1
                     type: integer
+                  keepDays:
+                    description: |-
+                      keepDays retains the first verified snapshot of each of this many days (UTC), in addition to keep, so that many
+                      backups in a short time cannot replace the history. Days without a snapshot do not count. Defaults to 7.
+                    format: int32
+                    maximum: 1000
+                    minimum: 0
+                    type: integer
                   schedule:
                     description: |-
-                      schedule is the backup schedule in CronJob format, for example "0 3 * * *" or "@daily". If omitted, snapshots are
-                      taken only when requested with the k0smotron.io/backup annotation.
+                      schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
+                      taken only when requested with a K0smotronBackup.
                     maxLength: 128
                     minLength: 1
+                    type: string
+                  serviceAccount:
+                    description: |-
+                      serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. These
+                      pods never use spec.serviceAccount, and the two must differ. Defaults to the namespace's default ServiceAccount.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                     type: string
                 type: object
                 x-kubernetes-validations:
@@ -1800,6 +1823,15 @@ spec:
                     - secretName
                     - url
                     type: object
+                  certificates:
+                    description: |-
+                      certificates selects the CAs and the ServiceAccount signing key. Restore uses those in the snapshot, so that existing
+                      machines can reconnect. Use Generate for a test copy, so that its kubeconfig is not valid for the source cluster.
+                      Defaults to Restore.
+                    enum:
+                    - Restore
+                    - Generate
+                    type: string
                   claimName:
                     description: |-
                       claimName is the name of an existing PersistentVolumeClaim in the same namespace that stores the snapshots. Several
@@ -1807,15 +1839,31 @@ spec:
                     maxLength: 253
                     minLength: 1
                     type: string
+                  newerSnapshots:
+                    description: |-
+                      newerSnapshots applies if a Cluster with the same namespace and name has left a newer verified snapshot, which
+                      indicates an outdated manifest. Block reports the newer snapshot and waits. Ignore proceeds. Defaults to Block.
+                    enum:
+                    - Block
+                    - Ignore
+                    type: string
+                  serviceAccount:
+                    description: |-
+                      serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. These
+                      pods never use spec.serviceAccount, and the two must differ. Defaults to the namespace's default ServiceAccount.
+                    maxLength: 253
+                    minLength: 1
+                    pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
+                    type: string
                   snapshot:
                     description: snapshot is the path of the snapshot in the volume
-                      or bucket, as shown in status.backup of the source control plane.
+                      or bucket, as shown by kubectl get k0smotronbackups.
                     maxLength: 1024
                     minLength: 1
                     type: string
                     x-kubernetes-validations:
                     - message: snapshot must be a relative path without '..' or '$',
-                        for example tiger-5f0e3c52/20261220T101500Z-48213.db
+                        for example default/tiger/5f0e3c52a1/20261220T101500Z-48213.db
                       rule: '!self.startsWith(''/'') && !self.contains(''..'') &&
                         !self.contains(''$'')'
                 required:

@@ -1,0 +1,91 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package v1beta2
+
+import metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+// K0smotronBackupSpec identifies the cluster to back up.
+// +kubebuilder:validation:XValidation:rule="self == oldSelf",message="spec is immutable; create a K0smotronBackup with another name"
+type K0smotronBackupSpec struct {
+	// clusterName is the name of a Cluster in the same namespace whose hosted control plane has spec.backup.
+	// +required
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=63
+	// +kubebuilder:validation:Pattern=`^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$`
+	ClusterName string `json:"clusterName,omitempty"`
+}
+
+// K0smotronBackupStatus is the result of a backup.
+// +kubebuilder:validation:MinProperties=1
+type K0smotronBackupStatus struct {
+	// conditions contains the condition Verified.
+	// +optional
+	// +listType=map
+	// +listMapKey=type
+	// +kubebuilder:validation:MaxItems=32
+	Conditions []metav1.Condition `json:"conditions,omitempty"`
+
+	// location is the name of the PersistentVolumeClaim or the URL of the bucket that received the snapshot.
+	// +optional
+	// +kubebuilder:validation:MinLength=1
+	// +kubebuilder:validation:MaxLength=1024
+	Location string `json:"location,omitempty"`
+
+	// snapshot describes the snapshot once it is stored.
+	// +optional
+	Snapshot SnapshotStatus `json:"snapshot,omitempty,omitzero"`
+}
+
+// K0smotronBackup is one etcd snapshot of a hosted control plane. Create one to request a snapshot; the provider creates
+// one for each scheduled snapshot. Each name runs once per Cluster. Deleting the object does not delete the snapshot.
+//
+// +kubebuilder:object:root=true
+// +kubebuilder:subresource:status
+// +kubebuilder:storageversion
+// +kubebuilder:resource:path=k0smotronbackups,scope=Namespaced,categories=cluster-api,shortName=k0smb
+// +kubebuilder:metadata:labels={"cluster.x-k8s.io/v1beta2=v1beta2","clusterctl.cluster.x-k8s.io="}
+// +kubebuilder:printcolumn:name="Cluster",type="string",JSONPath=".spec.clusterName",description="Cluster"
+// +kubebuilder:printcolumn:name="Verified",type="string",JSONPath=".status.conditions[?(@.type=='Verified')].status",description="Status of the Verified condition"
+// +kubebuilder:printcolumn:name="Reason",type="string",JSONPath=".status.conditions[?(@.type=='Verified')].reason",description="Reason of the Verified condition"
+// +kubebuilder:printcolumn:name="Size",type="string",JSONPath=".status.snapshot.size",description="Size of the snapshot"
+// +kubebuilder:printcolumn:name="Age",type="date",JSONPath=".status.snapshot.time",description="Time since the snapshot was taken"
+// +kubebuilder:printcolumn:name="Snapshot",type="string",JSONPath=".status.snapshot.name",description="Path of the snapshot"
+// +kubebuilder:printcolumn:name="Location",type="string",JSONPath=".status.location",description="Volume or bucket",priority=10
+// +kubebuilder:printcolumn:name="Message",type="string",JSONPath=".status.conditions[?(@.type=='Verified')].message",description="Message of the Verified condition",priority=10
+type K0smotronBackup struct {
+	metav1.TypeMeta `json:",inline"`
+
+	// metadata is the standard object metadata.
+	// +optional
+	metav1.ObjectMeta `json:"metadata,omitempty"`
+
+	// spec is the request. Immutable.
+	// +required
+	Spec K0smotronBackupSpec `json:"spec,omitempty,omitzero"`
+
+	// status is the result.
+	// +optional
+	Status K0smotronBackupStatus `json:"status,omitempty,omitzero"`
+}
+
+// GetConditions returns the conditions, for the condition helpers of Cluster API.
+func (b *K0smotronBackup) GetConditions() []metav1.Condition { return b.Status.Conditions }
+
+// SetConditions replaces the conditions, for the condition helpers of Cluster API.
+func (b *K0smotronBackup) SetConditions(conditions []metav1.Condition) {
+	b.Status.Conditions = conditions
+}
+
+// K0smotronBackupList is a list of K0smotronBackups.
+//
+// +kubebuilder:object:root=true
+type K0smotronBackupList struct {
+	metav1.TypeMeta `json:",inline"`
+
+	// metadata is the standard list metadata.
+	// +optional
+	metav1.ListMeta `json:"metadata,omitempty"`
+
+	// items is the list of K0smotronBackups.
+	Items []K0smotronBackup `json:"items"`
+}
