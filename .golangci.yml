@@ -159,6 +159,7 @@ linters:
             - "**/internal/plan/**"
             - "**/internal/datastore/**"
             - "**/internal/backup/**"
+            - "**/internal/catalog/**"
             - "**/internal/etcd/**"
             - "**/shared/k0sconfig/**"
             - "**/shared/k0sversion/**"

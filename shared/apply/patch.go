@@ -35,12 +35,21 @@ func (a *Applier) PatchStatus(ctx context.Context, before, after client.Object) 
 // fields that a provider sets, such as spec.controlPlaneEndpoint and a Node's spec.providerID. It returns a conflict if
 // after is stale. On success, it updates the resourceVersion and generation of after.
 func (a *Applier) PatchSpec(ctx context.Context, before, after client.Object) error {
-	from, to, err := a.sections(before, after, "spec")
+	return a.patchSection(ctx, before, after, "spec")
+}
+
+// PatchData is like PatchSpec, for the data of a Secret or ConfigMap.
+func (a *Applier) PatchData(ctx context.Context, before, after client.Object) error {
+	return a.patchSection(ctx, before, after, "data")
+}
+
+func (a *Applier) patchSection(ctx context.Context, before, after client.Object, field string) error {
+	from, to, err := a.sections(before, after, field)
 	if err != nil || reflect.DeepEqual(from.Object, to.Object) {
 		return err
 	}
 	if err := a.client.Patch(ctx, to, lockedMerge(from), client.FieldOwner(a.fieldOwner)); err != nil {
-		return fmt.Errorf("patching spec of %s: %w", a.name(after), err)
+		return fmt.Errorf("patching %s of %s: %w", field, a.name(after), err)
 	}
 	copyVersion(after, to)
 	return nil

@@ -30,7 +30,8 @@ const (
 	// cluster-wide part.
 	ConfigurationAppliedCondition = "ConfigurationApplied"
 
-	// BackedUpCondition is True if the most recent snapshot passed a test restore. It is present only with spec.backup.
+	// BackedUpCondition is True if the most recent snapshot passed a test restore and still exists, and the schedule is
+	// being met. It is present only with spec.backup.
 	BackedUpCondition = "BackedUp"
 
 	// RollingOutCondition is True while a pod is being replaced because its inputs changed.
@@ -89,8 +90,16 @@ const (
 	SnapshotVerifiedReason = "SnapshotVerified"
 	// SnapshotNotVerifiedReason means that the test restore of the most recent snapshot failed or never ran.
 	SnapshotNotVerifiedReason = "SnapshotNotVerified"
-	// NoSnapshotReason means that a snapshot is overdue or could not be taken.
+	// NoSnapshotReason means that no snapshot exists or the latest one could not be taken.
 	NoSnapshotReason = "NoSnapshot"
+	// SnapshotMissingReason means that a verified snapshot no longer exists in the backup location.
+	SnapshotMissingReason = "SnapshotMissing"
+	// SnapshotUnreadableReason means that a verified snapshot is now truncated or cannot be decrypted.
+	SnapshotUnreadableReason = "SnapshotUnreadable"
+	// LocationUnavailableReason means that the volume or bucket cannot be read.
+	LocationUnavailableReason = "LocationUnavailable"
+	// ScheduleMissedReason means that a scheduled backup is overdue.
+	ScheduleMissedReason = "ScheduleMissed"
 	// RestoringReason means that etcd is being restored from a snapshot.
 	RestoringReason = "Restoring"
 	// RollingOutReason means that a pod is being replaced.
@@ -111,4 +120,23 @@ const (
 	WaitingForWorkersDeletionReason = "WaitingForWorkersDeletion"
 	// DeletionCompletedReason means that all cleanup has finished.
 	DeletionCompletedReason = clusterv1.DeletionCompletedReason
+)
+
+// Condition types and additional reasons of K0smotronBackups and K0smotronRestores.
+const (
+	// VerifiedCondition of a K0smotronBackup is True if its snapshot passed a test restore and still exists.
+	VerifiedCondition = "Verified"
+	// RestoredCondition of a K0smotronRestore is True once the snapshot is restored, and False if it will never run.
+	RestoredCondition = "Restored"
+
+	// RunningReason means that the backup Job is running.
+	RunningReason = "Running"
+	// ExpiredReason means that the retention policy has deleted the snapshot.
+	ExpiredReason = "Expired"
+	// NotTrackedReason means that the snapshot is in a location or directory that the cluster no longer uses.
+	NotTrackedReason = "NotTracked"
+	// RestoredReason means that the snapshot was restored.
+	RestoredReason = "Restored"
+	// SkippedReason means that the restore was unnecessary, outdated or canceled.
+	SkippedReason = "Skipped"
 )

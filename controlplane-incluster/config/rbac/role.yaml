@@ -82,17 +82,6 @@ rules:
 - apiGroups:
   - batch
   resources:
-  - cronjobs
-  verbs:
-  - create
-  - delete
-  - get
-  - list
-  - patch
-  - watch
-- apiGroups:
-  - batch
-  resources:
   - jobs
   verbs:
   - create
@@ -116,6 +105,25 @@ rules:
 - apiGroups:
   - controlplane.cluster.x-k8s.io
   resources:
+  - k0smotronbackups
+  verbs:
+  - create
+  - delete
+  - get
+  - list
+  - patch
+  - watch
+- apiGroups:
+  - controlplane.cluster.x-k8s.io
+  resources:
+  - k0smotronbackups/status
+  - k0smotroncontrolplanes/status
+  - k0smotronrestores/status
+  verbs:
+  - patch
+- apiGroups:
+  - controlplane.cluster.x-k8s.io
+  resources:
   - k0smotroncontrolplanes
   verbs:
   - get
@@ -131,9 +139,13 @@ rules:
 - apiGroups:
   - controlplane.cluster.x-k8s.io
   resources:
-  - k0smotroncontrolplanes/status
+  - k0smotronrestores
   verbs:
+  - delete
+  - get
+  - list
   - patch
+  - watch
 - apiGroups:
   - infrastructure.cluster.x-k8s.io
   resources:

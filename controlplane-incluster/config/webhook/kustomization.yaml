@@ -22,7 +22,7 @@ patches:
       - name: spec-or-request-changed
         expression: >-
           request.operation == 'CREATE' || object.spec != oldObject.spec ||
-          ['k0smotron.io/move', 'k0smotron.io/restore'].exists(key, object.metadata.?annotations[?key].hasValue() &&
+          ['k0smotron.io/move'].exists(key, object.metadata.?annotations[?key].hasValue() &&
           object.metadata.?annotations[?key] != oldObject.metadata.?annotations[?key])
     - op: test
       path: /webhooks/1/name

@@ -53,7 +53,7 @@ func Main(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	options := &Options{Manager: manager.NewOptions(controller.Kind)}
+	options := &Options{Manager: manager.NewOptions(controller.Kind, controller.BackupKind)}
 	return manager.Program{
 		Provider: provider, Options: options.Manager, AddFlags: options.addFlags, Setup: options.setup,
 	}.Main(ctx, args)
@@ -124,6 +124,9 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		WatchFilter: o.Manager.WatchFilter,
 		Events:      events.NewRecorder(mgr.GetClient(), providerName),
 		SyncPeriod:  o.Manager.SyncPeriod,
+	}
+	if err := reconciler.Backups().SetupWithManager(mgr, o.Manager.Concurrency(controller.BackupKind)); err != nil {
+		return err
 	}
 	return reconciler.SetupWithManager(mgr, prober, o.Manager.Concurrency(controller.Kind))
 }

@@ -15,47 +15,20 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
-
-// JobAnnotation names the Job of an on-demand backup until the Job has a pod. It is needed because Jobs are not watched.
-const JobAnnotation = "k0smotron.io/backup-job"
 
 const backedUp = controlplanev1.BackedUpCondition
 
-// Plan adds the steps for scheduled and on-demand backups and for a move. Backup pods are derived from the k0s and etcd
-// pod templates in p, so the CronJob is not updated during a rollout.
+// Plan adds the control plane controller's steps for a move. See [Decide] for all other backups.
 func Plan(s *state.State, p *plan.Plan) {
 	settings := s.ControlPlane.Spec.Backup
-	if s.Backup.CronJob != nil && settings.Schedule == "" {
-		p.Delete(backedUp, s.Backup.CronJob, "spec.backup.schedule is not set")
-	}
-	if since := Status(s).UnverifiedSince; !since.IsZero() {
-		p.Requeue(max(0, since.Add(desired.BackupTimeout).Sub(s.Now)))
-	}
 	if settings.Name() == "" || !s.Initialized() || len(p.EtcdStatefulSets) == 0 || !revisionStable(s, p) {
 		return
 	}
-	spec := desired.Backup{
-		Names: s.Names(), Settings: settings, Owner: s.ControlPlane.UID, Identity: s.Identity, Image: s.Provider.Image,
+	planMove(s, p, desired.Backup{
+		Names: s.Names(), Settings: settings, Identity: s.Identity, Image: s.Provider.Image,
 		K0s: p.Deployment.Spec.Template, Etcd: p.EtcdStatefulSets[0].Spec.Template,
-	}
-	if settings.Schedule != "" {
-		cronJob := spec.CronJob()
-		cronJob.Spec.Suspend = new(s.ScaledToZero())
-		p.Add(backedUp, plan.Apply{Object: cronJob, SpecField: "spec.backup.schedule"})
-	}
-	planMove(s, p, spec)
-	if s.HasAnnotation(contract.BackupAnnotation) {
-		job := spec.Job(string(s.ControlPlane.UID) + s.ControlPlane.ResourceVersion)
-		p.AddWithEvent(backedUp, plan.Because("a backup was requested with the annotation "+contract.BackupAnnotation),
-			plan.Create{Object: job, MayExist: true}, plan.PatchMetadata{
-				Object: s.ControlPlane, RemoveAnnotation: contract.BackupAnnotation,
-				SetAnnotations: map[string]string{JobAnnotation: job.Name},
-			})
-	} else if s.HasAnnotation(JobAnnotation) && len(s.Backup.PendingJobs) == 0 {
-		p.Add(backedUp, plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: JobAnnotation})
-	}
+	})
 }
 
 // revisionStable reports whether all pods run the desired revision. One ready pod is enough, so that an unschedulable
@@ -66,18 +39,28 @@ func revisionStable(s *state.State, p *plan.Plan) bool {
 }
 
 // deleteInterruptedJob deletes a Job whose pod was interrupted by a Node restart, and reports whether such a pod exists.
-// If a Node restarts between two init containers, the kubelet creates no new sandbox and the pod remains Pending. The
-// API server is down during a restore or a move, so these Jobs are recreated instead of waiting for a deadline.
 func deleteInterruptedJob(p *plan.Plan, condition, name string, pods []corev1.Pod) bool {
 	for _, pod := range pods {
-		noSandbox := state.PodCondition(&pod, corev1.PodReadyToStartContainers).Status == corev1.ConditionFalse
-		pending := pod.Status.Phase == corev1.PodPending && pod.DeletionTimestamp.IsZero()
-		if job := jobOf(&pod); job.Name == name && pending && noSandbox && lastInitContainerSucceeded(&pod) {
+		if job := jobOf(&pod); job.Name == name && interrupted(pod) {
 			p.Delete(condition, job, "a node restart interrupted its pod; the Job will be recreated")
 			return true
 		}
 	}
 	return false
+}
+
+// interrupted reports whether a Node restarted between two init containers. The kubelet then creates no new sandbox, and
+// the pod remains Pending.
+func interrupted(pod corev1.Pod) bool {
+	noSandbox := state.PodCondition(&pod, corev1.PodReadyToStartContainers).Status == corev1.ConditionFalse
+	pending := pod.Status.Phase == corev1.PodPending && pod.DeletionTimestamp.IsZero()
+	return pending && noSandbox && lastInitContainerSucceeded(&pod)
+}
+
+func jobFailed(job *batchv1.Job) bool {
+	return job != nil && slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
+		return c.Type == batchv1.JobFailed && c.Status == corev1.ConditionTrue
+	})
 }
 
 // lastInitContainerSucceeded ignores sidecars, whose exit codes are arbitrary.

@@ -14,6 +14,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -59,7 +60,7 @@ func unblockMove(s *state.State, p *plan.Plan, snapshot string) {
 	p.AddWithEvent(backedUp, plan.Eventf(plan.ReadyToMove, "Unblocked clusterctl move: snapshot %s is verified", snapshot),
 		plan.PatchMetadata{
 			Object: s.ControlPlane, RemoveAnnotation: contract.BlockMoveAnnotation,
-			SetAnnotations: map[string]string{contract.MovedDataAnnotation: snapshot},
+			SetAnnotations: map[string]string{contract.MovedDataAnnotation: snapshot + "@" + string(s.ControlPlane.UID)},
 		}, plan.ReconcileAgain{})
 }
 
@@ -67,7 +68,7 @@ func unblockMove(s *state.State, p *plan.Plan, snapshot string) {
 // protected, so they were never moved away and may be newer than the snapshot.
 func conflictingClaims(s *state.State) []string {
 	var names []string
-	expected := []string{s.MoveSnapshot(), cmp.Or(s.Annotation(contract.RestoreAnnotation), s.MoveSnapshot())}
+	expected := []string{s.MoveSnapshot(), cmp.Or(s.Backup.Restores.Active().Snapshot, s.MoveSnapshot())}
 	for _, m := range s.Etcd.Members {
 		if v := m.Volume; s.IsMoveTarget() && v.HasData() && v.Protected && !slices.Contains(expected, v.RestoredFrom()) {
 			names = append(names, v.Claim.Name)
@@ -78,6 +79,9 @@ func conflictingClaims(s *state.State) []string {
 
 // moveTargetBlocker explains why the target of a move cannot restore the final snapshot.
 func moveTargetBlocker(s *state.State) string {
+	if !snapshots.ValidPath(s.MoveSnapshot()) {
+		return "The annotation " + contract.MovedDataAnnotation + " must be a relative path without '..' or '$'; revert it"
+	}
 	claims := strings.Join(conflictingClaims(s), ", ")
 	if claims == "" {
 		return "Cannot restore the moved data; set spec.backup to the bucket that contains snapshot " + s.MoveSnapshot()

@@ -7,7 +7,6 @@ import (
 	"slices"
 	"time"
 
-	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -36,9 +35,9 @@ type Restore struct {
 	Target *state.Member
 }
 
-// RequestedRestore returns the restore that spec.restoreFrom, the restore annotation or a move requests, or nil.
+// RequestedRestore returns the restore that spec.restoreFrom, a K0smotronRestore or a move requests, or nil.
 func RequestedRestore(s *state.State) *Restore {
-	restore, snapshot := &Restore{}, s.Annotation(contract.RestoreAnnotation)
+	restore, snapshot := &Restore{}, s.Backup.Restores.Active().Snapshot
 	if snapshot == "" && s.IsMoveTarget() {
 		snapshot = s.MoveSnapshot()
 	}
@@ -49,7 +48,7 @@ func RequestedRestore(s *state.State) *Restore {
 	case s.Initialized() && spec.Backup.Name() != "":
 		restore.From = controlplanev1.RestoreSpec{SnapshotLocation: spec.Backup.SnapshotLocation, Snapshot: snapshot}
 	}
-	if restore.From.Snapshot == "" {
+	if restore.From.Snapshot == "" || !snapshots.ValidPath(restore.From.Snapshot) {
 		return nil
 	}
 	if targets := s.MembersWhere(restore.isFor); len(targets) > 0 {
@@ -102,34 +101,22 @@ func PlanRestore(s *state.State, p *plan.Plan, spec desired.Etcd) {
 		p.Requeue(restorePollInterval)
 	}
 	switch {
+	case planRequests(s, p, requested):
+		p.Add(etcdHealthy, plan.ReconcileAgain{})
 	case active != nil:
 		active.planNextStep(s, p, spec)
 	case requested == nil && s.IsMoveTarget():
 		p.Block(etcdHealthy, controlplanev1.WaitingReason, moveTargetBlocker(s))
 	case requested == nil:
 	case requested.complete(s):
-		p.Add(etcdHealthy, clearRequest(s)...)
+		finishRequest(s, p, "")
 	case requested.unnecessary(s):
-		p.AddWithEvent(etcdHealthy,
-			plan.Eventf(plan.RestoreSkipped, "Did not restore snapshot %s: etcd is healthy", requested.From.Snapshot),
-			clearRequest(s)...)
+		finishRequest(s, p, etcdIsHealthy)
 	}
 	for _, m := range s.Etcd.Members {
 		if m.Volume.State == state.VolumeRestoring && !active.isFor(m) {
 			deleteCanceledTarget(s, p, m)
 		}
-	}
-}
-
-// clearRequest removes the annotations that request a restore, so that a later outage does not trigger it.
-func clearRequest(s *state.State) []plan.Action {
-	remove := func(key string) plan.Action { return plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: key} }
-	if !s.IsMoveTarget() {
-		return []plan.Action{remove(contract.RestoreAnnotation)}
-	}
-	// The move annotation is removed first, because on its own it would request another move.
-	return []plan.Action{
-		remove(contract.MoveAnnotation), remove(contract.MovedDataAnnotation), remove(contract.RestoreAnnotation),
 	}
 }
 
@@ -168,8 +155,19 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 	case job == nil && !othersRunning:
 		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: spec.RestoreJob(s.Provider, desired.Restore{
 			Ordinal: r.Target.Ordinal, Claim: volume.Claim.UID, From: r.From, Storage: s.Identity.Storage, Now: s.Now,
+			History: historyLocation(s),
 		})})
 	}
+}
+
+// historyLocation returns where an earlier Cluster from the same manifest would have stored its snapshots, or the zero
+// value if newer snapshots do not block the restore.
+func historyLocation(s *state.State) controlplanev1.SnapshotLocation {
+	spec := s.ControlPlane.Spec
+	if !s.IsNew() || spec.RestoreFrom.NewerSnapshots == controlplanev1.NewerSnapshotsIgnore {
+		return controlplanev1.SnapshotLocation{}
+	}
+	return cmp.Or(spec.Backup.SnapshotLocation, spec.RestoreFrom.SnapshotLocation)
 }
 
 // JobName returns the name of the restore Job. It requires a Target.
@@ -205,9 +203,7 @@ func restorePods(s *state.State, m *state.Member) []corev1.Pod {
 // Condition reports the progress of the restore.
 func (r *Restore) Condition(s *state.State) conditions.Result {
 	pods, job := restorePods(s, r.Target), s.Backup.RestoreJob
-	if job != nil && slices.ContainsFunc(job.Status.Conditions, func(c batchv1.JobCondition) bool {
-		return c.Type == batchv1.JobFailed && c.Status == corev1.ConditionTrue
-	}) {
+	if jobFailed(job) {
 		cause := cmp.Or(state.PodProblems(pods), ": Job "+job.Name+" failed")
 		return conditions.False(controlplanev1.RestoringReason, "Cannot restore snapshot "+r.From.Snapshot+cause+
 			"; specify another snapshot, or wait for the automatic retry")
@@ -236,6 +232,9 @@ func WaitingForRecord(s *state.State) bool {
 // RestoredPair returns the key pair that is stored with existing data, or the zero value if it is unknown. required
 // reports whether existing data may depend on the pair, in which case it must not be generated.
 func RestoredPair(s *state.State, purpose pki.Purpose) (pair pki.Pair, required bool) {
+	if s.ControlPlane.Spec.RestoreFrom.Certificates == controlplanev1.RestoreCertificatesGenerate {
+		return pki.Pair{}, false
+	}
 	record := cmp.Or(s.Backup.Record, &snapshots.Record{})
 	return record.Pairs[purpose], WaitingForRecord(s) || StartsWithData(s) && record.Prefix != ""
 }

@@ -14,6 +14,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -28,8 +29,9 @@ func restoring() *state.State {
 	}
 	s.ControlPlane.Spec.Backup.ClaimName = "snapshots"
 	s.ControlPlane.Annotations = map[string]string{
-		contract.RestoreAnnotation: "tiger/1.db", contract.RecoverFromAnnotation: s.Names().EtcdMember(3),
+		contract.RecoverFromAnnotation: s.Names().EtcdMember(3),
 	}
+	s.Backup.Restores = catalog.Restores{{Snapshot: "tiger/1.db", Result: controlplanev1.RestoringReason}}
 	s.Etcd.Members = []*state.Member{{Ordinal: 3, Volume: state.Volume{
 		Claim: &corev1.PersistentVolumeClaim{}, State: state.VolumeRestoring, Snapshot: "tiger/1.db",
 	}}}
@@ -83,5 +85,14 @@ func TestPlanRestore_DeletesOnlyInterruptedJob(t *testing.T) {
 		}
 		require.Len(t, p.Steps, 1)
 		assert.Equal(t, []plan.Action{plan.Delete{Object: job}}, p.Steps[0].Actions)
+	}
+}
+
+func TestRequestedRestore_RejectsUnsafeMovedData(t *testing.T) {
+	t.Parallel()
+	for snapshot, valid := range map[string]bool{"a/1.db": true, "$(ENCRYPTION_KEY)": false, "../1.db": false, "/1.db": false} {
+		s := restoring()
+		s.Backup.Restores, s.ControlPlane.Annotations[contract.MovedDataAnnotation] = nil, snapshot+"@source"
+		assert.Equal(t, valid, backup.RequestedRestore(s) != nil, snapshot)
 	}
 }

@@ -4,166 +4,109 @@ package backup
 
 import (
 	"cmp"
-	"encoding/json"
-	"slices"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// attempt is the result of one backup pod, or of a Job that cannot create its pod.
-type attempt struct {
-	job string
-	// snapshot has no name until the snapshot is stored in the backup location.
-	snapshot controlplanev1.SnapshotStatus
-	verified bool
-	// failure explains why the snapshot could not be taken or verified.
-	failure string
+// startGracePeriod is how long after its scheduled time a backup may start.
+const startGracePeriod = 2 * time.Minute
+
+// currentCatalog returns an empty catalog until the backup controller has observed the location in the spec.
+func currentCatalog(s *state.State) catalog.Catalog {
+	if c := s.Backup.Catalog; c.Destination.Location == s.ControlPlane.Spec.Backup.Name() {
+		return c
+	}
+	return catalog.Catalog{}
 }
 
-// attempts returns the attempts for the current backup location, oldest first.
-func attempts(s *state.State) []attempt {
-	var all []attempt
-	for _, pod := range s.Backup.Pods {
-		if pod.Annotations[contract.SnapshotsAnnotation] == s.ControlPlane.Spec.Backup.Name() {
-			all = append(all, attemptOf(&pod))
-		}
-	}
-	for _, job := range s.Backup.PendingJobs {
-		if job.Warning != "" {
-			failure := "Job " + job.Name + " cannot create its pod: " + job.Warning + "; fix the cause, then delete the Job"
-			all = append(all, attempt{job: job.Name, failure: failure})
-		}
-	}
-	return all
-}
-
-func attemptOf(pod *corev1.Pod) attempt {
-	succeeded := map[string]*corev1.ContainerStateTerminated{}
-	for _, status := range slices.Concat(pod.Status.InitContainerStatuses, pod.Status.ContainerStatuses) {
-		if exit := status.State.Terminated; exit != nil && exit.ExitCode == 0 {
-			succeeded[status.Name] = exit
-		}
-	}
-	// The upload and mark-verified containers only exist for buckets.
-	unfinished := func(name string) bool {
-		return succeeded[name] == nil && slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers),
-			func(c corev1.Container) bool { return c.Name == name })
-	}
-	result, info := attempt{job: jobOf(pod).Name}, snapshots.Info{}
-	if exit := succeeded[desired.ContainerSnapshot]; exit != nil && !unfinished(desired.ContainerUpload) &&
-		json.Unmarshal([]byte(exit.Message), &info) == nil {
-		// Use the API server's clock, because the clocks of Nodes may differ.
-		result.snapshot = controlplanev1.SnapshotStatus{
-			Name: info.Name,
-			Size: roundUpToMiB(info.Size),
-			Time: pod.CreationTimestamp,
-		}
-	}
-	result.verified = succeeded[desired.ContainerVerify] != nil && !unfinished(desired.ContainerMarkVerified)
-	problem := state.PodProblem(pod)
-	if !result.verified && pod.DeletionTimestamp.IsZero() && (problem != "" || pod.Status.Phase == corev1.PodFailed) {
-		result.failure = "the backup pod " + cmp.Or(problem, "failed")
-	}
-	return result
-}
-
-func roundUpToMiB(size int64) resource.Quantity {
-	const mebibyte = 1 << 20
-	return *resource.NewQuantity((size+mebibyte-1)/mebibyte*mebibyte, resource.BinarySI)
-}
-
-// lastFailure returns a message suffix for the failure of the latest attempt, or "".
-func lastFailure(s *state.State) string {
-	if all := attempts(s); len(all) > 0 && all[len(all)-1].failure != "" {
-		return ": " + all[len(all)-1].failure
-	}
-	return ""
-}
-
-// Status returns status.backup. It retains snapshots whose pods were deleted, until a different location is configured.
+// Status returns status.backup.
 func Status(s *state.State) controlplanev1.BackupStatus {
-	status := s.ControlPlane.Status.Backup
-	if location := s.ControlPlane.Spec.Backup.Name(); location != "" && location != status.Location {
-		status = controlplanev1.BackupStatus{Location: location}
+	c := currentCatalog(s)
+	status := controlplanev1.BackupStatus{
+		Location:     s.ControlPlane.Spec.Backup.Name(),
+		LastVerified: snapshotStatus(c.Latest(catalog.Entry.Verified)),
+		LastSnapshot: snapshotStatus(c.Latest(func(e catalog.Entry) bool {
+			return e.Verified() || e.Result == controlplanev1.SnapshotNotVerifiedReason
+		})),
 	}
-	for _, a := range attempts(s) {
-		if a.snapshot.Name == "" {
-			continue
-		}
-		if !a.snapshot.Time.Before(&status.LastSnapshot.Time) {
-			status.LastSnapshot = a.snapshot
-		}
-		if a.verified && !a.snapshot.Time.Before(&status.LastVerified.Time) {
-			status.LastVerified = a.snapshot
-		}
+	if due, _ := nextDue(s); !due.After(s.Now) {
+		status.UnverifiedSince = metav1.NewTime(due)
 	}
-	status.UnverifiedSince = unverifiedSince(s, status)
 	return status
 }
 
-// unverifiedSince returns the first scheduled time after the last verified snapshot, or the zero time.
-func unverifiedSince(s *state.State, status controlplanev1.BackupStatus) metav1.Time {
-	if s.Backup.CronJob == nil || s.ScaledToZero() {
-		return metav1.Time{}
+// nextDue returns the first scheduled time after the last verified snapshot, and the time at which that backup is
+// overdue. Both are zero if no backup is expected.
+func nextDue(s *state.State) (due, overdue time.Time) {
+	c := currentCatalog(s)
+	since := c.Schedule.Since
+	if last := c.Latest(catalog.Entry.Verified).Time; since.Before(&last) {
+		since = last
 	}
-	switch scheduled := s.Backup.CronJob.Status.LastScheduleTime; {
-	case scheduled == nil || !status.LastVerified.Time.Before(scheduled):
-		return metav1.Time{}
-	case status.LastVerified.Time.Before(&status.UnverifiedSince):
-		return status.UnverifiedSince
-	default:
-		return *scheduled
+	switch due = nextScheduled(c.Schedule.Cron, since); {
+	case due.IsZero() || s.ScaledToZero():
+		return time.Time{}, time.Time{}
+	case len(s.Cluster.PauseCauses) == 0 && (c.Run.Backup != "" || blocker(s) == ""): // Running, or about to start.
+		return due, due.Add(desired.BackupTimeout)
 	}
+	return due, due.Add(startGracePeriod)
 }
 
-// BackedUp evaluates the BackedUp condition. An invalid schedule is reported through the plan instead.
-func BackedUp(s *state.State, p *plan.Plan) conditions.Result {
-	settings, status := s.ControlPlane.Spec.Backup, Status(s)
-	switch due := status.UnverifiedSince; {
+// checkExpiry returns when the latest knowledge about the destination becomes outdated, as it does during a long pause.
+func checkExpiry(s *state.State) time.Time {
+	c := currentCatalog(s)
+	last := c.Check.Time
+	if verified := c.Latest(catalog.Entry.Verified).Time; last.Before(&verified) {
+		last = verified
+	}
+	return last.Add(checkInterval(s.ControlPlane.Spec.Backup) + desired.BackupTimeout)
+}
+
+// RecheckAfter returns the delay after which BackedUp can change without a change to any object, or 0.
+func RecheckAfter(s *state.State) time.Duration {
+	if s.Backup.CatalogSecret == nil {
+		return 0
+	}
+	_, overdue := nextDue(s)
+	return state.Sooner(max(0, overdue.Sub(s.Now)), max(0, checkExpiry(s).Sub(s.Now)))
+}
+
+// BackedUp evaluates the BackedUp condition. It also accepts the partial state of a paused control plane.
+func BackedUp(s *state.State) conditions.Result {
+	settings, c := s.ControlPlane.Spec.Backup, currentCatalog(s)
+	_, scheduleErr := ParseSchedule(settings.Schedule)
+	latest := c.Latest(func(catalog.Entry) bool { return true })
+	switch due, overdue := nextDue(s); {
 	case settings.Name() == "":
 		return conditions.Absent()
-	case settings.Schedule != "" && s.Backup.CronJob == nil && !revisionStable(s, p):
+	case settings.Schedule != "" && scheduleErr != nil:
+		return conditions.False(controlplanev1.InvalidConfigurationReason, "spec.backup.schedule: "+scheduleErr.Error())
+	case c.Run.Backup != "" && c.Run.Problem != "":
+		return conditions.False(controlplanev1.NoSnapshotReason,
+			"K0smotronBackup "+c.Run.Backup+" cannot complete: "+c.Run.Problem)
+	case c.Check.Problem != "":
+		return conditions.False(controlplanev1.LocationUnavailableReason, "Cannot read the backup location: "+c.Check.Problem)
+	case latest.Name != "" && !latest.Verified():
+		return entryResult(latest)
+	case !due.IsZero() && !s.Now.Before(overdue):
+		return conditions.False(controlplanev1.ScheduleMissedReason,
+			"No backup has succeeded since the one scheduled for "+due.Format(time.RFC3339)+suffix(blocker(s)))
+	case !c.Check.Confirmed, latest.Verified() && !s.Now.Before(checkExpiry(s)):
 		return conditions.Unknown(controlplanev1.WaitingReason,
-			"Scheduled backups start when a control plane pod is ready and no rollout is in progress")
-	case !due.IsZero() && !s.Now.Before(due.Add(desired.BackupTimeout)):
-		return conditions.False(controlplanev1.NoSnapshotReason, "No backup has succeeded since the one scheduled for "+
-			due.UTC().Format(time.RFC3339)+lastFailure(s)+"; check the Events of CronJob "+s.Backup.CronJob.Name+" and its Jobs")
-	}
-	return latestResult(attempts(s), status)
-}
-
-func latestResult(all []attempt, status controlplanev1.BackupStatus) conditions.Result {
-	isLatest := func(a attempt) bool { return a.snapshot.Name == status.LastSnapshot.Name }
-	for _, a := range slices.Backward(all) {
-		switch {
-		case a.verified && isLatest(a):
-			return conditions.True(controlplanev1.SnapshotVerifiedReason, "")
-		case a.failure != "" && a.snapshot.Name != "":
-			return conditions.False(controlplanev1.SnapshotNotVerifiedReason,
-				"Snapshot "+a.snapshot.Name+" was taken but could not be verified: "+a.failure)
-		case a.failure != "":
-			return conditions.False(controlplanev1.NoSnapshotReason, "Cannot take a snapshot: "+a.failure)
-		}
-	}
-	switch verifying := slices.ContainsFunc(all, isLatest); {
-	case status.LastVerified.Name != status.LastSnapshot.Name && !verifying:
-		return conditions.False(
-			controlplanev1.SnapshotNotVerifiedReason,
-			"Snapshot "+status.LastSnapshot.Name+" was never verified",
-		)
-	case status.LastVerified.Name == "":
-		return conditions.Unknown(controlplanev1.WaitingReason, "Waiting for the first verified snapshot")
+			"Waiting for a check of the backup location"+suffix(cmp.Or(c.Run.Problem, blocker(s))))
+	case latest.Name == "":
+		return conditions.False(controlplanev1.NoSnapshotReason,
+			"The backup location contains no verified snapshot of this cluster; create a K0smotronBackup to take one")
+	case s.ScaledToZero():
+		return conditions.True(controlplanev1.SnapshotVerifiedReason, "Backups are suspended while the control plane is "+
+			"stopped; the latest snapshot was taken at "+latest.Time.UTC().Format(time.RFC3339))
 	}
 	return conditions.True(controlplanev1.SnapshotVerifiedReason, "")
 }

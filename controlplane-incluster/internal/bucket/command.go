@@ -30,24 +30,26 @@ var envVarName = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
 // Run runs a subcommand with its arguments.
 func Run(ctx context.Context, args []string) error {
 	if len(args) == 0 {
-		return errors.New(
-			"specify a subcommand: " + snapshots.BucketUpload + ", " + snapshots.BucketMarkVerified + " or " + snapshots.BucketDownload,
-		)
+		return errors.New("specify a subcommand, such as " + snapshots.BucketUpload + " or " + snapshots.BucketDownload)
 	}
 	flags := pflag.NewFlagSet(args[0], pflag.ContinueOnError)
 	url := flags.String("url", "", "URL of the bucket.")
 	credentials := flags.String("credentials", "", "Directory with one file per credential environment variable.")
 	volume := flags.String("volume", "", "Local directory for snapshots.")
 	work := flags.String("work", "", "Directory with the snapshot metadata.")
-	name := flags.String("snapshot", "", "Snapshot to download.")
+	name := flags.String("snapshot", "", "Snapshot to restore.")
 	keep := flags.Int("keep", 0, "Number of verified snapshots to retain.")
+	days := flags.Int("keep-days", 0, "Number of days whose first snapshot is also retained.")
+	dir := flags.String("dir", "", "Directory to list.")
+	report := flags.String("report", "", "File to which the listing is written for the manager.")
+	timeout := flags.Duration("timeout", commandTimeout, "Time limit for the subcommand.")
 	if err := flags.Parse(args[1:]); err != nil {
 		return err
 	}
 	if err := exportCredentials(*credentials); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, commandTimeout)
+	ctx, cancel := context.WithTimeout(ctx, *timeout)
 	defer cancel()
 	opened, err := blob.OpenBucket(ctx, *url)
 	if err != nil {
@@ -58,7 +60,12 @@ func Run(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
-	if args[0] == snapshots.BucketDownload {
+	switch args[0] {
+	case snapshots.CommandList:
+		return snapshots.WriteListing(ctx, store, *dir, *report)
+	case snapshots.CommandCheckLatest:
+		return snapshots.CheckLatest(ctx, store, *dir, *name)
+	case snapshots.BucketDownload:
 		return store.Download(ctx, *volume, *name)
 	}
 	info, err := snapshots.ReadInfo(*work)
@@ -68,7 +75,7 @@ func Run(ctx context.Context, args []string) error {
 	case args[0] == snapshots.BucketUpload:
 		return store.Upload(ctx, *volume, info.Name)
 	case args[0] == snapshots.BucketMarkVerified:
-		return store.MarkVerified(ctx, info.Name, *keep)
+		return snapshots.MarkVerified(ctx, store, info.Name, snapshots.Retention{Latest: *keep, Days: *days})
 	}
 	return errors.New("unknown subcommand " + args[0])
 }

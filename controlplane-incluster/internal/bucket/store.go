@@ -9,9 +9,11 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"maps"
 	"os"
 	"path"
 	"path/filepath"
+	"slices"
 	"strings"
 
 	"filippo.io/age"
@@ -61,10 +63,11 @@ func New(bucket *blob.Bucket, keys string) (*Store, error) {
 // Upload stores a snapshot and then downloads it over the local file, so that verification covers the stored copy. It
 // deletes all earlier unverified snapshots except the most recent one.
 func (s *Store) Upload(ctx context.Context, dir, name string) error {
-	files, err := s.files(ctx, path.Dir(name))
+	sizes, err := s.List(ctx, path.Dir(name))
 	if err != nil {
 		return err
 	}
+	files := slices.Collect(maps.Keys(sizes))
 	// Fail if the user replaced the key instead of adding one, because older snapshots would be unreadable.
 	if _, verified := snapshots.Sorted(files); len(verified) > 0 {
 		_, closer, err := s.open(ctx, verified[len(verified)-1])
@@ -78,8 +81,7 @@ func (s *Store) Upload(ctx context.Context, dir, name string) error {
 	if err := s.put(ctx, filepath.Join(dir, name), name); err != nil {
 		return fmt.Errorf("uploading the snapshot: %w", err)
 	}
-	s.remove(ctx, snapshots.Failed(files))
-	return s.Download(ctx, dir, name)
+	return errors.Join(s.Remove(ctx, snapshots.Failed(files)), s.Download(ctx, dir, name))
 }
 
 // put encrypts a file and uploads it atomically.
@@ -107,7 +109,10 @@ func (s *Store) put(ctx context.Context, from, name string) error {
 	return object.Close()
 }
 
-var errOtherKey = errors.New("is encrypted with another key; add that key to encryption-key on a separate line")
+var (
+	errDamaged  = errors.New("is damaged")
+	errOtherKey = errors.New("is encrypted with another key; add that key to encryption-key on a separate line")
+)
 
 // open returns a decrypting reader for a snapshot. A corrupted payload is detected only while reading.
 func (s *Store) open(ctx context.Context, name string) (io.Reader, io.Closer, error) {
@@ -125,7 +130,7 @@ func (s *Store) open(ctx context.Context, name string) (io.Reader, io.Closer, er
 	if noMatch := (*age.NoIdentityMatchError)(nil); errors.As(err, &noMatch) {
 		err = fmt.Errorf("snapshot %s %w", name, errOtherKey)
 	} else {
-		err = fmt.Errorf("snapshot %s is damaged: %w", name, err)
+		err = fmt.Errorf("snapshot %s %w: %w", name, errDamaged, err)
 	}
 	return nil, nil, errors.Join(err, object.Close())
 }
@@ -153,37 +158,38 @@ func (s *Store) Download(ctx context.Context, dir, name string) error {
 	return os.Rename(to+".part", to)
 }
 
-// MarkVerified marks a snapshot as verified and deletes all but the newest keep verified snapshots.
-func (s *Store) MarkVerified(ctx context.Context, name string, keep int) error {
-	if exists, err := s.bucket.Exists(ctx, name+suffix); err != nil || !exists {
-		return errors.Join(errors.New("the snapshot was deleted during verification"), err)
-	}
-	if err := s.bucket.WriteAll(ctx, name+snapshots.VerifiedSuffix, nil, nil); err != nil {
-		return fmt.Errorf("marking the snapshot as verified: %w", err)
-	}
-	files, err := s.files(ctx, path.Dir(name))
-	if err != nil {
-		return err
-	}
-	s.remove(ctx, snapshots.Expired(files, name, keep))
-	return nil
+// Touch implements [snapshots.Store].
+func (s *Store) Touch(ctx context.Context, name string) error {
+	return s.bucket.WriteAll(ctx, name, nil, nil)
 }
 
-// files lists the objects in a directory, without the .age suffix.
-func (s *Store) files(ctx context.Context, dir string) ([]string, error) {
-	var names []string
+// Readable implements [snapshots.Store]. It reads only the encryption header.
+func (s *Store) Readable(ctx context.Context, name string) (bool, error) {
+	_, object, err := s.open(ctx, name)
+	if errors.Is(err, errOtherKey) || errors.Is(err, errDamaged) {
+		return false, nil
+	}
+	if err != nil {
+		return false, err
+	}
+	return true, object.Close()
+}
+
+// List implements [snapshots.Store]. The names have no .age suffix.
+func (s *Store) List(ctx context.Context, dir string) (map[string]int64, error) {
+	files := map[string]int64{}
 	objects, listErr := s.bucket.List(&blob.ListOptions{Prefix: dir + "/"}).All(ctx)
 	for object := range objects {
-		names = append(names, strings.TrimSuffix(object.Key, suffix))
+		files[strings.TrimSuffix(object.Key, suffix)] = object.Size
 	}
 	if err := listErr(); err != nil {
 		return nil, fmt.Errorf("reading the bucket: %w", err)
 	}
-	return names, nil
+	return files, nil
 }
 
-// remove deletes snapshots and their markers. Failures are only logged, because a retention policy may forbid deletion.
-func (s *Store) remove(ctx context.Context, files []string) {
+// Remove implements [snapshots.Store]. Failures are only logged, because a retention policy may forbid deletion.
+func (s *Store) Remove(ctx context.Context, files []string) error {
 	for _, old := range files {
 		for _, name := range []string{old + suffix, old + snapshots.VerifiedSuffix} {
 			if err := s.bucket.Delete(ctx, name); err != nil && gcerrors.Code(err) != gcerrors.NotFound {
@@ -191,4 +197,5 @@ func (s *Store) remove(ctx context.Context, files []string) {
 			}
 		}
 	}
+	return nil
 }

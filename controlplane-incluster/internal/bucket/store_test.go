@@ -4,6 +4,7 @@ package bucket_test
 
 import (
 	"bytes"
+	"encoding/json"
 	"os"
 	"path/filepath"
 	"testing"
@@ -96,7 +97,7 @@ func TestStore_DeletesExpiredSnapshots(t *testing.T) {
 	require.NoError(t, objects.WriteAll(t.Context(), "lion/mine.db", nil, nil))
 	for hour := range 4 {
 		require.NoError(t, store.Upload(t.Context(), writeSnapshot(t, nameAt(hour), "data"), nameAt(hour)))
-		require.NoError(t, store.MarkVerified(t.Context(), nameAt(hour), 2))
+		require.NoError(t, snapshots.MarkVerified(t.Context(), store, nameAt(hour), snapshots.Retention{Latest: 2}))
 	}
 	for hour := 4; hour < 7; hour++ {
 		require.NoError(t, store.Upload(t.Context(), writeSnapshot(t, nameAt(hour), "data"), nameAt(hour)))
@@ -122,5 +123,27 @@ func TestNew_RejectsInvalidKeys(t *testing.T) {
 			err,
 			"encryption-key must contain the output of age-keygen: a line that starts with AGE-SECRET-KEY-1",
 		)
+	}
+}
+
+func TestWriteListing_ReportsUnreadableSnapshotsWithinSizeLimit(t *testing.T) {
+	t.Parallel()
+	objects, report := memblob.OpenBucket(nil), filepath.Join(t.TempDir(), "report")
+	store := newStore(t, objects, newKey(t))
+	for hour := range snapshots.MaxListed + 1 {
+		name := "lion/" + snapshots.Name(testenv.Now.Add(time.Duration(hour)*time.Hour), testenv.Now.UnixMicro())
+		require.NoError(t, store.Upload(t.Context(), writeSnapshot(t, name, "data"), name))
+		require.NoError(t, snapshots.MarkVerified(t.Context(), store, name, snapshots.Retention{Latest: 100}))
+	}
+	for reader, unreadable := range map[*bucket.Store]bool{store: false, newStore(t, objects, newKey(t)): true} {
+		require.NoError(t, snapshots.WriteListing(t.Context(), reader, "lion", report))
+		text, err := os.ReadFile(report)
+		require.NoError(t, err)
+		assert.Less(t, len(text)+8*snapshots.MaxListed, 4096, "the largest sizes have eight more digits")
+		var listing []snapshots.Listed
+		require.NoError(t, json.Unmarshal(text, &listing))
+		require.Len(t, listing, snapshots.MaxListed)
+		assert.Equal(t, testenv.Now.Add(time.Hour), snapshots.Time(listing[0].File))
+		assert.Equal(t, unreadable, listing[0].Unreadable)
 	}
 }

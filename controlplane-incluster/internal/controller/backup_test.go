@@ -3,6 +3,8 @@
 package controller_test
 
 import (
+	"path"
+	"strings"
 	"testing"
 	"time"
 
@@ -10,14 +12,15 @@ import (
 	"github.com/stretchr/testify/require"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 var inVolume = controlplanev1.SnapshotLocation{ClaimName: "snapshots"}
@@ -26,219 +29,310 @@ func daily(c *controlplanev1.K0smotronControlPlane) {
 	c.Spec.Backup = controlplanev1.BackupSpec{SnapshotLocation: inVolume, Schedule: "@daily"}
 }
 
-func (f *fixture) cronJob() *batchv1.CronJob {
-	f.t.Helper()
-	return get(f, f.names().Backup(), &batchv1.CronJob{})
-}
-
-// backupPod creates a backup pod with the given results of its snapshot and verify containers.
-func (f *fixture) backupPod(name string, snapshot, verify *corev1.ContainerStateTerminated) {
-	f.t.Helper()
-	template := f.cronJob().Spec.JobTemplate.Spec.Template
-	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{
-		Namespace: f.namespace, Name: name, Labels: template.Labels, Annotations: template.Annotations,
-	}}
-	pod.Spec = *template.Spec.DeepCopy()
-	require.NoError(f.t, env.Client.Create(f.t.Context(), pod))
-	env.ChangeStatus(f.t, pod, func() {
-		pod.Status.InitContainerStatuses = []corev1.ContainerStatus{
-			{Name: desired.ContainerSnapshot, State: corev1.ContainerState{Terminated: snapshot}},
-		}
-		pod.Status.ContainerStatuses = []corev1.ContainerStatus{
-			{Name: desired.ContainerVerify, State: corev1.ContainerState{Terminated: verify}},
-		}
-	})
-}
-
-func TestBackup_ReportsSnapshotsAndFollowsRollouts(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, daily).available()
-	f.reconcile()
-	f.condition(controlplanev1.BackedUpCondition, metav1.ConditionUnknown)
-	cronJob := f.cronJob()
-	assert.Equal(t, "@daily", cronJob.Spec.Schedule)
-	revisionOf := func(cronJob *batchv1.CronJob) string {
-		return desired.RevisionName(cronJob.Spec.JobTemplate.Spec.Template.Spec)
+func newBackup(namespace, name string) *controlplanev1.K0smotronBackup {
+	return &controlplanev1.K0smotronBackup{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name},
+		Spec:       controlplanev1.K0smotronBackupSpec{ClusterName: testenv.ClusterName},
 	}
-	assert.Equal(t, f.revision().Name, revisionOf(cronJob))
+}
 
-	at := metav1.NewTime(time.Now().Truncate(time.Second).AddDate(1, 0, 0))
-	f.backupPod("first", &corev1.ContainerStateTerminated{
-		FinishedAt: at, Message: `{"name":"tiger/1.db","size":12345678,"revision":9,"keys":3}`,
-	}, &corev1.ContainerStateTerminated{})
-	f.reconcile()
-	f.condition(controlplanev1.BackedUpCondition, metav1.ConditionTrue)
-	last := f.controlPlane.Status.Backup.LastVerified
-	assert.Equal(t, "tiger/1.db", last.Name)
-	assert.Equal(t, "12Mi", last.Size.String())
-	assert.Equal(t, get(f, "first", &corev1.Pod{}).CreationTimestamp, last.Time, "the Node's clock must be ignored")
+func bucketSecret(namespace string) *corev1.Secret {
+	return &corev1.Secret{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: "backups"},
+		Data:       map[string][]byte{desired.KeyEncryption: []byte("key")},
+	}
+}
 
-	// Creation timestamps have a resolution of one second.
-	time.Sleep(time.Second)
-	f.backupPod("second", &corev1.ContainerStateTerminated{
-		FinishedAt: metav1.Now(), Message: `{"name":"tiger/2.db","size":1}`,
-	}, &corev1.ContainerStateTerminated{ExitCode: 1, Message: "Error: the snapshot has 2 keys\n"})
-	f.reconcile()
-	condition := f.condition(controlplanev1.BackedUpCondition, metav1.ConditionFalse)
-	assert.Contains(t, condition.Message, "tiger/2.db was taken but could not be verified")
-	assert.Contains(t, condition.Message, "the snapshot has 2 keys")
-	assert.Equal(t, "tiger/2.db", f.controlPlane.Status.Backup.LastSnapshot.Name)
-	assert.Equal(t, "tiger/1.db", f.controlPlane.Status.Backup.LastVerified.Name)
-	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+func isCheck(job *batchv1.Job) bool {
+	return job.Spec.Template.Spec.Containers[0].Name == snapshots.CommandList
+}
 
-	// The CronJob is only updated after the rollout.
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.ControlPlaneFlags = []string{"--debug"} })
+func snapshotDir(job *batchv1.Job) string {
+	for _, container := range job.Spec.Template.Spec.InitContainers {
+		for _, arg := range container.Args {
+			if dir, found := strings.CutPrefix(arg, "--dir="); found && container.Name == desired.ContainerSnapshot {
+				return dir
+			}
+		}
+	}
+	return ""
+}
+
+// listingPod returns the pod of a check that found the given snapshots.
+func listingPod(job *batchv1.Job, stored []string) *corev1.Pod {
+	listed := make([]string, 0, len(stored))
+	for _, name := range stored {
+		listed = append(listed, `{"f":"`+path.Base(name)+`","s":1}`)
+	}
+	pod := verifiedPod(job, "")
+	pod.Status = corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{
+		Name: snapshots.CommandList,
+		State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
+			Message: "[" + strings.Join(listed, ",") + "]",
+		}},
+	}}}
+	return pod
+}
+
+func (f *fixture) reconcileBackups() {
+	f.t.Helper()
+	request := ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.cluster)}
+	_, err := f.reconciler.Backups().Reconcile(f.t.Context(), request)
+	require.NoError(f.t, err)
+}
+
+// backupFixture simulates the Jobs and the backup location.
+type backupFixture struct {
+	*fixture
+
+	stored []string
+}
+
+// newBackupFixture returns a control plane with the verified backup "first". It runs with the manager's RBAC role.
+func newBackupFixture(t *testing.T, overrides ...func(*controlplanev1.K0smotronControlPlane)) *backupFixture {
+	t.Helper()
+	f := &backupFixture{fixture: newFixture(t, overrides...).available()}
+	f.reconciler = newReconciler(env.WithRole(t, testenv.Role(t, managerRole)).Client, f.clock, f.workload)
+	f.createLocation()
+	f.runJobs()
+	f.expect(controlplanev1.NoSnapshotReason, "no verified snapshot")
+	env.Create(t, newBackup(f.namespace, "first"))
+	f.runJobs()
+	f.expect(controlplanev1.SnapshotVerifiedReason, "")
+	return f
+}
+
+func (f *backupFixture) createLocation() {
+	claim := newClaim(f.names(), inVolume.ClaimName)
+	claim.Labels = nil
+	f.ensure(claim)
+	f.ensure(bucketSecret(f.namespace))
+}
+
+func (f *backupFixture) startPod(pod *corev1.Pod) {
+	status := pod.Status
+	env.Create(f.t, pod)
+	env.ChangeStatus(f.t, pod, func() { pod.Status = status })
+}
+
+// runJobs completes Jobs until the controller is idle.
+func (f *backupFixture) runJobs() {
+	for range 6 {
+		f.reconcileBackups()
+		for _, job := range f.jobs() {
+			pod := listingPod(&job, f.stored)
+			if !isCheck(&job) {
+				f.stored = append(f.stored, snapshotDir(&job)+"/"+snapshots.Name(f.clock.Now(), 7))
+				pod = verifiedPod(&job, f.stored[len(f.stored)-1])
+			}
+			f.startPod(pod)
+			f.step(time.Second)
+		}
+	}
+}
+
+// expect requires BackedUp to have a reason and a substring in its message.
+func (f *backupFixture) expect(reason, message string) {
+	f.t.Helper()
+	f.reconcileBackups()
 	f.reconcile()
-	assert.Equal(t, revisionOf(cronJob), revisionOf(f.cronJob()))
-	f.runK0s(1)
+	condition := conditions.Get(f.controlPlane, controlplanev1.BackedUpCondition)
+	require.Equal(f.t, reason, condition.Reason, condition.Message)
+	assert.Equal(f.t, reason == controlplanev1.SnapshotVerifiedReason, condition.Status == metav1.ConditionTrue)
+	assert.Contains(f.t, condition.Message, message)
+}
+
+// reasons returns the reason of each K0smotronBackup by name.
+func (f *backupFixture) reasons() map[string]string {
+	list, reasons := &controlplanev1.K0smotronBackupList{}, map[string]string{}
+	require.NoError(f.t, env.Client.List(f.t.Context(), list, inNamespace(f.fixture)))
+	for _, object := range list.Items {
+		reasons[object.Name] = conditions.Get(&object, controlplanev1.VerifiedCondition).Reason
+	}
+	return reasons
+}
+
+func (f *backupFixture) discard(object client.Object) {
+	require.NoError(f.t, env.Client.Delete(f.t.Context(), object, client.PropagationPolicy(metav1.DeletePropagationBackground)))
+}
+
+func TestBackup_RunsOnce(t *testing.T) {
+	t.Parallel()
+	f := newBackupFixture(t, inBucket)
+	original := get(f.fixture, "first", &controlplanev1.K0smotronBackup{})
+	assert.Equal(t, "1Mi", original.Status.Snapshot.Size.String())
+	assert.Equal(t, f.cluster.UID, original.OwnerReferences[0].UID, "clusterctl moves only owned objects")
+	for _, restored := range []bool{false, true} {
+		f.discard(original)
+		f.expect(controlplanev1.SnapshotVerifiedReason, "")
+		again := newBackup(f.namespace, "first")
+		if restored {
+			again.Annotations = original.Annotations
+			f.discard(f.secret("backup-catalog"))
+		}
+		env.Create(t, again)
+		f.runJobs()
+		assert.Len(t, f.stored, 1)
+		assert.Equal(t, original.Status.Snapshot, get(f.fixture, "first", again).Status.Snapshot)
+	}
 	f.reconcile()
-	assert.Equal(t, f.revision().Name, revisionOf(f.cronJob()))
+	before := f.versions()
+	f.step(time.Minute)
+	f.expect(controlplanev1.SnapshotVerifiedReason, "")
+	assert.Equal(t, before, f.versions(), "an idle cluster must cause no writes")
+
+	copied := newBackup(f.namespace, "copied")
+	copied.Annotations = original.Annotations
+	env.Create(t, copied)
+	f.runJobs()
+	assert.Len(t, f.stored, 2, "another name is another request")
+}
+
+func TestBackup_FindsSnapshotsAfterLosingAllRecords(t *testing.T) {
+	t.Parallel()
+	f := newBackupFixture(t, inBucket)
+	f.discard(newBackup(f.namespace, "first"))
+	f.discard(f.secret("backup-catalog"))
+	f.runJobs()
+	f.expect(controlplanev1.SnapshotVerifiedReason, "")
+	assert.Equal(t, []string{f.controlPlane.Status.Backup.LastVerified.Name}, f.stored)
+	assert.Len(t, f.reasons(), 1)
+}
+
+func TestBackup_ScheduleCreatesAndExpiresObjects(t *testing.T) {
+	t.Parallel()
+	f := newBackupFixture(t, daily, func(c *controlplanev1.K0smotronControlPlane) {
+		c.Spec.Backup.Keep, c.Spec.Backup.KeepDays = 1, new(int32(0))
+	})
+	for _, days := range []int{1, 5} {
+		f.clock.SetTime(testenv.Now.AddDate(0, 0, days))
+		f.stored = nil // The Job prunes the previous snapshot.
+		f.runJobs()
+		require.Len(t, f.stored, 1, "missed times must result in one backup")
+	}
+	f.discard(newBackup(f.namespace, "tiger-20300106-120000"))
+	f.runJobs()
+	assert.Len(t, f.stored, 1)
+	assert.Equal(t, map[string]string{"first": "Expired", "tiger-20300106-120000": "SnapshotVerified"}, f.reasons())
+}
+
+func TestBackedUp_FollowsLocation(t *testing.T) {
+	t.Parallel()
+	f := newBackupFixture(t, daily)
+	claim := get(f.fixture, inVolume.ClaimName, &corev1.PersistentVolumeClaim{})
+	f.discard(claim)
+	f.expect(controlplanev1.LocationUnavailableReason, "is being deleted")
+	env.Change(t, claim, func() { claim.Finalizers = nil })
+	f.expect(controlplanev1.LocationUnavailableReason, "does not exist")
+	f.createLocation()
+	f.expect(controlplanev1.WaitingReason, "check")
+	stored := f.stored
+	f.stored = nil
+	f.runJobs()
+	f.expect(controlplanev1.SnapshotMissingReason, stored[0])
+	assert.Empty(t, f.controlPlane.Status.Backup.LastVerified.Name)
+	f.stored = stored
+	f.step(time.Hour)
+	f.runJobs()
+	f.expect(controlplanev1.SnapshotVerifiedReason, "")
 
 	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup = controlplanev1.BackupSpec{} })
 	f.reconcile()
-	assert.True(t, apierrors.IsNotFound(env.Client.Get(t.Context(), client.ObjectKeyFromObject(cronJob), cronJob)))
 	assert.Nil(t, conditions.Get(f.controlPlane, controlplanev1.BackedUpCondition))
+	f.change(inBucket)
+	f.stored = nil
+	f.runJobs()
+	f.expect(controlplanev1.NoSnapshotReason, "no verified snapshot")
+	assert.Equal(t, map[string]string{"first": "NotTracked"}, f.reasons())
 }
 
-func TestBackup_StaysTrueOnlyWhileVerificationIsRunning(t *testing.T) {
+func TestBackedUp_FollowsEncryptionKey(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, daily).available()
-	f.reconcile()
-	at := time.Now().Truncate(time.Second)
-	snapshot := func(name string, after time.Duration) *corev1.ContainerStateTerminated {
-		return &corev1.ContainerStateTerminated{
-			FinishedAt: metav1.NewTime(at.Add(after)),
-			Message:    `{"name":"` + name + `","size":1}`,
-		}
-	}
-	remove := func(name string) {
-		pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: name}}
-		require.NoError(t, env.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
-	}
-	f.backupPod("first", snapshot("tiger/1.db", 0), &corev1.ContainerStateTerminated{})
-	f.reconcile()
-	remove("first")
-
-	f.backupPod("second", snapshot("tiger/2.db", time.Hour), nil)
-	f.reconcile()
-	assert.Equal(t, "tiger/2.db", f.controlPlane.Status.Backup.LastSnapshot.Name)
-	f.condition(controlplanev1.BackedUpCondition, metav1.ConditionTrue)
-
-	remove("second")
-	f.reconcile()
-	assert.Contains(
-		t,
-		f.condition(controlplanev1.BackedUpCondition, metav1.ConditionFalse).Message,
-		"tiger/2.db was never verified",
-	)
+	f := newBackupFixture(t, inBucket)
+	secret := get(f.fixture, "backups", &corev1.Secret{})
+	env.Change(t, secret, func() { secret.Data[desired.KeyEncryption] = []byte("another") })
+	f.expect(controlplanev1.WaitingReason, "check")
+	pod := listingPod(&f.jobs()[0], f.stored)
+	exit := pod.Status.ContainerStatuses[0].State.Terminated
+	exit.Message = strings.Replace(exit.Message, "}", `,"u":true}`, 1)
+	f.startPod(pod)
+	f.expect(controlplanev1.SnapshotUnreadableReason, "another key")
+	f.discard(secret)
+	f.expect(controlplanev1.LocationUnavailableReason, "Secret backups does not exist")
 }
 
-func TestBackup_OnlyCountsSnapshotsInCurrentLocation(t *testing.T) {
+func TestBackedUp_FollowsControlPlaneState(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, daily).available()
-	f.reconcile()
-	at := metav1.NewTime(time.Now().Truncate(time.Second))
-	taken := func(name string) *corev1.ContainerStateTerminated {
-		return &corev1.ContainerStateTerminated{FinishedAt: at, Message: `{"name":"` + name + `","size":1}`}
-	}
-	f.backupPod("volume", taken("tiger/1.db"), &corev1.ContainerStateTerminated{})
-	f.reconcile()
-	f.condition(controlplanev1.BackedUpCondition, metav1.ConditionTrue)
-
-	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Spec.Backup.SnapshotLocation = controlplanev1.SnapshotLocation{
-			Bucket: controlplanev1.BucketSpec{URL: "s3://backups", SecretName: "backups"},
-		}
-	})
-	f.reconcile()
-	f.condition(controlplanev1.BackedUpCondition, metav1.ConditionUnknown)
-	assert.Equal(t, controlplanev1.BackupStatus{Location: "s3://backups"}, f.controlPlane.Status.Backup)
-
-	f.backupPod("bucket", taken("tiger/2.db"), nil)
-	f.reconcile()
-	assert.Empty(t, f.controlPlane.Status.Backup.LastSnapshot.Name, "the snapshot is not uploaded yet")
-	pod := get(f, "bucket", &corev1.Pod{})
-	env.ChangeStatus(t, pod, func() {
-		pod.Status.InitContainerStatuses = append(pod.Status.InitContainerStatuses, corev1.ContainerStatus{
-			Name: desired.ContainerUpload, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
-				ExitCode: 1, Message: "Error: reading the bucket: access denied",
-			}},
-		})
-	})
-	f.reconcile()
-	condition := f.condition(controlplanev1.BackedUpCondition, metav1.ConditionFalse)
-	assert.Contains(t, condition.Message, "Cannot take a snapshot")
-	assert.Contains(t, condition.Message, "access denied")
-}
-
-func TestBackup_OnDemandReportsRejectedPod(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.ClaimName = "snapshots" }).available()
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.BackupAnnotation] = "" })
-	f.reconcile()
-	f.reconcile()
-	jobs := &batchv1.JobList{}
-	require.NoError(t, env.Client.List(t.Context(), jobs, inNamespace(f)))
-	require.Len(t, jobs.Items, 1)
-	assert.NotContains(t, f.controlPlane.Annotations, contract.BackupAnnotation)
-
-	job := &jobs.Items[0]
-	f.warn(job.Name, job.UID, "failed quota: tenant", 1)
+	f := newBackupFixture(t, daily)
+	env.Change(t, f.cluster, func() { f.cluster.Spec.Paused = new(true) })
+	f.expect(controlplanev1.SnapshotVerifiedReason, "")
 	assert.NotZero(t, f.reconcile().RequeueAfter)
-	assert.Contains(
-		t,
-		f.condition(controlplanev1.BackedUpCondition, metav1.ConditionFalse).Message,
-		"failed quota: tenant",
-	)
-	require.NoError(t, env.Client.Delete(t.Context(), job, client.PropagationPolicy(metav1.DeletePropagationBackground)))
-	f.reconcile()
-	f.condition(controlplanev1.BackedUpCondition, metav1.ConditionUnknown)
-	assert.NotContains(t, f.controlPlane.Annotations, "k0smotron.io/backup-job")
+	f.step(3 * time.Hour)
+	f.expect(controlplanev1.WaitingReason, "paused")
+	f.step(24 * time.Hour)
+	f.expect(controlplanev1.ScheduleMissedReason, "paused")
+	assert.Empty(t, f.jobs())
+	env.Change(t, f.cluster, func() { f.cluster.Spec.Paused = nil })
+	f.runEtcd(0)
+	f.runJobs()
+	f.expect(controlplanev1.ScheduleMissedReason, "no etcd member is ready")
+
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Replicas = new(int32(0)) })
+	f.expect(controlplanev1.SnapshotVerifiedReason, "suspended")
+	f.stored = nil
+	f.step(time.Hour)
+	f.runJobs()
+	f.expect(controlplanev1.SnapshotMissingReason, "")
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Replicas = new(int32(1)) })
+	f.runEtcd(1)
+	f.runJobs()
+	f.expect(controlplanev1.SnapshotVerifiedReason, "")
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.Schedule = "every day" })
+	f.expect(controlplanev1.InvalidConfigurationReason, "spec.backup.schedule")
 }
 
-func TestBackup_ReportsInvalidSchedule(t *testing.T) {
+func TestBackup_UsesServingRevisionAndOwnServiceAccount(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t).available()
+	f := newBackupFixture(t, daily)
+	serving := f.revision().Name
 	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Spec.Backup = controlplanev1.BackupSpec{SnapshotLocation: inVolume, Schedule: "every day"}
+		c.Spec.ControlPlaneFlags, c.Spec.Backup.ServiceAccount = []string{"--debug"}, "backups"
 	})
 	f.reconcile()
-	assert.Contains(
-		t,
-		f.condition(controlplanev1.BackedUpCondition, metav1.ConditionFalse).Message,
-		"spec.backup.schedule",
-	)
+	require.NotEqual(t, serving, f.revision().Name)
+	f.step(24 * time.Hour)
+	f.reconcileBackups()
+	pod := f.jobs()[0].Spec.Template.Spec
+	assert.Equal(t, serving, desired.RevisionName(pod))
+	assert.Equal(t, "backups", pod.ServiceAccountName)
+}
+
+func TestBackup_ReportsStuckJob(t *testing.T) {
+	t.Parallel()
+	f := newBackupFixture(t, daily)
+	env.Create(t, newBackup(f.namespace, "second"))
+	f.expect(controlplanev1.SnapshotVerifiedReason, "")
+	job := &f.jobs()[0]
+	f.warn(job.Name, job.UID, "failed quota: tenant", 1)
+	f.expect(controlplanev1.NoSnapshotReason, "failed quota: tenant")
+	env.Change(t, job, func() { job.Spec.Suspend = new(true) })
+	f.expect(controlplanev1.NoSnapshotReason, "is suspended")
+
+	pod := verifiedPod(job, "tiger/2.db")
+	pod.Status.Phase, pod.Status.InitContainerStatuses = corev1.PodPending, pod.Status.InitContainerStatuses[:1]
+	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReadyToStartContainers, Status: corev1.ConditionFalse}}
+	f.startPod(pod)
+	f.reconcileBackups()
+	require.Empty(t, f.jobs(), "an interrupted Job must be replaced immediately")
+	f.reconcileBackups()
+
+	pod = verifiedPod(&f.jobs()[0], "tiger/2.db")
+	pod.Status.InitContainerStatuses[2].State.Terminated = &corev1.ContainerStateTerminated{ExitCode: 1, Message: "2 keys"}
+	f.startPod(pod)
+	f.expect(controlplanev1.NoSnapshotReason, "2 keys")
+	f.step(desired.BackupTimeout)
+	f.runJobs()
+	f.expect(controlplanev1.SnapshotNotVerifiedReason, "tiger/2.db was taken but could not be verified")
+	assert.Equal(t, f.stored, []string{f.controlPlane.Status.Backup.LastVerified.Name})
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-}
-
-func TestBackup_ResumesScheduleWithOneReadyPod(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, daily).available()
-	scale := func(replicas, running int32) {
-		f.change(func(c *controlplanev1.K0smotronControlPlane) {
-			c.Spec.Replicas, c.Spec.Storage.Etcd.Replicas = &replicas, new(int32(1))
-		})
-		f.reconcile()
-		f.runDeployment(running)
-		f.reconcile()
-	}
-	scale(0, 0)
-	assert.True(t, *f.cronJob().Spec.Suspend)
-	scale(3, 2)
-	assert.False(t, *f.cronJob().Spec.Suspend)
-}
-
-func TestBackup_ScheduleWaitsForRollout(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		daily(c)
-		c.Spec.ControlPlaneFlags = []string{"--debug"}
-	})
-	f.reconcile()
-	assert.Contains(
-		t,
-		f.condition(controlplanev1.BackedUpCondition, metav1.ConditionUnknown).Message,
-		"Scheduled backups start",
-	)
 }

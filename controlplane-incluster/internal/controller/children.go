@@ -41,7 +41,6 @@ import (
 // +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch
 // +kubebuilder:rbac:groups=apps,resources=deployments;statefulsets,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=policy,resources=poddisruptionbudgets,verbs=get;list;watch;create;patch
-// +kubebuilder:rbac:groups=batch,resources=cronjobs,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=batch,resources=jobs,verbs=get;create;delete
 
 // tracking is the way in which a change to a child object is mapped to its control plane.
@@ -75,7 +74,6 @@ func childKinds() []childKind {
 		{object: &appsv1.Deployment{}, list: &appsv1.DeploymentList{}, tracking: byOwner},
 		{object: &appsv1.StatefulSet{}, list: &appsv1.StatefulSetList{}, tracking: byOwner},
 		{object: &policyv1.PodDisruptionBudget{}, list: &policyv1.PodDisruptionBudgetList{}, tracking: byOwner},
-		{object: &batchv1.CronJob{}, list: &batchv1.CronJobList{}, tracking: byOwner, cacheByRole: true},
 		{object: &batchv1.Job{}, tracking: untracked},
 		{object: &corev1.PersistentVolumeClaim{}, tracking: byClusterLabel, cacheByRole: true},
 		{object: &corev1.Pod{}, tracking: byClusterLabel, cacheByRole: true},

@@ -13,7 +13,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -99,14 +98,13 @@ func TestEvents_Restore(t *testing.T) {
 	f.runEtcd(0)
 	f.reconcile()
 	f.step(time.Hour)
+	f.reconcileBackups()
 	expect := f.recordEvents()
-	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations[contract.RestoreAnnotation] = "tiger/1.db"
-	})
+	f.requestRestore("outage", "tiger/1.db")
 	for range 6 {
 		f.reconcile()
 	}
-	expect("PersistentVolumeClaimCreated: .*tiger/1.db", "StatefulSetCreated", "PodDisruptionBudgetCreated",
+	expect("RestoreAccepted", "PersistentVolumeClaimCreated: .*tiger/1.db", "StatefulSetCreated", "PodDisruptionBudgetCreated",
 		"EtcdMemberStopped", "Scaled: .*tiger-etcd to 0")
 
 	f.removePod(f.names().EtcdMember(0))

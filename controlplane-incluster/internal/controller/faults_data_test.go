@@ -18,6 +18,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/host"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -186,10 +187,12 @@ func (l *ledger) backUp(ctx context.Context, at site, job *batchv1.Job) (bool, e
 	if len(l.members[at.name]) == 0 {
 		return false, nil
 	}
-	dir := desired.Names{Cluster: controlPlaneKey.Name}.Snapshots(metav1.GetControllerOf(job).UID)
-	name := dir + "/" + job.Name + ".db"
-	l.snapshots[name] = l.volumes[volumeOf(at, l.members[at.name][0].Name)]
-	pod := verifiedPod(job, name)
+	pod := listingPod(job, slices.Sorted(maps.Keys(l.snapshots)))
+	if !isCheck(job) {
+		name := snapshotDir(job) + "/" + snapshots.Name(testenv.Now, int64(len(l.snapshots)))
+		l.snapshots[name] = l.volumes[volumeOf(at, l.members[at.name][0].Name)]
+		pod = verifiedPod(job, name)
+	}
 	status := pod.Status
 	if err := at.Create(ctx, pod); err != nil {
 		return false, err

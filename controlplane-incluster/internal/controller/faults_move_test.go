@@ -4,6 +4,7 @@ package controller_test
 
 import (
 	"context"
+	"errors"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -32,10 +33,34 @@ func TestFaults_Move(t *testing.T) {
 	assert.Equal(t, "target", sim.data.servingSite)
 }
 
+func TestFaults_Backup(t *testing.T) {
+	t.Parallel()
+	sim := &simulator{override: inBucket, backups: true, injectAfter: isUp}
+	sim.user = func(ctx context.Context, environment faults.Environment) error {
+		if len(sim.data.snapshots) > 1 {
+			return errors.New("the backup ran twice")
+		}
+		return requestBackup(ctx, environment)
+	}
+	faults.Run(t, sim.scenario())
+	assert.Len(t, sim.data.snapshots, 1)
+}
+
+// requestBackup creates the bucket Secret and a K0smotronBackup once the control plane is up.
+func requestBackup(ctx context.Context, environment faults.Environment) error {
+	source := sitesOf(environment)[0]
+	if controlPlane, err := controlPlaneIn(ctx, source); err != nil || !isUp(controlPlane) {
+		return err
+	}
+	return errors.Join(client.IgnoreAlreadyExists(source.Create(ctx, bucketSecret(environment.Namespace))),
+		client.IgnoreAlreadyExists(source.Create(ctx, newBackup(environment.Namespace, "manual"))))
+}
+
 func TestFaults_Restore(t *testing.T) {
 	t.Parallel()
 	sim := &simulator{
 		override:    inBucket,
+		backups:     true,
 		injectAfter: func(c *controlplanev1.K0smotronControlPlane) bool { return c.Status.Backup.LastVerified.Name != "" },
 	}
 	sim.user = sim.loseData
@@ -60,12 +85,12 @@ func (sim *simulator) loseData(ctx context.Context, environment faults.Environme
 	last := controlPlane.Status.Backup.LastVerified.Name
 	switch {
 	case len(sim.data.snapshots) == 0:
-		return annotate(ctx, source, controlPlane, contract.BackupAnnotation, "")
+		return requestBackup(ctx, environment)
 	case last != "" && !sim.lost:
 		clear(sim.data.volumes)
 		sim.lost, sim.data.acknowledged = true, sim.data.snapshots[last]
 	case sim.lost && len(sim.data.volumes) == 0 && len(sim.data.members["source"]) == 0:
-		return annotate(ctx, source, controlPlane, contract.RestoreAnnotation, last)
+		return client.IgnoreAlreadyExists(source.Create(ctx, newRestore(controlPlane.Namespace, "outage", last)))
 	}
 	return nil
 }

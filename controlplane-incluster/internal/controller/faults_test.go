@@ -54,6 +54,8 @@ type simulator struct {
 	injectAfter func(*controlplanev1.K0smotronControlPlane) bool
 	// moves adds a second management cluster, which uses the scenario's otherwise unused workload client.
 	moves bool
+	// backups also runs the backup controller.
+	backups bool
 	// snapshots exist from the start, and record is the cluster identity stored in them.
 	snapshots map[string]int
 	record    *snapshots.Record
@@ -94,6 +96,9 @@ func (sim *simulator) newEnvironment(tb testing.TB) faults.Environment {
 	namespace := controlPlaneKey.Namespace
 	cluster := testenv.Cluster(namespace)
 	cluster.UID = "cluster"
+	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
+		APIGroup: controlplanev1.GroupVersion.Group, Kind: "K0smotronControlPlane", Name: cluster.Name,
+	}
 	controlPlane := newControlPlane(namespace, cluster.Name)
 	controlPlane.UID = "control-plane"
 	if sim.override != nil {
@@ -134,6 +139,7 @@ func newManagement(tb testing.TB, begins ...client.Object) client.WithWatch {
 	withStatus := []client.Object{
 		&controlplanev1.K0smotronControlPlane{}, &appsv1.Deployment{}, &appsv1.StatefulSet{},
 		&batchv1.Job{}, &corev1.Service{}, &corev1.Pod{},
+		&controlplanev1.K0smotronBackup{}, &controlplanev1.K0smotronRestore{},
 	}
 	return faults.CacheReads(
 		fake.NewClientBuilder().WithScheme(scheme).WithObjects(begins...).WithStatusSubresource(withStatus...).Build())
@@ -183,6 +189,9 @@ func (sim *simulator) manager(site string, management client.Client, live client
 	return func(ctx context.Context) error {
 		cluster.result.Etcd.Members = sim.data.members[site]
 		_, err := reconciler.Reconcile(ctx, ctrl.Request{NamespacedName: controlPlaneKey})
+		if err == nil && sim.backups {
+			_, err = reconciler.Backups().Reconcile(ctx, ctrl.Request{NamespacedName: controlPlaneKey})
+		}
 		return err
 	}
 }

@@ -146,7 +146,7 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	)
 
 	assert.EqualValues(t, 300, *f.jobs()[0].Spec.TTLSecondsAfterFinished, "a failed Job must be retried soon")
-	last := f.names().Snapshots(f.controlPlane.UID) + "/last.db"
+	last := "tiger/last.db"
 	pod := verifiedPod(&f.jobs()[0], last)
 	status := pod.Status
 	env.Create(t, pod)
@@ -154,7 +154,7 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	for range 3 {
 		f.reconcile()
 	}
-	assert.Equal(t, last, f.controlPlane.Annotations[contract.MovedDataAnnotation])
+	assert.Equal(t, last+"@"+string(f.controlPlane.UID), f.controlPlane.Annotations[contract.MovedDataAnnotation])
 	assert.False(t, f.moveBlocked())
 	assert.Zero(t, *f.etcdSet().Spec.Replicas)
 	assert.NotContains(t, f.etcdClaim().Finalizers, contract.DataFinalizer, "the source volume must be released")
@@ -235,9 +235,7 @@ func TestMove_FailedRestoreCanBeRetried(t *testing.T) {
 	for name, advice := range map[string]func(*fixture){
 		"ClaimDeleted": func(f *fixture) { require.NoError(f.t, env.Client.Delete(f.t.Context(), f.etcdClaim())) },
 		"AnotherSnapshot": func(f *fixture) {
-			f.change(func(c *controlplanev1.K0smotronControlPlane) {
-				c.Annotations[contract.RestoreAnnotation] = "tiger-elsewhere/older.db"
-			})
+			f.requestRestore("outage", "tiger-elsewhere/older.db")
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

@@ -38,6 +38,9 @@ func (r *Reconciler) observe(
 	s := &state.State{Now: r.Clock.Now(), Provider: r.Provider, ControlPlane: controlPlane}
 	capi := &clusterAdapter{cached: r.Client, live: r.Live}
 	err := capi.readCluster(ctx, s)
+	if err == nil && s.Cluster != nil {
+		err = r.readCatalog(ctx, s)
+	}
 	if err != nil || s.Cluster == nil || len(s.Cluster.PauseCauses) > 0 || s.Cluster.Successor != "" {
 		return s, err
 	}

@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -16,6 +15,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -168,30 +168,33 @@ func (r *Reconciler) readRecord(ctx context.Context, s *state.State) {
 	}
 }
 
-func (r *Reconciler) readBackups(ctx context.Context, s *state.State) (err error) {
-	s.Backup.CronJob, err = find[batchv1.CronJob](ctx, named(s, s.Names().Backup()), r.Client)
-	if err != nil || s.ControlPlane.Spec.Backup.Name() == "" {
+// readCatalog reads the record of backups and restores. A paused control plane also needs it, to report missed backups.
+func (r *Reconciler) readCatalog(ctx context.Context, s *state.State) (err error) {
+	b := &s.Backup
+	read := func(reader client.Reader) (err error) {
+		b.CatalogSecret, err = findCatalog(ctx, reader, s.Names())
+		b.Catalog, b.Restores = catalog.Read(b.CatalogSecret), catalog.ReadRestores(b.CatalogSecret)
 		return err
 	}
-	if s.Backup.Pods, err = listPods(ctx, r.Client, s, desired.RoleBackup); err != nil {
+	if err = read(r.Client); err != nil || b.CatalogSecret == nil {
 		return err
 	}
-	jobs := strings.Fields(s.Annotation(backup.JobAnnotation))
-	if s.Backup.CronJob != nil {
-		for _, active := range s.Backup.CronJob.Status.Active {
-			jobs = append(jobs, active.Name)
-		}
+	if b.RestoreRequests, err = listRestores(ctx, r.Client, s.Names()); err != nil {
+		return err
 	}
-	for _, name := range jobs {
-		job, err := find[batchv1.Job](ctx, named(s, name), r.Live)
-		if err != nil {
-			return err
-		}
-		createdSince := func(pod corev1.Pod) bool { return !pod.CreationTimestamp.Before(&job.CreationTimestamp) }
-		if job != nil && !slices.ContainsFunc(s.Backup.Pods, createdSince) {
-			s.Backup.PendingJobs = append(s.Backup.PendingJobs, state.PendingJob{Name: name, Warning: r.warning(ctx, job)})
-			poll(s, stuckAfter)
-		}
+	isNew := func(request controlplanev1.K0smotronRestore) bool {
+		_, known := b.Restores.Find(&request)
+		return !known
+	}
+	if b.Restores.Active().Active() || slices.ContainsFunc(b.RestoreRequests, isNew) {
+		return read(r.Live) // A stale record could repeat or cancel a restore.
 	}
 	return nil
+}
+
+func (r *Reconciler) readBackups(ctx context.Context, s *state.State) (err error) {
+	if s.IsMoveSource() {
+		s.Backup.Pods, err = listPods(ctx, r.Client, s, desired.RoleBackup)
+	}
+	return err
 }

@@ -3,6 +3,7 @@
 package controller_test
 
 import (
+	"context"
 	"crypto/rand"
 	"errors"
 	"testing"
@@ -14,11 +15,12 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -182,15 +184,13 @@ func TestRestore_CancelRestartsStoppedMember(t *testing.T) {
 	f.runEtcd(0)
 	pod := f.etcdPod(corev1.ConditionFalse)
 	f.step(time.Hour)
-	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations[contract.RestoreAnnotation] = "tiger/wrong.db"
-	})
+	f.requestRestore("outage", "tiger/wrong.db")
 	for range 5 {
 		f.reconcile()
 	}
 	require.NoError(t, env.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
 	assert.Zero(t, *f.etcdSet().Spec.Replicas)
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.RestoreAnnotation) })
+	f.deleteRestore("outage")
 	f.reconcile()
 	claim := get(f, f.names().EtcdClaim(1), &corev1.PersistentVolumeClaim{})
 	claim.Finalizers = nil // envtest never removes the pvc-protection finalizer.
@@ -207,14 +207,6 @@ func TestRestore_StopsOldMemberAndUsesNewVolume(t *testing.T) {
 	f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.ClaimName = "snapshots" }).available()
 	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
 	pod := f.etcdPod(corev1.ConditionTrue)
-	requestRestore := func() {
-		f.change(func(c *controlplanev1.K0smotronControlPlane) {
-			c.Annotations[contract.RestoreAnnotation] = "tiger/1.db"
-		})
-		f.reconcile()
-	}
-	requestRestore()
-	assert.NotContains(t, f.controlPlane.Annotations, contract.RestoreAnnotation, "a healthy etcd must not be restored")
 	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
 
 	f.runEtcd(0)
@@ -223,7 +215,8 @@ func TestRestore_StopsOldMemberAndUsesNewVolume(t *testing.T) {
 			Type: corev1.PodReady, Status: corev1.ConditionFalse, LastTransitionTime: metav1.NewTime(f.clock.Now()),
 		}}
 	})
-	requestRestore()
+	f.requestRestore("outage", "tiger/1.db")
+	f.reconcile()
 	assert.Len(t, f.etcdSets(), 1, "etcd may only be restarting")
 	f.step(time.Minute)
 	for range 4 {
@@ -245,7 +238,7 @@ func TestRestore_StopsOldMemberAndUsesNewVolume(t *testing.T) {
 	assert.EqualValues(t, 1, *sets[1].Spec.Replicas)
 	assert.False(t, desired.ForcesNewCluster(&corev1.Pod{Spec: sets[1].Spec.Template.Spec}),
 		"a restored snapshot has only one member, so forcing it would cause a needless restart")
-	assert.NotContains(t, f.controlPlane.Annotations, contract.RestoreAnnotation)
+	assert.Equal(t, controlplanev1.RestoredReason, f.restoreReason("outage"))
 	assert.Equal(t, storage, string(f.secret("identity").Data["storage"]), "the identity must not change")
 	assert.NotNil(t, get(f, f.names().EtcdClaim(0), &corev1.PersistentVolumeClaim{}), "the old volume must be retained")
 }
@@ -257,9 +250,7 @@ func TestRestore_CancelDeletesJob(t *testing.T) {
 	lost := f.etcdPod(corev1.ConditionFalse)
 	f.runEtcd(0)
 	f.step(2 * time.Minute)
-	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations[contract.RestoreAnnotation] = "tiger/1.db"
-	})
+	f.requestRestore("outage", "tiger/1.db")
 	for range 4 {
 		f.reconcile()
 	}
@@ -271,7 +262,106 @@ func TestRestore_CancelDeletesJob(t *testing.T) {
 	pending.Namespace, pending.Name, pending.Labels[batchv1.JobNameLabel] = f.namespace, "pending", job.Name
 	f.ensure(pending)
 
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.RestoreAnnotation) })
+	f.deleteRestore("outage")
 	f.reconcile()
 	assert.Empty(t, f.jobs())
+}
+
+// requestRestore creates a K0smotronRestore whose creation time appears to be on the fixture's clock.
+func (f *fixture) requestRestore(name, snapshot string) {
+	f.t.Helper()
+	env.Create(f.t, newRestore(f.namespace, name, snapshot))
+	created := metav1.NewTime(f.clock.Now())
+	f.reconciler.Client = interceptor.NewClient(testenv.LikeCache(env.Client), interceptor.Funcs{List: func(
+		ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption,
+	) error {
+		err := c.List(ctx, list, options...)
+		if restores, ok := list.(*controlplanev1.K0smotronRestoreList); ok {
+			for i := range restores.Items {
+				restores.Items[i].CreationTimestamp = created
+			}
+		}
+		return err
+	}})
+	f.reconcileBackups()
+}
+
+func newRestore(namespace, name, snapshot string) *controlplanev1.K0smotronRestore {
+	return &controlplanev1.K0smotronRestore{
+		ObjectMeta: metav1.ObjectMeta{Namespace: namespace, Name: name, CreationTimestamp: metav1.NewTime(testenv.Now)},
+		Spec:       controlplanev1.K0smotronRestoreSpec{ClusterName: testenv.ClusterName, Snapshot: snapshot},
+	}
+}
+
+func (f *fixture) deleteRestore(name string) {
+	f.t.Helper()
+	require.NoError(f.t, env.Client.Delete(f.t.Context(), newRestore(f.namespace, name, "")))
+}
+
+func (f *fixture) restoreReason(name string) string {
+	f.t.Helper()
+	f.reconcile()
+	f.reconcileBackups()
+	return conditions.Get(get(f, name, &controlplanev1.K0smotronRestore{}), controlplanev1.RestoredCondition).Reason
+}
+
+func TestRestore_NeverAppliesToLaterOutage(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, inBucket).available()
+	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
+	request := func(name, reason string) {
+		t.Helper()
+		f.requestRestore(name, "tiger/1.db")
+		require.Equal(t, reason, f.restoreReason(name), name)
+	}
+	request("healthy", controlplanev1.SkippedReason)
+	f.runEtcd(0)
+	request("canceled", controlplanev1.RestoringReason)
+	f.deleteRestore("canceled")
+	request("canceled", controlplanev1.SkippedReason)
+	request("replaced", controlplanev1.RestoringReason)
+	request("recovered", controlplanev1.RestoringReason)
+	f.runEtcd(1)
+	f.reconcile()
+	f.requestRestore("unobserved", "tiger/1.db")
+
+	f.runEtcd(0)
+	f.step(time.Hour)
+	for _, loseCatalog := range []bool{false, true} {
+		if loseCatalog {
+			require.NoError(t, env.Client.Delete(t.Context(), f.secret("backup-catalog")))
+			f.reconcileBackups()
+		}
+		for _, name := range []string{"unobserved", "healthy", "canceled", "replaced", "recovered"} {
+			assert.Equal(t, controlplanev1.SkippedReason, f.restoreReason(name), name)
+			f.deleteRestore(name)
+			request(name, controlplanev1.SkippedReason)
+		}
+	}
+	assert.Len(t, f.etcdSets(), 1)
+	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
+}
+
+func TestRestore_GeneratesNewCAs(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, fromSnapshot, func(c *controlplanev1.K0smotronControlPlane) {
+		c.Spec.RestoreFrom.Certificates, c.Spec.ServiceAccount = controlplanev1.RestoreCertificatesGenerate, "k0s"
+	})
+	record := recordOf(t, "lion")
+	f.reconciler.Members = &fakeMembers{workload: f.workload, record: record}
+	f.requestRestore("from-git", "tiger/old.db")
+	assert.Equal(t, controlplanev1.SkippedReason, f.restoreReason("from-git"))
+	f.assignAddress()
+	f.reconcile()
+	pod := f.jobs()[0].Spec.Template.Spec
+	assert.Equal(t, "default", pod.ServiceAccountName)
+	assert.Equal(t, snapshots.CommandCheckLatest, pod.InitContainers[0].Name)
+	f.completeRestoreJob()
+	f.reconcile()
+	f.runEtcd(1)
+	f.available()
+	for purpose, pair := range record.Pairs {
+		assert.NotEqual(t, pair.Cert, f.secret(string(purpose)).Data[pki.CertKey])
+	}
+	assert.Contains(t, string(f.revision().Data["k0s.yaml"]), "etcdPrefix: /lion")
 }

@@ -18,7 +18,7 @@ import (
 // The simulated restore covers creation, backup, quorum recovery and restore.
 func TestReconcile_DoesNotModifySnapshot(t *testing.T) {
 	t.Parallel()
-	sim := &simulator{override: inBucket}
+	sim := &simulator{override: inBucket, backups: true}
 	sim.user = sim.loseData
 	environment := sim.newEnvironment(t)
 	source := sitesOf(environment)[0]

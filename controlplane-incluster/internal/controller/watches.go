@@ -67,6 +67,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, probes source.Source, op
 		WithEventFilter(predicate.ResourceVersionChangedPredicate{}).
 		For(&controlplanev1.K0smotronControlPlane{},
 			builder.WithPredicates(predicates.ResourceHasFilterLabel(mgr.GetScheme(), log, r.WatchFilter))).
+		Watches(&controlplanev1.K0smotronRestore{}, handler.EnqueueRequestsFromMapFunc(r.forRestore)).
 		WatchesRawSource(probes).
 		WithOptions(options)
 	r.watchChildren(b)

@@ -25,6 +25,7 @@ import (
 // Decide returns the plan for a snapshot. issuer generates keys and certificates, and is the only source of randomness.
 func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 	p := plan.New()
+	p.Requeue(backup.RecheckAfter(s))
 	switch {
 	case s.Cluster == nil || len(s.Cluster.PauseCauses) > 0:
 	case s.Cluster.Successor != "":

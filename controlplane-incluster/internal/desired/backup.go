@@ -14,7 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/types"
+	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
@@ -43,12 +43,15 @@ const (
 	// reportPath is the file that the kubelet copies into the container's termination message.
 	reportPath = "/dev/termination-log"
 
-	// defaultKeep is the default of spec.backup.keep.
+	// defaultKeep is the default of spec.backup.keep and spec.backup.keepDays.
 	defaultKeep = 7
 )
 
 // BackupTimeout is the deadline of a backup Job. It is enough to save, restore and read the largest database.
 const BackupTimeout = time.Hour
+
+// CheckTimeout is the deadline of a Job that lists snapshots.
+const CheckTimeout = 10 * time.Minute
 
 // Backup builds the Jobs that take and verify etcd snapshots. To verify a snapshot, the Job restores it, starts a private
 // etcd and API server with the control plane's configuration, and checks that all data is present and readable.
@@ -56,8 +59,6 @@ type Backup struct {
 	Names Names
 	// Settings is spec.backup.
 	Settings controlplanev1.BackupSpec
-	// Owner is the UID of the control plane.
-	Owner    types.UID
 	Identity Identity
 	// Image is the provider image, which contains the helper commands.
 	Image string
@@ -65,35 +66,31 @@ type Backup struct {
 	K0s, Etcd corev1.PodTemplateSpec
 }
 
-// CronJob returns the CronJob for scheduled backups.
-func (b Backup) CronJob() *batchv1.CronJob {
-	return &batchv1.CronJob{
-		ObjectMeta: b.Names.meta(RoleBackup, b.Names.Backup()),
-		Spec: batchv1.CronJobSpec{
-			Schedule: b.Settings.Schedule,
-			// Catch up on a run that was missed during a short outage of the management cluster.
-			StartingDeadlineSeconds:    new(int64(BackupTimeout.Seconds())),
-			ConcurrencyPolicy:          batchv1.ForbidConcurrent,
-			SuccessfulJobsHistoryLimit: new(int32(1)),
-			FailedJobsHistoryLimit:     new(int32(1)),
-			JobTemplate:                batchv1.JobTemplateSpec{Spec: b.job()},
-		},
-	}
-}
-
-// Job returns the Job for an on-demand backup. Its name is derived from id.
+// Job returns a backup Job. Its name is derived from id.
 func (b Backup) Job(id string) *batchv1.Job {
-	job := &batchv1.Job{
-		ObjectMeta: b.Names.meta(RoleBackup, b.Names.Backup()+"-"+shortHash([]byte(id))), Spec: b.job(),
-	}
-	job.Spec.TTLSecondsAfterFinished = new(int32(24 * 3600))
-	return job
+	return backupJob(b.Names, id, BackupTimeout, b.template())
 }
 
-func (b Backup) job() batchv1.JobSpec {
-	return batchv1.JobSpec{
-		BackoffLimit: new(int32(1)), ActiveDeadlineSeconds: new(int64(BackupTimeout.Seconds())), Template: b.template(),
-	}
+func backupJob(names Names, id string, timeout time.Duration, template corev1.PodTemplateSpec) *batchv1.Job {
+	return &batchv1.Job{ObjectMeta: names.meta(RoleBackup, names.BackupJob(id)), Spec: batchv1.JobSpec{
+		BackoffLimit: new(int32(1)), ActiveDeadlineSeconds: new(int64(timeout.Seconds())), Template: template,
+		TTLSecondsAfterFinished: new(int32(3600)),
+	}}
+}
+
+// CheckJob returns a Job that lists the cluster's snapshots in its termination message. It uses neither K0s nor Etcd, so
+// it also works while the control plane is stopped.
+func (b Backup) CheckJob(id string, settings controlplanev1.PodSettings) *batchv1.Job {
+	location, security := b.Settings.SnapshotLocation, etcdSecurity()
+	security.FSGroup = new(int64(componentGroup)) // The same as in backup pods, which write the files.
+	settings.Patches, settings.Affinity, settings.PodMetadata.Labels = nil, nil, nil
+	settings.ServiceAccount, settings.TopologySpreadConstraints = location.ServiceAccount, nil
+	list := listingContainer(snapshots.CommandList, b.Image, location,
+		"--dir="+b.Names.Snapshots(b.Identity), "--report="+reportPath)
+	return backupJob(b.Names, id, CheckTimeout, podTemplate(b.Names, RoleBackup, settings, corev1.PodSpec{
+		RestartPolicy: corev1.RestartPolicyNever, SecurityContext: security,
+		Containers: []corev1.Container{list}, Volumes: snapshotsVolumes(location),
+	}))
 }
 
 // template derives the backup pod from the k0s pod, which has all the files and sidecars needed to read the data.
@@ -102,6 +99,7 @@ func (b Backup) template() corev1.PodTemplateSpec {
 	template.Labels = b.Names.Selector(RoleBackup) // Drop the user's labels: a Service might select them.
 	metav1.SetMetaDataAnnotation(&template.ObjectMeta, contract.SnapshotsAnnotation, b.Settings.Name())
 	pod := &template.Spec
+	pod.ServiceAccountName, pod.DeprecatedServiceAccount = cmp.Or(b.Settings.ServiceAccount, "default"), ""
 	pod.Affinity, pod.TopologySpreadConstraints = nil, nil // These apply only to serving pods.
 	pod.RestartPolicy, pod.TerminationGracePeriodSeconds = corev1.RestartPolicyNever, new(int64(1))
 	if pod.SecurityContext == nil {
@@ -135,7 +133,7 @@ func (b Backup) template() corev1.PodTemplateSpec {
 	pod.Containers = []corev1.Container{b.verifyContainer()}
 	if b.Settings.Bucket.URL != "" {
 		pod.InitContainers = append(pod.InitContainers, pod.Containers...)
-		pod.Containers = []corev1.Container{b.bucketContainer(snapshots.BucketMarkVerified, "--keep="+b.keep())}
+		pod.Containers = []corev1.Container{b.bucketContainer(snapshots.BucketMarkVerified, b.retentionArgs()...)}
 	}
 	return template
 }
@@ -147,8 +145,17 @@ func (b Backup) bucketContainer(command string, args ...string) corev1.Container
 	return container
 }
 
-// keep returns the number of verified snapshots to retain.
-func (b Backup) keep() string { return strconv.Itoa(int(cmp.Or(b.Settings.Keep, defaultKeep))) }
+// Retention returns the retention settings with their defaults.
+func Retention(settings controlplanev1.BackupSpec) snapshots.Retention {
+	return snapshots.Retention{
+		Latest: int(cmp.Or(settings.Keep, defaultKeep)), Days: int(ptr.Deref(settings.KeepDays, defaultKeep)),
+	}
+}
+
+func (b Backup) retentionArgs() []string {
+	retention := Retention(b.Settings)
+	return []string{"--keep=" + strconv.Itoa(retention.Latest), "--keep-days=" + strconv.Itoa(retention.Days)}
+}
 
 // isolateClaims replaces the PVCs that container can write to with emptyDir volumes, so that it cannot overwrite files of
 // the serving pods, such as audit logs. All other PVCs become read-only.
@@ -190,7 +197,7 @@ func (b Backup) snapshotContainer() corev1.Container {
 	snapshot := helper(ContainerSnapshot, b.Image, "--endpoint="+etcd.URL(host, etcd.ClientPort),
 		"--certificates="+etcd.CertificatesPath, "--pki="+filesPath+"/pki", "--storage="+identityPath+"/"+KeyStorage,
 		"--prefix="+b.Identity.KeyPrefix(b.Names), "--volume="+snapshotsPath,
-		"--dir="+b.Names.Snapshots(b.Owner), "--work="+workPath,
+		"--dir="+b.Names.Snapshots(b.Identity), "--work="+workPath,
 		"--report="+reportPath)
 	snapshot.SecurityContext = asEtcdUser()
 	snapshot.VolumeMounts = backupMounts()
@@ -304,8 +311,8 @@ func (b Backup) verifyContainer() corev1.Container {
 	}
 	verify := helper(ContainerVerify, b.Image, "--endpoint="+etcd.URL("127.0.0.1", etcd.ClientPort),
 		"--certificates="+etcd.CertificatesPath, "--api-port="+strconv.Itoa(api), "--pki="+filesPath+"/pki",
-		"--storage="+identityPath+"/"+KeyStorage, "--work="+workPath, "--volume="+snapshotsPath,
-		"--keep="+b.keep())
+		"--storage="+identityPath+"/"+KeyStorage, "--work="+workPath, "--volume="+snapshotsPath)
+	verify.Args = append(verify.Args, b.retentionArgs()...)
 	verify.SecurityContext = asEtcdUser()
 	verify.VolumeMounts = backupMounts()
 	return verify

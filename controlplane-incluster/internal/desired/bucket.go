@@ -13,8 +13,8 @@ const (
 	volumeCredentials = "credentials"
 	credentialsPath   = "/credentials"
 
-	// keyEncryption is the entry in the bucket Secret that contains the age keys.
-	keyEncryption = "encryption-key"
+	// KeyEncryption is the entry in the bucket Secret that contains the age keys.
+	KeyEncryption = "encryption-key"
 )
 
 // snapshotsVolumes returns the snapshot PVC or, for a bucket, a scratch volume and the credentials.
@@ -44,12 +44,23 @@ func bucketContainer(command, image string, bucket controlplanev1.BucketSpec, ar
 	container.Env = []corev1.EnvVar{{
 		Name: snapshots.EnvEncryptionKey,
 		ValueFrom: &corev1.EnvVarSource{SecretKeyRef: &corev1.SecretKeySelector{
-			LocalObjectReference: corev1.LocalObjectReference{Name: bucket.SecretName}, Key: keyEncryption,
+			LocalObjectReference: corev1.LocalObjectReference{Name: bucket.SecretName}, Key: KeyEncryption,
 		}},
 	}}
 	container.VolumeMounts = []corev1.VolumeMount{
 		{Name: volumeSnapshots, MountPath: snapshotsPath},
 		{Name: volumeCredentials, MountPath: credentialsPath, ReadOnly: true},
 	}
+	return container
+}
+
+// listingContainer returns a container for a subcommand that only lists the snapshots in a volume or bucket.
+func listingContainer(command, image string, location controlplanev1.SnapshotLocation, args ...string) corev1.Container {
+	if location.Bucket.URL != "" {
+		return bucketContainer(command, image, location.Bucket, append(args, "--timeout=2m")...)
+	}
+	container := helper(command, image, append(args, "--volume="+snapshotsPath)...)
+	container.SecurityContext = asEtcdUser()
+	container.VolumeMounts = []corev1.VolumeMount{{Name: volumeSnapshots, MountPath: snapshotsPath, ReadOnly: true}}
 	return container
 }

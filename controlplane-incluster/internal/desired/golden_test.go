@@ -123,15 +123,17 @@ func TestGolden(t *testing.T) {
 					backup := desired.Backup{
 						Names:    in.names(),
 						Settings: spec.Backup,
-						Owner:    "5f0e3c52-7a3f",
 						Image:    provider.Image,
 						K0s:      deployment.Spec.Template,
 						Etcd:     set.Spec.Template,
 					}
 					all = append(
 						all,
-						backup.CronJob(),
-						etcd.RestoreJob(provider, desired.Restore{From: spec.RestoreFrom, Now: testenv.Now}),
+						backup.Job("backup"),
+						backup.CheckJob("check", spec.PodSettings),
+						etcd.RestoreJob(provider, desired.Restore{
+							From: spec.RestoreFrom, History: spec.Backup.SnapshotLocation, Now: testenv.Now,
+						}),
 					)
 				}
 			}
@@ -162,7 +164,8 @@ func TestPods_HaveRequestsAndLimits(t *testing.T) {
 	require.NoError(t, err)
 	backup := desired.Backup{Names: in.names(), Settings: spec.Backup, K0s: revision.Template, Etcd: set.Spec.Template}
 	for _, pod := range []corev1.PodTemplateSpec{
-		revision.Template, set.Spec.Template, backup.CronJob().Spec.JobTemplate.Spec.Template,
+		revision.Template, set.Spec.Template, backup.Job("").Spec.Template,
+		backup.CheckJob("", spec.PodSettings).Spec.Template,
 		etcd.RestoreJob(provider, desired.Restore{From: spec.RestoreFrom}).Spec.Template,
 	} {
 		for _, container := range slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers) {

@@ -15,6 +15,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 // Role is the purpose of a child object. It is the value of the role label and the suffix of the object's name.
@@ -38,7 +39,7 @@ const (
 	RoleEtcdCanary Role = "etcd-canary"
 	// RoleEtcdPeers is the headless Service for the DNS names of etcd members.
 	RoleEtcdPeers Role = "etcd-peers"
-	// RoleBackup is the CronJob and Jobs that take and verify etcd snapshots.
+	// RoleBackup is the Jobs that take, verify and list etcd snapshots, and the objects that record them.
 	RoleBackup Role = "backup"
 	// RoleRestore is the Job that restores a snapshot into the volume of an etcd member.
 	RoleRestore Role = "restore"
@@ -89,18 +90,28 @@ func (n Names) Etcd() string { return n.name(RoleEtcd, contract.StatefulSetNameL
 // EtcdCanary is the name of the Deployment that tests a new etcd pod template.
 func (n Names) EtcdCanary() string { return n.name(RoleEtcdCanary, deploymentNameLimit) }
 
-// Backup is the name of the backup CronJob and the prefix of backup Job names.
+// Backup is the prefix of backup Job names.
 func (n Names) Backup() string { return n.name(RoleBackup, deploymentNameLimit) }
 
-// Snapshots is the directory for a control plane's snapshots. It includes the UID, so a control plane that is restored
-// under the same name does not share the directory of the original.
-func (n Names) Snapshots(owner types.UID) string {
-	return n.Cluster + "-" + string(owner[:min(8, len(owner))])
+// BackupJob is the name of the backup or check Job that id identifies.
+func (n Names) BackupJob(id string) string { return n.Backup() + "-" + shortHash([]byte(id)) }
+
+// BackupCatalog is the name of the Secret that records the cluster's backups and restores.
+func (n Names) BackupCatalog() string { return n.Cluster + "-backup-catalog" }
+
+// AllSnapshots is the directory for the snapshots of every Cluster that has had this namespace and name.
+func (n Names) AllSnapshots() string { return n.Namespace + "/" + n.Cluster }
+
+// Snapshots is the directory for a cluster's snapshots. It is unchanged after a move or a management cluster restore. A
+// reinitialized cluster, or a copy with other CAs or another address, has its own and cannot prune the original's.
+func (n Names) Snapshots(identity Identity) string {
+	key := fmt.Appendln(nil, identity.Storage, identity.CAs[pki.KubernetesCA], identity.Endpoint.Host)
+	return n.AllSnapshots() + "/" + shortHash(key)
 }
 
 // Restore is the name of the Job that restores a snapshot into a claim.
 func (n Names) Restore(claim types.UID, from controlplanev1.RestoreSpec) string {
-	key := fmt.Sprint(claim, from.ClaimName+from.Bucket.URL, from.Snapshot)
+	key := fmt.Sprint(claim, from.SnapshotLocation, from.Snapshot, from.NewerSnapshots)
 	return n.name(RoleRestore, deploymentNameLimit) + "-" + shortHash([]byte(key))
 }
 

@@ -27,6 +27,8 @@ type Restore struct {
 	Claim types.UID
 	// From is the snapshot.
 	From controlplanev1.RestoreSpec
+	// History, if set, is a location in which a newer snapshot of a Cluster with this name fails the restore.
+	History controlplanev1.SnapshotLocation
 	// Storage is the storage ID that the snapshot must have. It is empty for a new cluster, which accepts any snapshot.
 	Storage string
 	// Now determines the cluster token and the revision bump.
@@ -44,6 +46,7 @@ func (e Etcd) EtcdClaim(ordinal int) *corev1.PersistentVolumeClaim {
 func (e Etcd) RestoreJob(provider Provider, r Restore) *batchv1.Job {
 	settings := e.Pods
 	settings.Patches = nil // Patches apply only to k0s and etcd pods.
+	settings.ServiceAccount = r.From.ServiceAccount
 	data := []corev1.VolumeMount{{Name: volumeData, MountPath: etcd.VolumePath}}
 	remove := helper("remove", provider.Image, "--dir="+restoringPath)
 	install := helper(
@@ -72,6 +75,9 @@ func (e Etcd) RestoreJob(provider Provider, r Restore) *batchv1.Job {
 			},
 		}),
 	})
+	if r.History.Name() != "" {
+		e.addLatestCheck(&template.Spec, provider, r)
+	}
 	return &batchv1.Job{
 		ObjectMeta: e.Names.meta(RoleRestore, e.Names.Restore(r.Claim, r.From)),
 		Spec: batchv1.JobSpec{
@@ -96,4 +102,21 @@ func (e Etcd) restoreContainer(r Restore, data []corev1.VolumeMount) corev1.Cont
 		fmt.Sprintf("--bump-revision=%d", snapshots.RevisionBump(r.From.Snapshot, r.Now)),
 		"--mark-compacted",
 	}, append([]corev1.VolumeMount{{Name: volumeSnapshots, MountPath: snapshotsPath, ReadOnly: true}}, data...))
+}
+
+// addLatestCheck prepends the container that looks for newer snapshots in r.History.
+func (e Etcd) addLatestCheck(pod *corev1.PodSpec, provider Provider, r Restore) {
+	const prefix = "history-"
+	check := listingContainer(snapshots.CommandCheckLatest, provider.Image, r.History,
+		"--dir="+e.Names.AllSnapshots(), "--snapshot="+r.From.Snapshot)
+	if r.History.ClaimName != r.From.ClaimName || r.History.Bucket != r.From.Bucket { // A pod cannot list a claim twice.
+		for _, volume := range snapshotsVolumes(r.History) {
+			volume.Name = prefix + volume.Name
+			pod.Volumes = append(pod.Volumes, volume)
+		}
+		for i := range check.VolumeMounts {
+			check.VolumeMounts[i].Name = prefix + check.VolumeMounts[i].Name
+		}
+	}
+	pod.InitContainers = slices.Insert(pod.InitContainers, 0, check)
 }

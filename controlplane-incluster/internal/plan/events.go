@@ -30,6 +30,11 @@ const (
 	VolumeExpansionRequested  = "VolumeExpansionRequested"
 	VolumeReleased            = "VolumeReleased"
 
+	BackupVerified   = "BackupVerified"
+	BackupFailed     = "BackupFailed"
+	SnapshotExpired  = "SnapshotExpired"
+	SnapshotLost     = "SnapshotLost"
+	RestoreAccepted  = "RestoreAccepted"
 	SnapshotRestored = "SnapshotRestored"
 	RestoreSkipped   = "RestoreSkipped"
 	ReadyToMove      = "ReadyToMove"

@@ -13,6 +13,7 @@ import (
 	"time"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -29,6 +30,7 @@ func commands() sidecar.Commands {
 	return sidecar.Commands{
 		"check-data": checkDataCommand, "claim-prefix": claimPrefixCommand,
 		"snapshot": snapshotCommand, "verify": verifyCommand, "remove": removeCommand, "install-data": installDataCommand,
+		snapshots.CommandList: listCommand, snapshots.CommandCheckLatest: checkLatestCommand,
 	}
 }
 

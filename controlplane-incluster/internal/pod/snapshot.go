@@ -49,7 +49,7 @@ func snapshotCommand(flags *pflag.FlagSet) func(context.Context) error {
 		if err != nil {
 			return err
 		}
-		return writeJSON(*report, info)
+		return snapshots.WriteJSON(*report, info)
 	}
 }
 
@@ -177,15 +177,4 @@ func count(ctx context.Context, client clientv3.KV, revision int64) (snapshots.I
 		return snapshots.Info{}, fmt.Errorf("counting etcd keys: %w", err)
 	}
 	return snapshots.Info{Revision: all.Header.Revision, Keys: all.Count}, nil
-}
-
-func writeJSON(path string, content any) error {
-	text, err := json.Marshal(content)
-	if err == nil {
-		err = os.WriteFile(path, text, modeFile)
-	}
-	if err != nil {
-		return fmt.Errorf("writing %s: %w", path, err)
-	}
-	return nil
 }

@@ -7,7 +7,6 @@ import (
 	"crypto/rand"
 	"errors"
 	"fmt"
-	"path/filepath"
 	"slices"
 	"strings"
 	"time"
@@ -45,7 +44,8 @@ func verifyCommand(flags *pflag.FlagSet) func(context.Context) error {
 	storage := flags.String("storage", "", "File with the storage ID.")
 	flags.StringVar(&v.Work, "work", "", "Directory with the snapshot metadata.")
 	flags.StringVar(&v.Volume, "volume", "", "Directory that stores the snapshots.")
-	flags.IntVar(&v.Keep, "keep", 0, "Number of verified snapshots to retain.")
+	flags.IntVar(&v.Retention.Latest, "keep", 0, "Number of verified snapshots to retain.")
+	flags.IntVar(&v.Retention.Days, "keep-days", 0, "Number of days whose first snapshot is also retained.")
 	return func(ctx context.Context) error {
 		var err error
 		if v.Health, err = sidecar.NewHealth(*pkiDir, *port, *storage); err != nil {
@@ -70,8 +70,8 @@ type Verifier struct {
 	Health *sidecar.Health
 	// Work is the directory with the snapshot's metadata. Volume is the directory that stores all snapshots.
 	Work, Volume string
-	// Keep is the number of verified snapshots to retain.
-	Keep int
+	// Retention selects the verified snapshots to retain.
+	Retention snapshots.Retention
 }
 
 // Check returns an error if the snapshot is incomplete or unreadable. Otherwise it marks the snapshot as verified and
@@ -88,7 +88,7 @@ func (v *Verifier) Check(ctx context.Context) error {
 			return err
 		}
 	}
-	return markVerified(filepath.Join(v.Volume, info.Name), v.Keep)
+	return snapshots.MarkVerified(ctx, volumeStore(v.Volume), info.Name, v.Retention)
 }
 
 // waitForAPIServer waits until the API server is ready and serves this cluster's data.

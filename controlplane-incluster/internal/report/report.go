@@ -38,6 +38,7 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 	}
 	conditions.Set(target, controlplanev1.PausedCondition, paused(s))
 	if len(s.Cluster.PauseCauses) > 0 {
+		conditions.Set(target, controlplanev1.BackedUpCondition, backup.BackedUp(s))
 		return
 	}
 	in := input{s, p}
@@ -57,7 +58,7 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 		rule(controlplanev1.InitializedCondition, initialized),
 		rule(
 			controlplanev1.BackedUpCondition,
-			func(in input) conditions.Result { return backup.BackedUp(in.State, in.plan) },
+			func(in input) conditions.Result { return backup.BackedUp(in.State) },
 		),
 		rule(controlplanev1.RollingOutCondition, rollingOut),
 		rule(controlplanev1.ScalingUpCondition, scalingUp),

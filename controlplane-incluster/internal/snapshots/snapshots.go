@@ -65,16 +65,7 @@ type Info struct {
 }
 
 // Write saves the Info in dir for the later containers of the pod.
-func (t Info) Write(dir string) error {
-	text, err := json.Marshal(t)
-	if err == nil {
-		err = os.WriteFile(filepath.Join(dir, fileInfo), text, 0o600)
-	}
-	if err != nil {
-		return fmt.Errorf("writing snapshot metadata: %w", err)
-	}
-	return nil
-}
+func (t Info) Write(dir string) error { return WriteJSON(filepath.Join(dir, fileInfo), t) }
 
 // ReadInfo reads the file that [Info.Write] created in dir.
 func ReadInfo(dir string) (Info, error) {
@@ -120,11 +111,36 @@ func Sorted(files []string) (unverified, verified []string) {
 	return unverified, verified
 }
 
-// Expired returns the verified snapshots beyond the newest keep. Snapshots newer than verified are ignored.
-func Expired(files []string, verified string, keep int) []string {
-	_, all := Sorted(files)
-	all = slices.DeleteFunc(all, func(other string) bool { return other > verified })
-	return all[:max(0, len(all)-keep)]
+// Retention selects the verified snapshots to retain.
+type Retention struct {
+	// Latest is the number of most recent snapshots.
+	Latest int
+	// Days is the number of days (UTC) whose first snapshot is also retained. Days without a snapshot do not count.
+	Days int
+}
+
+// Expired returns the verified snapshots of one directory that can be deleted now that current is verified. Snapshots
+// newer than current are ignored.
+func (r Retention) Expired(verified []string, current string) []string {
+	all := slices.DeleteFunc(slices.Sorted(slices.Values(verified)), func(other string) bool { return other > current })
+	daily := slices.CompactFunc(slices.Clone(all), func(a, b string) bool {
+		return Time(a).Format(time.DateOnly) == Time(b).Format(time.DateOnly)
+	})
+	daily = daily[max(0, len(daily)-r.Days):]
+	return slices.DeleteFunc(all[:max(0, len(all)-r.Latest)], func(old string) bool { return slices.Contains(daily, old) })
+}
+
+// Time returns the time in a name from [Name], or the zero time for any other name.
+func Time(file string) time.Time {
+	text, _, _ := strings.Cut(path.Base(file), "-")
+	taken, _ := time.Parse(timeLayout, text)
+	return taken
+}
+
+// ValidPath reports whether a snapshot path stays inside its location and is safe as a container argument, in which the
+// kubelet would expand references to environment variables.
+func ValidPath(name string) bool {
+	return !strings.HasPrefix(name, "/") && !strings.Contains(name, "..") && !strings.Contains(name, "$")
 }
 
 // Failed returns all unverified snapshots except the newest. They are deleted so that failures do not fill the storage.

@@ -3,6 +3,7 @@
 package snapshots_test
 
 import (
+	"slices"
 	"testing"
 	"time"
 
@@ -39,4 +40,20 @@ func TestRevisionBump_NeverReusesRevisions(t *testing.T) {
 	restore(snapshots.Name(now, seen))
 	restore(old)
 	restore("mine.db")
+}
+
+func TestRetention_BurstKeepsHistory(t *testing.T) {
+	t.Parallel()
+	var stored []string
+	name := func(day, minute int) string {
+		return snapshots.Name(testenv.Now.AddDate(0, 0, day).Add(time.Duration(minute)*time.Minute), 7)
+	}
+	for _, day := range []int{0, 7, 14, 21} {
+		for minute := range 20 {
+			stored = append(stored, name(day, minute))
+			expired := snapshots.Retention{Latest: 2, Days: 3}.Expired(stored, name(day, minute))
+			stored = slices.DeleteFunc(stored, func(old string) bool { return slices.Contains(expired, old) })
+		}
+	}
+	assert.Equal(t, []string{name(7, 0), name(14, 0), name(21, 0), name(21, 18), name(21, 19)}, stored)
 }

@@ -10,7 +10,7 @@ import (
 //
 //  1. The k0s Deployment is scaled to zero (K0sReplicas).
 //  2. When the k0s pods are gone, the etcd StatefulSets are scaled to zero (EtcdScaledToZero).
-//  3. The backup CronJob is suspended, and etcd membership changes and rollouts are paused (ScaledToZero).
+//  3. Backups are suspended, and etcd membership changes and rollouts are paused (ScaledToZero).
 //  4. EndpointReady, EtcdClusterHealthy, ControlPlaneComponentsHealthy and therefore Available are False with the
 //     reason Hibernated (ScaledToZero).
 //

@@ -9,12 +9,16 @@ import (
 )
 
 // MoveSnapshot returns the name of the final snapshot taken for a clusterctl move, or "".
-func (s *State) MoveSnapshot() string { return s.Annotation(contract.MovedDataAnnotation) }
+func (s *State) MoveSnapshot() string {
+	snapshot, _, _ := strings.Cut(s.Annotation(contract.MovedDataAnnotation), "@")
+	return snapshot
+}
 
 // IsMoveTarget reports whether the control plane was moved to this management cluster and its data is not restored
-// yet. The final snapshot is then in the directory of a control plane with a different UID.
+// yet. The final snapshot was then taken by a control plane with a different UID.
 func (s *State) IsMoveTarget() bool {
-	return s.MoveSnapshot() != "" && !strings.HasPrefix(s.MoveSnapshot(), s.Names().Snapshots(s.ControlPlane.UID)+"/")
+	snapshot, source, _ := strings.Cut(s.Annotation(contract.MovedDataAnnotation), "@")
+	return snapshot != "" && source != string(s.ControlPlane.UID)
 }
 
 // IsMoveSource reports whether the user has requested a move to another management cluster.

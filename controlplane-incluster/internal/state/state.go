@@ -16,6 +16,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
@@ -97,20 +98,21 @@ type K0s struct {
 
 // Backup is the state of the backup and restore Jobs.
 type Backup struct {
-	CronJob *batchv1.CronJob
-	// Pods are the backup pods, oldest first.
-	Pods        []corev1.Pod
-	PendingJobs []PendingJob
+	// CatalogSecret stores Catalog and Restores.
+	CatalogSecret *corev1.Secret
+	Catalog       catalog.Catalog
+	Restores      catalog.Restores
+	// Pods are the backup pods, oldest first. They are only read during a move.
+	Pods []corev1.Pod
 
-	RestoreJob  *batchv1.Job
-	RestorePods []corev1.Pod
+	// RestoreRequests are the cluster's K0smotronRestores, oldest first.
+	RestoreRequests []controlplanev1.K0smotronRestore
+	RestoreJob      *batchv1.Job
+	RestorePods     []corev1.Pod
 	// Record is read from etcd if a new control plane starts with existing data. RecordErr is set if that failed.
 	Record    *snapshots.Record
 	RecordErr error
 }
-
-// PendingJob is a backup Job without a pod. Warning is the message of its most frequent warning Event, if any.
-type PendingJob struct{ Name, Warning string }
 
 // Probe is the latest result of probing the API server, through the control plane endpoint, and the etcd pods.
 type Probe struct {

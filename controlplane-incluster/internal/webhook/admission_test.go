@@ -143,6 +143,26 @@ func TestCreate(t *testing.T) {
 			spec: minimal + "backup: {claimName: a, bucket: {url: gs://a, secretName: a}}",
 			want: []string{"spec.backup", "exactly one of"},
 		},
+		"BackupInvalidSchedule": {
+			spec: minimal + `backup: {claimName: a, schedule: every day}`,
+			want: []string{"spec.backup.schedule", "five cron fields"},
+		},
+		"BackupTimeZone": {
+			spec: minimal + `backup: {claimName: a, schedule: TZ=UTC}`,
+			want: []string{"spec.backup.schedule", "time zones"},
+		},
+		"BackupImpossibleDate": {
+			spec: minimal + `backup: {claimName: a, schedule: "0 0 30 2 *"}`,
+			want: []string{"spec.backup.schedule", "never occurs"},
+		},
+		"BackupTooFrequent": {
+			spec: minimal + `backup: {claimName: a, schedule: "@every 1s"}`,
+			want: []string{"spec.backup.schedule", "one minute"},
+		},
+		"BackupSharedServiceAccount": {
+			spec: minimal + `backup: {claimName: a, serviceAccount: default}`,
+			want: []string{"spec.backup.serviceAccount", "must differ"},
+		},
 		"BackupFileURL": {
 			spec: minimal + "backup: {bucket: {url: file:///etc, secretName: a}}",
 			want: []string{"spec.backup.bucket.url", "s3://name"},

@@ -82,30 +82,17 @@ func TestScaleSubresource(t *testing.T) {
 	assert.True(t, apierrors.IsInvalid(err), "%v", err)
 }
 
-func TestRestore_RejectedWhileEtcdIsHealthy(t *testing.T) {
+func TestRestore_RejectsUnsafePathsAndChanges(t *testing.T) {
 	t.Parallel()
-	object := &controlplanev1.K0smotronControlPlane{}
-	key := client.ObjectKeyFromObject(apply(t, applied(env.Namespace(t))))
-	require.NoError(t, env.Client.Get(t.Context(), key, object))
-	request := func() error {
-		updated := object.DeepCopy()
-		updated.Annotations = map[string]string{contract.RestoreAnnotation: "tiger/1.db"}
-		return env.Client.Patch(t.Context(), updated, client.MergeFrom(object))
+	restore := &controlplanev1.K0smotronRestore{}
+	restore.Namespace, restore.Name, restore.Spec.ClusterName = env.Namespace(t), "outage", "tiger"
+	for _, restore.Spec.Snapshot = range []string{"$(ENCRYPTION_KEY)", "../1.db", "/1.db"} {
+		require.ErrorContains(t, env.Client.Create(t.Context(), restore), "must be a relative path")
 	}
-	require.ErrorContains(t, request(), "spec.backup")
-	env.Change(t, object, func() { object.Spec.Backup.ClaimName = "snapshots" })
-	etcd := func(status metav1.ConditionStatus) {
-		env.ChangeStatus(t, object, func() {
-			object.Status.Conditions = []metav1.Condition{{
-				Type: controlplanev1.EtcdClusterHealthyCondition, Status: status, Reason: "Test",
-				LastTransitionTime: metav1.NewTime(testenv.Now),
-			}}
-		})
-	}
-	etcd(metav1.ConditionTrue)
-	require.ErrorContains(t, request(), "EtcdClusterHealthy is True")
-	etcd(metav1.ConditionFalse)
-	require.NoError(t, request())
+	restore.Spec.Snapshot = "tiger/1.db"
+	env.Create(t, restore)
+	restore.Spec.Snapshot = "tiger/2.db"
+	require.ErrorContains(t, env.Client.Update(t.Context(), restore), "spec is immutable")
 }
 
 func TestMove_RequiresBucket(t *testing.T) {
@@ -141,10 +128,6 @@ func TestUpdate_RejectsUnsafeRequestsByCondition(t *testing.T) {
 			state:       stopped(controlplanev1.MovingReason),
 			annotations: map[string]string{contract.MoveAnnotation: "", contract.MovedDataAnnotation: "tiger/last.db"},
 			request:     func(c plane) { c.Spec.Backup.Bucket.URL = "s3://other" }, wantError: "set it again after the change",
-		},
-		"RestoreInHibernation": {
-			state:   stopped(controlplanev1.HibernatedReason),
-			request: annotated(contract.RestoreAnnotation, "tiger/1.db"), wantError: "start it again",
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

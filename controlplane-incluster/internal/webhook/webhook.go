@@ -79,7 +79,7 @@ func (ControlPlane) ValidateCreate(
 	warnings = append(warnings, persistenceWarning(controlPlane.Spec.ControlPlaneSettings)...)
 	none := &controlplanev1.K0smotronControlPlane{}
 	errs = slices.Concat(errs, validateVersion(none, controlPlane.Spec.Version), validateMovable(none, controlPlane),
-		validateEtcdImage(controlPlane), patchErrs)
+		validateBackup(none, controlPlane), validateEtcdImage(controlPlane), patchErrs)
 	return warnings, invalid(controlPlane, errs)
 }
 
@@ -139,7 +139,7 @@ func (ControlPlane) ValidateUpdate(
 		patchWarnings, patchErrs := checkPatches(after)
 		warnings, errs = append(warnings, patchWarnings...), append(errs, patchErrs...)
 	}
-	errs = slices.Concat(errs, validateRestore(before, after), validateMovable(before, after),
+	errs = slices.Concat(errs, validateBackup(before, after), validateMovable(before, after),
 		validateMoveUpdate(before, after))
 	return warnings, invalid(after, errs)
 }
@@ -185,30 +185,6 @@ func validateMoveUpdate(before, after *controlplanev1.K0smotronControlPlane) fie
 func hasReason(controlPlane *controlplanev1.K0smotronControlPlane, conditionType string, reasons ...string) bool {
 	condition := conditions.Get(controlPlane, conditionType)
 	return condition != nil && slices.Contains(reasons, condition.Reason)
-}
-
-// validateRestore rejects a restore request unless the etcd data may be lost.
-func validateRestore(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
-	const annotation = contract.RestoreAnnotation
-	requested := after.Annotations[annotation]
-	if requested == "" || requested == before.Annotations[annotation] {
-		return nil
-	}
-	path := field.NewPath("metadata", "annotations").Key(annotation)
-	switch {
-	case after.Spec.Backup.Name() == "":
-		return field.ErrorList{field.Invalid(path, requested, "a restore requires the snapshot location; set spec.backup")}
-	case hasReason(before, controlplanev1.AvailableCondition, controlplanev1.HibernatedReason, controlplanev1.MovingReason):
-		return field.ErrorList{field.Forbidden(path, "the control plane is stopped, and its data may be intact; start it "+
-			"again, and request a restore only if EtcdClusterHealthy reports data loss")}
-	case conditions.IsTrue(before, controlplanev1.EtcdClusterHealthyCondition):
-		return field.ErrorList{
-			field.Forbidden(path, "EtcdClusterHealthy is True, and a restore never overwrites existing data. If the data was "+
-				"just lost, wait for the condition to change (it is not updated while the Cluster is paused). To return to an "+
-				"earlier state, create a new Cluster with spec.restoreFrom"),
-		}
-	}
-	return nil
 }
 
 // endpointWarning warns about Service annotation changes that could change the address that machines depend on.

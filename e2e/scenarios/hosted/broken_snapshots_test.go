@@ -37,17 +37,27 @@ func threeMembers(t *testing.T, bucket string) framework.Cluster {
 	return cluster
 }
 
-// breakSnapshots checks that verification and restore both reject a snapshot that is truncated, encrypted with another key,
+// TestBrokenSnapshots checks that verification and restore both reject a snapshot that is truncated, encrypted with another key,
 // or from another cluster. It then recovers from a permanent quorum loss with the last verified snapshot.
-func breakSnapshots(t *testing.T, bucket string, foreign []byte) {
-	t.Helper()
-	cluster := threeMembers(t, bucket)
-	var good string
-	if framework.LongRun() {
-		good = backUp(t, cluster)
-	} else { // Skip the timing checks, because other scenarios run in parallel.
-		good, _ = takeVerifiedSnapshot(t, cluster)
+func TestBrokenSnapshots(t *testing.T) {
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
+	if !framework.LongRun() { // TestCrossClusterMove also needs the bucket.
+		lab.Parallel(t, 6*time.Minute)
 	}
+	bucket := lab.StartBucket(t)
+	other := lab.Create(t, "foreign", fastStart(), withoutWorkers(),
+		framework.Patch("K0smotronControlPlane", `{spec: {backup: {bucket: `+bucket+`, checkIntervalSeconds: 60}}}`))
+	file := lab.BucketFile(other.BackUp(t))
+	foreign, err := os.ReadFile(file)
+	require.NoError(t, err)
+	lab.Kubectl(t, "scale", "k0smotroncontrolplane", other.Name, "--replicas=0")
+	require.NoError(t, os.Remove(file))
+	other.WaitForMessage(t, backedUp(other).With("False"), "no longer exists", 5*time.Minute)
+	other.Delete(t)
+
+	cluster := threeMembers(t, bucket)
+	good := cluster.BackUp(t)
 	broken := brokenSnapshots(t, good, foreign)
 
 	proxy, serve := framework.StartTamperingProxy(t, bucket)
@@ -58,27 +68,18 @@ func breakSnapshots(t *testing.T, bucket string, foreign []byte) {
 	useBucket(proxy)
 	for _, tc := range broken {
 		serve(tc.content)
-		lab.Kubectl(t, "annotate", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/backup=")
-		cluster.WaitForMessage(
-			t,
-			framework.Condition{Kind: controlPlane, Name: cluster.Name, Type: "BackedUp", Status: "False"},
-			tc.verify,
-			5*time.Minute,
-		)
+		cluster.WaitForMessage(t, cluster.RequestBackup(t, tc.name).With("False"), tc.verify, 8*time.Minute)
 	}
 	useBucket(bucket)
 
 	loseQuorum(t, cluster)
-	restore := func(snapshot string) {
-		lab.Kubectl(t, "annotate", "--overwrite", "k0smotroncontrolplane", cluster.Name, "k0smotron.io/restore="+snapshot)
-	}
 	for _, tc := range broken {
 		snapshot := path.Join(path.Dir(good), tc.name+".db")
 		require.NoError(t, os.WriteFile(lab.BucketFile(snapshot), tc.content, 0o600))
-		restore(snapshot)
+		cluster.RequestRestore(t, tc.name, snapshot)
 		cluster.WaitForMessage(t, etcdHealthy(cluster).With("False"), tc.restore, 5*time.Minute)
 	}
-	restore(good)
+	cluster.RequestRestore(t, "good", good)
 	cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 	assert.True(t, writeMarker(t, cluster), "the marker must be restored")
 	deleteAbandonedMembers(t, cluster)

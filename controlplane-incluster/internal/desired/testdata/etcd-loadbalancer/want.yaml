@@ -628,462 +628,558 @@ status:
   replicas: 0
 ---
 apiVersion: batch/v1
-kind: CronJob
+kind: Job
 metadata:
   labels:
     cluster.x-k8s.io/cluster-name: tiger
     k0smotron.io/role: backup
-  name: tiger-backup
+  name: tiger-backup-54d00d8677
   namespace: zoo
 spec:
-  concurrencyPolicy: Forbid
-  failedJobsHistoryLimit: 1
-  jobTemplate:
-    metadata: {}
+  activeDeadlineSeconds: 3600
+  backoffLimit: 1
+  template:
+    metadata:
+      annotations:
+        k0smotron.io/snapshots: s3://backups?region=eu-central-1
+      labels:
+        cluster.x-k8s.io/cluster-name: tiger
+        k0smotron.io/role: backup
     spec:
-      activeDeadlineSeconds: 3600
-      backoffLimit: 1
-      template:
-        metadata:
-          annotations:
-            k0smotron.io/snapshots: s3://backups?region=eu-central-1
-          labels:
+      automountServiceAccountToken: false
+      containers:
+      - args:
+        - --url=s3://backups?region=eu-central-1
+        - --credentials=/credentials
+        - --volume=/snapshots
+        - --work=/scratch
+        - --keep=7
+        - --keep-days=7
+        command:
+        - /bucket
+        - mark-verified
+        env:
+        - name: ENCRYPTION_KEY
+          valueFrom:
+            secretKeyRef:
+              key: encryption-key
+              name: backups
+        image: registry.example.org/manager:v0.1.0
+        name: mark-verified
+        resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /snapshots
+          name: snapshots
+        - mountPath: /credentials
+          name: credentials
+          readOnly: true
+        - mountPath: /scratch
+          name: scratch
+      enableServiceLinks: false
+      hostAliases:
+      - hostnames:
+        - tiger-etcd.zoo.svc
+        ip: 127.0.0.1
+      hostname: k0s
+      initContainers:
+      - args:
+        - --from=/files
+        - --to=/var/lib/k0s
+        - --hold-manifests=kubeproxy
+        command:
+        - /sidecar
+        - copy-files
+        image: registry.example.org/manager:v0.1.0
+        name: copy-files
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 0
+          runAsNonRoot: false
+          runAsUser: 0
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /files
+          name: files
+          readOnly: true
+        - mountPath: /var/lib/k0s
+          name: data
+      - args:
+        - --endpoint=https://tiger-etcd.zoo:2379
+        - --certificates=/etc/etcd/pki
+        - --pki=/files/pki
+        - --storage=/identity/storage
+        - --prefix=/tiger
+        - --volume=/snapshots
+        - --dir=zoo/tiger/8855c61196
+        - --work=/scratch
+        - --report=/dev/termination-log
+        command:
+        - /manager
+        - snapshot
+        image: registry.example.org/manager:v0.1.0
+        name: snapshot
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+        - mountPath: /files
+          name: files
+          readOnly: true
+        - mountPath: /identity
+          name: identity
+          readOnly: true
+        - mountPath: /snapshots
+          name: snapshots
+        - mountPath: /scratch
+          name: scratch
+      - args:
+        - --url=s3://backups?region=eu-central-1
+        - --credentials=/credentials
+        - --volume=/snapshots
+        - --work=/scratch
+        command:
+        - /bucket
+        - upload
+        env:
+        - name: ENCRYPTION_KEY
+          valueFrom:
+            secretKeyRef:
+              key: encryption-key
+              name: backups
+        image: registry.example.org/manager:v0.1.0
+        name: upload
+        resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /snapshots
+          name: snapshots
+        - mountPath: /credentials
+          name: credentials
+          readOnly: true
+        - mountPath: /scratch
+          name: scratch
+      - args:
+        - /scratch/snapshot.db
+        - --data-dir=/scratch/data
+        command:
+        - etcdutl
+        - snapshot
+        - restore
+        image: quay.io/coreos/etcd:v3.6.14
+        name: restore
+        resources:
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /snapshots
+          name: snapshots
+          readOnly: true
+        - mountPath: /scratch
+          name: scratch
+      - args:
+        - --data-dir=/var/lib/etcd/data
+        - --listen-client-urls=https://0.0.0.0:2379
+        - --listen-client-http-urls=https://127.0.0.1:2383
+        - --listen-peer-urls=https://0.0.0.0:2380
+        - --initial-cluster-token=zoo-tiger
+        - --listen-metrics-urls=http://0.0.0.0:2381
+        - --client-cert-auth=true
+        - --trusted-ca-file=/etc/etcd/pki/ca.crt
+        - --cert-file=/etc/etcd/pki/server.crt
+        - --key-file=/etc/etcd/pki/server.key
+        - --peer-client-cert-auth=true
+        - --peer-trusted-ca-file=/etc/etcd/pki/ca.crt
+        - --peer-cert-file=/etc/etcd/pki/peer.crt
+        - --peer-key-file=/etc/etcd/pki/peer.key
+        - --peer-skip-client-san-verification=true
+        - --max-learners=4
+        - --quota-backend-bytes=2147483648
+        - --auto-compaction-mode=periodic
+        - --auto-compaction-retention=1h
+        - --snapshot-count=10000
+        command:
+        - etcd
+        env:
+        - name: ETCD_NAME
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.name
+        - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
+          value: https://$(ETCD_NAME).tiger-etcd-peers.zoo.svc:2380
+        - name: ETCD_ADVERTISE_CLIENT_URLS
+          value: https://$(ETCD_NAME).tiger-etcd-peers.zoo.svc:2379
+        - name: ETCD_INITIAL_CLUSTER
+          value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
+        - name: ETCD_INITIAL_CLUSTER_STATE
+          value: new
+        - name: GOGC
+          value: "21"
+        - name: GODEBUG
+          value: memprofilerate=0
+        image: quay.io/coreos/etcd:v3.6.14
+        name: etcd
+        resources:
+          requests:
+            cpu: 10m
+            memory: 64Mi
+        restartPolicy: Always
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: scratch
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+      - args:
+        - --config=/var/lib/k0s/k0s.yaml
+        - --enable-dynamic-config
+        - --disable-components=applier-manager,autopilot,control-api,coredns,csr-approver,endpoint-reconciler,helm,konnectivity-server,kube-controller-manager,kube-proxy,kube-scheduler,metrics-server,network-provider,node-role,system-rbac,update-prober,windows-node
+        - --logging=kube-apiserver=2
+        command:
+        - k0s
+        - controller
+        env:
+        - name: GOGC
+          value: "12"
+        - name: KUBE-APISERVER_GOGC
+          value: "21"
+        - name: KINE_GOGC
+          value: "21"
+        - name: KONNECTIVITY_GOGC
+          value: "21"
+        - name: GODEBUG
+          value: memprofilerate=0
+        image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
+        name: k0s
+        resources:
+          requests:
+            cpu: 10m
+            ephemeral-storage: 512Mi
+            memory: 512Mi
+        restartPolicy: Always
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            add:
+            - CHOWN
+            - DAC_OVERRIDE
+            - FOWNER
+            - KILL
+            - SETGID
+            - SETUID
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 0
+          runAsNonRoot: false
+          runAsUser: 0
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/k0s
+          name: data
+        - mountPath: /run
+          name: run
+        - mountPath: /tmp
+          name: tmp
+      - args:
+        - --endpoint=https://127.0.0.1:2379
+        - --certificates=/etc/etcd/pki
+        - --api-port=6443
+        - --pki=/files/pki
+        - --storage=/identity/storage
+        - --work=/scratch
+        - --volume=/snapshots
+        - --keep=7
+        - --keep-days=7
+        command:
+        - /manager
+        - verify
+        image: registry.example.org/manager:v0.1.0
+        name: verify
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+        - mountPath: /files
+          name: files
+          readOnly: true
+        - mountPath: /identity
+          name: identity
+          readOnly: true
+        - mountPath: /snapshots
+          name: snapshots
+        - mountPath: /scratch
+          name: scratch
+      restartPolicy: Never
+      securityContext:
+        fsGroup: 0
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: default
+      terminationGracePeriodSeconds: 1
+      tolerations:
+      - effect: NoExecute
+        key: node.kubernetes.io/not-ready
+        operator: Exists
+        tolerationSeconds: 10
+      - effect: NoExecute
+        key: node.kubernetes.io/unreachable
+        operator: Exists
+        tolerationSeconds: 10
+      volumes:
+      - emptyDir: {}
+        name: data
+      - emptyDir:
+          medium: Memory
+        name: run
+      - emptyDir: {}
+        name: tmp
+      - name: identity
+        secret:
+          defaultMode: 292
+          secretName: tiger-identity
+      - name: files
+        secret:
+          defaultMode: 256
+          items:
+          - key: apiserver-etcd-client.crt
+            path: pki/apiserver-etcd-client.crt
+          - key: apiserver-etcd-client.key
+            path: pki/apiserver-etcd-client.key
+          - key: ca.crt
+            path: pki/ca.crt
+          - key: ca.key
+            path: pki/ca.key
+          - key: egress.conf
+            path: pki/egress.conf
+          - key: endpoint.yaml
+            path: manifests/k0smotron_endpoint/endpoint.yaml
+          - key: etcd-ca.crt
+            path: pki/etcd-ca.crt
+          - key: front-proxy-ca.crt
+            path: pki/front-proxy-ca.crt
+          - key: front-proxy-ca.key
+            path: pki/front-proxy-ca.key
+          - key: k0s.yaml
+            path: k0s.yaml
+          - key: sa.key
+            path: pki/sa.key
+          - key: sa.pub
+            path: pki/sa.pub
+          secretName: tiger-k0s-fd15a3e35d
+      - name: certificates
+        secret:
+          defaultMode: 288
+          secretName: tiger-etcd-server
+      - emptyDir: {}
+        name: scratch
+      - emptyDir: {}
+        name: snapshots
+      - name: credentials
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: backups
+  ttlSecondsAfterFinished: 3600
+status: {}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: backup
+  name: tiger-backup-20f65c2867
+  namespace: zoo
+spec:
+  activeDeadlineSeconds: 600
+  backoffLimit: 1
+  template:
+    metadata:
+      labels:
+        cluster.x-k8s.io/cluster-name: tiger
+        k0smotron.io/role: backup
+    spec:
+      automountServiceAccountToken: false
+      containers:
+      - args:
+        - --url=s3://backups?region=eu-central-1
+        - --credentials=/credentials
+        - --volume=/snapshots
+        - --dir=zoo/tiger/8855c61196
+        - --report=/dev/termination-log
+        - --timeout=2m
+        command:
+        - /bucket
+        - list-snapshots
+        env:
+        - name: ENCRYPTION_KEY
+          valueFrom:
+            secretKeyRef:
+              key: encryption-key
+              name: backups
+        - name: GOGC
+          value: "21"
+        - name: GODEBUG
+          value: memprofilerate=0
+        image: registry.example.org/manager:v0.1.0
+        name: list-snapshots
+        resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /snapshots
+          name: snapshots
+        - mountPath: /credentials
+          name: credentials
+          readOnly: true
+      enableServiceLinks: false
+      restartPolicy: Never
+      securityContext:
+        fsGroup: 0
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: default
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
             cluster.x-k8s.io/cluster-name: tiger
             k0smotron.io/role: backup
-        spec:
-          automountServiceAccountToken: false
-          containers:
-          - args:
-            - --url=s3://backups?region=eu-central-1
-            - --credentials=/credentials
-            - --volume=/snapshots
-            - --work=/scratch
-            - --keep=7
-            command:
-            - /bucket
-            - mark-verified
-            env:
-            - name: ENCRYPTION_KEY
-              valueFrom:
-                secretKeyRef:
-                  key: encryption-key
-                  name: backups
-            image: registry.example.org/manager:v0.1.0
-            name: mark-verified
-            resources:
-              limits:
-                cpu: "1"
-                memory: 512Mi
-              requests:
-                cpu: 10m
-                memory: 32Mi
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 65532
-              runAsNonRoot: true
-              runAsUser: 65532
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /snapshots
-              name: snapshots
-            - mountPath: /credentials
-              name: credentials
-              readOnly: true
-            - mountPath: /scratch
-              name: scratch
-          enableServiceLinks: false
-          hostAliases:
-          - hostnames:
-            - tiger-etcd.zoo.svc
-            ip: 127.0.0.1
-          hostname: k0s
-          initContainers:
-          - args:
-            - --from=/files
-            - --to=/var/lib/k0s
-            - --hold-manifests=kubeproxy
-            command:
-            - /sidecar
-            - copy-files
-            image: registry.example.org/manager:v0.1.0
-            name: copy-files
-            resources:
-              limits:
-                cpu: "1"
-                memory: 128Mi
-              requests:
-                cpu: 10m
-                memory: 32Mi
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 0
-              runAsNonRoot: false
-              runAsUser: 0
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /files
-              name: files
-              readOnly: true
-            - mountPath: /var/lib/k0s
-              name: data
-          - args:
-            - --endpoint=https://tiger-etcd.zoo:2379
-            - --certificates=/etc/etcd/pki
-            - --pki=/files/pki
-            - --storage=/identity/storage
-            - --prefix=/tiger
-            - --volume=/snapshots
-            - --dir=tiger-5f0e3c52
-            - --work=/scratch
-            - --report=/dev/termination-log
-            command:
-            - /manager
-            - snapshot
-            image: registry.example.org/manager:v0.1.0
-            name: snapshot
-            resources:
-              limits:
-                cpu: "1"
-                memory: 128Mi
-              requests:
-                cpu: 10m
-                memory: 32Mi
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 65532
-              runAsNonRoot: true
-              runAsUser: 65532
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /etc/etcd/pki
-              name: certificates
-              readOnly: true
-            - mountPath: /files
-              name: files
-              readOnly: true
-            - mountPath: /identity
-              name: identity
-              readOnly: true
-            - mountPath: /snapshots
-              name: snapshots
-            - mountPath: /scratch
-              name: scratch
-          - args:
-            - --url=s3://backups?region=eu-central-1
-            - --credentials=/credentials
-            - --volume=/snapshots
-            - --work=/scratch
-            command:
-            - /bucket
-            - upload
-            env:
-            - name: ENCRYPTION_KEY
-              valueFrom:
-                secretKeyRef:
-                  key: encryption-key
-                  name: backups
-            image: registry.example.org/manager:v0.1.0
-            name: upload
-            resources:
-              limits:
-                cpu: "1"
-                memory: 512Mi
-              requests:
-                cpu: 10m
-                memory: 32Mi
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 65532
-              runAsNonRoot: true
-              runAsUser: 65532
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /snapshots
-              name: snapshots
-            - mountPath: /credentials
-              name: credentials
-              readOnly: true
-            - mountPath: /scratch
-              name: scratch
-          - args:
-            - /scratch/snapshot.db
-            - --data-dir=/scratch/data
-            command:
-            - etcdutl
-            - snapshot
-            - restore
-            image: quay.io/coreos/etcd:v3.6.14
-            name: restore
-            resources:
-              requests:
-                cpu: 10m
-                memory: 32Mi
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 65532
-              runAsNonRoot: true
-              runAsUser: 65532
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /snapshots
-              name: snapshots
-              readOnly: true
-            - mountPath: /scratch
-              name: scratch
-          - args:
-            - --data-dir=/var/lib/etcd/data
-            - --listen-client-urls=https://0.0.0.0:2379
-            - --listen-client-http-urls=https://127.0.0.1:2383
-            - --listen-peer-urls=https://0.0.0.0:2380
-            - --initial-cluster-token=zoo-tiger
-            - --listen-metrics-urls=http://0.0.0.0:2381
-            - --client-cert-auth=true
-            - --trusted-ca-file=/etc/etcd/pki/ca.crt
-            - --cert-file=/etc/etcd/pki/server.crt
-            - --key-file=/etc/etcd/pki/server.key
-            - --peer-client-cert-auth=true
-            - --peer-trusted-ca-file=/etc/etcd/pki/ca.crt
-            - --peer-cert-file=/etc/etcd/pki/peer.crt
-            - --peer-key-file=/etc/etcd/pki/peer.key
-            - --peer-skip-client-san-verification=true
-            - --max-learners=4
-            - --quota-backend-bytes=2147483648
-            - --auto-compaction-mode=periodic
-            - --auto-compaction-retention=1h
-            - --snapshot-count=10000
-            command:
-            - etcd
-            env:
-            - name: ETCD_NAME
-              valueFrom:
-                fieldRef:
-                  apiVersion: v1
-                  fieldPath: metadata.name
-            - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
-              value: https://$(ETCD_NAME).tiger-etcd-peers.zoo.svc:2380
-            - name: ETCD_ADVERTISE_CLIENT_URLS
-              value: https://$(ETCD_NAME).tiger-etcd-peers.zoo.svc:2379
-            - name: ETCD_INITIAL_CLUSTER
-              value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
-            - name: ETCD_INITIAL_CLUSTER_STATE
-              value: new
-            - name: GOGC
-              value: "21"
-            - name: GODEBUG
-              value: memprofilerate=0
-            image: quay.io/coreos/etcd:v3.6.14
-            name: etcd
-            resources:
-              requests:
-                cpu: 10m
-                memory: 64Mi
-            restartPolicy: Always
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 65532
-              runAsNonRoot: true
-              runAsUser: 65532
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /var/lib/etcd
-              name: scratch
-            - mountPath: /etc/etcd/pki
-              name: certificates
-              readOnly: true
-          - args:
-            - --config=/var/lib/k0s/k0s.yaml
-            - --enable-dynamic-config
-            - --disable-components=applier-manager,autopilot,control-api,coredns,csr-approver,endpoint-reconciler,helm,konnectivity-server,kube-controller-manager,kube-proxy,kube-scheduler,metrics-server,network-provider,node-role,system-rbac,update-prober,windows-node
-            - --logging=kube-apiserver=2
-            command:
-            - k0s
-            - controller
-            env:
-            - name: GOGC
-              value: "12"
-            - name: KUBE-APISERVER_GOGC
-              value: "21"
-            - name: KINE_GOGC
-              value: "21"
-            - name: KONNECTIVITY_GOGC
-              value: "21"
-            - name: GODEBUG
-              value: memprofilerate=0
-            image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
-            name: k0s
-            resources:
-              requests:
-                cpu: 10m
-                ephemeral-storage: 512Mi
-                memory: 512Mi
-            restartPolicy: Always
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                add:
-                - CHOWN
-                - DAC_OVERRIDE
-                - FOWNER
-                - KILL
-                - SETGID
-                - SETUID
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 0
-              runAsNonRoot: false
-              runAsUser: 0
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /var/lib/k0s
-              name: data
-            - mountPath: /run
-              name: run
-            - mountPath: /tmp
-              name: tmp
-          - args:
-            - --endpoint=https://127.0.0.1:2379
-            - --certificates=/etc/etcd/pki
-            - --api-port=6443
-            - --pki=/files/pki
-            - --storage=/identity/storage
-            - --work=/scratch
-            - --volume=/snapshots
-            - --keep=7
-            command:
-            - /manager
-            - verify
-            image: registry.example.org/manager:v0.1.0
-            name: verify
-            resources:
-              limits:
-                cpu: "1"
-                memory: 128Mi
-              requests:
-                cpu: 10m
-                memory: 32Mi
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 65532
-              runAsNonRoot: true
-              runAsUser: 65532
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /etc/etcd/pki
-              name: certificates
-              readOnly: true
-            - mountPath: /files
-              name: files
-              readOnly: true
-            - mountPath: /identity
-              name: identity
-              readOnly: true
-            - mountPath: /snapshots
-              name: snapshots
-            - mountPath: /scratch
-              name: scratch
-          restartPolicy: Never
-          securityContext:
-            fsGroup: 0
-            fsGroupChangePolicy: OnRootMismatch
-            seccompProfile:
-              type: RuntimeDefault
-          serviceAccountName: default
-          terminationGracePeriodSeconds: 1
-          tolerations:
-          - effect: NoExecute
-            key: node.kubernetes.io/not-ready
-            operator: Exists
-            tolerationSeconds: 10
-          - effect: NoExecute
-            key: node.kubernetes.io/unreachable
-            operator: Exists
-            tolerationSeconds: 10
-          volumes:
-          - emptyDir: {}
-            name: data
-          - emptyDir:
-              medium: Memory
-            name: run
-          - emptyDir: {}
-            name: tmp
-          - name: identity
-            secret:
-              defaultMode: 292
-              secretName: tiger-identity
-          - name: files
-            secret:
-              defaultMode: 256
-              items:
-              - key: apiserver-etcd-client.crt
-                path: pki/apiserver-etcd-client.crt
-              - key: apiserver-etcd-client.key
-                path: pki/apiserver-etcd-client.key
-              - key: ca.crt
-                path: pki/ca.crt
-              - key: ca.key
-                path: pki/ca.key
-              - key: egress.conf
-                path: pki/egress.conf
-              - key: endpoint.yaml
-                path: manifests/k0smotron_endpoint/endpoint.yaml
-              - key: etcd-ca.crt
-                path: pki/etcd-ca.crt
-              - key: front-proxy-ca.crt
-                path: pki/front-proxy-ca.crt
-              - key: front-proxy-ca.key
-                path: pki/front-proxy-ca.key
-              - key: k0s.yaml
-                path: k0s.yaml
-              - key: sa.key
-                path: pki/sa.key
-              - key: sa.pub
-                path: pki/sa.pub
-              secretName: tiger-k0s-fd15a3e35d
-          - name: certificates
-            secret:
-              defaultMode: 288
-              secretName: tiger-etcd-server
-          - emptyDir: {}
-            name: scratch
-          - emptyDir: {}
-            name: snapshots
-          - name: credentials
-            secret:
-              defaultMode: 288
-              optional: true
-              secretName: backups
-  schedule: '@daily'
-  startingDeadlineSeconds: 3600
-  successfulJobsHistoryLimit: 1
+        maxSkew: 1
+        topologyKey: kubernetes.io/hostname
+        whenUnsatisfiable: ScheduleAnyway
+      - labelSelector:
+          matchLabels:
+            cluster.x-k8s.io/cluster-name: tiger
+            k0smotron.io/role: backup
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
+      volumes:
+      - emptyDir: {}
+        name: snapshots
+      - name: credentials
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: backups
+  ttlSecondsAfterFinished: 3600
 status: {}
 ---
 apiVersion: batch/v1
@@ -1092,7 +1188,7 @@ metadata:
   labels:
     cluster.x-k8s.io/cluster-name: tiger
     k0smotron.io/role: restore
-  name: tiger-restore-04e3170eac
+  name: tiger-restore-2ee1c09821
   namespace: zoo
 spec:
   backoffLimit: 2
@@ -1141,6 +1237,47 @@ spec:
           name: data
       enableServiceLinks: false
       initContainers:
+      - args:
+        - --url=s3://backups?region=eu-central-1
+        - --credentials=/credentials
+        - --volume=/snapshots
+        - --dir=zoo/tiger
+        - --snapshot=lion/20261220T101500Z-48213.db
+        - --timeout=2m
+        command:
+        - /bucket
+        - check-latest
+        env:
+        - name: ENCRYPTION_KEY
+          valueFrom:
+            secretKeyRef:
+              key: encryption-key
+              name: backups
+        image: registry.example.org/manager:v0.1.0
+        name: check-latest
+        resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /snapshots
+          name: history-snapshots
+        - mountPath: /credentials
+          name: history-credentials
+          readOnly: true
       - args:
         - --dir=/var/lib/etcd/restoring
         command:
@@ -1278,5 +1415,12 @@ spec:
       - name: data
         persistentVolumeClaim:
           claimName: data-tiger-etcd-0
+      - emptyDir: {}
+        name: history-snapshots
+      - name: history-credentials
+        secret:
+          defaultMode: 288
+          optional: true
+          secretName: backups
   ttlSecondsAfterFinished: 600
 status: {}

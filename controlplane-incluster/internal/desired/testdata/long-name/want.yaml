@@ -671,408 +671,499 @@ status:
   replicas: 0
 ---
 apiVersion: batch/v1
-kind: CronJob
+kind: Job
 metadata:
   labels:
     cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
     k0smotron.io/role: backup
-  name: a-name-that-has-exactly-sixt-2b8642c26d-backup
+  name: a-name-that-has-exactly-sixt-2b8642c26d-backup-54d00d8677
   namespace: zoo
 spec:
-  concurrencyPolicy: Forbid
-  failedJobsHistoryLimit: 1
-  jobTemplate:
-    metadata: {}
+  activeDeadlineSeconds: 3600
+  backoffLimit: 1
+  template:
+    metadata:
+      annotations:
+        example.org/exempt: "true"
+        k0smotron.io/snapshots: snapshots
+      labels:
+        cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+        k0smotron.io/role: backup
     spec:
-      activeDeadlineSeconds: 3600
-      backoffLimit: 1
-      template:
-        metadata:
-          annotations:
-            example.org/exempt: "true"
-            k0smotron.io/snapshots: snapshots
-          labels:
+      automountServiceAccountToken: false
+      containers:
+      - args:
+        - --endpoint=https://127.0.0.1:2379
+        - --certificates=/etc/etcd/pki
+        - --api-port=6443
+        - --pki=/files/pki
+        - --storage=/identity/storage
+        - --work=/scratch
+        - --volume=/snapshots
+        - --keep=3
+        - --keep-days=7
+        command:
+        - /manager
+        - verify
+        image: registry.example.org/manager:v0.1.0
+        name: verify
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+        - mountPath: /files
+          name: files
+          readOnly: true
+        - mountPath: /identity
+          name: identity
+          readOnly: true
+        - mountPath: /snapshots
+          name: snapshots
+        - mountPath: /scratch
+          name: scratch
+      enableServiceLinks: false
+      hostAliases:
+      - hostnames:
+        - a-name-that-has-exactly-sixty-three-characters-8eb06034d9-etcd.zoo.svc
+        ip: 127.0.0.1
+      hostname: k0s
+      imagePullSecrets:
+      - name: login
+      initContainers:
+      - args:
+        - --from=/files
+        - --to=/var/lib/k0s
+        - --hold-manifests=coredns,kubeproxy,kuberouter,metricserver
+        command:
+        - /sidecar
+        - copy-files
+        image: registry.example.org/manager:v0.1.0
+        name: copy-files
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 0
+          runAsNonRoot: false
+          runAsUser: 0
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /files
+          name: files
+          readOnly: true
+        - mountPath: /var/lib/k0s
+          name: data
+      - args:
+        - --endpoint=https://a-name-that-has-exactly-sixty-three-characters-8eb06034d9-etcd.zoo:2379
+        - --certificates=/etc/etcd/pki
+        - --pki=/files/pki
+        - --storage=/identity/storage
+        - --prefix=/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+        - --volume=/snapshots
+        - --dir=zoo/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit/8855c61196
+        - --work=/scratch
+        - --report=/dev/termination-log
+        command:
+        - /manager
+        - snapshot
+        image: registry.example.org/manager:v0.1.0
+        name: snapshot
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+        - mountPath: /files
+          name: files
+          readOnly: true
+        - mountPath: /identity
+          name: identity
+          readOnly: true
+        - mountPath: /snapshots
+          name: snapshots
+        - mountPath: /scratch
+          name: scratch
+      - args:
+        - /scratch/snapshot.db
+        - --data-dir=/scratch/data
+        command:
+        - etcdutl
+        - snapshot
+        - restore
+        image: registry.example.org/etcd:v3.6.13
+        name: restore
+        resources:
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /snapshots
+          name: snapshots
+          readOnly: true
+        - mountPath: /scratch
+          name: scratch
+      - args:
+        - --data-dir=/var/lib/etcd/data
+        - --listen-client-urls=https://0.0.0.0:2379
+        - --listen-client-http-urls=https://127.0.0.1:2383
+        - --listen-peer-urls=https://0.0.0.0:2380
+        - --initial-cluster-token=zoo-a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+        - --listen-metrics-urls=http://0.0.0.0:2381
+        - --client-cert-auth=true
+        - --trusted-ca-file=/etc/etcd/pki/ca.crt
+        - --cert-file=/etc/etcd/pki/server.crt
+        - --key-file=/etc/etcd/pki/server.key
+        - --peer-client-cert-auth=true
+        - --peer-trusted-ca-file=/etc/etcd/pki/ca.crt
+        - --peer-cert-file=/etc/etcd/pki/peer.crt
+        - --peer-key-file=/etc/etcd/pki/peer.key
+        - --peer-skip-client-san-verification=true
+        - --max-learners=4
+        - --quota-backend-bytes=4294967296
+        - --auto-compaction-mode=periodic
+        - --auto-compaction-retention=1h
+        - --snapshot-count=10000
+        command:
+        - etcd
+        env:
+        - name: ETCD_NAME
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.name
+        - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
+          value: https://$(ETCD_NAME).a-name-that-has-exactly-sixty-three-chara-7a995396a6-etcd-peers.zoo.svc:2380
+        - name: ETCD_ADVERTISE_CLIENT_URLS
+          value: https://$(ETCD_NAME).a-name-that-has-exactly-sixty-three-chara-7a995396a6-etcd-peers.zoo.svc:2379
+        - name: ETCD_INITIAL_CLUSTER
+          value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
+        - name: ETCD_INITIAL_CLUSTER_STATE
+          value: new
+        - name: GOGC
+          value: "21"
+        - name: GODEBUG
+          value: memprofilerate=0
+        image: registry.example.org/etcd:v3.6.13
+        name: etcd
+        resources:
+          requests:
+            cpu: 10m
+            memory: 64Mi
+        restartPolicy: Always
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: scratch
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+      - args:
+        - --config=/var/lib/k0s/k0s.yaml
+        - --enable-dynamic-config
+        - --disable-components=applier-manager,autopilot,control-api,coredns,csr-approver,endpoint-reconciler,helm,konnectivity-server,kube-controller-manager,kube-proxy,kube-scheduler,metrics-server,network-provider,node-role,system-rbac,update-prober,windows-node
+        command:
+        - k0s
+        - controller
+        env:
+        - name: GOGC
+          value: "12"
+        - name: KUBE-APISERVER_GOGC
+          value: "21"
+        - name: KINE_GOGC
+          value: "21"
+        - name: KONNECTIVITY_GOGC
+          value: "21"
+        - name: GODEBUG
+          value: memprofilerate=0
+        image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
+        name: k0s
+        resources:
+          requests:
+            cpu: 10m
+            ephemeral-storage: 512Mi
+            memory: 512Mi
+        restartPolicy: Always
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            add:
+            - CHOWN
+            - DAC_OVERRIDE
+            - FOWNER
+            - KILL
+            - SETGID
+            - SETUID
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 0
+          runAsNonRoot: false
+          runAsUser: 0
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/k0s
+          name: data
+        - mountPath: /run
+          name: run
+        - mountPath: /tmp
+          name: tmp
+        - mountPath: /var/lib/k0s/audit
+          name: mount-0
+        - mountPath: /srv/data
+          name: mount-1
+          readOnly: true
+        - mountPath: /var/lib/k0s/manifests/cni
+          name: manifest-df08d57eec
+          readOnly: true
+        - mountPath: /var/lib/k0s/manifests/big
+          name: manifest-2a21fe6d59
+          readOnly: true
+      nodeSelector:
+        pool: control-planes
+      priorityClassName: high
+      restartPolicy: Never
+      securityContext:
+        fsGroup: 0
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: default
+      terminationGracePeriodSeconds: 1
+      tolerations:
+      - key: control-planes
+        operator: Exists
+      - effect: NoExecute
+        key: node.kubernetes.io/not-ready
+        operator: Exists
+        tolerationSeconds: 10
+      - effect: NoExecute
+        key: node.kubernetes.io/unreachable
+        operator: Exists
+        tolerationSeconds: 10
+      volumes:
+      - emptyDir: {}
+        name: data
+      - emptyDir:
+          medium: Memory
+        name: run
+      - emptyDir: {}
+        name: tmp
+      - name: identity
+        secret:
+          defaultMode: 292
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-identity
+      - configMap:
+          defaultMode: 420
+          name: audit
+        name: mount-0
+      - name: mount-1
+        persistentVolumeClaim:
+          claimName: data
+          readOnly: true
+      - configMap:
+          name: cni
+        name: manifest-df08d57eec
+      - name: manifest-2a21fe6d59
+        persistentVolumeClaim:
+          claimName: big
+          readOnly: true
+      - name: files
+        secret:
+          defaultMode: 256
+          items:
+          - key: apiserver-etcd-client.crt
+            path: pki/apiserver-etcd-client.crt
+          - key: apiserver-etcd-client.key
+            path: pki/apiserver-etcd-client.key
+          - key: ca.crt
+            path: pki/ca.crt
+          - key: ca.key
+            path: pki/ca.key
+          - key: egress.conf
+            path: pki/egress.conf
+          - key: endpoint.yaml
+            path: manifests/k0smotron_endpoint/endpoint.yaml
+          - key: etcd-ca.crt
+            path: pki/etcd-ca.crt
+          - key: front-proxy-ca.crt
+            path: pki/front-proxy-ca.crt
+          - key: front-proxy-ca.key
+            path: pki/front-proxy-ca.key
+          - key: k0s.yaml
+            path: k0s.yaml
+          - key: sa.key
+            path: pki/sa.key
+          - key: sa.pub
+            path: pki/sa.pub
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-7b208e7774
+      - name: certificates
+        secret:
+          defaultMode: 288
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-etcd-server
+      - emptyDir: {}
+        name: scratch
+      - name: snapshots
+        persistentVolumeClaim:
+          claimName: snapshots
+  ttlSecondsAfterFinished: 3600
+status: {}
+---
+apiVersion: batch/v1
+kind: Job
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+    k0smotron.io/role: backup
+  name: a-name-that-has-exactly-sixt-2b8642c26d-backup-20f65c2867
+  namespace: zoo
+spec:
+  activeDeadlineSeconds: 600
+  backoffLimit: 1
+  template:
+    metadata:
+      annotations:
+        example.org/exempt: "true"
+      labels:
+        cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+        k0smotron.io/role: backup
+    spec:
+      automountServiceAccountToken: false
+      containers:
+      - args:
+        - --dir=zoo/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit/8855c61196
+        - --report=/dev/termination-log
+        - --volume=/snapshots
+        command:
+        - /manager
+        - list-snapshots
+        env:
+        - name: GOGC
+          value: "21"
+        - name: GODEBUG
+          value: memprofilerate=0
+        image: registry.example.org/manager:v0.1.0
+        name: list-snapshots
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /snapshots
+          name: snapshots
+          readOnly: true
+      enableServiceLinks: false
+      imagePullSecrets:
+      - name: login
+      nodeSelector:
+        pool: control-planes
+      priorityClassName: high
+      restartPolicy: Never
+      securityContext:
+        fsGroup: 0
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: default
+      tolerations:
+      - key: control-planes
+        operator: Exists
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
             cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
             k0smotron.io/role: backup
-        spec:
-          automountServiceAccountToken: false
-          containers:
-          - args:
-            - --endpoint=https://127.0.0.1:2379
-            - --certificates=/etc/etcd/pki
-            - --api-port=6443
-            - --pki=/files/pki
-            - --storage=/identity/storage
-            - --work=/scratch
-            - --volume=/snapshots
-            - --keep=3
-            command:
-            - /manager
-            - verify
-            image: registry.example.org/manager:v0.1.0
-            name: verify
-            resources:
-              limits:
-                cpu: "1"
-                memory: 128Mi
-              requests:
-                cpu: 10m
-                memory: 32Mi
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 65532
-              runAsNonRoot: true
-              runAsUser: 65532
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /etc/etcd/pki
-              name: certificates
-              readOnly: true
-            - mountPath: /files
-              name: files
-              readOnly: true
-            - mountPath: /identity
-              name: identity
-              readOnly: true
-            - mountPath: /snapshots
-              name: snapshots
-            - mountPath: /scratch
-              name: scratch
-          enableServiceLinks: false
-          hostAliases:
-          - hostnames:
-            - a-name-that-has-exactly-sixty-three-characters-8eb06034d9-etcd.zoo.svc
-            ip: 127.0.0.1
-          hostname: k0s
-          imagePullSecrets:
-          - name: login
-          initContainers:
-          - args:
-            - --from=/files
-            - --to=/var/lib/k0s
-            - --hold-manifests=coredns,kubeproxy,kuberouter,metricserver
-            command:
-            - /sidecar
-            - copy-files
-            image: registry.example.org/manager:v0.1.0
-            name: copy-files
-            resources:
-              limits:
-                cpu: "1"
-                memory: 128Mi
-              requests:
-                cpu: 10m
-                memory: 32Mi
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 0
-              runAsNonRoot: false
-              runAsUser: 0
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /files
-              name: files
-              readOnly: true
-            - mountPath: /var/lib/k0s
-              name: data
-          - args:
-            - --endpoint=https://a-name-that-has-exactly-sixty-three-characters-8eb06034d9-etcd.zoo:2379
-            - --certificates=/etc/etcd/pki
-            - --pki=/files/pki
-            - --storage=/identity/storage
-            - --prefix=/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
-            - --volume=/snapshots
-            - --dir=a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-5f0e3c52
-            - --work=/scratch
-            - --report=/dev/termination-log
-            command:
-            - /manager
-            - snapshot
-            image: registry.example.org/manager:v0.1.0
-            name: snapshot
-            resources:
-              limits:
-                cpu: "1"
-                memory: 128Mi
-              requests:
-                cpu: 10m
-                memory: 32Mi
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 65532
-              runAsNonRoot: true
-              runAsUser: 65532
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /etc/etcd/pki
-              name: certificates
-              readOnly: true
-            - mountPath: /files
-              name: files
-              readOnly: true
-            - mountPath: /identity
-              name: identity
-              readOnly: true
-            - mountPath: /snapshots
-              name: snapshots
-            - mountPath: /scratch
-              name: scratch
-          - args:
-            - /scratch/snapshot.db
-            - --data-dir=/scratch/data
-            command:
-            - etcdutl
-            - snapshot
-            - restore
-            image: registry.example.org/etcd:v3.6.13
-            name: restore
-            resources:
-              requests:
-                cpu: 10m
-                memory: 32Mi
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 65532
-              runAsNonRoot: true
-              runAsUser: 65532
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /snapshots
-              name: snapshots
-              readOnly: true
-            - mountPath: /scratch
-              name: scratch
-          - args:
-            - --data-dir=/var/lib/etcd/data
-            - --listen-client-urls=https://0.0.0.0:2379
-            - --listen-client-http-urls=https://127.0.0.1:2383
-            - --listen-peer-urls=https://0.0.0.0:2380
-            - --initial-cluster-token=zoo-a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
-            - --listen-metrics-urls=http://0.0.0.0:2381
-            - --client-cert-auth=true
-            - --trusted-ca-file=/etc/etcd/pki/ca.crt
-            - --cert-file=/etc/etcd/pki/server.crt
-            - --key-file=/etc/etcd/pki/server.key
-            - --peer-client-cert-auth=true
-            - --peer-trusted-ca-file=/etc/etcd/pki/ca.crt
-            - --peer-cert-file=/etc/etcd/pki/peer.crt
-            - --peer-key-file=/etc/etcd/pki/peer.key
-            - --peer-skip-client-san-verification=true
-            - --max-learners=4
-            - --quota-backend-bytes=4294967296
-            - --auto-compaction-mode=periodic
-            - --auto-compaction-retention=1h
-            - --snapshot-count=10000
-            command:
-            - etcd
-            env:
-            - name: ETCD_NAME
-              valueFrom:
-                fieldRef:
-                  apiVersion: v1
-                  fieldPath: metadata.name
-            - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
-              value: https://$(ETCD_NAME).a-name-that-has-exactly-sixty-three-chara-7a995396a6-etcd-peers.zoo.svc:2380
-            - name: ETCD_ADVERTISE_CLIENT_URLS
-              value: https://$(ETCD_NAME).a-name-that-has-exactly-sixty-three-chara-7a995396a6-etcd-peers.zoo.svc:2379
-            - name: ETCD_INITIAL_CLUSTER
-              value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
-            - name: ETCD_INITIAL_CLUSTER_STATE
-              value: new
-            - name: GOGC
-              value: "21"
-            - name: GODEBUG
-              value: memprofilerate=0
-            image: registry.example.org/etcd:v3.6.13
-            name: etcd
-            resources:
-              requests:
-                cpu: 10m
-                memory: 64Mi
-            restartPolicy: Always
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 65532
-              runAsNonRoot: true
-              runAsUser: 65532
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /var/lib/etcd
-              name: scratch
-            - mountPath: /etc/etcd/pki
-              name: certificates
-              readOnly: true
-          - args:
-            - --config=/var/lib/k0s/k0s.yaml
-            - --enable-dynamic-config
-            - --disable-components=applier-manager,autopilot,control-api,coredns,csr-approver,endpoint-reconciler,helm,konnectivity-server,kube-controller-manager,kube-proxy,kube-scheduler,metrics-server,network-provider,node-role,system-rbac,update-prober,windows-node
-            command:
-            - k0s
-            - controller
-            env:
-            - name: GOGC
-              value: "12"
-            - name: KUBE-APISERVER_GOGC
-              value: "21"
-            - name: KINE_GOGC
-              value: "21"
-            - name: KONNECTIVITY_GOGC
-              value: "21"
-            - name: GODEBUG
-              value: memprofilerate=0
-            image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
-            name: k0s
-            resources:
-              requests:
-                cpu: 10m
-                ephemeral-storage: 512Mi
-                memory: 512Mi
-            restartPolicy: Always
-            securityContext:
-              allowPrivilegeEscalation: false
-              capabilities:
-                add:
-                - CHOWN
-                - DAC_OVERRIDE
-                - FOWNER
-                - KILL
-                - SETGID
-                - SETUID
-                drop:
-                - ALL
-              readOnlyRootFilesystem: true
-              runAsGroup: 0
-              runAsNonRoot: false
-              runAsUser: 0
-            terminationMessagePolicy: FallbackToLogsOnError
-            volumeMounts:
-            - mountPath: /var/lib/k0s
-              name: data
-            - mountPath: /run
-              name: run
-            - mountPath: /tmp
-              name: tmp
-            - mountPath: /var/lib/k0s/audit
-              name: mount-0
-            - mountPath: /srv/data
-              name: mount-1
-              readOnly: true
-            - mountPath: /var/lib/k0s/manifests/cni
-              name: manifest-df08d57eec
-              readOnly: true
-            - mountPath: /var/lib/k0s/manifests/big
-              name: manifest-2a21fe6d59
-              readOnly: true
-          nodeSelector:
-            pool: control-planes
-          priorityClassName: high
-          restartPolicy: Never
-          securityContext:
-            fsGroup: 0
-            fsGroupChangePolicy: OnRootMismatch
-            seccompProfile:
-              type: RuntimeDefault
-          serviceAccountName: cats
-          terminationGracePeriodSeconds: 1
-          tolerations:
-          - key: control-planes
-            operator: Exists
-          - effect: NoExecute
-            key: node.kubernetes.io/not-ready
-            operator: Exists
-            tolerationSeconds: 10
-          - effect: NoExecute
-            key: node.kubernetes.io/unreachable
-            operator: Exists
-            tolerationSeconds: 10
-          volumes:
-          - emptyDir: {}
-            name: data
-          - emptyDir:
-              medium: Memory
-            name: run
-          - emptyDir: {}
-            name: tmp
-          - name: identity
-            secret:
-              defaultMode: 292
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-identity
-          - configMap:
-              defaultMode: 420
-              name: audit
-            name: mount-0
-          - name: mount-1
-            persistentVolumeClaim:
-              claimName: data
-              readOnly: true
-          - configMap:
-              name: cni
-            name: manifest-df08d57eec
-          - name: manifest-2a21fe6d59
-            persistentVolumeClaim:
-              claimName: big
-              readOnly: true
-          - name: files
-            secret:
-              defaultMode: 256
-              items:
-              - key: apiserver-etcd-client.crt
-                path: pki/apiserver-etcd-client.crt
-              - key: apiserver-etcd-client.key
-                path: pki/apiserver-etcd-client.key
-              - key: ca.crt
-                path: pki/ca.crt
-              - key: ca.key
-                path: pki/ca.key
-              - key: egress.conf
-                path: pki/egress.conf
-              - key: endpoint.yaml
-                path: manifests/k0smotron_endpoint/endpoint.yaml
-              - key: etcd-ca.crt
-                path: pki/etcd-ca.crt
-              - key: front-proxy-ca.crt
-                path: pki/front-proxy-ca.crt
-              - key: front-proxy-ca.key
-                path: pki/front-proxy-ca.key
-              - key: k0s.yaml
-                path: k0s.yaml
-              - key: sa.key
-                path: pki/sa.key
-              - key: sa.pub
-                path: pki/sa.pub
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-7b208e7774
-          - name: certificates
-            secret:
-              defaultMode: 288
-              secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-etcd-server
-          - emptyDir: {}
-            name: scratch
-          - name: snapshots
-            persistentVolumeClaim:
-              claimName: snapshots
-  schedule: '@daily'
-  startingDeadlineSeconds: 3600
-  successfulJobsHistoryLimit: 1
+        maxSkew: 1
+        topologyKey: kubernetes.io/hostname
+        whenUnsatisfiable: ScheduleAnyway
+      - labelSelector:
+          matchLabels:
+            cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+            k0smotron.io/role: backup
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
+      volumes:
+      - name: snapshots
+        persistentVolumeClaim:
+          claimName: snapshots
+  ttlSecondsAfterFinished: 3600
 status: {}
 ---
 apiVersion: batch/v1
@@ -1081,7 +1172,7 @@ metadata:
   labels:
     cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
     k0smotron.io/role: restore
-  name: a-name-that-has-exactly-six-aa640d6aa1-restore-0b90331b72
+  name: a-name-that-has-exactly-six-aa640d6aa1-restore-64ecafb7a9
   namespace: zoo
 spec:
   backoffLimit: 2
@@ -1135,6 +1226,36 @@ spec:
       imagePullSecrets:
       - name: login
       initContainers:
+      - args:
+        - --dir=zoo/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+        - --snapshot=lion/20261220T101500Z-48213.db
+        - --volume=/snapshots
+        command:
+        - /manager
+        - check-latest
+        image: registry.example.org/manager:v0.1.0
+        name: check-latest
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 65532
+          runAsNonRoot: true
+          runAsUser: 65532
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /snapshots
+          name: snapshots
+          readOnly: true
       - args:
         - --dir=/var/lib/etcd/restoring
         command:
@@ -1209,7 +1330,7 @@ spec:
         runAsUser: 65532
         seccompProfile:
           type: RuntimeDefault
-      serviceAccountName: cats
+      serviceAccountName: default
       tolerations:
       - key: control-planes
         operator: Exists

@@ -29,7 +29,8 @@ func TestPrune_DeletesOnlyExpiredAndFailedSnapshots(t *testing.T) {
 	write(filepath.Join(dir, "mine.db"), name(9)+snapshots.VerifiedSuffix, name(9)) // From a node with clock skew.
 	for hour := range 4 {
 		write(name(hour))
-		require.NoError(t, markVerified(name(hour), 2))
+		require.NoError(t,
+			snapshots.MarkVerified(t.Context(), volumeStore(dir), filepath.Base(name(hour)), snapshots.Retention{Latest: 2}))
 	}
 	old := filepath.Join(dir, "old"+partSuffix)
 	write(name(4), name(5), old, filepath.Join(dir, "new"+partSuffix))
@@ -45,4 +46,20 @@ func TestPrune_DeletesOnlyExpiredAndFailedSnapshots(t *testing.T) {
 	assert.FileExists(t, filepath.Join(dir, "mine.db"))
 	assert.FileExists(t, filepath.Join(dir, "new"+partSuffix))
 	assert.NoFileExists(t, old)
+}
+
+func TestCheckLatest_RejectsOutdatedSnapshot(t *testing.T) {
+	t.Parallel()
+	volume := t.TempDir()
+	old, newer := "ns/lion/b/"+snapshots.Name(testenv.Now, 7), "ns/lion/a/"+snapshots.Name(testenv.Now.Add(time.Hour), 7)
+	check := func(dir, snapshot string) error {
+		return Run(t.Context(), []string{snapshots.CommandCheckLatest, "--volume=" + volume, "--dir=" + dir, "--snapshot=" + snapshot})
+	}
+	require.NoError(t, os.MkdirAll(filepath.Join(volume, filepath.Dir(newer)), modeDir))
+	require.NoError(t, volumeStore(volume).Touch(t.Context(), newer))
+	require.NoError(t, check("ns/lion", old), "the newer snapshot is not verified")
+	require.NoError(t, volumeStore(volume).Touch(t.Context(), newer+snapshots.VerifiedSuffix))
+	require.ErrorContains(t, check("ns/lion", old), newer)
+	require.NoError(t, check("ns/lion", newer))
+	require.NoError(t, check("ns/copy", old), "a Cluster with another name can start from any snapshot")
 }
