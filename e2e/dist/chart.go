@@ -37,7 +37,7 @@ func NewChart(p Provider, manifests Manifests) (Chart, error) {
 	if err = chart.addYAML("values.yaml", values); err != nil {
 		return Chart{}, err
 	}
-	schema, err := valuesSchema()
+	schema, err := valuesSchema(values)
 	if err != nil {
 		return Chart{}, err
 	}

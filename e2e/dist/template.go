@@ -118,6 +118,7 @@ func toActions(text string) string {
 	text = strings.ReplaceAll(text, namespaceMark, "{{ .Values.namespace }}")
 	text = strings.ReplaceAll(text, imageMark, "{{ .Values.image.repository }}:{{ .Values.image.tag }}")
 	text = strings.ReplaceAll(text, replicasMark, "{{ .Values.replicas }}")
+	text = strings.ReplaceAll(text, unsafePatchesFlag+"false", unsafePatchesFlag+"{{ .Values."+unsafePatchesValue+" }}")
 	text = extraArgsLine.ReplaceAllString(text, "${1}{{- range .Values.extraArgs }}\n${1}- {{ quote . }}\n${1}{{- end }}")
 	return fieldLine.ReplaceAllStringFunc(text, func(line string) string {
 		match := fieldLine.FindStringSubmatch(line)

@@ -6,8 +6,15 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+)
+
+// A chart has the value unsafePatchesValue only if its manager has the flag.
+const (
+	unsafePatchesValue = "allowUnsafePatches"
+	unsafePatchesFlag  = "--allow-unsafe-patches="
 )
 
 // podValue is a chart value that replaces the field of the same name in the manager's pod spec.
@@ -59,6 +66,9 @@ func newValues(p Provider, manifests Manifests) (map[string]any, error) {
 		"resources": resources,
 		"extraArgs": []any{},
 	}
+	if args, _ := manager["args"].([]any); slices.Contains(args, any(unsafePatchesFlag+"false")) {
+		values[unsafePatchesValue] = false
+	}
 	pod := podSpecOf(manifests.Objects)
 	for name, value := range podValues() {
 		values[name] = value.empty
@@ -70,7 +80,7 @@ func newValues(p Provider, manifests Manifests) (map[string]any, error) {
 }
 
 // valuesSchema returns the chart's JSON schema. It rejects misspelled values, which Helm would otherwise ignore.
-func valuesSchema() ([]byte, error) {
+func valuesSchema(values map[string]any) ([]byte, error) {
 	quantities := map[string]any{
 		"type":                 "object",
 		"additionalProperties": map[string]any{"type": []string{"string", "number"}},
@@ -98,6 +108,10 @@ func valuesSchema() ([]byte, error) {
 	}
 	for name, value := range podValues() {
 		properties[name] = value.schema
+	}
+	if _, found := values[unsafePatchesValue]; found {
+		properties[unsafePatchesValue] = described(
+			"Allows host access, ServiceAccount tokens and externalIPs in control planes.", ofType("boolean"))
 	}
 	schema := object(properties)
 	schema["$schema"] = "http://json-schema.org/draft-07/schema#"

@@ -30,6 +30,14 @@ func (a *Applier) Create(ctx context.Context, owner, object client.Object) error
 	return nil
 }
 
+// Validate returns the API server's response to creating an object, without storing it.
+func (a *Applier) Validate(ctx context.Context, object client.Object) error {
+	if err := a.client.Create(ctx, object, client.FieldOwner(a.fieldOwner), client.DryRunAll); err != nil {
+		return fmt.Errorf("validating %s: %w", a.name(object), err)
+	}
+	return nil
+}
+
 // Delete deletes an object, with its UID as a precondition if the UID is set. It does nothing if the object is nil, is
 // already being deleted or no longer exists.
 func (a *Applier) Delete(ctx context.Context, object client.Object) error {

@@ -4,6 +4,8 @@ package docs
 
 // Links in errors from the init containers of hosted control planes.
 const (
+	// OnePodPerNode explains rollouts with a required anti-affinity.
+	OnePodPerNode = BaseURL + "hosted/configuration/#one-pod-per-node"
 	// EtcdDataLost explains how to recover when an etcd member has lost its data.
 	EtcdDataLost = BaseURL + "troubleshooting/hosted/#etcd-data-lost"
 	// EtcdPrefixInUse explains how to adopt existing data in an external etcd.

@@ -172,10 +172,10 @@ func (o *Options) cache(provider Provider) cache.Options {
 	return settings
 }
 
-// withoutBootstrapData strips managedFields and the content of bootstrap data Secrets, which it recognizes by the key
-// "format" from the Cluster API contract.
+// withoutBootstrapData strips managedFields and the content of bootstrap data Secrets, which it recognizes by the keys
+// "format" and "value" from the Cluster API contract.
 func withoutBootstrapData(object any) (any, error) {
-	if secret, ok := object.(*corev1.Secret); ok && secret.Data["format"] != nil {
+	if secret, ok := object.(*corev1.Secret); ok && secret.Data["format"] != nil && secret.Data["value"] != nil {
 		secret.Data = nil
 	}
 	return cache.TransformStripManagedFields()(object)

@@ -33,7 +33,8 @@ type PatchContent struct {
 	// +optional
 	Type PatchType `json:"type,omitempty"`
 
-	// content is the patch as YAML or JSON. For a Deployment or StatefulSet, only changes to spec.template take effect.
+	// content is the patch as YAML or JSON. For a Deployment or StatefulSet, it can change labels, annotations and
+	// spec.template. For the k0s Deployment, it can also change strategy, minReadySeconds and progressDeadlineSeconds.
 	// +required
 	// +kubebuilder:validation:MinLength=2
 	// +kubebuilder:validation:MaxLength=65536

@@ -57,8 +57,8 @@ type ControlPlaneSettings struct {
 	// +kubebuilder:validation:XValidation:rule="!self.matches('^.+:[^/]*$') || self.matches(':v1[.][0-9]{1,3}[.][0-9]{1,3}-k0s[.][0-9]{1,4}$')",message="the image tag must be a k0s version; remove the tag, or use a tag such as v1.36.3-k0s.2"
 	Image string `json:"image,omitempty"`
 
-	// k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if neither version nor image specifies one. It is intended
-	// for ClusterClasses, where the topology specifies only a Kubernetes version. Defaults to 0.
+	// k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if neither version nor image specifies one. Build numbers
+	// start at 0 for each Kubernetes version, so review k0sBuild whenever you change version. Defaults to 0.
 	// +optional
 	// +kubebuilder:validation:Minimum=0
 	// +kubebuilder:validation:Maximum=9999
@@ -118,7 +118,7 @@ type ControlPlaneSettings struct {
 	ControlPlaneFlags []string `json:"controlPlaneFlags,omitempty"`
 
 	// mounts are Secrets, ConfigMaps and PersistentVolumeClaims to mount in the k0s container, for example to provide an
-	// audit policy file to the API server.
+	// audit policy file to the API server. By default, editing a mounted Secret or ConfigMap triggers a rollout.
 	// +optional
 	// +listType=map
 	// +listMapKey=path
@@ -127,7 +127,7 @@ type ControlPlaneSettings struct {
 	Mounts []Mount `json:"mounts,omitempty"`
 
 	// manifests are volumes with Kubernetes manifests that k0s applies to the workload cluster. Resources that are removed
-	// from the manifests are deleted from the workload cluster.
+	// from the manifests are deleted from the workload cluster. Changes need no rollout, unless they add or remove a claim.
 	// +optional
 	// +listType=map
 	// +listMapKey=name
@@ -142,21 +142,40 @@ type ControlPlaneSettings struct {
 	PodSettings `json:",inline"`
 }
 
+// MountUpdatePolicy determines how changes to a mounted Secret or ConfigMap reach the pods.
+// +kubebuilder:validation:Enum=Rollout;InPlace
+type MountUpdatePolicy string
+
+// Mount update policies.
+const (
+	// MountUpdateRollout starts new pods with the changed content.
+	MountUpdateRollout MountUpdatePolicy = "Rollout"
+	// MountUpdateInPlace updates the files in the running pods.
+	MountUpdateInPlace MountUpdatePolicy = "InPlace"
+)
+
 // Mount is a volume to mount in the k0s container.
 //
 // +kubebuilder:validation:XValidation:rule="(has(self.secret) ? 1 : 0) + (has(self.configMap) ? 1 : 0) + (has(self.persistentVolumeClaim) ? 1 : 0) == 1",message="a mount must have exactly one of secret, configMap and persistentVolumeClaim"
+// +kubebuilder:validation:XValidation:rule="!has(self.persistentVolumeClaim) || !has(self.updatePolicy) || self.updatePolicy == 'InPlace'",message="changes in a persistentVolumeClaim cannot trigger a rollout; remove updatePolicy, or use a secret or configMap"
 type Mount struct {
 	// path is the absolute path at which the volume is mounted.
 	// +required
 	// +kubebuilder:validation:MinLength=2
 	// +kubebuilder:validation:MaxLength=1024
 	// +kubebuilder:validation:XValidation:rule="self.matches('^(/[A-Za-z0-9._-]+)+$') && !self.contains('..')",message="path must be an absolute path"
-	// +kubebuilder:validation:XValidation:rule="!(self in ['/run', '/tmp', '/var', '/var/lib', '/var/lib/k0s', '/var/lib/k0s/pki', '/var/lib/k0s/bin'])",message="path would hide files that k0s needs; use a dedicated directory, for example under /var/lib/k0s"
+	// +kubebuilder:validation:XValidation:rule="!(self in ['/run', '/tmp', '/var', '/var/lib', '/var/lib/k0s', '/var/lib/k0s/pki', '/var/lib/k0s/bin', '/var/lib/k0s/manifests', '/var/lib/k0s/k0s.yaml', '/run/k0s', '/etc', '/usr', '/usr/local', '/usr/local/bin', '/proc', '/dev'])",message="path would hide files that k0s needs; use a dedicated directory, for example under /var/lib/k0s"
 	Path string `json:"path,omitempty"`
 
 	// readOnly mounts a PersistentVolumeClaim read-only. Secrets and ConfigMaps are always read-only. Defaults to false.
 	// +optional
 	ReadOnly *bool `json:"readOnly,omitempty"` //nolint:kubeapilinter // Matches corev1.VolumeMount.
+
+	// updatePolicy determines the effect of editing the Secret or ConfigMap. Rollout, the default, replaces the pods, and
+	// the old pods keep the previous content until a new pod is ready. InPlace updates the files in the running pods
+	// without testing them; use it for files that the API server reloads.
+	// +optional
+	UpdatePolicy MountUpdatePolicy `json:"updatePolicy,omitempty"`
 
 	// secret is a Secret in the same namespace.
 	// +optional
@@ -171,11 +190,11 @@ type Mount struct {
 	PersistentVolumeClaim *corev1.PersistentVolumeClaimVolumeSource `json:"persistentVolumeClaim,omitempty"`
 }
 
-// Manifest is a Secret, ConfigMap or PersistentVolumeClaim whose *.yaml files k0s applies to the workload cluster.
+// Manifest is a Secret, ConfigMap or PersistentVolumeClaim whose *.yaml and *.yml files k0s applies to the workload cluster.
 //
 // +kubebuilder:validation:XValidation:rule="[has(self.secret), has(self.configMap), has(self.persistentVolumeClaim)].exists_one(x, x)",message="a manifest must have exactly one of secret, configMap and persistentVolumeClaim"
 type Manifest struct {
-	// name is the name of the k0s manifest stack, which is a directory under /var/lib/k0s/manifests.
+	// name identifies the entry. Renaming an entry does not affect its resources.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
@@ -206,7 +225,8 @@ type PodSettings struct {
 	// +optional
 	NodeSelector map[string]string `json:"nodeSelector,omitempty"`
 
-	// affinity contains the scheduling affinity rules for the k0s and etcd pods.
+	// affinity contains the scheduling affinity rules for all pods. An anti-affinity term that selects the control plane's
+	// own pods separates k0s pods from each other and etcd pods from each other.
 	// +optional
 	Affinity *corev1.Affinity `json:"affinity,omitempty"`
 
@@ -246,7 +266,8 @@ type PodSettings struct {
 	ServiceAccount string `json:"serviceAccount,omitempty"`
 
 	// patches modify the generated pod templates and Service. Use them only for settings that have no dedicated field,
-	// because the generated objects can change between provider releases.
+	// because the generated objects can change between provider releases. Host access, ServiceAccount tokens and
+	// externalIPs are rejected unless the manager runs with --allow-unsafe-patches.
 	// +optional
 	// +listType=atomic
 	// +kubebuilder:validation:MinItems=1

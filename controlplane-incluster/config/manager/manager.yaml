@@ -31,6 +31,7 @@ spec:
         - --leader-elect
         - --diagnostics-address=${K0SMOTRON_DIAGNOSTICS_ADDRESS:=:8443}
         - --insecure-diagnostics=${K0SMOTRON_INSECURE_DIAGNOSTICS:=false}
+        - --allow-unsafe-patches=${K0SMOTRON_ALLOW_UNSAFE_PATCHES:=false}
         env:
         - name: POD_NAMESPACE
           valueFrom:

@@ -7,19 +7,20 @@ rules:
 - apiGroups:
   - ""
   resources:
-  - events
-  verbs:
-  - create
-  - list
-- apiGroups:
-  - ""
-  resources:
+  - configmaps
   - nodes
   - pods
   verbs:
   - get
   - list
   - watch
+- apiGroups:
+  - ""
+  resources:
+  - events
+  verbs:
+  - create
+  - list
 - apiGroups:
   - ""
   resources:

@@ -42,6 +42,8 @@ type Options struct {
 	PodEnv map[string]string
 	// Image overrides the image of the helper containers. It is required if the manager does not run in a pod.
 	Image string
+	// AllowUnsafePatches lets control planes use host access, ServiceAccount tokens and externalIPs.
+	AllowUnsafePatches bool
 }
 
 // Main runs the manager or a subcommand until ctx is canceled.
@@ -63,6 +65,9 @@ func (o *Options) addFlags(flags *pflag.FlagSet) {
 	flags.StringToStringVar(&o.PodEnv, "pod-env", nil,
 		"Environment variables for every k0s container, for example HTTPS_PROXY=http://proxy:3128. Existing control "+
 			"planes pick up changes with their next rollout.")
+	flags.BoolVar(&o.AllowUnsafePatches, "allow-unsafe-patches", false,
+		"Allow host access, ServiceAccount tokens and externalIPs in the patches, mounts and manifests of control planes. "+
+			"Anyone who can edit a control plane can then take over the management cluster.")
 	flags.StringVar(&o.Image, "pod-image", "",
 		"Image for the helper containers in control plane pods. Defaults to the image of the manager's pod.")
 }
@@ -96,7 +101,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err != nil {
 		return err
 	}
-	if err := webhook.SetupWithManager(mgr); err != nil {
+	if err := (webhook.ControlPlane{AllowUnsafePatches: o.AllowUnsafePatches}).SetupWithManager(mgr); err != nil {
 		return err
 	}
 	newList := func() client.ObjectList { return &controlplanev1.K0smotronControlPlaneList{} }
@@ -120,7 +125,8 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Members:     controller.EtcdClient{Issuer: pki.Issuer{Clock: realClock, Random: rand.Reader}},
 		Issuer:      pki.Issuer{Clock: realClock, Random: rand.Reader},
 		Clock:       realClock,
-		Provider:    desired.Provider{Image: image, Env: o.env()},
+		Provider:    desired.Provider{Image: image, Env: o.env(), AllowUnsafePatches: o.AllowUnsafePatches},
+		Namespace:   o.Manager.Namespace,
 		WatchFilter: o.Manager.WatchFilter,
 		Events:      events.NewRecorder(mgr.GetClient(), providerName),
 		SyncPeriod:  o.Manager.SyncPeriod,

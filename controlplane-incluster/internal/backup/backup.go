@@ -26,7 +26,7 @@ func Plan(s *state.State, p *plan.Plan) {
 		return
 	}
 	planMove(s, p, desired.Backup{
-		Names: s.Names(), Settings: settings, Identity: s.Identity, Image: s.Provider.Image,
+		Names: s.Names(), Settings: settings, Identity: s.Identity, Image: s.Provider.Image, Env: s.Provider.Env,
 		K0s: p.Deployment.Spec.Template, Etcd: p.EtcdStatefulSets[0].Spec.Template,
 	})
 }

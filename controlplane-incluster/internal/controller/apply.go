@@ -108,7 +108,7 @@ func (e *executor) onChange(ctx context.Context, change apply.Change) {
 	}
 	cause := "it differed from the desired state"
 	if change.Operation == apply.Created {
-		cause = "it did not exist"
+		cause = ""
 	}
 	e.Events.Observer(e.controlPlane, cmp.Or(e.step.Event.Message, cause))(ctx, change)
 }

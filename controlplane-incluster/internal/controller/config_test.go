@@ -120,6 +120,7 @@ func TestRollout_RevertingSpecRestoresDeployment(t *testing.T) {
 	f := newFixture(t).available()
 	before := f.deployment().Spec
 	settings := f.controlPlane.Spec.ControlPlaneSettings
+	f.source(desired.KindSecret, "nowhere", "key", "value")
 	f.change(func(c *controlplanev1.K0smotronControlPlane) {
 		c.Spec.PodSettings = controlplanev1.PodSettings{
 			NodeSelector: map[string]string{"a": "b"}, ServiceAccount: "nowhere", PriorityClassName: "nowhere",

@@ -51,12 +51,12 @@ func TestEvents_Lifecycle(t *testing.T) {
 
 	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Version = "v1.36.4+k0s.0" })
 	f.settle()
-	expect("SecretCreated", "RolloutStarted: .*v1.36.4", "SecretDeleted: .*is complete")
+	expect("SecretCreated", "RolloutStarted: .*v1.36.4", "RolloutCompleted: .*v1.36.4")
 
 	f.step(pki.LeafValidity * 3 / 4)
 	f.settle()
 	expect("CertificateRenewed: .*tiger-etcd-server", "SecretCreated", "RolloutStarted: .*renewed",
-		"CertificateRenewed: .*tiger-kubeconfig", "SecretDeleted")
+		"CertificateRenewed: .*tiger-kubeconfig", "RolloutCompleted")
 
 	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Storage.Etcd.Image = "example.org/etcd:v3.6.14" })
 	f.passCanary()

@@ -97,6 +97,7 @@ func (f *fixture) start(changes ...func(*controller.Reconciler)) *requests {
 	require.NoError(f.t, err)
 	reconciler := newReconciler(mgr.GetClient(), f.clock, f.workload)
 	reconciler.Live, reconciler.Clock = mgr.GetAPIReader(), clock.RealClock{}
+	reconciler.Namespace = f.namespace
 	reconciler.Issuer.Clock = clock.RealClock{}
 	reconciler.Applier = apply.New(mgr.GetClient(), fieldOwner)
 	for _, change := range changes {

@@ -47,6 +47,7 @@ func (r *Reconciler) observe(
 	// Each function may depend on the results of the earlier ones.
 	for _, read := range []func(context.Context, *state.State) error{
 		capi.readWorkers, r.readIdentity, r.readCertificates, r.readService, r.readDatastore, r.readK0s,
+		r.readSettings,
 	} {
 		if err := read(ctx, s); err != nil {
 			return nil, err

@@ -55,6 +55,8 @@ type Reconciler struct {
 	Provider desired.Provider
 	// WatchFilter limits the controller to objects with this value of the label cluster.x-k8s.io/watch-filter.
 	WatchFilter string
+	// Namespace is the namespace to which the manager is limited, or "".
+	Namespace string
 	// SyncPeriod is the maximum time between two reconciles of a control plane, or 0 for no limit. The actual interval
 	// is random and at least half as long.
 	SyncPeriod time.Duration

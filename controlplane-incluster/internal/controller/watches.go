@@ -72,6 +72,9 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, probes source.Source, op
 		WithOptions(options)
 	r.watchChildren(b)
 	r.watchClusterAPI(b)
+	if err := r.watchReferences(mgr, b); err != nil {
+		return err
+	}
 	built, err := b.Build(reconciliation.RequeueOnConflict(r))
 	if err != nil {
 		return fmt.Errorf("building controller %s: %w", Kind, err)

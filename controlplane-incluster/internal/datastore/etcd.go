@@ -36,7 +36,7 @@ func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
 	spec := desired.Etcd{
 		Names:        e.Names(),
 		Settings:     e.ControlPlane.Spec.Storage.Etcd,
-		Pods:         e.ControlPlane.Spec.PodSettings,
+		Pods:         e.PodSettings(),
 		Members:      e.replicas(),
 		Claim:        e.SmallestClaim(),
 		CurrentImage: e.currentImage(),
@@ -44,6 +44,7 @@ func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
 		Reinitialize: !e.Initialized() && e.Annotation(contract.ReinitializeAnnotation) != "",
 		CAExpiry:     ca.Certificate.NotAfter,
 	}
+	spec.KeepTemplates = e.Settings.Err != nil
 	if _, err := spec.Image(); err != nil {
 		p.Block(controlplanev1.ConfigurationAppliedCondition, controlplanev1.InvalidConfigurationReason, err.Error())
 	}

@@ -44,6 +44,7 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 			plan.Apply{Object: desired.IdentitySecret(s.Names(), s.Identity, s.ControlPlane.UID)},
 		)
 		store.Plan(p, issuer)
+		planManifests(s, p)
 		planK0s(s, p, store, issuer)
 		planKubeconfig(s, p, issuer)
 		planInfrastructure(s, p)

@@ -3,9 +3,12 @@
 package decide
 
 import (
+	"cmp"
 	"fmt"
+	"maps"
 	"slices"
 
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
 
@@ -25,15 +28,16 @@ const componentsHealthy = controlplanev1.ControlPlaneComponentsHealthyCondition
 // is due, but not for a provider upgrade alone. If the spec is invalid, the running revision is kept and its
 // certificates are still renewed. k0s does not wait for the datastore here, because it retries by itself.
 func planK0s(s *state.State, p *plan.Plan, store datastore.Datastore, issuer pki.Issuer) {
-	fromSpec, inputs, err := desiredRevision(s, p, store.Connection())
+	connection := store.Connection()
+	fromSpec, err := desiredRevision(s, p, connection)
 	if err != nil {
 		p.Block(controlplanev1.ConfigurationAppliedCondition, controlplanev1.InvalidConfigurationReason, err.Error())
 	}
-	next, running := fromSpec, s.K0s.Revision
-	if running != nil && (fromSpec == nil || inputs == runningInputs(s) && !s.RestartDue()) {
-		next, inputs = running, runningInputs(s)
+	next, running := fromSpec, trustedRevision(s)
+	if running != nil && (fromSpec.revision == nil || fromSpec.inputs == runningInputs(s) && !s.RestartDue()) {
+		next.revision, next.inputs = running, runningInputs(s)
 	}
-	if next == nil {
+	if next.revision == nil {
 		p.Block(componentsHealthy, controlplanev1.WaitingReason, "The control plane pods have not been created yet")
 		return
 	}
@@ -41,20 +45,52 @@ func planK0s(s *state.State, p *plan.Plan, store datastore.Datastore, issuer pki
 	if running != nil && !s.RestartDue() {
 		issued = running.Issued
 	}
-	p.TrackExpiry(issued.Add(next.LeafValidity()))
+	p.TrackExpiry(issued.Add(next.revision.LeafValidity()))
+	p.Requeue(max(0, s.ControlPlane.Spec.Rollout.After.Sub(s.Now)))
 	etcdClient, err := store.ClientCertificate(p, issuer)
+	var credentials desired.Credentials
+	if connection.Usable {
+		credentials = desired.Credentials{DataSource: connection.DataSource, External: connection.External, Client: etcdClient}
+	}
 	if err == nil {
-		err = planDeployment(s, p, next.Renewed(etcdClient, issued), inputs)
+		next.revision = next.revision.Renewed(etcdClient, issued)
+		err = planDeployment(s, p, next, credentials)
 	}
 	if err != nil {
 		p.Failed[componentsHealthy] = err
 		return
 	}
-	if next == running && fromSpec != nil {
-		latest, err := fromSpec.Renewed(etcdClient, issued).Secret(s.Names())
-		if err == nil && latest.Name != desired.RevisionName(p.Deployment.Spec.Template.Spec) {
-			p.DeferredUpdates = append(p.DeferredUpdates, "k0s")
-		}
+	noteDeferredUpdate(s, p, fromSpec.revision, next.revision)
+}
+
+// rendering is a revision with the objects and hashes that belong to it.
+type rendering struct {
+	revision *desired.Revision
+	mounts   map[string]*corev1.Secret
+	// inputs is the hash of all inputs, and settings is the hash without credentials.
+	inputs, settings string
+}
+
+// trustedRevision returns the running revision, or nil if its Secret was replaced to gain privileges.
+func trustedRevision(s *state.State) *desired.Revision {
+	running, live := s.K0s.Revision, s.K0s.Deployment
+	if running == nil || s.Provider.AllowUnsafePatches {
+		return running
+	}
+	privileges := desired.Privileges(running.Template)
+	if len(privileges) == 0 || live != nil && slices.Equal(privileges, desired.Privileges(live.Spec.Template)) {
+		return running
+	}
+	return nil
+}
+
+func noteDeferredUpdate(s *state.State, p *plan.Plan, fromSpec, next *desired.Revision) {
+	if fromSpec == nil {
+		return
+	}
+	latest, err := fromSpec.Renewed(next.EtcdClient(), next.Issued).Secret(s.Names())
+	if err == nil && latest.Name != desired.RevisionName(p.Deployment.Spec.Template.Spec) {
+		p.DeferredUpdates = append(p.DeferredUpdates, "k0s")
 	}
 }
 
@@ -67,37 +103,53 @@ func runningInputs(s *state.State) string {
 
 // desiredRevision renders the spec, sets p.Config, and returns the revision with the hash of its inputs. The revision
 // is nil while an input is missing, which another condition reports. An error means that the spec is invalid.
-func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (*desired.Revision, string, error) {
+func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (rendering, error) {
 	spec := s.ControlPlane.Spec
 	release, err := desired.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
+	err = cmp.Or(err, s.Settings.Err)
 	if err != nil || !store.Usable || p.Endpoint.Endpoint.Host == "" || len(p.Pairs) < len(s.PairSecrets) {
-		return nil, "", err
+		return rendering{}, err
 	}
 	k0s := desired.K0s{
 		Names: s.Names(), Settings: spec.ControlPlaneSettings, Release: release, Endpoint: p.Endpoint.Endpoint,
 		Network: s.Cluster.Network, Pairs: p.Pairs,
 		Prefix: store.Prefix, Relayed: store.Relayed, DataSource: store.DataSource, External: store.External,
 	}
+	if k0s.Mounts, err = k0s.MountCopies(s.Settings.Contents); err != nil {
+		return rendering{}, err
+	}
 	config, err := k0s.Config()
 	if err == nil {
 		err = validateChange(s, config)
 	}
 	if err != nil {
-		return nil, "", err
+		return rendering{}, err
 	}
 	p.Config = &config
-	inputs, err := k0s.InputsHash()
-	if err != nil {
-		return nil, "", err
+	return render(s, k0s, config)
+}
+
+func render(s *state.State, k0s desired.K0s, config k0sconfig.Config) (result rendering, err error) {
+	result.mounts = k0s.Mounts
+	if result.inputs, err = k0s.InputsHash(); err != nil {
+		return rendering{}, err
 	}
-	revision, err := k0s.Revision(s.Provider, config)
-	return revision, inputs, err
+	if result.settings, err = k0s.HashWithoutCredentials(); err != nil {
+		return rendering{}, err
+	}
+	if result.revision, err = k0s.Revision(s.Provider, config); err != nil {
+		return rendering{}, err
+	}
+	// A JSON patch with list indexes can have another effect here than on the preview.
+	if found := desired.Privileges(result.revision.Template); len(found) > 0 && !s.Provider.AllowUnsafePatches {
+		return rendering{}, fmt.Errorf("spec.patches must not set %v; %w", found, desired.ErrRestricted)
+	}
+	return result, nil
 }
 
 func validateChange(s *state.State, config k0sconfig.Config) error {
-	_, err := desired.CheckPatches(s.Names(), s.ControlPlane.Spec.ControlPlaneSettings)
-	if err != nil || s.K0s.Revision == nil {
-		return err
+	if s.K0s.Revision == nil {
+		return nil
 	}
 	running, err := s.K0s.Revision.Config()
 	if err != nil {
@@ -106,7 +158,11 @@ func validateChange(s *state.State, config k0sconfig.Config) error {
 	return desired.CheckNetworkChange(running, config.NodeLocal)
 }
 
-func planDeployment(s *state.State, p *plan.Plan, revision *desired.Revision, inputs string) error {
+func planDeployment(s *state.State, p *plan.Plan, next rendering, credentials desired.Credentials) error {
+	revision, err := next.revision.WithCredentials(credentials)
+	if err != nil {
+		return err
+	}
 	secret, err := revision.Secret(s.Names())
 	if err != nil {
 		return err
@@ -114,29 +170,43 @@ func planDeployment(s *state.State, p *plan.Plan, revision *desired.Revision, in
 	if p.Deployment, err = desired.Deployment(s.Names(), s.K0sReplicas(), secret); err != nil {
 		return err
 	}
-	p.Deployment.Annotations = map[string]string{contract.InputsHashAnnotation: inputs}
+	p.Deployment.Annotations = map[string]string{contract.InputsHashAnnotation: next.inputs}
+	desired.ApplyPatchedMetadata(&p.Deployment.ObjectMeta, s.Settings.Preview.K0s)
+	desired.ApplyRolloutSettings(p.Deployment, cmp.Or(s.Settings.Preview.K0s, s.K0s.Deployment, p.Deployment))
+	if next.settings != "" {
+		secret.Annotations = map[string]string{settingsHashAnnotation: next.settings}
+	}
+	for _, path := range slices.Sorted(maps.Keys(next.mounts)) {
+		p.AddWithEvent(componentsHealthy, plan.Because("it contains the files for "+path), plan.Apply{Object: next.mounts[path]})
+	}
 	p.AddWithEvent(componentsHealthy, plan.Because("it contains the desired k0s revision"), plan.Apply{Object: secret})
 	p.Apply(componentsHealthy, desired.PeerService(s.Names()))
-	p.AddWithEvent(componentsHealthy, deploymentEvent(s, secret.Name, inputs), plan.Apply{Object: p.Deployment})
+	p.AddWithEvent(componentsHealthy, deploymentEvent(s, p.Deployment, next.inputs), plan.Apply{Object: p.Deployment})
 	if s.K0sReplicas() > 1 {
 		p.Apply(componentsHealthy, desired.PodDisruptionBudget(s.Names(), desired.RoleControlPlane, p.Deployment.Name))
 	}
+	planCredentials(s, p, next, credentials)
 	planOldRevisions(s, p, secret.Name)
+	for i := range s.Settings.MountCopies {
+		if copied := &s.Settings.MountCopies[i]; obsoleteMountCopy(s, p, copied) {
+			p.Delete(componentsHealthy, copied, "no revision mounts it")
+		}
+	}
 	return nil
 }
 
-func deploymentEvent(s *state.State, revision, inputs string) plan.Event {
-	live := s.K0s.Deployment
+func deploymentEvent(s *state.State, next *appsv1.Deployment, inputs string) plan.Event {
+	live, revision := s.K0s.Deployment, desired.RevisionName(next.Spec.Template.Spec)
 	switch {
 	case live == nil:
 	case desired.RevisionName(live.Spec.Template.Spec) != revision:
-		cause := "certificates are being renewed"
+		cause := "certificates or credentials are being renewed"
 		if inputs != runningInputs(s) {
-			cause = "the spec or a referenced Secret changed (spec.version is " + s.ControlPlane.Spec.Version + ")"
+			cause = "the spec or a referenced Secret or ConfigMap changed"
 		} else if s.RolloutDue() {
 			cause = "spec.rollout.after has passed"
 		}
-		return plan.Eventf(plan.RolloutStarted, "Rolling out revision %s: %s", revision, cause)
+		return plan.Eventf(plan.RolloutStarted, "Rolling out revision %s with %s: %s", revision, desired.K0sImage(next), cause)
 	case ptr.Deref(live.Spec.Replicas, 1) != s.K0sReplicas():
 		cause := fmt.Sprint("spec.replicas is ", s.SpecReplicas())
 		if s.IsMoveSource() {
@@ -149,15 +219,25 @@ func deploymentEvent(s *state.State, revision, inputs string) plan.Event {
 	return plan.Event{}
 }
 
+func rolloutComplete(s *state.State, p *plan.Plan) bool {
+	updated, outdated := s.K0s.PodsByRevision(p.Deployment)
+	return len(outdated) == 0 && state.CountReady(updated) >= s.K0sReplicas()
+}
+
+func obsoleteMountCopy(s *state.State, p *plan.Plan, copied *corev1.Secret) bool {
+	return rolloutComplete(s, p) && !slices.Contains(desired.PodSecrets(p.Deployment.Spec.Template.Spec), copied.Name)
+}
+
 // planOldRevisions deletes old revisions after a rollout. Until then an old pod may have to restart, and the expiry of
 // its certificates still matters.
 func planOldRevisions(s *state.State, p *plan.Plan, current string) {
-	updated, outdated := s.K0s.PodsByRevision(p.Deployment)
-	complete := len(outdated) == 0 && state.CountReady(updated) >= s.K0sReplicas()
+	_, outdated := s.K0s.PodsByRevision(p.Deployment)
+	complete := rolloutComplete(s, p)
+	var deletions []plan.Action
 	for i := range s.K0s.RevisionSecrets {
 		secret := &s.K0s.RevisionSecrets[i]
 		if complete && secret.Name != current {
-			p.Delete(componentsHealthy, secret, "the rollout of revision "+current+" is complete")
+			deletions = append(deletions, plan.Delete{Object: secret})
 		}
 		if !slices.ContainsFunc(
 			outdated,
@@ -170,5 +250,9 @@ func planOldRevisions(s *state.State, p *plan.Plan, current string) {
 			p.TrackExpiry(revision.Issued.Add(revision.LeafValidity()))
 			p.TrackCertificate(revision.EtcdClient())
 		}
+	}
+	if len(deletions) > 0 {
+		p.AddWithEvent(componentsHealthy, plan.Eventf(plan.RolloutCompleted,
+			"Rolled out revision %s with %s and deleted the older revisions", current, desired.K0sImage(p.Deployment)), deletions...)
 	}
 }

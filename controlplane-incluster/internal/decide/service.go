@@ -3,6 +3,8 @@
 package decide
 
 import (
+	"errors"
+
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
@@ -14,9 +16,14 @@ import (
 func planService(s *state.State, p *plan.Plan) {
 	const condition = controlplanev1.EndpointReadyCondition
 	service := s.DesiredService()
+	if !s.Provider.AllowUnsafePatches {
+		service.Spec.ExternalIPs = nil // Reported by planK0s.
+	}
+	// Without its patches, an internal load balancer could become public.
+	patchesFail := s.Settings.Err != nil && !errors.Is(s.Settings.Err, desired.ErrRestricted)
 	if err := desired.CheckServiceLB(desired.AddedLoadBalancerPorts(service, s.Service), s.ControlPlaneNodes); err != nil {
 		p.Block(condition, controlplanev1.InvalidConfigurationReason, err.Error())
-	} else {
+	} else if !patchesFail || s.Service == nil {
 		p.Apply(condition, service)
 	}
 	p.Endpoint = desired.DecideEndpoint(desired.EndpointInput{

@@ -62,6 +62,8 @@ type Backup struct {
 	Identity Identity
 	// Image is the provider image, which contains the helper commands.
 	Image string
+	// Env is [Provider.Env], from which CheckJob takes the proxy settings.
+	Env []corev1.EnvVar
 	// K0s and Etcd are the pod templates of the running control plane.
 	K0s, Etcd corev1.PodTemplateSpec
 }
@@ -83,24 +85,24 @@ func backupJob(names Names, id string, timeout time.Duration, template corev1.Po
 func (b Backup) CheckJob(id string, settings controlplanev1.PodSettings) *batchv1.Job {
 	location, security := b.Settings.SnapshotLocation, etcdSecurity()
 	security.FSGroup = new(int64(componentGroup)) // The same as in backup pods, which write the files.
-	settings.Patches, settings.Affinity, settings.PodMetadata.Labels = nil, nil, nil
-	settings.ServiceAccount, settings.TopologySpreadConstraints = location.ServiceAccount, nil
+	own := controlplanev1.PodSettings{ServiceAccount: location.ServiceAccount}
 	list := listingContainer(snapshots.CommandList, b.Image, location,
 		"--dir="+b.Names.Snapshots(b.Identity), "--report="+reportPath)
-	return backupJob(b.Names, id, CheckTimeout, podTemplate(b.Names, RoleBackup, settings, corev1.PodSpec{
+	template := podTemplate(b.Names, RoleBackup, own, corev1.PodSpec{
 		RestartPolicy: corev1.RestartPolicyNever, SecurityContext: security,
 		Containers: []corev1.Container{list}, Volumes: snapshotsVolumes(location),
-	}))
+	})
+	Etcd{Names: b.Names, Pods: settings}.inheritPodSettings(&template, Provider{Image: b.Image, Env: b.Env})
+	return backupJob(b.Names, id, CheckTimeout, template)
 }
 
 // template derives the backup pod from the k0s pod, which has all the files and sidecars needed to read the data.
 func (b Backup) template() corev1.PodTemplateSpec {
 	template := *b.K0s.DeepCopy()
-	template.Labels = b.Names.Selector(RoleBackup) // Drop the user's labels: a Service might select them.
+	template.Labels = b.Names.Selector(RoleBackup)
 	metav1.SetMetaDataAnnotation(&template.ObjectMeta, contract.SnapshotsAnnotation, b.Settings.Name())
 	pod := &template.Spec
 	pod.ServiceAccountName, pod.DeprecatedServiceAccount = cmp.Or(b.Settings.ServiceAccount, "default"), ""
-	pod.Affinity, pod.TopologySpreadConstraints = nil, nil // These apply only to serving pods.
 	pod.RestartPolicy, pod.TerminationGracePeriodSeconds = corev1.RestartPolicyNever, new(int64(1))
 	if pod.SecurityContext == nil {
 		pod.SecurityContext = &corev1.PodSecurityContext{}
@@ -135,6 +137,7 @@ func (b Backup) template() corev1.PodTemplateSpec {
 		pod.InitContainers = append(pod.InitContainers, pod.Containers...)
 		pod.Containers = []corev1.Container{b.bucketContainer(snapshots.BucketMarkVerified, b.retentionArgs()...)}
 	}
+	inheritBackupSettings(&template, b.Names, b.K0s, b.Etcd)
 	return template
 }
 
@@ -261,14 +264,14 @@ func (b Backup) k0sContainer() corev1.Container {
 	}
 	for i, arg := range container.Args {
 		if strings.HasPrefix(arg, flagDisableComponents) {
-			container.Args[i] = flagDisableComponents + strings.Join(allComponents(), ",")
+			container.Args[i] = flagDisableComponents + strings.Join(AllComponents(), ",")
 		}
 	}
 	return container
 }
 
-// allComponents returns the k0s components that can be disabled.
-func allComponents() []string {
+// AllComponents returns the k0s components that can be disabled.
+func AllComponents() []string {
 	return []string{
 		"applier-manager",
 		"autopilot",

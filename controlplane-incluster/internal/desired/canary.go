@@ -22,6 +22,8 @@ const forceRolloutAnnotation = "k0smotron.io/force-rollout"
 func (e Etcd) Canary(set *appsv1.StatefulSet, volume *corev1.PersistentVolume) *appsv1.Deployment {
 	template := withInitialCluster(set.Spec.Template, singleMemberCluster, "new")
 	maps.Copy(template.Labels, e.Names.Selector(RoleEtcdCanary))
+	// The canary may have to share a node with the member.
+	template.Spec.Affinity = placement{RoleEtcdCanary, template.Labels}.affinity(template.Spec.Affinity)
 	template.Spec.InitContainers = nil // The check-data container would reject the empty volume.
 	template.Spec.Volumes = append(template.Spec.Volumes, emptyDir(volumeData, corev1.StorageMediumDefault))
 	if volume != nil && volume.Spec.NodeAffinity != nil && volume.Spec.NodeAffinity.Required != nil {

@@ -3,11 +3,14 @@
 package desired
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
+	"path"
 	"slices"
 	"strings"
 
+	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -40,7 +43,7 @@ func (k K0s) Config() (k0sconfig.Config, error) {
 	if err != nil {
 		return k0sconfig.Config{}, fmt.Errorf("spec.k0sConfig: %w", err)
 	}
-	return config, errors.Join(CheckFiles(config.NodeLocal, k.Settings.Mounts), CheckCharts(k.Release, config.ClusterWide))
+	return config, errors.Join(CheckFiles(config, k.Settings), CheckCharts(k.Release, config.ClusterWide))
 }
 
 // minMinorForCharts is the first k0s minor version that keeps Helm charts installed when it starts with an empty data
@@ -118,6 +121,10 @@ func immutableNetwork() []immutableField {
 		{"serviceCIDR", "10.96.0.0/12"},
 		{"clusterDomain", "cluster.local"},
 		{"provider", "kuberouter"},
+		{"dualStack.enabled", "false"},
+		{"dualStack.IPv6podCIDR", ""},
+		{"dualStack.IPv6serviceCIDR", ""},
+		{"primaryAddressFamily", "IPv4"},
 	}
 }
 
@@ -128,10 +135,11 @@ func CheckNetworkChange(before, after map[string]any) error {
 		if oldValue != newValue {
 			return fmt.Errorf(
 				"spec.network.%s of the k0s configuration cannot change from %s to %s, because every node and pod "+
-					"uses it; revert the change, or create a new Cluster and migrate the workloads",
+					"uses it; revert the change in spec.k0sConfig or in spec.clusterNetwork of the Cluster, or "+
+					"create a new Cluster and migrate the workloads",
 				value.key,
-				oldValue,
-				newValue,
+				cmp.Or(oldValue, "none"),
+				cmp.Or(newValue, "none"),
 			)
 		}
 	}
@@ -139,13 +147,12 @@ func CheckNetworkChange(before, after map[string]any) error {
 }
 
 func networkValue(config map[string]any, value immutableField) string {
-	spec, _ := config["spec"].(map[string]any)
-	network, _ := spec["network"].(map[string]any)
-	set, _ := network[value.key].(string)
-	if set == "" {
-		return value.fallback
+	set, _, _ := unstructured.NestedFieldNoCopy(config, strings.Split("spec.network."+value.key, ".")...)
+	switch set.(type) {
+	case string, bool:
+		return cmp.Or(fmt.Sprint(set), value.fallback)
 	}
-	return set
+	return value.fallback
 }
 
 // fileFlags returns the kube-apiserver flags whose value is a file that must exist at startup.
@@ -158,31 +165,42 @@ func fileFlags() []string {
 	}
 }
 
-// CheckFiles rejects kube-apiserver flags that refer to a file outside of mounts, because the API server would not start.
-func CheckFiles(nodeLocal map[string]any, mounts []controlplanev1.Mount) error {
-	args, _, err := unstructured.NestedMap(nodeLocal, "spec", "api", "extraArgs")
-	if err != nil {
-		return nil //nolint:nilerr // k0sconfig already reports malformed extraArgs.
-	}
+// CheckFiles rejects flags that refer to a file that is not mounted, because the component would not start.
+func CheckFiles(config k0sconfig.Config, settings controlplanev1.ControlPlaneSettings) error {
 	var problems k0sconfig.ConfigErrors
-	for _, flag := range fileFlags() {
-		file, _ := args[flag].(string)
-		mounted := slices.ContainsFunc(
-			mounts,
-			func(m controlplanev1.Mount) bool { return strings.HasPrefix(file, m.Path+"/") },
-		)
-		if file == "" || mounted || strings.HasPrefix(file, pkiDir+"/") {
-			continue
+	check := func(document map[string]any, section string, flags ...string) {
+		for _, flag := range flags {
+			file, _, _ := unstructured.NestedString(document, "spec", section, "extraArgs", flag)
+			if file != "" && !isMounted(file, settings) {
+				problems = append(problems, k0sconfig.Problem{
+					Path: "spec." + section + ".extraArgs." + flag, Value: file, Message: "is not mounted in the control plane pods",
+					Fix: "mount its directory from a Secret or ConfigMap with spec.mounts of the control plane",
+				})
+			}
 		}
-		problems = append(problems, k0sconfig.Problem{
-			Path: "spec.api.extraArgs." + flag, Value: file, Message: "is not mounted in the control plane pods",
-			Fix: "mount its directory from a Secret or ConfigMap with spec.mounts of the control plane",
-		})
 	}
+	check(config.NodeLocal, "api", fileFlags()...)
+	check(config.ClusterWide, "scheduler", "config")
 	if len(problems) == 0 {
 		return nil
 	}
 	return problems
+}
+
+// isMounted reports whether a file can exist in the k0s container because of k0s, spec.mounts or spec.patches.
+func isMounted(file string, settings controlplanev1.ControlPlaneSettings) bool {
+	if strings.HasPrefix(file, pkiDir+"/") ||
+		slices.ContainsFunc(settings.Mounts, func(m controlplanev1.Mount) bool { return strings.HasPrefix(file, m.Path+"/") }) {
+		return true
+	}
+	k0s := K0s{Settings: settings, External: ExternalEtcd{Endpoints: settings.Storage.External.Endpoints}}
+	k0s.Settings.Patches = nil
+	own := containerOf(k0s.template(Provider{}, k0sconfig.Config{}).Spec.Containers, ContainerK0s).VolumeMounts
+	k0s.Settings.Patches = settings.Patches
+	all := containerOf(k0s.template(Provider{}, k0sconfig.Config{}).Spec.Containers, ContainerK0s).VolumeMounts
+	return slices.ContainsFunc(all, func(m corev1.VolumeMount) bool {
+		return !slices.Contains(own, m) && strings.HasPrefix(file+"/", path.Clean(m.MountPath)+"/")
+	})
 }
 
 // Network is the network configuration of a Cluster. The zero value selects the k0s defaults.

@@ -66,6 +66,8 @@ type Etcd struct {
 	CurrentImage string
 	// ForceRollout applies this provider version's pod template even if the settings have not changed.
 	ForceRollout bool
+	// KeepTemplates keeps the pod templates of existing members, because the pod settings in the spec were rejected.
+	KeepTemplates bool
 	// Reinitialize is true if the user has requested a new, empty etcd cluster after a data loss.
 	Reinitialize bool
 }
@@ -195,6 +197,9 @@ func (e Etcd) StatefulSet(provider Provider, member EtcdMember) (*appsv1.Statefu
 			Template:             withExistingCluster(template, member.InitialCluster),
 			VolumeClaimTemplates: []corev1.PersistentVolumeClaim{claim},
 		},
+	}
+	if live != nil && e.KeepTemplates {
+		return set, false, e.KeepTemplate(live, set)
 	}
 	same := live != nil && live.Annotations[contract.InputsHashAnnotation] == inputs && !e.ForceRollout
 	if !same || SameTemplate(live, set) {

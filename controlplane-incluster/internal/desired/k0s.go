@@ -16,7 +16,6 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/util/intstr"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -91,6 +90,8 @@ type K0s struct {
 	Prefix string
 	// Relayed is true if the API server reaches a multi-member managed etcd through the health sidecar.
 	Relayed bool
+	// Mounts is the result of [K0s.MountCopies].
+	Mounts map[string]*corev1.Secret
 }
 
 // ExternalEtcd is an etcd cluster that the provider does not manage.
@@ -107,6 +108,8 @@ type Provider struct {
 	Image string
 	// Env is added to every k0s container, for example to configure an HTTP proxy.
 	Env []corev1.EnvVar
+	// AllowUnsafePatches permits the settings that [ErrRestricted] describes.
+	AllowUnsafePatches bool
 }
 
 // InputsHash returns a hash of the inputs that does not depend on the provider version. New spec fields are included
@@ -116,10 +119,14 @@ func (k K0s) InputsHash() (string, error) {
 	// Exclude settings that do not affect the pods, or that affect them only through the other inputs.
 	settings.Service, settings.ExternalAddress, settings.Storage = controlplanev1.ServiceSpec{}, "", controlplanev1.StorageSpec{}
 	settings.KubeconfigSecretMetadata, settings.Backup = clusterv1.ObjectMeta{}, controlplanev1.BackupSpec{}
-	settings.Persistence = nil
+	settings.Persistence, settings.Manifests = nil, nil
+	volumes := k.manifestClaims()
+	for _, path := range slices.Sorted(maps.Keys(k.Mounts)) {
+		volumes = append(volumes, k.Mounts[path].Name)
+	}
 	hash, err := k0sconfig.Hash(
 		"1",
-		[]any{settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.externalDatastore() + k.relayHost()},
+		[]any{settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.externalDatastore() + k.relayHost(), volumes},
 	)
 	if err != nil {
 		return "", fmt.Errorf("hashing the settings of the control plane: %w", err)
@@ -179,15 +186,15 @@ func Deployment(names Names, replicas int32, secret *corev1.Secret) (*appsv1.Dep
 			Replicas:             &replicas,
 			RevisionHistoryLimit: new(int32(1)),
 			Selector:             &metav1.LabelSelector{MatchLabels: names.Selector(RoleControlPlane)},
-			Strategy: appsv1.DeploymentStrategy{
-				Type: appsv1.RollingUpdateDeploymentStrategyType,
-				RollingUpdate: &appsv1.RollingUpdateDeployment{
-					MaxSurge: new(intstr.FromInt32(1)), MaxUnavailable: new(intstr.FromInt32(0)),
-				},
-			},
-			Template: template,
+			Strategy:             rollingUpdate(0),
+			Template:             template,
 		},
 	}, nil
+}
+
+// K0sImage returns the image of a Deployment's k0s container.
+func K0sImage(deployment *appsv1.Deployment) string {
+	return containerOf(deployment.Spec.Template.Spec.Containers, ContainerK0s).Image
 }
 
 // RevisionName returns the name of the revision Secret that a k0s pod mounts, or "".
@@ -214,14 +221,16 @@ func PodDisruptionBudget(names Names, role Role, name string) *policyv1.PodDisru
 }
 
 func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemplateSpec {
-	volumes, mounts := k.userVolumes()
+	volumes, mounts := k.mountVolumes()
+	manifestVolumes, _ := k.manifestVolumes()
+	volumes = append(volumes, manifestVolumes...)
 	k0s := k.container(provider, config.Ports)
 	k0s.VolumeMounts = append(k0s.VolumeMounts, mounts...)
 	initContainers := []corev1.Container{k.copyFilesContainer(provider.Image, config)}
 	if len(k.External.Endpoints) > 0 {
 		initContainers = append(initContainers, k.claimPrefixContainer(provider.Image))
 	}
-	return podTemplate(k.Names, RoleControlPlane, withFastFailover(k.Settings.PodSettings), corev1.PodSpec{
+	template := podTemplate(k.Names, RoleControlPlane, withFastFailover(k.Settings.PodSettings), corev1.PodSpec{
 		Hostname: hostname,
 		// kube-apiserver takes up to 20 s to stop, every other process up to 5 s.
 		TerminationGracePeriodSeconds: new(int64(45)),
@@ -240,6 +249,8 @@ func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemp
 			identityVolume(k.Names),
 		}, volumes...),
 	})
+	bypassProxy(&template.Spec, k.directHosts(config))
+	return template
 }
 
 // withFastFailover evicts the stateless k0s pods from a failed node after 10 seconds instead of the default five minutes.
@@ -391,56 +402,20 @@ func (k K0s) stacks(config k0sconfig.Config) []string {
 }
 
 // healthContainer returns the sidecar that checks the API server's health and storage ID on behalf of the kubelet, which
-// has no credentials for the workload cluster. It also proxies the API server's connections to nodes and to etcd, and
-// releases each manifest directory once k0s has written it.
+// has no credentials for the workload cluster. It also proxies the API server's connections to nodes and to etcd,
+// releases each manifest directory once k0s has written it, and passes spec.manifests to k0s.
 func (k K0s) healthContainer(image string, ports k0sconfig.Ports) corev1.Container {
 	health := sidecar(containerHealth, image, "--listen=:"+strconv.Itoa(healthPort), "--api-port="+strconv.Itoa(ports.API),
 		"--pki="+filesPath+"/pki", "--storage="+identityPath+"/"+KeyStorage,
 		"--egress="+egressSocket, "--peers="+k.Names.host(k.Names.Peers()), "--manifests="+manifestsDir,
-		"--etcd="+k.relayHost())
+		"--etcd="+k.relayHost(), "--manifest-sources="+manifestSourcesPath)
 	health.VolumeMounts = []corev1.VolumeMount{
 		{Name: volumeData, MountPath: manifestsDir, SubPath: filepath.Base(manifestsDir)},
 		{Name: volumeRun, MountPath: runDir},
 		{Name: volumeFiles, MountPath: filesPath, ReadOnly: true},
 		{Name: volumeIdentity, MountPath: identityPath, ReadOnly: true},
 	}
+	_, sources := k.manifestVolumes()
+	health.VolumeMounts = append(health.VolumeMounts, sources...)
 	return health
-}
-
-// userVolumes returns the volumes and mounts for spec.mounts and spec.manifests.
-func (k K0s) userVolumes() ([]corev1.Volume, []corev1.VolumeMount) {
-	var volumes []corev1.Volume
-	var mounts []corev1.VolumeMount
-	for i, mount := range k.Settings.Mounts {
-		name := fmt.Sprintf("mount-%d", i)
-		if ptr.Deref(mount.ReadOnly, false) {
-			mount.PersistentVolumeClaim = readOnlyClaim(mount.PersistentVolumeClaim)
-		}
-		volumes = append(volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{
-			Secret: mount.Secret, ConfigMap: mount.ConfigMap, PersistentVolumeClaim: mount.PersistentVolumeClaim,
-		}})
-		mounts = append(
-			mounts,
-			corev1.VolumeMount{Name: name, MountPath: mount.Path, ReadOnly: ptr.Deref(mount.ReadOnly, false)},
-		)
-	}
-	for _, manifest := range k.Settings.Manifests {
-		name := "manifest-" + shortHash([]byte(manifest.Name))
-		volumes = append(volumes, corev1.Volume{Name: name, VolumeSource: corev1.VolumeSource{
-			Secret: manifest.Secret, ConfigMap: manifest.ConfigMap,
-			PersistentVolumeClaim: readOnlyClaim(manifest.PersistentVolumeClaim),
-		}})
-		mounts = append(mounts, corev1.VolumeMount{
-			Name: name, MountPath: manifestsDir + "/" + manifest.Name, ReadOnly: true,
-		})
-	}
-	return volumes, mounts
-}
-
-// readOnlyClaim returns a read-only copy of claim, so that the kubelet does not apply the pod's fsGroup to its files.
-func readOnlyClaim(claim *corev1.PersistentVolumeClaimVolumeSource) *corev1.PersistentVolumeClaimVolumeSource {
-	if claim == nil {
-		return nil
-	}
-	return &corev1.PersistentVolumeClaimVolumeSource{ClaimName: claim.ClaimName, ReadOnly: true}
 }

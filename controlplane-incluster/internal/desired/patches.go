@@ -10,42 +10,17 @@ import (
 	"slices"
 
 	jsonpatch "github.com/evanphx/json-patch/v5"
-	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/api/equality"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/yaml"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 // maxPatchSize limits the decoded size of a patch, of the values that it copies and of its result, in bytes.
 const maxPatchSize = 512 << 10
-
-// CheckPatches applies the user's patches to every object that they can change. It returns a warning for each part that
-// has no effect, and an error for a patch that cannot be applied.
-func CheckPatches(names Names, settings controlplanev1.ControlPlaneSettings) ([]string, error) {
-	p := &patcher{patches: settings.Patches}
-	for i, patch := range p.patches {
-		if target := patch.Target; !targetsPods(target, RoleControlPlane) && !targetsPods(target, RoleEtcd) &&
-			!targetsService(target) {
-			p.warn(i, "has no effect: no %s with component %q can be patched; remove the patch", target.Kind, target.Component)
-		}
-	}
-	settings.Patches = nil
-	k0s := K0s{Names: names, Settings: settings, External: ExternalEtcd{Endpoints: settings.Storage.External.Endpoints}}
-	etcd := Etcd{Names: names, Settings: settings.Storage.Etcd, Pods: settings.PodSettings}
-	if _, err := p.template(RoleControlPlane, k0s.template(Provider{}, k0sconfig.Config{})); err != nil {
-		return nil, err
-	}
-	if _, err := p.template(RoleEtcd, etcd.template(Provider{}, 0)); err != nil {
-		return nil, err
-	}
-	_, err := p.service(Service(names, settings, Endpoint{}, nil))
-	return p.warnings, err
-}
 
 // patcher applies spec.patches in order and collects warnings.
 type patcher struct {
@@ -60,61 +35,13 @@ func (p *patcher) warn(index int, format string, args ...any) {
 	}
 }
 
-// template patches the pod template of a role. The provider's own containers and labels cannot be removed.
-func (p *patcher) template(role Role, original corev1.PodTemplateSpec) (corev1.PodTemplateSpec, error) {
-	template := original
+func (p *patcher) warnAboutTargets() {
 	for i, patch := range p.patches {
-		if !targetsPods(patch.Target, role) {
-			continue
-		}
-		var err error
-		if template, err = p.workload(i, role, template); err != nil {
-			return original, patchError(i, patch, err)
+		if target := patch.Target; !targetsPods(target, RoleControlPlane) && !targetsPods(target, RoleEtcd) &&
+			!targetsService(target) {
+			p.warn(i, "has no effect: no %s with component %q can be patched; remove the patch", target.Kind, target.Component)
 		}
 	}
-	if err := errors.Join(
-		checkContainers(original.Spec, template.Spec),
-		checkMounts(original.Spec, template.Spec),
-	); err != nil {
-		return original, err
-	}
-	if template.Labels == nil {
-		template.Labels = map[string]string{}
-	}
-	maps.Copy(template.Labels, original.Labels)
-	return template, nil
-}
-
-// workload applies one patch to a workload of the patch's kind and returns the workload's pod template. Both kinds are
-// accepted for both roles because k0sproject's k0smotron runs k0s in a StatefulSet.
-func (p *patcher) workload(index int, role Role, template corev1.PodTemplateSpec) (corev1.PodTemplateSpec, error) {
-	patch := p.patches[index]
-	content, err := patchContent(patch)
-	if err == nil {
-		content, err = p.translateContainers(index, role, template.Spec, content)
-	}
-	if err != nil {
-		return template, err
-	}
-	var onlyTemplate bool
-	if patch.Target.Kind == controlplanev1.PatchStatefulSet {
-		set := appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Template: template}}
-		set, err = applyPatch(patch.Patch.Type, content, set)
-		template = set.Spec.Template
-		onlyTemplate = equality.Semantic.DeepEqual(set, appsv1.StatefulSet{Spec: appsv1.StatefulSetSpec{Template: template}})
-	} else {
-		deployment := appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: template}}
-		deployment, err = applyPatch(patch.Patch.Type, content, deployment)
-		template = deployment.Spec.Template
-		onlyTemplate = equality.Semantic.DeepEqual(
-			deployment,
-			appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: template}},
-		)
-	}
-	if !onlyTemplate {
-		p.warn(index, "has no effect outside spec.template of the %s; remove the other fields", patch.Target.Kind)
-	}
-	return template, err
 }
 
 func (p *patcher) service(original *corev1.Service) (*corev1.Service, error) {
@@ -131,8 +58,28 @@ func (p *patcher) service(original *corev1.Service) (*corev1.Service, error) {
 			return original, patchError(i, patch, err)
 		}
 	}
-	service.Namespace, service.Name, service.Spec.Selector = original.Namespace, original.Name, original.Spec.Selector
-	return &service, nil
+	service.Namespace, service.Name = original.Namespace, original.Name
+	service.Labels = labels.Merge(service.Labels, original.Labels)
+	return &service, checkService(original, &service)
+}
+
+// checkService rejects patches that disconnect the Service from the pods or from the control plane's lifecycle.
+func checkService(original, patched *corev1.Service) error {
+	switch {
+	case !maps.Equal(original.Spec.Selector, patched.Spec.Selector) || patched.Spec.ClusterIP == corev1.ClusterIPNone ||
+		patched.Spec.Type == corev1.ServiceTypeExternalName:
+		return errors.New("spec.patches must not change the selector of the Service or remove its cluster IP; " +
+			"create a separate Service instead")
+	case len(patched.OwnerReferences) != len(original.OwnerReferences) || len(patched.Finalizers) != len(original.Finalizers):
+		return errors.New("spec.patches must not set ownerReferences or finalizers of the Service; remove them")
+	}
+	for _, port := range original.Spec.Ports {
+		if !slices.ContainsFunc(patched.Spec.Ports, func(p corev1.ServicePort) bool { return p.Name == port.Name }) {
+			return fmt.Errorf("spec.patches remove the required port %s of the Service; use a patch of type strategic, "+
+				"or spec.service to change the ports", port.Name)
+		}
+	}
+	return nil
 }
 
 func patchError(index int, patch controlplanev1.Patch, err error) error {

@@ -52,24 +52,22 @@ func podTemplate(
 		)
 	}
 	spec.AutomountServiceAccountToken, spec.EnableServiceLinks = new(false), new(false)
-	spec.NodeSelector, spec.Affinity, spec.Tolerations = settings.NodeSelector, settings.Affinity, settings.Tolerations
-	spec.TopologySpreadConstraints = settings.TopologySpreadConstraints
-	if len(spec.TopologySpreadConstraints) == 0 {
-		spec.TopologySpreadConstraints = []corev1.TopologySpreadConstraint{
-			spreadOver(corev1.LabelHostname, names.Selector(role)), spreadOver(corev1.LabelTopologyZone, names.Selector(role)),
-		}
-	}
+	rules := placement{role: role, labels: labels}
+	spec.NodeSelector, spec.Tolerations = settings.NodeSelector, settings.Tolerations
+	spec.Affinity = rules.affinity(settings.Affinity)
+	spec.TopologySpreadConstraints = rules.spread(names, settings.TopologySpreadConstraints)
 	spec.PriorityClassName, spec.ImagePullSecrets = settings.PriorityClassName, settings.ImagePullSecrets
 	// Always set the name. If it were omitted, the API server would restore it from the deprecated serviceAccount field.
 	spec.ServiceAccountName = cmp.Or(settings.ServiceAccount, "default")
 	template := corev1.PodTemplateSpec{
 		ObjectMeta: metav1.ObjectMeta{Labels: labels, Annotations: settings.PodMetadata.Annotations}, Spec: spec,
 	}
-	patched, err := (&patcher{patches: settings.Patches}).template(role, template)
-	if err != nil {
-		return template // CheckPatches reports the error, which blocks the rollout.
+	// NewPreview reports an error, which blocks the rollout.
+	if patched, err := (&patcher{patches: settings.Patches}).workload(role, template); err == nil {
+		template = patched.Spec.Template
 	}
-	return patched
+	bypassProxy(&template.Spec, internalHosts(names))
+	return template
 }
 
 // k0sEnv adds GOGC defaults unless the operator has set GOGC. k0s passes its environment to all components, and passes a
@@ -95,13 +93,6 @@ func withDefault(env []corev1.EnvVar, name, value string) []corev1.EnvVar {
 		return env
 	}
 	return append(slices.Clone(env), corev1.EnvVar{Name: name, Value: value})
-}
-
-func spreadOver(topology string, selector map[string]string) corev1.TopologySpreadConstraint {
-	return corev1.TopologySpreadConstraint{
-		MaxSkew: 1, TopologyKey: topology, WhenUnsatisfiable: corev1.ScheduleAnyway,
-		LabelSelector: &metav1.LabelSelector{MatchLabels: selector},
-	}
 }
 
 // helper returns a container that runs a subcommand of the manager binary. It runs as root to read root-owned files, and

@@ -78,6 +78,8 @@ func (e Etcd) RestoreJob(provider Provider, r Restore) *batchv1.Job {
 	if r.History.Name() != "" {
 		e.addLatestCheck(&template.Spec, provider, r)
 	}
+	// The pod determines where the volume is created, so it must be placed like the member.
+	e.inheritPodSettings(&template, provider)
 	return &batchv1.Job{
 		ObjectMeta: e.Names.meta(RoleRestore, e.Names.Restore(r.Claim, r.From)),
 		Spec: batchv1.JobSpec{

@@ -35,9 +35,9 @@ const (
 	keyEtcdCAKey = "etcd-ca.key"
 )
 
-// Revision is the pod template of k0s together with all files that the pod mounts. It is stored in an immutable Secret
+// Revision is the pod template of k0s together with all files that the pod mounts. It is stored in a Secret
 // whose name contains a content hash. A restarted pod therefore gets exactly the same files, and a spec change cannot
-// affect running pods.
+// affect running pods. The only exception is [Revision.WithCredentials].
 type Revision struct {
 	// Issued is when the revision's certificates were issued. The certificates that k0s issues at startup are never older.
 	Issued time.Time
@@ -66,7 +66,7 @@ func ReadRevision(secret *corev1.Secret) (*Revision, error) {
 	return revision, nil
 }
 
-// Secret encodes the revision as an immutable Secret.
+// Secret encodes the revision as a Secret. It is immutable, unless it has credentials for the user's datastore.
 func (r *Revision) Secret(names Names) (*corev1.Secret, error) {
 	template := r.rawTemplate
 	if template == nil {
@@ -79,7 +79,8 @@ func (r *Revision) Secret(names Names) (*corev1.Secret, error) {
 	data[keyTemplate], data[keyIssued] = template, []byte(r.Issued.UTC().Format(time.RFC3339))
 	name := names.secret(RoleRevision) + "-" + contentHash(data)
 	return &corev1.Secret{
-		ObjectMeta: names.meta(RoleRevision, name), Type: clusterv1.ClusterSecretType, Immutable: new(true), Data: data,
+		ObjectMeta: names.meta(RoleRevision, name), Type: clusterv1.ClusterSecretType, Data: data,
+		Immutable: new(len(data[keyEtcdCAKey]) > 0),
 	}, nil
 }
 
@@ -154,7 +155,7 @@ func (r *Revision) volumeItems() []corev1.KeyToPath {
 	for _, name := range slices.Sorted(maps.Keys(r.Files)) {
 		switch name {
 		case keyEtcdCAKey:
-		case fileEndpoint: // The underscore prevents a collision with names in spec.manifests.
+		case fileEndpoint:
 			items = append(items, corev1.KeyToPath{Key: name, Path: "manifests/k0smotron_endpoint/" + name})
 		case fileConfig:
 			items = append(items, corev1.KeyToPath{Key: name, Path: name})

@@ -15,6 +15,7 @@ const (
 	ClusterConfigApplied      = "ClusterConfigApplied"
 	CertificateRenewed        = "CertificateRenewed"
 	RolloutStarted            = "RolloutStarted"
+	RolloutCompleted          = "RolloutCompleted"
 	Scaled                    = "Scaled"
 	ChildrenOrphaned          = "ChildrenOrphaned"
 

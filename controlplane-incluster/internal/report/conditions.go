@@ -131,7 +131,7 @@ func initialized(in input) conditions.Result {
 func rollingOut(in input) conditions.Result {
 	var changes []string
 	if updated, outdated := in.K0s.PodsByRevision(in.plan.Deployment); len(outdated) > 0 {
-		changes = append(changes, "k0s"+deploymentProblems(in.plan.Deployment, updated, in.K0s.LastTerminated))
+		changes = append(changes, "k0s"+deploymentProblems(in.plan.Deployment, updated, in.K0s.LastTerminated)+surgeAdvice(updated))
 	}
 	for _, set := range in.plan.EtcdStatefulSets {
 		if desired.EtcdRollingOut(set) {
@@ -152,6 +152,17 @@ func rollingOut(in input) conditions.Result {
 	return conditions.False(controlplanev1.NotRollingOutReason, strings.Join(deferredRollouts(in), ". "))
 }
 
+// surgeAdvice explains how to complete a rollout whose new pod cannot share a node with an old pod, or returns "".
+func surgeAdvice(updated []corev1.Pod) string {
+	for _, pod := range updated {
+		if strings.Contains(state.PodCondition(&pod, corev1.PodScheduled).Message, "anti-affinity") &&
+			pod.Spec.NodeName == "" {
+			return " If the old pod occupies the only suitable node, add a node or see " + docs.OnePodPerNode
+		}
+	}
+	return ""
+}
+
 func deferredRollouts(in input) []string {
 	var messages []string
 	if at := in.K0s.RestartAt; !at.IsZero() {
@@ -164,8 +175,11 @@ func deferredRollouts(in input) []string {
 	}
 	if sets := in.plan.EtcdStatefulSets; len(sets) > 0 {
 		if _, image := desired.EtcdImages(sets[0]); etcd.MinorsAhead(image, etcd.Image) > 0 {
-			messages = append(messages, "etcd runs "+image+"; to upgrade to the new default "+etcd.Image+
-				", set spec.storage.etcd.image or spec.rollout.after")
+			advice := "set spec.storage.etcd.image or spec.rollout.after"
+			if in.ControlPlane.Spec.Storage.Etcd.Image != "" || etcd.MinorsAhead(image, etcd.Image) > 1 {
+				advice = "raise spec.storage.etcd.image by one minor version at a time"
+			}
+			messages = append(messages, "etcd runs "+image+"; to upgrade to the new default "+etcd.Image+", "+advice)
 		}
 	}
 	return messages

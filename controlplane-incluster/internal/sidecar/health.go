@@ -44,6 +44,7 @@ func healthCommand(flags *pflag.FlagSet) func(context.Context) error {
 	peers := flags.String("peers", "", "DNS name of all pods of the control plane.")
 	members := flags.String("etcd", "", "DNS name of the etcd Service; empty disables the relay.")
 	manifests := flags.String("manifests", "", "Manifest directory of k0s.")
+	sources := flags.String("manifest-sources", "", "Directory with the volumes for spec.manifests.")
 	return func(ctx context.Context) error {
 		health, err := NewHealth(*pkiDir, *port, *storage)
 		if err != nil {
@@ -57,6 +58,7 @@ func healthCommand(flags *pflag.FlagSet) func(context.Context) error {
 		egress := Egress{Socket: konnectivitySocket, AgentsURL: agentsURL, Peers: *peers, Port: EgressPort, PKI: *pkiDir}
 		return runAll(health.fatal,
 			func() error { return releaseManifests(ctx, *manifests) },
+			func() error { return (&ManifestSync{From: *sources, To: *manifests}).run(ctx) },
 			func() error { return egress.Serve(ctx, *socket) },
 			func() error { return relayTo(ctx, *members) },
 			func() error { return listenAndServe(ctx, *listen, health) },

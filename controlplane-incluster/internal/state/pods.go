@@ -135,8 +135,8 @@ func containerProblem(status corev1.ContainerStatus) string {
 		return fmt.Sprintf("exited with code %d", exit.ExitCode) + lastLine(exit.Message)
 	case waiting == nil || slices.Contains([]string{"", "ContainerCreating", "PodInitializing"}, waiting.Reason):
 		return ""
-	case waiting.Reason == "ErrImagePull":
-		return "is waiting: ImagePullBackOff"
+	case waiting.Reason == "ErrImagePull" || waiting.Reason == "ImagePullBackOff":
+		return "is waiting: ImagePullBackOff for image " + status.Image + "; check its name and spec.imagePullSecrets"
 	case waiting.Reason == "CreateContainerConfigError": // The message names the missing Secret or key.
 		return "is waiting: " + waiting.Message
 	}

@@ -20,6 +20,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
@@ -33,9 +34,10 @@ import (
 const defaultPath = "/mutate-controlplane-cluster-x-k8s-io-v1beta2-k0smotroncontrolplane"
 
 // SetupWithManager registers the webhooks.
-func SetupWithManager(mgr ctrl.Manager) error {
+func (c ControlPlane) SetupWithManager(mgr ctrl.Manager) error {
+	c.server = apply.New(mgr.GetClient(), "k0smotron-admission")
 	err := ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronControlPlane{}).
-		WithValidator(ControlPlane{}).
+		WithValidator(c).
 		Complete()
 	if err == nil {
 		err = ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronControlPlaneTemplate{}).
@@ -50,7 +52,12 @@ func SetupWithManager(mgr ctrl.Manager) error {
 }
 
 // ControlPlane defaults and validates K0smotronControlPlanes.
-type ControlPlane struct{}
+type ControlPlane struct {
+	// AllowUnsafePatches admits the settings that [desired.ErrRestricted] describes.
+	AllowUnsafePatches bool
+	// server validates the generated objects. It is nil without a manager.
+	server *apply.Applier
+}
 
 var (
 	_ admission.Defaulter[*controlplanev1.K0smotronControlPlane] = ControlPlane{}
@@ -71,15 +78,15 @@ func (ControlPlane) Default(_ context.Context, controlPlane *controlplanev1.K0sm
 }
 
 // ValidateCreate validates a new control plane and warns about settings that have no effect.
-func (ControlPlane) ValidateCreate(
-	_ context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
+func (c ControlPlane) ValidateCreate(
+	ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
 ) (admission.Warnings, error) {
 	_, errs := effectiveConfig(controlPlane)
-	warnings, patchErrs := checkPatches(controlPlane)
-	warnings = append(warnings, persistenceWarning(controlPlane.Spec.ControlPlaneSettings)...)
 	none := &controlplanev1.K0smotronControlPlane{}
+	warnings, settingsErrs := c.validateSettings(ctx, none, controlPlane)
+	warnings = append(warnings, persistenceWarning(controlPlane.Spec.ControlPlaneSettings)...)
 	errs = slices.Concat(errs, validateVersion(none, controlPlane.Spec.Version), validateMovable(none, controlPlane),
-		validateBackup(none, controlPlane), validateEtcdImage(controlPlane), patchErrs)
+		validateBackup(none, controlPlane), validateEtcdImage(controlPlane), settingsErrs)
 	return warnings, invalid(controlPlane, errs)
 }
 
@@ -89,18 +96,6 @@ func validateEtcdImage(controlPlane *controlplanev1.K0smotronControlPlane) field
 		return field.ErrorList{field.Invalid(field.NewPath("spec", "storage", "etcd", "image"), image, err.Error())}
 	}
 	return nil
-}
-
-// checkPatches returns the warnings and errors for spec.patches.
-func checkPatches(controlPlane *controlplanev1.K0smotronControlPlane) (admission.Warnings, field.ErrorList) {
-	names := desired.Names{Namespace: controlPlane.Namespace, Cluster: controlPlane.Name}
-	warnings, err := desired.CheckPatches(names, controlPlane.Spec.ControlPlaneSettings)
-	if err != nil {
-		return nil, field.ErrorList{
-			field.Invalid(field.NewPath("spec", "patches"), len(controlPlane.Spec.Patches), err.Error()),
-		}
-	}
-	return warnings, nil
 }
 
 func persistenceWarning(settings controlplanev1.ControlPlaneSettings) admission.Warnings {
@@ -114,14 +109,14 @@ func persistenceWarning(settings controlplanev1.ControlPlaneSettings) admission.
 
 // ValidateUpdate validates changed fields and enforces immutability. Unchanged fields are not validated, so that an object
 // that a newer provider version would reject can still have its finalizer removed.
-func (ControlPlane) ValidateUpdate(
-	_ context.Context, before, after *controlplanev1.K0smotronControlPlane,
+func (c ControlPlane) ValidateUpdate(
+	ctx context.Context, before, after *controlplanev1.K0smotronControlPlane,
 ) (admission.Warnings, error) {
 	var errs field.ErrorList
 	same := string(before.Spec.K0sConfig.Raw) == string(after.Spec.K0sConfig.Raw) &&
 		before.Spec.Version == after.Spec.Version && before.Spec.Image == after.Spec.Image &&
 		reflect.DeepEqual(before.Spec.K0sBuild, after.Spec.K0sBuild) &&
-		reflect.DeepEqual(before.Spec.Mounts, after.Spec.Mounts)
+		reflect.DeepEqual(before.Spec.Mounts, after.Spec.Mounts) && reflect.DeepEqual(before.Spec.Patches, after.Spec.Patches)
 	if !same {
 		var requested k0sconfig.Config
 		if requested, errs = effectiveConfig(after); len(errs) == 0 {
@@ -135,10 +130,8 @@ func (ControlPlane) ValidateUpdate(
 	if !reflect.DeepEqual(before.Spec.Persistence, after.Spec.Persistence) {
 		warnings = append(warnings, persistenceWarning(after.Spec.ControlPlaneSettings)...)
 	}
-	if !reflect.DeepEqual(before.Spec.Patches, after.Spec.Patches) {
-		patchWarnings, patchErrs := checkPatches(after)
-		warnings, errs = append(warnings, patchWarnings...), append(errs, patchErrs...)
-	}
+	settingsWarnings, settingsErrs := c.validateSettings(ctx, before, after)
+	warnings, errs = append(warnings, settingsWarnings...), append(errs, settingsErrs...)
 	errs = slices.Concat(errs, validateBackup(before, after), validateMovable(before, after),
 		validateMoveUpdate(before, after))
 	return warnings, invalid(after, errs)
@@ -237,7 +230,7 @@ func effectiveConfig(controlPlane *controlplanev1.K0smotronControlPlane) (k0scon
 	if err != nil {
 		return config, append(errs, fieldErrors(err)...)
 	}
-	files := fieldErrors(desired.CheckFiles(config.NodeLocal, controlPlane.Spec.Mounts))
+	files := fieldErrors(desired.CheckFiles(config, controlPlane.Spec.ControlPlaneSettings))
 	charts := fieldErrors(desired.CheckCharts(release, config.ClusterWide))
 	return config, slices.Concat(errs, files, charts)
 }

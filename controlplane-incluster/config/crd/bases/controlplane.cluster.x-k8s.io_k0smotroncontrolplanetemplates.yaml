@@ -85,8 +85,9 @@ spec:
                       from this template.
                     properties:
                       affinity:
-                        description: affinity contains the scheduling affinity rules
-                          for the k0s and etcd pods.
+                        description: |-
+                          affinity contains the scheduling affinity rules for all pods. An anti-affinity term that selects the control plane's
+                          own pods separates k0s pods from each other and etcd pods from each other.
                         properties:
                           nodeAffinity:
                             description: Describes node affinity scheduling rules
@@ -1173,8 +1174,8 @@ spec:
                         x-kubernetes-list-type: atomic
                       k0sBuild:
                         description: |-
-                          k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if neither version nor image specifies one. It is intended
-                          for ClusterClasses, where the topology specifies only a Kubernetes version. Defaults to 0.
+                          k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if neither version nor image specifies one. Build numbers
+                          start at 0 for each Kubernetes version, so review k0sBuild whenever you change version. Defaults to 0.
                         format: int32
                         maximum: 9999
                         minimum: 0
@@ -1213,10 +1214,11 @@ spec:
                       manifests:
                         description: |-
                           manifests are volumes with Kubernetes manifests that k0s applies to the workload cluster. Resources that are removed
-                          from the manifests are deleted from the workload cluster.
+                          from the manifests are deleted from the workload cluster. Changes need no rollout, unless they add or remove a claim.
                         items:
                           description: Manifest is a Secret, ConfigMap or PersistentVolumeClaim
-                            whose *.yaml files k0s applies to the workload cluster.
+                            whose *.yaml and *.yml files k0s applies to the workload
+                            cluster.
                           properties:
                             configMap:
                               description: configMap is a ConfigMap in the same namespace.
@@ -1287,8 +1289,8 @@ spec:
                               type: object
                               x-kubernetes-map-type: atomic
                             name:
-                              description: name is the name of the k0s manifest stack,
-                                which is a directory under /var/lib/k0s/manifests.
+                              description: name identifies the entry. Renaming an
+                                entry does not affect its resources.
                               maxLength: 63
                               minLength: 1
                               type: string
@@ -1394,7 +1396,7 @@ spec:
                       mounts:
                         description: |-
                           mounts are Secrets, ConfigMaps and PersistentVolumeClaims to mount in the k0s container, for example to provide an
-                          audit policy file to the API server.
+                          audit policy file to the API server. By default, editing a mounted Secret or ConfigMap triggers a rollout.
                         items:
                           description: Mount is a volume to mount in the k0s container.
                           properties:
@@ -1478,7 +1480,10 @@ spec:
                               - message: path would hide files that k0s needs; use
                                   a dedicated directory, for example under /var/lib/k0s
                                 rule: '!(self in [''/run'', ''/tmp'', ''/var'', ''/var/lib'',
-                                  ''/var/lib/k0s'', ''/var/lib/k0s/pki'', ''/var/lib/k0s/bin''])'
+                                  ''/var/lib/k0s'', ''/var/lib/k0s/pki'', ''/var/lib/k0s/bin'',
+                                  ''/var/lib/k0s/manifests'', ''/var/lib/k0s/k0s.yaml'',
+                                  ''/run/k0s'', ''/etc'', ''/usr'', ''/usr/local'',
+                                  ''/usr/local/bin'', ''/proc'', ''/dev''])'
                             persistentVolumeClaim:
                               description: persistentVolumeClaim is a PersistentVolumeClaim
                                 in the same namespace.
@@ -1564,6 +1569,15 @@ spec:
                                     More info: https://kubernetes.io/docs/concepts/storage/volumes#secret
                                   type: string
                               type: object
+                            updatePolicy:
+                              description: |-
+                                updatePolicy determines the effect of editing the Secret or ConfigMap. Rollout, the default, replaces the pods, and
+                                the old pods keep the previous content until a new pod is ready. InPlace updates the files in the running pods
+                                without testing them; use it for files that the API server reloads.
+                              enum:
+                              - Rollout
+                              - InPlace
+                              type: string
                           required:
                           - path
                           type: object
@@ -1573,6 +1587,10 @@ spec:
                             rule: '(has(self.secret) ? 1 : 0) + (has(self.configMap)
                               ? 1 : 0) + (has(self.persistentVolumeClaim) ? 1 : 0)
                               == 1'
+                          - message: changes in a persistentVolumeClaim cannot trigger
+                              a rollout; remove updatePolicy, or use a secret or configMap
+                            rule: '!has(self.persistentVolumeClaim) || !has(self.updatePolicy)
+                              || self.updatePolicy == ''InPlace'''
                         maxItems: 32
                         minItems: 1
                         type: array
@@ -1588,7 +1606,8 @@ spec:
                       patches:
                         description: |-
                           patches modify the generated pod templates and Service. Use them only for settings that have no dedicated field,
-                          because the generated objects can change between provider releases.
+                          because the generated objects can change between provider releases. Host access, ServiceAccount tokens and
+                          externalIPs are rejected unless the manager runs with --allow-unsafe-patches.
                         items:
                           description: Patch modifies objects that the provider generates.
                             Patches are validated at admission.
@@ -1598,9 +1617,9 @@ spec:
                                 objects.
                               properties:
                                 content:
-                                  description: content is the patch as YAML or JSON.
-                                    For a Deployment or StatefulSet, only changes
-                                    to spec.template take effect.
+                                  description: |-
+                                    content is the patch as YAML or JSON. For a Deployment or StatefulSet, it can change labels, annotations and
+                                    spec.template. For the k0s Deployment, it can also change strategy, minReadySeconds and progressDeadlineSeconds.
                                   maxLength: 65536
                                   minLength: 2
                                   type: string

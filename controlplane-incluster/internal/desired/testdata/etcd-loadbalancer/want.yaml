@@ -149,6 +149,7 @@ spec:
         - --peers=tiger-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
         - --etcd=
+        - --manifest-sources=/manifests
         command:
         - /sidecar
         - health
@@ -187,6 +188,9 @@ spec:
           readOnly: true
         - mountPath: /identity
           name: identity
+          readOnly: true
+        - mountPath: /manifests/secret
+          name: manifest-secret
           readOnly: true
       enableServiceLinks: false
       hostname: k0s
@@ -266,6 +270,11 @@ spec:
         secret:
           defaultMode: 292
           secretName: tiger-identity
+      - name: manifest-secret
+        secret:
+          defaultMode: 256
+          optional: true
+          secretName: tiger-manifests
       - name: files
         secret:
           defaultMode: 256
@@ -294,7 +303,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-fd15a3e35d
+          secretName: tiger-k0s-6253d30155
 status: {}
 ---
 apiVersion: policy/v1
@@ -1036,6 +1045,11 @@ spec:
         secret:
           defaultMode: 292
           secretName: tiger-identity
+      - name: manifest-secret
+        secret:
+          defaultMode: 256
+          optional: true
+          secretName: tiger-manifests
       - name: files
         secret:
           defaultMode: 256
@@ -1064,7 +1078,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-fd15a3e35d
+          secretName: tiger-k0s-6253d30155
       - name: certificates
         secret:
           defaultMode: 288
@@ -1156,21 +1170,6 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: default
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            cluster.x-k8s.io/cluster-name: tiger
-            k0smotron.io/role: backup
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            cluster.x-k8s.io/cluster-name: tiger
-            k0smotron.io/role: backup
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - emptyDir: {}
         name: snapshots
@@ -1389,21 +1388,6 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: default
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            cluster.x-k8s.io/cluster-name: tiger
-            k0smotron.io/role: restore
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            cluster.x-k8s.io/cluster-name: tiger
-            k0smotron.io/role: restore
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - emptyDir: {}
         name: snapshots

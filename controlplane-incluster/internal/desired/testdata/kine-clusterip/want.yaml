@@ -147,6 +147,7 @@ spec:
         - --peers=tiger-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
         - --etcd=
+        - --manifest-sources=/manifests
         command:
         - /sidecar
         - health
@@ -185,6 +186,9 @@ spec:
           readOnly: true
         - mountPath: /identity
           name: identity
+          readOnly: true
+        - mountPath: /manifests/secret
+          name: manifest-secret
           readOnly: true
       enableServiceLinks: false
       hostname: k0s
@@ -264,6 +268,11 @@ spec:
         secret:
           defaultMode: 292
           secretName: tiger-identity
+      - name: manifest-secret
+        secret:
+          defaultMode: 256
+          optional: true
+          secretName: tiger-manifests
       - name: files
         secret:
           defaultMode: 256
@@ -286,7 +295,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-2d69f35b62
+          secretName: tiger-k0s-bc5fd51f5a
 status: {}
 ---
 apiVersion: policy/v1

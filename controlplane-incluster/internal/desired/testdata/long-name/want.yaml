@@ -144,12 +144,6 @@ spec:
         - mountPath: /srv/data
           name: mount-1
           readOnly: true
-        - mountPath: /var/lib/k0s/manifests/cni
-          name: manifest-df08d57eec
-          readOnly: true
-        - mountPath: /var/lib/k0s/manifests/big
-          name: manifest-2a21fe6d59
-          readOnly: true
       - args:
         - --listen=:9444
         - --api-port=6443
@@ -159,6 +153,7 @@ spec:
         - --peers=a-name-that-has-exactly-sixty-three-characters-7fdafb7811-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
         - --etcd=
+        - --manifest-sources=/manifests
         command:
         - /sidecar
         - health
@@ -197,6 +192,12 @@ spec:
           readOnly: true
         - mountPath: /identity
           name: identity
+          readOnly: true
+        - mountPath: /manifests/secret
+          name: manifest-secret
+          readOnly: true
+        - mountPath: /manifests/claims/big
+          name: manifest-2a21fe6d59
           readOnly: true
       enableServiceLinks: false
       hostname: k0s
@@ -291,9 +292,11 @@ spec:
         persistentVolumeClaim:
           claimName: data
           readOnly: true
-      - configMap:
-          name: cni
-        name: manifest-df08d57eec
+      - name: manifest-secret
+        secret:
+          defaultMode: 256
+          optional: true
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-manifests
       - name: manifest-2a21fe6d59
         persistentVolumeClaim:
           claimName: big
@@ -326,7 +329,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-7b208e7774
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-222ff1d2dc
 status: {}
 ---
 apiVersion: policy/v1
@@ -689,6 +692,7 @@ spec:
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         k0smotron.io/role: backup
+        team: cats
     spec:
       automountServiceAccountToken: false
       containers:
@@ -973,12 +977,6 @@ spec:
         - mountPath: /srv/data
           name: mount-1
           readOnly: true
-        - mountPath: /var/lib/k0s/manifests/cni
-          name: manifest-df08d57eec
-          readOnly: true
-        - mountPath: /var/lib/k0s/manifests/big
-          name: manifest-2a21fe6d59
-          readOnly: true
       nodeSelector:
         pool: control-planes
       priorityClassName: high
@@ -1021,9 +1019,11 @@ spec:
         persistentVolumeClaim:
           claimName: data
           readOnly: true
-      - configMap:
-          name: cni
-        name: manifest-df08d57eec
+      - name: manifest-secret
+        secret:
+          defaultMode: 256
+          optional: true
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-manifests
       - name: manifest-2a21fe6d59
         persistentVolumeClaim:
           claimName: big
@@ -1056,7 +1056,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-7b208e7774
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-222ff1d2dc
       - name: certificates
         secret:
           defaultMode: 288
@@ -1087,6 +1087,7 @@ spec:
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         k0smotron.io/role: backup
+        team: cats
     spec:
       automountServiceAccountToken: false
       containers:
@@ -1144,21 +1145,6 @@ spec:
       tolerations:
       - key: control-planes
         operator: Exists
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
-            k0smotron.io/role: backup
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
-            k0smotron.io/role: backup
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: snapshots
         persistentVolumeClaim:
@@ -1334,21 +1320,6 @@ spec:
       tolerations:
       - key: control-planes
         operator: Exists
-      topologySpreadConstraints:
-      - labelSelector:
-          matchLabels:
-            cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
-            k0smotron.io/role: restore
-        maxSkew: 1
-        topologyKey: kubernetes.io/hostname
-        whenUnsatisfiable: ScheduleAnyway
-      - labelSelector:
-          matchLabels:
-            cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
-            k0smotron.io/role: restore
-        maxSkew: 1
-        topologyKey: topology.kubernetes.io/zone
-        whenUnsatisfiable: ScheduleAnyway
       volumes:
       - name: snapshots
         persistentVolumeClaim:

@@ -1,0 +1,107 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package desired
+
+import (
+	"errors"
+	"fmt"
+	"slices"
+
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/k0sconfig"
+)
+
+// maxPatchedSecrets limits the number of requests that patches cause in each reconcile.
+const maxPatchedSecrets = 32
+
+// Preview contains the patched objects of a spec, with placeholders for everything that the spec does not determine.
+// It is only used for validation.
+type Preview struct {
+	// K0s is the k0s Deployment, and Etcd is a Deployment with the pod template of etcd.
+	K0s, Etcd *appsv1.Deployment
+	Service   *corev1.Service
+	// PatchedSecrets are the Secrets that the pods can read only because of patches.
+	PatchedSecrets []Reference
+	// Warnings describe the parts of patches that have no effect.
+	Warnings []string
+}
+
+// NewPreview renders a spec. It returns an error for a patch that cannot be applied.
+func NewPreview(names Names, spec controlplanev1.K0smotronControlPlaneSpec) (Preview, error) {
+	settings, p := spec.ControlPlaneSettings, &patcher{patches: spec.Patches}
+	settings.Patches = nil
+	p.warnAboutTargets()
+	release, err := ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
+	if err != nil {
+		release.Image = k0sImage // A template has no version, and an invalid one is reported separately.
+	}
+	provider := Provider{Image: "provider"}
+	k0s := K0s{
+		Names: names, Settings: settings, Release: release,
+		External: ExternalEtcd{Endpoints: settings.Storage.External.Endpoints},
+	}.template(provider, k0sconfig.Config{
+		Ports: k0sconfig.Ports{API: k0sconfig.DefaultAPIPort, Konnectivity: k0sconfig.DefaultKonnectivityPort},
+	})
+	etcd := Etcd{Names: names, Settings: settings.Storage.Etcd, Pods: settings.PodSettings}.template(provider, 0)
+	var preview Preview
+	if preview.K0s, err = preview.add(p, names, RoleControlPlane, k0s); err != nil {
+		return preview, err
+	}
+	if preview.Etcd, err = preview.add(p, names, RoleEtcd, etcd); err != nil {
+		return preview, err
+	}
+	preview.Service, err = p.service(Service(names, settings, Endpoint{}, nil))
+	preview.Warnings = p.warnings
+	return preview, err
+}
+
+// add returns a valid Deployment with the patched template, and records the Secrets that the patches add.
+func (p *Preview) add(
+	patches *patcher, names Names, role Role, template corev1.PodTemplateSpec,
+) (*appsv1.Deployment, error) {
+	patched, err := patches.workload(role, template)
+	if err != nil {
+		return nil, err
+	}
+	own := PodSecrets(template.Spec)
+	for _, name := range PodSecrets(patched.Spec.Template.Spec) {
+		if !slices.Contains(own, name) {
+			p.PatchedSecrets = append(p.PatchedSecrets, Reference{KindSecret, name})
+		}
+	}
+	if len(p.PatchedSecrets) > maxPatchedSecrets {
+		return nil, fmt.Errorf("spec.patches reference more than %d Secrets; combine them", maxPatchedSecrets)
+	}
+	addedLater := map[Role]string{RoleControlPlane: volumeFiles, RoleEtcd: volumeData}[role]
+	pod := &patched.Spec.Template.Spec
+	if slices.ContainsFunc(pod.Volumes, func(v corev1.Volume) bool { return v.Name == addedLater }) {
+		return nil, errors.New("spec.patches add a volume named " + addedLater + ", which is reserved; choose another name")
+	}
+	pod.Volumes = append(pod.Volumes, emptyDir(addedLater, corev1.StorageMediumDefault))
+	patched.Namespace, patched.Spec.Selector = names.Namespace, &metav1.LabelSelector{MatchLabels: names.Selector(role)}
+	return patched, checkImages(template.Spec, *pod)
+}
+
+// checkImages rejects patches that would make spec.version or spec.storage.etcd.image ineffective, and bypass their rules.
+func checkImages(original, patched corev1.PodSpec) error {
+	for name, fields := range map[string]string{
+		ContainerK0s: "spec.image and spec.version", ContainerEtcd: "spec.storage.etcd.image",
+	} {
+		tag, image := tagOf(containerOf(original.Containers, name).Image), containerOf(patched.Containers, name).Image
+		if tag != "" && tagOf(image) != tag {
+			return fmt.Errorf("spec.patches set the image of container %s to %q, but its tag must be %s; remove the image "+
+				"from the patch and use %s", name, image, tag, fields)
+		}
+	}
+	return nil
+}
+
+// CheckPatches returns the warnings and the error of [NewPreview] for settings without a version.
+func CheckPatches(names Names, settings controlplanev1.ControlPlaneSettings) ([]string, error) {
+	preview, err := NewPreview(names, controlplanev1.K0smotronControlPlaneSpec{ControlPlaneSettings: settings})
+	return preview.Warnings, err
+}

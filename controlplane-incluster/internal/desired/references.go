@@ -1,0 +1,90 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package desired
+
+import (
+	"fmt"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/utils/ptr"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+)
+
+// Kinds of a [Reference].
+const (
+	KindSecret    = "Secret"
+	KindConfigMap = "ConfigMap"
+)
+
+// Reference identifies a Secret or ConfigMap in the control plane's namespace.
+type Reference struct{ Kind, Name string }
+
+// String returns the kind and the name.
+func (r Reference) String() string { return r.Kind + " " + r.Name }
+
+// Content is the observed state of a referenced object.
+type Content struct {
+	Data map[string][]byte
+	// Err is set if the object could not be read or must not be used.
+	Err error
+}
+
+// Contents has an entry for every referenced object, except for those that do not exist.
+type Contents map[Reference]Content
+
+// References returns the objects that spec.mounts and spec.manifests reference. It may contain duplicates.
+func References(settings controlplanev1.ControlPlaneSettings) []Reference {
+	var references []Reference
+	for _, mount := range settings.Mounts {
+		if mount.PersistentVolumeClaim == nil {
+			references = append(references, projectionOf(mount.Secret, mount.ConfigMap).Reference)
+		}
+	}
+	for _, manifest := range settings.Manifests {
+		if manifest.PersistentVolumeClaim == nil {
+			references = append(references, projectionOf(manifest.Secret, manifest.ConfigMap).Reference)
+		}
+	}
+	return references
+}
+
+// projection contains the fields that Secret volumes and ConfigMap volumes have in common.
+type projection struct {
+	Reference
+
+	items    []corev1.KeyToPath
+	mode     *int32
+	optional *bool
+}
+
+func projectionOf(secret *corev1.SecretVolumeSource, configMap *corev1.ConfigMapVolumeSource) projection {
+	if secret != nil {
+		return projection{Reference{KindSecret, secret.SecretName}, secret.Items, secret.DefaultMode, secret.Optional}
+	}
+	source := ptr.Deref(configMap, corev1.ConfigMapVolumeSource{})
+	return projection{Reference{KindConfigMap, source.Name}, source.Items, source.DefaultMode, source.Optional}
+}
+
+// selectFrom returns the selected keys with their values, or an error if the kubelet could not mount the volume.
+func (p projection) selectFrom(contents Contents) (map[string][]byte, error) {
+	content, exists := contents[p.Reference]
+	required := !ptr.Deref(p.optional, false)
+	switch {
+	case content.Err != nil:
+		return nil, content.Err
+	case !exists && required:
+		return nil, fmt.Errorf("%s does not exist; create it, or correct the name", p.Reference)
+	case len(p.items) == 0:
+		return content.Data, nil
+	}
+	selected := map[string][]byte{}
+	for _, item := range p.items {
+		if value, found := content.Data[item.Key]; found {
+			selected[item.Key] = value
+		} else if required {
+			return nil, fmt.Errorf("%s has no key %q; add the key, or correct items", p.Reference, item.Key)
+		}
+	}
+	return selected, nil
+}

@@ -1,0 +1,32 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package state
+
+import (
+	corev1 "k8s.io/api/core/v1"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+)
+
+// Settings is the state of spec.patches, spec.mounts and spec.manifests.
+type Settings struct {
+	// Err is set if the pod settings or patches are invalid or restricted. Existing pods then keep their templates.
+	Err error
+	// Preview is zero if Err is set.
+	Preview desired.Preview
+	// Contents are the referenced Secrets and ConfigMaps.
+	Contents desired.Contents
+	// MountCopies are the copies of mounts for all revisions.
+	MountCopies     []corev1.Secret
+	ManifestsSecret *corev1.Secret
+}
+
+// PodSettings returns the pod settings of the spec. While they are rejected, it omits those that can grant privileges.
+func (s *State) PodSettings() controlplanev1.PodSettings {
+	settings := s.ControlPlane.Spec.PodSettings
+	if s.Settings.Err != nil {
+		settings.Patches, settings.PodMetadata.Annotations = nil, nil
+	}
+	return settings
+}

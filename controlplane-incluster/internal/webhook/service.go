@@ -1,0 +1,42 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package webhook
+
+import (
+	"encoding/json"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/shared/contract"
+)
+
+// validateServiceChange rejects changes that disconnect machines from an endpoint that the provider chose. Unlike the
+// CRD's rules, it covers patches, and an externalAddress that only repeats the address of the Service.
+func validateServiceChange(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
+	var identity desired.Identity
+	err := json.Unmarshal([]byte(before.Annotations[contract.IdentityAnnotation]), &identity)
+	published := identity.Endpoint
+	if err != nil || published.Host == "" || published.Source == desired.SourceUser {
+		return nil
+	}
+	old := desired.Service(desired.Names{}, before.Spec.ControlPlaneSettings, published, nil).Spec
+	next := desired.Service(desired.Names{}, after.Spec.ControlPlaneSettings, published, nil).Spec
+	keeps := func(name string, number int32) bool {
+		serves := func(p corev1.ServicePort) bool {
+			return p.Name == name && (p.NodePort == number || p.Port == number && published.Source != desired.SourceNode)
+		}
+		return slices.ContainsFunc(next.Ports, serves) || !slices.ContainsFunc(old.Ports, serves)
+	}
+	if old.Type == next.Type && keeps(desired.PortAPI, published.Port) &&
+		keeps(desired.PortKonnectivity, published.KonnectivityPort) {
+		return nil
+	}
+	return field.ErrorList{field.Forbidden(specPath("service"), fmt.Sprintf("the type and ports of the Service cannot "+
+		"change, also not with patches or an externalAddress, because machines connect to it at %s; to expose the API "+
+		"server in another way, create your own Service and add its address to spec.k0sConfig.spec.api.sans", published.URL()))}
+}

@@ -1,0 +1,219 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package webhook
+
+import (
+	"cmp"
+	"context"
+	_ "crypto/sha256" // Registers the algorithm of image digests.
+	"net"
+	"reflect"
+	"slices"
+	"strconv"
+	"strings"
+
+	"github.com/distribution/reference"
+	appsv1 "k8s.io/api/apps/v1"
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+)
+
+// validateSettings validates the typed fields and the objects that are generated from them. It omits the errors that
+// before already had, so that a stricter manager does not block unrelated changes.
+func (c ControlPlane) validateSettings(
+	ctx context.Context, before, after *controlplanev1.K0smotronControlPlane,
+) (admission.Warnings, field.ErrorList) {
+	if before.Spec.Version == after.Spec.Version &&
+		reflect.DeepEqual(before.Spec.ControlPlaneSettings, after.Spec.ControlPlaneSettings) {
+		return nil, nil
+	}
+	ctx, cancel := context.WithTimeout(ctx, dryRunTimeout)
+	defer cancel()
+	warnings, errs := c.checkSettings(ctx, after)
+	if len(errs) > 0 && before.Spec.Version != "" {
+		_, existing := c.checkSettings(ctx, before)
+		errs = slices.DeleteFunc(errs, func(err *field.Error) bool {
+			return slices.ContainsFunc(existing, func(old *field.Error) bool { return old.Error() == err.Error() })
+		})
+	}
+	errs = append(errs, validateServiceChange(before, after)...)
+	return slices.Concat(warnings, changeWarnings(before, after), buildWarning(before.Spec, after.Spec)), errs
+}
+
+func (c ControlPlane) checkSettings(
+	ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
+) (admission.Warnings, field.ErrorList) {
+	spec := controlPlane.Spec
+	errs := slices.Concat(validateNames(spec), validateMetadata(spec), validateImages(spec), validateAddresses(spec),
+		validateFlags(spec))
+	// The name of a control plane can be too long for a Cluster.
+	cluster := strings.TrimRight(controlPlane.Name[:min(len(controlPlane.Name), validation.LabelValueMaxLength)], "-.")
+	names := desired.Names{
+		Namespace: controlPlane.Namespace, Cluster: cmp.Or(controlPlane.Labels[clusterv1.ClusterNameLabel], cluster),
+	}
+	preview, err := desired.NewPreview(names, spec)
+	if err == nil && !c.AllowUnsafePatches {
+		err = preview.CheckRestrictions()
+	}
+	if err != nil {
+		return nil, append(errs, field.Invalid(specPath("patches"), field.OmitValueType{}, err.Error()))
+	}
+	if len(errs) == 0 {
+		errs = c.validateGenerated(ctx, names, spec, preview)
+	}
+	return append(preview.Warnings, strategyWarning(spec, preview.K0s.Spec.Strategy)...), errs
+}
+
+func specPath(name string) *field.Path { return field.NewPath("spec", name) }
+
+// validateNames rejects references that no object can match. Kubernetes accepts them in a pod, which then never starts.
+func validateNames(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorList {
+	var errs field.ErrorList
+	check := func(path *field.Path, name string) {
+		if problems := validation.IsDNS1123Subdomain(name); len(problems) > 0 {
+			errs = append(errs, field.Invalid(path, name, "must be the name of an object: "+problems[0]))
+		}
+	}
+	for _, optional := range []struct{ path, name string }{
+		{"storage.etcd.persistence.storageClass", spec.Storage.Etcd.Persistence.StorageClass},
+		{"storage.kine.dataSourceSecretName", spec.Storage.Kine.DataSourceSecretName},
+		{"storage.external.secretName", spec.Storage.External.SecretName},
+	} {
+		if optional.name != "" {
+			check(specPath(optional.path), optional.name)
+		}
+	}
+	for i, secret := range spec.ImagePullSecrets {
+		check(specPath("imagePullSecrets").Index(i), secret.Name)
+	}
+	for i, mount := range spec.Mounts {
+		check(specPath("mounts").Index(i), sourceName(mount.Secret, mount.ConfigMap, mount.PersistentVolumeClaim))
+	}
+	for i, entry := range spec.Manifests {
+		check(specPath("manifests").Index(i), sourceName(entry.Secret, entry.ConfigMap, entry.PersistentVolumeClaim))
+	}
+	return errs
+}
+
+func sourceName(
+	secret *corev1.SecretVolumeSource,
+	configMap *corev1.ConfigMapVolumeSource,
+	claim *corev1.PersistentVolumeClaimVolumeSource,
+) string {
+	return cmp.Or(ptr.Deref(secret, corev1.SecretVolumeSource{}).SecretName,
+		ptr.Deref(configMap, corev1.ConfigMapVolumeSource{}).Name,
+		ptr.Deref(claim, corev1.PersistentVolumeClaimVolumeSource{}).ClaimName)
+}
+
+func validateMetadata(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorList {
+	check := func(name string, metadata clusterv1.ObjectMeta) field.ErrorList {
+		errs := metadata.Validate(specPath(name))
+		if err := desired.CheckReservedKeys("the metadata", metadata.Labels, metadata.Annotations); err != nil {
+			errs = append(errs, field.Forbidden(specPath(name), err.Error()))
+		}
+		return errs
+	}
+	return slices.Concat(check("podMetadata", spec.PodMetadata),
+		check("kubeconfigSecretMetadata", spec.KubeconfigSecretMetadata),
+		check("service", clusterv1.ObjectMeta{Annotations: spec.Service.Annotations}))
+}
+
+// validateImages uses the kubelet's parser. The API server does not validate images.
+func validateImages(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorList {
+	check := func(name, image string) field.ErrorList {
+		if _, err := reference.ParseNormalizedNamed(image); err != nil && image != "" {
+			return field.ErrorList{field.Invalid(specPath(name), image, err.Error()+"; use registry/repository[:tag]")}
+		}
+		return nil
+	}
+	return append(check("image", spec.Image), check("storage.etcd.image", spec.Storage.Etcd.Image)...)
+}
+
+func validateAddresses(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorList {
+	var errs field.ErrorList
+	if address := spec.ExternalAddress; address != "" && !validAddress(address) {
+		errs = append(errs, field.Invalid(specPath("externalAddress"), address,
+			"must be a DNS name or an IP address, with an optional port from 1 to 65535"))
+	}
+	if host := spec.ControlPlaneEndpoint.Host; host != "" && !validHost(host) {
+		errs = append(errs, field.Invalid(specPath("controlPlaneEndpoint.host"), host, "must be a DNS name or an IP address"))
+	}
+	for i, endpoint := range spec.Storage.External.Endpoints {
+		if !validAddress(strings.TrimPrefix(endpoint, "https://")) {
+			errs = append(errs, field.Invalid(specPath("storage.external.endpoints").Index(i), endpoint,
+				"must be https://host:port, with a port from 1 to 65535"))
+		}
+	}
+	return errs
+}
+
+func validAddress(address string) bool {
+	host, port, err := net.SplitHostPort(address)
+	if err != nil {
+		return validHost(strings.Trim(address, "[]"))
+	}
+	number, err := strconv.ParseUint(port, 10, 16)
+	return err == nil && number > 0 && validHost(host)
+}
+
+func validHost(host string) bool {
+	name := strings.TrimSuffix(strings.ToLower(host), ".")
+	return net.ParseIP(host) != nil || len(validation.IsDNS1123Subdomain(name)) == 0
+}
+
+func strategyWarning(spec controlplanev1.K0smotronControlPlaneSpec, strategy appsv1.DeploymentStrategy) admission.Warnings {
+	replicas := int(max(1, ptr.Deref(spec.Replicas, 1)))
+	limit := ptr.Deref(strategy.RollingUpdate, appsv1.RollingUpdateDeployment{}).MaxUnavailable
+	unavailable, err := intstr.GetScaledValueFromIntOrPercent(limit, replicas, false)
+	if strategy.Type != appsv1.RecreateDeploymentStrategyType && (err != nil || unavailable < replicas) {
+		return nil
+	}
+	return admission.Warnings{"spec.patches: this strategy stops all k0s pods before a new pod is ready, so every rollout " +
+		"interrupts the API server, and an invalid change keeps it down until you revert the change"}
+}
+
+// buildWarning reports a build number that was probably chosen for the previous version.
+func buildWarning(before, after controlplanev1.K0smotronControlPlaneSpec) admission.Warnings {
+	release, err := desired.ReleaseOf(after.Version, after.Image, after.K0sBuild)
+	unset, _ := desired.ReleaseOf(after.Version, after.Image, nil)
+	if err != nil || before.Version == after.Version || !ptr.Equal(before.K0sBuild, after.K0sBuild) || release.Image == unset.Image {
+		return nil
+	}
+	return admission.Warnings{"spec.version changed but spec.k0sBuild did not; check that the image " + release.Image + " exists"}
+}
+
+// changeWarnings describes accepted settings that do less than users may expect.
+func changeWarnings(before, after *controlplanev1.K0smotronControlPlane) admission.Warnings {
+	var warnings admission.Warnings
+	size := after.Spec.Storage.Etcd.Persistence.Size
+	if before.Initialized() && size.Cmp(before.Spec.Storage.Etcd.Persistence.Size) < 0 {
+		warnings = append(warnings, "spec.storage.etcd.persistence.size: volumes never shrink; to use smaller volumes, "+
+			"restore a backup into a new Cluster")
+	}
+	wereDisabled := desired.DisabledComponents(before.Spec.ControlPlaneSettings)
+	for _, component := range desired.DisabledComponents(after.Spec.ControlPlaneSettings) {
+		stack := map[string]string{
+			"coredns": "coredns", "kube-proxy": "kubeproxy", "metrics-server": "metricserver",
+			"konnectivity-server": "konnectivity", "network-provider": "kuberouter,calico,calico_init",
+		}[component]
+		if stack != "" && before.Initialized() && !slices.Contains(wereDisabled, component) {
+			warnings = append(warnings, "spec.controlPlaneFlags: k0s does not uninstall "+component+"; after the rollout, "+
+				"delete the objects that match 'k0s.k0sproject.io/stack in ("+stack+")' in the workload cluster")
+		}
+	}
+	for _, mount := range after.Spec.Mounts {
+		if strings.HasPrefix(mount.Path, "/var/lib/k0s/manifests/") {
+			warnings = append(warnings, "spec.mounts: removing the mount "+mount.Path+" will not delete its objects from "+
+				"the workload cluster; use spec.manifests instead")
+		}
+	}
+	return warnings
+}
