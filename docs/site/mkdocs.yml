@@ -76,6 +76,7 @@ nav:
     - hosted/high-availability.md
     - Upgrading: hosted/upgrading.md
     - hosted/backup.md
+    - hosted/copies.md
     - hosted/certificates.md
     - Moving: hosted/move.md
     - Deleting: hosted/deletion.md

@@ -118,7 +118,7 @@ func hostedRules() []rule {
 			},
 			CaseConfigTakesEffect,
 		},
-		{KindKey, []string{"storage.kine.dataSource"}, CaseKineIsStarted},
+		{KindKey, []string{"storage.kine.dataSource", "storage.kine.extraArgs"}, CaseKineIsStarted},
 		{KindClusterKey, []string{
 			"konnectivity.agentPort", "konnectivity.externalAddress", "network.podCIDR", "network.provider", "workerProfiles",
 			"network.kubeProxy.disabled", "network.kubeProxy.mode", "controllerManager.extraArgs", "scheduler.extraArgs",

@@ -289,6 +289,11 @@ func (c *controlPlane) caseKineIsStarted(t *testing.T) {
 		arguments, err := c.command(t.Context(), "cat", "/tmp/kine.arguments").Output()
 		return err == nil && strings.Contains(string(arguments), "--endpoint="+c.config.Spec.Storage.Kine.DataSource+"\n")
 	}, waitTimeout, 200*time.Millisecond, "kine gets the data source")
+	arguments, err := c.command(t.Context(), "cat", "/tmp/kine.arguments").Output()
+	require.NoError(t, err)
+	for flag, value := range c.config.Spec.Storage.Kine.ExtraArgs {
+		assert.Contains(t, string(arguments), "--"+flag+"="+value+"\n")
+	}
 	k0s.stop(t)
 }
 

@@ -51,7 +51,8 @@ type nodeConfig struct {
 		Storage struct {
 			Type string `json:"type"`
 			Kine struct {
-				DataSource string `json:"dataSource"`
+				DataSource string            `json:"dataSource"`
+				ExtraArgs  map[string]string `json:"extraArgs"`
 			} `json:"kine"`
 			Etcd struct {
 				ExtraArgs       map[string]string `json:"extraArgs"`
@@ -144,6 +145,7 @@ func (c *controlPlane) collectFiles(t *testing.T, etcdClient pki.Pair) {
 	t.Helper()
 	contents := map[string][]byte{
 		"k0s.yaml":                      []byte(c.hosted.Config[configFile]),
+		"pki/client-ca.crt":             c.pairs[pki.KubernetesCA].Cert,
 		"pki/etcd-ca.crt":               c.pairs[pki.EtcdCA].Cert,
 		"pki/apiserver-etcd-client.crt": etcdClient.Cert,
 		"pki/apiserver-etcd-client.key": etcdClient.Key,

@@ -105,11 +105,11 @@ func Get(target Getter, conditionType string) *metav1.Condition {
 }
 
 // Summary combines conditions of target. The result has the status and reason of the first False condition, or else of
-// the first Unknown or missing condition. If all are True, it is True with trueReason. The message lists every condition
-// that is not True, in the given order.
+// the first Unknown or missing condition. If all are True, it is True with trueReason. The message lists the False
+// conditions and then the Unknown ones, each in the given order.
 func Summary(target Getter, trueReason string, conditionTypes ...string) Result {
 	summary := True(trueReason, "")
-	var messages []string
+	messages := map[metav1.ConditionStatus][]string{}
 	for _, conditionType := range conditionTypes {
 		condition := Get(target, conditionType)
 		if condition == nil {
@@ -121,8 +121,9 @@ func Summary(target Getter, trueReason string, conditionTypes ...string) Result 
 		if summary.Status != metav1.ConditionFalse && summary.Status != condition.Status {
 			summary.Status, summary.Reason = condition.Status, condition.Reason
 		}
-		messages = append(messages, conditionType+": "+cmp.Or(condition.Message, condition.Reason))
+		message := conditionType + ": " + cmp.Or(condition.Message, condition.Reason)
+		messages[condition.Status] = append(messages[condition.Status], message)
 	}
-	summary.Message = strings.Join(messages, "; ")
+	summary.Message = strings.Join(slices.Concat(messages[metav1.ConditionFalse], messages[metav1.ConditionUnknown]), "; ")
 	return summary
 }

@@ -29,6 +29,11 @@ const (
 	EndpointAnnotation = "k0smotron.io/endpoint"
 	// DatabaseAnnotation on a K0sControlPlane is a fingerprint of the location of its external datastore.
 	DatabaseAnnotation = "k0smotron.io/database"
+	// AdoptDatabaseAnnotation is set by the user to let a hosted control plane take over a kine database that contains
+	// data. Its value is a token for one database and its current owner, so it cannot affect another database.
+	AdoptDatabaseAnnotation = "k0smotron.io/adopt-database"
+	// KubeconfigGenerationAnnotation on a hosted k0s pod is the generation of the kubeconfigs that the pod accepts.
+	KubeconfigGenerationAnnotation = "k0smotron.io/kubeconfig-generation"
 	// ReinitializeAnnotation is set by the user to replace a hosted cluster that has lost its data with an empty one. Its
 	// value identifies the lost datastore, so it cannot affect a later one.
 	ReinitializeAnnotation = "k0smotron.io/reinitialize"

@@ -8,12 +8,20 @@ const (
 	OnePodPerNode = BaseURL + "hosted/configuration/#one-pod-per-node"
 	// EtcdDataLost explains how to recover when an etcd member has lost its data.
 	EtcdDataLost = BaseURL + "troubleshooting/hosted/#etcd-data-lost"
+	// CopiedNamespace explains why a hosted control plane does not start in another namespace.
+	CopiedNamespace = BaseURL + "hosted/copies/#copied-namespaces"
+	// ForeignDatabase explains how to take over a kine database that contains data.
+	ForeignDatabase = BaseURL + "hosted/copies/#databases-of-other-clusters"
+	// ExternalEtcdUsers explains how to restrict a cluster to its prefix in a shared etcd.
+	ExternalEtcdUsers = BaseURL + "hosted/storage/#external-etcd"
 	// EtcdPrefixInUse explains how to adopt existing data in an external etcd.
 	EtcdPrefixInUse = BaseURL + "troubleshooting/hosted/#external-etcd-prefix-in-use"
 )
 
 // Links in the conditions of hosted control planes.
 const (
+	// EndpointConflict explains what to do if the endpoint routes to another control plane.
+	EndpointConflict = BaseURL + "hosted/copies/#two-control-planes-with-one-address"
 	// EtcdQuorumLost explains how to recover etcd from one surviving member.
 	EtcdQuorumLost = BaseURL + "troubleshooting/hosted/#etcd-quorum-lost"
 	// EtcdVolumeDeleted explains how to keep the data of a deleted PersistentVolumeClaim.

@@ -71,6 +71,7 @@ type component struct {
 	failure    string
 	verified   bool
 	recheck    bool
+	renewed    bool
 }
 
 func (m *Monitor) checkLeases(ctx context.Context, c client.Reader, now time.Time, names []string) error {
@@ -104,6 +105,7 @@ func (c *component) observe(now time.Time, current lease) {
 		c.deadline = now.Add(max(current.duration, defaultLeaseDuration) + takeoverTimeout)
 	case !current.renewed.Equal(previous.renewed):
 		c.deadline = now.Add(cmp.Or(current.duration, defaultLeaseDuration) + takeoverTimeout)
+		c.renewed = true
 		c.observeRenewal(previous)
 	case !now.Before(c.deadline):
 		c.failure, c.recheck = cmp.Or(c.failure, stopped), false

@@ -123,3 +123,8 @@ func (m *Monitor) NeedsRecheck() bool {
 	}
 	return false
 }
+
+// Started reports whether every component has renewed its lease since the first check.
+func (m *Monitor) Started() bool {
+	return m.components != nil && !slices.ContainsFunc(m.components, func(c component) bool { return !c.renewed })
+}

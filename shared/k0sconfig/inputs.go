@@ -71,4 +71,6 @@ type Kine struct {
 	// DataSource is the database URL. It contains credentials, so it must be stored only in Secrets and omitted from
 	// errors.
 	DataSource string
+	// ListenAddress, if set, replaces the address on which kine serves the API server.
+	ListenAddress string
 }

@@ -81,10 +81,15 @@ func storageValues(storage Storage) []managedValue {
 			{field: external.child("clientKeyFile"), value: etcd.ClientKeyFile, source: source},
 		}, func(v managedValue) bool { return v.value == "" })
 	case storage.Kine != nil:
-		return []managedValue{
+		values := []managedValue{
 			{field: at("spec.storage.type"), value: "kine", source: source},
 			{field: at("spec.storage.kine.dataSource"), value: storage.Kine.DataSource, source: source, secret: true},
 		}
+		if address := storage.Kine.ListenAddress; address != "" {
+			flag := at("spec.storage.kine.extraArgs.listen-address")
+			values = append(values, managedValue{field: flag, value: address, source: source})
+		}
+		return values
 	default:
 		return nil
 	}

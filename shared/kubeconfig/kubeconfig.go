@@ -10,6 +10,7 @@ import (
 	"k8s.io/client-go/rest"
 	"k8s.io/client-go/tools/clientcmd"
 	clientcmdapi "k8s.io/client-go/tools/clientcmd/api"
+	"k8s.io/utils/ptr"
 
 	"github.com/k0smotron/k0smotron/shared/limits"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -21,18 +22,20 @@ type Admin struct {
 	Cluster string
 	// Server is the URL of kube-apiserver, https://host:port.
 	Server string
+	// ClientCA signs the client certificate. If it is nil, the cluster CA does.
+	ClientCA *pki.CA
 }
 
 func (a Admin) user() string    { return a.Cluster + "-admin" }
 func (a Admin) context() string { return a.user() + "@" + a.Cluster }
 
-// Build returns a kubeconfig with a new admin certificate from the cluster CA. Use [RenewalOf] to check whether a new
+// Build returns a kubeconfig with a new admin certificate. Use [RenewalOf] to check whether a new
 // kubeconfig is needed.
 func Build(issuer pki.Issuer, ca pki.CA, admin Admin) ([]byte, error) {
 	if admin.Cluster == "" || admin.Server == "" {
 		return nil, errors.New("building kubeconfig: cluster name and server are required")
 	}
-	pair, err := issuer.Issue(ca, pki.Admin())
+	pair, err := issuer.Issue(ptr.Deref(admin.ClientCA, ca), pki.Admin())
 	if err != nil {
 		return nil, fmt.Errorf("building kubeconfig: %w", err)
 	}

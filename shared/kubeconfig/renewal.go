@@ -8,6 +8,8 @@ import (
 	"fmt"
 	"time"
 
+	"k8s.io/utils/ptr"
+
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -48,7 +50,8 @@ func RenewalOf(input RenewalInput) pki.Renewal {
 // certificateRenewal applies the rules for all leaf certificates and then the earlier renewal time of kubeconfigs. A
 // certificate that expires with the CA is kept, because a new one would not be valid for longer.
 func certificateRenewal(input RenewalInput, content Content) pki.Renewal {
-	leaf := pki.RenewalInput{Now: input.Now, CA: input.CA, Desired: pki.Admin(), Current: content.Client}
+	signer := ptr.Deref(input.Admin.ClientCA, input.CA)
+	leaf := pki.RenewalInput{Now: input.Now, CA: signer, Desired: pki.Admin(), Current: content.Client}
 	if renewal := pki.RenewalOf(leaf); renewal.Due() {
 		return renewal
 	}

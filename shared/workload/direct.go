@@ -3,7 +3,10 @@
 package workload
 
 import (
+	"cmp"
 	"context"
+	"crypto/tls"
+	"crypto/x509"
 	"encoding/json"
 	"errors"
 	"fmt"
@@ -14,7 +17,6 @@ import (
 	"strings"
 	"time"
 
-	coordinationv1 "k8s.io/api/coordination/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -38,6 +40,23 @@ type DirectOptions struct {
 	Timeout time.Duration
 	// UserAgent identifies the manager to the API server.
 	UserAgent string
+	// Server, if set, replaces the server URL of the kubeconfig.
+	Server string
+	// AcceptServer, if set, is called with the verified serving certificate of every connection. If it returns false, no
+	// request is sent, and the result has the message [OtherControlPlane].
+	AcceptServer func(*x509.Certificate) bool
+}
+
+// OtherControlPlane is the message of a [ProbeResult] for a server that DirectOptions.AcceptServer has rejected.
+const OtherControlPlane = "another control plane with the same CA responded"
+
+var errOtherControlPlane = errors.New(OtherControlPlane)
+
+func (o DirectOptions) verifyConnection(session tls.ConnectionState) error {
+	if !o.AcceptServer(session.PeerCertificates[0]) {
+		return errOtherControlPlane
+	}
+	return nil
 }
 
 // Direct is an uncached connection to one workload API server. It has its own transport, so closing it does not affect
@@ -57,6 +76,7 @@ func NewDirect(content []byte, options DirectOptions) (*Direct, error) {
 	if err != nil {
 		return nil, err
 	}
+	config.Host = cmp.Or(options.Server, config.Host)
 	config.ContentType = runtime.ContentTypeJSON
 	if options.Timeout == 0 {
 		options.Timeout = DefaultTimeout
@@ -71,6 +91,10 @@ func NewDirect(content []byte, options DirectOptions) (*Direct, error) {
 	tlsConfig, err := rest.TLSConfigFor(config)
 	if err != nil {
 		return nil, fmt.Errorf("reading certificates of kubeconfig: %w", err)
+	}
+	if options.AcceptServer != nil {
+		tlsConfig = cmp.Or(tlsConfig, &tls.Config{MinVersion: tls.VersionTLS12})
+		tlsConfig.VerifyConnection = options.verifyConnection
 	}
 	transport := &http.Transport{
 		TLSClientConfig:        tlsConfig,
@@ -139,25 +163,6 @@ func (d *Direct) StorageID(ctx context.Context) (string, ProbeResult) {
 	return limits.Line(string(namespace.UID)), result
 }
 
-// LeaseRenewTimes returns the renewTime of each Lease in kube-system by name, in RFC 3339 format.
-func (d *Direct) LeaseRenewTimes(ctx context.Context) (map[string]string, ProbeResult) {
-	body, result := d.get(ctx, "/apis/coordination.k8s.io/v1/namespaces/"+metav1.NamespaceSystem+"/leases")
-	if !result.OK() {
-		return nil, result
-	}
-	leases := &coordinationv1.LeaseList{}
-	if err := json.Unmarshal(body, leases); err != nil {
-		return nil, ProbeResult{Message: "the API server's response is not a list of Leases"}
-	}
-	renewals := map[string]string{}
-	for i := range leases.Items {
-		if renewed := leases.Items[i].Spec.RenewTime; renewed != nil {
-			renewals[leases.Items[i].Name] = renewed.Format(time.RFC3339Nano)
-		}
-	}
-	return renewals, result
-}
-
 // get sends a GET request for a path, which may include a query string.
 func (d *Direct) get(ctx context.Context, path string) ([]byte, ProbeResult) {
 	plain, query, _ := strings.Cut(path, "?")
@@ -192,6 +197,8 @@ func cause(err error) string {
 	switch {
 	case errors.Is(err, limits.ErrTooLarge):
 		return "the response of the API server exceeds the size limit"
+	case errors.Is(err, errOtherControlPlane):
+		return OtherControlPlane
 	case errors.Is(err, errRedirect):
 		return errRedirect.Error()
 	case errors.As(err, &dns):

@@ -19,13 +19,17 @@ const (
 	// EtcdClusterHealthyCondition is True if the datastore responds and accepts writes. It also applies to kine.
 	EtcdClusterHealthyCondition = "EtcdClusterHealthy"
 
-	// ControlPlaneComponentsHealthyCondition is True while the control plane pods are ready.
+	// ControlPlaneComponentsHealthyCondition is True while a control plane pod is ready, and the scheduler and the
+	// controller manager are running.
 	ControlPlaneComponentsHealthyCondition = "ControlPlaneComponentsHealthy"
 
 	// EndpointReadyCondition is True if the control plane endpoint is known and, once a pod is ready, the API server
 	// responds through it.
 	EndpointReadyCondition = "EndpointReady"
 
+	// KonnectivityReachableCondition is False if a worker is Ready but no konnectivity agent is connected. It does not
+	// affect Available.
+	KonnectivityReachableCondition = "KonnectivityReachable"
 	// ConfigurationAppliedCondition is True if the k0s configuration matches the spec and k0s has reconciled its
 	// cluster-wide part.
 	ConfigurationAppliedCondition = "ConfigurationApplied"
@@ -66,6 +70,14 @@ const (
 	HealthyReason = "Healthy"
 	// NotHealthyReason means that the component is not ready.
 	NotHealthyReason = "NotHealthy"
+	// ComponentFailedReason means that the scheduler or the controller manager has stopped or keeps exiting.
+	ComponentFailedReason = "ComponentFailed"
+	// NotUsedReason means that the component is disabled.
+	NotUsedReason = "NotUsed"
+	// NotIsolatedReason means that an external etcd is healthy, but lets this cluster access the keys of other clusters.
+	NotIsolatedReason = "NotIsolated"
+	// CopiedReason means that the control plane was copied from another namespace and is not started.
+	CopiedReason = "Copied"
 	// NearlyFullReason means that etcd is healthy but its database is close to the quota.
 	NearlyFullReason = "NearlyFull"
 	// HibernatedReason means that all pods are stopped because spec.replicas is 0.
@@ -78,6 +90,8 @@ const (
 	InvalidConfigurationReason = "InvalidConfiguration"
 	// EndpointKnownReason means that the endpoint has been determined and is in use.
 	EndpointKnownReason = "EndpointKnown"
+	// EndpointConflictReason means that the endpoint routes to another control plane with the same CA.
+	EndpointConflictReason = "EndpointConflict"
 	// EndpointUnreachableReason means that the endpoint no longer routes to the control plane.
 	EndpointUnreachableReason = "EndpointUnreachable"
 	// ReconciledReason means that k0s has applied the configuration.

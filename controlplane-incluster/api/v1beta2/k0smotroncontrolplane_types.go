@@ -45,6 +45,12 @@ type K0smotronControlPlaneSpec struct {
 	// +optional
 	ControlPlaneEndpoint clusterv1.APIEndpoint `json:"controlPlaneEndpoint,omitempty,omitzero"`
 
+	// kubeconfigGeneration revokes admin kubeconfigs. Increasing it rolls out the k0s pods and replaces the
+	// <cluster>-kubeconfig Secret, and the new pods reject the kubeconfigs of all other generations. Defaults to 1.
+	// +optional
+	// +kubebuilder:validation:Minimum=1
+	KubeconfigGeneration int32 `json:"kubeconfigGeneration,omitempty"`
+
 	// rollout triggers a rollout without any other change to the spec.
 	// +optional
 	Rollout RolloutSpec `json:"rollout,omitempty,omitzero"`

@@ -112,6 +112,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	prober := controller.NewProber(workload.DirectOptions{
 		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(providerName),
 	}, providerName)
+	prober.Events = events.NewRecorder(mgr.GetClient(), providerName)
 	pods, err := corev1client.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
 	if err != nil {
 		return fmt.Errorf("connecting to the management cluster: %w", err)

@@ -114,24 +114,22 @@ func (f *fleet) add(b *testing.B, listen func(b *testing.B, cluster client.Objec
 // serveAPI starts the API server of a workload cluster.
 func (f *fleet) serveAPI(b *testing.B, cluster client.ObjectKey) int32 {
 	b.Helper()
-	workload := interceptor.NewClient(k0scluster.InMemory(), interceptor.Funcs{List: withLeases})
+	workload := interceptor.NewClient(k0scluster.InMemory(), interceptor.Funcs{Get: withLeases})
 	front := k0scluster.Serve(b, k0scluster.Options{Management: f.client, Cluster: cluster, Workload: workload})
 	front.Open(true)
 	return front.Endpoint().Port
 }
 
 // withLeases returns freshly renewed leases for the scheduler and the controller manager.
-func withLeases(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
-	leases, ok := list.(*unstructured.UnstructuredList)
-	if !ok || leases.GetKind() != "LeaseList" {
-		return c.List(ctx, list, options...)
+func withLeases(
+	ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption,
+) error {
+	lease, ok := object.(*unstructured.Unstructured)
+	if !ok || lease.GetKind() != "Lease" {
+		return c.Get(ctx, key, object, options...)
 	}
-	for _, name := range []string{"kube-controller-manager", "kube-scheduler"} {
-		leases.Items = append(leases.Items, unstructured.Unstructured{Object: map[string]any{
-			"metadata": map[string]any{"name": name},
-			"spec":     map[string]any{"renewTime": time.Now().Format(metav1.RFC3339Micro)},
-		}})
-	}
+	lease.SetName(key.Name)
+	lease.Object["spec"] = map[string]any{"holderIdentity": "k0s", "renewTime": time.Now().Format(metav1.RFC3339Micro)}
 	return nil
 }
 

@@ -18,6 +18,7 @@ import (
 	_ "gocloud.dev/blob/s3blob"                // s3://
 	_ "golang.org/x/crypto/x509roots/fallback" // The image has no CAs.
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 )
 
@@ -44,6 +45,9 @@ func Run(ctx context.Context, args []string) error {
 	report := flags.String("report", "", "File to which the listing is written for the manager.")
 	timeout := flags.Duration("timeout", commandTimeout, "Time limit for the subcommand.")
 	if err := flags.Parse(args[1:]); err != nil {
+		return err
+	}
+	if err := instance.CheckNamespace(os.Getenv); err != nil {
 		return err
 	}
 	if err := exportCredentials(*credentials); err != nil {

@@ -26,6 +26,8 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/health"
+	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -41,6 +43,9 @@ func (r *Reconciler) observe(
 	if err == nil && s.Cluster != nil {
 		err = r.readCatalog(ctx, s)
 	}
+	if err == nil {
+		err = r.readCopy(ctx, s)
+	}
 	if err != nil || s.Cluster == nil || len(s.Cluster.PauseCauses) > 0 || s.Cluster.Successor != "" {
 		return s, err
 	}
@@ -48,10 +53,14 @@ func (r *Reconciler) observe(
 	for _, read := range []func(context.Context, *state.State) error{
 		capi.readWorkers, r.readIdentity, r.readCertificates, r.readService, r.readDatastore, r.readK0s,
 		r.readSettings,
+		r.readDatabaseOwner,
 	} {
 		if err := read(ctx, s); err != nil {
 			return nil, err
 		}
+	}
+	if detectCopiedChildren(s); s.CopyOf != "" {
+		return s, nil
 	}
 	// Failures of the remaining reads must not block the reconcile.
 	capi.readInfrastructure(ctx, s)
@@ -191,7 +200,11 @@ func (r *Reconciler) readProbe(ctx context.Context, s *state.State) {
 func probeTarget(s *state.State) ProbeTarget {
 	target := ProbeTarget{
 		ControlPlane: client.ObjectKeyFromObject(s.ControlPlane),
-		Components:   leaderElectedComponents(s.ControlPlane.Spec.ControlPlaneSettings),
+		UID:          s.ControlPlane.UID, Initialized: s.Initialized(),
+		Health: healthTarget(s.ControlPlane.Spec.ControlPlaneSettings),
+	}
+	if endpoint := s.Endpoint().Endpoint; endpoint.Host != "" {
+		target.Server = endpoint.URL()
 	}
 	for _, pod := range s.Etcd.Pods {
 		if pod.Status.PodIP != "" && pod.DeletionTimestamp.IsZero() {
@@ -200,14 +213,23 @@ func probeTarget(s *state.State) ProbeTarget {
 	}
 	slices.Sort(target.Etcd)
 	for _, pod := range s.K0s.Pods {
+		target.Pods = append(target.Pods, string(pod.UID))
 		if state.PodReady(&pod) {
 			target.Routes = append(target.Routes, pod.Name)
 		}
 	}
-	if len(target.Routes) > 0 {
+	if len(target.Routes) > 0 && s.CopiedKubeconfig == nil {
 		target.Kubeconfig, target.Routes = s.Kubeconfig, append(target.Routes, desired.LoadBalancerHosts(s.Service)...)
 	}
 	return target
+}
+
+func healthTarget(settings controlplanev1.ControlPlaneSettings) health.Target {
+	document, _ := k0sconfig.Parse(settings.K0sConfig.Raw) // ConfigurationApplied reports the error.
+	disabled := desired.DisabledComponents(settings)
+	return health.Target{
+		Components: health.LeaderElected(document, disabled), Konnectivity: !slices.Contains(disabled, "konnectivity-server"),
+	}
 }
 
 // poll requests another reconcile for an input that has no watch.

@@ -33,13 +33,13 @@ func (r *Reconciler) readDatastore(ctx context.Context, s *state.State) (err err
 		return errors.Join(r.readCanary(ctx, s), r.readRestore(ctx, s), r.readBackups(ctx, s))
 	}
 	s.DatastoreSecret, err = find[corev1.Secret](ctx, named(s, required.SecretName), r.Client, r.Live)
-	if s.DatastoreSecret != nil && required.ExclusiveDatabase && !s.Initialized() {
-		return r.readDatabaseOwner(ctx, s)
-	}
 	return err
 }
 
 func (r *Reconciler) readDatabaseOwner(ctx context.Context, s *state.State) error {
+	if s.DatastoreSecret == nil || !datastore.For(s).Requirements().ExclusiveDatabase || !datastore.DatabaseChanging(s) {
+		return nil
+	}
 	all := &controlplanev1.K0smotronControlPlaneList{}
 	if err := r.Client.List(ctx, all, client.UnsafeDisableDeepCopy); err != nil {
 		return fmt.Errorf("listing K0smotronControlPlanes: %w", err)

@@ -3,7 +3,10 @@
 package controller
 
 import (
+	"cmp"
 	"context"
+	"crypto/x509"
+	"errors"
 	"fmt"
 	"net/http"
 	"reflect"
@@ -18,13 +21,19 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
+	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
+	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
+	"github.com/k0smotron/k0smotron/shared/events"
+	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
@@ -47,14 +56,20 @@ type WorkloadClusters interface {
 // ProbeTarget describes how to probe one control plane.
 type ProbeTarget struct {
 	ControlPlane client.ObjectKey
+	UID          types.UID
+	Initialized  bool
+	// Server is the URL of the control plane endpoint. It takes precedence over the server in Kubeconfig.
+	Server string
+	// Pods are the UIDs of the k0s pods. No request is sent to an API server in any other pod.
+	Pods []string
 	// Kubeconfig is the admin kubeconfig for the control plane endpoint. It is empty while no pod is ready.
 	Kubeconfig []byte
 	// Routes are the ready pods and the load balancer addresses. A change triggers an immediate probe.
 	Routes []string
 	// Etcd contains the host:port of the maintenance sidecar of each etcd pod.
 	Etcd []string
-	// Components are the components whose leases are checked.
-	Components []string
+	// Health selects the components to check.
+	Health health.Target
 }
 
 const (
@@ -64,10 +79,6 @@ const (
 	probeInterval = 20 * time.Second
 	// initialBackoff follows the first failed probe. It doubles up to probeInterval.
 	initialBackoff = 500 * time.Millisecond
-	// leaseRecheckInterval applies while a lease has not been renewed since the previous probe.
-	leaseRecheckInterval = 5 * time.Second
-	// fastProbeInterval applies for fastProbePeriod after a ClusterConfig change, which makes k0s restart components.
-	fastProbeInterval, fastProbePeriod = time.Second, leaseTimeout + 2*leaseRecheckInterval
 	// failureThreshold is the number of consecutive failures after which a healthy API server is reported as down.
 	failureThreshold = 3
 )
@@ -75,7 +86,10 @@ const (
 // Prober probes all workload clusters in the background, so that an unreachable one never blocks a reconcile worker.
 // It is a source for the controller, and enqueues a control plane when its result changes.
 type Prober struct {
-	pool       *workload.Pool
+	// Events is optional.
+	Events *events.Recorder
+
+	options    workload.DirectOptions
 	pods       *http.Client
 	fieldOwner string
 	probeQueue workqueue.TypedDelayingInterface[client.ObjectKey]
@@ -90,9 +104,14 @@ type probedCluster struct {
 	result   state.Probe
 	failures int
 	etcd     etcdProbe
-	leases   leases
-	// configChanged is when an existing ClusterConfig was last changed.
-	configChanged time.Time
+	monitor  health.Monitor
+	// restarts counts the occasions on which components were expected to restart. It invalidates a probe in progress.
+	restarts int
+}
+
+func (c *probedCluster) expectRestart() {
+	c.restarts++
+	c.monitor.Interrupt()
 }
 
 // NewProber returns a Prober that writes to workload clusters as fieldOwner.
@@ -100,9 +119,10 @@ func NewProber(options workload.DirectOptions, fieldOwner string) *Prober {
 	kinds := meta.NewDefaultRESTMapper(nil)
 	kinds.Add(configVersion().WithKind("ClusterConfig"), meta.RESTScopeNamespace)
 	kinds.Add(corev1.SchemeGroupVersion.WithKind("Event"), meta.RESTScopeNamespace)
+	health.AddKinds(kinds)
 	options.Mapper = kinds
 	return &Prober{
-		pool: workload.NewPool(options), fieldOwner: fieldOwner, clusters: map[client.ObjectKey]*probedCluster{},
+		options: options, fieldOwner: fieldOwner, clusters: map[client.ObjectKey]*probedCluster{},
 		pods: &http.Client{
 			Transport:     &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: maxEtcdResponse},
 			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
@@ -154,12 +174,20 @@ func (p *Prober) Latest(target ProbeTarget) state.Probe {
 	}
 	if !slices.Equal(probed.target.Kubeconfig, target.Kubeconfig) || !slices.Equal(probed.target.Routes, target.Routes) ||
 		!slices.Equal(probed.target.Etcd, target.Etcd) {
-		probed.failures, probed.leases = 0, nil
+		probed.failures = 0
+		probed.expectRestart()
+		p.probeQueue.Add(target.ControlPlane)
+	}
+	target.Server = cmp.Or(target.Server, probed.target.Server)
+	if probed.result.Conflict() && !slices.Equal(probed.target.Pods, target.Pods) {
+		// The pod may have been one of ours that started while the control plane was paused.
+		probed.result.ProbeResult, probed.result.Pending = workload.ProbeResult{}, true
 		p.probeQueue.Add(target.ControlPlane)
 	}
 	probed.target = target
 	if len(target.Kubeconfig) == 0 {
 		probed.result.ProbeResult, probed.result.Pending = workload.ProbeResult{}, true
+		probed.monitor, probed.result.Health, probed.result.Restarting = health.Monitor{}, health.Status{}, target.Initialized
 	}
 	return probed.result
 }
@@ -172,34 +200,32 @@ func (p *Prober) probe(ctx context.Context, key client.ObjectKey) time.Duration 
 		p.mutex.Unlock()
 		return 0
 	}
-	target, config := probed.target, probed.result.ConfigHash
+	target, config, monitor, restarts := probed.target, probed.result.ConfigHash, probed.monitor, probed.restarts
 	p.mutex.Unlock()
 
-	result, renewTimes := p.probeAPIServer(ctx, target)
+	result := p.probeAPIServer(ctx, target, &monitor)
 	result.Etcd = probed.etcd.run(ctx, p.pods, target.Etcd)
 
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	result.StoppedComponents = probed.result.StoppedComponents // Keep the previous value if the leases could not be read.
 	if result.ConfigHash == "" || probed.result.ConfigHash != config {
 		result.ConfigHash = probed.result.ConfigHash // The read failed, or ApplyConfig ran during this probe.
 	}
-	var recheck bool
-	now := clock.RealClock{}.Now()
-	if renewTimes != nil {
-		probed.leases, recheck = probed.leases.observe(now, probed.configChanged, target.Components, renewTimes)
-		result.StoppedComponents = probed.leases.stopped(now)
+	if probed.restarts == restarts {
+		probed.monitor = monitor
 	}
+	if !result.OK() {
+		probed.monitor.Interrupt()
+	}
+	result.Health, result.Restarting = probed.monitor.Status(), probed.result.Restarting && !probed.monitor.Started()
 	if probed.update(result) {
 		p.reconcileQueue.Add(reconcile.Request{NamespacedName: key})
 	}
 	switch {
-	case result.OK() && now.Sub(probed.configChanged) < fastProbePeriod:
-		return fastProbeInterval
-	case recheck:
-		return leaseRecheckInterval
 	case result.Etcd.HasLearner():
 		return etcdPollInterval
+	case result.OK() && monitor.NeedsRecheck():
+		return health.RecheckInterval
 	case result.OK():
 		return probeInterval
 	default:
@@ -214,31 +240,57 @@ func (c *probedCluster) update(result state.Probe) bool {
 		c.failures = 0
 	}
 	result.Pending = c.result.Pending && !result.OK() && (len(c.target.Kubeconfig) == 0 || c.failures <= failureThreshold)
-	if reflect.DeepEqual(result, c.result) || c.result.OK() && !result.OK() && c.failures < failureThreshold {
+	tolerated := c.result.OK() && !result.OK() && c.failures < failureThreshold
+	if tolerated || reflect.DeepEqual(result, c.result) {
 		return false
 	}
 	c.result = result
 	return true
 }
 
-func (p *Prober) probeAPIServer(ctx context.Context, target ProbeTarget) (state.Probe, map[string]string) {
+// probeAPIServer uses a new connection, because an established one can keep working after the endpoint has changed.
+func (p *Prober) probeAPIServer(ctx context.Context, target ProbeTarget, monitor *health.Monitor) state.Probe {
 	if len(target.Kubeconfig) == 0 {
-		return state.Probe{}, nil
+		return state.Probe{}
 	}
+	direct, cluster, err := p.connect(target)
+	if err != nil {
+		return state.Probe{ProbeResult: workload.ProbeResult{Message: err.Error()}}
+	}
+	defer direct.Close()
+	probeCtx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	result := state.Probe{ProbeResult: direct.Probe(probeCtx, "/readyz")}
+	if result.OK() {
+		result.Storage, result.ProbeResult = direct.StorageID(probeCtx)
+	}
+	if !result.OK() {
+		return result
+	}
+	result.ConfigHash = p.readConfigHash(probeCtx, cluster)
+	if err := p.checkComponents(ctx, target, cluster.Client, monitor); err != nil {
+		ctrl.LoggerFrom(ctx).V(2).Info("Failed to check components", "controlPlane", target.ControlPlane, "err", err.Error())
+	}
+	return result
+}
+
+// checkComponents updates monitor, and lets k0s finish starting if one of the cluster's webhooks blocks it.
+func (p *Prober) checkComponents(
+	ctx context.Context, target ProbeTarget, cluster client.Client, monitor *health.Monitor,
+) error {
+	now := clock.RealClock{}.Now()
+	checkCtx, cancelCheck := context.WithTimeout(ctx, requestTimeout)
+	defer cancelCheck()
+	checkErr := monitor.Check(checkCtx, cluster, now, target.Health)
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	defer p.pool.Forget(target.ControlPlane) // Every probe uses a new connection.
-	response := p.pool.Probe(ctx, target.ControlPlane, target.Kubeconfig, "/readyz")
-	if !response.OK() {
-		return state.Probe{ProbeResult: response}, nil
+	message, err := monitor.Unblock(ctx, cluster, now, p.fieldOwner)
+	if message != "" {
+		p.Events.Warning(ctx, &controlplanev1.K0smotronControlPlane{ObjectMeta: metav1.ObjectMeta{
+			Namespace: target.ControlPlane.Namespace, Name: target.ControlPlane.Name, UID: target.UID,
+		}}, health.UnblockedReason, message)
 	}
-	direct, err := p.pool.Get(target.ControlPlane, target.Kubeconfig)
-	if err != nil {
-		return state.Probe{ProbeResult: workload.ProbeResult{Message: err.Error()}}, nil
-	}
-	storage, response := direct.StorageID(ctx)
-	renewTimes, _ := direct.LeaseRenewTimes(ctx)
-	return state.Probe{ProbeResult: response, Storage: storage, ConfigHash: p.readConfigHash(ctx, target)}, renewTimes
+	return errors.Join(checkErr, err)
 }
 
 // ProbeNow implements [WorkloadClusters].
@@ -249,7 +301,6 @@ func (p *Prober) Forget(controlPlane client.ObjectKey) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	delete(p.clusters, controlPlane)
-	p.pool.Forget(controlPlane)
 }
 
 // ApplyConfig implements [WorkloadClusters]. Previously applied fields that config omits are removed.
@@ -258,19 +309,20 @@ func (p *Prober) ApplyConfig(
 	target ProbeTarget,
 	config *unstructured.Unstructured,
 ) (string, error) {
-	cluster, err := p.cluster(target)
+	direct, cluster, err := p.connect(target)
 	if err != nil {
 		return "", err
 	}
+	defer direct.Close()
 	if done, err := cluster.Apply(ctx, config); err != nil || !done {
 		return "", err
 	}
-	applied := p.readConfigHash(ctx, target)
+	applied := p.readConfigHash(ctx, cluster)
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	if probed, found := p.clusters[target.ControlPlane]; found && applied != "" {
 		if probed.result.ConfigHash != hashManagedFields(nil) {
-			probed.configChanged = clock.RealClock{}.Now()
+			probed.expectRestart()
 			p.probeQueue.Add(target.ControlPlane)
 		}
 		probed.result.ConfigHash = applied
@@ -279,14 +331,10 @@ func (p *Prober) ApplyConfig(
 }
 
 // readConfigHash hashes this provider's managedFields entry of the ClusterConfig. It returns "" on an error.
-func (p *Prober) readConfigHash(ctx context.Context, target ProbeTarget) string {
-	cluster, err := p.cluster(target)
-	if err != nil {
-		return ""
-	}
+func (p *Prober) readConfigHash(ctx context.Context, cluster clusterconfig.Access) string {
 	live := &metav1.PartialObjectMetadata{}
 	live.SetGroupVersionKind(configVersion().WithKind("ClusterConfig"))
-	err = cluster.Client.Get(ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0s"}, live)
+	err := cluster.Client.Get(ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0s"}, live)
 	if err != nil && !apierrors.IsNotFound(err) {
 		return ""
 	}
@@ -304,20 +352,25 @@ func hashManagedFields(owned []metav1.ManagedFieldsEntry) string {
 
 // ConfigStatus implements [WorkloadClusters].
 func (p *Prober) ConfigStatus(ctx context.Context, target ProbeTarget) (clusterconfig.Status, error) {
-	cluster, err := p.cluster(target)
+	direct, cluster, err := p.connect(target)
 	if err != nil {
 		return clusterconfig.Status{}, err
 	}
+	defer direct.Close()
 	return cluster.Status(ctx, configVersion())
 }
 
-func (p *Prober) cluster(target ProbeTarget) (clusterconfig.Access, error) {
-	direct, err := p.pool.Get(target.ControlPlane, target.Kubeconfig)
+// connect returns a connection that only reaches the pods of the target. The caller must close it.
+func (p *Prober) connect(target ProbeTarget) (*workload.Direct, clusterconfig.Access, error) {
+	options := p.options
+	options.Server = target.Server
+	options.AcceptServer = func(serving *x509.Certificate) bool { return !instance.ServedByOtherPod(serving, target.Pods) }
+	direct, err := workload.NewDirect(target.Kubeconfig, options)
 	if err != nil {
-		return clusterconfig.Access{}, fmt.Errorf("connecting to the workload cluster: %w", err)
+		return nil, clusterconfig.Access{}, fmt.Errorf("connecting to the workload cluster: %w", err)
 	}
 	reader, err := direct.Client()
-	return clusterconfig.Access{Client: reader, FieldOwner: p.fieldOwner}, err
+	return direct, clusterconfig.Access{Client: reader, FieldOwner: p.fieldOwner}, err
 }
 
 // configVersion returns the API version of k0s's ClusterConfig.

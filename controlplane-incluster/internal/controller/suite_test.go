@@ -355,7 +355,7 @@ func (f *fixture) runPod(name string, ready corev1.ConditionStatus) {
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: name, Labels: template.Labels}}
 	require.NoError(f.t, client.IgnoreNotFound(
 		env.Client.Delete(f.t.Context(), pod.DeepCopy(), client.GracePeriodSeconds(0))))
-	pod.Spec = *template.Spec.DeepCopy()
+	pod.Annotations, pod.Spec = template.Annotations, *template.Spec.DeepCopy()
 	require.NoError(f.t, env.Client.Create(f.t.Context(), pod))
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: ready}}
 	require.NoError(f.t, env.Client.Status().Update(f.t.Context(), pod))

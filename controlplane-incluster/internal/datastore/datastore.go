@@ -91,9 +91,9 @@ func (u unmanaged) Health(*plan.Plan) conditions.Result {
 			controlplanev1.ReconciliationUnknownReason,
 			"Datastore health is unknown because no API server is ready",
 		)
-	case u.Probe.StoppedComponents != "":
+	case u.Probe.Health.Failure != "":
 		return conditions.Unknown(controlplanev1.ReconciliationUnknownReason, "The API server is ready, but "+
-			u.Probe.StoppedComponents+" cannot renew leases; check whether the database is full or read-only")
+			u.Probe.Health.Failure+"; check whether the database is full or read-only")
 	}
 	return conditions.True(controlplanev1.HealthyReason, "")
 }

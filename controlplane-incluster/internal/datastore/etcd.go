@@ -123,11 +123,8 @@ func (e managedEtcd) replicas() int {
 		return max(1, len(e.Probe.Etcd.Members))
 	case explicit != nil:
 		return int(*explicit)
-	case e.SpecReplicas() == 0: // Keep the size from before the hibernation.
-		current := e.MembersWhere(
-			func(m *state.Member) bool { return m.Enabled() && m.Volume.State != state.VolumeRestoring },
-		)
-		return min(3, max(1, len(current)))
+	case e.RetainedEtcdSize() > 0:
+		return e.RetainedEtcdSize()
 	case e.K0sReplicas() > 1:
 		return 3
 	}

@@ -48,6 +48,9 @@ func (e managedEtcd) Health(p *plan.Plan) conditions.Result {
 		))
 	case p.EtcdStep.Message != "" && (e.MembersListed() || len(p.EtcdStatefulSets) != e.replicas()):
 		return conditions.True(controlplanev1.HealthyReason, p.EtcdStep.Message+problems)
+	case e.RetainedEtcdSize() == 1 && e.SpecReplicas() > 1:
+		return conditions.True(controlplanev1.HealthyReason, "etcd has one member, as before the hibernation; "+
+			"set spec.storage.etcd.replicas to 3 to tolerate a failure")
 	}
 	return conditions.True(controlplanev1.HealthyReason, "")
 }

@@ -10,9 +10,13 @@ import (
 	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -43,6 +47,23 @@ func (e externalEtcd) Connection() Connection {
 		connection.External.CA = e.DatastoreSecret.Data[corev1.ServiceAccountRootCAKey]
 	}
 	return connection
+}
+
+// Health includes the warning of the container that claimed the prefix.
+func (e externalEtcd) Health(p *plan.Plan) conditions.Result {
+	result := e.unmanaged.Health(p)
+	if result.Status != metav1.ConditionTrue {
+		return result
+	}
+	for _, pod := range e.K0s.Pods {
+		for _, c := range pod.Status.InitContainerStatuses {
+			exit := c.State.Terminated
+			if c.Name == desired.ContainerClaimPrefix && exit != nil && exit.ExitCode == 0 && exit.Message != "" {
+				return conditions.True(controlplanev1.NotIsolatedReason, state.Excerpt(exit.Message))
+			}
+		}
+	}
+	return result
 }
 
 // ClientCertificate keeps the running certificate while the Secret is missing or invalid.

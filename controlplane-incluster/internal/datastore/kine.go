@@ -7,9 +7,11 @@ import (
 	"errors"
 
 	corev1 "k8s.io/api/core/v1"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -68,11 +70,21 @@ func SameDatabase(a, b *corev1.Secret) bool {
 	return dataSource(a) != "" && k0sconfig.Database(dataSource(a)) == k0sconfig.Database(dataSource(b))
 }
 
+// DatabaseChanging reports whether the kine Secret specifies a database on which the cluster has not run yet.
+func DatabaseChanging(s *state.State) bool {
+	running := s.K0s.Revision.Database()
+	return !s.Initialized() || running != "" && running != k0sconfig.Database(dataSource(s.DatastoreSecret))
+}
+
 // HasDatabasePriority reports whether other uses kine and keeps its database in a conflict with controlPlane. An
 // initialized control plane has priority, and otherwise the older one.
 func HasDatabasePriority(other, controlPlane *controlplanev1.K0smotronControlPlane) bool {
 	if other.Spec.Storage.Type != controlplanev1.StorageTypeKine || other.UID == controlPlane.UID {
 		return false
+	}
+	cluster := controlPlane.Labels[clusterv1.ClusterNameLabel]
+	if cluster != "" && other.Namespace == controlPlane.Namespace && other.Labels[clusterv1.ClusterNameLabel] == cluster {
+		return false // The control plane is being renamed.
 	}
 	age := other.CreationTimestamp.Compare(controlPlane.CreationTimestamp.Time)
 	return other.Initialized() || cmp.Or(age, cmp.Compare(other.UID, controlPlane.UID)) < 0

@@ -16,7 +16,6 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -26,12 +25,14 @@ import (
 func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 	p := plan.New()
 	p.Requeue(backup.RecheckAfter(s))
+	planCopiedKubeconfig(s, p)
 	switch {
 	case s.Cluster == nil || len(s.Cluster.PauseCauses) > 0:
 	case s.Cluster.Successor != "":
 		planHandover(s, p)
 	case readyForDeletion(s):
 		planDeletion(s, p)
+	case s.CopyOf != "": // A copy would use the endpoint and the datastore of the original.
 	default:
 		store := datastore.For(s)
 		planProtection(s, p)
@@ -41,7 +42,7 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 		p.AddWithEvent(
 			controlplanev1.EtcdClusterHealthyCondition,
 			plan.Because("pods use it to verify the cluster's identity"),
-			plan.Apply{Object: desired.IdentitySecret(s.Names(), s.Identity, s.ControlPlane.UID)},
+			plan.Apply{Object: s.DesiredIdentitySecret()},
 		)
 		store.Plan(p, issuer)
 		planManifests(s, p)

@@ -27,7 +27,7 @@ func planInitialization(s *state.State, p *plan.Plan, store datastore.Datastore)
 		return
 	}
 	identity := desired.Identity{
-		Cluster: contract.ClusterHash(s.ClusterKey()), Storage: s.Probe.Storage,
+		Cluster: contract.ClusterHash(s.ClusterKey()), Namespace: s.ControlPlane.Namespace, Storage: s.Probe.Storage,
 		CAs: desired.Fingerprints(p.Pairs), Endpoint: p.Endpoint.Endpoint,
 	}
 	if prefix := store.Connection().Prefix; prefix != identity.KeyPrefix(s.Names()) {

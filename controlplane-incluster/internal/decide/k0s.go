@@ -118,6 +118,9 @@ func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (
 	if k0s.Mounts, err = k0s.MountCopies(s.Settings.Contents); err != nil {
 		return rendering{}, err
 	}
+	if k0s, err = k0s.WithAdminCA(spec); err != nil {
+		return rendering{}, err
+	}
 	config, err := k0s.Config()
 	if err == nil {
 		err = validateChange(s, config)

@@ -5,10 +5,12 @@ package decide
 import (
 	"cmp"
 	"maps"
+	"slices"
 
 	"k8s.io/apimachinery/pkg/labels"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -24,13 +26,19 @@ func planKubeconfig(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	if err != nil || p.Endpoint.Endpoint.Host == "" {
 		return // Reported by planCertificates or planService.
 	}
-	admin, config := kubeconfig.Admin{Cluster: s.Cluster.Name, Server: p.Endpoint.Endpoint.URL()}, s.Kubeconfig
+	clientCA, err := desired.AdminCA(s.Names(), p.Pairs[pki.KubernetesCA], servingGeneration(s, p))
+	if err != nil {
+		p.Failed[condition] = err
+		return
+	}
+	endpoint, config := p.Endpoint.Endpoint.URL(), s.Kubeconfig
+	admin := kubeconfig.Admin{Cluster: s.Cluster.Name, Server: kubeconfigServer(s, endpoint), ClientCA: &clientCA}
 	renewal := kubeconfig.RenewalOf(kubeconfig.RenewalInput{Now: s.Now, CA: ca, Admin: admin, Current: config})
 	if renewal.Due() {
 		config, err = kubeconfig.Build(issuer, ca, admin)
 	}
 	content, parseErr := kubeconfig.Parse(config)
-	join, joinErr := contract.JoinInfoSecret(s.ClusterKey(), contract.JoinInfo{WorkerURL: admin.Server, CA: ca.PEM})
+	join, joinErr := contract.JoinInfoSecret(s.ClusterKey(), contract.JoinInfo{WorkerURL: endpoint, CA: ca.PEM})
 	if err := cmp.Or(err, parseErr, joinErr); err != nil {
 		p.Failed[condition] = err
 		return
@@ -40,4 +48,40 @@ func planKubeconfig(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	secret.Labels, secret.Annotations = labels.Merge(metadata.Labels, secret.Labels), maps.Clone(metadata.Annotations)
 	p.AddWithEvent(condition, plan.RenewalEvent(secret.Name, renewal), plan.Apply{Object: secret})
 	p.Apply(condition, join)
+}
+
+// servingGeneration follows the newest ready pod, so that the kubeconfig keeps working if a rollout fails.
+func servingGeneration(s *state.State, p *plan.Plan) string {
+	for _, pod := range slices.Backward(s.K0s.Pods) {
+		if state.PodReady(&pod) {
+			return pod.Annotations[contract.KubeconfigGenerationAnnotation]
+		}
+	}
+	if deployment := cmp.Or(p.Deployment, s.K0s.Deployment); deployment != nil {
+		return deployment.Spec.Template.Annotations[contract.KubeconfigGenerationAnnotation]
+	}
+	generation, _ := desired.KubeconfigGeneration(s.ControlPlane.Spec) // Reported by planK0s.
+	return generation
+}
+
+// kubeconfigServer returns the endpoint, unless it may route to a copy. A copy with the same namespace and name in another
+// management cluster would accept the kubeconfig, so the Service is used until this control plane responds at the endpoint.
+func kubeconfigServer(s *state.State, endpoint string) string {
+	if s.Probe.OK() {
+		return endpoint
+	}
+	internal := desired.InternalURL(s.Names(), s.DesiredService())
+	current, _ := kubeconfig.Parse(s.Kubeconfig) // An unreadable kubeconfig is replaced.
+	if s.Probe.Conflict() || current.Server == internal || s.IsNew() && s.ControlPlane.Spec.RestoreFrom.Snapshot != "" {
+		return internal
+	}
+	return endpoint
+}
+
+// planCopiedKubeconfig deletes a kubeconfig that gives access to the original of a copy. It applies even without a
+// Cluster or while paused: Cluster API connects to paused Clusters, and keeps a connection after the Secret is deleted.
+func planCopiedKubeconfig(s *state.State, p *plan.Plan) {
+	if s.CopiedKubeconfig != nil {
+		p.Delete(plan.Required, s.CopiedKubeconfig, "it was copied and gives access to another cluster")
+	}
 }

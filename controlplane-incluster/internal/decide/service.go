@@ -26,13 +26,7 @@ func planService(s *state.State, p *plan.Plan) {
 	} else if !patchesFail || s.Service == nil {
 		p.Apply(condition, service)
 	}
-	p.Endpoint = desired.DecideEndpoint(desired.EndpointInput{
-		Published:       s.Identity.Endpoint,
-		Spec:            s.ControlPlane.Spec.ControlPlaneEndpoint,
-		ExternalAddress: s.ControlPlane.Spec.ExternalAddress,
-		Service:         s.Service,
-		Nodes:           s.Nodes,
-	})
+	p.Endpoint = s.Endpoint()
 	if p.Endpoint.WaitingFor != "" {
 		p.Block(condition, controlplanev1.WaitingReason, "Waiting for "+p.Endpoint.WaitingFor)
 	}

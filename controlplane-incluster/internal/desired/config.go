@@ -16,6 +16,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -32,7 +33,7 @@ func (k K0s) Config() (k0sconfig.Config, error) {
 		Konnectivity: k0sconfig.Endpoint{
 			ExternalHost: k.Endpoint.Host, ExternalPort: int(k.Endpoint.KonnectivityPort),
 		},
-		SANs:          k.Names.ServiceHosts(),
+		SANs:          append(k.Names.ServiceHosts(), instance.PodSANPlaceholder),
 		PodCIDRs:      k.Network.Pods.CIDRBlocks,
 		ServiceCIDRs:  k.Network.Services.CIDRBlocks,
 		ServiceDomain: k.Network.ServiceDomain,
@@ -83,6 +84,9 @@ func (k K0s) apiServerFlags(user map[string]any) map[string]string {
 	if !slices.Contains(k.disabled(), "konnectivity-server") {
 		flags["egress-selector-config-file"] = pkiDir + "/" + fileEgress
 	}
+	if k.KubeconfigGeneration != "" {
+		flags[flagClientCA] = pkiDir + "/" + fileClientCA
+	}
 	api, _, _ := unstructured.NestedFieldNoCopy(user, "spec", "api")
 	if k.externalDatastore() == "" && !strings.Contains(fmt.Sprint(api), caches) { // In extraArgs or in rawArgs.
 		flags[caches] = uncachedResources
@@ -94,7 +98,9 @@ func relayURL() string { return etcd.URL("127.0.0.1", etcd.ClientPort) }
 
 func (k K0s) storage() k0sconfig.Storage {
 	if k.DataSource != "" {
-		return k0sconfig.Storage{Kine: &k0sconfig.Kine{DataSource: k.DataSource}}
+		return k0sconfig.Storage{Kine: &k0sconfig.Kine{
+			DataSource: k.DataSource, ListenAddress: "unix://" + instance.UnverifiedKineSocket,
+		}}
 	}
 	endpoints := k.External.Endpoints
 	switch {

@@ -256,3 +256,14 @@ func NodeReady(node *corev1.Node) bool {
 		return c.Type == corev1.NodeReady && c.Status == corev1.ConditionTrue
 	})
 }
+
+// InternalURL returns the URL of the API server through the DNS name of its Service in the management cluster.
+func InternalURL(names Names, service *corev1.Service) string {
+	endpoint := Endpoint{Host: names.host(service.Name)}
+	for _, port := range service.Spec.Ports {
+		if port.Name == PortAPI {
+			endpoint.Port = port.Port
+		}
+	}
+	return endpoint.URL()
+}

@@ -31,6 +31,8 @@ const keyIdentity = "identity.json"
 type Identity struct {
 	// Cluster is the [contract.ClusterHash] of the Cluster.
 	Cluster string `json:"cluster"`
+	// Namespace is the namespace of the Cluster.
+	Namespace string `json:"namespace,omitempty"`
 	// Storage is the UID of the namespace kube-system.
 	Storage string `json:"storage"`
 	// Prefix is the etcd key prefix of a cluster that was restored under a new name. It is empty otherwise.

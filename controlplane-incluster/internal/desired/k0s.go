@@ -19,6 +19,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -58,6 +59,8 @@ data: {apiServerHost: %q, apiServerPort: "%d"}
 
 	// ContainerK0s is the name of the container that runs k0s.
 	ContainerK0s = "k0s"
+	// ContainerClaimPrefix is the name of the init container that claims the key prefix in an external etcd.
+	ContainerClaimPrefix = "claim-prefix"
 	// containerHealth is the name of the sidecar that serves the probes of the k0s container.
 	containerHealth = "health"
 
@@ -82,6 +85,9 @@ type K0s struct {
 	Network Network
 	// Pairs are the CAs and the ServiceAccount signing key.
 	Pairs map[pki.Purpose]pki.Pair
+	// AdminCA is the certificate of the [AdminCA] for KubeconfigGeneration.
+	AdminCA              []byte
+	KubeconfigGeneration string
 	// DataSource is the kine data source URL. It is empty with etcd.
 	DataSource string
 	// External is set only for an external etcd.
@@ -126,7 +132,10 @@ func (k K0s) InputsHash() (string, error) {
 	}
 	hash, err := k0sconfig.Hash(
 		"1",
-		[]any{settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.externalDatastore() + k.relayHost(), volumes},
+		[]any{
+			settings, k.Release, k.Endpoint, k.Network, k.Pairs, k.externalDatastore() + k.relayHost(), volumes,
+			k.KubeconfigGeneration,
+		},
 	)
 	if err != nil {
 		return "", fmt.Errorf("hashing the settings of the control plane: %w", err)
@@ -164,7 +173,7 @@ func (k K0s) Revision(provider Provider, config k0sconfig.Config) (*Revision, er
 	if len(k.External.CA) > 0 {
 		files[fileEtcdCA] = k.External.CA
 	}
-	return &Revision{Files: files, Template: k.template(provider, config)}, nil
+	return k.trustAdminCA(&Revision{Files: files, Template: k.template(provider, config)}), nil
 }
 
 // Deployment returns the k0s Deployment for a revision Secret. An old pod stops only after a new pod is ready, so a failed
@@ -344,6 +353,7 @@ func (k K0s) copyFilesContainer(image string, config k0sconfig.Config) corev1.Co
 		"--to="+dataDir,
 		"--hold-manifests="+strings.Join(k.stacks(config), ","),
 	)
+	container.Env = []corev1.EnvVar{envFromField(instance.EnvPodUID, "metadata.uid")}
 	container.VolumeMounts = []corev1.VolumeMount{
 		{Name: volumeFiles, MountPath: filesPath, ReadOnly: true},
 		{Name: volumeData, MountPath: dataDir},
@@ -355,7 +365,7 @@ func (k K0s) copyFilesContainer(image string, config k0sconfig.Config) corev1.Co
 func (k K0s) claimPrefixContainer(image string) corev1.Container {
 	const certificates = filesPath + "/pki/"
 	claim := helper(
-		"claim-prefix",
+		ContainerClaimPrefix,
 		image,
 		"--endpoints="+strings.Join(k.External.Endpoints, ","),
 		"--ca="+certificates+fileEtcdCA,
@@ -417,5 +427,5 @@ func (k K0s) healthContainer(image string, ports k0sconfig.Ports) corev1.Contain
 	}
 	_, sources := k.manifestVolumes()
 	health.VolumeMounts = append(health.VolumeMounts, sources...)
-	return health
+	return k.withDatabaseClaim(health)
 }

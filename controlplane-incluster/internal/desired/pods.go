@@ -51,6 +51,7 @@ func podTemplate(
 			disableHeapProfile,
 		)
 	}
+	bindToNamespace(names, &spec)
 	spec.AutomountServiceAccountToken, spec.EnableServiceLinks = new(false), new(false)
 	rules := placement{role: role, labels: labels}
 	spec.NodeSelector, spec.Tolerations = settings.NodeSelector, settings.Tolerations

@@ -14,13 +14,14 @@ import (
 	"go.etcd.io/etcd/client/pkg/v3/transport"
 	clientv3 "go.etcd.io/etcd/client/v3"
 	"go.uber.org/zap"
+	corev1 "k8s.io/api/core/v1"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
 func claimPrefixCommand(flags *pflag.FlagSet) func(context.Context) error {
-	claim := PrefixClaim{}
+	claim := PrefixClaim{Warnings: corev1.TerminationMessagePathDefault}
 	flags.StringSliceVar(&claim.Endpoints, "endpoints", nil, "URLs of etcd.")
 	flags.StringVar(&claim.CA, "ca", "", "Path of the etcd CA certificate.")
 	flags.StringVar(&claim.Cert, "cert", "", "Path of the client certificate.")
@@ -40,6 +41,8 @@ type PrefixClaim struct {
 	Prefix string
 	// Storage is the file with the storage ID, which exists after initialization. Owner is the file with the control plane UID.
 	Storage, Owner string
+	// Warnings is the file that receives a warning for the manager to report.
+	Warnings string
 }
 
 // Acquire reserves an unused prefix for a new cluster. For an initialized cluster, it checks that the prefix contains that
@@ -61,7 +64,19 @@ func (c *PrefixClaim) Acquire(ctx context.Context) error {
 	} else {
 		err = c.verifyData(ctx, client, prefix, storageID)
 	}
-	return err
+	if err != nil {
+		return err
+	}
+	return c.warnIfUnrestricted(ctx, client)
+}
+
+// warnIfUnrestricted reads a key next to the prefix. Success is not an error, because the etcd may be dedicated.
+func (c *PrefixClaim) warnIfUnrestricted(ctx context.Context, client clientv3.KV) error {
+	if _, err := client.Get(ctx, path.Clean(c.Prefix)+"-other/", clientv3.WithCountOnly()); err == nil {
+		return os.WriteFile(c.Warnings, []byte("The etcd client certificate can read keys outside of "+c.Prefix+
+			"/; if other clusters share this etcd, give each one its own user, see "+docs.ExternalEtcdUsers), modeFile)
+	}
+	return nil
 }
 
 // reserve writes the owner key if the prefix is empty. It also succeeds if this control plane already owns the prefix.

@@ -26,11 +26,12 @@ func TestPrefixClaim_RejectsPrefixOfAnotherCluster(t *testing.T) {
 		claim := pod.PrefixClaim{
 			Endpoints: []string{member.Endpoint}, CA: filepath.Join(member.PKI, etcd.FileCA),
 			Cert: filepath.Join(member.PKI, etcd.FileServerCert), Key: filepath.Join(member.PKI, etcd.FileServerKey),
-			Prefix: prefix, Storage: storage, Owner: file,
+			Prefix: prefix, Storage: storage, Owner: file, Warnings: filepath.Join(dir, "warnings"),
 		}
 		return claim.Acquire(t.Context())
 	}
 	require.NoError(t, acquire("one", "/zoo/tiger"))
+	assert.FileExists(t, filepath.Join(dir, "warnings"), "this etcd has no users")
 	require.NoError(t, acquire("one", "/zoo/tiger"), "the claim must be idempotent")
 	require.NoError(t, acquire("two", "/zoo/tig"), "a shorter name is a different prefix")
 	require.ErrorContains(t, acquire("two", "/zoo/tiger"), "/zoo/tiger/ already contains data")

@@ -5,6 +5,8 @@ package report
 import (
 	"cmp"
 	"fmt"
+	"net"
+	"strconv"
 	"strings"
 	"time"
 
@@ -20,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
+	"github.com/k0smotron/k0smotron/shared/health"
 )
 
 // maxListedWorkers is the number of Machines or MachinePools that a message names.
@@ -36,6 +39,12 @@ func notReconciled(s *state.State) conditions.Result {
 	return conditions.False(controlplanev1.WaitingReason, fmt.Sprintf(
 		"This control plane is inactive: spec.controlPlaneRef of Cluster %s refers to %s, %s",
 		s.Cluster.Name, s.Cluster.Successor, advice))
+}
+
+func copied(s *state.State) conditions.Result {
+	return conditions.False(controlplanev1.CopiedReason, "This control plane is a copy of "+s.CopyOf+
+		" and is not started, because it would use the endpoint and the data of the original. Copied Machines still "+
+		"refer to the original's infrastructure; before you delete anything, see "+docs.CopiedNamespace)
 }
 
 func paused(s *state.State) conditions.Result {
@@ -57,6 +66,11 @@ func certificatesAvailable(input) conditions.Result {
 
 func endpointReady(in input) conditions.Result {
 	decision, probe := in.plan.Endpoint, in.Probe
+	if probe.Conflict() {
+		return conditions.False(controlplanev1.EndpointConflictReason, "The endpoint "+decision.Endpoint.URL()+
+			" routes to another control plane with the same CA, such as the original of a restored cluster; give each "+
+			"control plane its own address, see "+docs.EndpointConflict)
+	}
 	if in.Initialized() && in.K0s.Ready() && probe.Message != "" && !probe.OK() && !probe.Pending {
 		return conditions.False(controlplanev1.EndpointUnreachableReason,
 			"Control plane pods are ready, but the API server is not reachable at "+decision.Endpoint.URL()+": "+
@@ -89,9 +103,13 @@ func componentsHealthy(in input) conditions.Result {
 	switch ready := state.CountReady(in.K0s.Pods); {
 	case ready == 0:
 		return conditions.False(controlplanev1.NotHealthyReason, "Waiting for a control plane pod to become ready"+problems)
-	case in.Probe.StoppedComponents != "":
-		return conditions.False(controlplanev1.NotHealthyReason, in.Probe.StoppedComponents+
-			" stopped running; check the logs of the k0s container, and revert any invalid flag in spec.k0sConfig")
+	case in.Probe.Health.Failure != "":
+		return conditions.False(controlplanev1.ComponentFailedReason,
+			in.Probe.Health.Message("check the logs of the k0s container, and revert any invalid flag in spec.k0sConfig"))
+	case !in.Probe.Health.Verified && reportsComponentFailure(in.ControlPlane):
+		return conditions.Unchanged() // A restarted manager needs time to detect the failure again.
+	case in.Probe.Restarting && in.Probe.OK():
+		return conditions.False(controlplanev1.WaitingReason, "Waiting for the scheduler and the controller manager to start")
 	case in.Probe.Pending && in.Initialized():
 		return conditions.False(controlplanev1.WaitingReason, "Waiting for the endpoint to route traffic to the ready pod")
 	case ready < in.K0sReplicas():
@@ -99,6 +117,28 @@ func componentsHealthy(in input) conditions.Result {
 			fmt.Sprintf("%d of %d control plane pods are ready%s", ready, in.K0sReplicas(), problems))
 	}
 	return conditions.True(controlplanev1.HealthyReason, "")
+}
+
+func reportsComponentFailure(controlPlane conditions.Getter) bool {
+	condition := conditions.Get(controlPlane, controlplanev1.ControlPlaneComponentsHealthyCondition)
+	return condition != nil && condition.Reason == controlplanev1.ComponentFailedReason
+}
+
+func konnectivityReachable(in input) conditions.Result {
+	if in.ScaledToZero() {
+		return conditions.Absent()
+	}
+	switch agents, endpoint := in.Probe.Health.Agents, in.plan.Endpoint.Endpoint; agents {
+	case health.AgentsConnected, health.AgentsWaiting:
+		return conditions.True(controlplanev1.HealthyReason, "")
+	case health.AgentsDisconnected:
+		address := net.JoinHostPort(endpoint.Host, strconv.Itoa(int(endpoint.KonnectivityPort)))
+		return conditions.False(controlplanev1.NotHealthyReason, agents.Message(address))
+	case health.AgentsDisabled:
+		return conditions.True(controlplanev1.NotUsedReason, "")
+	default:
+		return conditions.Unchanged()
+	}
 }
 
 // deploymentProblems returns a message suffix that explains why pods are failing or cannot be created, or "".

@@ -41,6 +41,10 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 		conditions.Set(target, controlplanev1.BackedUpCondition, backup.BackedUp(s))
 		return
 	}
+	if s.CopyOf != "" {
+		conditions.Set(target, controlplanev1.AvailableCondition, copied(s))
+		return
+	}
 	in := input{s, p}
 	setFields(&target.Status, in)
 	setVersions(&target.Status, s)
@@ -55,6 +59,7 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 			func(in input) conditions.Result { return datastore.For(in.State).Health(in.plan) },
 		),
 		rule(controlplanev1.ControlPlaneComponentsHealthyCondition, componentsHealthy),
+		rule(controlplanev1.KonnectivityReachableCondition, konnectivityReachable),
 		rule(controlplanev1.InitializedCondition, initialized),
 		rule(
 			controlplanev1.BackedUpCondition,
@@ -90,7 +95,7 @@ func rule(conditionType string, evaluate func(input) conditions.Result) conditio
 			return conditions.False(
 				controlplanev1.HibernatedReason,
 				"Hibernated because spec.replicas is 0; all data is retained. "+
-					"To resume, restore the previous value (a lower value may remove etcd members)",
+					"To resume, increase spec.replicas",
 			)
 		case blocked:
 			return blocker

@@ -3,6 +3,7 @@
 package sidecar
 
 import (
+	"bytes"
 	"context"
 	"errors"
 	"fmt"
@@ -12,6 +13,8 @@ import (
 	"strings"
 
 	"github.com/spf13/pflag"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 )
 
 // These modes match the modes that k0s uses for its own files.
@@ -38,7 +41,8 @@ func copyFilesCommand(flags *pflag.FlagSet) func(context.Context) error {
 	}
 }
 
-// CopyFiles copies a directory tree. It is idempotent, and returns an error if the source is empty.
+// CopyFiles copies a directory tree and fills in the SAN of this pod. It is idempotent, and returns an error if
+// the source is empty.
 //
 // k0s sets the owners and modes of its keys at every start, which is not possible on a Secret volume. Each file is written
 // under a temporary name and then renamed. That is atomic, and works even if k0s has changed the old file's owner.
@@ -62,6 +66,9 @@ func CopyFiles(from, to string) error {
 		content, err := source.ReadFile(name)
 		if err != nil {
 			return fmt.Errorf("reading %s: %w", name, err)
+		}
+		if uid := os.Getenv(instance.EnvPodUID); uid != "" {
+			content = bytes.ReplaceAll(content, []byte(instance.PodSANPlaceholder), []byte(instance.PodSAN(uid)))
 		}
 		if err := writeAtomically(filepath.Join(to, name), content, modeOf(name)); err != nil {
 			return fmt.Errorf("copying %s: %w", name, err)

@@ -18,6 +18,8 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 )
 
 const (
@@ -42,6 +44,8 @@ func healthCommand(flags *pflag.FlagSet) func(context.Context) error {
 	storage := flags.String("storage", "", "File with the storage ID; absent before initialization.")
 	socket := flags.String("egress", "", "Socket for the API server's egress connections.")
 	peers := flags.String("peers", "", "DNS name of all pods of the control plane.")
+	location := flags.String("database", "", "Hash of the location of the kine database; empty without kine.")
+	owner := flags.String("database-owner", "", "Name under which this cluster claims the kine database.")
 	members := flags.String("etcd", "", "DNS name of the etcd Service; empty disables the relay.")
 	manifests := flags.String("manifests", "", "Manifest directory of k0s.")
 	sources := flags.String("manifest-sources", "", "Directory with the volumes for spec.manifests.")
@@ -56,10 +60,12 @@ func healthCommand(flags *pflag.FlagSet) func(context.Context) error {
 		ctx, stopEgress := untilPortCloses(ctx, konnectivityHealth)
 		defer stopEgress()
 		egress := Egress{Socket: konnectivitySocket, AgentsURL: agentsURL, Peers: *peers, Port: EgressPort, PKI: *pkiDir}
+		claim := DatabaseClaim{Location: *location, Owner: *owner, Storage: *storage}
 		return runAll(health.fatal,
 			func() error { return releaseManifests(ctx, *manifests) },
 			func() error { return (&ManifestSync{From: *sources, To: *manifests}).run(ctx) },
 			func() error { return egress.Serve(ctx, *socket) },
+			func() error { return claim.Expose(ctx, instance.UnverifiedKineSocket, instance.KineSocket) },
 			func() error { return relayTo(ctx, *members) },
 			func() error { return listenAndServe(ctx, *listen, health) },
 		)

@@ -10,10 +10,12 @@ import (
 	"fmt"
 	"maps"
 	"net/http"
+	"os"
 	"slices"
 
 	"github.com/spf13/pflag"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/shared/listener"
 )
 
@@ -53,6 +55,9 @@ func (c Commands) Run(ctx context.Context, args []string) error {
 	})
 	if missing != nil {
 		return missing
+	}
+	if err := instance.CheckNamespace(os.Getenv); err != nil {
+		return err
 	}
 	return run(ctx)
 }

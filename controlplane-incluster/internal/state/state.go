@@ -5,6 +5,7 @@
 package state
 
 import (
+	"fmt"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -19,8 +20,11 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
@@ -42,6 +46,10 @@ type State struct {
 	// Identity is recorded at initialization, on the control plane and in IdentitySecret.
 	Identity       desired.Identity
 	IdentitySecret *corev1.Secret
+	// CopyOf describes the original if the control plane or its children were copied from another namespace.
+	CopyOf string
+	// CopiedKubeconfig is the kubeconfig Secret if it belongs to another Cluster.
+	CopiedKubeconfig *corev1.Secret
 	// PairSecrets has an entry for every CA and key pair that the control plane requires.
 	PairSecrets map[pki.Purpose]*corev1.Secret
 	Kubeconfig  []byte
@@ -126,11 +134,16 @@ type Probe struct {
 	// Storage is the UID of the kube-system namespace.
 	Storage string
 	Etcd    etcd.Report
-	// StoppedComponents names the components that are not renewing their leader election lease.
-	StoppedComponents string
+	// Health is the state of the scheduler, the controller manager and the konnectivity agents.
+	Health health.Status
+	// Restarting is true after all pods of an initialized cluster were down, until the components renew their leases.
+	Restarting bool
 	// ConfigHash changes whenever the ClusterConfig fields that this provider owns change. It is empty if unknown.
 	ConfigHash string
 }
+
+// Conflict reports whether another control plane with the same CA responded at the endpoint.
+func (p Probe) Conflict() bool { return p.Message == workload.OtherControlPlane }
 
 // Names returns the names of the child objects. It requires a Cluster.
 func (s *State) Names() desired.Names {
@@ -162,6 +175,29 @@ func (s *State) Deleting() bool { return !s.ControlPlane.DeletionTimestamp.IsZer
 // DesiredService returns the API server Service as the spec describes it.
 func (s *State) DesiredService() *corev1.Service {
 	return desired.Service(s.Names(), s.ControlPlane.Spec.ControlPlaneSettings, s.Identity.Endpoint, s.Service)
+}
+
+// Endpoint selects the control plane endpoint.
+func (s *State) Endpoint() desired.EndpointDecision {
+	return desired.DecideEndpoint(desired.EndpointInput{
+		Published:       s.Identity.Endpoint,
+		Spec:            s.ControlPlane.Spec.ControlPlaneEndpoint,
+		ExternalAddress: s.ControlPlane.Spec.ExternalAddress,
+		Service:         s.Service,
+		Nodes:           s.Nodes,
+	})
+}
+
+// DesiredIdentitySecret returns the identity Secret, including the values that are not part of the identity.
+func (s *State) DesiredIdentitySecret() *corev1.Secret {
+	secret := desired.IdentitySecret(s.Names(), s.Identity, s.ControlPlane.UID)
+	if token := s.Annotation(contract.AdoptDatabaseAnnotation); token != "" {
+		secret.Data[instance.KeyAdoptDatabase] = []byte(token)
+	}
+	if members := s.RetainedEtcdSize(); members > 0 {
+		secret.Data[keyEtcdSize] = fmt.Appendf(nil, etcdSizeFormat, members, s.SpecReplicas())
+	}
+	return secret
 }
 
 // StoredPair returns the key pair in the Secret for purpose, or the zero value if the Secret does not exist.

@@ -86,7 +86,8 @@ func (c ControlPlane) ValidateCreate(
 	warnings, settingsErrs := c.validateSettings(ctx, none, controlPlane)
 	warnings = append(warnings, persistenceWarning(controlPlane.Spec.ControlPlaneSettings)...)
 	errs = slices.Concat(errs, validateVersion(none, controlPlane.Spec.Version), validateMovable(none, controlPlane),
-		validateBackup(none, controlPlane), validateEtcdImage(controlPlane), settingsErrs)
+		validateBackup(none, controlPlane), validateEtcdImage(controlPlane), settingsErrs,
+		validateKubeconfigGeneration(controlPlane))
 	return warnings, invalid(controlPlane, errs)
 }
 
@@ -94,6 +95,13 @@ func validateEtcdImage(controlPlane *controlplanev1.K0smotronControlPlane) field
 	image := controlPlane.Spec.Storage.Etcd.Image
 	if err := etcd.CheckImage(image); err != nil {
 		return field.ErrorList{field.Invalid(field.NewPath("spec", "storage", "etcd", "image"), image, err.Error())}
+	}
+	return nil
+}
+
+func validateKubeconfigGeneration(controlPlane *controlplanev1.K0smotronControlPlane) field.ErrorList {
+	if _, err := desired.KubeconfigGeneration(controlPlane.Spec); err != nil {
+		return field.ErrorList{field.Forbidden(field.NewPath("spec", "kubeconfigGeneration"), err.Error())}
 	}
 	return nil
 }
@@ -133,7 +141,7 @@ func (c ControlPlane) ValidateUpdate(
 	settingsWarnings, settingsErrs := c.validateSettings(ctx, before, after)
 	warnings, errs = append(warnings, settingsWarnings...), append(errs, settingsErrs...)
 	errs = slices.Concat(errs, validateBackup(before, after), validateMovable(before, after),
-		validateMoveUpdate(before, after))
+		validateMoveUpdate(before, after), validateKubeconfigGeneration(after))
 	return warnings, invalid(after, errs)
 }
 

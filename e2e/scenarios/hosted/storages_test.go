@@ -70,12 +70,16 @@ func TestStorageCost(t *testing.T) {
 	})
 }
 
-// withEveryDatabase runs a subtest for each kine backend, with a cluster named after the backend.
-func withEveryDatabase(t *testing.T, do func(*testing.T, framework.Cluster, *framework.Database)) {
-	t.Helper()
+func requireKine(t *testing.T) {
 	if _, err := os.Stat(k0s.Kine(lab.Paths)); err != nil {
 		t.Skip("skipped: databases; `make e2e` builds kine for them")
 	}
+}
+
+// withEveryDatabase runs a subtest for each kine backend, with a cluster named after the backend.
+func withEveryDatabase(t *testing.T, do func(*testing.T, framework.Cluster, *framework.Database)) {
+	t.Helper()
+	requireKine(t)
 	for name, start := range map[string]func(*testing.T) *framework.Database{
 		"postgres": func(t *testing.T) *framework.Database { return lab.StartPostgres(t, caFile) },
 		"mariadb":  lab.StartMariaDB,
@@ -109,6 +113,7 @@ func TestSharedEtcd(t *testing.T) {
 			etcd.Endpoint, secret)))
 		cluster.WaitForCondition(t, available(cluster), 5*time.Minute)
 		assert.False(t, writeMarker(t, cluster), "the other cluster's marker must not be visible")
+		assert.Equal(t, "Healthy", conditions(cluster.Get(t, controlPlane, user))["EtcdClusterHealthy"].Reason)
 		clusters = append(clusters, cluster)
 	}
 	first := clusters[0]

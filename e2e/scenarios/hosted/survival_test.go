@@ -128,7 +128,11 @@ func (f *faultFixture) runFault(t *testing.T, tc fault) {
 		f.seen = nil
 		tc.inject(t)
 		if tc.want != "" {
-			took := framework.Eventually(t, reportTimeout, func() error { return f.checkReported(t, tc.want) })
+			timeout := reportTimeout
+			if strings.Contains(tc.want, "stopped running") {
+				timeout += time.Minute // The component's lease must expire first.
+			}
+			took := framework.Eventually(t, timeout, func() error { return f.checkReported(t, tc.want) })
 			t.Logf("after %.0f s a condition reported: %s", took.Seconds(), f.findSeen(tc.want))
 		} else if tc.fix != nil {
 			framework.Eventually(t, recoveryTimeout, func() error { return f.checkRecovered(t, before) })

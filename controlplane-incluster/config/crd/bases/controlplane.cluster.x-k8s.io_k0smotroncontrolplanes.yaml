@@ -1205,6 +1205,13 @@ spec:
                   trigger a rollout; changes to cluster-wide fields are applied to the running cluster.
                 type: object
                 x-kubernetes-preserve-unknown-fields: true
+              kubeconfigGeneration:
+                description: |-
+                  kubeconfigGeneration revokes admin kubeconfigs. Increasing it rolls out the k0s pods and replaces the
+                  <cluster>-kubeconfig Secret, and the new pods reject the kubeconfigs of all other generations. Defaults to 1.
+                format: int32
+                minimum: 1
+                type: integer
               kubeconfigSecretMetadata:
                 description: kubeconfigSecretMetadata contains labels and annotations
                   to add to the <cluster>-kubeconfig Secret.
@@ -2012,7 +2019,8 @@ spec:
                       replicas:
                         description: |-
                           replicas is the number of etcd members: 1, 3 or 5. Three members tolerate one failure, and five tolerate two.
-                          Defaults to 3 if spec.replicas is greater than 1, and to 1 otherwise.
+                          Defaults to 3 if spec.replicas is greater than 1, and to 1 otherwise. Scaling spec.replicas to or from 0 does not
+                          change the number of members.
                         enum:
                         - 1
                         - 3

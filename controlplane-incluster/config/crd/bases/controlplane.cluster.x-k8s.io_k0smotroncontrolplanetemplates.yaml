@@ -1902,7 +1902,8 @@ spec:
                               replicas:
                                 description: |-
                                   replicas is the number of etcd members: 1, 3 or 5. Three members tolerate one failure, and five tolerate two.
-                                  Defaults to 3 if spec.replicas is greater than 1, and to 1 otherwise.
+                                  Defaults to 3 if spec.replicas is greater than 1, and to 1 otherwise. Scaling spec.replicas to or from 0 does not
+                                  change the number of members.
                                 enum:
                                 - 1
                                 - 3

@@ -124,6 +124,7 @@ func (h Host) run(ctx context.Context, name string, replicas int32, template cor
 		return 0, client.IgnoreNotFound(err)
 	case apierrors.IsNotFound(err):
 		pod.Namespace, pod.Name, pod.Labels, pod.Spec = h.Names.Namespace, name, template.Labels, template.Spec
+		pod.Annotations = template.Annotations
 		err = h.Client.Create(ctx, pod)
 	}
 	if err != nil {

@@ -7,6 +7,7 @@ spec:
     externalAddress: 10.211.0.200:30443
     extraArgs:
       audit-log-path: '-'
+      client-ca-file: /var/lib/k0s/pki/client-ca.crt
       egress-selector-config-file: /var/lib/k0s/pki/egress.conf
       watch-cache-sizes: podtemplates#0,replicationcontrollers#0,priorityclasses.scheduling.k8s.io#0,ingressclasses.networking.k8s.io#0,storageclasses.storage.k8s.io#0,volumeattributesclasses.storage.k8s.io#0,deviceclasses.resource.k8s.io#0,resourceclaimtemplates.resource.k8s.io#0,flowschemas.flowcontrol.apiserver.k8s.io#0,prioritylevelconfigurations.flowcontrol.apiserver.k8s.io#0,mutatingadmissionpolicies.admissionregistration.k8s.io#0,mutatingadmissionpolicybindings.admissionregistration.k8s.io#0,validatingadmissionpolicies.admissionregistration.k8s.io#0,validatingadmissionpolicybindings.admissionregistration.k8s.io#0,mutatingwebhookconfigurations.admissionregistration.k8s.io#0,validatingwebhookconfigurations.admissionregistration.k8s.io#0
     port: 6443
@@ -14,6 +15,7 @@ spec:
     - tiger-api
     - tiger-api.zoo
     - tiger-api.zoo.svc
+    - uid.pod.k0smotron.invalid
   konnectivity:
     agentPort: 8132
     externalAddress: 10.211.0.200:30132

@@ -49,6 +49,8 @@ spec:
     type: RollingUpdate
   template:
     metadata:
+      annotations:
+        k0smotron.io/kubeconfig-generation: "1"
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: controlplane
@@ -150,6 +152,8 @@ spec:
         - --manifests=/var/lib/k0s/manifests
         - --etcd=
         - --manifest-sources=/manifests
+        - --database=
+        - --database-owner=
         command:
         - /sidecar
         - health
@@ -202,6 +206,19 @@ spec:
         command:
         - /sidecar
         - copy-files
+        env:
+        - name: POD_UID
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.uid
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: copy-files
         resources:
@@ -287,6 +304,8 @@ spec:
             path: pki/ca.crt
           - key: ca.key
             path: pki/ca.key
+          - key: client-ca.crt
+            path: pki/client-ca.crt
           - key: egress.conf
             path: pki/egress.conf
           - key: endpoint.yaml
@@ -303,7 +322,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-6253d30155
+          secretName: tiger-k0s-632919e797
 status: {}
 ---
 apiVersion: policy/v1
@@ -558,6 +577,13 @@ spec:
           value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: check-data
         resources:
@@ -650,6 +676,7 @@ spec:
   template:
     metadata:
       annotations:
+        k0smotron.io/kubeconfig-generation: "1"
         k0smotron.io/snapshots: s3://backups?region=eu-central-1
       labels:
         cluster.x-k8s.io/cluster-name: tiger
@@ -714,6 +741,19 @@ spec:
         command:
         - /sidecar
         - copy-files
+        env:
+        - name: POD_UID
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.uid
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: copy-files
         resources:
@@ -1062,6 +1102,8 @@ spec:
             path: pki/ca.crt
           - key: ca.key
             path: pki/ca.key
+          - key: client-ca.crt
+            path: pki/client-ca.crt
           - key: egress.conf
             path: pki/egress.conf
           - key: endpoint.yaml
@@ -1078,7 +1120,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-6253d30155
+          secretName: tiger-k0s-632919e797
       - name: certificates
         secret:
           defaultMode: 288
@@ -1134,6 +1176,13 @@ spec:
           value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: list-snapshots
         resources:
@@ -1282,6 +1331,14 @@ spec:
         command:
         - /manager
         - remove
+        env:
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: remove
         resources:

@@ -46,6 +46,8 @@ spec:
     type: RollingUpdate
   template:
     metadata:
+      annotations:
+        k0smotron.io/kubeconfig-generation: "1"
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: controlplane
@@ -148,6 +150,8 @@ spec:
         - --manifests=/var/lib/k0s/manifests
         - --etcd=
         - --manifest-sources=/manifests
+        - --database=aeb98fc0fe2d3f2d
+        - '--database-owner=Cluster zoo/tiger with CA '
         command:
         - /sidecar
         - health
@@ -168,6 +172,8 @@ spec:
         securityContext:
           allowPrivilegeEscalation: false
           capabilities:
+            add:
+            - DAC_OVERRIDE
             drop:
             - ALL
           readOnlyRootFilesystem: true
@@ -200,6 +206,19 @@ spec:
         command:
         - /sidecar
         - copy-files
+        env:
+        - name: POD_UID
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.uid
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: copy-files
         resources:
@@ -281,6 +300,8 @@ spec:
             path: pki/ca.crt
           - key: ca.key
             path: pki/ca.key
+          - key: client-ca.crt
+            path: pki/client-ca.crt
           - key: egress.conf
             path: pki/egress.conf
           - key: endpoint.yaml
@@ -295,7 +316,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-bc5fd51f5a
+          secretName: tiger-k0s-1998da68cb
 status: {}
 ---
 apiVersion: policy/v1

@@ -48,6 +48,7 @@ spec:
     metadata:
       annotations:
         example.org/exempt: "true"
+        k0smotron.io/kubeconfig-generation: "1"
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         k0smotron.io/role: controlplane
@@ -154,6 +155,8 @@ spec:
         - --manifests=/var/lib/k0s/manifests
         - --etcd=
         - --manifest-sources=/manifests
+        - --database=
+        - --database-owner=
         command:
         - /sidecar
         - health
@@ -211,6 +214,19 @@ spec:
         command:
         - /sidecar
         - copy-files
+        env:
+        - name: POD_UID
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.uid
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: copy-files
         resources:
@@ -313,6 +329,8 @@ spec:
             path: pki/ca.crt
           - key: ca.key
             path: pki/ca.key
+          - key: client-ca.crt
+            path: pki/client-ca.crt
           - key: egress.conf
             path: pki/egress.conf
           - key: endpoint.yaml
@@ -329,7 +347,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-222ff1d2dc
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-86d7b8d5de
 status: {}
 ---
 apiVersion: policy/v1
@@ -588,6 +606,13 @@ spec:
           value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: check-data
         resources:
@@ -688,6 +713,7 @@ spec:
     metadata:
       annotations:
         example.org/exempt: "true"
+        k0smotron.io/kubeconfig-generation: "1"
         k0smotron.io/snapshots: snapshots
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
@@ -758,6 +784,19 @@ spec:
         command:
         - /sidecar
         - copy-files
+        env:
+        - name: POD_UID
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.uid
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: copy-files
         resources:
@@ -1040,6 +1079,8 @@ spec:
             path: pki/ca.crt
           - key: ca.key
             path: pki/ca.key
+          - key: client-ca.crt
+            path: pki/client-ca.crt
           - key: egress.conf
             path: pki/egress.conf
           - key: endpoint.yaml
@@ -1056,7 +1097,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-222ff1d2dc
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-86d7b8d5de
       - name: certificates
         secret:
           defaultMode: 288
@@ -1103,6 +1144,13 @@ spec:
           value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: list-snapshots
         resources:
@@ -1247,6 +1295,14 @@ spec:
         command:
         - /manager
         - remove
+        env:
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
         image: registry.example.org/manager:v0.1.0
         name: remove
         resources:

@@ -1,0 +1,102 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package desired
+
+import (
+	"cmp"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/k0sconfig"
+	"github.com/k0smotron/k0smotron/shared/pki"
+)
+
+// UnknownOriginal is the result of [CopyOf] if the copied objects do not name their origin.
+const UnknownOriginal = "another Cluster"
+
+// CopyOf describes the Cluster from which a control plane or its identity Secret was copied, or returns "". secret may
+// be nil. A manifest that is reused under another name is not a copy, because it shares no child objects.
+func CopyOf(cluster types.NamespacedName, controlPlane metav1.Object, secret *corev1.Secret) string {
+	own := contract.ClusterHash(cluster)
+	// RecordedIdentity reports malformed values.
+	annotated, _ := readIdentity(controlPlane.GetAnnotations()[contract.IdentityAnnotation])
+	stored, _ := readIdentity(string(cmp.Or(secret, &corev1.Secret{}).Data[keyIdentity]))
+	if annotated.Cluster == own || stored.Cluster == own {
+		return ""
+	}
+	for _, identity := range []Identity{annotated, stored} {
+		original := types.NamespacedName{Namespace: identity.Namespace, Name: cluster.Name}
+		if identity.Cluster == contract.ClusterHash(original) {
+			return "Cluster " + original.String()
+		}
+	}
+	if stored.Cluster != "" {
+		return UnknownOriginal
+	}
+	return ""
+}
+
+// bindToNamespace prevents a pod from starting in another namespace, without any help from the manager. The first
+// container that runs the provider image performs the check.
+func bindToNamespace(names Names, pod *corev1.PodSpec) {
+	containers := slices.Concat(pod.InitContainers, pod.Containers)
+	first := slices.IndexFunc(containers, func(c corev1.Container) bool {
+		return len(c.Command) > 0 && slices.Contains([]string{"/manager", "/sidecar", "/bucket"}, c.Command[0])
+	})
+	if first < 0 || isSet(containers[first].Env, instance.EnvNamespaceHash) {
+		return
+	}
+	containers[first].Env = append(slices.Clone(containers[first].Env),
+		envFromField(instance.EnvNamespace, "metadata.namespace"),
+		corev1.EnvVar{Name: instance.EnvNamespaceHash, Value: instance.Hash(names.Namespace)})
+	copy(pod.Containers, containers[copy(pod.InitContainers, containers):])
+}
+
+// BoundToOtherNamespace reports whether a pod was rendered for another namespace.
+func BoundToOtherNamespace(names Names, pod corev1.PodSpec) bool {
+	return slices.ContainsFunc(slices.Concat(pod.InitContainers, pod.Containers), func(c corev1.Container) bool {
+		return slices.ContainsFunc(c.Env, func(variable corev1.EnvVar) bool {
+			return variable.Name == instance.EnvNamespaceHash && variable.Value != instance.Hash(names.Namespace)
+		})
+	})
+}
+
+func envFromField(name, field string) corev1.EnvVar {
+	return corev1.EnvVar{Name: name, ValueFrom: &corev1.EnvVarSource{
+		FieldRef: &corev1.ObjectFieldSelector{APIVersion: "v1", FieldPath: field},
+	}}
+}
+
+// withDatabaseClaim configures the health sidecar to claim the kine database, if there is one.
+func (k K0s) withDatabaseClaim(container corev1.Container) corev1.Container {
+	var location, owner string
+	if k.DataSource != "" {
+		location = instance.Hash(k0sconfig.Database(k.DataSource))
+		// The CA distinguishes this cluster from a deleted one with the same name.
+		owner = fmt.Sprintf("Cluster %s/%s with CA %s",
+			k.Names.Namespace, k.Names.Cluster, k.Pairs[pki.KubernetesCA].Fingerprint())
+		container.SecurityContext = rootWith("DAC_OVERRIDE") // The socket and its directory belong to kine's user.
+	}
+	container.Args = append(container.Args, "--database="+location, "--database-owner="+owner)
+	return container
+}
+
+// Database identifies the kine database of the revision, or returns "". r may be nil.
+func (r *Revision) Database() string {
+	if r == nil {
+		return ""
+	}
+	config, _ := r.Config() // An unreadable configuration has no data source.
+	source, found, _ := unstructured.NestedString(config, "spec", "storage", "kine", "dataSource")
+	if !found {
+		return ""
+	}
+	return k0sconfig.Database(source)
+}

@@ -1,0 +1,63 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package instance contains the values by which the manager and the pods distinguish a control plane from its copies.
+// A copy has the same CAs and data, so neither of them is sufficient.
+package instance
+
+import (
+	"crypto/sha256"
+	"crypto/x509"
+	"errors"
+	"fmt"
+	"slices"
+	"strings"
+
+	"github.com/k0smotron/k0smotron/shared/docs"
+)
+
+// Environment variables of the first init container of each pod.
+const (
+	// EnvNamespace and EnvPodUID are set by the kubelet.
+	EnvNamespace, EnvPodUID = "POD_NAMESPACE", "POD_UID"
+	// EnvNamespaceHash is the [Hash] of the namespace for which the pod was rendered. Tools that copy objects may replace
+	// the name of the namespace, but not its hash.
+	EnvNamespaceHash = "K0SMOTRON_NAMESPACE_HASH"
+)
+
+const (
+	podSANSuffix = ".pod.k0smotron.invalid"
+	// PodSANPlaceholder in the k0s configuration is replaced with the [PodSAN] when a pod starts.
+	PodSANPlaceholder = "uid" + podSANSuffix
+
+	// KineSocket is where k0s and the API server expect kine.
+	KineSocket = "/run/k0s/kine/kine.sock:2379"
+	// UnverifiedKineSocket is where kine listens. The health sidecar links KineSocket to it after checking the database.
+	UnverifiedKineSocket = "/run/k0s/kine/unverified.sock"
+	// KeyAdoptDatabase is the key in the identity Secret for the user's token to take over a kine database.
+	KeyAdoptDatabase = "adopt-database"
+)
+
+// Hash returns 16 hexadecimal digits that identify text.
+func Hash(text string) string { return fmt.Sprintf("%.8x", sha256.Sum256([]byte(text))) }
+
+// CheckNamespace returns an error if the pod was copied from another namespace. Its configuration would then refer to
+// the datastore and the snapshots of the original.
+func CheckNamespace(getenv func(string) string) error {
+	if rendered := getenv(EnvNamespaceHash); rendered != "" && rendered != Hash(getenv(EnvNamespace)) {
+		return errors.New("this pod was copied from another namespace and would use the data of the original cluster; see " +
+			docs.CopiedNamespace)
+	}
+	return nil
+}
+
+// PodSAN returns the name that identifies a pod in the serving certificate of its API server.
+func PodSAN(uid string) string { return uid + podSANSuffix }
+
+// ServedByOtherPod reports whether a serving certificate names a pod whose UID is not in uids. A certificate that the
+// user has provided names no pod.
+func ServedByOtherPod(certificate *x509.Certificate, uids []string) bool {
+	return slices.ContainsFunc(certificate.DNSNames, func(name string) bool {
+		uid, found := strings.CutSuffix(name, podSANSuffix)
+		return found && !slices.Contains(uids, uid)
+	})
+}
