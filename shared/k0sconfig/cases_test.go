@@ -91,11 +91,11 @@ func shapeCases() map[string]problemCase {
 		},
 		"SanIsNumber": {
 			user: "spec: {api: {sans: [7]}}",
-			want: map[string]string{"spec.api.sans": "7 is not a host name"},
+			want: map[string]string{"spec.api.sans[0]": "7 is not a host name"},
 		},
 		"SanIsEmpty": {
 			user: `spec: {api: {sans: [""]}}`,
-			want: map[string]string{"spec.api.sans": "is not a host name"},
+			want: map[string]string{"spec.api.sans[0]": "is not a host name"},
 		},
 	}
 }
@@ -283,7 +283,7 @@ func versionCases() map[string]problemCase {
 		"spec.metricsServer":                          "spec: {metricsServer: {}}",
 		"spec.network.calico.patches":                 "spec: {network: {calico: {patches: []}}}",
 		"spec.network.coreDNS":                        "spec: {network: {coreDNS: {}}}",
-		"spec.network.kubeProxy.healthzBindAddress":   "spec: {network: {kubeProxy: {healthzBindAddress: a}}}",
+		"spec.network.kubeProxy.healthzBindAddress":   "spec: {network: {kubeProxy: {healthzBindAddress: 'a:1'}}}",
 		"spec.network.kubeProxy.patches":              "spec: {network: {kubeProxy: {patches: []}}}",
 		"spec.network.kuberouter.patches":             "spec: {network: {kuberouter: {patches: []}}}",
 		"spec.network.nodeLocalLoadBalancing.traefik": "spec: {network: {nodeLocalLoadBalancing: {traefik: {}}}}",
@@ -348,6 +348,8 @@ func argumentCases() map[string]problemCase {
 			user: "spec: {api: {rawArgs: [--authorization-config, /mine.yaml]}}",
 			want: map[string]string{"spec.api.rawArgs": `"--authorization-config" cannot be used`},
 		},
-		"RawArgumentIsNumber": {user: "spec: {api: {rawArgs: [7]}}", inputs: withAuthentication},
+		"RawArgumentIsNumber": {
+			user: "spec: {api: {rawArgs: [7]}}", want: map[string]string{"spec.api.rawArgs[0]": "7 is not a string"},
+		},
 	}
 }

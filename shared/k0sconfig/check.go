@@ -4,50 +4,33 @@ package k0sconfig
 
 import (
 	"maps"
-	"net/netip"
-	"regexp"
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 )
 
-// check finds one kind of problem in a document whose structure has been validated.
+// check finds one kind of problem in a document.
 type check func(document map[string]any, inputs Inputs) []Problem
 
-// checks returns all checks. Their order does not matter because the problems are sorted.
+// checks returns all checks. If several reject the same field, only the first is reported.
 func checks() []check {
 	return []check{
 		versionProblems,
-		portProblems,
+		headerProblems,
+		contradictionProblems,
+		fieldProblems,
 		endpointProblems,
 		loadBalancingProblems,
 		networkProblems,
 		storageProblems,
 		memberProblems,
-		argumentProblems,
 		serverFlagProblems,
-		sanProblems,
-		contradictionProblems,
 	}
 }
 
 func contradictionProblems(document map[string]any, inputs Inputs) []Problem {
 	return contradictions(document, managedValues(inputs, listenPorts(inputs, userPorts(document))))
-}
-
-// portFields returns the paths of the port fields that users can set.
-func portFields() []string {
-	return []string{"spec.api.port", "spec.api.k0sApiPort", "spec.konnectivity.agentPort", "spec.konnectivity.adminPort"}
-}
-
-func portProblems(document map[string]any, _ Inputs) []Problem {
-	var problems []Problem
-	for _, field := range portFields() {
-		value, set := lookup(document, at(field))
-		if port, isNumber := value.(int64); set && (!isNumber || port == 0 || !isPort(port)) {
-			problems = append(problems, notAPort(field, value))
-		}
-	}
-	return problems
 }
 
 // endpointProblems reports invalid hosts and ports in the inputs. An empty host and port 0 mean unknown and are valid.
@@ -71,13 +54,6 @@ func (e Endpoint) problems(hostField, portField path) []Problem {
 		}
 	}
 	return problems
-}
-
-var hostName = regexp.MustCompile(`^[A-Za-z0-9]([A-Za-z0-9_.-]*[A-Za-z0-9])?$`)
-
-func isHost(text string) bool {
-	address, err := netip.ParseAddr(text)
-	return err == nil && address.Zone() == "" || hostName.MatchString(text)
 }
 
 func isPort(number int64) bool { return 0 <= number && number <= 65535 }
@@ -129,6 +105,29 @@ func storageProblems(document map[string]any, inputs Inputs) []Problem {
 	}
 }
 
+// machineProblems validates the settings that only controllers on machines take from the user.
+func machineProblems(document map[string]any) []Problem {
+	problems := virtualIPProblems(document)
+	if etcd := lookupAs[map[string]any](document, at("spec.storage.etcd.externalCluster")); etcd != nil {
+		text := func(key string) string { return lookupAs[string](etcd, path{key}) }
+		endpoints, _, _ := unstructured.NestedStringSlice(etcd, "endpoints")
+		problems = append(problems, tlsProblems(ExternalEtcd{
+			Endpoints: endpoints, Prefix: text("etcdPrefix"),
+			CAFile: text("caFile"), ClientCertFile: text("clientCertFile"), ClientKeyFile: text("clientKeyFile"),
+		})...)
+	}
+	if port := userPorts(document).API; port == JoinPort(document) {
+		problems = append(problems, invalid(at("spec.api.port"), port, "is also the port of the k0s join API",
+			"set spec.api.k0sApiPort to another port")...)
+	}
+	if lookupAs[string](document, at("spec.storage.type")) != "kine" &&
+		lookupAs[string](document, at("spec.storage.kine.dataSource")) != "" {
+		problems = append(problems, invalid(at("spec.storage.kine"), nil, "has no effect with etcd",
+			"set spec.storage.type to kine in a new cluster, or remove it")...)
+	}
+	return problems
+}
+
 func tlsProblems(etcd ExternalEtcd) []Problem {
 	files := slices.DeleteFunc([]string{etcd.CAFile, etcd.ClientCertFile, etcd.ClientKeyFile},
 		func(file string) bool { return file == "" })
@@ -137,7 +136,7 @@ func tlsProblems(etcd ExternalEtcd) []Problem {
 	}
 	return []Problem{{
 		Path: "spec.storage.etcd.externalCluster", Message: "is incomplete",
-		Fix: "specify endpoints, a prefix, and either all of caFile, clientCertFile and clientKeyFile or none",
+		Fix: "specify endpoints, etcdPrefix, and either all of caFile, clientCertFile and clientKeyFile or none",
 	}}
 }
 
@@ -146,32 +145,6 @@ func ineffective(document map[string]any, reason string, fields ...string) []Pro
 	for _, field := range fields {
 		if _, set := lookup(document, at(field)); set {
 			problems = append(problems, Problem{Path: field, Message: "has no effect: " + reason, Fix: "remove it"})
-		}
-	}
-	return problems
-}
-
-// argumentSections returns the sections that have extraArgs.
-func argumentSections() []string {
-	return []string{
-		"spec.api", "spec.controllerManager", "spec.scheduler", "spec.storage.etcd", "spec.storage.kine",
-		"spec.network.kubeProxy", "spec.network.kuberouter",
-	}
-}
-
-// argumentProblems reports extraArgs values that are not strings, a common mistake that prevents k0s from starting.
-func argumentProblems(document map[string]any, _ Inputs) []Problem {
-	var problems []Problem
-	for _, section := range argumentSections() {
-		field := at(section).child("extraArgs")
-		arguments := lookupAs[map[string]any](document, field)
-		for _, flag := range slices.Sorted(maps.Keys(arguments)) {
-			if _, isText := arguments[flag].(string); !isText {
-				problems = append(problems, Problem{
-					Path: field.child(flag).String(), Value: formatValue(arguments[flag]), Message: "is not a string",
-					Fix: "write the value in quotes",
-				})
-			}
 		}
 	}
 	return problems
@@ -218,17 +191,4 @@ func authorizationConflict(field, value string) Problem {
 			"start with both",
 		Fix: "use RBAC, or a webhook with authorization-mode and authorization-webhook-config-file",
 	}
-}
-
-func sanProblems(document map[string]any, _ Inputs) []Problem {
-	var problems []Problem
-	for _, san := range lookupAs[[]any](document, at("spec.api.sans")) {
-		if text, isText := san.(string); !isText || text == "" {
-			problems = append(problems, Problem{
-				Path: "spec.api.sans", Value: formatValue(san), Message: "is not a host name or an IP address",
-				Fix: "write names and addresses as strings",
-			})
-		}
-	}
-	return problems
 }

@@ -52,6 +52,11 @@ func Effective(user map[string]any, inputs Inputs) (Config, error) {
 	}
 	ports := listenPorts(inputs, userPorts(document))
 	merged := merge(document, inputs, ports)
+	if problems := rangeProblems(merged, inputs); len(problems) > 0 {
+		return Config{}, ConfigErrors(sortByPath(problems))
+	}
+	putNodeMasks(merged, merged)
+	trackRawArgs(merged)
 	return Config{
 		NodeLocal:   nodeLocal(merged),
 		ClusterWide: clusterWide(runtime.DeepCopyJSON(merged)),
@@ -59,16 +64,16 @@ func Effective(user map[string]any, inputs Inputs) (Config, error) {
 	}, nil
 }
 
-// problemsOf validates the structure first, because the other checks depend on it.
+// maxProblems limits the size of an error.
+const maxProblems = 50
+
 func problemsOf(document map[string]any, inputs Inputs) []Problem {
-	problems := shapeProblems(document)
-	if len(problems) > 0 {
-		return sortByPath(problems)
-	}
+	var problems []Problem
 	for _, check := range checks() {
 		problems = append(problems, check(document, inputs)...)
 	}
-	return sortByPath(problems)
+	problems = slices.CompactFunc(sortByPath(problems), func(a, b Problem) bool { return a.Path == b.Path })
+	return problems[:min(len(problems), maxProblems)]
 }
 
 // merge sets the provider-managed values in a validated document.

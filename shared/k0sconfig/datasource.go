@@ -68,7 +68,7 @@ func CheckForMachines(document map[string]any, dataSourceInSecret bool) error {
 			})
 		}
 	}
-	problems = append(problems, virtualIPProblems(document)...)
+	problems = append(problems, machineProblems(document)...)
 	if len(problems) == 0 {
 		return nil
 	}

@@ -186,6 +186,6 @@ func TestEffective_RejectsConflictingValues(t *testing.T) {
 		require.Len(t, problems, 1, path)
 		assert.Equal(t, path, problems[0].Path)
 		assert.Contains(t, problems[0].Message, "contradicts")
-		assert.Equal(t, "remove it from the k0s configuration", problems[0].Fix)
+		assert.Contains(t, problems[0].Fix, "remove it from the k0s configuration")
 	}
 }

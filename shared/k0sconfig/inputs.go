@@ -18,6 +18,9 @@ type Inputs struct {
 	// PodCIDRs and ServiceCIDRs are the blocks of Cluster.spec.clusterNetwork:
 	// none, one IPv4 block, or one IPv4 and one IPv6 block.
 	PodCIDRs, ServiceCIDRs []string
+	// NetworksKnown is true if empty PodCIDRs and ServiceCIDRs mean that the Cluster has none. It is false at admission,
+	// when the Cluster may not exist yet.
+	NetworksKnown bool
 	// ServiceDomain is Cluster.spec.clusterNetwork.serviceDomain.
 	ServiceDomain string
 	// Storage is the cluster's datastore.

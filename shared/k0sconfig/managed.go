@@ -17,6 +17,8 @@ type managedValue struct {
 	source string
 	// equivalent, if set, reports whether a user's value is another form of the same value.
 	equivalent func(user any) bool
+	// alternative is appended to the fix. It explains how to achieve what a different value was probably meant to do.
+	alternative string
 	// secret omits the values from error messages.
 	secret bool
 }
@@ -39,7 +41,8 @@ func endpointValues(inputs Inputs, ports Ports) []managedValue {
 	if address := externalAddress(inputs, ports); address != "" {
 		values = append(values, managedValue{
 			field: at("spec.api.externalAddress"), value: address, source: source,
-			equivalent: sameAddress(inputs.API.ExternalHost, cmp.Or(inputs.API.ExternalPort, ports.API)),
+			alternative: "; to reach the API server under a second name, add that name to spec.api.sans",
+			equivalent:  sameAddress(inputs.API.ExternalHost, cmp.Or(inputs.API.ExternalPort, ports.API)),
 		})
 	}
 	if inputs.API.Port != 0 || inputs.API.ExternalPort != 0 {
@@ -128,7 +131,7 @@ func (v managedValue) contradiction(user any) Problem {
 	problem := Problem{
 		Path:    v.field.String(),
 		Message: "contradicts the value from " + v.source,
-		Fix:     "remove it from the k0s configuration",
+		Fix:     "remove it from the k0s configuration" + v.alternative,
 	}
 	if v.secret {
 		return problem

@@ -56,6 +56,7 @@ func networkValues(inputs Inputs) []managedValue {
 	set := values[:0]
 	for _, value := range values {
 		if value.value != "" {
+			value.alternative = "; to use this value in a new cluster, set it in the Cluster"
 			set = append(set, value)
 		}
 	}
@@ -80,6 +81,10 @@ func primaryFamily(services blocks) string {
 // networkProblems reports Cluster networks that k0s does not support.
 func networkProblems(document map[string]any, inputs Inputs) []Problem {
 	problems := append(blockProblems(podsSource, inputs.PodCIDRs), blockProblems(servicesSource, inputs.ServiceCIDRs)...)
+	if domain := inputs.ServiceDomain; domain != "" && !isDNSName(domain) {
+		problems = append(problems, invalid(at("Cluster.spec.clusterNetwork.serviceDomain"), domain, "is not a DNS name",
+			"use a value such as cluster.local")...)
+	}
 	if len(problems) > 0 {
 		return problems
 	}

@@ -3,6 +3,7 @@
 package k0sconfig_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -22,8 +23,8 @@ func TestEffective_Networks(t *testing.T) {
 	}{
 		"Unset": {want: nil},
 		"SetByUser": {
-			user: "spec: {network: {podCIDR: 10.1.0.0/16, dualStack: {enabled: true, IPv6podCIDR: a}}}",
-			want: map[string]any{"podCIDR": "10.1.0.0/16", "dualStack": map[string]any{"enabled": true, "IPv6podCIDR": "a"}},
+			user: "spec: {network: {podCIDR: 10.1.0.0/16, dualStack: {enabled: true, IPv6podCIDR: 'fd00::/56'}}}",
+			want: map[string]any{"podCIDR": "10.1.0.0/16", "dualStack": map[string]any{"enabled": true, "IPv6podCIDR": pods6}},
 		},
 		"PodsOnly":     {pods: []string{pods4}, want: map[string]any{"podCIDR": pods4}},
 		"ServicesOnly": {services: []string{services4}, want: map[string]any{"serviceCIDR": services4}},
@@ -93,5 +94,43 @@ func TestEffective_CopiesCalicoModeForDualStack(t *testing.T) {
 			require.NoError(t, err)
 			assert.Equal(t, test.want, objectAt(config.NodeLocal, "spec", "network", "calico"))
 		})
+	}
+}
+
+func TestEffective_FitsNodeMaskToIPv6Network(t *testing.T) {
+	t.Parallel()
+	for pods, want := range map[string]any{
+		"fd00::/40": "56", "fd00::/48": "64", "fd00::/56": "64", "fd00::/64": "80", "fd00::/100": "116", "fd00::/101": nil,
+	} {
+		inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3"), NetworksKnown: true}
+		networks([]string{"10.244.0.0/16", pods}, []string{"10.96.0.0/12", "fd01::/112"})(&inputs)
+		config, err := k0sconfig.Effective(nil, inputs)
+		require.NoError(t, err)
+		for _, part := range []map[string]any{config.NodeLocal, config.ClusterWide} {
+			assert.Equal(t, want, objectAt(part, "spec", "controllerManager", "extraArgs")["node-cidr-mask-size-ipv6"], pods)
+		}
+	}
+}
+
+func TestEffective_ValidatesNodeMaskOnceNetworksAreKnown(t *testing.T) {
+	t.Parallel()
+	for _, test := range []struct{ pods, flags, problem, corrected string }{
+		{"10.244.0.0/25", "", "from 25 to 32", "node-cidr-mask-size: '27'"},
+		{"10.244.0.0/25", "", "from 25 to 32", "allocate-node-cidrs: 'false'"},
+		{"10.0.0.0/8", "node-cidr-mask-size-ipv4: '12'", "for a single stack", "node-cidr-mask-size: '12'"},
+		{"10.244.0.0/16 fd00::/56", "node-cidr-mask-size: '25'", "for dual stack", "node-cidr-mask-size-ipv4: '25'"},
+		{"10.244.0.0/16 fd00::/56", "node-cidr-mask-size-ipv6: '80'", "from 56 to 72", "node-cidr-mask-size-ipv6: '72'"},
+		{"10.244.0.0/16 fd00::/118", "", "from 118 to 128", "node-cidr-mask-size-ipv6: '122'"},
+	} {
+		inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3")}
+		validate := func(flags string) error {
+			_, err := k0sconfig.Effective(document(t, "spec: {controllerManager: {extraArgs: {"+flags+"}}}"), inputs)
+			return err
+		}
+		assert.NoError(t, validate(test.corrected), "admission must accept the fix")
+		inputs.NetworksKnown, inputs.PodCIDRs = true, strings.Fields(test.pods)
+		inputs.ServiceCIDRs = []string{"172.16.0.0/12", "fd01::/112"}[:len(inputs.PodCIDRs)]
+		assert.ErrorContains(t, validate(test.flags), test.problem)
+		assert.NoError(t, validate(test.corrected))
 	}
 }

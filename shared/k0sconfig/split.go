@@ -31,9 +31,12 @@ func nodeLocal(document map[string]any) map[string]any {
 	if network := fileNetwork(document); len(network) > 0 {
 		spec["network"] = network
 	}
-	return map[string]any{
+	file := map[string]any{
 		"apiVersion": apiVersion, "kind": kind, "metadata": map[string]any{"name": name}, "spec": spec,
 	}
+	// k0s starts the controller manager of a new cluster before the cluster-wide part can be applied.
+	putNodeMasks(document, file)
+	return file
 }
 
 // fileNetwork returns spec.network for k0s.yaml. For dual-stack clusters it includes the Calico mode, which k0s

@@ -12,12 +12,9 @@ import (
 const maxAuthPass = 8
 
 // virtualIPProblems reports VRRP settings that cannot work. They would keep the endpoint from ever coming up, so the first
-// controller could not report them.
+// controller could not report them. k0s validates them even if load balancing is disabled.
 func virtualIPProblems(document map[string]any) []Problem {
 	const section = "spec.network.controlPlaneLoadBalancing"
-	if !lookupAs[bool](document, at(section+".enabled")) {
-		return nil
-	}
 	var problems []Problem
 	for i, item := range lookupAs[[]any](document, at(section+".keepalived.vrrpInstances")) {
 		instance, _ := item.(map[string]any)
@@ -33,7 +30,8 @@ func virtualIPProblems(document map[string]any) []Problem {
 				Fix: "include the prefix length, as in 192.0.2.10/24",
 			})
 		}
-		if source := lookupAs[string](instance, at("unicastSourceIP")); source != "" {
+		source := lookupAs[string](instance, at("unicastSourceIP"))
+		if source != "" || len(lookupAs[[]any](instance, at("unicastPeers"))) > 0 {
 			problems = append(problems, Problem{
 				Path: prefix + "unicastSourceIP", Value: formatValue(source), Message: "cannot be the same on all controllers",
 				Fix: "remove unicastSourceIP and unicastPeers to use multicast",

@@ -36,6 +36,7 @@ func (k K0s) Config() (k0sconfig.Config, error) {
 		SANs:          append(k.Names.ServiceHosts(), instance.PodSANPlaceholder),
 		PodCIDRs:      k.Network.Pods.CIDRBlocks,
 		ServiceCIDRs:  k.Network.Services.CIDRBlocks,
+		NetworksKnown: true,
 		ServiceDomain: k.Network.ServiceDomain,
 		Storage:       k.storage(),
 

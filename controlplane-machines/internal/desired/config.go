@@ -79,6 +79,7 @@ func clusterSettings(p Params, version k0sversion.Version, user map[string]any) 
 		},
 		PodCIDRs:      network.Pods.CIDRBlocks,
 		ServiceCIDRs:  network.Services.CIDRBlocks,
+		NetworksKnown: true,
 		ServiceDomain: network.ServiceDomain,
 	}
 	if apiPort(user) != "" {

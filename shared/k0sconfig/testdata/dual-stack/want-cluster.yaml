@@ -5,6 +5,9 @@ metadata:
   name: k0s
   namespace: kube-system
 spec:
+  controllerManager:
+    extraArgs:
+      node-cidr-mask-size-ipv6: "64"
   network:
     calico:
       mode: bird

@@ -7,6 +7,9 @@ spec:
   api:
     externalAddress: '[fd00::10]:6444'
     port: 6443
+  controllerManager:
+    extraArgs:
+      node-cidr-mask-size-ipv6: "64"
   network:
     calico:
       mode: bird
