@@ -112,6 +112,7 @@ nav:
     - Bootstrap: reference/api/bootstrap.md
   - reference/annotations.md
   - reference/events.md
+  - reference/k0s-configuration.md
   - Flags, metrics and RBAC: reference/managers.md
   - versions.md
   - security.md

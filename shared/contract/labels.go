@@ -45,6 +45,8 @@ const (
 	// InputsHashAnnotation on a hosted workload is the hash of the inputs of its pod template. While the hash is
 	// unchanged, a provider upgrade does not restart the pods.
 	InputsHashAnnotation = "k0smotron.io/inputs-hash"
+	// ContentHashesAnnotation on a control plane Machine identifies the Secret and ConfigMap content that it received.
+	ContentHashesAnnotation = "k0smotron.io/content-hashes"
 	// RenderingAnnotation contains the rendered pod template of a workload that does not store it in a Secret.
 	RenderingAnnotation = "k0smotron.io/rendering"
 	// ServedImageAnnotation on an etcd StatefulSet is the image that ran before the pending image change.

@@ -3,11 +3,16 @@
 package k0sconfig
 
 import (
+	"errors"
 	"fmt"
 	"hash/crc32"
+	"slices"
+	"strconv"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
 // Flags returns the flags that a section such as "scheduler" passes to its component, without leading dashes. rawArgs
@@ -46,4 +51,44 @@ func trackRawArgs(document map[string]any) {
 			put(document, path{"spec", section, "extraArgs", flag}, fmt.Sprintf("5.%09ds", sum%1e9))
 		}
 	}
+}
+
+// CheckControllerFlag returns an error if k0s install controller would reject an argument of the form --name[=value].
+// It accepts every argument for a version that is newer than the newest known one.
+func CheckControllerFlag(version k0sversion.Version, argument string) error {
+	flag, value, hasValue := strings.Cut(strings.TrimPrefix(argument, "--"), "=")
+	value = strings.Trim(value, `"'`)
+	switches := strings.Fields(`debug enable-cloud-provider enable-dynamic-config enable-k0s-cloud-provider
+		enable-metrics-scraper enable-worker force ignore-pre-flight-checks init-only no-taints single start verbose`)
+	options := strings.Fields(`api-server-stop-timeout cidr-range config cri-socket data-dir debugListenOn
+		disable-components env feature-gates iptables-mode k0s-cloud-provider-port k0s-cloud-provider-update-frequency
+		kube-controller-manager-extra-args kubelet-extra-args kubelet-root-dir labels logging profile status-socket taints
+		token-file`)
+	switch {
+	case version.Minor() > newestKnownMinor:
+	case slices.Contains(switches, flag):
+		if _, err := strconv.ParseBool(value); hasValue && err != nil {
+			return errors.New("must be true or false")
+		}
+	case !slices.Contains(options, flag):
+		return errors.New("is not a flag of k0s controller; flags of Kubernetes components belong in extraArgs of the " +
+			"k0s configuration, or in --kubelet-extra-args")
+	case !hasValue:
+		return fmt.Errorf("requires a value; write --%s=<value>", flag)
+	case flag == "disable-components" && value != "":
+		return checkComponents(value)
+	}
+	return nil
+}
+
+func checkComponents(list string) error {
+	known := strings.Fields(`applier-manager autopilot control-api coredns csr-approver endpoint-reconciler helm
+		konnectivity-server kube-controller-manager kube-proxy kube-scheduler metrics-server network-provider node-role
+		system-rbac update-prober windows-node worker-config`)
+	for component := range strings.SplitSeq(list, ",") {
+		if !slices.Contains(known, component) {
+			return fmt.Errorf("%q is not a k0s component; use one of: %s", component, strings.Join(known, ", "))
+		}
+	}
+	return nil
 }

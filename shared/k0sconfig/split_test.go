@@ -192,7 +192,7 @@ func TestEffective_DropsNullsOutsideLists(t *testing.T) {
 spec:
   api: {port: null, externalAddress: null, sans: null}
   storage: null
-  images: {repository: null, coredns: {image: a, version: null}}
+  images: {repository: a, coredns: null}
   workerProfiles: [{name: a, values: {evictionHard: null}}]
 `)
 	inputs := k0sconfig.Inputs{Version: version(t, "v1.36.3"), ServiceDomain: "cluster.local"}
@@ -202,7 +202,7 @@ spec:
 	assert.Empty(t, objectAt(config.NodeLocal, "spec", "api"))
 	assert.Equal(
 		t,
-		map[string]any{"coredns": map[string]any{"image": "a"}},
+		map[string]any{"repository": "a"},
 		objectAt(config.ClusterWide, "spec", "images"),
 	)
 	profiles, _ := at(config.ClusterWide, "spec.workerProfiles")

@@ -103,6 +103,7 @@ func controllerParameters(c Controller) []string {
 	parameters := []string{
 		"machine=" + contract.MachineNameValue(c.MachineName),
 		"unit=" + controllerUnit,
+		"release=" + c.Version.Release(),
 		"check_status=yes",
 		"pki_dir=" + pkiDir(c),
 	}

@@ -238,3 +238,14 @@ func TestScript_RetriesPendingFilesAndRecordsFailure(t *testing.T) {
 	require.NoError(t, m.boot(t), m.log(t))
 	assert.NoFileExists(t, m.path(failureFile))
 }
+
+func TestScript_RejectsOtherKubernetesVersion(t *testing.T) {
+	t.Parallel()
+	c := withVersion(t, joiningController(), "v1.36.30")
+	c.Spec.PreInstalledK0s = new(true)
+	m := newController(t, "sh", c)
+	m.put(t, "/usr/local/bin/k0s", fakeK0s, 0o700)
+	require.Error(t, m.boot(t))
+	assert.Contains(t, m.log(t), "k0s is v1.36.3+k0s.2 instead of v1.36.30+k0s.0")
+	assert.NotContains(t, m.events(t), "k0s installed")
+}

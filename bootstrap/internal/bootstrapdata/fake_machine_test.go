@@ -50,7 +50,7 @@ case "$1 $2" in
   echo "$*" >>"$ROOT/kubectl"
   case "$*" in *whoami*) echo system:node:otter ;; esac
   exit 0 ;;
-"version ") exit 0 ;;
+"version ") echo v1.36.3+k0s.2; exit 0 ;;
 "status ") [ -e "$ROOT/run/k0s-is-up" ] && exit 0; exit 1 ;;
 *) exit 1 ;;
 esac

@@ -60,6 +60,7 @@ func workerParameters(w Worker) []string {
 		[]string{
 			"machine=" + contract.MachineNameValue(w.MachineName),
 			"unit=" + workerUnit,
+			"release=" + w.Version.Release(),
 			"joined_file=" + kubeletConfig(w.Spec.Args),
 			"kubelet_conf=" + kubeletConfig(w.Spec.Args),
 			"token_file=" + tokenPath(w.Spec.InstallSpec),

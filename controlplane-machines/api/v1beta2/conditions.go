@@ -7,7 +7,7 @@ import clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 // Conditions of a K0sControlPlane. They use KubeadmControlPlane's names where the meaning is the same.
 const (
 	// AvailableCondition is True if the control plane is initialized and not being deleted, its certificates exist, etcd
-	// has quorum and at least one controller is healthy.
+	// has quorum, at least one controller is healthy, and the scheduler and the controller manager are running.
 	AvailableCondition = clusterv1.AvailableCondition
 
 	// InitializedCondition is True once the API server has responded through the control plane endpoint.
@@ -38,14 +38,16 @@ const (
 	// EtcdClusterHealthyCondition is True if every etcd member is a healthy voting member and has a Machine.
 	EtcdClusterHealthyCondition = "EtcdClusterHealthy"
 
-	// ControlPlaneComponentsHealthyCondition is True if k0s and the API server are healthy on every Machine.
+	// ControlPlaneComponentsHealthyCondition is True if k0s and the API server are healthy on every Machine, and the
+	// scheduler and the controller manager are running.
 	ControlPlaneComponentsHealthyCondition = "ControlPlaneComponentsHealthy"
 
 	// MachinesReadyCondition summarizes the health of the controllers. It does not depend on the Ready condition of the
 	// Machines, which remains Unknown for a controller without a Node.
 	MachinesReadyCondition = clusterv1.MachinesReadyCondition
 
-	// MachinesUpToDateCondition is True if every Machine matches the spec.
+	// MachinesUpToDateCondition is True if every Machine matches the spec. It also reports two differences that do not
+	// start a rollout: changed content of a referenced Secret or ConfigMap, and an unexpected running version.
 	MachinesUpToDateCondition = clusterv1.MachinesUpToDateCondition
 
 	// RollingOutCondition is True while there are Machines that are not up to date.
@@ -82,6 +84,8 @@ const (
 	HealthyReason = "Healthy"
 	// NotHealthyReason means that a member or component was observed to be unhealthy.
 	NotHealthyReason = "NotHealthy"
+	// ComponentNotRunningReason means that the scheduler or the controller manager has stopped or keeps exiting.
+	ComponentNotRunningReason = "ComponentNotRunning"
 	// HealthUnknownReason means that the health of a member or component cannot be determined.
 	HealthUnknownReason = "HealthUnknown"
 	// WaitingReason means that the controller is waiting for another object or component.

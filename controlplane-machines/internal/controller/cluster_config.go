@@ -9,9 +9,11 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
+	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/nodepolicy"
 )
 
 const (
@@ -20,6 +22,8 @@ const (
 	// configPollTimeout limits the fast polling. k0s normally responds within seconds; after that, the regular interval is
 	// sufficient.
 	configPollTimeout = 2 * time.Minute
+	// driftCheckInterval is how often changes to the ClusterConfig in the workload cluster are reverted.
+	driftCheckInterval = time.Minute
 )
 
 // lastConfigStatus returns k0s's last status for the current configuration. It remains valid while the cluster is
@@ -46,12 +50,12 @@ func (r *Reconciler) reconcileClusterConfig(ctx context.Context, o *observation)
 	}
 	ctx, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 	defer cancel()
-	if err := r.syncClusterConfig(ctx, o); err != nil {
+	memory := r.memories.get(o.ControlPlane)
+	if err := r.syncClusterConfig(ctx, o, &memory); err != nil {
 		o.ConfigStatus = clusterconfig.Status{
 			Message: "Cannot apply or verify the cluster-wide configuration: " + conditions.Stable(err.Error()),
 		}
 	}
-	memory := r.memories.get(o.ControlPlane)
 	if memory.fingerprint != o.fingerprint {
 		memory.fingerprint, memory.configAppliedAt = o.fingerprint, o.now
 	}
@@ -62,31 +66,53 @@ func (r *Reconciler) reconcileClusterConfig(ctx context.Context, o *observation)
 	}
 }
 
-func (r *Reconciler) syncClusterConfig(ctx context.Context, o *observation) error {
+func (r *Reconciler) syncClusterConfig(ctx context.Context, o *observation, memory *controlPlaneMemory) error {
+	record := o.ControlPlane.Annotations[contract.AppliedConfigAnnotation]
+	changed := record != o.fingerprint && record != clusterconfig.MarkReconciled(o.fingerprint)
+	emit := r.Events.Observer(o.ControlPlane, "applied the cluster-wide part of spec.k0sConfigSpec.k0s")
 	access := clusterconfig.Access{
 		Client: o.connection.Live, FieldOwner: r.FieldOwner,
-		Observer: r.Events.Observer(o.ControlPlane, "applied the cluster-wide part of spec.k0sConfigSpec.k0s"),
+		Observer: func(ctx context.Context, change apply.Change) {
+			changed, memory.configAppliedAt = true, o.now
+			emit(ctx, change)
+		},
 	}
 	config := &unstructured.Unstructured{Object: o.configuration.ClusterWide}
-	record := o.fingerprint
-	switch o.ControlPlane.Annotations[contract.AppliedConfigAnnotation] {
-	case clusterconfig.MarkReconciled(o.fingerprint):
-		return nil
-	case o.fingerprint:
-		status, err := access.Status(ctx, config.GroupVersionKind().GroupVersion())
-		if err != nil {
-			return err
-		}
-		o.ConfigStatus = status
-		if status.Outcome != clusterconfig.OutcomeReconciled {
-			return nil
-		}
-		record = clusterconfig.MarkReconciled(o.fingerprint)
-	default:
-		o.ConfigStatus = clusterconfig.Status{}
+	if changed || o.now.Sub(memory.configCheckedAt) >= driftCheckInterval {
 		if done, err := access.Apply(ctx, config); err != nil || !done {
+			o.ConfigStatus = clusterconfig.Status{}
 			return err
+		}
+		memory.configCheckedAt = o.now
+	}
+	switch {
+	case changed:
+		o.ConfigStatus, record = clusterconfig.Status{}, o.fingerprint
+	case record == o.fingerprint:
+		var err error
+		if o.ConfigStatus, err = access.Status(ctx, config.GroupVersionKind().GroupVersion()); err != nil {
+			return err
+		}
+		if o.ConfigStatus.Outcome == clusterconfig.OutcomeReconciled {
+			record = clusterconfig.MarkReconciled(o.fingerprint)
 		}
 	}
 	return r.Applier.Annotate(ctx, o.ControlPlane, contract.AppliedConfigAnnotation, record)
+}
+
+// reconcileNodePolicy applies the admission policy that limits what a worker's credentials can do.
+func (r *Reconciler) reconcileNodePolicy(ctx context.Context, o *observation) {
+	memory := r.memories.get(o.ControlPlane)
+	if o.k0s == nil || !o.State.HasClusterUID || o.now.Sub(memory.policyCheckedAt) < maintenanceInterval {
+		return
+	}
+	bounded, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
+	defer cancel()
+	applier := r.workloadApplier(o).WithObserver(r.Events.Observer(o.ControlPlane, "restricts the credentials of Nodes"))
+	if err := applier.Apply(bounded, nil, nodepolicy.Objects()...); err != nil {
+		o.recordFailure(ctx, err)
+		return
+	}
+	memory.policyCheckedAt = o.now
+	r.memories.set(o.ControlPlane, memory)
 }

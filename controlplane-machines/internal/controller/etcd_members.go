@@ -37,11 +37,7 @@ func (r *Reconciler) executeRemovalStep(ctx context.Context, o *observation) err
 	case decide.RevokeToken:
 		return r.revokeToken(ctx, o, byName(o.machines, name))
 	case decide.QueryEtcd:
-		applier := r.workloadApplier(o)
-		if o.Action.Address != "" { // A query without a removal needs no Event.
-			applier = r.emitOnChange(applier, o)
-		}
-		return applier.Apply(ctx, nil, k0snode.MemberListRequest(o.now, o.Action.Address))
+		return r.queryEtcd(ctx, o)
 	case decide.RemoveObjects:
 		return r.deleteK0sObjects(ctx, o, name)
 	case decide.Release:
@@ -49,6 +45,19 @@ func (r *Reconciler) executeRemovalStep(ctx context.Context, o *observation) err
 	default:
 		return fmt.Errorf("unknown action %s", o.Action.Kind)
 	}
+}
+
+// queryEtcd requests the member list, and the removal of a member if the action has an address.
+func (r *Reconciler) queryEtcd(ctx context.Context, o *observation) error {
+	object := k0snode.MemberListObject()
+	if err := o.connection.Live.Get(ctx, client.ObjectKeyFromObject(object), object); err != nil {
+		return fmt.Errorf("requesting the etcd member list: %w", err)
+	}
+	err := r.workloadApplier(o).Edit(ctx, object, func() { k0snode.RequestMemberList(object, o.now, o.Action.Address) })
+	if err == nil && o.Action.Address != "" {
+		r.emitAction(ctx, o)
+	}
+	return err
 }
 
 // workloadApplier returns an Applier for the workload cluster.

@@ -91,6 +91,9 @@ func (r *Reconciler) syncMachine(ctx context.Context, o *observation, m *state.M
 	if err := r.recordPeerAddress(ctx, o, m); err != nil {
 		return err
 	}
+	if err := r.recordContent(ctx, o, m); err != nil {
+		return err
+	}
 	reported, before := report.MachineConditions(o.State, m), slices.Clone(m.Object.Status.Conditions)
 	for _, condition := range reported {
 		o.triggeredReconcile = meta.SetStatusCondition(&before, condition) || o.triggeredReconcile

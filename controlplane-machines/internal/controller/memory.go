@@ -9,7 +9,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 )
@@ -20,13 +19,14 @@ type controlPlaneMemory struct {
 	uid     types.UID
 	history state.History
 	// watched is true once the k0s objects are watched and can be read from the cache.
-	watched bool
-	// agents is the result of the last konnectivity check.
-	agents          report.Agents
-	agentsCheckedAt time.Time
-	probe           probeState
-	mismatch        clusterMismatch
-	maintenance     maintenanceResult
+	watched    bool
+	components componentHistory
+	content    contentRead
+	// configCheckedAt and policyCheckedAt are when those objects in the workload cluster were last checked for drift.
+	configCheckedAt, policyCheckedAt time.Time
+	probe                            probeState
+	mismatch                         clusterMismatch
+	maintenance                      maintenanceResult
 	// statusSkipsLeft is how many more reconciles may skip the status update. It is zero until a full status has been
 	// written.
 	statusSkipsLeft int

@@ -58,6 +58,8 @@ type observation struct {
 	fingerprint string
 	// database is the hash of the external storage location, if it needs to be recorded.
 	database string
+	// missingContent describes the referenced Secrets and ConfigMaps that cannot be read.
+	missingContent []string
 	// rejections are the API server's errors for in-place updates of Machines.
 	rejections []string
 	// versions are the resource versions of the maintenance inputs. maintenanceCurrent is true if maintenance recently
@@ -132,6 +134,7 @@ func (r *Reconciler) observe(ctx context.Context, o *observation) error {
 	defer cancel()
 	for _, read := range []func(context.Context, *observation) error{
 		r.readMachines, r.readInfrastructure, r.readBootstrap, r.readWorkers, r.readTemplate, r.readKubeconfig,
+		r.readContent,
 	} {
 		if err := read(bounded, o); err != nil || !o.Ownership.IsZero() {
 			return err

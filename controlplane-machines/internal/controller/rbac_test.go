@@ -36,7 +36,7 @@ func TestRBAC_SufficientForLifecycle(t *testing.T) {
 
 func TestRBAC_GrantsNoDangerousPermissions(t *testing.T) {
 	t.Parallel()
-	testenv.CheckPermissions(t, testenv.Role(t, managerRole), "configmaps")
+	testenv.CheckPermissions(t, testenv.Role(t, managerRole))
 }
 
 func TestRBAC_MissingPermissionReturnsError(t *testing.T) {

@@ -170,7 +170,9 @@ func (r *Reconciler) maintainAndAct(ctx context.Context, o *observation) error {
 		o.triggeredReconcile = err == nil && o.Action.Kind == decide.Create
 		return err
 	}
+	r.unblockK0s(ctx, o)
 	r.reconcileClusterConfig(ctx, o)
+	r.reconcileNodePolicy(ctx, o)
 	r.recordMaintenance(o)
 	return nil
 }

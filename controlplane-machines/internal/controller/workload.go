@@ -16,7 +16,6 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
@@ -29,7 +28,7 @@ import (
 // error: its health becomes unknown after a grace period.
 func (r *Reconciler) observeWorkload(ctx context.Context, o *observation) {
 	memory := r.memories.get(o.ControlPlane)
-	o.history, o.Agents = memory.history, memory.agents
+	o.history = memory.history
 	shouldRead := o.shouldReadWorkload()
 	if shouldRead {
 		objects, err := r.readK0sObjects(ctx, o, memory)
@@ -38,6 +37,7 @@ func (r *Reconciler) observeWorkload(ctx context.Context, o *observation) {
 		}
 		o.k0s, o.usedKubeconfig = objects, o.access.Kubeconfig
 	}
+	memory.components.observe(ctx, o)
 	memory.history = o.buildState(r.JoinTimeout)
 	if shouldRead {
 		o.requeueAfter(o.State.RequeueAfter)
@@ -49,14 +49,6 @@ func (r *Reconciler) observeWorkload(ctx context.Context, o *observation) {
 	if shouldRead && memory.mismatch.probesLeft > 0 {
 		o.setClusterMismatch(memory.mismatch.cluster)
 		o.requeueAfter(probeRetryInterval)
-	}
-	switch {
-	case !desired.RunsKonnectivity(desired.ConfigSpec(o.ControlPlane)):
-		o.Agents = report.Agents{Observed: true, Disabled: true}
-	case o.k0s != nil && o.isConfigured() && o.ControlPlane.Initialized() && o.now.Sub(memory.agentsCheckedAt) >= agentCheckInterval:
-		memory.agentsCheckedAt = o.now
-		observeAgents(ctx, o)
-		memory.agents = o.Agents
 	}
 	r.memories.set(o.ControlPlane, memory)
 }
@@ -76,6 +68,8 @@ func (o *observation) buildState(joinTimeout time.Duration) state.History {
 		Workers:         o.workers,
 		ManagesEtcd:     o.managesEtcd(),
 		Workload:        o.k0s,
+
+		ComponentFailure: o.Components.Failure,
 	}, o.history)
 	o.State = &snapshot
 	o.CertificateValidities = o.certificateValidities()
@@ -105,7 +99,7 @@ func (o *observation) blockers() []string {
 			blockers = append(blockers, problem.Message)
 		}
 	}
-	return append(blockers, o.rejections...)
+	return slices.Concat(blockers, o.missingContent, o.rejections)
 }
 
 // managesEtcd reports whether k0s runs etcd on the controllers. The storage type is immutable, so the spec is

@@ -33,22 +33,26 @@ func TestReconcile_ReportsKonnectivityAgents(t *testing.T) {
 	stepAfter := func(after time.Duration) {
 		f.clock.Step(after)
 		f.step()
+		f.step()
 	}
 	stepAfter(time.Minute)
-	assert.Contains(t, f.requireCondition(condition, metav1.ConditionUnknown).Message, "first worker Node")
+	assert.Contains(t, f.requireCondition(condition, metav1.ConditionUnknown).Message, "Ready worker")
 
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n", CreationTimestamp: metav1.NewTime(f.clock.Now())}}
+	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "n"}}
+	node.Status.Conditions = []corev1.NodeCondition{{Type: corev1.NodeReady, Status: corev1.ConditionTrue}}
 	require.NoError(t, f.workload.Create(t.Context(), node))
 	stepAfter(time.Minute)
 	f.requireCondition(condition, metav1.ConditionUnknown)
-	for range 10 {
+	for range 2 {
 		stepAfter(time.Minute)
 	}
 	assert.Contains(t, f.requireCondition(condition, metav1.ConditionFalse).Message, "10.0.0.1:8132")
+	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 
 	pod := &corev1.Pod{ObjectMeta: metav1.ObjectMeta{
 		Namespace: metav1.NamespaceSystem, Name: "agent", Labels: map[string]string{"k8s-app": "konnectivity-agent"},
 	}}
+	pod.Spec.NodeName = node.Name
 	require.NoError(t, f.workload.Create(t.Context(), pod))
 	pod.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
 	require.NoError(t, f.workload.Status().Update(t.Context(), pod))
@@ -56,6 +60,8 @@ func TestReconcile_ReportsKonnectivityAgents(t *testing.T) {
 	f.requireCondition(condition, metav1.ConditionTrue)
 	require.NoError(t, f.workload.Delete(t.Context(), pod))
 	stepAfter(time.Minute)
+	f.requireCondition(condition, metav1.ConditionTrue)
+	stepAfter(2 * time.Minute)
 	f.requireCondition(condition, metav1.ConditionFalse)
 
 	f.change(func(c *controlplanev1.K0sControlPlane) {

@@ -111,7 +111,7 @@ func releaseWithExternalStorage(p *plan, m *state.Machine) *Action {
 			ReasonWaitingForAPI,
 			"Waiting for the workload cluster to become reachable, because this may be "+
 				"the only healthy controller. The machine stores no cluster data. If it is permanently lost, run: kubectl "+
-				"annotate machine "+m.Name+" "+contract.LeaveHookAnnotation+"-",
+				"annotate machine "+m.Name+" "+contract.LeaveHookAnnotation+"-"+namespaceFlag(m),
 		)
 	case p.Reachable && !p.hasOtherController(m):
 		return blockDeletion(m, ReasonWaitingForReplacement,

@@ -264,3 +264,15 @@ func formatMinutes(d time.Duration) string {
 	}
 	return fmt.Sprintf("%d minutes", int(d.Minutes()))
 }
+
+func deleteCommand(m *state.Machine) string {
+	return "kubectl delete machine " + m.Name + namespaceFlag(m)
+}
+
+// namespaceFlag keeps a suggested command from affecting a Machine of the same name in the user's current namespace.
+func namespaceFlag(m *state.Machine) string {
+	if m.Object == nil || m.Object.Namespace == "" {
+		return ""
+	}
+	return " -n " + m.Object.Namespace
+}

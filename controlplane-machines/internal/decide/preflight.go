@@ -258,7 +258,7 @@ func waitForJoin(p *plan) *Action {
 }
 
 // requireHealthyMembers requires all remaining members to be healthy. It also keeps a fully joined Machine until the
-// other Machines have their Nodes.
+// other Machines have their Nodes, and while the scheduler or the controller manager is down.
 func requireHealthyMembers(p *plan) *Action {
 	m, found := p.findRemaining(func(m *state.Machine) bool { return m.IsVoting() && !m.IsHealthy() })
 	if found && p.intent != noChange {
@@ -266,6 +266,10 @@ func requireHealthyMembers(p *plan) *Action {
 	}
 	if p.intent != removeMachine || !p.machineToDelete().IsFullyJoined() {
 		return nil
+	}
+	if m = p.machineToDelete(); p.ComponentFailure != "" && m.IsHealthy() {
+		return p.wait(ReasonMemberUnhealthy, "Machine "+m.Name+" is kept because "+p.ComponentFailure+
+			"; see the ControlPlaneComponentsHealthy condition. If the fix requires a new Machine, run: "+deleteCommand(m))
 	}
 	if m, found = p.findRemaining(func(m *state.Machine) bool { return !m.IsFullyJoined() }); found {
 		return p.wait(ReasonMemberUnhealthy, "Machine "+p.machineToDelete().Name+" is kept until Machine "+m.Name+
@@ -290,7 +294,7 @@ func connectionDownMessage(p *plan) string {
 	for _, m := range p.machines {
 		if !p.Etcd.Managed && !m.WasMember && !m.Bootstrap.ConsumedAt.IsZero() {
 			return message + "; if the controller on Machine " + m.Name +
-				" does not start, replace it: kubectl delete machine " + m.Name
+				" does not start, replace it: " + deleteCommand(m)
 		}
 	}
 	return message
@@ -310,7 +314,7 @@ func (p *plan) initializingMessage(m *state.Machine) string {
 	}
 	return "The API server did not respond within " + formatMinutes(p.JoinTimeout) + " after Machine " + m.Name +
 		" was provisioned. Check the load balancer and the machine's logs. To replace the Machine, correct the spec " +
-		"or run: kubectl delete machine " + m.Name
+		"or run: " + deleteCommand(m)
 }
 
 func (p *plan) joiningMessage(m *state.Machine) string {
@@ -350,8 +354,7 @@ func (p *plan) unhealthyMessage(m *state.Machine) string {
 	if m.HealthMessage != "" {
 		message += " (" + m.HealthMessage + ")"
 	}
-	return message + ", which blocks scaling and rollouts. Repair it, or replace it: kubectl delete machine " +
-		m.Name
+	return message + ", which blocks scaling and rollouts. Repair it, or replace it: " + deleteCommand(m)
 }
 
 func orphanedMemberMessage(m *state.Machine) string {

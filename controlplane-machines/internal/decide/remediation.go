@@ -131,10 +131,10 @@ func (p *plan) deferralMessage(m *state.Machine) string {
 	case pause < 0:
 		return fmt.Sprintf(
 			"%s. %d consecutive replacements have failed and spec.remediation.maxRetry is reached. Fix the cause, then "+
-				"run: kubectl delete machine %s",
+				"run: %s",
 			p.remediationCause(m),
 			p.retries(m),
-			m.Name,
+			deleteCommand(m),
 		)
 	case pause > 0:
 		return fmt.Sprintf("%s. %d consecutive replacements have failed; the next retry is at %s", p.remediationCause(m),

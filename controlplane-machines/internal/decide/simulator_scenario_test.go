@@ -432,7 +432,7 @@ func (sim *simulator) clearFaults() {
 // EtcdMember are restarted, and orphaned members are removed.
 func (sim *simulator) followAdvice(action decide.Action) {
 	_, name, advised := strings.Cut(action.Message, "kubectl delete machine ")
-	name, _, _ = strings.Cut(name, ";")
+	name, _, _ = strings.Cut(name, " -n ")
 	for _, n := range sim.nodes {
 		switch {
 		case n.lost && n.deleting() && n.hooked() && strings.Contains(n.waitMessage, "kubectl annotate machine "+n.name):

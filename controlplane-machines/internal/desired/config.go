@@ -277,6 +277,8 @@ func immutableFields() []immutableField {
 		network("10.96.0.0/12", "serviceCIDR"),
 		network("cluster.local", "clusterDomain"),
 		network("kuberouter", "provider"),
+		network("IPv4", "primaryAddressFamily"),
+		network("false", "dualStack", "enabled"),
 		network("", "dualStack", "IPv6podCIDR"),
 		network("", "dualStack", "IPv6serviceCIDR"),
 		{
@@ -351,11 +353,11 @@ func storageKind(document map[string]any) string {
 }
 
 func (i immutableField) valueIn(document map[string]any) string {
-	value, _ := valueAt(document, i.path...).(string)
-	if value == "" {
+	value := valueAt(document, i.path...)
+	if value == nil || value == "" {
 		return i.fallback
 	}
-	return value
+	return fmt.Sprint(value)
 }
 
 func (i immutableField) change(oldValue, newValue string) Change {
@@ -387,6 +389,16 @@ var etcdMembersScript string
 //go:embed controller/k0smotron-etcd.service
 var etcdMembersUnit string
 
+const (
+	etcdMembersScriptPath = "/etc/k0s/etcd-members.sh"
+	etcdMembersUnitPath   = "/etc/systemd/system/k0smotron-etcd.service"
+)
+
+// IsReservedPath reports whether this provider writes a file at path on the machines.
+func IsReservedPath(path string) bool {
+	return path == etcdMembersScriptPath || path == etcdMembersUnitPath
+}
+
 // addEtcdMembersService installs the k0smotron-etcd service. It starts before the user's commands, which may fail. It
 // is not part of InputsHash, so changing it replaces no Machine.
 func addEtcdMembersService(spec *bootstrapv1.K0sConfigSpec) {
@@ -398,8 +410,8 @@ func addEtcdMembersService(spec *bootstrapv1.K0sConfigSpec) {
 	}
 	unit := strings.NewReplacer("{k0s}", spec.BinaryPath(), "{data-dir}", dataDir).Replace(etcdMembersUnit)
 	spec.Files = append(slices.Clone(spec.Files),
-		bootstrapv1.File{Path: "/etc/k0s/etcd-members.sh", Content: new(etcdMembersScript), Permissions: "0755"},
-		bootstrapv1.File{Path: "/etc/systemd/system/k0smotron-etcd.service", Content: &unit, Permissions: "0644"},
+		bootstrapv1.File{Path: etcdMembersScriptPath, Content: new(etcdMembersScript), Permissions: "0755"},
+		bootstrapv1.File{Path: etcdMembersUnitPath, Content: &unit, Permissions: "0644"},
 	)
 	spec.PostK0sCommands = append([]string{"systemctl enable --now k0smotron-etcd.service"}, spec.PostK0sCommands...)
 }

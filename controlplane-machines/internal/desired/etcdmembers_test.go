@@ -26,8 +26,8 @@ func TestEtcdMembersScript(t *testing.T) {
 	program("sleep", `echo >>slept; [ "$(wc -l <slept)" -le 3 ]`)
 	k0s := program("k0s", `echo "$@" >>calls
 case "$*" in
-*"get configmap"*) echo "2030-01-01T12:00:00Z|$(cat completed 2>/dev/null)|10.0.0.9" ;;
-*"patch configmap"*) echo 2030-01-01T12:00:00Z >completed ;;
+"kubectl get"*) echo "2030-01-01T12:00:00Z|$(cat completed 2>/dev/null)|10.0.0.9" ;;
+"kubectl annotate"*) echo 2030-01-01T12:00:00Z >completed ;;
 "etcd member-list"*) echo '{"members":{"m1":"https://10.0.0.1:2380","m2":"https://10.0.0.2:2380"}}' ;;
 esac`)
 	command := exec.CommandContext(t.Context(), "sh", "controller/etcd-members.sh", k0s, "/data")
@@ -36,13 +36,13 @@ esac`)
 	require.NoError(t, err, "%s", out)
 	calls, err := os.ReadFile(filepath.Join(dir, "calls"))
 	require.NoError(t, err)
-	const get = "kubectl --namespace=kube-system get configmap k0smotron-etcd --ignore-not-found " +
-		"--output=jsonpath={.data.requested}|{.data.completed}|{.data.remove}\n"
+	const crd, key = "customresourcedefinitions/etcdmembers.etcd.k0sproject.io", "{.metadata.annotations.k0smotron-"
+	const get = "kubectl get " + crd + " --output=jsonpath=" + key + "requested}|" + key + "completed}|" + key + "remove}\n"
 	assert.Equal(t, get+
 		"etcd leave --data-dir=/data --peer-address=10.0.0.9\n"+
 		"etcd member-list --data-dir=/data\n"+
-		"kubectl --namespace=kube-system patch configmap k0smotron-etcd --type=merge --patch="+
-		`{"data":{"completed":"2030-01-01T12:00:00Z","members":"{\"members\":{\"m1\":\"https://10.0.0.1:2380\",\"m2\":\"https://10.0.0.2:2380\"}}",`+
-		`"alive":"https://10.0.0.1:2380 "}}`+"\n"+
+		"kubectl annotate --overwrite "+crd+" k0smotron-completed=2030-01-01T12:00:00Z "+
+		`k0smotron-members={"members":{"m1":"https://10.0.0.1:2380","m2":"https://10.0.0.2:2380"}} `+
+		"k0smotron-alive=https://10.0.0.1:2380 \n"+
 		get+get, string(calls))
 }

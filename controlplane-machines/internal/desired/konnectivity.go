@@ -34,7 +34,7 @@ func ConfigSpec(controlPlane *controlplanev1.K0sControlPlane) bootstrapv1.K0sCon
 		return spec
 	}
 	// A K0sControllerConfig accepts each flag only once, so the user's list is extended.
-	components, index := disabledComponents(spec)
+	components, index := DisabledComponents(spec)
 	flag := bootstrapv1.ControllerArg(disableComponentsFlag + strings.Join(append(components, konnectivityComponent), ","))
 	spec.Args = slices.Clone(spec.Args)
 	if index < 0 {
@@ -47,12 +47,12 @@ func ConfigSpec(controlPlane *controlplanev1.K0sControlPlane) bootstrapv1.K0sCon
 
 // RunsKonnectivity reports whether a controller with these arguments runs the konnectivity server.
 func RunsKonnectivity(spec bootstrapv1.K0sConfigSpec) bool {
-	components, _ := disabledComponents(spec)
+	components, _ := DisabledComponents(spec)
 	return !slices.Contains(components, konnectivityComponent)
 }
 
-// disabledComponents returns the values of --disable-components and the index of that argument, or -1.
-func disabledComponents(spec bootstrapv1.K0sConfigSpec) ([]string, int) {
+// DisabledComponents returns the values of --disable-components and the index of that argument, or -1.
+func DisabledComponents(spec bootstrapv1.K0sConfigSpec) ([]string, int) {
 	for i, argument := range spec.Args {
 		if list, found := strings.CutPrefix(string(argument), disableComponentsFlag); found {
 			return strings.FieldsFunc(strings.Trim(list, `"'`), func(r rune) bool { return r == ',' }), i

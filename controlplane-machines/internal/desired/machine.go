@@ -78,7 +78,7 @@ func Machine(p Params, options MachineOptions, inputsHash string) *clusterv1.Mac
 }
 
 // MachineInPlace returns the apply configuration for an existing Machine, with the in-place fields taken from the
-// current spec. It does not restore the hook of a deleted Machine that was released.
+// current spec. It does not add annotations to a deleted Machine, because removing a hook signals that it has finished.
 func MachineInPlace(p Params, live *clusterv1.Machine) *clusterv1.Machine {
 	machine := &clusterv1.Machine{ObjectMeta: p.meta(live.Name)}
 	machine.Spec = clusterv1.MachineSpec{
@@ -88,7 +88,7 @@ func MachineInPlace(p Params, live *clusterv1.Machine) *clusterv1.Machine {
 		InfrastructureRef: live.Spec.InfrastructureRef,
 		FailureDomain:     live.Spec.FailureDomain,
 	}
-	kept := map[string]string{}
+	kept := map[string]string{contract.LeaveHookAnnotation: ""}
 	for _, record := range []string{
 		contract.InputsHashAnnotation, contract.CreatedAtAnnotation, contract.ReplacementsAnnotation,
 	} {
@@ -96,10 +96,10 @@ func MachineInPlace(p Params, live *clusterv1.Machine) *clusterv1.Machine {
 			kept[record] = value
 		}
 	}
-	if _, hooked := live.Annotations[contract.LeaveHookAnnotation]; hooked || live.DeletionTimestamp.IsZero() {
-		kept[contract.LeaveHookAnnotation] = ""
-	}
 	p.setInPlaceFields(machine, kept)
+	if !live.DeletionTimestamp.IsZero() {
+		maps.DeleteFunc(machine.Annotations, func(key, _ string) bool { return !metav1.HasAnnotation(live.ObjectMeta, key) })
+	}
 	return machine
 }
 

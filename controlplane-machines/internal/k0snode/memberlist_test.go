@@ -12,15 +12,16 @@ import (
 func TestParseMemberList(t *testing.T) {
 	t.Parallel()
 	requestedAt := time.Date(2030, 1, 1, 12, 0, 0, 0, time.UTC)
-	request := MemberListRequest(requestedAt, "10.0.0.9").Data
+	object := MemberListObject()
+	RequestMemberList(object, requestedAt, "10.0.0.9")
+	request := object.GetAnnotations()
 	withResponse := func(members string) map[string]string {
-		return map[string]string{
-			"requested": request["requested"],
-			"remove":    request["remove"],
-			"completed": "2030-01-01T12:00:00Z",
-			"members":   members,
-		}
+		data := object.GetAnnotations()
+		data[completedKey], data[membersKey] = "2030-01-01T12:00:00Z", members
+		return data
 	}
+	future := withResponse(`{"members":{"m1":"https://10.0.0.1:2380"}}`)
+	future[completedKey] = "2099-01-01T12:00:00Z"
 	pending := MemberList{RequestedAt: requestedAt, RemoveAddress: "10.0.0.9"}
 	cases := map[string]struct {
 		data map[string]string
@@ -32,9 +33,10 @@ func TestParseMemberList(t *testing.T) {
 			RequestedAt: requestedAt, RemoveAddress: "10.0.0.9", AsOf: requestedAt,
 			Peers: []Peer{{Address: "10.0.0.7"}, {Name: "m1", Address: "fd00::1"}},
 		}},
-		"NoJSON":    {withResponse("Error: context deadline exceeded"), pending},
-		"NoMembers": {withResponse(`{"members":{}}`), pending},
-		"NoAddress": {withResponse(`{"members":{"m1":"%"}}`), pending},
+		"FromFuture": {future, pending},
+		"NoJSON":     {withResponse("Error: context deadline exceeded"), pending},
+		"NoMembers":  {withResponse(`{"members":{}}`), pending},
+		"NoAddress":  {withResponse(`{"members":{"m1":"%"}}`), pending},
 	}
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {

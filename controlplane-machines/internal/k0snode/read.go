@@ -18,6 +18,7 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/labels"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -140,16 +141,17 @@ func (r Reader) allLeases(ctx context.Context) ([]Lease, error) {
 	}
 	var leases []Lease
 	for i := range objects.Items {
-		if strings.HasPrefix(objects.Items[i].Name, LeasePrefix) {
-			leases = append(leases, parseLease(&objects.Items[i]))
+		// A Lease that is held under its own name belongs to a Node.
+		if lease := parseLease(&objects.Items[i]); strings.HasPrefix(lease.Name, LeasePrefix) && lease.Holder != lease.Name {
+			leases = append(leases, lease)
 		}
 	}
 	return leases, nil
 }
 
 // MemberList is the member list as reported by etcd. etcd accepts clients only on the controllers, so the manager
-// writes a request to a ConfigMap, and the k0smotron-etcd service on the controllers responds there. A response
-// carries the time of its request, so it is never older than it appears.
+// writes a request to [MemberListObject], and the k0smotron-etcd service on the controllers responds there. A
+// response carries the time of its request, so it is never older than it appears.
 type MemberList struct {
 	// RequestedAt is the time of the last request, or zero.
 	RequestedAt time.Time
@@ -171,44 +173,44 @@ type Peer struct {
 	Alive bool
 }
 
-// ConfigMap keys. They must match etcd-members.sh.
+// Annotations of [MemberListObject]. They must match etcd-members.sh.
 const (
-	requestedKey = "requested"
-	removeKey    = "remove"
-	completedKey = "completed"
-	membersKey   = "members"
-	aliveKey     = "alive"
+	requestedKey = "k0smotron-requested"
+	removeKey    = "k0smotron-remove"
+	completedKey = "k0smotron-completed"
+	membersKey   = "k0smotron-members"
+	aliveKey     = "k0smotron-alive"
 )
 
-// MemberListRequest returns the ConfigMap to apply in order to request the member list. If remove is not empty, the
-// member with that peer address is removed first.
-func MemberListRequest(now time.Time, remove string) *corev1.ConfigMap {
-	request := &corev1.ConfigMap{
-		ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: "k0smotron-etcd"},
-		Data:       map[string]string{requestedKey: now.UTC().Format(time.RFC3339)},
-	}
-	if remove != "" {
-		request.Data[removeKey] = remove
-	}
-	return request
+// MemberListObject returns the empty object whose annotations contain the request and the response: the CRD of
+// EtcdMember. A request can remove a member, so it must require at least the permissions that k0s requires for that.
+func MemberListObject() *unstructured.Unstructured {
+	return named(schema.GroupVersionKind{Group: "apiextensions.k8s.io", Version: "v1", Kind: "CustomResourceDefinition"},
+		"etcdmembers."+etcdMemberKind().Group)
+}
+
+// RequestMemberList adds a request to a [MemberListObject]. If remove is not empty, the member with that peer address
+// is removed first.
+func RequestMemberList(object client.Object, now time.Time, remove string) {
+	object.SetAnnotations(labels.Merge(object.GetAnnotations(),
+		labels.Set{requestedKey: now.UTC().Format(time.RFC3339), removeKey: remove}))
 }
 
 // MemberList reads the last request and its response.
 func (r Reader) MemberList(ctx context.Context) (MemberList, error) {
-	object := MemberListRequest(time.Time{}, "")
-	err := r.Leases.Get(ctx, client.ObjectKeyFromObject(object), object)
-	if apierrors.IsNotFound(err) {
-		return MemberList{}, nil
+	object := MemberListObject()
+	if err := r.Leases.Get(ctx, client.ObjectKeyFromObject(object), object); client.IgnoreNotFound(err) != nil {
+		return MemberList{}, fmt.Errorf("getting the CRD of EtcdMember: %w", err)
 	}
-	if err != nil {
-		return MemberList{}, fmt.Errorf("getting ConfigMap %s: %w", object.Name, err)
-	}
-	return parseMemberList(object.Data), nil
+	return parseMemberList(object.GetAnnotations()), nil
 }
 
-// parseMemberList parses the ConfigMap data. A malformed response counts as no response.
+// parseMemberList parses the annotations. A response is ignored if it is malformed or newer than the request.
 func parseMemberList(data map[string]string) MemberList {
-	list := MemberList{RequestedAt: parseTime(data[requestedKey]), RemoveAddress: data[removeKey]}
+	list := MemberList{RequestedAt: parseTime(data[requestedKey]), RemoveAddress: limits.Line(data[removeKey])}
+	if parseTime(data[completedKey]).After(list.RequestedAt) {
+		return list
+	}
 	var response struct {
 		Members map[string]string `json:"members"`
 	}

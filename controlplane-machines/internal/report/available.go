@@ -43,6 +43,9 @@ func (in Input) requiredConditions() []string {
 		if in.Endpoint.Reason == controlplanev1.ClusterMismatchReason || in.ProbeFailure != "" {
 			required = append(required, controlplanev1.EndpointReadyCondition)
 		}
+		if in.reportsComponentFailure() {
+			required = append(required, controlplanev1.ControlPlaneComponentsHealthyCondition)
+		}
 		return required
 	}
 	return []string{

@@ -32,7 +32,7 @@ func (in Input) certificatesCurrent() conditions.Result {
 	}
 	if names := in.machinesWithOldCA(); len(names) > 0 {
 		messages = append(messages, "Machines "+strings.Join(names, ", ")+" were created before a CA was renewed "+
-			"and will lose access when the old CA certificate expires; set spec.rollout.after to replace them")
+			"and will lose access when the old CA certificate expires; set spec.rollout.after to the current time to replace them")
 	}
 	window := min(expiryWarningPeriod, in.State.CertificateValidity/4)
 	if names := expiring(in.leafExpiries(), window); len(names) > 0 {

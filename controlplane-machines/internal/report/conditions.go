@@ -16,6 +16,8 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/health"
+	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
 // rules returns the rule for each condition. Available comes last because it summarizes other conditions.
@@ -40,14 +42,8 @@ func rules() []conditions.Rule[Input] {
 	}
 }
 
-const (
-	// agentReconnectTimeout is how long konnectivity agents may take to reconnect after an outage.
-	agentReconnectTimeout = 3 * time.Minute
-	// expiryWarningPeriod is how long before its expiry a certificate is reported.
-	expiryWarningPeriod = 90 * 24 * time.Hour
-	// agentConnectTimeout is how long after the creation of a worker Node an agent must be connected.
-	agentConnectTimeout = 10 * time.Minute
-)
+// expiryWarningPeriod is how long before its expiry a certificate is reported.
+const expiryWarningPeriod = 90 * 24 * time.Hour
 
 // inputCondition returns False if there is a problem, and True otherwise. During deletion it leaves the condition
 // unchanged.
@@ -142,22 +138,17 @@ func (in Input) initialized() conditions.Result {
 
 // konnectivityReachable reports whether workers can connect to the konnectivity servers.
 func (in Input) konnectivityReachable() conditions.Result {
-	switch {
-	case !in.Agents.Observed:
-		return conditions.Unchanged()
-	case in.Agents.Disabled:
+	switch agents := in.Components.Agents; agents {
+	case health.AgentsDisabled:
 		return conditions.True(controlplanev1.NotUsedReason, "")
-	case in.Agents.NodeCreated.IsZero():
-		return conditions.Unknown(controlplanev1.WaitingReason, "Waiting for the first worker Node")
-	case in.Agents.Connected:
+	case health.AgentsConnected:
 		return conditions.True(controlplanev1.ConnectedReason, "")
-	case in.State.Now.Sub(in.Agents.NodeCreated) > agentConnectTimeout && in.State.Now.Sub(in.State.ReachableSince) > agentReconnectTimeout:
-		return conditions.False(controlplanev1.NotConnectedReason, fmt.Sprintf(
-			"No konnectivity agent is connected 10 minutes after the first worker joined. Workers must reach %s; "+
-				"configure the load balancer to forward that port to the controllers",
-			in.Agents.Address))
+	case health.AgentsWaiting:
+		return conditions.Unknown(controlplanev1.WaitingReason, agents.Message(in.AgentAddress))
+	case health.AgentsDisconnected:
+		return conditions.False(controlplanev1.NotConnectedReason, agents.Message(in.AgentAddress))
 	default:
-		return conditions.Unknown(controlplanev1.WaitingReason, "Waiting for a konnectivity agent to connect")
+		return conditions.Unchanged()
 	}
 }
 
@@ -190,13 +181,25 @@ func (in Input) etcdClusterHealthy() conditions.Result {
 	return found.summarizeHealth(in)
 }
 
-// componentsHealthy covers k0s and the API server on every Machine.
+// componentsHealthy covers k0s and the API server on every Machine, and the leading scheduler and controller manager.
 func (in Input) componentsHealthy() conditions.Result {
+	switch {
+	case in.Components.Failure != "":
+		return conditions.False(controlplanev1.ComponentNotRunningReason, in.Components.Message(
+			"run journalctl -u k0scontroller on a controller, and revert any invalid flag in spec.k0sConfigSpec"))
+	case !in.Components.Verified && in.reportsComponentFailure(): // The manager has restarted.
+		return conditions.Unchanged()
+	}
 	var found findings
 	for _, m := range in.machines() {
 		found.add(m, healthConditions(in.State, m)[:2]...)
 	}
 	return found.summarizeHealth(in)
+}
+
+func (in Input) reportsComponentFailure() bool {
+	reported := conditions.Get(in.ControlPlane, controlplanev1.ControlPlaneComponentsHealthyCondition)
+	return reported != nil && reported.Reason == controlplanev1.ComponentNotRunningReason
 }
 
 // noNodeMessage explains a Ready condition that would otherwise look stuck.
@@ -244,9 +247,28 @@ func (in Input) machinesUpToDate() conditions.Result {
 		if m.OutdatedError != nil {
 			found.unknown = append(found.unknown, "Machine "+m.Name+": "+m.OutdatedError.Error())
 		}
+		found.failures = append(found.failures, in.deviations(m)...)
 	}
 	return found.summarize(controlplanev1.UpToDateReason, controlplanev1.NotUpToDateReason,
 		controlplanev1.UpToDateUnknownReason)
+}
+
+// deviations returns the differences between a Machine and the spec that do not start a rollout.
+func (in Input) deviations(m *state.Machine) []string {
+	if m.IsOutdated() || m.IsDeleting() {
+		return nil
+	}
+	var found []string
+	target, err := k0sversion.Parse(in.ControlPlane.Spec.Version)
+	if err == nil && !m.Version.IsZero() && !m.Version.SameKubernetes(target) {
+		found = append(found, fmt.Sprintf("Machine %s runs k0s %s instead of %s. Set spec.version to the running version, "+
+			"or correct the machine image or downloadURL", m.Name, m.Version, target))
+	}
+	if changed := in.Content.ChangedSince(m.Object, in.Pairs); len(changed) > 0 {
+		found = append(found, "Machine "+m.Name+" has the previous content of "+strings.Join(changed, ", ")+
+			". To replace the Machines, set spec.rollout.after to the current time")
+	}
+	return found
 }
 
 // rollingOut lists the outdated Machines and the next step of the rollout.

@@ -18,6 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -49,8 +50,13 @@ type Input struct {
 	Pairs map[pki.Purpose]pki.Pair
 	// State is the snapshot of this reconcile. It is nil if a read failed.
 	State *state.State
-	// Agents is the state of the konnectivity agents. ConfigStatus is k0s's status for the cluster-wide configuration.
-	Agents       Agents
+	// Components is the health of the scheduler, the controller manager and the konnectivity agents. AgentAddress is the
+	// address that the agents connect to.
+	Components   health.Status
+	AgentAddress string
+	// Content is the current content of the Secrets and ConfigMaps that the spec refers to.
+	Content desired.Content
+	// ConfigStatus is k0s's status for the cluster-wide configuration.
 	ConfigStatus clusterconfig.Status
 	// InitializationMessage explains why the cluster is not initialized yet.
 	InitializationMessage string
@@ -199,18 +205,4 @@ func (in Input) deletionSteps() []string {
 		}
 	}
 	return steps
-}
-
-// Agents is the state of the konnectivity agents on the workers.
-type Agents struct {
-	// Observed is false until the agents have been checked.
-	Observed bool
-	// Disabled is true if k0s runs no konnectivity server.
-	Disabled bool
-	// NodeCreated is the creation time of one worker Node. It is zero if there are no workers.
-	NodeCreated time.Time
-	// Connected is true if at least one agent is ready.
-	Connected bool
-	// Address is the address that the agents connect to.
-	Address string
 }

@@ -43,6 +43,8 @@ type Objects struct {
 	HasCertificates bool
 	// Blockers are the reasons why no Machine can be created or replaced.
 	Blockers []string
+	// ComponentFailure is set if the scheduler or the controller manager is not running.
+	ComponentFailure string
 	// Workers is the number of worker Machines or MachinePools. It is set only while the control plane is being deleted.
 	Workers int
 	// ManagesEtcd is true if k0s runs etcd on the controllers.
@@ -108,6 +110,7 @@ func Build(o Objects, history History) (State, History) {
 		Machines:        o.machines(comparison),
 		Etcd:            Etcd{Managed: o.ManagesEtcd},
 
+		ComponentFailure:    o.ComponentFailure,
 		CertificateValidity: comparison.Digest.CertificateValidity,
 	}
 	if o.Workload != nil {

@@ -189,6 +189,8 @@ func (e *evaluator) membership(m *Machine) Membership {
 		return NotMember
 	case member.Joined == k0snode.JoinedTrue:
 		return Voting
+	case member.Joined == k0snode.JoinedFalse && !m.HasLeft && e.mayBeRunning(member):
+		return Unknown
 	case member.Joined == k0snode.JoinedFalse:
 		return Left
 	case m.Bootstrap.Written:
@@ -196,6 +198,13 @@ func (e *evaluator) membership(m *Machine) Membership {
 	default:
 		return Unknown
 	}
+}
+
+// mayBeRunning reports whether the lease contradicts an EtcdMember that claims to have left. A controller renews its
+// lease through its own etcd member, so the claim is then forged or premature.
+func (e *evaluator) mayBeRunning(member k0snode.EtcdMember) bool {
+	health := e.leaseHealth(member).health
+	return health == Healthy || health == HealthUnknown && !member.Leave
 }
 
 // membershipWithoutEtcd returns the equivalent of membership for external storage. A controller counts as Voting once

@@ -47,8 +47,12 @@ func TestBuild_MembershipAndHealth(t *testing.T) {
 			"k0s has not renewed its lease k0s-ctrl-m3 since 2030-01-01T11:59:10Z",
 		},
 		"Left": {
-			func(o *state.Objects) { member(o).Joined = k0snode.JoinedFalse }, state.Left, state.Unhealthy,
-			"has left etcd",
+			func(o *state.Objects) { member(o).Joined, lease(o).Holder = k0snode.JoinedFalse, "" }, state.Left,
+			state.Unhealthy, "has left etcd",
+		},
+		"LeftButRenewing": {
+			func(o *state.Objects) { member(o).Joined = k0snode.JoinedFalse }, state.Unknown, state.HealthUnknown,
+			"does not report",
 		},
 		"JoinedUnknown": {
 			func(o *state.Objects) { member(o).Joined = k0snode.JoinedUnknown }, state.Unregistered, state.HealthUnknown,

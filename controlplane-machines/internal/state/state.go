@@ -52,6 +52,8 @@ type State struct {
 	HasCertificates bool
 	// Blockers are the reasons why no Machine can be created or replaced, such as a missing template.
 	Blockers []string
+	// ComponentFailure is set if the scheduler or the controller manager is not running.
+	ComponentFailure string
 	// CertificateValidity is the validity period of the certificates that k0s issues at startup.
 	CertificateValidity time.Duration
 	// HasEndpoint is true if the Cluster has a control plane endpoint.

@@ -100,6 +100,7 @@ func (ControlPlane) ValidateCreate(
 	}
 	var none controlplanev1.K0sControlPlaneSpec
 	errs = append(errs, validateMetadata(metadataOf(none), metadataOf(controlPlane.Spec))...)
+	errs = append(errs, validateInstall(none, controlPlane.Spec)...)
 	errs = append(errs,
 		validateKonnectivity(field.NewPath("spec"), controlPlane.Spec.Konnectivity, controlPlane.Spec.K0sConfigSpec)...)
 	return konnectivityWarnings(controlPlane),
@@ -116,6 +117,7 @@ func (ControlPlane) ValidateUpdate(
 		previous.KineDataSourceSecret == current.KineDataSourceSecret
 	sameVersion := before.Spec.Version == after.Spec.Version
 	otherErrs := validateMetadata(metadataOf(before.Spec), metadataOf(after.Spec))
+	otherErrs = append(otherErrs, validateInstall(before.Spec, after.Spec)...)
 	otherErrs = append(otherErrs, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, current)...)
 	if sameDocument && sameVersion && before.DesiredReplicas() == after.DesiredReplicas() {
 		return konnectivityWarnings(after), invalid("K0sControlPlane", after.Name, otherErrs)
@@ -130,7 +132,8 @@ func (ControlPlane) ValidateUpdate(
 	if !sameVersion {
 		errs = append(errs, validateVersionChange(before.Status.Versions, parsed.version)...)
 	}
-	return konnectivityWarnings(after), invalid("K0sControlPlane", after.Name, append(errs, otherErrs...))
+	return append(konnectivityWarnings(after), pinnedBinaryWarning(before.Spec, after.Spec)...),
+		invalid("K0sControlPlane", after.Name, append(errs, otherErrs...))
 }
 
 // ValidateDelete allows every deletion.
@@ -167,8 +170,8 @@ func validateVersionChange(running []clusterv1.StatusVersion, target k0sversion.
 // validateImmutable rejects changes to immutable k0s settings.
 func validateImmutable(before *controlplanev1.K0sControlPlane, after parsedSpec) field.ErrorList {
 	previous, errs := parseSpec(before)
-	if len(errs) > 0 {
-		return nil // The old configuration was invalid, so no Machine uses it.
+	if len(errs) > 0 || hasNeverRun(before) {
+		return nil // No Machine uses the old configuration.
 	}
 	found := desired.ImmutableChanges(previous.document, after.document)
 	list := make(field.ErrorList, 0, len(found))

@@ -154,10 +154,8 @@ func revertInvalidAPIServerFlag(t *testing.T, cluster framework.Cluster) {
 	})
 	assert.Equal(t, before, cluster.ControllerNames(t))
 	// The removal relied on the etcd status that controllers publish, which must now list one live member.
-	status := &corev1.ConfigMap{}
-	require.NoError(t, cluster.Workload(t).Get(t.Context(),
-		client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0smotron-etcd"}, status))
-	assert.Equal(t, 1, strings.Count(status.Data["alive"], ":2380"), "%v", status.Data)
+	annotations := memberListObject(t, cluster).GetAnnotations()
+	assert.Equal(t, 1, strings.Count(annotations["k0smotron-alive"], ":2380"), "%v", annotations)
 }
 
 // A new controller reports a failing command and is not replaced indefinitely. Reverting the command must be sufficient to

@@ -12,6 +12,7 @@ import (
 	"strings"
 	"time"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -37,6 +38,9 @@ func servedKinds() []servedKind {
 	return []servedKind{
 		{GroupVersionKind: EtcdMemberKind},
 		{GroupVersionKind: ControlNodeKind},
+		{GroupVersionKind: CRDKind},
+		{GroupVersionKind: admissionv1.SchemeGroupVersion.WithKind("ValidatingAdmissionPolicy")},
+		{GroupVersionKind: admissionv1.SchemeGroupVersion.WithKind("ValidatingAdmissionPolicyBinding")},
 		{GroupVersionKind: ClusterConfigKind, namespaced: true},
 		{
 			GroupVersionKind: schema.GroupVersionKind{Group: "coordination.k8s.io", Version: "v1", Kind: "Lease"},

@@ -9,6 +9,8 @@ import (
 	"fmt"
 	"sync"
 
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	appsv1 "k8s.io/api/apps/v1"
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -29,6 +31,8 @@ var (
 	EtcdMemberKind = schema.GroupVersionKind{Group: "etcd.k0sproject.io", Version: "v1beta1", Kind: "EtcdMember"}
 	// ControlNodeKind represents a controller in k0s autopilot. It has no namespace.
 	ControlNodeKind = schema.GroupVersionKind{Group: "autopilot.k0sproject.io", Version: "v1beta2", Kind: "ControlNode"}
+	// CRDKind is the kind of the definitions of the other kinds.
+	CRDKind = schema.GroupVersionKind{Group: "apiextensions.k8s.io", Version: "v1", Kind: "CustomResourceDefinition"}
 	// ClusterConfigKind is the configuration that all controllers share.
 	ClusterConfigKind = schema.GroupVersionKind{Group: "k0s.k0sproject.io", Version: "v1beta1", Kind: "ClusterConfig"}
 )
@@ -53,7 +57,7 @@ type inMemory struct {
 // fake client would otherwise add them to the scheme while other clients read it.
 var sharedInMemory = sync.OnceValue(func() inMemory {
 	known := minimalScheme()
-	for _, kind := range []schema.GroupVersionKind{EtcdMemberKind, ControlNodeKind, ClusterConfigKind} {
+	for _, kind := range []schema.GroupVersionKind{EtcdMemberKind, ControlNodeKind, ClusterConfigKind, CRDKind} {
 		known.AddKnownTypeWithName(kind, &unstructured.Unstructured{})
 		known.AddKnownTypeWithName(kind.GroupVersion().WithKind(kind.Kind+"List"), &unstructured.UnstructuredList{})
 	}
@@ -71,6 +75,8 @@ func minimalScheme() *runtime.Scheme {
 	known := runtime.NewScheme()
 	utilruntime.Must(corev1.AddToScheme(known))
 	utilruntime.Must(coordinationv1.AddToScheme(known))
+	utilruntime.Must(admissionv1.AddToScheme(known))
+	known.AddKnownTypes(appsv1.SchemeGroupVersion, &appsv1.DaemonSet{}, &appsv1.DaemonSetList{})
 	return known
 }
 

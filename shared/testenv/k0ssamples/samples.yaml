@@ -140,22 +140,23 @@ telemetry:
   - {enabled: true}
   invalid:
   - {enabled: "no"}
+# Without failCgroupV1, k0s rejects every profile on a host with cgroup v1.
 workerProfiles:
   clusterWide: true
   valid:
-  - [{name: large, values: {maxPods: 200, evictionHard: {memory.available: 500Mi}}}]
-  - [{name: small, values: {imageGCHighThresholdPercent: 70, imageGCLowThresholdPercent: 60}}]
+  - [{name: large, values: {failCgroupV1: false, maxPods: 200, evictionHard: {memory.available: 500Mi}}}]
+  - [{name: small, values: {failCgroupV1: false, imageGCHighThresholdPercent: 70, imageGCLowThresholdPercent: 60}}]
   invalid:
-  - [{name: GPU_nodes, values: {}}]
-  - [{name: a, values: {clusterDNS: [169.254.20.10]}}]
-  - [{name: a, values: {maxPods: "200"}}]
-  - [{name: a, values: {systemReserved: {cpu: 1}}}]
-  - [{name: a, values: {imageGCHighThresholdPercent: 70}}]
-  - [{name: a, values: {shutdownGracePeriodCriticalPods: 10s}}]
-  - [{name: a, values: {maxParallelImagePulls: 5, serializeImagePulls: true}}]
-  - [{name: a, values: {containerLogMaxFiles: 1}}]
-  - [{name: a, values: {memorySwap: {swapBehavior: UnlimitedSwap}}}]
+  - [{name: GPU_nodes, values: {failCgroupV1: false}}]
+  - [{name: a, values: {failCgroupV1: false, clusterDNS: [169.254.20.10]}}]
+  - [{name: a, values: {failCgroupV1: false, maxPods: "200"}}]
+  - [{name: a, values: {failCgroupV1: false, systemReserved: {cpu: 1}}}]
+  - [{name: a, values: {failCgroupV1: false, imageGCHighThresholdPercent: 70}}]
+  - [{name: a, values: {failCgroupV1: false, shutdownGracePeriodCriticalPods: 10s}}]
+  - [{name: a, values: {failCgroupV1: false, maxParallelImagePulls: 5, serializeImagePulls: true}}]
+  - [{name: a, values: {failCgroupV1: false, containerLogMaxFiles: 1}}]
+  - [{name: a, values: {failCgroupV1: false, memorySwap: {swapBehavior: UnlimitedSwap}}}]
   unusable:
   - [{name: a}]
-  - [{name: a, values: {max-pods: 200}}]
-  - [{name: a, values: {}}, {name: a, values: {}}]
+  - [{name: a, values: {failCgroupV1: false, max-pods: 200}}]
+  - [{name: a, values: {failCgroupV1: false}}, {name: a, values: {failCgroupV1: false}}]

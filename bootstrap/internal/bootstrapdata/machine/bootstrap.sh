@@ -23,7 +23,7 @@ umask 022
 here=${0%/*}
 binary='' unit='' joined_file='' check_status='' token_file='' state_dir='' marker='' sentinel='' log=''
 permit='' pki_dir='' images_dir='' machine='' api_server='' kubelet_conf='' console='' ca_file='' step=start
-download_url='' checksums_url='' checksums_name='' sha256='' sha256_listed=''
+release='' subject='' download_url='' checksums_url='' checksums_name='' sha256='' sha256_listed=''
 
 log() {
   echo "$(date -u +%Y-%m-%dT%H:%M:%SZ) $*"
@@ -58,6 +58,7 @@ read_parameters() {
     value=${line#*=}
     case ${line%%=*} in
     binary) binary=$value ;;
+    release) release=$value ;;
     unit) unit=$value ;;
     joined_file) joined_file=$value ;;
     check_status) check_status=$value ;;
@@ -88,7 +89,7 @@ read_parameters() {
 
 # report_failure reports the current step and the last log line to the console and to the cluster.
 report_failure() {
-  failure="$step: $(tail -n 1 "$log" | sed 's/^[0-9T:-]*Z //' | tr -c '\040-\176' ' ' | tr -d '\042\047\134' | cut -c 1-600)"
+  failure="$step$subject: $(tail -n 1 "$log" | sed 's/^[0-9T:-]*Z //' | tr -c '\040-\176' ' ' | tr -d '\042\047\134' | cut -c 1-600)"
   echo "k0smotron: $failure" >"$console" || :
   echo "$failure" >"$state_dir/failure" || :
   if [ -e "$state_dir/join" ]; then
@@ -294,6 +295,7 @@ retry_download() {
 }
 
 fetch_k0s() {
+  subject=" of k0s $release"
   if [ -n "$sha256_listed" ] && [ -z "$sha256" ]; then
     fail "no checksum for $arch is listed in downloadOptions.checksums"
   fi
@@ -301,6 +303,7 @@ fetch_k0s() {
   retry_download "$binary.new" download_k0s
   sync
   mv -f "$binary.new" "$binary"
+  subject=''
 }
 
 # fetch_images downloads the image bundles to the directory that k0s imports at startup.
@@ -334,6 +337,9 @@ protect_pki() {
 
 install_k0s() {
   [ -x "$binary" ] || fail "$binary does not exist or is not executable"
+  # An image or a fixed URL can contain any release. Only the k0s build number may differ.
+  found=$("$binary" version)
+  [ "${found%%[+-]*}" = "${release%+*}" ] || fail "k0s is $found instead of $release; correct the version, image or downloadURL"
   [ -z "$pki_dir" ] || [ -n "$token_file" ] || protect_pki
   # A command may have mounted a disk of a previous Machine. k0s would start with the data of that Machine.
   if [ -e "$joined_file" ]; then

@@ -6,23 +6,24 @@
 #
 #   etcd-members.sh K0S DATA_DIR
 #
-# Requests are read from the ConfigMap kube-system/k0smotron-etcd: "requested" is the request time, and "remove" the
-# optional address of a member to remove first. The response is "members", "alive" (the peer URLs that respond) and
+# Requests are read from the "k0smotron-" annotations of the EtcdMember CRD: "requested" is the request time, and "remove"
+# the optional address of a member to remove first. The response is "members", "alive" (the peer URLs that respond) and
 # "completed" (a copy of "requested").
 
 set -u
 k0s=$1 data_dir=$2
+crd=customresourcedefinitions/etcdmembers.etcd.k0sproject.io key=.metadata.annotations.k0smotron
 export KUBECONFIG="$data_dir/pki/admin.conf"
 
 kubectl() {
-  timeout 20 "$k0s" kubectl --namespace=kube-system "$@" 2>/dev/null
+  timeout 20 "$k0s" kubectl "$@" 2>/dev/null
 }
 
-# poll prints the ConfigMap. It runs constantly, so it uses curl, which costs a tenth as much as kubectl.
+# poll prints the CRD. It runs constantly, so it uses curl, which costs a tenth as much as kubectl.
 poll() {
   curl --silent --max-time 20 --cacert "$data_dir/pki/ca.crt" --cert "$data_dir/pki/admin.crt" \
     --key "$data_dir/pki/admin.key" \
-    "$(sed -n 's/^ *server: *//p' "$KUBECONFIG")/api/v1/namespaces/kube-system/configmaps/k0smotron-etcd" 2>/dev/null
+    "$(sed -n 's/^ *server: *//p' "$KUBECONFIG")/apis/apiextensions.k8s.io/v1/$crd" 2>/dev/null
 }
 
 # alive prints the peer URLs in $@ that respond. etcd advertises HTTP/2 on the peer port but does not support it.
@@ -33,14 +34,12 @@ alive() {
   done
 }
 
-# respond writes the member list for request $1 as an escaped JSON string.
+# respond writes the member list for request $1.
 respond() {
   members=$(timeout 20 "$k0s" etcd member-list --data-dir="$data_dir") || return 1
   # shellcheck disable=SC2046 # One argument for each address.
   alive=$(alive $(printf '%s' "$members" | grep -o 'https://[^"]*'))
-  members=$(printf '%s' "$members" | sed 's/\\/\\\\/g; s/"/\\"/g')
-  kubectl patch configmap k0smotron-etcd --type=merge \
-    --patch="{\"data\":{\"completed\":\"$1\",\"members\":\"$members\",\"alive\":\"$alive\"}}"
+  kubectl annotate --overwrite "$crd" "k0smotron-completed=$1" "k0smotron-members=$members" "k0smotron-alive=$alive"
 }
 
 handled=
@@ -49,8 +48,7 @@ while sleep 10; do
   if [ -n "$now" ] && [ "$now" = "$handled" ]; then
     continue
   fi
-  request=$(kubectl get configmap k0smotron-etcd --ignore-not-found \
-    --output='jsonpath={.data.requested}|{.data.completed}|{.data.remove}') || continue
+  request=$(kubectl get "$crd" --output="jsonpath={$key-requested}|{$key-completed}|{$key-remove}") || continue
   IFS='|' read -r requested completed remove <<REQUEST
 $request
 REQUEST

@@ -5,6 +5,7 @@ package double
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -94,7 +95,7 @@ func (d *Double) run(ctx context.Context) error {
 			return fmt.Errorf("running k0s on %s: %w", name, err)
 		}
 	}
-	return d.stepLeader(ctx)
+	return errors.Join(d.renewComponents(ctx), d.stepLeader(ctx))
 }
 
 func (d *Double) stepController(ctx context.Context, c *controller) error {

@@ -80,6 +80,8 @@ const (
 	Infrastructure Component = "Infrastructure"
 	// Joining starts k0s on machines.
 	Joining Component = "Joining"
+	// Leaders are the scheduler and the controller manager.
+	Leaders Component = "Leaders"
 )
 
 // Double simulates the environment of one Cluster.

@@ -107,10 +107,10 @@ func TestMemberList_RemovesMemberFirst(t *testing.T) {
 	f.startMembers(nil, "m1", "m2", "m3")
 	requestedAt := f.clock.Now().Truncate(time.Second)
 	removed := f.etcdMember("m3").PeerAddress
-	require.NoError(
-		t,
-		apply.New(f.workload, "test").Apply(t.Context(), nil, k0snode.MemberListRequest(requestedAt, removed)),
-	)
+	request := k0snode.MemberListObject()
+	require.NoError(t, f.workload.Get(t.Context(), client.ObjectKeyFromObject(request), request))
+	k0snode.RequestMemberList(request, requestedAt, removed)
+	require.NoError(t, f.workload.Update(t.Context(), request))
 	f.steps(1)
 	list, err := k0snode.Reader{Leases: f.workload}.MemberList(t.Context())
 	require.NoError(t, err)

@@ -155,6 +155,22 @@ func (d *Double) renew(ctx context.Context, name, holder string) error {
 	})
 }
 
+// renewComponents renews the leases of the scheduler and the controller manager.
+func (d *Double) renewComponents(ctx context.Context) error {
+	if d.paused[Leaders] || !d.serving() {
+		return nil
+	}
+	for _, name := range []string{"kube-controller-manager", "kube-scheduler"} {
+		lease := &coordinationv1.Lease{ObjectMeta: metav1.ObjectMeta{Namespace: metav1.NamespaceSystem, Name: name}}
+		if err := d.ensure(ctx, lease, func() {
+			lease.Spec.HolderIdentity, lease.Spec.RenewTime = new("leader"), new(metav1.NewMicroTime(d.now()))
+		}); err != nil {
+			return err
+		}
+	}
+	return nil
+}
+
 // now returns the time on the machines.
 func (d *Double) now() time.Time { return d.options.Clock.Now().Add(-clockSkew) }
 
@@ -240,18 +256,15 @@ func (d *Double) hasQuorum() bool {
 
 // serveMemberList simulates the k0smotron-etcd service.
 func (d *Double) serveMemberList(ctx context.Context) error {
-	request := &corev1.ConfigMap{}
-	key := client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0smotron-etcd"}
-	err := d.options.Workload.Get(ctx, key, request)
-	if apierrors.IsNotFound(err) || err == nil && request.Data["completed"] == request.Data["requested"] {
-		return nil
-	}
-	if err != nil {
-		return fmt.Errorf("getting ConfigMap %s: %w", key.Name, err)
+	request := k0scluster.Empty(k0scluster.CRDKind, "etcdmembers.etcd.k0sproject.io")
+	err := d.ensure(ctx, request, func() {})
+	data := request.GetAnnotations()
+	if err != nil || data["k0smotron-completed"] == data["k0smotron-requested"] {
+		return err
 	}
 	peers := map[string]string{}
 	for name, m := range d.etcd.members {
-		if m.address == request.Data["remove"] {
+		if m.address == data["k0smotron-remove"] {
 			watch := d.watchQuorum()
 			delete(d.etcd.members, name)
 			watch("member " + name + " was removed")
@@ -267,7 +280,8 @@ func (d *Double) serveMemberList(ctx context.Context) error {
 		return fmt.Errorf("writing the members: %w", err)
 	}
 	return patch(ctx, d.options.Workload, request, func() error {
-		request.Data["completed"], request.Data["members"] = request.Data["requested"], string(response)
+		data["k0smotron-completed"], data["k0smotron-members"] = data["k0smotron-requested"], string(response)
+		request.SetAnnotations(data)
 		return nil
 	})
 }

@@ -37,6 +37,7 @@ write_files:
   content: |
     machine=workers-x7k2p
     unit=k0sworker.service
+    release=v1.35.7+k0s.0
     joined_file=/var/lib/k0s/kubelet.conf
     kubelet_conf=/var/lib/k0s/kubelet.conf
     token_file=/etc/k0s/join-token
@@ -64,7 +65,7 @@ write_files:
 - path: /etc/k0smotron/staging/manifest
   permissions: "0600"
   content: |
-    a138558414f8c537 /var/lib/k0s
+    b63cdbd9b791910a /var/lib/k0s
     1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
     2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
     3 generated plain 0600 - /etc/k0smotron/parameters

@@ -37,6 +37,7 @@ write_files:
   content: |
     machine=tiger-x7k2p
     unit=k0scontroller.service
+    release=v1.36.3+k0s.2
     check_status=yes
     pki_dir=/data/k0s/pki
     joined_file=/data/k0s/etcd/member/snap/db
@@ -158,7 +159,7 @@ write_files:
 - path: /etc/k0smotron/staging/manifest
   permissions: "0600"
   content: |
-    f4e13ef70c55793d /data/k0s
+    76bbbe4749795960 /data/k0s
     1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
     2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
     3 generated plain 0600 - /etc/k0smotron/parameters

@@ -37,6 +37,7 @@ write_files:
   content: |
     machine=tiger-x7k2p
     unit=k0scontroller.service
+    release=v1.36.3+k0s.0
     check_status=yes
     pki_dir=/var/lib/k0s/pki
     joined_file=/var/lib/k0s/etcd/member/snap/db
@@ -142,7 +143,7 @@ write_files:
 - path: /etc/k0smotron/staging/manifest
   permissions: "0600"
   content: |
-    b8fef2c95f384bfb /var/lib/k0s
+    95bdb06dc0867f14 /var/lib/k0s
     1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
     2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
     3 generated plain 0600 - /etc/k0smotron/parameters

@@ -37,6 +37,7 @@ write_files:
   content: |
     machine=tiger-9rcq4
     unit=k0scontroller.service
+    release=v1.36.3+k0s.0
     check_status=yes
     pki_dir=/var/lib/k0s/pki
     joined_file=/var/lib/k0s/etcd/member/snap/db
@@ -104,7 +105,7 @@ write_files:
 - path: /etc/k0smotron/staging/manifest
   permissions: "0600"
   content: |
-    6569dd3bfc473911 /var/lib/k0s
+    ce01684419dc1db2 /var/lib/k0s
     1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
     2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
     3 generated plain 0600 - /etc/k0smotron/parameters

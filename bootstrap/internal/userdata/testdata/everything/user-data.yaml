@@ -37,6 +37,7 @@ write_files:
   content: |
     machine=workers-x7k2p
     unit=k0sworker.service
+    release=v1.36.3+k0s.2
     joined_file=/data/k0s/kubelet.conf
     kubelet_conf=/data/k0s/kubelet.conf
     token_file=/etc/k0s/join-token
@@ -118,7 +119,7 @@ write_files:
 - path: /etc/k0smotron/staging/manifest
   permissions: "0600"
   content: |
-    6c103c0f7ff74615 /data/k0s
+    5296b7d21d1c123c /data/k0s
     1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
     2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
     3 generated plain 0600 - /etc/k0smotron/parameters

@@ -37,6 +37,7 @@ write_files:
   content: |
     machine=a-machine-with-a-name-that-is-longer-than-the-sixty-37c30577ed
     unit=k0sworker.service
+    release=v1.36.3+k0s.0
     joined_file=/var/lib/k0s/kubelet.conf
     kubelet_conf=/var/lib/k0s/kubelet.conf
     token_file=/etc/k0s/join-token
@@ -65,7 +66,7 @@ write_files:
 - path: /etc/k0smotron/staging/manifest
   permissions: "0600"
   content: |
-    96855e135f14ff74 /var/lib/k0s
+    0ae1462a588cd957 /var/lib/k0s
     1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
     2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
     3 generated plain 0600 - /etc/k0smotron/parameters

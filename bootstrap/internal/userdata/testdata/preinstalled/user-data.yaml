@@ -37,6 +37,7 @@ write_files:
   content: |
     machine=workers-x7k2p
     unit=k0sworker.service
+    release=v1.0.0+k0s.0
     joined_file=/var/lib/k0s/kubelet.conf
     kubelet_conf=/var/lib/k0s/kubelet.conf
     token_file=/etc/k0s/join-token
@@ -62,7 +63,7 @@ write_files:
 - path: /etc/k0smotron/staging/manifest
   permissions: "0600"
   content: |
-    cb7874859d3198c4 /var/lib/k0s
+    d66c2b8d0f6b68b0 /var/lib/k0s
     1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
     2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
     3 generated plain 0600 - /etc/k0smotron/parameters

@@ -87,6 +87,7 @@ write_files:
   content: |
     machine=workers-x7k2p
     unit=k0sworker.service
+    release=v1.36.3+k0s.0
     joined_file=/var/lib/k0s/kubelet.conf
     kubelet_conf=/var/lib/k0s/kubelet.conf
     token_file=/etc/machine/join-token
@@ -140,7 +141,7 @@ write_files:
 - path: /etc/k0smotron/staging/manifest
   permissions: "0600"
   content: |
-    deed04d65859611e /var/lib/k0s
+    a4dedba5d2e13b0e /var/lib/k0s
     1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
     2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
     3 generated plain 0600 - /etc/k0smotron/image-bundles

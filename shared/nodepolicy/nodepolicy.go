@@ -1,0 +1,67 @@
+// SPDX-License-Identifier: Apache-2.0
+
+// Package nodepolicy builds an admission policy that limits what a worker join token can do in a k0s cluster.
+//
+// k0s approves a client certificate for any Node name, so a token holder can act as any Node. Without the policy, it
+// could write the Lease of a controller, or send an autopilot command that runs a binary as root on that Node.
+package nodepolicy
+
+import (
+	admissionv1 "k8s.io/api/admissionregistration/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// Name is the name of the policy and of its binding.
+const Name = "k0smotron-node-restriction"
+
+const (
+	// ownLease distinguishes the Lease of a Node whose name starts with "k0s-" by its holder, which is the Node's name.
+	ownLease = `request.resource.resource != 'leases' || [object, oldObject].all(o, o == null ||
+  !o.metadata.name.startsWith('k0s-') || dyn(o).?spec.?holderIdentity.orValue('') == o.metadata.name)`
+	// commands contains the new and the old autopilot signal without the status, which k0s encodes last. The pattern is
+	// strict because a second command after the status would override the first.
+	commands = `[object, oldObject].map(o, o == null ? '' :
+  o.metadata.?annotations[?'k0sproject.io/autopilot-signal-data'].orValue('')).map(s, s == '' ? '' :
+  s.substring(0, s.size() - s.find('(,"status":[{]"status":"[A-Za-z]*","timestamp":"[0-9TZ:+-]*"[}])?[}]$').size()))`
+	sameCommand = `variables.commands[0] == '' || variables.commands[0] == variables.commands[1]`
+)
+
+// Objects returns the ValidatingAdmissionPolicy and its binding. Defaults in atomic fields are set explicitly, so that
+// the objects compare equal to the stored ones.
+func Objects() []client.Object {
+	policy := &admissionv1.ValidatingAdmissionPolicy{ObjectMeta: metav1.ObjectMeta{Name: Name}}
+	policy.Spec = admissionv1.ValidatingAdmissionPolicySpec{
+		MatchConstraints: &admissionv1.MatchResources{
+			MatchPolicy:       new(admissionv1.Equivalent),
+			NamespaceSelector: &metav1.LabelSelector{},
+			ObjectSelector:    &metav1.LabelSelector{},
+			ResourceRules: []admissionv1.NamedRuleWithOperations{
+				writesTo("coordination.k8s.io", "leases"), writesTo("", "nodes", "nodes/status"),
+			},
+		},
+		MatchConditions: []admissionv1.MatchCondition{
+			{Name: "from-node", Expression: `'system:nodes' in request.userInfo.?groups.orValue([])`},
+		},
+		Variables: []admissionv1.Variable{{Name: "commands", Expression: commands}},
+		Validations: []admissionv1.Validation{
+			{Expression: ownLease, Message: "a Node may not write the Lease of a k0s controller"},
+			{Expression: sameCommand, Message: "a Node may change only the status of an autopilot signal"},
+		},
+	}
+	return []client.Object{policy, &admissionv1.ValidatingAdmissionPolicyBinding{
+		ObjectMeta: metav1.ObjectMeta{Name: Name},
+		Spec: admissionv1.ValidatingAdmissionPolicyBindingSpec{
+			PolicyName: Name, ValidationActions: []admissionv1.ValidationAction{admissionv1.Deny},
+		},
+	}}
+}
+
+func writesTo(group string, resources ...string) admissionv1.NamedRuleWithOperations {
+	return admissionv1.NamedRuleWithOperations{RuleWithOperations: admissionv1.RuleWithOperations{
+		Operations: []admissionv1.OperationType{admissionv1.Create, admissionv1.Update, admissionv1.Delete},
+		Rule: admissionv1.Rule{
+			APIGroups: []string{group}, APIVersions: []string{"v1"}, Resources: resources, Scope: new(admissionv1.AllScopes),
+		},
+	}}
+}
