@@ -81,12 +81,9 @@ func RESTConfig(kubeconfig []byte) (*rest.Config, error) {
 }
 
 // Parse returns the current context of an untrusted kubeconfig. It rejects credential plugins, file references, proxies
-// and connections without verified TLS.
+// and connections without verified TLS. Its errors never contain credentials.
 func Parse(kubeconfig []byte) (Content, error) {
-	if err := limits.CheckYAML(kubeconfig); err != nil {
-		return Content{}, fmt.Errorf("reading kubeconfig: %w", err)
-	}
-	config, err := clientcmd.Load(kubeconfig)
+	config, err := load(kubeconfig)
 	if err != nil {
 		return Content{}, fmt.Errorf("reading kubeconfig: %w", err)
 	}
@@ -115,6 +112,20 @@ func Parse(kubeconfig []byte) (Content, error) {
 	}, nil
 }
 
+// load decodes a kubeconfig. It discards the parsers' errors, which quote parts of the document.
+func load(kubeconfig []byte) (*clientcmdapi.Config, error) {
+	err := limits.CheckYAML(kubeconfig)
+	if errors.Is(err, limits.ErrTooLarge) {
+		return nil, err
+	}
+	if err == nil {
+		if config, err := clientcmd.Load(kubeconfig); err == nil {
+			return config, nil
+		}
+	}
+	return nil, errors.New("the document is malformed; check it with kubectl config view")
+}
+
 // forbiddenSetting returns the name of the first unsafe setting, or "" if there is none.
 func forbiddenSetting(cluster *clientcmdapi.Cluster, user *clientcmdapi.AuthInfo) string {
 	switch {
@@ -136,6 +147,8 @@ func forbiddenSetting(cluster *clientcmdapi.Cluster, user *clientcmdapi.AuthInfo
 		return "insecure-skip-tls-verify"
 	case !strings.HasPrefix(cluster.Server, "https://"):
 		return "a server without TLS"
+	case strings.ContainsAny(cluster.Server, "@?"):
+		return "a server URL with credentials or a query"
 	}
 	return ""
 }

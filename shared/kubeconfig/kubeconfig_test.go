@@ -143,6 +143,21 @@ func TestParse(t *testing.T) {
 	}
 }
 
+func TestParse_DoesNotQuoteCredentials(t *testing.T) {
+	t.Parallel()
+	inURL := edited(t, build(t, issuerAt(today), clusterCA(t)), func(c *clientcmdapi.Config) {
+		c.Clusters["demo"].Server = "https://user:hunter2@example.com"
+	})
+	for _, document := range []string{
+		"{apiVersion: v1, kind: Config, users: [{name: a, user: {token: hunter2}}, {name: a}]}",
+		"token: !!int hunter2", "token: *hunter2", string(inURL),
+	} {
+		_, err := kubeconfig.Parse([]byte(document))
+		require.Error(t, err)
+		assert.NotContains(t, err.Error(), "hunter2")
+	}
+}
+
 func TestRenewalOf(t *testing.T) {
 	t.Parallel()
 	const validity = pki.LeafValidity
@@ -177,9 +192,17 @@ func TestRenewalOf(t *testing.T) {
 		"NoClientCertificate": {func(t *testing.T, s *kubeconfig.RenewalInput) {
 			t.Helper()
 			s.Current = edited(t, s.Current, func(c *clientcmdapi.Config) {
-				c.AuthInfos["demo-admin"] = &clientcmdapi.AuthInfo{Token: "secret"}
+				c.AuthInfos["demo-admin"] = &clientcmdapi.AuthInfo{}
 			})
 		}, "Missing"},
+		"AddedToken": {func(t *testing.T, s *kubeconfig.RenewalInput) {
+			t.Helper()
+			s.Current = edited(t, s.Current, func(c *clientcmdapi.Config) { c.AuthInfos["demo-admin"].Token = "a\nb" })
+		}, "Modified"},
+		"AddedServerName": {func(t *testing.T, s *kubeconfig.RenewalInput) {
+			t.Helper()
+			s.Current = edited(t, s.Current, func(c *clientcmdapi.Config) { c.Clusters["demo"].TLSServerName = "other" })
+		}, "Modified"},
 		"OtherIssuer": {func(t *testing.T, s *kubeconfig.RenewalInput) {
 			t.Helper()
 			other := build(t, issuerAt(today), clusterCA(t))

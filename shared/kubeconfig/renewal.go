@@ -43,6 +43,8 @@ func RenewalOf(input RenewalInput) pki.Renewal {
 		}
 	case !bytes.Equal(bytes.TrimSpace(content.CA), bytes.TrimSpace(input.CA.PEM)):
 		return pki.Renewal{Reason: "OtherCA", Message: "the CA in the kubeconfig is not the cluster CA"}
+	case content.Token != "" || content.ServerName != "":
+		return pki.Renewal{Reason: "Modified", Message: "a token or a TLS server name was added to the kubeconfig"}
 	}
 	return certificateRenewal(input, content)
 }
