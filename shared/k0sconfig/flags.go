@@ -9,6 +9,7 @@ import (
 	"slices"
 	"strconv"
 	"strings"
+	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
@@ -77,6 +78,24 @@ func CheckControllerFlag(version k0sversion.Version, argument string) error {
 		return fmt.Errorf("requires a value; write --%s=<value>", flag)
 	case flag == "disable-components" && value != "":
 		return checkComponents(value)
+	case flag == "logging" && value != "":
+		return checkLogLevels(value)
+	case flag == "api-server-stop-timeout", flag == "k0s-cloud-provider-update-frequency":
+		if _, err := time.ParseDuration(value); err != nil {
+			return errors.New("must be a duration, such as 30s")
+		}
+	}
+	return nil
+}
+
+func checkLogLevels(list string) error {
+	known := []string{
+		"containerd", "etcd", "konnectivity-server", "kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet",
+	}
+	for pair := range strings.SplitSeq(strings.Trim(list, "[]"), ",") {
+		if component, _, found := strings.Cut(pair, "="); !found || !slices.Contains(known, component) {
+			return errors.New("each item must be component=level, with one of " + strings.Join(known, ", "))
+		}
 	}
 	return nil
 }

@@ -250,7 +250,10 @@ func (d *decider) endRun(cause string) {
 
 func (d *decider) ensureJob() error {
 	s, run := d.Hosted, d.Catalog.Run
-	spec := desired.Backup{Names: d.Names, Settings: d.settings, Identity: s.Identity, Image: s.Provider.Image}
+	spec := desired.Backup{
+		Names: d.Names, Settings: d.settings, Identity: s.Identity, Image: s.Provider.Image,
+		Env: s.Provider.Env,
+	}
 	switch {
 	case d.Job != nil:
 	case run.Backup == "":

@@ -172,11 +172,11 @@ func TestStatus_ReportsPodProblems(t *testing.T) {
 		},
 		"ImagePull": {
 			status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{
-				Name: "k0s", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{
+				Name: "k0s", Image: "typo", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{
 					Reason: "ImagePullBackOff", Message: "Back-off 10s",
 				}},
 			}}},
-			want: "container k0s is waiting: ImagePullBackOff",
+			want: "container k0s is waiting: ImagePullBackOff for image typo; check its name and spec.imagePullSecrets",
 		},
 		"InitContainerFailed": {
 			status: corev1.PodStatus{InitContainerStatuses: []corev1.ContainerStatus{{

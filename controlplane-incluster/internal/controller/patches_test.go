@@ -107,3 +107,16 @@ func TestReconcile_RejectsIPv6RangeChange(t *testing.T) {
 	assert.Contains(t, f.configurationProblem(), "IPv6podCIDR")
 	assert.Equal(t, serving, f.k0sPodSpec())
 }
+
+func TestKubeconfig_FollowsMetadata(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t).available()
+	for _, entries := range []map[string]string{{"a": "first"}, {"a": "second"}, nil} {
+		f.change(func(c *controlplanev1.K0smotronControlPlane) {
+			c.Spec.KubeconfigSecretMetadata.Labels, c.Spec.KubeconfigSecretMetadata.Annotations = entries, entries
+		})
+		f.reconcile()
+		assert.Equal(t, entries["a"], f.secret("kubeconfig").Labels["a"])
+		assert.Equal(t, entries["a"], f.secret("kubeconfig").Annotations["a"])
+	}
+}

@@ -264,14 +264,14 @@ func (b Backup) k0sContainer() corev1.Container {
 	}
 	for i, arg := range container.Args {
 		if strings.HasPrefix(arg, flagDisableComponents) {
-			container.Args[i] = flagDisableComponents + strings.Join(AllComponents(), ",")
+			container.Args[i] = flagDisableComponents + strings.Join(allComponents(), ",")
 		}
 	}
 	return container
 }
 
-// AllComponents returns the k0s components that can be disabled.
-func AllComponents() []string {
+// allComponents returns the k0s components that can be disabled.
+func allComponents() []string {
 	return []string{
 		"applier-manager",
 		"autopilot",

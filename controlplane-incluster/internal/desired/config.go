@@ -9,8 +9,8 @@ import (
 	"path"
 	"slices"
 	"strings"
+	"sync"
 
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -36,7 +36,7 @@ func (k K0s) Config() (k0sconfig.Config, error) {
 		SANs:          append(k.Names.ServiceHosts(), instance.PodSANPlaceholder),
 		PodCIDRs:      k.Network.Pods.CIDRBlocks,
 		ServiceCIDRs:  k.Network.Services.CIDRBlocks,
-		NetworksKnown: true,
+		NetworksKnown: k.Endpoint.Host != "", // Admission knows neither the endpoint nor the Cluster.
 		ServiceDomain: k.Network.ServiceDomain,
 		Storage:       k.storage(),
 
@@ -175,10 +175,12 @@ func fileFlags() []string {
 // CheckFiles rejects flags that refer to a file that is not mounted, because the component would not start.
 func CheckFiles(config k0sconfig.Config, settings controlplanev1.ControlPlaneSettings) error {
 	var problems k0sconfig.ConfigErrors
+	provided := sync.OnceValue(func() []string { return providedPaths(settings) })
 	check := func(document map[string]any, section string, flags ...string) {
+		set := k0sconfig.Flags(document, section)
 		for _, flag := range flags {
-			file, _, _ := unstructured.NestedString(document, "spec", section, "extraArgs", flag)
-			if file != "" && !isMounted(file, settings) {
+			file := set[flag]
+			if file != "" && !slices.ContainsFunc(provided(), func(p string) bool { return strings.HasPrefix(file+"/", p+"/") }) {
 				problems = append(problems, k0sconfig.Problem{
 					Path: "spec." + section + ".extraArgs." + flag, Value: file, Message: "is not mounted in the control plane pods",
 					Fix: "mount its directory from a Secret or ConfigMap with spec.mounts of the control plane",
@@ -194,20 +196,17 @@ func CheckFiles(config k0sconfig.Config, settings controlplanev1.ControlPlaneSet
 	return problems
 }
 
-// isMounted reports whether a file can exist in the k0s container because of k0s, spec.mounts or spec.patches.
-func isMounted(file string, settings controlplanev1.ControlPlaneSettings) bool {
-	if strings.HasPrefix(file, pkiDir+"/") ||
-		slices.ContainsFunc(settings.Mounts, func(m controlplanev1.Mount) bool { return strings.HasPrefix(file, m.Path+"/") }) {
-		return true
-	}
+// providedPaths returns the paths in the k0s container at which k0s, spec.mounts and spec.patches provide files.
+func providedPaths(settings controlplanev1.ControlPlaneSettings) []string {
+	paths := []string{pkiDir}
 	k0s := K0s{Settings: settings, External: ExternalEtcd{Endpoints: settings.Storage.External.Endpoints}}
-	k0s.Settings.Patches = nil
-	own := containerOf(k0s.template(Provider{}, k0sconfig.Config{}).Spec.Containers, ContainerK0s).VolumeMounts
-	k0s.Settings.Patches = settings.Patches
-	all := containerOf(k0s.template(Provider{}, k0sconfig.Config{}).Spec.Containers, ContainerK0s).VolumeMounts
-	return slices.ContainsFunc(all, func(m corev1.VolumeMount) bool {
-		return !slices.Contains(own, m) && strings.HasPrefix(file+"/", path.Clean(m.MountPath)+"/")
-	})
+	empty := k0s.container(Provider{}, k0sconfig.Ports{}).VolumeMounts
+	for _, mount := range containerOf(k0s.template(Provider{}, k0sconfig.Config{}).Spec.Containers, ContainerK0s).VolumeMounts {
+		if !slices.Contains(empty, mount) {
+			paths = append(paths, path.Clean(mount.MountPath))
+		}
+	}
+	return paths
 }
 
 // Network is the network configuration of a Cluster. The zero value selects the k0s defaults.

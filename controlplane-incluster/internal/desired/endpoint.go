@@ -126,7 +126,7 @@ func (in EndpointInput) host() EndpointDecision {
 		return EndpointDecision{
 			Endpoint: Endpoint{Host: in.Service.Spec.ClusterIP, Source: SourceService},
 			Note: "The endpoint is the cluster IP of the Service, so machines must be in the network of the " +
-				"management cluster. For other machines, create the control plane with service.type or externalAddress.",
+				"management cluster. For other machines, create a new Cluster with service.type or externalAddress.",
 		}
 	}
 }

@@ -32,6 +32,9 @@ func rollingUpdate(unavailable int32) appsv1.DeploymentStrategy {
 // workload applies the patches of a role. The result contains only the fields that can be patched: labels, annotations,
 // the pod template and, for k0s, the rollout settings. The provider's own containers and labels cannot be removed.
 func (p *patcher) workload(role Role, original corev1.PodTemplateSpec) (*appsv1.Deployment, error) {
+	if err := p.checkTotalSize(); err != nil {
+		return nil, err
+	}
 	workload := &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: original, Strategy: rollingUpdate(0)}}
 	// JSON patches can only add keys to maps that exist.
 	workload.Labels, workload.Annotations = map[string]string{placeholderKey: ""}, map[string]string{placeholderKey: ""}

@@ -22,6 +22,12 @@ import (
 // maxPatchSize limits the decoded size of a patch, of the values that it copies and of its result, in bytes.
 const maxPatchSize = 512 << 10
 
+// These limits bound the CPU time for patches. Merging two lists takes quadratic time.
+const (
+	maxListLength     = 128
+	maxTotalPatchSize = 96 << 10
+)
+
 // patcher applies spec.patches in order and collects warnings.
 type patcher struct {
 	patches  []controlplanev1.Patch
@@ -39,7 +45,8 @@ func (p *patcher) warnAboutTargets() {
 	for i, patch := range p.patches {
 		if target := patch.Target; !targetsPods(target, RoleControlPlane) && !targetsPods(target, RoleEtcd) &&
 			!targetsService(target) {
-			p.warn(i, "has no effect: no %s with component %q can be patched; remove the patch", target.Kind, target.Component)
+			p.warn(i, "has no effect: no %s with component %q can be patched; remove the patch, and use "+
+				"spec.k0sConfig or spec.kubeconfigSecretMetadata to change the configuration or the kubeconfig Secret", target.Kind, target.Component)
 		}
 	}
 }
@@ -115,7 +122,12 @@ func applyPatch[T any](patchType controlplanev1.PatchType, content []byte, objec
 	return patched, err
 }
 
-func patchJSON(patchType controlplanev1.PatchType, content, before []byte, schema any) ([]byte, error) {
+func patchJSON(patchType controlplanev1.PatchType, content, before []byte, schema any) (after []byte, err error) {
+	defer func() {
+		if cause := recover(); cause != nil { // Both libraries panic on some values of an unexpected type.
+			err = fmt.Errorf("a value has the wrong type: %v", cause)
+		}
+	}()
 	switch patchType {
 	case controlplanev1.PatchTypeJSON:
 		operations, err := jsonpatch.DecodePatch(content)
@@ -135,6 +147,32 @@ func patchJSON(patchType controlplanev1.PatchType, content, before []byte, schem
 func checkSize(name string, document []byte) error {
 	if err := limits.CheckJSON(document, maxPatchSize); err != nil {
 		return fmt.Errorf("%s: %w", name, err)
+	}
+	var decoded any
+	if err := json.Unmarshal(document, &decoded); err != nil {
+		return fmt.Errorf("%s: %w", name, err)
+	}
+	if hasLongList(decoded) {
+		return fmt.Errorf("%s: %w: a list has more than %d entries", name, limits.ErrTooLarge, maxListLength)
+	}
+	return nil
+}
+
+func hasLongList(value any) bool {
+	if object, ok := value.(map[string]any); ok {
+		return slices.ContainsFunc(slices.Collect(maps.Values(object)), hasLongList)
+	}
+	list, _ := value.([]any)
+	return len(list) > maxListLength || slices.ContainsFunc(list, hasLongList)
+}
+
+func (p *patcher) checkTotalSize() error {
+	size := 0
+	for _, patch := range p.patches {
+		size += len(patch.Patch.Content)
+	}
+	if size > maxTotalPatchSize {
+		return fmt.Errorf("spec.patches have %d bytes; reduce them to %d KiB in total", size, maxTotalPatchSize>>10)
 	}
 	return nil
 }

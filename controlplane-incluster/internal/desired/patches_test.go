@@ -77,9 +77,16 @@ func TestCheckPatches_RejectsInvalidPatches(t *testing.T) {
 		"UnknownField": {
 			`{type: merge, content: 'spec: {template: {spec: {nodeSelectors: {a: b}}}}'}`, `unknown field "nodeSelectors"`,
 		},
-		"RemovesK0s": {`{type: merge, content: 'spec: {template: {spec: {containers: []}}}'}`, "remove the required container k0s"},
-		"NoImage":    {`{content: 'spec: {template: {spec: {containers: [{name: typo}]}}}'}`, `"typo" without an image`},
-		"Duplicate":  {`{content: 'spec: {template: {spec: {initContainers: [{name: k0s}]}}}'}`, "second container"},
+		"RemovesK0s":       {`{type: merge, content: 'spec: {template: {spec: {containers: []}}}'}`, "remove the required container k0s"},
+		"NoImage":          {`{content: 'spec: {template: {spec: {containers: [{name: typo}]}}}'}`, `"typo" without an image`},
+		"Duplicate":        {`{content: 'spec: {template: {spec: {initContainers: [{name: k0s}]}}}'}`, "second container"},
+		"ObjectAsMergeKey": {`{content: 'spec: {template: {spec: {containers: [name: {a: 1}, name: {a: 1}]}}}'}`, "cannot be applied"},
+		"MalformedDirective": {
+			`{content: 'spec: {template: {spec: {$setElementOrder/containers: [[1]], $retainKeys: [{}]}}}'}`, "cannot be applied",
+		},
+		"NullInTest": {
+			`{type: json, content: '[{op: add, path: /a, value: [null]}, {op: test, path: /a, value: [null]}]'}`, "cannot be applied",
+		},
 		"NoVolume": {
 			`{content: 'spec: {template: {spec: {containers: [{name: k0s, volumeMounts: [{name: kmc-a, mountPath: /a}]}]}}}'}`,
 			`unknown volume "kmc-a"`,
@@ -115,6 +122,8 @@ func TestCheckPatches_LimitsExpansion(t *testing.T) {
 	for want, patches := range map[string]string{
 		"accumulated size increase":               patch("json", doubling.String()),
 		"the patched object: size limit exceeded": strings.Repeat(patch("json", copies), 32),
+		"more than 128 entries":                   patch("strategic", "a: ["+strings.Repeat("{},", 129)+"]"),
+		"KiB in total":                            strings.Repeat(patch("merge", "{} #"+strings.Repeat("a", 60_000)), 2),
 		"the document expands":                    patch("merge", testenv.YAMLBomb()),
 		"the patch: size limit exceeded":          patch("strategic", "a: ["+strings.Repeat("{},", 10_000)+"]"),
 	} {

@@ -31,7 +31,7 @@ func applied(namespace string) *unstructured.Unstructured {
 	return object
 }
 
-func apply(t *testing.T, object *unstructured.Unstructured, options ...client.ApplyOption) *unstructured.Unstructured {
+func serverSideApply(t *testing.T, object *unstructured.Unstructured, options ...client.ApplyOption) *unstructured.Unstructured {
 	t.Helper()
 	written := object.DeepCopy()
 	options = append(options, client.FieldOwner("capi-topology"), client.ForceOwnership)
@@ -42,15 +42,15 @@ func apply(t *testing.T, object *unstructured.Unstructured, options ...client.Ap
 func TestApply_DefaultReplicasCauseNoDiff(t *testing.T) {
 	t.Parallel()
 	request := applied(env.Namespace(t))
-	first := apply(t, request)
+	first := serverSideApply(t, request)
 	replicas, _, err := unstructured.NestedInt64(first.Object, "spec", "replicas")
 	require.NoError(t, err)
 	assert.Equal(t, int64(1), replicas)
 	for _, entry := range first.GetManagedFields() {
 		assert.NotContains(t, entry.FieldsV1.GetRawString(), "f:replicas", "no field manager may own the default")
 	}
-	assert.Equal(t, first.Object, apply(t, request, client.DryRunAll).Object)
-	assert.Equal(t, first.Object, apply(t, request).Object)
+	assert.Equal(t, first.Object, serverSideApply(t, request, client.DryRunAll).Object)
+	assert.Equal(t, first.Object, serverSideApply(t, request).Object)
 }
 
 func TestApply_NullsCauseNoDiff(t *testing.T) {
@@ -60,14 +60,14 @@ func TestApply_NullsCauseNoDiff(t *testing.T) {
 		"api": nil, "network": map[string]any{"provider": "custom", "calico": nil},
 	}}
 	require.NoError(t, unstructured.SetNestedMap(request.Object, config, "spec", "k0sConfig"))
-	first := apply(t, request)
-	assert.Equal(t, first.Object, apply(t, request).Object)
+	first := serverSideApply(t, request)
+	assert.Equal(t, first.Object, serverSideApply(t, request).Object)
 }
 
 func TestScaleSubresource(t *testing.T) {
 	t.Parallel()
 	object := &controlplanev1.K0smotronControlPlane{}
-	key := client.ObjectKeyFromObject(apply(t, applied(env.Namespace(t))))
+	key := client.ObjectKeyFromObject(serverSideApply(t, applied(env.Namespace(t))))
 	require.NoError(t, env.Client.Get(t.Context(), key, object))
 	scale := &autoscalingv1.Scale{}
 	require.NoError(t, env.Client.SubResource("scale").Get(t.Context(), object, scale))
@@ -97,7 +97,7 @@ func TestRestore_RejectsUnsafePathsAndChanges(t *testing.T) {
 
 func TestMove_RequiresBucket(t *testing.T) {
 	t.Parallel()
-	object := apply(t, applied(env.Namespace(t)))
+	object := serverSideApply(t, applied(env.Namespace(t)))
 	object.SetAnnotations(map[string]string{contract.MoveAnnotation: ""})
 	require.ErrorContains(t, env.Client.Update(t.Context(), object), "spec.backup.bucket")
 	created := applied(env.Namespace(t))
@@ -133,7 +133,7 @@ func TestUpdate_RejectsUnsafeRequestsByCondition(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			object := &controlplanev1.K0smotronControlPlane{}
-			key := client.ObjectKeyFromObject(apply(t, applied(env.Namespace(t))))
+			key := client.ObjectKeyFromObject(serverSideApply(t, applied(env.Namespace(t))))
 			require.NoError(t, env.Client.Get(t.Context(), key, object))
 			env.Change(t, object, func() {
 				object.Annotations = test.annotations
@@ -152,7 +152,7 @@ func TestUpdate_RejectsUnsafeRequestsByCondition(t *testing.T) {
 
 func TestPrinterColumns_ShowDefaultReplicas(t *testing.T) {
 	t.Parallel()
-	object := apply(t, applied(env.Namespace(t)))
+	object := serverSideApply(t, applied(env.Namespace(t)))
 	table := tableOf(t, object)
 	require.Len(t, table.Rows, 1)
 	for i, column := range table.ColumnDefinitions {

@@ -40,3 +40,14 @@ func validateServiceChange(before, after *controlplanev1.K0smotronControlPlane) 
 		"change, also not with patches or an externalAddress, because machines connect to it at %s; to expose the API "+
 		"server in another way, create your own Service and add its address to spec.k0sConfig.spec.api.sans", published.URL()))}
 }
+
+// nodePortWarning cannot be an error: the node port range is configurable, and a dry run does not check it.
+func nodePortWarning(service controlplanev1.ServiceSpec) []string {
+	for _, port := range []int32{service.APIPort, service.KonnectivityPort} {
+		if service.Type == controlplanev1.ServiceTypeNodePort && port != 0 && (port < 30000 || port > 32767) {
+			return []string{fmt.Sprintf("spec.service: port %d is outside the default node port range 30000-32767; "+
+				"omit apiPort and konnectivityPort to let Kubernetes choose them", port)}
+		}
+	}
+	return nil
+}

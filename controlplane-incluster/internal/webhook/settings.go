@@ -31,7 +31,7 @@ import (
 func (c ControlPlane) validateSettings(
 	ctx context.Context, before, after *controlplanev1.K0smotronControlPlane,
 ) (admission.Warnings, field.ErrorList) {
-	if before.Spec.Version == after.Spec.Version &&
+	if before.Spec.Version == after.Spec.Version && before.Spec.RestoreFrom == after.Spec.RestoreFrom &&
 		reflect.DeepEqual(before.Spec.ControlPlaneSettings, after.Spec.ControlPlaneSettings) {
 		return nil, nil
 	}
@@ -52,7 +52,11 @@ func (c ControlPlane) checkSettings(
 	ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
 ) (admission.Warnings, field.ErrorList) {
 	spec := controlPlane.Spec
-	errs := slices.Concat(validateNames(spec), validateMetadata(spec), validateImages(spec), validateAddresses(spec),
+	warnings, errs := validateHostedConfig(spec)
+	if len(errs) == 0 {
+		errs = validateManagedConfig(controlPlane)
+	}
+	errs = slices.Concat(errs, validateNames(spec), validateMetadata(spec), validateImages(spec), validateAddresses(spec),
 		validateFlags(spec))
 	// The name of a control plane can be too long for a Cluster.
 	cluster := strings.TrimRight(controlPlane.Name[:min(len(controlPlane.Name), validation.LabelValueMaxLength)], "-.")
@@ -69,7 +73,7 @@ func (c ControlPlane) checkSettings(
 	if len(errs) == 0 {
 		errs = c.validateGenerated(ctx, names, spec, preview)
 	}
-	return append(preview.Warnings, strategyWarning(spec, preview.K0s.Spec.Strategy)...), errs
+	return slices.Concat(warnings, preview.Warnings, strategyWarning(spec, preview.K0s.Spec.Strategy)), errs
 }
 
 func specPath(name string) *field.Path { return field.NewPath("spec", name) }
@@ -86,6 +90,10 @@ func validateNames(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorLis
 		{"storage.etcd.persistence.storageClass", spec.Storage.Etcd.Persistence.StorageClass},
 		{"storage.kine.dataSourceSecretName", spec.Storage.Kine.DataSourceSecretName},
 		{"storage.external.secretName", spec.Storage.External.SecretName},
+		{"backup.claimName", spec.Backup.ClaimName},
+		{"backup.bucket.secretName", spec.Backup.Bucket.SecretName},
+		{"restoreFrom.claimName", spec.RestoreFrom.ClaimName},
+		{"restoreFrom.bucket.secretName", spec.RestoreFrom.Bucket.SecretName},
 	} {
 		if optional.name != "" {
 			check(specPath(optional.path), optional.name)
@@ -209,6 +217,7 @@ func changeWarnings(before, after *controlplanev1.K0smotronControlPlane) admissi
 				"delete the objects that match 'k0s.k0sproject.io/stack in ("+stack+")' in the workload cluster")
 		}
 	}
+	warnings = append(warnings, nodePortWarning(after.Spec.Service)...)
 	for _, mount := range after.Spec.Mounts {
 		if strings.HasPrefix(mount.Path, "/var/lib/k0s/manifests/") {
 			warnings = append(warnings, "spec.mounts: removing the mount "+mount.Path+" will not delete its objects from "+

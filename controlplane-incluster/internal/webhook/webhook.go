@@ -261,8 +261,9 @@ func fieldErrors(err error) field.ErrorList {
 
 func validateNetworkChange(before *controlplanev1.K0smotronControlPlane, requested k0sconfig.Config) field.ErrorList {
 	previous, errs := effectiveConfig(before)
-	if len(errs) > 0 {
-		return nil // The old configuration was invalid, so it was never rolled out.
+	if len(errs) > 0 ||
+		hasReason(before, controlplanev1.ConfigurationAppliedCondition, controlplanev1.InvalidConfigurationReason) {
+		return nil // The old configuration was not rolled out. The controller compares the new one with the running one.
 	}
 	if err := desired.CheckNetworkChange(previous.NodeLocal, requested.NodeLocal); err != nil {
 		return field.ErrorList{field.Forbidden(configPath().Child("spec", "network"), err.Error())}
