@@ -33,6 +33,8 @@ type Applier struct {
 	// lastWrites maps the UIDs of recently written objects to a lastWrite.
 	lastWrites *lru.Cache
 	observer   Observer
+	// live is optional; see WithLive.
+	live client.Reader
 }
 
 // New returns an Applier for a field owner. Apply reads every object before writing it, so the client should have a
@@ -44,7 +46,8 @@ func New(c client.Client, fieldOwner string) *Applier {
 
 // Apply creates or updates the objects in order, with owner as their controller unless owner is nil. It skips nil
 // objects and adds no labels. On success, each object contains its live state, including server defaults, even if no
-// write was necessary.
+// write was necessary. If an unrelated object has the same name, Apply leaves it unchanged and returns the error of
+// conditions.NameInUse.
 func (a *Applier) Apply(ctx context.Context, owner client.Object, objects ...client.Object) error {
 	for _, object := range objects {
 		if isNil(object) {
@@ -77,7 +80,7 @@ func (a *Applier) HasApplied(live client.Object) bool {
 
 // applyOne applies one object. A non-empty uid is a precondition for the write.
 func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid types.UID) error {
-	live, err := a.read(ctx, object)
+	live, err := a.read(ctx, a.client, object)
 	if err != nil {
 		return err
 	}
@@ -89,10 +92,18 @@ func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid
 		reflect.ValueOf(object).Elem().Set(reflect.ValueOf(live).Elem())
 		return nil
 	}
+	if err := a.checkOwnership(ctx, want, live); err != nil {
+		return err
+	}
 	err = a.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(want),
 		client.FieldOwner(a.fieldOwner), client.ForceOwnership)
 	if err != nil {
 		return fmt.Errorf("applying %s: %w", describe(want), err)
+	}
+	if !isNil(owner) {
+		if err := a.dropRestoreManager(ctx, want); err != nil {
+			return err
+		}
 	}
 	if err := assign(want, object); err != nil {
 		return err
@@ -102,7 +113,7 @@ func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid
 }
 
 // read returns the current state of an object, or nil if it does not exist.
-func (a *Applier) read(ctx context.Context, object client.Object) (client.Object, error) {
+func (a *Applier) read(ctx context.Context, reader client.Reader, object client.Object) (client.Object, error) {
 	gvk, err := apiutil.GVKForObject(object, a.client.Scheme())
 	if err != nil {
 		return nil, fmt.Errorf("applying %T: %w", object, err)
@@ -111,7 +122,7 @@ func (a *Applier) read(ctx context.Context, object client.Object) (client.Object
 	if err != nil {
 		return nil, err
 	}
-	if err = a.client.Get(ctx, client.ObjectKeyFromObject(object), live); err == nil {
+	if err = reader.Get(ctx, client.ObjectKeyFromObject(object), live); err == nil {
 		return live, nil
 	}
 	if err = client.IgnoreNotFound(err); err != nil {

@@ -10,6 +10,15 @@ import (
 // InternalError is the reason for a condition that is Unknown because of an unexpected error.
 const InternalError = "InternalError"
 
+// NameConflict is the reason for a condition that is False because an unrelated object has the name of a child object.
+const NameConflict = "NameConflict"
+
+// NameInUse returns a *FailureError with the reason NameConflict.
+func NameInUse(kind, name string) error {
+	return Failure(NameConflict, errors.New(kind+" "+name+" already exists and does not belong to this cluster, so it "+
+		"is left unchanged; rename that object, or use another Cluster name or namespace"))
+}
+
 // WaitError reports that the controller is waiting for the user or another controller.
 type WaitError struct {
 	// Reason is the condition reason, in CamelCase.

@@ -136,7 +136,7 @@ func (o *Options) configReconciler(
 	kind state.Kind,
 ) *controller.Reconciler {
 	realClock := clock.RealClock{}
-	applier := apply.New(mgr.GetClient(), ProviderName)
+	applier := apply.New(mgr.GetClient(), ProviderName).WithLive(mgr.GetAPIReader())
 	return &controller.Reconciler{
 		Kind:        kind,
 		Client:      mgr.GetClient(),

@@ -62,7 +62,7 @@ func (r *Reconciler) apply(
 		Reconciler: r, state: s, plan: p, kinds: childKinds(), controlPlane: controlPlane,
 		copies: map[client.Object]client.Object{s.ControlPlane: controlPlane},
 	}
-	e.writer = r.Applier.WithObserver(e.onChange)
+	e.writer = r.Applier.WithLive(r.Live).WithObserver(e.onChange)
 	for _, step := range p.Steps {
 		if p.Failed[step.Condition] != nil {
 			continue

@@ -27,7 +27,7 @@ import (
 )
 
 // RoleManifests is the Secret that passes spec.manifests to the running pods.
-const RoleManifests Role = "manifests"
+const RoleManifests Role = "k0s-manifests"
 
 // manifestSourcesPath is the directory in the health sidecar that package manifests describes.
 const manifestSourcesPath = "/manifests"

@@ -18,7 +18,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// Role is the purpose of a child object. It is the value of the role label and the suffix of the object's name.
+// Role is the purpose of a child object. It is the value of the role label and the suffix of the object's name. To keep
+// the names of different clusters apart, no role may end with another role that is used for the same kind.
 type Role string
 
 // Roles of child objects.
@@ -28,7 +29,7 @@ const (
 	// RoleControlPlane is the k0s Deployment and its pods.
 	RoleControlPlane Role = "controlplane"
 	// RolePeers is the headless Service through which the k0s pods discover each other.
-	RolePeers Role = "peers"
+	RolePeers Role = "k0s-peers"
 	// RoleRevision is a Secret that stores a [Revision].
 	RoleRevision Role = "k0s"
 	// RoleIdentity is the Secret that stores the cluster's [Identity].
@@ -132,9 +133,11 @@ func (n Names) EtcdClaim(ordinal int) string { return volumeData + "-" + n.EtcdM
 // EtcdOrdinal extracts the member ordinal from a StatefulSet name, pod name, PVC name or peer URL. It returns false if
 // the name does not belong to this control plane's etcd.
 func (n Names) EtcdOrdinal(name string) (int, bool) {
-	name = strings.TrimPrefix(strings.TrimPrefix(name, "https://"), volumeData+"-")
-	name, _, _ = strings.Cut(name, ".")
+	name, _, _ = strings.Cut(strings.TrimPrefix(name, "https://"), ".")
 	rest, found := strings.CutPrefix(name, n.Etcd())
+	if !found {
+		rest, found = strings.CutPrefix(name, volumeData+"-"+n.Etcd())
+	}
 	if !found {
 		return 0, false
 	}

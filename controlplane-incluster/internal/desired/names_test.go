@@ -53,3 +53,33 @@ func TestNames_EtcdOrdinal(t *testing.T) {
 		assert.False(t, found, name)
 	}
 }
+
+// A Cluster whose name extends another Cluster's name with a part of a role must not get the same child names.
+func TestNames_DoNotCollideBetweenClusters(t *testing.T) {
+	t.Parallel()
+	owners := map[string]string{}
+	for _, base := range []string{"finch", "data", "data-finch", "a-name-that-is-long-enough-to-be-truncated-in-names"} {
+		for _, suffix := range []string{"", "-etcd", "-etcd-0", "-etcd-1", "-k0s", "-backup", "-api", "-etcd-etcd"} {
+			n := desired.Names{Cluster: base + suffix}
+			for kind, names := range map[string][]string{
+				"Service":     {n.Service(), n.Peers(), n.EtcdService(), n.EtcdPeers()},
+				"Deployment":  {n.Deployment(), n.EtcdCanary()},
+				"StatefulSet": {n.EtcdStatefulSet(0), n.EtcdStatefulSet(1)},
+				"Claim":       {n.EtcdClaim(0), n.EtcdClaim(1)},
+				"Secret": {
+					n.Identity(), n.EtcdServer(), n.Manifests(), n.BackupCatalog(), n.Cluster + "-ca", n.Cluster + "-etcd",
+					n.Cluster + "-proxy", n.Cluster + "-sa", n.Cluster + "-kubeconfig", n.Cluster + "-k0s-join",
+				},
+			} {
+				for _, name := range names {
+					assert.Empty(t, owners[kind+name], "%s %s of Cluster %s", kind, name, n.Cluster)
+					owners[kind+name] = n.Cluster
+				}
+			}
+			for _, name := range []string{n.EtcdStatefulSet(1), n.EtcdMember(1), n.EtcdClaim(1)} {
+				ordinal, _ := n.EtcdOrdinal(name)
+				assert.Equal(t, 1, ordinal, name)
+			}
+		}
+	}
+}

@@ -110,7 +110,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 
 func (o *Options) reconciler(mgr ctrl.Manager, workloads controller.Workloads) *controller.Reconciler {
 	realClock := clock.RealClock{}
-	applier := apply.New(mgr.GetClient(), ProviderName)
+	applier := apply.New(mgr.GetClient(), ProviderName).WithLive(mgr.GetAPIReader())
 	return &controller.Reconciler{
 		Client:   mgr.GetClient(),
 		Live:     mgr.GetAPIReader(),

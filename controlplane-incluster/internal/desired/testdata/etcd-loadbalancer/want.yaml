@@ -148,7 +148,7 @@ spec:
         - --pki=/files/pki
         - --storage=/identity/storage
         - --egress=/run/egress.sock
-        - --peers=tiger-peers.zoo.svc
+        - --peers=tiger-k0s-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
         - --etcd=
         - --manifest-sources=/manifests
@@ -291,7 +291,7 @@ spec:
         secret:
           defaultMode: 256
           optional: true
-          secretName: tiger-manifests
+          secretName: tiger-k0s-manifests
       - name: files
         secret:
           defaultMode: 256
@@ -322,7 +322,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-632919e797
+          secretName: tiger-k0s-eeaa504177
 status: {}
 ---
 apiVersion: policy/v1
@@ -1089,7 +1089,7 @@ spec:
         secret:
           defaultMode: 256
           optional: true
-          secretName: tiger-manifests
+          secretName: tiger-k0s-manifests
       - name: files
         secret:
           defaultMode: 256
@@ -1120,7 +1120,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-632919e797
+          secretName: tiger-k0s-eeaa504177
       - name: certificates
         secret:
           defaultMode: 288

@@ -146,7 +146,7 @@ spec:
         - --pki=/files/pki
         - --storage=/identity/storage
         - --egress=/run/egress.sock
-        - --peers=tiger-peers.zoo.svc
+        - --peers=tiger-k0s-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
         - --etcd=
         - --manifest-sources=/manifests
@@ -291,7 +291,7 @@ spec:
         secret:
           defaultMode: 256
           optional: true
-          secretName: tiger-manifests
+          secretName: tiger-k0s-manifests
       - name: files
         secret:
           defaultMode: 256
@@ -316,7 +316,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-1998da68cb
+          secretName: tiger-k0s-ee65149d45
 status: {}
 ---
 apiVersion: policy/v1

@@ -151,7 +151,7 @@ spec:
         - --pki=/files/pki
         - --storage=/identity/storage
         - --egress=/run/egress.sock
-        - --peers=a-name-that-has-exactly-sixty-three-characters-7fdafb7811-peers.zoo.svc
+        - --peers=a-name-that-has-exactly-sixty-three-charac-d64f5054d0-k0s-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
         - --etcd=
         - --manifest-sources=/manifests
@@ -312,7 +312,7 @@ spec:
         secret:
           defaultMode: 256
           optional: true
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-manifests
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-manifests
       - name: manifest-2a21fe6d59
         persistentVolumeClaim:
           claimName: big
@@ -347,7 +347,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-86d7b8d5de
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-001c1444a4
 status: {}
 ---
 apiVersion: policy/v1
@@ -1062,7 +1062,7 @@ spec:
         secret:
           defaultMode: 256
           optional: true
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-manifests
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-manifests
       - name: manifest-2a21fe6d59
         persistentVolumeClaim:
           claimName: big
@@ -1097,7 +1097,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-86d7b8d5de
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-001c1444a4
       - name: certificates
         secret:
           defaultMode: 288
