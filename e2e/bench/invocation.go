@@ -79,6 +79,8 @@ func (inv invocation) standalone(dir, address string) (invocation, error) {
 	spec["storage"] = map[string]any{"type": "etcd"}
 	// The egress selector points to a sidecar, which standalone k0s does not have.
 	unstructured.RemoveNestedField(spec, "api", "extraArgs", "egress-selector-config-file")
+	// Standalone k0s generates its own CA.
+	unstructured.RemoveNestedField(spec, "api", "extraArgs", "client-ca-file")
 	replacer := strings.NewReplacer(hostedDir+"/", dir+"/", endpoint, address)
 	content, err := yaml.Marshal(replace(config, replacer))
 	if err != nil {

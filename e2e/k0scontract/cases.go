@@ -91,6 +91,7 @@ func hostedRules() []rule {
 		{KindFile, []string{
 			"k0s.yaml", "pki/ca.crt", "pki/ca.key", "pki/front-proxy-ca.crt", "pki/front-proxy-ca.key",
 			"pki/sa.pub", "pki/sa.key", "pki/etcd-ca.crt", "pki/apiserver-etcd-client.crt", "pki/apiserver-etcd-client.key",
+			"pki/client-ca.crt",
 			"pki/egress.conf", "manifests/k0smotron_endpoint/endpoint.yaml",
 		}, CaseFilesAreUsed},
 		{KindPort, []string{"api", "konnectivity"}, CaseControllerRuns},

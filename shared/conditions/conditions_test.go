@@ -82,12 +82,12 @@ func TestSummary(t *testing.T) {
 			status: metav1.ConditionFalse, wantReason: "Broken", message: "B: etcd is down",
 		},
 		"FalseBeatsUnknown": {
-			reason: "False takes precedence, and messages are listed in order",
+			reason: "False takes precedence, and is listed first",
 			set: func(c conditions.Setter) {
 				conditions.Set(c, "A", conditions.Unknown("ConnectionDown", "no contact"))
 				conditions.Set(c, "B", conditions.False("Broken", "etcd is down"))
 			},
-			status: metav1.ConditionFalse, wantReason: "Broken", message: "A: no contact; B: etcd is down",
+			status: metav1.ConditionFalse, wantReason: "Broken", message: "B: etcd is down; A: no contact",
 		},
 		"UnknownIsNotHealthy": {
 			reason: "an Unknown condition makes the summary Unknown",

@@ -164,6 +164,20 @@ func TestEndpoint_ConflictRedirectsKubeconfig(t *testing.T) {
 	assert.Equal(t, endpoint, f.adminKubeconfig().Server)
 }
 
+func TestKubeconfig_AvoidsEndpointAfterRestore(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t).available()
+	before := f.adminKubeconfig()
+	f.runK0s(0)
+	f.workload.respond(0, "")
+	f.reconcile()
+	assert.Equal(t, before, f.adminKubeconfig(), "an outage must not change the kubeconfig")
+	env.ChangeStatus(t, f.controlPlane, func() { f.controlPlane.Status.Initialization.ControlPlaneInitialized = nil })
+	f.reconcile()
+	assert.Contains(t, f.adminKubeconfig().Server, ".svc:")
+	assert.True(t, f.accepts(before))
+}
+
 func TestProber_SendsNoRequestToOtherControlPlane(t *testing.T) {
 	t.Parallel()
 	issuer := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}

@@ -72,7 +72,9 @@ func kubeconfigServer(s *state.State, endpoint string) string {
 	}
 	internal := desired.InternalURL(s.Names(), s.DesiredService())
 	current, _ := kubeconfig.Parse(s.Kubeconfig) // An unreadable kubeconfig is replaced.
-	if s.Probe.Conflict() || current.Server == internal || s.IsNew() && s.ControlPlane.Spec.RestoreFrom.Snapshot != "" {
+	fromSnapshot := s.IsNew() && s.ControlPlane.Spec.RestoreFrom.Snapshot != ""
+	restoredWithoutStatus := s.Initialized() && !s.ControlPlane.Initialized() && !s.K0s.Ready()
+	if s.Probe.Conflict() || fromSnapshot || restoredWithoutStatus || current.Server == internal {
 		return internal
 	}
 	return endpoint
