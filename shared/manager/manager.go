@@ -50,8 +50,8 @@ type Provider struct {
 	Cache map[client.Object]cache.ByObject
 	// Uncached lists kinds that the provider has no permission to watch. A cached read of such a kind would block forever.
 	Uncached []client.Object
-	// Packed lists kinds that the cache stores compressed. Reads return complete objects, but event handlers and indexers
-	// see only the name, namespace, labels and owner references.
+	// Packed lists the kinds, besides Secrets and ConfigMaps, that the cache compresses and limits in size. Reads return
+	// complete objects, but event handlers and indexers see only the name, namespace, UID, labels and owner references.
 	Packed []Packable
 	// BootstrapData keeps the content of bootstrap data Secrets in the cache. It is dropped by default because it accounts
 	// for most of the size of a Cluster's Secrets.
@@ -148,37 +148,26 @@ func addChecks(mgr ctrl.Manager, provider Provider) error {
 	return nil
 }
 
-// cache returns options that exclude Secrets and ConfigMaps without a cluster name label. They also strip
-// managedFields, which the controllers do not read from the cache and which can be half of an object's size.
+// cache returns options that exclude Secrets and ConfigMaps without a cluster name label, and that pack objects.
 func (o *Options) cache(provider Provider) cache.Options {
 	labeled := cache.ByObject{Label: HasLabel(clusterv1.ClusterNameLabel)}
-	secrets := labeled
-	if !provider.BootstrapData {
-		secrets.Transform = packTransform(provider.Packed, withoutBootstrapData)
-	}
-	byObject := map[client.Object]cache.ByObject{
-		&corev1.Secret{}:    secrets,
-		&corev1.ConfigMap{}: labeled,
-	}
+	byObject := map[client.Object]cache.ByObject{&corev1.Secret{}: labeled, &corev1.ConfigMap{}: labeled}
 	maps.Copy(byObject, provider.Cache)
+	packing := &packer{
+		kinds:             append([]Packable{&corev1.Secret{}, &corev1.ConfigMap{}}, provider.Packed...),
+		keepBootstrapData: provider.BootstrapData,
+		budget:            newBudget(o.CacheLimitMiB << 20),
+	}
 	settings := cache.Options{
 		SyncPeriod:       &o.SyncPeriod,
 		ByObject:         byObject,
-		DefaultTransform: packTransform(provider.Packed, cache.TransformStripManagedFields()),
+		DefaultTransform: packing.transform,
+		NewInformer:      packing.newInformer,
 	}
 	if o.Namespace != metav1.NamespaceAll {
 		settings.DefaultNamespaces = map[string]cache.Config{o.Namespace: {}}
 	}
 	return settings
-}
-
-// withoutBootstrapData strips managedFields and the content of bootstrap data Secrets, which it recognizes by the keys
-// "format" and "value" from the Cluster API contract.
-func withoutBootstrapData(object any) (any, error) {
-	if secret, ok := object.(*corev1.Secret); ok && secret.Data["format"] != nil && secret.Data["value"] != nil {
-		secret.Data = nil
-	}
-	return cache.TransformStripManagedFields()(object)
 }
 
 // HasLabel selects objects that have a label with any value. An invalid key selects nothing.

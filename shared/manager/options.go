@@ -42,6 +42,8 @@ type Options struct {
 	ClusterCacheQPS float32
 	// ClusterCacheBurst is the maximum burst of requests above ClusterCacheQPS.
 	ClusterCacheBurst int
+	// CacheLimitMiB limits the size of the cached objects of built-in kinds. One namespace can use half of it.
+	CacheLimitMiB int
 	// SyncPeriod is the interval at which every object is reconciled even if it has not changed.
 	SyncPeriod time.Duration
 	// LogLevel is the log verbosity, from 0 to 10.
@@ -63,8 +65,8 @@ func NewOptions(kinds ...string) *Options {
 		WebhookCertDir:     "/tmp/k8s-webhook-server/serving-certs/",
 		KubeAPIQPS:         100, KubeAPIBurst: 200,
 		ClusterCacheQPS: 20, ClusterCacheBurst: 30,
-		SyncPeriod: 10 * time.Minute,
-		LogLevel:   2, LogFormat: logJSON,
+		SyncPeriod: 10 * time.Minute, CacheLimitMiB: 128,
+		LogLevel: 2, LogFormat: logJSON,
 		concurrency: make(map[string]*int, len(kinds)),
 	}
 	for _, kind := range kinds {
@@ -92,6 +94,8 @@ func (o *Options) AddFlags(fs *pflag.FlagSet) {
 		"Namespace that the controllers watch. If unspecified, they watch all namespaces.")
 	fs.StringVar(&o.WatchFilter, "watch-filter", o.WatchFilter,
 		"Value of the label "+clusterv1.WatchLabel+" that objects must have to be reconciled. Defaults to no filter.")
+	fs.IntVar(&o.CacheLimitMiB, "cache-limit-mib", o.CacheLimitMiB,
+		"Memory for cached Secrets and other built-in kinds, half of it per namespace. Further objects are read on demand.")
 	fs.DurationVar(&o.SyncPeriod, "sync-period", o.SyncPeriod,
 		"The interval at which all watched objects are reconciled even if nothing has changed.")
 	fs.Float32Var(&o.KubeAPIQPS, "kube-api-qps", o.KubeAPIQPS,

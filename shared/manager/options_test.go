@@ -52,6 +52,7 @@ func TestFlags(t *testing.T) {
 		"clustercache-client-qps":     "20",
 		"clustercache-client-burst":   "30",
 		"profiler-address":            "",
+		"cache-limit-mib":             "128",
 		"sync-period":                 "10m0s",
 		"v":                           "2",
 		"logging-format":              "json",
