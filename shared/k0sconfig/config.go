@@ -105,6 +105,17 @@ func mergedSANs(document map[string]any, inputs Inputs) []any {
 // NodeLocalYAML returns the content of k0s.yaml.
 func (c Config) NodeLocalYAML() ([]byte, error) { return toYAML(c.NodeLocal) }
 
+// StaticYAML returns a k0s.yaml with both parts, for controllers that run without dynamic configuration.
+func (c Config) StaticYAML() ([]byte, error) {
+	document := runtime.DeepCopyJSON(c.ClusterWide)
+	for _, field := range fileOnlyFields() {
+		if value, found := lookup(c.NodeLocal, at(field)); found {
+			put(document, at(field), value)
+		}
+	}
+	return toYAML(document)
+}
+
 // ClusterWideYAML returns the ClusterConfig object as YAML.
 func (c Config) ClusterWideYAML() ([]byte, error) { return toYAML(c.ClusterWide) }
 

@@ -78,6 +78,11 @@ type ControlPlaneSettings struct {
 	// +kubebuilder:validation:XValidation:rule="self.contains('/') || self.matches('^([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|[[][0-9A-Fa-f:.]+[]])(:[0-9]{1,5})?$') || self.matches('^[0-9A-Fa-f:]+$')",message="externalAddress must be a DNS name or an IP address, with an optional port; an IPv6 address with a port is written [address]:port"
 	ExternalAddress string `json:"externalAddress,omitempty"`
 
+	// isolation separates the control plane from the rest of the management cluster. By default, NetworkPolicies restrict
+	// ingress to the ports of the Service, and egress is not restricted.
+	// +optional
+	Isolation IsolationSpec `json:"isolation,omitempty,omitzero"`
+
 	// storage configures the API server's datastore. Defaults to an etcd cluster that the provider manages.
 	// +optional
 	Storage StorageSpec `json:"storage,omitempty,omitzero"`

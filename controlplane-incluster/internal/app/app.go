@@ -8,6 +8,7 @@ import (
 	"crypto/rand"
 	"fmt"
 	"maps"
+	"os"
 	"slices"
 
 	"github.com/spf13/pflag"
@@ -126,7 +127,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Members:     controller.EtcdClient{Issuer: pki.Issuer{Clock: realClock, Random: rand.Reader}},
 		Issuer:      pki.Issuer{Clock: realClock, Random: rand.Reader},
 		Clock:       realClock,
-		Provider:    desired.Provider{Image: image, Env: o.env(), AllowUnsafePatches: o.AllowUnsafePatches},
+		Provider:    desired.Provider{Image: image, Namespace: os.Getenv(envPodNamespace), Env: o.env(), AllowUnsafePatches: o.AllowUnsafePatches},
 		Namespace:   o.Manager.Namespace,
 		WatchFilter: o.Manager.WatchFilter,
 		Events:      events.NewRecorder(mgr.GetClient(), providerName),

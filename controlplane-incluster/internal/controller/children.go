@@ -11,6 +11,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -40,6 +41,7 @@ import (
 // +kubebuilder:rbac:groups="",resources=services,verbs=get;list;watch;create;patch
 // +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch
 // +kubebuilder:rbac:groups=apps,resources=deployments;statefulsets,verbs=get;list;watch;create;patch;delete
+// +kubebuilder:rbac:groups=networking.k8s.io,resources=networkpolicies,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=policy,resources=poddisruptionbudgets,verbs=get;list;watch;create;patch
 // +kubebuilder:rbac:groups=batch,resources=jobs,verbs=get;create;delete
 
@@ -74,6 +76,7 @@ func childKinds() []childKind {
 		{object: &appsv1.Deployment{}, list: &appsv1.DeploymentList{}, tracking: byOwner},
 		{object: &appsv1.StatefulSet{}, list: &appsv1.StatefulSetList{}, tracking: byOwner},
 		{object: &policyv1.PodDisruptionBudget{}, list: &policyv1.PodDisruptionBudgetList{}, tracking: byOwner},
+		{object: &networkingv1.NetworkPolicy{}, list: &networkingv1.NetworkPolicyList{}, tracking: byOwner},
 		{object: &batchv1.Job{}, tracking: untracked},
 		{object: &corev1.PersistentVolumeClaim{}, tracking: byClusterLabel, cacheByRole: true},
 		{object: &corev1.Pod{}, tracking: byClusterLabel, cacheByRole: true},

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -20,14 +21,15 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 )
 
-// childCount is the number of Secrets, Services and workloads of a default control plane.
-const childCount = 9 + 4 + 2
+// childCount is the number of Secrets, Services, workloads and NetworkPolicies of a default control plane.
+const childCount = 9 + 4 + 2 + 3
 
 func (f *fixture) children() []client.Object {
 	f.t.Helper()
 	var children []client.Object
 	for _, list := range []client.ObjectList{
 		&corev1.SecretList{}, &corev1.ServiceList{}, &appsv1.DeploymentList{}, &appsv1.StatefulSetList{},
+		&networkingv1.NetworkPolicyList{},
 		&policyv1.PodDisruptionBudgetList{},
 	} {
 		require.NoError(f.t, env.Client.List(f.t.Context(), list, inNamespace(f)))

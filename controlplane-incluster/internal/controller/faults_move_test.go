@@ -11,6 +11,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
@@ -203,6 +204,7 @@ func deleteAtSource(ctx context.Context, source client.Client, controlPlane clie
 	}
 	return each(ctx, source, func(object client.Object) error { return source.Delete(ctx, object) },
 		&controlplanev1.K0smotronControlPlaneList{}, &clusterv1.ClusterList{}, &corev1.SecretList{}, &corev1.ServiceList{},
-		&appsv1.DeploymentList{}, &appsv1.StatefulSetList{}, &policyv1.PodDisruptionBudgetList{}, &batchv1.JobList{},
+		&appsv1.DeploymentList{}, &appsv1.StatefulSetList{}, &networkingv1.NetworkPolicyList{},
+		&policyv1.PodDisruptionBudgetList{}, &batchv1.JobList{},
 		&corev1.PodList{})
 }

@@ -13,6 +13,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
@@ -78,6 +79,7 @@ func (sim *simulator) scenario() faults.Scenario {
 			&corev1.ServiceList{},
 			&appsv1.DeploymentList{},
 			&appsv1.StatefulSetList{},
+			&networkingv1.NetworkPolicyList{},
 			&policyv1.PodDisruptionBudgetList{},
 			&corev1.PersistentVolumeClaimList{},
 		},

@@ -9,6 +9,7 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/apimachinery/pkg/api/resource"
@@ -32,6 +33,7 @@ func (f *fixture) versions() map[string]string {
 	for _, list := range []client.ObjectList{
 		&controlplanev1.K0smotronControlPlaneList{}, &corev1.SecretList{}, &corev1.ServiceList{}, &appsv1.DeploymentList{},
 		&appsv1.StatefulSetList{},
+		&networkingv1.NetworkPolicyList{},
 		&policyv1.PodDisruptionBudgetList{}, &corev1.ConfigMapList{}, &corev1.PodList{},
 	} {
 		require.NoError(f.t, env.Client.List(f.t.Context(), list, inNamespace(f)))

@@ -15,6 +15,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -52,7 +53,7 @@ func (r *Reconciler) observe(
 	// Each function may depend on the results of the earlier ones.
 	for _, read := range []func(context.Context, *state.State) error{
 		capi.readWorkers, r.readIdentity, r.readCertificates, r.readService, r.readDatastore, r.readK0s,
-		r.readSettings,
+		r.readSettings, r.readNetworkPolicies,
 		r.readDatabaseOwner,
 	} {
 		if err := read(ctx, s); err != nil {
@@ -127,6 +128,16 @@ func (r *Reconciler) readService(ctx context.Context, s *state.State) (err error
 	}
 	s.Nodes = nodes.Items
 	return nil
+}
+
+func (r *Reconciler) readNetworkPolicies(ctx context.Context, s *state.State) error {
+	if s.ControlPlane.Spec.Isolation.Mode != controlplanev1.IsolationNone {
+		return nil
+	}
+	policies := &networkingv1.NetworkPolicyList{}
+	err := listByRole(ctx, r.Client, s, desired.RoleIsolation, policies)
+	s.NetworkPolicies = policies.Items
+	return err
 }
 
 // readK0s falls back to the API server for missing objects, because a duplicate revision would cause a needless restart.

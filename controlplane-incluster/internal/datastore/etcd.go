@@ -35,7 +35,7 @@ func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
 	}
 	spec := desired.Etcd{
 		Names:        e.Names(),
-		Settings:     e.ControlPlane.Spec.Storage.Etcd,
+		Settings:     desired.EtcdSettings(e.ControlPlane.Spec.ControlPlaneSettings),
 		Pods:         e.PodSettings(),
 		Members:      e.replicas(),
 		Claim:        e.SmallestClaim(),

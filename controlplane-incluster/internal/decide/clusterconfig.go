@@ -9,6 +9,7 @@ import (
 	"time"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
@@ -28,6 +29,10 @@ const (
 func planClusterConfig(s *state.State, p *plan.Plan) {
 	const condition = controlplanev1.ConfigurationAppliedCondition
 	if p.Config == nil {
+		return
+	}
+	if desired.IsStrict(s.ControlPlane.Spec.ControlPlaneSettings) {
+		planStaticConfig(s, p)
 		return
 	}
 	// The hash includes the storage, because a reinitialized cluster has lost its ClusterConfig.

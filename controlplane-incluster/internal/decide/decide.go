@@ -38,6 +38,7 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 		planProtection(s, p)
 		planCertificates(s, p, issuer)
 		planService(s, p)
+		planNetworkPolicies(s, p)
 		// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
 		p.AddWithEvent(
 			controlplanev1.EtcdClusterHealthyCondition,

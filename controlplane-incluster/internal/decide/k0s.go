@@ -112,7 +112,7 @@ func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (
 	}
 	k0s := desired.K0s{
 		Names: s.Names(), Settings: spec.ControlPlaneSettings, Release: release, Endpoint: p.Endpoint.Endpoint,
-		Network: s.Cluster.Network, Pairs: p.Pairs,
+		Network: s.Cluster.Network, Pairs: p.Pairs, WasStatic: s.K0s.Revision.IsStatic(),
 		Prefix: store.Prefix, Relayed: store.Relayed, DataSource: store.DataSource, External: store.External,
 	}
 	if k0s.Mounts, err = k0s.MountCopies(s.Settings.Contents); err != nil {

@@ -45,7 +45,8 @@ func (k K0s) Config() (k0sconfig.Config, error) {
 	if err != nil {
 		return k0sconfig.Config{}, fmt.Errorf("spec.k0sConfig: %w", err)
 	}
-	return config, errors.Join(CheckFiles(config, k.Settings), CheckCharts(k.Release, config.ClusterWide))
+	return config, errors.Join(CheckFiles(config, k.Settings), CheckCharts(k.Release, config.ClusterWide),
+		CheckStrictConfig(k.Settings, config))
 }
 
 // minMinorForCharts is the first k0s minor version that keeps Helm charts installed when it starts with an empty data
@@ -77,12 +78,12 @@ const uncachedResources = "podtemplates#0,replicationcontrollers#0,priorityclass
 
 const admissionSuffix = ".admissionregistration.k8s.io#0"
 
-// apiServerFlags routes the API server's egress through the health sidecar, unless konnectivity is disabled. With managed
+// apiServerFlags routes the API server's egress through the health sidecar, for konnectivity or Strict mode. With managed
 // etcd it also disables some watch caches, unless the user has configured watch-cache-sizes.
 func (k K0s) apiServerFlags(user map[string]any) map[string]string {
 	const caches = "watch-cache-sizes"
 	flags := map[string]string{}
-	if !slices.Contains(k.disabled(), "konnectivity-server") {
+	if IsStrict(k.Settings) || !slices.Contains(k.disabled(), "konnectivity-server") {
 		flags["egress-selector-config-file"] = pkiDir + "/" + fileEgress
 	}
 	if k.KubeconfigGeneration != "" {

@@ -396,7 +396,7 @@ func (e Etcd) container(quota int64) corev1.Container {
 			containerPort("peer", etcd.PeerPort),
 			containerPort("metrics", etcd.MetricsPort),
 		},
-		Resources: resourcesOr(e.Settings.Resources, "100m", "128Mi"),
+		Resources: etcdResources(e.Settings),
 		// A large database takes minutes to load, and etcd does not respond during defragmentation.
 		StartupProbe:             probe("/livez", etcd.MetricsPort, 1, 300),
 		LivenessProbe:            probe("/livez", etcd.MetricsPort, 10, 18),

@@ -25,7 +25,7 @@ import (
 
 const namespace = "zoo"
 
-var provider = desired.Provider{Image: "registry.example.org/manager:v0.1.0"}
+var provider = desired.Provider{Image: "registry.example.org/manager:v0.1.0", Namespace: "manager"}
 
 // input is the format of in.yaml.
 type input struct {
@@ -114,7 +114,7 @@ func TestGolden(t *testing.T) {
 			}
 			if in.DataSource == "" {
 				spec := in.ControlPlane.Spec
-				etcd := desired.Etcd{Names: in.names(), Settings: spec.Storage.Etcd, Pods: spec.PodSettings}
+				etcd := desired.Etcd{Names: in.names(), Settings: desired.EtcdSettings(spec.ControlPlaneSettings), Pods: spec.PodSettings}
 				set, _, err := etcd.StatefulSet(provider, desired.EtcdMember{})
 				require.NoError(t, err)
 				set.Annotations = nil // They duplicate the pod template.
@@ -136,6 +136,9 @@ func TestGolden(t *testing.T) {
 						}),
 					)
 				}
+			}
+			for _, policy := range desired.NetworkPolicies(in.names(), in.ControlPlane.Spec.Isolation, in.service(), provider) {
+				all = append(all, policy)
 			}
 			clusterWide, err := config.ClusterWideYAML()
 			require.NoError(t, err)

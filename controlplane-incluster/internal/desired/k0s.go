@@ -39,15 +39,6 @@ const (
 
 	// egressSocket is where the health sidecar accepts API server connections to the workload cluster.
 	egressSocket = runDir + "/egress.sock"
-	egressConfig = `apiVersion: apiserver.k8s.io/v1beta1
-kind: EgressSelectorConfiguration
-egressSelections:
-- name: cluster
-  connection:
-    proxyProtocol: GRPC
-    transport:
-      uds:
-        udsName: ` + egressSocket + "\n"
 
 	// endpointManifest publishes the API server address in the workload cluster. A CNI that replaces kube-proxy needs it
 	// before Services work. The name and keys match k0sproject's k0smotron.
@@ -96,6 +87,8 @@ type K0s struct {
 	Prefix string
 	// Relayed is true if the API server reaches a multi-member managed etcd through the health sidecar.
 	Relayed bool
+	// WasStatic is the result of [Revision.IsStatic] for the running revision.
+	WasStatic bool
 	// Mounts is the result of [K0s.MountCopies].
 	Mounts map[string]*corev1.Secret
 }
@@ -112,6 +105,8 @@ type ExternalEtcd struct {
 type Provider struct {
 	// Image is the provider image, which the init containers and sidecars run.
 	Image string
+	// Namespace is the namespace of the manager's pod. It is empty if the manager does not run in a pod.
+	Namespace string
 	// Env is added to every k0s container, for example to configure an HTTP proxy.
 	Env []corev1.EnvVar
 	// AllowUnsafePatches permits the settings that [ErrRestricted] describes.
@@ -126,6 +121,9 @@ func (k K0s) InputsHash() (string, error) {
 	settings.Service, settings.ExternalAddress, settings.Storage = controlplanev1.ServiceSpec{}, "", controlplanev1.StorageSpec{}
 	settings.KubeconfigSecretMetadata, settings.Backup = clusterv1.ObjectMeta{}, controlplanev1.BackupSpec{}
 	settings.Persistence, settings.Manifests = nil, nil
+	if !IsStrict(settings) {
+		settings.Isolation = controlplanev1.IsolationSpec{}
+	}
 	volumes := k.manifestClaims()
 	for _, path := range slices.Sorted(maps.Keys(k.Mounts)) {
 		volumes = append(volumes, k.Mounts[path].Name)
@@ -158,12 +156,12 @@ func (k K0s) relayHost() string {
 
 // Revision renders the pod template and its files, except for the etcd client certificate, which [Revision.Renewed] adds.
 func (k K0s) Revision(provider Provider, config k0sconfig.Config) (*Revision, error) {
-	text, err := config.NodeLocalYAML()
+	text, err := k.configFile(config)
 	if err != nil {
 		return nil, err
 	}
 	files := map[string][]byte{
-		fileConfig: text, fileEgress: []byte(egressConfig),
+		fileConfig: text, fileEgress: k.egressConfig(),
 		fileEndpoint: fmt.Appendf(nil, endpointManifest, k.Endpoint.Host, k.Endpoint.Port),
 	}
 	for purpose, pair := range k.Pairs {
@@ -288,7 +286,7 @@ func (k K0s) container(provider Provider, ports k0sconfig.Ports) corev1.Containe
 			containerPort(PortKonnectivity, ports.Konnectivity),
 		},
 		Env:       k0sEnv(provider.Env),
-		Resources: withEphemeralStorage(resourcesOr(k.Settings.Resources, "200m", "512Mi")),
+		Resources: k.resources(),
 		// Allow five minutes for startup, but probe every second to detect a fast start.
 		StartupProbe:             probe("/livez", healthPort, 1, 300),
 		LivenessProbe:            probe("/livez", healthPort, 10, 6),
@@ -318,11 +316,11 @@ func (k K0s) args() []string {
 	rest := slices.DeleteFunc(slices.Clone(k.Settings.ControlPlaneFlags), func(flag string) bool {
 		return strings.HasPrefix(flag, flagDisableComponents)
 	})
-	return append([]string{
-		"--config=" + dataDir + "/" + fileConfig,
-		"--enable-dynamic-config",
-		flagDisableComponents + strings.Join(k.disabled(), ","),
-	}, rest...)
+	args := []string{"--config=" + dataDir + "/" + fileConfig}
+	if !IsStrict(k.Settings) {
+		args = append(args, flagDynamicConfig)
+	}
+	return slices.Concat(args, []string{flagDisableComponents + strings.Join(k.disabled(), ",")}, rest)
 }
 
 func (k K0s) disabled() []string { return DisabledComponents(k.Settings) }
@@ -333,6 +331,9 @@ func DisabledComponents(settings controlplanev1.ControlPlaneSettings) []string {
 		"autopilot",     // updates the k0s binary in place, but the image determines the version
 		"control-api",   // joins controllers with tokens, which pods do not need
 		"update-prober", // polls the internet for k0s updates
+	}
+	if IsStrict(settings) {
+		disabled = append(disabled, "helm") // A Chart object makes k0s fetch any URL, with any key in the pod.
 	}
 	for _, flag := range settings.ControlPlaneFlags {
 		if components, found := strings.CutPrefix(flag, flagDisableComponents); found {
@@ -417,6 +418,7 @@ func (k K0s) stacks(config k0sconfig.Config) []string {
 func (k K0s) healthContainer(image string, ports k0sconfig.Ports) corev1.Container {
 	health := sidecar(containerHealth, image, "--listen=:"+strconv.Itoa(healthPort), "--api-port="+strconv.Itoa(ports.API),
 		"--pki="+filesPath+"/pki", "--storage="+identityPath+"/"+KeyStorage,
+		"--allowed-egress="+k.allowedEgress(),
 		"--egress="+egressSocket, "--peers="+k.Names.host(k.Names.Peers()), "--manifests="+manifestsDir,
 		"--etcd="+k.relayHost(), "--manifest-sources="+manifestSourcesPath)
 	health.VolumeMounts = []corev1.VolumeMount{

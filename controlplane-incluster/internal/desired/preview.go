@@ -46,7 +46,7 @@ func NewPreview(names Names, spec controlplanev1.K0smotronControlPlaneSpec) (Pre
 	}.template(provider, k0sconfig.Config{
 		Ports: k0sconfig.Ports{API: k0sconfig.DefaultAPIPort, Konnectivity: k0sconfig.DefaultKonnectivityPort},
 	})
-	etcd := Etcd{Names: names, Settings: settings.Storage.Etcd, Pods: settings.PodSettings}.template(provider, 0)
+	etcd := Etcd{Names: names, Settings: EtcdSettings(settings), Pods: settings.PodSettings}.template(provider, 0)
 	var preview Preview
 	if preview.K0s, err = preview.add(p, names, RoleControlPlane, k0s); err != nil {
 		return preview, err

@@ -72,16 +72,9 @@ func (e Egress) Serve(ctx context.Context, socket string) error {
 	config.VerifyConnection = func(state tls.ConnectionState) error {
 		return state.PeerCertificates[0].VerifyHostname(egressName)
 	}
-	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) {
-		return fmt.Errorf("removing the socket of an earlier process: %w", err)
-	}
-	api, err := (&net.ListenConfig{}).Listen(ctx, "unix", socket)
+	api, err := listenForAPIServer(ctx, socket)
 	if err != nil {
-		return fmt.Errorf("listening for the API server: %w", err)
-	}
-	// kube-apiserver runs as a different user.
-	if err := os.Chmod(socket, 0o666); err != nil { //nolint:gosec // The socket is visible only inside the pod.
-		return errors.Join(err, api.Close())
+		return err
 	}
 	peers, err := listener.Listen(ctx, net.JoinHostPort(e.Host, strconv.Itoa(e.Port)), maxConnections)
 	if err != nil {
@@ -97,6 +90,21 @@ func (e Egress) Serve(ctx context.Context, socket string) error {
 		return fmt.Errorf("accepting connections into the cluster: %w", err)
 	}
 	return nil
+}
+
+func listenForAPIServer(ctx context.Context, socket string) (net.Listener, error) {
+	if err := os.Remove(socket); err != nil && !errors.Is(err, os.ErrNotExist) {
+		return nil, fmt.Errorf("removing the socket of an earlier process: %w", err)
+	}
+	api, err := (&net.ListenConfig{}).Listen(ctx, "unix", socket)
+	if err != nil {
+		return nil, fmt.Errorf("listening for the API server: %w", err)
+	}
+	// kube-apiserver runs as a different user.
+	if err := os.Chmod(socket, 0o666); err != nil { //nolint:gosec // The socket is visible only inside the pod.
+		return nil, errors.Join(err, api.Close())
+	}
+	return api, nil
 }
 
 func accept(incoming net.Listener, handle func(net.Conn)) error {

@@ -130,6 +130,7 @@ func TestHealthCommand_ExitsOnStorageMismatch(t *testing.T) {
 	go func() {
 		done <- sidecar.Run(t.Context(), []string{
 			"health", "--listen=" + address, "--api-port=" + strconv.Itoa(port), "--pki=" + dir, "--storage=" + filepath.Join(dir, "storage"),
+			"--allowed-egress=[]",
 			"--egress=" + filepath.Join(dir, "egress.sock"), "--peers=127.0.0.1", "--manifests=" + dir, "--etcd=",
 			"--database=", "--database-owner=",
 			"--manifest-sources=" + dir,

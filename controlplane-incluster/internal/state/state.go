@@ -11,6 +11,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/types"
@@ -55,6 +56,8 @@ type State struct {
 	Kubeconfig  []byte
 
 	Service *corev1.Service
+	// NetworkPolicies is only read if spec.isolation.mode is None.
+	NetworkPolicies []networkingv1.NetworkPolicy
 	// Nodes is only read if the endpoint is the address of a Node.
 	Nodes []corev1.Node
 	// ControlPlaneNodes is only read if the Service is about to get a new load balancer port.

@@ -57,7 +57,7 @@ func (c ControlPlane) checkSettings(
 		errs = validateManagedConfig(controlPlane)
 	}
 	errs = slices.Concat(errs, validateNames(spec), validateMetadata(spec), validateImages(spec), validateAddresses(spec),
-		validateFlags(spec))
+		validateFlags(spec), validateIsolation(spec.ControlPlaneSettings))
 	// The name of a control plane can be too long for a Cluster.
 	cluster := strings.TrimRight(controlPlane.Name[:min(len(controlPlane.Name), validation.LabelValueMaxLength)], "-.")
 	names := desired.Names{

@@ -123,6 +123,7 @@ func (c ControlPlane) ValidateUpdate(
 	var errs field.ErrorList
 	same := string(before.Spec.K0sConfig.Raw) == string(after.Spec.K0sConfig.Raw) &&
 		before.Spec.Version == after.Spec.Version && before.Spec.Image == after.Spec.Image &&
+		before.Spec.Isolation.Mode == after.Spec.Isolation.Mode &&
 		reflect.DeepEqual(before.Spec.K0sBuild, after.Spec.K0sBuild) &&
 		reflect.DeepEqual(before.Spec.Mounts, after.Spec.Mounts) && reflect.DeepEqual(before.Spec.Patches, after.Spec.Patches)
 	if !same {
@@ -240,6 +241,7 @@ func effectiveConfig(controlPlane *controlplanev1.K0smotronControlPlane) (k0scon
 	}
 	files := fieldErrors(desired.CheckFiles(config, controlPlane.Spec.ControlPlaneSettings))
 	charts := fieldErrors(desired.CheckCharts(release, config.ClusterWide))
+	charts = append(charts, fieldErrors(desired.CheckStrictConfig(controlPlane.Spec.ControlPlaneSettings, config))...)
 	return config, slices.Concat(errs, files, charts)
 }
 

@@ -30,6 +30,7 @@ var wrongValues = []wrongValue{
 	{"image", `"ghcr.io/k0sproject/k0s:v1.36.3-k0s.99"`, "ImagePullBackOff"},
 	{"service", `{"type": "NodePort"}`, "service.type can only change while externalAddress is set"},
 	{"service", `{"apiPort": 7443}`, "service.apiPort can only change while externalAddress is set"},
+	{"isolation", `{"mode": "Strict", "allowedEgress": [{"cidr": "192.0.2.1"}]}`, "spec.isolation.allowedEgress[0].cidr"},
 	{"externalAddress", `"192.0.2.1"`, "must match controlPlaneEndpoint"},
 	{"storage", `{"type": "kine", "kine": {"dataSourceSecretName": "nowhere"}}`, "storage.type is immutable"},
 	{"storage", `{"etcd": {"image": "quay.io/coreos/etcd:v3.6.404"}}`, "ImagePullBackOff"},

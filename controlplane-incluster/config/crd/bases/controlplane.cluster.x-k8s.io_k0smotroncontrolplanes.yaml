@@ -1190,6 +1190,85 @@ spec:
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: atomic
+              isolation:
+                description: |-
+                  isolation separates the control plane from the rest of the management cluster. By default, NetworkPolicies restrict
+                  ingress to the ports of the Service, and egress is not restricted.
+                minProperties: 1
+                properties:
+                  allowedEgress:
+                    description: |-
+                      allowedEgress lists the destinations that the k0s and etcd pods may reach in Strict mode, in addition to DNS and each
+                      other. Include an external datastore, an OIDC issuer and the URLs of webhooks. Changing it restarts k0s.
+                    items:
+                      description: EgressRule allows connections to an IP range or
+                        to a namespace of the management cluster.
+                      minProperties: 1
+                      properties:
+                        cidr:
+                          description: cidr is an IP range, for example 192.0.2.0/24.
+                          maxLength: 43
+                          minLength: 1
+                          type: string
+                        except:
+                          description: except lists smaller ranges within cidr that
+                            this rule does not allow.
+                          items:
+                            maxLength: 43
+                            type: string
+                          maxItems: 16
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-type: set
+                        ports:
+                          description: ports are the allowed TCP ports. For a Service,
+                            list its port and its target port. Defaults to all ports
+                            and protocols.
+                          items:
+                            format: int32
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                          maxItems: 16
+                          minItems: 1
+                          type: array
+                          x-kubernetes-list-type: set
+                        toNamespace:
+                          description: |-
+                            toNamespace allows the pods in a namespace of the management cluster. Webhook URLs must use the host name
+                            <service>.<namespace>.svc.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                      type: object
+                      x-kubernetes-validations:
+                      - message: exactly one of cidr and toNamespace must be set
+                        rule: has(self.cidr) != has(self.toNamespace)
+                      - message: except requires cidr
+                        rule: '!has(self.except) || has(self.cidr)'
+                    maxItems: 64
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  mode:
+                    description: |-
+                      mode is None, Ingress or Strict. Defaults to Ingress, which creates NetworkPolicies that expose only the ports of the
+                      Service. Strict also restricts outgoing connections, including webhook URLs, to allowedEgress, ignores the
+                      ClusterConfig and Helm Chart objects in the workload cluster, and sets default memory limits. Changing to or from
+                      Strict restarts k0s and etcd.
+                    enum:
+                    - None
+                    - Ingress
+                    - Strict
+                    type: string
+                type: object
+                x-kubernetes-validations:
+                - fieldPath: .allowedEgress
+                  message: allowedEgress requires mode Strict; the other modes do
+                    not restrict egress
+                  rule: '!has(self.allowedEgress) || has(self.mode) && self.mode ==
+                    ''Strict'''
               k0sBuild:
                 description: |-
                   k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if neither version nor image specifies one. Build numbers

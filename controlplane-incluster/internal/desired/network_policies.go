@@ -1,0 +1,129 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package desired
+
+import (
+	"cmp"
+
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/util/intstr"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/shared/contract"
+)
+
+// RoleIsolation is the NetworkPolicies.
+const RoleIsolation Role = "isolation"
+
+const dnsPort = 53
+
+// NetworkPolicies returns the policies for all pods of a control plane, or nil in the mode None. Each pod is selected by
+// exactly one policy, so creating or deleting the policies in any order never blocks required traffic. service is the
+// API server Service, whose target ports are public.
+func NetworkPolicies(
+	names Names, spec controlplanev1.IsolationSpec, service *corev1.Service, provider Provider,
+) []*networkingv1.NetworkPolicy {
+	if spec.Mode == controlplanev1.IsolationNone {
+		return nil
+	}
+	k0s := networkPolicy(names, "k0s", metav1.LabelSelectorOpIn, string(RoleControlPlane))
+	k0s.Spec.Ingress = append(k0s.Spec.Ingress, publicIngress(service))
+	members := networkPolicy(names, "etcd", metav1.LabelSelectorOpIn, string(RoleEtcd))
+	members.Spec.Ingress = append(members.Spec.Ingress, managerIngress(provider.Namespace))
+	if spec.Mode == controlplanev1.IsolationStrict {
+		for _, policy := range []*networkingv1.NetworkPolicy{k0s, members} {
+			policy.Spec.PolicyTypes = append(policy.Spec.PolicyTypes, networkingv1.PolicyTypeEgress)
+			policy.Spec.Egress = egressRules(names, spec.AllowedEgress)
+		}
+	}
+	// Backup pods keep their egress, so that the allow list does not have to expose the bucket and the cloud's metadata
+	// service to k0s. In Strict mode their API server cannot call webhooks, because they have no health sidecar.
+	jobs := networkPolicy(names, "jobs", metav1.LabelSelectorOpNotIn, string(RoleControlPlane), string(RoleEtcd))
+	return []*networkingv1.NetworkPolicy{k0s, members, jobs}
+}
+
+// networkPolicy returns a policy that allows ingress only from the control plane's own pods.
+func networkPolicy(
+	names Names, suffix string, operator metav1.LabelSelectorOperator, roles ...string,
+) *networkingv1.NetworkPolicy {
+	selector := ownPods(names)
+	selector.MatchExpressions = append(selector.MatchExpressions,
+		metav1.LabelSelectorRequirement{Key: contract.RoleLabel, Operator: operator, Values: roles})
+	return &networkingv1.NetworkPolicy{
+		ObjectMeta: names.meta(RoleIsolation, names.Cluster+"-"+string(RoleIsolation)+"-"+suffix),
+		Spec: networkingv1.NetworkPolicySpec{
+			PodSelector: *selector,
+			PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress},
+			Ingress: []networkingv1.NetworkPolicyIngressRule{
+				{From: []networkingv1.NetworkPolicyPeer{{PodSelector: ownPods(names)}}},
+			},
+		},
+	}
+}
+
+// ownPods requires the role label, because the pods of KubeVirt machines also have the cluster name label.
+func ownPods(names Names) *metav1.LabelSelector {
+	return &metav1.LabelSelector{
+		MatchLabels:      contract.ClusterLabels(names.Cluster),
+		MatchExpressions: []metav1.LabelSelectorRequirement{{Key: contract.RoleLabel, Operator: metav1.LabelSelectorOpExists}},
+	}
+}
+
+// publicIngress uses port names where the Service does, so it also matches old pods while a port number changes.
+func publicIngress(service *corev1.Service) networkingv1.NetworkPolicyIngressRule {
+	var rule networkingv1.NetworkPolicyIngressRule
+	for _, port := range service.Spec.Ports {
+		rule.Ports = append(rule.Ports, networkingv1.NetworkPolicyPort{
+			Protocol: new(cmp.Or(port.Protocol, corev1.ProtocolTCP)),
+			Port:     new(cmp.Or(port.TargetPort, intstr.FromInt32(port.Port))),
+		})
+	}
+	return rule
+}
+
+// managerIngress allows the manager to probe etcd and change its members. A manager that runs outside of the cluster
+// cannot be selected, so the two ports are then open to any source.
+func managerIngress(namespace string) networkingv1.NetworkPolicyIngressRule {
+	rule := networkingv1.NetworkPolicyIngressRule{
+		Ports: policyPorts(corev1.ProtocolTCP, etcd.ClientPort, etcd.MaintenancePort),
+	}
+	if namespace != "" {
+		rule.From = []networkingv1.NetworkPolicyPeer{{
+			NamespaceSelector: namespaceNamed(namespace),
+			PodSelector:       &metav1.LabelSelector{MatchLabels: map[string]string{"control-plane": "controller-manager"}},
+		}}
+	}
+	return rule
+}
+
+func egressRules(names Names, allowed []controlplanev1.EgressRule) []networkingv1.NetworkPolicyEgressRule {
+	rules := make([]networkingv1.NetworkPolicyEgressRule, 2, 2+len(allowed))
+	rules[0].To = []networkingv1.NetworkPolicyPeer{{PodSelector: ownPods(names)}}
+	// DNS has no destination, because a selector cannot match a node-local cache or a cloud resolver.
+	rules[1].Ports = append(policyPorts(corev1.ProtocolUDP, dnsPort), policyPorts(corev1.ProtocolTCP, dnsPort)...)
+	for _, rule := range allowed {
+		peer := networkingv1.NetworkPolicyPeer{IPBlock: &networkingv1.IPBlock{CIDR: rule.CIDR, Except: rule.Except}}
+		if rule.ToNamespace != "" {
+			peer = networkingv1.NetworkPolicyPeer{NamespaceSelector: namespaceNamed(rule.ToNamespace)}
+		}
+		rules = append(rules, networkingv1.NetworkPolicyEgressRule{
+			To: []networkingv1.NetworkPolicyPeer{peer}, Ports: policyPorts(corev1.ProtocolTCP, rule.Ports...),
+		})
+	}
+	return rules
+}
+
+func namespaceNamed(name string) *metav1.LabelSelector {
+	return &metav1.LabelSelector{MatchLabels: map[string]string{corev1.LabelMetadataName: name}}
+}
+
+func policyPorts(protocol corev1.Protocol, numbers ...int32) []networkingv1.NetworkPolicyPort {
+	ports := make([]networkingv1.NetworkPolicyPort, 0, len(numbers))
+	for _, number := range numbers {
+		ports = append(ports, networkingv1.NetworkPolicyPort{Protocol: &protocol, Port: new(intstr.FromInt32(number))})
+	}
+	return ports
+}
