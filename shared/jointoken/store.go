@@ -24,6 +24,9 @@ import (
 // revoked because the workload cluster is unreachable.
 const DefaultTTL = 15 * time.Minute
 
+// ErrNotOwned means that an unrelated Secret has the name of a config's record.
+var ErrNotOwned = errors.New("is not owned by this config")
+
 // Keys of the Secret <config>-token.
 const (
 	keyID         = "token-id"
@@ -71,6 +74,16 @@ func RecordName(config string) string { return config + "-token" }
 // Find returns the recorded token of a config. It returns false if no token was recorded or the token was revoked.
 func (s Store) Find(ctx context.Context, config client.Object) (Record, bool, error) {
 	return find(ctx, s.Reader, config)
+}
+
+// Adopt restores the owner reference of a config's record. It does nothing if the config has no record.
+func (s Store) Adopt(ctx context.Context, config client.Object) error {
+	secret := &corev1.Secret{}
+	err := s.Reader.Get(ctx, client.ObjectKey{Namespace: config.GetNamespace(), Name: RecordName(config.GetName())}, secret)
+	if err == nil && belongsTo(secret, config) {
+		err = s.Management.Adopt(ctx, config, secret)
+	}
+	return client.IgnoreNotFound(err)
 }
 
 // Record returns the recorded token of a config, generating one if necessary. The Secret is owned by config and labeled
@@ -203,14 +216,22 @@ func find(ctx context.Context, reader client.Reader, config client.Object) (Reco
 	if err != nil {
 		return Record{}, false, fmt.Errorf("getting secret %s: %w", key.Name, err)
 	}
-	if !metav1.IsControlledBy(secret, config) {
-		return Record{}, false, fmt.Errorf(
-			"secret %s is not owned by this config; delete the Secret or rename the config",
-			key.Name,
-		)
+	if !belongsTo(secret, config) {
+		return Record{}, false, fmt.Errorf("secret %s %w", key.Name, ErrNotOwned)
 	}
 	record, err := parseRecord(secret)
 	return record, err == nil, err
+}
+
+// belongsTo also accepts a record that was restored without its owner. A record with another owner UID belongs to a
+// deleted config and is about to be garbage collected.
+func belongsTo(secret *corev1.Secret, config client.Object) bool {
+	if controller := metav1.GetControllerOf(secret); controller != nil {
+		return controller.UID == config.GetUID()
+	}
+	cluster := secret.Labels[clusterv1.ClusterNameLabel]
+	return secret.Type == clusterv1.ClusterSecretType && secret.Data[keyID] != nil &&
+		cluster != "" && cluster == config.GetLabels()[clusterv1.ClusterNameLabel]
 }
 
 func parseRecord(secret *corev1.Secret) (Record, error) {

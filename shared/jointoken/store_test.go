@@ -118,7 +118,7 @@ func TestRecord_RejectsInvalidSecret(t *testing.T) {
 		change func(*corev1.Secret)
 		err    string
 	}{
-		"NotOwned": {func(s *corev1.Secret) { s.OwnerReferences = nil }, "is not owned by this config"},
+		"NotOwned": {func(s *corev1.Secret) { s.OwnerReferences, s.Labels = nil, nil }, "is not owned by this config"},
 		"BadToken": {func(s *corev1.Secret) { s.Data["token-id"] = []byte("X") }, "reading secret worker-1-token"},
 		"BadTime": {
 			func(s *corev1.Secret) { s.Data["expiration"] = []byte("soon") },

@@ -49,7 +49,12 @@ func ParseYAML(document []byte) (*yaml.Node, error) {
 		return nil, errors.New("%TAG directives are not supported; remove them")
 	}
 	root := &yaml.Node{}
-	return root, yaml.Unmarshal(document, root)
+	err := yaml.Unmarshal(document, root)
+	if err != nil && strings.Contains(err.Error(), "unknown anchor") {
+		// The parser quotes the name, which may be a password that starts with an asterisk.
+		err = errors.New("an alias refers to an unknown anchor; quote values that start with *")
+	}
+	return root, err
 }
 
 // expandedSize is the size of a document in bytes, with all aliases expanded and all lines indented.

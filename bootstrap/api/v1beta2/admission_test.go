@@ -22,9 +22,9 @@ import (
 // longDomain has the maximum length of 253 characters.
 var longDomain = strings.Repeat("a.", 126) + "a"
 
-// longAnnotations has the maximum size of 256 KiB and includes multibyte characters.
+// longAnnotations has the maximum size of 255 KiB and includes multibyte characters.
 var longAnnotations = "a: " + strings.Repeat("€", 21845) + ", b: " + strings.Repeat("b", 65536) +
-	", c: " + strings.Repeat("c", 65536) + ", d: " + strings.Repeat("d", 65536-3)
+	", c: " + strings.Repeat("c", 65536) + ", d: " + strings.Repeat("d", 65536-3-1024)
 
 // rejection is an invalid spec and a substring of the expected error.
 type rejection struct{ spec, message string }
@@ -48,10 +48,20 @@ var workerRejections = map[string]rejection{
 		`args: ["--profile={{ x }}"]`,
 		"templates may only reference cloud-init instance data",
 	},
-	"ArgsTemplateOpen": {`args: ["--profile={{ ds.x }} {{"]`, "templates may only reference cloud-init instance data"},
-	"ArgsToken":        {`args: [--token-file=/x]`, "the join token is set by k0smotron"},
-	"ArgsTokenEnv":     {`args: [--env=K0S_TOKEN=abc]`, "the join token is set by k0smotron"},
-	"ArgsLabels":       {`args: ["--labels=a=b,k0smotron.io/c=d"]`, "labels in the k0smotron.io domain are reserved"},
+	"ArgsTemplateOpen":  {`args: ["--profile={{ ds.x }} {{"]`, "templates may only reference cloud-init instance data"},
+	"ArgsToken":         {`args: [--token-file=/x]`, "the join token is set by k0smotron"},
+	"ArgsTokenEnv":      {`args: [--env=K0S_TOKEN=abc]`, "the join token is set by k0smotron"},
+	"ArgsLabels":        {`args: ["--labels=a=b,k0smotron.io/c=d"]`, "labels in the k0smotron.io domain are reserved"},
+	"ArgsLabelSyntax":   {`args: ["--labels=a=b c"]`, "list of valid labels"},
+	"ArgsLabelRole":     {`args: ["--labels=kubernetes.io/os=linux,node-role.kubernetes.io/worker="]`, "the kubelet does not start"},
+	"ArgsLabelQuoted":   {`args: ["--labels='k0smotron.io/a=b'"]`, "are reserved"},
+	"ArgsTaintEffect":   {`args: ["--taints=a=b"]`, "--taints must be"},
+	"BundlePlaceholder": {`imageBundles: [{url: "https://a/{os}"}]`, "placeholders other than"},
+	"DiskAutoWithIgnition": {
+		`{provisioner: {type: ignition}, diskSetup: {filesystems: [{device: /dev/a, filesystem: xfs, partition: auto}]}}`,
+		"Ignition does not support",
+	},
+	"WorkerProfileDots": {`workerProfile: a..b`, "workerProfile must"},
 	"ArgsProfile": {
 		`{args: [--profile=a], workerProfile: b}`,
 		"workerProfile and --profile in args are mutually exclusive; remove one of them",
@@ -206,7 +216,7 @@ var workerRejections = map[string]rejection{
 		"annotation keys must be qualified names",
 	},
 	"SecretAnnotations": {
-		`secretMetadata: {annotations: {` + longAnnotations + `, e: f}}`, "annotations must not exceed 256 KiB in total",
+		`secretMetadata: {annotations: {` + longAnnotations + `, e: f}}`, "annotations must not exceed 255 KiB in total",
 	},
 	"SecretAnnotationReserved": {
 		`secretMetadata: {annotations: {applied.k0smotron.io/x: z}}`,
@@ -295,6 +305,8 @@ var validWorkerSpecs = map[string]string{
 	"FilesCustomWorkingDir": `{workingDir: /srv/k0s, files: [{path: /etc/k0s/join-token, content: x}]}`,
 	"VersionPlain":          `version: v1.36.3`,
 	"VersionImage":          `version: v1.36.3-k0s.2`,
+	"ArgsKubeletDomains":    `args: ["--labels='topology.kubernetes.io/zone=a,a.node.kubernetes.io/b=,x-k8s.io/c'"]`,
+	"ArgsTaintList":         `args: ["--taints=a:NoExecute,b.c/d=:NoSchedule", "--labels=a={{ v1.region }}"]`,
 	"ArgsQuotes":            `args: ['--kubelet-extra-args="--v=2"', "--taints='a=b:NoSchedule'", --labels=a=b]`,
 	"ArgsTemplate":          `args: ["--kubelet-extra-args=--node-ip={{ ds.meta_data.local_ipv4 }} --v={{v1.x}}", "--env=A={b}"]`,
 	"OCI":                   `downloadURL: "oci://registry.example.com/k0s/k0s@sha256:0123456789abcdef0123456789abcdef0123456789abcdef0123456789abcdef"`,
@@ -337,8 +349,16 @@ func TestWorkerAdmission_AcceptsValidSpecs(t *testing.T) {
 	for name, spec := range validWorkerSpecs {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			require.NoError(t, env.Client.Create(t.Context(), config(t, namespace, name, spec), strict))
-			require.NoError(t, env.Client.Create(t.Context(), template(t, namespace, name, spec), strict))
+			for _, manifest := range []*unstructured.Unstructured{
+				config(t, namespace, name, spec), template(t, namespace, name, spec),
+			} {
+				created := manifest.DeepCopy()
+				require.NoError(t, env.Client.Create(t.Context(), created, strict))
+				manifest.SetName(created.GetName())
+				manifest.SetResourceVersion(created.GetResourceVersion())
+				require.NoError(t, env.Client.Update(t.Context(), manifest), "kubectl replace must be accepted")
+				assert.Equal(t, created.GetResourceVersion(), manifest.GetResourceVersion(), "and must change nothing")
+			}
 		})
 	}
 }

@@ -37,7 +37,7 @@ const (
 	WaitingForHealthyControllerReason = "WaitingForHealthyController"
 	// CertificatesInvalidReason means that a certificate Secret contains a certificate or key that k0s cannot use.
 	CertificatesInvalidReason = "CertificatesInvalid"
-	// UnsupportedOwnerReason means that a MachinePool owns a K0sControllerConfig.
+	// UnsupportedOwnerReason means that the owner does not use the config, or that a MachinePool owns a K0sControllerConfig.
 	UnsupportedOwnerReason = "UnsupportedOwner"
 	// VersionInvalidReason means that the k0s version is missing, malformed, unsupported, or different from the
 	// Machine's version.

@@ -84,7 +84,7 @@ type InstallSpec struct {
 	WorkingDir string `json:"workingDir,omitempty"`
 
 	// useSystemHostname specifies whether the Node is named after the machine's hostname, which cloud providers usually
-	// expect. If false, the Node is named after its Machine. Defaults to true.
+	// expect. If false, the Node is named after its Machine. Defaults to true. Instances of a MachinePool always use their hostname.
 	// +optional
 	UseSystemHostname *bool `json:"useSystemHostname,omitempty"`
 
@@ -164,6 +164,7 @@ type ImageBundle struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=2048
 	// +kubebuilder:validation:XValidation:rule="self.matches('^https?://[!-~]+$') || self.matches('^oci://[^/@]+/[^@]+@sha256:[0-9a-f]{64}$')",message="url must start with http:// or https://, or have the form oci://registry/repository@sha256:digest"
+	// +kubebuilder:validation:XValidation:rule=`self.matches('^([!-z|~]|[{](version|arch)[}])*$')`,message="url must not contain spaces or placeholders other than {version} and {arch}"
 	URL string `json:"url,omitempty"`
 
 	// sha256 is the checksum of the archive, as 64 lowercase hexadecimal digits. If it is unset, an http or https download

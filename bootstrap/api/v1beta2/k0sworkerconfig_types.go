@@ -34,7 +34,7 @@ type K0sWorkerConfigSpec struct {
 	// +optional
 	// +kubebuilder:validation:MinProperties=1
 	// +kubebuilder:validation:MaxProperties=64
-	// +kubebuilder:validation:XValidation:rule="self.all(k, k.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))",message="label keys must be qualified names; use at most 63 letters, digits, dashes, underscores and dots, with an optional prefix such as example.com/"
+	// +kubebuilder:validation:XValidation:rule="self.all(k, k.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))",message="label keys must be qualified names; use at most 63 letters, digits, dashes, underscores and dots, with an optional prefix such as example.com/"
 	// +kubebuilder:validation:XValidation:rule="self.all(k, k in ['kubernetes.io/hostname', 'kubernetes.io/os', 'kubernetes.io/arch', 'beta.kubernetes.io/os', 'beta.kubernetes.io/arch', 'beta.kubernetes.io/instance-type', 'topology.kubernetes.io/zone', 'topology.kubernetes.io/region', 'failure-domain.beta.kubernetes.io/zone', 'failure-domain.beta.kubernetes.io/region'] || k.matches('^([^/]*[.])?(node|kubelet)[.]kubernetes[.]io/') || !k.matches('^([^/]*[.])?(kubernetes|k8s)[.]io/'))",message="a kubelet cannot set this kubernetes.io or k8s.io label; set it on the Machine (spec.template.metadata.labels of the MachineDeployment). Cluster API copies node-role.kubernetes.io/*, node-restriction.kubernetes.io/* and node.cluster.x-k8s.io/* to the Node"
 	// +kubebuilder:validation:XValidation:rule="self.all(k, !k.startsWith('k0smotron.io/'))",message="labels in the k0smotron.io domain are reserved; remove them"
 	NodeLabels map[string]LabelValue `json:"nodeLabels,omitempty"`
@@ -44,7 +44,7 @@ type K0sWorkerConfigSpec struct {
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=63
-	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')",message="workerProfile must contain only lowercase letters, digits, dashes and dots"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')",message="workerProfile must contain only lowercase letters, digits, dashes and dots"
 	WorkerProfile string `json:"workerProfile,omitempty"`
 
 	// nodeTaints are added to the Node when it registers.
@@ -66,11 +66,14 @@ type K0sWorkerConfigSpec struct {
 // +kubebuilder:validation:XValidation:rule="self.matches('^--[a-zA-Z][a-zA-Z0-9-]*(=[^\\\\n\\\\r]*)?$')",message="each argument must be one line of the form --flag or --flag=value; do not put the value in a separate item"
 // +kubebuilder:validation:XValidation:rule="!self.contains('{{') || self.matches('^([^{]|[{][^{]|[{][{] *(ds|v1)[.][A-Za-z0-9_.]+ *[}][}])*$')",message="templates may only reference cloud-init instance data; use {{ ds.meta_data.name }} or {{ v1.name }}"
 // +kubebuilder:validation:XValidation:rule="self.split('=')[0] != '--token-file' && !self.startsWith('--env=K0S_TOKEN')",message="the join token is set by k0smotron; remove --token-file and --env=K0S_TOKEN"
-// +kubebuilder:validation:XValidation:rule="!self.matches('^--labels=(.*,)?k0smotron[.]io/')",message="labels in the k0smotron.io domain are reserved; remove them"
+// +kubebuilder:validation:XValidation:rule="!self.matches('^--labels=(.*,)?[^a-z0-9.]?k0smotron[.]io/')",message="labels in the k0smotron.io domain are reserved; remove them"
 // +kubebuilder:validation:XValidation:rule="!(self.split('=')[0] in ['--force', '--start'])",message="--force and --start are reserved by k0smotron; remove the flag"
 // +kubebuilder:validation:XValidation:rule="!(self.startsWith('--kubelet-extra-args=') && self.contains('--node-labels'))",message="use spec.nodeLabels instead of the kubelet's --node-labels"
 // +kubebuilder:validation:XValidation:rule="!(self.startsWith('--kubelet-extra-args=') && self.contains('--register-with-taints'))",message="use spec.nodeTaints instead of the kubelet's --register-with-taints"
 // +kubebuilder:validation:XValidation:rule="self.split('=')[0] != '--data-dir' || self.matches('^--data-dir=(/[A-Za-z0-9_.-]+)+$')",message="--data-dir must be an absolute path without a trailing slash"
+// +kubebuilder:validation:XValidation:rule=`!self.startsWith('--labels=') || self.contains('{{') || self.matches('^--labels=[\\x22\\x27]?( *(([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?(=([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?)?)? *(,|[\\x22\\x27]?$))*$')`,message="--labels must be a comma-separated list of valid labels in the form key=value"
+// +kubebuilder:validation:XValidation:rule=`!self.startsWith('--labels=') || self.findAll('[=,. \\x22\\x27](kubernetes|k8s)[.]io/').size() == self.findAll('[=,. \\x22\\x27](node|kubelet)[.]kubernetes[.]io/|[=, \\x22\\x27](kubernetes[.]io/(hostname|os|arch)|beta[.]kubernetes[.]io/(os|arch|instance-type)|(topology|failure-domain[.]beta)[.]kubernetes[.]io/(zone|region))=').size()`,message="the kubelet does not start with this kubernetes.io or k8s.io label in --labels; set the label on the Machine instead. Cluster API copies node-role.kubernetes.io/* and node-restriction.kubernetes.io/* to the Node"
+// +kubebuilder:validation:XValidation:rule=`!self.startsWith('--taints=') || self.contains('{{') || self.matches('^--taints=[\\x22\\x27]?(([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?(=([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?)?:(NoSchedule|PreferNoSchedule|NoExecute)(,\\b|[\\x22\\x27]?$))*[\\x22\\x27]?$')`,message="--taints must be a comma-separated list of key=value:effect or key:effect, with the effect NoSchedule, PreferNoSchedule or NoExecute"
 type WorkerArg string
 
 // LabelValue is the value of a label.
@@ -87,7 +90,7 @@ type NodeTaint struct {
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=317
-	// +kubebuilder:validation:XValidation:rule="self.matches('^([a-z0-9]([-a-z0-9.]*[a-z0-9])?/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')",message="taint keys must be qualified names; use at most 63 letters, digits, dashes, underscores and dots, with an optional prefix such as example.com/"
+	// +kubebuilder:validation:XValidation:rule="self.matches('^([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$')",message="taint keys must be qualified names; use at most 63 letters, digits, dashes, underscores and dots, with an optional prefix such as example.com/"
 	Key string `json:"key,omitempty"`
 
 	// value is the value of the taint.

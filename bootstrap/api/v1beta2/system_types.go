@@ -4,6 +4,8 @@ package v1beta2
 
 // SystemSpec configures the operating system of a worker or controller. Fields that also exist in KubeadmConfig have the
 // same name and meaning.
+//
+// +kubebuilder:validation:XValidation:rule=`!has(self.provisioner) || !has(self.provisioner.type) || self.provisioner.type != 'ignition' || !has(self.diskSetup) || !has(self.diskSetup.filesystems) || self.diskSetup.filesystems.all(f, !has(f.replaceFS) && (!has(f.partition) || !f.partition.startsWith('a')))`,message="Ignition does not support replaceFS or the partitions auto and any in diskSetup.filesystems; remove replaceFS and specify the partition number"
 type SystemSpec struct {
 	// provisioner selects the user data format (cloud-config or Ignition) and specifies additional user data.
 	// +optional

@@ -21,6 +21,19 @@ import (
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
+// Event reasons.
+const (
+	eventInitLockAcquired     = "InitLockAcquired"
+	eventStaleInitLockDeleted = "StaleInitLockDeleted"
+	eventDataSecretUpdated    = "DataSecretUpdated"
+	eventDataSecretCreated    = "DataSecretCreated"
+	eventJoinTokenGenerated   = "JoinTokenGenerated"
+	eventJoinTokenExtended    = "JoinTokenExtended"
+	eventJoinTokenActivated   = "JoinTokenActivated"
+	eventJoinTokenRotating    = "JoinTokenRotating"
+	eventJoinTokenRevoked     = "JoinTokenRevoked"
+)
+
 // apply performs the decided action. It stores the written token and Secret in the state, so that the status reflects them.
 func (r *Reconciler) apply(ctx context.Context, s scope) error {
 	if s.Cluster.Value == nil || s.PausedBy() != "" {
@@ -52,7 +65,7 @@ func (r *Reconciler) apply(ctx context.Context, s scope) error {
 // restoreOwnerReferences repairs the owner references that a restore from a backup loses. clusterctl move and garbage
 // collection depend on them.
 func (r *Reconciler) restoreOwnerReferences(ctx context.Context, s scope) error {
-	if lock := s.InitLock.Value; lock != nil {
+	if lock := s.InitLock.Value; lock != nil && lock.Data[contract.InitLockMachineKey] != "" {
 		// The lock works without an owner, so a failure must not block the action. Conflicts are expected, because all
 		// controller configs of the cluster repair the same lock.
 		if err := r.Applier.AddOwner(
@@ -62,6 +75,11 @@ func (r *Reconciler) restoreOwnerReferences(ctx context.Context, s scope) error 
 		); client.IgnoreNotFound(err) != nil &&
 			!apierrors.IsConflict(err) {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to restore the owner reference of the init lock")
+		}
+	}
+	if s.Token.Value != nil {
+		if err := r.Tokens.Adopt(ctx, s.Config); err != nil {
+			return err
 		}
 	}
 	if !s.HasData() {
@@ -75,7 +93,7 @@ func (r *Reconciler) acquireInitLock(ctx context.Context, s scope) error {
 	if err := r.Applier.Create(ctx, nil, lock); err != nil {
 		return err
 	}
-	r.Recorder.Normal(ctx, s.Config, "InitLockAcquired", fmt.Sprintf(
+	r.Recorder.Normal(ctx, s.Config, eventInitLockAcquired, fmt.Sprintf(
 		"Acquired the init lock (ConfigMap %s): %s is the first controller", lock.Name, s.Owner.Value),
 		"configMap", lock.Name)
 	return nil
@@ -87,7 +105,7 @@ func (r *Reconciler) deleteStaleInitLock(ctx context.Context, s scope) error {
 	message := fmt.Sprintf("Deleted the init lock (ConfigMap %s): its holder, Machine %s, was deleted before the "+
 		"control plane was initialized", lock.Name, lock.Data[contract.InitLockMachineKey])
 	return r.Applier.WithObserver(func(ctx context.Context, _ apply.Change) {
-		r.Recorder.Warning(ctx, s.Config, "StaleInitLockDeleted", message, "configMap", lock.Name)
+		r.Recorder.Warning(ctx, s.Config, eventStaleInitLockDeleted, message, "configMap", lock.Name)
 	}).Delete(ctx, lock)
 }
 
@@ -123,13 +141,13 @@ func dataSecretEvent(s *state.State) (reason, message string) {
 	secret := fmt.Sprintf("bootstrap data Secret %s for %s", s.Config.GetName(), s.Owner.Value)
 	switch {
 	case s.PoolDataHasToken():
-		return "DataSecretUpdated", "Updated " + secret + ": the configuration changed"
+		return eventDataSecretUpdated, "Updated " + secret + ": the configuration changed"
 	case s.HasData():
-		return "DataSecretUpdated", "Updated " + secret + ": the join token was rotated"
+		return eventDataSecretUpdated, "Updated " + secret + ": the join token was rotated"
 	case s.DataSecretDeleted():
-		return "DataSecretCreated", "Recreated " + secret + ": the Secret was deleted"
+		return eventDataSecretCreated, "Recreated " + secret + ": the Secret was deleted"
 	}
-	return "DataSecretCreated", "Created " + secret
+	return eventDataSecretCreated, "Created " + secret
 }
 
 // tokenStore returns the token store with the TTL for the config's owner.
@@ -142,18 +160,14 @@ func (r *Reconciler) tokenStore(s scope) jointoken.Store {
 }
 
 func (r *Reconciler) generateToken(ctx context.Context, s scope) error {
-	role := jointoken.Worker
-	if s.Controller != nil {
-		role = jointoken.Controller
-	}
 	// Record may return an existing token, so emit the Event only for an actual write.
 	store := r.tokenStore(s)
 	store.Management = store.Management.WithObserver(func(ctx context.Context, change apply.Change) {
 		name := change.Object.GetName()
-		r.Recorder.Normal(ctx, s.Config, "JoinTokenGenerated",
+		r.Recorder.Normal(ctx, s.Config, eventJoinTokenGenerated,
 			fmt.Sprintf("Generated a join token for %s and stored it in Secret %s", s.Owner.Value, name), "secret", name)
 	})
-	_, err := store.Record(ctx, s.Config, s.Owner.Value.ClusterName, role)
+	_, err := store.Record(ctx, s.Config, s.Owner.Value.ClusterName, s.TokenRole())
 	return err
 }
 
@@ -171,9 +185,9 @@ func (r *Reconciler) refreshToken(ctx context.Context, s scope) error {
 func (r *Reconciler) ensureToken(ctx context.Context, s scope, record jointoken.Record) error {
 	store := r.Tokens
 	store.Observer = func(ctx context.Context, change apply.Change) {
-		reason, verb := "JoinTokenExtended", "Extended"
+		reason, verb := eventJoinTokenExtended, "Extended"
 		if change.Operation == apply.Created {
-			reason, verb = "JoinTokenActivated", "Activated"
+			reason, verb = eventJoinTokenActivated, "Activated"
 		}
 		r.Recorder.Normal(ctx, s.Config, reason, fmt.Sprintf("%s join token %s so that %s can join until %s",
 			verb, record.Token.ID, s.Owner.Value, record.Expires.UTC().Format(time.RFC3339)), "tokenID", record.Token.ID)
@@ -197,7 +211,7 @@ func (r *Reconciler) rotateToken(ctx context.Context, s scope) error {
 	if err := r.Applier.Delete(ctx, record); err != nil {
 		return err
 	}
-	r.Recorder.Normal(ctx, s.Config, "JoinTokenRotating",
+	r.Recorder.Normal(ctx, s.Config, eventJoinTokenRotating,
 		fmt.Sprintf("Rotating join token %s: half of its validity has passed", old.Token.ID), "tokenID", old.Token.ID)
 	return nil
 }
@@ -210,7 +224,7 @@ func (r *Reconciler) revokeToken(ctx context.Context, s scope) error {
 	if s.Owner.Value.Joined {
 		cause = "has joined"
 	}
-	r.Recorder.Normal(ctx, s.Config, "JoinTokenRevoked",
+	r.Recorder.Normal(ctx, s.Config, eventJoinTokenRevoked,
 		fmt.Sprintf("Revoked join token %s: %s %s", id, s.Owner.Value, cause), "tokenID", id)
 	return nil
 }

@@ -5,6 +5,7 @@ package controller
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 
@@ -40,6 +41,11 @@ func (r *Reconciler) observe(
 	}
 	s.Secret = state.Observe(getIfExists(ctx, reader, client.ObjectKeyFromObject(config), &corev1.Secret{}))
 	s.Owner = state.Observe(getOwner(ctx, reader, config))
+	if s.Owner.Err == nil && !s.OwnerUsesConfig() {
+		// Any user who can create a config can write its owner references, and would otherwise obtain a join token.
+		s.Owner = state.Observe(state.Owner{}, conditions.Waiting(bootstrapv1.UnsupportedOwnerReason, s.Owner.Value.String()+
+			" owns this config but does not use it; name the config in its bootstrap.configRef, or delete the config", 0))
+	}
 	if s.Owner.Err != nil {
 		return s, nil
 	}
@@ -47,7 +53,7 @@ func (r *Reconciler) observe(
 	if s.Cluster.Err != nil || s.PausedBy() != "" {
 		return s, nil
 	}
-	s.Token = state.Observe(r.getToken(ctx, reader, config))
+	s.Token = state.Observe(r.getToken(ctx, reader, s))
 	if s.Controller != nil {
 		observeInitLock(ctx, reader, s)
 	}
@@ -97,11 +103,14 @@ func getOwner(ctx context.Context, reader client.Reader, config state.Config) (s
 func (r *Reconciler) getToken(
 	ctx context.Context,
 	reader client.Reader,
-	config state.Config,
+	s *state.State,
 ) (*jointoken.Record, error) {
 	store := r.Tokens
 	store.Reader = reader
-	record, found, err := store.Find(ctx, config)
+	record, found, err := store.Find(ctx, s.Config)
+	if errors.Is(err, jointoken.ErrNotOwned) || found && record.Role != s.TokenRole() {
+		return nil, decide.NameConflict(s, jointoken.RecordName(s.Config.GetName()))
+	}
 	if err != nil || !found {
 		return nil, err
 	}

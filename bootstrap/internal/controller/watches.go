@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"reflect"
+	"slices"
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
@@ -31,6 +32,7 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -135,20 +137,27 @@ const controlPlaneMachines = "ControlPlaneMachines"
 func dependencyKey(kind, name string) string { return kind + "/" + name }
 
 // dependenciesOf returns the index values of a config. Every config depends on its Cluster, and a controller config also
-// on the certificates. Until its bootstrap data exists, a config also depends on the inputs of that data.
+// on the certificates. While its bootstrap data can still change, a config also depends on the inputs of that data.
 func dependenciesOf(object client.Object) []string {
 	spec := state.SpecOf(object)
 	if spec.Install == nil {
 		return nil
 	}
 	cluster := object.GetLabels()[clusterv1.ClusterNameLabel]
-	values := []string{dependencyKey(clusterv1.ClusterKind, cluster)}
+	values := []string{
+		dependencyKey(clusterv1.ClusterKind, cluster),
+		// After a restore, the config's own Secrets have no owner reference.
+		dependencyKey("Secret", object.GetName()), dependencyKey("Secret", jointoken.RecordName(object.GetName())),
+	}
 	if spec.Controller != nil {
 		for _, purpose := range pki.Purposes() {
 			values = append(values, dependencyKey("Secret", purpose.SecretName(cluster)))
 		}
 	}
-	if state.StatusOf(object).DataSecretName != "" {
+	ofPool := slices.ContainsFunc(object.GetOwnerReferences(), func(ref metav1.OwnerReference) bool {
+		return ref.Kind == state.MachinePoolKind
+	})
+	if state.StatusOf(object).DataSecretName != "" && !ofPool {
 		return values
 	}
 	for _, name := range filesource.Secrets(*spec.Install) {

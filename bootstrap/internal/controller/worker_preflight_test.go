@@ -115,7 +115,8 @@ func TestWorker_ReportsPreflightFailures(t *testing.T) {
 				f.create(testenv.Secret(f.namespace, name, nil))
 				f.setUpWorker()
 			}, dataCondition,
-			"False SecretNameConflict: Secret " + name + " exists but is not owned by this config; delete the Secret or use another name for the Machine",
+			"False SecretNameConflict: Secret " + name + " exists but is not owned by this config; use another name for the config of Machine " +
+				name + ", or delete the Secret if it is unused",
 		},
 		"TooLarge": {
 			func(f *fixture) {

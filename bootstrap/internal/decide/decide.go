@@ -207,5 +207,5 @@ func dataUpToDate(s *state.State) bool {
 		return true
 	}
 	userData, err := desired.UserData(s)
-	return err != nil || bytes.Equal(userData, s.Secret.Value.Data[desired.UserDataKey])
+	return err != nil || !s.SpecChanged() && bytes.Equal(userData, s.Secret.Value.Data[desired.UserDataKey])
 }

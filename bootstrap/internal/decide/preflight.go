@@ -30,6 +30,9 @@ import (
 // workerProfilePollInterval is the polling interval for a missing worker profile, whose ConfigMap is not watched.
 const workerProfilePollInterval = 30 * time.Second
 
+// conflictPollInterval is the polling interval for a conflicting object, which is not watched if it has no labels.
+const conflictPollInterval = 30 * time.Second
+
 // preflight returns all blockers that prevent the creation of bootstrap data.
 func preflight(s *state.State) []Blocker {
 	blockers := checkPrerequisites(s)
@@ -89,9 +92,14 @@ func checkSecretName(s *state.State) error {
 	if s.Secret.Err != nil || s.Secret.Value == nil || s.HasData() {
 		return s.Secret.Err
 	}
+	return NameConflict(s, s.Secret.Value.Name)
+}
+
+// NameConflict returns the error for an unrelated Secret that has a name that the config needs.
+func NameConflict(s *state.State, secret string) error {
 	return conditions.Waiting(bootstrapv1.SecretNameConflictReason, fmt.Sprintf(
-		"Secret %s exists but is not owned by this config; delete the Secret or use another name for the %s",
-		s.Secret.Value.Name, s.Owner.Value.Kind), 0)
+		"Secret %s exists but is not owned by this config; use another name for the config of %s, or delete the Secret "+
+			"if it is unused", secret, s.Owner.Value), conflictPollInterval)
 }
 
 // checkFirstControllerData prevents the deleted bootstrap data of a first controller from being recreated.
@@ -165,7 +173,8 @@ func checkInitLock(s *state.State) error {
 		return nil
 	case lock.Data[contract.InitLockMachineKey] == "":
 		return conditions.Waiting(bootstrapv1.InitLockHeldReason, fmt.Sprintf(
-			"the init lock (ConfigMap %s) has no holder; delete the ConfigMap if no controller has ever run", lock.Name), 0)
+			"the init lock (ConfigMap %s) has no holder; delete the ConfigMap if no controller has ever run and no "+
+				"application uses it", lock.Name), conflictPollInterval)
 	case s.InitLockHolder.Err != nil:
 		return s.InitLockHolder.Err
 	case holder != nil && holder.UID != s.Owner.Value.GetUID():

@@ -28,7 +28,8 @@ func DataSecret(s *state.State, userData []byte) *corev1.Secret {
 	for key, value := range s.Install.SecretMetadata.Annotations {
 		annotations[key] = string(value)
 	}
-	if s.Owner.Value.IsPool() {
+	annotations[state.SpecHashAnnotation] = s.SpecHash()
+	if s.Token.Value != nil {
 		annotations[state.TokenIDAnnotation] = s.Token.Value.Token.ID
 	}
 	maps.Copy(labels, contract.ClusterLabels(s.Cluster.Value.Name))

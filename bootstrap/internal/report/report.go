@@ -78,6 +78,9 @@ func dataSecretName(s *state.State) string {
 
 func dataSecretAvailable(in input) conditions.Result {
 	switch err := in.firstError(bootstrapv1.DataSecretAvailableCondition); {
+	case !in.Owner.Value.IsPool() && in.SpecChanged():
+		return conditions.True(bootstrapv1.AvailableReason, "the spec changed after the bootstrap data was created and does "+
+			"not affect this machine; make the change in the template or control plane, and roll out new Machines")
 	case in.joinedOrHasData():
 		return conditions.True(bootstrapv1.AvailableReason, "")
 	case err != nil:

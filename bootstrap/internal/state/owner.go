@@ -21,6 +21,8 @@ type Owner struct {
 	Kind string
 	// ClusterName is the name of the owner's Cluster.
 	ClusterName string
+	// ConfigRef is the bootstrap config that the owner uses.
+	ConfigRef clusterv1.ContractVersionedObjectReference
 	// Version is the version in the owner's spec. It may be empty.
 	Version string
 	// InfrastructureKind is the kind of the infrastructure machine or machine pool.
@@ -40,8 +42,8 @@ func PoolOwner(pool *clusterv1.MachinePool) Owner {
 	template := pool.Spec.Template.Spec
 	return Owner{
 		Object: pool, Kind: MachinePoolKind, ClusterName: pool.Spec.ClusterName, Version: template.Version,
-		InfrastructureKind: template.InfrastructureRef.Kind,
-		DataSecretName:     ptr.Deref(template.Bootstrap.DataSecretName, ""),
+		InfrastructureKind: template.InfrastructureRef.Kind, ConfigRef: template.Bootstrap.ConfigRef,
+		DataSecretName: ptr.Deref(template.Bootstrap.DataSecretName, ""),
 	}
 }
 
@@ -54,9 +56,9 @@ func MachineOwner(machine *clusterv1.Machine) Owner {
 	}
 	return Owner{
 		Object: machine, Kind: "Machine", ClusterName: machine.Spec.ClusterName, Version: machine.Spec.Version,
-		InfrastructureKind: machine.Spec.InfrastructureRef.Kind,
-		DataSecretName:     ptr.Deref(machine.Spec.Bootstrap.DataSecretName, ""),
-		ProviderID:         machine.Spec.ProviderID, Joined: joined, NodeName: machine.Status.NodeRef.Name,
+		InfrastructureKind: machine.Spec.InfrastructureRef.Kind, ConfigRef: machine.Spec.Bootstrap.ConfigRef,
+		DataSecretName: ptr.Deref(machine.Spec.Bootstrap.DataSecretName, ""),
+		ProviderID:     machine.Spec.ProviderID, Joined: joined, NodeName: machine.Status.NodeRef.Name,
 	}
 }
 

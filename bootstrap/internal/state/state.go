@@ -4,6 +4,7 @@
 package state
 
 import (
+	"slices"
 	"strings"
 	"time"
 
@@ -18,11 +19,15 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
+	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// TokenIDAnnotation is set on the bootstrap data Secret of a MachinePool. It is the ID of the join token in the data.
+// TokenIDAnnotation on a bootstrap data Secret is the ID of the join token in the data.
 const TokenIDAnnotation = "k0smotron.io/join-token-id" //nolint:gosec // An annotation key, not a credential.
+
+// SpecHashAnnotation on a bootstrap data Secret is the [State.SpecHash] from which the Secret was created.
+const SpecHashAnnotation = "k0smotron.io/spec-hash"
 
 // Observation is the result of a read. Both fields are zero if the read was skipped.
 type Observation[T any] struct {
@@ -122,7 +127,8 @@ func (s *State) HoldsInitLock() bool {
 }
 
 // HasData reports whether the Secret exists and belongs to the config. After a restore from a backup, the Secret has no
-// controller or one with an outdated UID. Such a Secret belongs to the config only if the owner references it.
+// controller or one with an outdated UID. Such a Secret belongs to the config only if it contains bootstrap data
+// for the same cluster, and either the owner references it or it was orphaned with a usable token.
 func (s *State) HasData() bool {
 	secret := s.Secret.Value
 	if secret == nil {
@@ -134,7 +140,41 @@ func (s *State) HasData() bool {
 	}
 	restored := controller == nil || controller.Name == s.Config.GetName() && controller.Kind == string(s.kind()) &&
 		schema.FromAPIVersionAndKind(controller.APIVersion, "").Group == bootstrapv1.GroupVersion.Group
-	return restored && s.Owner.Value.DataSecretName == secret.Name
+	isData := secret.Type == clusterv1.ClusterSecretType && secret.Data["format"] != nil &&
+		secret.Labels[clusterv1.ClusterNameLabel] == s.Owner.Value.ClusterName
+	return restored && isData && (s.Owner.Value.DataSecretName == secret.Name || controller == nil && s.hasUsableToken(secret))
+}
+
+// hasUsableToken reports whether bootstrap data contains the recorded token, or a MachinePool's token, which can be replaced.
+func (s *State) hasUsableToken(secret *corev1.Secret) bool {
+	id := secret.Annotations[TokenIDAnnotation]
+	return id != "" && s.Owner.Value.IsPool() || s.Token.Value != nil && s.Token.Value.Token.ID == id
+}
+
+// SpecHash identifies the config's spec.
+func (s *State) SpecHash() string {
+	hash, _ := k0sconfig.Hash("1", []any{s.Worker, s.Controller}) // The spec was decoded from JSON, so it can be encoded.
+	return hash
+}
+
+// SpecChanged reports whether the spec has changed since the bootstrap data was written.
+func (s *State) SpecChanged() bool {
+	return s.HasData() && !slices.Contains([]string{"", s.SpecHash()}, s.Secret.Value.Annotations[SpecHashAnnotation])
+}
+
+// TokenRole returns the role with which the machine joins.
+func (s *State) TokenRole() jointoken.Role {
+	if s.Controller != nil {
+		return jointoken.Controller
+	}
+	return jointoken.Worker
+}
+
+// OwnerUsesConfig reports whether the owner's configRef names the config.
+func (s *State) OwnerUsesConfig() bool {
+	return s.Owner.Value.ConfigRef == clusterv1.ContractVersionedObjectReference{
+		APIGroup: bootstrapv1.GroupVersion.Group, Kind: string(s.kind()), Name: s.Config.GetName(),
+	}
 }
 
 // PoolDataHasToken reports whether the owner is a MachinePool whose bootstrap data contains the recorded token.

@@ -66,6 +66,9 @@ func (r *Reconciler) readSource(ctx context.Context, o *observation, source desi
 	if _, err := lookup(ctx, r.Live, o.objectKey(source.Name), object); err != nil {
 		return nil, err
 	}
+	if err := contract.CheckSource(ctx, r.Client, secret, source.Key); err != nil {
+		return nil, err
+	}
 	if text, found := configMap.Data[source.Key]; found {
 		return []byte(text), nil
 	}

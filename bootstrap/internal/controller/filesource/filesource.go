@@ -12,6 +12,7 @@ import (
 	"compress/gzip"
 	"context"
 	"encoding/base64"
+	"errors"
 	"fmt"
 	"io"
 	"maps"
@@ -26,6 +27,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // retryDelay is the polling interval for a missing or invalid source. Sources without the label
@@ -50,7 +52,7 @@ const (
 func Resolve(
 	ctx context.Context, live client.Reader, namespace string, spec bootstrapv1.InstallSpec,
 ) (bootstrapdata.Inputs, error) {
-	s := &sources{live: live, namespace: namespace, read: map[source]map[string][]byte{}}
+	s := &sources{live: live, namespace: namespace, read: map[source]*corev1.Secret{}}
 	inputs := bootstrapdata.Inputs{CABundle: []byte(spec.CABundle.Content), Users: slices.Clone(spec.Users)}
 	for _, file := range spec.Files {
 		resolved, err := s.file(ctx, file)
@@ -94,7 +96,7 @@ func Resolve(
 func Secret(
 	ctx context.Context, live client.Reader, namespace, field string, ref bootstrapv1.KeyReference,
 ) (string, error) {
-	s := &sources{live: live, namespace: namespace, read: map[source]map[string][]byte{}}
+	s := &sources{live: live, namespace: namespace, read: map[source]*corev1.Secret{}}
 	content, err := s.content(ctx, field, secretSource(ref))
 	return strings.TrimSpace(string(content)), err
 }
@@ -147,7 +149,7 @@ type source struct{ kind, name string }
 type sources struct {
 	live      client.Reader
 	namespace string
-	read      map[source]map[string][]byte
+	read      map[source]*corev1.Secret
 	// size is the total size of the content so far, in bytes.
 	size int
 }
@@ -220,15 +222,20 @@ func (s *sources) content(ctx context.Context, field string, ref bootstrapv1.Fil
 	if err != nil {
 		return nil, fmt.Errorf("getting %s %s: %w", from.kind, from.name, err)
 	}
-	content, found := data[key]
+	if err := contract.CheckSource(ctx, s.live, data, key); errors.Is(err, contract.ErrClusterCredential) {
+		return nil, conditions.Waiting(bootstrapv1.SpecInvalidReason, fmt.Sprintf("%s: %s: %v", field, from.name, err), retryDelay)
+	} else if err != nil {
+		return nil, err
+	}
+	content, found := data.Data[key]
 	if !found {
-		return nil, missing(field, "%s %s has no key %q (available keys: %s); add the key or reference another one",
-			from.kind, from.name, key, keys(data))
+		// The other keys are not listed, because users who can read the config may have no access to Secrets.
+		return nil, missing(field, "%s %s has no key %q; add the key or reference another one", from.kind, from.name, key)
 	}
 	return content, s.reserve(field, len(content))
 }
 
-func (s *sources) data(ctx context.Context, from source) (map[string][]byte, error) {
+func (s *sources) data(ctx context.Context, from source) (*corev1.Secret, error) {
 	if data, known := s.read[from]; known {
 		return data, nil
 	}
@@ -242,16 +249,17 @@ func (s *sources) data(ctx context.Context, from source) (map[string][]byte, err
 	return data, nil
 }
 
-func (s *sources) get(ctx context.Context, from source) (map[string][]byte, error) {
+// get reads a source. A ConfigMap is returned as a Secret without metadata.
+func (s *sources) get(ctx context.Context, from source) (*corev1.Secret, error) {
 	key := client.ObjectKey{Namespace: s.namespace, Name: from.name}
 	if from.kind == "Secret" {
 		secret := &corev1.Secret{}
 		err := s.live.Get(ctx, key, secret)
-		return secret.Data, err
+		return secret, err
 	}
 	configMap := &corev1.ConfigMap{}
 	err := s.live.Get(ctx, key, configMap)
-	return configMapData(configMap), err
+	return &corev1.Secret{Data: configMapData(configMap)}, err
 }
 
 // configMapData merges the data and binaryData of a ConfigMap.
@@ -264,13 +272,6 @@ func configMapData(configMap *corev1.ConfigMap) map[string][]byte {
 		data[key] = []byte(text)
 	}
 	return data
-}
-
-func keys(data map[string][]byte) string {
-	if len(data) == 0 {
-		return "none"
-	}
-	return strings.Join(slices.Sorted(maps.Keys(data)), ", ")
 }
 
 func missing(field, format string, arguments ...any) error {

@@ -104,11 +104,11 @@ func TestResolve_ReportsMissingSource(t *testing.T) {
 		},
 		"NoKey": {
 			fromSecret("credentials", "token"),
-			`spec.files[/f].contentFrom: Secret credentials has no key "token" (available keys: password, user); add the key or reference another one`,
+			`spec.files[/f].contentFrom: Secret credentials has no key "token"; add the key or reference another one`,
 		},
 		"NoData": {
 			fromConfigMap("empty", "x"),
-			`spec.files[/f].contentFrom: ConfigMap empty has no key "x" (available keys: none); add the key or reference another one`,
+			`spec.files[/f].contentFrom: ConfigMap empty has no key "x"; add the key or reference another one`,
 		},
 	} {
 		t.Run(name, func(t *testing.T) {

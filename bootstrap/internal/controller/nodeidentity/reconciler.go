@@ -23,6 +23,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
+const eventProviderIDSet = "ProviderIDSet"
+
 // Reconciler copies the providerID of Machines to their Nodes.
 type Reconciler struct {
 	// Client reads the management cluster from a cache.
@@ -88,7 +90,7 @@ func (r *Reconciler) setProviderID(
 	if err := apply.New(nodes, r.FieldOwner).PatchSpec(ctx, node, after); err != nil {
 		return fmt.Errorf("setting providerID of Node %s: %w", node.Name, err)
 	}
-	r.Recorder.Normal(ctx, machine, "ProviderIDSet",
+	r.Recorder.Normal(ctx, machine, eventProviderIDSet,
 		fmt.Sprintf("Set providerID %s on Node %s, which registered without one", machine.Spec.ProviderID, node.Name),
 		"node", node.Name, "providerID", machine.Spec.ProviderID)
 	return nil
