@@ -40,7 +40,7 @@ type TemplateMetadata struct {
 	// +optional
 	// +kubebuilder:validation:MaxProperties=64
 	// +kubebuilder:validation:XValidation:rule="self.all(k, k.indexOf('/') <= 253 && k.matches('^([A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?([.][A-Za-z0-9]([-A-Za-z0-9]*[A-Za-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?$'))",message="annotation keys must be qualified names; use at most 63 letters, digits, dashes, underscores and dots, with an optional prefix such as example.com/"
-	// +kubebuilder:validation:XValidation:rule="self.map(k, bytes(k).size() + bytes(self[k]).size()).sum() <= 261120",message="annotations must not exceed 255 KiB in total"
+	// +kubebuilder:validation:XValidation:rule="self.map(k, bytes(k).size() + bytes(self[k]).size()).sum() <= 262144",message="annotations must not exceed 256 KiB in total"
 	Annotations map[string]AnnotationValue `json:"annotations,omitempty"`
 
 	// name must not be set. Each object is named after its Machine.

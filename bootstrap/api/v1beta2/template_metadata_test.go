@@ -50,11 +50,11 @@ var templateMetadata = map[string]struct{ metadata, message string }{
 	"AnnotationLong":     {`annotations: {` + longDomain + `a/c: d}`, "annotation keys must be qualified names"},
 	"AnnotationsTooLong": {
 		`annotations: {` + longAnnotations + `, e: ""}`,
-		"annotations must not exceed 255 KiB in total",
+		"annotations must not exceed 256 KiB in total",
 	},
 	"AnnotationsMultibyte": {
 		`annotations: {` + strings.Replace(longAnnotations, "b: b", "b: €", 1) + `}`,
-		"annotations must not exceed 255 KiB in total",
+		"annotations must not exceed 256 KiB in total",
 	},
 }
 

@@ -6,6 +6,7 @@ package webhook_test
 const (
 	k0sPods  = "k0s backup"
 	etcdPods = "etcd canary backup restore"
+	egress   = "k0s policies"
 	allPods  = "k0s etcd canary backup check restore"
 )
 
@@ -28,6 +29,7 @@ type fieldCase struct {
 const (
 	bucketIn  = `{claimName: null, bucket: {url: "s3://a", secretName: "@"}}`
 	urlIn     = `{claimName: null, bucket: {url: "s3://@", secretName: a}}`
+	allowing  = "isolation: {mode: Strict, allowedEgress: "
 	noBackups = "backup: null, restoreFrom: null, "
 )
 
@@ -54,6 +56,19 @@ var fieldCases = map[string]fieldCase{
 	},
 	"kubeconfigSecretMetadata": {
 		spec: "kubeconfigSecretMetadata: {labels: {a: @}}", invalid: "a b", test: "TestKubeconfig_FollowsMetadata",
+	},
+
+	"isolation.mode": {spec: "isolation: {mode: @}", invalid: "All", test: "TestIsolation_StrictCanBeEnabledAndReverted"},
+	"isolation.allowedEgress.cidr": {
+		spec: allowing + "[{cidr: @}]}", invalid: "a", first: "10.41.0.0/16", second: "10.42.0.0/16", objects: egress,
+	},
+	"isolation.allowedEgress.except": {
+		spec: allowing + "[{cidr: 10.0.0.0/8, except: [@]}]}", invalid: "11.0.0.0/16",
+		first: "10.41.0.0/16", second: "10.42.0.0/16", objects: egress,
+	},
+	"isolation.allowedEgress.toNamespace": {spec: allowing + "[{toNamespace: @}]}", invalid: "a.b", objects: egress},
+	"isolation.allowedEgress.ports": {
+		spec: allowing + "[{toNamespace: a, ports: [@]}]}", invalid: "0", first: "18141", second: "18142", objects: egress,
 	},
 
 	"service.type": {

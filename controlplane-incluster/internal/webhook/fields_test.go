@@ -184,6 +184,7 @@ func generate(t *testing.T, names desired.Names, spec controlplanev1.K0smotronCo
 	}
 	require.NoError(t, applier.Apply(t.Context(), nil, deployment, canary))
 	documents["k0s"], documents["canary"], documents["Service"] = deployment, canary, service
+	documents["policies"] = desired.NetworkPolicies(names, spec.Isolation, service, provider)
 
 	texts := map[string]string{}
 	for name, document := range documents {

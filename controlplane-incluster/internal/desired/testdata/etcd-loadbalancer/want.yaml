@@ -147,6 +147,7 @@ spec:
         - --api-port=6443
         - --pki=/files/pki
         - --storage=/identity/storage
+        - --allowed-egress=
         - --egress=/run/egress.sock
         - --peers=tiger-k0s-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
@@ -322,7 +323,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-eeaa504177
+          secretName: tiger-k0s-fc4c5c62e5
 status: {}
 ---
 apiVersion: policy/v1
@@ -1120,7 +1121,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-eeaa504177
+          secretName: tiger-k0s-fc4c5c62e5
       - name: certificates
         secret:
           defaultMode: 288
@@ -1465,3 +1466,111 @@ spec:
           secretName: backups
   ttlSecondsAfterFinished: 600
 status: {}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: isolation
+  name: tiger-isolation-k0s
+  namespace: zoo
+spec:
+  ingress:
+  - from:
+    - podSelector:
+        matchExpressions:
+        - key: k0smotron.io/role
+          operator: Exists
+        matchLabels:
+          cluster.x-k8s.io/cluster-name: tiger
+  - ports:
+    - port: api
+      protocol: TCP
+    - port: konnectivity
+      protocol: TCP
+  podSelector:
+    matchExpressions:
+    - key: k0smotron.io/role
+      operator: Exists
+    - key: k0smotron.io/role
+      operator: In
+      values:
+      - controlplane
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: tiger
+  policyTypes:
+  - Ingress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: isolation
+  name: tiger-isolation-etcd
+  namespace: zoo
+spec:
+  ingress:
+  - from:
+    - podSelector:
+        matchExpressions:
+        - key: k0smotron.io/role
+          operator: Exists
+        matchLabels:
+          cluster.x-k8s.io/cluster-name: tiger
+  - from:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: manager
+      podSelector:
+        matchLabels:
+          control-plane: controller-manager
+    ports:
+    - port: 2379
+      protocol: TCP
+    - port: 2382
+      protocol: TCP
+  podSelector:
+    matchExpressions:
+    - key: k0smotron.io/role
+      operator: Exists
+    - key: k0smotron.io/role
+      operator: In
+      values:
+      - etcd
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: tiger
+  policyTypes:
+  - Ingress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: isolation
+  name: tiger-isolation-jobs
+  namespace: zoo
+spec:
+  ingress:
+  - from:
+    - podSelector:
+        matchExpressions:
+        - key: k0smotron.io/role
+          operator: Exists
+        matchLabels:
+          cluster.x-k8s.io/cluster-name: tiger
+  podSelector:
+    matchExpressions:
+    - key: k0smotron.io/role
+      operator: Exists
+    - key: k0smotron.io/role
+      operator: NotIn
+      values:
+      - controlplane
+      - etcd
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: tiger
+  policyTypes:
+  - Ingress

@@ -150,6 +150,7 @@ spec:
         - --api-port=6443
         - --pki=/files/pki
         - --storage=/identity/storage
+        - --allowed-egress=
         - --egress=/run/egress.sock
         - --peers=a-name-that-has-exactly-sixty-three-charac-d64f5054d0-k0s-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
@@ -347,7 +348,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-001c1444a4
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-1f6ae8dd75
 status: {}
 ---
 apiVersion: policy/v1
@@ -1097,7 +1098,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-001c1444a4
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-1f6ae8dd75
       - name: certificates
         secret:
           defaultMode: 288
@@ -1385,3 +1386,111 @@ spec:
           claimName: data-a-name-that-has-exactly-sixty-thr-8eb06034d9-etcd-0
   ttlSecondsAfterFinished: 600
 status: {}
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+    k0smotron.io/role: isolation
+  name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-isolation-k0s
+  namespace: zoo
+spec:
+  ingress:
+  - from:
+    - podSelector:
+        matchExpressions:
+        - key: k0smotron.io/role
+          operator: Exists
+        matchLabels:
+          cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+  - ports:
+    - port: api
+      protocol: TCP
+    - port: konnectivity
+      protocol: TCP
+  podSelector:
+    matchExpressions:
+    - key: k0smotron.io/role
+      operator: Exists
+    - key: k0smotron.io/role
+      operator: In
+      values:
+      - controlplane
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+  policyTypes:
+  - Ingress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+    k0smotron.io/role: isolation
+  name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-isolation-etcd
+  namespace: zoo
+spec:
+  ingress:
+  - from:
+    - podSelector:
+        matchExpressions:
+        - key: k0smotron.io/role
+          operator: Exists
+        matchLabels:
+          cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+  - from:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: manager
+      podSelector:
+        matchLabels:
+          control-plane: controller-manager
+    ports:
+    - port: 2379
+      protocol: TCP
+    - port: 2382
+      protocol: TCP
+  podSelector:
+    matchExpressions:
+    - key: k0smotron.io/role
+      operator: Exists
+    - key: k0smotron.io/role
+      operator: In
+      values:
+      - etcd
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+  policyTypes:
+  - Ingress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+    k0smotron.io/role: isolation
+  name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-isolation-jobs
+  namespace: zoo
+spec:
+  ingress:
+  - from:
+    - podSelector:
+        matchExpressions:
+        - key: k0smotron.io/role
+          operator: Exists
+        matchLabels:
+          cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+  podSelector:
+    matchExpressions:
+    - key: k0smotron.io/role
+      operator: Exists
+    - key: k0smotron.io/role
+      operator: NotIn
+      values:
+      - controlplane
+      - etcd
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+  policyTypes:
+  - Ingress

@@ -146,7 +146,7 @@ spec:
         - --storage=/identity/storage
         - --allowed-egress=[{"cidr":"0.0.0.0/0","except":["10.0.0.0/8"],"ports":[443]},{"toNamespace":"audit"}]
         - --egress=/run/egress.sock
-        - --peers=tiger-peers.zoo.svc
+        - --peers=tiger-k0s-peers.zoo.svc
         - --manifests=/var/lib/k0s/manifests
         - --etcd=
         - --manifest-sources=/manifests
@@ -289,7 +289,7 @@ spec:
         secret:
           defaultMode: 256
           optional: true
-          secretName: tiger-manifests
+          secretName: tiger-k0s-manifests
       - name: files
         secret:
           defaultMode: 256
@@ -320,7 +320,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-3bbb093720
+          secretName: tiger-k0s-d197ad062f
 status: {}
 ---
 apiVersion: policy/v1
