@@ -16,7 +16,7 @@ import (
 
 // ErrClusterCredential is returned by [CheckSource].
 var ErrClusterCredential = errors.New("the Secret contains credentials of a Cluster and cannot be used in user data; " +
-	"if the machine needs the value, copy it to a Secret of type Opaque")
+	"if the machine needs the value, copy it to a separate Secret")
 
 // CheckSource returns [ErrClusterCredential] if a key of a Secret must not be copied to a machine: a Cluster's private
 // keys, kubeconfig, join tokens or bootstrap data. Certificates are public and allowed.
@@ -25,17 +25,17 @@ func CheckSource(ctx context.Context, reader client.Reader, secret *corev1.Secre
 	case key == corev1.TLSCertKey || key == corev1.ServiceAccountRootCAKey:
 		return nil
 	case metav1.HasLabel(secret.ObjectMeta, RoleLabel),
-		secret.Type == clusterv1.ClusterSecretType && metav1.HasLabel(secret.ObjectMeta, clusterv1.ClusterNameLabel):
+		secret.Type == clusterv1.ClusterSecretType && (secret.Data["format"] != nil || secret.Data["token-secret"] != nil):
 		return ErrClusterCredential
 	}
 	// A user-provided CA can have any type and no labels.
-	for _, suffix := range []string{suffixCA, "-etcd", "-proxy", "-sa", suffixKubeconfig} {
+	for _, suffix := range []string{suffixCA, "-etcd", "-proxy", "-sa", "-k0s-recovery", suffixKubeconfig} {
 		name, found := strings.CutSuffix(secret.Name, suffix)
 		if !found {
 			continue
 		}
 		err := reader.Get(ctx, client.ObjectKey{Namespace: secret.Namespace, Name: name}, &clusterv1.Cluster{})
-		if err == nil {
+		if err == nil || secret.Labels[clusterv1.ClusterNameLabel] == name {
 			return ErrClusterCredential
 		}
 		if client.IgnoreNotFound(err) != nil {

@@ -22,9 +22,9 @@ import (
 // longDomain has the maximum length of 253 characters.
 var longDomain = strings.Repeat("a.", 126) + "a"
 
-// longAnnotations has the maximum size of 255 KiB and includes multibyte characters.
+// longAnnotations has the maximum size of 256 KiB and includes multibyte characters.
 var longAnnotations = "a: " + strings.Repeat("€", 21845) + ", b: " + strings.Repeat("b", 65536) +
-	", c: " + strings.Repeat("c", 65536) + ", d: " + strings.Repeat("d", 65536-3-1024)
+	", c: " + strings.Repeat("c", 65536) + ", d: " + strings.Repeat("d", 65536-3)
 
 // rejection is an invalid spec and a substring of the expected error.
 type rejection struct{ spec, message string }
@@ -216,7 +216,7 @@ var workerRejections = map[string]rejection{
 		"annotation keys must be qualified names",
 	},
 	"SecretAnnotations": {
-		`secretMetadata: {annotations: {` + longAnnotations + `, e: f}}`, "annotations must not exceed 255 KiB in total",
+		`secretMetadata: {annotations: {` + longAnnotations + `}}`, "annotations must not exceed 255 KiB in total",
 	},
 	"SecretAnnotationReserved": {
 		`secretMetadata: {annotations: {applied.k0smotron.io/x: z}}`,
@@ -322,8 +322,9 @@ var validWorkerSpecs = map[string]string{
 	"LabelsAllowed":         `nodeLabels: {topology.kubernetes.io/zone: a, node.kubernetes.io/instance-type: b, kubelet.kubernetes.io/c: d, x.node.kubernetes.io/e: f, kubernetes.io/os: linux}`,
 	"Taints":                `nodeTaints: [{key: a, effect: NoSchedule}, {key: a, value: "", effect: NoExecute}]`,
 	"SecretMetadata":        `secretMetadata: {labels: {clusterctl.cluster.x-k8s.io/move: ""}, annotations: {a: "anything at all"}}`,
-	"SecretLongest":         `secretMetadata: {labels: {` + longDomain + `/c: d}, annotations: {` + longAnnotations + `}}`,
-	"SecretUpperCase":       `secretMetadata: {annotations: {Example.org/A: b}}`,
+	"SecretLongest": `secretMetadata: {labels: {` + longDomain + `/c: d}, annotations: {` +
+		longAnnotations[:len(longAnnotations)-1024] + `}}`,
+	"SecretUpperCase": `secretMetadata: {annotations: {Example.org/A: b}}`,
 }
 
 func TestWorkerAdmission_RejectsInvalidSpecs(t *testing.T) {
