@@ -55,7 +55,7 @@ func TestMonitor_Leases(t *testing.T) {
 		"Outage":             {terms: []term{{0, 10}, {220, 600}}, interruptUntil: 200},
 		"NeverStarts":        {want: []string{stopped}},
 		"StopsAndRecovers":   {terms: []term{{0, 100}, {300, 600}}, want: []string{stopped, ""}},
-		"ExitsAtOnce":        {terms: crashLoop(0, 600, 0), want: []string{exits}},
+		"ExitsImmediately":   {terms: crashLoop(0, 600, 0), want: []string{exits}},
 		"ExitsAfterRenewing": {terms: crashLoop(0, 600, 12), want: []string{exits}},
 		"ExitsLater":         {terms: append(crashLoop(0, 180, 1), crashLoop(190, 600, 30)...), want: []string{exits}},
 		"CrashLoopEnds":      {terms: append(crashLoop(0, 200, 1), term{210, 600}), want: []string{exits, ""}},

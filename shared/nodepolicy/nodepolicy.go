@@ -7,9 +7,15 @@
 package nodepolicy
 
 import (
+	"context"
+	"time"
+
 	admissionv1 "k8s.io/api/admissionregistration/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/k0smotron/k0smotron/shared/apply"
 )
 
 // Name is the name of the policy and of its binding.
@@ -26,6 +32,33 @@ const (
   s.substring(0, s.size() - s.find('(,"status":[{]"status":"[A-Za-z]*","timestamp":"[0-9TZ:+-]*"[}])?[}]$').size()))`
 	sameCommand = `variables.commands[0] == '' || variables.commands[0] == variables.commands[1]`
 )
+
+// checkInterval is how often a changed or deleted policy is restored.
+const checkInterval = 5 * time.Minute
+
+// EventCause explains the Event for a created or restored policy.
+const EventCause = "restricts the credentials of Nodes"
+
+// AddKinds adds the kinds that this package uses to a static mapper.
+func AddKinds(mapper *meta.DefaultRESTMapper) {
+	mapper.Add(admissionv1.SchemeGroupVersion.WithKind("ValidatingAdmissionPolicy"), meta.RESTScopeRoot)
+	mapper.Add(admissionv1.SchemeGroupVersion.WithKind("ValidatingAdmissionPolicyBinding"), meta.RESTScopeRoot)
+}
+
+// Installer keeps the policy installed in one cluster. The zero value is ready to use.
+type Installer struct{ checkedAt time.Time }
+
+// Ensure applies the policy, unless that succeeded within the last five minutes.
+func (i *Installer) Ensure(ctx context.Context, applier *apply.Applier, now time.Time) error {
+	if now.Sub(i.checkedAt) < checkInterval {
+		return nil
+	}
+	if err := applier.Apply(ctx, nil, Objects()...); err != nil {
+		return err
+	}
+	i.checkedAt = now
+	return nil
+}
 
 // Objects returns the ValidatingAdmissionPolicy and its binding. Defaults in atomic fields are set explicitly, so that
 // the objects compare equal to the stored ones.
@@ -57,11 +90,12 @@ func Objects() []client.Object {
 	}}
 }
 
+// writesTo matches all versions, which also spares the cluster from loading OpenAPI schemas to type-check the policy.
 func writesTo(group string, resources ...string) admissionv1.NamedRuleWithOperations {
 	return admissionv1.NamedRuleWithOperations{RuleWithOperations: admissionv1.RuleWithOperations{
 		Operations: []admissionv1.OperationType{admissionv1.Create, admissionv1.Update, admissionv1.Delete},
 		Rule: admissionv1.Rule{
-			APIGroups: []string{group}, APIVersions: []string{"v1"}, Resources: resources, Scope: new(admissionv1.AllScopes),
+			APIGroups: []string{group}, APIVersions: []string{"*"}, Resources: resources, Scope: new(admissionv1.AllScopes),
 		},
 	}}
 }

@@ -31,10 +31,12 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
+	"github.com/k0smotron/k0smotron/shared/nodepolicy"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
@@ -72,6 +74,13 @@ type ProbeTarget struct {
 	Health health.Target
 }
 
+// object returns the control plane as the subject of an Event.
+func (t ProbeTarget) object() client.Object {
+	return &controlplanev1.K0smotronControlPlane{ObjectMeta: metav1.ObjectMeta{
+		Namespace: t.ControlPlane.Namespace, Name: t.ControlPlane.Name, UID: t.UID,
+	}}
+}
+
 const (
 	// probeWorkers is the number of concurrent probes. An unreachable cluster occupies one for requestTimeout.
 	probeWorkers = 32
@@ -105,6 +114,7 @@ type probedCluster struct {
 	failures int
 	etcd     etcdProbe
 	monitor  health.Monitor
+	policy   nodepolicy.Installer
 	// restarts counts the occasions on which components were expected to restart. It invalidates a probe in progress.
 	restarts int
 }
@@ -120,6 +130,7 @@ func NewProber(options workload.DirectOptions, fieldOwner string) *Prober {
 	kinds.Add(configVersion().WithKind("ClusterConfig"), meta.RESTScopeNamespace)
 	kinds.Add(corev1.SchemeGroupVersion.WithKind("Event"), meta.RESTScopeNamespace)
 	health.AddKinds(kinds)
+	nodepolicy.AddKinds(kinds)
 	options.Mapper = kinds
 	return &Prober{
 		options: options, fieldOwner: fieldOwner, clusters: map[client.ObjectKey]*probedCluster{},
@@ -203,7 +214,7 @@ func (p *Prober) probe(ctx context.Context, key client.ObjectKey) time.Duration 
 	target, config, monitor, restarts := probed.target, probed.result.ConfigHash, probed.monitor, probed.restarts
 	p.mutex.Unlock()
 
-	result := p.probeAPIServer(ctx, target, &monitor)
+	result := p.probeAPIServer(ctx, target, &monitor, &probed.policy)
 	result.Etcd = probed.etcd.run(ctx, p.pods, target.Etcd)
 
 	p.mutex.Lock()
@@ -249,7 +260,9 @@ func (c *probedCluster) update(result state.Probe) bool {
 }
 
 // probeAPIServer uses a new connection, because an established one can keep working after the endpoint has changed.
-func (p *Prober) probeAPIServer(ctx context.Context, target ProbeTarget, monitor *health.Monitor) state.Probe {
+func (p *Prober) probeAPIServer(
+	ctx context.Context, target ProbeTarget, monitor *health.Monitor, policy *nodepolicy.Installer,
+) state.Probe {
 	if len(target.Kubeconfig) == 0 {
 		return state.Probe{}
 	}
@@ -268,6 +281,12 @@ func (p *Prober) probeAPIServer(ctx context.Context, target ProbeTarget, monitor
 		return result
 	}
 	result.ConfigHash = p.readConfigHash(probeCtx, cluster)
+	if target.Initialized {
+		applier := apply.New(cluster.Client, p.fieldOwner).WithObserver(p.Events.Observer(target.object(), nodepolicy.EventCause))
+		if err := policy.Ensure(probeCtx, applier, clock.RealClock{}.Now()); err != nil {
+			ctrl.LoggerFrom(ctx).Error(err, "Failed to apply the Node admission policy", "controlPlane", target.ControlPlane)
+		}
+	}
 	if err := p.checkComponents(ctx, target, cluster.Client, monitor); err != nil {
 		ctrl.LoggerFrom(ctx).V(2).Info("Failed to check components", "controlPlane", target.ControlPlane, "err", err.Error())
 	}
@@ -286,9 +305,7 @@ func (p *Prober) checkComponents(
 	defer cancel()
 	message, err := monitor.Unblock(ctx, cluster, now, p.fieldOwner)
 	if message != "" {
-		p.Events.Warning(ctx, &controlplanev1.K0smotronControlPlane{ObjectMeta: metav1.ObjectMeta{
-			Namespace: target.ControlPlane.Namespace, Name: target.ControlPlane.Name, UID: target.UID,
-		}}, health.UnblockedReason, message)
+		p.Events.Warning(ctx, target.object(), health.UnblockedReason, message)
 	}
 	return errors.Join(checkErr, err)
 }

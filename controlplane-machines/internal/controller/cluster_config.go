@@ -103,16 +103,12 @@ func (r *Reconciler) syncClusterConfig(ctx context.Context, o *observation, memo
 // reconcileNodePolicy applies the admission policy that limits what a worker's credentials can do.
 func (r *Reconciler) reconcileNodePolicy(ctx context.Context, o *observation) {
 	memory := r.memories.get(o.ControlPlane)
-	if o.k0s == nil || !o.State.HasClusterUID || o.now.Sub(memory.policyCheckedAt) < maintenanceInterval {
+	if o.k0s == nil || !o.State.HasClusterUID {
 		return
 	}
 	bounded, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 	defer cancel()
-	applier := r.workloadApplier(o).WithObserver(r.Events.Observer(o.ControlPlane, "restricts the credentials of Nodes"))
-	if err := applier.Apply(bounded, nil, nodepolicy.Objects()...); err != nil {
-		o.recordFailure(ctx, err)
-		return
-	}
-	memory.policyCheckedAt = o.now
+	applier := r.workloadApplier(o).WithObserver(r.Events.Observer(o.ControlPlane, nodepolicy.EventCause))
+	o.recordFailure(ctx, memory.policy.Ensure(bounded, applier, o.now))
 	r.memories.set(o.ControlPlane, memory)
 }

@@ -11,6 +11,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
+	"github.com/k0smotron/k0smotron/shared/nodepolicy"
 )
 
 // controlPlaneMemory is the state that is kept between reconciles of a control plane. It is discarded when the manager
@@ -22,11 +23,12 @@ type controlPlaneMemory struct {
 	watched    bool
 	components componentHistory
 	content    contentRead
-	// configCheckedAt and policyCheckedAt are when those objects in the workload cluster were last checked for drift.
-	configCheckedAt, policyCheckedAt time.Time
-	probe                            probeState
-	mismatch                         clusterMismatch
-	maintenance                      maintenanceResult
+	// configCheckedAt is when the ClusterConfig was last checked for drift.
+	configCheckedAt time.Time
+	policy          nodepolicy.Installer
+	probe           probeState
+	mismatch        clusterMismatch
+	maintenance     maintenanceResult
 	// statusSkipsLeft is how many more reconciles may skip the status update. It is zero until a full status has been
 	// written.
 	statusSkipsLeft int

@@ -15,6 +15,7 @@ import (
 	admissionv1 "k8s.io/api/admissionregistration/v1"
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
@@ -54,7 +55,10 @@ func servedKinds() []servedKind {
 	}
 }
 
-func (s servedKind) plural() string { return strings.ToLower(s.Kind) + "s" }
+func (s servedKind) plural() string {
+	resource, _ := meta.UnsafeGuessKindToResource(s.GroupVersionKind)
+	return resource.Resource
+}
 
 // base returns the URL path of the group and version.
 func (s servedKind) base() string {
