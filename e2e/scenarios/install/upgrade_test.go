@@ -150,6 +150,8 @@ func (s releaseServer) plannedUpgrades(t *testing.T) map[string]string {
 }
 
 func (s releaseServer) clusterctl(t *testing.T, arguments ...string) string {
+	// clusterctl checks cert-manager in a temporary namespace, and hangs if that of its last run is still terminating.
+	lab.Kubectl(t, "wait", "--for=delete", "namespace/cert-manager-test", "--timeout=2m")
 	output, err := command.Output(t.Context(), "env", slices.Concat([]string{"-i"}, s.Env, []string{
 		"NO_PROXY=" + layout.MgmtIP, "HOME=" + t.TempDir(), "KUBECONFIG=" + lab.Paths.Kubeconfig(),
 		"CLUSTERCTL_DISABLE_VERSIONCHECK=true",
