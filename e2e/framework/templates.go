@@ -13,7 +13,9 @@ import (
 
 const (
 	offlineDownload = `downloadURL: "http://` + machines.DownloadAddress + `/k0s-{version}-{arch}"`
-	offlineConfig   = `{spec: {network: {provider: custom}, workerProfiles: [{name: default, values: {failCgroupV1: false}}]}}`
+	// The machines share the host's disk, so the default eviction thresholds would depend on how full that disk is.
+	offlineConfig = `{spec: {network: {provider: custom}, workerProfiles: [{name: default, values: {
+		failCgroupV1: false, evictionHard: {memory.available: 100Mi}, imageGCHighThresholdPercent: 100}}]}}`
 )
 
 // offlineSpecs are merge patches for the spec of each kind. Keep "What is tested" in docs/quick-start.md in sync.
