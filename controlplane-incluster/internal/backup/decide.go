@@ -155,6 +155,8 @@ func blocker(s *state.State) string {
 		return "no etcd member is ready"
 	case servingRevision(s).Name == "":
 		return "the control plane pods have not been created"
+	case hasRestrictedRevision(s):
+		return "the pod template in Secret " + servingRevision(s).Name + " has privileges that the manager does not allow"
 	}
 	return ""
 }
@@ -227,6 +229,11 @@ func servingRevision(s *state.State) *corev1.Secret {
 		}
 	}
 	return &corev1.Secret{}
+}
+
+func hasRestrictedRevision(s *state.State) bool {
+	revision, err := desired.ReadRevision(servingRevision(s))
+	return err == nil && !s.AllowsTemplate(revision.Template)
 }
 
 // abortCause explains why the run must be abandoned, or returns "". An abandoned run has no result, so it starts again.

@@ -6,6 +6,7 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -57,12 +58,37 @@ func TestPatches_ForgedRevisionGainsNoPrivileges(t *testing.T) {
 	f.dataSource(f.databaseURL())
 	f.bringUpWithoutEtcd()
 	revision := f.revision()
-	env.Change(t, revision, func() {
-		const key = "template.json"
-		revision.Data[key] = bytes.Replace(revision.Data[key], []byte(`"spec":{`), []byte(`"spec":{"hostPID":true,`), 1)
-	})
+	env.Change(t, revision, func() { addHostPID(revision) })
 	f.reconcile()
 	assert.False(t, f.k0sPodSpec().HostPID)
+}
+
+func TestPatches_ForgedRevisionStartsNoBackup(t *testing.T) {
+	t.Parallel()
+	f := newBackupFixture(t, daily)
+	revision := f.revision()
+	require.NoError(t, env.Client.Delete(t.Context(), revision))
+	revision.ResourceVersion = ""
+	addHostPID(revision)
+	env.Create(t, revision)
+	f.step(24 * time.Hour)
+	f.reconcileBackups()
+	for _, job := range f.jobs() {
+		assert.False(t, job.Spec.Template.Spec.HostPID)
+	}
+}
+
+func addHostPID(revision *corev1.Secret) {
+	const key = "template.json"
+	revision.Data[key] = bytes.Replace(revision.Data[key], []byte(`"spec":{`), []byte(`"spec":{"hostPID":true,`), 1)
+}
+
+func TestPatches_ReportsPatchThatOnlyAppliesToPreview(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t).available()
+	f.change(specYAML(t, `patches: [{target: {kind: Deployment, component: cluster}, patch: {type: json,
+  content: "[{op: test, path: /spec/template/spec/containers/1/image, value: provider}]"}}]`))
+	assert.Contains(t, f.configurationProblem(), "spec.patches[0]")
 }
 
 func TestPatches_SetRolloutStrategy(t *testing.T) {

@@ -73,12 +73,7 @@ type rendering struct {
 
 // trustedRevision returns the running revision, or nil if its Secret was replaced to gain privileges.
 func trustedRevision(s *state.State) *desired.Revision {
-	running, live := s.K0s.Revision, s.K0s.Deployment
-	if running == nil || s.Provider.AllowUnsafePatches {
-		return running
-	}
-	privileges := desired.Privileges(running.Template)
-	if len(privileges) == 0 || live != nil && slices.Equal(privileges, desired.Privileges(live.Spec.Template)) {
+	if running := s.K0s.Revision; running != nil && s.AllowsTemplate(running.Template) {
 		return running
 	}
 	return nil

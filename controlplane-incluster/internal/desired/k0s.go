@@ -157,6 +157,9 @@ func (k K0s) relayHost() string {
 // Revision renders the pod template and its files, except for the etcd client certificate, which [Revision.Renewed] adds.
 func (k K0s) Revision(provider Provider, config k0sconfig.Config) (*Revision, error) {
 	text, err := k.configFile(config)
+	if err == nil {
+		err = k.checkPatches(provider, config)
+	}
 	if err != nil {
 		return nil, err
 	}

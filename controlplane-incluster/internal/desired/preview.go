@@ -86,6 +86,18 @@ func (p *Preview) add(
 	return patched, checkImages(template.Spec, *pod)
 }
 
+// checkPatches detects JSON patches that apply to the placeholders of the preview, but not to the real pod template.
+func (k K0s) checkPatches(provider Provider, config k0sconfig.Config) error {
+	patches := k.Settings.Patches
+	if !slices.ContainsFunc(patches, func(p controlplanev1.Patch) bool { return p.Patch.Type == controlplanev1.PatchTypeJSON }) {
+		return nil
+	}
+	unpatched := k
+	unpatched.Settings.Patches = nil
+	_, err := (&patcher{patches: patches}).workload(RoleControlPlane, unpatched.template(provider, config))
+	return err
+}
+
 // checkImages rejects patches that would make spec.version or spec.storage.etcd.image ineffective, and bypass their rules.
 func checkImages(original, patched corev1.PodSpec) error {
 	for name, fields := range map[string]string{

@@ -3,6 +3,8 @@
 package state
 
 import (
+	"slices"
+
 	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -20,6 +22,14 @@ type Settings struct {
 	// MountCopies are the copies of mounts for all revisions.
 	MountCopies     []corev1.Secret
 	ManifestsSecret *corev1.Secret
+}
+
+// AllowsTemplate reports whether pods may be created from the template in a revision Secret, which any user who can write
+// Secrets could have replaced. Privileges that the Deployment already has are tolerated.
+func (s *State) AllowsTemplate(template corev1.PodTemplateSpec) bool {
+	privileges, live := desired.Privileges(template), s.K0s.Deployment
+	return s.Provider.AllowUnsafePatches || len(privileges) == 0 ||
+		live != nil && slices.Equal(privileges, desired.Privileges(live.Spec.Template))
 }
 
 // PodSettings returns the pod settings of the spec. While they are rejected, it omits those that can grant privileges.
