@@ -36,6 +36,9 @@ func TestLinks_ResolveToHeadings(t *testing.T) {
 		}
 		page, anchor, found := strings.Cut(strings.TrimPrefix(link, "BaseURL"), "/#")
 		require.True(t, found, `%s must have the form BaseURL + "<page>/#<anchor>"`, link)
+		if page == "troubleshooting" {
+			page += "/README"
+		}
 		assert.Contains(t, anchors(read(t, "docs/"+page+".md")), anchor, "anchors of docs/%s.md", page)
 	}
 }
