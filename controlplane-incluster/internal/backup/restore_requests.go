@@ -17,8 +17,8 @@ import (
 // when that outage ends for any reason. The catalog retains the result, so the request cannot apply to a later outage.
 
 const (
-	// requestTTL limits the age of a new request. An older one, such as a request that was created while the Cluster was
-	// paused, may predate the outage.
+	// requestTTL limits the time until a restore starts. After a longer delay, such as a pause of the Cluster, the request
+	// may predate the outage.
 	requestTTL = 10 * time.Minute
 
 	etcdIsHealthy = "etcd was healthy, and a restore never overwrites a working cluster"
@@ -52,17 +52,19 @@ func planRequests(s *state.State, p *plan.Plan, current *Restore) bool {
 // cancelCause explains why the active request must not continue, or returns "".
 func cancelCause(s *state.State, current *Restore) string {
 	active := s.Backup.Restores.Active()
-	exists := slices.ContainsFunc(s.Backup.RestoreRequests, func(object controlplanev1.K0smotronRestore) bool {
+	i := slices.IndexFunc(s.Backup.RestoreRequests, func(object controlplanev1.K0smotronRestore) bool {
 		return object.Name == active.Name && object.UID == active.UID
 	})
 	switch {
 	case !active.Active():
-	case !exists:
+	case i < 0:
 		return "the K0smotronRestore was deleted before the restore finished"
 	case current == nil || !s.Initialized():
 		return "the control plane no longer had spec.backup or no longer needed the snapshot"
 	case s.ScaledToZero() && current.Target == nil:
 		return isStopped
+	case current.Target == nil && s.Now.Sub(s.Backup.RestoreRequests[i].CreationTimestamp.Time) > requestTTL:
+		return "the restore could not start within " + requestTTL.String()
 	}
 	return ""
 }

@@ -336,3 +336,18 @@ func TestBackup_ReportsStuckJob(t *testing.T) {
 	assert.Equal(t, f.stored, []string{f.controlPlane.Status.Backup.LastVerified.Name})
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
+
+func TestBackup_DoesNothingInCopiedNamespace(t *testing.T) {
+	t.Parallel()
+	original, f := newBackupFixture(t, daily), &backupFixture{fixture: newFixture(t, daily)}
+	for _, suffix := range []string{"identity", "backup-catalog"} {
+		secret := original.secret(suffix)
+		secret.ObjectMeta = metav1.ObjectMeta{Namespace: f.namespace, Name: secret.Name, Labels: secret.Labels}
+		env.Create(t, secret)
+	}
+	f.createLocation()
+	before := f.versions()
+	f.reconcileBackups()
+	assert.Empty(t, f.jobs())
+	assert.Equal(t, before, f.versions())
+}

@@ -85,13 +85,17 @@ func (r *backupReconcile) readHosted(ctx context.Context, controlPlane *controlp
 	s := &state.State{
 		Now: r.state.Now, Provider: r.Provider, ControlPlane: controlPlane, Cluster: &state.Cluster{Name: r.cluster.Name},
 	}
-	r.state.Hosted = s
 	for _, read := range []func(context.Context, *state.State) error{
-		r.readIdentity, r.readEtcd, r.readK0s, r.readLocation, r.readRun,
+		r.readCopy, r.readIdentity, r.readEtcd, r.readK0s, r.readLocation, r.readRun,
 	} {
 		if err := read(ctx, s); err != nil {
 			return err
 		}
+	}
+	if detectCopiedChildren(s); s.CopyOf != "" {
+		r.state.Inactive = "the control plane is a copy of another cluster's control plane"
+	} else {
+		r.state.Hosted = s
 	}
 	return nil
 }

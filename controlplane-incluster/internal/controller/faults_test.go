@@ -257,10 +257,13 @@ func normalize(object *unstructured.Unstructured) {
 // revisionName matches the hash in the name of a revision, which depends on random keys.
 var revisionName = regexp.MustCompile(`-k0s-[0-9a-f]{10}$`)
 
+// snapshotDirName matches the hash in the path of a snapshot, which depends on the CA.
+var snapshotDirName = regexp.MustCompile(`/[0-9a-f]{10}/`)
+
 func maskHashes(value any) any {
 	switch v := value.(type) {
 	case string:
-		return revisionName.ReplaceAllString(v, "-k0s-<random>")
+		return revisionName.ReplaceAllString(snapshotDirName.ReplaceAllString(v, "/<random>/"), "-k0s-<random>")
 	case []any:
 		for i := range v {
 			v[i] = maskHashes(v[i])

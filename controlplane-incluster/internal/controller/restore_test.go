@@ -323,16 +323,17 @@ func TestRestore_NeverAppliesToLaterOutage(t *testing.T) {
 	request("recovered", controlplanev1.RestoringReason)
 	f.runEtcd(1)
 	f.reconcile()
+	f.runEtcd(0)
+	request("delayed", controlplanev1.RestoringReason)
 	f.requestRestore("unobserved", "tiger/1.db")
 
-	f.runEtcd(0)
 	f.step(time.Hour)
 	for _, loseCatalog := range []bool{false, true} {
 		if loseCatalog {
 			require.NoError(t, env.Client.Delete(t.Context(), f.secret("backup-catalog")))
 			f.reconcileBackups()
 		}
-		for _, name := range []string{"unobserved", "healthy", "canceled", "replaced", "recovered"} {
+		for _, name := range []string{"unobserved", "delayed", "healthy", "canceled", "replaced", "recovered"} {
 			assert.Equal(t, controlplanev1.SkippedReason, f.restoreReason(name), name)
 			f.deleteRestore(name)
 			request(name, controlplanev1.SkippedReason)
