@@ -86,6 +86,7 @@ nav:
     - Networking: machines/networking.md
     - Configuration: machines/configuration.md
     - Operations: machines/operations.md
+    - machines/deletion.md
     - machines/etcd.md
     - machines/safety.md
     - machines/controllers-without-a-node.md

@@ -3,6 +3,7 @@
 package contract
 
 import (
+	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -45,6 +46,14 @@ const (
 	// CreatedAtAnnotation on a Machine is its original creation time in RFC 3339 format, from which certificate expiry is
 	// computed. clusterctl move resets creationTimestamp.
 	CreatedAtAnnotation = "k0smotron.io/created-at"
+	// OriginAnnotation on a K0sControlPlane, its Machines and its recovery Secret is "<namespace>/<name>/<UID>" of the
+	// Cluster for which the object was created. Another UID indicates a restore or a move, and another namespace a copy.
+	OriginAnnotation = "k0smotron.io/origin"
+	// IgnoreEndpointConflictAnnotation is set by the user on a K0sControlPlane to initialize a cluster although another
+	// TLS server responds at its endpoint.
+	IgnoreEndpointConflictAnnotation = "k0smotron.io/ignore-endpoint-conflict"
+	// RecoveryFinalizer keeps the recovery Secret of a Cluster until the CAs in it are no longer needed.
+	RecoveryFinalizer = "k0smotron.io/recovery"
 	// ReplacementsAnnotation on a Machine that replaces a failed Machine is the number of consecutive replacements.
 	ReplacementsAnnotation = "k0smotron.io/replacements"
 	// JoinRevokedAnnotation is set on a Machine that is deleted before it has joined etcd. Its value is the time at which
@@ -75,6 +84,13 @@ const (
 // bootstrap provider acquires this lock before creating the first controller's bootstrap data. The Cluster owns the
 // lock, so the two are moved and deleted together.
 func InitLockName(cluster string) string { return cluster + suffixInitLock }
+
+// RecoverySecretType distinguishes the recovery Secret from an unrelated Secret with the same name.
+const RecoverySecretType corev1.SecretType = "k0smotron.io/recovery"
+
+// RecoverySecretName returns the name of the Secret that contains a copy of the CAs and the identity of a cluster on
+// Machines.
+func RecoverySecretName(cluster string) string { return cluster + "-k0s-recovery" }
 
 // IsControlPlaneMachine reports whether the Machine has the control plane label, with any value.
 func IsControlPlaneMachine(machine *clusterv1.Machine) bool {

@@ -24,7 +24,7 @@ func CheckSource(ctx context.Context, reader client.Reader, secret *corev1.Secre
 	switch {
 	case key == corev1.TLSCertKey || key == corev1.ServiceAccountRootCAKey:
 		return nil
-	case metav1.HasLabel(secret.ObjectMeta, RoleLabel),
+	case metav1.HasLabel(secret.ObjectMeta, RoleLabel), secret.Type == RecoverySecretType,
 		secret.Type == clusterv1.ClusterSecretType && (secret.Data["format"] != nil || secret.Data["token-secret"] != nil):
 		return ErrClusterCredential
 	}

@@ -8,4 +8,10 @@ const (
 	MachinesDatabaseChanged = BaseURL + "troubleshooting/machines/#database-changed"
 	// MachinesNoMachinesLeft explains how to recover an initialized control plane that has no Machines.
 	MachinesNoMachinesLeft = BaseURL + "troubleshooting/machines/#no-machines-left"
+	// MachinesMissing explains how to recover controllers that are running without Machines.
+	MachinesMissing = BaseURL + "disaster-recovery/#controllers-without-machines"
+	// MachinesCopied explains how to remove or activate a copy of a control plane in another namespace.
+	MachinesCopied = BaseURL + "disaster-recovery/#copies-of-a-cluster-on-machines"
+	// MachinesDeletion explains how to delete, rename and recreate a K0sControlPlane.
+	MachinesDeletion = BaseURL + "machines/deletion/#deleting-a-k0scontrolplane"
 )

@@ -97,6 +97,14 @@ const (
 	EndpointKnownReason = "EndpointKnown"
 	// ClusterMismatchReason means that a different cluster responds at the endpoint.
 	ClusterMismatchReason = "ClusterMismatch"
+	// EndpointConflictReason means that a server with another CA responds at the endpoint of a new control plane.
+	EndpointConflictReason = "EndpointConflict"
+	// CopiedReason means that the control plane was copied from another namespace and is not reconciled.
+	CopiedReason = "Copied"
+	// NotReferencedReason means that the Cluster references another control plane.
+	NotReferencedReason = "NotReferenced"
+	// DeletionBlockedReason means that the control plane was deleted, but its Cluster still needs the Machines.
+	DeletionBlockedReason = "DeletionBlocked"
 	// EndpointChangedReason means that the endpoint in the Cluster differs from the endpoint that the machines use.
 	EndpointChangedReason = "EndpointChanged"
 	// NotReachableReason means that the cluster is running, but the endpoint accepts no new connections.

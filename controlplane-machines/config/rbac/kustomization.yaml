@@ -4,3 +4,4 @@ resources:
 - role.yaml
 - role_binding.yaml
 - own_namespace_role.yaml
+- aggregated_role.yaml

@@ -64,7 +64,14 @@ rules:
   verbs:
   - get
   - list
+  - patch
   - watch
+- apiGroups:
+  - cluster.x-k8s.io
+  resources:
+  - clusters/finalizers
+  verbs:
+  - update
 - apiGroups:
   - cluster.x-k8s.io
   resources:

@@ -33,8 +33,8 @@ patches:
     - op: add
       path: /webhooks/1/matchConditions
       value:
-      - name: spec-is-new
-        expression: request.operation == 'CREATE' || object.spec != oldObject.spec
+      - name: spec-is-new-or-deleted
+        expression: request.operation != 'UPDATE' || object.spec != oldObject.spec
     - op: test
       path: /webhooks/2/name
       value: validate.k0scontrolplanetemplate.controlplane.cluster.x-k8s.io

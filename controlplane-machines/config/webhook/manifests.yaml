@@ -66,6 +66,7 @@ webhooks:
     operations:
     - CREATE
     - UPDATE
+    - DELETE
     resources:
     - k0scontrolplanes
   sideEffects: None

@@ -7,6 +7,7 @@ import (
 	"slices"
 	"time"
 
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -15,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
+	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 const (
@@ -72,12 +74,11 @@ func (o *observation) hasHealthyController() bool {
 // observeLive returns a copy of o with the Machines read from the API server. Before a member is removed, it also
 // rereads the EtcdMembers, because another member may be leaving.
 func (r *Reconciler) observeLive(ctx context.Context, o *observation) (*observation, error) {
-	machines, _, err := listMachines(ctx, r.Live, o)
+	live := *o
+	err := live.readMachines(ctx, r.Live)
 	if err != nil {
 		return nil, err
 	}
-	live := *o
-	live.machines = machines
 	if o.Action.Kind == decide.RequestLeave || o.Action.Kind == decide.Evict {
 		bounded, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 		defer cancel()
@@ -141,8 +142,15 @@ func sameAction(a, b decide.Action) bool {
 	return a == b
 }
 
-// isCacheCurrent reports whether the cached control plane matches the one in the API server.
+// isCacheCurrent reports whether the cached control plane matches the one in the API server, and whether the Cluster
+// has neither been paused nor switched to another control plane.
 func (r *Reconciler) isCacheCurrent(ctx context.Context, o *observation) (bool, error) {
+	cluster := &clusterv1.Cluster{}
+	if _, err := lookup(ctx, r.Live, o.clusterKey(), cluster); err != nil || cluster.UID != o.Cluster.UID ||
+		cluster.Spec.ControlPlaneRef != o.Cluster.Spec.ControlPlaneRef ||
+		len(contract.PauseCauses(cluster, o.ControlPlane)) > 0 {
+		return false, err
+	}
 	live := &controlplanev1.K0sControlPlane{}
 	exists, err := lookup(ctx, r.Live, client.ObjectKeyFromObject(o.ControlPlane), live)
 	if err != nil {

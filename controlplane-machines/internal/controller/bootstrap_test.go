@@ -80,7 +80,7 @@ func TestReconcile_UnusableBootstrapProvider(t *testing.T) {
 			f.settled()
 			f.requireCondition(controlplanev1.BootstrapProviderReadyCondition, metav1.ConditionTrue)
 			f.reconciler = f.newReconciler(withConfigCRD(tc.change))
-			require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+			f.deleteCluster()
 			f.finishDeletion()
 		})
 	}

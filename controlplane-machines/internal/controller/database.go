@@ -114,7 +114,7 @@ func (r *Reconciler) databaseOf(ctx context.Context, of *controlplanev1.K0sContr
 // hasPrecedence reports whether other keeps a database that both control planes specify, because it has Machines or is
 // older.
 func hasPrecedence(other, own *controlplanev1.K0sControlPlane) bool {
-	if other.UID == own.UID {
+	if other.UID == own.UID || other.Namespace == own.Namespace && clusterName(other) == clusterName(own) {
 		return false
 	}
 	age := other.CreationTimestamp.Compare(own.CreationTimestamp.Time)

@@ -67,7 +67,7 @@ func TestReconcile_RejectsSharedDatabase(t *testing.T) {
 
 			first.controlPlane.Finalizers = nil
 			require.NoError(t, env.Client.Update(t.Context(), first.controlPlane))
-			require.NoError(t, env.Client.Delete(t.Context(), first.controlPlane))
+			first.deleteCluster()
 			copied.until("a Machine", func() bool { return len(copied.names()) == 1 })
 		})
 	}

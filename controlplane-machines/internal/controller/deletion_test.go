@@ -253,7 +253,7 @@ func TestReconcile_DeletionWaitsOnlyForWorkers(t *testing.T) {
 	names := f.names()
 	worker := testenv.Machine(f.namespace, "worker")
 	env.Create(t, worker)
-	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.deleteCluster()
 	f.step()
 	f.step()
 	assert.Equal(t, controlplanev1.WaitingForWorkersDeletionReason,
@@ -269,6 +269,16 @@ func TestReconcile_DeletionWaitsOnlyForWorkers(t *testing.T) {
 	}
 	env.Get(t, f.cluster)
 	f.finishDeletion()
+}
+
+// deleteCluster starts the deletion of the Cluster, and deletes the control plane as Cluster API does.
+func (f *fixture) deleteCluster() {
+	f.t.Helper()
+	if !f.gone(f.cluster) {
+		env.Change(f.t, f.cluster, func() { f.cluster.Finalizers = []string{clusterv1.ClusterFinalizer} })
+		require.NoError(f.t, env.Client.Delete(f.t.Context(), f.cluster))
+	}
+	require.NoError(f.t, env.Client.Delete(f.t.Context(), f.controlPlane))
 }
 
 // finishDeletion reconciles until the deleted control plane is gone.
@@ -298,7 +308,7 @@ func TestReconcile_DeletionBeforeFirstMachine(t *testing.T) {
 			f.controlPlane.Finalizers = []string{controlplanev1.ControlPlaneFinalizer}
 			require.NoError(t, env.Client.Update(t.Context(), f.controlPlane))
 			prepare(f)
-			require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+			f.deleteCluster()
 			f.finishDeletion()
 			assert.Empty(t, f.names())
 		})
@@ -318,6 +328,10 @@ func (f *fixture) createPartialMachine() {
 		clusterv1.TemplateClonedFromNameAnnotation:      template,
 		clusterv1.TemplateClonedFromGroupKindAnnotation: "TestMachineTemplate.infrastructure.cluster.x-k8s.io",
 	})
+	infra.SetOwnerReferences([]metav1.OwnerReference{{
+		APIVersion: controlplanev1.GroupVersion.String(), Kind: "K0sControlPlane",
+		Name: f.controlPlane.Name, UID: f.controlPlane.UID,
+	}})
 	env.Create(f.t, infra)
 }
 

@@ -4,12 +4,19 @@ package controller
 
 import (
 	"context"
+	"crypto/tls"
+	"errors"
 	"time"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
 const (
@@ -78,4 +85,30 @@ func (r *Reconciler) probeEndpoint(
 		o.requeueAfter(probeRetryInterval)
 	}
 	return failed
+}
+
+// conflictGracePeriod is how long another server must be absent from the endpoint before a cluster is initialized.
+const conflictGracePeriod = 2 * time.Minute
+
+// checkEndpointConflict blocks the first Machine if readErr shows a server with another CA at the endpoint. That is
+// usually this cluster, after the management cluster has lost its CAs. It returns the time of the last conflict.
+func (o *observation) checkEndpointConflict(readErr error, last time.Time) time.Time {
+	if readErr == nil || state.RecordedClusterUID(o.ControlPlane, o.Cluster) != "" ||
+		len(o.machines) > 0 && !state.IsRestored(o.Cluster, o.machines...) ||
+		metav1.HasAnnotation(o.ControlPlane.ObjectMeta, contract.IgnoreEndpointConflictAnnotation) {
+		return time.Time{}
+	}
+	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](readErr); untrusted {
+		last = o.now
+	}
+	if o.now.Sub(last) < conflictGracePeriod {
+		o.EndpointConflict = report.Problem{
+			Reason: controlplanev1.EndpointConflictReason,
+			Message: "A server that the cluster's CA does not verify responds at " + o.serverURL() + ", so a new Machine " +
+				"could start a second cluster there. If that server is this cluster, pause the Cluster and see " +
+				docs.MachinesMissing + ". If it is not an API server, annotate the K0sControlPlane with " +
+				contract.IgnoreEndpointConflictAnnotation,
+		}
+	}
+	return last
 }

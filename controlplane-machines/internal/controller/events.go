@@ -15,6 +15,9 @@ import (
 // the kind and the operation, as in SecretCreated.
 const (
 	eventMachineCreated         = "MachineCreated"
+	eventMachineAdopted         = "MachineAdopted"
+	eventIdentityRestored       = "IdentityRestored"
+	eventCopyQuarantined        = "CopyQuarantined"
 	eventMachineDeleted         = "MachineDeleted"
 	eventMachineRemediated      = "MachineRemediated"
 	eventMachineReleased        = "MachineReleased"

@@ -5,6 +5,7 @@ package controller
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"maps"
 	"net"
@@ -105,6 +106,9 @@ func (o *observation) readConfiguration() {
 	if running := o.oldestConfig(); err == nil && running != nil && o.everInitialized() {
 		err = desired.CheckImmutable(running, configuration)
 	}
+	if err == nil && k0sconfig.ManagesEtcd(configuration.Document) != o.managesEtcd() {
+		err = errors.New("spec.k0sConfigSpec.k0s.spec.storage differs from the storage of the existing cluster; revert it")
+	}
 	fingerprint := ""
 	if err == nil {
 		inputs := []any{configuration.ClusterWide, state.RecordedClusterUID(o.ControlPlane, o.Cluster)}
@@ -168,7 +172,7 @@ func (r *Reconciler) readConfigs(ctx context.Context, o *observation) error {
 		return fmt.Errorf("watching K0sControllerConfigs: %w", err)
 	}
 	list := &bootstrapv1.K0sControllerConfigList{}
-	err := r.Client.List(ctx, list, client.InNamespace(o.ControlPlane.Namespace), client.MatchingLabels(o.ownLabels()))
+	err := listForCluster(ctx, r.Client, list, o, client.HasLabels{clusterv1.MachineControlPlaneNameLabel})
 	if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
 		o.Bootstrap = report.Problem{
 			Reason: controlplanev1.NotInstalledReason, Message: "Waiting for the K0sControllerConfig API to be served",
@@ -198,7 +202,7 @@ func (r *Reconciler) readInfrastructure(ctx context.Context, o *observation) err
 		}
 		list := &unstructured.UnstructuredList{}
 		list.SetGroupVersionKind(gvk)
-		err = r.Client.List(ctx, list, client.InNamespace(o.ControlPlane.Namespace), client.MatchingLabels(o.ownLabels()))
+		err = listForCluster(ctx, r.Client, list, o, client.HasLabels{clusterv1.MachineControlPlaneNameLabel})
 		if meta.IsNoMatchError(err) || apierrors.IsNotFound(err) {
 			continue
 		}

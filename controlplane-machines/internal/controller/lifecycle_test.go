@@ -51,7 +51,7 @@ func TestReconcile_SingleReplicaLifecycle(t *testing.T) {
 	f.deleteControlPlane()
 }
 
-// checkSecrets verifies that all Secrets exist and are owned by the control plane.
+// checkSecrets verifies that all Secrets exist and are owned by the Cluster.
 func (f *fixture) checkSecrets() {
 	f.t.Helper()
 	names := []string{contract.KubeconfigName(f.cluster.Name), contract.JoinInfoName(f.cluster.Name)}
@@ -60,7 +60,7 @@ func (f *fixture) checkSecrets() {
 	}
 	for _, name := range names {
 		secret := get(f, name, &corev1.Secret{})
-		assert.True(f.t, metav1.IsControlledBy(secret, f.controlPlane), name)
+		assert.True(f.t, metav1.IsControlledBy(secret, f.cluster), name)
 		assert.Equal(f.t, f.cluster.Name, secret.Labels[clusterv1.ClusterNameLabel], name)
 	}
 }
@@ -68,7 +68,7 @@ func (f *fixture) checkSecrets() {
 // deleteControlPlane deletes the control plane and waits until it is gone.
 func (f *fixture) deleteControlPlane() {
 	f.t.Helper()
-	require.NoError(f.t, env.Client.Delete(f.t.Context(), f.controlPlane))
+	f.deleteCluster()
 	for range 20 {
 		if f.gone(f.controlPlane.DeepCopy()) {
 			break
@@ -394,6 +394,9 @@ func TestReconcile_DoesNotRegenerateMissingCA(t *testing.T) {
 	f := newFixture(t).settled()
 	before := f.names()
 	ca := get(f, pki.KubernetesCA.SecretName(f.cluster.Name), &corev1.Secret{})
+	recovery := get(f, contract.RecoverySecretName(f.cluster.Name), &corev1.Secret{})
+	env.Change(t, recovery, func() { recovery.Finalizers = nil })
+	require.NoError(t, env.Client.Delete(t.Context(), recovery))
 	require.NoError(t, env.Client.Delete(t.Context(), ca.DeepCopy()))
 	f.change(replicas(3))
 	for range 5 {

@@ -127,10 +127,11 @@ func (r *Reconciler) updateInPlace(ctx context.Context, o *observation, machine 
 }
 
 // applyMetadata applies spec.machineTemplate.metadata to a config or infrastructure machine. It skips the write if no
-// metadata is or was specified.
+// metadata is or was specified, unless the object has the label of a predecessor.
 func (r *Reconciler) applyMetadata(ctx context.Context, o *observation, live client.Object) error {
 	metadata := o.ControlPlane.Spec.MachineTemplate.ObjectMeta
-	if len(metadata.Labels)+len(metadata.Annotations) == 0 && !r.Metadata.HasApplied(live) {
+	if len(metadata.Labels)+len(metadata.Annotations) == 0 && !r.Metadata.HasApplied(live) &&
+		live.GetLabels()[clusterv1.MachineControlPlaneNameLabel] == contract.MachineNameValue(o.ControlPlane.Name) {
 		return nil
 	}
 	child := desired.Child{Kind: configKind(), Name: live.GetName()}
@@ -190,6 +191,13 @@ func (r *Reconciler) createMachine(ctx context.Context, o *observation) error {
 	hash, err := desired.InputsHash(desired.ConfigSpec(o.ControlPlane))
 	if err != nil {
 		return err
+	}
+	taken, err := lookup(ctx, r.Live, o.objectKey(o.Action.Machine), &clusterv1.Machine{})
+	if err != nil {
+		return err
+	}
+	if taken { // Another Machine has taken the name since it was reserved.
+		return r.reserveName(ctx, o)
 	}
 	if err := r.ensureInfraMachine(ctx, o); err != nil {
 		return err

@@ -33,6 +33,9 @@ func (r *Reconciler) checkMaintenance(ctx context.Context, o *observation) error
 	}
 	versions := []string{o.ControlPlane.ResourceVersion, o.Cluster.ResourceVersion, o.template.GetResourceVersion()}
 	names := []string{contract.KubeconfigName(o.Cluster.Name), contract.JoinInfoName(o.Cluster.Name)}
+	if o.State.HasClusterUID {
+		names = append(names, contract.RecoverySecretName(o.Cluster.Name))
+	}
 	for _, purpose := range o.purposes() {
 		names = append(names, purpose.SecretName(o.Cluster.Name))
 	}

@@ -147,19 +147,17 @@ func TestManager_ReactsToWatchEvents(t *testing.T) {
 	f.waitForCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
 	lines := counter.take()
 	t.Logf("%d requests up to Available, %d of them writes\n%s", len(lines), len(writes(lines)), strings.Join(lines, "\n"))
-	assert.LessOrEqual(t, len(writes(lines)), 40)
+	assert.LessOrEqual(t, len(writes(lines)), 42)
 	f.assertNoIdleRequests(counter)
 
 	ca := get(f, pki.KubernetesCA.SecretName(f.cluster.Name), &corev1.Secret{})
 	require.NoError(t, env.Client.Delete(t.Context(), ca.DeepCopy()))
-	f.waitForCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionFalse)
-	ca.ResourceVersion, ca.UID = "", ""
-	require.NoError(t, env.Client.Create(t.Context(), ca))
-	f.waitForCondition(controlplanev1.CertificatesAvailableCondition, metav1.ConditionTrue)
+	require.Eventually(t, func() bool { return !f.gone(ca.DeepCopy()) }, waitTimeout, 50*time.Millisecond)
+	assert.Equal(t, ca.Data, get(f, ca.Name, &corev1.Secret{}).Data)
 
 	worker := testenv.Machine(f.namespace, "worker")
 	env.Create(t, worker)
-	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.deleteCluster()
 	f.waitForCondition(controlplanev1.DeletingCondition, metav1.ConditionTrue)
 	require.NoError(t, env.Client.Delete(t.Context(), worker))
 	require.Eventually(t, func() bool { return f.gone(f.controlPlane.DeepCopy()) }, waitTimeout, 50*time.Millisecond)

@@ -29,6 +29,8 @@ type controlPlaneMemory struct {
 	probe           probeState
 	mismatch        clusterMismatch
 	maintenance     maintenanceResult
+	// conflictAt is when a server with another CA last responded at the endpoint.
+	conflictAt time.Time
 	// statusSkipsLeft is how many more reconciles may skip the status update. It is zero until a full status has been
 	// written.
 	statusSkipsLeft int

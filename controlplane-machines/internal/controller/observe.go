@@ -5,7 +5,6 @@ package controller
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -20,7 +19,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
-	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
@@ -43,6 +42,10 @@ type observation struct {
 	requeueDelay time.Duration
 	// triggeredReconcile is true if a write of this reconcile immediately triggers another one.
 	triggeredReconcile bool
+
+	// ownership contains the objects from which mode was selected.
+	ownership state.Ownership
+	mode      decide.Mode
 
 	// machines are sorted oldest first. infrastructure and configs include objects that have no Machine.
 	machines       []*clusterv1.Machine
@@ -78,10 +81,8 @@ type observation struct {
 	history state.History
 }
 
-// shouldReconcile reports whether the control plane has a Cluster, is its only control plane, and is not paused.
-func (o *observation) shouldReconcile() bool {
-	return o.Cluster != nil && o.Ownership.IsZero() && len(o.Paused) == 0
-}
+// shouldReconcile reports whether the control plane manages its cluster and is not paused.
+func (o *observation) shouldReconcile() bool { return o.mode == decide.Manage && len(o.Paused) == 0 }
 
 func (o *observation) deleting() bool { return !o.ControlPlane.DeletionTimestamp.IsZero() }
 
@@ -110,6 +111,7 @@ func (o *observation) recordFailure(ctx context.Context, err error) {
 func (o *observation) everInitialized() bool {
 	return o.ControlPlane.Initialized() || contract.ControlPlaneInitialized(o.Cluster) ||
 		state.RecordedClusterUID(o.ControlPlane, o.Cluster) != "" ||
+		state.IsRestored(o.Cluster, o.ControlPlane) || state.IsRestored(o.Cluster, o.machines...) ||
 		slices.ContainsFunc(o.machines, hasBootstrapData)
 }
 
@@ -123,20 +125,16 @@ const readTimeout = 20 * time.Second
 
 // observe performs all reads. Missing or invalid inputs are recorded in o instead of being returned as errors.
 func (r *Reconciler) observe(ctx context.Context, o *observation) error {
-	if err := r.findCluster(ctx, o); err != nil || o.Cluster == nil {
-		return err
-	}
-	o.Paused = contract.PauseCauses(o.Cluster, o.ControlPlane)
-	if len(o.Paused) > 0 {
-		return nil
-	}
 	bounded, cancel := context.WithTimeout(ctx, readTimeout)
 	defer cancel()
+	if err := r.readOwnership(bounded, o); err != nil || !o.shouldReconcile() {
+		return err
+	}
 	for _, read := range []func(context.Context, *observation) error{
-		r.readMachines, r.readInfrastructure, r.readBootstrap, r.readWorkers, r.readTemplate, r.readKubeconfig,
+		r.readInfrastructure, r.readBootstrap, r.readWorkers, r.readTemplate, r.readKubeconfig,
 		r.readContent,
 	} {
-		if err := read(bounded, o); err != nil || !o.Ownership.IsZero() {
+		if err := read(bounded, o); err != nil {
 			return err
 		}
 	}
@@ -147,77 +145,6 @@ func (r *Reconciler) observe(ctx context.Context, o *observation) error {
 	}
 	r.observeWorkload(ctx, o)
 	return r.checkMaintenance(ctx, o)
-}
-
-// findCluster reads the owning Cluster. Without a Cluster, a control plane can only be deleted.
-func (r *Reconciler) findCluster(ctx context.Context, o *observation) error {
-	cluster, err := contract.OwnerCluster(ctx, r.Client, o.ControlPlane)
-	wait, missing := errors.AsType[*conditions.WaitError](err)
-	switch {
-	case missing && o.deleting():
-		o.Cluster = placeholderCluster(o.ControlPlane)
-	case missing:
-		o.Ownership = report.Problem{Reason: wait.Reason, Message: wait.Message}
-	case err != nil:
-		return err
-	default:
-		o.Cluster = cluster
-	}
-	return nil
-}
-
-// placeholderCluster represents a deleted Cluster. Cleanup needs only its name.
-func placeholderCluster(controlPlane *controlplanev1.K0sControlPlane) *clusterv1.Cluster {
-	cluster := &clusterv1.Cluster{}
-	cluster.Namespace = controlPlane.Namespace
-	cluster.Name = controlPlane.Labels[clusterv1.ClusterNameLabel]
-	for _, owner := range controlPlane.OwnerReferences {
-		if owner.Kind == clusterv1.ClusterKind {
-			cluster.Name = cmp.Or(cluster.Name, owner.Name)
-		}
-	}
-	return cluster
-}
-
-func (r *Reconciler) readMachines(ctx context.Context, o *observation) error {
-	machines, foreign, err := listMachines(ctx, r.Client, o)
-	o.machines = machines
-	if len(foreign) > 0 && !o.deleting() {
-		o.Ownership = report.Problem{
-			Reason: controlplanev1.WaitingReason,
-			Message: "The Cluster has control plane Machines that this K0sControlPlane does not own; reconciliation " +
-				"resumes when they are removed: " + strings.Join(foreign, ", "),
-		}
-	}
-	return err
-}
-
-// listMachines returns the Machines of the control plane, oldest first, and the names of the Cluster's control plane
-// Machines that it does not own. Quorum cannot be evaluated safely while such Machines exist.
-func listMachines(
-	ctx context.Context, reader client.Reader, o *observation,
-) (machines []*clusterv1.Machine, foreign []string, err error) {
-	list := &clusterv1.MachineList{}
-	if err := listForCluster(
-		ctx,
-		reader,
-		list,
-		o,
-		client.UnsafeDisableDeepCopy,
-	); err != nil { // Avoid copying the workers.
-		return nil, nil, fmt.Errorf("listing Machines: %w", err)
-	}
-	for i := range list.Items {
-		switch machine := &list.Items[i]; {
-		case state.IsOwned(machine, o.ControlPlane):
-			machines = append(machines, machine.DeepCopy())
-		case contract.IsControlPlaneMachine(machine):
-			foreign = append(foreign, machine.Name)
-		}
-	}
-	slices.Sort(foreign)
-	slices.SortFunc(machines, compareAge)
-	return machines, foreign, nil
 }
 
 func compareAge(a, b *clusterv1.Machine) int {
@@ -244,7 +171,7 @@ func (r *Reconciler) readWorkers(ctx context.Context, o *observation) error {
 			return fmt.Errorf("listing Machines: %w", err)
 		}
 		for i := range machines.Items {
-			if m := &machines.Items[i]; !contract.IsControlPlaneMachine(m) && !state.IsOwned(m, o.ControlPlane) {
+			if !state.IsController(&machines.Items[i]) {
 				o.workers++
 			}
 		}

@@ -28,7 +28,7 @@ func TestRBAC_SufficientForLifecycle(t *testing.T) {
 	f.settled()
 	worker := testenv.Machine(f.namespace, "worker")
 	env.Create(t, worker)
-	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.deleteCluster()
 	f.step()
 	require.NoError(t, env.Client.Delete(t.Context(), worker))
 	f.finishDeletion()

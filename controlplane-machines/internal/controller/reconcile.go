@@ -4,7 +4,7 @@
 //
 // A reconcile has four phases:
 //
-//  1. Observe: read the management cluster (observe.go, inputs.go) and the workload cluster (workload.go).
+//  1. Observe: read the management cluster (ownership.go, inputs.go) and the workload cluster (workload.go).
 //  2. Maintain: update Secrets and existing Machines, even if the spec is invalid (secrets.go, machines.go).
 //  3. Act: execute one action (actions.go, etcd_members.go) and emit its Event (events.go).
 //  4. Report: compute the status (package report).
@@ -109,8 +109,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	return reconciliation.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
 		o := &observation{Input: report.Input{Params: desired.Params{ControlPlane: controlPlane}}, now: r.Clock.Now()}
 		err := r.observe(ctx, o)
-		if err == nil && o.shouldReconcile() {
-			err = r.maintainAndAct(ctx, o)
+		if err == nil {
+			err = r.act(ctx, o)
 		}
 		o.recordFailure(ctx, err)
 		if !r.skipStatusUpdate(o) {
@@ -151,8 +151,9 @@ func (r *Reconciler) maintainAndAct(ctx context.Context, o *observation) error {
 		return nil
 	case !finalized:
 		return r.Applier.EnsureFinalizer(ctx, o.ControlPlane, controlplanev1.ControlPlaneFinalizer)
-	case !o.deleting() && !o.Endpoint.IsZero():
-		return nil
+	}
+	if adopted, err := r.adoptMachines(ctx, o); adopted || err != nil || !o.deleting() && !o.Endpoint.IsZero() {
+		return err
 	}
 	for _, record := range []func(context.Context, *observation) (bool, error){
 		r.reconcileSecrets, r.recordIdentity, r.syncMachines, r.clearReservedName,
@@ -166,7 +167,7 @@ func (r *Reconciler) maintainAndAct(ctx context.Context, o *observation) error {
 		o.triggeredReconcile = false
 		return err
 	}
-	if acted, err := r.decideAndExecute(ctx, o); acted || err != nil {
+	if acted, err := r.decideAndExecute(ctx, o); acted || err != nil || o.Action.AwaitsRestore() {
 		o.triggeredReconcile = err == nil && o.Action.Kind == decide.Create
 		return err
 	}

@@ -12,6 +12,7 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
@@ -28,7 +29,7 @@ const failureRetryInterval = 15 * time.Second
 
 // reconcileSecrets maintains the CAs, the admin kubeconfig and the join Secret. It also adds the Cluster as an owner
 // of the machine template, so that the template is moved and deleted with the Cluster. Failures do not block an
-// initialized cluster.
+// initialized cluster. The Secrets belong to the Cluster, so that they outlive the control plane object.
 //
 // It returns true if the keys or the kubeconfig are new. The next reconcile then uses them to check for a running
 // cluster before it creates a Machine.
@@ -43,7 +44,7 @@ func (r *Reconciler) reconcileSecrets(ctx context.Context, o *observation) (bool
 		return true, err
 	}
 	if err == nil && o.Pairs != nil {
-		err = r.reconcileAccessSecrets(ctx, o)
+		err = errors.Join(r.reconcileRecoverySecret(ctx, o), r.reconcileAccessSecrets(ctx, o))
 	}
 	if err == nil && o.template != nil {
 		err = r.Applier.AddOwner(ctx, o.Cluster, o.template)
@@ -61,12 +62,15 @@ func (r *Reconciler) reconcileSecrets(ctx context.Context, o *observation) (bool
 }
 
 // reconcileCertificates generates the key pairs of a new cluster and validates existing ones. A pair that is missing
-// after initialization is never regenerated, because that would invalidate every certificate and token. In that case
-// no Machine is created or deleted, but health is still reported.
+// after initialization is never regenerated, because that would invalidate every certificate and token. If it cannot be
+// recovered, no Machine is created or deleted, but health is still reported.
 func (r *Reconciler) reconcileCertificates(ctx context.Context, o *observation) error {
 	store := pki.Store{Reader: r.Client, Live: r.Live, Writer: r.Applier, Issuer: r.Issuer}
 	purposes := o.purposes()
-	if err := store.Adopt(ctx, o.ControlPlane, o.clusterKey(), purposes...); err != nil {
+	if err := r.recoverPairs(ctx, o); err != nil {
+		return err
+	}
+	if err := store.Adopt(ctx, o.Cluster, o.clusterKey(), purposes...); err != nil {
 		return err
 	}
 	var err error
@@ -74,7 +78,7 @@ func (r *Reconciler) reconcileCertificates(ctx context.Context, o *observation) 
 		o.Pairs, err = store.Existing(ctx, o.clusterKey(), purposes...)
 	} else {
 		store.Writer = r.Applier.WithObserver(r.Events.Observer(o.ControlPlane, "key pair for the new cluster"))
-		o.Pairs, err = store.Ensure(ctx, o.ControlPlane, o.clusterKey(), purposes...)
+		o.Pairs, err = store.Ensure(ctx, o.Cluster, o.clusterKey(), purposes...)
 	}
 	if err == nil {
 		err = r.verifyKeys(ctx, o)
@@ -93,21 +97,30 @@ func (r *Reconciler) reconcileCertificates(ctx context.Context, o *observation) 
 // initialization.
 func (r *Reconciler) verifyKeys(ctx context.Context, o *observation) error {
 	recorded := strings.Fields(state.Recorded(o.ControlPlane, o.Cluster, contract.KeysAnnotation))
+	// A control plane that was recreated before a restore may have generated keys that no controller uses.
+	restored := state.IsRestored(o.Cluster, o.ControlPlane)
+	inUse := o.everInitialized() && (o.State.HasClusterUID || restored || !o.State.Restored)
 	keys := make([]string, 0, len(o.Pairs))
 	for _, purpose := range o.purposes() {
 		key := string(purpose) + "=" + o.Pairs[purpose].Fingerprint()
-		if o.everInitialized() && len(recorded) > 0 && !slices.Contains(recorded, key) {
+		if inUse && len(recorded) > 0 && !slices.Contains(recorded, key) {
 			return fmt.Errorf("secret %s: %w", purpose.SecretName(o.Cluster.Name), &pki.InvalidError{
 				Key:     pki.PrivateKeyKey,
 				Problem: "differs from the key that the cluster was initialized with",
 				Fix: "stop the tool that updates the Secret, such as a cert-manager Certificate with key rotation, and " +
-					"restore the Secret from a backup",
+					"restore the Secret from a backup, or delete it if Secret " + contract.RecoverySecretName(o.Cluster.Name) +
+					" exists",
 			})
 		}
 		keys = append(keys, key)
 	}
 	record := state.FormatRecord(o.Cluster, strings.Join(keys, " "))
-	return r.Applier.Annotate(ctx, o.ControlPlane, contract.KeysAnnotation, record)
+	return r.Applier.Edit(ctx, o.ControlPlane, func() {
+		metav1.SetMetaDataAnnotation(&o.ControlPlane.ObjectMeta, contract.KeysAnnotation, record)
+		if !restored {
+			metav1.SetMetaDataAnnotation(&o.ControlPlane.ObjectMeta, contract.OriginAnnotation, desired.Origin(o.Cluster))
+		}
+	})
 }
 
 // purposes returns the required key pairs. External storage needs no etcd CA.
@@ -121,7 +134,7 @@ func (r *Reconciler) reconcileAccessSecrets(ctx context.Context, o *observation)
 		return fmt.Errorf("reading the cluster CA: %w", err)
 	}
 	store := kubeconfig.Store{Reader: r.Client, Live: r.Live, Writer: r.Applier, Issuer: r.Issuer}
-	result, err := store.Ensure(ctx, o.ControlPlane, o.clusterKey(), ca, o.serverURL())
+	result, err := store.Ensure(ctx, o.Cluster, o.clusterKey(), ca, o.serverURL())
 	if err != nil {
 		return err
 	}
@@ -151,7 +164,7 @@ func (r *Reconciler) applyJoinSecret(ctx context.Context, o *observation, ca []b
 		return err
 	}
 	observer := r.Events.Observer(o.ControlPlane, "join information for new machines")
-	return r.Applier.WithObserver(observer).Apply(ctx, o.ControlPlane, join)
+	return r.Applier.WithObserver(observer).Apply(ctx, o.Cluster, join)
 }
 
 // serverURL returns the API server URL at the control plane endpoint.

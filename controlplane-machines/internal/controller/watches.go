@@ -83,10 +83,11 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, connections Connections,
 		For(&controlplanev1.K0sControlPlane{},
 			builder.WithPredicates(predicates.ResourceHasFilterLabel(mgr.GetScheme(), log, r.WatchFilter))).
 		Owns(&clusterv1.Machine{}).
+		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.forOwned)).
 		Watches(&clusterv1.Machine{}, handler.EnqueueRequestsFromMapFunc(r.forWorker),
 			builder.WithPredicates(onlyDeletions())).
 		Watches(&corev1.Secret{}, handler.EnqueueRequestsFromMapFunc(r.forSecret)).
-		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(forCluster)).
+		Watches(&clusterv1.Cluster{}, handler.EnqueueRequestsFromMapFunc(r.forAllOfCluster)).
 		WatchesMetadata(crdMetadata(""), handler.EnqueueRequestsFromMapFunc(r.forCRD)).
 		WatchesRawSource(connections.Source(forCluster)).
 		WithOptions(options).
@@ -95,7 +96,7 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, connections Connections,
 		return fmt.Errorf("building controller %s: %w", Kind, err)
 	}
 	r.Watcher = newWatcher(mgr, built, connections, r)
-	return nil
+	return r.setupRecoveryFinalizer(mgr, options)
 }
 
 // forCluster maps a Cluster to its control plane.
@@ -119,13 +120,24 @@ func (r *Reconciler) forWorker(ctx context.Context, object client.Object) []reco
 	})
 }
 
-// forSecret maps a Secret to the control planes that own it or use its certificates.
+// forSecret maps a Secret to the control planes that maintain it.
 func (r *Reconciler) forSecret(ctx context.Context, object client.Object) []reconcile.Request {
-	cluster := object.GetLabels()[clusterv1.ClusterNameLabel]
-	supplied := isCertificate(cluster, object.GetName())
-	return r.requests(ctx, object.GetNamespace(), func(controlPlane *controlplanev1.K0sControlPlane) bool {
-		return metav1.IsControlledBy(object, controlPlane) ||
-			supplied && controlPlane.Labels[clusterv1.ClusterNameLabel] == cluster
+	cluster, name := object.GetLabels()[clusterv1.ClusterNameLabel], object.GetName()
+	if !isCertificate(cluster, name) && name != contract.KubeconfigName(cluster) &&
+		name != contract.JoinInfoName(cluster) && name != contract.RecoverySecretName(cluster) {
+		return nil
+	}
+	return r.forClusterName(ctx, object.GetNamespace(), cluster)
+}
+
+// forAllOfCluster maps a Cluster to its control plane and to the predecessors of that control plane.
+func (r *Reconciler) forAllOfCluster(ctx context.Context, cluster client.Object) []reconcile.Request {
+	return r.forClusterName(ctx, cluster.GetNamespace(), cluster.GetName())
+}
+
+func (r *Reconciler) forClusterName(ctx context.Context, namespace, name string) []reconcile.Request {
+	return r.requests(ctx, namespace, func(controlPlane *controlplanev1.K0sControlPlane) bool {
+		return clusterName(controlPlane) == name
 	})
 }
 
@@ -137,15 +149,12 @@ func (r *Reconciler) forCRD(ctx context.Context, object client.Object) []reconci
 	return r.requests(ctx, metav1.NamespaceAll, func(*controlplanev1.K0sControlPlane) bool { return true })
 }
 
-// forOwned maps an object to the control plane in its control plane name label.
+// forOwned maps an object of a control plane Machine to all control planes of its Cluster, any of which may adopt it.
 func (r *Reconciler) forOwned(ctx context.Context, object client.Object) []reconcile.Request {
-	name, labeled := object.GetLabels()[clusterv1.MachineControlPlaneNameLabel]
-	if !labeled {
+	if _, labeled := object.GetLabels()[clusterv1.MachineControlPlaneNameLabel]; !labeled {
 		return nil
 	}
-	return r.requests(ctx, object.GetNamespace(), func(controlPlane *controlplanev1.K0sControlPlane) bool {
-		return contract.MachineNameValue(controlPlane.Name) == name
-	})
+	return r.forClusterName(ctx, object.GetNamespace(), object.GetLabels()[clusterv1.ClusterNameLabel])
 }
 
 func (r *Reconciler) requests(

@@ -8,6 +8,7 @@ import (
 	"errors"
 	"maps"
 	"slices"
+	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -22,6 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
+	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 // observeWorkload reads the k0s objects, builds the state and probes the endpoint. An unreachable cluster is not an
@@ -36,6 +38,7 @@ func (r *Reconciler) observeWorkload(ctx context.Context, o *observation) {
 			ctrl.LoggerFrom(ctx).V(2).Info("Workload cluster is unreachable", "error", err.Error())
 		}
 		o.k0s, o.usedKubeconfig = objects, o.access.Kubeconfig
+		memory.conflictAt = o.checkEndpointConflict(err, memory.conflictAt)
 	}
 	memory.components.observe(ctx, o)
 	memory.history = o.buildState(r.JoinTimeout)
@@ -94,7 +97,9 @@ func (o *observation) certificateValidities() map[string]time.Duration {
 // blockers returns the reasons why no Machine can be created or replaced.
 func (o *observation) blockers() []string {
 	var blockers []string
-	for _, problem := range []report.Problem{o.Bootstrap, o.Template, o.Configuration, o.EndpointChanged} {
+	for _, problem := range []report.Problem{
+		o.Bootstrap, o.Template, o.Configuration, o.EndpointChanged, o.EndpointConflict,
+	} {
 		if !problem.IsZero() {
 			blockers = append(blockers, problem.Message)
 		}
@@ -102,9 +107,13 @@ func (o *observation) blockers() []string {
 	return slices.Concat(blockers, o.missingContent, o.rejections)
 }
 
-// managesEtcd reports whether k0s runs etcd on the controllers. The storage type is immutable, so the spec is
-// authoritative.
+// managesEtcd reports whether k0s runs etcd on the controllers. The recorded keys take precedence, because the spec of
+// a new control plane for an existing cluster is not checked for immutable fields at admission.
 func (o *observation) managesEtcd() bool {
+	keys := state.Recorded(o.ControlPlane, o.Cluster, contract.KeysAnnotation)
+	if keys != "" && state.RecordedClusterUID(o.ControlPlane, o.Cluster) != "" {
+		return strings.Contains(keys, string(pki.EtcdCA)+"=")
+	}
 	document, err := k0sconfig.Parse(o.ControlPlane.Spec.K0sConfigSpec.K0s.Raw)
 	return err != nil || k0sconfig.ManagesEtcd(document)
 }
@@ -115,7 +124,8 @@ func (o *observation) shouldReadWorkload() bool {
 		return false
 	}
 	// A restored or recreated control plane can have a running cluster but no Machines.
-	return slices.ContainsFunc(o.machines, hasBootstrapData) || len(o.machines) == 0
+	return slices.ContainsFunc(o.machines, hasBootstrapData) || len(o.machines) == 0 ||
+		state.IsRestored(o.Cluster, o.machines...)
 }
 
 // readK0sObjects reads the k0s objects from the workload cluster, and stores the working connection in o.
@@ -137,7 +147,7 @@ func (r *Reconciler) readK0sObjects(
 		if err := o.checkCluster(objects.ClusterUID); err != nil {
 			return err
 		}
-		if slices.ContainsFunc(o.machines, state.NeedsMemberList) {
+		if state.NeedsMemberList(o.machines, objects.Members) {
 			if objects.List, err = reader.MemberList(ctx); err != nil {
 				return err
 			}

@@ -133,6 +133,7 @@ func TestReconcile_IgnoresCopiedAnnotations(t *testing.T) {
 
 	f := newFixture(t, quiet, func(c *controlplanev1.K0sControlPlane) {
 		c.Annotations = maps.Clone(copied.controlPlane.Annotations)
+		c.Annotations[contract.OriginAnnotation] = copied.namespace + "/another-name/1"
 	}).settled()
 	f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
 	_, found, err := unstructured.NestedBool(f.clusterConfig().Object, "spec", "telemetry", "enabled")

@@ -65,6 +65,11 @@ type Action struct {
 // ReservesName reports whether the action only reserves the name of the next Machine.
 func (a Action) ReservesName() bool { return a.Kind == Create && a.Machine == "" }
 
+// AwaitsRestore reports whether the action waits for lost Machines. The spec may then be outdated as well.
+func (a Action) AwaitsRestore() bool {
+	return a.Reason == ReasonMachinesMissing || a.Reason == ReasonMembersLost
+}
+
 // Mutates reports whether the action writes to a cluster.
 func (a Action) Mutates() bool { return a.Kind != Wait && a.Kind != Nothing && a.Kind != "" }
 
@@ -142,6 +147,8 @@ const (
 	ReasonConnectionDown = "ConnectionDown"
 	// ReasonOrphanedMember means that an etcd member has no Machine.
 	ReasonOrphanedMember = "OrphanedMember"
+	// ReasonMachinesMissing means that controllers or their objects exist without Machines.
+	ReasonMachinesMissing = "MachinesMissing"
 	// ReasonMachineDeleting means that a Machine is being deleted.
 	ReasonMachineDeleting = "MachineDeleting"
 	// ReasonWaitingForInitialization means that the first Machine has not started the cluster yet.

@@ -11,6 +11,7 @@
 //   - machine_deletion.go: when a deleted Machine may leave etcd and be terminated
 //   - scale.go: whether to add or remove a Machine, and which one
 //   - preflight.go: why scaling or a rollout must wait
+//   - missing_machines.go: controllers and etcd members that have no Machine
 //   - remediation.go: when an unhealthy Machine is replaced
 //
 // # Unreachable does not mean failed

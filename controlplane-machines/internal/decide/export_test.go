@@ -49,6 +49,16 @@ func Defects() map[string]Chain {
 			}
 			return resolveUnregistered(p, m)
 		}),
+		"TrustsBackupFromBeforeInitialization": withCheck("Certificates", func(p *plan) *Action {
+			p.Restored = false
+			return requireCertificates(p)
+		}),
+		"DeletesRestoredInfrastructure": withCheck("PartiallyCreated", func(p *plan) *Action {
+			if len(p.Unclaimed) > 0 {
+				return deleteAction(p.Unclaimed[0].Name, ReasonPartiallyCreated, "it has no Machine")
+			}
+			return deletePartial(p)
+		}),
 		"RetriesWithoutBackoff": withCheck("Remediation", func(p *plan) *Action {
 			p.Remediation.Last.Time = time.Time{}
 			return remediate(p)

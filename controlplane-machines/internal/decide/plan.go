@@ -98,7 +98,7 @@ func (p *plan) create() Action {
 	}
 	nameUsed := slices.ContainsFunc(p.Machines, func(m state.Machine) bool {
 		return m.Name == p.NextMachine && !m.IsPartial()
-	})
+	}) || slices.ContainsFunc(p.Unclaimed, func(child state.Unclaimed) bool { return child.Name == p.NextMachine })
 	if p.NextMachine == "" || nameUsed {
 		action.Message += "; reserving its name first"
 		return action

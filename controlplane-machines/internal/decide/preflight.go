@@ -4,17 +4,17 @@ package decide
 
 import (
 	"fmt"
+	"slices"
 	"strings"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
 // This file contains the preflight checks, which explain why no Machine is created or deleted. The first check that
 // returns an action ends the reconcile, and its message appears in the ScalingUp, ScalingDown or RollingOut condition.
-// The checks do not run if the control plane is paused, has no Cluster or usable endpoint, or if the Cluster has
-// Machines of another control plane.
+// The checks do not run if the control plane is paused, has no usable endpoint, or does not manage its Cluster
+// (ownership.go).
 
 // prerequisiteChecks run before the scale checks.
 func prerequisiteChecks() Chain {
@@ -44,6 +44,11 @@ func cleanupChecks() Chain {
 		{
 			Name: "PartiallyCreated", run: deletePartial,
 			Prevents: "a partially created machine is never deleted",
+		},
+		{
+			Name: "MissingMachines", run: requireAllMachines,
+			Prevents:    "Machines are created or deleted during an incomplete restore",
+			WaitReasons: []string{ReasonMachinesMissing},
 		},
 		{
 			Name: "Connection", run: requireConnection,
@@ -161,31 +166,6 @@ func requireConnection(p *plan) *Action {
 	return p.wait(ReasonConnectionDown, connectionDownMessage(p))
 }
 
-// removeOrphanedMembers removes failed etcd members that have no Machine. Any other orphaned member blocks changes,
-// because an operator may have joined it manually. The check is skipped if the cluster is not initialized or has no
-// Machines.
-func removeOrphanedMembers(p *plan) *Action {
-	if !p.MayBeInitialized() || !p.hasMachine() {
-		return nil
-	}
-	for i := range p.OrphanedMembers {
-		if m := &p.OrphanedMembers[i]; m.Membership == state.Left {
-			return memberAction(RemoveObjects, m, ReasonMemberLeft, "Deleting the k0s objects of controller "+m.Name+
-				", which has left etcd")
-		}
-		if m := &p.OrphanedMembers[i]; isRemovable(m) {
-			return memberAction(RequestLeave, m, ReasonOrphanedMember,
-				"Removing etcd member "+m.Name+" because it is down and has no Machine")
-		}
-	}
-	for i := range p.OrphanedMembers {
-		if m := &p.OrphanedMembers[i]; m.MayVote() {
-			return p.wait(ReasonOrphanedMember, orphanedMemberMessage(m))
-		}
-	}
-	return nil
-}
-
 // waitForDeletion blocks other changes while a Machine is being deleted, unless that Machine is waiting for its
 // replacement.
 func waitForDeletion(p *plan) *Action {
@@ -218,29 +198,9 @@ func waitForInitialization(p *plan) *Action {
 		m := p.machines[0]
 		return p.waitFor(p.JoinTimeLeft(m), ReasonWaitingForInitialization, p.initializingMessage(m))
 	case (p.MayBeInitialized() || p.Reachable) && len(p.machines)+len(p.pendingDeletions) == 0 && p.Etcd.Managed:
-		return p.wait(ReasonMembersLost, p.membersLostMessage())
+		return &Action{Kind: Wait, Reason: ReasonMembersLost, Message: p.membersLostMessage()}
 	default:
 		return nil
-	}
-}
-
-// membersLostMessage distinguishes a cluster that runs without Machines, as after a restore of an old management
-// cluster backup, from one whose data may be lost. A new Machine can join neither, because the bootstrap provider
-// finds members through their Machines.
-func (p *plan) membersLostMessage() string {
-	const restore = "Do not delete this Cluster or its etcd members. Restore a management cluster backup that " +
-		"contains the Machines"
-	switch {
-	case p.Reachable && p.HasClusterUID:
-		return "The cluster is running, but none of its controllers has a Machine. " + restore
-	case p.Reachable:
-		return "A cluster with the same CAs already responds at the endpoint, but none of its controllers " +
-			"has a Machine. " + restore + ". If it is a different cluster, remove it from the endpoint"
-	default:
-		return "No Machine is left and the API server is unreachable; a new Machine would start an empty cluster. If " +
-			"controllers are still running, restore a management cluster backup that contains their Machines. Otherwise " +
-			"the data is lost. Delete this Cluster in that case, and recreate it without the K0sControlPlane annotations " +
-			contract.ClusterUIDAnnotation + " and " + contract.KeysAnnotation + ". See " + docs.MachinesNoMachinesLeft
 	}
 }
 
@@ -281,10 +241,14 @@ func requireHealthyMembers(p *plan) *Action {
 // requireNoBlockers blocks the creation of Machines, and deletions that would need a replacement. Scaling down is
 // allowed.
 func requireNoBlockers(p *plan) *Action {
-	if len(p.Blockers) == 0 || p.intent == noChange || p.intent == removeMachine && len(p.machines) > p.Replicas {
+	blockers := p.Blockers
+	if p.VersionSkew != "" {
+		blockers = append(slices.Clone(blockers), p.VersionSkew)
+	}
+	if len(blockers) == 0 || p.intent == noChange || p.intent == removeMachine && len(p.machines) > p.Replicas {
 		return nil
 	}
-	return p.wait(ReasonCreationBlocked, "Cannot create or replace Machines: "+strings.Join(p.Blockers, "; "))
+	return p.wait(ReasonCreationBlocked, "Cannot create or replace Machines: "+strings.Join(blockers, "; "))
 }
 
 // connectionDownMessage adds advice if a new controller with external storage may have failed to start. That looks the
@@ -297,6 +261,9 @@ func connectionDownMessage(p *plan) string {
 				" does not start, replace it: " + deleteCommand(m)
 		}
 	}
+	if p.Restored && p.LastReachable.IsZero() {
+		return message + "; if the Cluster was just restored from a backup, see " + docs.MachinesMissing
+	}
 	return message
 }
 
@@ -305,9 +272,8 @@ func connectionDownMessage(p *plan) string {
 func (p *plan) initializingMessage(m *state.Machine) string {
 	if p.Reachable && len(p.OrphanedMembers) > 0 {
 		return "A cluster with the same CAs already responds at the endpoint, so Machine " + m.Name +
-			" will not initialize a new one. If that cluster belongs to this control plane, delete that Machine and " +
-			"restore a management cluster backup that contains the original Machines. Otherwise, remove that cluster " +
-			"from the endpoint"
+			" will not initialize a new one. If that cluster belongs to this control plane, delete that Machine, " +
+			"pause the Cluster and restore the original Machines. Otherwise, remove that cluster from the endpoint"
 	}
 	if !p.isOverdue(m) {
 		return "Machine " + m.Name + " is initializing the cluster"
@@ -323,7 +289,7 @@ func (p *plan) joiningMessage(m *state.Machine) string {
 		return "Machine " + m.Name + " has left etcd" + p.describeDeadline(m)
 	case !m.IsNotJoined():
 		return "The etcd membership of Machine " + m.Name + " is unknown because its EtcdMember is missing or " +
-			"incomplete. Restart k0s on the machine to recreate it"
+			"incomplete. Restart k0s on the machine to recreate it, or delete the Machine if its server no longer exists"
 	case !m.Bootstrap.Written:
 		return "Machine " + m.Name + " is waiting for bootstrap data"
 	case m.Bootstrap.ConsumedAt.IsZero():
@@ -355,12 +321,4 @@ func (p *plan) unhealthyMessage(m *state.Machine) string {
 		message += " (" + m.HealthMessage + ")"
 	}
 	return message + ", which blocks scaling and rollouts. Repair it, or replace it: " + deleteCommand(m)
-}
-
-func orphanedMemberMessage(m *state.Machine) string {
-	if m.Leave.Requested {
-		return "etcd member " + m.Name + " has no Machine and is leaving"
-	}
-	return "etcd member " + m.Name + " has no Machine. If it is not needed, run in the workload cluster: kubectl " +
-		"patch etcdmember " + m.Name + ` --type=merge -p '{"spec":{"leave":true}}'`
 }

@@ -92,7 +92,7 @@ func TestDecide_Initialization(t *testing.T) {
 		"AllLost": {
 			reason:   "there is no member to join, and a first controller would create a new cluster",
 			snapshot: healthyState(0, withReplicas(3), allLost),
-			want:     waits(decide.ReasonMembersLost), message: []string{"Delete this Cluster"},
+			want:     waits(decide.ReasonMembersLost), message: []string{"Pause the Cluster"},
 		},
 		"AllLostWithFailedOrphans": {
 			reason:   "no controller is left to remove the orphaned members",
@@ -260,11 +260,27 @@ func TestDecide_OrphanedMembers(t *testing.T) {
 		},
 		"Alive": {
 			reason:   "an operator may have joined the member manually",
-			snapshot: healthyState(3, withReplicas(5), orphan(state.Healthy)),
+			snapshot: healthyState(3, orphan(state.Healthy)),
 			want: waits(
 				decide.ReasonOrphanedMember,
 			),
 			message: []string{"in the workload cluster: kubectl patch etcdmember cp-0"},
+		},
+		"BackupOlderThanRollout": {
+			reason: "the orphaned member is the cluster, and the restored Machine no longer exists",
+			snapshot: healthyState(1, orphan(state.Healthy),
+				machine("cp-1", func(m *state.Machine) { m.Membership = state.Unregistered })),
+			want: waits(decide.ReasonMachinesMissing), message: []string{"Do not delete", "Pause the Cluster"},
+		},
+		"RestoreInProgress": {
+			reason:   "the member is one of the replicas",
+			snapshot: healthyState(2, withReplicas(3), orphan(state.Healthy)),
+			want:     waits(decide.ReasonMachinesMissing), message: []string{"etcd members cp-0"},
+		},
+		"NeededForQuorum": {
+			reason:   "removal is not suggested while a replica is down",
+			snapshot: healthyState(3, machine("cp-1", unhealthyMember), orphan(state.Healthy)),
+			want:     waits(decide.ReasonOrphanedMember), message: []string{"Do not delete"},
 		},
 		"Unknown": {
 			reason:   "only members that are known to be down are removed",

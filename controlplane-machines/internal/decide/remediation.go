@@ -48,7 +48,7 @@ func (p *plan) canRemediate() bool {
 		return slices.ContainsFunc(p.Machines, mayBeHealthy)
 	}
 	// A first controller that never responded is replaced only at the request of a MachineHealthCheck. The join timeout
-	// is not sufficient, because the cause may be the load balancer.
+	// is not sufficient, because the cause may be the load balancer. A restored Machine counts as initialized.
 	return !p.Reachable && p.LastReachable.IsZero() && len(p.machines) == 1 &&
 		p.machines[0].HealthCheckFailure != "" && !p.machines[0].HasNode
 }

@@ -248,7 +248,7 @@ func (e *etcd) lossWasUnavoidable(n *node) bool {
 func (e *etcd) checkDiskLoss(n *node, hadQuorum bool) {
 	sim := e.simulator
 	switch {
-	case n.peer == nil || !sim.cp.DeletionTimestamp.IsZero():
+	case n.peer == nil || !sim.cluster.DeletionTimestamp.IsZero():
 	case !sim.initialized:
 		// The cluster was never reported as initialized, so another first controller may start over.
 		e.members, e.leader, n.peer, n.member = nil, nil, nil, nil

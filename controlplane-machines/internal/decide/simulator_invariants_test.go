@@ -38,7 +38,7 @@ func (sim *simulator) checkCreate(n *node, action decide.Action) {
 		sim.violate("%s is created although its prerequisites are missing", n.name)
 	case action.Role == state.First && sim.initialized && !sim.forceDeleted:
 		sim.violate("%s is created as a second first controller", n.name)
-	case !sim.cp.DeletionTimestamp.IsZero():
+	case !sim.cluster.DeletionTimestamp.IsZero():
 		sim.violate("%s is created for a control plane that is being deleted", n.name)
 	}
 }
@@ -64,7 +64,7 @@ func (sim *simulator) countDeleting() int {
 // checkDelete verifies that annotated Machines are deleted first, and then outdated ones.
 func (sim *simulator) checkDelete(n *node) {
 	switch {
-	case !sim.cp.DeletionTimestamp.IsZero():
+	case !sim.cluster.DeletionTimestamp.IsZero():
 		if sim.workers > 0 {
 			sim.violate("%s is deleted before the workers", n.name)
 		}
@@ -129,7 +129,7 @@ func (sim *simulator) checkRemainingMembers(n *node) {
 func (sim *simulator) checkRelease(n *node) {
 	drained := n.machine.DeletionTimestamp.Add(time.Duration(n.behavior.drain) * time.Second)
 	switch {
-	case !sim.cp.DeletionTimestamp.IsZero():
+	case !sim.cluster.DeletionTimestamp.IsZero():
 	case at(sim.now).Before(drained):
 		sim.violate("%s is released before it is drained", n.name)
 	case sim.externalStorage && n.isHealthy() && n.machine.Annotations[contract.WasMemberAnnotation] != "" &&
@@ -151,7 +151,7 @@ func (sim *simulator) checkFinalState() {
 	if bound := 6 + 4*int(*sim.cp.Spec.Replicas); sim.created > bound {
 		sim.violate("%d machines were created after all faults were cleared", sim.created)
 	}
-	deleted := !sim.cp.DeletionTimestamp.IsZero()
+	deleted := !sim.cluster.DeletionTimestamp.IsZero()
 	switch {
 	case sim.externalStorage && sim.anyNode((*node).deleting):
 		sim.violate("stuck: the deletion of a Machine without data is blocked")
@@ -187,6 +187,9 @@ func (sim *simulator) checkConverged() {
 		case n.member != nil:
 			sim.violate("stuck: member %s has no machine", n.name)
 		}
+	}
+	if sim.ghost {
+		sim.violate("stuck: the EtcdMember of another cluster was not deleted")
 	}
 	if machines != replicas {
 		sim.violate("stuck: %d machines, %d desired", machines, replicas)

@@ -84,9 +84,10 @@ func (sim *simulator) readWorkload(r reconcileFaults) *k0snode.Objects {
 		}}
 	}
 	objects := &k0snode.Objects{ClusterUID: sim.uid()}
+	var machines []*clusterv1.Machine
 	for _, n := range sim.nodes {
-		if n.machine != nil && state.NeedsMemberList(n.machine) {
-			objects.List = sim.list
+		if n.machine != nil {
+			machines = append(machines, n.machine)
 		}
 		if n.member != nil {
 			objects.Members = append(objects.Members, *n.member)
@@ -102,6 +103,12 @@ func (sim *simulator) readWorkload(r reconcileFaults) *k0snode.Objects {
 			objects.Leases = append(objects.Leases, lease)
 		}
 	}
+	if sim.ghost {
+		objects.Members = append(objects.Members, k0snode.EtcdMember{Name: ghost, Joined: k0snode.JoinedUnknown, Leave: true})
+	}
+	if state.NeedsMemberList(machines, objects.Members) {
+		objects.List = sim.list
+	}
 	return objects
 }
 
@@ -110,6 +117,9 @@ func (sim *simulator) readWorkload(r reconcileFaults) *k0snode.Objects {
 func (sim *simulator) reconcile(r reconcileFaults) decide.Action {
 	if r.cacheAge > 0 {
 		sim.cover("stale read")
+	}
+	if !sim.authorize() {
+		return decide.Action{}
 	}
 	workload := sim.readWorkload(r)
 	before := sim.history
@@ -239,6 +249,10 @@ func (sim *simulator) recordRemediation(remediation state.RemediationRecord) {
 
 // execute performs an action.
 func (sim *simulator) execute(action decide.Action, writes *writer) {
+	if action.Machine == ghost {
+		sim.executeForGhost(action, writes)
+		return
+	}
 	n := sim.node(action.Machine)
 	if n == nil && action.Mutates() && action.Kind != decide.Create {
 		sim.violate("%s %s: there is no such machine", action.Kind, action.Machine)

@@ -143,7 +143,7 @@ func (sim *simulator) configOf(name string, role state.Role) *bootstrapv1.K0sCon
 		created, _ = configs.LoadOrStore(key, config)
 	}
 	config := *created.(*bootstrapv1.K0sControllerConfig)
-	config.Name = name
+	config.Name, config.OwnerReferences = name, sim.node(name).infra.GetOwnerReferences()
 	return &config
 }
 

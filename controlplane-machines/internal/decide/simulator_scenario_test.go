@@ -89,6 +89,12 @@ func newScenario(seed uint64) scenario {
 	for range 20 + r.IntN(40) {
 		sc.steps = append(sc.steps, step{kind: stepKinds[r.IntN(len(stepKinds))], arg: r.IntN(1 << 20)})
 	}
+	if seed%4 == 2 {
+		for range 6 {
+			kind := pick(r, "replace control plane", "backup", "backup", "restore", "restore", "copy", ghost)
+			sc.steps = slices.Insert(sc.steps, r.IntN(len(sc.steps)), step{kind: kind, arg: r.IntN(1 << 20)})
+		}
+	}
 	return sc
 }
 
@@ -192,8 +198,11 @@ func (sim *simulator) step(s step) {
 	case "delete":
 		if s.arg%4 == 0 {
 			sim.edit(func(cp *controlplanev1.K0sControlPlane) { cp.DeletionTimestamp = new(metav1.NewTime(at(sim.now))) })
-			sim.recordStep("deletion", "the control plane is deleted")
+			sim.cluster.DeletionTimestamp = sim.cp.DeletionTimestamp
+			sim.recordStep("deletion", "the Cluster is deleted")
 		}
+	case "replace control plane", "backup", "restore", "copy", ghost:
+		sim.secondActor(s)
 	case "workers":
 		sim.workers = 0
 	default:
@@ -341,10 +350,11 @@ func (sim *simulator) checkRetryBackoff() {
 // hour later.
 func (sim *simulator) recreateFromManifests() {
 	sim.clearFaults()
-	if !sim.initialized || sim.externalStorage || !sim.reachable() || !sim.cp.DeletionTimestamp.IsZero() {
+	if !sim.initialized || sim.externalStorage || !sim.reachable() || !sim.cluster.DeletionTimestamp.IsZero() {
 		return
 	}
 	sim.recordStep("recreated", "the management cluster is lost and the control plane is recreated from its manifests")
+	sim.recovery = nil
 	cp, before := sim.cp, map[*node]node{}
 	sim.edit(func(cp *controlplanev1.K0sControlPlane) {
 		cp.Annotations, cp.Status = map[string]string{}, controlplanev1.K0sControlPlaneStatus{}
@@ -353,10 +363,7 @@ func (sim *simulator) recreateFromManifests() {
 		before[n] = *n
 		n.machine, n.config, n.infra = nil, nil, nil
 	}
-	for range cacheDepth {
-		sim.updateCache()
-	}
-	sim.history = state.History{}
+	sim.restartManager()
 	for end := sim.now + 3600; sim.now < end && sim.reachable() && sim.violation == ""; sim.advance(100) {
 		sim.reconcile(reconcileFaults{crash: never})
 		if sim.anyNode((*node).exists) {

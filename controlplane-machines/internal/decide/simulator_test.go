@@ -9,12 +9,15 @@ import (
 	"strconv"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -59,9 +62,14 @@ type revision struct {
 type simulator struct {
 	profile
 
-	now      int
-	cp       *controlplanev1.K0sControlPlane
-	cluster  *clusterv1.Cluster
+	now     int
+	cp      *controlplanev1.K0sControlPlane
+	cluster *clusterv1.Cluster
+	// recovery is the recovery Secret. backup is the last backup of the management cluster.
+	recovery *corev1.Secret
+	backup   []client.Object
+	// ghost is true while the workload cluster has an EtcdMember from the backup of another cluster.
+	ghost    bool
 	revision revision
 	workers  int
 	// certificates and balancer are true while the CAs exist and the load balancer works. misrouted sends requests to a
@@ -96,7 +104,7 @@ type simulator struct {
 func newSimulator(p profile, chain decide.Chain, trace func(string)) *simulator {
 	sim := &simulator{profile: p, chain: chain, trace: trace, certificates: true, balancer: true, workers: 2}
 	sim.etcd.simulator = sim
-	sim.cluster = &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "zoo", Name: "tiger"}}
+	sim.cluster = &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{Namespace: "zoo", Name: "tiger", UID: "cluster"}}
 	sim.setEndpoint(true)
 	for _, name := range p.domains {
 		sim.cluster.Status.FailureDomains = append(sim.cluster.Status.FailureDomains,
@@ -105,6 +113,8 @@ func newSimulator(p profile, chain decide.Chain, trace func(string)) *simulator 
 	sim.cp = &controlplanev1.K0sControlPlane{ObjectMeta: metav1.ObjectMeta{
 		Namespace: "zoo", Name: "stripes", UID: "uid", Generation: 1, Annotations: map[string]string{},
 	}}
+	sim.reference(sim.cp)
+	sim.cp.Annotations[contract.OriginAnnotation] = desired.Origin(sim.cluster)
 	sim.cp.Spec.Replicas, sim.cp.Spec.UpdateStrategy = new(int32(p.replicas)), p.strategy
 	sim.cp.Spec = specOf(sim.cp.Spec, sim.revision, p.externalStorage)
 	sim.log(
@@ -123,9 +133,7 @@ func newSimulator(p profile, chain decide.Chain, trace func(string)) *simulator 
 		sim.record(contract.ClusterUIDAnnotation, "lion/1")
 		sim.recordStep("copied manifest", "the manifest was copied from the Cluster lion")
 	}
-	for range cacheDepth {
-		sim.updateCache()
-	}
+	sim.restartManager()
 	return sim
 }
 

@@ -44,7 +44,7 @@ func learners(limit string) map[string]any {
 // NewConfiguration computes the configuration from the user's document and the Cluster. Invalid settings are returned
 // as k0sconfig.ConfigErrors.
 func NewConfiguration(p Params) (Configuration, error) {
-	version, err := k0sversion.Parse(p.ControlPlane.Spec.Version)
+	version, err := k0sversion.Parse(p.ControlPlane.DesiredVersion())
 	if err != nil {
 		return Configuration{}, fmt.Errorf("spec.version: %w", err)
 	}
@@ -173,9 +173,9 @@ func ControllerConfig(
 		return nil, fmt.Errorf("encoding the k0s configuration: %w", err)
 	}
 	config := &bootstrapv1.K0sControllerConfig{ObjectMeta: p.meta(name)}
-	config.OwnerReferences = append(config.OwnerReferences, p.owner())
+	config.OwnerReferences = p.owners()
 	config.Spec.Role = role
-	config.Spec.Version = p.ControlPlane.Spec.Version
+	config.Spec.Version = p.ControlPlane.DesiredVersion()
 	config.Spec.K0sConfigSpec = *WithWorkerDefault(new(ConfigSpec(p.ControlPlane)))
 	config.Spec.K0s = runtime.RawExtension{Raw: document}
 	if configuration.ManagesEtcd {

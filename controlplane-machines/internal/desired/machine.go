@@ -63,7 +63,7 @@ func Machine(p Params, options MachineOptions, inputsHash string) *clusterv1.Mac
 	machine := &clusterv1.Machine{ObjectMeta: p.meta(options.Name)}
 	machine.Spec = clusterv1.MachineSpec{
 		ClusterName: p.Cluster.Name,
-		Version:     p.ControlPlane.Spec.Version,
+		Version:     p.ControlPlane.DesiredVersion(),
 		Bootstrap: clusterv1.Bootstrap{ConfigRef: clusterv1.ContractVersionedObjectReference{
 			APIGroup: bootstrapv1.GroupVersion.Group, Kind: "K0sControllerConfig", Name: options.Name,
 		}},
@@ -72,8 +72,10 @@ func Machine(p Params, options MachineOptions, inputsHash string) *clusterv1.Mac
 		},
 		FailureDomain: options.FailureDomain,
 	}
-	p.setInPlaceFields(machine, mergeMaps(options.annotations(),
-		map[string]string{contract.LeaveHookAnnotation: "", contract.InputsHashAnnotation: inputsHash}))
+	p.setInPlaceFields(machine, mergeMaps(options.annotations(), map[string]string{
+		contract.LeaveHookAnnotation: "", contract.InputsHashAnnotation: inputsHash,
+		contract.OriginAnnotation: Origin(p.Cluster),
+	}))
 	return machine
 }
 
@@ -91,6 +93,7 @@ func MachineInPlace(p Params, live *clusterv1.Machine) *clusterv1.Machine {
 	kept := map[string]string{contract.LeaveHookAnnotation: ""}
 	for _, record := range []string{
 		contract.InputsHashAnnotation, contract.CreatedAtAnnotation, contract.ReplacementsAnnotation,
+		contract.OriginAnnotation,
 	} {
 		if value, recorded := live.Annotations[record]; recorded {
 			kept[record] = value
@@ -103,10 +106,10 @@ func MachineInPlace(p Params, live *clusterv1.Machine) *clusterv1.Machine {
 	return machine
 }
 
-// setInPlaceFields sets the owner and the fields that can be updated in place.
+// setInPlaceFields sets the owners and the fields that can be updated in place.
 func (p Params) setInPlaceFields(machine *clusterv1.Machine, managed map[string]string) {
 	machine.OwnerReferences = []metav1.OwnerReference{
-		*metav1.NewControllerRef(p.ControlPlane, controlplanev1.GroupVersion.WithKind("K0sControlPlane")),
+		*metav1.NewControllerRef(p.ControlPlane, controlplanev1.GroupVersion.WithKind("K0sControlPlane")), p.clusterOwner(),
 	}
 	machine.Labels = p.allLabels()
 	machine.Annotations = mergeMaps(p.annotations(), managed)
@@ -122,7 +125,6 @@ func (p Params) setInPlaceFields(machine *clusterv1.Machine, managed map[string]
 
 // InfraMachine clones the infrastructure machine for a new Machine from the template.
 func InfraMachine(p Params, name string, template *unstructured.Unstructured) (*unstructured.Unstructured, error) {
-	owner := p.owner()
 	machine, err := external.GenerateTemplate(&external.GenerateTemplateInput{
 		Template: template.DeepCopy(),
 		TemplateRef: &corev1.ObjectReference{
@@ -131,12 +133,12 @@ func InfraMachine(p Params, name string, template *unstructured.Unstructured) (*
 		Namespace:   p.ControlPlane.Namespace,
 		Name:        name,
 		ClusterName: p.Cluster.Name,
-		OwnerRef:    &owner,
 		Labels:      p.labels(),
 	})
 	if err != nil {
 		return nil, fmt.Errorf("cloning %s %s: %w", template.GetKind(), template.GetName(), err)
 	}
+	machine.SetOwnerReferences(p.owners())
 	return machine, nil
 }
 

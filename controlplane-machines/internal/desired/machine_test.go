@@ -106,7 +106,8 @@ func TestOwnerReferences(t *testing.T) {
 	require.NoError(t, err)
 	machine := desired.Machine(p, desired.MachineOptions{Name: "m1"}, "1-hash")
 	for _, owned := range []metav1.Object{config, infrastructure} {
-		require.Len(t, owned.GetOwnerReferences(), 1)
+		require.Len(t, owned.GetOwnerReferences(), 2)
+		assert.Equal(t, p.Cluster.Name, owned.GetOwnerReferences()[1].Name)
 		assert.Equal(t, "uid", string(owned.GetOwnerReferences()[0].UID))
 		assert.Nil(t, metav1.GetControllerOf(owned))
 	}

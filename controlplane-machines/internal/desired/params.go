@@ -48,13 +48,26 @@ func (p Params) meta(name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: p.ControlPlane.Namespace, Name: name, Labels: p.labels()}
 }
 
-// owner returns a non-controller reference to the control plane. Cluster API replaces it when a Machine adopts the
-// object. Until then, it ensures that the object is garbage collected.
-func (p Params) owner() metav1.OwnerReference {
-	return metav1.OwnerReference{
+// owners returns the owners of a new config or infrastructure machine. Cluster API removes the control plane when a
+// Machine adopts the object.
+func (p Params) owners() []metav1.OwnerReference {
+	return []metav1.OwnerReference{{
 		APIVersion: controlplanev1.GroupVersion.String(), Kind: "K0sControlPlane",
 		Name: p.ControlPlane.Name, UID: p.ControlPlane.UID,
+	}, p.clusterOwner()}
+}
+
+// clusterOwner returns a non-controller reference to the Cluster. It keeps the garbage collector from deleting an
+// object with its controller, which would bypass the pre-terminate hook in a foreground deletion.
+func (p Params) clusterOwner() metav1.OwnerReference {
+	return metav1.OwnerReference{
+		APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: p.Cluster.Name, UID: p.Cluster.UID,
 	}
+}
+
+// Origin returns the value of [contract.OriginAnnotation] for the objects of a Cluster.
+func Origin(cluster *clusterv1.Cluster) string {
+	return cluster.Namespace + "/" + cluster.Name + "/" + string(cluster.UID)
 }
 
 // Selector returns the label selector of the control plane Machines, for the scale subresource.

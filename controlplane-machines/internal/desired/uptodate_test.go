@@ -42,7 +42,7 @@ func TestOutdatedReasons(t *testing.T) {
 		},
 		"EqualInvalidVersions": {
 			change: func(p *desired.Params, l *machineObjects) {
-				p.ControlPlane.Spec.Version, l.Machine.Spec.Version = "latest", "latest"
+				p.ControlPlane.Spec.Version, l.Machine.Spec.Version = "vlatest", "vlatest"
 			},
 		},
 		"Template": {

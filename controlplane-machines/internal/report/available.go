@@ -87,8 +87,7 @@ func (in Input) checkQuorum(found *findings) {
 }
 
 // availableWithoutState computes Available for a reconcile that ended before it built a state. It is False if the
-// control plane has no Cluster, or if the Cluster has control plane Machines of another owner. It is Unknown if a read
-// failed.
+// control plane may not manage its cluster, and Unknown if a read failed.
 func (in Input) availableWithoutState() conditions.Result {
 	switch {
 	case !in.Ownership.IsZero():

@@ -70,7 +70,7 @@ func (in Input) endpointReady() conditions.Result {
 			Message: in.unreachableMessage("check the load balancer, its DNS name and the firewalls"),
 		}
 	}
-	return in.inputCondition(cmp.Or(problem, in.EndpointChanged), controlplanev1.EndpointKnownReason)
+	return in.inputCondition(cmp.Or(problem, in.EndpointChanged, in.EndpointConflict), controlplanev1.EndpointKnownReason)
 }
 
 // unreachableMessage explains why new connections to the endpoint fail.
@@ -126,7 +126,8 @@ func (in Input) initialized() conditions.Result {
 		return conditions.True(controlplanev1.InitializedReason, "")
 	case in.State.Deletion.Requested:
 		return conditions.Unchanged()
-	case in.Action.Reason == decide.ReasonWaitingForInitialization && in.Action.RequeueAfter <= 0: // The join timeout has expired.
+	case in.Action.AwaitsRestore(),
+		in.Action.Reason == decide.ReasonWaitingForInitialization && in.Action.RequeueAfter <= 0: // The join timeout has expired.
 		return conditions.False(controlplanev1.NotInitializedReason, in.Action.Message)
 	default:
 		return conditions.False(
@@ -209,6 +210,9 @@ const noNodeMessage = "Controllers without a kubelet have no Node, so the Ready 
 // machinesReady summarizes controller health and the progress of deletions. It ignores the Ready condition of the
 // Machines.
 func (in Input) machinesReady() conditions.Result {
+	if in.Action.AwaitsRestore() {
+		return conditions.False(controlplanev1.NotReadyReason, bulletList(append(in.deletionSteps(), in.Action.Message)))
+	}
 	machines := in.machines()
 	if len(machines) == 0 {
 		return conditions.True(controlplanev1.NoReplicasReason, "")
@@ -259,7 +263,7 @@ func (in Input) deviations(m *state.Machine) []string {
 		return nil
 	}
 	var found []string
-	target, err := k0sversion.Parse(in.ControlPlane.Spec.Version)
+	target, err := k0sversion.Parse(in.ControlPlane.DesiredVersion())
 	if err == nil && !m.Version.IsZero() && !m.Version.SameKubernetes(target) {
 		found = append(found, fmt.Sprintf("Machine %s runs k0s %s instead of %s. Set spec.version to the running version, "+
 			"or correct the machine image or downloadURL", m.Name, m.Version, target))

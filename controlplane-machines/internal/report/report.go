@@ -33,7 +33,7 @@ func (p Problem) IsZero() bool { return p == Problem{} }
 type Input struct {
 	// Params contains the control plane, whose status is updated, and its Cluster.
 	desired.Params
-	// Ownership is set if the control plane has no Cluster, or if the Cluster has Machines of another control plane.
+	// Ownership is set if the control plane may not manage its cluster; see [decide.Authorize].
 	Ownership Problem
 	// Paused lists the reasons why reconciliation is paused.
 	Paused []string
@@ -41,6 +41,8 @@ type Input struct {
 	Bootstrap, Endpoint, Template, Certificates, Configuration Problem
 	// EndpointChanged is set if the Cluster's endpoint changed after initialization. The original endpoint remains in use.
 	EndpointChanged Problem
+	// EndpointConflict is set if a server with another CA responds before the cluster is known.
+	EndpointConflict Problem
 	// ProbeFailure is the reason why new connections to the endpoint fail. It is empty if they succeed.
 	ProbeFailure string
 	// CertificateValidities contains the certificate validity period of each outdated Machine, which may differ from the
@@ -67,16 +69,20 @@ type Input struct {
 }
 
 // SetStatus sets the replica counts, versions, selector and conditions on the control plane. While it is paused, only
-// the Paused condition is updated.
+// the Paused condition is updated, unless the control plane is a copy.
 func (in Input) SetStatus() {
 	if in.Cluster != nil {
 		conditions.Set(in.ControlPlane, controlplanev1.PausedCondition, in.paused())
 	}
-	if len(in.Paused) > 0 {
+	if len(in.Paused) > 0 && in.Ownership.Reason != controlplanev1.CopiedReason {
 		return
 	}
 	if !in.Ownership.IsZero() || in.State == nil {
 		conditions.Set(in.ControlPlane, controlplanev1.AvailableCondition, in.availableWithoutState())
+		if !in.Ownership.IsZero() && !in.ControlPlane.DeletionTimestamp.IsZero() {
+			conditions.Set(in.ControlPlane, controlplanev1.DeletingCondition,
+				conditions.True(in.Ownership.Reason, in.Ownership.Message))
+		}
 		return
 	}
 	in.setReplicaCounts()
@@ -123,7 +129,7 @@ func (in Input) setReplicaCounts() {
 // setVersions reports the running versions in the format of spec.version. If none is known, the previous status is
 // kept, because it is more accurate than the spec.
 func (in Input) setVersions() {
-	spec, err := k0sversion.Parse(in.ControlPlane.Spec.Version)
+	spec, err := k0sversion.Parse(in.ControlPlane.DesiredVersion())
 	if err != nil {
 		return
 	}

@@ -13,9 +13,7 @@ import (
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
@@ -54,45 +52,11 @@ type Objects struct {
 	Workload *k0snode.Objects
 }
 
-// IsOwned reports whether a Machine belongs to the control plane. The controller reference takes precedence, because
-// labels can be removed. A Machine without a controller, as after a restore from a backup, is matched by its labels.
-func IsOwned(machine *clusterv1.Machine, controlPlane *controlplanev1.K0sControlPlane) bool {
-	if owner := metav1.GetControllerOfNoCopy(machine); owner != nil {
-		return owner.UID == controlPlane.UID
-	}
-	return contract.IsControlPlaneMachine(machine) &&
-		machine.Labels[clusterv1.MachineControlPlaneNameLabel] == contract.MachineNameValue(controlPlane.Name)
-}
-
-// RecordedClusterUID returns the recorded UID of the workload cluster's kube-system namespace, or "" if there is none
-// yet.
-func RecordedClusterUID(controlPlane *controlplanev1.K0sControlPlane, cluster *clusterv1.Cluster) types.UID {
-	return types.UID(Recorded(controlPlane, cluster, contract.ClusterUIDAnnotation))
-}
-
-// Recorded returns the value stored in an annotation of the control plane. It returns "" if the value was recorded for
-// a different Cluster, as in a copied manifest.
-func Recorded(controlPlane *controlplanev1.K0sControlPlane, cluster *clusterv1.Cluster, annotation string) string {
-	value, found := strings.CutPrefix(controlPlane.Annotations[annotation], FormatRecord(cluster, ""))
-	if !found {
-		return ""
-	}
-	return value
-}
-
-// FormatRecord returns the annotation value from which [Recorded] reads value.
-func FormatRecord(cluster *clusterv1.Cluster, value string) string {
-	return contract.ClusterHash(client.ObjectKeyFromObject(cluster)) + "/" + value
-}
-
-// NeedsMemberList reports whether decisions about a Machine require etcd's member list. For a deleted Machine, only
-// etcd can confirm whether it is a member and which other members are alive.
-func NeedsMemberList(machine *clusterv1.Machine) bool { return !machine.DeletionTimestamp.IsZero() }
-
 // Build computes the State from the observed objects and the History of the previous reconcile. It also returns the
 // History for the next reconcile.
 func Build(o Objects, history History) (State, History) {
 	comparison := desired.Compare(o.params(), o.Now, history.digest)
+	partial, unclaimed := o.childrenWithoutMachine()
 	s := State{
 		Now:             o.Now,
 		JoinTimeout:     o.JoinTimeout,
@@ -107,7 +71,9 @@ func Build(o Objects, history History) (State, History) {
 		FailureDomains:  o.failureDomains(),
 		Remediation:     o.remediation(),
 		NextMachine:     o.ControlPlane.Annotations[contract.NextMachineAnnotation],
-		Machines:        o.machines(comparison),
+		Machines:        o.machines(partial, comparison),
+		Unclaimed:       unclaimed,
+		Restored:        IsRestored(o.Cluster, o.ControlPlane) || IsRestored(o.Cluster, o.Machines...),
 		Etcd:            Etcd{Managed: o.ManagesEtcd},
 
 		ComponentFailure:    o.ComponentFailure,
@@ -120,6 +86,7 @@ func Build(o Objects, history History) (State, History) {
 	if !s.HasClusterUID && s.MayBeInitialized() && !s.listsOwnMachine(s.Etcd.List) {
 		s.Etcd.List.AsOf = time.Time{}
 	}
+	s.VersionSkew = s.versionSkew(o.ControlPlane.DesiredVersion())
 	next.digest = comparison.Digest
 	return s, next
 }
@@ -182,37 +149,16 @@ func (o Objects) failureDomains() []string {
 	return names
 }
 
-// machines returns the Machines, oldest first, followed by the partially created machines in name order.
-func (o Objects) machines(comparison desired.Comparison) []Machine {
-	machines := make([]Machine, 0, len(o.Machines))
-	hasMachine := map[string]bool{}
+// machines returns the Machines, oldest first, followed by the given partially created machines.
+func (o Objects) machines(partial []string, comparison desired.Comparison) []Machine {
+	machines := make([]Machine, 0, len(o.Machines)+len(partial))
 	for _, machine := range o.Machines {
-		hasMachine[machine.Name] = true
 		machines = append(machines, o.machine(machine, comparison))
 	}
-	var childNames []string
-	for _, config := range o.Configs {
-		hasMachine[config.Name] = hasMachine[config.Name] || isControlledByMachine(config)
-		childNames = append(childNames, config.Name)
-	}
-	for _, object := range o.Infrastructure {
-		hasMachine[object.GetName()] = hasMachine[object.GetName()] || isControlledByMachine(object)
-		childNames = append(childNames, object.GetName())
-	}
-	slices.Sort(childNames)
-	for _, name := range slices.Compact(childNames) {
-		if !hasMachine[name] {
-			machines = append(machines, o.partialMachine(name, comparison))
-		}
+	for _, name := range partial {
+		machines = append(machines, o.partialMachine(name, comparison))
 	}
 	return machines
-}
-
-// isControlledByMachine reports whether a Machine has adopted the object. Such an object is in use even if its Machine
-// has lost its labels and is missing from the list.
-func isControlledByMachine(object metav1.Object) bool {
-	owner := metav1.GetControllerOfNoCopy(object)
-	return owner != nil && owner.Kind == "Machine"
 }
 
 func (o Objects) params() desired.Params {
@@ -346,9 +292,9 @@ func (o Objects) infrastructure(name string) *unstructured.Unstructured {
 }
 
 // bootstrapData returns the state of a Machine's bootstrap data. Provisioned infrastructure implies that the data was
-// consumed.
+// consumed. A restored Machine may have received its data after the backup.
 func (o Objects) bootstrapData(machine *clusterv1.Machine) BootstrapData {
-	data := BootstrapData{Written: machine.Spec.Bootstrap.DataSecretName != nil}
+	data := BootstrapData{Written: machine.Spec.Bootstrap.DataSecretName != nil || IsRestored(o.Cluster, machine)}
 	if config := o.config(machine.Name); config != nil && config.Status.DataSecretName != "" {
 		data.Written = true
 	}
@@ -432,7 +378,7 @@ const configOutdated = "K0sControllerConfig does not match spec.k0sConfigSpec"
 func (o Objects) partialMachineOutdated(name string, comparison desired.Comparison) []string {
 	machine := &clusterv1.Machine{}
 	machine.Name = name
-	machine.Spec.Version = o.ControlPlane.Spec.Version
+	machine.Spec.Version = o.ControlPlane.DesiredVersion()
 	config := o.config(name)
 	if config != nil {
 		machine.Spec.Version = config.Spec.Version

@@ -446,7 +446,7 @@ func TestBuild_OrdersMachines(t *testing.T) {
 	t.Parallel()
 	o := healthyObjects(t, 2)
 	for _, name := range []string{"z", "a", "b"} {
-		o.Infrastructure = append(o.Infrastructure, testenv.InfraMachine(namespace, name, ""))
+		addPartial(t, &o, name)
 	}
 	var names []string
 	for _, machine := range build(o).Machines {

@@ -47,6 +47,8 @@ type History struct {
 	leases                        map[string]leaseObservation
 	reported                      map[string]healthResult
 	digest                        desired.SpecDigest
+	// orphans contains the time at which each EtcdMember was first observed without a Machine.
+	orphans map[string]time.Time
 	// controllers is the number of controllers. shrunkAt is when that number last decreased.
 	controllers int
 	shrunkAt    time.Time
@@ -131,15 +133,9 @@ func (s *State) evaluateHealth(objects *k0snode.Objects, history History) Histor
 			next.reported[m.Name] = e.evaluateMachine(m, history)
 		}
 	}
-	for _, member := range objects.Members {
-		if !s.exists(member.Name) {
-			orphan := Machine{Name: member.Name}
-			e.evaluateMachine(&orphan, History{})
-			if since := e.leases[member.Lease].since; s.Now.Sub(since) < orphanGracePeriod && orphan.Health == Unhealthy {
-				orphan.Health = HealthUnknown
-			}
-			s.OrphanedMembers = append(s.OrphanedMembers, orphan)
-		}
+	next.orphans = e.evaluateOrphans(history)
+	if !s.Etcd.Managed && s.Now.Sub(e.shrunkAt) > renewalLimit {
+		s.SurplusLeases = e.countSurplusLeases()
 	}
 	return next
 }

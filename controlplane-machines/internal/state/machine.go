@@ -90,6 +90,8 @@ type Machine struct {
 
 	// Membership is the etcd membership status.
 	Membership Membership
+	// UnverifiedSince is set for an orphaned member that must be looked up in a member list from that time or later.
+	UnverifiedSince time.Time
 	// WasMember and HasLeft are true if the Machine was last observed as a voter, or as having left etcd. They are stored
 	// in an annotation, so that a member whose EtcdMember is deleted is not mistaken for one that never joined.
 	WasMember, HasLeft bool

@@ -48,6 +48,10 @@ type State struct {
 	Initialized bool
 	// HasClusterUID is true once the cluster UID is recorded, so that responses from other clusters are rejected.
 	HasClusterUID bool
+	// Restored is true if the control plane or a Machine comes from a backup or a move.
+	Restored bool
+	// VersionSkew is the reason why spec.version cannot be rolled out, or "".
+	VersionSkew string
 	// HasCertificates is true if all CAs exist and are valid.
 	HasCertificates bool
 	// Blockers are the reasons why no Machine can be created or replaced, such as a missing template.
@@ -69,6 +73,11 @@ type State struct {
 	Machines []Machine
 	// OrphanedMembers are the etcd members that have no Machine.
 	OrphanedMembers []Machine
+	// Unclaimed lists the objects whose Machine is missing, by name.
+	Unclaimed []Unclaimed
+	// SurplusLeases is the number of controllers that may be running without a Machine. It is set only with external
+	// storage, which has no EtcdMembers.
+	SurplusLeases int
 	// Reachable is true if the workload cluster responded in this reconcile. If it is false, member information is stale
 	// and is used for reporting only.
 	Reachable bool
@@ -196,8 +205,9 @@ func (e *Etcd) isUnstartedMember(m *Machine) bool {
 
 // MayBeInitialized reports whether there is any sign that the cluster was initialized. The status is lost in a move or
 // restore, so a recorded cluster UID, a joining Machine, a current or former member and a second Machine also count.
+// So does a restore itself, because the cluster may have been initialized after the backup.
 func (s *State) MayBeInitialized() bool {
-	if s.Initialized || s.HasClusterUID {
+	if s.Initialized || s.HasClusterUID || s.Restored {
 		return true
 	}
 	machines := 0

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package webhook implements the defaulting and validation that the CRD schema cannot express: the version prefix, the
+// Package webhook implements the defaulting and validation that the CRD schema cannot express: safe deletion, the
 // k0s configuration, and the metadata for child objects. In templates, it validates the fields that do not depend on
 // the topology.
 package webhook
@@ -15,21 +15,24 @@ import (
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
+	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/manager"
 )
 
 // +kubebuilder:webhook:path=/mutate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolplane,mutating=true,failurePolicy=fail,sideEffects=None,groups=controlplane.cluster.x-k8s.io,resources=k0scontrolplanes,verbs=create;update,versions=v1beta2,name=default.k0scontrolplane.controlplane.cluster.x-k8s.io,admissionReviewVersions=v1
-// +kubebuilder:webhook:path=/validate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolplane,mutating=false,failurePolicy=fail,sideEffects=None,groups=controlplane.cluster.x-k8s.io,resources=k0scontrolplanes,verbs=create;update,versions=v1beta2,name=validate.k0scontrolplane.controlplane.cluster.x-k8s.io,admissionReviewVersions=v1
+// +kubebuilder:webhook:path=/validate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolplane,mutating=false,failurePolicy=fail,sideEffects=None,groups=controlplane.cluster.x-k8s.io,resources=k0scontrolplanes,verbs=create;update;delete,versions=v1beta2,name=validate.k0scontrolplane.controlplane.cluster.x-k8s.io,admissionReviewVersions=v1
 
 // The scale webhook reads the object that is scaled.
 // +kubebuilder:rbac:groups=controlplane.cluster.x-k8s.io,resources=k0scontrolplanes,verbs=get;list;watch
@@ -40,7 +43,7 @@ const defaultPath = "/mutate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolpla
 func SetupWithManager(mgr ctrl.Manager) error {
 	err := errors.Join(
 		ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0sControlPlane{}).
-			WithValidator(ControlPlane{}).Complete(),
+			WithValidator(ControlPlane{Reader: mgr.GetAPIReader()}).Complete(),
 		ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0sControlPlaneTemplate{}).WithValidator(Template{}).Complete(),
 	)
 	if err != nil {
@@ -54,20 +57,24 @@ func SetupWithManager(mgr ctrl.Manager) error {
 }
 
 // ControlPlane defaults and validates K0sControlPlanes.
-type ControlPlane struct{}
+type ControlPlane struct {
+	// Reader reads from the API server. Only ValidateDelete uses it.
+	Reader client.Reader
+}
 
 var (
 	_ admission.Defaulter[*controlplanev1.K0sControlPlane] = ControlPlane{}
 	_ admission.Validator[*controlplanev1.K0sControlPlane] = ControlPlane{}
 )
 
-// Default adds the "v" prefix to the version, copies the legacy infrastructureRef to its current location, and records
-// the default of spec.konnectivity.
+// Default copies the legacy infrastructureRef to its current location, records the default of spec.konnectivity, and
+// keeps the metadata that a replacement would remove.
 func (ControlPlane) Default(ctx context.Context, controlPlane *controlplanev1.K0sControlPlane) error {
-	if version := controlPlane.Spec.Version; version != "" && !strings.HasPrefix(version, "v") {
-		controlPlane.Spec.Version = "v" + version
-	}
 	old := oldObject(ctx)
+	// Every stored object has this annotation, and a manifest does not.
+	if old != nil && !metav1.HasAnnotation(controlPlane.ObjectMeta, contract.KonnectivityDefaultAnnotation) {
+		keepManagedMetadata(controlPlane, old)
+	}
 	recordKonnectivityDefault(controlPlane, old)
 	template := &controlPlane.Spec.MachineTemplate
 	legacy, ref := template.InfrastructureRef, &template.Spec.InfrastructureRef
@@ -115,7 +122,7 @@ func (ControlPlane) ValidateUpdate(
 	previous, current := before.Spec.K0sConfigSpec, after.Spec.K0sConfigSpec
 	sameDocument := string(previous.K0s.Raw) == string(current.K0s.Raw) &&
 		previous.KineDataSourceSecret == current.KineDataSourceSecret
-	sameVersion := before.Spec.Version == after.Spec.Version
+	sameVersion := before.DesiredVersion() == after.DesiredVersion()
 	otherErrs := validateMetadata(metadataOf(before.Spec), metadataOf(after.Spec))
 	otherErrs = append(otherErrs, validateInstall(before.Spec, after.Spec)...)
 	otherErrs = append(otherErrs, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, current)...)
@@ -134,11 +141,6 @@ func (ControlPlane) ValidateUpdate(
 	}
 	return append(konnectivityWarnings(after), pinnedBinaryWarning(before.Spec, after.Spec)...),
 		invalid("K0sControlPlane", after.Name, append(errs, otherErrs...))
-}
-
-// ValidateDelete allows every deletion.
-func (ControlPlane) ValidateDelete(context.Context, *controlplanev1.K0sControlPlane) (admission.Warnings, error) {
-	return nil, nil
 }
 
 func replicasPath() *field.Path { return field.NewPath("spec", "replicas") }
@@ -199,7 +201,7 @@ func documentPath() *field.Path { return field.NewPath("spec", "k0sConfigSpec", 
 // parseSpec parses and validates the version and the k0s configuration. The controller later validates the
 // configuration against the Cluster's endpoint and CIDRs.
 func parseSpec(controlPlane *controlplanev1.K0sControlPlane) (parsedSpec, field.ErrorList) {
-	version, err := k0sversion.Parse(controlPlane.Spec.Version)
+	version, err := k0sversion.Parse(controlPlane.DesiredVersion())
 	if err != nil {
 		return parsedSpec{}, field.ErrorList{
 			field.Invalid(field.NewPath("spec", "version"), controlPlane.Spec.Version, err.Error()),

@@ -3,7 +3,9 @@
 package workloadclient_test
 
 import (
+	"bytes"
 	"context"
+	"crypto/tls"
 	"encoding/pem"
 	"errors"
 	"net"
@@ -22,6 +24,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -173,4 +176,16 @@ func TestReach_SetsDeadline(t *testing.T) {
 			return nil
 		}))
 	assert.True(t, called)
+}
+
+func TestReach_ReturnsCertificateError(t *testing.T) {
+	t.Parallel()
+	access := serve(t, http.StatusOK).access
+	access.Kubeconfig = bytes.ReplaceAll(access.Kubeconfig, []byte("127.0.0.1"), []byte("localhost"))
+	err := clusters(connections{err: errors.ErrUnsupported}).Reach(t.Context(), access,
+		func(ctx context.Context, connection workloadclient.Connection) error {
+			_, err := k0snode.Members(ctx, connection.Live)
+			return err
+		})
+	require.ErrorAs(t, err, new(*tls.CertificateVerificationError))
 }

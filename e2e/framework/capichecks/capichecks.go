@@ -8,6 +8,7 @@ package capichecks
 
 import (
 	"context"
+	"strings"
 	"testing"
 
 	"github.com/onsi/ginkgo/v2"
@@ -81,6 +82,12 @@ func finalizers(controlPlane string) map[string]func(types.NamespacedName) []str
 		controlPlane: always("k0smotron.io/k0scontrolplane"),
 		"LabCluster": always(infrav1.ClusterFinalizer), // Guards the removal of the load balancer.
 		"LabMachine": always(infrav1.MachineFinalizer),
+		"Secret": func(secret types.NamespacedName) []string {
+			if strings.HasSuffix(secret.Name, "-k0s-recovery") {
+				return []string{"k0smotron.io/recovery"}
+			}
+			return nil
+		},
 	}
 }
 

@@ -45,7 +45,27 @@ func owners(t *testing.T, controlPlane string) ownerAssertions {
 		// The ConfigMap that records the first controller is moved and deleted with the Cluster.
 		"ConfigMap": exactly(cluster),
 	})
+	if controlPlane == "K0sControlPlane" {
+		addMachinesOwners(t, all)
+	}
 	return all
+}
+
+// addMachinesOwners adds the Cluster as the controller of the Secrets, and as a second owner of each controller's objects.
+func addMachinesOwners(t *testing.T, all ownerAssertions) {
+	t.Helper()
+	type refs = []metav1.OwnerReference
+	anyOf := func(allowed ...refs) func(types.NamespacedName, refs) error {
+		return func(_ types.NamespacedName, got refs) error { return capi.HasOneOfExactOwners(got, allowed...) }
+	}
+	by := func(kind string) metav1.OwnerReference { return controllerRef(framework.Kind(t, kind)) }
+	cluster := ownerRef(core("Cluster"))
+	maps.Copy(all, ownerAssertions{
+		"Machine":             anyOf(refs{controllerRef(core("MachineSet"))}, refs{by("K0sControlPlane"), cluster}),
+		"K0sControllerConfig": anyOf(refs{by("Machine"), cluster}),
+		"LabMachine":          anyOf(refs{by("Machine")}, refs{by("Machine"), cluster}),
+		"Secret":              oneOf(controllerRef(core("Cluster")), by("K0sWorkerConfig"), by("K0sControllerConfig")),
+	})
 }
 
 func core(kind string) schema.GroupVersionKind { return clusterv1.GroupVersion.WithKind(kind) }

@@ -16,6 +16,10 @@ metadata:
     kind: K0sControlPlane
     name: tiger
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: tiger
+    uid: ""
 spec: {}
 ---
 apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
@@ -32,6 +36,10 @@ metadata:
     kind: K0sControlPlane
     name: tiger
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: tiger
+    uid: ""
 spec:
   args:
   - --enable-worker
@@ -141,6 +149,7 @@ kind: Machine
 metadata:
   annotations:
     k0smotron.io/inputs-hash: 1-aa12679041bfa0968f9e180ad9abfc4579445818f58c8e9d07323419ac78b305
+    k0smotron.io/origin: zoo/tiger/
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:
     cluster.x-k8s.io/cluster-name: tiger
@@ -155,6 +164,10 @@ metadata:
     kind: K0sControlPlane
     name: tiger
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: tiger
+    uid: ""
 spec:
   bootstrap:
     configRef:

@@ -18,6 +18,10 @@ metadata:
     kind: K0sControlPlane
     name: stripes
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: tiger
+    uid: ""
 spec:
   cpus: 8
 ---
@@ -35,6 +39,10 @@ metadata:
     kind: K0sControlPlane
     name: stripes
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: tiger
+    uid: ""
 spec:
   args:
   - --enable-worker
@@ -173,6 +181,7 @@ metadata:
   annotations:
     example.org/note: hello
     k0smotron.io/inputs-hash: 1-a8d23704491d7e98c1d0eda460e085e1bd568ba9cb7a89c45ad5d546c063e6b1
+    k0smotron.io/origin: zoo/tiger/
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:
     cluster.x-k8s.io/cluster-name: tiger
@@ -188,6 +197,10 @@ metadata:
     kind: K0sControlPlane
     name: stripes
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: tiger
+    uid: ""
 spec:
   bootstrap:
     configRef:

@@ -16,6 +16,10 @@ metadata:
     kind: K0sControlPlane
     name: a-name-that-has-more-than-sixty-three-characters-which-is-no-limit-here
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+    uid: ""
 spec: {}
 ---
 apiVersion: bootstrap.cluster.x-k8s.io/v1beta2
@@ -32,6 +36,10 @@ metadata:
     kind: K0sControlPlane
     name: a-name-that-has-more-than-sixty-three-characters-which-is-no-limit-here
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+    uid: ""
 spec:
   args:
   - --enable-worker
@@ -58,6 +66,7 @@ kind: Machine
 metadata:
   annotations:
     k0smotron.io/inputs-hash: 1-9a42b835cc275bff6a98f268842caf1435de8c9afc7130e38618a84683ac5cb8
+    k0smotron.io/origin: zoo/a-name-that-has-exactly-sixty-three-characters-which-is-a-limit/
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:
     cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
@@ -72,6 +81,10 @@ metadata:
     kind: K0sControlPlane
     name: a-name-that-has-more-than-sixty-three-characters-which-is-no-limit-here
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
+    uid: ""
 spec:
   bootstrap:
     configRef:

@@ -16,6 +16,10 @@ metadata:
     kind: K0sControlPlane
     name: tiger
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: tiger
+    uid: ""
 spec:
   cpus: 2
 ---
@@ -33,6 +37,10 @@ metadata:
     kind: K0sControlPlane
     name: tiger
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: tiger
+    uid: ""
 spec:
   args:
   - --enable-worker
@@ -142,6 +150,7 @@ kind: Machine
 metadata:
   annotations:
     k0smotron.io/inputs-hash: 1-1501d4944f56ceb5bda63444d9ac94095ee6d6118539fa95eeca0de1fcbf7d64
+    k0smotron.io/origin: zoo/tiger/
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:
     cluster.x-k8s.io/cluster-name: tiger
@@ -156,6 +165,10 @@ metadata:
     kind: K0sControlPlane
     name: tiger
     uid: uid-of-control-plane
+  - apiVersion: cluster.x-k8s.io/v1beta2
+    kind: Cluster
+    name: tiger
+    uid: ""
 spec:
   bootstrap:
     configRef:
