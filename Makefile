@@ -190,5 +190,5 @@ k0s-contract: lab-check programs ## Verify that the lab's k0s behaves as the pro
 
 .PHONY: e2e
 e2e: lab-check ## Run the scenarios in the lab; CORE=1 runs only the core scenarios.
-	@[ -n "$(CORE)" ] || .github/tools/build binaries kine s3 >/dev/null
+	@[ -n "$(CORE)" ] || .github/tools/build binaries kine kuberouter s3 >/dev/null
 	@$(STEP) "scenarios" sh -c 'cd e2e && $(LAB_TEST) -tags e2e -parallel $(E2E_PARALLEL) -timeout 3h $(SCENARIOS:%=./scenarios/%)'
