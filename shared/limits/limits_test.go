@@ -57,10 +57,18 @@ func TestCheckJSON_RejectsHugeQuantities(t *testing.T) {
 	}
 	for _, document := range []string{
 		`{"limits":{"cpu":"1e-3","memory":"2Ei"},"hash":"12e45678"}`,
+		`{"resources":[{"storageVersionHash":"1e2345Ab="}]}`,
 		`{"text":"{\"size\":1e99999}"}`,
 	} {
 		require.NoError(t, limits.CheckJSON([]byte(document), 1<<20), document)
 	}
+}
+
+func TestCheckYAML_DoesNotQuoteUnknownAnchor(t *testing.T) {
+	t.Parallel()
+	err := limits.CheckYAML([]byte("password: *hunter2"))
+	require.ErrorContains(t, err, "unknown anchor")
+	assert.NotContains(t, err.Error(), "hunter2")
 }
 
 func TestJSONReaders(t *testing.T) {

@@ -13,11 +13,12 @@ const maxToken = 128
 
 var (
 	// Parsing a resource.Quantity such as 1e-2000000000 takes gigabytes of memory and cannot be canceled.
-	hugeQuantity = regexp.MustCompile(`^[+-]?([\d.]{64}|[\d.]*[eE][+-]?\d{4})`)
-	// quantityKey matches the fields that contain a quantity or a map of quantities in the kinds that the managers decode.
-	// Other fields are not checked, because a hash can look like a quantity.
-	quantityKey = regexp.MustCompile(
-		`^(?i:allocatable|allocatedResources|capacity|divisor|limits|overhead|requests|resources|size|sizeLimit)$`)
+	hugeQuantity = regexp.MustCompile(`^[+-]?([\d.]{64}|[\d.]*[eE][+-]?\d{4,}$)`)
+	// quantityKey matches the fields that contain quantities at any depth. It covers all kinds in the managers' schemes,
+	// because the document selects the kind. Other fields are not checked, because a hash can look like a quantity.
+	quantityKey = regexp.MustCompile(`^(?i:allocatable|allocatedResources|capacity|consumedCapacity|counters|` +
+		`currentMetrics|divisor|hard|limits|maximumVolumeSize|metrics|nodeAllocatableResourceMappings|overhead|requests|` +
+		`resources|size|sizeLimit|tolerance|used)$`)
 )
 
 // quantityScanner finds quantities that are unsafe to parse in a stream of JSON.
@@ -26,7 +27,7 @@ type quantityScanner struct {
 	token []byte
 	// encoded is set if the token has escapes or non-ASCII characters. Such a key can decode to any field name.
 	encoded bool
-	// isQuantity records, for each open object or array, whether its current key matches quantityKey.
+	// isQuantity records, for each open object or array, whether its current key or an enclosing key matches quantityKey.
 	isQuantity []bool
 	err        error
 }
@@ -46,10 +47,10 @@ func (q *quantityScanner) add(b byte) {
 	last := len(q.isQuantity) - 1
 	switch {
 	case b == '{' || b == '[':
-		q.isQuantity = append(q.isQuantity, false)
+		q.isQuantity = append(q.isQuantity, last >= 0 && q.isQuantity[last])
 	case last < 0:
 	case b == ':':
-		q.isQuantity[last] = q.encoded || quantityKey.Match(q.token)
+		q.isQuantity[last] = last > 0 && q.isQuantity[last-1] || q.encoded || quantityKey.Match(q.token)
 	case b == ',':
 		q.checkValue(last)
 	case b == '}' || b == ']':
@@ -63,7 +64,7 @@ func (q *quantityScanner) add(b byte) {
 }
 
 func (q *quantityScanner) checkValue(depth int) {
-	if (q.isQuantity[depth] || depth > 0 && q.isQuantity[depth-1]) && hugeQuantity.Match(q.token) {
+	if q.isQuantity[depth] && hugeQuantity.Match(q.token) {
 		q.err = fmt.Errorf("%w: quantity %.32q is out of range; use a value such as 500m or 2Gi", ErrTooLarge, q.token)
 	}
 }

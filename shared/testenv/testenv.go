@@ -64,6 +64,9 @@ type Environment struct {
 // tests, stops the server and returns the exit code.
 func Main(m *testing.M, options Options, use func(*Environment)) int {
 	flag.Parse()
+	if flag.Lookup("test.run").Value.String() == "^$" && flag.Lookup("test.fuzz").Value.String() != "" {
+		return m.Run() // Fuzz targets need no API server, and each fuzzing process would start its own.
+	}
 	environment, err := Start(options)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
