@@ -78,6 +78,7 @@ nav:
     - hosted/backup.md
     - hosted/copies.md
     - hosted/certificates.md
+    - hosted/isolation.md
     - Moving: hosted/move.md
     - Deleting: hosted/deletion.md
     - Example output: hosted/example-output.md

@@ -10,9 +10,11 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/client-go/kubernetes/scheme"
 
+	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/limits"
+	"github.com/k0smotron/k0smotron/shared/nodepolicy"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/fuzzing"
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -51,7 +53,8 @@ nodes: # Serves as a list and as a watch event.
 	})
 }
 
-// FuzzComponentHealth covers the Leases, agents and webhook configurations that package health reads.
+// FuzzComponentHealth covers the Leases, agents and webhook configurations that package health reads, and
+// the Node admission policy.
 func FuzzComponentHealth(f *testing.F) {
 	server := fuzzing.NewServer(f)
 	c := server.WorkloadClient(f)
@@ -71,6 +74,11 @@ mutatingwebhookconfigurations: &webhooks
       rules: [{apiGroups: ["*"], resources: [clusterconfigs]}]
       namespaceSelector: {matchExpressions: [{key: a, operator: NotIn, values: [b]}]}
 validatingwebhookconfigurations: *webhooks
+k0smotron-node-restriction:
+  apiVersion: admissionregistration.k8s.io/v1
+  kind: ValidatingAdmissionPolicy
+  metadata: {name: a, annotations: {a: b}}
+  spec: {validations: [{expression: a}]}
 POST: {apiVersion: v1, kind: Status, status: Failure, code: 504, reason: Timeout, message: webhook "b"}
 `, func(t *testing.T, in fuzzing.Input) {
 		t.Helper()
@@ -78,6 +86,7 @@ POST: {apiVersion: v1, kind: Status, status: Failure, code: 504, reason: Timeout
 		target := health.Target{Components: []string{"kube-scheduler"}, Konnectivity: true}
 		err := errors.Join(monitor.Check(t.Context(), c, testenv.Now, target), monitor.Check(t.Context(), c, later, target))
 		_, _ = monitor.Unblock(t.Context(), c, later, "owner")
+		_ = apply.New(c, "owner").Apply(t.Context(), nil, nodepolicy.Objects()...)
 		status := monitor.Status()
 		require.Equal(t, limits.Message(status.Message("")), status.Message(""))
 		if in.IsSeed {

@@ -3,7 +3,9 @@
 package pod
 
 import (
+	"context"
 	"encoding/json"
+	"io"
 	"net"
 	"os"
 	"path/filepath"
@@ -41,6 +43,24 @@ secrets: {apiVersion: meta.k8s.io/v1, kind: PartialObjectMetadataList, metadata:
 		if in.IsSeed {
 			require.Equal(t, []error{nil, nil}, errs)
 		}
+	})
+}
+
+// FuzzEgressFilter covers the address of a tenant's webhook, which the API server passes to the health sidecar.
+func FuzzEgressFilter(f *testing.F) {
+	fuzzing.Documents(f, []string{`"127.0.0.1:443"`, `"[::1%25lo]:1"`}, func(t *testing.T, in fuzzing.Input) {
+		t.Helper()
+		var address string
+		_ = json.Unmarshal(in.Edited, &address)
+		ctx, cancel := context.WithCancel(t.Context())
+		cancel() // Prevents DNS lookups.
+		conn, served := net.Pipe()
+		go func() {
+			_, _ = io.WriteString(conn, "CONNECT "+address+" HTTP/1.1\r\n\r\n")
+			_ = conn.Close()
+		}()
+		go func() { _, _ = io.Copy(io.Discard, conn) }()
+		sidecar.EgressFilter{}.Handle(ctx, served)
 	})
 }
 
