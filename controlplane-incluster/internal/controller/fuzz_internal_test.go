@@ -13,6 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/limits"
+	"github.com/k0smotron/k0smotron/shared/nodepolicy"
 	"github.com/k0smotron/k0smotron/shared/testenv/fuzzing"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
@@ -44,7 +45,7 @@ etcd: {alarm: NOSPACE, full: 80, index: 1, members: [{id: 1, name: a, peerURL: "
 `, func(t *testing.T, in fuzzing.Input) {
 		t.Helper()
 		target := ProbeTarget{Kubeconfig: server.Kubeconfig}
-		probe := prober.probeAPIServer(t.Context(), target, &health.Monitor{})
+		probe := prober.probeAPIServer(t.Context(), target, &health.Monitor{}, &nodepolicy.Installer{})
 		status, _ := prober.ConfigStatus(t.Context(), target)
 		for _, text := range []string{probe.Storage, status.Message} {
 			require.Equal(t, limits.Line(text), text)
