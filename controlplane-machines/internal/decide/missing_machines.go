@@ -26,7 +26,7 @@ func requireAllMachines(p *plan) *Action {
 		}
 	}
 	running := slices.DeleteFunc(slices.Clone(p.OrphanedMembers), func(m state.Machine) bool {
-		return !mayBeHealthy(m) || m.Leave.Requested
+		return !mayBeHealthy(m) || m.ReportedHealth == state.Unhealthy || m.Leave.Requested
 	})
 	if p.MayBeInitialized() && p.hasMachine() && len(running) > 0 && (voters < p.Replicas || voters <= len(running)) {
 		signs = append(signs, "etcd members "+names(running))
@@ -78,6 +78,8 @@ func (p *plan) orphanedMemberMessage(m *state.Machine) string {
 		return "EtcdMember " + m.Name + " has no Machine and no status; waiting for the etcd member list"
 	case m.Leave.Requested:
 		return message + " and is leaving"
+	case m.ReportedHealth == state.Unhealthy:
+		return message + " and is down; it is removed unless it recovers within 5 minutes"
 	case !m.IsVoting() || healthy < p.Replicas || 2*healthy <= p.QuorumWithout("").Voting:
 		return message + ". " + restoreAdvice
 	default:

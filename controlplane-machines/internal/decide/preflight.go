@@ -224,6 +224,9 @@ func requireHealthyMembers(p *plan) *Action {
 	if found && p.intent != noChange {
 		return p.wait(ReasonMemberUnhealthy, p.unhealthyMessage(m))
 	}
+	if p.SurplusLeasesPending && p.intent != noChange {
+		return p.wait(ReasonMemberUnhealthy, "Waiting to verify that no controller is running without a Machine")
+	}
 	if p.intent != removeMachine || !p.machineToDelete().IsFullyJoined() {
 		return nil
 	}
@@ -291,7 +294,7 @@ func (p *plan) joiningMessage(m *state.Machine) string {
 		return "The etcd membership of Machine " + m.Name + " is unknown because its EtcdMember is missing or " +
 			"incomplete. Restart k0s on the machine to recreate it, or delete the Machine if its server no longer exists"
 	case !m.Bootstrap.Written:
-		return "Machine " + m.Name + " is waiting for bootstrap data"
+		return "Machine " + m.Name + " is waiting for bootstrap data; see the conditions of its K0sControllerConfig"
 	case m.Bootstrap.ConsumedAt.IsZero():
 		return "Machine " + m.Name + " is waiting for infrastructure"
 	default:

@@ -277,6 +277,12 @@ func TestDecide_OrphanedMembers(t *testing.T) {
 			snapshot: healthyState(2, withReplicas(3), orphan(state.Healthy)),
 			want:     waits(decide.ReasonMachinesMissing), message: []string{"etcd members cp-0"},
 		},
+		"RecentlyFailed": {
+			reason: "a forced deletion is not an incomplete restore",
+			snapshot: healthyState(2, withReplicas(3), orphan(state.HealthUnknown),
+				func(s *state.State) { s.OrphanedMembers[0].ReportedHealth = state.Unhealthy }),
+			want: waits(decide.ReasonOrphanedMember), message: []string{"unless it recovers"},
+		},
 		"NeededForQuorum": {
 			reason:   "removal is not suggested while a replica is down",
 			snapshot: healthyState(3, machine("cp-1", unhealthyMember), orphan(state.Healthy)),

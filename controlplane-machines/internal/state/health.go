@@ -135,7 +135,7 @@ func (s *State) evaluateHealth(objects *k0snode.Objects, history History) Histor
 	}
 	next.orphans = e.evaluateOrphans(history)
 	if !s.Etcd.Managed && s.Now.Sub(e.shrunkAt) > renewalLimit {
-		s.SurplusLeases = e.countSurplusLeases()
+		s.SurplusLeases, s.SurplusLeasesPending = e.countSurplusLeases()
 	}
 	return next
 }

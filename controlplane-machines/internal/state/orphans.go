@@ -102,14 +102,16 @@ func (s *State) verifyMembership(orphan *Machine, observed time.Time) {
 	}
 }
 
-// countSurplusLeases returns how many controller leases may be renewed by controllers that have no Machine.
-func (e *evaluator) countSurplusLeases() int {
-	held := 0
+// countSurplusLeases returns how many more leases are renewed than there are Machines, and whether leases that have not
+// been observed for long enough could raise that number.
+func (e *evaluator) countSurplusLeases() (surplus int, pending bool) {
+	held := map[Health]int{}
 	for _, seen := range e.leases {
-		if seen.lease.Holder != "" && seen.health(e.state.Now) != Unhealthy {
-			held++
+		if seen.lease.Holder != "" {
+			held[seen.health(e.state.Now)]++
 		}
 	}
 	machines, _ := e.controllers()
-	return max(held-machines, 0)
+	surplus = held[Healthy] - machines
+	return max(surplus, 0), held[HealthUnknown] > 0 && surplus+held[HealthUnknown] > 0
 }

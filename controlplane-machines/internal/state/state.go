@@ -75,9 +75,10 @@ type State struct {
 	OrphanedMembers []Machine
 	// Unclaimed lists the objects whose Machine is missing, by name.
 	Unclaimed []Unclaimed
-	// SurplusLeases is the number of controllers that may be running without a Machine. It is set only with external
-	// storage, which has no EtcdMembers.
-	SurplusLeases int
+	// SurplusLeases is the number of controllers that are running without a Machine. It is set only with external
+	// storage, which has no EtcdMembers. SurplusLeasesPending is true while the number may be too low.
+	SurplusLeases        int
+	SurplusLeasesPending bool
 	// Reachable is true if the workload cluster responded in this reconcile. If it is false, member information is stale
 	// and is used for reporting only.
 	Reachable bool
