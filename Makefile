@@ -12,7 +12,7 @@ MODULES   := shared bootstrap controlplane-incluster controlplane-machines e2e
 PROVIDERS := bootstrap controlplane-incluster controlplane-machines
 OUT       ?= $(CURDIR)/dist
 STEP      := .github/tools/step
-SCENARIOS ?= install hosted machines gitops docker
+SCENARIOS ?= install hosted machines gitops monitoring docker
 # Maximum number of concurrent scenarios. Each idle control plane Machine uses about a sixth of a CPU core.
 E2E_PARALLEL     ?= 3
 # Results are cached by their inputs. Set NO_TEST_CACHE=1 to rerun passing tests, for example to find flakes.
@@ -74,7 +74,7 @@ bench-%:
 ##@ Generated files
 
 .PHONY: generate
-generate: manifests chart api-reference ## Generate code, CRDs, roles, webhooks, charts and the API reference.
+generate: manifests chart api-reference monitoring ## Generate code, CRDs, roles, webhooks, charts, references and alerts.
 
 .PHONY: manifests
 manifests: $(addprefix manifests-,$(PROVIDERS)) ## Generate deep copies, CRDs, roles and webhook configurations.
@@ -89,6 +89,10 @@ chart: ## Generate the Helm charts from the kustomize output.
 .PHONY: api-reference
 api-reference: ## Generate docs/reference/api from the API types.
 	@$(STEP) "API reference" .github/tools/api-reference
+
+.PHONY: monitoring
+monitoring: ## Generate the alerts, scrape configuration, dashboards and metrics reference in docs.
+	@$(STEP) "monitoring" go test -C e2e ./monitoring -run TestGeneratedFiles -update
 
 .PHONY: tidy
 tidy: ## Sync dependency versions across the workspace and tidy every module.

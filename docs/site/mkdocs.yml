@@ -102,6 +102,9 @@ nav:
   - bootstrap/flatcar.md
   - bootstrap/user-data.md
   - bootstrap/controllers.md
+- Monitoring:
+  - Setup: monitoring/setup.md
+  - monitoring/runbooks.md
 - Troubleshooting:
   - Overview: troubleshooting/README.md
   - Hosted control planes: troubleshooting/hosted.md
@@ -115,7 +118,8 @@ nav:
   - reference/annotations.md
   - reference/events.md
   - reference/k0s-configuration.md
-  - Flags, metrics and RBAC: reference/managers.md
+  - reference/metrics.md
+  - Flags and RBAC: reference/managers.md
   - versions.md
   - security.md
   - performance.md

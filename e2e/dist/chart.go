@@ -42,6 +42,9 @@ func NewChart(p Provider, manifests Manifests) (Chart, error) {
 		return Chart{}, err
 	}
 	chart.Files["values.schema.json"] = schema
+	if err := chart.addMonitoring(p); err != nil {
+		return Chart{}, err
+	}
 	return chart, chart.addTemplates(p, manifests)
 }
 

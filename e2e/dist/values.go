@@ -65,6 +65,9 @@ func newValues(p Provider, manifests Manifests) (map[string]any, error) {
 		"replicas":  1,
 		"resources": resources,
 		"extraArgs": []any{},
+
+		podMonitorValue:     monitoringDefaults(),
+		prometheusRuleValue: monitoringDefaults(),
 	}
 	if args, _ := manager["args"].([]any); slices.Contains(args, any(unsafePatchesFlag+"false")) {
 		values[unsafePatchesValue] = false
@@ -105,6 +108,9 @@ func valuesSchema(values map[string]any) ([]byte, error) {
 		}),
 		"extraArgs": described("Additional manager flags. They override the default flags.", arrayOf(ofType("string"))),
 		"global":    ofType("object"),
+
+		podMonitorValue:     monitoringSchema("Scrapes the provider's metrics."),
+		prometheusRuleValue: monitoringSchema("Installs the provider's alerts."),
 	}
 	for name, value := range podValues() {
 		properties[name] = value.schema

@@ -4,6 +4,8 @@ package docs
 
 // Links in errors from the init containers of hosted control planes.
 const (
+	// MetricsClientCertificate explains how Prometheus authenticates to control plane pods.
+	MetricsClientCertificate = BaseURL + "monitoring/setup/#client-certificate"
 	// OnePodPerNode explains rollouts with a required anti-affinity.
 	OnePodPerNode = BaseURL + "hosted/configuration/#one-pod-per-node"
 	// EtcdDataLost explains how to recover when an etcd member has lost its data.

@@ -22,13 +22,14 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/event"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/manager"
-	"sigs.k8s.io/controller-runtime/pkg/metrics"
+	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
+	"github.com/k0smotron/k0smotron/shared/metrics"
 )
 
 const (
@@ -68,15 +69,14 @@ var _ Clusters = &Cache{}
 // SetupCache adds a Cache to the manager.
 func SetupCache(mgr ctrl.Manager, options CacheOptions) (*Cache, error) {
 	c := &Cache{management: mgr.GetClient(), options: options, connections: map[client.ObjectKey]*connection{}}
-	c.up = prometheus.NewGaugeVec(prometheus.GaugeOpts{
-		Name: "k0smotron_workload_cluster_connected", Help: "Whether the manager is connected to the workload cluster.",
-	}, []string{"cluster_namespace", "cluster_name"})
+	up := metrics.Connection()
+	c.up = prometheus.NewGaugeVec(prometheus.GaugeOpts{Name: string(up.Name), Help: up.Help}, up.Labels)
 	err := ctrl.NewControllerManagedBy(mgr).
 		Named("clustercache").
 		For(&clusterv1.Cluster{}, builder.WithPredicates(predicate.Funcs{UpdateFunc: c.affectsConnection})).
 		WithOptions(controller.Options{MaxConcurrentReconciles: cacheWorkers}).
 		Complete(c)
-	err = errors.Join(err, metrics.Registry.Register(c.up), mgr.Add(manager.RunnableFunc(c.closeOnShutdown)))
+	err = errors.Join(err, ctrlmetrics.Registry.Register(c.up), mgr.Add(manager.RunnableFunc(c.closeOnShutdown)))
 	if err != nil {
 		return nil, fmt.Errorf("setting up the workload cluster cache: %w", err)
 	}
@@ -220,7 +220,7 @@ func (c *Cache) notify(ctx context.Context, cluster *clusterv1.Cluster) {
 
 func (c *Cache) closeOnShutdown(ctx context.Context) error {
 	<-ctx.Done()
-	metrics.Registry.Unregister(c.up)
+	ctrlmetrics.Registry.Unregister(c.up)
 	c.mutex.RLock()
 	defer c.mutex.RUnlock()
 	for _, conn := range c.connections {

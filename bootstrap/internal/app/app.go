@@ -22,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/manager"
+	"github.com/k0smotron/k0smotron/shared/metrics"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
@@ -120,7 +121,9 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Client: mgr.GetClient(), Workload: clusters, FieldOwner: ProviderName, WatchFilter: o.Manager.WatchFilter,
 		Recorder: events.NewRecorder(mgr.GetClient(), ProviderName),
 	}
+	source := metricsSource{cache: mgr.GetCache(), clock: clock.RealClock{}, watchFilter: o.Manager.WatchFilter}
 	return errors.Join(
+		metrics.Setup(mgr, manager.Version(), source),
 		o.configReconciler(mgr, clusters, state.Worker).
 			SetupWithManager(ctx, mgr, clusters, o.Manager.Concurrency(kindWorkerConfig)),
 		o.configReconciler(mgr, clusters, state.Controller).

@@ -220,7 +220,7 @@ type Manifest struct {
 	PersistentVolumeClaim *corev1.PersistentVolumeClaimVolumeSource `json:"persistentVolumeClaim,omitempty"`
 }
 
-// PodSettings configures the scheduling and metadata of the k0s and etcd pods.
+// PodSettings configures the scheduling, metadata and monitoring of the k0s and etcd pods.
 type PodSettings struct {
 	// podMetadata contains labels and annotations to add to the k0s and etcd pods.
 	// +optional
@@ -269,6 +269,10 @@ type PodSettings struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=253
 	ServiceAccount string `json:"serviceAccount,omitempty"`
+
+	// monitoring exposes the metrics of the control plane components to Prometheus. It is disabled by default.
+	// +optional
+	Monitoring *MonitoringSpec `json:"monitoring,omitempty"`
 
 	// patches modify the generated pod templates and Service. Use them only for settings that have no dedicated field,
 	// because the generated objects can change between provider releases. Host access, ServiceAccount tokens and

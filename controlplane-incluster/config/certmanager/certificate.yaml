@@ -22,3 +22,23 @@ spec:
     kind: Issuer
     name: k0smotron-controlplane-incluster-selfsigned-issuer
   secretName: k0smotron-controlplane-incluster-webhook-service-cert
+---
+# Prometheus presents this certificate to the pods of control planes that enable spec.monitoring.
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  name: metrics-client
+  namespace: system
+spec:
+  commonName: k0smotron-metrics-client
+  usages:
+  - digital signature
+  - client auth
+  privateKey:
+    algorithm: ECDSA
+    # The pods recognize the public key, so renewals do not interrupt scraping.
+    rotationPolicy: Never
+  issuerRef:
+    kind: Issuer
+    name: k0smotron-controlplane-incluster-selfsigned-issuer
+  secretName: k0smotron-controlplane-incluster-metrics-client

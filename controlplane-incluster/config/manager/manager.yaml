@@ -77,6 +77,9 @@ spec:
         - name: cert
           mountPath: /tmp/k8s-webhook-server/serving-certs
           readOnly: true
+        - name: metrics-client
+          mountPath: /etc/k0smotron/metrics-client
+          readOnly: true
       tolerations:
       - effect: NoSchedule
         key: node-role.kubernetes.io/control-plane
@@ -84,3 +87,10 @@ spec:
       - name: cert
         secret:
           secretName: k0smotron-controlplane-incluster-webhook-service-cert
+      - name: metrics-client
+        secret:
+          secretName: k0smotron-controlplane-incluster-metrics-client
+          optional: true
+          items:
+          - key: tls.crt
+            path: tls.crt

@@ -16,8 +16,6 @@ import (
 	corev1client "k8s.io/client-go/kubernetes/typed/core/v1"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
-	"sigs.k8s.io/controller-runtime/pkg/client"
-	ctrlmetrics "sigs.k8s.io/controller-runtime/pkg/metrics"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
@@ -26,8 +24,8 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/events"
-	"github.com/k0smotron/k0smotron/shared/expiry"
 	"github.com/k0smotron/k0smotron/shared/manager"
+	"github.com/k0smotron/k0smotron/shared/metrics"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
@@ -45,6 +43,8 @@ type Options struct {
 	Image string
 	// AllowUnsafePatches lets control planes use host access, ServiceAccount tokens and externalIPs.
 	AllowUnsafePatches bool
+	// MetricsClientsFile contains the certificates of the clients that may read component metrics.
+	MetricsClientsFile string
 }
 
 // Main runs the manager or a subcommand until ctx is canceled.
@@ -69,6 +69,8 @@ func (o *Options) addFlags(flags *pflag.FlagSet) {
 	flags.BoolVar(&o.AllowUnsafePatches, "allow-unsafe-patches", false,
 		"Allow host access, ServiceAccount tokens and externalIPs in the patches, mounts and manifests of control planes. "+
 			"Anyone who can edit a control plane can then take over the management cluster.")
+	flags.StringVar(&o.MetricsClientsFile, "component-metrics-clients", "/etc/k0smotron/metrics-client/tls.crt",
+		"PEM file with the certificates of the clients that may scrape control planes with spec.monitoring.")
 	flags.StringVar(&o.Image, "pod-image", "",
 		"Image for the helper containers in control plane pods. Defaults to the image of the manager's pod.")
 }
@@ -105,10 +107,6 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err := (webhook.ControlPlane{AllowUnsafePatches: o.AllowUnsafePatches}).SetupWithManager(mgr); err != nil {
 		return err
 	}
-	newList := func() client.ObjectList { return &controlplanev1.K0smotronControlPlaneList{} }
-	if err := ctrlmetrics.Registry.Register(expiry.NewCollector(ctx, mgr.GetClient(), newList, gauges()...)); err != nil {
-		return fmt.Errorf("registering metrics: %w", err)
-	}
 	realClock := clock.RealClock{}
 	prober := controller.NewProber(workload.DirectOptions{
 		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(providerName),
@@ -132,6 +130,11 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		WatchFilter: o.Manager.WatchFilter,
 		Events:      events.NewRecorder(mgr.GetClient(), providerName),
 		SyncPeriod:  o.Manager.SyncPeriod,
+	}
+	reconciler.MetricsClientsFile, reconciler.RecordQuorum = o.MetricsClientsFile, prober.RecordQuorum
+	source := newMetricsSource(mgr.GetCache(), o.Manager.WatchFilter, prober.EtcdStatus)
+	if err := metrics.Setup(mgr, manager.Version(), source); err != nil {
+		return err
 	}
 	if err := reconciler.Backups().SetupWithManager(mgr, o.Manager.Concurrency(controller.BackupKind)); err != nil {
 		return err

@@ -3,41 +3,69 @@
 package app
 
 import (
+	"context"
+
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/shared/expiry"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/metrics"
+	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
-// gauges returns the snapshot metrics of a control plane.
-func gauges() []expiry.Gauge {
-	timestamp := func(selectSnapshot func(controlplanev1.BackupStatus) controlplanev1.SnapshotStatus) func(expiry.ControlPlane) (float64, bool) {
-		return func(c expiry.ControlPlane) (float64, bool) {
-			return expiry.Timestamp(selectSnapshot(backupOf(c)).Time.Time)
-		}
+// etcdStatus returns the last observed state of a control plane's managed etcd, without any request.
+type etcdStatus func(controlPlane client.ObjectKey) (quorum.Votes, etcd.Usage)
+
+// metricsSource provides the metrics of hosted control planes.
+type metricsSource struct {
+	metrics.ControlPlanes[*controlplanev1.K0smotronControlPlane]
+
+	etcd etcdStatus
+}
+
+func newMetricsSource(cache client.Reader, watchFilter string, status etcdStatus) metricsSource {
+	source := metricsSource{etcd: status}
+	source.Cache, source.Kind, source.WatchFilter = cache, "K0smotronControlPlane", watchFilter
+	source.New = func() *controlplanev1.K0smotronControlPlane { return &controlplanev1.K0smotronControlPlane{} }
+	return source
+}
+
+// Collect implements [metrics.Source].
+func (m metricsSource) Collect(ctx context.Context, scrape metrics.Scrape) error {
+	return m.Export(ctx, scrape, m.summarize)
+}
+
+func (m metricsSource) summarize(
+	scrape metrics.Scrape, _ *clusterv1.Cluster, controlPlane *controlplanev1.K0smotronControlPlane,
+) metrics.Summary {
+	status := &controlPlane.Status
+	scrape.Timestamp(metrics.LastVerified, status.Backup.LastVerified.Time.Time)
+	if last := status.Backup.LastSnapshot; last.Name != "" {
+		scrape.Timestamp(metrics.LastSnapshot, last.Time.Time)
+		scrape.Gauge(metrics.LastSnapshotSize, last.Size.AsApproximateFloat64())
 	}
-	return []expiry.Gauge{
-		{
-			Name: "k0smotron_controlplane_last_snapshot_timestamp_seconds", Help: "Unix time of the latest snapshot.",
-			Value: timestamp(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastSnapshot }),
-		},
-		{
-			Name:  "k0smotron_controlplane_last_verified_snapshot_timestamp_seconds",
-			Help:  "Unix time of the latest snapshot that was verified by a test restore.",
-			Value: timestamp(func(b controlplanev1.BackupStatus) controlplanev1.SnapshotStatus { return b.LastVerified }),
-		},
-		{
-			Name: "k0smotron_controlplane_last_snapshot_size_bytes", Help: "Size of the latest snapshot in bytes.",
-			Value: func(c expiry.ControlPlane) (float64, bool) {
-				last := backupOf(c).LastSnapshot
-				return last.Size.AsApproximateFloat64(), last.Name != ""
-			},
-		},
+	votes, usage := m.etcd(client.ObjectKeyFromObject(controlPlane))
+	if usage.Quota > 0 {
+		scrape.Gauge(metrics.DatabaseUsed, float64(usage.InUse))
+		scrape.Gauge(metrics.DatabaseSize, float64(usage.File))
+		scrape.Gauge(metrics.DatabaseQuota, float64(usage.Quota))
+	}
+	return metrics.Summary{
+		Version: status.Version, DesiredVersion: controlPlane.Spec.Version, Stopped: stoppedState(controlPlane), Etcd: votes,
+		Desired: controlPlane.Spec.Replicas, Ready: status.ReadyReplicas, UpToDate: status.UpToDateReplicas,
 	}
 }
 
-func backupOf(controlPlane expiry.ControlPlane) controlplanev1.BackupStatus {
-	hosted, ok := controlPlane.(*controlplanev1.K0smotronControlPlane)
-	if !ok {
-		return controlplanev1.BackupStatus{}
+func stoppedState(controlPlane *controlplanev1.K0smotronControlPlane) string {
+	switch available := conditions.Get(controlPlane, controlplanev1.AvailableCondition); {
+	case ptr.Deref(controlPlane.Spec.Replicas, 1) == 0:
+		return controlplanev1.HibernatedReason
+	case available == nil:
+	case available.Reason == controlplanev1.MovingReason, available.Reason == controlplanev1.CopiedReason:
+		return available.Reason
 	}
-	return hosted.Status.Backup
+	return ""
 }

@@ -54,6 +54,7 @@ func (r *Reconciler) observe(
 	for _, read := range []func(context.Context, *state.State) error{
 		capi.readWorkers, r.readIdentity, r.readCertificates, r.readService, r.readDatastore, r.readK0s,
 		r.readSettings, r.readNetworkPolicies,
+		r.readMonitoring,
 		r.readDatabaseOwner,
 	} {
 		if err := read(ctx, s); err != nil {
@@ -196,6 +197,9 @@ func (r *Reconciler) readProbe(ctx context.Context, s *state.State) {
 	}
 	for _, entry := range slices.Backward(s.Probe.Etcd.Members) {
 		memberFor(s, entry.PeerURL).Entry = &entry
+	}
+	if r.RecordQuorum != nil {
+		r.RecordQuorum(target.ControlPlane, s.Quorum())
 	}
 	applied := s.Annotation(contract.AppliedConfigAnnotation)
 	if applied == "" || strings.HasSuffix(applied, clusterconfig.MarkReconciled("")) || !s.Probe.OK() {

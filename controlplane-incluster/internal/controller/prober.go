@@ -29,6 +29,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
@@ -37,6 +38,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/nodepolicy"
+	"github.com/k0smotron/k0smotron/shared/quorum"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
@@ -117,6 +119,9 @@ type probedCluster struct {
 	policy   nodepolicy.Installer
 	// restarts counts the occasions on which components were expected to restart. It invalidates a probe in progress.
 	restarts int
+	// votes and usage are only exported as metrics.
+	votes quorum.Votes
+	usage etcd.Usage
 }
 
 func (c *probedCluster) expectRestart() {
@@ -219,6 +224,7 @@ func (p *Prober) probe(ctx context.Context, key client.ObjectKey) time.Duration 
 
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
+	probed.usage, result.Etcd.Usage = result.Etcd.Usage, etcd.Usage{}
 	if result.ConfigHash == "" || probed.result.ConfigHash != config {
 		result.ConfigHash = probed.result.ConfigHash // The read failed, or ApplyConfig ran during this probe.
 	}

@@ -29,6 +29,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/quorum"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
@@ -60,6 +61,10 @@ type Reconciler struct {
 	// SyncPeriod is the maximum time between two reconciles of a control plane, or 0 for no limit. The actual interval
 	// is random and at least half as long.
 	SyncPeriod time.Duration
+	// MetricsClientsFile contains the certificates of the clients that may read component metrics.
+	MetricsClientsFile string
+	// RecordQuorum receives the etcd member counts of each reconcile. It is optional.
+	RecordQuorum func(controlPlane client.ObjectKey, votes quorum.Votes)
 
 	restarts restartSchedule
 }

@@ -45,6 +45,7 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 			plan.Because("pods use it to verify the cluster's identity"),
 			plan.Apply{Object: s.DesiredIdentitySecret()},
 		)
+		planMonitoring(s, p)
 		store.Plan(p, issuer)
 		planManifests(s, p)
 		planK0s(s, p, store, issuer)
@@ -53,6 +54,7 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 		backup.Plan(s, p)
 		planInitialization(s, p, store)
 		planClusterConfig(s, p)
+		reportMonitoring(s, p)
 	}
 	return p
 }

@@ -15,6 +15,7 @@ func planNetworkPolicies(s *state.State, p *plan.Plan) {
 	const condition = controlplanev1.ConfigurationAppliedCondition
 	policies := desired.NetworkPolicies(s.Names(), s.ControlPlane.Spec.Isolation, s.DesiredService(), s.Provider)
 	for _, policy := range policies {
+		desired.AllowMetrics(policy, s.ControlPlane.Spec.Monitoring)
 		p.Apply(condition, policy)
 	}
 	if len(policies) == 0 {

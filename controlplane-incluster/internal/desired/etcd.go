@@ -160,7 +160,9 @@ func (e Etcd) StatefulSet(provider Provider, member EtcdMember) (*appsv1.Statefu
 	live := member.Live
 	claim := e.claim(live)
 	quota := etcd.Quota(e.usableSize(claim))
-	inputs, err := k0sconfig.Hash("1", []any{e.Settings.Image, e.Settings.Resources, e.Pods, quota, e.caExpiry()})
+	pods := e.Pods
+	pods.Monitoring = effectiveMonitoring(pods.Monitoring)
+	inputs, err := k0sconfig.Hash("1", []any{e.Settings.Image, e.Settings.Resources, pods, quota, e.caExpiry()})
 	if err != nil {
 		return nil, false, fmt.Errorf("hashing the settings of etcd: %w", err)
 	}
@@ -305,7 +307,7 @@ func (e Etcd) KeepTemplate(live, set *appsv1.StatefulSet) error {
 }
 
 func (e Etcd) template(provider Provider, quota int64) corev1.PodTemplateSpec {
-	template := podTemplate(e.Names, RoleEtcd, e.Pods, corev1.PodSpec{
+	pod := e.withMetrics(provider, corev1.PodSpec{
 		// A graceful shutdown would wait for the API server's watches. Killing etcd loses no acknowledged writes.
 		TerminationGracePeriodSeconds: new(int64(3)),
 		SecurityContext:               etcdSecurity(),
@@ -318,6 +320,7 @@ func (e Etcd) template(provider Provider, quota int64) corev1.PodTemplateSpec {
 			identityVolume(e.Names),
 		},
 	})
+	template := podTemplate(e.Names, RoleEtcd, e.Pods, pod)
 	template.Annotations = maps.Clone(template.Annotations)
 	metav1.SetMetaDataAnnotation(&template.ObjectMeta, caExpiryAnnotation, e.caExpiry())
 	return template

@@ -124,6 +124,7 @@ func (k K0s) InputsHash() (string, error) {
 	if !IsStrict(settings) {
 		settings.Isolation = controlplanev1.IsolationSpec{}
 	}
+	settings.Monitoring = effectiveMonitoring(settings.Monitoring)
 	volumes := k.manifestClaims()
 	for _, path := range slices.Sorted(maps.Keys(k.Mounts)) {
 		volumes = append(volumes, k.Mounts[path].Name)
@@ -240,7 +241,7 @@ func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemp
 	if len(k.External.Endpoints) > 0 {
 		initContainers = append(initContainers, k.claimPrefixContainer(provider.Image))
 	}
-	template := podTemplate(k.Names, RoleControlPlane, withFastFailover(k.Settings.PodSettings), corev1.PodSpec{
+	pod := k.withMetrics(provider, config.Ports, corev1.PodSpec{
 		Hostname: hostname,
 		// kube-apiserver takes up to 20 s to stop, every other process up to 5 s.
 		TerminationGracePeriodSeconds: new(int64(45)),
@@ -259,6 +260,7 @@ func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemp
 			identityVolume(k.Names),
 		}, volumes...),
 	})
+	template := podTemplate(k.Names, RoleControlPlane, withFastFailover(k.Settings.PodSettings), pod)
 	bypassProxy(&template.Spec, k.directHosts(config))
 	return template
 }

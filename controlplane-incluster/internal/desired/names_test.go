@@ -67,6 +67,7 @@ func TestNames_DoNotCollideBetweenClusters(t *testing.T) {
 				"StatefulSet": {n.EtcdStatefulSet(0), n.EtcdStatefulSet(1)},
 				"Claim":       {n.EtcdClaim(0), n.EtcdClaim(1)},
 				"Secret": {
+					n.MetricsClients(),
 					n.Identity(), n.EtcdServer(), n.Manifests(), n.BackupCatalog(), n.Cluster + "-ca", n.Cluster + "-etcd",
 					n.Cluster + "-proxy", n.Cluster + "-sa", n.Cluster + "-kubeconfig", n.Cluster + "-k0s-join",
 				},

@@ -7,11 +7,11 @@ import "slices"
 // Usage is the disk usage of a member's database, in bytes.
 type Usage struct {
 	// File is the size of the database file. Only defragmentation shrinks it.
-	File int64
+	File int64 `json:"file"`
 	// InUse is the part of the file that contains data. etcd reuses the remainder but does not release it.
-	InUse int64
+	InUse int64 `json:"inUse"`
 	// Quota is the file size at which etcd starts to reject writes.
-	Quota int64
+	Quota int64 `json:"quota"`
 }
 
 // Fragmented reports whether defragmentation is worth blocking the member for a few seconds: it would either halve a
@@ -51,6 +51,8 @@ type Report struct {
 	Alarm string `json:"alarm,omitempty"`
 	// FullPercent is the result of [Usage.FullPercent].
 	FullPercent int `json:"full,omitempty"`
+	// Usage changes with every write, so the manager exports it as metrics and omits it from probe results.
+	Usage Usage `json:"usage,omitzero"`
 	// Members is etcd's member list. It is empty if etcd has no quorum or is unreachable.
 	Members []Member `json:"members,omitempty"`
 	// Index is the member's Raft index. It is set only if etcd has no quorum.

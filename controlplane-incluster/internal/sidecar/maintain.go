@@ -67,6 +67,7 @@ type Maintainer struct {
 	member   clientv3.Maintenance
 	tls      *tls.Config
 	report   atomic.Pointer[etcd.Report]
+	usage    atomic.Value // etcd.Usage
 	requests coalescer[etcd.Report]
 }
 
@@ -191,6 +192,7 @@ func (m *Maintainer) Check(ctx context.Context) error {
 	if err != nil {
 		return err
 	}
+	m.usage.Store(usageOf(status))
 	m.report.Store(&etcd.Report{Alarm: alarmOf(status), FullPercent: usageOf(status).FullPercent(m.Report().FullPercent)})
 	return nil
 }
@@ -266,6 +268,7 @@ func alarmOf(status *clientv3.StatusResponse) string {
 func (m *Maintainer) ServeHTTP(w http.ResponseWriter, request *http.Request) {
 	report, err := m.requests.do(request.Context(), func(ctx context.Context) (etcd.Report, error) {
 		current := m.Report()
+		current.Usage, _ = m.usage.Load().(etcd.Usage)
 		current.Members, current.Index = m.members(ctx)
 		return current, nil
 	})

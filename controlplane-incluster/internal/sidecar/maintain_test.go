@@ -136,7 +136,8 @@ func TestMaintainCommand_ServesReport(t *testing.T) {
 	}()
 	require.Eventually(t, func() bool {
 		report := reported(t, "http://"+address)
-		known := len(report.Members) == 1 && report.Members[0].Leader && report.Members[0].Name == "m"
+		known := len(report.Members) == 1 && report.Members[0].Leader && report.Members[0].Name == "m" &&
+			report.Usage.Quota == 16<<20
 		return known && (report.Alarm == etcd.AlarmNoSpace || report.FullPercent > 0) // Defragmentation may clear the alarm.
 	}, 30*time.Second, 50*time.Millisecond)
 }

@@ -28,7 +28,7 @@ type Commands map[string]func(flags *pflag.FlagSet) func(ctx context.Context) er
 // Run runs a subcommand of this package with its arguments.
 func Run(ctx context.Context, args []string) error {
 	return Commands{
-		"copy-files": copyFilesCommand, "health": healthCommand, "maintain": maintainCommand,
+		"copy-files": copyFilesCommand, "health": healthCommand, "maintain": maintainCommand, "metrics": metricsCommand,
 	}.Run(ctx, args)
 }
 

@@ -63,7 +63,8 @@ type State struct {
 	// ControlPlaneNodes is only read if the Service is about to get a new load balancer port.
 	ControlPlaneNodes []metav1.PartialObjectMetadata
 
-	Settings Settings
+	Settings   Settings
+	Monitoring Monitoring
 
 	K0s    K0s
 	Etcd   Etcd

@@ -71,6 +71,13 @@ var fieldCases = map[string]fieldCase{
 		spec: allowing + "[{toNamespace: a, ports: [@]}]}", invalid: "0", first: "18141", second: "18142", objects: egress,
 	},
 
+	"monitoring.enabled": {
+		spec: "monitoring: {enabled: @}", invalid: "[]", first: "true", second: "true",
+		shown: "--forward=", objects: "k0s etcd canary",
+	},
+	"monitoring.prometheusImage": {spec: "monitoring: {prometheusImage: @}", invalid: "[]"},
+	"monitoring.proxyImage":      {spec: "monitoring: {proxyImage: @}", invalid: "[]"},
+
 	"service.type": {
 		spec: "service: {type: @}", invalid: "Ingress", first: "LoadBalancer", second: "NodePort",
 		shown: `"type":"@"`, objects: "Service",

@@ -217,6 +217,7 @@ func changeWarnings(before, after *controlplanev1.K0smotronControlPlane) admissi
 				"delete the objects that match 'k0s.k0sproject.io/stack in ("+stack+")' in the workload cluster")
 		}
 	}
+	warnings = append(warnings, monitoringWarnings(after.Spec.Monitoring)...)
 	warnings = append(warnings, nodePortWarning(after.Spec.Service)...)
 	for _, mount := range after.Spec.Mounts {
 		if strings.HasPrefix(mount.Path, "/var/lib/k0s/manifests/") {

@@ -25,9 +25,12 @@ func TestUpstreamManifests(t *testing.T) {
 		},
 		"named-claim": {Warnings: []string{"spec.persistence has no effect"}},
 		"patches":     {Warnings: []string{"spec.patches[2] has no effect"}},
-		"encryption":  {},
-		"placement":   {},
-		"private-ca":  {},
+		"monitoring": {
+			Warnings: []string{"spec.monitoring.prometheusImage has no effect", "spec.monitoring.proxyImage has no effect"},
+		},
+		"encryption": {},
+		"placement":  {},
+		"private-ca": {},
 		"template": {
 			Warnings: []string{"spec.template.spec.persistence has no effect", "spec.template.spec.version has no effect"},
 		},

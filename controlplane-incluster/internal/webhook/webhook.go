@@ -126,7 +126,7 @@ func (c ControlPlane) ValidateUpdate(
 		before.Spec.Isolation.Mode == after.Spec.Isolation.Mode &&
 		reflect.DeepEqual(before.Spec.K0sBuild, after.Spec.K0sBuild) &&
 		reflect.DeepEqual(before.Spec.Mounts, after.Spec.Mounts) && reflect.DeepEqual(before.Spec.Patches, after.Spec.Patches)
-	if !same {
+	if !same || before.Spec.Monitoring.IsEnabled() != after.Spec.Monitoring.IsEnabled() {
 		var requested k0sconfig.Config
 		if requested, errs = effectiveConfig(after); len(errs) == 0 {
 			errs = append(validateNetworkChange(before, requested), validateVersion(before, after.Spec.Version)...)
@@ -242,7 +242,8 @@ func effectiveConfig(controlPlane *controlplanev1.K0smotronControlPlane) (k0scon
 	files := fieldErrors(desired.CheckFiles(config, controlPlane.Spec.ControlPlaneSettings))
 	charts := fieldErrors(desired.CheckCharts(release, config.ClusterWide))
 	charts = append(charts, fieldErrors(desired.CheckStrictConfig(controlPlane.Spec.ControlPlaneSettings, config))...)
-	return config, slices.Concat(errs, files, charts)
+	ports := fieldErrors(desired.CheckMetricsPorts(controlPlane.Spec.ControlPlaneSettings, config.Ports))
+	return config, slices.Concat(errs, files, charts, ports)
 }
 
 // fieldErrors converts k0s configuration errors to field errors under spec.k0sConfig.

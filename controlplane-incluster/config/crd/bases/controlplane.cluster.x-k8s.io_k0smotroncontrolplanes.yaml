@@ -1494,6 +1494,28 @@ spec:
                 x-kubernetes-list-map-keys:
                 - name
                 x-kubernetes-list-type: map
+              monitoring:
+                description: monitoring exposes the metrics of the control plane components
+                  to Prometheus. It is disabled by default.
+                properties:
+                  enabled:
+                    description: |-
+                      enabled serves the metrics of the API server, controller manager, scheduler, konnectivity, and etcd or kine to clients
+                      that have the provider's metrics client certificate. Changing it restarts the k0s and etcd pods. Defaults to false.
+                    type: boolean
+                  prometheusImage:
+                    description: prometheusImage is accepted for compatibility with
+                      k0sproject's k0smotron and has no effect.
+                    maxLength: 512
+                    minLength: 0
+                    type: string
+                  proxyImage:
+                    description: proxyImage is accepted for compatibility with k0sproject's
+                      k0smotron and has no effect.
+                    maxLength: 512
+                    minLength: 0
+                    type: string
+                type: object
               mounts:
                 description: |-
                   mounts are Secrets, ConfigMaps and PersistentVolumeClaims to mount in the k0s container, for example to provide an
@@ -2494,7 +2516,7 @@ spec:
             - fieldPath: .externalAddress
               message: externalAddress must match controlPlaneEndpoint, which is immutable
                 because every machine and kubeconfig uses it; set externalAddress
-                to the same host (and port) or remove it
+                to the same host (and port) or remove it, and add other names to k0sConfig.spec.api.sans
               rule: '!has(self.externalAddress) || !has(self.controlPlaneEndpoint)
                 || !has(self.controlPlaneEndpoint.host) || self.externalAddress.replace(''['',
                 "").replace('']'', "") == self.controlPlaneEndpoint.host || (has(self.controlPlaneEndpoint.port)
