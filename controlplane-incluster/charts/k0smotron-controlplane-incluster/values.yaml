@@ -1,6 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 # Generated from config/default by `make chart`. Do not edit.
 affinity: {}
+allowUnsafePatches: false
 extraArgs: []
 image:
   repository: ghcr.io/k0smotron/k0smotron-controlplane-incluster
@@ -8,7 +9,13 @@ image:
 imagePullSecrets: []
 namespace: k0smotron-controlplane-incluster
 nodeSelector: {}
+podMonitor:
+  enabled: false
+  labels: {}
 priorityClassName: ""
+prometheusRule:
+  enabled: false
+  labels: {}
 replicas: 1
 resources:
   limits:

@@ -8,7 +8,13 @@ image:
 imagePullSecrets: []
 namespace: k0smotron-controlplane-machines
 nodeSelector: {}
+podMonitor:
+  enabled: false
+  labels: {}
 priorityClassName: ""
+prometheusRule:
+  enabled: false
+  labels: {}
 replicas: 1
 resources:
   limits:

@@ -16,3 +16,23 @@ spec:
     kind: Issuer
     name: k0smotron-controlplane-incluster-selfsigned-issuer
   secretName: k0smotron-controlplane-incluster-webhook-service-cert
+---
+apiVersion: cert-manager.io/v1
+kind: Certificate
+metadata:
+  labels:
+    cluster.x-k8s.io/provider: control-plane-k0smotron
+  name: k0smotron-controlplane-incluster-metrics-client
+  namespace: {{ .Values.namespace | quote }}
+spec:
+  commonName: k0smotron-metrics-client
+  issuerRef:
+    kind: Issuer
+    name: k0smotron-controlplane-incluster-selfsigned-issuer
+  privateKey:
+    algorithm: ECDSA
+    rotationPolicy: Never
+  secretName: k0smotron-controlplane-incluster-metrics-client
+  usages:
+  - digital signature
+  - client auth

@@ -11,19 +11,20 @@ rules:
 - apiGroups:
   - ""
   resources:
-  - events
-  verbs:
-  - create
-  - list
-- apiGroups:
-  - ""
-  resources:
+  - configmaps
   - nodes
   - pods
   verbs:
   - get
   - list
   - watch
+- apiGroups:
+  - ""
+  resources:
+  - events
+  verbs:
+  - create
+  - list
 - apiGroups:
   - ""
   resources:
@@ -86,17 +87,6 @@ rules:
 - apiGroups:
   - batch
   resources:
-  - cronjobs
-  verbs:
-  - create
-  - delete
-  - get
-  - list
-  - patch
-  - watch
-- apiGroups:
-  - batch
-  resources:
   - jobs
   verbs:
   - create
@@ -120,6 +110,25 @@ rules:
 - apiGroups:
   - controlplane.cluster.x-k8s.io
   resources:
+  - k0smotronbackups
+  verbs:
+  - create
+  - delete
+  - get
+  - list
+  - patch
+  - watch
+- apiGroups:
+  - controlplane.cluster.x-k8s.io
+  resources:
+  - k0smotronbackups/status
+  - k0smotroncontrolplanes/status
+  - k0smotronrestores/status
+  verbs:
+  - patch
+- apiGroups:
+  - controlplane.cluster.x-k8s.io
+  resources:
   - k0smotroncontrolplanes
   verbs:
   - get
@@ -135,9 +144,13 @@ rules:
 - apiGroups:
   - controlplane.cluster.x-k8s.io
   resources:
-  - k0smotroncontrolplanes/status
+  - k0smotronrestores
   verbs:
+  - delete
+  - get
+  - list
   - patch
+  - watch
 - apiGroups:
   - infrastructure.cluster.x-k8s.io
   resources:
@@ -145,6 +158,17 @@ rules:
   verbs:
   - get
   - patch
+- apiGroups:
+  - networking.k8s.io
+  resources:
+  - networkpolicies
+  verbs:
+  - create
+  - delete
+  - get
+  - list
+  - patch
+  - watch
 - apiGroups:
   - policy
   resources:

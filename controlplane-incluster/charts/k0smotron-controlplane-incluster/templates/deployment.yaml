@@ -27,6 +27,7 @@ spec:
         - --leader-elect
         - --diagnostics-address=:8443
         - --insecure-diagnostics=false
+        - --allow-unsafe-patches={{ .Values.allowUnsafePatches }}
         {{- range .Values.extraArgs }}
         - {{ quote . }}
         {{- end }}
@@ -76,6 +77,9 @@ spec:
         - mountPath: /tmp/k8s-webhook-server/serving-certs
           name: cert
           readOnly: true
+        - mountPath: /etc/k0smotron/metrics-client
+          name: metrics-client
+          readOnly: true
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -101,3 +105,10 @@ spec:
       - name: cert
         secret:
           secretName: k0smotron-controlplane-incluster-webhook-service-cert
+      - name: metrics-client
+        secret:
+          items:
+          - key: tls.crt
+            path: tls.crt
+          optional: true
+          secretName: k0smotron-controlplane-incluster-metrics-client

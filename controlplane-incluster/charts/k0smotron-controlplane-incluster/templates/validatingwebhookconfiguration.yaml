@@ -20,7 +20,7 @@ webhooks:
   failurePolicy: Fail
   matchConditions:
   - expression: request.operation == 'CREATE' || object.spec != oldObject.spec ||
-      ['k0smotron.io/move', 'k0smotron.io/restore'].exists(key, object.metadata.?annotations[?key].hasValue()
+      ['k0smotron.io/move'].exists(key, object.metadata.?annotations[?key].hasValue()
       && object.metadata.?annotations[?key] != oldObject.metadata.?annotations[?key])
     name: spec-or-request-changed
   name: validate.k0smotroncontrolplane.controlplane.cluster.x-k8s.io

@@ -11,6 +11,12 @@ rules:
 - apiGroups:
   - ""
   resources:
+  - configmaps
+  verbs:
+  - get
+- apiGroups:
+  - ""
+  resources:
   - events
   verbs:
   - create
@@ -62,7 +68,14 @@ rules:
   verbs:
   - get
   - list
+  - patch
   - watch
+- apiGroups:
+  - cluster.x-k8s.io
+  resources:
+  - clusters/finalizers
+  verbs:
+  - update
 - apiGroups:
   - cluster.x-k8s.io
   resources:
@@ -118,3 +131,14 @@ rules:
   - list
   - patch
   - watch
+---
+aggregationRule:
+  clusterRoleSelectors:
+  - matchLabels:
+      k0smotron.io/aggregate-to-controlplane-machines: "true"
+apiVersion: rbac.authorization.k8s.io/v1
+kind: ClusterRole
+metadata:
+  labels:
+    cluster.x-k8s.io/provider: control-plane-k0smotron-machines
+  name: k0smotron-controlplane-machines-aggregated-role

@@ -41,8 +41,8 @@ webhooks:
       path: /validate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolplane
   failurePolicy: Fail
   matchConditions:
-  - expression: request.operation == 'CREATE' || object.spec != oldObject.spec
-    name: spec-is-new
+  - expression: request.operation != 'UPDATE' || object.spec != oldObject.spec
+    name: spec-is-new-or-deleted
   name: validate.k0scontrolplane.controlplane.cluster.x-k8s.io
   rules:
   - apiGroups:
@@ -52,6 +52,7 @@ webhooks:
     operations:
     - CREATE
     - UPDATE
+    - DELETE
     resources:
     - k0scontrolplanes
   sideEffects: None

@@ -89,8 +89,9 @@ spec:
                       from this template.
                     properties:
                       affinity:
-                        description: affinity contains the scheduling affinity rules
-                          for the k0s and etcd pods.
+                        description: |-
+                          affinity contains the scheduling affinity rules for all pods. An anti-affinity term that selects the control plane's
+                          own pods separates k0s pods from each other and etcd pods from each other.
                         properties:
                           nodeAffinity:
                             description: Describes node affinity scheduling rules
@@ -1046,6 +1047,14 @@ spec:
                             - secretName
                             - url
                             type: object
+                          checkIntervalSeconds:
+                            description: checkIntervalSeconds is the interval at which
+                              a Job checks that the snapshots still exist. Defaults
+                              to 3600.
+                            format: int32
+                            maximum: 604800
+                            minimum: 60
+                            type: integer
                           claimName:
                             description: |-
                               claimName is the name of an existing PersistentVolumeClaim in the same namespace that stores the snapshots. Several
@@ -1055,18 +1064,34 @@ spec:
                             type: string
                           keep:
                             description: |-
-                              keep is the number of verified snapshots to retain. An old snapshot is deleted only after a newer one has been
+                              keep is the number of most recent verified snapshots to retain. An old snapshot is deleted only after a newer one has been
                               verified. Defaults to 7.
                             format: int32
                             maximum: 1000
                             minimum: 1
                             type: integer
+                          keepDays:
+                            description: |-
+                              keepDays retains the first verified snapshot of each of this many days (UTC), in addition to keep, so that many
+                              backups in a short time cannot replace the history. Days without a snapshot do not count. Defaults to 7.
+                            format: int32
+                            maximum: 1000
+                            minimum: 0
+                            type: integer
                           schedule:
                             description: |-
-                              schedule is the backup schedule in CronJob format, for example "0 3 * * *" or "@daily". If omitted, snapshots are
-                              taken only when requested with the k0smotron.io/backup annotation.
+                              schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
+                              taken only when requested with a K0smotronBackup.
                             maxLength: 128
                             minLength: 1
+                            type: string
+                          serviceAccount:
+                            description: |-
+                              serviceAccount is the ServiceAccount of the pods that access this location, for example for workload identity. These
+                              pods never use spec.serviceAccount, and the two must differ. Defaults to the namespace's default ServiceAccount.
+                            maxLength: 253
+                            minLength: 1
+                            pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?(\.[a-z0-9]([-a-z0-9]*[a-z0-9])?)*$
                             type: string
                         type: object
                         x-kubernetes-validations:
@@ -1151,10 +1176,90 @@ spec:
                         minItems: 1
                         type: array
                         x-kubernetes-list-type: atomic
+                      isolation:
+                        description: |-
+                          isolation separates the control plane from the rest of the management cluster. By default, NetworkPolicies restrict
+                          ingress to the ports of the Service, and egress is not restricted.
+                        minProperties: 1
+                        properties:
+                          allowedEgress:
+                            description: |-
+                              allowedEgress lists the destinations that the k0s and etcd pods may reach in Strict mode, in addition to DNS and each
+                              other. Include an external datastore, an OIDC issuer and the URLs of webhooks. Changing it restarts k0s.
+                            items:
+                              description: EgressRule allows connections to an IP
+                                range or to a namespace of the management cluster.
+                              minProperties: 1
+                              properties:
+                                cidr:
+                                  description: cidr is an IP range, for example 192.0.2.0/24.
+                                  maxLength: 43
+                                  minLength: 1
+                                  type: string
+                                except:
+                                  description: except lists smaller ranges within
+                                    cidr that this rule does not allow.
+                                  items:
+                                    maxLength: 43
+                                    type: string
+                                  maxItems: 16
+                                  minItems: 1
+                                  type: array
+                                  x-kubernetes-list-type: set
+                                ports:
+                                  description: ports are the allowed TCP ports. For
+                                    a Service, list its port and its target port.
+                                    Defaults to all ports and protocols.
+                                  items:
+                                    format: int32
+                                    maximum: 65535
+                                    minimum: 1
+                                    type: integer
+                                  maxItems: 16
+                                  minItems: 1
+                                  type: array
+                                  x-kubernetes-list-type: set
+                                toNamespace:
+                                  description: |-
+                                    toNamespace allows the pods in a namespace of the management cluster. Webhook URLs must use the host name
+                                    <service>.<namespace>.svc.
+                                  maxLength: 63
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                                  type: string
+                              type: object
+                              x-kubernetes-validations:
+                              - message: exactly one of cidr and toNamespace must
+                                  be set
+                                rule: has(self.cidr) != has(self.toNamespace)
+                              - message: except requires cidr
+                                rule: '!has(self.except) || has(self.cidr)'
+                            maxItems: 64
+                            minItems: 1
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          mode:
+                            description: |-
+                              mode is None, Ingress or Strict. Defaults to Ingress, which creates NetworkPolicies that expose only the ports of the
+                              Service. Strict also restricts outgoing connections, including webhook URLs, to allowedEgress, ignores the
+                              ClusterConfig and Helm Chart objects in the workload cluster, and sets default memory limits. Changing to or from
+                              Strict restarts k0s and etcd.
+                            enum:
+                            - None
+                            - Ingress
+                            - Strict
+                            type: string
+                        type: object
+                        x-kubernetes-validations:
+                        - fieldPath: .allowedEgress
+                          message: allowedEgress requires mode Strict; the other modes
+                            do not restrict egress
+                          rule: '!has(self.allowedEgress) || has(self.mode) && self.mode
+                            == ''Strict'''
                       k0sBuild:
                         description: |-
-                          k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if neither version nor image specifies one. It is intended
-                          for ClusterClasses, where the topology specifies only a Kubernetes version. Defaults to 0.
+                          k0sBuild is the k0s build number (N in vX.Y.Z+k0s.N) to use if neither version nor image specifies one. Build numbers
+                          start at 0 for each Kubernetes version, so review k0sBuild whenever you change version. Defaults to 0.
                         format: int32
                         maximum: 9999
                         minimum: 0
@@ -1193,10 +1298,11 @@ spec:
                       manifests:
                         description: |-
                           manifests are volumes with Kubernetes manifests that k0s applies to the workload cluster. Resources that are removed
-                          from the manifests are deleted from the workload cluster.
+                          from the manifests are deleted from the workload cluster. Changes need no rollout, unless they add or remove a claim.
                         items:
                           description: Manifest is a Secret, ConfigMap or PersistentVolumeClaim
-                            whose *.yaml files k0s applies to the workload cluster.
+                            whose *.yaml and *.yml files k0s applies to the workload
+                            cluster.
                           properties:
                             configMap:
                               description: configMap is a ConfigMap in the same namespace.
@@ -1267,8 +1373,8 @@ spec:
                               type: object
                               x-kubernetes-map-type: atomic
                             name:
-                              description: name is the name of the k0s manifest stack,
-                                which is a directory under /var/lib/k0s/manifests.
+                              description: name identifies the entry. Renaming an
+                                entry does not affect its resources.
                               maxLength: 63
                               minLength: 1
                               type: string
@@ -1371,10 +1477,32 @@ spec:
                         x-kubernetes-list-map-keys:
                         - name
                         x-kubernetes-list-type: map
+                      monitoring:
+                        description: monitoring exposes the metrics of the control
+                          plane components to Prometheus. It is disabled by default.
+                        properties:
+                          enabled:
+                            description: |-
+                              enabled serves the metrics of the API server, controller manager, scheduler, konnectivity, and etcd or kine to clients
+                              that have the provider's metrics client certificate. Changing it restarts the k0s and etcd pods. Defaults to false.
+                            type: boolean
+                          prometheusImage:
+                            description: prometheusImage is accepted for compatibility
+                              with k0sproject's k0smotron and has no effect.
+                            maxLength: 512
+                            minLength: 0
+                            type: string
+                          proxyImage:
+                            description: proxyImage is accepted for compatibility
+                              with k0sproject's k0smotron and has no effect.
+                            maxLength: 512
+                            minLength: 0
+                            type: string
+                        type: object
                       mounts:
                         description: |-
                           mounts are Secrets, ConfigMaps and PersistentVolumeClaims to mount in the k0s container, for example to provide an
-                          audit policy file to the API server.
+                          audit policy file to the API server. By default, editing a mounted Secret or ConfigMap triggers a rollout.
                         items:
                           description: Mount is a volume to mount in the k0s container.
                           properties:
@@ -1458,7 +1586,10 @@ spec:
                               - message: path would hide files that k0s needs; use
                                   a dedicated directory, for example under /var/lib/k0s
                                 rule: '!(self in [''/run'', ''/tmp'', ''/var'', ''/var/lib'',
-                                  ''/var/lib/k0s'', ''/var/lib/k0s/pki'', ''/var/lib/k0s/bin''])'
+                                  ''/var/lib/k0s'', ''/var/lib/k0s/pki'', ''/var/lib/k0s/bin'',
+                                  ''/var/lib/k0s/manifests'', ''/var/lib/k0s/k0s.yaml'',
+                                  ''/run/k0s'', ''/etc'', ''/usr'', ''/usr/local'',
+                                  ''/usr/local/bin'', ''/proc'', ''/dev''])'
                             persistentVolumeClaim:
                               description: persistentVolumeClaim is a PersistentVolumeClaim
                                 in the same namespace.
@@ -1544,6 +1675,15 @@ spec:
                                     More info: https://kubernetes.io/docs/concepts/storage/volumes#secret
                                   type: string
                               type: object
+                            updatePolicy:
+                              description: |-
+                                updatePolicy determines the effect of editing the Secret or ConfigMap. Rollout, the default, replaces the pods, and
+                                the old pods keep the previous content until a new pod is ready. InPlace updates the files in the running pods
+                                without testing them; use it for files that the API server reloads.
+                              enum:
+                              - Rollout
+                              - InPlace
+                              type: string
                           required:
                           - path
                           type: object
@@ -1553,6 +1693,10 @@ spec:
                             rule: '(has(self.secret) ? 1 : 0) + (has(self.configMap)
                               ? 1 : 0) + (has(self.persistentVolumeClaim) ? 1 : 0)
                               == 1'
+                          - message: changes in a persistentVolumeClaim cannot trigger
+                              a rollout; remove updatePolicy, or use a secret or configMap
+                            rule: '!has(self.persistentVolumeClaim) || !has(self.updatePolicy)
+                              || self.updatePolicy == ''InPlace'''
                         maxItems: 32
                         minItems: 1
                         type: array
@@ -1568,7 +1712,8 @@ spec:
                       patches:
                         description: |-
                           patches modify the generated pod templates and Service. Use them only for settings that have no dedicated field,
-                          because the generated objects can change between provider releases.
+                          because the generated objects can change between provider releases. Host access, ServiceAccount tokens and
+                          externalIPs are rejected unless the manager runs with --allow-unsafe-patches.
                         items:
                           description: Patch modifies objects that the provider generates.
                             Patches are validated at admission.
@@ -1578,9 +1723,9 @@ spec:
                                 objects.
                               properties:
                                 content:
-                                  description: content is the patch as YAML or JSON.
-                                    For a Deployment or StatefulSet, only changes
-                                    to spec.template take effect.
+                                  description: |-
+                                    content is the patch as YAML or JSON. For a Deployment or StatefulSet, it can change labels, annotations and
+                                    spec.template. For the k0s Deployment, it can also change strategy, minReadySeconds and progressDeadlineSeconds.
                                   maxLength: 65536
                                   minLength: 2
                                   type: string
@@ -1863,7 +2008,8 @@ spec:
                               replicas:
                                 description: |-
                                   replicas is the number of etcd members: 1, 3 or 5. Three members tolerate one failure, and five tolerate two.
-                                  Defaults to 3 if spec.replicas is greater than 1, and to 1 otherwise.
+                                  Defaults to 3 if spec.replicas is greater than 1, and to 1 otherwise. Scaling spec.replicas to or from 0 does not
+                                  change the number of members.
                                 enum:
                                 - 1
                                 - 3

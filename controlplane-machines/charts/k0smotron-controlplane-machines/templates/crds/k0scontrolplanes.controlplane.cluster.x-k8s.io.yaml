@@ -161,7 +161,7 @@ spec:
                         rule: '!self.matches(''^--disable-components=(.*,)?control-api(,.*)?$'')'
                       - message: labels in the k0smotron.io domain are reserved; remove
                           them
-                        rule: '!self.matches(''^--labels=(.*,)?k0smotron[.]io/'')'
+                        rule: '!self.matches(''^--labels=(.*,)?[^a-z0-9.]?k0smotron[.]io/'')'
                       - message: use --labels instead of the kubelet's --node-labels
                         rule: '!(self.startsWith(''--kubelet-extra-args='') && self.contains(''--node-labels''))'
                       - message: use --taints instead of the kubelet's --register-with-taints
@@ -169,6 +169,23 @@ spec:
                       - message: --data-dir must be an absolute path without a trailing
                           slash
                         rule: self.split('=')[0] != '--data-dir' || self.matches('^--data-dir=(/[A-Za-z0-9_.-]+)+$')
+                      - message: --labels must be a comma-separated list of valid
+                          labels in the form key=value
+                        rule: '!self.startsWith(''--labels='') || self.contains(''{{ "{{" }}'')
+                          || self.matches(''^--labels=[\\x22\\x27]?( *(([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?(=([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?)?)?
+                          *(,|[\\x22\\x27]?$))*$'')'
+                      - message: the kubelet does not start with this kubernetes.io
+                          or k8s.io label in --labels; set the label on the Machine
+                          instead. Cluster API copies node-role.kubernetes.io/* and
+                          node-restriction.kubernetes.io/* to the Node
+                        rule: '!self.startsWith(''--labels='') || self.findAll(''[=,.
+                          \\x22\\x27](kubernetes|k8s)[.]io/'').size() == self.findAll(''[=,.
+                          \\x22\\x27](node|kubelet)[.]kubernetes[.]io/|[=, \\x22\\x27](kubernetes[.]io/(hostname|os|arch)|beta[.]kubernetes[.]io/(os|arch|instance-type)|(topology|failure-domain[.]beta)[.]kubernetes[.]io/(zone|region))='').size()'
+                      - message: --taints must be a comma-separated list of key=value:effect
+                          or key:effect, with the effect NoSchedule, PreferNoSchedule
+                          or NoExecute
+                        rule: '!self.startsWith(''--taints='') || self.contains(''{{ "{{" }}'')
+                          || self.matches(''^--taints=[\\x22\\x27]?(([a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*/)?[A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?(=([A-Za-z0-9]([-A-Za-z0-9_.]{0,61}[A-Za-z0-9])?)?)?:(NoSchedule|PreferNoSchedule|NoExecute)(,\\b|[\\x22\\x27]?$))*[\\x22\\x27]?$'')'
                     maxItems: 32
                     type: array
                     x-kubernetes-list-type: atomic
@@ -225,7 +242,7 @@ spec:
                                 x-kubernetes-validations:
                                 - message: name must be a valid object name; use lowercase
                                     letters, digits, dashes and dots
-                                  rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                             required:
                             - key
                             - name
@@ -251,7 +268,7 @@ spec:
                                 x-kubernetes-validations:
                                 - message: name must be a valid object name; use lowercase
                                     letters, digits, dashes and dots
-                                  rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                             required:
                             - key
                             - name
@@ -492,7 +509,7 @@ spec:
                                   x-kubernetes-validations:
                                   - message: name must be a valid object name; use
                                       lowercase letters, digits, dashes and dots
-                                    rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                    rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               required:
                               - key
                               - name
@@ -518,7 +535,7 @@ spec:
                                   x-kubernetes-validations:
                                   - message: name must be a valid object name; use
                                       lowercase letters, digits, dashes and dots
-                                    rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                    rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               required:
                               - key
                               - name
@@ -620,6 +637,9 @@ spec:
                           - message: url must start with http:// or https://, or have
                               the form oci://registry/repository@sha256:digest
                             rule: self.matches('^https?://[!-~]+$') || self.matches('^oci://[^/@]+/[^@]+@sha256:[0-9a-f]{64}$')
+                          - message: url must not contain spaces or placeholders other
+                              than {version} and {arch}
+                            rule: self.matches('^([!-z|~]|[{](version|arch)[}])*$')
                       required:
                       - url
                       type: object
@@ -678,7 +698,7 @@ spec:
                         x-kubernetes-validations:
                         - message: name must be a valid object name; use lowercase
                             letters, digits, dashes and dots
-                          rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                          rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                     required:
                     - key
                     - name
@@ -828,7 +848,7 @@ spec:
                                 x-kubernetes-validations:
                                 - message: name must be a valid object name; use lowercase
                                     letters, digits, dashes and dots
-                                  rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                             required:
                             - key
                             - name
@@ -854,7 +874,7 @@ spec:
                                 x-kubernetes-validations:
                                 - message: name must be a valid object name; use lowercase
                                     letters, digits, dashes and dots
-                                  rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                  rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                             required:
                             - key
                             - name
@@ -990,9 +1010,9 @@ spec:
                         - message: annotations in the k0smotron.io domain are reserved;
                             remove them
                           rule: self.all(k, !k.matches('^([^/]*[.])?k0smotron[.]io/'))
-                        - message: annotations must not exceed 256 KiB in total
+                        - message: annotations must not exceed 255 KiB in total
                           rule: self.map(k, bytes(k).size() + bytes(self[k]).size()).sum()
-                            <= 262144
+                            <= 261120
                       labels:
                         additionalProperties:
                           description: LabelValue is the value of a label.
@@ -1021,7 +1041,7 @@ spec:
                   useSystemHostname:
                     description: |-
                       useSystemHostname specifies whether the Node is named after the machine's hostname, which cloud providers usually
-                      expect. If false, the Node is named after its Machine. Defaults to true.
+                      expect. If false, the Node is named after its Machine. Defaults to true. Instances of a MachinePool always use their hostname.
                     type: boolean
                   users:
                     description: users are the user accounts to create. If any are
@@ -1093,7 +1113,7 @@ spec:
                                   x-kubernetes-validations:
                                   - message: name must be a valid object name; use
                                       lowercase letters, digits, dashes and dots
-                                    rule: self.matches('^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$')
+                                    rule: self.matches('^[a-z0-9]([-a-z0-9]*[a-z0-9])?([.][a-z0-9]([-a-z0-9]*[a-z0-9])?)*$')
                               required:
                               - key
                               - name
@@ -1195,6 +1215,13 @@ spec:
                   message: this field was renamed to postK0sCommands; use the new
                     name
                   rule: '!has(self.postStartCommands)'
+                - message: Ignition does not support replaceFS or the partitions auto
+                    and any in diskSetup.filesystems; remove replaceFS and specify
+                    the partition number
+                  rule: '!has(self.provisioner) || !has(self.provisioner.type) ||
+                    self.provisioner.type != ''ignition'' || !has(self.diskSetup)
+                    || !has(self.diskSetup.filesystems) || self.diskSetup.filesystems.all(f,
+                    !has(f.replaceFS) && (!has(f.partition) || !f.partition.startsWith(''a'')))'
               konnectivity:
                 description: |-
                   konnectivity selects how API servers reach kubelets, pods and webhooks: through konnectivity (Enabled), which requires
@@ -1225,9 +1252,9 @@ spec:
                     - message: annotations in the k0smotron.io domain are reserved;
                         remove them
                       rule: self.all(k, !k.matches('^([^/]*[.])?k0smotron[.]io/'))
-                    - message: annotations must not exceed 256 KiB in total
+                    - message: annotations must not exceed 255 KiB in total
                       rule: self.map(k, bytes(k).size() + bytes(self[k]).size()).sum()
-                        <= 262144
+                        <= 261120
                   labels:
                     additionalProperties:
                       description: LabelValue is the value of a label.
