@@ -68,7 +68,9 @@ const (
 	RestoresAnnotation = "k0smotron.io/restores"
 	// VolumeStateAnnotation on an etcd PVC records the state of its data as "<state>" or "<state>:<snapshot>".
 	VolumeStateAnnotation = "k0smotron.io/volume-state"
-	// DataFinalizer protects a PVC that contains a hosted cluster's data from accidental deletion.
+	// MovedAwayAnnotation on an etcd PVC is the UID of the control plane that uploaded its data for a move.
+	MovedAwayAnnotation = "k0smotron.io/moved-away"
+	// DataFinalizer protects the PVCs, key pairs and identity of a hosted cluster from accidental deletion.
 	DataFinalizer = "k0smotron.io/data"
 	// AppliedConfigAnnotation on a control plane is the fingerprint of the last applied cluster-wide configuration. It
 	// gets the suffix ":reconciled" when k0s has accepted that configuration.

@@ -30,6 +30,12 @@ const (
 	EtcdVolumeDeleted = BaseURL + "troubleshooting/hosted/#etcd-pvc-deleted"
 	// Reinitialize explains how to replace a cluster that has lost its data with an empty one.
 	Reinitialize = BaseURL + "troubleshooting/hosted/#reinitializing-a-cluster"
+	// EtcdVolumesMissing explains how to continue when a restored control plane has no volumes.
+	EtcdVolumesMissing = BaseURL + "disaster-recovery/#etcd-volumes-missing"
+	// ReplacingControlPlane explains how a new control plane object takes over a cluster.
+	ReplacingControlPlane = BaseURL + "hosted/deletion/#replacing-the-control-plane-object"
+	// MovedAway explains how to handle a control plane that was recreated at the source of a move.
+	MovedAway = BaseURL + "hosted/move/#control-plane-recreated-in-the-source"
 	// HostedMove explains how to prepare a clusterctl move.
 	HostedMove = BaseURL + "hosted/move/#procedure"
 )

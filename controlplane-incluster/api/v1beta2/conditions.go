@@ -78,6 +78,10 @@ const (
 	NotIsolatedReason = "NotIsolated"
 	// CopiedReason means that the control plane was copied from another namespace and is not started.
 	CopiedReason = "Copied"
+	// IncompatibleSpecReason means that a recreated control plane changes an immutable setting of the existing cluster.
+	IncompatibleSpecReason = "IncompatibleSpec"
+	// MovedAwayReason means that the existing data was moved to another management cluster and is not started here.
+	MovedAwayReason = "MovedAway"
 	// NearlyFullReason means that etcd is healthy but its database is close to the quota.
 	NearlyFullReason = "NearlyFull"
 	// HibernatedReason means that all pods are stopped because spec.replicas is 0.

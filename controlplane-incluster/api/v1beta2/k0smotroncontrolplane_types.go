@@ -9,7 +9,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// ControlPlaneFinalizer blocks the deletion of a K0smotronControlPlane until all Machines of its Cluster are deleted,
+// ControlPlaneFinalizer keeps the K0smotronControlPlane of a deleted Cluster until all Machines are deleted,
 // because draining and deleting Nodes requires the API server.
 const ControlPlaneFinalizer = "k0smotron.io/k0smotroncontrolplane"
 

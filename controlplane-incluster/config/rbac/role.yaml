@@ -26,6 +26,7 @@ rules:
   resources:
   - persistentvolumeclaims
   - secrets
+  - services
   verbs:
   - create
   - delete
@@ -40,16 +41,6 @@ rules:
   - pods/log
   verbs:
   - get
-- apiGroups:
-  - ""
-  resources:
-  - services
-  verbs:
-  - create
-  - get
-  - list
-  - patch
-  - watch
 - apiGroups:
   - apiextensions.k8s.io
   resources:
@@ -171,6 +162,7 @@ rules:
   - poddisruptionbudgets
   verbs:
   - create
+  - delete
   - get
   - list
   - patch

@@ -12,8 +12,10 @@ patches:
     - op: add
       path: /webhooks/0/matchConditions
       value:
-      - name: version-has-no-v-prefix
-        expression: has(object.spec) && !object.spec.?version.orValue('').startsWith('v')
+      - name: version-has-no-v-prefix-or-endpoint-removed
+        expression: >-
+          has(object.spec) && (!object.spec.?version.orValue('').startsWith('v') || request.operation == 'UPDATE' &&
+          has(oldObject.spec.controlPlaneEndpoint) && !has(object.spec.controlPlaneEndpoint))
 - target: {kind: ValidatingWebhookConfiguration}
   patch: |-
     - op: add

@@ -139,6 +139,9 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err := reconciler.Backups().SetupWithManager(mgr, o.Manager.Concurrency(controller.BackupKind)); err != nil {
 		return err
 	}
+	if err := reconciler.Finalizers().SetupWithManager(mgr); err != nil {
+		return err
+	}
 	return reconciler.SetupWithManager(mgr, prober, o.Manager.Concurrency(controller.Kind))
 }
 

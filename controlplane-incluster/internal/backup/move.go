@@ -22,7 +22,7 @@ import (
 
 // clusterctl moves objects but not volumes, so the user first sets the move annotation. The controller stops the API
 // server, uploads a final snapshot, records its name, and then unblocks clusterctl. The target restores that snapshot.
-// The volumes at the source lose their finalizer, so they are not used if the control plane is later moved back.
+// The volumes at the source lose their finalizer and are marked, so that no later control plane starts from them.
 
 // planMove takes the final snapshot once no API server can write anymore.
 func planMove(s *state.State, p *plan.Plan, spec desired.Backup) {
@@ -53,7 +53,10 @@ func planMove(s *state.State, p *plan.Plan, spec desired.Backup) {
 func unblockMove(s *state.State, p *plan.Plan, snapshot string) {
 	for _, m := range s.Etcd.Members {
 		if m.Volume.State != state.VolumeMissing {
-			p.Add(backedUp, plan.PatchMetadata{Object: m.Volume.Claim, RemoveFinalizer: contract.DataFinalizer})
+			p.Add(backedUp, plan.PatchMetadata{
+				Object: m.Volume.Claim, RemoveFinalizer: contract.DataFinalizer,
+				SetAnnotations: map[string]string{contract.MovedAwayAnnotation: string(cmp.Or(m.Volume.MovedBy, s.ControlPlane.UID))},
+			})
 		}
 	}
 	// This must be the last write, because clusterctl may pause the Cluster immediately afterward.

@@ -140,8 +140,8 @@ func (e *executor) executeAction(ctx context.Context) error {
 		return e.provisionInfrastructure(ctx, action)
 	case plan.OrphanChildren:
 		return e.orphanChildren(ctx)
-	case plan.ReleaseVolumes:
-		return e.releaseVolumes(ctx, action)
+	case plan.SetClusterOwner:
+		return e.setClusterOwner(ctx, action)
 	case plan.StopProbing:
 		e.Workloads.Forget(client.ObjectKeyFromObject(e.controlPlane))
 	case plan.ReconcileAgain:
@@ -160,9 +160,10 @@ func (e *executor) writable(object client.Object) client.Object {
 }
 
 func (e *executor) applyObject(ctx context.Context, action plan.Apply) error {
-	owner := e.controlPlane
-	if action.Unowned {
-		owner = nil
+	var owner client.Object
+	if !action.Unowned {
+		owner = e.controlPlane
+		action.Object.SetOwnerReferences(clusterOwner(e.state.Cluster))
 	}
 	err := e.checkChildKind(action.Object)
 	switch {
@@ -183,9 +184,10 @@ func (e *executor) create(ctx context.Context, action plan.Create) error {
 	if err := e.checkChildKind(action.Object); err != nil {
 		return err
 	}
-	owner := e.controlPlane
-	if action.Unowned {
-		owner = nil
+	var owner client.Object
+	if !action.Unowned {
+		owner = e.controlPlane
+		action.Object.SetOwnerReferences(clusterOwner(e.state.Cluster))
 	}
 	if err := e.writer.Create(ctx, owner, action.Object); !action.MayExist || !errors.Is(err, apply.ErrExists) {
 		return err

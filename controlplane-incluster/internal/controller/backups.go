@@ -137,9 +137,7 @@ func (r *backupReconcile) writer(cause string) *apply.Applier {
 
 // create makes the Cluster the owner, so that the object is moved and deleted with it.
 func (r *backupReconcile) create(ctx context.Context, object client.Object, cause string) error {
-	object.SetOwnerReferences([]metav1.OwnerReference{{
-		APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: r.cluster.Name, UID: r.cluster.UID,
-	}})
+	object.SetOwnerReferences(clusterOwner(&state.Cluster{Name: r.cluster.Name, UID: r.cluster.UID}))
 	return r.writer(cause).Create(ctx, nil, object)
 }
 

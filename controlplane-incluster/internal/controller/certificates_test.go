@@ -143,6 +143,7 @@ func TestCertificates_NeverRegeneratesLostPair(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).available()
 	for _, lost := range []client.Object{f.revision(), f.deployment(), f.secret("sa")} {
+		env.Change(t, lost, func() { lost.SetFinalizers(nil) })
 		require.NoError(t, env.Client.Delete(t.Context(), lost))
 	}
 	f.reconcile()

@@ -16,13 +16,13 @@ import (
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
 	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/manager"
 )
@@ -38,22 +38,21 @@ import (
 //  4. If its kind is new, add the kind to childKinds and an RBAC marker below, and run make manifests.
 //
 // +kubebuilder:rbac:groups="",resources=secrets;persistentvolumeclaims,verbs=get;list;watch;create;patch;delete
-// +kubebuilder:rbac:groups="",resources=services,verbs=get;list;watch;create;patch
+// +kubebuilder:rbac:groups="",resources=services,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups="",resources=pods,verbs=get;list;watch
 // +kubebuilder:rbac:groups=apps,resources=deployments;statefulsets,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=networking.k8s.io,resources=networkpolicies,verbs=get;list;watch;create;patch;delete
-// +kubebuilder:rbac:groups=policy,resources=poddisruptionbudgets,verbs=get;list;watch;create;patch
+// +kubebuilder:rbac:groups=policy,resources=poddisruptionbudgets,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups=batch,resources=jobs,verbs=get;create;delete
 
 // tracking is the way in which a change to a child object is mapped to its control plane.
 type tracking int
 
 const (
+	// byOwner falls back to the cluster name label for objects without a controller, such as restored ones.
 	byOwner tracking = iota
 	// byClusterLabel is for objects that the control plane does not own directly.
 	byClusterLabel
-	// byOwnerOrLabel is for Secrets, which the user can also provide.
-	byOwnerOrLabel
 	// untracked objects are neither cached nor watched.
 	untracked
 )
@@ -71,7 +70,7 @@ type childKind struct {
 // the controller creates no other kinds.
 func childKinds() []childKind {
 	return []childKind{
-		{object: &corev1.Secret{}, list: &corev1.SecretList{}, tracking: byOwnerOrLabel},
+		{object: &corev1.Secret{}, list: &corev1.SecretList{}, tracking: byOwner},
 		{object: &corev1.Service{}, list: &corev1.ServiceList{}, tracking: byOwner},
 		{object: &appsv1.Deployment{}, list: &appsv1.DeploymentList{}, tracking: byOwner},
 		{object: &appsv1.StatefulSet{}, list: &appsv1.StatefulSetList{}, tracking: byOwner},
@@ -101,12 +100,10 @@ func ConfigureCache(provider *manager.Provider) {
 func (r *Reconciler) watchChildren(b *builder.Builder) {
 	for _, kind := range childKinds() {
 		switch kind.tracking {
-		case byOwner:
-			b.Owns(kind.object)
 		case byClusterLabel:
 			b.Watches(kind.object, handler.EnqueueRequestsFromMapFunc(r.forClusterLabel))
-		case byOwnerOrLabel:
-			b.Watches(kind.object, handler.EnqueueRequestsFromMapFunc(r.forSecret))
+		case byOwner:
+			b.Watches(kind.object, handler.EnqueueRequestsFromMapFunc(r.forChild))
 		case untracked:
 		}
 	}
@@ -136,7 +133,7 @@ func (e *executor) orphanChildren(ctx context.Context) error {
 		err = meta.EachListItem(kind.list, func(item runtime.Object) error {
 			child, _ := item.(client.Object)
 			e.changed = e.changed || metav1.IsControlledBy(child, e.controlPlane)
-			return e.writer.Disown(ctx, e.controlPlane, child)
+			return client.IgnoreNotFound(e.writer.Disown(ctx, e.controlPlane, child))
 		})
 		if err != nil {
 			return err
@@ -145,26 +142,20 @@ func (e *executor) orphanChildren(ctx context.Context) error {
 	return nil
 }
 
-func (e *executor) releaseVolumes(ctx context.Context, action plan.ReleaseVolumes) error {
-	claims := &corev1.PersistentVolumeClaimList{}
-	if err := listByRole(ctx, e.Live, e.state, desired.RoleEtcd, claims); err != nil {
-		return err
+// findChild is like find, but ignores an unrelated object with the same name. Applying the child reports the conflict.
+func findChild[T any, P interface {
+	*T
+	client.Object
+}](ctx context.Context, s *state.State, name string, readers ...client.Reader) (P, error) {
+	object, err := find[T, P](ctx, named(s, name), readers...)
+	if object != nil && !isChild(s, object) {
+		object = nil
 	}
-	for i := range claims.Items {
-		claim := &claims.Items[i]
-		protected := slices.Contains(claim.Finalizers, contract.DataFinalizer)
-		if err := e.writer.RemoveFinalizer(ctx, claim, contract.DataFinalizer); err != nil {
-			return err
-		}
-		switch {
-		case action.Delete && claim.DeletionTimestamp.IsZero():
-			if err := e.writer.Delete(ctx, claim); err != nil {
-				return err
-			}
-		case protected:
-			event := plan.VolumeReleasedEvent(claim.Name, "the control plane is being deleted")
-			e.Events.Normal(ctx, e.controlPlane, event.Reason, event.Message)
-		}
-	}
-	return nil
+	return object, err
+}
+
+func isChild(s *state.State, object client.Object) bool {
+	owner, marks := metav1.GetControllerOfNoCopy(object), object.GetLabels()
+	labeled := marks[clusterv1.ClusterNameLabel] == s.Cluster.Name && marks[contract.RoleLabel] != ""
+	return metav1.IsControlledBy(object, s.ControlPlane) || labeled && (owner == nil || owner.Kind == kindName)
 }

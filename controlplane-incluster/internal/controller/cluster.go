@@ -3,14 +3,12 @@
 package controller
 
 import (
-	"cmp"
 	"context"
 	"fmt"
 	"slices"
 	"strings"
 	"time"
 
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -57,21 +55,26 @@ type clusterAdapter struct {
 // readCluster prefers the Cluster that owns the control plane. Cluster API takes a few seconds to set the owner
 // reference, so until then it uses the Cluster that references the control plane.
 func (a *clusterAdapter) readCluster(ctx context.Context, s *state.State) (err error) {
+	reader := a.cached
+	if s.Deleting() {
+		reader = a.live // The state of the Cluster determines whether the data is deleted.
+	}
 	if owner := ownerClusterName(s.ControlPlane); owner != "" {
 		s.NoClusterMessage = "Waiting for Cluster " + owner + " to exist"
-		a.cluster, err = find[clusterv1.Cluster](ctx, named(s, owner), a.cached)
+		a.cluster, err = find[clusterv1.Cluster](ctx, named(s, owner), reader)
 	} else {
-		err = a.findReferencingCluster(ctx, s)
-	}
-	if err == nil && a.cluster == nil && s.Deleting() {
-		err = a.findClusterForDeletion(ctx, s)
+		err = a.findReferencingCluster(ctx, reader, s)
 	}
 	if err != nil || a.cluster == nil {
 		return err
 	}
 	s.Cluster = &state.Cluster{
 		Name: a.cluster.Name, Network: a.cluster.Spec.ClusterNetwork, Endpoint: a.cluster.Spec.ControlPlaneEndpoint,
-		PauseCauses: contract.PauseCauses(a.cluster, s.ControlPlane),
+		PauseCauses: contract.PauseCauses(a.cluster, s.ControlPlane), UID: a.cluster.UID,
+		Deleting: !a.cluster.DeletionTimestamp.IsZero(), Initialized: contract.ControlPlaneInitialized(a.cluster),
+	}
+	if ref := a.cluster.Spec.ControlPlaneRef; ref.IsDefined() && controlPlaneName(a.cluster) == "" {
+		s.Cluster.Successor = ref.Kind + " " + ref.Name
 	}
 	if name := controlPlaneName(a.cluster); name != "" && name != s.ControlPlane.Name {
 		successor, err := find[controlplanev1.K0smotronControlPlane](ctx, named(s, name), a.cached, a.live)
@@ -81,9 +84,9 @@ func (a *clusterAdapter) readCluster(ctx context.Context, s *state.State) (err e
 	return nil
 }
 
-func (a *clusterAdapter) findReferencingCluster(ctx context.Context, s *state.State) error {
+func (a *clusterAdapter) findReferencingCluster(ctx context.Context, reader client.Reader, s *state.State) error {
 	clusters := &clusterv1.ClusterList{}
-	err := a.cached.List(ctx, clusters, client.InNamespace(s.ControlPlane.Namespace), client.UnsafeDisableDeepCopy)
+	err := reader.List(ctx, clusters, client.InNamespace(s.ControlPlane.Namespace), client.UnsafeDisableDeepCopy)
 	if err != nil {
 		return fmt.Errorf("listing Clusters: %w", err)
 	}
@@ -105,32 +108,26 @@ func (a *clusterAdapter) findReferencingCluster(ctx context.Context, s *state.St
 	return nil
 }
 
-// findClusterForDeletion substitutes a placeholder for a deleted Cluster, because cleaning up only requires its name.
-// If no name can be found, no child was ever created.
-func (a *clusterAdapter) findClusterForDeletion(ctx context.Context, s *state.State) error {
-	a.cluster = &clusterv1.Cluster{}
-	a.cluster.Name = cmp.Or(ownerClusterName(s.ControlPlane), s.ControlPlane.Labels[clusterv1.ClusterNameLabel])
-	if a.cluster.Name != "" {
-		// This object may be a copy of the control plane of an existing Cluster, whose data must not be deleted.
-		existing, err := find[clusterv1.Cluster](ctx, named(s, a.cluster.Name), a.cached, a.live)
-		a.cluster = cmp.Or(existing, a.cluster)
-		return err
+// clusterOwner returns the owner reference that keeps a child object alive without a control plane.
+func clusterOwner(cluster *state.Cluster) []metav1.OwnerReference {
+	return []metav1.OwnerReference{{
+		APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: cluster.Name, UID: cluster.UID,
+	}}
+}
+
+func (e *executor) setClusterOwner(ctx context.Context, action plan.SetClusterOwner) error {
+	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{
+		Namespace: e.controlPlane.Namespace, Name: e.state.Cluster.Name, UID: e.state.Cluster.UID,
+	}}
+	if action.Owned {
+		return e.writer.AddOwner(ctx, cluster, e.writable(action.Object))
 	}
-	services := &corev1.ServiceList{}
-	if err := a.cached.List(ctx, services, client.InNamespace(s.ControlPlane.Namespace)); err != nil {
-		return fmt.Errorf("listing Services: %w", err)
-	}
-	for i := range services.Items {
-		if metav1.IsControlledBy(&services.Items[i], s.ControlPlane) {
-			a.cluster.Name = services.Items[i].Labels[clusterv1.ClusterNameLabel]
-		}
-	}
-	return nil
+	return e.writer.Disown(ctx, cluster, e.writable(action.Object))
 }
 
 // readWorkers finds the workers that need the API server of a deleted or hibernated control plane.
 func (a *clusterAdapter) readWorkers(ctx context.Context, s *state.State) error {
-	if !s.Deleting() && s.SpecReplicas() > 0 {
+	if !s.Deleting() && s.SpecReplicas() > 0 || s.Deleting() && !s.Cluster.Deleting {
 		return nil
 	}
 	kind := kindMachine

@@ -182,32 +182,12 @@ func TestCluster_PauseAppliesWithoutOwnerReference(t *testing.T) {
 
 func TestDeletion_CleansUpWithoutOwnerReference(t *testing.T) {
 	t.Parallel()
-	cases := map[string]func(*fixture){
-		"ClusterExists": func(*fixture) {},
-		"ClusterDeleted": func(f *fixture) {
-			require.NoError(f.t, env.Client.Delete(f.t.Context(), f.cluster))
-		},
-		"ClusterTerminating": func(f *fixture) {
-			env.Get(f.t, f.cluster)
-			f.cluster.Finalizers = []string{"example.org/test"}
-			require.NoError(f.t, env.Client.Update(f.t.Context(), f.cluster))
-			require.NoError(f.t, env.Client.Delete(f.t.Context(), f.cluster))
-		},
-	}
-	for name, change := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := newFixture(t).disown()
-			f.reconcile()
-			set, claim := f.etcdSet(), f.createClaim()
-			change(f)
-			require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
-			f.reconcile()
-			f.assertDeleted(f.controlPlane)
-			f.assertDeleted(set)
-			f.assertDeleted(claim)
-		})
-	}
+	f := newFixture(t).disown().available()
+	set, claim := f.etcdSet(), f.createClaim()
+	f.deleteCluster()
+	f.reconcile()
+	f.assertDeleted(set)
+	f.assertDeleted(claim)
 }
 
 func TestCluster_CreationTriggersReconcile(t *testing.T) {
@@ -253,9 +233,7 @@ func TestCluster_SuccessorTakesOverChildren(t *testing.T) {
 	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
 	f.assertDeleted(f.controlPlane)
 	assert.True(t, get(f, claim.Name, &corev1.PersistentVolumeClaim{}).DeletionTimestamp.IsZero())
-	for _, child := range f.children() {
-		assert.Empty(t, child.GetOwnerReferences(), "the garbage collector would delete %T %s", child, child.GetName())
-	}
+	f.assertOwnedByClusterOnly(f.children()...)
 
 	ca, address := f.secret("ca").Data, get(f, f.names().Service(), &corev1.Service{}).UID
 	f.controlPlane = another

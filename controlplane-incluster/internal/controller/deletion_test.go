@@ -64,7 +64,7 @@ func TestDeletion_WaitsForMachinesAndDeletesVolumes(t *testing.T) {
 	for i := range 7 {
 		env.Create(t, testenv.Machine(f.namespace, fmt.Sprintf("worker-%d", i)))
 	}
-	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.deleteCluster()
 
 	f.reconcile()
 	deleting := f.condition(controlplanev1.DeletingCondition, metav1.ConditionTrue)
@@ -96,9 +96,11 @@ func TestDeletion_RetainsVolumesOnRequest(t *testing.T) {
 	claim := f.createClaim()
 	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Storage.Etcd.AutoDeletePVCs = new(false) })
 	f.reconcile()
-	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	expect := f.recordEvents()
+	f.deleteCluster()
 	f.reconcile()
 	f.assertDeleted(f.controlPlane)
+	expect(append(deletionEvents(), "VolumeReleased: .*data-tiger-etcd-0: the Cluster is being deleted")...)
 	kept := get(f, claim.Name, &corev1.PersistentVolumeClaim{})
 	assert.True(t, kept.DeletionTimestamp.IsZero())
 	assert.NotContains(t, kept.Finalizers, contract.DataFinalizer, "no controller would remove the finalizer later")
@@ -116,7 +118,7 @@ func TestDeletion_EdgeCases(t *testing.T) {
 	t.Run("BeforeFirstReconcile", func(t *testing.T) {
 		t.Parallel()
 		f := newFixture(t)
-		require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+		f.deleteCluster()
 		f.reconcile()
 		f.assertDeleted(f.controlPlane)
 	})
@@ -124,7 +126,7 @@ func TestDeletion_EdgeCases(t *testing.T) {
 		t.Parallel()
 		f := newFixture(t)
 		f.reconcile()
-		require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+		f.deleteCluster()
 		f.reconcile()
 		f.assertDeleted(f.controlPlane)
 	})
@@ -142,7 +144,7 @@ func TestDeletion_EdgeCases(t *testing.T) {
 		f.change(func(c *controlplanev1.K0smotronControlPlane) {
 			c.Annotations = map[string]string{"cluster.x-k8s.io/paused": ""}
 		})
-		require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+		f.deleteCluster()
 		f.reconcile()
 		assert.NotNil(t, f.deployment(), "pausing must also block the deletion")
 	})
@@ -164,7 +166,7 @@ func TestDeletion_PollsMachinePools(t *testing.T) {
 	deployment := f.deployment()
 	machine, pool := testenv.Machine(f.namespace, "worker"), machinePool(f.namespace, "pool-a", f.cluster.Name)
 	env.Create(t, machine, pool, machinePool(f.namespace, "other-cluster", "lion"))
-	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.deleteCluster()
 
 	assert.Zero(t, f.reconcile(), "Machines are watched, not polled")
 	assert.Contains(
@@ -214,7 +216,7 @@ func TestDeletion_OnlyToleratesMissingMachinePoolKind(t *testing.T) {
 				}
 				return c.List(ctx, list, options...)
 			}})
-			require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+			f.deleteCluster()
 			_, err := f.tryReconcile()
 			if tc.blocked {
 				require.ErrorIs(t, err, tc.err)

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"strings"
 	"testing"
 	"time"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 // members installs a fake etcd whose member list contains the first member.
@@ -319,6 +321,7 @@ func TestEtcd_RecoversFromSurvivor(t *testing.T) {
 	want[survivor.Name] = "1 force-new-cluster"
 	assert.Equal(t, want, startModes())
 
+	f.recordEvents()
 	members.members = []etcd.Member{survivor}
 	members.members[0].Leader = true
 	f.removePod(survivor.Name)
@@ -326,6 +329,7 @@ func TestEtcd_RecoversFromSurvivor(t *testing.T) {
 	for range 3 {
 		f.reconcile()
 	}
+	assert.Equal(t, 2, strings.Count(fmt.Sprint(testenv.Events(t, env.Client, f.controlPlane)), "EtcdMemberAbandoned: "))
 	want[survivor.Name] = "1"
 	assert.Equal(t, want, startModes())
 	assert.NotContains(t, f.controlPlane.Annotations, contract.RecoverFromAnnotation)

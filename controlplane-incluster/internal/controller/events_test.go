@@ -67,11 +67,16 @@ func TestEvents_Lifecycle(t *testing.T) {
 	f.reconcile()
 	f.runDeployment(0)
 	f.reconcile()
-	expect("Scaled: .*Deployment .*spec.replicas is 0", "Scaled: .*StatefulSet tiger-etcd to 0")
+	expect("SecretUpdated: .*tiger-identity", "Scaled: .*Deployment .*spec.replicas is 0", "Scaled: .*StatefulSet tiger-etcd to 0")
 
-	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.deleteCluster()
 	f.reconcile()
-	expect("DeploymentDeleted", "StatefulSetDeleted", "SecretDeleted", "PersistentVolumeClaimDeleted")
+	expect(append(deletionEvents(), "PersistentVolumeClaimDeleted")...)
+}
+
+// deletionEvents returns the Events for the workloads, the revision, the identity and the four key pairs.
+func deletionEvents() []string {
+	return append([]string{"DeploymentDeleted", "SecretDeleted", "StatefulSetDeleted"}, slices.Repeat([]string{"SecretDeleted"}, 5)...)
 }
 
 func TestEvents_EtcdMemberReplacement(t *testing.T) {

@@ -121,7 +121,7 @@ func move(ctx context.Context, environment faults.Environment) error {
 	_, err = controlPlaneIn(ctx, sitesOf(environment)[1])
 	switch {
 	case has(contract.DeleteForMoveAnnotation):
-		return deleteAtSource(ctx, source, controlPlane)
+		return deleteAtSource(ctx, source)
 	case !has(contract.MoveAnnotation) && !isUp(controlPlane):
 		return nil
 	case !has(contract.MoveAnnotation):
@@ -197,12 +197,12 @@ func moved(uid types.UID) types.UID {
 }
 
 // deleteAtSource simulates clusterctl and the garbage collector. The etcd volumes have no owner and remain.
-func deleteAtSource(ctx context.Context, source client.Client, controlPlane client.Object) error {
-	controlPlane.SetFinalizers(nil)
-	if err := source.Update(ctx, controlPlane); err != nil {
-		return err
+func deleteAtSource(ctx context.Context, source client.Client) error {
+	remove := func(object client.Object) error {
+		object.SetFinalizers(nil)
+		return errors.Join(source.Update(ctx, object), source.Delete(ctx, object))
 	}
-	return each(ctx, source, func(object client.Object) error { return source.Delete(ctx, object) },
+	return each(ctx, source, remove,
 		&controlplanev1.K0smotronControlPlaneList{}, &clusterv1.ClusterList{}, &corev1.SecretList{}, &corev1.ServiceList{},
 		&appsv1.DeploymentList{}, &appsv1.StatefulSetList{}, &networkingv1.NetworkPolicyList{},
 		&policyv1.PodDisruptionBudgetList{}, &batchv1.JobList{},

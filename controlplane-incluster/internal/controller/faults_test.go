@@ -97,7 +97,7 @@ func (sim *simulator) newEnvironment(tb testing.TB) faults.Environment {
 	tb.Helper()
 	namespace := controlPlaneKey.Namespace
 	cluster := testenv.Cluster(namespace)
-	cluster.UID = "cluster"
+	cluster.UID, cluster.Finalizers = "cluster", []string{clusterv1.ClusterFinalizer}
 	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
 		APIGroup: controlplanev1.GroupVersion.Group, Kind: "K0smotronControlPlane", Name: cluster.Name,
 	}
@@ -134,7 +134,7 @@ func newManagement(tb testing.TB, begins ...client.Object) client.WithWatch {
 	scheme := runtime.NewScheme()
 	for _, add := range []func(*runtime.Scheme) error{
 		corev1.AddToScheme, appsv1.AddToScheme, batchv1.AddToScheme, policyv1.AddToScheme, clusterv1.AddToScheme,
-		controlplanev1.AddToScheme,
+		controlplanev1.AddToScheme, networkingv1.AddToScheme,
 	} {
 		require.NoError(tb, add(scheme))
 	}
@@ -237,7 +237,8 @@ func (sim *simulator) checkPairs(ctx context.Context, at site) error {
 func deleteWhenUp(ctx context.Context, environment faults.Environment) error {
 	controlPlane, err := controlPlaneIn(ctx, sitesOf(environment)[0])
 	if err == nil && isUp(controlPlane) && controlPlane.DeletionTimestamp.IsZero() {
-		return environment.Management.Delete(ctx, controlPlane)
+		return errors.Join(environment.Management.Delete(ctx, testenv.Cluster(controlPlane.Namespace)),
+			environment.Management.Delete(ctx, controlPlane))
 	}
 	return client.IgnoreNotFound(err)
 }

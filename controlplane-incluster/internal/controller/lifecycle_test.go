@@ -239,7 +239,7 @@ func TestReconcile_SupportsClusterNamesInvalidForServices(t *testing.T) {
 			)
 			assert.NotNil(t, get(f, name+"-ca", &corev1.Secret{}), "Cluster API's Secret names must not be changed")
 			assert.Len(t, f.children(), childCount)
-			require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+			f.deleteCluster()
 			f.reconcile()
 			f.assertDeleted(f.controlPlane)
 		})

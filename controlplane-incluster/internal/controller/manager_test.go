@@ -154,7 +154,7 @@ func TestManager_StaysWithinRequestBudget(t *testing.T) {
 	reads, writes := counter.take()
 	t.Logf("%d reads, %d writes up to Available\n%s\n%s", len(reads), len(writes),
 		strings.Join(reads, "\n"), strings.Join(writes, "\n"))
-	assert.LessOrEqual(t, len(reads), 30)
+	assert.LessOrEqual(t, len(reads), 30+childCount, "each new child costs one ownership check")
 	assert.LessOrEqual(t, len(writes), 30)
 
 	time.Sleep(2 * time.Second) // Let pending reconciles finish.
@@ -221,7 +221,7 @@ func TestWatches_TriggerReconcile(t *testing.T) {
 	machine := testenv.Machine(f.namespace, "worker")
 	env.Create(t, machine)
 	time.Sleep(time.Second) // Let the Machine reach the cache.
-	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+	f.deleteCluster()
 	f.waitForCondition(controlplanev1.DeletingCondition, metav1.ConditionTrue, 15*time.Second)
 	require.NoError(t, env.Client.Delete(t.Context(), machine))
 	require.Eventually(t, func() bool {

@@ -181,6 +181,7 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	assert.NotContains(t, f.controlPlane.Annotations, contract.MovedDataAnnotation, "the snapshot must not be reused")
 	assert.True(t, f.moveBlocked())
 	assert.Contains(t, f.etcdClaim().Finalizers, contract.DataFinalizer)
+	assert.NotContains(t, f.etcdClaim().Annotations, contract.MovedAwayAnnotation)
 	f.runDeployment(1)
 	f.reconcile()
 	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)

@@ -47,7 +47,7 @@ func (r *Reconciler) observe(
 	if err == nil {
 		err = r.readCopy(ctx, s)
 	}
-	if err != nil || s.Cluster == nil || len(s.Cluster.PauseCauses) > 0 || s.Cluster.Successor != "" {
+	if err != nil || s.Cluster == nil || len(s.Cluster.PauseCauses) > 0 || s.Cluster.Successor != "" && !s.Deleting() {
 		return s, err
 	}
 	// Each function may depend on the results of the earlier ones.
@@ -55,7 +55,7 @@ func (r *Reconciler) observe(
 		capi.readWorkers, r.readIdentity, r.readCertificates, r.readService, r.readDatastore, r.readK0s,
 		r.readSettings, r.readNetworkPolicies,
 		r.readMonitoring,
-		r.readDatabaseOwner,
+		r.readDatabaseOwner, r.readAllVolumes,
 	} {
 		if err := read(ctx, s); err != nil {
 			return nil, err
@@ -77,7 +77,7 @@ func (r *Reconciler) readIdentity(ctx context.Context, s *state.State) (err erro
 	if s.Deleting() {
 		reader = r.Live // The deletion must not miss a Secret that was just created.
 	}
-	if s.IdentitySecret, err = find[corev1.Secret](ctx, named(s, s.Names().Identity()), reader); err != nil {
+	if s.IdentitySecret, err = findChild[corev1.Secret](ctx, s, s.Names().Identity(), reader, r.Live); err != nil {
 		return err
 	}
 	s.Identity, err = desired.RecordedIdentity(contract.ClusterHash(s.ClusterKey()), s.ControlPlane, s.IdentitySecret)
@@ -105,7 +105,7 @@ func (r *Reconciler) readCertificates(ctx context.Context, s *state.State) error
 }
 
 func (r *Reconciler) readService(ctx context.Context, s *state.State) (err error) {
-	if s.Service, err = find[corev1.Service](ctx, named(s, s.Names().Service()), r.Client); err != nil {
+	if s.Service, err = findChild[corev1.Service](ctx, s, s.Names().Service(), r.Client); err != nil {
 		return err
 	}
 	// Adding a load balancer port is too rare to justify caching Nodes.
@@ -148,7 +148,7 @@ func (r *Reconciler) readK0s(ctx context.Context, s *state.State) (err error) {
 		// A stale Deployment could match the snapshot of an earlier, canceled move.
 		readers = readers[1:]
 	}
-	if s.K0s.Deployment, err = find[appsv1.Deployment](ctx, named(s, s.Names().Deployment()), readers...); err != nil {
+	if s.K0s.Deployment, err = findChild[appsv1.Deployment](ctx, s, s.Names().Deployment(), readers...); err != nil {
 		return err
 	}
 	pods, err := listPods(ctx, readers[0], s, desired.RoleControlPlane)

@@ -87,7 +87,7 @@ func (r *Reconciler) readEtcd(ctx context.Context, s *state.State) error {
 		// Keep protecting the data. The annotation contains the storage ID that RecordedIdentity has cleared.
 		s.Identity.Storage = s.Annotation(contract.ReinitializeAnnotation)
 	}
-	s.Etcd.ServerSecret, err = find[corev1.Secret](ctx, named(s, s.Names().EtcdServer()), r.Client)
+	s.Etcd.ServerSecret, err = findChild[corev1.Secret](ctx, s, s.Names().EtcdServer(), r.Client)
 	return err
 }
 
@@ -99,6 +99,11 @@ func (r *Reconciler) readVolumes(ctx context.Context, s *state.State) error {
 	for i := range claims.Items {
 		memberFor(s, claims.Items[i].Name).Volume = state.VolumeOf(&claims.Items[i])
 	}
+	if len(s.Etcd.Members) == 0 && s.IsNew() {
+		claim, err := find[corev1.PersistentVolumeClaim](ctx, named(s, s.Names().EtcdClaim(0)), r.Live)
+		s.Etcd.UnrelatedClaim = claim != nil && !isChild(s, claim)
+		return err
+	}
 	// A claim that the user created to recover data may lack the labels that the list and the cache select.
 	for _, m := range s.MembersWhere(func(m *state.Member) bool { return m.Volume.State == state.VolumeMissing }) {
 		claim, err := find[corev1.PersistentVolumeClaim](ctx, named(s, s.Names().EtcdClaim(m.Ordinal)), r.Client, r.Live)
@@ -108,6 +113,19 @@ func (r *Reconciler) readVolumes(ctx context.Context, s *state.State) error {
 		m.Volume = state.VolumeOf(claim)
 	}
 	return nil
+}
+
+// readAllVolumes lists from the API server, because a deletion must not miss a claim that was just created.
+func (r *Reconciler) readAllVolumes(ctx context.Context, s *state.State) error {
+	if !s.Deleting() {
+		return nil
+	}
+	claims := &corev1.PersistentVolumeClaimList{}
+	err := listByRole(ctx, r.Live, s, desired.RoleEtcd, claims)
+	for i := range claims.Items {
+		s.AllVolumes = append(s.AllVolumes, state.VolumeOf(&claims.Items[i]))
+	}
+	return err
 }
 
 // memberFor returns the member for an object name or peer URL, and adds it to the snapshot if necessary. For a name
@@ -125,7 +143,7 @@ func memberFor(s *state.State, name string) *state.Member {
 }
 
 func (r *Reconciler) readCanary(ctx context.Context, s *state.State) (err error) {
-	s.Etcd.Canary, err = find[appsv1.Deployment](ctx, named(s, s.Names().EtcdCanary()), r.Client)
+	s.Etcd.Canary, err = findChild[appsv1.Deployment](ctx, s, s.Names().EtcdCanary(), r.Client)
 	if s.Etcd.Canary != nil {
 		s.Etcd.CanaryPods, err = listPods(ctx, r.Client, s, desired.RoleEtcdCanary)
 	}

@@ -45,7 +45,7 @@ func TestRBAC_CoversLifecycle(t *testing.T) {
 			assert.Contains(t, infrastructure.Object, "status", "the InfraCluster must be marked as provisioned")
 			machine := testenv.Machine(f.namespace, "worker")
 			env.Create(t, machine)
-			require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
+			f.deleteCluster()
 			f.reconcile()
 			f.condition(controlplanev1.DeletingCondition, metav1.ConditionTrue)
 			pool := machinePool(f.namespace, "pool", f.cluster.Name)

@@ -72,6 +72,9 @@ type Reconciler struct {
 // Reconcile moves one control plane toward its spec and updates its status.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
 	controlPlane, err := find[controlplanev1.K0smotronControlPlane](ctx, request.NamespacedName, r.Client)
+	if controlPlane == nil && err == nil {
+		r.Workloads.Forget(request.NamespacedName) // The finalizer may have been removed by another client.
+	}
 	// Check the filter here as well, because watches on children enqueue their control plane regardless of it.
 	if controlPlane == nil || !contract.IsWatched(controlPlane, r.WatchFilter) {
 		return ctrl.Result{}, err

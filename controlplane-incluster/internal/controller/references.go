@@ -39,7 +39,7 @@ func (r *Reconciler) readSettings(ctx context.Context, s *state.State) (err erro
 		return err
 	}
 	settings.MountCopies = copies.Items
-	if settings.ManifestsSecret, err = find[corev1.Secret](ctx, named(s, s.Names().Manifests()), r.Client); err != nil {
+	if settings.ManifestsSecret, err = findChild[corev1.Secret](ctx, s, s.Names().Manifests(), r.Client); err != nil {
 		return err
 	}
 	preview, invalid := desired.NewPreview(s.Names(), s.ControlPlane.Spec)

@@ -6,14 +6,12 @@ import (
 	"context"
 	"fmt"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/util/workqueue"
-	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/util/predicates"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -27,7 +25,6 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
@@ -88,14 +85,13 @@ func requestFor(namespace, name string) []reconcile.Request {
 	return []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: namespace, Name: name}}}
 }
 
-// forSecret maps a Secret to the control plane that owns or uses it. It ignores the Secrets of other controllers, such as
+// forChild maps an object to the control plane that owns or uses it. It ignores the objects of other controllers, such as
 // bootstrap data, unless they contain one of the cluster's key pairs.
-func (r *Reconciler) forSecret(ctx context.Context, object client.Object) []reconcile.Request {
-	purpose := pki.Purpose(strings.TrimPrefix(object.GetName(), object.GetLabels()[clusterv1.ClusterNameLabel]+"-"))
+func (r *Reconciler) forChild(ctx context.Context, object client.Object) []reconcile.Request {
 	switch owner := metav1.GetControllerOfNoCopy(object); {
 	case owner != nil && owner.Kind == kindName:
 		return requestFor(object.GetNamespace(), owner.Name)
-	case owner != nil && !slices.Contains(pki.Purposes(), purpose):
+	case owner != nil && !hasPairName(object):
 		return nil
 	}
 	return r.forClusterLabel(ctx, object)

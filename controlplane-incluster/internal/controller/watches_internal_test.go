@@ -38,10 +38,10 @@ func TestWatches_MapObjectsWithoutListing(t *testing.T) {
 		Namespace: "zoo", Name: "tiger-ca", Labels: map[string]string{clusterv1.ClusterNameLabel: "tiger"},
 	}
 	want := []reconcile.Request{{NamespacedName: client.ObjectKey{Namespace: "zoo", Name: "cp"}}}
-	assert.Equal(t, want, r.forSecret(t.Context(), &corev1.Secret{ObjectMeta: meta}))
+	assert.Equal(t, want, r.forChild(t.Context(), &corev1.Secret{ObjectMeta: meta}))
 	assert.Equal(t, want, r.forClusterLabel(t.Context(), &corev1.Pod{ObjectMeta: meta}))
 
 	meta.Name = "machine-0"
 	meta.OwnerReferences = []metav1.OwnerReference{{Kind: "K0sWorkerConfig", Name: "machine-0", Controller: new(true)}}
-	assert.Empty(t, r.forSecret(t.Context(), &corev1.Secret{ObjectMeta: meta}), "bootstrap data must be ignored")
+	assert.Empty(t, r.forChild(t.Context(), &corev1.Secret{ObjectMeta: meta}), "bootstrap data must be ignored")
 }

@@ -134,7 +134,7 @@ func TestReconcile_IsolatesControlPlanesInOneNamespace(t *testing.T) {
 	second.reconcile()
 	assert.Equal(t, before, first.versions())
 
-	require.NoError(t, env.Client.Delete(t.Context(), second.controlPlane))
+	second.deleteCluster()
 	second.reconcile()
 	second.assertDeleted(second.controlPlane)
 	first.reconcile()

@@ -14,6 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -24,6 +25,10 @@ type managedEtcd struct{ *state.State }
 func (managedEtcd) Requirements() Requirements { return Requirements{ManagedEtcd: true} }
 
 func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
+	if e.Etcd.UnrelatedClaim {
+		p.Failed[condition] = conditions.NameInUse("PersistentVolumeClaim", e.Names().EtcdClaim(0))
+		return
+	}
 	ca, err := pki.ParseCA(p.Pairs[pki.EtcdCA])
 	if err != nil {
 		p.Block(condition, controlplanev1.WaitingReason, "Waiting for the etcd CA")

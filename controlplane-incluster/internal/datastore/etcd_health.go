@@ -33,6 +33,9 @@ func (e managedEtcd) Health(p *plan.Plan) conditions.Result {
 	case status.Alarm == etcd.AlarmNoSpace:
 		return unhealthy("The etcd database is full and rejects all writes except deletions; " + e.freeSpaceAdvice() +
 			". Writes then resume automatically")
+	case len(e.desiredMembers()) == 0:
+		return unhealthy("The cluster has had data, but none of its etcd volumes exists; restore the " +
+			"PersistentVolumeClaims or a snapshot, see " + docs.EtcdVolumesMissing)
 	case deleted != "":
 		return unhealthy(
 			"PersistentVolumeClaim " + deleted + " is being deleted. Its data is retained, but etcd cannot restart" +

@@ -27,7 +27,8 @@ func (e managedEtcd) desiredMembers() []*state.Member {
 		return e.MembersWhere(isTarget)
 	}
 	members := e.MembersWhere(func(m *state.Member) bool { return e.NeedsStatefulSet(m) || isTarget(m) })
-	if len(members) == 0 {
+	// For an initialized cluster, a new StatefulSet would create an empty claim in place of one that is yet to be restored.
+	if len(members) == 0 && !e.Initialized() {
 		return []*state.Member{{Ordinal: state.NextOrdinal(e.Etcd.Members)}}
 	}
 	return members

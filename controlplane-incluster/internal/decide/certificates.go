@@ -5,8 +5,11 @@ package decide
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"time"
 
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -14,6 +17,8 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -68,21 +73,53 @@ func planPair(s *state.State, p *plan.Plan, issuer pki.Issuer, purpose pki.Purpo
 		}
 		choice.Use, cause = generated, "generated a new key pair"
 	}
-	switch {
-	case secret != nil:
-		// A Secret of Cluster API's type has no owner after a restore from backup. Other types belong to the user.
-		if secret.Type == clusterv1.ClusterSecretType {
-			p.Add(condition, plan.Adopt{Object: secret})
-		}
-		p.WatchSecret(condition, s.Cluster.Name, secret)
-	case !choice.Use.IsZero():
-		p.AddWithEvent(
-			condition,
-			plan.Because(cause),
-			plan.Create{Object: desired.PairSecret(s.Names(), purpose, choice.Use)},
-		)
+	if secret != nil && !planExistingPair(s, p, purpose) {
+		return choice.Use, choice.Err
+	}
+	if secret != nil {
+		choice = pairChoice{Use: sources.Running}
+	}
+	if !choice.Use.IsZero() {
+		p.AddWithEvent(condition, plan.Because(cause), plan.Create{Object: desired.PairSecret(s.Names(), purpose, choice.Use)})
 	}
 	return choice.Use, choice.Err
+}
+
+// planExistingPair adopts and protects the Secret of a pair. It completes the deletion of the Secret unless that is the
+// only copy of the cluster's key, and reports whether the Secret is then gone.
+func planExistingPair(s *state.State, p *plan.Plan, purpose pki.Purpose) (gone bool) {
+	const condition = controlplanev1.CertificatesAvailableCondition
+	secret, stored := s.PairSecrets[purpose], s.StoredPair(purpose)
+	onlyCopy := !stored.IsZero() && stored.Fingerprint() == s.Identity.CAs[purpose] && s.K0s.Revision.Pair(purpose).IsZero()
+	switch {
+	case !secret.DeletionTimestamp.IsZero() && !onlyCopy:
+		p.Add(condition, plan.PatchMetadata{Object: secret, RemoveFinalizer: contract.DataFinalizer})
+		return slices.Equal(secret.Finalizers, []string{contract.DataFinalizer})
+	case unrelatedToPair(secret):
+		p.Block(condition, conditions.NameConflict, conditions.NameInUse("Secret", secret.Name).Error())
+		p.Requeue(time.Minute)
+		return false
+	case managesPair(secret):
+		p.Add(condition, plan.SetClusterOwner{Object: secret, Owned: true}, plan.Adopt{Object: secret},
+			plan.PatchMetadata{Object: secret, AddFinalizer: contract.DataFinalizer})
+	}
+	p.WatchSecret(condition, s.Cluster.Name, secret)
+	return false
+}
+
+// unrelatedToPair reports whether a Secret only has the name of a pair, such as the password of an application's etcd.
+func unrelatedToPair(secret *corev1.Secret) bool {
+	_, hasCert := secret.Data[pki.CertKey]
+	_, hasKey := secret.Data[pki.PrivateKeyKey]
+	return len(secret.Data) > 0 && !hasCert && !hasKey
+}
+
+// managesPair reports whether the control plane owns or may adopt the Secret of a pair. A Secret of Cluster API's type has
+// no owner after a restore from backup. Other types belong to the user.
+func managesPair(secret *corev1.Secret) bool {
+	owner := metav1.GetControllerOfNoCopy(secret)
+	return secret.Type == clusterv1.ClusterSecretType && !unrelatedToPair(secret) &&
+		(owner == nil || owner.Kind == "K0smotronControlPlane")
 }
 
 // pairSources contains the available copies of one key pair.

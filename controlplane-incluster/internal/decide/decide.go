@@ -13,7 +13,6 @@
 package decide
 
 import (
-	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
@@ -27,34 +26,37 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 	p.Requeue(backup.RecheckAfter(s))
 	planCopiedKubeconfig(s, p)
 	switch {
+	case s.Cluster == nil && s.Deleting(): // The Cluster may not have been restored yet, so its data is retained.
+		removeFinalizer(s, p)
 	case s.Cluster == nil || len(s.Cluster.PauseCauses) > 0:
-	case s.Cluster.Successor != "":
+	case s.Cluster.Successor != "" || s.Deleting() && !s.Cluster.Deleting:
 		planHandover(s, p)
 	case readyForDeletion(s):
 		planDeletion(s, p)
 	case s.CopyOf != "": // A copy would use the endpoint and the datastore of the original.
 	default:
-		store := datastore.For(s)
-		planProtection(s, p)
-		planCertificates(s, p, issuer)
-		planService(s, p)
-		planNetworkPolicies(s, p)
-		// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
-		p.AddWithEvent(
-			controlplanev1.EtcdClusterHealthyCondition,
-			plan.Because("pods use it to verify the cluster's identity"),
-			plan.Apply{Object: s.DesiredIdentitySecret()},
-		)
-		planMonitoring(s, p)
-		store.Plan(p, issuer)
-		planManifests(s, p)
-		planK0s(s, p, store, issuer)
-		planKubeconfig(s, p, issuer)
-		planInfrastructure(s, p)
-		backup.Plan(s, p)
-		planInitialization(s, p, store)
-		planClusterConfig(s, p)
-		reportMonitoring(s, p)
+		if planProtection(s, p); planTakeover(s, p) {
+			planChildren(s, p, issuer)
+		}
 	}
 	return p
+}
+
+func planChildren(s *state.State, p *plan.Plan, issuer pki.Issuer) {
+	store := datastore.For(s)
+	planCertificates(s, p, issuer)
+	planService(s, p)
+	planNetworkPolicies(s, p)
+	// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
+	planIdentitySecret(s, p)
+	planMonitoring(s, p)
+	store.Plan(p, issuer)
+	planManifests(s, p)
+	planK0s(s, p, store, issuer)
+	planKubeconfig(s, p, issuer)
+	planInfrastructure(s, p)
+	backup.Plan(s, p)
+	planInitialization(s, p, store)
+	planClusterConfig(s, p)
+	reportMonitoring(s, p)
 }

@@ -146,6 +146,12 @@ func render(s *state.State, k0s desired.K0s, config k0sconfig.Config) (result re
 }
 
 func validateChange(s *state.State, config k0sconfig.Config) error {
+	// Admission checks the version against the status, which a recreated or restored control plane lacks until a pod is ready.
+	if len(s.ControlPlane.Status.Versions) == 0 {
+		if err := desired.RecordedConstraints(s.IdentitySecret).CheckVersion(s.ControlPlane.Spec.Version); err != nil {
+			return err
+		}
+	}
 	if s.K0s.Revision == nil {
 		return nil
 	}

@@ -4,6 +4,9 @@ package decide
 
 import (
 	"errors"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
@@ -24,7 +27,7 @@ func planService(s *state.State, p *plan.Plan) {
 	if err := desired.CheckServiceLB(desired.AddedLoadBalancerPorts(service, s.Service), s.ControlPlaneNodes); err != nil {
 		p.Block(condition, controlplanev1.InvalidConfigurationReason, err.Error())
 	} else if !patchesFail || s.Service == nil {
-		p.Apply(condition, service)
+		applyService(s, p, service)
 	}
 	p.Endpoint = s.Endpoint()
 	if p.Endpoint.WaitingFor != "" {
@@ -32,5 +35,18 @@ func planService(s *state.State, p *plan.Plan) {
 	}
 	if p.Endpoint.Problem != "" {
 		p.Block(condition, controlplanev1.EndpointUnreachableReason, p.Endpoint.Problem)
+	}
+}
+
+// applyService replaces a restored Service that was assigned another IP address than the one that machines use. A cluster
+// IP is immutable, and some load balancers only consider the requested address of a new Service.
+func applyService(s *state.State, p *plan.Plan, service *corev1.Service) {
+	const condition = controlplanev1.EndpointReadyCondition
+	published := s.Identity.Endpoint
+	switch addresses := desired.ServiceAddresses(s.Service); {
+	case !desired.CanReclaimAddress(s.Service, published), slices.Contains(addresses, published.Host):
+		p.Apply(condition, service)
+	case len(addresses) > 0: // A pending load balancer is not adopted until its address is known.
+		p.Delete(condition, s.Service, "it was restored with another address and is recreated with "+published.Host)
 	}
 }

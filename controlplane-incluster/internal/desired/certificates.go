@@ -18,6 +18,7 @@ func PairSecret(names Names, purpose pki.Purpose, pair pki.Pair) *corev1.Secret 
 	}}
 	secret.Namespace, secret.Name = names.Namespace, purpose.SecretName(names.Cluster)
 	secret.Labels = contract.ClusterLabels(names.Cluster)
+	secret.Finalizers = []string{contract.DataFinalizer}
 	return secret
 }
 

@@ -103,6 +103,8 @@ func DecideEndpoint(in EndpointInput) EndpointDecision {
 
 func (in EndpointInput) host() EndpointDecision {
 	switch {
+	case in.Published.Host != "": // A recreated control plane may have neither of the spec fields.
+		return EndpointDecision{Endpoint: in.Published}
 	case in.Spec.Host != "":
 		return EndpointDecision{Endpoint: Endpoint{Host: in.Spec.Host, Port: in.Spec.Port, Source: SourceUser}}
 	case in.ExternalAddress != "":
@@ -147,10 +149,7 @@ func (in EndpointInput) mismatch() string {
 		return fmt.Sprintf("machines use port %d of %s, but Service %s listens on %d; set service.apiPort back to %d",
 			published.Port, published.Host, service.Name, servedPort(service, PortAPI), published.Port)
 	}
-	hosts := []string{service.Spec.ClusterIP}
-	if service.Spec.Type == corev1.ServiceTypeLoadBalancer {
-		hosts = LoadBalancerHosts(service)
-	}
+	hosts := ServiceAddresses(service)
 	if len(hosts) == 0 || slices.Contains(hosts, published.Host) {
 		return "" // While the load balancer is pending, the old address may still work.
 	}

@@ -42,10 +42,13 @@ func TestService_RestoresPublishedNodePorts(t *testing.T) {
 		ports("api.example.com", none, service(none, 31234, 31235)),
 		"restored ports must be kept",
 	)
+	live := service(none, 30001, 30002)
+	assert.Equal(t, []int32{31234, 31235}, ports("api.example.com", none, live), "a Service from a backup has new ports")
+	live.OwnerReferences = []metav1.OwnerReference{{Name: "tiger"}}
 	assert.Equal(
 		t,
 		[]int32{0, 0},
-		ports("api.example.com", none, service(none, 30001, 30002)),
+		ports("api.example.com", none, live),
 		"existing ports must not change",
 	)
 	assert.Equal(t, []int32{0, 31235}, ports("api.example.com:31234", none, nil), "the address's port is not a node port")

@@ -20,7 +20,7 @@ import (
 // exactly once per datastore. The key is absent until the cluster is initialized.
 const KeyStorage = "storage"
 
-// KeyOwner is the key for the UID of the control plane. It identifies a new cluster in a shared external etcd.
+// KeyOwner is the key for the UID of the first control plane. It identifies a new cluster in a shared external etcd.
 const KeyOwner = "owner"
 
 // keyIdentity is the key for a backup copy of the complete Identity.
@@ -76,6 +76,7 @@ func IdentitySecret(names Names, identity Identity, owner types.UID) *corev1.Sec
 		ObjectMeta: names.meta(RoleIdentity, names.Identity()), Type: clusterv1.ClusterSecretType,
 		Data: map[string][]byte{KeyOwner: []byte(owner)},
 	}
+	secret.Finalizers = []string{contract.DataFinalizer}
 	if !identity.IsZero() {
 		secret.Data[KeyStorage], secret.Data[keyIdentity] = []byte(identity.Storage), []byte(identity.String())
 	}

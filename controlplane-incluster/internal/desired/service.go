@@ -89,7 +89,7 @@ func keepNodePorts(service *corev1.Service, address string, published Endpoint, 
 	}
 	for i := range service.Spec.Ports {
 		port := &service.Spec.Ports[i]
-		reusable := live == nil || i < len(live.Spec.Ports) && live.Spec.Ports[i].NodePort == known[i]
+		reusable := live == nil || restored(live) || i < len(live.Spec.Ports) && live.Spec.Ports[i].NodePort == known[i]
 		if port.NodePort == 0 && known[i] >= firstNodePort && reusable {
 			port.NodePort = known[i]
 		}
@@ -118,6 +118,22 @@ func requestedAddress(published Endpoint, live *corev1.Service, requested func(*
 		return published.Host
 	}
 	return ""
+}
+
+// restored reports whether a Service was created by a backup tool, which clears owners, addresses and node ports.
+func restored(live *corev1.Service) bool { return live != nil && len(live.OwnerReferences) == 0 }
+
+// CanReclaimAddress reports whether live is a restored Service that would request the published IP only if it were recreated.
+func CanReclaimAddress(live *corev1.Service, published Endpoint) bool {
+	return restored(live) && requestedAddress(published, nil, nil) != "" && live.Spec.LoadBalancerIP != published.Host
+}
+
+// ServiceAddresses returns the load balancer addresses or the cluster IP of service, which may be nil.
+func ServiceAddresses(service *corev1.Service) []string {
+	if service == nil || service.Spec.Type == corev1.ServiceTypeLoadBalancer {
+		return LoadBalancerHosts(service)
+	}
+	return []string{service.Spec.ClusterIP}
 }
 
 func servicePort(name string, port int32) corev1.ServicePort {

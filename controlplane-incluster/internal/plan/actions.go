@@ -19,7 +19,7 @@ type Apply struct {
 	Object client.Object
 	// Live, if set, restricts the write to this existing object, so that a stale cache cannot undo a deletion.
 	Live client.Object
-	// Unowned omits the owner reference to the control plane.
+	// Unowned omits the owner references to the control plane and the Cluster.
 	Unowned bool
 	// SpecField, if set, is reported as invalid when the API server rejects the object as invalid.
 	SpecField string
@@ -75,9 +75,11 @@ type ProvisionInfrastructure struct {
 // OrphanChildren removes the control plane's owner reference from its child objects.
 type OrphanChildren struct{}
 
-// ReleaseVolumes removes the finalizer from all etcd volumes, and deletes them if Delete is set. It lists the volumes
-// when it is executed, because a StatefulSet can create one until it is deleted.
-type ReleaseVolumes struct{ Delete bool }
+// SetClusterOwner adds an owner reference to the Cluster if Owned is set, and removes it otherwise.
+type SetClusterOwner struct {
+	Object client.Object
+	Owned  bool
+}
 
 // StopProbing stops the background probes of the control plane.
 type StopProbing struct{}
@@ -96,6 +98,6 @@ func (Initialize) isAction()              {}
 func (ApplyClusterConfig) isAction()      {}
 func (ProvisionInfrastructure) isAction() {}
 func (OrphanChildren) isAction()          {}
-func (ReleaseVolumes) isAction()          {}
+func (SetClusterOwner) isAction()         {}
 func (StopProbing) isAction()             {}
 func (ReconcileAgain) isAction()          {}

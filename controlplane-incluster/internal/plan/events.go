@@ -18,6 +18,7 @@ const (
 	RolloutCompleted          = "RolloutCompleted"
 	Scaled                    = "Scaled"
 	ChildrenOrphaned          = "ChildrenOrphaned"
+	FinalizerRemoved          = "FinalizerRemoved"
 
 	EtcdMemberAdded           = "EtcdMemberAdded"
 	EtcdMemberPromoted        = "EtcdMemberPromoted"

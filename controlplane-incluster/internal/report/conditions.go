@@ -34,7 +34,8 @@ func notReconciled(s *state.State) conditions.Result {
 	}
 	advice := "which takes over the cluster. Revert the reference, or delete this object; the data is retained"
 	if !s.Cluster.SuccessorExists {
-		advice = "which does not exist. Create it, or revert the reference"
+		advice = "which does not exist as a K0smotronControlPlane. Only that kind can use the existing data; create it, " +
+			"or revert the reference"
 	}
 	return conditions.False(controlplanev1.WaitingReason, fmt.Sprintf(
 		"This control plane is inactive: spec.controlPlaneRef of Cluster %s refers to %s, %s",

@@ -45,6 +45,10 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 		conditions.Set(target, controlplanev1.AvailableCondition, copied(s))
 		return
 	}
+	if blocker, blocked := p.Blocked[controlplanev1.AvailableCondition]; blocked {
+		conditions.Set(target, controlplanev1.AvailableCondition, blocker)
+		return
+	}
 	in := input{s, p}
 	setFields(&target.Status, in)
 	setVersions(&target.Status, s)

@@ -28,6 +28,8 @@ type Etcd struct {
 	// PodWarning explains why a StatefulSet cannot create its pod, for example because of a quota.
 	PodWarning   string
 	ServerSecret *corev1.Secret
+	// UnrelatedClaim reports whether a claim of another application has the name that the first member would use.
+	UnrelatedClaim bool
 
 	// Canary tests a new pod template before it is applied to a single-member etcd.
 	Canary     *appsv1.Deployment

@@ -5,7 +5,9 @@
 package state
 
 import (
+	"cmp"
 	"fmt"
+	"slices"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -69,6 +71,8 @@ type State struct {
 	K0s    K0s
 	Etcd   Etcd
 	Backup Backup
+	// AllVolumes are the etcd volumes, whatever the storage type in the spec. They are only read during a deletion.
+	AllVolumes []Volume
 	// DatastoreSecret contains the user's credentials for kine or an external etcd.
 	DatastoreSecret *corev1.Secret
 	// DatabaseOwner is the namespace/name of another control plane that already uses the same kine database.
@@ -82,11 +86,15 @@ type State struct {
 // Cluster is the information that a control plane needs from Cluster API.
 type Cluster struct {
 	Name     string
+	UID      types.UID
 	Network  desired.Network
 	Endpoint clusterv1.APIEndpoint
+	// Deleting reports whether the Cluster is being deleted, and Initialized whether it has ever had an API server.
+	Deleting, Initialized bool
 	// PauseCauses is not empty if reconciliation is paused.
 	PauseCauses []string
-	// Successor is the name of a different control plane that the Cluster now references.
+	// Successor is the name of a different control plane that the Cluster now references. It includes the kind if that
+	// is not K0smotronControlPlane, and SuccessorExists is then false.
 	Successor       string
 	SuccessorExists bool
 	// Workers are the names of the objects of WorkerKind that block the deletion of the control plane.
@@ -176,6 +184,11 @@ func (s *State) IsNew() bool { return s.Identity.Cluster == "" }
 // Deleting reports whether the control plane is being deleted.
 func (s *State) Deleting() bool { return !s.ControlPlane.DeletionTimestamp.IsZero() }
 
+// HasFinalizer reports whether the control plane has this controller's finalizer.
+func (s *State) HasFinalizer() bool {
+	return slices.Contains(s.ControlPlane.Finalizers, controlplanev1.ControlPlaneFinalizer)
+}
+
 // DesiredService returns the API server Service as the spec describes it.
 func (s *State) DesiredService() *corev1.Service {
 	return desired.Service(s.Names(), s.ControlPlane.Spec.ControlPlaneSettings, s.Identity.Endpoint, s.Service)
@@ -194,7 +207,12 @@ func (s *State) Endpoint() desired.EndpointDecision {
 
 // DesiredIdentitySecret returns the identity Secret, including the values that are not part of the identity.
 func (s *State) DesiredIdentitySecret() *corev1.Secret {
-	secret := desired.IdentitySecret(s.Names(), s.Identity, s.ControlPlane.UID)
+	// A recreated control plane inherits the claim on a prefix in an external etcd.
+	owner := types.UID(cmp.Or(s.IdentitySecret, &corev1.Secret{}).Data[desired.KeyOwner])
+	secret := desired.IdentitySecret(s.Names(), s.Identity, cmp.Or(owner, s.ControlPlane.UID))
+	if s.Initialized() {
+		s.Constraints().Record(secret)
+	}
 	if token := s.Annotation(contract.AdoptDatabaseAnnotation); token != "" {
 		secret.Data[instance.KeyAdoptDatabase] = []byte(token)
 	}

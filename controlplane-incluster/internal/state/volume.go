@@ -8,6 +8,7 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
@@ -49,10 +50,12 @@ type Volume struct {
 	// Snapshot is the snapshot for which a restore created the volume, or "".
 	Snapshot string
 	// Protected reports whether the claim has [contract.DataFinalizer], which marks the current data of an initialized
-	// cluster. Volumes left behind by a move or by a deleted control plane are not protected.
+	// cluster. Volumes left behind by a move or by a deleted Cluster are not protected.
 	Protected bool
 	// Deleting reports whether the claim has a deletion timestamp.
 	Deleting bool
+	// MovedBy is the UID of the control plane that uploaded the data for a move, or "".
+	MovedBy types.UID
 }
 
 // VolumeOf returns the volume for a claim, which may be nil. An unknown state is treated as [VolumeAbandoned].
@@ -66,7 +69,7 @@ func VolumeOf(claim *corev1.PersistentVolumeClaim) Volume {
 		current = VolumeAbandoned
 	}
 	return Volume{
-		Claim: claim, State: current, Snapshot: snapshot,
+		Claim: claim, State: current, Snapshot: snapshot, MovedBy: types.UID(claim.Annotations[contract.MovedAwayAnnotation]),
 		Protected: slices.Contains(claim.Finalizers, contract.DataFinalizer), Deleting: !claim.DeletionTimestamp.IsZero(),
 	}
 }

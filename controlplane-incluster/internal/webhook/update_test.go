@@ -36,7 +36,6 @@ func TestUpdate(t *testing.T) {
 			after:  minimal + "controlPlaneEndpoint: {host: b.example.org, port: 443}",
 			want:   []string{"controlPlaneEndpoint", "new Cluster"},
 		},
-		"EndpointRemoved": {before: minimal + endpoint, after: minimal, want: []string{"controlPlaneEndpoint", "immutable"}},
 		"AddressAfterEndpoint": {
 			before: minimal + endpoint,
 			after:  minimal + endpoint + "\nexternalAddress: b.example.org",

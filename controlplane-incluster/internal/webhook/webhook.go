@@ -15,6 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	ctrl "sigs.k8s.io/controller-runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -36,6 +37,7 @@ const defaultPath = "/mutate-controlplane-cluster-x-k8s-io-v1beta2-k0smotroncont
 // SetupWithManager registers the webhooks.
 func (c ControlPlane) SetupWithManager(mgr ctrl.Manager) error {
 	c.server = apply.New(mgr.GetClient(), "k0smotron-admission")
+	c.reader = mgr.GetClient()
 	err := ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronControlPlane{}).
 		WithValidator(c).
 		Complete()
@@ -57,6 +59,8 @@ type ControlPlane struct {
 	AllowUnsafePatches bool
 	// server validates the generated objects. It is nil without a manager.
 	server *apply.Applier
+	// reader finds the existing data of a Cluster. It is nil without a manager.
+	reader client.Reader
 }
 
 var (
@@ -65,9 +69,10 @@ var (
 )
 
 // Default adds the "v" prefix to spec.version, as the Cluster API contract requires. If the version is empty, it is taken
-// from the image tag.
-func (ControlPlane) Default(_ context.Context, controlPlane *controlplanev1.K0smotronControlPlane) error {
+// from the image tag. An update that omits spec.controlPlaneEndpoint keeps the stored value.
+func (ControlPlane) Default(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) error {
 	spec := &controlPlane.Spec
+	keepEndpoint(ctx, spec)
 	if version := spec.Version; version != "" && !strings.HasPrefix(version, "v") {
 		spec.Version = "v" + version
 	}
@@ -87,7 +92,7 @@ func (c ControlPlane) ValidateCreate(
 	warnings = append(warnings, persistenceWarning(controlPlane.Spec.ControlPlaneSettings)...)
 	errs = slices.Concat(errs, validateVersion(none, controlPlane.Spec.Version), validateMovable(none, controlPlane),
 		validateBackup(none, controlPlane), validateEtcdImage(controlPlane), settingsErrs,
-		validateKubeconfigGeneration(controlPlane))
+		validateKubeconfigGeneration(controlPlane), c.validateRecreation(ctx, controlPlane))
 	return warnings, invalid(controlPlane, errs)
 }
 

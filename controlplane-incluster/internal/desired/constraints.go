@@ -1,0 +1,133 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package desired
+
+import (
+	"cmp"
+	"encoding/json"
+	"errors"
+	"fmt"
+	"maps"
+	"slices"
+	"strings"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/types"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/k0sconfig"
+	"github.com/k0smotron/k0smotron/shared/k0sversion"
+)
+
+// keyConstraints is the key in the identity Secret for the [Constraints].
+const keyConstraints = "constraints.json"
+
+// Constraints are the settings that an update cannot change freely. They are recorded with the identity, so that
+// deleting and recreating the control plane cannot change them either. The zero value allows every spec.
+type Constraints struct {
+	// ControlPlane is the UID of the last control plane that was accepted.
+	ControlPlane types.UID `json:"controlPlane"`
+	// Values maps field paths to their effective values.
+	Values map[string]string `json:"values"`
+	// Minors are the Kubernetes minor versions that last served the data.
+	Minors []int `json:"minors,omitempty"`
+}
+
+// These fields may change while spec.externalAddress is set.
+const (
+	pathServiceType      = "spec.service.type"
+	pathAPIPort          = "spec.service.apiPort"
+	pathKonnectivityPort = "spec.service.konnectivityPort"
+)
+
+// ConstraintsOf returns the constraints that a spec sets. It does not set Minors.
+func ConstraintsOf(controlPlane *controlplanev1.K0smotronControlPlane) Constraints {
+	spec := controlPlane.Spec
+	service := Service(Names{}, controlplanev1.ControlPlaneSettings{Service: spec.Service}, Endpoint{}, nil).Spec
+	values := map[string]string{
+		"spec.storage.type":                          string(cmp.Or(spec.Storage.Type, controlplanev1.StorageTypeEtcd)),
+		"spec.storage.etcd.persistence.storageClass": spec.Storage.Etcd.Persistence.StorageClass,
+
+		pathServiceType:      string(service.Type),
+		pathAPIPort:          fmt.Sprint(service.Ports[0].Port),
+		pathKonnectivityPort: fmt.Sprint(service.Ports[1].Port),
+	}
+	if service.Type == corev1.ServiceTypeLoadBalancer {
+		values["spec.service.loadBalancerClass"] = spec.Service.LoadBalancerClass
+	}
+	if config, err := k0sconfig.Parse(spec.K0sConfig.Raw); err == nil {
+		for _, setting := range immutableNetwork() {
+			values["spec.k0sConfig.spec.network."+setting.key] = networkValue(config, setting)
+		}
+	}
+	return Constraints{ControlPlane: controlPlane.UID, Values: values}
+}
+
+// RecordedConstraints returns the constraints in an identity Secret, or the zero value if secret is nil or has none.
+func RecordedConstraints(secret *corev1.Secret) Constraints {
+	var recorded Constraints
+	if secret == nil || json.Unmarshal(secret.Data[keyConstraints], &recorded) != nil {
+		return Constraints{}
+	}
+	return recorded
+}
+
+// Record stores the constraints in an identity Secret.
+func (c Constraints) Record(secret *corev1.Secret) {
+	if text, err := json.Marshal(c); err == nil { // Encoding strings and numbers cannot fail.
+		secret.Data[keyConstraints] = text
+	}
+}
+
+// Check returns an error that lists the fields in which controlPlane conflicts with c or with the published endpoint.
+func (c Constraints) Check(controlPlane *controlplanev1.K0smotronControlPlane, published Endpoint) error {
+	if len(c.Values) == 0 {
+		return nil
+	}
+	spec, requested := controlPlane.Spec, ConstraintsOf(controlPlane).Values
+	if spec.ExternalAddress != "" {
+		for _, path := range []string{pathServiceType, pathAPIPort, pathKonnectivityPort} {
+			delete(requested, path)
+		}
+	}
+	problems := endpointConflicts(spec, published)
+	for _, path := range slices.Sorted(maps.Keys(requested)) {
+		if value, recorded := c.Values[path]; recorded && value != requested[path] {
+			problems = append(problems, fmt.Sprintf("%s is %q but must be %q", path, requested[path], value))
+		}
+	}
+	if err := c.CheckVersion(spec.Version); err != nil {
+		problems = append(problems, err.Error())
+	}
+	if len(problems) == 0 {
+		return nil
+	}
+	return errors.New(strings.Join(problems, "; "))
+}
+
+// CheckVersion returns an error if version is malformed, has a lower minor version or skips one.
+func (c Constraints) CheckVersion(version string) error {
+	requested, err := k0sversion.Parse(version)
+	if err != nil {
+		return fmt.Errorf("spec.version: %w", err)
+	}
+	for _, minor := range c.Minors {
+		if requested.Minor() < minor || requested.Minor() > minor+1 {
+			return fmt.Errorf("spec.version is %q but must be v1.%d, which the cluster runs, or v1.%d", version, minor, minor+1)
+		}
+	}
+	return nil
+}
+
+func endpointConflicts(spec controlplanev1.K0smotronControlPlaneSpec, published Endpoint) []string {
+	var problems []string
+	endpoint := clusterv1.APIEndpoint{Host: published.Host, Port: published.Port}
+	if set := spec.ControlPlaneEndpoint; set.IsValid() && set != endpoint {
+		problems = append(problems, fmt.Sprintf("spec.controlPlaneEndpoint is %q but must be %q", set, endpoint))
+	}
+	if host, port := splitAddress(spec.ExternalAddress); host != "" && (host != endpoint.Host || port != 0 && port != endpoint.Port) {
+		problems = append(problems, fmt.Sprintf("spec.externalAddress is %q but must be %q", spec.ExternalAddress, endpoint))
+	}
+	return problems
+}
