@@ -92,6 +92,7 @@ nav:
     - machines/safety.md
     - machines/controllers-without-a-node.md
     - Example output: machines/example-output.md
+  - disaster-recovery.md
 - Workers and bootstrap:
   - bootstrap/workers.md
   - bootstrap/machine-pools.md

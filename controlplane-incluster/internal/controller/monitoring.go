@@ -18,7 +18,7 @@ func (r *Reconciler) readMonitoring(ctx context.Context, s *state.State) (err er
 	if s.ControlPlane.Spec.Monitoring.IsEnabled() {
 		s.Monitoring.Clients, s.Monitoring.ClientsErr = readCertificateFile(r.MetricsClientsFile)
 	}
-	s.Monitoring.Secret, err = find[corev1.Secret](ctx, named(s, s.Names().MetricsClients()), r.Client)
+	s.Monitoring.Secret, err = findChild[corev1.Secret](ctx, s, s.Names().MetricsClients(), r.Client)
 	return err
 }
 

@@ -8,6 +8,7 @@ package capichecks
 
 import (
 	"context"
+	"slices"
 	"strings"
 	"testing"
 
@@ -76,6 +77,12 @@ func finalizers(controlPlane string) map[string]func(types.NamespacedName) []str
 		return map[string]func(types.NamespacedName) []string{
 			controlPlane: always("k0smotron.io/k0smotroncontrolplane"),
 			"LabMachine": always(infrav1.MachineFinalizer),
+			"Secret": func(secret types.NamespacedName) []string {
+				if slices.Contains([]string{"ca", "etcd", "proxy", "sa", "identity"}, secret.Name[strings.LastIndex(secret.Name, "-")+1:]) {
+					return []string{"k0smotron.io/data"}
+				}
+				return nil
+			},
 		}
 	}
 	return map[string]func(types.NamespacedName) []string{

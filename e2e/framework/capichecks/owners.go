@@ -40,8 +40,8 @@ func owners(t *testing.T, controlPlane string) ownerAssertions {
 		"LabMachine":         exactly(machine),
 		"LabMachineTemplate": exactly(cluster),
 
-		// The control plane owns the certificate, kubeconfig and join Secrets. Each config owns its bootstrap data.
-		"Secret": oneOf(controlPlaneRef, controllerRef(worker), controllerRef(controller)),
+		// The control plane and the Cluster own the keys and the kubeconfig. Each config owns its bootstrap data.
+		"Secret": anyOf(refs{controlPlaneRef, cluster}, refs{controllerRef(worker)}, refs{controllerRef(controller)}),
 		// The ConfigMap that records the first controller is moved and deleted with the Cluster.
 		"ConfigMap": exactly(cluster),
 	})
@@ -54,10 +54,6 @@ func owners(t *testing.T, controlPlane string) ownerAssertions {
 // addMachinesOwners adds the Cluster as the controller of the Secrets, and as a second owner of each controller's objects.
 func addMachinesOwners(t *testing.T, all ownerAssertions) {
 	t.Helper()
-	type refs = []metav1.OwnerReference
-	anyOf := func(allowed ...refs) func(types.NamespacedName, refs) error {
-		return func(_ types.NamespacedName, got refs) error { return capi.HasOneOfExactOwners(got, allowed...) }
-	}
 	by := func(kind string) metav1.OwnerReference { return controllerRef(framework.Kind(t, kind)) }
 	cluster := ownerRef(core("Cluster"))
 	maps.Copy(all, ownerAssertions{
@@ -66,6 +62,13 @@ func addMachinesOwners(t *testing.T, all ownerAssertions) {
 		"LabMachine":          anyOf(refs{by("Machine")}, refs{by("Machine"), cluster}),
 		"Secret":              oneOf(controllerRef(core("Cluster")), by("K0sWorkerConfig"), by("K0sControllerConfig")),
 	})
+}
+
+type refs = []metav1.OwnerReference
+
+// anyOf requires exactly one of the allowed sets of owners.
+func anyOf(allowed ...refs) func(types.NamespacedName, refs) error {
+	return func(_ types.NamespacedName, got refs) error { return capi.HasOneOfExactOwners(got, allowed...) }
 }
 
 func core(kind string) schema.GroupVersionKind { return clusterv1.GroupVersion.WithKind(kind) }
