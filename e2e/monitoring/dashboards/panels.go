@@ -59,7 +59,10 @@ func (b board) stat(title, unit string, queries ...query) {
 }
 
 func (b board) graph(title, unit string, queries ...query) {
-	panel := timeseries.NewPanelBuilder().Title(title).Datasource(datasource()).Span(8).Height(8).Unit(unit)
+	panel := timeseries.NewPanelBuilder().Title(title).Datasource(datasource()).Span(8).Height(8).Unit(unit).
+		Legend(common.NewVizLegendOptionsBuilder().ShowLegend(true).
+			DisplayMode(common.LegendDisplayModeList).Placement(common.LegendPlacementBottom)).
+		Tooltip(common.NewVizTooltipOptionsBuilder().Mode(common.TooltipDisplayModeMulti).Sort(common.SortOrderDescending))
 	for i, q := range queries {
 		panel.WithTarget(b.target(i, q).Range())
 	}
