@@ -101,7 +101,7 @@ func (sim *simulator) newEnvironment(tb testing.TB) faults.Environment {
 	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
 		APIGroup: controlplanev1.GroupVersion.Group, Kind: "K0smotronControlPlane", Name: cluster.Name,
 	}
-	controlPlane := newControlPlane(namespace, cluster.Name)
+	controlPlane := newControlPlane(namespace, cluster.Name, withoutNetworkPolicies)
 	controlPlane.UID = "control-plane"
 	if sim.override != nil {
 		sim.override(controlPlane)
@@ -126,6 +126,11 @@ func (sim *simulator) newEnvironment(tb testing.TB) faults.Environment {
 		sim.bringUp(tb, environment)
 	}
 	return environment
+}
+
+// withoutNetworkPolicies is required because the fake client adds a status to NetworkPolicies and then fails to apply them.
+func withoutNetworkPolicies(c *controlplanev1.K0smotronControlPlane) {
+	c.Spec.Isolation.Mode = controlplanev1.IsolationNone
 }
 
 // newManagement returns a fake API server. Its scheme is small because the fake client scans it on every write.

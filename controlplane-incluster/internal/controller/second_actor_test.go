@@ -198,8 +198,7 @@ func (a *secondActor) replace() {
 }
 
 func (a *secondActor) create(name string, overrides ...func(*controlplanev1.K0smotronControlPlane)) {
-	controlPlane := newControlPlane(controlPlaneKey.Namespace, name, overrides...)
-	inBucket(controlPlane)
+	controlPlane := newControlPlane(controlPlaneKey.Namespace, name, append(overrides, inBucket, withoutNetworkPolicies)...)
 	controlPlane.Labels, controlPlane.CreationTimestamp = nil, metav1.NewTime(testenv.Now)
 	a.add(controlPlane)
 }
