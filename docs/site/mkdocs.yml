@@ -68,6 +68,7 @@ nav:
   - clusterclass.md
   - restricted-clusters.md
 - Control planes:
+  - GitOps: gitops.md
   - Hosted:
     - Overview: hosted/README.md
     - hosted/endpoint.md
