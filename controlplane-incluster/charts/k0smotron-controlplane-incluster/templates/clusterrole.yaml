@@ -30,6 +30,7 @@ rules:
   resources:
   - persistentvolumeclaims
   - secrets
+  - services
   verbs:
   - create
   - delete
@@ -44,16 +45,6 @@ rules:
   - pods/log
   verbs:
   - get
-- apiGroups:
-  - ""
-  resources:
-  - services
-  verbs:
-  - create
-  - get
-  - list
-  - patch
-  - watch
 - apiGroups:
   - apiextensions.k8s.io
   resources:
@@ -175,6 +166,7 @@ rules:
   - poddisruptionbudgets
   verbs:
   - create
+  - delete
   - get
   - list
   - patch

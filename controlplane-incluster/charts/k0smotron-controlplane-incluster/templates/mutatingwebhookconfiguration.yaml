@@ -19,8 +19,10 @@ webhooks:
       path: /mutate-controlplane-cluster-x-k8s-io-v1beta2-k0smotroncontrolplane
   failurePolicy: Fail
   matchConditions:
-  - expression: has(object.spec) && !object.spec.?version.orValue('').startsWith('v')
-    name: version-has-no-v-prefix
+  - expression: has(object.spec) && (!object.spec.?version.orValue('').startsWith('v')
+      || request.operation == 'UPDATE' && has(oldObject.spec.controlPlaneEndpoint)
+      && !has(object.spec.controlPlaneEndpoint))
+    name: version-has-no-v-prefix-or-endpoint-removed
   name: default.k0smotroncontrolplane.controlplane.cluster.x-k8s.io
   rules:
   - apiGroups:
