@@ -17,7 +17,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/k0smotron/k0smotron/e2e/framework"
-	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0ssamples"
 )
@@ -97,7 +96,10 @@ func clusterWideSettings(t *testing.T, cluster framework.Cluster) {
 	workload := cluster.Workload(t)
 	for name, section := range k0ssamples.Sections(t) {
 		for _, value := range section.Valid {
-			config := client.ApplyConfigurationFromUnstructured(testenv.ClusterConfig(map[string]any{name: value}))
+			object := k0scluster.Empty(k0scluster.ClusterConfigKind, "k0s")
+			object.SetNamespace("kube-system")
+			object.Object["spec"] = map[string]any{name: value}
+			config := client.ApplyConfigurationFromUnstructured(object)
 			assert.NoError(t, workload.Apply(t.Context(), config, client.DryRunAll, client.ForceOwnership, client.FieldOwner("e2e")))
 		}
 	}
