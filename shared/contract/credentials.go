@@ -29,7 +29,7 @@ func CheckSource(ctx context.Context, reader client.Reader, secret *corev1.Secre
 		return ErrClusterCredential
 	}
 	// A user-provided CA can have any type and no labels.
-	for _, suffix := range []string{suffixCA, "-etcd", "-proxy", "-sa", "-k0s-recovery", suffixKubeconfig} {
+	for _, suffix := range []string{suffixCA, "-etcd", "-proxy", "-sa", RecoverySecretName(""), suffixKubeconfig} {
 		name, found := strings.CutSuffix(secret.Name, suffix)
 		if !found {
 			continue

@@ -7,6 +7,7 @@ import (
 	"net/http"
 	"os"
 	"path/filepath"
+	"slices"
 	"testing"
 
 	"github.com/stretchr/testify/require"
@@ -17,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/webhook"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+	"sigs.k8s.io/yaml"
 
 	"github.com/k0smotron/k0smotron/shared/limits"
 )
@@ -26,13 +28,24 @@ import (
 // in testdata/upstream are added to the seeds.
 func Admission(f *testing.F, management client.Client, setup func(ctrl.Manager) error, seeds ...string) {
 	f.Helper()
-	server := &recordingServer{Server: webhook.NewServer(webhook.Options{})}
+	server := &recordingServer{Server: webhook.NewServer(webhook.Options{}), hooks: map[string]http.Handler{}}
 	mgr, err := ctrl.NewManager(&rest.Config{}, ctrl.Options{Scheme: management.Scheme(), WebhookServer: server})
 	require.NoError(f, err)
 	require.NoError(f, setup(offlineManager{Manager: mgr, client: management}))
 	require.NotEmpty(f, server.hooks)
 
-	Documents(f, append(upstreamManifests(f), seeds...), func(t *testing.T, in Input) {
+	all := append(upstreamManifests(f), seeds...)
+	for path, hook := range server.hooks {
+		require.True(f, slices.ContainsFunc(all, func(seed string) bool {
+			raw, err := yaml.YAMLToJSON([]byte(seed))
+			require.NoError(f, err)
+			review := admissionv1.AdmissionRequest{Operation: admissionv1.Create, Object: runtime.RawExtension{Raw: raw}}
+			response := call(f, hook, review)
+			return response.Allowed || response.Result.Code != http.StatusBadRequest
+		}), "%s cannot decode any seed", path)
+	}
+
+	Documents(f, all, func(t *testing.T, in Input) {
 		t.Helper()
 		const maxObject = 4 << 20
 		if !json.Valid(in.Original) || limits.CheckJSON(in.Original, maxObject) != nil || limits.CheckJSON(in.Edited, maxObject) != nil {
@@ -45,15 +58,21 @@ func Admission(f *testing.F, management client.Client, setup func(ctrl.Manager) 
 			{Operation: admissionv1.Update, OldObject: edited, Object: original},
 			{Operation: admissionv1.Delete, OldObject: edited},
 		} {
-			review.Namespace, review.Name = "default", "tiger"
-			for _, handler := range server.hooks {
-				hook, ok := handler.(*admission.Webhook)
-				require.True(t, ok, "%T is not an admission webhook", handler)
-				// Unlike hook.Handle, this does not recover from a panic.
-				hook.Handler.Handle(t.Context(), admission.Request{AdmissionRequest: review})
+			for _, hook := range server.hooks {
+				call(t, hook, review)
 			}
 		}
 	})
+}
+
+// call is like Webhook.Handle, but does not recover from a panic.
+func call(t testing.TB, handler http.Handler, review admissionv1.AdmissionRequest) admission.Response {
+	t.Helper()
+	hook, ok := handler.(*admission.Webhook)
+	require.True(t, ok, "%T is not an admission webhook", handler)
+	request := admission.Request{AdmissionRequest: review}
+	request.Namespace, request.Name = "default", "tiger"
+	return hook.Handler.Handle(t.Context(), request)
 }
 
 func upstreamManifests(t testing.TB) []string {
@@ -72,11 +91,11 @@ func upstreamManifests(t testing.TB) []string {
 type recordingServer struct {
 	webhook.Server
 
-	hooks []http.Handler
+	hooks map[string]http.Handler
 }
 
 // Register implements webhook.Server.
-func (s *recordingServer) Register(_ string, hook http.Handler) { s.hooks = append(s.hooks, hook) }
+func (s *recordingServer) Register(path string, hook http.Handler) { s.hooks[path] = hook }
 
 type offlineManager struct {
 	ctrl.Manager
