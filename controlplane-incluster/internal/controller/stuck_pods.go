@@ -80,8 +80,9 @@ func (r *Reconciler) diagnose(ctx context.Context, s *state.State, pod *corev1.P
 
 // warning returns the message of the object's most frequent warning Event, which is more stable than the latest one.
 func (r *Reconciler) warning(ctx context.Context, object client.Object) string {
+	const maxEvents = 20 // A namespace user can create any number of large Events.
 	warnings := &corev1.EventList{}
-	err := r.Live.List(ctx, warnings, client.InNamespace(object.GetNamespace()),
+	err := r.Live.List(ctx, warnings, client.InNamespace(object.GetNamespace()), client.Limit(maxEvents),
 		client.MatchingFields{"involvedObject.uid": string(object.GetUID()), "type": corev1.EventTypeWarning})
 	if err != nil || len(warnings.Items) == 0 {
 		return ""
