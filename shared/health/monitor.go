@@ -43,6 +43,9 @@ type Target struct {
 	Konnectivity bool
 	// ControllerNodes is true if controllers may be Nodes. Their agents do not show whether workers can connect.
 	ControllerNodes bool
+	// Restarting is true if all controllers were down before the first check. Blocking webhooks are then detected without
+	// waiting for the leases to expire.
+	Restarting bool
 }
 
 // Status is the result of the checks so far. It is comparable, and changes only when the health changes.
@@ -79,6 +82,8 @@ type Monitor struct {
 	webhook          Webhook
 	webhookCheckedAt time.Time
 	unblockedAt      time.Time
+	// awaitingStart is true after a restart until any component renews its lease.
+	awaitingStart bool
 }
 
 // Check updates the status without changing the cluster. Call it about every 20 seconds, with an uncached client. If a
@@ -88,6 +93,8 @@ func (m *Monitor) Check(ctx context.Context, c client.Client, now time.Time, tar
 		m.Interrupt()
 		return err
 	}
+	m.awaitingStart = target.Restarting && len(m.components) > 0 &&
+		!slices.ContainsFunc(m.components, func(known component) bool { return known.renewed })
 	return errors.Join(m.agents.check(ctx, c, now, target), m.checkWebhooks(ctx, c, now))
 }
 

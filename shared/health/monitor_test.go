@@ -132,6 +132,13 @@ func TestMonitor_NamesWebhookAndUnblocksOnce(t *testing.T) {
 		assert.Contains(t, monitor.Status().Message("check the flags"), cmp.Or(want, "check the flags"))
 		require.NoError(t, cluster.Get(t.Context(), client.ObjectKeyFromObject(leader), leader))
 		assert.Equal(t, want != "", leader.Spec.HolderIdentity != nil)
+
+		monitor = health.Monitor{}
+		restarting := health.Target{Components: scheduler.Components, Restarting: true}
+		require.NoError(t, monitor.Check(t.Context(), c, at(0), restarting))
+		message, err := monitor.Unblock(t.Context(), c, at(0), "test")
+		require.NoError(t, err)
+		assert.Equal(t, want != "", message != "", "a restart must not wait for the lease to expire")
 	}
 }
 

@@ -57,7 +57,8 @@ type Webhook struct {
 //
 // It returns the message for an Event, or "" if there was nothing to do.
 func (m *Monitor) Unblock(ctx context.Context, c client.Client, now time.Time, fieldOwner string) (string, error) {
-	if m.webhook.Resource != clusterConfigs || m.NeedsRecheck() || now.Sub(m.unblockedAt) < unblockInterval {
+	mayBeRunning := m.NeedsRecheck() && !m.awaitingStart
+	if m.webhook.Resource != clusterConfigs || mayBeRunning || now.Sub(m.unblockedAt) < unblockInterval {
 		return "", nil
 	}
 	live := &coordinationv1.Lease{}
@@ -79,7 +80,9 @@ func clusterConfigKind() schema.GroupVersionKind {
 }
 
 func (m *Monitor) checkWebhooks(ctx context.Context, c client.Client, now time.Time) error {
-	failed := slices.IndexFunc(m.components, func(known component) bool { return known.failure == stopped })
+	failed := slices.IndexFunc(m.components, func(known component) bool {
+		return known.failure == stopped || m.awaitingStart
+	})
 	if failed < 0 {
 		m.webhook, m.webhookCheckedAt, m.unblockedAt = Webhook{}, time.Time{}, time.Time{}
 		return nil

@@ -217,6 +217,7 @@ func (p *Prober) probe(ctx context.Context, key client.ObjectKey) time.Duration 
 		return 0
 	}
 	target, config, monitor, restarts := probed.target, probed.result.ConfigHash, probed.monitor, probed.restarts
+	target.Health.Restarting = probed.result.Restarting
 	p.mutex.Unlock()
 
 	result := p.probeAPIServer(ctx, target, &monitor, &probed.policy)
