@@ -28,9 +28,11 @@ func (l *Lab) EnforceNetworkPolicies(t *testing.T) {
 	require.NoError(t, err)
 	dir, err := command.Output(ctx, filepath.Join(l.Paths.Repo, ".github", "tools", "build"), "binaries", "kuberouter")
 	require.NoError(t, err)
-	t.Cleanup(func() { // The timeout leaves time to remove the rules, which would block later pods with the same addresses.
-		require.NoError(t, process.Set{PIDs: l.Paths.Run, Logs: l.Paths.Logs()}.Stop(ctx, name, 2*time.Minute))
-	})
+	t.Cleanup(
+		func() { // The timeout leaves time to remove the rules, which would block later pods with the same addresses.
+			require.NoError(t, process.Set{PIDs: l.Paths.Run, Logs: l.Paths.Logs()}.Stop(ctx, name, 2*time.Minute))
+		},
+	)
 	require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: name, Args: command.InNetns(layout.MgmtNetns,
 		filepath.Join(strings.TrimSpace(dir), name), "--kubeconfig="+l.Paths.Kubeconfig(),
 		"--hostname-override="+layout.NodeName, "--service-cluster-ip-range="+layout.ServiceCIDR)}))
@@ -65,5 +67,16 @@ func (p PodNetwork) Dial(ctx context.Context, address string) error {
 	if err != nil {
 		return err
 	}
-	return command.Run(ctx, "nsenter", "--net="+p.path, "timeout", "5", "bash", "-c", `exec 3<>"/dev/tcp/$0/$1"`, host, port)
+	return command.Run(
+		ctx,
+		"nsenter",
+		"--net="+p.path,
+		"timeout",
+		"5",
+		"bash",
+		"-c",
+		`exec 3<>"/dev/tcp/$0/$1"`,
+		host,
+		port,
+	)
 }

@@ -120,7 +120,9 @@ var alertCases = map[string]map[string]alertCase{
 		"Failed":   {series: series{failed: "2"}, firing: "warning"},
 		"TimedOut": {series: series{`k0smotron_bootstrap_machines{state="TimedOut"}`: "1", failed: "0"}, firing: "warning"},
 		"NoData":   {series: series{waiting: inMinutes(-45)}, firing: "warning"},
-		"Joining":  {series: series{`k0smotron_bootstrap_machines{state="Joining"}`: "3", failed: "0", waiting: inMinutes(-20)}},
+		"Joining": {
+			series: series{`k0smotron_bootstrap_machines{state="Joining"}`: "3", failed: "0", waiting: inMinutes(-20)},
+		},
 		"Retrying": {series: series{failed: "0+0x174 1+0x5"}},
 	},
 }
@@ -197,7 +199,14 @@ func (tc alertCase) test(name, job string, rules []monitoring.Rule) map[string]a
 		}
 		metric, labels, _ := strings.Cut(strings.TrimSuffix(metric, "}"), "{")
 		input = append(input, map[string]string{
-			"series": fmt.Sprintf(`%s{job=%q,namespace="zoo",cluster_name=%q,%s}`, metric, from, cluster, labels), "values": values,
+			"series": fmt.Sprintf(
+				`%s{job=%q,namespace="zoo",cluster_name=%q,%s}`,
+				metric,
+				from,
+				cluster,
+				labels,
+			),
+			"values": values,
 		})
 	}
 	for metric, values := range tc.series {
@@ -209,7 +218,12 @@ func (tc alertCase) test(name, job string, rules []monitoring.Rule) map[string]a
 			add(other, "neighbor", leader, "1")
 		}
 	}
-	expand := strings.NewReplacer("{{ $labels.namespace }}/{{ $labels.cluster_name }}", "zoo/tiger", "{{ $labels.job }}", job)
+	expand := strings.NewReplacer(
+		"{{ $labels.namespace }}/{{ $labels.cluster_name }}",
+		"zoo/tiger",
+		"{{ $labels.job }}",
+		job,
+	)
 	for _, rule := range rules {
 		labels := map[string]string{"namespace": "zoo", "cluster_name": "tiger"}
 		if rule.Alert == "K0smotronManagerDown" {

@@ -27,7 +27,11 @@ func (a *Applier) WithLive(live client.Reader) *Applier {
 
 // checkOwnership returns an error if applying want would overwrite an unrelated object. existing is the cached object,
 // or nil.
-func (a *Applier) checkOwnership(ctx context.Context, want *unstructured.Unstructured, existing client.Object) (err error) {
+func (a *Applier) checkOwnership(
+	ctx context.Context,
+	want *unstructured.Unstructured,
+	existing client.Object,
+) (err error) {
 	if existing == nil && a.live != nil {
 		existing, err = a.read(ctx, a.live, want)
 	}

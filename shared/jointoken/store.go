@@ -79,7 +79,11 @@ func (s Store) Find(ctx context.Context, config client.Object) (Record, bool, er
 // Adopt restores the owner reference of a config's record. It does nothing if the config has no record.
 func (s Store) Adopt(ctx context.Context, config client.Object) error {
 	secret := &corev1.Secret{}
-	err := s.Reader.Get(ctx, client.ObjectKey{Namespace: config.GetNamespace(), Name: RecordName(config.GetName())}, secret)
+	err := s.Reader.Get(
+		ctx,
+		client.ObjectKey{Namespace: config.GetNamespace(), Name: RecordName(config.GetName())},
+		secret,
+	)
 	if err == nil && belongsTo(secret, config) {
 		err = s.Management.Adopt(ctx, config, secret)
 	}

@@ -43,7 +43,12 @@ func objectOf(known fields, required ...string) rule {
 			if validate, found := known[child.last()]; found {
 				return validate(child, item)
 			}
-			return invalid(child, nil, unknownKey, "remove it or use one of: "+strings.Join(slices.Sorted(maps.Keys(known)), ", "))
+			return invalid(
+				child,
+				nil,
+				unknownKey,
+				"remove it or use one of: "+strings.Join(slices.Sorted(maps.Keys(known)), ", "),
+			)
 		})(field, value)
 		object, isObject := value.(map[string]any)
 		for _, key := range required {
@@ -147,7 +152,11 @@ func between(lowest, highest int64) rule {
 func integer() rule { return between(math.MinInt32, math.MaxInt32) }
 
 func portNumber() rule {
-	return scalar("a port", "choose a number between 1 and 65535", func(port int64) bool { return port != 0 && isPort(port) })
+	return scalar(
+		"a port",
+		"choose a number between 1 and 65535",
+		func(port int64) bool { return port != 0 && isPort(port) },
+	)
 }
 
 func oneOf(values ...string) rule {
@@ -163,7 +172,11 @@ func duration() rule {
 }
 
 func cidrBlock() rule {
-	return scalar("a CIDR block", "include the prefix length, as in 192.0.2.0/24", func(text string) bool { return !isNotCIDR(text) })
+	return scalar(
+		"a CIDR block",
+		"include the prefix length, as in 192.0.2.0/24",
+		func(text string) bool { return !isNotCIDR(text) },
+	)
 }
 
 func ipAddress() rule { return scalar("an IP address", "use a value such as 192.0.2.10", isAddress) }

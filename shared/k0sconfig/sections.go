@@ -123,7 +123,11 @@ var imageTag = regexp.MustCompile(`^\w[\w.-]{0,127}(@[a-z][a-z0-9]*:[0-9a-fA-F]{
 
 func imageRule() rule {
 	return objectOf(fields{
-		"image":   scalar("an image name", "remove the spaces", func(text string) bool { return text == strings.TrimSpace(text) }),
+		"image": scalar(
+			"an image name",
+			"remove the spaces",
+			func(text string) bool { return text == strings.TrimSpace(text) },
+		),
 		"version": scalar("an image tag", "use a string such as v1.2.3 or v1.2.3@sha256:<digest>", imageTag.MatchString),
 	}, "image", "version")
 }

@@ -21,7 +21,11 @@ import (
 func ServeDefaulter[T runtime.Object](mgr ctrl.Manager, path string, defaulter admission.Defaulter[T]) {
 	handler := admission.WithDefaulter(mgr.GetScheme(), defaulter).Handler
 	// Without the option, the handler does not encode an unchanged object.
-	encoder := admission.WithDefaulter(mgr.GetScheme(), noDefaults[T]{}, admission.DefaulterRemoveUnknownOrOmitableFields).Handler
+	encoder := admission.WithDefaulter(
+		mgr.GetScheme(),
+		noDefaults[T]{},
+		admission.DefaulterRemoveUnknownOrOmitableFields,
+	).Handler
 	mgr.GetWebhookServer().Register(path, &admission.Webhook{Handler: admission.HandlerFunc(
 		func(ctx context.Context, request admission.Request) admission.Response {
 			response := handler.Handle(ctx, request)

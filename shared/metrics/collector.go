@@ -129,7 +129,11 @@ func (s Scrape) For(cluster types.NamespacedName) Scrape {
 
 // Gauge writes a value. labels are the values of the metric's remaining labels; a wrong number fails the scrape.
 func (s Scrape) Gauge(name Name, value float64, labels ...string) {
-	metric, err := prometheus.NewConstMetric(s.gauges[name], prometheus.GaugeValue, value, slices.Concat(s.labels, labels)...)
+	metric, err := prometheus.NewConstMetric(
+		s.gauges[name],
+		prometheus.GaugeValue,
+		value,
+		slices.Concat(s.labels, labels)...)
 	if err != nil {
 		metric = prometheus.NewInvalidMetric(s.gauges[name], err)
 	}

@@ -40,7 +40,10 @@ func TestObjects_RestrictNodes(t *testing.T) {
 	assert.NoError(t, apply.New(readOnly, "test").Apply(ctx, nil, nodepolicy.Objects()...), "no write at rest")
 
 	config := rest.CopyConfig(env.Config)
-	config.Impersonate = rest.ImpersonationConfig{UserName: "system:node:a", Groups: []string{"system:nodes", "system:masters"}}
+	config.Impersonate = rest.ImpersonationConfig{
+		UserName: "system:node:a",
+		Groups:   []string{"system:nodes", "system:masters"},
+	}
 	asNode, err := client.New(config, client.Options{Scheme: env.Scheme, DryRun: new(true)})
 	require.NoError(t, err)
 

@@ -28,9 +28,12 @@ var controllerRejections = map[string]rejection{
 	"ArgsTokenEnv":      {`args: [--env=K0S_TOKEN=abc]`, "the join token is set by k0smotron"},
 	"ArgsConfig":        {`args: [--config=/x]`, "--config is set by k0smotron"},
 	"ArgsLabelSyntax":   {`args: ["--labels=a=b c"]`, "list of valid labels"},
-	"ArgsLabelRole":     {`args: ["--labels=kubernetes.io/os=linux,node-role.kubernetes.io/worker="]`, "the kubelet does not start"},
-	"ArgsLabelQuoted":   {`args: ["--labels='k0smotron.io/a=b'"]`, "are reserved"},
-	"ArgsTaintEffect":   {`args: ["--taints=a=b"]`, "--taints must be"},
+	"ArgsLabelRole": {
+		`args: ["--labels=kubernetes.io/os=linux,node-role.kubernetes.io/worker="]`,
+		"the kubelet does not start",
+	},
+	"ArgsLabelQuoted": {`args: ["--labels='k0smotron.io/a=b'"]`, "are reserved"},
+	"ArgsTaintEffect": {`args: ["--taints=a=b"]`, "--taints must be"},
 	"ArgsDynamic": {
 		`args: [--enable-dynamic-config=false]`,
 		"--enable-dynamic-config is always set by k0smotron; remove the flag",

@@ -109,7 +109,8 @@ func (m metricsSource) Watch(
 	return &clusterv1.Machine{}, toolscache.ResourceEventHandlerFuncs{UpdateFunc: func(oldObject, newObject any) {
 		before, okBefore := oldObject.(*clusterv1.Machine)
 		after, okAfter := newObject.(*clusterv1.Machine)
-		if okBefore && okAfter && m.bootstraps(after) && !state.MachineOwner(before).Joined && state.MachineOwner(after).Joined {
+		if okBefore && okAfter && m.bootstraps(after) && !state.MachineOwner(before).Joined &&
+			state.MachineOwner(after).Joined {
 			duration.Observe(max(0, m.clock.Since(after.CreationTimestamp.Time).Seconds()))
 		}
 	}}

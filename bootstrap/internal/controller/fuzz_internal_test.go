@@ -24,7 +24,9 @@ type liveCluster struct {
 	live client.Client
 }
 
-func (c liveCluster) Live(context.Context, client.ObjectKey) (client.Client, error) { return c.live, nil }
+func (c liveCluster) Live(context.Context, client.ObjectKey) (client.Client, error) {
+	return c.live, nil
+}
 
 // FuzzJoinStatus covers failure reports, worker profiles and the token Secret.
 func FuzzJoinStatus(f *testing.F) {

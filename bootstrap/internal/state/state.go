@@ -142,7 +142,8 @@ func (s *State) HasData() bool {
 		schema.FromAPIVersionAndKind(controller.APIVersion, "").Group == bootstrapv1.GroupVersion.Group
 	isData := secret.Type == clusterv1.ClusterSecretType && secret.Data["format"] != nil &&
 		secret.Labels[clusterv1.ClusterNameLabel] == s.Owner.Value.ClusterName
-	return restored && isData && (s.Owner.Value.DataSecretName == secret.Name || controller == nil && s.hasUsableToken(secret))
+	return restored && isData &&
+		(s.Owner.Value.DataSecretName == secret.Name || controller == nil && s.hasUsableToken(secret))
 }
 
 // hasUsableToken reports whether bootstrap data contains the recorded token, or a MachinePool's token, which can be replaced.

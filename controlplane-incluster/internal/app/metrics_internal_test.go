@@ -109,7 +109,11 @@ func TestMetrics_IgnoreClustersOfOtherManagers(t *testing.T) {
 func TestMetrics_OmitLeaderIfCacheFails(t *testing.T) {
 	t.Parallel()
 	withoutKinds := newMetricsSource(fake.NewFakeClient(), "", nil)
-	assert.NotContains(t, scrape.Samples(t, metrics.NewCollector(t.Context(), "v1", withoutKinds)), string(metrics.ManagerLeader))
+	assert.NotContains(
+		t,
+		scrape.Samples(t, metrics.NewCollector(t.Context(), "v1", withoutKinds)),
+		string(metrics.ManagerLeader),
+	)
 }
 
 func TestMetrics_RecordEachDurationOnce(t *testing.T) {

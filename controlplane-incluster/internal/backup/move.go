@@ -54,8 +54,11 @@ func unblockMove(s *state.State, p *plan.Plan, snapshot string) {
 	for _, m := range s.Etcd.Members {
 		if m.Volume.State != state.VolumeMissing {
 			p.Add(backedUp, plan.PatchMetadata{
-				Object: m.Volume.Claim, RemoveFinalizer: contract.DataFinalizer,
-				SetAnnotations: map[string]string{contract.MovedAwayAnnotation: string(cmp.Or(m.Volume.MovedBy, s.ControlPlane.UID))},
+				Object:          m.Volume.Claim,
+				RemoveFinalizer: contract.DataFinalizer,
+				SetAnnotations: map[string]string{
+					contract.MovedAwayAnnotation: string(cmp.Or(m.Volume.MovedBy, s.ControlPlane.UID)),
+				},
 			})
 		}
 	}

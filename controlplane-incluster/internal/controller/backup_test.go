@@ -153,7 +153,10 @@ func (f *backupFixture) reasons() map[string]string {
 }
 
 func (f *backupFixture) discard(object client.Object) {
-	require.NoError(f.t, env.Client.Delete(f.t.Context(), object, client.PropagationPolicy(metav1.DeletePropagationBackground)))
+	require.NoError(
+		f.t,
+		env.Client.Delete(f.t.Context(), object, client.PropagationPolicy(metav1.DeletePropagationBackground)),
+	)
 }
 
 func TestBackup_RunsOnce(t *testing.T) {

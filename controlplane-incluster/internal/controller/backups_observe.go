@@ -55,7 +55,12 @@ func (r *backupReconcile) observeBackups(ctx context.Context) (relevant bool, er
 func (r *backupReconcile) findControlPlane(ctx context.Context) (_ *controlplanev1.K0smotronControlPlane, err error) {
 	key := client.ObjectKey{Namespace: r.state.Names.Namespace, Name: r.state.Names.Cluster}
 	controlPlane := &controlplanev1.K0smotronControlPlane{}
-	if r.cluster, err = find[clusterv1.Cluster](ctx, key, r.Client); r.cluster == nil || controlPlaneName(r.cluster) == "" {
+	if r.cluster, err = find[clusterv1.Cluster](
+		ctx,
+		key,
+		r.Client,
+	); r.cluster == nil ||
+		controlPlaneName(r.cluster) == "" {
 		return controlPlane, err
 	}
 	key.Name = controlPlaneName(r.cluster)
@@ -140,7 +145,11 @@ func (r *backupReconcile) readRun(ctx context.Context, s *state.State) (err erro
 
 // findCatalog ignores an unrelated Secret with the catalog's name, so that it is never overwritten.
 func findCatalog(ctx context.Context, reader client.Reader, names desired.Names) (*corev1.Secret, error) {
-	secret, err := find[corev1.Secret](ctx, client.ObjectKey{Namespace: names.Namespace, Name: names.BackupCatalog()}, reader)
+	secret, err := find[corev1.Secret](
+		ctx,
+		client.ObjectKey{Namespace: names.Namespace, Name: names.BackupCatalog()},
+		reader,
+	)
 	if secret != nil && secret.Labels[contract.RoleLabel] != string(desired.RoleBackup) {
 		secret = nil
 	}
@@ -148,7 +157,11 @@ func findCatalog(ctx context.Context, reader client.Reader, names desired.Names)
 }
 
 // listRestores returns a cluster's K0smotronRestores, oldest first.
-func listRestores(ctx context.Context, from client.Reader, names desired.Names) ([]controlplanev1.K0smotronRestore, error) {
+func listRestores(
+	ctx context.Context,
+	from client.Reader,
+	names desired.Names,
+) ([]controlplanev1.K0smotronRestore, error) {
 	list := &controlplanev1.K0smotronRestoreList{}
 	if err := from.List(ctx, list, client.InNamespace(names.Namespace)); err != nil {
 		return nil, fmt.Errorf("listing K0smotronRestores: %w", err)

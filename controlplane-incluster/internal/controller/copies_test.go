@@ -139,7 +139,10 @@ func TestKubeconfig_NewGenerationRevokesAfterRollout(t *testing.T) {
 
 func TestKubeconfig_UsesClusterCAWithUsersClientCAs(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, k0sConfig(`{"spec":{"api":{"extraArgs":{"client-ca-file":"/var/lib/k0s/pki/ca.crt"}}}}`)).available()
+	f := newFixture(
+		t,
+		k0sConfig(`{"spec":{"api":{"extraArgs":{"client-ca-file":"/var/lib/k0s/pki/ca.crt"}}}}`),
+	).available()
 	leaf, err := pki.ParseCertificate(f.adminKubeconfig().Client.Cert)
 	require.NoError(t, err)
 	assert.Equal(t, pki.KubernetesCA.CommonName(), leaf.Issuer.CommonName)

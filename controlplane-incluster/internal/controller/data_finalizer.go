@@ -39,7 +39,8 @@ func (r *Reconciler) Finalizers() FinalizerReconciler { return FinalizerReconcil
 // SetupWithManager registers the controller and its watches.
 func (r FinalizerReconciler) SetupWithManager(mgr ctrl.Manager) error {
 	b := ctrl.NewControllerManagedBy(mgr).Named("datafinalizer").
-		WithEventFilter(predicate.ResourceVersionChangedPredicate{}).WithEventFilter(predicate.NewPredicateFuncs(mayBeProtected))
+		WithEventFilter(predicate.ResourceVersionChangedPredicate{}).
+		WithEventFilter(predicate.NewPredicateFuncs(mayBeProtected))
 	for _, kind := range protectedKinds() {
 		b.Watches(kind, &handler.EnqueueRequestForObject{})
 	}

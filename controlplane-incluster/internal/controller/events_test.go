@@ -67,7 +67,11 @@ func TestEvents_Lifecycle(t *testing.T) {
 	f.reconcile()
 	f.runDeployment(0)
 	f.reconcile()
-	expect("SecretUpdated: .*tiger-identity", "Scaled: .*Deployment .*spec.replicas is 0", "Scaled: .*StatefulSet tiger-etcd to 0")
+	expect(
+		"SecretUpdated: .*tiger-identity",
+		"Scaled: .*Deployment .*spec.replicas is 0",
+		"Scaled: .*StatefulSet tiger-etcd to 0",
+	)
 
 	f.deleteCluster()
 	f.reconcile()
@@ -76,7 +80,9 @@ func TestEvents_Lifecycle(t *testing.T) {
 
 // deletionEvents returns the Events for the workloads, the revision, the identity and the four key pairs.
 func deletionEvents() []string {
-	return append([]string{"DeploymentDeleted", "SecretDeleted", "StatefulSetDeleted"}, slices.Repeat([]string{"SecretDeleted"}, 5)...)
+	return append(
+		[]string{"DeploymentDeleted", "SecretDeleted", "StatefulSetDeleted"},
+		slices.Repeat([]string{"SecretDeleted"}, 5)...)
 }
 
 func TestEvents_EtcdMemberReplacement(t *testing.T) {
@@ -109,8 +115,14 @@ func TestEvents_Restore(t *testing.T) {
 	for range 6 {
 		f.reconcile()
 	}
-	expect("RestoreAccepted", "PersistentVolumeClaimCreated: .*tiger/1.db", "StatefulSetCreated", "PodDisruptionBudgetCreated",
-		"EtcdMemberStopped", "Scaled: .*tiger-etcd to 0")
+	expect(
+		"RestoreAccepted",
+		"PersistentVolumeClaimCreated: .*tiger/1.db",
+		"StatefulSetCreated",
+		"PodDisruptionBudgetCreated",
+		"EtcdMemberStopped",
+		"Scaled: .*tiger-etcd to 0",
+	)
 
 	f.removePod(f.names().EtcdMember(0))
 	f.reconcile()

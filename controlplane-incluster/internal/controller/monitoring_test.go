@@ -36,7 +36,10 @@ func TestMonitoring_DistributesClientCertificateWithoutRestart(t *testing.T) {
 	f.change(specYAML(t, "monitoring: {proxyImage: nginx}"))
 	for _, name := range []string{"-ca", "-proxy"} {
 		pair := get(f, f.names().Cluster+name, &corev1.Secret{}).Data
-		require.NoError(t, os.WriteFile(f.reconciler.MetricsClientsFile, slices.Concat(pair["tls.key"], pair["tls.crt"]), 0o600))
+		require.NoError(
+			t,
+			os.WriteFile(f.reconciler.MetricsClientsFile, slices.Concat(pair["tls.key"], pair["tls.crt"]), 0o600),
+		)
 		f.reconcile()
 		assert.Equal(t, map[string][]byte{"clients.crt": pair["tls.crt"]}, get(f, f.names().MetricsClients(), secret).Data)
 	}

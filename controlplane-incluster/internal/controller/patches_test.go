@@ -24,12 +24,20 @@ func patchYAML(kind, content string) string {
 // This suite has no webhook, like a control plane that was created while unsafe patches were allowed.
 func TestPatches_ControllerEnforcesRestrictions(t *testing.T) {
 	t.Parallel()
-	f := newFixture(t, specYAML(t, patchYAML("Deployment", "spec: {template: {spec: {nodeSelector: {a: b}}}}"))).available()
+	f := newFixture(
+		t,
+		specYAML(t, patchYAML("Deployment", "spec: {template: {spec: {nodeSelector: {a: b}}}}")),
+	).available()
 	env.Create(t, &corev1.Secret{Type: corev1.SecretTypeServiceAccountToken, ObjectMeta: metav1.ObjectMeta{
 		Namespace: f.namespace, Name: "token", Annotations: map[string]string{corev1.ServiceAccountNameKey: "admin"},
 	}})
 	children := func() []any {
-		return []any{f.deployment().Spec, f.etcdSet().Spec, get(f, f.names().Service(), &corev1.Service{}).Spec, len(f.versions())}
+		return []any{
+			f.deployment().Spec,
+			f.etcdSet().Spec,
+			get(f, f.names().Service(), &corev1.Service{}).Spec,
+			len(f.versions()),
+		}
 	}
 	spec, before := f.controlPlane.Spec.DeepCopy(), children()
 	for _, unsafe := range []string{

@@ -289,7 +289,8 @@ func (p *Prober) probeAPIServer(
 	}
 	result.ConfigHash = p.readConfigHash(probeCtx, cluster)
 	if target.Initialized {
-		applier := apply.New(cluster.Client, p.fieldOwner).WithObserver(p.Events.Observer(target.object(), nodepolicy.EventCause))
+		applier := apply.New(cluster.Client, p.fieldOwner).
+			WithObserver(p.Events.Observer(target.object(), nodepolicy.EventCause))
 		if err := policy.Ensure(probeCtx, applier, clock.RealClock{}.Now()); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to apply the Node admission policy", "controlPlane", target.ControlPlane)
 		}

@@ -64,7 +64,11 @@ func (r *Reconciler) readSettings(ctx context.Context, s *state.State) (err erro
 }
 
 // readContents reads from the API server, because caching the users' objects would need an unbounded amount of memory.
-func (r *Reconciler) readContents(ctx context.Context, s *state.State, references []desired.Reference) desired.Contents {
+func (r *Reconciler) readContents(
+	ctx context.Context,
+	s *state.State,
+	references []desired.Reference,
+) desired.Contents {
 	contents, size := desired.Contents{}, 0
 	for i, reference := range references {
 		if slices.Index(references, reference) < i {
@@ -153,7 +157,12 @@ func onlyName(in any) (any, error) {
 func (r *Reconciler) forReference(kind string) handler.MapFunc {
 	return func(ctx context.Context, object client.Object) []reconcile.Request {
 		all := &controlplanev1.K0smotronControlPlaneList{}
-		if err := r.Client.List(ctx, all, client.InNamespace(object.GetNamespace()), client.UnsafeDisableDeepCopy); err != nil {
+		if err := r.Client.List(
+			ctx,
+			all,
+			client.InNamespace(object.GetNamespace()),
+			client.UnsafeDisableDeepCopy,
+		); err != nil {
 			ctrl.LoggerFrom(ctx).Error(err, "Failed to list control planes after a change", "kind", kind)
 			return nil
 		}

@@ -91,7 +91,11 @@ func (a *secondActor) children() []client.Object {
 }
 
 func (a *secondActor) all() []client.Object {
-	return slices.Concat(a.list(&clusterv1.ClusterList{}, &corev1.PersistentVolumeClaimList{}), a.controlPlanes(), a.children())
+	return slices.Concat(
+		a.list(&clusterv1.ClusterList{}, &corev1.PersistentVolumeClaimList{}),
+		a.controlPlanes(),
+		a.children(),
+	)
 }
 
 func (a *secondActor) update(object client.Object) {
@@ -163,7 +167,10 @@ func (a *secondActor) collectGarbage() {
 	}
 	workloads := a.list(&appsv1.DeploymentList{}, &appsv1.StatefulSetList{}, &batchv1.JobList{})
 	a.remove(slices.DeleteFunc(a.list(&corev1.PodList{}), func(pod client.Object) bool {
-		return slices.ContainsFunc(workloads, func(w client.Object) bool { return strings.HasPrefix(pod.GetName(), w.GetName()) })
+		return slices.ContainsFunc(
+			workloads,
+			func(w client.Object) bool { return strings.HasPrefix(pod.GetName(), w.GetName()) },
+		)
 	})...)
 }
 
@@ -198,7 +205,10 @@ func (a *secondActor) replace() {
 }
 
 func (a *secondActor) create(name string, overrides ...func(*controlplanev1.K0smotronControlPlane)) {
-	controlPlane := newControlPlane(controlPlaneKey.Namespace, name, append(overrides, inBucket, withoutNetworkPolicies)...)
+	controlPlane := newControlPlane(
+		controlPlaneKey.Namespace,
+		name,
+		append(overrides, inBucket, withoutNetworkPolicies)...)
 	controlPlane.Labels, controlPlane.CreationTimestamp = nil, metav1.NewTime(testenv.Now)
 	a.add(controlPlane)
 }

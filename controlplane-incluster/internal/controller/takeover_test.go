@@ -114,7 +114,11 @@ func TestDeletion_RetainsDataForControlPlaneOfAnotherKind(t *testing.T) {
 	f.createClaim()
 	f.changeControlPlaneRef(func(r *clusterv1.ContractVersionedObjectReference) { r.Kind = "K0sControlPlane" })
 	f.reconcile()
-	assert.Contains(t, f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message, "K0sControlPlane tiger")
+	assert.Contains(
+		t,
+		f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message,
+		"K0sControlPlane tiger",
+	)
 	f.remove(f.controlPlane)
 	f.assertOwnedByClusterOnly(f.etcdClaim(), f.secret("ca"), f.etcdSet())
 }
@@ -206,7 +210,11 @@ func TestMove_RecreatedSourceWaitsForOverride(t *testing.T) {
 	claim := f.createClaim()
 	env.Change(t, claim, func() { claim.Annotations = map[string]string{contract.MovedAwayAnnotation: "earlier"} })
 	f.reconcile()
-	assert.Equal(t, controlplanev1.MovedAwayReason, f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Reason)
+	assert.Equal(
+		t,
+		controlplanev1.MovedAwayReason,
+		f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Reason,
+	)
 	assert.Empty(t, f.children())
 	env.Change(t, claim, func() { claim.Annotations = nil })
 	f.reconcile()

@@ -80,7 +80,11 @@ func planPair(s *state.State, p *plan.Plan, issuer pki.Issuer, purpose pki.Purpo
 		choice = pairChoice{Use: sources.Running}
 	}
 	if !choice.Use.IsZero() {
-		p.AddWithEvent(condition, plan.Because(cause), plan.Create{Object: desired.PairSecret(s.Names(), purpose, choice.Use)})
+		p.AddWithEvent(
+			condition,
+			plan.Because(cause),
+			plan.Create{Object: desired.PairSecret(s.Names(), purpose, choice.Use)},
+		)
 	}
 	return choice.Use, choice.Err
 }
@@ -90,7 +94,8 @@ func planPair(s *state.State, p *plan.Plan, issuer pki.Issuer, purpose pki.Purpo
 func planExistingPair(s *state.State, p *plan.Plan, purpose pki.Purpose) (gone bool) {
 	const condition = controlplanev1.CertificatesAvailableCondition
 	secret, stored := s.PairSecrets[purpose], s.StoredPair(purpose)
-	onlyCopy := !stored.IsZero() && stored.Fingerprint() == s.Identity.CAs[purpose] && s.K0s.Revision.Pair(purpose).IsZero()
+	onlyCopy := !stored.IsZero() && stored.Fingerprint() == s.Identity.CAs[purpose] &&
+		s.K0s.Revision.Pair(purpose).IsZero()
 	switch {
 	case !secret.DeletionTimestamp.IsZero() && !onlyCopy:
 		p.Add(condition, plan.PatchMetadata{Object: secret, RemoveFinalizer: contract.DataFinalizer})

@@ -61,7 +61,11 @@ func testingCredentials(s *state.State, p *plan.Plan, fromSpec rendering) bool {
 	return !otherChanges && !unschedulable && !rejected && state.CountReady(updated) == 0
 }
 
-func refreshedRevision(names desired.Names, live *corev1.Secret, credentials desired.Credentials) (*corev1.Secret, error) {
+func refreshedRevision(
+	names desired.Names,
+	live *corev1.Secret,
+	credentials desired.Credentials,
+) (*corev1.Secret, error) {
 	revision, err := desired.ReadRevision(live)
 	if err == nil {
 		revision, err = revision.WithCredentials(credentials)

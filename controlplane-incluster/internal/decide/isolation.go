@@ -29,7 +29,13 @@ func planNetworkPolicies(s *state.State, p *plan.Plan) {
 func planStaticConfig(s *state.State, p *plan.Plan) {
 	p.ConfigReconciled = p.Deployment != nil && rolloutComplete(s, p)
 	if s.HasAnnotation(contract.AppliedConfigAnnotation) {
-		p.Add(controlplanev1.ConfigurationAppliedCondition,
-			plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: contract.AppliedConfigAnnotation}, plan.ReconcileAgain{})
+		p.Add(
+			controlplanev1.ConfigurationAppliedCondition,
+			plan.PatchMetadata{
+				Object:           s.ControlPlane,
+				RemoveAnnotation: contract.AppliedConfigAnnotation,
+			},
+			plan.ReconcileAgain{},
+		)
 	}
 }

@@ -50,7 +50,11 @@ func planK0s(s *state.State, p *plan.Plan, store datastore.Datastore, issuer pki
 	etcdClient, err := store.ClientCertificate(p, issuer)
 	var credentials desired.Credentials
 	if connection.Usable {
-		credentials = desired.Credentials{DataSource: connection.DataSource, External: connection.External, Client: etcdClient}
+		credentials = desired.Credentials{
+			DataSource: connection.DataSource,
+			External:   connection.External,
+			Client:     etcdClient,
+		}
 	}
 	if err == nil {
 		next.revision = next.revision.Renewed(etcdClient, issued)
@@ -181,7 +185,11 @@ func planDeployment(s *state.State, p *plan.Plan, next rendering, credentials de
 		secret.Annotations = map[string]string{settingsHashAnnotation: next.settings}
 	}
 	for _, path := range slices.Sorted(maps.Keys(next.mounts)) {
-		p.AddWithEvent(componentsHealthy, plan.Because("it contains the files for "+path), plan.Apply{Object: next.mounts[path]})
+		p.AddWithEvent(
+			componentsHealthy,
+			plan.Because("it contains the files for "+path),
+			plan.Apply{Object: next.mounts[path]},
+		)
 	}
 	p.AddWithEvent(componentsHealthy, plan.Because("it contains the desired k0s revision"), plan.Apply{Object: secret})
 	p.Apply(componentsHealthy, desired.PeerService(s.Names()))
@@ -210,7 +218,13 @@ func deploymentEvent(s *state.State, next *appsv1.Deployment, inputs string) pla
 		} else if s.RolloutDue() {
 			cause = "spec.rollout.after has passed"
 		}
-		return plan.Eventf(plan.RolloutStarted, "Rolling out revision %s with %s: %s", revision, desired.K0sImage(next), cause)
+		return plan.Eventf(
+			plan.RolloutStarted,
+			"Rolling out revision %s with %s: %s",
+			revision,
+			desired.K0sImage(next),
+			cause,
+		)
 	case ptr.Deref(live.Spec.Replicas, 1) != s.K0sReplicas():
 		cause := fmt.Sprint("spec.replicas is ", s.SpecReplicas())
 		if s.IsMoveSource() {
@@ -256,7 +270,11 @@ func planOldRevisions(s *state.State, p *plan.Plan, current string) {
 		}
 	}
 	if len(deletions) > 0 {
-		p.AddWithEvent(componentsHealthy, plan.Eventf(plan.RolloutCompleted,
-			"Rolled out revision %s with %s and deleted the older revisions", current, desired.K0sImage(p.Deployment)), deletions...)
+		p.AddWithEvent(componentsHealthy, plan.Eventf(
+			plan.RolloutCompleted,
+			"Rolled out revision %s with %s and deleted the older revisions",
+			current,
+			desired.K0sImage(p.Deployment),
+		), deletions...)
 	}
 }

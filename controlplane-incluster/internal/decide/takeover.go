@@ -48,5 +48,9 @@ func planIdentitySecret(s *state.State, p *plan.Plan) {
 			p.Add(condition, plan.PatchMetadata{Object: live, RemoveFinalizer: contract.DataFinalizer})
 		}
 	}
-	p.AddWithEvent(condition, plan.Because("it records the cluster's identity"), plan.Apply{Object: s.DesiredIdentitySecret()})
+	p.AddWithEvent(
+		condition,
+		plan.Because("it records the cluster's identity"),
+		plan.Apply{Object: s.DesiredIdentitySecret()},
+	)
 }

@@ -55,7 +55,11 @@ func bucketContainer(command, image string, bucket controlplanev1.BucketSpec, ar
 }
 
 // listingContainer returns a container for a subcommand that only lists the snapshots in a volume or bucket.
-func listingContainer(command, image string, location controlplanev1.SnapshotLocation, args ...string) corev1.Container {
+func listingContainer(
+	command, image string,
+	location controlplanev1.SnapshotLocation,
+	args ...string,
+) corev1.Container {
 	if location.Bucket.URL != "" {
 		return bucketContainer(command, image, location.Bucket, append(args, "--timeout=2m")...)
 	}

@@ -181,7 +181,8 @@ func CheckFiles(config k0sconfig.Config, settings controlplanev1.ControlPlaneSet
 		set := k0sconfig.Flags(document, section)
 		for _, flag := range flags {
 			file := set[flag]
-			if file != "" && !slices.ContainsFunc(provided(), func(p string) bool { return strings.HasPrefix(file+"/", p+"/") }) {
+			if file != "" &&
+				!slices.ContainsFunc(provided(), func(p string) bool { return strings.HasPrefix(file+"/", p+"/") }) {
 				problems = append(problems, k0sconfig.Problem{
 					Path: "spec." + section + ".extraArgs." + flag, Value: file, Message: "is not mounted in the control plane pods",
 					Fix: "mount its directory from a Secret or ConfigMap with spec.mounts of the control plane",

@@ -75,7 +75,9 @@ func TestConfig_RejectsInvalidDocuments(t *testing.T) {
 func TestConfig_RejectsChartsOnOldReleases(t *testing.T) {
 	t.Parallel()
 	k0s := readInput(t, "kine-clusterip").k0s(t)
-	k0s.Settings.K0sConfig.Raw = []byte(`{"spec":{"extensions":{"helm":{"charts":[{"name":"a","chartname":"b/a","namespace":"c"}]}}}}`)
+	k0s.Settings.K0sConfig.Raw = []byte(
+		`{"spec":{"extensions":{"helm":{"charts":[{"name":"a","chartname":"b/a","namespace":"c"}]}}}}`,
+	)
 	_, err := k0s.Config()
 	require.NoError(t, err)
 	k0s.Release, err = desired.ReleaseOf("v1.35.7", "", nil)

@@ -126,7 +126,10 @@ func endpointConflicts(spec controlplanev1.K0smotronControlPlaneSpec, published 
 	if set := spec.ControlPlaneEndpoint; set.IsValid() && set != endpoint {
 		problems = append(problems, fmt.Sprintf("spec.controlPlaneEndpoint is %q but must be %q", set, endpoint))
 	}
-	if host, port := splitAddress(spec.ExternalAddress); host != "" && (host != endpoint.Host || port != 0 && port != endpoint.Port) {
+	if host, port := splitAddress(
+		spec.ExternalAddress,
+	); host != "" &&
+		(host != endpoint.Host || port != 0 && port != endpoint.Port) {
 		problems = append(problems, fmt.Sprintf("spec.externalAddress is %q but must be %q", spec.ExternalAddress, endpoint))
 	}
 	return problems

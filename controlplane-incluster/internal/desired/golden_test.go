@@ -114,7 +114,11 @@ func TestGolden(t *testing.T) {
 			}
 			if in.DataSource == "" {
 				spec := in.ControlPlane.Spec
-				etcd := desired.Etcd{Names: in.names(), Settings: desired.EtcdSettings(spec.ControlPlaneSettings), Pods: spec.PodSettings}
+				etcd := desired.Etcd{
+					Names:    in.names(),
+					Settings: desired.EtcdSettings(spec.ControlPlaneSettings),
+					Pods:     spec.PodSettings,
+				}
 				set, _, err := etcd.StatefulSet(provider, desired.EtcdMember{})
 				require.NoError(t, err)
 				set.Annotations = nil // They duplicate the pod template.

@@ -91,11 +91,14 @@ func CheckStrictConfig(settings controlplanev1.ControlPlaneSettings, config k0sc
 	if len(charts) == 0 || !IsStrict(settings) {
 		return nil
 	}
-	return k0sconfig.ConfigErrors{{
-		Path: "spec.extensions.helm.charts", Value: fmt.Sprintf("%d charts", len(charts)),
-		Message: "cannot be used with spec.isolation.mode Strict, which disables Helm in the control plane pods",
-		Fix:     "remove the charts in the same change that sets the mode, which keeps installed releases, and manage them with Helm",
-	}}
+	return k0sconfig.ConfigErrors{
+		{
+			Path:    "spec.extensions.helm.charts",
+			Value:   fmt.Sprintf("%d charts", len(charts)),
+			Message: "cannot be used with spec.isolation.mode Strict, which disables Helm in the control plane pods",
+			Fix:     "remove the charts in the same change that sets the mode, which keeps installed releases, and manage them with Helm",
+		},
+	}
 }
 
 // EtcdSettings returns spec.storage.etcd with the default memory limit of Strict mode.

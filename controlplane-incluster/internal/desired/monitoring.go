@@ -67,7 +67,9 @@ func AllowMetrics(policy *networkingv1.NetworkPolicy, spec *controlplanev1.Monit
 	}
 	var rule networkingv1.NetworkPolicyIngressRule
 	for i, name := range metricsPortNames() {
-		rule.Ports = append(rule.Ports, policyPorts(corev1.ProtocolTCP, containerPort(name, firstMetricsPort+i).ContainerPort)...)
+		rule.Ports = append(
+			rule.Ports,
+			policyPorts(corev1.ProtocolTCP, containerPort(name, firstMetricsPort+i).ContainerPort)...)
 	}
 	policy.Spec.Ingress = append(policy.Spec.Ingress, rule)
 }
@@ -109,7 +111,12 @@ func (k K0s) metricsSources(ports k0sconfig.Ports) map[string]string {
 	add(portAPIMetrics, "kube-apiserver", "https", strconv.Itoa(ports.API))
 	add(portControllerManagerMetrics, "kube-controller-manager", "https",
 		cmp.Or(k0sconfig.Flags(user, "controllerManager")["secure-port"], "10257"))
-	add(portSchedulerMetrics, "kube-scheduler", "https", cmp.Or(k0sconfig.Flags(user, "scheduler")["secure-port"], "10259"))
+	add(
+		portSchedulerMetrics,
+		"kube-scheduler",
+		"https",
+		cmp.Or(k0sconfig.Flags(user, "scheduler")["secure-port"], "10259"),
+	)
 	add(portKonnectivityMetrics, "konnectivity-server", "http", setting("spec.konnectivity.adminPort", "8133"))
 	if k.Settings.Storage.Type == controlplanev1.StorageTypeKine {
 		_, port, _ := net.SplitHostPort(setting("spec.storage.kine.extraArgs.metrics-bind-address", ":2380"))
@@ -154,7 +161,9 @@ func metricsContainer(image, pki string, sources map[string]string) corev1.Conta
 			container.Ports = append(container.Ports, containerPort(name, firstMetricsPort+i))
 		}
 	}
-	container.VolumeMounts = []corev1.VolumeMount{{Name: string(RoleMetrics), MountPath: metricsClientsPath, ReadOnly: true}}
+	container.VolumeMounts = []corev1.VolumeMount{
+		{Name: string(RoleMetrics), MountPath: metricsClientsPath, ReadOnly: true},
+	}
 	return container
 }
 

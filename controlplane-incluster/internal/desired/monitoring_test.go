@@ -32,5 +32,9 @@ k0sConfig: {spec: {konnectivity: {adminPort: 8200}, scheduler: {extraArgs: {secu
 	}, containers[len(containers)-1].Args[2:])
 
 	assert.NoError(t, desired.CheckMetricsPorts(spec.ControlPlaneSettings, k0sconfig.Ports{API: 6443}))
-	assert.ErrorContains(t, desired.CheckMetricsPorts(spec.ControlPlaneSettings, k0sconfig.Ports{API: 9451}), "9451 is reserved")
+	assert.ErrorContains(
+		t,
+		desired.CheckMetricsPorts(spec.ControlPlaneSettings, k0sconfig.Ports{API: 9451}),
+		"9451 is reserved",
+	)
 }

@@ -67,8 +67,10 @@ func networkPolicy(
 // ownPods requires the role label, because the pods of KubeVirt machines also have the cluster name label.
 func ownPods(names Names) *metav1.LabelSelector {
 	return &metav1.LabelSelector{
-		MatchLabels:      contract.ClusterLabels(names.Cluster),
-		MatchExpressions: []metav1.LabelSelectorRequirement{{Key: contract.RoleLabel, Operator: metav1.LabelSelectorOpExists}},
+		MatchLabels: contract.ClusterLabels(names.Cluster),
+		MatchExpressions: []metav1.LabelSelectorRequirement{
+			{Key: contract.RoleLabel, Operator: metav1.LabelSelectorOpExists},
+		},
 	}
 }
 

@@ -71,7 +71,10 @@ func (p *patcher) patchWorkload(index int, role Role, workload *appsv1.Deploymen
 		return patchDeployment(patch, content, workload)
 	}
 	asSet := func() appsv1.StatefulSet {
-		return appsv1.StatefulSet{ObjectMeta: workload.ObjectMeta, Spec: appsv1.StatefulSetSpec{Template: workload.Spec.Template}}
+		return appsv1.StatefulSet{
+			ObjectMeta: workload.ObjectMeta,
+			Spec:       appsv1.StatefulSetSpec{Template: workload.Spec.Template},
+		}
 	}
 	set, err := applyPatch(patch.Patch.Type, content, asSet())
 	workload.Labels, workload.Annotations, workload.Spec.Template = set.Labels, set.Annotations, set.Spec.Template

@@ -117,7 +117,13 @@ func (e Etcd) inheritPodSettings(job *corev1.PodTemplateSpec, provider Provider)
 	k0s.Settings.PodSettings = e.Pods
 	inheritProxy(&job.Spec, e.Names, containerOf(k0s.template(provider, k0sconfig.Config{}).Spec.Containers, ContainerK0s))
 	serving := e.template(provider, 0)
-	job.Labels, job.Annotations = labels.Merge(serving.Labels, job.Labels), labels.Merge(serving.Annotations, job.Annotations)
+	job.Labels, job.Annotations = labels.Merge(
+		serving.Labels,
+		job.Labels,
+	), labels.Merge(
+		serving.Annotations,
+		job.Annotations,
+	)
 	delete(job.Annotations, caExpiryAnnotation)
 	pod, from := &job.Spec, serving.Spec.DeepCopy()
 	pod.Affinity = placement{Role(job.Labels[contract.RoleLabel]), serving.Labels}.affinity(from.Affinity)

@@ -31,7 +31,13 @@ func allPods(t *testing.T, spec string, env ...corev1.EnvVar) map[string]corev1.
 	etcd := desired.Etcd{Names: tiger, Pods: settings.PodSettings}
 	set, _, err := etcd.StatefulSet(installation, desired.EtcdMember{})
 	require.NoError(t, err)
-	backup := desired.Backup{Names: tiger, Settings: settings.Backup, Env: env, K0s: revision.Template, Etcd: set.Spec.Template}
+	backup := desired.Backup{
+		Names:    tiger,
+		Settings: settings.Backup,
+		Env:      env,
+		K0s:      revision.Template,
+		Etcd:     set.Spec.Template,
+	}
 	from := controlplanev1.RestoreSpec{SnapshotLocation: settings.Backup.SnapshotLocation}
 	return map[string]corev1.PodTemplateSpec{
 		"k0s": revision.Template, "etcd": set.Spec.Template, "canary": etcd.Canary(set, nil).Spec.Template,
@@ -114,12 +120,15 @@ func TestRevision_GetsCredentialsOnlyForItsDatastore(t *testing.T) {
 		{kine, desired.Credentials{DataSource: "postgres://a:new@host/a"}, []string{"k0s.yaml"}},
 		{kine, desired.Credentials{DataSource: "postgres://a:new@host/b"}, nil},
 		{
-			etcd, desired.Credentials{Client: client, External: desired.ExternalEtcd{Endpoints: []string{"a"}, CA: client.Cert}},
+			etcd,
+			desired.Credentials{Client: client, External: desired.ExternalEtcd{Endpoints: []string{"a"}, CA: client.Cert}},
 			[]string{"etcd-ca.crt", "apiserver-etcd-client.crt", "apiserver-etcd-client.key"},
 		},
 		{etcd, desired.Credentials{Client: client, External: desired.ExternalEtcd{Endpoints: []string{"b"}}}, nil},
 	} {
-		revision, err := (&desired.Revision{Files: map[string][]byte{"k0s.yaml": []byte(tc.config)}}).WithCredentials(tc.credentials)
+		revision, err := (&desired.Revision{Files: map[string][]byte{"k0s.yaml": []byte(tc.config)}}).WithCredentials(
+			tc.credentials,
+		)
 		require.NoError(t, err)
 		var updated []string
 		for name, content := range revision.Files {

@@ -89,7 +89,10 @@ func (p *Preview) add(
 // checkPatches detects JSON patches that apply to the placeholders of the preview, but not to the real pod template.
 func (k K0s) checkPatches(provider Provider, config k0sconfig.Config) error {
 	patches := k.Settings.Patches
-	if !slices.ContainsFunc(patches, func(p controlplanev1.Patch) bool { return p.Patch.Type == controlplanev1.PatchTypeJSON }) {
+	if !slices.ContainsFunc(
+		patches,
+		func(p controlplanev1.Patch) bool { return p.Patch.Type == controlplanev1.PatchTypeJSON },
+	) {
 		return nil
 	}
 	unpatched := k

@@ -21,7 +21,9 @@ var ErrRestricted = errors.New(
 )
 
 //nolint:gochecknoglobals // The evaluator is immutable, and too expensive to build in every reconcile.
-var podSecurity = sync.OnceValues(func() (policy.Evaluator, error) { return policy.NewEvaluator(policy.DefaultChecks(), nil) })
+var podSecurity = sync.OnceValues(
+	func() (policy.Evaluator, error) { return policy.NewEvaluator(policy.DefaultChecks(), nil) },
+)
 
 // CheckRestrictions returns an error that wraps [ErrRestricted] if an object has restricted settings.
 func (p *Preview) CheckRestrictions() error {

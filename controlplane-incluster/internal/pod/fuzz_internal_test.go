@@ -68,7 +68,10 @@ func FuzzEgressFilter(f *testing.F) {
 func FuzzSnapshotMetadata(f *testing.F) {
 	now := time.Date(2030, 1, 1, 0, 0, 0, 0, time.UTC)
 	seed := `{record: {storage: a, prefix: /a, pairs: {ca: {Cert: YQ==, Key: YQ==}}}, listing: [{}], info: {size: 1, name: ` +
-		snapshots.Name(now, 1) + `}}`
+		snapshots.Name(
+			now,
+			1,
+		) + `}}`
 	fuzzing.Documents(f, []string{seed}, func(t *testing.T, in fuzzing.Input) {
 		t.Helper()
 		var parsed struct {

@@ -53,7 +53,10 @@ func TestCheckLatest_RejectsOutdatedSnapshot(t *testing.T) {
 	volume := t.TempDir()
 	old, newer := "ns/lion/b/"+snapshots.Name(testenv.Now, 7), "ns/lion/a/"+snapshots.Name(testenv.Now.Add(time.Hour), 7)
 	check := func(dir, snapshot string) error {
-		return Run(t.Context(), []string{snapshots.CommandCheckLatest, "--volume=" + volume, "--dir=" + dir, "--snapshot=" + snapshot})
+		return Run(
+			t.Context(),
+			[]string{snapshots.CommandCheckLatest, "--volume=" + volume, "--dir=" + dir, "--snapshot=" + snapshot},
+		)
 	}
 	require.NoError(t, os.MkdirAll(filepath.Join(volume, filepath.Dir(newer)), modeDir))
 	require.NoError(t, volumeStore(volume).Touch(t.Context(), newer))

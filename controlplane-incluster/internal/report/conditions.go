@@ -172,7 +172,10 @@ func initialized(in input) conditions.Result {
 func rollingOut(in input) conditions.Result {
 	var changes []string
 	if updated, outdated := in.K0s.PodsByRevision(in.plan.Deployment); len(outdated) > 0 {
-		changes = append(changes, "k0s"+deploymentProblems(in.plan.Deployment, updated, in.K0s.LastTerminated)+surgeAdvice(updated))
+		changes = append(
+			changes,
+			"k0s"+deploymentProblems(in.plan.Deployment, updated, in.K0s.LastTerminated)+surgeAdvice(updated),
+		)
 	}
 	for _, set := range in.plan.EtcdStatefulSets {
 		if desired.EtcdRollingOut(set) {

@@ -43,7 +43,11 @@ func healthCommand(flags *pflag.FlagSet) func(context.Context) error {
 	pkiDir := flags.String("pki", "", "Directory with the cluster CA.")
 	storage := flags.String("storage", "", "File with the storage ID; absent before initialization.")
 	socket := flags.String("egress", "", "Socket for the API server's egress connections.")
-	allowed := flags.String("allowed-egress", "", "Allow list in JSON, served on <egress>.filter; empty disables the filter.")
+	allowed := flags.String(
+		"allowed-egress",
+		"",
+		"Allow list in JSON, served on <egress>.filter; empty disables the filter.",
+	)
 	peers := flags.String("peers", "", "DNS name of all pods of the control plane.")
 	location := flags.String("database", "", "Hash of the location of the kine database; empty without kine.")
 	owner := flags.String("database-owner", "", "Name under which this cluster claims the kine database.")

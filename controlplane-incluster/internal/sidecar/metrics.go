@@ -61,7 +61,10 @@ func metricsTransport(pkiDir string) (*http.Transport, error) {
 	if pkiDir == "" {
 		return transport, nil
 	}
-	config, err := newTLSConfig(pkiDir, pkix.Name{CommonName: "k0smotron-metrics", Organization: []string{"system:monitoring"}})
+	config, err := newTLSConfig(
+		pkiDir,
+		pkix.Name{CommonName: "k0smotron-metrics", Organization: []string{"system:monitoring"}},
+	)
 	if err != nil {
 		return nil, err
 	}
@@ -78,7 +81,11 @@ func metricsServerConfig() (*tls.Config, error) {
 		return nil, fmt.Errorf("generating the serving key: %w", err)
 	}
 	now := clock.RealClock{}.Now()
-	template := &x509.Certificate{Subject: pkix.Name{CommonName: "metrics"}, NotBefore: now, NotAfter: now.AddDate(10, 0, 0)}
+	template := &x509.Certificate{
+		Subject:   pkix.Name{CommonName: "metrics"},
+		NotBefore: now,
+		NotAfter:  now.AddDate(10, 0, 0),
+	}
 	certificate, err := x509.CreateCertificate(rand.Reader, template, template, key.Public(), key)
 	if err != nil {
 		return nil, fmt.Errorf("issuing the serving certificate: %w", err)

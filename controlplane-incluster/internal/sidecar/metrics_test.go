@@ -62,7 +62,12 @@ func TestMetricsCommand_ServesOnlyMetricsToKnownClients(t *testing.T) {
 	}
 	known, other := load(clientDir), load(pkiDir)
 	prometheus := connect(known)
-	require.Eventually(t, func() bool { return get(prometheus, "/", "") != "no response" }, time.Minute, 20*time.Millisecond)
+	require.Eventually(
+		t,
+		func() bool { return get(prometheus, "/", "") != "no response" },
+		time.Minute,
+		20*time.Millisecond,
+	)
 
 	assert.Equal(t, "200 /metrics [system:monitoring] []", get(prometheus, "/metrics?a=b", ""))
 	assert.Regexp(t, "^404", get(prometheus, "/debug/pprof/", ""))

@@ -38,7 +38,10 @@ func TestManifestSync_NeverPublishesPartialContent(t *testing.T) {
 		return string(content)
 	}
 	secret := controlplanev1.Manifest{Name: "a", Secret: &corev1.SecretVolumeSource{}}
-	claim := controlplanev1.Manifest{Name: "b", PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "c"}}
+	claim := controlplanev1.Manifest{
+		Name:                  "b",
+		PersistentVolumeClaim: &corev1.PersistentVolumeClaimVolumeSource{ClaimName: "c"},
+	}
 
 	require.NoError(t, sync.Sync())
 	assert.NoDirExists(t, stack, "an empty stack would delete all objects")

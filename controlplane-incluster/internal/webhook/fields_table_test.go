@@ -136,8 +136,22 @@ var fieldCases = map[string]fieldCase{
 	"backup.bucket.url":        {spec: "backup: " + urlIn, invalid: "a/b", objects: "backup check"},
 	"backup.bucket.secretName": {spec: "backup: " + bucketIn, invalid: "A", objects: "backup check"},
 	"backup.serviceAccount":    {spec: "backup: {serviceAccount: @}", invalid: "A", objects: "backup check"},
-	"backup.keep":              {spec: "backup: {keep: @}", invalid: "-1", first: "741", second: "742", shown: "=@", objects: "backup"},
-	"backup.keepDays":          {spec: "backup: {keepDays: @}", invalid: "-1", first: "741", second: "742", shown: "=@", objects: "backup"},
+	"backup.keep": {
+		spec:    "backup: {keep: @}",
+		invalid: "-1",
+		first:   "741",
+		second:  "742",
+		shown:   "=@",
+		objects: "backup",
+	},
+	"backup.keepDays": {
+		spec:    "backup: {keepDays: @}",
+		invalid: "-1",
+		first:   "741",
+		second:  "742",
+		shown:   "=@",
+		objects: "backup",
+	},
 	"backup.schedule": {
 		spec: "backup: {schedule: @}", invalid: "daily", test: "TestBackup_ScheduleCreatesAndExpiresObjects",
 	},
@@ -149,14 +163,20 @@ var fieldCases = map[string]fieldCase{
 	"restoreFrom.bucket.secretName": {spec: "restoreFrom: " + bucketIn, invalid: "A", objects: "restore"},
 	"restoreFrom.serviceAccount":    {spec: "restoreFrom: {serviceAccount: @}", invalid: "A", objects: "restore"},
 	"restoreFrom.snapshot":          {spec: "restoreFrom: {snapshot: @}", invalid: "../a", objects: "restore"},
-	"restoreFrom.certificates":      {spec: "restoreFrom: {certificates: @}", invalid: "a", test: "TestRestore_GeneratesNewCAs"},
+	"restoreFrom.certificates": {
+		spec:    "restoreFrom: {certificates: @}",
+		invalid: "a",
+		test:    "TestRestore_GeneratesNewCAs",
+	},
 	"restoreFrom.newerSnapshots": {
 		spec: "restoreFrom: {newerSnapshots: @}", invalid: "a", test: "TestRestore_NewClusterGetsDataAndCAs",
 	},
 
 	"mounts.path": {spec: "mounts: [{path: /@, secret: {secretName: a}}]", invalid: "usr", objects: k0sPods},
 	"mounts.secret": {
-		spec: "mounts: [{path: /a, secret: {secretName: a, items: [{key: a.yaml, path: @}]}}]", invalid: "../a", objects: k0sPods,
+		spec:    "mounts: [{path: /a, secret: {secretName: a, items: [{key: a.yaml, path: @}]}}]",
+		invalid: "../a",
+		objects: k0sPods,
 	},
 	"mounts.configMap": {
 		spec:    "mounts: [{path: /a, configMap: {name: a, defaultMode: @}}]",
@@ -211,7 +231,8 @@ var fieldCases = map[string]fieldCase{
 	},
 	"patches.patch.content": {
 		spec:    `patches: [{target: {kind: StatefulSet}, patch: {content: "spec: {template: {spec: {nodeSelector: {a: @}}}}"}}]`,
-		invalid: "a b", objects: allPods,
+		invalid: "a b",
+		objects: allPods,
 	},
 }
 
@@ -220,14 +241,31 @@ var configSamples = map[string]fieldCase{
 	"api":               {spec: "{extraArgs: {oidc-client-id: @}}", objects: "k0s.yaml"},
 	"controllerManager": {spec: "{extraArgs: {cluster-name: @}}", objects: "ClusterConfig"},
 	"scheduler":         {spec: "{extraArgs: {leader-elect-resource-lock: @}}", objects: "ClusterConfig"},
-	"extensions":        {spec: "{helm: {charts: [{name: @, chartname: a/a, version: 1.0.0, namespace: a}]}}", objects: "ClusterConfig"},
-	"featureGates":      {spec: "[{name: @, enabled: true}]", first: "FirstGate", second: "SecondGate", objects: "k0s.yaml ClusterConfig"},
-	"images":            {spec: "{repository: @}", objects: "ClusterConfig"},
-	"installConfig":     {spec: "{users: {kineUser: @}}", objects: "k0s.yaml"},
-	"konnectivity":      {spec: "{adminPort: @}", first: "18141", second: "18142", objects: "k0s.yaml ClusterConfig"},
-	"metricsServer":     {spec: "{patches: [{target: {kind: Deployment, name: @}, patch: {type: MergePatch, content: '{}'}}]}", objects: "ClusterConfig"},
-	"network":           {spec: "{kubeProxy: {mode: @}}", first: "ipvs", second: "nftables", objects: "ClusterConfig"},
-	"storage":           {spec: "{kine: {extraArgs: {log-format: @}}}", objects: "k0s.yaml"},
-	"telemetry":         {spec: "{enabled: @}", first: "true", second: "false", shown: `"telemetry":{"enabled":@`, objects: "ClusterConfig"},
-	"workerProfiles":    {spec: "[{name: @, values: {maxPods: 50}}]", objects: "ClusterConfig"},
+	"extensions": {
+		spec:    "{helm: {charts: [{name: @, chartname: a/a, version: 1.0.0, namespace: a}]}}",
+		objects: "ClusterConfig",
+	},
+	"featureGates": {
+		spec:    "[{name: @, enabled: true}]",
+		first:   "FirstGate",
+		second:  "SecondGate",
+		objects: "k0s.yaml ClusterConfig",
+	},
+	"images":        {spec: "{repository: @}", objects: "ClusterConfig"},
+	"installConfig": {spec: "{users: {kineUser: @}}", objects: "k0s.yaml"},
+	"konnectivity":  {spec: "{adminPort: @}", first: "18141", second: "18142", objects: "k0s.yaml ClusterConfig"},
+	"metricsServer": {
+		spec:    "{patches: [{target: {kind: Deployment, name: @}, patch: {type: MergePatch, content: '{}'}}]}",
+		objects: "ClusterConfig",
+	},
+	"network": {spec: "{kubeProxy: {mode: @}}", first: "ipvs", second: "nftables", objects: "ClusterConfig"},
+	"storage": {spec: "{kine: {extraArgs: {log-format: @}}}", objects: "k0s.yaml"},
+	"telemetry": {
+		spec:    "{enabled: @}",
+		first:   "true",
+		second:  "false",
+		shown:   `"telemetry":{"enabled":@`,
+		objects: "ClusterConfig",
+	},
+	"workerProfiles": {spec: "[{name: @, values: {maxPods: 50}}]", objects: "ClusterConfig"},
 }

@@ -150,8 +150,13 @@ func generate(t *testing.T, names desired.Names, spec controlplanev1.K0smotronCo
 	release, err := desired.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
 	require.NoError(t, err)
 	k0s := desired.K0s{
-		Names: names, Settings: spec.ControlPlaneSettings, Release: release, Prefix: "/a",
-		Endpoint: desired.DecideEndpoint(desired.EndpointInput{ExternalAddress: spec.ExternalAddress, Service: service}).Endpoint,
+		Names:    names,
+		Settings: spec.ControlPlaneSettings,
+		Release:  release,
+		Prefix:   "/a",
+		Endpoint: desired.DecideEndpoint(
+			desired.EndpointInput{ExternalAddress: spec.ExternalAddress, Service: service},
+		).Endpoint,
 	}
 	if spec.Storage.Type == controlplanev1.StorageTypeKine {
 		k0s.DataSource, spec.Backup.ClaimName, spec.RestoreFrom.ClaimName = "postgres://host/a", "a", "a"

@@ -18,8 +18,12 @@ import (
 func validateFlags(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorList {
 	var errs field.ErrorList
 	path := specPath("controlPlaneFlags")
-	if len(spec.Manifests) > 0 && slices.Contains(desired.DisabledComponents(spec.ControlPlaneSettings), "applier-manager") {
-		errs = append(errs, field.Forbidden(path, "spec.manifests requires applier-manager; remove it from --disable-components"))
+	if len(spec.Manifests) > 0 &&
+		slices.Contains(desired.DisabledComponents(spec.ControlPlaneSettings), "applier-manager") {
+		errs = append(
+			errs,
+			field.Forbidden(path, "spec.manifests requires applier-manager; remove it from --disable-components"),
+		)
 	}
 	version, _ := k0sversion.Parse(spec.Version) // effectiveConfig reports an invalid version.
 	for i, flag := range spec.ControlPlaneFlags {

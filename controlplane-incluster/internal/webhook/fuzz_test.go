@@ -21,7 +21,9 @@ status: {versions: [{version: v1.36.2}], initialization: {controlPlaneInitialize
 spec:
   version: v1.36.3
 `
-	patch := func(text string) string { return header + "  patches: [{target: {kind: Deployment}, patch: " + text + "}]" }
+	patch := func(text string) string {
+		return header + "  patches: [{target: {kind: Deployment}, patch: " + text + "}]"
+	}
 	management := fake.NewClientBuilder().WithScheme(testenv.MustScheme(controlplanev1.AddToScheme)).
 		WithObjects(testenv.Cluster("default")).Build()
 	fuzzing.Admission(f, management, webhook.ControlPlane{}.SetupWithManager,

@@ -16,7 +16,9 @@ func validateIsolation(settings controlplanev1.ControlPlaneSettings) field.Error
 	path, rules := specPath("isolation").Child("allowedEgress"), settings.Isolation.AllowedEgress
 	external := settings.Storage.Type != "" && settings.Storage.Type != controlplanev1.StorageTypeEtcd
 	if desired.IsStrict(settings) && external && len(rules) == 0 {
-		return field.ErrorList{field.Required(path, "the mode Strict would block the connection to the datastore; add its address")}
+		return field.ErrorList{
+			field.Required(path, "the mode Strict would block the connection to the datastore; add its address"),
+		}
 	}
 	var errs field.ErrorList
 	for i, rule := range rules {

@@ -14,7 +14,10 @@ func TestIsolation_Validation(t *testing.T) {
 	t.Parallel()
 	const strict = "isolation: {mode: Strict}\n"
 	allow := func(rule string) string { return "isolation: {mode: Strict, allowedEgress: [" + rule + "]}" }
-	require.NoError(t, update(t, minimal, minimal+allow("{cidr: '::/0', except: ['fc00::/7']}, {toNamespace: a, ports: [1]}")))
+	require.NoError(
+		t,
+		update(t, minimal, minimal+allow("{cidr: '::/0', except: ['fc00::/7']}, {toNamespace: a, ports: [1]}")),
+	)
 	require.NoError(t, update(t, minimal+strict, minimal))
 
 	for spec, want := range map[string]string{

@@ -29,7 +29,10 @@ func keepEndpoint(ctx context.Context, spec *controlplanev1.K0smotronControlPlan
 
 // validateRecreation applies the rules for updates to a new control plane whose Cluster already has data. GitOps tools
 // delete and recreate an object when an update is rejected. The controller repeats the check, so failed reads are ignored.
-func (c ControlPlane) validateRecreation(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) field.ErrorList {
+func (c ControlPlane) validateRecreation(
+	ctx context.Context,
+	controlPlane *controlplanev1.K0smotronControlPlane,
+) field.ErrorList {
 	clusters := &clusterv1.ClusterList{}
 	if c.reader == nil || c.reader.List(ctx, clusters, client.InNamespace(controlPlane.Namespace)) != nil {
 		return nil
@@ -43,7 +46,11 @@ func (c ControlPlane) validateRecreation(ctx context.Context, controlPlane *cont
 		if cluster.Spec.ControlPlaneRef != ref || c.reader.Get(ctx, key, secret) != nil {
 			continue
 		}
-		identity, err := desired.RecordedIdentity(contract.ClusterHash(client.ObjectKeyFromObject(cluster)), controlPlane, secret)
+		identity, err := desired.RecordedIdentity(
+			contract.ClusterHash(client.ObjectKeyFromObject(cluster)),
+			controlPlane,
+			secret,
+		)
 		if err == nil {
 			err = desired.RecordedConstraints(secret).Check(controlPlane, identity.Endpoint)
 		}

@@ -23,7 +23,11 @@ func TestCreate_RejectsSpecThatConflictsWithExistingData(t *testing.T) {
 	cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
 		APIGroup: controlplanev1.GroupVersion.Group, Kind: "K0smotronControlPlane", Name: "recreated",
 	}
-	secret := desired.IdentitySecret(desired.Names{Namespace: cluster.Namespace, Cluster: cluster.Name}, desired.Identity{}, "")
+	secret := desired.IdentitySecret(
+		desired.Names{Namespace: cluster.Namespace, Cluster: cluster.Name},
+		desired.Identity{},
+		"",
+	)
 	constraints := desired.ConstraintsOf(&controlplanev1.K0smotronControlPlane{})
 	constraints.Minors = []int{36}
 	constraints.Record(secret)

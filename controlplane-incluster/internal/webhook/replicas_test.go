@@ -31,7 +31,11 @@ func applied(namespace string) *unstructured.Unstructured {
 	return object
 }
 
-func serverSideApply(t *testing.T, object *unstructured.Unstructured, options ...client.ApplyOption) *unstructured.Unstructured {
+func serverSideApply(
+	t *testing.T,
+	object *unstructured.Unstructured,
+	options ...client.ApplyOption,
+) *unstructured.Unstructured {
 	t.Helper()
 	written := object.DeepCopy()
 	options = append(options, client.FieldOwner("capi-topology"), client.ForceOwnership)

@@ -177,25 +177,33 @@ func validHost(host string) bool {
 	return net.ParseIP(host) != nil || len(validation.IsDNS1123Subdomain(name)) == 0
 }
 
-func strategyWarning(spec controlplanev1.K0smotronControlPlaneSpec, strategy appsv1.DeploymentStrategy) admission.Warnings {
+func strategyWarning(
+	spec controlplanev1.K0smotronControlPlaneSpec,
+	strategy appsv1.DeploymentStrategy,
+) admission.Warnings {
 	replicas := int(max(1, ptr.Deref(spec.Replicas, 1)))
 	limit := ptr.Deref(strategy.RollingUpdate, appsv1.RollingUpdateDeployment{}).MaxUnavailable
 	unavailable, err := intstr.GetScaledValueFromIntOrPercent(limit, replicas, false)
 	if strategy.Type != appsv1.RecreateDeploymentStrategyType && (err != nil || unavailable < replicas) {
 		return nil
 	}
-	return admission.Warnings{"spec.patches: this strategy stops all k0s pods before a new pod is ready, so every rollout " +
-		"interrupts the API server, and an invalid change keeps it down until you revert the change"}
+	return admission.Warnings{
+		"spec.patches: this strategy stops all k0s pods before a new pod is ready, so every rollout " +
+			"interrupts the API server, and an invalid change keeps it down until you revert the change",
+	}
 }
 
 // buildWarning reports a build number that was probably chosen for the previous version.
 func buildWarning(before, after controlplanev1.K0smotronControlPlaneSpec) admission.Warnings {
 	release, err := desired.ReleaseOf(after.Version, after.Image, after.K0sBuild)
 	unset, _ := desired.ReleaseOf(after.Version, after.Image, nil)
-	if err != nil || before.Version == after.Version || !ptr.Equal(before.K0sBuild, after.K0sBuild) || release.Image == unset.Image {
+	if err != nil || before.Version == after.Version || !ptr.Equal(before.K0sBuild, after.K0sBuild) ||
+		release.Image == unset.Image {
 		return nil
 	}
-	return admission.Warnings{"spec.version changed but spec.k0sBuild did not; check that the image " + release.Image + " exists"}
+	return admission.Warnings{
+		"spec.version changed but spec.k0sBuild did not; check that the image " + release.Image + " exists",
+	}
 }
 
 // changeWarnings describes accepted settings that do less than users may expect.

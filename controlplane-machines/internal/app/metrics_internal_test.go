@@ -33,7 +33,9 @@ func TestMetrics_CountVotingMembers(t *testing.T) {
 	} {
 		machine := &clusterv1.Machine{ObjectMeta: meta, Spec: clusterv1.MachineSpec{ClusterName: "tiger"}}
 		machine.Name, machine.Labels = reason, map[string]string{clusterv1.MachineControlPlaneLabel: ""}
-		machine.Status.Conditions = []metav1.Condition{{Type: contract.EtcdMemberHealthyCondition, Status: status, Reason: reason}}
+		machine.Status.Conditions = []metav1.Condition{
+			{Type: contract.EtcdMemberHealthyCondition, Status: status, Reason: reason},
+		}
 		if reason != "NotVoting" {
 			machine.Annotations = map[string]string{contract.WasMemberAnnotation: "true"}
 		}

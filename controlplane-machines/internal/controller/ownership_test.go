@@ -62,7 +62,11 @@ func TestReconcile_SuccessorAdoptsMachines(t *testing.T) {
 	names, keys := old.settled().names(), old.keys()
 	next := old.successor().settled()
 	assert.True(t, metav1.IsControlledBy(&next.machines()[0], next.controlPlane))
-	assert.Equal(t, next.controlPlane.Name, next.infrastructure(names[0]).GetLabels()[clusterv1.MachineControlPlaneNameLabel])
+	assert.Equal(
+		t,
+		next.controlPlane.Name,
+		next.infrastructure(names[0]).GetLabels()[clusterv1.MachineControlPlaneNameLabel],
+	)
 	assert.Subset(t, next.eventReasons(""), []string{"IdentityRestored", "MachineAdopted"})
 	old.step()
 	assert.Equal(t, controlplanev1.NotReferencedReason, old.condition(controlplanev1.AvailableCondition).Reason)

@@ -155,7 +155,8 @@ func (r *Reconciler) FinalizeRecoverySecret(ctx context.Context, request ctrl.Re
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	if exists && cluster.DeletionTimestamp.IsZero() && (state.Ownership{Cluster: cluster, Recovery: secret}).HasRecovery() {
+	if exists && cluster.DeletionTimestamp.IsZero() &&
+		(state.Ownership{Cluster: cluster, Recovery: secret}).HasRecovery() {
 		return ctrl.Result{RequeueAfter: inputPollInterval}, nil
 	}
 	return ctrl.Result{}, r.Applier.RemoveFinalizer(ctx, secret, contract.RecoveryFinalizer)

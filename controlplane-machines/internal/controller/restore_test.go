@@ -141,7 +141,11 @@ func TestRestore_CopyDoesNotActOnOriginal(t *testing.T) {
 	workloads := &failingWorkloads{fakeWorkloads: fakeWorkloads{f}, err: errors.ErrUnsupported}
 	f.reconciler.Workloads = workloads
 	f.restore(saved)
-	assert.Equal(t, controlplanev1.CopiedReason, f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Reason)
+	assert.Equal(
+		t,
+		controlplanev1.CopiedReason,
+		f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Reason,
+	)
 	assert.Empty(t, get(f, contract.KubeconfigName(f.cluster.Name), &corev1.Secret{}).Data)
 
 	env.Change(t, f.cluster, func() { f.cluster.Spec.Paused = nil })

@@ -44,17 +44,23 @@ func Authorize(o state.Ownership) Authority {
 	case !o.ControlPlane.DeletionTimestamp.IsZero():
 		return authorizeDeletion(o)
 	case state.OwnerName(o.ControlPlane) == "":
-		return Authority{Standby, contract.WaitingForCluster,
-			"Waiting for a Cluster to own this object; refer to it from spec.controlPlaneRef of the Cluster"}
+		return Authority{
+			Standby, contract.WaitingForCluster,
+			"Waiting for a Cluster to own this object; refer to it from spec.controlPlaneRef of the Cluster",
+		}
 	case !o.ClusterExists():
 		return Authority{Standby, contract.WaitingForCluster, "Waiting for Cluster " + o.Cluster.Name + " to exist"}
 	case !o.ControlPlane.IsReferencedBy(o.Cluster):
-		return Authority{Standby, controlplanev1.NotReferencedReason,
-			"spec.controlPlaneRef of Cluster " + o.Cluster.Name + " does not reference this K0sControlPlane"}
+		return Authority{
+			Standby, controlplanev1.NotReferencedReason,
+			"spec.controlPlaneRef of Cluster " + o.Cluster.Name + " does not reference this K0sControlPlane",
+		}
 	case len(foreign) > 0:
-		return Authority{Standby, controlplanev1.WaitingReason,
+		return Authority{
+			Standby, controlplanev1.WaitingReason,
 			"The Cluster has control plane Machines that this K0sControlPlane does not own and cannot adopt: " +
-				strings.Join(foreign, ", ") + ". If spec.controlPlaneRef was changed, revert it"}
+				strings.Join(foreign, ", ") + ". If spec.controlPlaneRef was changed, revert it",
+		}
 	case o.LacksRecords():
 		return Authority{Mode: Inherit}
 	default:
@@ -74,9 +80,11 @@ func authorizeDeletion(o state.Ownership) Authority {
 	case len(own) == 0:
 		return Authority{Mode: Finalize}
 	default:
-		return Authority{Standby, controlplanev1.DeletionBlockedReason,
+		return Authority{
+			Standby, controlplanev1.DeletionBlockedReason,
 			"This K0sControlPlane was deleted, but Cluster " + o.Cluster.Name + " was not. The Machines keep running " +
-				"unmanaged until another K0sControlPlane adopts them; see " + docs.MachinesDeletion}
+				"unmanaged until another K0sControlPlane adopts them; see " + docs.MachinesDeletion,
+		}
 	}
 }
 

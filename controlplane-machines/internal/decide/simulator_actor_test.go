@@ -67,7 +67,9 @@ func (sim *simulator) reference(cp *controlplanev1.K0sControlPlane) {
 }
 
 func setClusterOwner(cp *controlplanev1.K0sControlPlane, cluster *clusterv1.Cluster) {
-	cp.OwnerReferences = []metav1.OwnerReference{*metav1.NewControllerRef(cluster, clusterv1.GroupVersion.WithKind("Cluster"))}
+	cp.OwnerReferences = []metav1.OwnerReference{
+		*metav1.NewControllerRef(cluster, clusterv1.GroupVersion.WithKind("Cluster")),
+	}
 }
 
 func (sim *simulator) ownership() state.Ownership {

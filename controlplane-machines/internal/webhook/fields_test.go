@@ -96,7 +96,12 @@ func effects(t *testing.T, before, after desired.Params) []string {
 	render := func(p desired.Params) map[string][]any {
 		configuration, err := desired.NewConfiguration(p)
 		require.NoError(t, err)
-		config, err := desired.ControllerConfig(p, desired.MachineName(p, "x"), bootstrapv1.ControllerRoleJoining, configuration)
+		config, err := desired.ControllerConfig(
+			p,
+			desired.MachineName(p, "x"),
+			bootstrapv1.ControllerRoleJoining,
+			configuration,
+		)
 		require.NoError(t, err)
 		s, _ := state.Build(state.Objects{Now: now, ControlPlane: p.ControlPlane, Cluster: p.Cluster}, state.History{})
 		return map[string][]any{

@@ -78,7 +78,10 @@ func finalizers(controlPlane string) map[string]func(types.NamespacedName) []str
 			controlPlane: always("k0smotron.io/k0smotroncontrolplane"),
 			"LabMachine": always(infrav1.MachineFinalizer),
 			"Secret": func(secret types.NamespacedName) []string {
-				if slices.Contains([]string{"ca", "etcd", "proxy", "sa", "identity"}, secret.Name[strings.LastIndex(secret.Name, "-")+1:]) {
+				if slices.Contains(
+					[]string{"ca", "etcd", "proxy", "sa", "identity"},
+					secret.Name[strings.LastIndex(secret.Name, "-")+1:],
+				) {
 					return []string{"k0smotron.io/data"}
 				}
 				return nil

@@ -15,8 +15,20 @@ import (
 // Packages lists the Debian packages the lab needs on its host. `lab down` leaves them installed.
 func Packages() []string {
 	return []string{
-		"ca-certificates", "conntrack", "containerd", "containernetworking-plugins", "debootstrap", "iproute2", "iptables", "jq",
-		"kmod", "mount", "procps", "runc", "systemd-container", "util-linux",
+		"ca-certificates",
+		"conntrack",
+		"containerd",
+		"containernetworking-plugins",
+		"debootstrap",
+		"iproute2",
+		"iptables",
+		"jq",
+		"kmod",
+		"mount",
+		"procps",
+		"runc",
+		"systemd-container",
+		"util-linux",
 	}
 }
 

@@ -52,7 +52,9 @@ func Fleet() (dashboard.Dashboard, error) {
 func Cluster() (dashboard.Dashboard, error) {
 	b := newBoard(clusterUID, "k0smotron / Cluster", `namespace="$namespace", cluster_name="$cluster_name"`)
 	b.WithVariable(variable("namespace", "label_values(k0smotron_controlplane_info, namespace)"))
-	b.WithVariable(variable("cluster_name", `label_values(k0smotron_controlplane_info{namespace="$namespace"}, cluster_name)`))
+	b.WithVariable(
+		variable("cluster_name", `label_values(k0smotron_controlplane_info{namespace="$namespace"}, cluster_name)`),
+	)
 	b.row("Overview")
 	b.stat("Ready replicas", count, gauge("ready_replicas", "ready"), gauge("desired_replicas", "desired"))
 	b.stat("Certificate validity left", seconds, query{`min(` + validity + `)`, "earliest"})
@@ -68,7 +70,11 @@ func Cluster() (dashboard.Dashboard, error) {
 	b.row("Hosted components (requires spec.monitoring)")
 	b.graph("API requests", "reqps",
 		query{`sum by (code) (rate(apiserver_request_total{SCOPE}[$__rate_interval]))`, "{{code}}"})
-	b.graph("API latency (p99)", seconds, p99(`apiserver_request_duration_seconds_bucket{SCOPE, verb!~"WATCH|CONNECT"}`, "verb"))
+	b.graph(
+		"API latency (p99)",
+		seconds,
+		p99(`apiserver_request_duration_seconds_bucket{SCOPE, verb!~"WATCH|CONNECT"}`, "verb"),
+	)
 	b.graph("Datastore latency (p99)", seconds, p99(`etcd_request_duration_seconds_bucket{SCOPE}`, "operation"))
 	b.graph("etcd disk sync (p99)", seconds, p99(`etcd_disk_wal_fsync_duration_seconds_bucket{SCOPE}`, "pod"))
 	b.graph("Pending pods", count, query{`sum by (queue) (scheduler_pending_pods{SCOPE})`, "{{queue}}"})
@@ -97,7 +103,11 @@ func gauge(name, legend string) query {
 }
 
 func mean(histogram string) string {
-	return strings.ReplaceAll(`sum by (job) (rate(NAME_sum[1h])) / (sum by (job) (rate(NAME_count[1h])) > 0)`, "NAME", histogram)
+	return strings.ReplaceAll(
+		`sum by (job) (rate(NAME_sum[1h])) / (sum by (job) (rate(NAME_count[1h])) > 0)`,
+		"NAME",
+		histogram,
+	)
 }
 
 func p99(buckets, label string) query {

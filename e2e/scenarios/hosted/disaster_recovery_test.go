@@ -30,7 +30,10 @@ func TestDataOutlivesObjects(t *testing.T) {
 	// An application's Service has the name of a child object.
 	f.sh(t, "kubectl create service clusterip phoenix-api --tcp=80")
 	f.submit(t, "apply")
-	f.sh(t, `kubectl wait k0smcp phoenix --timeout=2m --for=jsonpath='{.status.conditions[?(@.type=="EndpointReady")].reason}'=NameConflict`)
+	f.sh(
+		t,
+		`kubectl wait k0smcp phoenix --timeout=2m --for=jsonpath='{.status.conditions[?(@.type=="EndpointReady")].reason}'=NameConflict`,
+	)
 	require.Equal(t, `ClusterIP{"app":"phoenix-api"}`,
 		f.sh(t, "kubectl get service phoenix-api -o jsonpath={.spec.type}{.spec.selector}{.metadata.ownerReferences}"))
 	f.sh(t, "kubectl delete service phoenix-api")
@@ -51,7 +54,10 @@ func TestDataOutlivesObjects(t *testing.T) {
 	})
 	step("RestoreNamespace", f.restoreNamespace)
 	t.Run("DeleteClusterWithoutControlPlane", func(t *testing.T) {
-		f.sh(t, "kubectl delete k0smcp phoenix --timeout=2m; kubectl delete cluster phoenix --cascade=foreground --timeout=3m")
+		f.sh(
+			t,
+			"kubectl delete k0smcp phoenix --timeout=2m; kubectl delete cluster phoenix --cascade=foreground --timeout=3m",
+		)
 		f.eventually(t, `! kubectl get pvc,secrets,services,deployments,statefulsets -o name | grep . >&2`)
 	})
 }
@@ -99,13 +105,19 @@ func (f *recoveryFixture) submit(t *testing.T, verb string, changes ...framework
 	for _, kind := range []string{"Cluster", "LabCluster", controlPlane} {
 		changes = append(changes, framework.Patch(kind, `{metadata: {namespace: phoenix}}`))
 	}
-	require.NoError(t, os.WriteFile(filepath.Join(f.dir, "cluster.yaml"), []byte(f.cluster.Manifests(t, changes...)), 0o600))
+	require.NoError(
+		t,
+		os.WriteFile(filepath.Join(f.dir, "cluster.yaml"), []byte(f.cluster.Manifests(t, changes...)), 0o600),
+	)
 	f.eventually(t, "kubectl "+verb+" -f cluster.yaml")
 }
 
 func (f *recoveryFixture) waitForAvailable(t *testing.T, name string) {
 	t.Helper()
-	f.sh(t, "kubectl wait k0smcp "+name+" --for=condition=Available --timeout=8m || { kubectl describe k0smcp >&2; exit 1; }")
+	f.sh(
+		t,
+		"kubectl wait k0smcp "+name+" --for=condition=Available --timeout=8m || { kubectl describe k0smcp >&2; exit 1; }",
+	)
 }
 
 func (f *recoveryFixture) verify(t *testing.T, name string) {
@@ -132,7 +144,10 @@ func (f *recoveryFixture) recreate(t *testing.T) {
 	before := f.sh(t, pods)
 	for _, policy := range []string{"background", "foreground", "orphan"} {
 		f.sh(t, "kubectl delete k0smcp phoenix --timeout=2m --cascade="+policy)
-		f.eventually(t, `sed s/ClusterIP/NodePort/ cluster.yaml | kubectl apply --dry-run=server -f - 2>&1 | grep 'already has data'`)
+		f.eventually(
+			t,
+			`sed s/ClusterIP/NodePort/ cluster.yaml | kubectl apply --dry-run=server -f - 2>&1 | grep 'already has data'`,
+		)
 		require.Equal(t, f.original, f.eventually(t, fingerprintScript))
 		f.submit(t, "apply")
 		f.verify(t, "phoenix")

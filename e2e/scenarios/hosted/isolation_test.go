@@ -91,9 +91,25 @@ func requireText(text, want string) error {
 }
 
 func setIsolation(t *testing.T, cluster framework.Cluster, isolation string) {
-	generation := lab.Kubectl(t, "patch", controlPlane, cluster.Name, "--type=merge", "-o", "jsonpath={.metadata.generation}",
-		"-p", `{"spec":{"isolation":`+isolation+`}}`)
-	lab.Kubectl(t, "wait", controlPlane, cluster.Name, "--for=jsonpath={.status.observedGeneration}="+generation, "--timeout=3m")
+	generation := lab.Kubectl(
+		t,
+		"patch",
+		controlPlane,
+		cluster.Name,
+		"--type=merge",
+		"-o",
+		"jsonpath={.metadata.generation}",
+		"-p",
+		`{"spec":{"isolation":`+isolation+`}}`,
+	)
+	lab.Kubectl(
+		t,
+		"wait",
+		controlPlane,
+		cluster.Name,
+		"--for=jsonpath={.status.observedGeneration}="+generation,
+		"--timeout=3m",
+	)
 	cluster.WaitForCondition(t, controlPlaneCondition(cluster, "RollingOut", "False"), 6*time.Minute)
 	cluster.WaitForCondition(t, controlPlaneCondition(cluster, "ConfigurationApplied", "True"), 3*time.Minute)
 	cluster.WaitForCondition(t, controlPlaneCondition(cluster, "Available", "True"), 3*time.Minute)
@@ -133,10 +149,16 @@ func assertWebhookFails(t *testing.T, cluster framework.Cluster, address, want s
 		Name: "probe.lab.k0smotron.io", AdmissionReviewVersions: []string{"v1"},
 		SideEffects:  new(admissionv1.SideEffectClassNone),
 		ClientConfig: admissionv1.WebhookClientConfig{URL: new("https://" + address)},
-		Rules: []admissionv1.RuleWithOperations{{
-			Operations: []admissionv1.OperationType{admissionv1.Create},
-			Rule:       admissionv1.Rule{APIGroups: []string{""}, APIVersions: []string{"v1"}, Resources: []string{"limitranges"}},
-		}},
+		Rules: []admissionv1.RuleWithOperations{
+			{
+				Operations: []admissionv1.OperationType{admissionv1.Create},
+				Rule: admissionv1.Rule{
+					APIGroups:   []string{""},
+					APIVersions: []string{"v1"},
+					Resources:   []string{"limitranges"},
+				},
+			},
+		},
 	}}}
 	require.NoError(t, tenant.Create(t.Context(), webhook))
 	defer func() { assert.NoError(t, tenant.Delete(t.Context(), webhook)) }()

@@ -156,7 +156,10 @@ func (s settingsFixture) testPatches(t *testing.T) {
 		s.set(t, `patches: [{target: {kind: Service}, patch: {content: "{}"}}]`)
 	}
 	patch := []string{"--namespace", framework.Namespace, "patch", controlPlane, s.Name, "--type=json", "--patch"}
-	_, err := mgmt.Kubectl(t.Context(), lab.Paths, append(patch, "["+add("Service", "spec: {externalIPs: [192.0.2.1]}")+"]")...)
+	_, err := mgmt.Kubectl(
+		t.Context(),
+		lab.Paths,
+		append(patch, "["+add("Service", "spec: {externalIPs: [192.0.2.1]}")+"]")...)
 	require.ErrorContains(t, err, "--allow-unsafe-patches")
 
 	lab.Kubectl(t, append(patch[2:], "["+add("StatefulSet", `spec: {template: {spec: {

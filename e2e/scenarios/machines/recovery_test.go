@@ -49,7 +49,11 @@ func TestDisasterRecovery(t *testing.T) {
 
 func deleteObjects(t *testing.T, cluster framework.Cluster) {
 	before := cluster.ControllerNames(t)
-	require.ErrorContains(t, lab.Client.Delete(t.Context(), cluster.Get(t, "K0sControlPlane", cluster.Name)), "references it")
+	require.ErrorContains(
+		t,
+		lab.Client.Delete(t.Context(), cluster.Get(t, "K0sControlPlane", cluster.Name)),
+		"references it",
+	)
 
 	// Bypass the webhook as clusterctl does, then recreate the control plane without its records and Secrets.
 	keys := func() string {
@@ -77,10 +81,22 @@ func copyNamespace(t *testing.T, cluster framework.Cluster) {
 	restore(t, namespace, export(t, cluster, childKinds+",k0scontrolplanes,machines,clusters"))
 	waitForReason(t, namespace, cluster.Name, "Available", "Copied")
 	lab.Kubectl(t, "-n", namespace, "wait", "cluster", cluster.Name, "--for=condition=Paused", "--timeout=2m")
-	assert.Empty(t, lab.Kubectl(t, "-n", namespace, "get", "secret", cluster.Name+"-kubeconfig", "-o=jsonpath={.data.value}"))
+	assert.Empty(
+		t,
+		lab.Kubectl(t, "-n", namespace, "get", "secret", cluster.Name+"-kubeconfig", "-o=jsonpath={.data.value}"),
+	)
 
 	lab.Kubectl(t, "delete", "namespace", namespace, "--wait=false")
-	lab.Kubectl(t, "-n", namespace, "wait", "labmachine", before[0], "--for=jsonpath={.metadata.deletionTimestamp}", "--timeout=2m")
+	lab.Kubectl(
+		t,
+		"-n",
+		namespace,
+		"wait",
+		"labmachine",
+		before[0],
+		"--for=jsonpath={.metadata.deletionTimestamp}",
+		"--timeout=2m",
+	)
 	time.Sleep(5 * time.Second)
 	lab.Kubectl(t, "-n", namespace, "get", "labmachine", before[0]) // The infrastructure provider must not finalize it.
 	removeObjects(t, namespace, cluster)
@@ -103,7 +119,16 @@ func endpointInUse(t *testing.T, cluster framework.Cluster) {
 	waitForReason(t, namespace, cluster.Name, "EndpointReady", "EndpointConflict")
 	assert.Empty(t, lab.Kubectl(t, "-n", namespace, "get", "machines", "-o=name"))
 	lab.Kubectl(t, "-n", namespace, "annotate", "k0scontrolplane", cluster.Name, "k0smotron.io/ignore-endpoint-conflict=")
-	lab.Kubectl(t, "-n", namespace, "wait", "k0scontrolplane", cluster.Name, "--for=jsonpath={.status.replicas}=1", "--timeout=2m")
+	lab.Kubectl(
+		t,
+		"-n",
+		namespace,
+		"wait",
+		"k0scontrolplane",
+		cluster.Name,
+		"--for=jsonpath={.status.replicas}=1",
+		"--timeout=2m",
+	)
 }
 
 func restoredEtcdMember(t *testing.T, cluster framework.Cluster) {
@@ -194,7 +219,11 @@ func removeObjects(t *testing.T, namespace string, cluster framework.Cluster) {
 	ctx, cancel := context.WithTimeout(t.Context(), recoveryTimeout)
 	defer cancel()
 	shell := exec.CommandContext(ctx, "sh", "-ec", commands)
-	shell.Env = append(os.Environ(), "KUBECONFIG="+lab.Paths.Kubeconfig(), "PATH="+lab.Paths.ClientPath()+":"+os.Getenv("PATH"))
+	shell.Env = append(
+		os.Environ(),
+		"KUBECONFIG="+lab.Paths.Kubeconfig(),
+		"PATH="+lab.Paths.ClientPath()+":"+os.Getenv("PATH"),
+	)
 	output, err := shell.CombinedOutput()
 	require.NoError(t, err, "%s", output)
 	// Do not let the garbage collector race with a restore.

@@ -67,7 +67,12 @@ func setK0sSection(t *testing.T, cluster framework.Cluster, section string, valu
 }
 
 func largeIPv6Network(t *testing.T, cluster framework.Cluster) {
-	waitForOutput(t, cluster, `echo '{"apiVersion":"v1","kind":"Node","metadata":{"name":"a"}}' | k0s kubectl apply -f -`, "node/a")
+	waitForOutput(
+		t,
+		cluster,
+		`echo '{"apiVersion":"v1","kind":"Node","metadata":{"name":"a"}}' | k0s kubectl apply -f -`,
+		"node/a",
+	)
 	waitForOutput(t, cluster, "k0s kubectl get node a -o jsonpath={.spec.podCIDRs}", "fd5c:44::/64")
 	waitForOutput(t, cluster, "k0s kubectl delete node a", "deleted")
 }
@@ -86,9 +91,23 @@ func memberListObject(t *testing.T, cluster framework.Cluster) *unstructured.Uns
 }
 
 func memberListRequest(t *testing.T, cluster framework.Cluster) {
-	waitForOutput(t, cluster, "k0s kubectl annotate crd "+memberListCRD+" k0smotron-requested=2020-01-01T00:00:00Z", "annotated")
-	waitForOutput(t, cluster, "k0s kubectl get crd "+memberListCRD+" -o jsonpath={.metadata.annotations.k0smotron-alive}", ":2380")
-	assert.Contains(t, memberListObject(t, cluster).GetAnnotations()["k0smotron-members"], `"`+cluster.ControllerNames(t)[0]+`"`)
+	waitForOutput(
+		t,
+		cluster,
+		"k0s kubectl annotate crd "+memberListCRD+" k0smotron-requested=2020-01-01T00:00:00Z",
+		"annotated",
+	)
+	waitForOutput(
+		t,
+		cluster,
+		"k0s kubectl get crd "+memberListCRD+" -o jsonpath={.metadata.annotations.k0smotron-alive}",
+		":2380",
+	)
+	assert.Contains(
+		t,
+		memberListObject(t, cluster).GetAnnotations()["k0smotron-members"],
+		`"`+cluster.ControllerNames(t)[0]+`"`,
+	)
 }
 
 // k0s's CRD accepts every valid sample. A setting is applied, restored after an edit in the cluster, and removed.
@@ -100,7 +119,10 @@ func clusterWideSettings(t *testing.T, cluster framework.Cluster) {
 			object.SetNamespace("kube-system")
 			object.Object["spec"] = map[string]any{name: value}
 			config := client.ApplyConfigurationFromUnstructured(object)
-			assert.NoError(t, workload.Apply(t.Context(), config, client.DryRunAll, client.ForceOwnership, client.FieldOwner("e2e")))
+			assert.NoError(
+				t,
+				workload.Apply(t.Context(), config, client.DryRunAll, client.ForceOwnership, client.FieldOwner("e2e")),
+			)
 		}
 	}
 	const flags = `echo "[$(cat /proc/[0-9]*/cmdline 2>/dev/null | tr '\0' '\n' | grep '^--kube-api-qps=6')]"`

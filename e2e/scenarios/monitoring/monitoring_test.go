@@ -77,8 +77,10 @@ func TestKine(t *testing.T) {
 		ObjectMeta: metav1.ObjectMeta{Namespace: framework.Namespace, Name: "scraped-kine-source"},
 		StringData: map[string]string{"K0SMOTRON_KINE_DATASOURCE_URL": lab.StartMariaDB(t).Source},
 	})
-	cluster := lab.Create(t, "scraped-kine", framework.Remove("MachineDeployment"), framework.Patch(hostedKind,
-		`{spec: {monitoring: {enabled: true}, storage: {type: kine, etcd: null, kine: {dataSourceSecretName: scraped-kine-source}}}}`))
+	cluster := lab.Create(t, "scraped-kine", framework.Remove("MachineDeployment"), framework.Patch(
+		hostedKind,
+		`{spec: {monitoring: {enabled: true}, storage: {type: kine, etcd: null, kine: {dataSourceSecretName: scraped-kine-source}}}}`,
+	))
 	p.checkComponents(t, cluster, "kine")
 	p.waitFor(t, "count("+of(cluster, "kine_sql_total")+")", 1)
 }
@@ -97,7 +99,13 @@ func TestMachines(t *testing.T) {
 
 // of returns a selector for the series of a cluster.
 func of(cluster framework.Cluster, metric string, matchers ...string) string {
-	return fmt.Sprintf("%s{namespace=%q,cluster_name=%q,%s}", metric, framework.Namespace, cluster.Name, strings.Join(matchers, ","))
+	return fmt.Sprintf(
+		"%s{namespace=%q,cluster_name=%q,%s}",
+		metric,
+		framework.Namespace,
+		cluster.Name,
+		strings.Join(matchers, ","),
+	)
 }
 
 func firing(cluster framework.Cluster, alert string) string {
@@ -135,8 +143,12 @@ func (p prometheus) checkComponents(t *testing.T, cluster framework.Cluster, dat
 func (p prometheus) blockedJoin(t *testing.T, cluster framework.Cluster) {
 	p.waitFor(t, firing(cluster, "MachinesNotJoining"), 1)
 	machine := cluster.Machine(t)
-	cluster.WaitForMessage(t, framework.Condition{Kind: "Machine", Name: machine, Type: "BootstrapConfigReady", Status: "False"},
-		"/run/allow-join", timeout)
+	cluster.WaitForMessage(
+		t,
+		framework.Condition{Kind: "Machine", Name: machine, Type: "BootstrapConfigReady", Status: "False"},
+		"/run/allow-join",
+		timeout,
+	)
 	_, err := lab.Exec(t, machine, "touch", "/run/allow-join")
 	require.NoError(t, err)
 	p.waitFor(t, of(cluster, "k0smotron_bootstrap_machines", `state="Joined"`)+" == 1", 1)
@@ -187,7 +199,14 @@ func suspendEtcd(t *testing.T, pod string) {
 
 // dashboards runs every query over the duration of the test, which includes alerts, a rollout and a join.
 func (p prometheus) dashboards(t *testing.T, cluster framework.Cluster) {
-	variables := strings.NewReplacer("$namespace", framework.Namespace, "$cluster_name", cluster.Name, "$__rate_interval", "80s")
+	variables := strings.NewReplacer(
+		"$namespace",
+		framework.Namespace,
+		"$cluster_name",
+		cluster.Name,
+		"$__rate_interval",
+		"80s",
+	)
 	labelValues := regexp.MustCompile(`^label_values\((.+), (\w+)\)$`)
 	for _, name := range []string{"dashboard-fleet.json", "dashboard-cluster.json"} {
 		var dashboard struct {

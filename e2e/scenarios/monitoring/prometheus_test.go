@@ -54,9 +54,16 @@ func startPrometheus(t *testing.T) prometheus {
 	}
 	dir := t.TempDir()
 	files := credentials(t)
-	config := strings.NewReplacer(monitoring.ClientDir, dir, monitoring.ServiceAccountDir, dir).Replace(string(shipped(t, "prometheus.yaml")))
+	config := strings.NewReplacer(monitoring.ClientDir, dir, monitoring.ServiceAccountDir, dir).
+		Replace(string(shipped(t, "prometheus.yaml")))
 	var parsed map[string]any
-	require.NoError(t, yaml.Unmarshal([]byte(config+"global: {scrape_interval: 20s, scrape_timeout: 20s, evaluation_interval: 5s}"), &parsed))
+	require.NoError(
+		t,
+		yaml.Unmarshal(
+			[]byte(config+"global: {scrape_interval: 20s, scrape_timeout: 20s, evaluation_interval: 5s}"),
+			&parsed,
+		),
+	)
 	for _, job := range parsed["scrape_configs"].([]any) {
 		replaceDiscovery(t, job.(map[string]any))
 	}
@@ -108,7 +115,10 @@ func credentials(t *testing.T) map[string][]byte {
 		create(t, object)
 	}
 	secret := &corev1.Secret{}
-	require.NoError(t, lab.Client.Get(t.Context(), client.ObjectKey{Namespace: monitoring.Hosted, Name: monitoring.ClientSecret}, secret))
+	require.NoError(
+		t,
+		lab.Client.Get(t.Context(), client.ObjectKey{Namespace: monitoring.Hosted, Name: monitoring.ClientSecret}, secret),
+	)
 	secret.Data["token"] = []byte(lab.Kubectl(t, "create", "token", meta.Name, "--duration=3h"))
 	return secret.Data
 }

@@ -48,7 +48,8 @@ func Admission(f *testing.F, management client.Client, setup func(ctrl.Manager) 
 	Documents(f, all, func(t *testing.T, in Input) {
 		t.Helper()
 		const maxObject = 4 << 20
-		if !json.Valid(in.Original) || limits.CheckJSON(in.Original, maxObject) != nil || limits.CheckJSON(in.Edited, maxObject) != nil {
+		if !json.Valid(in.Original) || limits.CheckJSON(in.Original, maxObject) != nil ||
+			limits.CheckJSON(in.Edited, maxObject) != nil {
 			return // The manager's server rejects the request before it reaches a webhook.
 		}
 		original, edited := runtime.RawExtension{Raw: in.Original}, runtime.RawExtension{Raw: in.Edited}

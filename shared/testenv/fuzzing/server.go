@@ -110,5 +110,9 @@ type anyKind struct{ meta.RESTMapper }
 // RESTMapping implements meta.RESTMapper.
 func (anyKind) RESTMapping(kind schema.GroupKind, versions ...string) (*meta.RESTMapping, error) {
 	resource, _ := meta.UnsafeGuessKindToResource(kind.WithVersion(versions[0]))
-	return &meta.RESTMapping{Resource: resource, GroupVersionKind: kind.WithVersion(versions[0]), Scope: meta.RESTScopeRoot}, nil
+	return &meta.RESTMapping{
+		Resource:         resource,
+		GroupVersionKind: kind.WithVersion(versions[0]),
+		Scope:            meta.RESTScopeRoot,
+	}, nil
 }

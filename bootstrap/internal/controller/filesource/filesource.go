@@ -223,7 +223,11 @@ func (s *sources) content(ctx context.Context, field string, ref bootstrapv1.Fil
 		return nil, fmt.Errorf("getting %s %s: %w", from.kind, from.name, err)
 	}
 	if err := contract.CheckSource(ctx, s.live, data, key); errors.Is(err, contract.ErrClusterCredential) {
-		return nil, conditions.Waiting(bootstrapv1.SpecInvalidReason, fmt.Sprintf("%s: %s: %v", field, from.name, err), retryDelay)
+		return nil, conditions.Waiting(
+			bootstrapv1.SpecInvalidReason,
+			fmt.Sprintf("%s: %s: %v", field, from.name, err),
+			retryDelay,
+		)
 	} else if err != nil {
 		return nil, err
 	}
