@@ -185,7 +185,8 @@ func deleteCanceledTarget(s *state.State, p *plan.Plan, m *state.Member) {
 	if s.Annotation(contract.RecoverFromAnnotation) == s.Names().EtcdMember(m.Ordinal) {
 		p.Add(etcdHealthy, plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: contract.RecoverFromAnnotation})
 	}
-	if m.StatefulSet != nil && !s.IsNew() {
+	// A new cluster that now starts empty reuses the StatefulSet. A restore of another snapshot would wait for it to stop.
+	if m.StatefulSet != nil && (!s.IsNew() || ActiveRestore(s) != nil) {
 		p.Delete(etcdHealthy, m.StatefulSet, cause)
 	}
 	p.DeleteVolume(etcdHealthy, m.Volume, cause)

@@ -157,6 +157,24 @@ func TestRestore_CanceledForNewClusterStartsEmpty(t *testing.T) {
 	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
 }
 
+func TestRestore_NewClusterAcceptsCorrectedSnapshot(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, fromSnapshot)
+	f.reconcile()
+	f.reconcile()
+	require.NoError(t, env.Client.Delete(t.Context(), &f.jobs()[0],
+		client.PropagationPolicy(metav1.DeletePropagationBackground)))
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.RestoreFrom.Snapshot = "lion/2.db" })
+	f.reconcile()
+	f.reconcile()
+	f.completeRestoreJob()
+	f.reconcile()
+	f.reconcile()
+	sets := f.etcdSets()
+	require.Len(t, sets, 1)
+	assert.EqualValues(t, 1, *sets[0].Spec.Replicas)
+}
+
 func TestRestore_IgnoresTerminatingVolume(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, fromSnapshot)
