@@ -9,7 +9,6 @@ import (
 	"fmt"
 	"net"
 	"net/http"
-	"net/http/httptest"
 	"regexp"
 	"testing"
 
@@ -18,6 +17,8 @@ import (
 	"k8s.io/apimachinery/pkg/labels"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
+
+	"github.com/k0smotron/k0smotron/e2e/framework"
 )
 
 // replaceDiscovery serves the pods that a job's kubernetes_sd_configs selects through HTTP discovery, with the same
@@ -31,7 +32,7 @@ func replaceDiscovery(t *testing.T, job map[string]any) {
 	require.Len(t, configs, 1)
 	selector, err := labels.Parse(configs[0].Selectors[0].Label)
 	require.NoError(t, err)
-	server := httptest.NewServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
+	server := framework.NewUnstartedServer(t, http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		pods := &corev1.PodList{}
 		options := &client.ListOptions{Namespace: configs[0].Namespaces.Names[0], LabelSelector: selector}
 		err := lab.Client.List(r.Context(), pods, options)
@@ -43,7 +44,7 @@ func replaceDiscovery(t *testing.T, job map[string]any) {
 			http.Error(w, err.Error(), http.StatusBadGateway)
 		}
 	}))
-	t.Cleanup(server.Close)
+	server.Start()
 	delete(job, "kubernetes_sd_configs")
 	job["http_sd_configs"] = []any{map[string]string{"url": server.URL, "refresh_interval": "10s"}}
 }

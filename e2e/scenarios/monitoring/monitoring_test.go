@@ -7,10 +7,8 @@ package monitoring
 
 import (
 	"bytes"
-	"crypto/tls"
 	"encoding/json"
 	"fmt"
-	"net/http"
 	"os"
 	"path/filepath"
 	"regexp"
@@ -27,6 +25,8 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/k0smotron/k0smotron/e2e/framework"
+	"github.com/k0smotron/k0smotron/e2e/lab/command"
+	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
 const hostedKind = "K0smotronControlPlane"
@@ -85,6 +85,26 @@ func TestKine(t *testing.T) {
 	p.waitFor(t, "count("+of(cluster, "kine_sql_total")+")", 1)
 }
 
+// NetworkPolicies do not apply to the node, where Prometheus runs, so this test also connects from another pod.
+func TestEnableWithNetworkPolicies(t *testing.T) {
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
+	p := startPrometheus(t)
+	cluster := lab.Create(t, "scraped-later", framework.Remove("MachineDeployment"))
+	p.waitFor(t, of(cluster, "k0smotron_controlplane_condition", `type="Available"`, `status="True"`), 1)
+	patch(t, cluster, `{monitoring: {enabled: true}}`)
+	p.checkComponents(t, cluster, "etcd")
+
+	lab.EnforceNetworkPolicies(t)
+	other := lab.PodNetwork(t, "capi-system", "control-plane=controller-manager")
+	etcd := lab.PodNetwork(t, framework.Namespace, "k0smotron.io/role=etcd,cluster.x-k8s.io/cluster-name="+cluster.Name)
+	require.Eventually(t, func() bool { return other.Dial(t.Context(), etcd.IP+":2381") != nil }, timeout, 2*time.Second,
+		"the unauthenticated metrics port of etcd must be blocked")
+	for _, target := range p.waitFor(t, of(cluster, "up"), 5) {
+		assert.NoError(t, other.Dial(t.Context(), string(target.Metric["instance"])), target.Metric["component"])
+	}
+}
+
 func TestMachines(t *testing.T) {
 	framework.SkipIfCoreOnly(t)
 	lab.RequireRealK0s(t)
@@ -126,16 +146,14 @@ func createClaim(t *testing.T, name string) {
 // checkComponents verifies that Prometheus scrapes every component, and that a client without the certificate cannot.
 func (p prometheus) checkComponents(t *testing.T, cluster framework.Cluster, datastore ...string) {
 	want := append([]string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "konnectivity"}, datastore...)
-	anonymous := &http.Client{
-		Timeout: time.Minute, Transport: &http.Transport{TLSClientConfig: &tls.Config{InsecureSkipVerify: true}},
-	}
 	var got []string
 	for _, target := range p.waitFor(t, of(cluster, "scrape_samples_scraped")+" > 0 and up == 1", len(want)) {
 		got = append(got, string(target.Metric["component"]))
-		response, err := anonymous.Get("https://" + string(target.Metric["instance"]) + "/metrics")
+		args := command.InNetns(layout.MgmtNetns, "curl", "--silent", "--insecure", "--include", "--noproxy", "*",
+			"https://"+string(target.Metric["instance"])+"/metrics")
+		response, err := command.Output(t.Context(), args[0], args[1:]...)
 		require.NoError(t, err)
-		require.NoError(t, response.Body.Close())
-		assert.Equal(t, http.StatusUnauthorized, response.StatusCode)
+		assert.Contains(t, response, "401 Unauthorized")
 	}
 	assert.ElementsMatch(t, want, got)
 }
@@ -183,8 +201,8 @@ func suspendEtcd(t *testing.T, pod string) {
 	processes, err := filepath.Glob("/proc/[0-9]*")
 	require.NoError(t, err)
 	for _, process := range processes {
-		command, _ := os.ReadFile(process + "/cmdline")
-		if !bytes.HasPrefix(command, []byte("etcd\x00")) {
+		arguments, _ := os.ReadFile(process + "/cmdline")
+		if !bytes.HasPrefix(arguments, []byte("etcd\x00")) {
 			continue
 		}
 		if hostname, _ := os.ReadFile(process + "/root/etc/hostname"); strings.TrimSpace(string(hostname)) == pod {

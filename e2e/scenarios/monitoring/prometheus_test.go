@@ -7,7 +7,6 @@ package monitoring
 import (
 	"context"
 	"fmt"
-	"net"
 	"os"
 	"os/exec"
 	"path/filepath"
@@ -29,7 +28,9 @@ import (
 	"sigs.k8s.io/yaml"
 
 	"github.com/k0smotron/k0smotron/e2e/framework"
+	"github.com/k0smotron/k0smotron/e2e/lab/command"
 	"github.com/k0smotron/k0smotron/e2e/lab/host"
+	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 	"github.com/k0smotron/k0smotron/e2e/monitoring"
 )
 
@@ -38,7 +39,7 @@ const (
 	timeout    = 8 * time.Minute
 )
 
-// prometheus is a Prometheus server on the lab's host.
+// prometheus is a Prometheus server in the network namespace of the management cluster's node, where pods are reachable.
 type prometheus struct {
 	promv1.API
 
@@ -83,16 +84,15 @@ func startPrometheus(t *testing.T) prometheus {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	}
 
-	free, err := net.Listen("tcp", "127.0.0.1:0")
-	require.NoError(t, err)
-	require.NoError(t, free.Close())
-	server := exec.CommandContext(t.Context(), "prometheus", "--config.file=prometheus.yaml", "--storage.tsdb.path=data",
-		"--web.listen-address="+free.Addr().String(), "--log.level=error")
+	const address = layout.MgmtIP + ":9090"
+	args := command.InNetns(layout.MgmtNetns, "prometheus", "--config.file=prometheus.yaml", "--storage.tsdb.path=data",
+		"--web.listen-address="+address, "--log.level=error")
+	server := exec.CommandContext(t.Context(), args[0], args[1:]...)
 	server.Dir, server.Stderr, server.SysProcAttr = dir, os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
 	require.NoError(t, server.Start())
 	t.Cleanup(func() { _ = server.Wait() })
-	t.Logf("Prometheus is at http://%s", free.Addr())
-	connection, err := api.NewClient(api.Config{Address: "http://" + free.Addr().String()})
+	t.Logf("Prometheus is at http://%s", address)
+	connection, err := api.NewClient(api.Config{Address: "http://" + address})
 	require.NoError(t, err)
 	p := prometheus{promv1.NewAPI(connection), time.Now()}
 	p.waitFor(t, `count by (job) (k0smotron_manager_leader_info) == 1`, len(monitoring.Managers()))
