@@ -260,6 +260,9 @@ func (a *secondActor) restore() {
 				continue
 			}
 		case *corev1.PersistentVolumeClaim:
+			if a.random.IntN(8) > 0 { // Volumes take longer to restore than other objects.
+				continue
+			}
 			if noClaim {
 				a.sim.data.volumes = volumes
 			}
