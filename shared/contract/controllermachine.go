@@ -53,7 +53,7 @@ const (
 	// TLS server responds at its endpoint.
 	IgnoreEndpointConflictAnnotation = "k0smotron.io/ignore-endpoint-conflict"
 	// RecoveryFinalizer keeps the recovery Secret of a Cluster until the CAs in it are no longer needed.
-	RecoveryFinalizer = "k0smotron.io/recovery"
+	RecoveryFinalizer = "k0smotron.io/recovery" //nolint:gosec // This is not a credential.
 	// ReplacementsAnnotation on a Machine that replaces a failed Machine is the number of consecutive replacements.
 	ReplacementsAnnotation = "k0smotron.io/replacements"
 	// JoinRevokedAnnotation is set on a Machine that is deleted before it has joined etcd. Its value is the time at which

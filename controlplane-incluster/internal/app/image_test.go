@@ -70,7 +70,7 @@ func TestProvider_RestrictsCacheByRole(t *testing.T) {
 	t.Parallel()
 	provider, err := Provider()
 	require.NoError(t, err)
-	require.Len(t, provider.Cache, 3)
+	require.Len(t, provider.Cache, 2, "Pods and PersistentVolumeClaims")
 	for _, restriction := range provider.Cache {
 		assert.True(t, restriction.Label.Matches(labels.Set{"k0smotron.io/role": "controlplane"}))
 		assert.False(t, restriction.Label.Matches(labels.Set{"app": "something"}))

@@ -28,36 +28,49 @@ const commandTimeout = 30 * time.Minute
 // envVarName matches the Secret keys that are exported as environment variables.
 var envVarName = regexp.MustCompile(`^[A-Z][A-Z0-9_]*$`)
 
+// options are the flags of all subcommands.
+type options struct {
+	url, credentials, volume, work, snapshot, dir, report string
+
+	retention snapshots.Retention
+	timeout   time.Duration
+}
+
+func (o *options) parse(command string, args []string) error {
+	flags := pflag.NewFlagSet(command, pflag.ContinueOnError)
+	flags.StringVar(&o.url, "url", "", "URL of the bucket.")
+	flags.StringVar(&o.credentials, "credentials", "", "Directory with one file per credential environment variable.")
+	flags.StringVar(&o.volume, "volume", "", "Local directory for snapshots.")
+	flags.StringVar(&o.work, "work", "", "Directory with the snapshot metadata.")
+	flags.StringVar(&o.snapshot, "snapshot", "", "Snapshot to restore.")
+	flags.IntVar(&o.retention.Latest, "keep", 0, "Number of verified snapshots to retain.")
+	flags.IntVar(&o.retention.Days, "keep-days", 0, "Number of days whose first snapshot is also retained.")
+	flags.StringVar(&o.dir, "dir", "", "Directory to list.")
+	flags.StringVar(&o.report, "report", "", "File to which the listing is written for the manager.")
+	flags.DurationVar(&o.timeout, "timeout", commandTimeout, "Time limit for the subcommand.")
+	return flags.Parse(args)
+}
+
 // Run runs a subcommand with its arguments.
 func Run(ctx context.Context, args []string) error {
 	if len(args) == 0 {
 		return errors.New("specify a subcommand, such as " + snapshots.BucketUpload + " or " + snapshots.BucketDownload)
 	}
-	flags := pflag.NewFlagSet(args[0], pflag.ContinueOnError)
-	url := flags.String("url", "", "URL of the bucket.")
-	credentials := flags.String("credentials", "", "Directory with one file per credential environment variable.")
-	volume := flags.String("volume", "", "Local directory for snapshots.")
-	work := flags.String("work", "", "Directory with the snapshot metadata.")
-	name := flags.String("snapshot", "", "Snapshot to restore.")
-	keep := flags.Int("keep", 0, "Number of verified snapshots to retain.")
-	days := flags.Int("keep-days", 0, "Number of days whose first snapshot is also retained.")
-	dir := flags.String("dir", "", "Directory to list.")
-	report := flags.String("report", "", "File to which the listing is written for the manager.")
-	timeout := flags.Duration("timeout", commandTimeout, "Time limit for the subcommand.")
-	if err := flags.Parse(args[1:]); err != nil {
+	var o options
+	if err := o.parse(args[0], args[1:]); err != nil {
 		return err
 	}
 	if err := instance.CheckNamespace(os.Getenv); err != nil {
 		return err
 	}
-	if err := exportCredentials(*credentials); err != nil {
+	if err := exportCredentials(o.credentials); err != nil {
 		return err
 	}
-	ctx, cancel := context.WithTimeout(ctx, *timeout)
+	ctx, cancel := context.WithTimeout(ctx, o.timeout)
 	defer cancel()
-	opened, err := blob.OpenBucket(ctx, *url)
+	opened, err := blob.OpenBucket(ctx, o.url)
 	if err != nil {
-		return fmt.Errorf("opening bucket %s: %w", *url, err)
+		return fmt.Errorf("opening bucket %s: %w", o.url, err)
 	}
 	defer func() { _ = opened.Close() }()
 	store, err := New(opened, os.Getenv(snapshots.EnvEncryptionKey))
@@ -66,20 +79,20 @@ func Run(ctx context.Context, args []string) error {
 	}
 	switch args[0] {
 	case snapshots.CommandList:
-		return snapshots.WriteListing(ctx, store, *dir, *report)
+		return snapshots.WriteListing(ctx, store, o.dir, o.report)
 	case snapshots.CommandCheckLatest:
-		return snapshots.CheckLatest(ctx, store, *dir, *name)
+		return snapshots.CheckLatest(ctx, store, o.dir, o.snapshot)
 	case snapshots.BucketDownload:
-		return store.Download(ctx, *volume, *name)
+		return store.Download(ctx, o.volume, o.snapshot)
 	}
-	info, err := snapshots.ReadInfo(*work)
+	info, err := snapshots.ReadInfo(o.work)
 	switch {
 	case err != nil:
 		return err
 	case args[0] == snapshots.BucketUpload:
-		return store.Upload(ctx, *volume, info.Name)
+		return store.Upload(ctx, o.volume, info.Name)
 	case args[0] == snapshots.BucketMarkVerified:
-		return snapshots.MarkVerified(ctx, store, info.Name, snapshots.Retention{Latest: *keep, Days: *days})
+		return snapshots.MarkVerified(ctx, store, info.Name, o.retention)
 	}
 	return errors.New("unknown subcommand " + args[0])
 }

@@ -336,7 +336,7 @@ func TestBackup_ReportsStuckJob(t *testing.T) {
 	f.step(desired.BackupTimeout)
 	f.runJobs()
 	f.expect(controlplanev1.SnapshotNotVerifiedReason, "tiger/2.db was taken but could not be verified")
-	assert.Equal(t, f.stored, []string{f.controlPlane.Status.Backup.LastVerified.Name})
+	assert.Equal(t, []string{f.controlPlane.Status.Backup.LastVerified.Name}, f.stored)
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 }
 

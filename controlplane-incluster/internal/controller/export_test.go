@@ -4,9 +4,9 @@ package controller
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 
+	"k8s.io/utils/dump"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -21,20 +21,17 @@ func (r *Reconciler) DryRun(
 	ctx context.Context,
 	c client.Client,
 	controlPlane *controlplanev1.K0smotronControlPlane,
-) (before, after []byte, err error) {
+) (before, after string, err error) {
 	s, err := r.observe(ctx, controlPlane.DeepCopy())
 	if err != nil {
-		return nil, nil, err
+		return "", "", err
 	}
-	if before, err = json.Marshal(s); err != nil {
-		return nil, nil, err
-	}
+	before = dump.ForHash(s)
 	r.Applier = apply.New(client.NewDryRunClient(c), "dry-run")
 	target, p := controlPlane.DeepCopy(), decide.Decide(s, r.Issuer)
 	if err := r.apply(ctx, target, s, p); err != nil && !errors.Is(err, errReconcileAgain) {
-		return nil, nil, err
+		return "", "", err
 	}
 	report.Status(target, s, p)
-	after, err = json.Marshal(s)
-	return before, after, err
+	return before, dump.ForHash(s), nil
 }

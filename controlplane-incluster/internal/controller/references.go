@@ -54,7 +54,7 @@ func (r *Reconciler) readSettings(ctx context.Context, s *state.State) (err erro
 	}
 	if invalid != nil {
 		settings.Contents, settings.Err = r.readContents(ctx, s, references), invalid
-		return nil
+		return nil //nolint:nilerr // A condition reports the invalid spec.
 	}
 	settings.Contents = r.readContents(ctx, s, append(references, preview.PatchedSecrets...))
 	if settings.Err = preview.CheckSecrets(settings.Contents); settings.Err == nil {

@@ -37,7 +37,7 @@ func TestReconcile_DoesNotModifySnapshot(t *testing.T) {
 		cluster.result.Etcd.Members = sim.data.members[source.name]
 		before, after, err := newReconciler(source, testenv.Clock(), cluster).DryRun(t.Context(), readOnly, controlPlane)
 		require.NoError(t, err)
-		require.JSONEq(t, string(before), string(after), "reconcile %d", i)
+		require.Equal(t, before, after, "reconcile %d", i)
 		require.NoError(t, run(t.Context()))
 		require.NoError(t, sim.advance(t.Context(), environment))
 	}

@@ -17,8 +17,10 @@ import (
 
 // Environment variables of the first init container of each pod.
 const (
-	// EnvNamespace and EnvPodUID are set by the kubelet.
-	EnvNamespace, EnvPodUID = "POD_NAMESPACE", "POD_UID"
+	// EnvNamespace is the pod's namespace, set by the kubelet.
+	EnvNamespace = "POD_NAMESPACE"
+	// EnvPodUID is the pod's UID, set by the kubelet.
+	EnvPodUID = "POD_UID"
 	// EnvNamespaceHash is the [Hash] of the namespace for which the pod was rendered. Tools that copy objects may replace
 	// the name of the namespace, but not its hash.
 	EnvNamespaceHash = "K0SMOTRON_NAMESPACE_HASH"

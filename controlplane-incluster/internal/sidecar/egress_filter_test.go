@@ -59,7 +59,8 @@ func TestEgressFilter_ChecksResolvedAddress(t *testing.T) {
 		"0.0.0.0/0": {http.StatusForbidden}, "127.0.0.0/8": {http.StatusOK, http.StatusNotFound},
 	} {
 		conn, served := net.Pipe()
-		go egressFilter(t, controlplanev1.EgressRule{CIDR: cidr}).Handle(t.Context(), served)
+		filter := egressFilter(t, controlplanev1.EgressRule{CIDR: cidr})
+		go filter.Handle(t.Context(), served)
 		requests := []string{fmt.Sprint("CONNECT localhost:", server.Listener.Addr().(*net.TCPAddr).Port), "GET /"}
 		for i, status := range want {
 			_, err := fmt.Fprintf(conn, "%s HTTP/1.1\r\nHost: 127.0.0.1\r\n\r\n", requests[i])

@@ -151,6 +151,6 @@ func appendManifests(out io.Writer, path string) error {
 			return fmt.Errorf("decompressing %s: %w", path, err)
 		}
 	}
-	_, err = io.Copy(out, content)
+	_, err = io.Copy(out, content) //nolint:gosec // The manager compressed the content from Secrets and ConfigMaps.
 	return err
 }

@@ -87,7 +87,7 @@ func (o *Options) check() error {
 	return nil
 }
 
-func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
+func (o *Options) setup(_ context.Context, mgr ctrl.Manager) error {
 	if err := webhook.SetupWithManager(mgr); err != nil {
 		return err
 	}

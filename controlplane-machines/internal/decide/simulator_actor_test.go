@@ -310,7 +310,8 @@ func (sim *simulator) restore(arg int) {
 			continue
 		}
 		for range 2 {
-			o, s := ns.objects, state.State{}
+			var s state.State
+			o := ns.objects
 			o.Now, o.ControlPlane, o.Cluster = at(sim.now), ns.ControlPlane, ns.Cluster
 			o.Machines, _ = ns.Partition()
 			o.Workload = sim.readWorkload(reconcileFaults{unreachable: arg%3 == 0 || sim.misrouted})

@@ -59,10 +59,10 @@ type api struct {
 	dialed atomic.Int32
 }
 
-func serve(t *testing.T, status int32) *api {
+func serve(t *testing.T) *api {
 	t.Helper()
 	a := &api{}
-	a.status.Store(status)
+	a.status.Store(http.StatusOK)
 	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, r *http.Request) {
 		w.WriteHeader(int(a.status.Load()))
 		if r.URL.Path == "/api/v1/namespaces/kube-system" {
@@ -91,7 +91,7 @@ func serve(t *testing.T, status int32) *api {
 func TestReady(t *testing.T) {
 	t.Parallel()
 	c := clusters(connections{})
-	server := serve(t, http.StatusOK)
+	server := serve(t)
 	result := c.Ready(t.Context(), server.access)
 	assert.True(t, result.OK())
 	assert.EqualValues(t, "stripes", result.ClusterUID)
@@ -130,7 +130,7 @@ func TestReach_UsesCache(t *testing.T) {
 func TestReach_FallsBackToDirectConnection(t *testing.T) {
 	t.Parallel()
 	c := clusters(connections{err: conditions.Waiting(workload.NotConnected, "not connected", 0)})
-	server := serve(t, http.StatusOK)
+	server := serve(t)
 	var l readRecorder
 	require.NoError(t, c.Reach(t.Context(), server.access, l.read))
 	require.Len(t, l.connections, 1)
@@ -146,7 +146,7 @@ func TestReach_FallsBackToDirectConnection(t *testing.T) {
 func TestReach_ReconnectsOnlyAfterFailure(t *testing.T) {
 	t.Parallel()
 	c := clusters(connections{connected: fake.NewClientBuilder().Build()})
-	server := serve(t, http.StatusOK)
+	server := serve(t)
 	hangs, fails := errors.New("the cached one hangs"), errors.New("the direct one fails")
 
 	both := readRecorder{failed: map[bool]error{true: hangs, false: fails}}
@@ -180,7 +180,7 @@ func TestReach_SetsDeadline(t *testing.T) {
 
 func TestReach_ReturnsCertificateError(t *testing.T) {
 	t.Parallel()
-	access := serve(t, http.StatusOK).access
+	access := serve(t).access
 	access.Kubeconfig = bytes.ReplaceAll(access.Kubeconfig, []byte("127.0.0.1"), []byte("localhost"))
 	err := clusters(connections{err: errors.ErrUnsupported}).Reach(t.Context(), access,
 		func(ctx context.Context, connection workloadclient.Connection) error {
