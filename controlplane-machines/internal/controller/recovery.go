@@ -26,7 +26,7 @@ import (
 )
 
 // The recovery Secret contains a copy of the key pairs and the identity of an initialized cluster. It belongs to the
-// Cluster and has a finalizer, so it survives the deletion of the control plane and of all Secrets at once.
+// Cluster and has a finalizer, so it survives the deletion of the control plane and of all Secrets together.
 
 func (r *Reconciler) readRecoverySecret(ctx context.Context, o *observation) error {
 	secret := &corev1.Secret{}

@@ -136,8 +136,13 @@ func restoredEtcdMember(t *testing.T, cluster framework.Cluster) {
 	ghost.SetGroupVersionKind(cluster.EtcdMembers(t)[0].GroupVersionKind())
 	ghost.SetName("ghost")
 	require.NoError(t, cluster.Workload(t).Create(t.Context(), ghost))
+	framework.Eventually(t, recoveryTimeout, func() error {
+		if count := len(cluster.EtcdMembers(t)); count != 1 {
+			return fmt.Errorf("found %d EtcdMembers, want 1", count)
+		}
+		return nil
+	})
 	waitForRecovery(t, cluster)
-	assert.Len(t, cluster.EtcdMembers(t), 1)
 }
 
 // restoreObjectByObject restores the Cluster first and the Machine last, without pausing.
