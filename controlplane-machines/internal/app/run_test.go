@@ -20,6 +20,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/app"
+	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/program"
 )
@@ -54,7 +55,7 @@ func TestRun(t *testing.T) { // Not parallel: it sets an environment variable.
 	assert.NotEmpty(t, manager.Metrics(t))
 
 	controlPlane := createCluster(t, env.Namespace(t), clusterv1.APIEndpoint{Host: "127.0.0.1", Port: 1}, 1)
-	assert.Equal(t, "v1.36.3+k0s.2", controlPlane.Spec.Version, "the webhook has added the v")
+	assert.Contains(t, controlPlane.Annotations, contract.KonnectivityDefaultAnnotation, "the webhook was called")
 	waitForBootstrapCondition(t, controlPlane, metav1.ConditionFalse)
 
 	_, err = envtest.InstallCRDs(env.Config, envtest.CRDInstallOptions{
@@ -65,7 +66,7 @@ func TestRun(t *testing.T) { // Not parallel: it sets an environment variable.
 	require.Eventually(t, func() bool {
 		machines := &clusterv1.MachineList{}
 		err := env.Client.List(t.Context(), machines, client.InNamespace(controlPlane.Namespace))
-		return err == nil && len(machines.Items) == 1
+		return err == nil && len(machines.Items) == 1 && machines.Items[0].Spec.Version == "v1.36.3+k0s.2"
 	}, waitTimeout, 50*time.Millisecond)
 }
 
