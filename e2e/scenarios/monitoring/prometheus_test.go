@@ -84,7 +84,7 @@ func startPrometheus(t *testing.T) prometheus {
 		require.NoError(t, os.WriteFile(filepath.Join(dir, name), content, 0o600))
 	}
 
-	const address = layout.MgmtIP + ":9090"
+	address := fmt.Sprint(layout.MgmtIP, ":", rand.IntnRange(19000, 20000))
 	args := command.InNetns(layout.MgmtNetns, "prometheus", "--config.file=prometheus.yaml", "--storage.tsdb.path=data",
 		"--web.listen-address="+address, "--log.level=error")
 	server := exec.CommandContext(t.Context(), args[0], args[1:]...)
