@@ -228,6 +228,8 @@ linters:
       - {path: '_test\.go', linters: [revive], text: flag-parameter}
       # The steps of a scenario are tests, not helpers.
       - {path: 'e2e/scenarios/', linters: [thelper]}
+      # Grafana's SDK deprecates the classic dashboard schema, but older Grafana releases cannot import its successor.
+      - {path: 'e2e/monitoring/', linters: [staticcheck], text: 'SA1019: .*dashboard\.'}
       # Fixtures repeat words.
       - {path: '_test\.go', linters: [dupword]}
       # Test helper packages read and write golden files and parse test flags.
