@@ -54,7 +54,11 @@ func attemptOf(pod *corev1.Pod) attempt {
 		result.snapshot = info
 	}
 	result.verified = succeeded[desired.ContainerVerify] != nil && !unfinished(desired.ContainerMarkVerified)
-	problem := state.PodProblem(pod)
+	// Sidecars are killed after another container fails, so their exit codes must not hide that failure.
+	steps := pod.DeepCopy()
+	steps.Status.InitContainerStatuses = slices.DeleteFunc(steps.Status.InitContainerStatuses,
+		func(status corev1.ContainerStatus) bool { return isSidecar(pod, status) })
+	problem := cmp.Or(state.PodProblem(steps), state.PodProblem(pod))
 	if !result.verified && pod.DeletionTimestamp.IsZero() && (problem != "" || pod.Status.Phase == corev1.PodFailed) {
 		result.failure = "the backup pod " + cmp.Or(problem, "failed")
 	}

@@ -66,10 +66,7 @@ func jobFailed(job *batchv1.Job) bool {
 // lastInitContainerSucceeded ignores sidecars, whose exit codes are arbitrary.
 func lastInitContainerSucceeded(pod *corev1.Pod) bool {
 	for _, status := range slices.Backward(pod.Status.InitContainerStatuses) {
-		sidecar := slices.ContainsFunc(pod.Spec.InitContainers, func(c corev1.Container) bool {
-			return c.Name == status.Name && c.RestartPolicy != nil
-		})
-		if exit := status.State.Terminated; exit != nil && !sidecar {
+		if exit := status.State.Terminated; exit != nil && !isSidecar(pod, status) {
 			return exit.ExitCode == 0
 		}
 	}
@@ -78,4 +75,10 @@ func lastInitContainerSucceeded(pod *corev1.Pod) bool {
 
 func jobOf(pod *corev1.Pod) *batchv1.Job {
 	return &batchv1.Job{ObjectMeta: metav1.ObjectMeta{Namespace: pod.Namespace, Name: pod.Labels[batchv1.JobNameLabel]}}
+}
+
+func isSidecar(pod *corev1.Pod, status corev1.ContainerStatus) bool {
+	return slices.ContainsFunc(pod.Spec.InitContainers, func(c corev1.Container) bool {
+		return c.Name == status.Name && c.RestartPolicy != nil
+	})
 }

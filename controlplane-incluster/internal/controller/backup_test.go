@@ -331,6 +331,9 @@ func TestBackup_ReportsStuckJob(t *testing.T) {
 
 	pod = verifiedPod(&f.jobs()[0], "tiger/2.db")
 	pod.Status.InitContainerStatuses[2].State.Terminated = &corev1.ContainerStateTerminated{ExitCode: 1, Message: "2 keys"}
+	pod.Status.InitContainerStatuses[1] = corev1.ContainerStatus{
+		Name: desired.ContainerK0s, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 137}},
+	}
 	f.startPod(pod)
 	f.expect(controlplanev1.NoSnapshotReason, "2 keys")
 	f.step(desired.BackupTimeout)

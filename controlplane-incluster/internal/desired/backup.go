@@ -254,9 +254,11 @@ func (b Backup) k0sContainer() corev1.Container {
 	serving := containerOf(b.K0s.Spec.Containers, ContainerK0s)
 	container := asNativeSidecar(serving)
 	// It unpacks and runs its own API server. The requests are capped so that backups of large control planes remain schedulable.
-	for _, name := range []corev1.ResourceName{corev1.ResourceMemory, corev1.ResourceEphemeralStorage} {
+	for name, limit := range map[corev1.ResourceName]string{
+		corev1.ResourceCPU: "200m", corev1.ResourceMemory: "512Mi", corev1.ResourceEphemeralStorage: "512Mi",
+	} {
 		if request, set := serving.Resources.Requests[name]; set {
-			if ceiling := resource.MustParse("512Mi"); request.Cmp(ceiling) > 0 {
+			if ceiling := resource.MustParse(limit); request.Cmp(ceiling) > 0 {
 				request = ceiling
 			}
 			container.Resources.Requests[name] = request

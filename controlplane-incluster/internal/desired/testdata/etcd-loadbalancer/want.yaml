@@ -983,7 +983,7 @@ spec:
         name: k0s
         resources:
           requests:
-            cpu: 10m
+            cpu: 200m
             ephemeral-storage: 512Mi
             memory: 512Mi
         restartPolicy: Always
