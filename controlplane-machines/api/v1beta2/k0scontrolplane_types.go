@@ -3,7 +3,6 @@
 package v1beta2
 
 import (
-	"strings"
 	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -212,12 +211,6 @@ func (c *K0sControlPlane) Initialized() bool {
 
 // CertificatesExpire returns the earliest expiry time of the certificates in use, or the zero time if it is unknown.
 func (c *K0sControlPlane) CertificatesExpire() time.Time { return c.Status.CertificatesExpiryDate.Time }
-
-// DesiredVersion returns spec.version with the "v" prefix. The spec is not normalized, because GitOps tools would
-// report the difference as drift.
-func (c *K0sControlPlane) DesiredVersion() string {
-	return "v" + strings.TrimPrefix(c.Spec.Version, "v")
-}
 
 // IsReferencedBy reports whether spec.controlPlaneRef of a Cluster in the same namespace names the control plane.
 func (c *K0sControlPlane) IsReferencedBy(cluster *clusterv1.Cluster) bool {

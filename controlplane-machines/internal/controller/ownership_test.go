@@ -90,7 +90,7 @@ func TestReconcile_IncompatibleSuccessorReplacesNothing(t *testing.T) {
 	names := f.names()
 	f.remove(names[0])
 	for message, change := range map[string]func(*controlplanev1.K0sControlPlane){
-		"cannot be downgraded": func(c *controlplanev1.K0sControlPlane) { c.Spec.Version = "1.35.5" },
+		"cannot be downgraded": func(c *controlplanev1.K0sControlPlane) { c.Spec.Version = "v1.35.5" },
 		"skips a minor":        func(c *controlplanev1.K0sControlPlane) { c.Spec.Version = "v1.38.0" },
 		"storage":              k0s(`{"spec":{"storage":{"type":"kine","kine":{"dataSource":"postgres://db/new"}}}}`),
 	} {

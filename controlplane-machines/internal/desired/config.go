@@ -44,7 +44,7 @@ func learners(limit string) map[string]any {
 // NewConfiguration computes the configuration from the user's document and the Cluster. Invalid settings are returned
 // as k0sconfig.ConfigErrors.
 func NewConfiguration(p Params) (Configuration, error) {
-	version, err := k0sversion.Parse(p.ControlPlane.DesiredVersion())
+	version, err := k0sversion.Parse(p.ControlPlane.Spec.Version)
 	if err != nil {
 		return Configuration{}, fmt.Errorf("spec.version: %w", err)
 	}
@@ -175,7 +175,7 @@ func ControllerConfig(
 	config := &bootstrapv1.K0sControllerConfig{ObjectMeta: p.meta(name)}
 	config.OwnerReferences = p.owners()
 	config.Spec.Role = role
-	config.Spec.Version = p.ControlPlane.DesiredVersion()
+	config.Spec.Version = p.ControlPlane.Spec.Version
 	config.Spec.K0sConfigSpec = *WithWorkerDefault(new(ConfigSpec(p.ControlPlane)))
 	config.Spec.K0s = runtime.RawExtension{Raw: document}
 	if configuration.ManagesEtcd {

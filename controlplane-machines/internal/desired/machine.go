@@ -63,7 +63,7 @@ func Machine(p Params, options MachineOptions, inputsHash string) *clusterv1.Mac
 	machine := &clusterv1.Machine{ObjectMeta: p.meta(options.Name)}
 	machine.Spec = clusterv1.MachineSpec{
 		ClusterName: p.Cluster.Name,
-		Version:     p.ControlPlane.DesiredVersion(),
+		Version:     p.ControlPlane.Spec.Version,
 		Bootstrap: clusterv1.Bootstrap{ConfigRef: clusterv1.ContractVersionedObjectReference{
 			APIGroup: bootstrapv1.GroupVersion.Group, Kind: "K0sControllerConfig", Name: options.Name,
 		}},

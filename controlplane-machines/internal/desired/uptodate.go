@@ -65,7 +65,7 @@ func (c Comparison) OutdatedReasons(
 		return nil, c.Digest.err
 	}
 	var reasons []string
-	if reason := versionReason(machine.Spec.Version, c.params.ControlPlane.DesiredVersion()); reason != "" {
+	if reason := versionReason(machine.Spec.Version, c.params.ControlPlane.Spec.Version); reason != "" {
 		reasons = append(reasons, reason)
 	}
 	if reason := templateReason(c.params, infrastructure); reason != "" {

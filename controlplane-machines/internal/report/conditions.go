@@ -263,7 +263,7 @@ func (in Input) deviations(m *state.Machine) []string {
 		return nil
 	}
 	var found []string
-	target, err := k0sversion.Parse(in.ControlPlane.DesiredVersion())
+	target, err := k0sversion.Parse(in.ControlPlane.Spec.Version)
 	if err == nil && !m.Version.IsZero() && !m.Version.SameKubernetes(target) {
 		found = append(found, fmt.Sprintf("Machine %s runs k0s %s instead of %s. Set spec.version to the running version, "+
 			"or correct the machine image or downloadURL", m.Name, m.Version, target))

@@ -129,7 +129,7 @@ func (in Input) setReplicaCounts() {
 // setVersions reports the running versions in the format of spec.version. If none is known, the previous status is
 // kept, because it is more accurate than the spec.
 func (in Input) setVersions() {
-	spec, err := k0sversion.Parse(in.ControlPlane.DesiredVersion())
+	spec, err := k0sversion.Parse(in.ControlPlane.Spec.Version)
 	if err != nil {
 		return
 	}

@@ -86,7 +86,7 @@ func Build(o Objects, history History) (State, History) {
 	if !s.HasClusterUID && s.MayBeInitialized() && !s.listsOwnMachine(s.Etcd.List) {
 		s.Etcd.List.AsOf = time.Time{}
 	}
-	s.VersionSkew = s.versionSkew(o.ControlPlane.DesiredVersion())
+	s.VersionSkew = s.versionSkew(o.ControlPlane.Spec.Version)
 	next.digest = comparison.Digest
 	return s, next
 }
@@ -378,7 +378,7 @@ const configOutdated = "K0sControllerConfig does not match spec.k0sConfigSpec"
 func (o Objects) partialMachineOutdated(name string, comparison desired.Comparison) []string {
 	machine := &clusterv1.Machine{}
 	machine.Name = name
-	machine.Spec.Version = o.ControlPlane.DesiredVersion()
+	machine.Spec.Version = o.ControlPlane.Spec.Version
 	config := o.config(name)
 	if config != nil {
 		machine.Spec.Version = config.Spec.Version

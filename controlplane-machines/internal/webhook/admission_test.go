@@ -56,7 +56,7 @@ func TestAdmission_DefaultsAndValidates(t *testing.T) {
 	require.NoError(t, err)
 	version, _, err := unstructured.NestedString(o.Object, "spec", "version")
 	require.NoError(t, err)
-	assert.Equal(t, "1.36.3+k0s.2", version, "a rewritten value would be reported as drift")
+	assert.Equal(t, "v1.36.3+k0s.2", version, "the v prefix is added")
 
 	_, err = create(t, minimal+"k0sConfigSpec: {k0s: {spec: {nonsense: 1}}}")
 	assert.True(t, apierrors.IsInvalid(err), "%v", err)

@@ -67,9 +67,13 @@ var (
 	_ admission.Validator[*controlplanev1.K0sControlPlane] = ControlPlane{}
 )
 
-// Default copies the legacy infrastructureRef to its current location, records the default of spec.konnectivity, and
-// keeps the metadata that a replacement would remove.
+// Default adds the "v" prefix to the version, as the Cluster API contract requires. It also copies the legacy
+// infrastructureRef to its current location, records the default of spec.konnectivity, and keeps the metadata that a
+// replacement would remove.
 func (ControlPlane) Default(ctx context.Context, controlPlane *controlplanev1.K0sControlPlane) error {
+	if version := controlPlane.Spec.Version; version != "" && !strings.HasPrefix(version, "v") {
+		controlPlane.Spec.Version = "v" + version
+	}
 	old := oldObject(ctx)
 	// Every stored object has this annotation, and a manifest does not.
 	if old != nil && !metav1.HasAnnotation(controlPlane.ObjectMeta, contract.KonnectivityDefaultAnnotation) {
@@ -122,7 +126,7 @@ func (ControlPlane) ValidateUpdate(
 	previous, current := before.Spec.K0sConfigSpec, after.Spec.K0sConfigSpec
 	sameDocument := string(previous.K0s.Raw) == string(current.K0s.Raw) &&
 		previous.KineDataSourceSecret == current.KineDataSourceSecret
-	sameVersion := before.DesiredVersion() == after.DesiredVersion()
+	sameVersion := before.Spec.Version == after.Spec.Version
 	otherErrs := validateMetadata(metadataOf(before.Spec), metadataOf(after.Spec))
 	otherErrs = append(otherErrs, validateInstall(before.Spec, after.Spec)...)
 	otherErrs = append(otherErrs, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, current)...)
@@ -201,7 +205,7 @@ func documentPath() *field.Path { return field.NewPath("spec", "k0sConfigSpec", 
 // parseSpec parses and validates the version and the k0s configuration. The controller later validates the
 // configuration against the Cluster's endpoint and CIDRs.
 func parseSpec(controlPlane *controlplanev1.K0sControlPlane) (parsedSpec, field.ErrorList) {
-	version, err := k0sversion.Parse(controlPlane.DesiredVersion())
+	version, err := k0sversion.Parse(controlPlane.Spec.Version)
 	if err != nil {
 		return parsedSpec{}, field.ErrorList{
 			field.Invalid(field.NewPath("spec", "version"), controlPlane.Spec.Version, err.Error()),

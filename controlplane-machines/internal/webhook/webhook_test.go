@@ -34,12 +34,14 @@ func TestDefault(t *testing.T) {
 		"1.36.3+k0s.2":  "v1.36.3+k0s.2",
 		"v1.36.3+k0s.2": "v1.36.3+k0s.2",
 		"latest":        "vlatest", // The schema rejects it later.
+		"":              "",
 	} {
 		c := controlPlane(version, "", 1)
 		others := c.DeepCopy()
 		require.NoError(t, webhook.ControlPlane{}.Default(t.Context(), c))
-		assert.Equal(t, want, c.DesiredVersion())
-		assert.Empty(t, cmp.Diff(others.Spec, c.Spec), "the spec is not rewritten")
+		assert.Equal(t, want, c.Spec.Version)
+		others.Spec.Version = want
+		assert.Empty(t, cmp.Diff(others.Spec, c.Spec), "no other field is defaulted")
 	}
 }
 

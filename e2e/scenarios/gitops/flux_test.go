@@ -82,8 +82,12 @@ func (s *scenario) run(t *testing.T) {
 
 func (s *scenario) unchangedCommit(t *testing.T) {
 	before := s.cluster.WaitForNoWrites(t, 40*time.Second, availableTimeout).Versions()
-	for range 5 {
-		applied := s.sync(t, s.cluster.Manifests(t), background)
+	commit := s.cluster.Manifests(t)
+	// The webhook adds the missing prefix, which must not count as drift.
+	version := lab.Kubectl(t, "get", s.kind, s.cluster.Name, "-o=jsonpath={.spec.version}")
+	defaulted := s.cluster.Manifests(t, framework.Patch(s.kind, `{spec: {version: `+version[1:]+`}}`))
+	for _, manifests := range []string{commit, commit, defaulted, defaulted, commit} {
+		applied := s.sync(t, manifests, background)
 		require.NotEmpty(t, applied.Entries)
 		for _, entry := range applied.Entries {
 			assert.Equal(t, ssa.UnchangedAction, entry.Action, entry.Subject)
