@@ -85,10 +85,12 @@ func start(ctx context.Context) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	if !attachOnly() {
-		if err := lab.Up(ctx); err != nil {
-			return nil, err
-		}
+	prepare := lab.Up
+	if attachOnly() {
+		prepare = lab.Attach
+	}
+	if err := prepare(ctx); err != nil {
+		return nil, err
 	}
 	return attach(lab)
 }

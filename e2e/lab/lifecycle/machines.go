@@ -20,6 +20,21 @@ import (
 
 // prepareMachines selects the k0s binaries and builds the root file system and images for machines.
 func (l *Lab) prepareMachines(ctx context.Context) (string, error) {
+	root, err := l.packageK0s(ctx)
+	if err != nil {
+		return "", err
+	}
+	return l.k0s.Origin, machines.Prepare(ctx, l.Paths, root, append([]k0s.Binary{l.k0s}, l.upgrades...))
+}
+
+// Attach is the alternative to Up for a lab that is running and must not be changed. It only selects the k0s binaries.
+func (l *Lab) Attach(ctx context.Context) error {
+	_, err := l.packageK0s(ctx)
+	return err
+}
+
+// packageK0s selects the k0s binaries and embeds their components. It returns the root file system for machines.
+func (l *Lab) packageK0s(ctx context.Context) (string, error) {
 	binary, err := k0s.Find(ctx, l.Paths)
 	if err != nil {
 		return "", err
@@ -43,10 +58,10 @@ func (l *Lab) prepareMachines(ctx context.Context) (string, error) {
 		}
 	}
 	l.k0s, l.upgrades = binaries[0], binaries[1:]
-	return l.k0s.Origin, machines.Prepare(ctx, l.Paths, root, binaries)
+	return root, nil
 }
 
-// K0s returns the k0s binary that the lab uses, or the zero value before Up is called.
+// K0s returns the k0s binary that the lab uses, or the zero value before Up or Attach is called.
 func (l *Lab) K0s() k0s.Binary { return l.k0s }
 
 func (l *Lab) startAgent(ctx context.Context) (string, error) {
