@@ -100,7 +100,9 @@ func hostedRules() []rule {
 		{KindSandbox, []string{
 			"read-only root file system", "no new privileges", "writable /var/lib/k0s", "writable /run", "writable /tmp",
 		}, CaseControllerRuns},
-		{KindComponent, []string{"autopilot", "control-api", "update-prober", "coredns", "metrics-server"}, CaseDisabled},
+		{KindComponent, []string{
+			"autopilot", "control-api", "update-prober", "coredns", "metrics-server", "helm",
+		}, CaseDisabled},
 		{
 			KindKey,
 			[]string{
@@ -114,6 +116,7 @@ func hostedRules() []rule {
 				"network.podCIDR",
 				"network.provider",
 				"network.serviceCIDR",
+				"scheduler.extraArgs",
 				"storage.type",
 				"storage.etcd.externalCluster.*",
 			},

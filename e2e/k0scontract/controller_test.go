@@ -53,7 +53,9 @@ func TestController(t *testing.T) {
 				{CaseClusterWide, c.caseClusterWide},
 				{CaseRestartRenews, c.caseRestartRenews},
 			} {
-				runCase(t, test.name, test.run)
+				if test.name != CaseClusterWide || c.dynamicConfig() {
+					runCase(t, test.name, test.run)
+				}
 			}
 		})
 	}
@@ -73,11 +75,10 @@ func (c *controlPlane) caseControllerRuns(t *testing.T) {
 			assert.Contains(t, apiServer, "--v="+level+"\n", "--logging")
 		}
 	}
-	_, err := c.dynamic(t).Resource(clusterConfigs).Namespace("kube-system").List(t.Context(), metav1.ListOptions{})
-	for begin := time.Now(); err != nil && time.Since(begin) < waitTimeout; time.Sleep(time.Second) {
-		_, err = c.dynamic(t).Resource(clusterConfigs).Namespace("kube-system").List(t.Context(), metav1.ListOptions{})
-	}
-	require.NoError(t, err, "--enable-dynamic-config serves ClusterConfigs")
+	require.Eventually(t, func() bool {
+		_, err := c.dynamic(t).Resource(clusterConfigs).Namespace("kube-system").List(t.Context(), metav1.ListOptions{})
+		return err == nil && c.dynamicConfig() || apierrors.IsNotFound(err) && !c.dynamicConfig()
+	}, waitTimeout, time.Second, "ClusterConfigs must be served if and only if --enable-dynamic-config is set")
 	output, err := c.command(t.Context(), "k0s", "status", "-o", "json").Output()
 	require.NoError(t, err)
 	var status struct{ Role, Version string }
@@ -128,6 +129,11 @@ func (c *controlPlane) caseConfigTakesEffect(t *testing.T) {
 				"--cluster-cidr="+spec.Network.PodCIDR+"\n",
 			)
 		}, waitTimeout, time.Second, "podCIDR")
+	}
+	for flag, value := range spec.Scheduler.ExtraArgs {
+		require.Eventually(t, func() bool {
+			return strings.Contains(c.commandLine(t.Context(), "kube-scheduler"), "--"+flag+"="+value+"\n")
+		}, waitTimeout, time.Second, "scheduler.extraArgs")
 	}
 	server := c.certificate(t, "server.crt")
 	names := append(slices.Clone(server.DNSNames), ipSANs(server)...)
@@ -199,6 +205,9 @@ func (c *controlPlane) caseDisabled(t *testing.T) {
 				assert.True(t, apierrors.IsNotFound(err), component)
 			case "autopilot":
 				_, err := kube.Discovery().ServerResourcesForGroupVersion("autopilot.k0sproject.io/v1beta2")
+				assert.True(t, apierrors.IsNotFound(err), component)
+			case "helm":
+				_, err := kube.Discovery().ServerResourcesForGroupVersion("helm.k0sproject.io/v1beta1")
 				assert.True(t, apierrors.IsNotFound(err), component)
 			case "update-prober":
 				assert.NotContains(t, string(readFile(t, c.k0s.output.Name())), "starting UpdateProber")

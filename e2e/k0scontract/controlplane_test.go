@@ -48,6 +48,9 @@ type nodeConfig struct {
 			Provider      string `json:"provider"`
 			ServiceCIDR   string `json:"serviceCIDR"`
 		} `json:"network"`
+		Scheduler struct {
+			ExtraArgs map[string]string `json:"extraArgs"`
+		} `json:"scheduler"`
 		Storage struct {
 			Type string `json:"type"`
 			Kine struct {
@@ -102,6 +105,11 @@ func prepareControlPlane(t *testing.T, hosted *Hosted) *controlPlane {
 	c.copyFiles(t)
 	c.configureAdminTLS(t, issuer)
 	return c
+}
+
+// dynamicConfig is false if k0s takes the cluster-wide configuration from its file.
+func (c *controlPlane) dynamicConfig() bool {
+	return slices.Contains(c.hosted.Arguments(), "--enable-dynamic-config")
 }
 
 // hosts returns /etc/hosts entries for the host names in the golden configuration.

@@ -96,6 +96,7 @@ func newFixture(t *testing.T) *fixture {
 	t.Helper()
 	clock := testenv.Clock()
 	w := &fixture{T: t, cluster: testenv.Cluster(env.Namespace(t), func(cluster *clusterv1.Cluster) {
+		cluster.Finalizers = []string{clusterv1.ClusterFinalizer}
 		cluster.Spec.ClusterNetwork.Pods.CIDRBlocks = []string{"10.10.0.0/16"}
 		cluster.Spec.ControlPlaneRef = clusterv1.ContractVersionedObjectReference{
 			APIGroup: controlplanev1.GroupVersion.Group, Kind: "K0smotronControlPlane", Name: testenv.ClusterName,
@@ -194,6 +195,7 @@ func (w *fixture) deleteControlPlane() {
 	controlPlane := &controlplanev1.K0smotronControlPlane{
 		ObjectMeta: metav1.ObjectMeta{Namespace: w.cluster.Namespace, Name: w.cluster.Name},
 	}
+	require.NoError(w.T, env.Client.Delete(w.Context(), w.cluster))
 	require.NoError(w.T, env.Client.Delete(w.Context(), controlPlane))
 	w.reconcile()
 	env.Get(w.T, controlPlane)

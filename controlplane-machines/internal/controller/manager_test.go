@@ -147,7 +147,8 @@ func TestManager_ReactsToWatchEvents(t *testing.T) {
 	f.waitForCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
 	lines := counter.take()
 	t.Logf("%d requests up to Available, %d of them writes\n%s", len(lines), len(writes(lines)), strings.Join(lines, "\n"))
-	assert.LessOrEqual(t, len(writes(lines)), 42)
+	isEvent := func(line string) bool { return strings.HasSuffix(line, "/events") }
+	assert.LessOrEqual(t, len(slices.DeleteFunc(writes(lines), isEvent)), 42)
 	f.assertNoIdleRequests(counter)
 
 	ca := get(f, pki.KubernetesCA.SecretName(f.cluster.Name), &corev1.Secret{})

@@ -139,7 +139,7 @@ func (s *scenario) renameAndRevert(t *testing.T) {
 	s.verify(t, s.cluster.Name)
 }
 
-// pruneEverything removes the cluster from Git. Flux deletes all of its objects at once.
+// pruneEverything removes the cluster from Git. Flux deletes all of its objects in one reconciliation.
 func (s *scenario) pruneEverything(t *testing.T) {
 	s.sync(t, "", background)
 	framework.Eventually(t, availableTimeout, func() error {

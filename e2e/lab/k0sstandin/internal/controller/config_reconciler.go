@@ -51,7 +51,12 @@ func (c *Controller) runConfigReconciler(ctx, processCtx context.Context, isLead
 		running: map[string]*process.Process{}, args: map[string][]string{},
 	}
 	if !c.DynamicConfig {
-		r.retry(ctx, func() error { return r.reconcile(ctx, processCtx, c.Config.Spec) })
+		reconcile := func() error { return r.reconcile(ctx, processCtx, c.Config.Spec) }
+		r.retry(ctx, reconcile)
+		for ctx.Err() == nil && !isLeader() {
+			r.pause(ctx)
+		}
+		r.retry(ctx, reconcile) // Only the leader applies the add-ons.
 		return nil
 	}
 	r.retry(ctx, func() error { return r.ensureConfigObject(ctx) })
