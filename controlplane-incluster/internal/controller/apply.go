@@ -14,6 +14,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/sets"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/controller/controllerutil"
 
@@ -63,15 +64,20 @@ func (r *Reconciler) apply(
 		copies: map[client.Object]client.Object{s.ControlPlane: controlPlane},
 	}
 	e.writer = r.Applier.WithLive(r.Live).WithObserver(e.onChange)
+	skipped := sets.KeySet(p.Failed)
 	for _, step := range p.Steps {
-		if p.Failed[step.Condition] != nil {
+		if skipped.Has(step.Condition) {
 			continue
 		}
-		if err := e.executeStep(ctx, step); err != nil {
-			if step.Condition == plan.Required || errors.Is(err, apply.ErrExists) {
-				return err
-			}
+		switch err := e.executeStep(ctx, step); {
+		case err == nil:
+		case step.Condition == plan.Required || errors.Is(err, apply.ErrExists):
+			return err
+		case step.Independent:
 			p.Failed[step.Condition] = err
+		default:
+			p.Failed[step.Condition] = err
+			skipped.Insert(step.Condition)
 		}
 	}
 	if len(p.Failed) == 0 && e.reconcileAgain {

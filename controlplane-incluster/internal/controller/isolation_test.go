@@ -7,6 +7,7 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
@@ -61,4 +62,30 @@ func TestIsolation_StrictCanBeEnabledAndReverted(t *testing.T) {
 	f.reconcile()
 	assert.Contains(t, string(f.revision().Data["k0s.yaml"]), "kubeProxy", "k0s must not create a default ClusterConfig")
 	assert.NotContains(t, string(f.revision().Data["egress.conf"]), "name: controlplane")
+}
+
+func TestIsolation_RejectedPolicyBlocksOnlyStrictStartup(t *testing.T) {
+	t.Parallel()
+	start := func(mode controlplanev1.IsolationMode) *fixture {
+		f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Isolation.Mode = mode })
+		env.Create(t, &networkingv1.NetworkPolicy{
+			ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: "tiger-isolation-k0s"},
+		})
+		_, _ = f.tryReconcile()
+		f.assignAddress()
+		_, _ = f.tryReconcile()
+		return f
+	}
+	strict := start(controlplanev1.IsolationStrict)
+	deployments := &appsv1.DeploymentList{}
+	require.NoError(t, env.Client.List(t.Context(), deployments, inNamespace(strict)))
+	assert.Empty(t, deployments.Items)
+	assert.Contains(t, strict.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message,
+		"tiger-isolation-k0s")
+
+	f := start(controlplanev1.IsolationIngress)
+	get(f, "tiger-controlplane", &appsv1.Deployment{})
+	get(f, "tiger-isolation-etcd", &networkingv1.NetworkPolicy{}) // A later step of the same condition.
+	assert.Contains(t, f.condition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
+		"tiger-isolation-k0s")
 }

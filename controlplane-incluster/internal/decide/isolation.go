@@ -11,12 +11,17 @@ import (
 )
 
 // planNetworkPolicies must precede the steps that create pods, so that new pods start with their policy in place.
+// A rejected policy keeps k0s from starting in Strict mode. It never blocks the maintenance of running pods.
 func planNetworkPolicies(s *state.State, p *plan.Plan) {
 	const condition = controlplanev1.ConfigurationAppliedCondition
 	policies := desired.NetworkPolicies(s.Names(), s.ControlPlane.Spec.Isolation, s.DesiredService(), s.Provider)
 	for _, policy := range policies {
 		desired.AllowMetrics(policy, s.ControlPlane.Spec.Monitoring)
-		p.Apply(condition, policy)
+		step := plan.Step{Condition: condition, Independent: true, Actions: []plan.Action{plan.Apply{Object: policy}}}
+		if s.ControlPlane.Spec.Isolation.Mode == controlplanev1.IsolationStrict && s.K0s.Deployment == nil {
+			step.Condition, step.Independent = componentsHealthy, false
+		}
+		p.Steps = append(p.Steps, step)
 	}
 	if len(policies) == 0 {
 		for i := range s.NetworkPolicies {

@@ -32,6 +32,8 @@ type Constraints struct {
 	Values map[string]string `json:"values"`
 	// Minors are the Kubernetes minor versions that last served the data.
 	Minors []int `json:"minors,omitempty"`
+	// KubeconfigGeneration must not decrease, because revoked kubeconfigs would become valid again.
+	KubeconfigGeneration int32 `json:"kubeconfigGeneration,omitempty"`
 }
 
 // These fields may change while spec.externalAddress is set.
@@ -61,7 +63,7 @@ func ConstraintsOf(controlPlane *controlplanev1.K0smotronControlPlane) Constrain
 			values["spec.k0sConfig.spec.network."+setting.key] = networkValue(config, setting)
 		}
 	}
-	return Constraints{ControlPlane: controlPlane.UID, Values: values}
+	return Constraints{ControlPlane: controlPlane.UID, Values: values, KubeconfigGeneration: spec.KubeconfigGeneration}
 }
 
 // RecordedConstraints returns the constraints in an identity Secret, or the zero value if secret is nil or has none.
@@ -96,6 +98,10 @@ func (c Constraints) Check(controlPlane *controlplanev1.K0smotronControlPlane, p
 		if value, recorded := c.Values[path]; recorded && value != requested[path] {
 			problems = append(problems, fmt.Sprintf("%s is %q but must be %q", path, requested[path], value))
 		}
+	}
+	if generation := max(1, spec.KubeconfigGeneration); generation < c.KubeconfigGeneration {
+		problems = append(problems,
+			fmt.Sprintf("spec.kubeconfigGeneration is %d but must be at least %d", generation, c.KubeconfigGeneration))
 	}
 	if err := c.CheckVersion(spec.Version); err != nil {
 		problems = append(problems, err.Error())

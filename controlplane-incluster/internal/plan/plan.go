@@ -60,6 +60,8 @@ type Step struct {
 	Condition string
 	Event     Event
 	Actions   []Action
+	// Independent means that a failure is reported, but does not skip the remaining steps of the condition.
+	Independent bool
 }
 
 // New returns an empty plan.

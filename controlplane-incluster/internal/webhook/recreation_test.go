@@ -28,7 +28,9 @@ func TestCreate_RejectsSpecThatConflictsWithExistingData(t *testing.T) {
 		desired.Identity{},
 		"",
 	)
-	constraints := desired.ConstraintsOf(&controlplanev1.K0smotronControlPlane{})
+	constraints := desired.ConstraintsOf(&controlplanev1.K0smotronControlPlane{
+		Spec: controlplanev1.K0smotronControlPlaneSpec{KubeconfigGeneration: 2},
+	})
 	constraints.Minors = []int{36}
 	constraints.Record(secret)
 	env.Create(t, cluster, secret)
@@ -41,7 +43,8 @@ func TestCreate_RejectsSpecThatConflictsWithExistingData(t *testing.T) {
 		assert.ErrorContains(c, recreate("version: v1.35.5"), "must be v1.36")
 	}, 30*time.Second, 100*time.Millisecond)
 	assert.ErrorContains(t, recreate(minimal+"service: {type: NodePort}"), `must be "ClusterIP"`)
-	assert.NoError(t, recreate(minimal+"replicas: 3"))
+	assert.ErrorContains(t, recreate(minimal), "spec.kubeconfigGeneration is 1 but must be at least 2")
+	assert.NoError(t, recreate(minimal+"replicas: 3\nkubeconfigGeneration: 2"))
 }
 
 func TestReplace_KeepsEndpointAndManifestValues(t *testing.T) {
