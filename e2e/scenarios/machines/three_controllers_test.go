@@ -44,7 +44,7 @@ func TestThreeControllers(t *testing.T) {
 	cluster.Step(t, "PowerOffDuringLeave", powerOffDuringLeave)
 }
 
-// moveCluster checks that clusterctl move does not interrupt clients.
+// moveCluster checks that clients can keep writing during clusterctl move.
 func moveCluster(t *testing.T, cluster framework.Cluster) {
 	framework.SkipIfCoreOnly(t)
 	outage := whileWriting(t, cluster, func() {
@@ -52,7 +52,7 @@ func moveCluster(t *testing.T, cluster framework.Cluster) {
 		cluster.WaitForAvailable(t, 3*time.Minute)
 		cluster.WaitForStable(t, 3, 3*time.Minute)
 	})
-	assert.LessOrEqual(t, outage, time.Second, "longest write outage")
+	assert.LessOrEqual(t, outage, maxWriteOutage, "longest write outage")
 }
 
 // processIDs returns the PIDs of the Kubernetes components by Machine name.
