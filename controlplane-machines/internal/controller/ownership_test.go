@@ -101,6 +101,29 @@ func TestReconcile_IncompatibleSuccessorReplacesNothing(t *testing.T) {
 	}
 }
 
+func TestReconcile_SurvivesForegroundDeletionOfSecrets(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t).settled()
+	keys, recovery := f.keys(), contract.RecoverySecretName(f.cluster.Name)
+	names := []string{recovery, pki.KubernetesCA.SecretName(f.cluster.Name)}
+	for _, name := range names {
+		require.NoError(t, env.Client.Delete(t.Context(), get(f, name, &corev1.Secret{}),
+			client.PropagationPolicy(metav1.DeletePropagationForeground)))
+	}
+	for _, name := range names { // Simulate a slow garbage collector.
+		f.steps(2)
+		require.Contains(t, get(f, recovery, &corev1.Secret{}).Finalizers, contract.RecoveryFinalizer)
+		secret := get(f, name, &corev1.Secret{})
+		secret.Finalizers = slices.DeleteFunc(secret.Finalizers, func(finalizer string) bool {
+			return finalizer == metav1.FinalizerDeleteDependents
+		})
+		require.NoError(t, env.Client.Update(t.Context(), secret))
+	}
+	f.steps(3)
+	assert.Equal(t, keys, f.keys())
+	assert.Nil(t, get(f, recovery, &corev1.Secret{}).DeletionTimestamp)
+}
+
 func TestReconcile_SurvivesDeletionOfAllChildren(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, replicas(3)).settled()

@@ -90,11 +90,31 @@ func (r *Reconciler) reconcileRecoverySecret(ctx context.Context, o *observation
 		return r.updateRecoverySecret(ctx, o, secret)
 	}
 	if live != nil {
-		if err := r.Applier.RemoveFinalizer(ctx, live, contract.RecoveryFinalizer); err != nil {
+		if err := r.releaseRecoverySecret(ctx, o); err != nil {
 			return err
 		}
 	}
 	return r.createRecoverySecret(ctx, o, secret)
+}
+
+// releaseRecoverySecret completes the deletion of the recovery Secret. It returns an error unless the Secret can be
+// recreated immediately and every key pair has another copy. In a foreground deletion, neither is true at first.
+func (r *Reconciler) releaseRecoverySecret(ctx context.Context, o *observation) error {
+	recovery := o.ownership.Recovery
+	if len(recovery.Finalizers) > 1 {
+		return fmt.Errorf("waiting for the other finalizers of the deleted Secret %s", recovery.Name)
+	}
+	for _, purpose := range o.purposes() {
+		key, secret := o.objectKey(purpose.SecretName(o.Cluster.Name)), &corev1.Secret{}
+		exists, err := lookup(ctx, r.Live, key, secret)
+		if err != nil {
+			return err
+		}
+		if !exists || !secret.DeletionTimestamp.IsZero() {
+			return fmt.Errorf("waiting to restore the deleted Secret %s from Secret %s", key.Name, recovery.Name)
+		}
+	}
+	return r.Applier.RemoveFinalizer(ctx, recovery, contract.RecoveryFinalizer)
 }
 
 func (r *Reconciler) createRecoverySecret(ctx context.Context, o *observation, secret *corev1.Secret) error {

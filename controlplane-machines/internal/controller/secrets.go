@@ -108,8 +108,8 @@ func (r *Reconciler) verifyKeys(ctx context.Context, o *observation) error {
 				Key:     pki.PrivateKeyKey,
 				Problem: "differs from the key that the cluster was initialized with",
 				Fix: "stop the tool that updates the Secret, such as a cert-manager Certificate with key rotation, and " +
-					"restore the Secret from a backup, or delete it if Secret " + contract.RecoverySecretName(o.Cluster.Name) +
-					" exists",
+					"restore the Secret from a backup; or, if Secret " + contract.RecoverySecretName(o.Cluster.Name) +
+					" exists, save a copy of the changed Secret and delete it",
 			})
 		}
 		keys = append(keys, key)

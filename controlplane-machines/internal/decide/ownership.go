@@ -99,6 +99,6 @@ func authorizeCopy(o state.Ownership) Authority {
 			"deleting the copied objects could destroy the original's servers. To remove the copy, see " + docs.MachinesCopied}
 	default:
 		return Authority{Standby, controlplanev1.CopiedReason, message + "To create a new cluster from an exported " +
-			"manifest, remove its k0smotron.io annotations; see " + docs.MachinesCopied}
+			"manifest, remove its endpoint and k0smotron.io annotations before you apply it; see " + docs.MachinesCopied}
 	}
 }
