@@ -57,6 +57,7 @@ func (f *faultFixture) faults(t *testing.T) []fault {
 		f.addressTaken(t),
 		f.imageGone(t),
 		f.claimDeleted(t),
+		f.claimAndPodDeleted(t),
 	}
 }
 
@@ -127,6 +128,18 @@ func (f *faultFixture) claimDeleted(t *testing.T) fault {
 		want: "is being deleted", fixName: "rebind the volume as documented",
 		fix: func(t *testing.T) { f.runRunbook(t, "etcd PVC deleted") },
 	}
+}
+
+// claimAndPodDeleted also deletes the pod, so that the StatefulSet creates a new PVC as soon as the old one is gone.
+func (f *faultFixture) claimAndPodDeleted(t *testing.T) fault {
+	t.Helper()
+	result := f.claimDeleted(t)
+	deleteClaim := result.inject
+	result.name, result.inject = "etcd PVC and pod deleted", func(t *testing.T) {
+		deleteClaim(t)
+		lab.Kubectl(t, "delete", "pod", f.Name+"-etcd-0")
+	}
+	return result
 }
 
 // runRunbook runs the commands under a heading of the troubleshooting page.
