@@ -204,6 +204,9 @@ func (w *fixture) deleteControlPlane() {
 		w.reconcile()
 		err := env.Client.Get(w.Context(), client.ObjectKeyFromObject(controlPlane), controlPlane)
 		if apierrors.IsNotFound(err) {
+			env.Get(w.T, w.cluster)
+			w.cluster.Finalizers = nil
+			require.NoError(w.T, env.Client.Update(w.Context(), w.cluster))
 			return
 		}
 		require.NoError(w.T, err)
