@@ -14,6 +14,9 @@ import (
 // Chart values that add objects for the Prometheus Operator.
 const podMonitorValue, prometheusRuleValue = "podMonitor", "prometheusRule"
 
+// componentPodMonitorValue is separate from podMonitorValue because tenants control the pods that it scrapes.
+const componentPodMonitorValue = "componentPodMonitor"
+
 // metricsReader is the identity with which Prometheus scrapes a manager. A PodMonitor can only read a token from a Secret.
 const metricsReader = `---
 apiVersion: v1
@@ -76,7 +79,7 @@ func (c Chart) addMonitoring(p Provider) error {
 	}
 	if p.Product == monitoring.Hosted {
 		objects = append(objects,
-			operatorObject{podMonitorValue, "PodMonitor", monitoring.Components, monitoring.ComponentMonitor()})
+			operatorObject{componentPodMonitorValue, "PodMonitor", monitoring.Components, monitoring.ComponentMonitor()})
 	}
 	byValue := map[string]string{podMonitorValue: strings.ReplaceAll(metricsReader, "NAME", reader)}
 	for _, o := range objects {

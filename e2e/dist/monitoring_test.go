@@ -17,9 +17,17 @@ func TestHelm_RendersMonitoring(t *testing.T) {
 	t.Parallel()
 	eachProvider(t, func(t *testing.T, p dist.Provider, manifests dist.Manifests) {
 		t.Helper()
-		rendered, message, err := helm(t, "template", "release", chartArchive(t, p, manifests), "--set",
-			"namespace=custom,podMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.labels.release=main")
+		args := []string{
+			"template", "release", chartArchive(t, p, manifests), "--set",
+			"namespace=custom,podMonitor.enabled=true,prometheusRule.enabled=true,prometheusRule.labels.release=main",
+		}
+		rendered, message, err := helm(t, args...)
 		require.NoError(t, err, message)
+		assert.NotContains(t, string(rendered), "name: "+monitoring.Components, "scraping tenants must be a separate option")
+		if p.Product == monitoring.Hosted {
+			rendered, message, err = helm(t, append(args, "--set=componentPodMonitor.enabled=true")...)
+			require.NoError(t, err, message)
+		}
 		objects, err := dist.Parse(rendered)
 		require.NoError(t, err)
 		assert.Equal(t, map[string]string{"release": "main"}, find(t, objects, "PrometheusRule").GetLabels())

@@ -9,6 +9,8 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+
+	"github.com/k0smotron/k0smotron/e2e/monitoring"
 )
 
 // A chart has the value unsafePatchesValue only if its manager has the flag.
@@ -72,6 +74,9 @@ func newValues(p Provider, manifests Manifests) (map[string]any, error) {
 	if args, _ := manager["args"].([]any); slices.Contains(args, any(unsafePatchesFlag+"false")) {
 		values[unsafePatchesValue] = false
 	}
+	if p.Product == monitoring.Hosted {
+		values[componentPodMonitorValue] = monitoringDefaults()
+	}
 	pod := podSpecOf(manifests.Objects)
 	for name, value := range podValues() {
 		values[name] = value.empty
@@ -118,6 +123,9 @@ func valuesSchema(values map[string]any) ([]byte, error) {
 	if _, found := values[unsafePatchesValue]; found {
 		properties[unsafePatchesValue] = described(
 			"Allows host access, ServiceAccount tokens and externalIPs in control planes.", ofType("boolean"))
+	}
+	if _, found := values[componentPodMonitorValue]; found {
+		properties[componentPodMonitorValue] = monitoringSchema("Scrapes the hosted control planes in all namespaces.")
 	}
 	schema := object(properties)
 	schema["$schema"] = "http://json-schema.org/draft-07/schema#"

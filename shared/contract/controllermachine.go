@@ -53,7 +53,7 @@ const (
 	// TLS server responds at its endpoint.
 	IgnoreEndpointConflictAnnotation = "k0smotron.io/ignore-endpoint-conflict"
 	// RecoveryFinalizer keeps the recovery Secret of a Cluster until the CAs in it are no longer needed.
-	RecoveryFinalizer = "k0smotron.io/recovery" //nolint:gosec // This is not a credential.
+	RecoveryFinalizer = "k0smotron.io/recovery"
 	// ReplacementsAnnotation on a Machine that replaces a failed Machine is the number of consecutive replacements.
 	ReplacementsAnnotation = "k0smotron.io/replacements"
 	// JoinRevokedAnnotation is set on a Machine that is deleted before it has joined etcd. Its value is the time at which
@@ -86,7 +86,7 @@ const (
 func InitLockName(cluster string) string { return cluster + suffixInitLock }
 
 // RecoverySecretType distinguishes the recovery Secret from an unrelated Secret with the same name.
-const RecoverySecretType corev1.SecretType = "k0smotron.io/recovery"
+const RecoverySecretType corev1.SecretType = "k0smotron.io/recovery" //nolint:gosec // This is not a credential.
 
 // RecoverySecretName returns the name of the Secret that contains a copy of the CAs and the identity of a cluster on
 // Machines.

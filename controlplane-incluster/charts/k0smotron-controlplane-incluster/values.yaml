@@ -2,6 +2,9 @@
 # Generated from config/default by `make chart`. Do not edit.
 affinity: {}
 allowUnsafePatches: false
+componentPodMonitor:
+  enabled: false
+  labels: {}
 extraArgs: []
 image:
   repository: ghcr.io/k0smotron/k0smotron-controlplane-incluster

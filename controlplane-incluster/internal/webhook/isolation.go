@@ -17,7 +17,7 @@ func validateIsolation(settings controlplanev1.ControlPlaneSettings) field.Error
 	external := settings.Storage.Type != "" && settings.Storage.Type != controlplanev1.StorageTypeEtcd
 	if desired.IsStrict(settings) && external && len(rules) == 0 {
 		return field.ErrorList{
-			field.Required(path, "the mode Strict would block the connection to the datastore; add its address"),
+			field.Required(path, "Strict mode would block the connection to the datastore; add its address"),
 		}
 	}
 	var errs field.ErrorList

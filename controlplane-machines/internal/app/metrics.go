@@ -42,9 +42,19 @@ func (m metricsSource) Collect(ctx context.Context, scrape metrics.Scrape) error
 		return metrics.Summary{
 			Version: c.Status.Version, DesiredVersion: c.Spec.Version, Etcd: votes[client.ObjectKeyFromObject(cluster)],
 			Desired: c.Spec.Replicas, Ready: c.Status.ReadyReplicas, UpToDate: c.Status.UpToDateReplicas,
+			Stopped: stoppedState(c),
 		}
 	}
 	return m.Export(ctx, scrape, summarize)
+}
+
+// stoppedState keeps a copy, which never starts, from raising alerts.
+func stoppedState(controlPlane *controlplanev1.K0sControlPlane) string {
+	available := conditions.Get(controlPlane, controlplanev1.AvailableCondition)
+	if available != nil && available.Reason == controlplanev1.CopiedReason {
+		return available.Reason
+	}
+	return ""
 }
 
 // etcdVotes counts the Machines that have joined etcd and have not left it, by Cluster.

@@ -44,4 +44,11 @@ func TestMetrics_CountVotingMembers(t *testing.T) {
 	samples := scrape.Samples(t, metrics.NewCollector(t.Context(), "v1", newMetricsSource(cache.Build(), "")))
 	assert.Contains(t, samples, `etcd_members{cluster_name="tiger",namespace="zoo"} 3`)
 	testenv.Golden(t, "testdata/metrics.txt", []byte(samples))
+
+	controlPlane.Status.Conditions = []metav1.Condition{
+		{Type: controlplanev1.AvailableCondition, Status: metav1.ConditionFalse, Reason: controlplanev1.CopiedReason},
+	}
+	cache = fake.NewClientBuilder().WithScheme(provider.Scheme).WithObjects(cluster, controlPlane)
+	samples = scrape.Samples(t, metrics.NewCollector(t.Context(), "v1", newMetricsSource(cache.Build(), "")))
+	assert.Contains(t, samples, `state="Copied"} 1`)
 }

@@ -196,7 +196,11 @@ func (p prometheus) stoppedEtcd(t *testing.T, cluster framework.Cluster) {
 	// cause applies, so require that too, after quorum has been lost for the shortened duration.
 	p.waitFor(t, of(cluster, "k0smotron_controlplane_etcd_healthy_members")+" < 2", 1)
 	time.Sleep(30 * time.Second)
-	p.waitFor(t, firing(cluster, "ControlPlaneUnavailable")+` and ignoring (alertstate, shortened) ALERTS{shortened=""}`, 1)
+	p.waitFor(
+		t,
+		firing(cluster, "ControlPlaneUnavailable")+` and ignoring (alertstate, shortened) ALERTS{shortened=""}`,
+		1,
+	)
 	lab.Kubectl(t, "delete", "pod", pods[0], pods[1], "--wait=false")
 }
 
