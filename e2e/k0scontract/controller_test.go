@@ -79,8 +79,12 @@ func (c *controlPlane) caseControllerRuns(t *testing.T) {
 		_, err := c.dynamic(t).Resource(clusterConfigs).Namespace("kube-system").List(t.Context(), metav1.ListOptions{})
 		return err == nil && c.dynamicConfig() || apierrors.IsNotFound(err) && !c.dynamicConfig()
 	}, waitTimeout, time.Second, "ClusterConfigs must be served if and only if --enable-dynamic-config is set")
-	output, err := c.command(t.Context(), "k0s", "status", "-o", "json").Output()
-	require.NoError(t, err)
+	var output []byte
+	require.Eventually(t, func() bool { // The status socket can appear after the API server is ready.
+		var err error
+		output, err = c.command(t.Context(), "k0s", "status", "-o", "json").Output()
+		return err == nil
+	}, waitTimeout, time.Second, "k0s status")
 	var status struct{ Role, Version string }
 	require.NoError(t, json.Unmarshal(output, &status))
 	assert.Equal(t, "controller", status.Role)
