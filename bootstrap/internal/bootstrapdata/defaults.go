@@ -10,8 +10,6 @@ import (
 
 // Default locations. In URLs, {version} and {arch} are replaced as in spec.downloadURL.
 const (
-	// ReleaseURL is the URL of the official k0s binary.
-	ReleaseURL = "https://github.com/k0sproject/k0s/releases/download/{version}/k0s-{version}-{arch}"
 	// ChecksumsURL is the URL of the SHA-256 checksums of an official release.
 	ChecksumsURL = "https://github.com/k0sproject/k0s/releases/download/{version}/sha256sums.txt"
 	// DefaultWorkingDir is the default of spec.workingDir.

@@ -43,7 +43,7 @@ func bundleFile(bundles []bootstrapv1.ImageBundle, version k0sversion.Version) F
 		if sum == "" {
 			sum = "-"
 		}
-		text.WriteString(sum + " " + withVersion(bundle.URL, version) + "\n")
+		text.WriteString(sum + " " + bootstrapv1.ExpandVersion(bundle.URL, version.Release()) + "\n")
 	}
 	return File{Path: bundlesPath, Content: []byte(text.String()), Permissions: secretMode}
 }

@@ -36,7 +36,7 @@ func specifiedVersion(
 }
 
 func noVersion(install bootstrapv1.InstallSpec) (k0sversion.Version, error) {
-	if IsPreInstalled(install) {
+	if install.IsPreInstalled() {
 		return k0sversion.Version{}, nil
 	}
 	return k0sversion.Version{}, errors.New(
