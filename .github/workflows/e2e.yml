@@ -16,6 +16,7 @@ jobs:
     timeout-minutes: 300
     env:
       K0S_NEXT: v1.36.3+k0s.1
+      K0S_PREVIOUS: v1.35.7+k0s.0
     steps:
     - uses: actions/checkout@v5
     - uses: actions/setup-go@v6
@@ -24,17 +25,21 @@ jobs:
       with:
         path: /root/.cache/k0smotron
         key: lab-${{ hashFiles('.github/tools/*/go.sum', 'e2e/lab/binaries/*/go.sum') }}
-    - name: Download a second k0s release for the upgrade tests
+    - name: Download the k0s releases for the upgrade tests
       working-directory: /tmp
       run: |
-        release=https://github.com/k0sproject/k0s/releases/download/${K0S_NEXT/+/%2B} binary=k0s-$K0S_NEXT-amd64
-        curl -fsSLO "$release/$binary" && curl -fsSL "$release/sha256sums.txt" | grep " \*\?$binary$" | sha256sum --check
-        chmod +x "$binary"
-        echo "K0S_NEXT_BINARY=/tmp/$binary" >>"$GITHUB_ENV"
+        for variable in K0S_NEXT K0S_PREVIOUS; do
+          version=${!variable}
+          release=https://github.com/k0sproject/k0s/releases/download/${version/+/%2B} binary=k0s-$version-amd64
+          curl -fsSLO "$release/$binary"
+          curl -fsSL "$release/sha256sums.txt" | grep " \*\?$binary$" | sha256sum --check
+          chmod +x "$binary"
+          echo "${variable}_BINARY=/tmp/$binary" >>"$GITHUB_ENV"
+        done
     - if: github.event_name != 'pull_request'
       run: sudo env PATH="$PATH" HOME=/root make demo demo-clean
     - run: >
-        sudo env PATH="$PATH" HOME=/root K0S_NEXT_BINARY="$K0S_NEXT_BINARY"
+        sudo env PATH="$PATH" HOME=/root K0S_NEXT_BINARY="$K0S_NEXT_BINARY" K0S_PREVIOUS_BINARY="$K0S_PREVIOUS_BINARY"
         make e2e ${{ github.event_name == 'pull_request' && 'CORE=1' || 'NO_TEST_CACHE=1 LONG=1 K0SMOTRON_JOIN_TIMEOUT=15m' }}
     - if: always()
       run: sudo env PATH="$PATH" HOME=/root make demo-clean

@@ -16,10 +16,8 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	"github.com/k0smotron/k0smotron/e2e/demo/progress"
-	"github.com/k0smotron/k0smotron/e2e/lab/download"
 	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
 	"github.com/k0smotron/k0smotron/e2e/lab/machine"
-	"github.com/k0smotron/k0smotron/e2e/lab/machines"
 )
 
 const controlPlaneKind = "K0sControlPlane"
@@ -30,21 +28,6 @@ func (l *Lab) RequireRealK0s(t *testing.T) {
 	if l.K0s().StandIn {
 		t.Skipf("skipped: the k0s stand-in supports only one controller; set %s to a real k0s binary", k0s.BinaryEnvVar)
 	}
-}
-
-// UpgradeTarget returns the version and checksum of the lab's second k0s release, or of the current release if there is
-// no second one.
-func (l *Lab) UpgradeTarget(t *testing.T) (version, sum string) {
-	t.Helper()
-	version, sum, err := machines.NextK0s(l.Paths)
-	require.NoError(t, err)
-	if version == "" {
-		t.Logf("%s provides no second k0s release; keeping the current version", k0s.NextBinaryEnvVar)
-		version = l.K0s().Version
-		sum, err = download.Sum(l.K0s().Path)
-		require.NoError(t, err)
-	}
-	return version, sum
 }
 
 // Controllers returns the control plane Machines.

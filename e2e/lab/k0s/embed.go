@@ -5,6 +5,7 @@ package k0s
 import (
 	"archive/zip"
 	"crypto/sha256"
+	"debug/elf"
 	"errors"
 	"fmt"
 	"io"
@@ -12,6 +13,7 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
+	"strings"
 
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
@@ -39,6 +41,13 @@ func Embed(binary Binary, payload map[string]string, dir string) (Binary, error)
 	if archive, err := zip.OpenReader(binary.Path); err == nil {
 		return binary, archive.Close()
 	}
+	if hasTrailingData(binary.Path) {
+		return binary, nil
+	}
+	if !strings.HasPrefix(binary.Version, layout.KubernetesVersion+"+") {
+		return Binary{}, fmt.Errorf("%s has no embedded components, and the lab can only add those of Kubernetes %s; "+
+			"use a complete k0s release", binary.Origin, layout.KubernetesVersion)
+	}
 	archive, err := cached(filepath.Join(dir, "payload"), slices.Sorted(maps.Values(payload)), func(w io.Writer) error {
 		return writeZip(w, payload)
 	})
@@ -52,6 +61,25 @@ func Embed(binary Binary, payload map[string]string, dir string) (Binary, error)
 		return Binary{}, fmt.Errorf("packaging %s: %w", binary.Path, err)
 	}
 	return Binary{Path: packaged, Version: binary.Version, Origin: binary.Origin + ", with embedded components"}, nil
+}
+
+// hasTrailingData reports whether an ELF executable is followed by a payload. Before 1.36, k0s appends its components
+// as gzip streams instead of a zip archive.
+func hasTrailingData(path string) bool {
+	executable, err := elf.Open(path)
+	if err != nil {
+		return false
+	}
+	defer executable.Close()
+	var end uint64
+	for _, section := range executable.Sections {
+		if section.Type != elf.SHT_NOBITS {
+			end = max(end, section.Offset+section.FileSize)
+		}
+	}
+	const maxHeaderSize = 1 << 20 // The section headers may follow the last section.
+	info, err := os.Stat(path)
+	return err == nil && uint64(info.Size()) > end+maxHeaderSize
 }
 
 // cached returns the only file in dir, and replaces it with the output of write if an input file has changed.

@@ -39,3 +39,20 @@ func TestEmbed_AppendsCurrentPayloadOnce(t *testing.T) {
 		assert.Equal(t, packaged, again, "a packaged binary must not be packaged again")
 	}
 }
+
+func TestEmbed_RequiresPayloadForOtherKubernetesVersion(t *testing.T) {
+	executable, err := os.ReadFile("/proc/self/exe")
+	if err != nil {
+		t.Skip("the test binary is not an ELF executable")
+	}
+	dir := t.TempDir()
+	binary := Binary{Path: filepath.Join(dir, "k0s"), Version: "v1.35.7+k0s.0"}
+	require.NoError(t, os.WriteFile(binary.Path, executable, 0o755))
+	_, err = Embed(binary, nil, dir)
+	require.ErrorContains(t, err, "has no embedded components")
+
+	require.NoError(t, os.Truncate(binary.Path, int64(len(executable))+2<<20))
+	packaged, err := Embed(binary, nil, dir)
+	require.NoError(t, err)
+	assert.Equal(t, binary, packaged)
+}

@@ -6,7 +6,6 @@ import (
 	"maps"
 	"os"
 	"slices"
-	"strings"
 
 	"github.com/k0smotron/k0smotron/e2e/image"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
@@ -71,11 +70,7 @@ func Image(p layout.Paths, binary Binary) image.Image {
 		}
 	}
 	return image.Image{
-		Name: ImageName + ":" + strings.ReplaceAll(
-			binary.Version,
-			"+",
-			"-",
-		),
+		Name:  ImageName + ":" + ImageTag(binary.Version),
 		Env:   []string{pathEnv},
 		Files: files,
 		Dirs:  tmpDirs(),

@@ -18,7 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// Version is the k0s version that the lab runs and that its manifests specify.
+// Version is the k0s version that the lab uses unless BinaryEnvVar provides another.
 const Version = "v1.36.3+k0s.2"
 
 // BinaryEnvVar is the environment variable with the path of the k0s binary to use.
@@ -26,6 +26,10 @@ const BinaryEnvVar = "K0S_BINARY"
 
 // NextBinaryEnvVar is the environment variable with the path of a different k0s version for upgrade scenarios.
 const NextBinaryEnvVar = "K0S_NEXT_BINARY"
+
+// PreviousBinaryEnvVar is the environment variable with the path of a k0s release of the previous minor version. The
+// minor upgrade scenarios start from it.
+const PreviousBinaryEnvVar = "K0S_PREVIOUS_BINARY"
 
 // Binary is a k0s executable.
 type Binary struct {
@@ -41,8 +45,8 @@ type Binary struct {
 
 // Find returns the k0s binary to use, downloading it or building the stand-in if necessary.
 func Find(ctx context.Context, p layout.Paths) (Binary, error) {
-	if path := os.Getenv(BinaryEnvVar); path != "" {
-		return fromPath(ctx, path)
+	if binary, found, err := FromEnv(ctx, BinaryEnvVar); found || err != nil {
+		return binary, err
 	}
 	binary, err := downloadRelease(ctx, release(layout.Arch()), filepath.Join(p.Cache, "k0s-official"))
 	if err == nil {
@@ -54,42 +58,29 @@ func Find(ctx context.Context, p layout.Paths) (Binary, error) {
 	return buildStandIn(ctx, p)
 }
 
-// fromPath returns the binary at path. It rejects any version other than Version, which would cause obscure failures
-// later.
-func fromPath(ctx context.Context, path string) (Binary, error) {
-	path, err := filepath.Abs(path)
-	if err != nil {
-		return Binary{}, fmt.Errorf("resolving %s: %w", BinaryEnvVar, err)
-	}
-	version, err := versionOf(ctx, path)
-	if err != nil {
-		return Binary{}, fmt.Errorf("getting the version of %s=%s: %w", BinaryEnvVar, path, err)
-	}
-	if version != Version {
-		return Binary{}, fmt.Errorf("%s=%s is k0s %s, but the lab requires %s", BinaryEnvVar, path, version, Version)
-	}
-	return Binary{Path: path, Version: Version, Origin: "k0s " + Version + " from " + BinaryEnvVar}, nil
-}
-
-// Next returns the k0s binary for upgrade scenarios. found is false if NextBinaryEnvVar is not set.
-func Next(ctx context.Context) (next Binary, found bool, err error) {
-	path := os.Getenv(NextBinaryEnvVar)
-	if path == "" {
+// FromEnv returns the binary whose path is in an environment variable. found is false if the variable is not set.
+func FromEnv(ctx context.Context, variable string) (binary Binary, found bool, err error) {
+	if os.Getenv(variable) == "" {
 		return Binary{}, false, nil
 	}
+	path, err := filepath.Abs(os.Getenv(variable))
+	if err != nil {
+		return Binary{}, false, fmt.Errorf("resolving %s: %w", variable, err)
+	}
 	version, err := versionOf(ctx, path)
 	if err != nil {
-		return Binary{}, false, fmt.Errorf("getting the version of %s=%s: %w", NextBinaryEnvVar, path, err)
+		return Binary{}, false, fmt.Errorf("getting the version of %s=%s: %w", variable, path, err)
 	}
-	if version == Version {
-		return Binary{}, false, fmt.Errorf(
-			"%s=%s is k0s %s, the lab's default version; use a different version",
-			NextBinaryEnvVar,
-			path,
-			version,
-		)
+	return Binary{Path: path, Version: version, Origin: "k0s " + version + " from " + variable}, true, nil
+}
+
+// DefaultImages returns the names of the images that the binary deploys by default, or nil for the stand-in.
+func (b Binary) DefaultImages(ctx context.Context) ([]string, error) {
+	if b.StandIn {
+		return nil, nil
 	}
-	return Binary{Path: path, Version: version, Origin: "k0s " + version + " from " + NextBinaryEnvVar}, true, nil
+	names, err := command.Output(ctx, b.Path, "airgap", "list-images", "--all")
+	return strings.Fields(names), err
 }
 
 func versionOf(ctx context.Context, path string) (string, error) {

@@ -18,55 +18,21 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-func TestFind_UsesBinaryFromEnvironment(t *testing.T) {
-	for name, test := range map[string]struct{ version, wantErr string }{
-		"RightVersion": {version: Version},
-		"WrongVersion": {version: "v1.35.0+k0s.0", wantErr: "the lab requires " + Version},
-	} {
-		t.Run(name, func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "k0s")
-			require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\necho "+test.version+"\n"), 0o755))
-			t.Setenv(BinaryEnvVar, path)
-			binary, err := Find(t.Context(), layout.Paths{})
-			if test.wantErr != "" {
-				require.ErrorContains(t, err, test.wantErr)
-				return
-			}
-			require.NoError(t, err)
-			assert.Equal(t, path, binary.Path)
-			assert.Contains(t, binary.Origin, BinaryEnvVar)
-		})
-	}
+func TestFind_TakesVersionFromBinary(t *testing.T) {
+	path := filepath.Join(t.TempDir(), "k0s")
+	t.Setenv(BinaryEnvVar, path)
+	_, err := Find(t.Context(), layout.Paths{})
+	require.ErrorContains(t, err, "getting the version of K0S_BINARY=")
+
+	require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\necho v1.35.7+k0s.0\n"), 0o755))
+	binary, err := Find(t.Context(), layout.Paths{})
+	require.NoError(t, err)
+	assert.Equal(t, Binary{Path: path, Version: "v1.35.7+k0s.0", Origin: "k0s v1.35.7+k0s.0 from K0S_BINARY"}, binary)
 }
 
-func TestNext_RequiresDifferentVersion(t *testing.T) {
-	t.Setenv(NextBinaryEnvVar, "")
-	_, found, err := Next(t.Context())
-	require.NoError(t, err)
-	assert.False(t, found)
-
-	for name, test := range map[string]struct{ version, wantErr string }{
-		"DifferentVersion": {version: "v1.36.3+k0s.3"},
-		"SameVersion":      {version: Version, wantErr: "use a different version"},
-		"MissingBinary":    {wantErr: "getting the version of K0S_NEXT_BINARY="},
-	} {
-		t.Run(name, func(t *testing.T) {
-			path := filepath.Join(t.TempDir(), "k0s")
-			if test.version != "" {
-				require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\necho "+test.version+"\n"), 0o755))
-			}
-			t.Setenv(NextBinaryEnvVar, path)
-			next, found, err := Next(t.Context())
-			if test.wantErr != "" {
-				require.ErrorContains(t, err, test.wantErr)
-				return
-			}
-			require.NoError(t, err)
-			assert.True(t, found)
-			assert.Equal(t, test.version, next.Version)
-			assert.Equal(t, path, next.Path)
-		})
-	}
+func TestReplaceVersions_KeepsFormats(t *testing.T) {
+	assert.Equal(t, "v1.35.7+k0s v1.35.7+k0s.0 k0s:v1.35.7-k0s.0 etcd:v3.6.14",
+		ReplaceVersions("v1.36.3+k0s v1.36.3+k0s.2 k0s:v1.36.3-k0s.2 etcd:v3.6.14", "v1.35.7+k0s.0"))
 }
 
 func TestDownloadRelease_VerifiesChecksum(t *testing.T) {

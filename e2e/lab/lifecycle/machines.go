@@ -5,7 +5,9 @@ package lifecycle
 import (
 	"context"
 	"fmt"
+	"maps"
 	"path/filepath"
+	"slices"
 	"strconv"
 	"strings"
 
@@ -24,7 +26,7 @@ func (l *Lab) prepareMachines(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return l.k0s.Origin, machines.Prepare(ctx, l.Paths, root, append([]k0s.Binary{l.k0s}, l.upgrades...))
+	return l.k0s.Origin, machines.Prepare(ctx, l.Paths, root, l.allK0s())
 }
 
 // Attach is the alternative to Up for a lab that is running and must not be changed. It only selects the k0s binaries.
@@ -39,26 +41,45 @@ func (l *Lab) packageK0s(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	binaries := []k0s.Binary{binary}
-	next, found, err := k0s.Next(ctx)
-	if err != nil {
-		return "", err
-	}
-	if found {
-		binaries = append(binaries, next)
-	}
 	root, err := rootfs.Ensure(ctx, l.Paths.Cache, l.Out)
 	if err != nil {
 		return "", err
 	}
-	for i := range binaries {
-		binaries[i], err = k0s.Embed(binaries[i], k0s.Payload(l.Paths, root), filepath.Join(l.Paths.Cache, "k0s-packaged"))
-		if err != nil {
+	payload, dir := k0s.Payload(l.Paths, root), filepath.Join(l.Paths.Cache, "k0s-packaged")
+	if l.k0s, err = k0s.Embed(binary, payload, dir); err != nil {
+		return "", err
+	}
+	l.otherK0s = map[string]k0s.Binary{}
+	for _, variable := range []string{k0s.NextBinaryEnvVar, k0s.PreviousBinaryEnvVar} {
+		other, found, err := k0s.FromEnv(ctx, variable)
+		switch {
+		case err != nil:
+			return "", err
+		case !found:
+			continue
+		case other.Version == binary.Version:
+			return "", fmt.Errorf("%s is the lab's default version; use a different version", other.Origin)
+		}
+		if l.otherK0s[variable], err = k0s.Embed(other, payload, dir); err != nil {
 			return "", err
 		}
 	}
-	l.k0s, l.upgrades = binaries[0], binaries[1:]
 	return root, nil
+}
+
+// allK0s returns the lab's k0s binaries, starting with the default.
+func (l *Lab) allK0s() []k0s.Binary {
+	binaries := []k0s.Binary{l.k0s}
+	for _, variable := range slices.Sorted(maps.Keys(l.otherK0s)) {
+		binaries = append(binaries, l.otherK0s[variable])
+	}
+	return binaries
+}
+
+// OtherK0s returns the binary from k0s.NextBinaryEnvVar or k0s.PreviousBinaryEnvVar, if that variable is set.
+func (l *Lab) OtherK0s(variable string) (binary k0s.Binary, found bool) {
+	binary, found = l.otherK0s[variable]
+	return binary, found
 }
 
 // K0s returns the k0s binary that the lab uses, or the zero value before Up or Attach is called.
@@ -92,11 +113,11 @@ func (l *Lab) checkOrphan(spec process.Spec) error {
 	return nil
 }
 
-// importK0s imports the k0s and etcd images for hosted control planes, including the k0s versions to upgrade to.
+// importK0s imports the k0s and etcd images for hosted control planes.
 func (l *Lab) importK0s(ctx context.Context) (string, error) {
-	required := []image.Image{k0s.Image(l.Paths, l.k0s), k0s.EtcdImage(l.Paths)}
-	for _, next := range l.upgrades {
-		required = append(required, k0s.Image(l.Paths, next))
+	required := []image.Image{k0s.EtcdImage(l.Paths)}
+	for _, binary := range l.allK0s() {
+		required = append(required, k0s.Image(l.Paths, binary))
 	}
 	var names []string
 	for _, img := range required {

@@ -41,8 +41,8 @@ type Lab struct {
 	// k0s is set by prepareMachines, and providers by buildProviders.
 	k0s       k0s.Binary
 	providers []repository.Provider
-	// upgrades are the other k0s releases that clusters can be upgraded to.
-	upgrades []k0s.Binary
+	// otherK0s contains the releases for upgrade scenarios, by environment variable.
+	otherK0s map[string]k0s.Binary
 }
 
 // families returns the modules in e2e/lab/binaries that every lab needs.

@@ -40,6 +40,8 @@ type AgentConfig struct {
 	// Address is the listen address of the download server. Downloads maps download names to host paths.
 	Address   string            `json:"address"`
 	Downloads map[string]string `json:"downloads"`
+	// Version is the default k0s version.
+	Version string `json:"version"`
 }
 
 // Socket returns the path of the agent's API socket. It is in a dedicated directory that the provider's pod mounts.
@@ -51,7 +53,15 @@ func ConfigFile(p layout.Paths) string { return filepath.Join(p.Config(), AgentP
 // Prepare builds the container images for machines with the given root file system, and writes the agent's
 // configuration. The agent serves all k0s binaries; the first is the default version.
 func Prepare(ctx context.Context, p layout.Paths, root string, binaries []k0s.Binary) error {
-	images, err := workerimages.Ensure(ctx, p.Images(), root, workerimages.DefaultPrograms(p))
+	var names []string
+	for _, binary := range binaries {
+		defaults, err := binary.DefaultImages(ctx)
+		if err != nil {
+			return err
+		}
+		names = append(names, defaults...)
+	}
+	images, err := workerimages.Ensure(ctx, p.Images(), root, workerimages.DefaultPrograms(p), names)
 	if err != nil {
 		return err
 	}
@@ -73,8 +83,8 @@ func newAgentConfig(p layout.Paths, binary k0s.Binary, root, images string) Agen
 		filepath.Dir(Socket(p)): filepath.Dir(Socket(p)),
 	}
 	return AgentConfig{
-		Machine: config, Balancers: p.Balancers(), Socket: Socket(p), Address: DownloadAddress,
-		Downloads: map[string]string{download.FileName(k0s.Version, layout.Arch()): binary.Path},
+		Machine: config, Balancers: p.Balancers(), Socket: Socket(p), Address: DownloadAddress, Version: binary.Version,
+		Downloads: map[string]string{download.FileName(binary.Version, layout.Arch()): binary.Path},
 	}
 }
 

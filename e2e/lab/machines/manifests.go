@@ -14,30 +14,14 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
-// NextK0s returns the version and checksum of the k0s binary served for upgrades, or empty strings if there is none.
-func NextK0s(p layout.Paths) (version, sum string, err error) {
-	config, err := ReadConfig(ConfigFile(p))
-	if err != nil {
-		return "", "", err
-	}
-	for name, path := range config.Downloads {
-		version := strings.TrimSuffix(strings.TrimPrefix(name, "k0s-"), "-"+layout.Arch())
-		if version != k0s.Version {
-			sum, err := download.Sum(path)
-			return version, sum, err
-		}
-	}
-	return "", "", nil
-}
-
 // Manifests concatenates the YAML files in dir in name order. It substitutes ${ARCH} and ${K0S_SHA256}, the checksum of
-// the served k0s binary, and returns an error for any other variable.
+// the served k0s binary, and returns an error for any other variable. All k0s versions become that binary's.
 func Manifests(p layout.Paths, dir string) (string, error) {
 	config, err := ReadConfig(ConfigFile(p))
 	if err != nil {
 		return "", err
 	}
-	sum, err := download.Sum(config.Downloads[download.FileName(k0s.Version, layout.Arch())])
+	sum, err := download.Sum(config.Downloads[download.FileName(config.Version, layout.Arch())])
 	if err != nil {
 		return "", err
 	}
@@ -54,7 +38,7 @@ func Manifests(p layout.Paths, dir string) (string, error) {
 		}
 		documents = append(documents, document)
 	}
-	return strings.Join(documents, "---\n"), nil
+	return k0s.ReplaceVersions(strings.Join(documents, "---\n"), config.Version), nil
 }
 
 func expand(file string, variables map[string]string) (string, error) {

@@ -43,8 +43,7 @@ type Programs struct {
 	Dir string
 }
 
-// DefaultPrograms returns the paths of the binaries in the lab's cache. kube-proxy matches the Kubernetes version of
-// k0s.
+// DefaultPrograms returns the paths of the binaries in the lab's cache.
 func DefaultPrograms(paths layout.Paths) Programs {
 	return Programs{
 		Dir:       paths.Programs(),
@@ -57,13 +56,14 @@ func DefaultPrograms(paths layout.Paths) Programs {
 }
 
 // Ensure returns the path of an archive with all images, building it in dir if necessary. The kube-proxy image includes
-// iptables from rootfs, the machines' root file system.
-func Ensure(ctx context.Context, dir, rootfs string, programs Programs) (string, error) {
+// iptables from rootfs, the machines' root file system. Each image is also tagged with those of names that are in its
+// repository, so that all k0s versions in the lab find their default images.
+func Ensure(ctx context.Context, dir, rootfs string, programs Programs, names []string) (string, error) {
 	iptables, err := iptablesFiles(ctx, rootfs)
 	if err != nil {
 		return "", fmt.Errorf("collecting iptables for kube-proxy: %w", err)
 	}
-	all := imageSpecs(programs, iptables)
+	all := withTags(imageSpecs(programs, iptables), names)
 	name, err := archiveName(all)
 	if err != nil {
 		return "", fmt.Errorf("building worker images: %w", err)
@@ -76,6 +76,20 @@ func Ensure(ctx context.Context, dir, rootfs string, programs Programs) (string,
 		return "", fmt.Errorf("creating the image directory: %w", err)
 	}
 	return archive, image.Write(archive, all...)
+}
+
+func withTags(specs []image.Image, names []string) []image.Image {
+	all := slices.Clone(specs)
+	for _, name := range slices.Compact(slices.Sorted(slices.Values(names))) {
+		repository, _, _ := strings.Cut(name, ":")
+		for _, img := range specs {
+			if img.Name != name && strings.HasPrefix(img.Name, repository+":") {
+				img.Name = name
+				all = append(all, img)
+			}
+		}
+	}
+	return all
 }
 
 func imageSpecs(programs Programs, iptables []image.File) []image.Image {
