@@ -46,6 +46,12 @@ const (
 	// CreatedAtAnnotation on a Machine is its original creation time in RFC 3339 format, from which certificate expiry is
 	// computed. clusterctl move resets creationTimestamp.
 	CreatedAtAnnotation = "k0smotron.io/created-at"
+	// InPlaceUpdateAnnotation on a control plane Machine records the progress of its in-place update as JSON. Removing it
+	// after a failure retries the update immediately.
+	InPlaceUpdateAnnotation = "k0smotron.io/in-place-update"
+	// UpdatedAtAnnotation on a control plane Machine is the start time of its last successful in-place update, in RFC 3339
+	// format. The update renews the k0s certificates.
+	UpdatedAtAnnotation = "k0smotron.io/updated-at"
 	// OriginAnnotation on a K0sControlPlane, its Machines and its recovery Secret is "<namespace>/<name>/<UID>" of the
 	// Cluster for which the object was created. Another UID indicates a restore or a move, and another namespace a copy.
 	OriginAnnotation = "k0smotron.io/origin"

@@ -63,8 +63,7 @@ var rejections = map[string]rejection{
 		"version: v1.36.3+k0s.2\nmachineTemplate: {spec: {infrastructureRef: {kind: A, name: a}}}",
 		"infrastructureRef.apiGroup: Required value",
 	},
-	"InPlace":         {minimal + "updateStrategy: InPlace", "updateStrategy InPlace is not supported yet; use Recreate"},
-	"StrategyUnknown": {minimal + "updateStrategy: Rolling", "updateStrategy must be Recreate or RecreateDeleteFirst"},
+	"StrategyUnknown": {minimal + "updateStrategy: Rolling", "must be Recreate, RecreateDeleteFirst or InPlace"},
 	"DeleteFirstAlone": {
 		minimal + "updateStrategy: RecreateDeleteFirst",
 		"updateStrategy RecreateDeleteFirst requires at least 3 replicas",
@@ -281,7 +280,7 @@ func TestSchema_ValidatesTemplateWithoutDefaulting(t *testing.T) {
 		"Settings": {
 			spec: "{machineTemplate: {metadata: {labels: {a: b}}, spec: {taints: [" + taint + "]}}, k0sConfigSpec: {args: [--debug]}}",
 		},
-		"InPlace":        {"{updateStrategy: InPlace}", "updateStrategy InPlace is not supported yet"},
+		"InPlace":        {spec: "{updateStrategy: InPlace, inPlaceUpdate: {stageTimeoutSeconds: 60}}"},
 		"Naming":         {"{machineNaming: {template: a}}", "exactly once"},
 		"Version":        {spec: "{version: v1.36.3}"},
 		"Replicas":       {"{replicas: 3}", "unknown field"},

@@ -139,7 +139,7 @@ const (
 	NotUpToDateReason = clusterv1.NotUpToDateReason
 	// UpToDateUnknownReason means that the Machines cannot be compared with the spec.
 	UpToDateUnknownReason = clusterv1.UpToDateUnknownReason
-	// RollingOutReason means that Machines are being replaced.
+	// RollingOutReason means that Machines are being replaced or updated in place.
 	RollingOutReason = clusterv1.RollingOutReason
 	// NotRollingOutReason means that no Machine needs to be replaced.
 	NotRollingOutReason = clusterv1.NotRollingOutReason

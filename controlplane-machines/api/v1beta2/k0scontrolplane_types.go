@@ -27,7 +27,7 @@ type K0sControlPlaneSpec struct {
 	Replicas *int32 `json:"replicas,omitempty"` //nolint:kubeapilinter // The scale subresource reads the field itself.
 
 	// version is the k0s version: vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N. The build number defaults to +k0s.0. The minor
-	// version must equal the running minor version or be one higher. Changing the version replaces the Machines.
+	// version must equal the running minor version or be one higher. Changing the version starts a rollout.
 	// +required
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=64
@@ -38,11 +38,16 @@ type K0sControlPlaneSpec struct {
 	// +required
 	MachineTemplate MachineTemplate `json:"machineTemplate,omitempty,omitzero"`
 
-	// updateStrategy specifies how Machines are replaced. Recreate creates a new Machine before deleting an old one.
-	// RecreateDeleteFirst deletes an old Machine first and requires at least 3 replicas. Defaults to Recreate.
+	// updateStrategy specifies how Machines are updated. Recreate creates a new Machine before deleting an old one.
+	// RecreateDeleteFirst deletes an old Machine first and requires at least 3 replicas. InPlace installs a new k0s
+	// release on the existing Machines, and handles other changes as Recreate does. Defaults to Recreate.
 	// +optional
 	// +kubebuilder:default=Recreate
 	UpdateStrategy UpdateStrategy `json:"updateStrategy,omitempty"` //nolint:kubeapilinter // Persisted, so that a future default does not affect existing objects.
+
+	// inPlaceUpdate configures updateStrategy InPlace.
+	// +optional
+	InPlaceUpdate InPlaceUpdateSpec `json:"inPlaceUpdate,omitempty,omitzero"`
 
 	// rollout configures time-based replacement of Machines, without any other change to the spec.
 	// +optional
@@ -53,7 +58,7 @@ type K0sControlPlaneSpec struct {
 	Remediation RemediationSpec `json:"remediation,omitempty,omitzero"`
 
 	// k0sConfigSpec specifies how k0s is installed and configured. Cluster-wide k0s settings are applied to the running
-	// cluster; any other change replaces the Machines one at a time. The storage type, pod and Service CIDRs, cluster
+	// cluster; any other change starts a rollout. The storage type, pod and Service CIDRs, cluster
 	// domain, network provider and etcd's max-learners are immutable.
 	// +optional
 	K0sConfigSpec bootstrapv1.K0sConfigSpec `json:"k0sConfigSpec,omitempty,omitzero"`
@@ -167,7 +172,7 @@ type K0sControlPlaneStatus struct {
 // +kubebuilder:printcolumn:name="Ready",type="integer",JSONPath=".status.readyReplicas",description="Machines with a healthy controller"
 // +kubebuilder:printcolumn:name="Up-to-date",type="integer",JSONPath=".status.upToDateReplicas",description="Machines that match the spec"
 // +kubebuilder:printcolumn:name="Version",type="string",JSONPath=".status.version",description="Oldest running k0s version"
-// +kubebuilder:printcolumn:name="Strategy",type="string",JSONPath=".spec.updateStrategy",description="How Machines are replaced",priority=10
+// +kubebuilder:printcolumn:name="Strategy",type="string",JSONPath=".spec.updateStrategy",description="How Machines are updated",priority=10
 // +kubebuilder:printcolumn:name="Etcd",type="string",JSONPath=".status.conditions[?(@.type=='EtcdClusterHealthy')].status",description="All etcd members are healthy",priority=10
 // +kubebuilder:printcolumn:name="Paused",type="string",JSONPath=".status.conditions[?(@.type=='Paused')].status",description="Reconciliation is paused",priority=10
 // +kubebuilder:printcolumn:name="Message",type="string",JSONPath=".status.conditions[?(@.type=='Available')].message",description="Message of the Available condition",priority=10

@@ -63,10 +63,14 @@ type K0sControlPlaneTemplateResourceSpec struct {
 	// +optional
 	MachineTemplate K0sControlPlaneTemplateMachineTemplate `json:"machineTemplate,omitempty,omitzero"`
 
-	// updateStrategy specifies how Machines are replaced: Recreate or RecreateDeleteFirst. If unset, the K0sControlPlane
-	// defaults to Recreate.
+	// updateStrategy specifies how Machines are updated: Recreate, RecreateDeleteFirst or InPlace. If unset, the
+	// K0sControlPlane defaults to Recreate.
 	// +optional
 	UpdateStrategy UpdateStrategy `json:"updateStrategy,omitempty"`
+
+	// inPlaceUpdate configures updateStrategy InPlace.
+	// +optional
+	InPlaceUpdate InPlaceUpdateSpec `json:"inPlaceUpdate,omitempty,omitzero"`
 
 	// rollout configures time-based replacement of Machines, without any other change to the spec.
 	// +optional

@@ -7,12 +7,11 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// UpdateStrategy specifies how outdated Machines are replaced.
+// UpdateStrategy specifies how outdated Machines are updated.
 //
 // +kubebuilder:validation:MinLength=1
 // +kubebuilder:validation:MaxLength=32
-// +kubebuilder:validation:XValidation:rule="self != 'InPlace'",message="updateStrategy InPlace is not supported yet; use Recreate, which creates a new Machine before deleting an old one, or RecreateDeleteFirst, which needs no spare machine"
-// +kubebuilder:validation:XValidation:rule="self in ['InPlace', 'Recreate', 'RecreateDeleteFirst']",message="updateStrategy must be Recreate or RecreateDeleteFirst"
+// +kubebuilder:validation:XValidation:rule="self in ['InPlace', 'Recreate', 'RecreateDeleteFirst']",message="updateStrategy must be Recreate, RecreateDeleteFirst or InPlace"
 type UpdateStrategy string
 
 // The update strategies.
@@ -21,7 +20,21 @@ const (
 	UpdateStrategyRecreate UpdateStrategy = "Recreate"
 	// UpdateStrategyRecreateDeleteFirst removes an old Machine before it adds a new one, for sites without a spare machine.
 	UpdateStrategyRecreateDeleteFirst UpdateStrategy = "RecreateDeleteFirst"
+	// UpdateStrategyInPlace installs a new k0s release on the existing Machines. Other changes are handled as by Recreate.
+	UpdateStrategyInPlace UpdateStrategy = "InPlace"
 )
+
+// InPlaceUpdateSpec configures updateStrategy InPlace.
+//
+// +kubebuilder:validation:MinProperties=1
+type InPlaceUpdateSpec struct {
+	// stageTimeoutSeconds is the time limit for each stage of the update of one Machine, such as the download, the drain
+	// and the restart. A change also applies to an update in progress. Defaults to 900.
+	// +optional
+	// +kubebuilder:validation:Minimum=30
+	// +kubebuilder:validation:Maximum=21600
+	StageTimeoutSeconds int32 `json:"stageTimeoutSeconds,omitempty"`
+}
 
 // RolloutSpec configures time-based replacement of Machines. Machines are replaced one at a time, according to
 // updateStrategy.

@@ -163,8 +163,8 @@ func WithWorkerDefault(spec *bootstrapv1.K0sConfigSpec) *bootstrapv1.K0sConfigSp
 	return node
 }
 
-// ControllerConfig returns the bootstrap config of a new controller. A config is never updated; changed settings
-// replace the Machine.
+// ControllerConfig returns the bootstrap config of a new controller. Only its k0s release is ever updated; other
+// changes replace the Machine.
 func ControllerConfig(
 	p Params, name string, role bootstrapv1.ControllerRole, configuration Configuration,
 ) (*bootstrapv1.K0sControllerConfig, error) {

@@ -57,6 +57,15 @@ func CreationTime(machine *clusterv1.Machine) time.Time {
 	return created
 }
 
+// StartTime returns the earliest time at which k0s can have issued the current certificates of a Machine: the start of
+// its last in-place update, or else its creation.
+func StartTime(machine *clusterv1.Machine) time.Time {
+	if updated, err := time.Parse(time.RFC3339, machine.Annotations[contract.UpdatedAtAnnotation]); err == nil {
+		return updated
+	}
+	return CreationTime(machine)
+}
+
 // Machine returns a new Machine. inputsHash is the result of [InputsHash].
 func Machine(p Params, options MachineOptions, inputsHash string) *clusterv1.Machine {
 	ref := p.ControlPlane.Spec.MachineTemplate.Spec.InfrastructureRef

@@ -11,7 +11,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -75,7 +74,7 @@ func (c Comparison) OutdatedReasons(
 	if found && recorded != c.Digest.hash {
 		reasons = append(reasons, "spec.k0sConfigSpec has changed")
 	}
-	if reason := c.ageReason(c.params.ControlPlane.Spec.Rollout, CreationTime(machine)); reason != "" {
+	if reason := c.ageReason(machine); reason != "" {
 		reasons = append(reasons, reason)
 	}
 	return reasons, nil
@@ -83,9 +82,10 @@ func (c Comparison) OutdatedReasons(
 
 // ageReason applies spec.rollout to an existing Machine. Certificate expiry never triggers a rollout before half of
 // the validity has passed; otherwise short-lived certificates would cause an endless rollout.
-func (c Comparison) ageReason(rollout controlplanev1.RolloutSpec, created time.Time) string {
+func (c Comparison) ageReason(machine *clusterv1.Machine) string {
+	rollout, created := c.params.ControlPlane.Spec.Rollout, CreationTime(machine)
 	after, before := rollout.After.Time, time.Duration(rollout.Before.CertificatesExpiryDays)*24*time.Hour
-	end, now := created.Add(c.Digest.CertificateValidity), c.now
+	end, now := StartTime(machine).Add(c.Digest.CertificateValidity), c.now
 	switch {
 	case created.IsZero():
 		return ""

@@ -87,6 +87,9 @@ func Build(o Objects, history History) (State, History) {
 		s.Etcd.List.AsOf = time.Time{}
 	}
 	s.VersionSkew = s.versionSkew(o.ControlPlane.Spec.Version)
+	for i := range s.Machines {
+		o.selectUpdateMethod(&s, &s.Machines[i], comparison)
+	}
 	next.digest = comparison.Digest
 	return s, next
 }

@@ -92,7 +92,7 @@ type State struct {
 	Etcd Etcd
 }
 
-// Strategy is the order in which outdated Machines are replaced.
+// Strategy is how outdated Machines are updated.
 type Strategy string
 
 const (
@@ -101,6 +101,8 @@ const (
 	// RecreateDeleteFirst deletes an outdated Machine before creating its replacement. It requires three replicas, because
 	// a smaller etcd cluster would lose quorum or data.
 	RecreateDeleteFirst Strategy = "RecreateDeleteFirst"
+	// InPlace updates k0s on the existing Machines. Other changes replace Machines as Recreate does.
+	InPlace Strategy = "InPlace"
 )
 
 // DefaultJoinTimeout is the default time limit for a Machine to become a member.

@@ -23,13 +23,11 @@ func TestAdmission_UpstreamManifests(t *testing.T) {
 		},
 		"tunnels": {
 			Rejection: []string{
-				"spec.updateStrategy: ", "use Recreate",
 				"spec.k0sConfigSpec.tunneling: ", "remove tunneling",
 				"spec.k0sConfigSpec.preStartCommands: ", "renamed to preK0sCommands",
 				"spec.k0sConfigSpec.customUserDataRef: ", "moved to provisioner.customUserDataRef",
 			},
 			Fix: func(spec map[string]any) {
-				delete(spec, "updateStrategy")
 				config := spec["k0sConfigSpec"].(map[string]any)
 				for _, name := range []string{"tunneling", "preStartCommands", "customUserDataRef"} {
 					delete(config, name)

@@ -18,7 +18,14 @@ updateStrategy:
   effects: [Decisions]
   valid:
   - RecreateDeleteFirst
-  invalid: [InPlace]
+  - InPlace
+  invalid: [Rolling]
+inPlaceUpdate.stageTimeoutSeconds:
+  effects: [Decisions]
+  valid:
+  - 30
+  - 3600
+  invalid: [5]
 rollout.after:
   effects: [Rollout]
   valid:

@@ -1,0 +1,64 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package desired
+
+import (
+	"slices"
+
+	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+
+	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/k0sversion"
+)
+
+// Release returns the k0s release that the spec selects. It is zero if spec.version is invalid.
+func Release(controlPlane *controlplanev1.K0sControlPlane) k0sversion.Version {
+	version, err := k0sversion.Parse(controlPlane.Spec.Version)
+	if err != nil {
+		return k0sversion.Version{}
+	}
+	return version.WithBuild(controlPlane.Spec.K0sConfigSpec.K0sBuild)
+}
+
+// InPlaceUnsupported returns the reason why controllers with this spec can never be updated in place, or "". A missing
+// checksum is not such a reason: it blocks the update, so that an oversight does not replace Machines.
+func InPlaceUnsupported(spec bootstrapv1.K0sConfigSpec) string {
+	if disabled, _ := DisabledComponents(spec); slices.Contains(disabled, "autopilot") {
+		return "spec.k0sConfigSpec.args disables autopilot"
+	}
+	install := spec.InstallSpec
+	install.DownloadOptions.Checksums = make([]bootstrapv1.Checksum, 1)
+	if err := install.CheckInPlace(); err != nil {
+		return "spec.k0sConfigSpec." + err.Error()
+	}
+	return ""
+}
+
+// RequiresNewMachine reports whether the infrastructure template or spec.rollout makes a Machine outdated.
+func (c Comparison) RequiresNewMachine(machine *clusterv1.Machine, infrastructure *unstructured.Unstructured) bool {
+	return templateReason(c.params, infrastructure) != "" || c.ageReason(machine) != ""
+}
+
+// HasSameSettings reports whether the hash on a Machine matches spec.k0sConfigSpec, apart from the fields that select
+// the k0s binary. The Machine's values of those fields are taken from its config.
+func (c Comparison) HasSameSettings(machine *clusterv1.Machine, config *bootstrapv1.K0sControllerConfig) bool {
+	recorded := machine.Annotations[contract.InputsHashAnnotation]
+	if recorded == c.Digest.hash {
+		return true
+	}
+	spec := ConfigSpec(c.params.ControlPlane)
+	spec.SetReleaseInputs(&config.Spec.InstallSpec)
+	hash, err := InputsHash(spec)
+	return err == nil && hash == recorded
+}
+
+// ConfigWithRelease returns a copy of config with the version and the k0s binary that the spec selects.
+func ConfigWithRelease(p Params, config *bootstrapv1.K0sControllerConfig) *bootstrapv1.K0sControllerConfig {
+	updated := config.DeepCopy()
+	updated.Spec.Version = p.ControlPlane.Spec.Version
+	updated.Spec.SetReleaseInputs(&p.ControlPlane.Spec.K0sConfigSpec.InstallSpec)
+	return updated
+}
