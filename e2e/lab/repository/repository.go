@@ -211,6 +211,7 @@ func WriteConfig(p layout.Paths, providers []Provider) error {
 		"cert-manager": map[string]string{"externallyProvisioned": "true"},
 		// Enables ClusterClass support in Cluster API.
 		"CLUSTER_TOPOLOGY": "true",
+		"EXP_RUNTIME_SDK":  "true", "EXP_IN_PLACE_UPDATES": "true",
 		// A lab machine that has not joined within this time has failed.
 		"K0SMOTRON_JOIN_TIMEOUT": cmp.Or(os.Getenv("K0SMOTRON_JOIN_TIMEOUT"), "6m"),
 	})

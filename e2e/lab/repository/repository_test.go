@@ -72,6 +72,7 @@ func TestWriteConfig(t *testing.T) {
 	assert.Equal(t, map[string]any{
 		"cert-manager":     map[string]any{"externallyProvisioned": "true"}, // clusterctl requires strings.
 		"CLUSTER_TOPOLOGY": "true", "K0SMOTRON_JOIN_TIMEOUT": "6m",
+		"EXP_RUNTIME_SDK": "true", "EXP_IN_PLACE_UPDATES": "true",
 		"providers": []any{map[string]any{
 			"name": "lab", "type": "InfrastructureProvider",
 			"url": "file://" + p.Repository() + "/infrastructure-lab/latest/c.yaml",
