@@ -39,6 +39,8 @@ func servedKinds() []servedKind {
 	return []servedKind{
 		{GroupVersionKind: EtcdMemberKind},
 		{GroupVersionKind: ControlNodeKind},
+		{GroupVersionKind: PlanKind},
+		{GroupVersionKind: UpdateConfigKind},
 		{GroupVersionKind: CRDKind},
 		{GroupVersionKind: admissionv1.SchemeGroupVersion.WithKind("ValidatingAdmissionPolicy")},
 		{GroupVersionKind: admissionv1.SchemeGroupVersion.WithKind("ValidatingAdmissionPolicyBinding")},

@@ -31,6 +31,10 @@ var (
 	EtcdMemberKind = schema.GroupVersionKind{Group: "etcd.k0sproject.io", Version: "v1beta1", Kind: "EtcdMember"}
 	// ControlNodeKind represents a controller in k0s autopilot. It has no namespace.
 	ControlNodeKind = schema.GroupVersionKind{Group: "autopilot.k0sproject.io", Version: "v1beta2", Kind: "ControlNode"}
+	// PlanKind is a k0s autopilot update. It has no namespace.
+	PlanKind = ControlNodeKind.GroupVersion().WithKind("Plan")
+	// UpdateConfigKind enables automatic k0s updates. It has no namespace.
+	UpdateConfigKind = ControlNodeKind.GroupVersion().WithKind("UpdateConfig")
 	// CRDKind is the kind of the definitions of the other kinds.
 	CRDKind = schema.GroupVersionKind{Group: "apiextensions.k8s.io", Version: "v1", Kind: "CustomResourceDefinition"}
 	// ClusterConfigKind is the configuration that all controllers share.
@@ -57,7 +61,9 @@ type inMemory struct {
 // fake client would otherwise add them to the scheme while other clients read it.
 var sharedInMemory = sync.OnceValue(func() inMemory {
 	known := minimalScheme()
-	for _, kind := range []schema.GroupVersionKind{EtcdMemberKind, ControlNodeKind, ClusterConfigKind, CRDKind} {
+	for _, kind := range []schema.GroupVersionKind{
+		EtcdMemberKind, ControlNodeKind, PlanKind, UpdateConfigKind, ClusterConfigKind, CRDKind,
+	} {
 		known.AddKnownTypeWithName(kind, &unstructured.Unstructured{})
 		known.AddKnownTypeWithName(kind.GroupVersion().WithKind(kind.Kind+"List"), &unstructured.UnstructuredList{})
 	}
