@@ -12,3 +12,6 @@ const BaseURL = "https://k0smotron.github.io/k0smotron/"
 // WebhookBlocksK0s explains how to keep a workload cluster's admission webhook from blocking either kind of control
 // plane.
 const WebhookBlocksK0s = BaseURL + "troubleshooting/#webhook-blocks-k0s"
+
+// InPlaceRecovery explains how to recover from a failed in-place update of a controller or worker.
+const InPlaceRecovery = BaseURL + "troubleshooting/in-place/#find-the-cause"

@@ -8,10 +8,8 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 )
 
-// Default locations. In URLs, {version} and {arch} are replaced as in spec.downloadURL.
+// Default locations.
 const (
-	// ChecksumsURL is the URL of the SHA-256 checksums of an official release.
-	ChecksumsURL = "https://github.com/k0sproject/k0s/releases/download/{version}/sha256sums.txt"
 	// DefaultWorkingDir is the default of spec.workingDir.
 	DefaultWorkingDir = "/etc/k0s"
 	// DefaultDataDir is the default k0s data directory.

@@ -4,6 +4,7 @@ package bootstrapdata
 
 import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -22,7 +23,7 @@ func downloadParameters(spec bootstrapv1.InstallSpec, version k0sversion.Version
 	}
 	return []string{
 		source,
-		"checksums_url=" + bootstrapv1.ExpandVersion(ChecksumsURL, version.Release()),
+		"checksums_url=" + autopilot.ChecksumsURL(version),
 		"checksums_name=k0s-" + version.Release() + "-{arch}",
 	}
 }
