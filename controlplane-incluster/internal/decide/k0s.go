@@ -19,6 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
+	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -149,10 +150,20 @@ func render(s *state.State, k0s desired.K0s, config k0sconfig.Config) (result re
 	return result, nil
 }
 
+// changesMinor reports whether the spec has another minor version than the revision that the Deployment runs.
+func changesMinor(s *state.State) bool {
+	if s.K0s.Revision == nil {
+		return false
+	}
+	deployed, err := desired.RunningRelease(&corev1.Pod{Spec: s.K0s.Revision.Template.Spec})
+	requested, _ := k0sversion.Parse(s.ControlPlane.Spec.Version)
+	return err == nil && deployed.Minor() != requested.Minor()
+}
+
 func validateChange(s *state.State, config k0sconfig.Config) error {
-	// Admission checks the version against the status, which a recreated or restored control plane lacks until a pod is ready.
-	if len(s.ControlPlane.Status.Versions) == 0 {
-		if err := desired.RecordedConstraints(s.IdentitySecret).CheckVersion(s.ControlPlane.Spec.Version); err != nil {
+	// Admission checks the version against the status, which is missing after a restore and outdated during a pause.
+	if len(s.ControlPlane.Status.Versions) == 0 || changesMinor(s) {
+		if err := s.Constraints().CheckVersion(s.ControlPlane.Spec.Version); err != nil {
 			return err
 		}
 	}

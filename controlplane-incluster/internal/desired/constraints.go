@@ -112,16 +112,17 @@ func (c Constraints) Check(controlPlane *controlplanev1.K0smotronControlPlane, p
 	return errors.New(strings.Join(problems, "; "))
 }
 
-// CheckVersion returns an error if version is malformed, has a lower minor version or skips one.
+// CheckVersion returns an error if version is malformed, or is neither the oldest running minor version nor the next.
 func (c Constraints) CheckVersion(version string) error {
 	requested, err := k0sversion.Parse(version)
 	if err != nil {
 		return fmt.Errorf("spec.version: %w", err)
 	}
-	for _, minor := range c.Minors {
-		if requested.Minor() < minor || requested.Minor() > minor+1 {
-			return fmt.Errorf("spec.version is %q but must be v1.%d, which the cluster runs, or v1.%d", version, minor, minor+1)
-		}
+	if len(c.Minors) == 0 {
+		return nil
+	}
+	if minor := slices.Min(c.Minors); requested.Minor() < minor || requested.Minor() > minor+1 {
+		return fmt.Errorf("spec.version is %q but must be v1.%d, which the cluster runs, or v1.%d", version, minor, minor+1)
 	}
 	return nil
 }

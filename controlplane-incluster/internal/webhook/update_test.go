@@ -206,11 +206,10 @@ func TestUpdate_ValidatesAgainstRunningVersions(t *testing.T) {
 			after:   "v1.35.7+k0s.0",
 			want:    "downgraded",
 		},
-		"DowngradeDuringRollout": {
+		"RevertedDuringRollout": {
 			running: []string{"v1.35.7", "v1.36.3"},
 			before:  "v1.36.3",
 			after:   "v1.35.7",
-			want:    "downgraded",
 		},
 		"TooOld":         {before: "v1.36.3+k0s.2", after: "v1.36.0+k0s.0", want: "use v1.36.1 or later"},
 		"PatchDowngrade": {running: []string{"v1.36.3+k0s.2"}, before: "v1.36.3+k0s.2", after: "v1.36.2+k0s.0"},
