@@ -5,21 +5,35 @@ package k0sversion
 import (
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 )
 
-// CheckChange returns an error unless the new version is supported and is a valid upgrade from every running version.
-// The previous spec is not considered, so a version that never ran can be reverted.
+// CheckChange returns an error unless the new version is supported and passes [CheckRollout]. The previous spec is not
+// considered, so a version that never ran can be reverted.
 func CheckChange(running []clusterv1.StatusVersion, to Version) error {
-	errs := []error{CheckSupported(to)}
+	var versions []Version
 	for _, status := range running {
-		if from, err := Parse(status.Version); err == nil {
-			errs = append(errs, CheckUpgrade(from, to))
+		if version, err := Parse(status.Version); err == nil {
+			versions = append(versions, version)
 		}
 	}
-	return errors.Join(errs...)
+	return errors.Join(CheckSupported(to), CheckRollout(versions, to))
+}
+
+// CheckRollout returns an error unless a controller with the new version may join controllers with the running
+// versions. A minor upgrade can be reverted until the last controller of the old minor version is gone, because
+// Kubernetes and etcd support running the two versions together.
+func CheckRollout(running []Version, to Version) error {
+	if len(running) == 0 {
+		return nil
+	}
+	if newest := slices.MaxFunc(running, Version.Compare); newest.minor > to.minor+1 {
+		return CheckUpgrade(newest, to)
+	}
+	return CheckUpgrade(slices.MinFunc(running, Version.Compare), to)
 }
 
 // CheckUpgrade rejects minor version downgrades and upgrades that skip a minor version, because Kubernetes components

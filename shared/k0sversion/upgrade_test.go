@@ -52,7 +52,9 @@ func TestCheckChange(t *testing.T) {
 		"TooOld":           {nil, "v1.36.0", "too old: use v1.36.1"},
 		"Next":             {[]string{"v1.35.7", "v1.36.3"}, "v1.36.4", ""},
 		"OneIsBehind":      {[]string{"v1.35.7", "v1.36.3"}, "v1.37.0", "v1.37.0 skips a minor version after v1.35.7"},
-		"OneIsAhead":       {[]string{"v1.35.7", "v1.36.3"}, "v1.35.8", "v1.35.8 has a lower minor version than v1.36.3"},
+		"OneIsAhead":       {[]string{"v1.35.7", "v1.36.3"}, "v1.35.8", ""},
+		"AllAreAhead":      {[]string{"v1.36.2", "v1.36.3"}, "v1.35.8", "v1.35.8 has a lower minor version than v1.36.2"},
+		"OneIsTwoAhead":    {[]string{"v1.37.0", "v1.35.7"}, "v1.35.7", "v1.35.7 has a lower minor version than v1.37.0"},
 		"RevertToRunning":  {[]string{"v1.35.7"}, "v1.35.7", ""},
 	}
 	for name, test := range cases {

@@ -17,9 +17,10 @@ const minDeleteFirstReplicas = 3
 //
 //  1. Machines with the annotation cluster.x-k8s.io/delete-machine
 //  2. outdated Machines that are unhealthy
-//  3. outdated Machines
-//  4. Machines in a failure domain that the Cluster no longer offers
-//  5. Machines in the failure domain with the most Machines
+//  3. outdated Machines that have no Node yet
+//  4. outdated Machines, starting with those that have a higher minor version than the spec
+//  5. Machines in a failure domain that the Cluster no longer offers
+//  6. Machines in the failure domain with the most Machines
 //
 // The oldest remaining candidate is deleted. Machines that need remediation (remediation.go) and outdated Machines
 // that have not joined (deleteSuperseded) are deleted before this selection takes effect.
@@ -73,10 +74,13 @@ func preferAnnotated(p *plan) *Action {
 	return nil
 }
 
-// preferOutdated prefers outdated Machines, and among them the unhealthy ones.
+// preferOutdated prefers outdated Machines, and among them the ones that would block the rollout. After a
+// reverted upgrade, the old minor version must keep running, because it could not join the cluster again.
 func preferOutdated(p *plan) *Action {
 	p.prefer(func(m *state.Machine) bool { return m.IsOutdated() && !m.IsHealthy() })
+	p.prefer(func(m *state.Machine) bool { return m.IsOutdated() && !m.IsFullyJoined() })
 	p.prefer((*state.Machine).IsOutdated)
+	p.prefer(p.HasNewerMinor)
 	return nil
 }
 

@@ -21,6 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
 // Objects contains the objects that one reconcile has read. Build does not modify them.
@@ -86,7 +87,8 @@ func Build(o Objects, history History) (State, History) {
 	if !s.HasClusterUID && s.MayBeInitialized() && !s.listsOwnMachine(s.Etcd.List) {
 		s.Etcd.List.AsOf = time.Time{}
 	}
-	s.VersionSkew = s.versionSkew(o.ControlPlane.Spec.Version)
+	s.DesiredVersion, _ = k0sversion.Parse(o.ControlPlane.Spec.Version)
+	s.VersionSkew = s.versionSkew()
 	for i := range s.Machines {
 		o.selectUpdateMethod(&s, &s.Machines[i], comparison)
 	}

@@ -173,6 +173,7 @@ func TestBuild_StateFields(t *testing.T) {
 
 				CertificateValidity: pki.LeafValidity,
 			}
+			want.DesiredVersion, _ = k0sversion.Parse(release)
 			tc.want(&want)
 			assert.Equal(t, want, got)
 			assert.Len(t, got.Machines, 3)

@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
@@ -50,6 +51,8 @@ type State struct {
 	HasClusterUID bool
 	// Restored is true if the control plane or a Machine comes from a backup or a move.
 	Restored bool
+	// DesiredVersion is spec.version, or zero if that is malformed.
+	DesiredVersion k0sversion.Version
 	// VersionSkew is the reason why spec.version cannot be rolled out, or "".
 	VersionSkew string
 	// HasCertificates is true if all CAs exist and are valid.

@@ -11,24 +11,34 @@ import (
 // versionSkew returns the reason why a controller with the desired version must not join, or "". Admission cannot check
 // this for a control plane that was created or restored without a status. Deleted Machines count only if no other
 // member remains, so that a controller with an unwanted version can be replaced.
-func (s *State) versionSkew(version string) string {
-	target, err := k0sversion.Parse(version)
-	if err != nil {
+func (s *State) versionSkew() string {
+	if s.DesiredVersion.IsZero() {
 		return ""
 	}
 	remaining := slices.ContainsFunc(s.Machines, func(m Machine) bool { return m.WasMember && !m.IsDeleting() })
+	var running []k0sversion.Version
 	for i := range s.Machines {
 		m := &s.Machines[i]
-		if !m.WasMember || m.IsDeleting() && remaining {
-			continue
-		}
-		running := m.Version
-		if running.IsZero() {
-			running, _ = k0sversion.Parse(m.Object.Spec.Version)
-		}
-		if err := k0sversion.CheckUpgrade(running, target); err != nil && !running.IsZero() {
-			return "spec.version is incompatible with Machine " + m.Name + ": " + err.Error() + "; correct spec.version"
+		if known := m.knownVersion(); m.WasMember && (!m.IsDeleting() || !remaining) && !known.IsZero() {
+			running = append(running, known)
 		}
 	}
+	if err := k0sversion.CheckRollout(running, s.DesiredVersion); err != nil {
+		return "spec.version is incompatible with the remaining Machines: " + err.Error() + "; correct spec.version"
+	}
 	return ""
+}
+
+// knownVersion returns the running version, or else the version in the spec of the Machine, or else zero.
+func (m *Machine) knownVersion() k0sversion.Version {
+	if !m.Version.IsZero() || m.Object == nil {
+		return m.Version
+	}
+	version, _ := k0sversion.Parse(m.Object.Spec.Version)
+	return version
+}
+
+// HasNewerMinor reports whether m has a higher minor version than spec.version, because an upgrade was reverted.
+func (s *State) HasNewerMinor(m *Machine) bool {
+	return !s.DesiredVersion.IsZero() && m.knownVersion().Minor() > s.DesiredVersion.Minor()
 }

@@ -114,7 +114,7 @@ func check(t *testing.T, err error, want []string) {
 	assert.NotContains(t, err.Error(), "hunter", "errors must not contain passwords")
 }
 
-// TestValidateUpdate_UsesRunningVersions covers an upgrade in progress and the rollback of a version that never ran.
+// TestValidateUpdate_UsesRunningVersions covers an upgrade in progress and its rollback.
 func TestValidateUpdate_UsesRunningVersions(t *testing.T) {
 	t.Parallel()
 	cases := map[string]struct {
@@ -130,9 +130,10 @@ func TestValidateUpdate_UsesRunningVersions(t *testing.T) {
 			version,
 			[]string{"spec.version", "skips a minor version after v1.34.10"},
 		},
-		"NeverRan": {running: []string{"v1.35.7"}, from: version, to: "v1.35.7"},
-		"HasRun": {
-			[]string{"v1.35.7", version},
+		"NeverRan":          {running: []string{"v1.35.7"}, from: version, to: "v1.35.7"},
+		"OldMinorStillRuns": {running: []string{"v1.35.7", version}, from: version, to: "v1.35.7"},
+		"UpgradeCompleted": {
+			[]string{version},
 			version,
 			"v1.35.7",
 			[]string{"spec.version", "cannot be downgraded"},
