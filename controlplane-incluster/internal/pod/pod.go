@@ -28,7 +28,7 @@ const (
 
 func commands() sidecar.Commands {
 	return sidecar.Commands{
-		"check-data": checkDataCommand, "claim-prefix": claimPrefixCommand,
+		"check-data": checkDataCommand, "claim-prefix": claimPrefixCommand, "unpack-components": unpackCommand,
 		"snapshot": snapshotCommand, "verify": verifyCommand, "remove": removeCommand, "install-data": installDataCommand,
 		snapshots.CommandList: listCommand, snapshots.CommandCheckLatest: checkLatestCommand,
 	}

@@ -14,6 +14,7 @@ import (
 
 	"github.com/spf13/pflag"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/components"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 )
 
@@ -35,6 +36,9 @@ func copyFilesCommand(flags *pflag.FlagSet) func(context.Context) error {
 	manifests := flags.StringSlice("hold-manifests", nil, "Manifest directories that k0s must not apply while empty.")
 	return func(context.Context) error {
 		if err := CopyFiles(*from, *to); err != nil {
+			return err
+		}
+		if err := components.Link(*to); err != nil {
 			return err
 		}
 		return holdManifests(filepath.Join(*to, "manifests"), *manifests)
