@@ -183,6 +183,10 @@ lab-down: ## Remove the management cluster and all machines.
 lab-bench: lab-check ## Compare the startup time of a hosted control plane with standalone k0s.
 	@$(RUN) bench
 
+.PHONY: lab-bench-memory
+lab-bench-memory: lab-check ## Compare garbage collection settings with 50,000 objects; PROFILES=default,100,2Gi selects them.
+	@$(RUN) bench -memory "$${PROFILES:-default,2Gi}"
+
 .PHONY: conformance
 conformance: lab-check ## Run Cluster API's e2e specs on its Docker provider; FOCUS=<regexp> selects specs.
 	@$(STEP) "conformance" go test -C e2e -v -count=1 -tags e2e -timeout 3h ./conformance \

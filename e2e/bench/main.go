@@ -6,8 +6,10 @@
 // plane's flags and configuration, but has its own addresses and manages its own etcd on the same disk. The hosted time
 // runs from the creation of the Cluster to the first 200 from /readyz through the control plane endpoint.
 //
-// The command also reports the manager's API requests, the time of each startup stage, idle memory usage and write
-// throughput.
+// The command also reports the manager's API requests and the time of each startup stage.
+//
+// With -memory, it instead compares the CPU time and memory usage of garbage collection settings under load. As in the
+// scenarios, ATTACH=1 uses the running lab without updating it, and KEEP=1 retains the cluster for the next run.
 package main
 
 import (
@@ -19,6 +21,7 @@ import (
 	"os"
 	"os/signal"
 	"path/filepath"
+	"strings"
 	"syscall"
 	"time"
 
@@ -38,9 +41,16 @@ const (
 
 func main() {
 	runs := flag.Int("runs", 3, "number of measurements from which the median is computed")
+	var memory memoryOptions
+	flag.Func("memory", "comma-separated profiles: default, a GOGC value, or a memory limit", func(value string) error {
+		memory.profiles = strings.Split(value, ",")
+		return nil
+	})
+	flag.IntVar(&memory.objects, "objects", 50_000, "number of objects in the cluster, with -memory")
+	flag.IntVar(&memory.requests, "requests", 20_000, "number of requests per profile, with -memory")
 	flag.Parse()
 	ctx, stop := signal.NotifyContext(context.Background(), os.Interrupt, syscall.SIGTERM)
-	err := bench(ctx, os.Stdout, *runs)
+	err := bench(ctx, os.Stdout, *runs, memory)
 	stop()
 	if err != nil {
 		fmt.Fprintln(os.Stderr, "bench:", err)
@@ -48,35 +58,34 @@ func main() {
 	}
 }
 
-func bench(ctx context.Context, out io.Writer, runs int) error {
-	if runs < 1 {
-		return fmt.Errorf("want at least one run, got %d", runs)
+func bench(ctx context.Context, out io.Writer, runs int, memory memoryOptions) error {
+	if min(runs, memory.objects, memory.requests) < 1 {
+		return errors.New("-runs, -objects and -requests must be at least 1")
 	}
 	lab, err := lifecycle.New(out)
 	if err != nil {
 		return err
 	}
-	if err := lab.Up(ctx); err != nil {
+	prepare := lab.Up
+	if os.Getenv("ATTACH") != "" {
+		prepare = lab.Attach
+	}
+	if err := prepare(ctx); err != nil {
 		return err
 	}
 	b, err := newBenchmark(lab.Paths, lab.K0s(), out)
 	if err != nil {
 		return err
 	}
+	if len(memory.profiles) > 0 {
+		return b.memory(ctx, memory)
+	}
 	fmt.Fprintf(out, "\nMeasuring %s\n", b.binary.Origin)
 	results, err := b.measure(ctx, runs)
 	if err != nil {
 		return err
 	}
-	exceeded := report{runs: results, limits: limitsFor(b.binary)}.print(out)
-	if b.binary.StandIn {
-		return exceeded
-	}
-	costs, err := b.density(ctx)
-	if err == nil {
-		costs.print(out)
-	}
-	return errors.Join(exceeded, err)
+	return report{runs: results, limits: limitsFor(b.binary)}.print(out)
 }
 
 type benchmark struct {
