@@ -34,9 +34,14 @@ func Socket(p layout.Paths) string { return filepath.Join(p.Run, "docker-api", "
 
 func dataDir(p layout.Paths) string { return filepath.Join(p.State, "docker") }
 
-// Enabled reports whether the engine has been started since the lab was created.
-func Enabled(p layout.Paths) bool {
-	_, err := os.Stat(dataDir(p))
+func providerMarker(p layout.Paths) string { return filepath.Join(p.State, "docker-provider") }
+
+// EnableProvider records that the lab includes CAPD. A scenario can also start the engine only to build images.
+func EnableProvider(p layout.Paths) error { return layout.Write(providerMarker(p), nil, 0o644) }
+
+// ProviderEnabled reports whether EnableProvider has been called since the lab was created.
+func ProviderEnabled(p layout.Paths) bool {
+	_, err := os.Stat(providerMarker(p))
 	return err == nil
 }
 

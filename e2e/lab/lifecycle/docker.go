@@ -42,7 +42,10 @@ func (l *Lab) startDocker(ctx context.Context) (string, error) {
 	if err := l.buildFamilies(ctx, "capd"); err != nil {
 		return "", err
 	}
-	return "DOCKER_HOST=unix://" + docker.Socket(l.Paths), docker.Start(ctx, l.Paths)
+	if err := docker.Start(ctx, l.Paths); err != nil {
+		return "", err
+	}
+	return "DOCKER_HOST=unix://" + docker.Socket(l.Paths), docker.EnableProvider(l.Paths)
 }
 
 func (l *Lab) buildDockerImages(ctx context.Context) (string, error) {
@@ -69,9 +72,9 @@ spec: {backend: {docker: {}}}`
 	})
 }
 
-// dockerProvider renders CAPD and builds its image. It returns no provider if the lab has no Docker engine.
+// dockerProvider renders CAPD and builds its image. It returns no provider unless AddDocker has been called.
 func (l *Lab) dockerProvider(ctx context.Context) ([]repository.Provider, error) {
-	if !docker.Enabled(l.Paths) {
+	if !docker.ProviderEnabled(l.Paths) {
 		return nil, nil
 	}
 	core, coreErr := ModuleDir(ctx, l.Paths, "capd", "sigs.k8s.io/cluster-api")
