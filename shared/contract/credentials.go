@@ -25,6 +25,7 @@ func CheckSource(ctx context.Context, reader client.Reader, secret *corev1.Secre
 	case key == corev1.TLSCertKey || key == corev1.ServiceAccountRootCAKey:
 		return nil
 	case metav1.HasLabel(secret.ObjectMeta, RoleLabel), secret.Type == RecoverySecretType,
+		metav1.HasAnnotation(secret.ObjectMeta, IssuanceAnnotation),
 		secret.Type == clusterv1.ClusterSecretType && (secret.Data["format"] != nil || secret.Data["token-secret"] != nil):
 		return ErrClusterCredential
 	}

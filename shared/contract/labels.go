@@ -14,6 +14,10 @@ const (
 	MachineNameLabel = "k0smotron.io/machine-name"
 	// JoinInfoLabel marks the Secret <cluster>-k0s-join for the bootstrap provider's watch. Its value is empty.
 	JoinInfoLabel = "k0smotron.io/join-info"
+	// IssuanceAnnotation records the token of a JoinTokenRequest as "<cluster>/<request>/<token ID>/<expiration>". It is
+	// set on the request and on its Secret, because either can be replaced or restored without the other. The names
+	// invalidate an annotation that was copied from another request.
+	IssuanceAnnotation = "k0smotron.io/issued-token"
 	// RoleLabel on a child object of a control plane names its component, such as "etcd" or "controller".
 	RoleLabel = "k0smotron.io/role"
 	// IdentityAnnotation on an initialized hosted control plane records the cluster's identity as JSON. Unlike the status,

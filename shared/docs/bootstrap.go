@@ -8,4 +8,6 @@ const (
 	BootstrapJoinTimeout = BaseURL + "troubleshooting/bootstrap/#join-timeout"
 	// BootstrapProviderIDMismatch explains how to make the provider IDs of a Node and its Machine match.
 	BootstrapProviderIDMismatch = BaseURL + "troubleshooting/bootstrap/#provider-id-mismatch"
+	// BootstrapRevocation explains when the deletion of a JoinTokenRequest completes.
+	BootstrapRevocation = BaseURL + "bootstrap/join-tokens/#revoke-a-token"
 )

@@ -238,7 +238,8 @@ func belongsTo(secret *corev1.Secret, config client.Object) bool {
 		cluster != "" && cluster == config.GetLabels()[clusterv1.ClusterNameLabel]
 }
 
-func parseRecord(secret *corev1.Secret) (Record, error) {
+// ParseBootstrapSecret reads the token and its expiry time from the output of [BootstrapSecret]. It does not set the role.
+func ParseBootstrapSecret(secret *corev1.Secret) (Record, error) {
 	token, err := Parse(string(secret.Data[keyID]) + "." + string(secret.Data[keySecret]))
 	if err != nil {
 		return Record{}, fmt.Errorf("reading secret %s: %w", secret.Name, err)
@@ -247,8 +248,16 @@ func parseRecord(secret *corev1.Secret) (Record, error) {
 	if err != nil {
 		return Record{}, fmt.Errorf("reading secret %s: key %s is not an RFC 3339 timestamp", secret.Name, keyExpiration)
 	}
-	role := Role(secret.Data[keyRole])
-	if role != Worker && role != Controller {
+	return Record{Token: token, Expires: expires}, nil
+}
+
+func parseRecord(secret *corev1.Secret) (Record, error) {
+	record, err := ParseBootstrapSecret(secret)
+	if err != nil {
+		return Record{}, err
+	}
+	record.Role = Role(secret.Data[keyRole])
+	if record.Role != Worker && record.Role != Controller {
 		return Record{}, fmt.Errorf(
 			"reading secret %s: key %s is neither %s nor %s",
 			secret.Name,
@@ -257,5 +266,5 @@ func parseRecord(secret *corev1.Secret) (Record, error) {
 			Controller,
 		)
 	}
-	return Record{Token: token, Role: role, Expires: expires}, nil
+	return record, nil
 }

@@ -15,6 +15,9 @@ import (
 // Namespace is the namespace of bootstrap token Secrets in the workload cluster.
 const Namespace = metav1.NamespaceSystem
 
+// DescriptionKey is the key of the description in a bootstrap token Secret.
+const DescriptionKey = "description"
+
 const (
 	idLength     = 6
 	secretLength = 16
@@ -92,7 +95,7 @@ func BootstrapSecret(token Token, role Role, expires time.Time) *corev1.Secret {
 	data := map[string][]byte{
 		"token-id":     []byte(token.ID),
 		"token-secret": []byte(token.Secret),
-		"description":  []byte(role.description()),
+		DescriptionKey: []byte(role.description()),
 		"expiration":   []byte(expires.UTC().Format(time.RFC3339)),
 		// Controllers also authenticate to kube-apiserver, to report bootstrap failures. This grants no additional access,
 		// because a controller token can already fetch the CA keys.

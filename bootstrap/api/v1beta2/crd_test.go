@@ -16,8 +16,10 @@ const crdDir = "../../config/crd/bases"
 func TestCRDs_FollowConventions(t *testing.T) {
 	t.Parallel()
 	found := crds.Read(t, crdDir)
-	assert.Len(t, found, 3)
-	for _, plural := range []string{"k0scontrollerconfigs", "k0sworkerconfigs", "k0sworkerconfigtemplates"} {
+	assert.Len(t, found, 4)
+	for _, plural := range []string{
+		"jointokenrequests", "k0scontrollerconfigs", "k0sworkerconfigs", "k0sworkerconfigtemplates",
+	} {
 		t.Run(plural, func(t *testing.T) {
 			t.Parallel()
 			crds.Check(t, found[plural])

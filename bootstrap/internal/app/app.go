@@ -14,6 +14,7 @@ import (
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
 
+	k0smotronv1 "github.com/k0smotron/k0smotron/bootstrap/api/k0smotron/v1beta2"
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller/nodeidentity"
@@ -34,6 +35,7 @@ const (
 	kindWorkerConfig     = "k0sworkerconfig"
 	kindControllerConfig = "k0scontrollerconfig"
 	kindMachine          = "machine"
+	kindTokenRequest     = "jointokenrequest"
 )
 
 // minTokenTTL gives a machine time to boot between two token extensions.
@@ -66,7 +68,7 @@ func Main(ctx context.Context, args []string) error {
 
 func newOptions() *Options {
 	return &Options{
-		Manager:     manager.NewOptions(kindWorkerConfig, kindControllerConfig, kindMachine),
+		Manager:     manager.NewOptions(kindWorkerConfig, kindControllerConfig, kindMachine, kindTokenRequest),
 		TokenTTL:    jointoken.DefaultTTL,
 		JoinTimeout: defaultJoinTimeout,
 	}
@@ -97,7 +99,7 @@ func (o *Options) check() error {
 
 // Provider describes this provider.
 func Provider() (manager.Provider, error) {
-	scheme, err := manager.NewScheme(bootstrapv1.AddToScheme)
+	scheme, err := manager.NewScheme(bootstrapv1.AddToScheme, k0smotronv1.AddToScheme)
 	if err != nil {
 		return manager.Provider{}, err
 	}
@@ -106,8 +108,9 @@ func Provider() (manager.Provider, error) {
 		LeaderElectionID: ProviderName,
 		Label:            "bootstrap-k0smotron",
 		Scheme:           scheme,
-		CRDs: manager.CRDs(bootstrapv1.GroupVersion,
-			"k0sworkerconfigs", "k0sworkerconfigtemplates", "k0scontrollerconfigs"),
+		CRDs: append(
+			manager.CRDs(bootstrapv1.GroupVersion, "k0sworkerconfigs", "k0sworkerconfigtemplates", "k0scontrollerconfigs"),
+			manager.CRDs(k0smotronv1.GroupVersion, "jointokenrequests")...),
 		BootstrapData: true,
 	}, nil
 }
@@ -121,6 +124,11 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Client: mgr.GetClient(), Workload: clusters, FieldOwner: ProviderName, WatchFilter: o.Manager.WatchFilter,
 		Recorder: events.NewRecorder(mgr.GetClient(), ProviderName),
 	}
+	requests := &controller.TokenRequestReconciler{
+		Client: mgr.GetClient(), Live: mgr.GetAPIReader(), Workload: clusters, FieldOwner: ProviderName,
+		Applier:  apply.New(mgr.GetClient(), ProviderName).WithLive(mgr.GetAPIReader()),
+		Recorder: identity.Recorder, Clock: clock.RealClock{}, Random: rand.Reader, WatchFilter: o.Manager.WatchFilter,
+	}
 	source := metricsSource{cache: mgr.GetCache(), clock: clock.RealClock{}, watchFilter: o.Manager.WatchFilter}
 	return errors.Join(
 		metrics.Setup(mgr, manager.Version(), source),
@@ -129,6 +137,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		o.configReconciler(mgr, clusters, state.Controller).
 			SetupWithManager(ctx, mgr, clusters, o.Manager.Concurrency(kindControllerConfig)),
 		identity.SetupWithManager(mgr, clusters, o.Manager.Concurrency(kindMachine)),
+		requests.SetupWithManager(mgr, clusters, o.Manager.Concurrency(kindTokenRequest)),
 	)
 }
 

@@ -21,6 +21,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	k0smotronv1 "github.com/k0smotron/k0smotron/bootstrap/api/k0smotron/v1beta2"
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -37,7 +38,7 @@ var env *testenv.Environment
 func TestMain(m *testing.M) {
 	os.Exit(testenv.Main(m, testenv.Options{
 		CRDPaths:    []string{"../../config/crd/bases"},
-		AddToScheme: []func(*runtime.Scheme) error{bootstrapv1.AddToScheme},
+		AddToScheme: []func(*runtime.Scheme) error{bootstrapv1.AddToScheme, k0smotronv1.AddToScheme},
 	}, func(e *testenv.Environment) { env = e }))
 }
 
@@ -52,7 +53,6 @@ func TestMain_RejectsInvalidFlags(t *testing.T) {
 // The test runs the complete manager with the CRDs of each supported Cluster API release. One API server acts as both the
 // management and the workload cluster.
 func TestManager_BootstrapsWorker(t *testing.T) {
-	env.LabelCRDs(t, bootstrapv1.GroupVersion.Group, "bootstrap-k0smotron")
 	env.EachRelease(t, bootstrapWorker)
 }
 
@@ -73,7 +73,11 @@ func bootstrapWorker(t *testing.T) {
 			Path: "/etc/a", ContentFrom: bootstrapv1.FileSource{SecretRef: bootstrapv1.KeyReference{Name: "source", Key: "k"}},
 		}}}},
 	}, machine, clusterv1.GroupVersion.WithKind("Machine"))
-	env.Create(t, config)
+	request := &k0smotronv1.JoinTokenRequest{
+		ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: "manual"},
+		Spec:       k0smotronv1.JoinTokenRequestSpec{ClusterName: testenv.ClusterName},
+	}
+	env.Create(t, config, request)
 	f.waitForWorkerReason(bootstrapv1.DataSecretAvailableCondition, contract.WaitingForCluster)
 
 	// Create the kubeconfig first, because a failed connection is retried only after 10 seconds.
@@ -101,6 +105,10 @@ func bootstrapWorker(t *testing.T) {
 	f.assertBootstrapContract(machine)
 	token := f.tokenOf("worker")
 	f.requireExists(token)
+	require.Eventually(t, func() bool {
+		env.Get(t, request)
+		return conditions.IsTrue(request, bootstrapv1.ReadyCondition)
+	}, watchTimeout, 50*time.Millisecond, "the JoinTokenRequest is not ready")
 
 	env.Change(t, machine, func() { machine.Spec.ProviderID = "test://worker" })
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{
@@ -132,6 +140,9 @@ type fixture struct {
 
 func (f *fixture) startManager() {
 	f.Helper()
+	for _, group := range []string{bootstrapv1.GroupVersion.Group, k0smotronv1.GroupVersion.Group} {
+		env.LabelCRDs(f.T, group, "bootstrap-k0smotron")
+	}
 	options := newOptions()
 	options.Manager.LeaderElect = false
 	options.Manager.DiagnosticsAddress = "0"

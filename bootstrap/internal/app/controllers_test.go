@@ -26,7 +26,6 @@ import (
 
 // The test runs the complete manager while a control plane is initialized. A watch must trigger every step.
 func TestManager_BootstrapsControllers(t *testing.T) {
-	env.LabelCRDs(t, bootstrapv1.GroupVersion.Group, "bootstrap-k0smotron")
 	f := &fixture{T: t, namespace: env.Namespace(t)}
 	f.startManager()
 	cluster := testenv.Cluster(f.namespace)

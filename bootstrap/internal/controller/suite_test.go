@@ -19,6 +19,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	k0smotronv1 "github.com/k0smotron/k0smotron/bootstrap/api/k0smotron/v1beta2"
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
@@ -44,7 +45,7 @@ var env *testenv.Environment
 func TestMain(m *testing.M) {
 	os.Exit(testenv.Main(m, testenv.Options{
 		CRDPaths:    []string{"../../config/crd/bases"},
-		AddToScheme: []func(*runtime.Scheme) error{bootstrapv1.AddToScheme},
+		AddToScheme: []func(*runtime.Scheme) error{bootstrapv1.AddToScheme, k0smotronv1.AddToScheme},
 	}, func(e *testenv.Environment) { env = e }))
 }
 

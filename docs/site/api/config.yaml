@@ -2,7 +2,7 @@
 #
 # Configuration of crd-ref-docs; see .github/tools/api-reference.
 processor:
-  ignoreTypes: ['\.K0s\w+List$']
+  ignoreTypes: ['\.(K0s|JoinToken)\w+List$']
   ignoreFields: ['TypeMeta$']
 render:
   kubernetesVersion: "1.36"

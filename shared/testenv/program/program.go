@@ -58,8 +58,10 @@ func New(
 // OwnedBy sets the provider label on the provider's CRDs.
 func (p *Program) OwnedBy(t testing.TB, label string) {
 	t.Helper()
-	_, group, _ := strings.Cut(p.provider.CRDs[0].Name, ".")
-	p.environment.LabelCRDs(t, group, label)
+	for _, crd := range p.provider.CRDs {
+		_, group, _ := strings.Cut(crd.Name, ".")
+		p.environment.LabelCRDs(t, group, label)
+	}
 }
 
 // Run runs the manager in this process and returns a function that stops it and waits for it to exit. It sets an
