@@ -73,6 +73,9 @@ func TestTemplates(t *testing.T) {
 // guideFor returns the path of the page that documents a template.
 func guideFor(template string) string {
 	name := strings.TrimSuffix(filepath.Base(template), ".yaml")
+	if name == "cluster-template-standalone" {
+		return filepath.Join(root, "docs/hosted/standalone.md")
+	}
 	if strings.Contains(name, "docker") {
 		return filepath.Join(root, "docs/quick-start.md")
 	}
