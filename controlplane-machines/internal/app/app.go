@@ -20,6 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/webhook"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/manager"
@@ -118,6 +119,7 @@ func (o *Options) reconciler(mgr ctrl.Manager, workloads controller.Workloads) *
 			Reader: mgr.GetClient(), Live: mgr.GetAPIReader(), Management: applier,
 			FieldOwner: ProviderName, Clock: realClock, Random: rand.Reader,
 		},
+		Checksums:   autopilot.NewChecksums(nil, realClock),
 		Workloads:   workloads,
 		FieldOwner:  ProviderName,
 		Issuer:      pki.Issuer{Clock: realClock, Random: rand.Reader},

@@ -71,15 +71,15 @@ func (o *observation) hasHealthyController() bool {
 	})
 }
 
-// observeLive returns a copy of o with the Machines read from the API server. Before a member is removed, it also
-// rereads the EtcdMembers, because another member may be leaving.
+// observeLive returns a copy of o with the Machines read from the API server. Before a member is removed or
+// updated, it also rereads the EtcdMembers, because another member may be leaving.
 func (r *Reconciler) observeLive(ctx context.Context, o *observation) (*observation, error) {
 	live := *o
 	err := live.readMachines(ctx, r.Live)
 	if err != nil {
 		return nil, err
 	}
-	if o.Action.Kind == decide.RequestLeave || o.Action.Kind == decide.Evict {
+	if o.Action.Kind == decide.RequestLeave || o.Action.Kind == decide.Evict || o.Action.Kind == decide.StartUpdate {
 		bounded, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 		defer cancel()
 		live.k0s = new(*o.k0s)
@@ -131,6 +131,9 @@ func (r *Reconciler) execute(ctx context.Context, o *observation) error {
 		return r.createMachine(ctx, o)
 	case decide.Delete:
 		return r.deleteMachine(ctx, o)
+	case decide.StartUpdate, decide.RecordStage, decide.ResumeUpdate, decide.EndUpdate, decide.RecordRelease,
+		decide.DeletePlan:
+		return r.executeUpdateStep(ctx, o)
 	default:
 		return r.executeRemovalStep(ctx, o)
 	}

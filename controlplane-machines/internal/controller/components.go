@@ -6,13 +6,16 @@ import (
 	"cmp"
 	"context"
 	"net"
+	"slices"
 	"strconv"
 	"time"
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
+	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
@@ -24,12 +27,19 @@ type componentHistory struct {
 	// fingerprint and machines identify the configuration and count the Machines. A change of either can move a leader.
 	fingerprint string
 	machines    int
+	// restarting is true while autopilot restarts a controller, which can also move a leader.
+	restarting bool
 }
 
 // observe updates the history and stores the result in o.
 func (h *componentHistory) observe(ctx context.Context, o *observation) {
 	spec := desired.ConfigSpec(o.ControlPlane)
-	if o.k0s == nil || h.fingerprint != o.fingerprint || h.machines != len(o.machines) {
+	restarting := o.k0s != nil && slices.ContainsFunc(o.k0s.ControlNodes, func(node k0snode.ControlNode) bool {
+		return node.Signal.Stage == autopilot.Restart
+	})
+	changed := restarting != h.restarting
+	h.restarting = restarting
+	if o.k0s == nil || h.fingerprint != o.fingerprint || h.machines != len(o.machines) || changed {
 		h.fingerprint, h.machines = o.fingerprint, len(o.machines)
 		h.monitor.Interrupt()
 	}

@@ -28,6 +28,12 @@ const (
 	eventJoinTokenRevoked       = "JoinTokenRevoked"
 	eventKubeconfigCreated      = "KubeconfigCreated"
 	eventKubeconfigRenewed      = "KubeconfigRenewed"
+	eventUpdateStarted          = "InPlaceUpdateStarted"
+	eventUpdateResumed          = "InPlaceUpdateResumed"
+	eventUpdateCompleted        = "InPlaceUpdateCompleted"
+	eventUpdateCanceled         = "InPlaceUpdateCanceled"
+	eventUpdateFailed           = "InPlaceUpdateFailed"
+	eventMachineUpdated         = "MachineUpdated"
 )
 
 // emitAction emits the Event and the log line for o.Action. Call it only after the action has changed something.
@@ -52,7 +58,22 @@ func (r *Reconciler) emitAction(ctx context.Context, o *observation) {
 		reason = eventK0sObjectsDeleted
 	case decide.Release:
 		reason, message = eventMachineReleased, message+"; releasing Machine "+action.Machine+" for termination"
-	case decide.Wait, decide.Nothing:
+	case decide.StartUpdate:
+		reason = eventUpdateStarted
+	case decide.ResumeUpdate:
+		reason = eventUpdateResumed
+	case decide.EndUpdate, decide.DeletePlan:
+		switch action.Reason {
+		case decide.ReasonUpdated:
+			reason = eventUpdateCompleted
+		case decide.ReasonUpdateFailed:
+			emit, reason = r.Events.Warning, eventUpdateFailed
+		default:
+			reason = eventUpdateCanceled
+		}
+	case decide.RecordRelease:
+		reason = eventMachineUpdated
+	case decide.Wait, decide.Nothing, decide.RecordStage:
 		return
 	}
 	emit(ctx, o.ControlPlane, reason, message, "machine", action.Machine, "cause", action.Reason)

@@ -102,7 +102,7 @@ func (r *Reconciler) syncMachine(ctx context.Context, o *observation, m *state.M
 	if err != nil || o.deleting() || o.maintenanceCurrent {
 		return err
 	}
-	err = r.updateInPlace(ctx, o, m.Object)
+	err = r.applyMachineTemplate(ctx, o, m.Object)
 	if apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsForbidden(err) {
 		o.rejections = []string{"spec.machineTemplate was rejected: " + conditions.Stable(err.Error())}
 		o.requeueAfter(failureRetryInterval)
@@ -111,7 +111,7 @@ func (r *Reconciler) syncMachine(ctx context.Context, o *observation, m *state.M
 	return err
 }
 
-func (r *Reconciler) updateInPlace(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
+func (r *Reconciler) applyMachineTemplate(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
 	if err := r.Applier.ApplyExisting(ctx, machine, desired.MachineInPlace(o.Params, machine)); err != nil {
 		return err
 	}

@@ -75,6 +75,8 @@ type observation struct {
 	connection workloadclient.Connection
 	// k0s contains the k0s objects of the workload cluster. It is nil if the cluster is unreachable.
 	k0s *k0snode.Objects
+	// checksums verify the binaries of pending in-place updates, by architecture.
+	checksums map[string]state.Checksum
 	// usedKubeconfig is the kubeconfig with which the k0s objects were read.
 	usedKubeconfig []byte
 	// history is the health history from the previous reconcile.

@@ -6,7 +6,7 @@
 //
 //  1. Observe: read the management cluster (ownership.go, inputs.go) and the workload cluster (workload.go).
 //  2. Maintain: update Secrets and existing Machines, even if the spec is invalid (secrets.go, machines.go).
-//  3. Act: execute one action (actions.go, etcd_members.go) and emit its Event (events.go).
+//  3. Act: execute one action (actions.go, etcd_members.go, in_place.go) and emit its Event (events.go).
 //  4. Report: compute the status (package report).
 //
 // Package state builds the snapshot and package decide selects the action. Nothing is created until the infrastructure
@@ -32,6 +32,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
@@ -75,6 +76,8 @@ type Reconciler struct {
 	Tokens jointoken.Store
 	// Workloads provides access to workload clusters.
 	Workloads Workloads
+	// Checksums looks up the checksums of official k0s releases.
+	Checksums *autopilot.Checksums
 	// Watcher adds watches at run time.
 	Watcher Watcher
 	// FieldOwner is the field owner for writes to workload clusters.

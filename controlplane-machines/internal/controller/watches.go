@@ -31,6 +31,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
@@ -263,7 +264,10 @@ func contentChanged() predicate.Funcs {
 
 // relevantFields returns the parts of a k0s object that affect a reconcile.
 func relevantFields(object *unstructured.Unstructured) []any {
-	return []any{object.Object["spec"], object.Object["status"], object.GetLabels(), object.GetDeletionTimestamp()}
+	return []any{
+		object.Object["spec"], object.Object["status"], object.GetLabels(), object.GetDeletionTimestamp(),
+		object.GetAnnotations()[autopilot.SignalAnnotation],
+	}
 }
 
 // isCertificate reports whether name is the name of one of the Cluster's certificate Secrets.

@@ -42,6 +42,10 @@ func (r *Reconciler) observeWorkload(ctx context.Context, o *observation) {
 	}
 	memory.components.observe(ctx, o)
 	memory.history = o.buildState(r.JoinTimeout)
+	if o.k0s != nil && (o.State.Strategy == state.InPlace || o.State.HasUpdates()) {
+		o.recordFailure(ctx, r.readAutopilot(ctx, o))
+		memory.history = o.buildState(r.JoinTimeout)
+	}
 	if shouldRead {
 		o.requeueAfter(o.State.RequeueAfter)
 	}
@@ -71,6 +75,7 @@ func (o *observation) buildState(joinTimeout time.Duration) state.History {
 		Workers:         o.workers,
 		ManagesEtcd:     o.managesEtcd(),
 		Workload:        o.k0s,
+		Checksums:       o.checksums,
 
 		ComponentFailure: o.Components.Failure,
 	}, o.history)

@@ -40,6 +40,22 @@ const (
 	Release Kind = "Release"
 )
 
+// Actions of an in-place update.
+const (
+	// StartUpdate stores Action.Update on the Machine and then creates the autopilot Plan.
+	StartUpdate Kind = "StartUpdate"
+	// RecordStage stores Action.Update on the Machine.
+	RecordStage Kind = "RecordStage"
+	// ResumeUpdate stores Action.Update and makes autopilot repeat an interrupted binary swap.
+	ResumeUpdate Kind = "ResumeUpdate"
+	// EndUpdate deletes the Plan, removes the signal unless it has advanced, and then stores Action.Update.
+	EndUpdate Kind = "EndUpdate"
+	// RecordRelease writes the desired release to the config and the Machine, and removes the record.
+	RecordRelease Kind = "RecordRelease"
+	// DeletePlan deletes a Plan of this provider that belongs to no update.
+	DeletePlan Kind = "DeletePlan"
+)
+
 // Action is the decision of one reconcile.
 type Action struct {
 	// Kind is the type of the action.
@@ -58,6 +74,9 @@ type Action struct {
 	Address string
 	// Remediation is recorded before an unhealthy Machine is deleted. It is zero for other deletions.
 	Remediation state.RemediationRecord
+	// Update is the record of an in-place update. Uncordon makes EndUpdate uncordon the Node.
+	Update   state.UpdateRecord
+	Uncordon bool
 	// RequeueAfter is the delay after which a timeout changes the decision, or zero.
 	RequeueAfter time.Duration
 }
@@ -161,6 +180,22 @@ const (
 	ReasonMemberUnhealthy = "MemberUnhealthy"
 	// ReasonCreationBlocked means that an input for new Machines, such as the template, is missing or invalid.
 	ReasonCreationBlocked = "CreationBlocked"
+)
+
+// Reasons for in-place updates.
+const (
+	// ReasonUpdating means that autopilot is updating a controller.
+	ReasonUpdating = "Updating"
+	// ReasonUpdated means that a controller runs the requested release.
+	ReasonUpdated = "Updated"
+	// ReasonUpdateCanceled means that an update is no longer desired or no longer safe.
+	ReasonUpdateCanceled = "UpdateCanceled"
+	// ReasonUpdateFailed means that an attempt did not install the requested release.
+	ReasonUpdateFailed = "UpdateFailed"
+	// ReasonUpdateStalled means that a controller has not recovered from the binary swap in time.
+	ReasonUpdateStalled = "UpdateStalled"
+	// ReasonUpdateBlocked means that a prerequisite, such as a checksum, is missing.
+	ReasonUpdateBlocked = "UpdateBlocked"
 )
 
 // Reasons of Nothing.

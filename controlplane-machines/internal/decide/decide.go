@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package decide selects the action of one reconcile: create a Machine, delete a Machine, remove an etcd member, or
+// Package decide selects the action of one reconcile: create, update or delete a Machine, remove an etcd member, or
 // wait. [Decide] is a pure function of the state. A simulator tests it against random failures of machines, etcd,
 // networks and managers.
 //
@@ -13,6 +13,8 @@
 //   - preflight.go: why scaling or a rollout must wait
 //   - missing_machines.go: controllers and etcd members that have no Machine
 //   - remediation.go: when an unhealthy Machine is replaced
+//   - in_place_start.go: when an in-place update starts, and on which Machine
+//   - in_place_progress.go: when an in-place update completes, fails or is canceled
 //
 // # Unreachable does not mean failed
 //
@@ -62,6 +64,7 @@ func Checks() Chain {
 		cleanupChecks(),
 		progressChecks(),
 		safetyChecks(),
+		updateChecks(),
 	)
 }
 

@@ -18,6 +18,7 @@ const (
 	noChange intent = iota
 	addMachine
 	removeMachine
+	updateMachine
 )
 
 // plan is the state together with the intermediate results of the checks.
@@ -29,6 +30,8 @@ type plan struct {
 	machines []*state.Machine
 	// upToDate is the number of machines that match the spec.
 	upToDate int
+	// inPlace are the outdated machines that are updated in place.
+	inPlace []*state.Machine
 	// candidates are the machines that may be selected for deletion.
 	candidates []*state.Machine
 	// domain is the failure domain of the next Machine.
@@ -48,6 +51,9 @@ func newPlan(s *state.State) *plan {
 		if !m.IsOutdated() {
 			p.upToDate++
 		}
+		if m.InPlace {
+			p.inPlace = append(p.inPlace, m)
+		}
 	}
 	p.candidates = slices.Clone(p.machines)
 	if len(s.FailureDomains) > 0 {
@@ -55,6 +61,9 @@ func newPlan(s *state.State) *plan {
 	}
 	return p
 }
+
+// retained returns the number of machines that need no replacement.
+func (p *plan) retained() int { return p.upToDate + len(p.inPlace) }
 
 // nextRole returns the role of the next Machine.
 func (p *plan) nextRole() state.Role {
@@ -86,6 +95,8 @@ func (p *plan) intendedAction() Action {
 		return p.create()
 	case removeMachine:
 		return *deleteAction(p.machineToDelete().Name, p.reason(), p.describeIntent())
+	case updateMachine:
+		return p.startUpdate()
 	default:
 		return Action{Kind: Nothing, Reason: ReasonUpToDate, Message: "No change is needed: " + p.describeReplicas()}
 	}
@@ -112,7 +123,7 @@ func (p *plan) reason() string {
 	switch {
 	case p.nextRole() == state.First:
 		return ReasonInitializing
-	case p.upToDate < len(p.machines):
+	case p.retained() < len(p.machines):
 		return ReasonRollingOut
 	case p.intent == removeMachine:
 		return ReasonScalingDown
@@ -121,7 +132,7 @@ func (p *plan) reason() string {
 	}
 }
 
-// describeIntent returns the message for the intended creation or deletion, or "" if there is none.
+// describeIntent returns the message for the intended change, or "" if there is none.
 func (p *plan) describeIntent() string {
 	switch p.intent {
 	case addMachine:
@@ -130,6 +141,9 @@ func (p *plan) describeIntent() string {
 		return "Deleting Machine " + p.machineToDelete().Name + describeSelection(
 			p.machineToDelete(),
 		) + ": " + p.describeReplicas()
+	case updateMachine:
+		return "Updating Machine " + p.machineToUpdate().Name + " in place to k0s " + p.Updates.Release.Release() + ": " +
+			p.describeReplicas()
 	default:
 		return ""
 	}
@@ -138,7 +152,7 @@ func (p *plan) describeIntent() string {
 func (p *plan) describeCreate(machine string) string {
 	purpose := " to scale up"
 	switch {
-	case p.upToDate < len(p.machines):
+	case p.retained() < len(p.machines):
 		purpose = " to replace an outdated Machine"
 	case p.nextRole() == state.First && len(p.machines) == 0:
 		purpose = " to initialize the cluster"
@@ -214,7 +228,7 @@ func (p *plan) isSuperseded(m *state.Machine) bool {
 		return false
 	case m.IsOutdated():
 		return true
-	case m.Bootstrap.ConsumedAt.IsZero() && p.intent == removeMachine && p.upToDate == len(p.machines):
+	case m.Bootstrap.ConsumedAt.IsZero() && p.intent == removeMachine && p.retained() == len(p.machines):
 		return m.HasDeleteAnnotation || !slices.ContainsFunc(p.machines, hasDeleteAnnotation)
 	default:
 		return false
@@ -232,11 +246,11 @@ func (p *plan) needsReplacement(m *state.Machine) bool {
 	})
 }
 
-// countOtherHealthy counts the healthy members other than m.
+// countOtherHealthy counts the healthy members other than m that are not about to restart.
 func (p *plan) countOtherHealthy(m *state.Machine) int {
 	count := 0
 	for i := range p.Machines {
-		if other := &p.Machines[i]; other.Name != m.Name && other.IsHealthy() {
+		if other := &p.Machines[i]; other.Name != m.Name && other.IsStable() {
 			count++
 		}
 	}

@@ -25,6 +25,10 @@ func prerequisiteChecks() Chain {
 			WaitReasons: []string{ReasonWaitingForWorkersDeletion, ReasonWaitingForMachineDeletion},
 		},
 		{
+			Name: "UpdateProgress", run: advanceUpdates,
+			Prevents: "an in-place update never ends, or restarts a controller after another one has failed",
+		},
+		{
 			Name: "Certificates", run: requireCertificates,
 			Prevents:    "a Machine is created without the cluster's CAs",
 			WaitReasons: []string{ReasonWaitingForCertificates},
@@ -67,12 +71,17 @@ func cleanupChecks() Chain {
 	}
 }
 
-// progressChecks wait until no Machine is joining or being deleted.
+// progressChecks wait until no Machine is joining, being updated or being deleted.
 func progressChecks() Chain {
 	return Chain{
 		{
 			Name: "Superseded", run: deleteSuperseded,
 			Prevents: "a Machine that cannot join blocks the spec change that would fix it",
+		},
+		{
+			Name: "Updating", run: waitForUpdate,
+			Prevents:    "a member is added, removed or updated while autopilot may restart another member",
+			WaitReasons: []string{ReasonUpdating, ReasonUpdateStalled},
 		},
 		{
 			Name: "DeletionInProgress", run: waitForDeletion,
@@ -92,7 +101,7 @@ func progressChecks() Chain {
 	}
 }
 
-// safetyChecks verify that the intended creation or deletion is safe.
+// safetyChecks verify that the intended change is safe.
 func safetyChecks() Chain {
 	return Chain{
 		{
@@ -259,6 +268,10 @@ func requireNoBlockers(p *plan) *Action {
 func connectionDownMessage(p *plan) string {
 	const message = "No Machine is created or deleted while the workload cluster is unreachable"
 	for _, m := range p.machines {
+		if m.Update.Record.InProgress() {
+			return message + "; Machine " + m.Name + " is being updated in place. If the API does not return, see " +
+				docs.InPlaceRecovery
+		}
 		if !p.Etcd.Managed && !m.WasMember && !m.Bootstrap.ConsumedAt.IsZero() {
 			return message + "; if the controller on Machine " + m.Name +
 				" does not start, replace it: " + deleteCommand(m)

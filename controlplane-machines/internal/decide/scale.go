@@ -22,6 +22,8 @@ const minDeleteFirstReplicas = 3
 //  5. Machines in a failure domain that the Cluster no longer offers
 //  6. Machines in the failure domain with the most Machines
 //
+// Machines that must be replaced precede those that can be updated in place.
+//
 // The oldest remaining candidate is deleted. Machines that need remediation (remediation.go) and outdated Machines
 // that have not joined (deleteSuperseded) are deleted before this selection takes effect.
 func scaleChecks() Chain {
@@ -49,13 +51,16 @@ func scaleChecks() Chain {
 	}
 }
 
-// compareReplicas sets the intent from the number of existing and up-to-date Machines.
+// compareReplicas sets the intent from the number of existing and up-to-date Machines. Scaling and replacements
+// precede in-place updates.
 func compareReplicas(p *plan) *Action {
 	switch {
-	case p.upToDate < p.Replicas:
+	case p.retained() < p.Replicas:
 		p.intent = addMachine
 	case len(p.machines) > p.Replicas:
 		p.intent = removeMachine
+	case len(p.inPlace) > 0:
+		p.intent = updateMachine
 	}
 	return nil
 }
@@ -77,9 +82,9 @@ func preferAnnotated(p *plan) *Action {
 // preferOutdated prefers outdated Machines, and among them the ones that would block the rollout. After a
 // reverted upgrade, the old minor version must keep running, because it could not join the cluster again.
 func preferOutdated(p *plan) *Action {
+	p.prefer(func(m *state.Machine) bool { return !isRetained(m) })
 	p.prefer(func(m *state.Machine) bool { return m.IsOutdated() && !m.IsHealthy() })
 	p.prefer(func(m *state.Machine) bool { return m.IsOutdated() && !m.IsFullyJoined() })
-	p.prefer((*state.Machine).IsOutdated)
 	p.prefer(p.HasNewerMinor)
 	return nil
 }
@@ -130,7 +135,7 @@ func (p *plan) isInRemovedDomain(m *state.Machine) bool {
 // because they will be deleted.
 func (p *plan) emptiestDomain() string {
 	return slices.MinFunc(p.FailureDomains, func(a, b string) int {
-		if n := p.countInDomain(a, isUpToDate) - p.countInDomain(b, isUpToDate); n != 0 {
+		if n := p.countInDomain(a, isRetained) - p.countInDomain(b, isRetained); n != 0 {
 			return n
 		}
 		return p.countInDomain(a, anyMachine) - p.countInDomain(b, anyMachine)
@@ -158,7 +163,7 @@ func (p *plan) countInDomain(domain string, matches func(*state.Machine) bool) i
 	return n
 }
 
-func isUpToDate(m *state.Machine) bool { return !m.IsOutdated() }
+func isRetained(m *state.Machine) bool { return !m.IsOutdated() || m.InPlace }
 
 func anyMachine(*state.Machine) bool { return true }
 

@@ -3,8 +3,12 @@
 package desired
 
 import (
+	"crypto/sha256"
+	"encoding/hex"
+	"fmt"
 	"slices"
 
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -61,4 +65,19 @@ func ConfigWithRelease(p Params, config *bootstrapv1.K0sControllerConfig) *boots
 	updated.Spec.Version = p.ControlPlane.Spec.Version
 	updated.Spec.SetReleaseInputs(&p.ControlPlane.Spec.K0sConfigSpec.InstallSpec)
 	return updated
+}
+
+// SetRelease records on a Machine that it runs the desired release. inputsHash is the result of [InputsHash].
+func SetRelease(p Params, machine *clusterv1.Machine, inputsHash string) {
+	machine.Spec.Version = p.ControlPlane.Spec.Version
+	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, contract.InputsHashAnnotation, inputsHash)
+	delete(machine.Annotations, contract.InPlaceUpdateAnnotation)
+}
+
+// binaryFingerprint identifies the release, the URL and the checksums that the spec selects.
+func binaryFingerprint(controlPlane *controlplanev1.K0sControlPlane) string {
+	install := &controlPlane.Spec.K0sConfigSpec.InstallSpec
+	sum := sha256.Sum256(
+		fmt.Appendln(nil, Release(controlPlane).Release(), install.DownloadURL, install.DownloadOptions.Checksums))
+	return hex.EncodeToString(sum[:8])
 }

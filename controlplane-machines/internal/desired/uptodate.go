@@ -24,6 +24,9 @@ type SpecDigest struct {
 	err        error
 	// CertificateValidity is the validity period of the certificates that k0s issues at startup.
 	CertificateValidity time.Duration
+	// Release is the desired k0s release. Binary is a fingerprint of the release, its URL and its checksums.
+	Release k0sversion.Version
+	Binary  string
 }
 
 // Comparison determines whether Machines are up to date.
@@ -41,6 +44,7 @@ func Compare(p Params, now time.Time, known SpecDigest) Comparison {
 	if meta.Generation == 0 || known.uid != meta.UID || known.generation != meta.Generation {
 		known = SpecDigest{uid: meta.UID, generation: meta.Generation}
 		known.hash, known.err = InputsHash(ConfigSpec(p.ControlPlane))
+		known.Release, known.Binary = Release(p.ControlPlane), binaryFingerprint(p.ControlPlane)
 		document, _ := k0sconfig.Parse(p.ControlPlane.Spec.K0sConfigSpec.K0s.Raw) // InputsHash reports parse errors.
 		known.CertificateValidity = k0sconfig.CertificateValidity(document)
 	}

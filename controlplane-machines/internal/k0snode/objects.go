@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 
+	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
@@ -73,6 +74,10 @@ type ControlNode struct {
 	Name string
 	// Version is the running k0s version.
 	Version string
+	// Arch is the architecture, or "" if it is unknown.
+	Arch string
+	// Signal is the last autopilot command.
+	Signal autopilot.Signal
 }
 
 // Lease contains the relevant fields of a controller's Lease.
@@ -116,7 +121,10 @@ func parseJoined(object *unstructured.Unstructured) Joined {
 }
 
 func parseControlNode(object *unstructured.Unstructured) ControlNode {
-	return ControlNode{Name: object.GetName(), Version: nestedString(object, "status", "k0sVersion")}
+	return ControlNode{
+		Name: object.GetName(), Version: nestedString(object, "status", "k0sVersion"),
+		Arch: autopilot.Arch(object), Signal: autopilot.ParseSignal(object),
+	}
 }
 
 func parseLease(object *coordinationv1.Lease) Lease {

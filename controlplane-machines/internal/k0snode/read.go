@@ -38,6 +38,8 @@ type Objects struct {
 	Leases []Lease
 	// List is etcd's member list, if it was read with [Reader.MemberList].
 	List MemberList
+	// Autopilot is set only for in-place updates.
+	Autopilot Autopilot
 }
 
 // Reader reads from a workload cluster.

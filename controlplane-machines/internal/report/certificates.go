@@ -11,6 +11,7 @@ import (
 	"time"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -89,14 +90,13 @@ func (in Input) machinesWithOldCA() []string {
 }
 
 // leafExpiries estimates when the k0s certificates on each Machine expire. k0s renews them on restart, which the
-// manager cannot observe. The estimate counts from the Machine's creation, so it can be early but never late.
+// manager cannot observe. The estimate counts from the Machine's creation or last in-place update, so it can be
+// early but never late.
 func (in Input) leafExpiries() []certificateExpiry {
 	var all []certificateExpiry
 	for _, m := range in.machines() {
-		all = append(
-			all,
-			certificateExpiry{m.Name, m.Created.Add(cmp.Or(in.CertificateValidities[m.Name], in.State.CertificateValidity))},
-		)
+		validity := cmp.Or(in.CertificateValidities[m.Name], in.State.CertificateValidity)
+		all = append(all, certificateExpiry{m.Name, desired.StartTime(m.Object).Add(validity)})
 	}
 	return all
 }

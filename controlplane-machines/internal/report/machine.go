@@ -4,7 +4,7 @@ package report
 
 import (
 	"cmp"
-	"strings"
+	"slices"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -131,11 +131,21 @@ func upToDateCondition(m *state.Machine) conditions.Result {
 			controlplanev1.UpToDateUnknownReason,
 			"Cannot compare the Machine with the spec: "+m.OutdatedError.Error(),
 		)
+	case m.Update.Record.InProgress():
+		return conditions.False(clusterv1.MachineUpToDateUpdatingReason, bulletList(differences(m)))
 	case m.IsOutdated():
-		return conditions.False(clusterv1.MachineNotUpToDateReason, "* "+strings.Join(m.Outdated, "\n* "))
+		return conditions.False(clusterv1.MachineNotUpToDateReason, bulletList(differences(m)))
 	default:
 		return conditions.True(clusterv1.MachineUpToDateReason, "")
 	}
+}
+
+// differences returns the reasons why a Machine is outdated, and why it is not updated in place.
+func differences(m *state.Machine) []string {
+	if m.NotInPlace == "" {
+		return m.Outdated
+	}
+	return append(slices.Clone(m.Outdated), "requires replacement because "+m.NotInPlace)
 }
 
 // isHealthy reports whether all health conditions of a Machine are True.

@@ -161,7 +161,7 @@ func outdated(machines []*state.Machine) []string {
 	var lines []string
 	for _, m := range machines {
 		if m.IsOutdated() {
-			lines = append(lines, "Machine "+m.Name+": "+strings.Join(m.Outdated, "; "))
+			lines = append(lines, "Machine "+m.Name+": "+strings.Join(differences(m), "; "))
 		}
 	}
 	return lines

@@ -51,6 +51,8 @@ type Objects struct {
 	// Workload contains the k0s objects from the workload cluster. It is nil if the cluster is unreachable or was not
 	// queried.
 	Workload *k0snode.Objects
+	// Checksums contains the checksum of the desired k0s binary by architecture, if an in-place update needs it.
+	Checksums map[string]Checksum
 }
 
 // Build computes the State from the observed objects and the History of the previous reconcile. It also returns the
@@ -89,9 +91,7 @@ func Build(o Objects, history History) (State, History) {
 	}
 	s.DesiredVersion, _ = k0sversion.Parse(o.ControlPlane.Spec.Version)
 	s.VersionSkew = s.versionSkew()
-	for i := range s.Machines {
-		o.selectUpdateMethod(&s, &s.Machines[i], comparison)
-	}
+	o.addUpdates(&s, comparison)
 	next.digest = comparison.Digest
 	return s, next
 }

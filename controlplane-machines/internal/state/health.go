@@ -159,6 +159,7 @@ func (e *evaluator) evaluateMachine(m *Machine, history History) healthResult {
 	} else if m.IsVoting() && m.Object != nil { // With --disable-components=autopilot there is no ControlNode.
 		m.Version, _ = k0sversion.Parse(m.Object.Spec.Version)
 	}
+	m.Update.Signal, m.Update.Arch = e.nodes[m.Name].Signal, e.nodes[m.Name].Arch
 	m.RenewsLease = e.leases[k0snode.LeasePrefix+m.Name].health(e.state.Now) == Healthy
 	v := e.controllerHealth(m)
 	m.Health = v.health

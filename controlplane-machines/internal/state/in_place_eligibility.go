@@ -3,25 +3,21 @@
 package state
 
 import (
-	"cmp"
-
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
-	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
 // selectUpdateMethod determines whether an outdated Machine is updated in place or replaced. The result does not
 // depend on health, checksums or earlier attempts, so a failed update never causes a replacement.
 func (o Objects) selectUpdateMethod(s *State, m *Machine, comparison desired.Comparison) {
-	if !m.IsOutdated() || m.OutdatedError != nil || m.IsPartial() || m.IsDeleting() || s.Strategy != InPlace {
+	if !m.IsOutdated() || m.OutdatedError != nil || m.IsDeleting() || s.Strategy != InPlace {
 		return
 	}
-	m.NotInPlace = o.replacementReason(m, comparison)
+	m.NotInPlace = o.replacementReason(s, m, comparison)
 	m.InPlace = m.NotInPlace == ""
 }
 
 // replacementReason returns the reason why a Machine cannot be updated in place, or "".
-func (o Objects) replacementReason(m *Machine, comparison desired.Comparison) string {
-	recorded, _ := k0sversion.Parse(m.Object.Spec.Version)
+func (o Objects) replacementReason(s *State, m *Machine, comparison desired.Comparison) string {
 	switch {
 	case comparison.RequiresNewMachine(m.Object, o.infrastructure(m.Name)) || !o.hasSameSettings(m, comparison):
 		return "only version, k0sBuild, downloadURL and downloadOptions can change in place"
@@ -29,7 +25,7 @@ func (o Objects) replacementReason(m *Machine, comparison desired.Comparison) st
 		return "the Machine has not joined"
 	case m.HasDeleteAnnotation:
 		return "the Machine is marked for deletion"
-	case desired.Release(o.ControlPlane).Minor() < cmp.Or(m.Version, recorded).Minor():
+	case s.HasNewerMinor(m):
 		return "k0s cannot return to an older minor version in place"
 	default:
 		return desired.InPlaceUnsupported(o.ControlPlane.Spec.K0sConfigSpec)

@@ -112,6 +112,8 @@ type Machine struct {
 
 	// Leave is the progress of the removal from etcd.
 	Leave LeaveProgress
+	// Update is the progress of the in-place update.
+	Update Update
 }
 
 // Parts are the objects that a Machine consists of, in the order in which they are created.

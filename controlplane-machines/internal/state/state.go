@@ -93,6 +93,8 @@ type State struct {
 	RequeueAfter time.Duration
 	// Etcd is the state of the etcd cluster.
 	Etcd Etcd
+	// Updates contains the inputs of in-place updates.
+	Updates Updates
 }
 
 // Strategy is how outdated Machines are updated.
@@ -273,7 +275,7 @@ func (s *State) QuorumWithout(name string) quorum.Votes {
 			continue
 		}
 		votes.Voting++
-		if m.IsHealthy() || m.Membership == Unregistered && m.RenewsLease {
+		if m.IsStable() || m.Membership == Unregistered && m.RenewsLease && !m.MayRestart() {
 			votes.Healthy++
 		}
 	}

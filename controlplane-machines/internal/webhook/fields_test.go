@@ -108,7 +108,7 @@ func effects(t *testing.T, before, after desired.Params) []string {
 			"NewMachines":   {config, desired.Machine(p, desired.MachineOptions{}, "").Spec.InfrastructureRef},
 			"InPlace":       {desired.MachineInPlace(p, machine), desired.KubeconfigMetadata(p)},
 			"ClusterConfig": {configuration.ClusterWide},
-			"Decisions":     {s.Replicas, s.Strategy, s.Remediation},
+			"Decisions":     {s.Replicas, s.Strategy, s.Remediation, s.Updates.StageTimeout},
 		}
 	}
 	var found []string

@@ -56,7 +56,11 @@ func pinnedBinaryWarning(before, after controlplanev1.K0sControlPlaneSpec) admis
 	default:
 		return nil
 	}
-	return admission.Warnings{"spec.version changed, but " + source + " did not; new Machines do not join unless it " +
+	effect := "new Machines do not join"
+	if after.UpdateStrategy == controlplanev1.UpdateStrategyInPlace {
+		effect = "the update fails"
+	}
+	return admission.Warnings{"spec.version changed, but " + source + " did not; " + effect + " unless it " +
 		"matches k0s " + after.Version}
 }
 

@@ -114,7 +114,7 @@ func (ControlPlane) ValidateCreate(
 	errs = append(errs, validateInstall(none, controlPlane.Spec)...)
 	errs = append(errs,
 		validateKonnectivity(field.NewPath("spec"), controlPlane.Spec.Konnectivity, controlPlane.Spec.K0sConfigSpec)...)
-	return konnectivityWarnings(controlPlane),
+	return specWarnings(controlPlane),
 		invalid("K0sControlPlane", controlPlane.Name, append(errs, validateVersionChange(nil, parsed.version)...))
 }
 
@@ -131,7 +131,7 @@ func (ControlPlane) ValidateUpdate(
 	otherErrs = append(otherErrs, validateInstall(before.Spec, after.Spec)...)
 	otherErrs = append(otherErrs, validateKonnectivity(field.NewPath("spec"), after.Spec.Konnectivity, current)...)
 	if sameDocument && sameVersion && before.DesiredReplicas() == after.DesiredReplicas() {
-		return konnectivityWarnings(after), invalid("K0sControlPlane", after.Name, otherErrs)
+		return specWarnings(after), invalid("K0sControlPlane", after.Name, otherErrs)
 	}
 	parsed, errs := parseSpec(after)
 	if sameDocument && sameVersion {
@@ -143,8 +143,13 @@ func (ControlPlane) ValidateUpdate(
 	if !sameVersion {
 		errs = append(errs, validateVersionChange(before.Status.Versions, parsed.version)...)
 	}
-	return append(konnectivityWarnings(after), pinnedBinaryWarning(before.Spec, after.Spec)...),
+	return append(specWarnings(after), pinnedBinaryWarning(before.Spec, after.Spec)...),
 		invalid("K0sControlPlane", after.Name, append(errs, otherErrs...))
+}
+
+// specWarnings returns the warnings that do not depend on the previous spec.
+func specWarnings(controlPlane *controlplanev1.K0sControlPlane) admission.Warnings {
+	return append(konnectivityWarnings(controlPlane), inPlaceWarnings(controlPlane)...)
 }
 
 func replicasPath() *field.Path { return field.NewPath("spec", "replicas") }

@@ -46,6 +46,8 @@ type controller struct {
 	state   state
 	// first initializes the cluster, worker runs a kubelet, and member runs etcd.
 	first, worker, member bool
+	// checksum is the checksum in the last autopilot Plan for this controller.
+	checksum string
 	// learners is etcd's learner limit.
 	learners int
 	// registered is true once the current process has created its objects. joined is true once any process has.
@@ -95,7 +97,7 @@ func (d *Double) run(ctx context.Context) error {
 			return fmt.Errorf("running k0s on %s: %w", name, err)
 		}
 	}
-	return errors.Join(d.renewComponents(ctx), d.stepLeader(ctx))
+	return errors.Join(d.renewComponents(ctx), d.stepLeader(ctx), d.stepAutopilot(ctx))
 }
 
 func (d *Double) stepController(ctx context.Context, c *controller) error {

@@ -8,7 +8,7 @@
 //   - Cluster API's Machine controller: finalizer, ownership, status and deletion hooks.
 //   - The bootstrap provider: data for the first controller, and for the others once a healthy member exists.
 //   - The infrastructure provider: a machine with a provider ID and an address, as soon as bootstrap data exists.
-//   - k0s: EtcdMember, ControlNode, Lease, ClusterConfig, Node, and the leader that removes members.
+//   - k0s: EtcdMember, ControlNode, Lease, ClusterConfig, Node, autopilot, and the leader that removes members.
 //   - etcd: voters, learners, quorum and the k0smotron-etcd service. Without quorum, the cluster is unreachable.
 //
 // Hostnames differ from Machine names and the machines' clocks are skewed, so that code cannot rely on either.

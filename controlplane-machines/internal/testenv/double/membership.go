@@ -80,7 +80,7 @@ func (d *Double) registerControlNode(ctx context.Context, c *controller) error {
 		node.SetLabels(map[string]string{
 			"kubernetes.io/hostname": c.name, "kubernetes.io/os": "linux", "kubernetes.io/arch": "amd64",
 		})
-		node.SetAnnotations(map[string]string{"autopilot.k0sproject.io/mode": "controller"})
+		annotate(node, "autopilot.k0sproject.io/mode", "controller")
 	}); err != nil {
 		return err
 	}

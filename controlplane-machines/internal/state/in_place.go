@@ -1,0 +1,151 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package state
+
+import (
+	"cmp"
+	"encoding/json"
+	"fmt"
+	"slices"
+	"strings"
+	"time"
+
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/shared/autopilot"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/k0sversion"
+)
+
+// defaultStageTimeout is the default of spec.inPlaceUpdate.stageTimeoutSeconds.
+const defaultStageTimeout = 15 * time.Minute
+
+// Updates contains the inputs that the in-place updates of all Machines share.
+type Updates struct {
+	k0snode.Autopilot
+
+	// Release is the desired k0s release. Target is a fingerprint of the release, its URL and its checksums.
+	Release k0sversion.Version
+	Target  string
+	// StageTimeout is the time limit for each stage.
+	StageTimeout time.Duration
+}
+
+// Update is the state of the in-place update of one Machine.
+type Update struct {
+	// Record is the stored progress. It is zero if there is none.
+	Record UpdateRecord
+	// Signal is the last autopilot command for the controller, which may come from any Plan.
+	Signal autopilot.Signal
+	// Arch is the architecture of the controller. It is empty without a ControlNode.
+	Arch string
+	// Node is the Node of the controller, or zero.
+	Node k0snode.Node
+	// Checksum verifies the desired binary.
+	Checksum Checksum
+	// Installed is true if the controller runs the desired release, so that only the Machine and its config must change.
+	Installed bool
+}
+
+// Checksum is the SHA-256 checksum of a binary, or the reason why it is unavailable.
+type Checksum struct{ SHA256, Problem string }
+
+// UpdateRecord is the content of [contract.InPlaceUpdateAnnotation]. It is written before the Plan is created, and
+// remains until the Machine runs the desired release, because until then spec.version of the Machine may be wrong.
+type UpdateRecord struct {
+	// ID is the ID of the last Plan.
+	ID string `json:"id"`
+	// Version is the release that the Plan installs. Target is the [Updates.Target] for which it was created.
+	Version k0sversion.Version `json:"version"`
+	Target  string             `json:"target,omitempty"`
+	// Started is when the attempt started. It is zero if the record was reconstructed from a signal.
+	Started time.Time `json:"started,omitzero"`
+	// Stage is the last observed stage. It is empty after the attempt has ended. Since is when Stage last changed.
+	Stage autopilot.Stage `json:"stage,omitempty"`
+	Since time.Time       `json:"since"`
+	// NodeWasReady is true if the Node was ready before the update, and must therefore be ready after it.
+	NodeWasReady bool `json:"nodeWasReady,omitempty"`
+	// Resumed is true if the attempt was repeated after an interrupted binary swap.
+	Resumed bool `json:"resumed,omitempty"`
+	// Failures counts the failed attempts for Target. Failure explains the last one.
+	Failures uint   `json:"failures,omitempty"`
+	Failure  string `json:"failure,omitempty"`
+	// Halted disables automatic retries for Target.
+	Halted bool `json:"halted,omitempty"`
+}
+
+// Exists reports whether the Machine has a record.
+func (r UpdateRecord) Exists() bool { return r.ID != "" }
+
+// InProgress reports whether an attempt has started and not ended.
+func (r UpdateRecord) InProgress() bool { return r.Stage != "" }
+
+// Marshal returns the annotation value.
+func (r UpdateRecord) Marshal() (string, error) {
+	record, err := json.Marshal(r)
+	if err != nil {
+		return "", fmt.Errorf("recording in-place update %s: %w", r.ID, err)
+	}
+	return string(record), nil
+}
+
+// MayRestart reports whether autopilot may restart the controller at any time.
+func (m *Machine) MayRestart() bool {
+	return m.Update.Record.InProgress() || m.Update.Signal.Stage.Active()
+}
+
+// IsStable reports whether the machine is healthy and is expected to remain so. Only such members count toward quorum.
+func (m *Machine) IsStable() bool { return m.IsHealthy() && !m.MayRestart() }
+
+// Runs reports whether the controller runs a release. A release without a build number matches every build.
+func (m *Machine) Runs(release k0sversion.Version) bool {
+	_, exact := release.Build()
+	return !m.Version.IsZero() && m.Version.SameKubernetes(release) && (!exact || m.Version.Compare(release) == 0)
+}
+
+// HasUpdates reports whether the in-place update of any Machine is pending or incomplete.
+func (s *State) HasUpdates() bool {
+	return slices.ContainsFunc(s.Machines, func(m Machine) bool {
+		return m.InPlace || m.Update.Record.Exists() || m.Update.Signal.Owned()
+	})
+}
+
+// addUpdates adds the state of the in-place updates. It requires the running versions.
+func (o Objects) addUpdates(s *State, comparison desired.Comparison) {
+	timeout := time.Duration(o.ControlPlane.Spec.InPlaceUpdate.StageTimeoutSeconds) * time.Second
+	s.Updates = Updates{
+		Release: comparison.Digest.Release, Target: comparison.Digest.Binary,
+		StageTimeout: cmp.Or(timeout, defaultStageTimeout),
+	}
+	if o.Workload != nil {
+		s.Updates.Autopilot = o.Workload.Autopilot
+	}
+	for i := range s.Machines {
+		m := &s.Machines[i]
+		if m.IsPartial() {
+			continue
+		}
+		u := &m.Update
+		u.Record = parseUpdateRecord(m.Object.Annotations[contract.InPlaceUpdateAnnotation])
+		u.Node, u.Checksum = s.Updates.Nodes[m.Name], o.Checksums[u.Arch]
+		if u.Record.Exists() && !m.IsOutdated() {
+			m.Outdated = []string{"the in-place update to " + u.Record.Version.String() + " has not been reverted yet"}
+		}
+		o.selectUpdateMethod(s, m, comparison)
+		u.Installed = (m.InPlace || u.Record.Exists()) && m.Runs(s.Updates.Release) && m.OutdatedError == nil &&
+			m.Parts.Config && o.hasSameSettings(m, comparison)
+	}
+}
+
+// parseUpdateRecord treats a malformed record as lost.
+func parseUpdateRecord(text string) UpdateRecord {
+	if text == "" {
+		return UpdateRecord{}
+	}
+	var record UpdateRecord
+	if json.Unmarshal([]byte(text), &record) != nil || !strings.HasPrefix(record.ID, autopilot.IDPrefix) {
+		return UpdateRecord{}
+	}
+	record.Started, record.Since = record.Started.UTC(), record.Since.UTC()
+	return record
+}
