@@ -22,6 +22,7 @@ import (
 	discoveryv1 "k8s.io/api/discovery/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/client-go/kubernetes"
+	"k8s.io/client-go/rest"
 	"k8s.io/client-go/util/cert"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -119,15 +120,9 @@ func (c Cluster) StartLogReader(t *testing.T) (stop func() time.Duration) {
 	require.NoError(t, err)
 	workload, err := kubernetes.NewForConfig(config)
 	require.NoError(t, err)
-	pods, err := workload.CoreV1().
-		Pods(metav1.NamespaceSystem).
-		List(t.Context(), metav1.ListOptions{LabelSelector: "k8s-app=kube-proxy"})
-	require.NoError(t, err)
-	require.NotEmpty(t, pods.Items, "kube-proxy pods")
-	log := workload.CoreV1().
-		Pods(metav1.NamespaceSystem).
-		GetLogs(pods.Items[0].Name, &corev1.PodLogOptions{TailLines: new(int64(1))})
+	pods := workload.CoreV1().Pods(metav1.NamespaceSystem)
 
+	var log *rest.Request
 	read := func(ctx context.Context) error {
 		// Unlike DoRaw, Stream includes the server's message in its error.
 		stream, err := log.Stream(ctx)
@@ -137,8 +132,15 @@ func (c Cluster) StartLogReader(t *testing.T) (stop func() time.Duration) {
 		_, err = io.Copy(io.Discard, stream)
 		return errors.Join(err, stream.Close())
 	}
-	// The kubelet receives its serving certificate shortly after it joins.
-	Eventually(t, time.Minute, func() error { return read(t.Context()) })
+	// The kubelet receives its serving certificate shortly after it joins, and pods outlive a deleted Node for a while.
+	Eventually(t, 3*time.Minute, func() error {
+		list, err := pods.List(t.Context(), metav1.ListOptions{LabelSelector: "k8s-app=kube-proxy"})
+		if err != nil || len(list.Items) == 0 {
+			return errors.Join(errors.New("found no kube-proxy pod"), err)
+		}
+		log = pods.GetLogs(list.Items[0].Name, &corev1.PodLogOptions{TailLines: new(int64(1))})
+		return read(t.Context())
+	})
 
 	ctx, cancel := context.WithCancel(t.Context())
 	done, reads := make(chan struct{}), outages{}
