@@ -88,6 +88,7 @@ nav:
     - Networking: machines/networking.md
     - Configuration: machines/configuration.md
     - Operations: machines/operations.md
+    - In-place upgrades: machines/in-place.md
     - machines/deletion.md
     - machines/etcd.md
     - machines/safety.md

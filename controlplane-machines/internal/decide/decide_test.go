@@ -29,7 +29,7 @@ func runDecisions(t *testing.T, cases map[string]decision) {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			got := decide.Decide(&test.snapshot)
-			ignored := cmpopts.IgnoreFields(decide.Action{}, "Message", "Remediation")
+			ignored := cmpopts.IgnoreFields(decide.Action{}, "Update", "Message", "Remediation")
 			assert.Empty(t, cmp.Diff(test.want, got, ignored), "%s; message: %s", test.reason, got.Message)
 			for _, words := range test.message {
 				assert.Contains(t, got.Message, words)

@@ -3,6 +3,7 @@
 package decide
 
 import (
+	"strings"
 	"time"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
@@ -58,6 +59,13 @@ func Defects() map[string]Chain {
 				return deleteAction(p.Unclaimed[0].Name, ReasonPartiallyCreated, "it has no Machine")
 			}
 			return deletePartial(p)
+		}),
+		"ContinuesUpdateAfterMemberFailure": withCheck("UpdateProgress", func(p *plan) *Action {
+			if action := advanceUpdates(p); action != nil && !strings.Contains(action.Message, "is unhealthy") ||
+				len(p.pendingDeletions) > 0 {
+				return action
+			}
+			return nil
 		}),
 		"RetriesWithoutBackoff": withCheck("Remediation", func(p *plan) *Action {
 			p.Remediation.Last.Time = time.Time{}

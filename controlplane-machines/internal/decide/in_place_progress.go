@@ -79,20 +79,24 @@ func (p *plan) advanceBeforeSwap(m *state.Machine) *Action {
 	if cause := p.cancellationCause(m); cause != "" {
 		return p.cancelUpdate(m, cause)
 	}
+	if !p.isUpdateDesired(m) {
+		return p.cancelUpdate(m, "it no longer matches the spec")
+	}
 	if cause := p.failureCause(m); cause != "" {
 		return p.failUpdate(m, cause)
 	}
 	return nil
 }
 
-// cancellationCause returns the reason why the controller must no longer be restarted, or "". Unknown health is not a
+func (p *plan) isUpdateDesired(m *state.Machine) bool {
+	return m.InPlace && m.Update.Record.Target == p.Updates.Target
+}
+
+// cancellationCause returns the reason why restarting the controller has become unsafe, or "". Unknown health is not a
 // reason, because it follows every manager restart.
 func (p *plan) cancellationCause(m *state.Machine) string {
 	if m.IsDeleting() {
 		return "the Machine is being deleted"
-	}
-	if !m.InPlace || m.Update.Record.Target != p.Updates.Target {
-		return "it no longer matches the spec"
 	}
 	for other := range p.Members() {
 		if other != m && (!mayBeHealthy(*other) || other.IsDeleting() || other.Leave.Requested || other.MayRestart()) {
@@ -134,7 +138,7 @@ func (p *plan) advanceAfterSwap(m *state.Machine) *Action {
 	case !m.IsHealthy():
 		return nil
 	case m.Runs(record.Version):
-		if cause == "" && p.awaitsNode(m) {
+		if cause == "" && p.isUpdateDesired(m) && p.awaitsNode(m) {
 			return nil
 		}
 		return p.endUpdate(m, ReasonUpdated, "Updated Machine "+m.Name+" in place to k0s "+m.Version.Release())
@@ -146,8 +150,7 @@ func (p *plan) advanceAfterSwap(m *state.Machine) *Action {
 		return action
 	case record.Resumed && cause != "":
 		return p.cancelUpdate(m, cause)
-	case cause == "" && m.Update.Signal.Owned() && m.Update.Signal.Interrupted(p.Now) &&
-		p.countOtherHealthy(m) == len(p.machines)-1:
+	case cause == "" && p.shouldResume(m):
 		record.Resumed = true
 		return &Action{
 			Kind: ResumeUpdate, Machine: m.Name, Reason: ReasonUpdating, Update: record,
@@ -156,6 +159,14 @@ func (p *plan) advanceAfterSwap(m *state.Machine) *Action {
 	default:
 		return nil
 	}
+}
+
+// shouldResume reports whether to repeat an interrupted swap. In the stage ApplyingUpdate, it does so even after a
+// revert, because the new binary may be on the disk and would otherwise start at the next reboot.
+func (p *plan) shouldResume(m *state.Machine) bool {
+	signal := m.Update.Signal
+	return signal.Owned() && signal.Interrupted(p.Now) && p.countOtherHealthy(m) == len(p.machines)-1 &&
+		(p.isUpdateDesired(m) || signal.Stage == autopilot.ApplyingUpdate)
 }
 
 // awaitsNode reports whether the Node or a MachineHealthCheck has yet to recover from the restart. The Ready condition
@@ -171,8 +182,7 @@ func (p *plan) endUpdate(m *state.Machine, reason, message string) *Action {
 	u, action := &m.Update, memberAction(EndUpdate, m, reason, message)
 	action.Update = u.Record
 	action.Update.Stage, action.Update.Since = "", p.Now.UTC()
-	stage := u.Record.Stage
-	action.Uncordon = (stage == autopilot.Cordoning || !stage.Abortable() && stage != autopilot.Completed) &&
+	action.Uncordon = (u.Record.Stage == autopilot.Cordoning || !u.Record.Stage.Abortable()) &&
 		u.Node.Name != "" && (u.Signal.Owned() || !u.Signal.Stage.Active())
 	return action
 }

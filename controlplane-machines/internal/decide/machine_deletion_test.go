@@ -295,7 +295,7 @@ func TestDeletionStep(t *testing.T) {
 			t.Parallel()
 			step := decide.DeletionStep(&tc.state, tc.state.Machine("cp-1"))
 			want := decide.Action{Kind: tc.kind, Reason: tc.wantReason, Machine: "cp-1"}
-			ignored := cmpopts.IgnoreFields(decide.Action{}, "Message", "RequeueAfter", "Address")
+			ignored := cmpopts.IgnoreFields(decide.Action{}, "Update", "Message", "RequeueAfter", "Address")
 			assert.Empty(t, cmp.Diff(want, step, ignored), "%s; message: %s", tc.reason, step.Message)
 			assert.NotEmpty(t, step.Message)
 		})

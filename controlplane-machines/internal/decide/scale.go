@@ -85,6 +85,7 @@ func preferOutdated(p *plan) *Action {
 	p.prefer(func(m *state.Machine) bool { return !isRetained(m) })
 	p.prefer(func(m *state.Machine) bool { return m.IsOutdated() && !m.IsHealthy() })
 	p.prefer(func(m *state.Machine) bool { return m.IsOutdated() && !m.IsFullyJoined() })
+	p.prefer((*state.Machine).IsOutdated)
 	p.prefer(p.HasNewerMinor)
 	return nil
 }

@@ -49,7 +49,7 @@ func TestSimulation(t *testing.T) {
 		count = min(count, 1_000)
 	}
 	seen, failed := runScenarios(decide.Checks(), count)
-	t.Logf("Ran %d scenarios of 20 to 59 steps. Scenarios per coverage label:\n%s", count, table(seen))
+	t.Logf("Ran %d scenarios of 20 to 80 steps. Scenarios per coverage label:\n%s", count, table(seen))
 	if failed != 0 {
 		sc := newScenario(failed).minimize(func(sc scenario) bool { return sc.run(decide.Checks(), nil).violation != "" })
 		t.Fatalf("seed %d fails (reproduce with SIMULATION_SEED=%d). Minimized trace:\n%s", failed, failed,
@@ -64,7 +64,7 @@ func TestSimulation(t *testing.T) {
 // TestSimulation_RegressionSeeds runs every seed that has ever failed. Add the seed when you fix a failure.
 func TestSimulation_RegressionSeeds(t *testing.T) {
 	t.Parallel()
-	for _, seed := range []uint64{492_135, 959_444} {
+	for _, seed := range []uint64{1_126, 492_135, 959_444} {
 		assert.Empty(t, newScenario(seed).run(decide.Checks(), nil).violation, "SIMULATION_SEED=%d", seed)
 	}
 }
@@ -189,6 +189,11 @@ func requiredCoverage() []string {
 		"Release NoMembers",
 		"Release NeverJoined",
 		"Release MemberLeft",
+		"ResumeUpdate Updating",
+		"EndUpdate UpdateCanceled",
+		"EndUpdate UpdateFailed",
+		"RecordRelease Updated",
+		"DeletePlan UpdateCanceled",
 		"Nothing UpToDate",
 		"Nothing DeletionCompleted",
 	}

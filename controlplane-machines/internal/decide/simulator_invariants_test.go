@@ -86,7 +86,7 @@ func (sim *simulator) checkDelete(n *node) {
 		case !o.isActive():
 		case hasDeleteAnnotation(o):
 			sim.violate("%s is deleted although %s is marked", n.name, o.name)
-		case o.revision != sim.revision && n.revision == sim.revision:
+		case o.revision != sim.revision && n.revision == sim.revision && !n.hasUpdateRecord():
 			sim.violate("%s is deleted although it is up to date and %s is not", n.name, o.name)
 		}
 	}
@@ -164,6 +164,7 @@ func (sim *simulator) checkFinalState() {
 		sim.violate("stuck: the control plane is being deleted and is still there")
 	case !deleted:
 		sim.checkConverged()
+		sim.checkUpdatesEnded()
 	}
 	sim.cover("converged")
 }

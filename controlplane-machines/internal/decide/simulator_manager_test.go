@@ -3,6 +3,7 @@
 package decide_test
 
 import (
+	"reflect"
 	"slices"
 	"time"
 
@@ -51,6 +52,9 @@ func (sim *simulator) objects(m management, workload *k0snode.Objects) state.Obj
 		Now: at(sim.now), JoinTimeout: state.DefaultJoinTimeout, ControlPlane: m.cp, Cluster: sim.cluster,
 		HasCertificates: sim.certificates, Workers: sim.workers, ManagesEtcd: !sim.externalStorage, Workload: workload,
 	}
+	if sim.inPlace() && !sim.noChecksum {
+		o.Checksums = map[string]state.Checksum{"amd64": {SHA256: "sum"}}
+	}
 	if sim.blocked {
 		o.Blockers = []string{"the template is missing"}
 	}
@@ -83,7 +87,7 @@ func (sim *simulator) readWorkload(r reconcileFaults) *k0snode.Objects {
 			RequestedAt: at(sim.now), AsOf: at(sim.now), Peers: []k0snode.Peer{{Name: "foreign", Alive: true}},
 		}}
 	}
-	objects := &k0snode.Objects{ClusterUID: sim.uid()}
+	objects := &k0snode.Objects{ClusterUID: sim.uid(), Autopilot: sim.readAutopilot()}
 	var machines []*clusterv1.Machine
 	for _, n := range sim.nodes {
 		if n.machine != nil {
@@ -93,7 +97,9 @@ func (sim *simulator) readWorkload(r reconcileFaults) *k0snode.Objects {
 			objects.Members = append(objects.Members, *n.member)
 		}
 		if n.controlNode {
-			objects.ControlNodes = append(objects.ControlNodes, k0snode.ControlNode{Name: n.name, Version: "v1.36.3+k0s.2"})
+			objects.ControlNodes = append(objects.ControlNodes, k0snode.ControlNode{
+				Name: n.name, Version: n.k0s.running, Arch: "amd64", Signal: n.k0s.observedSignal(),
+			})
 		}
 		if n.renewed != never {
 			lease := k0snode.Lease{Name: "k0s-ctrl-" + n.name, Holder: n.name, Renewed: at(n.renewed)}
@@ -123,6 +129,10 @@ func (sim *simulator) reconcile(r reconcileFaults) decide.Action {
 	}
 	workload := sim.readWorkload(r)
 	before := sim.history
+	if workload == nil || r.cacheAge > 0 || sim.now-sim.watchedAt > 2*tick || reflect.ValueOf(before).IsZero() {
+		sim.watchingSince = sim.now
+	}
+	sim.watchedAt = sim.now
 	cached := sim.cache[(sim.newest-r.cacheAge+cacheDepth)%cacheDepth]
 	s, next := state.Build(sim.objects(cached, workload), before)
 	sim.history = next
@@ -159,7 +169,10 @@ func (sim *simulator) reconcile(r reconcileFaults) decide.Action {
 			}
 		}
 	}
-	sim.execute(action, writes)
+	if !sim.executeUpdate(action, writes) {
+		sim.execute(action, writes)
+	}
+	sim.attributeRestarts(action)
 	return action
 }
 

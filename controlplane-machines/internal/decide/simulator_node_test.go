@@ -29,6 +29,7 @@ type node struct {
 	serial    int
 	revision  revision
 	behavior  behavior
+	k0s       installation
 
 	// Objects in the management cluster. They are copied on write, so that cached snapshots do not change.
 	machine *clusterv1.Machine
@@ -297,6 +298,7 @@ func (sim *simulator) provision(n *node) {
 
 func (sim *simulator) provisioned(n *node) {
 	n.consumed, n.running = sim.now, true
+	n.k0s = installation{onDisk: n.machine.Spec.Version + "+k0s.0"}
 	for r := sim.newRand(2, n.serial); n.address == ""; {
 		// Pick an address that no machine uses. The etcd member of a terminated machine may still have it.
 		address := "10.0.0." + strconv.Itoa(1+r.IntN(48))
@@ -348,6 +350,10 @@ func (sim *simulator) serve(n *node) {
 	}
 	if sim.externalStorage && n.votedSince == never {
 		n.votedSince = sim.now
+	}
+	n.k0s.running = n.k0s.onDisk
+	if sim.inPlace() && n.machine != nil {
+		n.change(func(m *clusterv1.Machine) { m.Status.NodeRef.Name = n.name })
 	}
 	n.serving, n.controlNode, n.renewed, n.stopping = true, true, sim.now, never
 	if !sim.externalStorage {

@@ -95,6 +95,9 @@ func newScenario(seed uint64) scenario {
 			sc.steps = slices.Insert(sc.steps, r.IntN(len(sc.steps)), step{kind: kind, arg: r.IntN(1 << 20)})
 		}
 	}
+	if seed%5 == 1 {
+		return sc.withInPlaceUpdates(r)
+	}
 	return sc
 }
 
@@ -203,6 +206,8 @@ func (sim *simulator) step(s step) {
 		}
 	case "replace control plane", "backup", "restore", "copy", ghost:
 		sim.secondActor(s)
+	case "run", "update fault", "lose record", "foreign Plan", "checksum":
+		sim.updateStep(s)
 	case "workers":
 		sim.workers = 0
 	default:
@@ -305,7 +310,7 @@ func (sim *simulator) fault(s step) {
 
 // restartMachine starts a stopped machine. k0s recreates its EtcdMember, which clears any leave request.
 func (sim *simulator) restartMachine(n *node) {
-	n.running, n.downSince = true, never
+	n.running, n.downSince, n.k0s.running, n.k0s.restarting = true, never, n.k0s.onDisk, false
 	if n.serving && !sim.externalStorage && n.peer != nil {
 		sim.serve(n)
 	}
@@ -387,6 +392,7 @@ func (sim *simulator) converge() {
 		action := sim.reconcile(reconcileFaults{crash: never})
 		if quiet > 600 {
 			sim.followAdvice(action)
+			sim.followUpdateAdvice(action.Message)
 		}
 		if action.Kind == decide.Wait && action.RequeueAfter > 0 {
 			wait = max(wait, min(int(action.RequeueAfter/time.Second), 900))
@@ -422,6 +428,7 @@ func (sim *simulator) setEndpoint(published bool) {
 func (sim *simulator) clearFaults() {
 	sim.log("all faults are cleared")
 	sim.setEndpoint(true)
+	sim.clearUpdateFaults()
 	sim.faultsCleared, sim.balancer, sim.misrouted, sim.certificates, sim.blocked, sim.workers = true, true, false, true, false, 0
 	if sim.revision.badTemplate || sim.revision.badConfig {
 		const unused = 8 // Reusing the name of a bad template would make its Machines look up to date.

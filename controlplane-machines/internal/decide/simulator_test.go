@@ -20,6 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -87,6 +88,14 @@ type simulator struct {
 	faultsCleared bool
 	created       int
 
+	// plan is the autopilot Plan. updates counts the in-place updates that were started.
+	plan        autopilot.Plan
+	updateFault updateFault
+	noChecksum  bool
+	updates     int
+	// The manager has read the workload cluster without a gap from watchingSince to watchedAt.
+	watchingSince, watchedAt int
+
 	history  state.History
 	cache    [cacheDepth]management
 	newest   int
@@ -116,6 +125,7 @@ func newSimulator(p profile, chain decide.Chain, trace func(string)) *simulator 
 	sim.reference(sim.cp)
 	sim.cp.Annotations[contract.OriginAnnotation] = desired.Origin(sim.cluster)
 	sim.cp.Spec.Replicas, sim.cp.Spec.UpdateStrategy = new(int32(p.replicas)), p.strategy
+	sim.cp.Spec.InPlaceUpdate.StageTimeoutSeconds = 300
 	sim.cp.Spec = specOf(sim.cp.Spec, sim.revision, p.externalStorage)
 	sim.log(
 		"start: %d members, %d replicas, %s, external storage %t, failure domains %v, failure rate %d%%",
@@ -205,6 +215,7 @@ func (sim *simulator) tick() {
 		sim.bootstrap(n)
 		sim.provision(n)
 		sim.run(n)
+		sim.runAutopilot(n)
 	}
 	sim.etcd.tick()
 	for _, n := range sim.nodes {

@@ -59,7 +59,7 @@ func healthyFixture(replicas int, changes ...change) fixture {
 // addMachine adds a Machine that joined an hour ago.
 func addMachine(f *fixture, name string) {
 	object := &clusterv1.Machine{ObjectMeta: metav1.ObjectMeta{Name: name, Generation: 2}}
-	object.Spec.Version = release
+	object.Spec.Version, object.CreationTimestamp = release, metav1.NewTime(f.State.Now.Add(-time.Hour))
 	f.State.Machines = append(f.State.Machines, state.Machine{
 		Name:   name,
 		Object: object,

@@ -174,6 +174,9 @@ func TestBuild_StateFields(t *testing.T) {
 				CertificateValidity: pki.LeafValidity,
 			}
 			want.DesiredVersion, _ = k0sversion.Parse(release)
+			want.Updates = state.Updates{
+				Release: want.DesiredVersion, Target: got.Updates.Target, StageTimeout: 15 * time.Minute,
+			}
 			tc.want(&want)
 			assert.Equal(t, want, got)
 			assert.Len(t, got.Machines, 3)
