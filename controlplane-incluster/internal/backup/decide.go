@@ -61,10 +61,14 @@ func Decide(b *state.Backups) (Decision, error) {
 	d.followSpec()
 	switch {
 	case finished:
+	case d.Catalog.Run.ID == "" && d.Job != nil:
+		d.DeleteJob, d.Cause = d.Job, "its run was aborted"
+		d.requeue(jobPollInterval)
 	case d.Catalog.Run.ID == "":
+		d.Catalog.Aborted = ""
 		d.startNext()
 	case d.abortCause() != "":
-		d.endRun(d.abortCause())
+		d.abortRun(d.abortCause())
 	}
 	if d.settings.Name() != "" {
 		d.requeue(locationPollInterval)
@@ -249,6 +253,12 @@ func (d *decider) abortCause() string {
 		return blocker(d.Hosted)
 	}
 	return ""
+}
+
+// abortRun records the Job, because an unfinished Job has no TTL and could prune snapshots with outdated settings.
+func (d *decider) abortRun(cause string) {
+	d.Catalog.Aborted = d.Catalog.Run.ID
+	d.endRun(cause)
 }
 
 func (d *decider) endRun(cause string) {

@@ -33,16 +33,17 @@ func GeneratedObjects(b *state.Backups, c catalog.Catalog) (missing, obsolete []
 	for _, entry := range c.Entries {
 		names[entry.Name] = entry.Generated
 	}
-	for _, name := range slices.Sorted(maps.Keys(names)) {
-		if names[name] && !hasObject(b, name) {
-			object := &controlplanev1.K0smotronBackup{Spec: controlplanev1.K0smotronBackupSpec{ClusterName: b.Names.Cluster}}
-			object.Namespace, object.Name, object.Labels = b.Names.Namespace, name, b.Names.Selector(desired.RoleBackup)
-			missing = append(missing, object)
-		}
-	}
 	for i := range b.Objects {
 		if object := &b.Objects[i]; isGenerated(object) && !names[object.Name] {
 			obsolete = append(obsolete, object)
+		}
+		delete(names, b.Objects[i].Name)
+	}
+	for _, name := range slices.Sorted(maps.Keys(names)) {
+		if names[name] {
+			object := &controlplanev1.K0smotronBackup{Spec: controlplanev1.K0smotronBackupSpec{ClusterName: b.Names.Cluster}}
+			object.Namespace, object.Name, object.Labels = b.Names.Namespace, name, b.Names.Selector(desired.RoleBackup)
+			missing = append(missing, object)
 		}
 	}
 	return missing, obsolete

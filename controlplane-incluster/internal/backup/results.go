@@ -48,7 +48,7 @@ func (d *decider) collectResult() bool {
 		*run = catalog.Run{} // The Job is retained for its logs until its TTL expires.
 	case d.Now.Sub(run.Started.Time) >= timeout: // The Job's own deadline does not apply while it is suspended.
 		d.recordFailure(last.snapshot, cmp.Or(run.Problem, "the Job did not finish within "+timeout.String()))
-		d.endRun("it did not finish in time")
+		d.abortRun("it did not finish in time")
 	}
 	return run.ID == ""
 }

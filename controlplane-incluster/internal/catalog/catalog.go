@@ -7,6 +7,7 @@ package catalog
 import (
 	"encoding/json"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -17,8 +18,12 @@ import (
 
 const (
 	dataKey = "catalog.json"
-	// maxEntries and maxRestores keep the Secret and its annotations within their size limits.
-	maxEntries, maxRestores = 400, 100
+	// maxEntries covers the maximums of spec.backup.keep and keepDays, and leaves room for failed and expired backups.
+	maxEntries = 1000 + 1000 + 400
+	// maxBytes and maxRestores keep the Secret and its annotations within their size limits.
+	maxBytes, maxRestores = 960 << 10, 100
+	// maxDestinationBytes limits how much an entry of a forged catalog can grow when it is read.
+	maxDestinationBytes = 2048
 	// recentEntries is the number of entries that are retained regardless of their result.
 	recentEntries = 100
 )
@@ -34,6 +39,8 @@ type Catalog struct {
 	Runs     int64    `json:"runs,omitempty"`
 	Check    Check    `json:"check,omitzero"`
 	Schedule Schedule `json:"schedule,omitzero"`
+	// Aborted is the ID of an abandoned run until its Job is deleted. No other run starts until then.
+	Aborted string `json:"aborted,omitempty"`
 }
 
 // Destination is a directory in a volume or bucket.
@@ -42,12 +49,14 @@ type Destination struct {
 	Dir      string `json:"dir"`
 }
 
+func (d Destination) short() bool { return len(d.Location)+len(d.Dir) <= maxDestinationBytes }
+
 // Entry is the result of a backup.
 type Entry struct {
 	// Name is the name of the K0smotronBackup. Generated is true if the provider creates that object.
 	Name        string      `json:"name"`
 	Generated   bool        `json:"generated,omitempty"`
-	Destination Destination `json:"destination"`
+	Destination Destination `json:"destination,omitzero"`
 	Time        metav1.Time `json:"time"`
 	// Snapshot is empty if no snapshot was stored. Size is in bytes.
 	Snapshot string `json:"snapshot,omitempty"`
@@ -100,17 +109,43 @@ func Read(secret *corev1.Secret) Catalog {
 	if secret == nil {
 		return Catalog{}
 	}
-	return decode[Catalog](string(secret.Data[dataKey]))
+	c := decode[Catalog](string(secret.Data[dataKey]))
+	if len(c.Entries) > maxEntries {
+		return Catalog{}
+	}
+	for i := 1; i < len(c.Entries); i++ {
+		if e, previous := &c.Entries[i], c.Entries[i-1].Destination; e.Destination == (Destination{}) && previous.short() {
+			e.Destination, e.Snapshot = previous, previous.Dir+e.Snapshot
+		}
+	}
+	return c
 }
 
-// Data returns the data of the Secret. If there are too many entries, it omits old ones, unverified entries first.
+// Data returns the data of the Secret. If the entries do not fit, it omits old ones, and retained snapshots last.
 func (c Catalog) Data() map[string][]byte {
 	c.Entries = slices.Clone(c.Entries)
-	for len(c.Entries) > maxEntries {
-		i := max(0, slices.IndexFunc(c.Entries[:len(c.Entries)-recentEntries], func(e Entry) bool { return !e.Verified() }))
-		c.Entries = slices.Delete(c.Entries, i, i+1)
+	expendable := func(e Entry) bool { return !e.Verified() || e.Destination != c.Destination }
+	for limit := maxEntries; ; limit = len(c.Entries) * 99 / 100 {
+		for len(c.Entries) > limit {
+			i := max(0, slices.IndexFunc(c.Entries[:max(0, len(c.Entries)-recentEntries)], expendable))
+			c.Entries = slices.Delete(c.Entries, i, i+1)
+		}
+		if text := Encode(c.abbreviated()); len(text) <= maxBytes || len(c.Entries) == 0 {
+			return map[string][]byte{dataKey: []byte(text)}
+		}
 	}
-	return map[string][]byte{dataKey: []byte(Encode(c))}
+}
+
+// abbreviated omits the destination and the snapshot's directory from each entry that shares them with its predecessor.
+func (c Catalog) abbreviated() Catalog {
+	c.Entries = slices.Clone(c.Entries)
+	for i := len(c.Entries) - 1; i > 0; i-- {
+		e, previous := &c.Entries[i], c.Entries[i-1].Destination
+		if file, inDir := strings.CutPrefix(e.Snapshot, previous.Dir); inDir && e.Destination == previous && previous.short() {
+			e.Destination, e.Snapshot = Destination{}, file
+		}
+	}
+	return c
 }
 
 // Find returns the entry for a K0smotronBackup, and whether it exists.

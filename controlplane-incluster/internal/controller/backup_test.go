@@ -3,6 +3,8 @@
 package controller_test
 
 import (
+	"context"
+	"errors"
 	"path"
 	"strings"
 	"testing"
@@ -15,6 +17,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
@@ -79,6 +82,13 @@ func (f *fixture) reconcileBackups() {
 	request := ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.cluster)}
 	_, err := f.reconciler.Backups().Reconcile(f.t.Context(), request)
 	require.NoError(f.t, err)
+}
+
+// loseCatalog removes the catalog despite its finalizer, like a management cluster restore that omits it.
+func (f *fixture) loseCatalog() {
+	secret := f.secret("backup-catalog")
+	env.Change(f.t, secret, func() { secret.Finalizers = nil })
+	require.NoError(f.t, env.Client.Delete(f.t.Context(), secret))
 }
 
 // backupFixture simulates the Jobs and the backup location.
@@ -171,7 +181,7 @@ func TestBackup_RunsOnce(t *testing.T) {
 		again := newBackup(f.namespace, "first")
 		if restored {
 			again.Annotations = original.Annotations
-			f.discard(f.secret("backup-catalog"))
+			f.loseCatalog()
 		}
 		env.Create(t, again)
 		f.runJobs()
@@ -195,7 +205,7 @@ func TestBackup_FindsSnapshotsAfterLosingAllRecords(t *testing.T) {
 	t.Parallel()
 	f := newBackupFixture(t, inBucket)
 	f.discard(newBackup(f.namespace, "first"))
-	f.discard(f.secret("backup-catalog"))
+	f.loseCatalog()
 	f.runJobs()
 	f.expect(controlplanev1.SnapshotVerifiedReason, "")
 	assert.Equal(t, []string{f.controlPlane.Status.Backup.LastVerified.Name}, f.stored)
@@ -341,6 +351,80 @@ func TestBackup_ReportsStuckJob(t *testing.T) {
 	f.expect(controlplanev1.SnapshotNotVerifiedReason, "tiger/2.db was taken but could not be verified")
 	assert.Equal(t, []string{f.controlPlane.Status.Backup.LastVerified.Name}, f.stored)
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+}
+
+func TestBackup_RetriesDeletionOfAbortedJob(t *testing.T) {
+	t.Parallel()
+	for name, abort := range map[string]func(*backupFixture){
+		"TimedOut": func(f *backupFixture) { f.step(desired.BackupTimeout) },
+		"RetentionRaised": func(f *backupFixture) {
+			f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.Keep = 30 })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newBackupFixture(t, daily)
+			env.Create(t, newBackup(f.namespace, "second"))
+			f.reconcileBackups()
+			abort(f)
+			failing := newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{
+				Delete: func(context.Context, client.WithWatch, client.Object, ...client.DeleteOption) error {
+					return errors.New("injected")
+				},
+			}), f.clock, f.workload)
+			for range 2 {
+				_, err := failing.Backups().Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.cluster)})
+				require.ErrorContains(t, err, "injected")
+				require.Len(t, f.jobs(), 1, "no Job may start beside the aborted one")
+			}
+			f.reconcileBackups()
+			assert.Empty(t, f.jobs())
+			f.reconcileBackups()
+			assert.Len(t, f.jobs(), 1)
+		})
+	}
+}
+
+func TestBackup_DeletedCatalogKeepsRestores(t *testing.T) {
+	t.Parallel()
+	f := newBackupFixture(t, inBucket)
+	f.requestRestore("old", "tiger/1.db")
+	require.Equal(t, controlplanev1.SkippedReason, f.restoreReason("old"))
+	f.deleteRestore("old")
+	secret := f.secret("backup-catalog")
+	release := func() error {
+		key := client.ObjectKeyFromObject(secret)
+		_, err := f.reconciler.Finalizers().Reconcile(t.Context(), ctrl.Request{NamespacedName: key})
+		require.NoError(t, err)
+		return env.Client.Get(t.Context(), key, secret)
+	}
+	env.Change(t, secret, func() { secret.Finalizers = nil })
+	f.reconcileBackups()
+	f.discard(secret)
+	require.NoError(t, release())
+	failing := newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{
+		Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
+			return errors.New("injected")
+		},
+	}), f.clock, f.workload)
+	_, err := failing.Backups().Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.cluster)})
+	require.ErrorContains(t, err, "injected", "the replacement must be interrupted while no catalog exists")
+
+	env.Create(t, newBackup(f.namespace, "second"))
+	f.runJobs()
+	assert.Equal(t, controlplanev1.SnapshotVerifiedReason, f.reasons()["second"])
+	f.runEtcd(0)
+	f.requestRestore("old", "tiger/1.db")
+	assert.Equal(t, controlplanev1.SkippedReason, f.restoreReason("old"))
+	f.requestRestore("new", "tiger/1.db")
+	assert.Equal(t, controlplanev1.RestoringReason, f.restoreReason("new"))
+
+	assert.NotContains(t, f.controlPlane.Annotations, "k0smotron.io/restores")
+	f.discard(secret)
+	f.reconcileBackups()
+	assert.NotNil(t, f.secret("backup-catalog").DeletionTimestamp, "a running restore needs the catalog")
+	f.discard(f.cluster)
+	assert.ErrorContains(t, release(), "not found")
 }
 
 func TestBackup_DoesNothingInCopiedNamespace(t *testing.T) {

@@ -143,19 +143,53 @@ func (r *backupReconcile) create(ctx context.Context, object client.Object, caus
 
 // storeCatalog fails if the Secret has changed since it was read, so no Job starts on the basis of a stale catalog.
 func (r *backupReconcile) storeCatalog(ctx context.Context, c catalog.Catalog) error {
-	before, names := cmp.Or(r.stored, r.state.CatalogSecret), r.state.Names
+	before, controlPlane := cmp.Or(r.stored, r.state.CatalogSecret), r.state.Hosted.ControlPlane
 	if before == nil {
-		r.stored = &corev1.Secret{Type: clusterv1.ClusterSecretType, Data: c.Data(), ObjectMeta: metav1.ObjectMeta{
-			Namespace: names.Namespace, Name: names.BackupCatalog(), Labels: names.Selector(desired.RoleBackup),
-		}}
-		return r.create(ctx, r.stored, "it records the cluster's backups and restores")
+		return r.createCatalog(ctx, c)
 	}
 	r.stored = before.DeepCopy()
 	r.stored.Data = c.Data()
 	if err := r.Applier.PatchData(ctx, before, r.stored); err != nil {
 		return err
 	}
-	return r.Applier.AddOwner(ctx, r.cluster, r.stored)
+	if !r.stored.DeletionTimestamp.IsZero() {
+		return r.replaceCatalog(ctx, c)
+	}
+	if err := r.Applier.EnsureFinalizer(ctx, r.stored, contract.DataFinalizer); err != nil {
+		return err
+	}
+	if err := r.Applier.AddOwner(ctx, r.cluster, r.stored); err != nil {
+		return err
+	}
+	return r.Applier.RemoveAnnotation(ctx, controlPlane, contract.RestoresAnnotation)
+}
+
+func (r *backupReconcile) createCatalog(ctx context.Context, c catalog.Catalog) error {
+	names := r.state.Names
+	r.stored = &corev1.Secret{Type: clusterv1.ClusterSecretType, Data: c.Data(), ObjectMeta: metav1.ObjectMeta{
+		Namespace: names.Namespace, Name: names.BackupCatalog(), Labels: names.Selector(desired.RoleBackup),
+		Finalizers: []string{contract.DataFinalizer},
+	}}
+	if restores := r.state.Hosted.Annotation(contract.RestoresAnnotation); restores != "" {
+		r.stored.Annotations = map[string]string{contract.RestoresAnnotation: restores}
+	}
+	return r.create(ctx, r.stored, "it records the cluster's backups and restores")
+}
+
+// replaceCatalog completes the deletion of the catalog and creates it again. The record of the restores cannot be
+// rebuilt, so the control plane has a copy in between.
+func (r *backupReconcile) replaceCatalog(ctx context.Context, c catalog.Catalog) error {
+	controlPlane, restores := r.state.Hosted.ControlPlane, catalog.ReadRestores(r.stored)
+	if restores.Active().Active() || !controlPlane.DeletionTimestamp.IsZero() || ownedByEarlier(r.cluster, r.stored) {
+		return nil
+	}
+	if err := r.Applier.Annotate(ctx, controlPlane, contract.RestoresAnnotation, catalog.Encode(restores)); err != nil {
+		return err
+	}
+	if err := r.Applier.RemoveFinalizer(ctx, r.stored, contract.DataFinalizer); err != nil || len(r.stored.Finalizers) > 0 {
+		return err
+	}
+	return r.createCatalog(ctx, c)
 }
 
 func (r *backupReconcile) emit(ctx context.Context, all []plan.Event) {

@@ -38,6 +38,11 @@ func (r *backupReconcile) observeBackups(ctx context.Context) (relevant bool, er
 	if b.CatalogSecret, err = findCatalog(ctx, r.Live, b.Names); err != nil {
 		return false, err
 	}
+	if b.CatalogSecret == nil && controlPlane.Name != "" { // The cache may lack the copy that replaceCatalog has written.
+		if err := r.Live.Get(ctx, client.ObjectKeyFromObject(controlPlane), controlPlane); err != nil {
+			return false, client.IgnoreNotFound(err)
+		}
+	}
 	switch {
 	case r.cluster == nil || !r.cluster.DeletionTimestamp.IsZero():
 		b.Inactive = "Cluster " + b.Names.Cluster + " does not exist or is being deleted"
@@ -116,12 +121,16 @@ func (r *backupReconcile) readLocation(ctx context.Context, s *state.State) (err
 }
 
 func (r *backupReconcile) readRun(ctx context.Context, s *state.State) (err error) {
-	b, id := r.state, catalog.Read(r.state.CatalogSecret).Run.ID
+	b, c := r.state, catalog.Read(r.state.CatalogSecret)
+	id := cmp.Or(c.Run.ID, c.Aborted)
 	if id == "" {
 		return nil
 	}
 	if b.Job, err = find[batchv1.Job](ctx, named(s, b.Names.BackupJob(id)), r.Live); b.Job == nil {
 		return err
+	}
+	if c.Run.ID == "" {
+		return nil
 	}
 	reader := r.Client
 	if b.Job.Status.Succeeded+b.Job.Status.Failed > 0 {

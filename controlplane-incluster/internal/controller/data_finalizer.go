@@ -57,12 +57,19 @@ func protectedKinds() []client.Object {
 // mayBeProtected uses the name and labels, because predicates receive packed objects without finalizers.
 func mayBeProtected(object client.Object) bool {
 	role := desired.Role(object.GetLabels()[contract.RoleLabel])
-	return role == desired.RoleEtcd || role == desired.RoleIdentity || hasPairName(object)
+	return role == desired.RoleEtcd || role == desired.RoleIdentity || role == desired.RoleBackup || hasPairName(object)
 }
 
 func hasPairName(object client.Object) bool {
 	purpose := pki.Purpose(strings.TrimPrefix(object.GetName(), object.GetLabels()[clusterv1.ClusterNameLabel]+"-"))
 	return slices.Contains(pki.Purposes(), purpose)
+}
+
+// ownedByEarlier reports whether the object belongs to a deleted Cluster that had the same name.
+func ownedByEarlier(cluster *clusterv1.Cluster, object client.Object) bool {
+	return slices.ContainsFunc(object.GetOwnerReferences(), func(owner metav1.OwnerReference) bool {
+		return owner.Kind == clusterv1.ClusterKind && owner.UID != cluster.UID
+	})
 }
 
 func awaitsRelease(object client.Object) bool {
@@ -87,10 +94,7 @@ func (r FinalizerReconciler) releaseWithoutCluster(ctx context.Context, object c
 	key := client.ObjectKey{Namespace: object.GetNamespace(), Name: object.GetLabels()[clusterv1.ClusterNameLabel]}
 	for _, reader := range []client.Reader{r.base.Client, r.base.Live} {
 		cluster, err := find[clusterv1.Cluster](ctx, key, reader)
-		earlierCluster := func(owner metav1.OwnerReference) bool {
-			return owner.Kind == clusterv1.ClusterKind && owner.UID != cluster.UID
-		}
-		if err != nil || cluster != nil && !slices.ContainsFunc(object.GetOwnerReferences(), earlierCluster) {
+		if err != nil || cluster != nil && !ownedByEarlier(cluster, object) {
 			return err
 		}
 	}

@@ -149,6 +149,20 @@ func TestExternalEtcd_ValidatesAndRollsOutCertificate(t *testing.T) {
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	assert.Empty(t, f.etcdSets(), "no managed etcd may be created")
 
+	for _, warning := range []string{"the certificate can read other prefixes", ""} {
+		pod := get(f, f.podName(), &corev1.Pod{})
+		env.ChangeStatus(t, pod, func() {
+			pod.Status.InitContainerStatuses = []corev1.ContainerStatus{{
+				Name: claim.Name, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{Message: warning}},
+			}}
+		})
+		f.reconcile()
+		condition = f.condition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue)
+		assert.Equal(t, warning != "", condition.Reason == controlplanev1.NotIsolatedReason, condition.Reason)
+		assert.Contains(t, condition.Message, warning)
+		f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	}
+
 	renew()
 	assert.Equal(
 		t,

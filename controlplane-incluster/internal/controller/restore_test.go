@@ -348,7 +348,7 @@ func TestRestore_NeverAppliesToLaterOutage(t *testing.T) {
 	f.step(time.Hour)
 	for _, loseCatalog := range []bool{false, true} {
 		if loseCatalog {
-			require.NoError(t, env.Client.Delete(t.Context(), f.secret("backup-catalog")))
+			f.loseCatalog()
 			f.reconcileBackups()
 		}
 		for _, name := range []string{"unobserved", "delayed", "healthy", "canceled", "replaced", "recovered"} {

@@ -30,7 +30,7 @@ type Backups struct {
 	Claim       *corev1.PersistentVolumeClaim
 	Credentials *corev1.Secret
 
-	// Job and Pods belong to the run in the catalog. JobWarning explains why the Job has no pod.
+	// Job belongs to the current or aborted run, and Pods to the current run. JobWarning explains why the Job has no pod.
 	Job        *batchv1.Job
 	Pods       []corev1.Pod
 	JobWarning string
