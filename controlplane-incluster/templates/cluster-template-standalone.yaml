@@ -19,6 +19,11 @@ spec:
     apiGroup: controlplane.cluster.x-k8s.io
     kind: K0smotronControlPlane
     name: ${CLUSTER_NAME}
+  # The provider adds this reference if it is omitted, but `kubectl replace` requires it.
+  infrastructureRef:
+    apiGroup: controlplane.cluster.x-k8s.io
+    kind: K0smotronControlPlane
+    name: ${CLUSTER_NAME}
 ---
 apiVersion: controlplane.cluster.x-k8s.io/v1beta2
 kind: K0smotronControlPlane

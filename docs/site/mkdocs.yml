@@ -71,6 +71,7 @@ nav:
   - GitOps: gitops.md
   - Hosted:
     - Overview: hosted/README.md
+    - hosted/standalone.md
     - hosted/endpoint.md
     - Configuration: hosted/configuration.md
     - hosted/storage.md
@@ -98,6 +99,7 @@ nav:
 - Workers and bootstrap:
   - bootstrap/workers.md
   - bootstrap/machine-pools.md
+  - bootstrap/join-tokens.md
   - bootstrap/labels-and-taints.md
   - bootstrap/machine-setup.md
   - bootstrap/private-downloads.md

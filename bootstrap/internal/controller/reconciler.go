@@ -7,6 +7,8 @@
 //  2. [decide.Next] selects at most one action and lists the blockers.
 //  3. apply.go performs the action and records an Event.
 //  4. [report.SetStatus] computes the status.
+//
+// JoinTokenRequests have the same phases, in the file token_request.go of each package.
 package controller
 
 import (

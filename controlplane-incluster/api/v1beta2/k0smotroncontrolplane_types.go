@@ -78,6 +78,10 @@ type K0smotronControlPlaneInitializationStatus struct {
 	// reset.
 	// +optional
 	ControlPlaneInitialized *bool `json:"controlPlaneInitialized,omitempty"`
+
+	// provisioned is true once a control plane that is also the infrastructureRef of its Cluster is initialized.
+	// +optional
+	Provisioned *bool `json:"provisioned,omitempty"`
 }
 
 // K0smotronControlPlaneStatus is the observed state of a hosted control plane.

@@ -144,6 +144,8 @@ func (e *executor) executeAction(ctx context.Context) error {
 		return e.applyClusterConfig(ctx, action)
 	case plan.ProvisionInfrastructure:
 		return e.provisionInfrastructure(ctx, action)
+	case plan.SetInfrastructureRef:
+		return e.setInfrastructureRef(ctx)
 	case plan.OrphanChildren:
 		return e.orphanChildren(ctx)
 	case plan.SetClusterOwner:

@@ -33,6 +33,7 @@ import (
 // InfraClusters; the decisions only see state.Cluster.
 //
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters;machines,verbs=get;list;watch
+// +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=clusters,verbs=patch
 // +kubebuilder:rbac:groups=cluster.x-k8s.io,resources=machinepools,verbs=list
 // +kubebuilder:rbac:groups=infrastructure.cluster.x-k8s.io,resources=*,verbs=get;patch
 
@@ -72,6 +73,7 @@ func (a *clusterAdapter) readCluster(ctx context.Context, s *state.State) (err e
 		Name: a.cluster.Name, Network: a.cluster.Spec.ClusterNetwork, Endpoint: a.cluster.Spec.ControlPlaneEndpoint,
 		PauseCauses: contract.PauseCauses(a.cluster, s.ControlPlane), UID: a.cluster.UID,
 		Deleting: !a.cluster.DeletionTimestamp.IsZero(), Initialized: contract.ControlPlaneInitialized(a.cluster),
+		Standalone: isStandalone(a.cluster), InfrastructureName: a.cluster.Spec.InfrastructureRef.Name,
 	}
 	if ref := a.cluster.Spec.ControlPlaneRef; ref.IsDefined() && controlPlaneName(a.cluster) == "" {
 		s.Cluster.Successor = ref.Kind + " " + ref.Name
@@ -177,7 +179,7 @@ func listWorkers(
 // Cluster API updates the Cluster's status when the InfraCluster appears or cannot be read.
 func (a *clusterAdapter) readInfrastructure(ctx context.Context, s *state.State) {
 	ref := a.cluster.Spec.InfrastructureRef
-	if !ref.IsDefined() || !s.Initialized() || contract.InfrastructureProvisioned(a.cluster) {
+	if !ref.IsDefined() || isStandalone(a.cluster) || !s.Initialized() || contract.InfrastructureProvisioned(a.cluster) {
 		return
 	}
 	infra, err := external.GetObjectFromContractVersionedRef(ctx, a.live, ref, a.cluster.Namespace)
@@ -201,6 +203,25 @@ func (e *executor) provisionInfrastructure(ctx context.Context, action plan.Prov
 	}
 	err := e.writer.PatchStatus(ctx, action.Object, infra)
 	e.changed = infra.GetResourceVersion() != action.Object.GetResourceVersion()
+	return err
+}
+
+// isStandalone reports whether the infrastructureRef of a hosted Cluster is unset or references a hosted control plane.
+func isStandalone(cluster *clusterv1.Cluster) bool {
+	infra, controlPlane := cluster.Spec.InfrastructureRef, cluster.Spec.ControlPlaneRef
+	return controlPlaneName(cluster) != "" && !cluster.Spec.Topology.IsDefined() &&
+		(!infra.IsDefined() || infra.GroupKind() == controlPlane.GroupKind())
+}
+
+func (e *executor) setInfrastructureRef(ctx context.Context) error {
+	before, err := find[clusterv1.Cluster](ctx, e.state.ClusterKey(), e.Live)
+	if before == nil || !isStandalone(before) {
+		return err
+	}
+	after := before.DeepCopy()
+	after.Spec.InfrastructureRef = after.Spec.ControlPlaneRef
+	err = e.writer.PatchSpec(ctx, before, after)
+	e.changed = after.ResourceVersion != before.ResourceVersion
 	return err
 }
 

@@ -58,8 +58,14 @@ func initializationBlocker(s *state.State, p *plan.Plan, store datastore.Datasto
 	return ""
 }
 
-// planInfrastructure marks an InfraCluster that is delegated to this provider as provisioned.
+// planInfrastructure marks an InfraCluster that is delegated to this provider as provisioned. In a standalone Cluster,
+// the control plane takes the place of the InfraCluster, because Cluster API never reports a Cluster without one as Available.
 func planInfrastructure(s *state.State, p *plan.Plan) {
+	if c := s.Cluster; c.Standalone && c.Initialized && !c.Deleting && c.InfrastructureName != s.ControlPlane.Name {
+		p.AddWithEvent(controlplanev1.InitializedCondition, plan.Eventf(plan.InfrastructureRefSet,
+			"Set spec.infrastructureRef of Cluster %s to this control plane: the Cluster has no infrastructure", c.Name),
+			plan.SetInfrastructureRef{})
+	}
 	if infra := s.Cluster.Infrastructure; infra != nil {
 		p.AddWithEvent(controlplanev1.InitializedCondition,
 			plan.Eventf(plan.InfrastructureProvisioned, "Marked %s %s as provisioned: it is managed by k0smotron",

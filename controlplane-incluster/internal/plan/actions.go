@@ -72,6 +72,9 @@ type ProvisionInfrastructure struct {
 	Endpoint desired.Endpoint
 }
 
+// SetInfrastructureRef sets the Cluster's infrastructureRef to the control plane.
+type SetInfrastructureRef struct{}
+
 // OrphanChildren removes the control plane's owner reference from its child objects.
 type OrphanChildren struct{}
 
@@ -97,6 +100,7 @@ func (MemberChange) isAction()            {}
 func (Initialize) isAction()              {}
 func (ApplyClusterConfig) isAction()      {}
 func (ProvisionInfrastructure) isAction() {}
+func (SetInfrastructureRef) isAction()    {}
 func (OrphanChildren) isAction()          {}
 func (SetClusterOwner) isAction()         {}
 func (StopProbing) isAction()             {}

@@ -12,6 +12,7 @@ import (
 const (
 	Initialized               = "Initialized"
 	InfrastructureProvisioned = "InfrastructureProvisioned"
+	InfrastructureRefSet      = "InfrastructureRefSet"
 	ClusterConfigApplied      = "ClusterConfigApplied"
 	CertificateRenewed        = "CertificateRenewed"
 	RolloutStarted            = "RolloutStarted"

@@ -141,6 +141,9 @@ func setFields(status *controlplanev1.K0smotronControlPlaneStatus, in input) {
 	}
 	if in.Initialized() {
 		status.Initialization.ControlPlaneInitialized = new(true)
+		if in.Cluster != nil && in.Cluster.Standalone {
+			status.Initialization.Provisioned = new(true)
+		}
 	}
 }
 

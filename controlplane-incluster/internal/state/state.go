@@ -104,6 +104,9 @@ type Cluster struct {
 	MachineDeleting bool
 	// Infrastructure is set if the user delegated the InfraCluster to this provider and it is not provisioned yet.
 	Infrastructure *unstructured.Unstructured
+	// Standalone reports whether the Cluster has no InfraCluster. InfrastructureName is the name in its infrastructureRef.
+	Standalone         bool
+	InfrastructureName string
 }
 
 // K0s is the state of the control plane pods.

@@ -71,6 +71,22 @@ func TestStandalone(t *testing.T) {
 	}
 }
 
+// A Cluster with only a controlPlaneRef becomes Available, and is Available again after its control plane is renamed.
+func TestControlPlaneRefOnly(t *testing.T) {
+	u := newUser(t, "refonly")
+	cluster := lab.Create(t, u.cluster, framework.Patch("Cluster", `{spec: {infrastructureRef: null}}`),
+		framework.Remove("LabCluster"), framework.Remove("MachineDeployment"),
+		framework.Remove("K0sWorkerConfigTemplate"), framework.Remove("LabMachineTemplate"))
+	available := framework.Condition{Kind: "Cluster", Name: u.cluster, Type: "Available", Status: "True"}
+	cluster.WaitForCondition(t, available, timeout)
+
+	lab.Kubectl(t, "delete", "k0smotroncontrolplane", u.cluster, "--timeout=5m")
+	cluster.WaitForCondition(t, available.With("False"), timeout)
+	lab.Apply(t, cluster.Manifests(t, framework.Patch("Cluster", `{spec: {controlPlaneRef: {name: refonly-new}}}`),
+		framework.Patch("K0smotronControlPlane", `{metadata: {name: refonly-new}}`)))
+	cluster.WaitForCondition(t, available, timeout)
+}
+
 func TestOnMachines(t *testing.T) {
 	u := newUser(t, "manual")
 	cluster := lab.CreateOnMachines(t, u.cluster, framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`))

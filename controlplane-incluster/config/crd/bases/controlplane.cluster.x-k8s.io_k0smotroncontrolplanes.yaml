@@ -2759,6 +2759,10 @@ spec:
                       controlPlaneInitialized is true once the API server has responded through the control plane endpoint. It is never
                       reset.
                     type: boolean
+                  provisioned:
+                    description: provisioned is true once a control plane that is
+                      also the infrastructureRef of its Cluster is initialized.
+                    type: boolean
                 type: object
               observedGeneration:
                 description: observedGeneration is the generation of the spec that
