@@ -3,6 +3,7 @@
 package dist
 
 import (
+	"errors"
 	"fmt"
 	"maps"
 	"slices"
@@ -42,7 +43,7 @@ func NewChart(p Provider, manifests Manifests) (Chart, error) {
 		return Chart{}, err
 	}
 	chart.Files["values.schema.json"] = schema
-	if err := chart.addMonitoring(p); err != nil {
+	if err := errors.Join(chart.addMonitoring(p), chart.addInPlace(p, manifests)); err != nil {
 		return Chart{}, err
 	}
 	return chart, chart.addTemplates(p, manifests)
@@ -57,6 +58,12 @@ func (c Chart) addYAML(name string, value any) error {
 	}
 	c.Files[name] = append([]byte(generated), text...)
 	return nil
+}
+
+// addOptional adds a template that is rendered only if <value>.enabled is true.
+func (c Chart) addOptional(value, text string) {
+	c.Files["templates/"+strings.ToLower(value)+".yaml"] = fmt.Appendf(nil,
+		"%s{{- if .Values.%s.enabled }}\n%s{{- end }}\n", generated, value, text)
 }
 
 func chartMetadata(p Provider, version string) map[string]any {

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"fmt"
 	"io"
+	"os"
 	"path/filepath"
 	"regexp"
 	"strings"
@@ -25,18 +26,15 @@ type Manifests struct {
 	Objects []*unstructured.Unstructured
 	// Version is the tag of the manager's image.
 	Version string
+	// InPlace is the rendered config/in-place, or nil if the provider has no in-place update extension.
+	InPlace []byte
 }
 
 // Render runs kustomize on the provider's config/default in the repository at root.
 func Render(root string, p Provider) (Manifests, error) {
-	source := filepath.Join(root, p.Directory, "config", "default")
-	rendered, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), source)
+	text, err := kustomize(filepath.Join(root, p.Directory, "config", "default"))
 	if err != nil {
-		return Manifests{}, fmt.Errorf("rendering %s: %w", source, err)
-	}
-	text, err := rendered.AsYaml()
-	if err != nil {
-		return Manifests{}, fmt.Errorf("writing manifests of %s: %w", p.Product, err)
+		return Manifests{}, err
 	}
 	objects, err := Parse(substituteDefaults(text))
 	if err != nil {
@@ -46,7 +44,25 @@ func Render(root string, p Provider) (Manifests, error) {
 	if err != nil {
 		return Manifests{}, err
 	}
-	return Manifests{YAML: text, Objects: objects, Version: version}, nil
+	manifests := Manifests{YAML: text, Objects: objects, Version: version}
+	extension := filepath.Join(root, p.Directory, "config", "in-place")
+	if _, err := os.Stat(extension); errors.Is(err, os.ErrNotExist) {
+		return manifests, nil
+	}
+	manifests.InPlace, err = kustomize(extension)
+	return manifests, err
+}
+
+func kustomize(source string) ([]byte, error) {
+	rendered, err := krusty.MakeKustomizer(krusty.MakeDefaultOptions()).Run(filesys.MakeFsOnDisk(), source)
+	if err != nil {
+		return nil, fmt.Errorf("rendering %s: %w", source, err)
+	}
+	text, err := rendered.AsYaml()
+	if err != nil {
+		return nil, fmt.Errorf("writing manifests of %s: %w", source, err)
+	}
+	return text, nil
 }
 
 // Parse decodes the objects in a YAML stream and skips empty documents.

@@ -90,8 +90,7 @@ func (c Chart) addMonitoring(p Provider) error {
 		byValue[o.value] += fmt.Sprintf(operatorObjectHeader, o.kind, o.name, o.value) + toActions(string(spec))
 	}
 	for value, text := range byValue {
-		c.Files["templates/"+strings.ToLower(value)+".yaml"] = fmt.Appendf(nil,
-			"%s{{- if .Values.%s.enabled }}\n%s{{- end }}\n", generated, value, text)
+		c.addOptional(value, text)
 	}
 	return nil
 }

@@ -96,7 +96,7 @@ func (m marker) text(key, text string) string {
 	if key == "namespace" && text == m.namespace {
 		return namespaceMark
 	}
-	if key == "cert-manager.io/inject-ca-from" {
+	if key == "cert-manager.io/inject-ca-from" || key == "runtime.cluster.x-k8s.io/inject-ca-from-secret" {
 		if name, found := strings.CutPrefix(text, m.namespace+"/"); found {
 			return namespaceMark + "/" + name
 		}

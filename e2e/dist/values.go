@@ -77,6 +77,9 @@ func newValues(p Provider, manifests Manifests) (map[string]any, error) {
 	if p.Product == monitoring.Hosted {
 		values[componentPodMonitorValue] = monitoringDefaults()
 	}
+	if manifests.InPlace != nil {
+		values[inPlaceValue] = map[string]any{"enabled": false, "extraArgs": []any{}}
+	}
 	pod := podSpecOf(manifests.Objects)
 	for name, value := range podValues() {
 		values[name] = value.empty
@@ -126,6 +129,9 @@ func valuesSchema(values map[string]any) ([]byte, error) {
 	}
 	if _, found := values[componentPodMonitorValue]; found {
 		properties[componentPodMonitorValue] = monitoringSchema("Scrapes the hosted control planes in all namespaces.")
+	}
+	if _, found := values[inPlaceValue]; found {
+		properties[inPlaceValue] = inPlaceSchema()
 	}
 	schema := object(properties)
 	schema["$schema"] = "http://json-schema.org/draft-07/schema#"

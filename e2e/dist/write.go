@@ -71,6 +71,11 @@ func WriteRepository(root string, layout Layout, p Provider, manifests Manifests
 	if err := writeFile(filepath.Join(dir, p.Components), manifests.YAML); err != nil {
 		return err
 	}
+	if manifests.InPlace != nil {
+		if err := writeFile(filepath.Join(dir, InPlaceComponents), manifests.InPlace); err != nil {
+			return err
+		}
+	}
 	copies, err := filepath.Glob(filepath.Join(root, p.Directory, "templates", "*.yaml"))
 	if err != nil {
 		return fmt.Errorf("looking for cluster templates: %w", err)

@@ -46,8 +46,9 @@ type Lab struct {
 	// Agent injects machine faults.
 	Agent *agent.Client
 
-	providers []string
-	scheduler scheduler
+	providers      []string
+	scheduler      scheduler
+	extensionUsers extensionUsers
 }
 
 // Run starts the lab if necessary, cleans up after interrupted runs, sets *lab, runs the tests and returns their exit
@@ -134,7 +135,7 @@ func (l *Lab) reset(ctx context.Context) error {
 	if KeepClusters() {
 		return nil
 	}
-	if err := l.DeleteLeftovers(ctx); err != nil {
+	if err := errors.Join(l.removeInPlaceExtension(ctx), l.DeleteLeftovers(ctx)); err != nil {
 		return err
 	}
 	// No remaining cluster uses these servers.

@@ -11,3 +11,6 @@ const (
 	// BootstrapRevocation explains when the deletion of a JoinTokenRequest completes.
 	BootstrapRevocation = BaseURL + "bootstrap/join-tokens/#revoke-a-token"
 )
+
+// WorkerUpdateFailed explains the messages of a worker's in-place update.
+const WorkerUpdateFailed = BaseURL + "bootstrap/in-place/#troubleshooting"

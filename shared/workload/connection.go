@@ -42,12 +42,13 @@ type connection struct {
 func openConnection(
 	ctx context.Context, kubeconfig []byte, scheme *runtime.Scheme, options CacheOptions,
 ) (*connection, error) {
-	direct, err := NewDirect(kubeconfig, DirectOptions{Scheme: scheme, UserAgent: options.UserAgent})
+	direct, err := NewDirect(kubeconfig, DirectOptions{
+		Scheme: scheme, UserAgent: options.UserAgent, Proxy: http.ProxyFromEnvironment,
+	})
 	if err != nil {
 		return nil, err
 	}
 	direct.config.QPS, direct.config.Burst = options.QPS, options.Burst
-	direct.transport.Proxy = http.ProxyFromEnvironment
 	running, stop := context.WithCancelCause(context.WithoutCancel(ctx))
 	c := &connection{
 		direct: direct, stop: stop, stopCause: func() error { return context.Cause(running) }, watches: map[string]bool{},

@@ -40,6 +40,8 @@ type DirectOptions struct {
 	Timeout time.Duration
 	// UserAgent identifies the manager to the API server.
 	UserAgent string
+	// Proxy, if set, selects the HTTP proxy for a request.
+	Proxy func(*http.Request) (*url.URL, error)
 	// Server, if set, replaces the server URL of the kubeconfig.
 	Server string
 	// AcceptServer, if set, is called with the verified serving certificate of every connection. If it returns false, no
@@ -97,6 +99,7 @@ func NewDirect(content []byte, options DirectOptions) (*Direct, error) {
 		tlsConfig.VerifyConnection = options.verifyConnection
 	}
 	transport := &http.Transport{
+		Proxy:                  options.Proxy,
 		TLSClientConfig:        tlsConfig,
 		DialContext:            (&net.Dialer{Timeout: options.Timeout, KeepAlive: 30 * time.Second}).DialContext,
 		TLSHandshakeTimeout:    options.Timeout,

@@ -59,6 +59,9 @@ func Main(ctx context.Context, args []string) error {
 	if err != nil {
 		return err
 	}
+	if len(args) > 0 && args[0] == inPlaceCommand {
+		return inPlaceProgram(provider).Main(ctx, args[1:])
+	}
 	options := newOptions()
 	return manager.Program{
 		Provider: provider, Options: options.Manager,

@@ -5,6 +5,7 @@ package bootstrapdata
 import (
 	"cmp"
 	"maps"
+	"regexp"
 	"slices"
 	"strings"
 
@@ -35,7 +36,26 @@ func workerArguments(w Worker) []string {
 		arguments = append(arguments, "--profile="+w.Spec.WorkerProfile)
 	}
 	arguments = append(arguments, proxyArguments(w.Spec.Proxy)...)
-	return append(arguments, withKubeletFlags(w.Spec.InstallSpec, w.MachineName, userArgs)...)
+	userArgs = withKubeletFlags(w.Spec.InstallSpec, w.MachineName, userArgs)
+	return slices.Concat(arguments, autopilotHostname(userArgs), userArgs)
+}
+
+// hostnameOverride matches the last --hostname-override of the kubelet. Instance data references may contain spaces.
+var hostnameOverride = regexp.MustCompile(`^--kubelet-extra-args=.*--hostname-override=((?:\{\{.*?\}\}|\S)+)`)
+
+// autopilotHostname passes an overridden Node name to autopilot, which otherwise watches the Node named after the host.
+func autopilotHostname(arguments []string) []string {
+	const flag = "--env=AUTOPILOT_HOSTNAME="
+	var added []string
+	for _, argument := range arguments {
+		if strings.HasPrefix(argument, flag) {
+			return nil
+		}
+		if match := hostnameOverride.FindStringSubmatch(argument); match != nil {
+			added = []string{flag + match[1]}
+		}
+	}
+	return added
 }
 
 // WorkerProfile returns the name of the profile that configures the kubelet.

@@ -40,6 +40,18 @@ const (
 // KineDataSourceKey is the key of the Secret named by storage.kine.dataSourceSecretName.
 const KineDataSourceKey = "K0SMOTRON_KINE_DATASOURCE_URL"
 
+// WorkerUpdateStrategy specifies how the k0s release of workers is changed.
+//
+// +kubebuilder:validation:Enum=Recreate;InPlace
+type WorkerUpdateStrategy string
+
+const (
+	// WorkerUpdateRecreate replaces worker Machines.
+	WorkerUpdateRecreate WorkerUpdateStrategy = "Recreate"
+	// WorkerUpdateInPlace replaces the k0s binary on existing worker Machines.
+	WorkerUpdateInPlace WorkerUpdateStrategy = "InPlace"
+)
+
 // ControlPlaneSettings are the settings that a K0smotronControlPlane and its template share.
 //
 // +kubebuilder:validation:XValidation:rule="(has(self.storage) && has(self.storage.type) ? self.storage.type : 'etcd') == (has(oldSelf.storage) && has(oldSelf.storage.type) ? oldSelf.storage.type : 'etcd')",message="storage.type is immutable because data is not migrated between datastores; create a new Cluster and migrate the workloads",fieldPath=".storage"
@@ -82,6 +94,12 @@ type ControlPlaneSettings struct {
 	// ingress to the ports of the Service, and egress is not restricted.
 	// +optional
 	Isolation IsolationSpec `json:"isolation,omitempty,omitzero"`
+
+	// workerUpdateStrategy specifies how MachineDeployments change the k0s release of their workers. Recreate, the default,
+	// replaces the Machines. InPlace enables k0s autopilot for the workers, and requires the in-place update extension of
+	// the bootstrap provider. Changing it restarts the k0s pods. Existing workers apply it when k0s restarts on them.
+	// +optional
+	WorkerUpdateStrategy WorkerUpdateStrategy `json:"workerUpdateStrategy,omitempty"`
 
 	// storage configures the API server's datastore. Defaults to an etcd cluster that the provider manages.
 	// +optional

@@ -124,6 +124,9 @@ func (k K0s) InputsHash() (string, error) {
 	if !IsStrict(settings) {
 		settings.Isolation = controlplanev1.IsolationSpec{}
 	}
+	if !RunsAutopilot(settings) {
+		settings.WorkerUpdateStrategy = ""
+	}
 	settings.Monitoring = effectiveMonitoring(settings.Monitoring)
 	volumes := k.manifestClaims()
 	for _, path := range slices.Sorted(maps.Keys(k.Mounts)) {
@@ -237,6 +240,9 @@ func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemp
 	volumes = append(volumes, manifestVolumes...)
 	k0s := k.container(provider, config.Ports)
 	k0s.VolumeMounts = append(k0s.VolumeMounts, mounts...)
+	if RunsAutopilot(k.Settings) {
+		volumes = append(volumes, confineAutopilot(&k0s))
+	}
 	initContainers := []corev1.Container{k.copyFilesContainer(provider.Image, config)}
 	if len(k.External.Endpoints) > 0 {
 		initContainers = append(initContainers, k.claimPrefixContainer(provider.Image))
@@ -333,9 +339,11 @@ func (k K0s) disabled() []string { return DisabledComponents(k.Settings) }
 // DisabledComponents returns the sorted k0s components that the provider or the user disables.
 func DisabledComponents(settings controlplanev1.ControlPlaneSettings) []string {
 	disabled := []string{
-		"autopilot",     // updates the k0s binary in place, but the image determines the version
 		"control-api",   // joins controllers with tokens, which pods do not need
 		"update-prober", // polls the internet for k0s updates
+	}
+	if !RunsAutopilot(settings) {
+		disabled = append(disabled, "autopilot")
 	}
 	if IsStrict(settings) {
 		disabled = append(disabled, "helm") // A Chart object makes k0s fetch any URL, with any key in the pod.

@@ -54,6 +54,7 @@ func (p *patcher) workload(role Role, original corev1.PodTemplateSpec) (*appsv1.
 	template := &workload.Spec.Template
 	template.Labels = labels.Merge(template.Labels, providerLabels(original.Labels))
 	return workload, errors.Join(checkContainers(original.Spec, template.Spec), checkMounts(original.Spec, template.Spec),
+		checkAutopilot(original.Spec, template.Spec),
 		CheckReservedKeys("spec.patches", workload.Labels, workload.Annotations))
 }
 

@@ -58,6 +58,11 @@ var fieldCases = map[string]fieldCase{
 		spec: "kubeconfigSecretMetadata: {labels: {a: @}}", invalid: "a b", test: "TestKubeconfig_FollowsMetadata",
 	},
 
+	"workerUpdateStrategy": {
+		spec: "workerUpdateStrategy: @", invalid: "Rolling", first: "InPlace", second: "InPlace",
+		shown: "--status-socket=", objects: "k0s backup",
+	},
+
 	"isolation.mode": {spec: "isolation: {mode: @}", invalid: "All", test: "TestIsolation_StrictCanBeEnabledAndReverted"},
 	"isolation.allowedEgress.cidr": {
 		spec: allowing + "[{cidr: @}]}", invalid: "a", first: "10.41.0.0/16", second: "10.42.0.0/16", objects: egress,

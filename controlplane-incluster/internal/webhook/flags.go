@@ -25,6 +25,11 @@ func validateFlags(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorLis
 			field.Forbidden(path, "spec.manifests requires applier-manager; remove it from --disable-components"),
 		)
 	}
+	if settings := spec.ControlPlaneSettings; desired.RunsAutopilot(settings) &&
+		slices.Contains(desired.DisabledComponents(settings), "autopilot") {
+		errs = append(errs, field.Forbidden(path,
+			"spec.workerUpdateStrategy InPlace requires autopilot; remove it from --disable-components"))
+	}
 	version, _ := k0sversion.Parse(spec.Version) // effectiveConfig reports an invalid version.
 	for i, flag := range spec.ControlPlaneFlags {
 		if name, _, _ := strings.Cut(flag, "="); slices.Contains([]string{"--env", "--force", "--start"}, name) {

@@ -225,6 +225,11 @@ func changeWarnings(before, after *controlplanev1.K0smotronControlPlane) admissi
 				"delete the objects that match 'k0s.k0sproject.io/stack in ("+stack+")' in the workload cluster")
 		}
 	}
+	if before.Initialized() && slices.Contains(wereDisabled, "autopilot") &&
+		desired.RunsAutopilot(after.Spec.ControlPlaneSettings) {
+		warnings = append(warnings, "spec.workerUpdateStrategy: existing workers can be updated in place only after k0s "+
+			"restarts on them; complete this rollout before you change the minor version")
+	}
 	warnings = append(warnings, monitoringWarnings(after.Spec.Monitoring)...)
 	warnings = append(warnings, nodePortWarning(after.Spec.Service)...)
 	for _, mount := range after.Spec.Mounts {
