@@ -2503,6 +2503,15 @@ spec:
                 - message: version must be vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N, for
                     example v1.36.3+k0s.2
                   rule: self.matches('^v?1[.][0-9]{1,3}[.][0-9]{1,3}([+-]k0s([.][0-9]{1,4})?)?$')
+              workerUpdateStrategy:
+                description: |-
+                  workerUpdateStrategy specifies how MachineDeployments change the k0s release of their workers. Recreate, the default,
+                  replaces the Machines. InPlace enables k0s autopilot for the workers, and requires the in-place update extension of
+                  the bootstrap provider. Changing it restarts the k0s pods. Existing workers apply it when k0s restarts on them.
+                enum:
+                - Recreate
+                - InPlace
+                type: string
             required:
             - version
             type: object

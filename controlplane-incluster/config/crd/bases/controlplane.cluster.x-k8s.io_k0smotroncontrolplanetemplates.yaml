@@ -2388,6 +2388,15 @@ spec:
                         maxLength: 64
                         minLength: 1
                         type: string
+                      workerUpdateStrategy:
+                        description: |-
+                          workerUpdateStrategy specifies how MachineDeployments change the k0s release of their workers. Recreate, the default,
+                          replaces the Machines. InPlace enables k0s autopilot for the workers, and requires the in-place update extension of
+                          the bootstrap provider. Changing it restarts the k0s pods. Existing workers apply it when k0s restarts on them.
+                        enum:
+                        - Recreate
+                        - InPlace
+                        type: string
                     type: object
                     x-kubernetes-validations:
                     - fieldPath: .storage
