@@ -104,9 +104,6 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err != nil {
 		return err
 	}
-	if err := (webhook.ControlPlane{AllowUnsafePatches: o.AllowUnsafePatches}).SetupWithManager(mgr); err != nil {
-		return err
-	}
 	realClock := clock.RealClock{}
 	prober := controller.NewProber(workload.DirectOptions{
 		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(providerName),
@@ -137,6 +134,10 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		SyncPeriod:  o.Manager.SyncPeriod,
 	}
 	reconciler.MetricsClientsFile, reconciler.RecordQuorum = o.MetricsClientsFile, prober.RecordQuorum
+	admission := webhook.ControlPlane{AllowUnsafePatches: o.AllowUnsafePatches, Preview: reconciler.Preview}
+	if err := admission.SetupWithManager(mgr); err != nil {
+		return err
+	}
 	source := newMetricsSource(mgr.GetCache(), o.Manager.WatchFilter, prober.EtcdStatus)
 	if err := metrics.Setup(mgr, manager.Version(), source); err != nil {
 		return err

@@ -40,26 +40,12 @@ func (r *Reconciler) observe(
 ) (*state.State, error) {
 	s := &state.State{Now: r.Clock.Now(), Provider: r.Provider, ControlPlane: controlPlane}
 	capi := &clusterAdapter{cached: r.Client, live: r.Live}
-	err := capi.readCluster(ctx, s)
-	if err == nil && s.Cluster != nil {
-		err = r.readCatalog(ctx, s)
-	}
-	if err == nil {
-		err = r.readCopy(ctx, s)
-	}
+	err := r.readOwner(ctx, s, capi)
 	if err != nil || s.Cluster == nil || len(s.Cluster.PauseCauses) > 0 || s.Cluster.Successor != "" && !s.Deleting() {
 		return s, err
 	}
-	// Each function may depend on the results of the earlier ones.
-	for _, read := range []func(context.Context, *state.State) error{
-		capi.readWorkers, r.readIdentity, r.readCertificates, r.readService, r.readDatastore, r.readK0s,
-		r.readSettings, r.readNetworkPolicies,
-		r.readMonitoring,
-		r.readDatabaseOwner, r.readAllVolumes,
-	} {
-		if err := read(ctx, s); err != nil {
-			return nil, err
-		}
+	if err := r.readChildren(ctx, s, capi); err != nil {
+		return nil, err
 	}
 	if detectCopiedChildren(s); s.CopyOf != "" {
 		return s, nil
@@ -70,6 +56,35 @@ func (r *Reconciler) observe(
 	r.readRestartTime(s)
 	r.readProbe(ctx, s)
 	return s, nil
+}
+
+// readOwner reads the Cluster, and the objects that are needed even if the control plane is not reconciled.
+func (r *Reconciler) readOwner(ctx context.Context, s *state.State, capi *clusterAdapter) error {
+	err := capi.readCluster(ctx, s)
+	if err == nil && s.Cluster != nil {
+		err = r.readCatalog(ctx, s)
+	}
+	if err == nil {
+		err = r.readCopy(ctx, s)
+	}
+	return err
+}
+
+// readChildren reads the child objects and the objects that the spec references. A preview calls it with a proposed
+// spec, so it must not record anything.
+func (r *Reconciler) readChildren(ctx context.Context, s *state.State, capi *clusterAdapter) error {
+	// Each function may depend on the results of the earlier ones.
+	for _, read := range []func(context.Context, *state.State) error{
+		capi.readWorkers, r.readIdentity, r.readCertificates, r.readService, r.readDatastore, r.readK0s,
+		r.readSettings, r.readNetworkPolicies,
+		r.readMonitoring,
+		r.readDatabaseOwner, r.readAllVolumes,
+	} {
+		if err := read(ctx, s); err != nil {
+			return err
+		}
+	}
+	return nil
 }
 
 func (r *Reconciler) readIdentity(ctx context.Context, s *state.State) (err error) {

@@ -5,6 +5,7 @@ package datastore
 import (
 	"fmt"
 	"maps"
+	"slices"
 
 	"k8s.io/utils/ptr"
 
@@ -49,6 +50,7 @@ func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
 		Reinitialize: !e.Initialized() && e.Annotation(contract.ReinitializeAnnotation) != "",
 		CAExpiry:     ca.Certificate.NotAfter,
 	}
+	p.EtcdReplicas = spec.Members
 	spec.KeepTemplates = e.Settings.Err != nil
 	if _, err := spec.Image(); err != nil {
 		p.Block(controlplanev1.ConfigurationAppliedCondition, controlplanev1.InvalidConfigurationReason, err.Error())
@@ -154,5 +156,16 @@ func (e managedEtcd) currentImage() string {
 // becomes false as soon as k0s has its new revision.
 func (e managedEtcd) forceRollout() bool {
 	recorded := e.Etcd.Canary != nil && desired.CanaryForcesRollout(e.Etcd.Canary)
-	return e.RolloutDue() || recorded && !e.ControlPlane.Spec.Rollout.After.IsZero()
+	return e.RolloutDue() || (recorded || e.partiallyForced()) && !e.ControlPlane.Spec.Rollout.After.IsZero()
+}
+
+// partiallyForced reports whether members with the same settings have different pod templates. A forced rollout has
+// then reached only some of them.
+func (e managedEtcd) partiallyForced() bool {
+	members := e.MembersWhere((*state.Member).Enabled)
+	return slices.ContainsFunc(members, func(m *state.Member) bool {
+		own, first := m.StatefulSet.Annotations, members[0].StatefulSet.Annotations
+		return own[contract.InputsHashAnnotation] == first[contract.InputsHashAnnotation] &&
+			own[contract.RenderingAnnotation] != first[contract.RenderingAnnotation]
+	})
 }

@@ -46,6 +46,9 @@ func (e managedEtcd) planStatefulSets(p *plan.Plan, spec desired.Etcd, members [
 		if deferred && !slices.Contains(p.DeferredUpdates, "etcd") {
 			p.DeferredUpdates = append(p.DeferredUpdates, "etcd")
 		}
+		if m.Enabled() && !desired.SameTemplate(m.StatefulSet, set) {
+			p.EtcdOutdated++
+		}
 		p.EtcdStatefulSets = append(p.EtcdStatefulSets, set)
 	}
 	updated := e.selectMemberToUpdate(p, spec, members)

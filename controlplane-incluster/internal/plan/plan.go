@@ -48,6 +48,8 @@ type Plan struct {
 	// Deployment, EtcdCanary and EtcdStatefulSets are desired objects. Applying them fills in their live state.
 	Deployment, EtcdCanary *appsv1.Deployment
 	EtcdStatefulSets       []*appsv1.StatefulSet
+	// EtcdReplicas is the desired number of etcd members, and EtcdOutdated the number of members that must restart.
+	EtcdReplicas, EtcdOutdated int
 	// EtcdStep is the next etcd membership change, or the reason for waiting.
 	EtcdStep etcd.Step
 	// DeferredUpdates names the components that keep a pod template from an earlier provider version.

@@ -27,6 +27,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/manager"
+	"github.com/k0smotron/k0smotron/shared/preview"
 )
 
 // +kubebuilder:webhook:path=/mutate-controlplane-cluster-x-k8s-io-v1beta2-k0smotroncontrolplane,mutating=true,failurePolicy=fail,sideEffects=None,groups=controlplane.cluster.x-k8s.io,resources=k0smotroncontrolplanes,verbs=create;update,versions=v1beta2,name=default.k0smotroncontrolplane.controlplane.cluster.x-k8s.io,admissionReviewVersions=v1
@@ -39,7 +40,7 @@ func (c ControlPlane) SetupWithManager(mgr ctrl.Manager) error {
 	c.server = apply.New(mgr.GetClient(), "k0smotron-admission")
 	c.reader = mgr.GetClient()
 	err := ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronControlPlane{}).
-		WithValidator(c).
+		WithValidator(preview.WithEffects(c, c.Preview)).
 		Complete()
 	if err == nil {
 		err = ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronControlPlaneTemplate{}).
@@ -57,6 +58,8 @@ func (c ControlPlane) SetupWithManager(mgr ctrl.Manager) error {
 type ControlPlane struct {
 	// AllowUnsafePatches admits the settings that [desired.ErrRestricted] describes.
 	AllowUnsafePatches bool
+	// Preview describes the effects of an update in a dry run. It is optional.
+	Preview preview.Func[*controlplanev1.K0smotronControlPlane]
 	// server validates the generated objects. It is nil without a manager.
 	server *apply.Applier
 	// reader finds the existing data of a Cluster. It is nil without a manager.

@@ -89,9 +89,6 @@ func (o *Options) check() error {
 }
 
 func (o *Options) setup(_ context.Context, mgr ctrl.Manager) error {
-	if err := webhook.SetupWithManager(mgr); err != nil {
-		return err
-	}
 	if err := metrics.Setup(mgr, manager.Version(), newMetricsSource(mgr.GetCache(), o.Manager.WatchFilter)); err != nil {
 		return err
 	}
@@ -103,6 +100,9 @@ func (o *Options) setup(_ context.Context, mgr ctrl.Manager) error {
 		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(ProviderName), Timeout: workloadclient.Timeout,
 	})
 	reconciler := o.reconciler(mgr, workloadclient.New(connections, pool))
+	if err := (webhook.ControlPlane{Preview: reconciler.Preview}).SetupWithManager(mgr); err != nil {
+		return err
+	}
 	return reconciler.SetupWithManager(mgr, connections, o.Manager.Concurrency(controller.Kind))
 }
 

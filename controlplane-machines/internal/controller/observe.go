@@ -132,21 +132,26 @@ func (r *Reconciler) observe(ctx context.Context, o *observation) error {
 	if err := r.readOwnership(bounded, o); err != nil || !o.shouldReconcile() {
 		return err
 	}
+	if err := r.readInputs(bounded, o); err != nil {
+		return err
+	}
+	r.observeWorkload(ctx, o)
+	return r.checkMaintenance(ctx, o)
+}
+
+// readInputs performs the reads from the management cluster that follow readOwnership.
+func (r *Reconciler) readInputs(ctx context.Context, o *observation) error {
 	for _, read := range []func(context.Context, *observation) error{
 		r.readInfrastructure, r.readBootstrap, r.readWorkers, r.readTemplate, r.readKubeconfig,
 		r.readContent,
 	} {
-		if err := read(bounded, o); err != nil {
+		if err := read(ctx, o); err != nil {
 			return err
 		}
 	}
 	o.readEndpoint()
 	o.readConfiguration()
-	if err := r.readDatabase(ctx, o); err != nil {
-		return err
-	}
-	r.observeWorkload(ctx, o)
-	return r.checkMaintenance(ctx, o)
+	return r.readDatabase(ctx, o)
 }
 
 func compareAge(a, b *clusterv1.Machine) int {

@@ -16,7 +16,6 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
 	clocktesting "k8s.io/utils/clock/testing"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -148,7 +147,7 @@ func newReconciler(
 			Reader: c, Live: live, Management: applier, FieldOwner: fieldOwner, Clock: clock, Random: rand.Reader,
 		},
 		Workloads:  workloads,
-		Watcher:    noopWatcher{},
+		Watcher:    controller.NoWatches{},
 		FieldOwner: fieldOwner,
 		Issuer:     pki.Issuer{Clock: clock, Random: rand.Reader},
 		Clock:      clock,
@@ -156,17 +155,6 @@ func newReconciler(
 
 		JoinTimeout: state.DefaultJoinTimeout,
 	}
-}
-
-// noopWatcher is for tests that call Reconcile directly.
-type noopWatcher struct{}
-
-func (noopWatcher) WatchConfigs() error { return nil }
-
-func (noopWatcher) WatchInfrastructure(context.Context, *unstructured.Unstructured) error { return nil }
-
-func (noopWatcher) WatchWorkload(context.Context, client.ObjectKey, *unstructured.Unstructured) error {
-	return nil
 }
 
 // fakeWorkloads connects to the simulated workload cluster.

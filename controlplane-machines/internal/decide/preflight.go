@@ -253,14 +253,18 @@ func requireHealthyMembers(p *plan) *Action {
 // requireNoBlockers blocks the creation of Machines, and deletions that would need a replacement. Scaling down is
 // allowed.
 func requireNoBlockers(p *plan) *Action {
-	blockers := p.Blockers
-	if p.VersionSkew != "" {
-		blockers = append(slices.Clone(blockers), p.VersionSkew)
-	}
+	blockers := p.creationBlockers()
 	if len(blockers) == 0 || p.intent == noChange || p.intent == removeMachine && len(p.machines) > p.Replicas {
 		return nil
 	}
 	return p.wait(ReasonCreationBlocked, "Cannot create or replace Machines: "+strings.Join(blockers, "; "))
+}
+
+func (p *plan) creationBlockers() []string {
+	if p.VersionSkew == "" {
+		return p.Blockers
+	}
+	return append(slices.Clone(p.Blockers), p.VersionSkew)
 }
 
 // connectionDownMessage adds advice if a new controller with external storage may have failed to start. That looks the

@@ -3,13 +3,16 @@
 package decide_test
 
 import (
+	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -37,4 +40,51 @@ func TestDecide_DeletesMachineOfFailedUpgradeFirst(t *testing.T) {
 		assert.Equal(t, decide.Delete, action.Kind, name)
 		assert.Equal(t, tc.want, action.Machine, name)
 	}
+}
+
+// nextMinor is the simulated revision of the next minor version.
+const nextMinor = 100
+
+// The revert comes at every point of an upgrade at which a remaining controller runs the old minor version.
+func TestSimulation_RevertsMinorUpgrade(t *testing.T) {
+	t.Parallel()
+	for _, p := range []profile{
+		{members: 1, replicas: 1, strategy: controlplanev1.UpdateStrategyRecreate},
+		{members: 3, replicas: 3, strategy: controlplanev1.UpdateStrategyRecreate},
+		{members: 3, replicas: 3, strategy: controlplanev1.UpdateStrategyRecreateDeleteFirst},
+		{members: 3, replicas: 3, strategy: controlplanev1.UpdateStrategyInPlace},
+	} {
+		mixed := 0
+		for _, target := range []revision{{}, {template: 1}} {
+			for ticks := 0; ; ticks++ {
+				require.Less(t, ticks, 500, "the upgrade does not complete: %+v", p)
+				sim := newSimulator(p, decide.Checks(), nil)
+				sim.setRevision("version", revision{version: nextMinor})
+				for range ticks {
+					sim.advance(tick)
+					sim.reconcile(reconcileFaults{crash: never})
+				}
+				if !sim.keepsMinor("v1.36.") {
+					break
+				}
+				if sim.keepsMinor("v1.37.") {
+					mixed++
+				}
+				sim.setRevision("revert", target)
+				sim.converge()
+				sim.checkFinalState()
+				assert.Empty(t, sim.violation, "%+v, reverted to %+v after %d ticks", p, target, ticks)
+				assert.False(t, sim.keepsMinor("v1.37."), "%+v after %d ticks", p, ticks)
+			}
+		}
+		assert.NotZero(t, mixed, "no revert with both minor versions: %+v", p)
+	}
+}
+
+// keepsMinor reports whether a controller runs a minor version and is neither being deleted nor updated.
+func (sim *simulator) keepsMinor(prefix string) bool {
+	return sim.anyNode(func(n *node) bool {
+		return n.isActive() && strings.HasPrefix(n.k0s.running, prefix) &&
+			n.machine.Annotations[contract.InPlaceUpdateAnnotation] == ""
+	})
 }

@@ -111,7 +111,7 @@ func specOf(
 	revision revision,
 	externalStorage bool,
 ) controlplanev1.K0sControlPlaneSpec {
-	spec.Version = "v1.36." + strconv.Itoa(1+revision.version)
+	spec.Version = fmt.Sprintf("v1.%d.%d", 36+revision.version/nextMinor, 1+revision.version%nextMinor)
 	spec.MachineTemplate.Spec.InfrastructureRef = clusterv1.ContractVersionedObjectReference{
 		APIGroup: "infrastructure.cluster.x-k8s.io", Kind: "TestMachineTemplate", Name: "t" + strconv.Itoa(revision.template),
 	}

@@ -4,6 +4,8 @@ package desired
 
 import (
 	"fmt"
+	"reflect"
+	"strings"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -11,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -84,6 +87,32 @@ func (c Comparison) OutdatedReasons(
 	return reasons, nil
 }
 
+// Prefixes of the reasons why a Machine is out of date.
+const (
+	reasonVersion      = "version is "
+	reasonTemplate     = "infrastructure template is "
+	reasonRolloutAfter = "created before spec.rollout.after"
+	reasonExpiry       = "certificates expire on "
+)
+
+// FieldOfReason returns the spec field that causes a result of [Comparison.OutdatedReasons] after an update.
+func FieldOfReason(before, after *controlplanev1.K0sControlPlane, reason string) string {
+	for prefix, field := range map[string]string{
+		reasonVersion: "version", reasonTemplate: "infrastructureRef",
+		reasonRolloutAfter: "rollout.after", reasonExpiry: "rollout.before",
+	} {
+		if strings.HasPrefix(reason, prefix) {
+			return field
+		}
+	}
+	// One hash covers both remaining fields.
+	if before.Spec.Konnectivity != after.Spec.Konnectivity &&
+		reflect.DeepEqual(before.Spec.K0sConfigSpec, after.Spec.K0sConfigSpec) {
+		return "konnectivity"
+	}
+	return "k0sConfigSpec"
+}
+
 // ageReason applies spec.rollout to an existing Machine. Certificate expiry never triggers a rollout before half of
 // the validity has passed; otherwise short-lived certificates would cause an endless rollout.
 func (c Comparison) ageReason(machine *clusterv1.Machine) string {
@@ -94,9 +123,9 @@ func (c Comparison) ageReason(machine *clusterv1.Machine) string {
 	case created.IsZero():
 		return ""
 	case created.Before(after) && !now.Before(after):
-		return "created before spec.rollout.after (" + after.UTC().Format(time.RFC3339) + ")"
+		return reasonRolloutAfter + " (" + after.UTC().Format(time.RFC3339) + ")"
 	case before > 0 && end.Add(-min(before, c.Digest.CertificateValidity/2)).Before(now):
-		return "certificates expire on " + end.UTC().Format(time.DateOnly)
+		return reasonExpiry + end.UTC().Format(time.DateOnly)
 	default:
 		return ""
 	}
@@ -113,7 +142,7 @@ func versionReason(current, target string) string {
 	if errCurrent == nil && errTarget == nil && running.Compare(targetVersion) == 0 {
 		return ""
 	}
-	return fmt.Sprintf("version is %s, desired %s", current, target)
+	return reasonVersion + fmt.Sprintf("%s, desired %s", current, target)
 }
 
 func templateReason(p Params, infrastructure *unstructured.Unstructured) string {
@@ -126,5 +155,5 @@ func templateReason(p Params, infrastructure *unstructured.Unstructured) string 
 	if groupKind == target && name == ref.Name {
 		return ""
 	}
-	return fmt.Sprintf("infrastructure template is %s %s, desired %s %s", groupKind, name, target, ref.Name)
+	return reasonTemplate + fmt.Sprintf("%s %s, desired %s %s", groupKind, name, target, ref.Name)
 }

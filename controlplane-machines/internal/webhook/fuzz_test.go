@@ -18,7 +18,7 @@ func FuzzAdmission(f *testing.F) {
 	scaled.Namespace, scaled.Name = "default", "tiger"
 	management := fake.NewClientBuilder().WithScheme(testenv.MustScheme(controlplanev1.AddToScheme)).
 		WithObjects(scaled, testenv.Cluster("default")).Build()
-	fuzzing.Admission(f, management, webhook.SetupWithManager,
+	fuzzing.Admission(f, management, webhook.ControlPlane{}.SetupWithManager,
 		`{apiVersion: autoscaling/v1, kind: Scale, spec: {replicas: 2}}`, `
 apiVersion: controlplane.cluster.x-k8s.io/v1beta2
 kind: K0sControlPlane

@@ -20,6 +20,6 @@ func TestMain(m *testing.M) {
 		CRDPaths:      []string{"../../config/crd/bases"},
 		AddToScheme:   []func(*runtime.Scheme) error{controlplanev1.AddToScheme},
 		Webhooks:      []string{"../../config/webhook/manifests.yaml"},
-		ServeWebhooks: webhook.SetupWithManager,
+		ServeWebhooks: webhook.ControlPlane{}.SetupWithManager,
 	}, func(e *testenv.Environment) { env = e }))
 }

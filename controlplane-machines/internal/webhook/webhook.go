@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 	"errors"
 	"fmt"
+	"slices"
 	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
@@ -29,6 +30,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/manager"
+	"github.com/k0smotron/k0smotron/shared/preview"
 )
 
 // +kubebuilder:webhook:path=/mutate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolplane,mutating=true,failurePolicy=fail,sideEffects=None,groups=controlplane.cluster.x-k8s.io,resources=k0scontrolplanes,verbs=create;update,versions=v1beta2,name=default.k0scontrolplane.controlplane.cluster.x-k8s.io,admissionReviewVersions=v1
@@ -40,10 +42,11 @@ import (
 const defaultPath = "/mutate-controlplane-cluster-x-k8s-io-v1beta2-k0scontrolplane"
 
 // SetupWithManager registers the webhooks.
-func SetupWithManager(mgr ctrl.Manager) error {
+func (c ControlPlane) SetupWithManager(mgr ctrl.Manager) error {
+	c.Reader = mgr.GetAPIReader()
 	err := errors.Join(
 		ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0sControlPlane{}).
-			WithValidator(ControlPlane{Reader: mgr.GetAPIReader()}).Complete(),
+			WithValidator(preview.WithEffects(c, c.Preview)).Complete(),
 		ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0sControlPlaneTemplate{}).WithValidator(Template{}).Complete(),
 	)
 	if err != nil {
@@ -60,6 +63,8 @@ func SetupWithManager(mgr ctrl.Manager) error {
 type ControlPlane struct {
 	// Reader reads from the API server. Only ValidateDelete uses it.
 	Reader client.Reader
+	// Preview describes the effects of an update in a dry run. It is optional.
+	Preview preview.Func[*controlplanev1.K0sControlPlane]
 }
 
 var (
@@ -149,7 +154,8 @@ func (ControlPlane) ValidateUpdate(
 
 // specWarnings returns the warnings that do not depend on the previous spec.
 func specWarnings(controlPlane *controlplanev1.K0sControlPlane) admission.Warnings {
-	return append(konnectivityWarnings(controlPlane), inPlaceWarnings(controlPlane)...)
+	return slices.Concat(
+		konnectivityWarnings(controlPlane), inPlaceWarnings(controlPlane), containerdWarnings(controlPlane.Spec))
 }
 
 func replicasPath() *field.Path { return field.NewPath("spec", "replicas") }
