@@ -24,11 +24,12 @@ const executable fs.FileMode = 0o755
 const (
 	konnectivity = "konnectivity-server"
 	kine         = "kine"
+	etcd         = "etcd"
 )
 
-// names returns the components that k0s runs in a hosted control plane.
+// names returns the components that k0s unpacks in a hosted control plane. That includes etcd, which it does not run.
 func names() []string {
-	return []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", konnectivity, kine}
+	return []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", konnectivity, kine, etcd}
 }
 
 // Link creates a symbolic link to each component of the image in a k0s data directory. It keeps existing files.

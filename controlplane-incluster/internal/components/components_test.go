@@ -77,6 +77,7 @@ func TestUnpack_WritesLinkTargetsThatK0sReuses(t *testing.T) {
 	files := fstest.MapFS{
 		"konnectivity-server": build(t, "sigs.k8s.io/apiserver-network-proxy", "cmd/server", "cmd/server/main.go"),
 		"kine":                build(t, "github.com/k3s-io/kine", ".", "."),
+		"etcd":                build(t, "go.etcd.io/etcd/server/v3", ".", "."),
 		"keepalived":          {Data: []byte("not a Go program")},
 	}
 	for _, name := range []string{"kube-apiserver", "kube-controller-manager", "kube-scheduler", "kubelet"} {
@@ -89,7 +90,7 @@ func TestUnpack_WritesLinkTargetsThatK0sReuses(t *testing.T) {
 		require.NoError(t, unpack(t, binary, root), version)
 		unpacked, err := os.ReadDir(filepath.Join(root, "usr/local/lib/k0s"))
 		require.NoError(t, err)
-		require.Len(t, unpacked, 5, version)
+		require.Len(t, unpacked, 6, version)
 		for _, entry := range unpacked {
 			target, err := os.Readlink(filepath.Join(data, "bin", entry.Name()))
 			require.NoError(t, err)
@@ -106,7 +107,7 @@ func TestUnpack_WritesLinkTargetsThatK0sReuses(t *testing.T) {
 func TestUnpack_RequiresAllComponentsExceptKine(t *testing.T) {
 	t.Parallel()
 	require.ErrorContains(t, unpack(t, []byte(bare), t.TempDir()), "does not embed kube-apiserver")
-	files := fstest.MapFS{"kube-apiserver": {}, "kube-controller-manager": {}, "kube-scheduler": {}}
+	files := fstest.MapFS{"kube-apiserver": {}, "kube-controller-manager": {}, "kube-scheduler": {}, "etcd": {}}
 	require.ErrorContains(t, unpack(t, withZip(t, files), t.TempDir()), "does not embed konnectivity-server")
 	files["konnectivity-server"] = &fstest.MapFile{}
 	require.NoError(t, unpack(t, withZip(t, files), t.TempDir()))

@@ -118,6 +118,9 @@ func identify(content []byte) string {
 	if name, found := strings.CutPrefix(info.Path, "k8s.io/kubernetes/cmd/"); found {
 		return name
 	}
+	if info.Path == "go.etcd.io/etcd/server/v3" {
+		return etcd
+	}
 	// k0s builds konnectivity from a file name, in which case Go records the main module as a dependency.
 	for _, module := range append(info.Deps, &info.Main) {
 		switch module.Path {
