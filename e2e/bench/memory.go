@@ -39,11 +39,9 @@ type memoryOptions struct {
 func profilePatch(profile string) string {
 	env, resources := fmt.Sprintf("{name: %s, value: '%s'}", profileEnvVar, profile), "null"
 	if _, err := strconv.Atoi(profile); err == nil {
-		for _, name := range []string{"GOGC", "KUBE-APISERVER_GOGC"} {
-			env += fmt.Sprintf(", {name: %s, value: '%s'}", name, profile)
-		}
+		env += fmt.Sprintf(", {name: GOGC, value: '%s'}", profile)
 	} else if profile != "default" {
-		resources = fmt.Sprintf("{limits: {memory: %s}}", profile)
+		resources = fmt.Sprintf("{requests: {cpu: 200m}, limits: {memory: %s}}", profile)
 	}
 	const patch = `{target: {kind: %s, component: %s}, patch: {type: strategic,
   content: "spec: {template: {spec: {containers: [{name: %s, env: [%s]}]}}}"}}`
@@ -57,10 +55,7 @@ func (b *benchmark) memory(ctx context.Context, options memoryOptions) (err erro
 	if os.Getenv("KEEP") == "" {
 		defer func() { err = errors.Join(err, b.remove(context.WithoutCancel(ctx), memoryCluster)) }()
 	}
-	if err := mgmt.Apply(ctx, b.paths, strings.ReplaceAll(manifest, "{name}", memoryCluster)); err != nil {
-		return err
-	}
-	if err := b.rollOut(ctx, "400"); err != nil { // A high GOGC shortens the creation of the objects.
+	if err := b.ensureMemoryCluster(ctx); err != nil {
 		return err
 	}
 	load, err := b.newLoad(ctx, options)
@@ -78,6 +73,17 @@ func (b *benchmark) memory(ctx context.Context, options memoryOptions) (err erro
 		}
 	}
 	return nil
+}
+
+// ensureMemoryCluster creates the cluster, unless a previous run has retained it.
+func (b *benchmark) ensureMemoryCluster(ctx context.Context) error {
+	if pods, err := b.pods(ctx, memoryCluster); err != nil || len(pods) > 0 {
+		return err
+	}
+	if err := mgmt.Apply(ctx, b.paths, strings.ReplaceAll(manifest, "{name}", memoryCluster)); err != nil {
+		return err
+	}
+	return b.rollOut(ctx, "400") // A high GOGC shortens the creation of the objects.
 }
 
 // rollOut applies a profile and waits until the k0s pod and the etcd pod use it and have settled.

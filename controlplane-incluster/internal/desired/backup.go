@@ -301,9 +301,7 @@ func asNativeSidecar(container corev1.Container) corev1.Container {
 	container.RestartPolicy = new(corev1.ContainerRestartPolicyAlways)
 	container.StartupProbe, container.LivenessProbe, container.ReadinessProbe, container.Lifecycle = nil, nil, nil, nil
 	container.Ports = nil
-	container.Resources = corev1.ResourceRequirements{
-		Requests: resources("10m", "64Mi"), Limits: container.Resources.Limits,
-	}
+	setRequests(&container, resources("10m", "64Mi"))
 	return container
 }
 

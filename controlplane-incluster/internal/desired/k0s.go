@@ -296,7 +296,7 @@ func (k K0s) container(provider Provider, ports k0sconfig.Ports) corev1.Containe
 			containerPort(PortAPI, ports.API),
 			containerPort(PortKonnectivity, ports.Konnectivity),
 		},
-		Env:       k0sEnv(provider.Env),
+		Env:       provider.Env,
 		Resources: k.resources(),
 		// Allow five minutes for startup, but probe every second to detect a fast start.
 		StartupProbe:             probe("/livez", healthPort, 1, 300),

@@ -15,15 +15,6 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 )
 
-// GOGC values. Compared with Go's default of 100, an idle control plane uses a third less memory, and a CPU-bound control
-// plane is a tenth slower.
-const (
-	// servingGOGC is for components in the request path: the API server, etcd or kine, and konnectivity.
-	servingGOGC = "21"
-	// backgroundGOGC is for k0s, the scheduler and the controller manager, which are rate limited.
-	backgroundGOGC = "12"
-)
-
 // componentGroup is the only group of the components that k0s starts. In the official image each component has its own user,
 // so keys, sockets and volumes are shared through this group.
 const componentGroup = 0
@@ -45,11 +36,11 @@ func podTemplate(
 	}
 	maps.Copy(labels, names.Selector(role))
 	for i := range spec.Containers {
-		spec.Containers[i].Env = withDefault(
-			withDefault(spec.Containers[i].Env, "GOGC", servingGOGC),
-			"GODEBUG",
-			disableHeapProfile,
-		)
+		container := &spec.Containers[i]
+		if gcEnv(*container) == nil {
+			container.Env = withDefault(container.Env, "GOGC", helperGOGC)
+		}
+		container.Env = withDefault(container.Env, "GODEBUG", disableHeapProfile)
 	}
 	bindToNamespace(names, &spec)
 	spec.AutomountServiceAccountToken, spec.EnableServiceLinks = new(false), new(false)
@@ -67,21 +58,11 @@ func podTemplate(
 	if patched, err := (&patcher{patches: settings.Patches}).workload(role, template); err == nil {
 		template = patched.Spec.Template
 	}
+	for i := range template.Spec.Containers { // After the patches, which can change resources and variables.
+		setGCDefaults(&template.Spec.Containers[i])
+	}
 	bypassProxy(&template.Spec, internalHosts(names))
 	return template
-}
-
-// k0sEnv adds GOGC defaults unless the operator has set GOGC. k0s passes its environment to all components, and passes a
-// variable prefixed with a component name only to that component.
-func k0sEnv(env []corev1.EnvVar) []corev1.EnvVar {
-	if isSet(env, "GOGC") {
-		return env
-	}
-	env = withDefault(env, "GOGC", backgroundGOGC)
-	for _, component := range []string{"KUBE-APISERVER", "KINE", "KONNECTIVITY"} {
-		env = withDefault(env, component+"_GOGC", servingGOGC)
-	}
-	return env
 }
 
 func isSet(env []corev1.EnvVar, name string) bool {

@@ -23,7 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 )
 
-// fastStart raises GOGC, which halves the CPU cost of starting a control plane. Use it in scenarios that do not measure
+// fastStart raises GOGC, which reduces the CPU cost of starting a control plane. Use it in scenarios that do not measure
 // speed or memory. Long runs keep the provider's defaults.
 func fastStart() framework.Change {
 	if framework.LongRun() {
@@ -31,8 +31,7 @@ func fastStart() framework.Change {
 	}
 	return framework.Patch(controlPlane, `{spec: {patches: [{
 		target: {kind: Deployment, component: cluster}, patch: {content:
-		"{spec: {template: {spec: {containers: [{name: k0s, env: [{name: GOGC, value: '300'},
-		{name: KUBE-APISERVER_GOGC, value: '300'}, {name: KINE_GOGC, value: '300'}]}]}}}}"}}]}}`)
+		"{spec: {template: {spec: {containers: [{name: k0s, env: [{name: GOGC, value: '300'}]}]}}}}"}}]}}`)
 }
 
 func withoutWorkers() framework.Change {

@@ -66,16 +66,16 @@ spec:
         - k0s
         - controller
         env:
-        - name: GOGC
-          value: "12"
-        - name: KUBE-APISERVER_GOGC
-          value: "21"
-        - name: KINE_GOGC
-          value: "21"
-        - name: KONNECTIVITY_GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "25"
+        - name: KUBE-APISERVER_GOGC
+          value: "50"
+        - name: KINE_GOGC
+          value: "50"
+        - name: KONNECTIVITY_GOGC
+          value: "50"
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -160,7 +160,7 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
@@ -323,7 +323,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-fc4c5c62e5
+          secretName: tiger-k0s-94b2f84f8c
 status: {}
 ---
 apiVersion: policy/v1
@@ -455,10 +455,10 @@ spec:
           value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
-        - name: GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "50"
         image: quay.io/coreos/etcd:v3.6.14
         lifecycle:
           preStop:
@@ -525,7 +525,7 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
@@ -933,10 +933,10 @@ spec:
           value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
-        - name: GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "50"
         image: quay.io/coreos/etcd:v3.6.14
         name: etcd
         resources:
@@ -969,16 +969,16 @@ spec:
         - k0s
         - controller
         env:
-        - name: GOGC
-          value: "12"
-        - name: KUBE-APISERVER_GOGC
-          value: "21"
-        - name: KINE_GOGC
-          value: "21"
-        - name: KONNECTIVITY_GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "25"
+        - name: KUBE-APISERVER_GOGC
+          value: "50"
+        - name: KINE_GOGC
+          value: "50"
+        - name: KONNECTIVITY_GOGC
+          value: "50"
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         name: k0s
         resources:
@@ -1121,7 +1121,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-fc4c5c62e5
+          secretName: tiger-k0s-94b2f84f8c
       - name: certificates
         secret:
           defaultMode: 288
@@ -1174,7 +1174,7 @@ spec:
               key: encryption-key
               name: backups
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         - name: POD_NAMESPACE
@@ -1259,7 +1259,7 @@ spec:
         - install-data
         env:
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0

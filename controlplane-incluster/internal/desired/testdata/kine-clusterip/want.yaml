@@ -62,16 +62,18 @@ spec:
         - k0s
         - controller
         env:
-        - name: GOGC
-          value: "12"
-        - name: KUBE-APISERVER_GOGC
-          value: "21"
-        - name: KINE_GOGC
-          value: "21"
-        - name: KONNECTIVITY_GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "50"
+        - name: KUBE-APISERVER_GOGC
+          value: "100"
+        - name: KINE_GOGC
+          value: "100"
+        - name: KONNECTIVITY_GOGC
+          value: "100"
+        - name: KUBE-APISERVER_GOMEMLIMIT
+          value: 2458MiB
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -158,7 +160,7 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
@@ -317,7 +319,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-5e55ffa173
+          secretName: tiger-k0s-6e499e6827
 status: {}
 ---
 apiVersion: policy/v1

@@ -64,16 +64,16 @@ spec:
         - k0s
         - controller
         env:
-        - name: GOGC
-          value: "12"
-        - name: KUBE-APISERVER_GOGC
-          value: "21"
-        - name: KINE_GOGC
-          value: "21"
-        - name: KONNECTIVITY_GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "25"
+        - name: KUBE-APISERVER_GOGC
+          value: "50"
+        - name: KINE_GOGC
+          value: "50"
+        - name: KONNECTIVITY_GOGC
+          value: "50"
         image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
         lifecycle:
           preStop:
@@ -163,7 +163,7 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
@@ -348,7 +348,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-1f6ae8dd75
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d639f39248
 status: {}
 ---
 apiVersion: policy/v1
@@ -482,10 +482,10 @@ spec:
           value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
-        - name: GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "200"
         image: registry.example.org/etcd:v3.6.13
         lifecycle:
           preStop:
@@ -552,7 +552,7 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
@@ -935,10 +935,10 @@ spec:
           value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
-        - name: GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "50"
         image: registry.example.org/etcd:v3.6.13
         name: etcd
         resources:
@@ -970,16 +970,16 @@ spec:
         - k0s
         - controller
         env:
-        - name: GOGC
-          value: "12"
-        - name: KUBE-APISERVER_GOGC
-          value: "21"
-        - name: KINE_GOGC
-          value: "21"
-        - name: KONNECTIVITY_GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "25"
+        - name: KUBE-APISERVER_GOGC
+          value: "50"
+        - name: KINE_GOGC
+          value: "50"
+        - name: KONNECTIVITY_GOGC
+          value: "50"
         image: ghcr.io/k0sproject/k0s:v1.35.7-k0s.0
         name: k0s
         resources:
@@ -1098,7 +1098,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-1f6ae8dd75
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d639f39248
       - name: certificates
         secret:
           defaultMode: 288
@@ -1142,7 +1142,7 @@ spec:
         - list-snapshots
         env:
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         - name: POD_NAMESPACE
@@ -1232,7 +1232,7 @@ spec:
         - install-data
         env:
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0

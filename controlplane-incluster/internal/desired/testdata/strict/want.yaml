@@ -61,16 +61,18 @@ spec:
         - k0s
         - controller
         env:
-        - name: GOGC
-          value: "12"
-        - name: KUBE-APISERVER_GOGC
-          value: "21"
-        - name: KINE_GOGC
-          value: "21"
-        - name: KONNECTIVITY_GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "25"
+        - name: KUBE-APISERVER_GOGC
+          value: "50"
+        - name: KINE_GOGC
+          value: "50"
+        - name: KONNECTIVITY_GOGC
+          value: "50"
+        - name: KUBE-APISERVER_GOMEMLIMIT
+          value: 2458MiB
         image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
         lifecycle:
           preStop:
@@ -157,7 +159,7 @@ spec:
         - health
         env:
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
@@ -320,7 +322,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-d197ad062f
+          secretName: tiger-k0s-d719be2028
 status: {}
 ---
 apiVersion: policy/v1
@@ -452,10 +454,12 @@ spec:
           value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
         - name: ETCD_INITIAL_CLUSTER_STATE
           value: new
-        - name: GOGC
-          value: "21"
         - name: GODEBUG
           value: memprofilerate=0
+        - name: GOGC
+          value: "50"
+        - name: GOMEMLIMIT
+          value: 1536MiB
         image: quay.io/coreos/etcd:v3.6.14
         lifecycle:
           preStop:
@@ -524,7 +528,7 @@ spec:
         - maintain
         env:
         - name: GOGC
-          value: "21"
+          value: "25"
         - name: GODEBUG
           value: memprofilerate=0
         image: registry.example.org/manager:v0.1.0
