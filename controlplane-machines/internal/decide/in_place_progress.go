@@ -164,8 +164,8 @@ func (p *plan) advanceAfterSwap(m *state.Machine) *Action {
 // shouldResume reports whether to repeat an interrupted swap. In the stage ApplyingUpdate, it does so even after a
 // revert, because the new binary may be on the disk and would otherwise start at the next reboot.
 func (p *plan) shouldResume(m *state.Machine) bool {
-	signal := m.Update.Signal
-	return signal.Owned() && signal.Interrupted(p.Now) && p.countOtherHealthy(m) == len(p.machines)-1 &&
+	signal, others := m.Update.Signal, p.QuorumWithout(m.Name)
+	return signal.Owned() && signal.Interrupted(p.Now) && others.Healthy == others.Voting && len(p.OrphanedMembers) == 0 &&
 		(p.isUpdateDesired(m) || signal.Stage == autopilot.ApplyingUpdate)
 }
 
