@@ -3,6 +3,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -99,6 +100,7 @@ func (r *Reconciler) recordUpdate(ctx context.Context, o *observation, m *state.
 	}
 	return r.Applier.Edit(ctx, m.Object, func() {
 		metav1.SetMetaDataAnnotation(&m.Object.ObjectMeta, contract.InPlaceUpdateAnnotation, record)
+		m.Object.Spec.Version = cmp.Or(m.Update.IntermediateVersion, m.Object.Spec.Version)
 		if started := o.Action.Update.Started; o.Action.Reason == decide.ReasonUpdated && !started.IsZero() {
 			metav1.SetMetaDataAnnotation(&m.Object.ObjectMeta, contract.UpdatedAtAnnotation, started.Format(time.RFC3339))
 		}

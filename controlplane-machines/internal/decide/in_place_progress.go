@@ -34,7 +34,8 @@ func advanceUpdates(p *plan) *Action {
 		}
 	}
 	own := p.Updates.Plan
-	if own.Target.Role == autopilot.Controllers && !slices.ContainsFunc(p.machines, func(m *state.Machine) bool {
+	owned := p.HasClusterUID && own.Target.Role == autopilot.Controllers
+	if owned && !slices.ContainsFunc(p.machines, func(m *state.Machine) bool {
 		return m.Update.Record.InProgress() && m.Update.Record.ID == own.ID
 	}) {
 		return &Action{

@@ -22,10 +22,10 @@ func TestSimulation_InPlaceFaults(t *testing.T) {
 	disruptive := []step{
 		{"machine failure", 1}, {"kubectl delete machine", 0}, {"kubectl delete machine", 1}, {"health check", 0},
 	}
-runs, sizes := 0, []int{3, 1, 5}
-if testing.Short() || raceDetector {
-sizes = sizes[:1]
-}
+	runs, sizes := 0, []int{3, 1, 5}
+	if testing.Short() || raceDetector {
+		sizes = sizes[:1]
+	}
 	for i, fault := range updateFaults {
 		for _, members := range sizes {
 			for _, event := range slices.Concat(harmless, disruptive) {

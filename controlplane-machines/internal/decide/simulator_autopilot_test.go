@@ -4,6 +4,8 @@ package decide_test
 
 import (
 	"slices"
+	"strconv"
+	"strings"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -65,6 +67,9 @@ type installation struct {
 
 // runAutopilot advances the update of one machine.
 func (sim *simulator) runAutopilot(n *node) {
+	if sim.inPlace() && n.serving && n.machine != nil && !n.machine.Status.NodeRef.IsDefined() {
+		n.change(func(m *clusterv1.Machine) { m.Status.NodeRef.Name = n.name })
+	}
 	k := &n.k0s
 	if k.restarting && sim.now >= k.since+stageDuration && !n.lost && !n.gone &&
 		!sim.injects(autopilot.Restart, "hangs") {
@@ -208,7 +213,7 @@ func (sim *simulator) readAutopilot() k0snode.Autopilot {
 }
 
 // executeUpdate performs the writes of an in-place action, and returns false for any other action.
-func (sim *simulator) executeUpdate(action decide.Action, writes *writer) bool {
+func (sim *simulator) executeUpdate(s *state.State, action decide.Action, writes *writer) bool {
 	n := sim.node(action.Machine)
 	switch action.Kind {
 	case decide.StartUpdate:
@@ -237,6 +242,11 @@ func (sim *simulator) executeUpdate(action decide.Action, writes *writer) bool {
 		sim.deletePlan(writes)
 	default:
 		return false
+	}
+	if m := s.Machine(action.Machine); m != nil && m.Update.IntermediateVersion != "" && !writes.dead {
+		n.change(func(machine *clusterv1.Machine) { machine.Spec.Version = m.Update.IntermediateVersion })
+		patch, _ := strconv.Atoi(strings.TrimPrefix(n.machine.Spec.Version, "v1.36."))
+		n.revision.version = patch - 1
 	}
 	return true
 }

@@ -169,7 +169,7 @@ func (sim *simulator) reconcile(r reconcileFaults) decide.Action {
 			}
 		}
 	}
-	if !sim.executeUpdate(action, writes) {
+	if !sim.executeUpdate(&s, action, writes) {
 		sim.execute(action, writes)
 	}
 	sim.attributeRestarts(action)

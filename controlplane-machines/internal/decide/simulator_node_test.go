@@ -352,9 +352,6 @@ func (sim *simulator) serve(n *node) {
 		n.votedSince = sim.now
 	}
 	n.k0s.running = n.k0s.onDisk
-	if sim.inPlace() && n.machine != nil {
-		n.change(func(m *clusterv1.Machine) { m.Status.NodeRef.Name = n.name })
-	}
 	n.serving, n.controlNode, n.renewed, n.stopping = true, true, sim.now, never
 	if !sim.externalStorage {
 		n.member = &k0snode.EtcdMember{

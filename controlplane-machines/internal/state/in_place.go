@@ -45,6 +45,9 @@ type Update struct {
 	Checksum Checksum
 	// Installed is true if the controller runs the desired release, so that only the Machine and its config must change.
 	Installed bool
+	// IntermediateVersion is the running version if it matches neither the Machine nor the spec, as after a revert during
+	// the restart. It is written to the Machine with the record, so that the Machine remains outdated without the record.
+	IntermediateVersion string
 }
 
 // Checksum is the SHA-256 checksum of a binary, or the reason why it is unavailable.
@@ -131,10 +134,21 @@ func (o Objects) addUpdates(s *State, comparison desired.Comparison) {
 		if u.Record.Exists() && !m.IsOutdated() {
 			m.Outdated = []string{"the in-place update to " + u.Record.Version.String() + " has not been reverted yet"}
 		}
+		if u.Record.Exists() {
+			u.IntermediateVersion = s.intermediateVersion(m)
+		}
 		o.selectUpdateMethod(s, m, comparison)
 		u.Installed = (m.InPlace || u.Record.Exists()) && m.Runs(s.Updates.Release) && m.OutdatedError == nil &&
 			m.Parts.Config && o.hasSameSettings(m, comparison)
 	}
+}
+
+func (s *State) intermediateVersion(m *Machine) string {
+	recorded, err := k0sversion.Parse(m.Object.Spec.Version)
+	if err != nil || m.Version.IsZero() || m.Runs(recorded) || m.Runs(s.Updates.Release) {
+		return ""
+	}
+	return k0sversion.Reported(recorded, m.Version)
 }
 
 // parseUpdateRecord treats a malformed record as lost.
