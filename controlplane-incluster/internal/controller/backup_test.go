@@ -375,7 +375,7 @@ func TestBackup_RetriesDeletionOfAbortedJob(t *testing.T) {
 			for range 2 {
 				_, err := failing.Backups().Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.cluster)})
 				require.ErrorContains(t, err, "injected")
-				require.Len(t, f.jobs(), 1, "no Job may start beside the aborted one")
+				require.Len(t, f.jobs(), 1, "no Job may start alongside the aborted one")
 			}
 			f.reconcileBackups()
 			assert.Empty(t, f.jobs())

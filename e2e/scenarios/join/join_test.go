@@ -125,7 +125,7 @@ func (u user) join(t *testing.T, _ framework.Cluster) {
 	u.onHost(t, "k0s stop; k0s reset; journalctl --rotate --vacuum-time=1s", "")
 	u.run(t, kubectl+"delete node "+u.host)
 	u.onHost(t, install, token)
-	u.waitOnHost(t, "journalctl -u k0sworker | grep -m1 Unauthorized")
+	u.waitOnHost(t, "journalctl -u k0sworker | grep -m1 'client to provide credentials'")
 	assert.NotContains(t, u.run(t, kubectl+"get nodes"), u.host)
 
 	u.follow(t, tokenGuide, "Request a token")
