@@ -76,7 +76,6 @@ nav:
     - Configuration: hosted/configuration.md
     - hosted/storage.md
     - hosted/high-availability.md
-    - Upgrading: hosted/upgrading.md
     - hosted/backup.md
     - hosted/copies.md
     - hosted/certificates.md
@@ -96,6 +95,11 @@ nav:
     - machines/controllers-without-a-node.md
     - Example output: machines/example-output.md
   - disaster-recovery.md
+- Upgrades:
+  - upgrades/preview.md
+  - One cluster: upgrades/cluster.md
+  - Many clusters: upgrades/clusterclass.md
+  - upgrades/rollback.md
 - Workers and bootstrap:
   - bootstrap/workers.md
   - bootstrap/machine-pools.md
