@@ -52,13 +52,13 @@ func TestHostedPreview(t *testing.T) {
 	var applied []framework.Change
 	for _, tc := range []struct{ patch, warning, restarted string }{
 		{`spec: {kubeconfigSecretMetadata: {labels: {a: b}}}`, "applied without a restart", ""},
-		{`spec: {resources: {limits: {memory: 3Gi}}}`, "restarts the API server without downtime", "control-plane"},
+		{`spec: {resources: {limits: {memory: 3Gi}}}`, "restarts the API server without downtime", "controlplane"},
 		{
 			`spec: {storage: {etcd: {resources: {limits: {memory: 3Gi}}}}}`,
 			"restarts the only etcd member; the API will be unavailable briefly", "etcd",
 		},
 	} {
-		before := map[string]string{"control-plane": pods("control-plane"), "etcd": pods("etcd")}
+		before := map[string]string{"controlplane": pods("controlplane"), "etcd": pods("etcd")}
 		applied = append(applied, framework.Patch(kind, tc.patch))
 		output := dryRun(t, cluster.Manifests(t, applied...), "--server-side", "--force-conflicts")
 		assert.Contains(t, output, "Warning: "+tc.warning+"\n")
