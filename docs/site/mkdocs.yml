@@ -119,6 +119,7 @@ nav:
   - Hosted control planes: troubleshooting/hosted.md
   - Control planes on Machines: troubleshooting/machines.md
   - Bootstrap: troubleshooting/bootstrap.md
+  - In-place upgrades: troubleshooting/in-place.md
 - Reference:
   - API:
     - Hosted control planes: reference/api/hosted.md

@@ -66,10 +66,7 @@ type Plan struct {
 // Foreign reports whether a Plan exists that k0smotron did not create.
 func (p Plan) Foreign() bool { return p.Exists && p.Target.Role == "" }
 
-// Completed reports whether k0s has updated all targets.
-func (p Plan) Completed() bool { return p.State == "Completed" }
-
-// Failed reports whether k0s has abandoned the Plan. An unknown state is neither failed nor completed.
+// Failed reports whether k0s has abandoned the Plan. An unknown state is not a failure.
 func (p Plan) Failed() bool {
 	return slices.Contains([]string{"ApplyFailed", "IncompleteTargets", "Restricted", "Warning"}, p.State)
 }

@@ -5,7 +5,6 @@ package autopilot
 import (
 	"context"
 	"encoding/json"
-	"errors"
 	"fmt"
 	"time"
 
@@ -15,9 +14,6 @@ import (
 
 	"github.com/k0smotron/k0smotron/shared/apply"
 )
-
-// ErrNotAbortable is returned by [Abort] if the binary may have been replaced.
-var ErrNotAbortable = errors.New("the update cannot be aborted because the k0s binary may have been replaced")
 
 // Object returns an empty ControlNode or Node with the target's name.
 func (t Target) Object() client.Object {
@@ -29,17 +25,11 @@ func (t Target) Object() client.Object {
 	return node
 }
 
-// Abort stops the update of a Plan on a ControlNode or Node. Delete the Plan before, and call [Uncordon] afterward. It
-// returns [ErrNotAbortable], or a conflict if object is stale. It ignores the signal of another Plan.
-func Abort(ctx context.Context, applier *apply.Applier, object client.Object, planID string) error {
-	if signal := ParseSignal(object); signal.PlanID == planID && !signal.Stage.Abortable() {
-		return ErrNotAbortable
-	}
-	return Clear(ctx, applier, object, planID)
-}
-
-// Clear is like [Abort], but removes the signal in any stage. Call it when the outcome of an update is recorded:
-// Node credentials can change the status of a remaining signal, and thereby repeat its command.
+// Clear removes the signal of a Plan from a ControlNode or Node, and ignores the signal of another Plan. It returns a
+// conflict if object is stale, so it stops an update whose stage is [Stage.Abortable]. Delete the Plan first.
+//
+// Also call Clear after a completed update: Node credentials can change the status of a remaining signal, and thereby
+// repeat its command.
 func Clear(ctx context.Context, applier *apply.Applier, object client.Object, planID string) error {
 	if ParseSignal(object).PlanID != planID {
 		return nil

@@ -57,22 +57,20 @@ func TestParseSignal(t *testing.T) {
 	}
 }
 
-func TestAbort_RemovesOnlyOwnSignalBeforeSwap(t *testing.T) {
+func TestClear_RemovesOnlyOwnUnchangedSignal(t *testing.T) {
 	for _, role := range []autopilot.Role{autopilot.Controllers, autopilot.Workers} {
 		ctx, cluster, object := t.Context(), k0scluster.InMemory(), autopilot.Target{Role: role, Name: "a"}.Object()
 		applier := apply.New(cluster, "test")
 		require.NoError(t, cluster.Create(ctx, object))
 		setStage(t, cluster, object, autopilot.Cordoning)
-		require.NoError(t, autopilot.Abort(ctx, applier, object, "other"))
+		require.NoError(t, autopilot.Clear(ctx, applier, object, "other"))
 		assert.True(t, autopilot.ParseSignal(object).Owned())
 
 		stale := object.DeepCopyObject().(client.Object)
 		setStage(t, cluster, object, autopilot.ApplyingUpdate)
-		assert.True(t, apierrors.IsConflict(autopilot.Abort(ctx, applier, stale, planID)))
-		assert.ErrorIs(t, autopilot.Abort(ctx, applier, object, planID), autopilot.ErrNotAbortable)
+		assert.True(t, apierrors.IsConflict(autopilot.Clear(ctx, applier, stale, planID)))
 
-		setStage(t, cluster, object, autopilot.Downloading)
-		require.NoError(t, autopilot.Abort(ctx, applier, object, planID))
+		require.NoError(t, autopilot.Clear(ctx, applier, object, planID))
 		require.NoError(t, cluster.Get(ctx, client.ObjectKeyFromObject(object), object))
 		assert.Empty(t, object.GetAnnotations())
 	}
