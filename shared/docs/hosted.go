@@ -24,6 +24,10 @@ const (
 const (
 	// EndpointConflict explains what to do if the endpoint routes to another control plane.
 	EndpointConflict = BaseURL + "hosted/copies/#two-control-planes-with-one-address"
+	// HostNames explains how the host names of a shared gateway are reserved.
+	HostNames = BaseURL + "hosted/gateway/#host-names"
+	// GatewayTroubleshooting explains why a gateway does not route to a control plane.
+	GatewayTroubleshooting = BaseURL + "hosted/gateway/#troubleshooting"
 	// EtcdQuorumLost explains how to recover etcd from one surviving member.
 	EtcdQuorumLost = BaseURL + "troubleshooting/hosted/#etcd-quorum-lost"
 	// EtcdVolumeDeleted explains how to keep the data of a deleted PersistentVolumeClaim.

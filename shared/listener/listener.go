@@ -51,7 +51,12 @@ func Listen(ctx context.Context, address string, limit int) (*Listener, error) {
 	if err != nil {
 		return nil, fmt.Errorf("listening on %s: %w", address, err)
 	}
-	return &Listener{Listener: inner, limit: limit, counts: map[string]int{}}, nil
+	return Limit(inner, limit), nil
+}
+
+// Limit keeps at most limit connections of a TCP listener open.
+func Limit(inner net.Listener, limit int) *Listener {
+	return &Listener{Listener: inner, limit: limit, counts: map[string]int{}}
 }
 
 // Accept implements net.Listener.

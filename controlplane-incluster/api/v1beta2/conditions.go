@@ -98,6 +98,14 @@ const (
 	EndpointConflictReason = "EndpointConflict"
 	// EndpointUnreachableReason means that the endpoint no longer routes to the control plane.
 	EndpointUnreachableReason = "EndpointUnreachable"
+	// HostNameConflictReason means that a host name in spec.ingress belongs to another Cluster or namespace.
+	HostNameConflictReason = "HostNameConflict"
+	// RouteMissingReason means that the gateway has no working route for a host name in spec.ingress.
+	RouteMissingReason = "RouteMissing"
+	// RouteToOtherClusterReason means that the gateway routes a host name in spec.ingress to another control plane.
+	RouteToOtherClusterReason = "RouteToOtherCluster"
+	// TLSTerminatedReason means that the gateway decrypts connections instead of passing them through.
+	TLSTerminatedReason = "TLSTerminated"
 	// ReconciledReason means that k0s has applied the configuration.
 	ReconciledReason = "Reconciled"
 	// NotReconciledReason means that k0s has rejected the configuration.

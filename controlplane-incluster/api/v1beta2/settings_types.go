@@ -90,6 +90,11 @@ type ControlPlaneSettings struct {
 	// +kubebuilder:validation:XValidation:rule="self.contains('/') || self.matches('^([A-Za-z0-9]([-A-Za-z0-9.]*[A-Za-z0-9])?|[[][0-9A-Fa-f:.]+[]])(:[0-9]{1,5})?$') || self.matches('^[0-9A-Fa-f:]+$')",message="externalAddress must be a DNS name or an IP address, with an optional port; an IPv6 address with a port is written [address]:port"
 	ExternalAddress string `json:"externalAddress,omitempty"`
 
+	// ingress exposes the control plane through an Ingress or TLSRoutes, so that many control planes can share one address
+	// and port. The gateway must pass TLS through. It cannot be added or removed after initialization.
+	// +optional
+	Ingress IngressSpec `json:"ingress,omitempty,omitzero"`
+
 	// isolation separates the control plane from the rest of the management cluster. By default, NetworkPolicies restrict
 	// ingress to the ports of the Service, and egress is not restricted.
 	// +optional
@@ -309,7 +314,7 @@ type PodSettings struct {
 // +kubebuilder:validation:XValidation:rule="!has(self.loadBalancerClass) || (has(self.type) && self.type == 'LoadBalancer')",message="service.loadBalancerClass requires service.type LoadBalancer",fieldPath=".loadBalancerClass"
 type ServiceSpec struct {
 	// type is the type of the Service. Defaults to ClusterIP, which is reachable only from the management cluster's network.
-	// Once the endpoint is set, the type can be changed only if externalAddress is set.
+	// Once the endpoint is set, the type can be changed only if externalAddress or ingress is set.
 	// +optional
 	Type ServiceType `json:"type,omitempty"`
 

@@ -1,7 +1,7 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Permissions in the manager's own namespace: leader election, and reading its own pod to find the image for the init
-# containers and sidecars of control plane pods.
+# Permissions in the manager's own namespace: leader election, reserving host names, and reading its own pod to find the
+# image for the init containers and sidecars of control plane pods.
 apiVersion: rbac.authorization.k8s.io/v1
 kind: Role
 metadata:
@@ -10,7 +10,7 @@ metadata:
 rules:
 - apiGroups: [coordination.k8s.io]
   resources: [leases]
-  verbs: [get, create, update, patch]
+  verbs: [get, list, create, update, patch, delete]
 - apiGroups: [""]
   resources: [events]
   verbs: [create, patch]

@@ -134,7 +134,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		SyncPeriod:  o.Manager.SyncPeriod,
 	}
 	reconciler.MetricsClientsFile, reconciler.RecordQuorum = o.MetricsClientsFile, prober.RecordQuorum
-	admission := webhook.ControlPlane{AllowUnsafePatches: o.AllowUnsafePatches, Preview: reconciler.Preview}
+	admission := webhook.ControlPlane{Namespace: os.Getenv(envPodNamespace), AllowUnsafePatches: o.AllowUnsafePatches, Preview: reconciler.Preview}
 	if err := admission.SetupWithManager(mgr); err != nil {
 		return err
 	}

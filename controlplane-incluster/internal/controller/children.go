@@ -10,6 +10,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	policyv1 "k8s.io/api/policy/v1"
@@ -22,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/manager"
@@ -58,7 +60,7 @@ const (
 )
 
 type childKind struct {
-	object manager.Packable
+	object client.Object
 	// list is set for the kinds that a successor control plane takes over.
 	list     client.ObjectList
 	tracking tracking
@@ -76,6 +78,9 @@ func childKinds() []childKind {
 		{object: &appsv1.StatefulSet{}, list: &appsv1.StatefulSetList{}, tracking: byOwner},
 		{object: &policyv1.PodDisruptionBudget{}, list: &policyv1.PodDisruptionBudgetList{}, tracking: byOwner},
 		{object: &networkingv1.NetworkPolicy{}, list: &networkingv1.NetworkPolicyList{}, tracking: byOwner},
+		{object: &networkingv1.Ingress{}, list: &networkingv1.IngressList{}, tracking: byOwner},
+		{object: desired.NewTLSRoute(), tracking: untracked},
+		{object: &coordinationv1.Lease{}, tracking: untracked},
 		{object: &batchv1.Job{}, tracking: untracked},
 		{object: &corev1.PersistentVolumeClaim{}, tracking: byClusterLabel, cacheByRole: true},
 		{object: &corev1.Pod{}, tracking: byClusterLabel, cacheByRole: true},
@@ -90,7 +95,9 @@ func ConfigureCache(provider *manager.Provider) {
 			provider.Uncached = append(provider.Uncached, kind.object)
 			continue
 		}
-		provider.Packed = append(provider.Packed, kind.object)
+		if packable, ok := kind.object.(manager.Packable); ok {
+			provider.Packed = append(provider.Packed, packable)
+		}
 		if kind.cacheByRole {
 			provider.Cache[kind.object] = cache.ByObject{Label: manager.HasLabel(contract.RoleLabel)}
 		}

@@ -47,6 +47,7 @@ func (r *Reconciler) observe(
 	if err := r.readChildren(ctx, s, capi); err != nil {
 		return nil, err
 	}
+	r.readIngress(ctx, s)
 	if detectCopiedChildren(s); s.CopyOf != "" {
 		return s, nil
 	}
@@ -235,6 +236,9 @@ func probeTarget(s *state.State) ProbeTarget {
 	}
 	if endpoint := s.Endpoint().Endpoint; endpoint.Host != "" {
 		target.Server = endpoint.URL()
+		if endpoint.BehindGateway() {
+			target.Tunnel = endpoint.KonnectivityAddress()
+		}
 	}
 	for _, pod := range s.Etcd.Pods {
 		if pod.Status.PodIP != "" && pod.DeletionTimestamp.IsZero() {

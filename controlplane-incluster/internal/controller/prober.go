@@ -64,6 +64,8 @@ type ProbeTarget struct {
 	Initialized  bool
 	// Server is the URL of the control plane endpoint. It takes precedence over the server in Kubeconfig.
 	Server string
+	// Tunnel is the konnectivity host name and port of a control plane behind a gateway, and empty otherwise.
+	Tunnel string
 	// Pods are the UIDs of the k0s pods. No request is sent to an API server in any other pod.
 	Pods []string
 	// Kubeconfig is the admin kubeconfig for the control plane endpoint. It is empty while no pod is ready.
@@ -221,6 +223,7 @@ func (p *Prober) probe(ctx context.Context, key client.ObjectKey) time.Duration 
 	p.mutex.Unlock()
 
 	result := p.probeAPIServer(ctx, target, &monitor, &probed.policy)
+	result.Route = probeRoutes(ctx, target, result)
 	result.Etcd = probed.etcd.run(ctx, p.pods, target.Etcd)
 
 	p.mutex.Lock()
@@ -242,9 +245,9 @@ func (p *Prober) probe(ctx context.Context, key client.ObjectKey) time.Duration 
 	switch {
 	case result.Etcd.HasLearner():
 		return etcdPollInterval
-	case result.OK() && monitor.NeedsRecheck():
+	case result.Routed() && monitor.NeedsRecheck():
 		return health.RecheckInterval
-	case result.OK():
+	case result.Routed():
 		return probeInterval
 	default:
 		return min(probeInterval, initialBackoff<<min(probed.failures-1, 6))
@@ -254,11 +257,12 @@ func (p *Prober) probe(ctx context.Context, key client.ObjectKey) time.Duration 
 // update stores a result and reports whether it changed. After a success, it ignores failures below the threshold.
 func (c *probedCluster) update(result state.Probe) bool {
 	c.failures++
-	if result.OK() {
+	if result.Routed() {
 		c.failures = 0
 	}
-	result.Pending = c.result.Pending && !result.OK() && (len(c.target.Kubeconfig) == 0 || c.failures <= failureThreshold)
-	tolerated := c.result.OK() && !result.OK() && c.failures < failureThreshold
+	result.Pending = c.result.Pending && !result.Routed() &&
+		(len(c.target.Kubeconfig) == 0 || c.failures <= failureThreshold)
+	tolerated := c.result.Routed() && !result.Routed() && c.failures < failureThreshold
 	if tolerated || reflect.DeepEqual(result, c.result) {
 		return false
 	}

@@ -34,6 +34,7 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 	case readyForDeletion(s):
 		planDeletion(s, p)
 	case s.CopyOf != "": // A copy would use the endpoint and the datastore of the original.
+		releaseHosts(s, p, "it was copied and would take traffic from the original")
 	default:
 		if planProtection(s, p); planTakeover(s, p) {
 			planChildren(s, p, issuer)
@@ -46,6 +47,7 @@ func planChildren(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	store := datastore.For(s)
 	planCertificates(s, p, issuer)
 	planService(s, p)
+	planIngress(s, p)
 	planNetworkPolicies(s, p)
 	// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
 	planIdentitySecret(s, p)

@@ -53,6 +53,7 @@ func planDeletion(s *state.State, p *plan.Plan) {
 	if !s.HasFinalizer() || deleteWorkloads(s, p, cause) {
 		return
 	}
+	releaseHosts(s, p, cause)
 	if s.IdentitySecret != nil {
 		p.DeleteProtected(plan.Required, s.IdentitySecret, cause)
 	}
@@ -125,6 +126,7 @@ func discardFailedStart(s *state.State, p *plan.Plan) bool {
 	if deleteWorkloads(s, p, cause) {
 		return true
 	}
+	releaseHosts(s, p, cause)
 	if s.Service != nil {
 		p.Delete(plan.Required, s.Service, cause)
 	}

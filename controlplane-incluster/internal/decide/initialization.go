@@ -42,6 +42,8 @@ func initializationBlocker(s *state.State, p *plan.Plan, store datastore.Datasto
 	switch record := s.Backup.Record; {
 	case p.Endpoint.WaitingFor != "": // A successful probe may have used an earlier address.
 		return "Waiting for " + p.Endpoint.WaitingFor
+	case s.Probe.Route.Reason != "": // Initialization makes the host names immutable.
+		return "Waiting for the gateway to route " + s.Probe.Route.Address + " to the control plane"
 	case !s.Probe.OK() && s.Probe.Message != "":
 		return "Waiting for the API server to respond at " + p.Endpoint.Endpoint.URL() + ": " + s.Probe.Message
 	case !s.Probe.OK():

@@ -106,7 +106,7 @@ func runningInputs(s *state.State) string {
 func desiredRevision(s *state.State, p *plan.Plan, store datastore.Connection) (rendering, error) {
 	spec := s.ControlPlane.Spec
 	release, err := desired.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
-	err = cmp.Or(err, s.Settings.Err)
+	err = cmp.Or(err, desired.CheckIngressChange(spec.Ingress, s.Identity.Endpoint), s.Settings.Err)
 	if err != nil || !store.Usable || p.Endpoint.Endpoint.Host == "" || len(p.Pairs) < len(s.PairSecrets) {
 		return rendering{}, err
 	}

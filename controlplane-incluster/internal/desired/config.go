@@ -31,9 +31,9 @@ func (k K0s) Config() (k0sconfig.Config, error) {
 		Version: k.Release.Version,
 		API:     k0sconfig.Endpoint{ExternalHost: k.Endpoint.Host, ExternalPort: int(k.Endpoint.Port)},
 		Konnectivity: k0sconfig.Endpoint{
-			ExternalHost: k.Endpoint.Host, ExternalPort: int(k.Endpoint.KonnectivityPort),
+			ExternalHost: cmp.Or(k.Endpoint.KonnectivityHost, k.Endpoint.Host), ExternalPort: int(k.Endpoint.KonnectivityPort),
 		},
-		SANs:          append(k.Names.ServiceHosts(), instance.PodSANPlaceholder),
+		SANs:          slices.Concat(k.Names.ServiceHosts(), k.gatewaySANs(user), []string{instance.PodSANPlaceholder}),
 		PodCIDRs:      k.Network.Pods.CIDRBlocks,
 		ServiceCIDRs:  k.Network.Services.CIDRBlocks,
 		NetworksKnown: k.Endpoint.Host != "", // Admission knows neither the endpoint nor the Cluster.
@@ -46,7 +46,7 @@ func (k K0s) Config() (k0sconfig.Config, error) {
 		return k0sconfig.Config{}, fmt.Errorf("spec.k0sConfig: %w", err)
 	}
 	return config, errors.Join(CheckFiles(config, k.Settings), CheckCharts(k.Release, config.ClusterWide),
-		CheckStrictConfig(k.Settings, config))
+		CheckStrictConfig(k.Settings, config), k.CheckNodeProxy(config))
 }
 
 // minMinorForCharts is the first k0s minor version that keeps Helm charts installed when it starts with an empty data
@@ -85,6 +85,9 @@ func (k K0s) apiServerFlags(user map[string]any) map[string]string {
 	flags := map[string]string{}
 	if IsStrict(k.Settings) || !slices.Contains(k.disabled(), "konnectivity-server") {
 		flags["egress-selector-config-file"] = pkiDir + "/" + fileEgress
+	}
+	if k.Settings.Ingress.IsSet() {
+		flags["endpoint-reconciler-type"] = "none" // The endpoint of the "kubernetes" Service is the node proxy.
 	}
 	if k.KubeconfigGeneration != "" {
 		flags[flagClientCA] = pkiDir + "/" + fileClientCA

@@ -36,7 +36,7 @@ type Constraints struct {
 	KubeconfigGeneration int32 `json:"kubeconfigGeneration,omitempty"`
 }
 
-// These fields may change while spec.externalAddress is set.
+// These fields may change while spec.externalAddress or spec.ingress is set.
 const (
 	pathServiceType      = "spec.service.type"
 	pathAPIPort          = "spec.service.apiPort"
@@ -88,7 +88,7 @@ func (c Constraints) Check(controlPlane *controlplanev1.K0smotronControlPlane, p
 		return nil
 	}
 	spec, requested := controlPlane.Spec, ConstraintsOf(controlPlane).Values
-	if spec.ExternalAddress != "" {
+	if spec.ExternalAddress != "" || published.BehindGateway() {
 		for _, path := range []string{pathServiceType, pathAPIPort, pathKonnectivityPort} {
 			delete(requested, path)
 		}
@@ -129,6 +129,9 @@ func (c Constraints) CheckVersion(version string) error {
 
 func endpointConflicts(spec controlplanev1.K0smotronControlPlaneSpec, published Endpoint) []string {
 	var problems []string
+	if err := CheckIngressChange(spec.Ingress, published); err != nil {
+		problems = append(problems, err.Error())
+	}
 	endpoint := clusterv1.APIEndpoint{Host: published.Host, Port: published.Port}
 	if set := spec.ControlPlaneEndpoint; set.IsValid() && set != endpoint {
 		problems = append(problems, fmt.Sprintf("spec.controlPlaneEndpoint is %q but must be %q", set, endpoint))

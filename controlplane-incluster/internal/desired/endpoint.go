@@ -22,7 +22,7 @@ type Source string
 
 // Endpoint sources.
 const (
-	// SourceUser is spec.externalAddress or spec.controlPlaneEndpoint. The user must route the address to the Service.
+	// SourceUser is spec.ingress, spec.externalAddress or spec.controlPlaneEndpoint. It does not depend on the Service.
 	SourceUser Source = "User"
 	// SourceService is the cluster IP or load balancer address of the Service.
 	SourceService Source = "Service"
@@ -36,7 +36,9 @@ type Endpoint struct {
 	Host string `json:"host"`
 	// Port is the port of the API server.
 	Port int32 `json:"port"`
-	// KonnectivityPort is the port for konnectivity agents at the same host.
+	// KonnectivityHost is set only behind a gateway. Otherwise konnectivity agents use Host.
+	KonnectivityHost string `json:"konnectivityHost,omitempty"`
+	// KonnectivityPort is the port for konnectivity agents.
 	KonnectivityPort int32 `json:"konnectivityPort"`
 	// Source is the origin of Host.
 	Source Source `json:"source"`
@@ -47,6 +49,14 @@ func (e Endpoint) URL() string {
 	return "https://" + net.JoinHostPort(e.Host, strconv.Itoa(int(e.Port)))
 }
 
+// KonnectivityAddress returns the host and port for konnectivity agents.
+func (e Endpoint) KonnectivityAddress() string {
+	return net.JoinHostPort(cmp.Or(e.KonnectivityHost, e.Host), strconv.Itoa(int(e.KonnectivityPort)))
+}
+
+// BehindGateway reports whether the endpoint comes from spec.ingress.
+func (e Endpoint) BehindGateway() bool { return e.KonnectivityHost != "" }
+
 // EndpointInput is the input of [DecideEndpoint].
 type EndpointInput struct {
 	// Published is the endpoint that was recorded at initialization. It is zero until then.
@@ -55,6 +65,8 @@ type EndpointInput struct {
 	Spec clusterv1.APIEndpoint
 	// ExternalAddress is spec.externalAddress.
 	ExternalAddress string
+	// Ingress is spec.ingress.
+	Ingress controlplanev1.IngressSpec
 	// Service is the live Service, or nil if it does not exist.
 	Service *corev1.Service
 	// Nodes are the nodes of the management cluster; only needed for NodePort.
@@ -79,6 +91,9 @@ type EndpointDecision struct {
 // address takes precedence over the address of the Service.
 func DecideEndpoint(in EndpointInput) EndpointDecision {
 	published := in.Published
+	if published.BehindGateway() || published.Host == "" && in.Ingress.IsSet() {
+		return EndpointDecision{Endpoint: cmp.Or(published, ingressEndpoint(in.Ingress))}
+	}
 	if published.Host != "" && published.Source != SourceUser {
 		return EndpointDecision{Endpoint: published, Problem: in.mismatch(), Hint: in.hint()}
 	}
@@ -258,11 +273,6 @@ func NodeReady(node *corev1.Node) bool {
 
 // InternalURL returns the URL of the API server through the DNS name of its Service in the management cluster.
 func InternalURL(names Names, service *corev1.Service) string {
-	endpoint := Endpoint{Host: names.host(service.Name)}
-	for _, port := range service.Spec.Ports {
-		if port.Name == PortAPI {
-			endpoint.Port = port.Port
-		}
-	}
+	endpoint := Endpoint{Host: names.host(service.Name), Port: portNamed(service, PortAPI).Port}
 	return endpoint.URL()
 }

@@ -62,7 +62,7 @@ func (in input) k0s(t *testing.T) desired.K0s {
 	release, err := desired.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
 	require.NoError(t, err)
 	decision := desired.DecideEndpoint(desired.EndpointInput{
-		Spec: spec.ControlPlaneEndpoint, ExternalAddress: spec.ExternalAddress, Service: in.service(),
+		Spec: spec.ControlPlaneEndpoint, ExternalAddress: spec.ExternalAddress, Ingress: spec.Ingress, Service: in.service(),
 	})
 	require.Empty(t, decision.WaitingFor)
 	pairs := map[pki.Purpose]pki.Pair{}
@@ -147,6 +147,12 @@ func TestGolden(t *testing.T) {
 			clusterWide, err := config.ClusterWideYAML()
 			require.NoError(t, err)
 			path := filepath.Join("testdata", dir.Name())
+			if ingress := in.ControlPlane.Spec.Ingress; ingress.IsSet() {
+				all = append(all, desired.Routes(in.names(), ingress, in.service())...)
+				ingress.ParentRefs = nil
+				all = append(all, desired.Routes(in.names(), ingress, in.service())...)
+				testenv.Golden(t, filepath.Join(path, "workload.yaml"), secret.Data["endpoint.yaml"])
+			}
 			testenv.GoldenObjects(t, testenv.MustScheme(controlplanev1.AddToScheme), filepath.Join(path, "want.yaml"), all...)
 			testenv.Golden(t, filepath.Join(path, "k0s.yaml"), secret.Data["k0s.yaml"])
 			testenv.Golden(t, filepath.Join(path, "cluster-wide.yaml"), clusterWide)

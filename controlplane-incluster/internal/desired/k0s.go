@@ -121,6 +121,7 @@ func (k K0s) InputsHash() (string, error) {
 	settings.Service, settings.ExternalAddress, settings.Storage = controlplanev1.ServiceSpec{}, "", controlplanev1.StorageSpec{}
 	settings.KubeconfigSecretMetadata, settings.Backup = clusterv1.ObjectMeta{}, controlplanev1.BackupSpec{}
 	settings.Persistence, settings.Manifests = nil, nil
+	settings.Ingress = controlplanev1.IngressSpec{NodeProxy: settings.Ingress.NodeProxy}
 	if !IsStrict(settings) {
 		settings.Isolation = controlplanev1.IsolationSpec{}
 	}
@@ -169,7 +170,7 @@ func (k K0s) Revision(provider Provider, config k0sconfig.Config) (*Revision, er
 	}
 	files := map[string][]byte{
 		fileConfig: text, fileEgress: k.egressConfig(),
-		fileEndpoint: fmt.Appendf(nil, endpointManifest, k.Endpoint.Host, k.Endpoint.Port),
+		fileEndpoint: k.endpointManifests(provider, config),
 	}
 	for purpose, pair := range k.Pairs {
 		cert, key := pairFiles(purpose)
@@ -266,6 +267,7 @@ func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemp
 			identityVolume(k.Names),
 		}, volumes...),
 	})
+	pod = k.withTunnel(provider, config.Ports, pod)
 	template := podTemplate(k.Names, RoleControlPlane, withFastFailover(k.Settings.PodSettings), pod)
 	bypassProxy(&template.Spec, k.directHosts(config))
 	return template
@@ -347,6 +349,9 @@ func DisabledComponents(settings controlplanev1.ControlPlaneSettings) []string {
 	}
 	if IsStrict(settings) {
 		disabled = append(disabled, "helm") // A Chart object makes k0s fetch any URL, with any key in the pod.
+	}
+	if settings.Ingress.IsSet() {
+		disabled = append(disabled, "endpoint-reconciler") // It would send pods to the gateway without a host name.
 	}
 	for _, flag := range settings.ControlPlaneFlags {
 		if components, found := strings.CutPrefix(flag, flagDisableComponents); found {

@@ -58,7 +58,7 @@ func Service(
 		if published.Source == SourceNode {
 			service.Spec.Ports[0].NodePort = published.Port
 			service.Spec.Ports[1].NodePort = published.KonnectivityPort
-		} else {
+		} else if !published.BehindGateway() {
 			keepNodePorts(service, spec.ExternalAddress, published, live)
 		}
 	case corev1.ServiceTypeLoadBalancer:

@@ -31,6 +31,9 @@ const (
 	// PodSANPlaceholder in the k0s configuration is replaced with the [PodSAN] when a pod starts.
 	PodSANPlaceholder = "uid" + podSANSuffix
 
+	// TunnelProtocol is the ALPN name that distinguishes the connections of node proxies from those of konnectivity agents.
+	TunnelProtocol = "k0smotron-tunnel/1"
+
 	// KineSocket is where k0s and the API server expect kine.
 	KineSocket = "/run/k0s/kine/kine.sock:2379"
 	// UnverifiedKineSocket is where kine listens. The health sidecar links KineSocket to it after checking the database.

@@ -5,8 +5,6 @@ package report
 import (
 	"cmp"
 	"fmt"
-	"net"
-	"strconv"
 	"strings"
 	"time"
 
@@ -72,6 +70,9 @@ func endpointReady(in input) conditions.Result {
 			" routes to another control plane with the same CA, such as the original of a restored cluster; give each "+
 			"control plane its own address, see "+docs.EndpointConflict)
 	}
+	if probe.Route.Reason != "" && in.K0s.Ready() && !probe.Pending {
+		return routeProblem(in)
+	}
 	if in.Initialized() && in.K0s.Ready() && probe.Message != "" && !probe.OK() && !probe.Pending {
 		return conditions.False(controlplanev1.EndpointUnreachableReason,
 			"Control plane pods are ready, but the API server is not reachable at "+decision.Endpoint.URL()+": "+
@@ -133,8 +134,7 @@ func konnectivityReachable(in input) conditions.Result {
 	case health.AgentsConnected, health.AgentsWaiting:
 		return conditions.True(controlplanev1.HealthyReason, "")
 	case health.AgentsDisconnected:
-		address := net.JoinHostPort(endpoint.Host, strconv.Itoa(int(endpoint.KonnectivityPort)))
-		return conditions.False(controlplanev1.NotHealthyReason, agents.Message(address))
+		return conditions.False(controlplanev1.NotHealthyReason, agents.Message(endpoint.KonnectivityAddress()))
 	case health.AgentsDisabled:
 		return conditions.True(controlplanev1.NotUsedReason, "")
 	default:

@@ -15,7 +15,7 @@ import (
 
 // newTLSConfig returns a mutual TLS configuration with a new certificate signed by the CA in pkiDir. The key exists only in
 // memory, so the certificate can be valid for as long as the CA.
-func newTLSConfig(pkiDir string, subject pkix.Name) (*tls.Config, error) {
+func newTLSConfig(pkiDir string, subject pkix.Name, names ...string) (*tls.Config, error) {
 	ca, err := tls.LoadX509KeyPair(filepath.Join(pkiDir, "ca.crt"), filepath.Join(pkiDir, "ca.key"))
 	if err != nil {
 		return nil, fmt.Errorf("reading the CA of the cluster: %w", err)
@@ -25,7 +25,8 @@ func newTLSConfig(pkiDir string, subject pkix.Name) (*tls.Config, error) {
 		return nil, fmt.Errorf("generating a key for %s: %w", subject.CommonName, err)
 	}
 	leaf, err := x509.CreateCertificate(rand.Reader, &x509.Certificate{
-		Subject: subject, DNSNames: []string{subject.CommonName}, NotBefore: ca.Leaf.NotBefore, NotAfter: ca.Leaf.NotAfter,
+		Subject: subject, DNSNames: append([]string{subject.CommonName}, names...),
+		NotBefore: ca.Leaf.NotBefore, NotAfter: ca.Leaf.NotAfter,
 		KeyUsage:    x509.KeyUsageDigitalSignature,
 		ExtKeyUsage: []x509.ExtKeyUsage{x509.ExtKeyUsageServerAuth, x509.ExtKeyUsageClientAuth},
 	}, ca.Leaf, key.Public(), ca.PrivateKey)

@@ -29,6 +29,7 @@ type Commands map[string]func(flags *pflag.FlagSet) func(ctx context.Context) er
 func Run(ctx context.Context, args []string) error {
 	return Commands{
 		"copy-files": copyFilesCommand, "health": healthCommand, "maintain": maintainCommand, "metrics": metricsCommand,
+		"tunnel": tunnelCommand, "node-proxy": nodeProxyCommand,
 	}.Run(ctx, args)
 }
 

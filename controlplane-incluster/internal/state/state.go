@@ -58,6 +58,7 @@ type State struct {
 	Kubeconfig  []byte
 
 	Service *corev1.Service
+	Ingress Ingress
 	// NetworkPolicies is only read if spec.isolation.mode is None.
 	NetworkPolicies []networkingv1.NetworkPolicy
 	// Nodes is only read if the endpoint is the address of a Node.
@@ -146,6 +147,8 @@ type Probe struct {
 	// Pending is true from the time when no pod is ready until the endpoint responds or fails repeatedly. A load
 	// balancer needs a moment to route to a pod that has just become ready.
 	Pending bool
+	// Route is only set behind a gateway.
+	Route RouteProblem
 	// Storage is the UID of the kube-system namespace.
 	Storage string
 	Etcd    etcd.Report
@@ -203,6 +206,7 @@ func (s *State) Endpoint() desired.EndpointDecision {
 		Published:       s.Identity.Endpoint,
 		Spec:            s.ControlPlane.Spec.ControlPlaneEndpoint,
 		ExternalAddress: s.ControlPlane.Spec.ExternalAddress,
+		Ingress:         s.ControlPlane.Spec.Ingress,
 		Service:         s.Service,
 		Nodes:           s.Nodes,
 	})

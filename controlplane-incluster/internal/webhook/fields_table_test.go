@@ -30,6 +30,8 @@ const (
 	bucketIn  = `{claimName: null, bucket: {url: "s3://a", secretName: "@"}}`
 	urlIn     = `{claimName: null, bucket: {url: "s3://@", secretName: a}}`
 	allowing  = "isolation: {mode: Strict, allowedEgress: "
+	gateway   = "externalAddress: null, ingress: "
+	routed    = gateway + "{apiHost: a, konnectivityHost: b, "
 	noBackups = "backup: null, restoreFrom: null, "
 )
 
@@ -61,6 +63,43 @@ var fieldCases = map[string]fieldCase{
 	"workerUpdateStrategy": {
 		spec: "workerUpdateStrategy: @", invalid: "Rolling", first: "InPlace", second: "InPlace",
 		shown: "--status-socket=", objects: "k0s backup",
+	},
+
+	"ingress.apiHost": {
+		spec: gateway + "{apiHost: @, konnectivityHost: b}", invalid: "192.0.2.1", objects: "routes k0s.yaml",
+	},
+	"ingress.konnectivityHost": {
+		spec: gateway + "{apiHost: a, konnectivityHost: @}", invalid: "a", objects: "routes k0s k0s.yaml ClusterConfig proxy",
+	},
+	"ingress.port": {
+		spec: routed + "port: @}", invalid: "70000", first: "18141", second: "18142",
+		objects: "k0s.yaml ClusterConfig proxy",
+	},
+	"ingress.deploy":      {spec: routed + "deploy: @}", invalid: "[]", test: "TestIngress_SwitchesRoutesWithoutRollout"},
+	"ingress.className":   {spec: routed + "className: @}", invalid: "a, parentRefs: [{name: a}]", objects: "routes"},
+	"ingress.annotations": {spec: routed + "annotations: {@: a}}", invalid: "a/server-snippet", objects: "routes"},
+	"ingress.parentRefs.group": {
+		spec: routed + "parentRefs: [{name: a, group: @}]}", invalid: "a",
+		first: "gateway.networking.k8s.io", second: "gateway.networking.k8s.io", objects: "routes",
+	},
+	"ingress.parentRefs.kind": {
+		spec: routed + "parentRefs: [{name: a, kind: @}]}", invalid: "Service", first: "Gateway", second: "ListenerSet",
+		objects: "routes",
+	},
+	"ingress.parentRefs.name": {spec: routed + "parentRefs: [{name: @}]}", invalid: "a/b", objects: "routes"},
+	"ingress.parentRefs.namespace": {
+		spec: routed + "parentRefs: [{name: a, namespace: @}]}", invalid: "a.b", objects: "routes",
+	},
+	"ingress.parentRefs.sectionName": {
+		spec: routed + "parentRefs: [{name: a, sectionName: @}]}", invalid: "A", objects: "routes",
+	},
+	"ingress.parentRefs.port": {
+		spec: routed + "parentRefs: [{name: a, port: @}]}", invalid: "-1", first: "18141", second: "18142", objects: "routes",
+	},
+	"ingress.nodeProxy.image": {spec: routed + "nodeProxy: {image: @}}", invalid: "A B", objects: "proxy"},
+	"ingress.nodeProxy.address": {
+		spec: routed + `nodeProxy: {address: "@:443"}}`, invalid: "10.96.0.5", first: "192.0.2.41", second: "192.0.2.42",
+		objects: "proxy k0s.yaml",
 	},
 
 	"isolation.mode": {spec: "isolation: {mode: @}", invalid: "All", test: "TestIsolation_StrictCanBeEnabledAndReverted"},

@@ -155,7 +155,7 @@ func generate(t *testing.T, names desired.Names, spec controlplanev1.K0smotronCo
 		Release:  release,
 		Prefix:   "/a",
 		Endpoint: desired.DecideEndpoint(
-			desired.EndpointInput{ExternalAddress: spec.ExternalAddress, Service: service},
+			desired.EndpointInput{ExternalAddress: spec.ExternalAddress, Ingress: spec.Ingress, Service: service},
 		).Endpoint,
 	}
 	if spec.Storage.Type == controlplanev1.StorageTypeKine {
@@ -189,6 +189,8 @@ func generate(t *testing.T, names desired.Names, spec controlplanev1.K0smotronCo
 	}
 	require.NoError(t, applier.Apply(t.Context(), nil, deployment, canary))
 	documents["k0s"], documents["canary"], documents["Service"] = deployment, canary, service
+	documents["routes"] = desired.Routes(names, spec.Ingress, service)
+	_, documents["proxy"], _ = strings.Cut(string(secret.Data["endpoint.yaml"]), "---")
 	documents["policies"] = desired.NetworkPolicies(names, spec.Isolation, service, provider)
 
 	texts := map[string]string{}

@@ -43,9 +43,10 @@ func validateHostedConfig(spec controlplanev1.K0smotronControlPlaneSpec) (admiss
 	allowOnly("storage.type", instead+"spec.storage.type", string(storage))
 	allowOnly("storage.kine.dataSource", instead+"spec.storage.kine.dataSourceSecretName")
 	allowOnly("storage.etcd.externalCluster", instead+"spec.storage.external")
-	for _, path := range []string{"api.externalAddress", "konnectivity.externalAddress"} {
+	gatewayHosts := []string{spec.Ingress.APIHost, spec.Ingress.KonnectivityHost}
+	for i, path := range []string{"api.externalAddress", "konnectivity.externalAddress"} {
 		allowOnly(path, instead+"spec.externalAddress for a new cluster, or spec.k0sConfig.spec.api.sans for a second name",
-			cmp.Or(spec.ControlPlaneEndpoint.Host, hostOf(spec.ExternalAddress)))
+			cmp.Or(gatewayHosts[i], spec.ControlPlaneEndpoint.Host, hostOf(spec.ExternalAddress)))
 	}
 	allowOnly("api.onlyBindToAddress", "the address of a pod is not known in advance; remove the field", "false")
 	allowOnly("network.controlPlaneLoadBalancing.enabled",

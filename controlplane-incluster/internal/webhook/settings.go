@@ -37,6 +37,7 @@ func (c ControlPlane) validateSettings(
 	}
 	ctx, cancel := context.WithTimeout(ctx, dryRunTimeout)
 	defer cancel()
+	ingressWarnings, ingressErrs := c.validateIngressChange(ctx, before, after)
 	warnings, errs := c.checkSettings(ctx, after)
 	if len(errs) > 0 && before.Spec.Version != "" {
 		_, existing := c.checkSettings(ctx, before)
@@ -44,7 +45,7 @@ func (c ControlPlane) validateSettings(
 			return slices.ContainsFunc(existing, func(old *field.Error) bool { return old.Error() == err.Error() })
 		})
 	}
-	errs = append(errs, validateServiceChange(before, after)...)
+	warnings, errs = append(warnings, ingressWarnings...), slices.Concat(errs, ingressErrs, validateServiceChange(before, after))
 	return slices.Concat(warnings, changeWarnings(before, after), buildWarning(before.Spec, after.Spec)), errs
 }
 
@@ -53,7 +54,7 @@ func (c ControlPlane) checkSettings(
 ) (admission.Warnings, field.ErrorList) {
 	spec := controlPlane.Spec
 	warnings, errs := validateHostedConfig(spec)
-	if len(errs) == 0 {
+	if errs = append(errs, c.validateIngress(controlPlane)...); len(errs) == 0 {
 		errs = validateManagedConfig(controlPlane)
 	}
 	errs = slices.Concat(errs, validateNames(spec), validateMetadata(spec), validateImages(spec), validateAddresses(spec),
@@ -90,6 +91,7 @@ func validateNames(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorLis
 		{"storage.etcd.persistence.storageClass", spec.Storage.Etcd.Persistence.StorageClass},
 		{"storage.kine.dataSourceSecretName", spec.Storage.Kine.DataSourceSecretName},
 		{"storage.external.secretName", spec.Storage.External.SecretName},
+		{"ingress.className", spec.Ingress.ClassName},
 		{"backup.claimName", spec.Backup.ClaimName},
 		{"backup.bucket.secretName", spec.Backup.Bucket.SecretName},
 		{"restoreFrom.claimName", spec.RestoreFrom.ClaimName},
@@ -131,6 +133,7 @@ func validateMetadata(spec controlplanev1.K0smotronControlPlaneSpec) field.Error
 	}
 	return slices.Concat(check("podMetadata", spec.PodMetadata),
 		check("kubeconfigSecretMetadata", spec.KubeconfigSecretMetadata),
+		check("ingress", clusterv1.ObjectMeta{Annotations: spec.Ingress.Annotations}),
 		check("service", clusterv1.ObjectMeta{Annotations: spec.Service.Annotations}))
 }
 
@@ -142,7 +145,8 @@ func validateImages(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorLi
 		}
 		return nil
 	}
-	return append(check("image", spec.Image), check("storage.etcd.image", spec.Storage.Etcd.Image)...)
+	return slices.Concat(check("image", spec.Image), check("storage.etcd.image", spec.Storage.Etcd.Image),
+		check("ingress.nodeProxy.image", spec.Ingress.NodeProxy.Image))
 }
 
 func validateAddresses(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorList {

@@ -29,6 +29,7 @@ func TestUpstreamManifests(t *testing.T) {
 			Warnings: []string{"spec.monitoring.prometheusImage has no effect", "spec.monitoring.proxyImage has no effect"},
 		},
 		"encryption": {},
+		"ingress":    {},
 		"placement":  {},
 		"private-ca": {},
 		"template": {

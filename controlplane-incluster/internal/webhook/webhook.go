@@ -39,6 +39,7 @@ const defaultPath = "/mutate-controlplane-cluster-x-k8s-io-v1beta2-k0smotroncont
 func (c ControlPlane) SetupWithManager(mgr ctrl.Manager) error {
 	c.server = apply.New(mgr.GetClient(), "k0smotron-admission")
 	c.reader = mgr.GetClient()
+	c.live = mgr.GetAPIReader()
 	err := ctrl.NewWebhookManagedBy(mgr, &controlplanev1.K0smotronControlPlane{}).
 		WithValidator(preview.WithEffects(c, c.Preview)).
 		Complete()
@@ -60,6 +61,10 @@ type ControlPlane struct {
 	AllowUnsafePatches bool
 	// Preview describes the effects of an update in a dry run. It is optional.
 	Preview preview.Func[*controlplanev1.K0smotronControlPlane]
+	// Namespace is the namespace of the manager's pod, or empty.
+	Namespace string
+	// live reads from the API server. It is nil without a manager.
+	live client.Reader
 	// server validates the generated objects. It is nil without a manager.
 	server *apply.Applier
 	// reader finds the existing data of a Cluster. It is nil without a manager.
@@ -200,7 +205,8 @@ func hasReason(controlPlane *controlplanev1.K0smotronControlPlane, conditionType
 // endpointWarning warns about Service annotation changes that could change the address that machines depend on.
 func endpointWarning(before, after *controlplanev1.K0smotronControlPlane) admission.Warnings {
 	service, host := before.Spec.Service, before.Spec.ControlPlaneEndpoint.Host
-	if host == "" || before.Spec.ExternalAddress != "" || service.Type != controlplanev1.ServiceTypeLoadBalancer ||
+	if host == "" || before.Spec.ExternalAddress != "" || before.Spec.Ingress.IsSet() ||
+		service.Type != controlplanev1.ServiceTypeLoadBalancer ||
 		reflect.DeepEqual(service.Annotations, after.Spec.Service.Annotations) {
 		return nil
 	}

@@ -1,0 +1,123 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"context"
+	"fmt"
+	"slices"
+	"strings"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	"k8s.io/utils/ptr"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/kubeconfig"
+)
+
+// The permissions for Leases are in config/rbac/own_namespace_role.yaml.
+//
+// +kubebuilder:rbac:groups=networking.k8s.io,resources=ingresses,verbs=get;list;watch;create;patch;delete
+// +kubebuilder:rbac:groups=gateway.networking.k8s.io,resources=tlsroutes,verbs=get;list;create;patch;delete
+
+// readIngress records a failure in the state, because it must not block the maintenance of the control plane.
+func (r *Reconciler) readIngress(ctx context.Context, s *state.State) {
+	ingress, err := findChild[networkingv1.Ingress](ctx, s, s.Names().Route(desired.PortAPI), r.Client)
+	if ingress != nil {
+		s.Ingress.Routes = []client.Object{ingress}
+	} else if !s.ControlPlane.Spec.Ingress.IsSet() && !desired.HasTunnel(s.K0s.Deployment) {
+		return
+	}
+	for _, read := range []func(context.Context, *state.State) error{r.readTLSRoutes, r.readLeases, r.readOtherRoutes} {
+		if err == nil {
+			err = read(ctx, s)
+		}
+	}
+	s.Ingress.Err = err
+}
+
+// readTLSRoutes uses no watch, because the CRD can be installed and removed at any time. The prober detects a broken route.
+func (r *Reconciler) readTLSRoutes(ctx context.Context, s *state.State) error {
+	settled := s.ControlPlane.Generation == s.ControlPlane.Status.ObservedGeneration && len(s.Ingress.Routes) > 0
+	if settled && !desired.UsesTLSRoutes(s.ControlPlane.Spec.Ingress) {
+		return nil
+	}
+	for _, port := range desired.RoutedPorts() {
+		route := desired.NewTLSRoute()
+		switch err := r.Live.Get(ctx, named(s, s.Names().Route(port)), route); {
+		case gateway.IsNotServed(err):
+			s.Ingress.TLSRouteMissing = true
+			return nil
+		case client.IgnoreNotFound(err) != nil:
+			return fmt.Errorf("getting TLSRoute %s: %w", s.Names().Route(port), err)
+		case err == nil && isChild(s, route):
+			s.Ingress.Routes = append(s.Ingress.Routes, route)
+		}
+	}
+	return nil
+}
+
+func (r *Reconciler) readLeases(ctx context.Context, s *state.State) error {
+	for _, host := range slices.Sorted(slices.Values(s.ControlPlane.Spec.Ingress.Hosts())) {
+		reservation, err := gateway.ReadReservation(ctx, r.Live, s.Provider.Namespace, host)
+		if err != nil {
+			return err
+		}
+		s.Ingress.Reservations = append(s.Ingress.Reservations, reservation)
+	}
+	if s.Initialized() && !s.Deleting() && !lacksLease(s) {
+		return nil
+	}
+	own, leases := desired.HostLease(s.Provider.Namespace, "", s.ClusterKey()), &coordinationv1.LeaseList{}
+	if err := r.Live.List(ctx, leases, client.InNamespace(own.Namespace), client.MatchingLabels(own.Labels)); err != nil {
+		return fmt.Errorf("listing host name Leases: %w", err)
+	}
+	s.Ingress.Leases = leases.Items
+	return nil
+}
+
+func lacksLease(s *state.State) bool {
+	return slices.ContainsFunc(s.Ingress.Reservations, func(r state.Reservation) bool { return r.Holder.Name == "" })
+}
+
+// readOtherRoutes protects the host names of other applications, and those of control planes whose Leases were deleted.
+func (r *Reconciler) readOtherRoutes(ctx context.Context, s *state.State) (err error) {
+	spec, selector := s.ControlPlane.Spec.Ingress, client.MatchingLabels{}
+	unrouted := spec.Hosts()
+	for _, route := range s.Ingress.Routes {
+		unrouted = slices.DeleteFunc(unrouted, func(host string) bool { return slices.Contains(desired.RouteHosts(route), host) })
+	}
+	if !ptr.Deref(spec.Deploy, true) {
+		if !lacksLease(s) {
+			return nil
+		}
+		selector[contract.RoleLabel] = string(desired.RoleRoute) // The user's routes can be in any namespace.
+	}
+	if len(unrouted) > 0 {
+		s.Ingress.RoutedElsewhere, err = gateway.RoutedElsewhere(ctx, r.Live, s.ControlPlane.Namespace, unrouted, selector)
+	}
+	return err
+}
+
+// probeRoutes diagnoses the API server's host name if it did not respond, and otherwise the konnectivity host name.
+func probeRoutes(ctx context.Context, target ProbeTarget, api state.Probe) state.RouteProblem {
+	if target.Tunnel == "" {
+		return state.RouteProblem{}
+	}
+	content, err := kubeconfig.Parse(target.Kubeconfig)
+	if err != nil {
+		return state.RouteProblem{}
+	}
+	route := gateway.Route{Address: target.Tunnel, Tunnel: api.Reached(), CA: content.CA, Pods: target.Pods}
+	if !route.Tunnel {
+		route.Address = strings.TrimPrefix(target.Server, "https://")
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return route.Diagnose(ctx)
+}

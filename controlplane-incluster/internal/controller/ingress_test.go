@@ -1,0 +1,170 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller_test
+
+import (
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
+	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/yaml"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
+)
+
+const tlsRouteCRD = `
+metadata: {name: tlsroutes.gateway.networking.k8s.io, annotations: {api-approved.kubernetes.io: unapproved}}
+spec:
+  group: gateway.networking.k8s.io
+  names: {kind: TLSRoute, plural: tlsroutes}
+  scope: Namespaced
+  versions:
+  - {name: v1, served: true, storage: true, schema: {openAPIV3Schema: {type: object, x-kubernetes-preserve-unknown-fields: true}}}`
+
+func withIngress(c *controlplanev1.K0smotronControlPlane) {
+	c.Spec.Ingress.APIHost, c.Spec.Ingress.KonnectivityHost = "api."+c.Namespace, "konnectivity."+c.Namespace
+}
+
+func (f *fixture) sameHosts(c *controlplanev1.K0smotronControlPlane) {
+	c.Spec.Ingress = f.controlPlane.Spec.Ingress
+}
+
+func (f *fixture) ingresses() []networkingv1.Ingress {
+	f.t.Helper()
+	list := &networkingv1.IngressList{}
+	require.NoError(f.t, env.Client.List(f.t.Context(), list, inNamespace(f)))
+	return list.Items
+}
+
+func (f *fixture) assertEndpointProblem(reason, text string) {
+	f.t.Helper()
+	assert.LessOrEqual(f.t, f.reconcile().RequeueAfter, time.Minute)
+	condition := f.condition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)
+	assert.Equal(f.t, reason, condition.Reason)
+	assert.Contains(f.t, condition.Message, text)
+}
+
+func TestIngress_SwitchesRoutesWithoutRollout(t *testing.T) { // Not parallel: it installs a CRD.
+	f := newFixture(t, withIngress).available()
+	assert.Equal(t, "api."+f.namespace+":443", f.controlPlane.Spec.ControlPlaneEndpoint.String())
+	before, ingress := f.deployment().Generation, f.ingresses()[0]
+	f.change(func(c *controlplanev1.K0smotronControlPlane) {
+		c.Spec.Ingress.ParentRefs = []controlplanev1.ParentReference{{Name: "shared"}}
+	})
+	f.assertEndpointProblem(controlplanev1.InvalidConfigurationReason, "install Gateway API")
+	assert.Len(t, f.ingresses(), 1)
+
+	crd := &apiextensionsv1.CustomResourceDefinition{}
+	require.NoError(t, yaml.Unmarshal([]byte(tlsRouteCRD), crd))
+	require.NoError(t, env.Client.Create(t.Context(), crd))
+	missing := func() bool {
+		return gateway.IsNotServed(env.Client.Get(t.Context(), client.ObjectKeyFromObject(&ingress), desired.NewTLSRoute()))
+	}
+	require.Eventually(t, func() bool { return !missing() }, time.Minute, 100*time.Millisecond)
+	f.reconcile()
+	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	assert.Empty(t, f.ingresses())
+	route := get(f, f.names().Route(desired.PortKonnectivity), desired.NewTLSRoute())
+
+	f.change(func(c *controlplanev1.K0smotronControlPlane) {
+		c.Spec.Ingress.Deploy, c.Spec.Service.Type = new(false), controlplanev1.ServiceTypeClusterIP
+	})
+	f.reconcile()
+	f.assertDeleted(route)
+	assert.Equal(t, before, f.deployment().Generation)
+	require.NoError(t, env.Client.Delete(t.Context(), crd))
+	require.Eventually(t, missing, time.Minute, 100*time.Millisecond)
+}
+
+func TestIngress_ReservesHostNamesForTheCluster(t *testing.T) {
+	t.Parallel()
+	older := newFixture(t)
+	owner := newFixture(t, withIngress).available()
+	older.change(owner.sameHosts)
+	require.NoError(t, env.Client.Delete(t.Context(), owner.controlPlane))
+	owner.reconcile()
+	require.NoError(t, env.Client.Delete(t.Context(), &owner.ingresses()[0]))
+	older.assertEndpointProblem(controlplanev1.HostNameConflictReason, "a Cluster in another namespace")
+	assert.Empty(t, older.ingresses())
+
+	require.NoError(t, env.Client.Delete(t.Context(), owner.cluster))
+	older.reconcile()
+	assert.Len(t, older.ingresses(), 1)
+}
+
+func TestIngress_ReleasesHostNames(t *testing.T) {
+	t.Parallel()
+	for name, release := range map[string]func(*fixture){
+		"Deleted": func(f *fixture) { f.deleteCluster() },
+		"Removed": func(f *fixture) {
+			f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Ingress = controlplanev1.IngressSpec{} })
+		},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t, withIngress)
+			f.reconcile()
+			lease := desired.HostLease("", f.controlPlane.Spec.Ingress.APIHost, client.ObjectKey{})
+			env.Get(t, lease)
+			release(f)
+			f.reconcile()
+			f.assertDeleted(lease)
+			assert.Empty(t, f.ingresses())
+		})
+	}
+}
+
+func TestIngress_RejectsHostNameOfOtherApplication(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, withIngress)
+	env.Create(t, &networkingv1.Ingress{
+		ObjectMeta: metav1.ObjectMeta{Namespace: env.Namespace(t), Name: "shop"},
+		Spec:       networkingv1.IngressSpec{Rules: []networkingv1.IngressRule{{Host: "konnectivity." + f.namespace}}},
+	})
+	f.assertEndpointProblem(controlplanev1.HostNameConflictReason, "an Ingress or TLSRoute in another namespace")
+	assert.Empty(t, f.ingresses())
+}
+
+func TestIngress_DeletesCopiedRoutes(t *testing.T) {
+	t.Parallel()
+	original := newFixture(t, withIngress).available()
+	f := newFixture(t, original.sameHosts, func(c *controlplanev1.K0smotronControlPlane) {
+		c.Annotations = map[string]string{contract.IdentityAnnotation: original.controlPlane.Annotations[contract.IdentityAnnotation]}
+	})
+	service := get(original, f.names().Service(), &corev1.Service{})
+	env.Create(t, desired.Routes(f.names(), f.controlPlane.Spec.Ingress, service)[0])
+	original.reconcile()
+	original.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	f.reconcile()
+	assert.Empty(t, f.ingresses())
+}
+
+func TestIngress_InitializesOnlyWithBothRoutes(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, withIngress)
+	f.reconcile()
+	f.runEtcd(1)
+	f.runK0s(1)
+	f.workload.up()
+	for reason, text := range map[string]string{
+		controlplanev1.RouteMissingReason:        "check spec.ingress.className",
+		controlplanev1.RouteToOtherClusterReason: "another cluster",
+		controlplanev1.TLSTerminatedReason:       "enable TLS passthrough",
+		controlplanev1.EndpointUnreachableReason: "check the DNS record",
+	} {
+		f.workload.result.Route = state.RouteProblem{Reason: reason}
+		f.assertEndpointProblem(reason, text)
+	}
+	assert.False(t, f.controlPlane.Initialized())
+	assert.Equal(t, "konnectivity."+f.namespace+":443", f.workload.target.Tunnel)
+}

@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package decide
+
+import (
+	"reflect"
+	"slices"
+	"time"
+
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/docs"
+)
+
+const endpointReady = controlplanev1.EndpointReadyCondition
+
+// routePollInterval applies while a route does not work, because Leases, TLSRoutes and CRDs have no watch.
+const routePollInterval = 20 * time.Second
+
+// planIngress reserves the host names and then routes them. While it is blocked, the existing routes are kept.
+func planIngress(s *state.State, p *plan.Plan) {
+	if s.Ingress.Err != nil {
+		p.Failed[endpointReady] = s.Ingress.Err
+		return
+	}
+	reason, message := ingressBlocker(s)
+	if reason != "" || s.Probe.Route.Reason != "" {
+		p.Requeue(routePollInterval)
+	}
+	if reason != "" {
+		p.Block(endpointReady, reason, message)
+		return
+	}
+	for _, reservation := range s.Ingress.Reservations {
+		reserveHost(s, p, reservation)
+	}
+	spec := s.ControlPlane.Spec.Ingress
+	routes := desired.Routes(s.Names(), spec, s.DesiredService())
+	p.Apply(endpointReady, routes...)
+	for _, live := range s.Ingress.Routes {
+		if !slices.ContainsFunc(routes, func(route client.Object) bool { return reflect.TypeOf(route) == reflect.TypeOf(live) }) {
+			p.Delete(endpointReady, live, "spec.ingress no longer requires it")
+		}
+	}
+	for i := range s.Ingress.Leases {
+		lease := &s.Ingress.Leases[i]
+		if host := lease.Annotations[contract.HostNameAnnotation]; !slices.Contains(spec.Hosts(), host) {
+			p.Delete(endpointReady, lease, "spec.ingress no longer contains "+host)
+		}
+	}
+}
+
+// ingressBlocker returns the reason and message if the routes must not be changed.
+func ingressBlocker(s *state.State) (reason, message string) {
+	spec := s.ControlPlane.Spec.Ingress
+	if err := desired.CheckIngressChange(spec, s.Identity.Endpoint); err != nil {
+		return controlplanev1.InvalidConfigurationReason, err.Error() + "; revert the change"
+	}
+	if err := desired.CheckRouteAnnotations(spec); err != nil && !s.Provider.AllowUnsafePatches {
+		return controlplanev1.InvalidConfigurationReason, "spec.ingress.annotations: " + err.Error()
+	}
+	for _, reservation := range s.Ingress.Reservations {
+		if holder := reservation.Holder; holder.Name != "" && holder != s.ClusterKey() {
+			return controlplanev1.HostNameConflictReason,
+				"spec.ingress: " + reservation.Conflict(s.ControlPlane.Namespace) + ", see " + docs.HostNames
+		}
+	}
+	switch {
+	case s.Ingress.RoutedElsewhere != "":
+		return controlplanev1.HostNameConflictReason, "spec.ingress: host name " + s.Ingress.RoutedElsewhere +
+			" is already used by an Ingress or TLSRoute in another namespace; choose another name, see " + docs.HostNames
+	case s.Ingress.TLSRouteMissing && desired.UsesTLSRoutes(spec):
+		return controlplanev1.InvalidConfigurationReason, desired.TLSRouteMissing
+	}
+	return "", ""
+}
+
+// reserveHost aborts the plan if another control plane creates the Lease first.
+func reserveHost(s *state.State, p *plan.Plan, reservation state.Reservation) {
+	if reservation.Holder == s.ClusterKey() {
+		return
+	}
+	if reservation.Lease != nil {
+		p.Delete(endpointReady, reservation.Lease, "its Cluster no longer exists")
+	}
+	p.AddWithEvent(endpointReady, plan.Because("it reserves the host name "+reservation.Host),
+		plan.Create{Object: desired.HostLease(s.Provider.Namespace, reservation.Host, s.ClusterKey()), Unowned: true})
+}
+
+// releaseHosts deletes the routes and then the Leases.
+func releaseHosts(s *state.State, p *plan.Plan, cause string) {
+	for _, route := range s.Ingress.Routes {
+		p.Delete(plan.Required, route, cause)
+	}
+	for i := range s.Ingress.Leases {
+		p.Delete(plan.Required, &s.Ingress.Leases[i], cause)
+	}
+}

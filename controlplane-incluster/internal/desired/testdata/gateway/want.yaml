@@ -1,0 +1,902 @@
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: api
+  name: tiger-api
+  namespace: zoo
+spec:
+  ports:
+  - name: api
+    port: 6443
+    protocol: TCP
+    targetPort: api
+  - name: konnectivity
+    port: 8132
+    protocol: TCP
+    targetPort: konnectivity
+  selector:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: controlplane
+  type: ClusterIP
+status:
+  loadBalancer: {}
+---
+apiVersion: apps/v1
+kind: Deployment
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: controlplane
+  name: tiger-controlplane
+  namespace: zoo
+spec:
+  replicas: 1
+  revisionHistoryLimit: 1
+  selector:
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: tiger
+      k0smotron.io/role: controlplane
+  strategy:
+    rollingUpdate:
+      maxSurge: 1
+      maxUnavailable: 0
+    type: RollingUpdate
+  template:
+    metadata:
+      annotations:
+        k0smotron.io/kubeconfig-generation: "1"
+      labels:
+        cluster.x-k8s.io/cluster-name: tiger
+        k0smotron.io/role: controlplane
+    spec:
+      automountServiceAccountToken: false
+      containers:
+      - args:
+        - --config=/var/lib/k0s/k0s.yaml
+        - --enable-dynamic-config
+        - --disable-components=autopilot,control-api,endpoint-reconciler,update-prober
+        command:
+        - k0s
+        - controller
+        env:
+        - name: GODEBUG
+          value: memprofilerate=0
+        - name: GOGC
+          value: "25"
+        - name: KUBE-APISERVER_GOGC
+          value: "50"
+        - name: KINE_GOGC
+          value: "50"
+        - name: KONNECTIVITY_GOGC
+          value: "50"
+        image: ghcr.io/k0sproject/k0s:v1.36.3-k0s.2
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 3
+        livenessProbe:
+          failureThreshold: 6
+          httpGet:
+            path: /livez
+            port: 9444
+            scheme: HTTP
+          periodSeconds: 10
+          timeoutSeconds: 5
+        name: k0s
+        ports:
+        - containerPort: 6443
+          name: api
+          protocol: TCP
+        readinessProbe:
+          failureThreshold: 3
+          httpGet:
+            path: /readyz
+            port: 9444
+            scheme: HTTP
+          periodSeconds: 2
+          timeoutSeconds: 5
+        resources:
+          requests:
+            cpu: 200m
+            ephemeral-storage: 512Mi
+            memory: 512Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            add:
+            - CHOWN
+            - DAC_OVERRIDE
+            - FOWNER
+            - KILL
+            - SETGID
+            - SETUID
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 0
+          runAsNonRoot: false
+          runAsUser: 0
+        startupProbe:
+          failureThreshold: 300
+          httpGet:
+            path: /livez
+            port: 9444
+            scheme: HTTP
+          periodSeconds: 1
+          timeoutSeconds: 5
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/k0s
+          name: data
+        - mountPath: /run
+          name: run
+        - mountPath: /tmp
+          name: tmp
+      - args:
+        - --listen=:9444
+        - --api-port=6443
+        - --pki=/files/pki
+        - --storage=/identity/storage
+        - --allowed-egress=
+        - --egress=/run/egress.sock
+        - --peers=tiger-k0s-peers.zoo.svc
+        - --manifests=/var/lib/k0s/manifests
+        - --etcd=
+        - --manifest-sources=/manifests
+        - --database=
+        - --database-owner=
+        command:
+        - /sidecar
+        - health
+        env:
+        - name: GOGC
+          value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0
+        image: registry.example.org/manager:v0.1.0
+        name: health
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 0
+          runAsNonRoot: false
+          runAsUser: 0
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/k0s/manifests
+          name: data
+          subPath: manifests
+        - mountPath: /run
+          name: run
+        - mountPath: /files
+          name: files
+          readOnly: true
+        - mountPath: /identity
+          name: identity
+          readOnly: true
+        - mountPath: /manifests/secret
+          name: manifest-secret
+          readOnly: true
+      - args:
+        - --listen=:9446
+        - --pki=/files/pki
+        - --api=127.0.0.1:6443
+        - --konnectivity=127.0.0.1:8132
+        - --names=konnectivity.example.org,$(POD_UID).pod.k0smotron.invalid
+        command:
+        - /sidecar
+        - tunnel
+        env:
+        - name: POD_UID
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.uid
+        - name: GOMEMLIMIT
+          value: 448MiB
+        - name: GOGC
+          value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0
+        image: registry.example.org/manager:v0.1.0
+        name: tunnel
+        ports:
+        - containerPort: 9446
+          name: konnectivity
+          protocol: TCP
+        resources:
+          limits:
+            cpu: "1"
+            memory: 512Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 0
+          runAsNonRoot: false
+          runAsUser: 0
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /files
+          name: files
+          readOnly: true
+      enableServiceLinks: false
+      hostname: k0s
+      initContainers:
+      - args:
+        - --from=/files
+        - --to=/var/lib/k0s
+        - --hold-manifests=coredns,kubeproxy,kuberouter,metricserver
+        command:
+        - /sidecar
+        - copy-files
+        env:
+        - name: POD_UID
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.uid
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
+        image: registry.example.org/manager:v0.1.0
+        name: copy-files
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+          runAsGroup: 0
+          runAsNonRoot: false
+          runAsUser: 0
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /files
+          name: files
+          readOnly: true
+        - mountPath: /var/lib/k0s
+          name: data
+      securityContext:
+        fsGroup: 0
+        fsGroupChangePolicy: OnRootMismatch
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: default
+      terminationGracePeriodSeconds: 45
+      tolerations:
+      - effect: NoExecute
+        key: node.kubernetes.io/not-ready
+        operator: Exists
+        tolerationSeconds: 10
+      - effect: NoExecute
+        key: node.kubernetes.io/unreachable
+        operator: Exists
+        tolerationSeconds: 10
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
+            cluster.x-k8s.io/cluster-name: tiger
+            k0smotron.io/role: controlplane
+        maxSkew: 1
+        topologyKey: kubernetes.io/hostname
+        whenUnsatisfiable: ScheduleAnyway
+      - labelSelector:
+          matchLabels:
+            cluster.x-k8s.io/cluster-name: tiger
+            k0smotron.io/role: controlplane
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
+      volumes:
+      - emptyDir: {}
+        name: data
+      - emptyDir:
+          medium: Memory
+        name: run
+      - emptyDir: {}
+        name: tmp
+      - name: identity
+        secret:
+          defaultMode: 292
+          secretName: tiger-identity
+      - name: manifest-secret
+        secret:
+          defaultMode: 256
+          optional: true
+          secretName: tiger-k0s-manifests
+      - name: files
+        secret:
+          defaultMode: 256
+          items:
+          - key: apiserver-etcd-client.crt
+            path: pki/apiserver-etcd-client.crt
+          - key: apiserver-etcd-client.key
+            path: pki/apiserver-etcd-client.key
+          - key: ca.crt
+            path: pki/ca.crt
+          - key: ca.key
+            path: pki/ca.key
+          - key: client-ca.crt
+            path: pki/client-ca.crt
+          - key: egress.conf
+            path: pki/egress.conf
+          - key: endpoint.yaml
+            path: manifests/k0smotron_endpoint/endpoint.yaml
+          - key: etcd-ca.crt
+            path: pki/etcd-ca.crt
+          - key: front-proxy-ca.crt
+            path: pki/front-proxy-ca.crt
+          - key: front-proxy-ca.key
+            path: pki/front-proxy-ca.key
+          - key: k0s.yaml
+            path: k0s.yaml
+          - key: sa.key
+            path: pki/sa.key
+          - key: sa.pub
+            path: pki/sa.pub
+          secretName: tiger-k0s-3e9f5d977f
+status: {}
+---
+apiVersion: policy/v1
+kind: PodDisruptionBudget
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: controlplane
+  name: tiger-controlplane
+  namespace: zoo
+spec:
+  maxUnavailable: 1
+  selector:
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: tiger
+      k0smotron.io/role: controlplane
+  unhealthyPodEvictionPolicy: AlwaysAllow
+status:
+  currentHealthy: 0
+  desiredHealthy: 0
+  disruptionsAllowed: 0
+  expectedPods: 0
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: etcd
+  name: tiger-etcd
+  namespace: zoo
+spec:
+  ports:
+  - name: client
+    port: 2379
+    protocol: TCP
+    targetPort: client
+  publishNotReadyAddresses: true
+  selector:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: etcd
+  type: ClusterIP
+status:
+  loadBalancer: {}
+---
+apiVersion: v1
+kind: Service
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: etcd-peers
+  name: tiger-etcd-peers
+  namespace: zoo
+spec:
+  clusterIP: None
+  ports:
+  - name: peer
+    port: 2380
+    protocol: TCP
+    targetPort: peer
+  publishNotReadyAddresses: true
+  selector:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: etcd
+status:
+  loadBalancer: {}
+---
+apiVersion: apps/v1
+kind: StatefulSet
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: etcd
+  name: tiger-etcd
+  namespace: zoo
+spec:
+  podManagementPolicy: Parallel
+  replicas: 1
+  revisionHistoryLimit: 1
+  selector:
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: tiger
+      k0smotron.io/role: etcd
+  serviceName: tiger-etcd-peers
+  template:
+    metadata:
+      annotations:
+        k0smotron.io/etcd-ca-expiry: "0001-01-01T00:00:00Z"
+      labels:
+        cluster.x-k8s.io/cluster-name: tiger
+        k0smotron.io/role: etcd
+    spec:
+      automountServiceAccountToken: false
+      containers:
+      - args:
+        - --data-dir=/var/lib/etcd/data
+        - --listen-client-urls=https://0.0.0.0:2379
+        - --listen-client-http-urls=https://127.0.0.1:2383
+        - --listen-peer-urls=https://0.0.0.0:2380
+        - --initial-cluster-token=zoo-tiger
+        - --listen-metrics-urls=http://0.0.0.0:2381
+        - --client-cert-auth=true
+        - --trusted-ca-file=/etc/etcd/pki/ca.crt
+        - --cert-file=/etc/etcd/pki/server.crt
+        - --key-file=/etc/etcd/pki/server.key
+        - --peer-client-cert-auth=true
+        - --peer-trusted-ca-file=/etc/etcd/pki/ca.crt
+        - --peer-cert-file=/etc/etcd/pki/peer.crt
+        - --peer-key-file=/etc/etcd/pki/peer.key
+        - --peer-skip-client-san-verification=true
+        - --max-learners=4
+        - --quota-backend-bytes=2147483648
+        - --auto-compaction-mode=periodic
+        - --auto-compaction-retention=1h
+        - --snapshot-count=10000
+        command:
+        - etcd
+        env:
+        - name: ETCD_NAME
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.name
+        - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
+          value: https://$(ETCD_NAME).tiger-etcd-peers.zoo.svc:2380
+        - name: ETCD_ADVERTISE_CLIENT_URLS
+          value: https://$(ETCD_NAME).tiger-etcd-peers.zoo.svc:2379
+        - name: ETCD_INITIAL_CLUSTER
+          value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
+        - name: ETCD_INITIAL_CLUSTER_STATE
+          value: new
+        - name: GODEBUG
+          value: memprofilerate=0
+        - name: GOGC
+          value: "50"
+        image: quay.io/coreos/etcd:v3.6.14
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 1
+        livenessProbe:
+          failureThreshold: 18
+          httpGet:
+            path: /livez
+            port: 2381
+            scheme: HTTP
+          periodSeconds: 10
+          timeoutSeconds: 5
+        name: etcd
+        ports:
+        - containerPort: 2379
+          name: client
+          protocol: TCP
+        - containerPort: 2380
+          name: peer
+          protocol: TCP
+        - containerPort: 2381
+          name: metrics
+          protocol: TCP
+        readinessProbe:
+          failureThreshold: 3
+          httpGet:
+            path: /readyz
+            port: 2381
+            scheme: HTTP
+          periodSeconds: 2
+          timeoutSeconds: 5
+        resources:
+          requests:
+            cpu: 100m
+            memory: 128Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        startupProbe:
+          failureThreshold: 300
+          httpGet:
+            path: /livez
+            port: 2381
+            scheme: HTTP
+          periodSeconds: 1
+          timeoutSeconds: 5
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: data
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+      - args:
+        - --endpoint=https://127.0.0.1:2379
+        - --pki=/etc/etcd/pki
+        - --listen=:2382
+        command:
+        - /sidecar
+        - maintain
+        env:
+        - name: GOGC
+          value: "25"
+        - name: GODEBUG
+          value: memprofilerate=0
+        image: registry.example.org/manager:v0.1.0
+        name: maintain
+        ports:
+        - containerPort: 2382
+          name: maintenance
+          protocol: TCP
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+      enableServiceLinks: false
+      initContainers:
+      - args:
+        - --data=/var/lib/etcd/data
+        - --storage=/identity/storage
+        - --members=https://tiger-etcd.zoo.svc:2379
+        - --pki=/etc/etcd/pki
+        - --peer-url=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
+        - --state=$(ETCD_INITIAL_CLUSTER_STATE)
+        command:
+        - /manager
+        - check-data
+        env:
+        - name: ETCD_NAME
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.name
+        - name: ETCD_INITIAL_ADVERTISE_PEER_URLS
+          value: https://$(ETCD_NAME).tiger-etcd-peers.zoo.svc:2380
+        - name: ETCD_ADVERTISE_CLIENT_URLS
+          value: https://$(ETCD_NAME).tiger-etcd-peers.zoo.svc:2379
+        - name: ETCD_INITIAL_CLUSTER
+          value: $(ETCD_NAME)=$(ETCD_INITIAL_ADVERTISE_PEER_URLS)
+        - name: ETCD_INITIAL_CLUSTER_STATE
+          value: new
+        - name: POD_NAMESPACE
+          valueFrom:
+            fieldRef:
+              apiVersion: v1
+              fieldPath: metadata.namespace
+        - name: K0SMOTRON_NAMESPACE_HASH
+          value: 24fe93c9e17cb804
+        image: registry.example.org/manager:v0.1.0
+        name: check-data
+        resources:
+          limits:
+            cpu: "1"
+            memory: 128Mi
+          requests:
+            cpu: 10m
+            memory: 32Mi
+        securityContext:
+          allowPrivilegeEscalation: false
+          capabilities:
+            drop:
+            - ALL
+          readOnlyRootFilesystem: true
+        terminationMessagePolicy: FallbackToLogsOnError
+        volumeMounts:
+        - mountPath: /var/lib/etcd
+          name: data
+        - mountPath: /identity
+          name: identity
+          readOnly: true
+        - mountPath: /etc/etcd/pki
+          name: certificates
+          readOnly: true
+      securityContext:
+        fsGroup: 65532
+        fsGroupChangePolicy: OnRootMismatch
+        runAsGroup: 65532
+        runAsNonRoot: true
+        runAsUser: 65532
+        seccompProfile:
+          type: RuntimeDefault
+      serviceAccountName: default
+      terminationGracePeriodSeconds: 3
+      topologySpreadConstraints:
+      - labelSelector:
+          matchLabels:
+            cluster.x-k8s.io/cluster-name: tiger
+            k0smotron.io/role: etcd
+        maxSkew: 1
+        topologyKey: kubernetes.io/hostname
+        whenUnsatisfiable: ScheduleAnyway
+      - labelSelector:
+          matchLabels:
+            cluster.x-k8s.io/cluster-name: tiger
+            k0smotron.io/role: etcd
+        maxSkew: 1
+        topologyKey: topology.kubernetes.io/zone
+        whenUnsatisfiable: ScheduleAnyway
+      volumes:
+      - name: certificates
+        secret:
+          defaultMode: 288
+          secretName: tiger-etcd-server
+      - name: identity
+        secret:
+          defaultMode: 292
+          secretName: tiger-identity
+  updateStrategy:
+    type: RollingUpdate
+  volumeClaimTemplates:
+  - metadata:
+      labels:
+        cluster.x-k8s.io/cluster-name: tiger
+        k0smotron.io/role: etcd
+      name: data
+    spec:
+      accessModes:
+      - ReadWriteOnce
+      resources:
+        requests:
+          storage: 5Gi
+    status: {}
+status:
+  availableReplicas: 0
+  replicas: 0
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: isolation
+  name: tiger-isolation-k0s
+  namespace: zoo
+spec:
+  ingress:
+  - from:
+    - podSelector:
+        matchExpressions:
+        - key: k0smotron.io/role
+          operator: Exists
+        matchLabels:
+          cluster.x-k8s.io/cluster-name: tiger
+  - ports:
+    - port: api
+      protocol: TCP
+    - port: konnectivity
+      protocol: TCP
+  podSelector:
+    matchExpressions:
+    - key: k0smotron.io/role
+      operator: Exists
+    - key: k0smotron.io/role
+      operator: In
+      values:
+      - controlplane
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: tiger
+  policyTypes:
+  - Ingress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: isolation
+  name: tiger-isolation-etcd
+  namespace: zoo
+spec:
+  ingress:
+  - from:
+    - podSelector:
+        matchExpressions:
+        - key: k0smotron.io/role
+          operator: Exists
+        matchLabels:
+          cluster.x-k8s.io/cluster-name: tiger
+  - from:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: manager
+      podSelector:
+        matchLabels:
+          control-plane: controller-manager
+    ports:
+    - port: 2379
+      protocol: TCP
+    - port: 2382
+      protocol: TCP
+  podSelector:
+    matchExpressions:
+    - key: k0smotron.io/role
+      operator: Exists
+    - key: k0smotron.io/role
+      operator: In
+      values:
+      - etcd
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: tiger
+  policyTypes:
+  - Ingress
+---
+apiVersion: networking.k8s.io/v1
+kind: NetworkPolicy
+metadata:
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: isolation
+  name: tiger-isolation-jobs
+  namespace: zoo
+spec:
+  ingress:
+  - from:
+    - podSelector:
+        matchExpressions:
+        - key: k0smotron.io/role
+          operator: Exists
+        matchLabels:
+          cluster.x-k8s.io/cluster-name: tiger
+  podSelector:
+    matchExpressions:
+    - key: k0smotron.io/role
+      operator: Exists
+    - key: k0smotron.io/role
+      operator: NotIn
+      values:
+      - controlplane
+      - etcd
+    matchLabels:
+      cluster.x-k8s.io/cluster-name: tiger
+  policyTypes:
+  - Ingress
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: TLSRoute
+metadata:
+  annotations:
+    example.org/team: cats
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: route
+    velero.io/exclude-from-backup: "true"
+  name: tiger-api
+  namespace: zoo
+spec:
+  hostnames:
+  - api.example.org
+  parentRefs:
+  - group: gateway.networking.k8s.io
+    kind: Gateway
+    name: shared
+    namespace: gateway
+    sectionName: tls
+  rules:
+  - backendRefs:
+    - name: tiger-api
+      port: 6443
+---
+apiVersion: gateway.networking.k8s.io/v1
+kind: TLSRoute
+metadata:
+  annotations:
+    example.org/team: cats
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: route
+    velero.io/exclude-from-backup: "true"
+  name: tiger-konnectivity
+  namespace: zoo
+spec:
+  hostnames:
+  - konnectivity.example.org
+  parentRefs:
+  - group: gateway.networking.k8s.io
+    kind: Gateway
+    name: shared
+    namespace: gateway
+    sectionName: tls
+  rules:
+  - backendRefs:
+    - name: tiger-api
+      port: 8132
+---
+apiVersion: networking.k8s.io/v1
+kind: Ingress
+metadata:
+  annotations:
+    example.org/team: cats
+    haproxy-ingress.github.io/ssl-passthrough: "true"
+    haproxy.org/ssl-passthrough: "true"
+    nginx.ingress.kubernetes.io/ssl-passthrough: "true"
+  labels:
+    cluster.x-k8s.io/cluster-name: tiger
+    k0smotron.io/role: route
+    velero.io/exclude-from-backup: "true"
+  name: tiger-api
+  namespace: zoo
+spec:
+  rules:
+  - host: api.example.org
+    http:
+      paths:
+      - backend:
+          service:
+            name: tiger-api
+            port:
+              number: 6443
+        path: /
+        pathType: Prefix
+  - host: konnectivity.example.org
+    http:
+      paths:
+      - backend:
+          service:
+            name: tiger-api
+            port:
+              number: 8132
+        path: /
+        pathType: Prefix
+status:
+  loadBalancer: {}

@@ -1,0 +1,57 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package state
+
+import (
+	"fmt"
+
+	coordinationv1 "k8s.io/api/coordination/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+)
+
+// Ingress is the state of spec.ingress.
+type Ingress struct {
+	// Err is set if a read failed. The other fields are then incomplete.
+	Err error
+	// Routes are the control plane's Ingress and TLSRoutes.
+	Routes []client.Object
+	// TLSRouteMissing is true if TLSRoutes were read and the kind is not served.
+	TLSRouteMissing bool
+	// Reservations has an entry for each host name in the spec.
+	Reservations []Reservation
+	// Leases are all of the Cluster's host name Leases. They are only read while one of them may be obsolete.
+	Leases []coordinationv1.Lease
+	// RoutedElsewhere is a host name in the spec for which another namespace has a route. It is only read while the
+	// control plane lacks a Lease or a route.
+	RoutedElsewhere string
+}
+
+// Reservation is the state of a host name.
+type Reservation struct {
+	Host  string
+	Lease *coordinationv1.Lease
+	// Holder is the Cluster that has reserved Host. It is zero if there is no Lease or the Cluster no longer exists.
+	Holder client.ObjectKey
+	// ControlPlane is the name of the holder's control plane.
+	ControlPlane string
+}
+
+// Conflict describes the reservation to a user of namespace, without disclosing the names of other tenants.
+func (r Reservation) Conflict(namespace string) string {
+	holder := "Cluster " + r.Holder.Name
+	if r.Holder.Namespace != namespace {
+		holder = "a Cluster in another namespace (Lease " + r.Lease.Name + ")"
+	}
+	return fmt.Sprintf("host name %s is already used by %s; choose another name", r.Host, holder)
+}
+
+// RouteProblem explains why a host name does not reach the control plane through the gateway. It is zero if there is none.
+type RouteProblem struct {
+	// Reason is a reason of the EndpointReady condition.
+	Reason string
+	// Address is the host name and port, and Detail describes the response.
+	Address, Detail string
+}
+
+// Routed reports whether the API server is ready and, behind a gateway, both host names reach the control plane.
+func (p Probe) Routed() bool { return p.OK() && p.Route.Reason == "" }

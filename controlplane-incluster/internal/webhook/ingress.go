@@ -1,0 +1,124 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package webhook
+
+import (
+	"cmp"
+	"context"
+	"encoding/json"
+	"fmt"
+	"net"
+	"slices"
+
+	"k8s.io/apimachinery/pkg/util/validation"
+	"k8s.io/apimachinery/pkg/util/validation/field"
+	"k8s.io/utils/ptr"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
+	"github.com/k0smotron/k0smotron/shared/contract"
+)
+
+func hostPath(index int) *field.Path {
+	return specPath("ingress").Child([]string{"apiHost", "konnectivityHost"}[index])
+}
+
+// validateIngress validates spec.ingress and the fields that depend on it.
+func (c ControlPlane) validateIngress(controlPlane *controlplanev1.K0smotronControlPlane) field.ErrorList {
+	spec, path := controlPlane.Spec.Ingress, specPath("ingress")
+	if !spec.IsSet() {
+		return nil
+	}
+	errs := validateHosts(controlPlane.Spec)
+	if spec.ClassName != "" && len(spec.ParentRefs) > 0 {
+		errs = append(errs, field.Forbidden(path.Child("className"),
+			"className selects an Ingress and parentRefs select TLSRoutes; remove one of them"))
+	}
+	if err := desired.CheckRouteAnnotations(spec); err != nil && !c.AllowUnsafePatches {
+		errs = append(errs, field.Forbidden(path.Child("annotations"), err.Error()))
+	}
+	if config, configErrs := effectiveConfig(controlPlane); len(configErrs) == 0 {
+		if err := (desired.K0s{Settings: controlPlane.Spec.ControlPlaneSettings}).CheckNodeProxy(config); err != nil {
+			errs = append(errs, field.Invalid(path, field.OmitValueType{}, err.Error()))
+		}
+	}
+	return errs
+}
+
+func validateHosts(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorList {
+	var errs field.ErrorList
+	for i, host := range spec.Ingress.Hosts() {
+		if len(validation.IsDNS1123Subdomain(host)) > 0 || net.ParseIP(host) != nil {
+			errs = append(errs, field.Invalid(hostPath(i), host, "must be a lowercase DNS name such as api.example.org; "+
+				"a gateway cannot route by IP address, and the port belongs in spec.ingress.port"))
+		}
+	}
+	endpoint := clusterv1.APIEndpoint{Host: spec.Ingress.APIHost, Port: desired.IngressPort(spec.Ingress)}
+	if spec.Ingress.KonnectivityHost == endpoint.Host {
+		errs = append(errs, field.Invalid(hostPath(1), endpoint.Host,
+			"must differ from apiHost, because the gateway selects the server by host name"))
+	}
+	mismatch := fmt.Sprintf("must match %s from spec.ingress; remove the field", endpoint)
+	if address := spec.ExternalAddress; address != "" && address != endpoint.Host && address != endpoint.String() {
+		errs = append(errs, field.Invalid(specPath("externalAddress"), address, mismatch))
+	}
+	if set := spec.ControlPlaneEndpoint; set.IsValid() && set != endpoint {
+		errs = append(errs, field.Invalid(specPath("ingress"), endpoint.String(),
+			"apiHost and port must match spec.controlPlaneEndpoint, which is "+set.String()))
+	}
+	return errs
+}
+
+// validateIngressChange keeps the endpoint of an initialized cluster, and checks new host names for conflicts.
+func (c ControlPlane) validateIngressChange(
+	ctx context.Context, before, after *controlplanev1.K0smotronControlPlane,
+) (admission.Warnings, field.ErrorList) {
+	var identity desired.Identity
+	_ = json.Unmarshal([]byte(before.Annotations[contract.IdentityAnnotation]), &identity) // A new cluster has none.
+	if err := desired.CheckIngressChange(after.Spec.Ingress, identity.Endpoint); err != nil && before.Initialized() {
+		return nil, field.ErrorList{field.Forbidden(specPath("ingress"),
+			err.Error()+"; revert the change, or create a new Cluster and migrate the workloads")}
+	}
+	warnings, errs := c.checkReservations(ctx, before, after)
+	return append(warnings, c.routeWarnings(ctx, after)...), errs
+}
+
+// checkReservations ignores failed reads, because the controller repeats the check. It only warns about a Cluster in the
+// same namespace, whose control plane may be about to be replaced, and about a copy, which the controller must see to
+// disconnect it from the original.
+func (c ControlPlane) checkReservations(
+	ctx context.Context, before, after *controlplanev1.K0smotronControlPlane,
+) (warnings admission.Warnings, errs field.ErrorList) {
+	cluster := client.ObjectKey{Namespace: after.Namespace, Name: cmp.Or(after.Labels[clusterv1.ClusterNameLabel], after.Name)}
+	for i, host := range after.Spec.Ingress.Hosts() {
+		if c.live == nil || slices.Contains(before.Spec.Ingress.Hosts(), host) {
+			continue
+		}
+		reservation, err := gateway.ReadReservation(ctx, c.live, c.Namespace, host)
+		switch holder, local := reservation.Holder, reservation.Holder.Namespace == after.Namespace; {
+		case err != nil, holder.Name == "", holder == cluster, local && reservation.ControlPlane == after.Name:
+		case local, desired.CopyOf(cluster, after, nil) != "":
+			warnings = append(warnings, hostPath(i).String()+": "+reservation.Conflict(after.Namespace))
+		default:
+			errs = append(errs, field.Forbidden(hostPath(i), reservation.Conflict(after.Namespace)))
+		}
+	}
+	return warnings, errs
+}
+
+// routeWarnings does not reject a missing CRD, because GitOps and backup tools may install it later.
+func (c ControlPlane) routeWarnings(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) []string {
+	spec := controlPlane.Spec.Ingress
+	if !ptr.Deref(spec.Deploy, true) && len(spec.ClassName)+len(spec.Annotations)+len(spec.ParentRefs) > 0 {
+		return []string{"spec.ingress: className, annotations and parentRefs have no effect while deploy is false"}
+	}
+	if c.live != nil && desired.UsesTLSRoutes(spec) &&
+		gateway.IsNotServed(c.live.Get(ctx, client.ObjectKeyFromObject(controlPlane), desired.NewTLSRoute())) {
+		return []string{desired.TLSRouteMissing}
+	}
+	return nil
+}

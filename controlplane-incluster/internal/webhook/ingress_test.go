@@ -1,0 +1,50 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package webhook_test
+
+import (
+	"testing"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/testenv"
+)
+
+func TestIngress_RejectsHostNameOfOtherNamespace(t *testing.T) {
+	t.Parallel()
+	owner := testenv.Cluster(env.Namespace(t))
+	env.Create(t, owner)
+	env.Create(t, desired.HostLease("", owner.Namespace, client.ObjectKeyFromObject(owner)))
+	spec := `{"version": "v1.36.3", "ingress": {"apiHost": "a", "konnectivityHost": "` + owner.Namespace + `"}}`
+	assert.ErrorContains(t, env.Client.Create(t.Context(), object(t, "default", spec), client.DryRunAll),
+		"is already used by a Cluster in another namespace")
+	assert.NoError(t, env.Client.Create(t.Context(), object(t, owner.Namespace, spec), client.DryRunAll))
+}
+
+func TestIngress_IsImmutableAfterInitialization(t *testing.T) {
+	t.Parallel()
+	before := &controlplanev1.K0smotronControlPlane{}
+	before.Spec.Version, before.Spec.Ingress = "v1.36.3", controlplanev1.IngressSpec{APIHost: "a", KonnectivityHost: "b"}
+	endpoint := desired.DecideEndpoint(desired.EndpointInput{Ingress: before.Spec.Ingress}).Endpoint
+	update := func(ingress controlplanev1.IngressSpec) error {
+		before.Annotations = map[string]string{contract.IdentityAnnotation: desired.Identity{Endpoint: endpoint}.String()}
+		after := before.DeepCopy()
+		after.Spec.Ingress = ingress
+		_, err := webhook.ControlPlane{}.ValidateUpdate(t.Context(), before, after)
+		return err
+	}
+	renamed := controlplanev1.IngressSpec{APIHost: "a", KonnectivityHost: "c"}
+	require.NoError(t, update(renamed))
+	before.Status.Initialization.ControlPlaneInitialized = new(true)
+	assert.NoError(t, update(controlplanev1.IngressSpec{APIHost: "a", KonnectivityHost: "b", Port: 443, ClassName: "a"}))
+	assert.ErrorContains(t, update(renamed), "must keep")
+	assert.ErrorContains(t, update(controlplanev1.IngressSpec{}), "must keep")
+	endpoint.KonnectivityHost = ""
+	assert.ErrorContains(t, update(renamed), "cannot be added")
+}
