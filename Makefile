@@ -12,7 +12,7 @@ MODULES   := shared bootstrap controlplane-incluster controlplane-machines e2e
 PROVIDERS := bootstrap controlplane-incluster controlplane-machines
 OUT       ?= $(CURDIR)/dist
 STEP      := .github/tools/step
-SCENARIOS ?= install hosted machines upgrades gitops monitoring join docker
+SCENARIOS ?= install hosted machines upgrades gitops monitoring gateway join docker
 # Maximum number of concurrent scenarios. Each idle control plane Machine uses about a sixth of a CPU core.
 E2E_PARALLEL     ?= 3
 # Results are cached by their inputs. Set NO_TEST_CACHE=1 to rerun passing tests, for example to find flakes.

@@ -101,7 +101,7 @@ func hostedRules() []rule {
 			"read-only root file system", "no new privileges", "writable /var/lib/k0s", "writable /run", "writable /tmp",
 		}, CaseControllerRuns},
 		{KindComponent, []string{
-			"autopilot", "control-api", "update-prober", "coredns", "metrics-server", "helm",
+			"autopilot", "control-api", "update-prober", "coredns", "metrics-server", "helm", "endpoint-reconciler",
 		}, CaseDisabled},
 		{
 			KindKey,

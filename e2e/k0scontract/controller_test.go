@@ -151,6 +151,10 @@ func (c *controlPlane) caseConfigTakesEffect(t *testing.T) {
 func (c *controlPlane) checkWorkerSettings(t *testing.T) {
 	t.Helper()
 	spec, kube := c.config.Spec, c.kube(t)
+	behindGateway := spec.API.ExtraArgs["endpoint-reconciler-type"] == "none"
+	if behindGateway {
+		c.createNodeProxyEndpoints(t)
+	}
 	var kubelet string
 	require.Eventually(t, func() bool {
 		profile, err := kube.CoreV1().
@@ -171,7 +175,9 @@ func (c *controlPlane) checkWorkerSettings(t *testing.T) {
 		port, err = strconv.Atoi(text)
 		require.NoError(t, err)
 	}
-	assert.EqualValues(t, port, endpoints.Subsets[0].Ports[0].Port, "pods use the external port")
+	if !behindGateway {
+		assert.EqualValues(t, port, endpoints.Subsets[0].Ports[0].Port, "pods use the external port")
+	}
 
 	host, agentPort, found := strings.Cut(spec.Konnectivity.ExternalAddress, ":")
 	if !found {
@@ -189,6 +195,17 @@ func (c *controlPlane) checkWorkerSettings(t *testing.T) {
 		_, err = kube.AppsV1().DaemonSets("kube-system").Get(t.Context(), "kube-router", metav1.GetOptions{})
 		assert.True(t, apierrors.IsNotFound(err), "provider custom")
 	}
+}
+
+const nodeProxyIP = "198.19.255.254"
+
+// createNodeProxyEndpoints fails if k0s or the API server has created the Endpoints.
+func (c *controlPlane) createNodeProxyEndpoints(t *testing.T) {
+	t.Helper()
+	require.NoError(t, c.kube(t).CoreV1().RESTClient().Post().Namespace("default").Resource("endpoints").
+		SetHeader("Content-Type", "application/json").
+		Body([]byte(`{"metadata": {"name": "kubernetes"}, "subsets": [{"addresses": [{"ip": "`+nodeProxyIP+`"}],
+			"ports": [{"name": "https", "port": 7443}]}]}`)).Do(t.Context()).Error())
 }
 
 func (c *controlPlane) caseDisabled(t *testing.T) {
@@ -213,6 +230,11 @@ func (c *controlPlane) caseDisabled(t *testing.T) {
 			case "helm":
 				_, err := kube.Discovery().ServerResourcesForGroupVersion("helm.k0sproject.io/v1beta1")
 				assert.True(t, apierrors.IsNotFound(err), component)
+			case "endpoint-reconciler":
+				assert.Never(t, func() bool { // k0s reconciles the Endpoints every ten seconds.
+					endpoints, err := kube.CoreV1().Endpoints("default").Get(t.Context(), "kubernetes", metav1.GetOptions{})
+					return err == nil && endpoints.Subsets[0].Addresses[0].IP != nodeProxyIP
+				}, 12*time.Second, time.Second, component)
 			case "update-prober":
 				assert.NotContains(t, string(readFile(t, c.k0s.output.Name())), "starting UpdateProber")
 			default:
