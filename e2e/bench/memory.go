@@ -125,7 +125,7 @@ func (b *benchmark) measureProfile(ctx context.Context, profile string, load loa
 	}
 	first, last := samples[0], samples[len(samples)-1]
 	if !slices.EqualFunc(first, last, func(a, b podusage.Process) bool { return a.PID == b.PID }) {
-		return errors.New("a process restarted under load; check for an OOM kill")
+		return errors.New("a process restarted under load; rerun with KEEP=1 and check for an OOM kill or a lost lease")
 	}
 	row := func(title string, names ...string) {
 		before, peak := podusage.Total(first, names...), 0.0

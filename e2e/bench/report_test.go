@@ -107,5 +107,6 @@ func TestMedian(t *testing.T) {
 
 func TestBench_RejectsZeroRuns(t *testing.T) {
 	t.Parallel()
-	require.ErrorContains(t, bench(t.Context(), &bytes.Buffer{}, 0, memoryOptions{objects: 1, requests: 1}), "must be at least 1")
+	err := bench(t.Context(), &bytes.Buffer{}, 0, memoryOptions{objects: 1, requests: 1})
+	require.ErrorContains(t, err, "must be at least 1")
 }
