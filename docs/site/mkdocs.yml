@@ -76,6 +76,7 @@ nav:
     - Configuration: hosted/configuration.md
     - hosted/storage.md
     - hosted/high-availability.md
+    - hosted/density.md
     - hosted/backup.md
     - hosted/copies.md
     - hosted/certificates.md
