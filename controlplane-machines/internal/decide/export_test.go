@@ -3,7 +3,6 @@
 package decide
 
 import (
-	"strings"
 	"time"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
@@ -60,18 +59,21 @@ func Defects() map[string]Chain {
 			}
 			return deletePartial(p)
 		}),
-		"ContinuesUpdateAfterMemberFailure": withCheck("UpdateProgress", func(p *plan) *Action {
-			if action := advanceUpdates(p); action != nil && !strings.Contains(action.Message, "is unhealthy") ||
-				len(p.pendingDeletions) > 0 {
-				return action
-			}
-			return nil
-		}),
 		"RetriesWithoutBackoff": withCheck("Remediation", func(p *plan) *Action {
 			p.Remediation.Last.Time = time.Time{}
 			return remediate(p)
 		}),
 	}
+}
+
+// WithoutCancellation returns a chain that never cancels an in-place update.
+func WithoutCancellation() Chain {
+	return withCheck("UpdateProgress", func(p *plan) *Action {
+		if action := advanceUpdates(p); action != nil && action.Reason != ReasonUpdateCanceled {
+			return action
+		}
+		return nil
+	})
 }
 
 func withDeletionCheck(name string, forDeleted func(*plan, *state.Machine) *Action) Chain {

@@ -100,7 +100,9 @@ func (p *plan) cancellationCause(m *state.Machine) string {
 		return "the Machine is being deleted"
 	}
 	for other := range p.Members() {
-		if other != m && (!mayBeHealthy(*other) || other.IsDeleting() || other.Leave.Requested || other.MayRestart()) {
+		// A member without a Machine counts as leaving, because its failure is detected only after several minutes.
+		leaving := other.IsPartial() || other.IsDeleting() || other.Leave.Requested
+		if other != m && (!mayBeHealthy(*other) || leaving || other.MayRestart()) {
 			return "controller " + other.Name + " is unhealthy, leaving or restarting"
 		}
 	}
@@ -166,7 +168,7 @@ func (p *plan) advanceAfterSwap(m *state.Machine) *Action {
 // revert, because the new binary may be on the disk and would otherwise start at the next reboot.
 func (p *plan) shouldResume(m *state.Machine) bool {
 	signal, others := m.Update.Signal, p.QuorumWithout(m.Name)
-	return signal.Owned() && signal.Interrupted(p.Now) && others.Healthy == others.Voting && len(p.OrphanedMembers) == 0 &&
+	return signal.Owned() && signal.Interrupted(p.Now) && others.Healthy == others.Voting &&
 		(p.isUpdateDesired(m) || signal.Stage == autopilot.ApplyingUpdate)
 }
 

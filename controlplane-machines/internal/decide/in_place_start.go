@@ -92,7 +92,9 @@ func requireUpdatable(p *plan) *Action {
 	if blocker == "" {
 		return nil
 	}
-	return &Action{Kind: Wait, Reason: ReasonUpdateBlocked, Message: "Cannot update Machine " + m.Name + " in place: " + blocker}
+	return &Action{
+		Kind: Wait, Reason: ReasonUpdateBlocked, Message: "Cannot update Machine " + m.Name + " in place: " + blocker,
+	}
 }
 
 // autopilotBlocker returns the reason why autopilot is unavailable, or "". Even a finished Plan is left to its owner,

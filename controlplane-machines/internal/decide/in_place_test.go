@@ -54,8 +54,10 @@ func TestDecide_InPlace(t *testing.T) {
 		"SchedulerFailsAfterUpdate": {func(s *state.State) {
 			s.ComponentFailure, s.Machines[0].Outdated, s.Machines[0].InPlace = "kube-scheduler exits", nil, false
 		}, decide.Wait, "kube-scheduler exits"},
-		"OldKubelet":                {restarted(0), decide.Wait, "stage Restart"},
-		"NewKubelet":                {restarted(0, func(m *state.Machine) { m.Update.Node.Kubelet = target }), decide.EndUpdate, "Updated"},
+		"OldKubelet": {restarted(0), decide.Wait, "stage Restart"},
+		"NewKubelet": {
+			restarted(0, func(m *state.Machine) { m.Update.Node.Kubelet = target }), decide.EndUpdate, "Updated",
+		},
 		"DownAfterDeadline":         {restarted(time.Hour, unhealthyMember), decide.Wait, "kubectl delete machine cp-1"},
 		"HealthCheckBeforeDeadline": {restarted(0, unhealthyMember, failsCheck), decide.Wait, "stage Restart"},
 		"HealthCheckAfterDeadline":  {restarted(time.Hour, unhealthyMember, failsCheck), decide.Delete, "Remediating"},

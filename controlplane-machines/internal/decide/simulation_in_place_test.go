@@ -21,6 +21,7 @@ func TestSimulation_InPlaceFaults(t *testing.T) {
 	harmless := []step{{"time", 0}, {"restart", 1}, {"revert", 0}, {"version", 2}, {"lose record", 0}, {"freeze", 1}}
 	disruptive := []step{
 		{"machine failure", 1}, {"kubectl delete machine", 0}, {"kubectl delete machine", 1}, {"health check", 0},
+		{"force delete", 1},
 	}
 	runs, sizes := 0, []int{3, 1, 5}
 	if testing.Short() || raceDetector {
@@ -30,10 +31,7 @@ func TestSimulation_InPlaceFaults(t *testing.T) {
 		for _, members := range sizes {
 			for _, event := range slices.Concat(harmless, disruptive) {
 				for _, ticks := range []int{25, 55} {
-					sc := scenario{
-						profile{seed: 3, members: members, replicas: members, strategy: controlplanev1.UpdateStrategyInPlace},
-						[]step{{"update fault", i}, {"version", 1}, {"run", ticks}, event, {"run", 12}, {"update fault", 0}, {"run", 20}},
-					}
+					sc := interruptedUpdate(members, i, ticks, event)
 					result := sc.run(decide.Checks(), nil)
 					if runs++; result.violation != "" {
 						t.Fatalf("%s, then %s:\n%s", fault, event.kind, sc.trace(decide.Checks()))
@@ -54,6 +52,23 @@ func TestSimulation_InPlaceFaults(t *testing.T) {
 	t.Logf("Ran %d scenarios with %d faults", runs, len(updateFaults)-1)
 }
 
+// TestSimulation_CancellationKeepsQuorum also verifies that the simulator detects a preventable loss of quorum.
+func TestSimulation_CancellationKeepsQuorum(t *testing.T) {
+	t.Parallel()
+	slowDownload := slices.Index(updateFaults, updateFault{autopilot.Downloading, "hangs"})
+	sc := interruptedUpdate(3, slowDownload, 15, step{"machine failure", 1})
+	assert.Empty(t, sc.run(decide.Checks(), nil).violation)
+	assert.Contains(t, sc.run(decide.WithoutCancellation(), nil).violation, "etcd loses its quorum")
+}
+
+// interruptedUpdate runs an update with one of the updateFaults, injects event after ticks, and then clears the fault.
+func interruptedUpdate(members, fault, ticks int, event step) scenario {
+	return scenario{
+		profile{seed: 3, members: members, replicas: members, strategy: controlplanev1.UpdateStrategyInPlace},
+		[]step{{"update fault", fault}, {"version", 1}, {"run", ticks}, event, {"run", 12}, {"update fault", 0}, {"run", 20}},
+	}
+}
+
 // inPlace reports whether the scenario starts with the strategy InPlace.
 func (p profile) inPlace() bool { return p.strategy == controlplanev1.UpdateStrategyInPlace }
 
@@ -61,10 +76,12 @@ func (p profile) inPlace() bool { return p.strategy == controlplanev1.UpdateStra
 func (sc scenario) withInPlaceUpdates(r *rand.Rand) scenario {
 	sc.strategy = controlplanev1.UpdateStrategyInPlace
 	for range 12 {
-		kind := pick(r, "run", "run", "run", "run", "run", "update fault", "version", "lose record", "foreign Plan", "checksum")
+		kind := pick(r, "run", "run", "run", "run", "run",
+			"update fault", "version", "lose record", "foreign Plan", "checksum")
 		sc.steps = slices.Insert(sc.steps, r.IntN(len(sc.steps)), step{kind, r.IntN(46)})
 	}
-	sc.steps = append([]step{{"update fault", r.IntN(len(updateFaults))}, {"version", 1}, {"run", r.IntN(60)}}, sc.steps...)
+	start := []step{{"update fault", r.IntN(len(updateFaults))}, {"version", 1}, {"run", r.IntN(60)}}
+	sc.steps = slices.Concat(start, sc.steps)
 	return sc
 }
 

@@ -64,7 +64,7 @@ func TestSimulation(t *testing.T) {
 // TestSimulation_RegressionSeeds runs every seed that has ever failed. Add the seed when you fix a failure.
 func TestSimulation_RegressionSeeds(t *testing.T) {
 	t.Parallel()
-	for _, seed := range []uint64{1_126, 3_606, 28_281, 35_521, 492_135, 959_444} {
+	for _, seed := range []uint64{1_126, 3_606, 28_281, 35_521, 95_881, 492_135, 959_444} {
 		assert.Empty(t, newScenario(seed).run(decide.Checks(), nil).violation, "SIMULATION_SEED=%d", seed)
 	}
 }

@@ -178,7 +178,8 @@ func (sim *simulator) attributeRestarts(action decide.Action) {
 	removes := action.Kind == decide.RequestLeave && target != nil && target.isHealthy()
 	for _, n := range sim.nodes {
 		stage := n.k0s.observedSignal().Stage
-		if starts && n == target || stage.Active() && n.machine != nil && (removes && n != target || idle && stage.Abortable()) {
+		if starts && n == target ||
+			stage.Active() && n.machine != nil && (removes && n != target || idle && stage.Abortable()) {
 			n.k0s.preventable = sim.isRestartUnsafe(n)
 		}
 	}
