@@ -49,6 +49,9 @@ const (
 	// InPlaceUpdateAnnotation on a control plane Machine records the progress of its in-place update as JSON. Removing it
 	// after a failure retries the update immediately.
 	InPlaceUpdateAnnotation = "k0smotron.io/in-place-update"
+	// UnconfirmedBinaryAnnotation on a control plane Machine is a k0s release that an interrupted in-place update may have
+	// left on the disk. The user removes it after verifying that the binary matches the running version.
+	UnconfirmedBinaryAnnotation = "k0smotron.io/unconfirmed-binary"
 	// UpdatedAtAnnotation on a control plane Machine is the start time of its last successful in-place update, in RFC 3339
 	// format. The update renews the k0s certificates.
 	UpdatedAtAnnotation = "k0smotron.io/updated-at"

@@ -131,7 +131,7 @@ func (r *Reconciler) execute(ctx context.Context, o *observation) error {
 		return r.createMachine(ctx, o)
 	case decide.Delete:
 		return r.deleteMachine(ctx, o)
-	case decide.StartUpdate, decide.RecordStage, decide.ResumeUpdate, decide.EndUpdate, decide.RecordRelease,
+	case decide.StartUpdate, decide.RecordStage, decide.RemoveSignal, decide.EndUpdate, decide.RecordRelease,
 		decide.DeletePlan:
 		return r.executeUpdateStep(ctx, o)
 	default:

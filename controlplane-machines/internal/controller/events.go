@@ -29,7 +29,6 @@ const (
 	eventKubeconfigCreated      = "KubeconfigCreated"
 	eventKubeconfigRenewed      = "KubeconfigRenewed"
 	eventUpdateStarted          = "InPlaceUpdateStarted"
-	eventUpdateResumed          = "InPlaceUpdateResumed"
 	eventUpdateCompleted        = "InPlaceUpdateCompleted"
 	eventUpdateCanceled         = "InPlaceUpdateCanceled"
 	eventUpdateFailed           = "InPlaceUpdateFailed"
@@ -60,9 +59,7 @@ func (r *Reconciler) emitAction(ctx context.Context, o *observation) {
 		reason, message = eventMachineReleased, message+"; releasing Machine "+action.Machine+" for termination"
 	case decide.StartUpdate:
 		reason = eventUpdateStarted
-	case decide.ResumeUpdate:
-		reason = eventUpdateResumed
-	case decide.EndUpdate, decide.DeletePlan:
+	case decide.RemoveSignal, decide.EndUpdate, decide.DeletePlan:
 		switch action.Reason {
 		case decide.ReasonUpdated:
 			reason = eventUpdateCompleted

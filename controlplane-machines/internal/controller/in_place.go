@@ -75,8 +75,8 @@ func (r *Reconciler) executeUpdateStep(ctx context.Context, o *observation) erro
 	switch m := o.State.Machine(o.Action.Machine); o.Action.Kind {
 	case decide.StartUpdate:
 		err = r.startUpdate(bounded, o, m)
-	case decide.ResumeUpdate:
-		err = r.resumeUpdate(bounded, o, m)
+	case decide.RemoveSignal:
+		err = r.removeSignal(bounded, o, m)
 	case decide.EndUpdate:
 		err = r.endUpdate(bounded, o, m)
 	case decide.RecordRelease:
@@ -101,6 +101,10 @@ func (r *Reconciler) recordUpdate(ctx context.Context, o *observation, m *state.
 	return r.Applier.Edit(ctx, m.Object, func() {
 		metav1.SetMetaDataAnnotation(&m.Object.ObjectMeta, contract.InPlaceUpdateAnnotation, record)
 		m.Object.Spec.Version = cmp.Or(m.Update.IntermediateVersion, m.Object.Spec.Version)
+		delete(m.Object.Annotations, contract.UnconfirmedBinaryAnnotation)
+		if release := o.Action.UnconfirmedBinary; release != "" {
+			m.Object.Annotations[contract.UnconfirmedBinaryAnnotation] = release
+		}
 		if started := o.Action.Update.Started; o.Action.Reason == decide.ReasonUpdated && !started.IsZero() {
 			metav1.SetMetaDataAnnotation(&m.Object.ObjectMeta, contract.UpdatedAtAnnotation, started.Format(time.RFC3339))
 		}
@@ -126,21 +130,18 @@ func (r *Reconciler) startUpdate(ctx context.Context, o *observation, m *state.M
 	return r.workloadApplier(o).Create(ctx, nil, plan)
 }
 
-func (r *Reconciler) resumeUpdate(ctx context.Context, o *observation, m *state.Machine) error {
-	if err := r.recordUpdate(ctx, o, m); err != nil {
-		return err
-	}
-	controlNode, err := o.unchangedControlNode(ctx, m)
-	if err != nil {
-		return err
-	}
-	return autopilot.Resume(ctx, r.workloadApplier(o), controlNode, o.Action.Update.ID, o.now)
-}
-
 // endUpdate writes the record last, so that the controller does not count toward quorum until its signal is removed.
 func (r *Reconciler) endUpdate(ctx context.Context, o *observation, m *state.Machine) error {
+	if err := r.removeSignal(ctx, o, m); err != nil {
+		return err
+	}
+	return r.recordUpdate(ctx, o, m)
+}
+
+// removeSignal deletes the Plan and the signal of the action, and then uncordons the Node if requested.
+func (r *Reconciler) removeSignal(ctx context.Context, o *observation, m *state.Machine) error {
 	applier := r.workloadApplier(o)
-	if plan := o.State.Updates.Plan; plan.ID == o.Action.Update.ID {
+	if plan := o.State.Updates.Plan; !plan.Foreign() && plan.ID == o.Action.Update.ID {
 		if err := applier.Delete(ctx, plan.Object()); err != nil {
 			return err
 		}
@@ -161,7 +162,7 @@ func (r *Reconciler) endUpdate(ctx context.Context, o *observation, m *state.Mac
 			return err
 		}
 	}
-	return r.recordUpdate(ctx, o, m)
+	return nil
 }
 
 // unchangedControlNode reads the ControlNode of m. It returns a conflict if autopilot has advanced since the decision.

@@ -116,7 +116,7 @@ func TestInPlace_RecoversFromHungStage(t *testing.T) {
 	for stage, message := range map[autopilot.Stage]string{
 		autopilot.Downloading:    "the download did not finish within 2 minutes",
 		autopilot.Cordoning:      "PodDisruptionBudget",
-		autopilot.ApplyingUpdate: "not retried automatically",
+		autopilot.ApplyingUpdate: "the binary swap was interrupted",
 	} {
 		t.Run(string(stage), func(t *testing.T) {
 			t.Parallel()
@@ -127,7 +127,6 @@ func TestInPlace_RecoversFromHungStage(t *testing.T) {
 			f.reconciler = f.newReconciler(env.Client)
 			f.untilRolloutReports(message)
 			f.requireAutopilotIdle()
-			assert.Equal(t, stage == autopilot.ApplyingUpdate, slices.Contains(f.eventReasons(""), "InPlaceUpdateResumed"))
 
 			f.double.Resume(double.Autopilot(stage))
 			machine := &f.machines()[0]
@@ -152,6 +151,19 @@ func TestInPlace_FollowsRevertedSpec(t *testing.T) {
 			f.finishInPlace()
 		})
 	}
+}
+
+func TestInPlace_BlocksRevertAfterInterruptedSwap(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, inPlace).settled()
+	f.double.Pause(double.Autopilot(autopilot.ApplyingUpdate))
+	f.change(upgradeFromMirror(double.Checksum))
+	f.untilRolloutReports("stage ApplyingUpdate")
+	f.change(func(c *controlplanev1.K0sControlPlane) { c.Spec.Version = release })
+	f.untilRolloutReports("may have left k0s " + inPlaceRelease)
+	machine := &f.machines()[0]
+	env.Change(t, machine, func() { delete(machine.Annotations, contract.UnconfirmedBinaryAnnotation) })
+	f.finishInPlace()
 }
 
 func TestInPlace_WaitsForForeignPlan(t *testing.T) {

@@ -46,8 +46,8 @@ const (
 	StartUpdate Kind = "StartUpdate"
 	// RecordStage stores Action.Update on the Machine.
 	RecordStage Kind = "RecordStage"
-	// ResumeUpdate stores Action.Update and makes autopilot repeat an interrupted binary swap.
-	ResumeUpdate Kind = "ResumeUpdate"
+	// RemoveSignal removes a signal of this provider that belongs to no update. It does not change the Machine.
+	RemoveSignal Kind = "RemoveSignal"
 	// EndUpdate deletes the Plan, removes the signal unless it has advanced, and then stores Action.Update.
 	EndUpdate Kind = "EndUpdate"
 	// RecordRelease writes the desired release to the config and the Machine, and removes the record.
@@ -74,8 +74,10 @@ type Action struct {
 	Address string
 	// Remediation is recorded before an unhealthy Machine is deleted. It is zero for other deletions.
 	Remediation state.RemediationRecord
-	// Update is the record of an in-place update. Uncordon makes EndUpdate uncordon the Node.
-	Update   state.UpdateRecord
+	// Update is the record of an in-place update. UnconfirmedBinary is stored with it.
+	Update            state.UpdateRecord
+	UnconfirmedBinary string
+	// Uncordon makes EndUpdate and RemoveSignal uncordon the Node.
 	Uncordon bool
 	// RequeueAfter is the delay after which a timeout changes the decision, or zero.
 	RequeueAfter time.Duration

@@ -21,6 +21,9 @@ import (
 // updatePollInterval is the requeue delay during an update, because Plans, Nodes and leases are not watched.
 const updatePollInterval = 5 * time.Second
 
+// swapGracePeriod is how long a controller can appear healthy with the old version during a normal swap and restart.
+const swapGracePeriod = time.Minute
+
 const k0sLogAdvice = "run journalctl -u k0scontroller on the machine"
 
 // advanceUpdates precedes the checks that can block the control plane, because autopilot continues regardless of them.
@@ -48,18 +51,51 @@ func advanceUpdates(p *plan) *Action {
 
 func (p *plan) advanceUpdate(m *state.Machine) *Action {
 	switch u := &m.Update; {
-	case u.Signal.Owned() && (u.Signal.PlanID != u.Record.ID || u.Signal.Stage != u.Record.Stage):
+	case hasNewStage(m):
 		return p.recordStage(m)
 	case u.Record.InProgress() && u.Record.Stage.Abortable():
 		return p.advanceBeforeSwap(m)
 	case u.Record.InProgress():
 		return p.advanceAfterSwap(m)
+	case u.Signal.Owned() && (u.Signal.Stage.Abortable() || !u.Signal.Stage.Active()):
+		action := memberAction(RemoveSignal, m, ReasonUpdateCanceled,
+			"Removing the autopilot signal of Machine "+m.Name+" because the Machine is not being updated")
+		action.Update.ID, action.Uncordon = u.Signal.PlanID, u.Signal.Stage == autopilot.Cordoning && mayUncordon(m)
+		return action
 	case u.Installed && !m.IsDeleting():
 		return memberAction(RecordRelease, m, ReasonUpdated,
 			"Machine "+m.Name+" runs k0s "+m.Version.Release()+"; updating its version and its K0sControllerConfig")
 	default:
 		return nil
 	}
+}
+
+// hasNewStage reports whether the signal must be recorded. The signal is untrusted, so it can neither extend a deadline
+// by moving backward nor create a record on a Machine that needs no update.
+func hasNewStage(m *state.Machine) bool {
+	u := &m.Update
+	if !u.Record.InProgress() {
+		return u.Signal.Owned() && m.InPlace
+	}
+	order := []autopilot.Stage{
+		autopilot.Pending, autopilot.Downloading, autopilot.Cordoning, autopilot.FailedDownload, autopilot.Failed,
+		autopilot.Unknown, autopilot.ApplyingUpdate, autopilot.Restart, autopilot.UnCordoning, autopilot.Completed,
+	}
+	return u.Signal.PlanID == u.Record.ID && slices.Index(order, u.Signal.Stage) > slices.Index(order, u.Record.Stage)
+}
+
+// recordAction returns an action that stores a record on the Machine.
+func recordAction(kind Kind, m *state.Machine, reason, message string, record state.UpdateRecord) *Action {
+	action := memberAction(kind, m, reason, message)
+	action.Update = record
+	switch record.Stage {
+	case autopilot.ApplyingUpdate:
+		action.UnconfirmedBinary = record.Version.String()
+	case autopilot.Restart, autopilot.UnCordoning, autopilot.Completed: // k0s starts from the disk.
+	default:
+		action.UnconfirmedBinary = m.Update.UnconfirmedBinary
+	}
+	return action
 }
 
 // recordStage restarts the stage timeout. It also reconstructs a lost record, without a target, so that the update is
@@ -71,9 +107,7 @@ func (p *plan) recordStage(m *state.Machine) *Action {
 		record.Version, _ = k0sversion.Parse(signal.Version)
 	}
 	record.Stage, record.Since = signal.Stage, p.Now.UTC()
-	return &Action{
-		Kind: RecordStage, Machine: m.Name, Reason: ReasonUpdating, Message: p.progressMessage(m, record), Update: record,
-	}
+	return recordAction(RecordStage, m, ReasonUpdating, p.progressMessage(m, record), record)
 }
 
 func (p *plan) advanceBeforeSwap(m *state.Machine) *Action {
@@ -116,7 +150,8 @@ func (p *plan) failureCause(m *state.Machine) string {
 	case u.Record.Stage.Failed():
 		return "the download failed or its checksum did not match. Check downloadURL and downloadOptions.checksums in " +
 			"spec.k0sConfigSpec; for the cause, " + k0sLogAdvice
-	case !u.Signal.Owned() && (own.ID != u.Record.ID || u.Record.Stage != autopilot.Pending):
+	case u.Signal.PlanID != u.Record.ID && (u.Signal.Owned() || own.ID != u.Record.ID ||
+		u.Record.Stage != autopilot.Pending):
 		return "its autopilot Plan or signal is missing"
 	case !u.Signal.Owned() && own.Failed():
 		return strings.TrimSuffix("k0s rejected the Plan with state "+own.State+": "+own.Description, ": ")
@@ -145,35 +180,25 @@ func (p *plan) advanceAfterSwap(m *state.Machine) *Action {
 			return nil
 		}
 		return p.endUpdate(m, ReasonUpdated, "Updated Machine "+m.Name+" in place to k0s "+m.Version.Release())
+	case record.Stage == autopilot.ApplyingUpdate && cause != "": // k0s stops only after it has updated the signal.
+		return p.cancelUpdate(m, cause)
+	case p.Now.Sub(record.Since) < swapGracePeriod:
+		return nil
+	case record.Stage == autopilot.ApplyingUpdate:
+		return p.failUpdate(m, "the binary swap was interrupted; for the cause, "+k0sLogAdvice)
 	case p.isStageOverdue(m):
 		// A retry could overwrite a binary that an operator has restored.
 		action := p.failUpdate(m, "the controller runs k0s "+m.Version.String()+" instead of "+record.Version.Release()+
 			" after the binary swap. Check that spec.version matches the binary, and see "+docs.InPlaceRecovery)
 		action.Update.Halted = true
 		return action
-	case record.Resumed && cause != "":
-		return p.cancelUpdate(m, cause)
-	case cause == "" && p.shouldResume(m):
-		record.Resumed = true
-		return &Action{
-			Kind: ResumeUpdate, Machine: m.Name, Reason: ReasonUpdating, Update: record,
-			Message: "Repeating the in-place update of Machine " + m.Name + " because the binary swap was interrupted",
-		}
 	default:
 		return nil
 	}
 }
 
-// shouldResume reports whether to repeat an interrupted swap. In the stage ApplyingUpdate, it does so even after a
-// revert, because the new binary may be on the disk and would otherwise start at the next reboot.
-func (p *plan) shouldResume(m *state.Machine) bool {
-	signal, others := m.Update.Signal, p.QuorumWithout(m.Name)
-	return signal.Owned() && signal.Interrupted(p.Now) && others.Healthy == others.Voting &&
-		(p.isUpdateDesired(m) || signal.Stage == autopilot.ApplyingUpdate)
-}
-
 // awaitsNode reports whether the Node or a MachineHealthCheck has yet to recover from the restart. The Ready condition
-// outlasts the kubelet, so the kubelet must also report the new version.
+// remains True after the kubelet stops, so the kubelet must also report the new version.
 func (p *plan) awaitsNode(m *state.Machine) bool {
 	node := m.Update.Node
 	return m.Update.Record.NodeWasReady && (!node.Ready || !node.Kubelet.SameKubernetes(m.Version)) ||
@@ -182,12 +207,18 @@ func (p *plan) awaitsNode(m *state.Machine) bool {
 
 // endUpdate uncordons the Node only if this update can have cordoned it.
 func (p *plan) endUpdate(m *state.Machine, reason, message string) *Action {
-	u, action := &m.Update, memberAction(EndUpdate, m, reason, message)
-	action.Update = u.Record
-	action.Update.Stage, action.Update.Since = "", p.Now.UTC()
-	action.Uncordon = (u.Record.Stage == autopilot.Cordoning || !u.Record.Stage.Abortable()) &&
-		u.Node.Name != "" && (u.Signal.Owned() || !u.Signal.Stage.Active())
+	record := m.Update.Record
+	cordoned := record.Stage == autopilot.Cordoning || !record.Stage.Abortable()
+	record.Stage, record.Since = "", p.Now.UTC()
+	action := recordAction(EndUpdate, m, reason, message, record)
+	action.Uncordon = cordoned && mayUncordon(m)
 	return action
+}
+
+// mayUncordon reports whether the Machine has a Node that neither Cluster API nor another Plan is draining.
+func mayUncordon(m *state.Machine) bool {
+	u := &m.Update
+	return u.Node.Name != "" && !m.IsDeleting() && (u.Signal.Owned() || !u.Signal.Stage.Active())
 }
 
 func (p *plan) cancelUpdate(m *state.Machine, cause string) *Action {
@@ -209,8 +240,8 @@ func (p *plan) isStageOverdue(m *state.Machine) bool {
 	return p.Now.Sub(m.Update.Record.Since) >= p.Updates.StageTimeout
 }
 
-// isSpared reports whether an update explains a failing MachineHealthCheck, which is unaware of in-place updates.
-func (p *plan) isSpared(m *state.Machine) bool {
+// isRemediationDeferred reports whether an update explains a failing MachineHealthCheck.
+func (p *plan) isRemediationDeferred(m *state.Machine) bool {
 	return m.Update.Record.InProgress() && !p.isStageOverdue(m) && !m.HasRemediateAnnotation
 }
 
@@ -227,8 +258,7 @@ func waitForUpdate(p *plan) *Action {
 		case u.Installed: // The Machine only appears outdated, so it must not be replaced.
 			return p.wait(ReasonUpdating, "Waiting to record the k0s release of Machine "+m.Name)
 		case m.MayRestart() && p.intent != noChange:
-			return p.wait(ReasonUpdating, "Another autopilot Plan is updating Machine "+m.Name+" (stage "+
-				string(u.Signal.Stage)+"). If it does not finish, see "+docs.InPlaceRecovery)
+			return p.wait(ReasonUpdating, m.ForeignSignalMessage())
 		}
 	}
 	return nil
@@ -244,8 +274,22 @@ func (p *plan) progressMessage(m *state.Machine, record state.UpdateRecord) stri
 }
 
 func (p *plan) stalledMessage(m *state.Machine) string {
-	return "Machine " + m.Name + " did not become healthy within " + formatMinutes(p.Updates.StageTimeout) +
+	message := "Machine " + m.Name + " did not become healthy within " + formatMinutes(p.Updates.StageTimeout) +
 		" after its k0s binary was replaced (" + cmp.Or(m.HealthMessage, "its Node is not ready") + "). No other " +
-		"Machine is updated. Repair it as described in " + docs.InPlaceRecovery + ", or correct the spec and " +
-		"replace it: " + deleteCommand(m)
+		"Machine is updated. Repair it as described in " + docs.InPlaceRecovery
+	if p.countOtherHealthy(m) == 0 && p.Etcd.Managed {
+		return message
+	}
+	return message + ", or correct the spec and replace it: " + deleteCommand(m)
+}
+
+// describeRestarts returns a message suffix that names a member other than m that autopilot may restart, or "".
+func (p *plan) describeRestarts(m *state.Machine) string {
+	for other := range p.Members() {
+		if other != m && other.MayRestart() {
+			return ". " + cmp.Or(other.ForeignSignalMessage(),
+				"Machine "+other.Name+" does not count until its in-place update has ended")
+		}
+	}
+	return ""
 }

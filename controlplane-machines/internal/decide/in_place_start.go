@@ -12,6 +12,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
 // The delay after a failed in-place update doubles from minUpdateRetryDelay to maxUpdateRetryDelay.
@@ -40,7 +41,7 @@ func updateChecks() Chain {
 // machineToUpdate returns the oldest Machine to update in place. A Machine with an earlier attempt comes first, so that
 // a failure affects only one Machine.
 func (p *plan) machineToUpdate() *state.Machine {
-	attempted := slices.IndexFunc(p.inPlace, func(m *state.Machine) bool { return m.Update.Record.Exists() })
+	attempted := slices.IndexFunc(p.inPlace, func(m *state.Machine) bool { return m.Update.Attempted })
 	return p.inPlace[max(attempted, 0)]
 }
 
@@ -55,7 +56,7 @@ func (p *plan) startUpdate() Action {
 	if last := m.Update.Record; last.Target == record.Target {
 		record.Failures, record.Failure = last.Failures, last.Failure
 	}
-	return Action{Kind: StartUpdate, Machine: m.Name, Reason: ReasonUpdating, Message: p.describeIntent(), Update: record}
+	return *recordAction(StartUpdate, m, ReasonUpdating, p.describeIntent(), record)
 }
 
 // delayUpdateRetry applies the backoff after a failure, unless the release, its URL or its checksums have changed.
@@ -125,6 +126,11 @@ func (p *plan) machineBlocker(m *state.Machine) string {
 	switch u := &m.Update; {
 	case p.Etcd.Managed && votes.Voting > 1 && !votes.HasQuorum():
 		return "etcd would lose quorum during the restart; use at least 3 replicas"
+	case u.UnconfirmedBinary != "" && m.Runs(p.Updates.Release): // Autopilot does not reinstall the running release.
+		return "an interrupted update may have left k0s " + u.UnconfirmedBinary + " on the disk, which would start at the " +
+			"next reboot. Complete that upgrade, or restore the binary as described in " + docs.InPlaceRecovery +
+			" and then run: kubectl annotate machine " + m.Name + " " + contract.UnconfirmedBinaryAnnotation + "-" +
+			namespaceFlag(m)
 	case !m.Parts.Config:
 		return "its K0sControllerConfig is missing. Restore it, or run: " + deleteCommand(m)
 	case u.Arch == "":

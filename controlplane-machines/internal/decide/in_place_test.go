@@ -54,6 +54,19 @@ func TestDecide_InPlace(t *testing.T) {
 		"SchedulerFailsAfterUpdate": {func(s *state.State) {
 			s.ComponentFailure, s.Machines[0].Outdated, s.Machines[0].InPlace = "kube-scheduler exits", nil, false
 		}, decide.Wait, "kube-scheduler exits"},
+		"RewoundSignal": {restarted(0, func(m *state.Machine) {
+			m.Update.Signal = autopilot.Signal{PlanID: "id", Stage: autopilot.Downloading}
+		}), decide.Wait, "stage Restart"},
+		"ForgedSignal": {machine("cp-1", func(m *state.Machine) {
+			m.InPlace, m.Outdated = false, nil
+			m.Update.Signal = autopilot.Signal{PlanID: autopilot.IDPrefix, Stage: autopilot.Completed}
+		}), decide.RemoveSignal, "not being updated"},
+		"DeletionDuringRestart": {func(s *state.State) {
+			restarted(0)(s)
+			s.Machines[0].Version = k0sversion.Version{}
+			drained(&s.Machines[1])
+			assert.Contains(t, decide.DeletionStep(s, &s.Machines[1]).Message, "cp-1 does not count")
+		}, decide.Wait, "stage Restart"},
 		"OldKubelet": {restarted(0), decide.Wait, "stage Restart"},
 		"NewKubelet": {
 			restarted(0, func(m *state.Machine) { m.Update.Node.Kubelet = target }), decide.EndUpdate, "Updated",

@@ -230,7 +230,7 @@ func requireReplacement(p *plan, m *state.Machine) *Action {
 	if slices.ContainsFunc(p.machines, func(other *state.Machine) bool { return other.Health == state.Unhealthy }) {
 		message += ". No Machine can join while a member is down. " + deleteFailedAdvice
 	}
-	return blockDeletion(m, ReasonWaitingForReplacement, message)
+	return blockDeletion(m, ReasonWaitingForReplacement, message+p.describeRestarts(m))
 }
 
 // keepsQuorumWithout reports whether etcd has quorum after the member leaves.
@@ -251,7 +251,7 @@ func requireQuorum(p *plan, m *state.Machine) *Action {
 	others := p.QuorumWithout(m.Name)
 	return blockDeletion(m, ReasonWaitingForQuorum, fmt.Sprintf(
 		"Removing this member would break etcd quorum (%d other voters, %d healthy, %d required). "+deleteFailedAdvice,
-		others.Voting, others.Healthy, others.Needed()))
+		others.Voting, others.Healthy, others.Needed())+p.describeRestarts(m))
 }
 
 // removeMember removes a member through its EtcdMember or, if it has none, by its peer address.

@@ -64,7 +64,7 @@ func (p *plan) describeReplacements(fieldOf func(reason string) string) []string
 		}
 	}
 	lines := []string{"replaces " + countMachines(len(replaced)) + " (" + strings.Join(fields, ", ") + ")"}
-	if reason := replaced[0].NotInPlace; reason != "" {
+	if reason := replaced[0].ReplacementReason; reason != "" {
 		lines = append(lines, "cannot update in place: "+reason)
 	}
 	return lines

@@ -59,7 +59,7 @@ func (p *plan) needsRemediation(m *state.Machine) bool {
 	if m.IsNotJoined() {
 		return m.HealthCheckFailure != "" || p.isOverdue(m)
 	}
-	if p.isSpared(m) || m.IsHealthy() && len(p.machines) < p.Replicas {
+	if p.isRemediationDeferred(m) || m.IsHealthy() && len(p.machines) < p.Replicas {
 		return false
 	}
 	return m.HealthCheckFailure != "" && !slices.ContainsFunc(p.Machines, func(other state.Machine) bool {
@@ -147,7 +147,7 @@ func (p *plan) deferralMessage(m *state.Machine) string {
 // RemediationMessage explains why a Machine that fails its health check has not been deleted yet.
 func RemediationMessage(s *state.State, m *state.Machine) string {
 	p := newPlan(s)
-	if p.isSpared(m) {
+	if p.isRemediationDeferred(m) {
 		return "The Machine is being updated in place; it will be replaced if it is still unhealthy after the stage timeout"
 	}
 	return cmp.Or(p.deferralMessage(m), "The Machine will be replaced once the workload cluster is reachable and no "+

@@ -189,7 +189,6 @@ func requiredCoverage() []string {
 		"Release NoMembers",
 		"Release NeverJoined",
 		"Release MemberLeft",
-		"ResumeUpdate Updating",
 		"EndUpdate UpdateCanceled",
 		"EndUpdate UpdateFailed",
 		"RecordRelease Updated",

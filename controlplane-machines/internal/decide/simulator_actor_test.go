@@ -364,7 +364,8 @@ func (sim *simulator) checkDuringRestore(o state.Objects, action decide.Action) 
 	incomplete := missing > 0 && restored < int(o.ControlPlane.DesiredReplicas())
 	target := sim.node(action.Machine)
 	removes := target != nil && target.isHealthy() && action.Mutates() && !slices.Contains(
-		[]decide.Kind{decide.Create, decide.RecordStage, decide.EndUpdate, decide.RecordRelease}, action.Kind)
+		[]decide.Kind{decide.Create, decide.RecordStage, decide.EndUpdate, decide.RemoveSignal, decide.RecordRelease},
+		action.Kind)
 	switch {
 	case action.Role == state.First && sim.initialized:
 		sim.violate("a second cluster is started during a restore")

@@ -52,16 +52,15 @@ var updateFaults = func() []updateFault {
 type installation struct {
 	// running and onDisk are k0s releases.
 	running, onDisk string
-	// signal has the true stage, which was entered at since. resumedIn is the stage that was last repeated.
-	signal    autopilot.Signal
-	since     int
-	resumedIn autopilot.Stage
+	// signal entered its stage at since.
+	signal autopilot.Signal
+	since  int
 	// stuck is true if autopilot never leaves the stage. restarting is true while autopilot keeps k0s stopped.
 	stuck, restarting  bool
 	cordoned, notReady bool
 	// preventable is true if a restart was already unsafe when the manager last let the update proceed.
 	preventable bool
-	// diverged is true if an update ended while the binary on the disk was not running.
+	// diverged is true if the record was lost, or the signal was sent after its attempt had ended.
 	diverged bool
 }
 
@@ -128,6 +127,8 @@ func (sim *simulator) enterStage(n *node, stage autopilot.Stage) {
 	switch stage {
 	case autopilot.Cordoning, autopilot.Completed:
 		k.cordoned = stage == autopilot.Cordoning
+	case autopilot.Pending:
+		k.diverged = k.diverged || sim.plan.ID != k.signal.PlanID
 	case autopilot.Restart:
 		sim.swapBinary(n)
 	default:
@@ -174,7 +175,7 @@ func (sim *simulator) isRestartUnsafe(n *node) bool {
 func (sim *simulator) attributeRestarts(action decide.Action) {
 	idle := !action.Mutates() && sim.now-sim.watchingSince >= detectionDelay && sim.cp.DeletionTimestamp.IsZero()
 	target := sim.node(action.Machine)
-	starts := action.Kind == decide.StartUpdate || action.Kind == decide.ResumeUpdate
+	starts := action.Kind == decide.StartUpdate
 	removes := action.Kind == decide.RequestLeave && target != nil && target.isHealthy()
 	for _, n := range sim.nodes {
 		stage := n.k0s.observedSignal().Stage
@@ -190,12 +191,6 @@ func (k *installation) observedSignal() autopilot.Signal {
 	signal := k.signal
 	if signal.Stage == scheduling {
 		return autopilot.Signal{}
-	}
-	if signal.Stage == autopilot.ApplyingUpdate || signal.Stage == autopilot.Restart && k.resumedIn != autopilot.Restart {
-		signal.ResumeAt = at(k.since + 60)
-	}
-	if k.resumedIn != "" && (signal.Stage.Abortable() || signal.Stage == autopilot.ApplyingUpdate) {
-		signal.Stage = k.resumedIn
 	}
 	return signal
 }
@@ -219,7 +214,7 @@ func (sim *simulator) executeUpdate(s *state.State, action decide.Action, writes
 	switch action.Kind {
 	case decide.StartUpdate:
 		sim.checkStartUpdate(n)
-		recordUpdate(n, action.Update, writes)
+		recordUpdate(n, action, writes)
 		writes.write(func() {
 			sim.plan = autopilot.Plan{
 				Exists: true, ID: action.Update.ID, Target: autopilot.Target{Role: autopilot.Controllers, Name: n.name},
@@ -228,14 +223,8 @@ func (sim *simulator) executeUpdate(s *state.State, action decide.Action, writes
 			sim.enterStage(n, scheduling)
 		}, "creates a Plan for %s", n.name)
 	case decide.RecordStage:
-		recordUpdate(n, action.Update, writes)
-	case decide.ResumeUpdate:
-		recordUpdate(n, action.Update, writes)
-		writes.write(func() {
-			n.k0s.resumedIn = n.k0s.observedSignal().Stage
-			sim.enterStage(n, autopilot.Downloading)
-		}, "resumes the update of %s", n.name)
-	case decide.EndUpdate:
+		recordUpdate(n, action, writes)
+	case decide.RemoveSignal, decide.EndUpdate:
 		sim.endUpdate(n, action, writes)
 	case decide.RecordRelease:
 		sim.recordRelease(n, writes)
@@ -262,12 +251,18 @@ func (sim *simulator) checkStartUpdate(n *node) {
 	sim.updates++
 }
 
-func recordUpdate(n *node, record state.UpdateRecord, writes *writer) {
-	text, err := record.Marshal()
+func recordUpdate(n *node, action decide.Action, writes *writer) {
+	if action.Kind == decide.RemoveSignal {
+		return
+	}
+	text, err := action.Update.Marshal()
 	if err != nil {
 		panic(err)
 	}
-	writes.write(func() { n.annotate(contract.InPlaceUpdateAnnotation, text) }, "records the update of %s", n.name)
+	writes.write(func() {
+		n.annotate(contract.InPlaceUpdateAnnotation, text)
+		n.annotate(contract.UnconfirmedBinaryAnnotation, action.UnconfirmedBinary)
+	}, "records the update of %s", n.name)
 }
 
 func (sim *simulator) deletePlan(writes *writer) {
@@ -283,13 +278,13 @@ func (sim *simulator) endUpdate(n *node, action decide.Action, writes *writer) {
 	}
 	if k := &n.k0s; k.observedSignal().PlanID == action.Update.ID {
 		writes.write(func() {
-			k.signal, k.resumedIn, k.diverged = autopilot.Signal{}, "", k.onDisk != k.running
+			k.signal = autopilot.Signal{}
 		}, "removes the signal of %s", n.name)
 	}
 	if action.Uncordon {
 		writes.write(func() { n.k0s.cordoned = false }, "uncordons %s", n.name)
 	}
-	recordUpdate(n, action.Update, writes)
+	recordUpdate(n, action, writes)
 }
 
 func (sim *simulator) recordRelease(n *node, writes *writer) {
@@ -309,11 +304,12 @@ func (sim *simulator) recordRelease(n *node, writes *writer) {
 }
 
 func (n *node) hasUpdateRecord() bool {
-	return n.machine != nil && n.machine.Annotations[contract.InPlaceUpdateAnnotation] != ""
+	return n.machine != nil && (n.machine.Annotations[contract.InPlaceUpdateAnnotation] != "" ||
+		n.machine.Annotations[contract.UnconfirmedBinaryAnnotation] != "")
 }
 
-func (n *node) removeUpdateRecord() {
-	n.change(func(m *clusterv1.Machine) { delete(m.Annotations, contract.InPlaceUpdateAnnotation) })
+func (n *node) removeAnnotation(key string) {
+	n.change(func(m *clusterv1.Machine) { delete(m.Annotations, key) })
 }
 
 // checkUpdatesEnded verifies that the updates have left nothing behind. The status reports a diverged version.
@@ -321,7 +317,7 @@ func (sim *simulator) checkUpdatesEnded() {
 	for _, n := range sim.nodes {
 		k := n.k0s
 		if n.machine != nil && (n.hasUpdateRecord() || k.signal.Stage != "" || sim.plan.Exists ||
-			!k.diverged && (k.cordoned || k.running != desired.Release(sim.cp).Release())) {
+			!k.diverged && (k.cordoned || k.onDisk != k.running || k.running != desired.Release(sim.cp).Release())) {
 			sim.violate("stuck: the update of %s is incomplete: %+v, Plan %+v", n.name, k, sim.plan)
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"fmt"
 	"slices"
+	"strings"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -18,13 +19,20 @@ import (
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
-// Release returns the k0s release that the spec selects. It is zero if spec.version is invalid.
+// Release returns the k0s release that the spec selects. It is zero if spec.version is invalid. It lacks a build
+// number only if a fixed URL determines the build.
 func Release(controlPlane *controlplanev1.K0sControlPlane) k0sversion.Version {
 	version, err := k0sversion.Parse(controlPlane.Spec.Version)
 	if err != nil {
 		return k0sversion.Version{}
 	}
-	return version.WithBuild(controlPlane.Spec.K0sConfigSpec.K0sBuild)
+	install := &controlPlane.Spec.K0sConfigSpec.InstallSpec
+	version = version.WithBuild(install.K0sBuild)
+	if _, exact := version.Build(); exact || install.DownloadURL == "" ||
+		strings.Contains(install.DownloadURL, "{version}") {
+		version, _ = k0sversion.Parse(version.Release())
+	}
+	return version
 }
 
 // InPlaceUnsupported returns the reason why controllers with this spec can never be updated in place, or "". A missing
@@ -72,6 +80,7 @@ func SetRelease(p Params, machine *clusterv1.Machine, inputsHash string) {
 	machine.Spec.Version = p.ControlPlane.Spec.Version
 	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, contract.InputsHashAnnotation, inputsHash)
 	delete(machine.Annotations, contract.InPlaceUpdateAnnotation)
+	delete(machine.Annotations, contract.UnconfirmedBinaryAnnotation)
 }
 
 // binaryFingerprint identifies the release, the URL and the checksums that the spec selects.

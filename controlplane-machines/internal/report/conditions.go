@@ -225,6 +225,9 @@ func (in Input) machinesReady() conditions.Result {
 	lines := slices.Concat(found.failures, found.unknown, in.deletionSteps())
 	// Include Node health: Cluster API refreshes the Cluster's Machine summary only when the control plane changes.
 	for _, m := range machines {
+		if message := m.ForeignSignalMessage(); message != "" {
+			lines = append(lines, message)
+		}
 		if m.RunsKubelet && m.NodeUnhealthy && isHealthy(in.State, m) {
 			lines = append(lines, "Machine "+m.Name+": k0s is healthy, but the Node is not; see the "+
 				"NodeHealthy condition")

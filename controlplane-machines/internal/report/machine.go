@@ -142,10 +142,10 @@ func upToDateCondition(m *state.Machine) conditions.Result {
 
 // differences returns the reasons why a Machine is outdated, and why it is not updated in place.
 func differences(m *state.Machine) []string {
-	if m.NotInPlace == "" {
+	if m.ReplacementReason == "" {
 		return m.Outdated
 	}
-	return append(slices.Clone(m.Outdated), "requires replacement because "+m.NotInPlace)
+	return append(slices.Clone(m.Outdated), "requires replacement because "+m.ReplacementReason)
 }
 
 // isHealthy reports whether all health conditions of a Machine are True.

@@ -14,6 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/docs"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -45,6 +46,10 @@ type Update struct {
 	Checksum Checksum
 	// Installed is true if the controller runs the desired release, so that only the Machine and its config must change.
 	Installed bool
+	// Attempted is true if an update may have changed the machine since its release was last recorded.
+	Attempted bool
+	// UnconfirmedBinary is a release that is not running, but may be on the disk and start at the next reboot.
+	UnconfirmedBinary string
 	// IntermediateVersion is the running version if it matches neither the Machine nor the spec, as after a revert during
 	// the restart. It is written to the Machine with the record, so that the Machine remains outdated without the record.
 	IntermediateVersion string
@@ -68,8 +73,6 @@ type UpdateRecord struct {
 	Since time.Time       `json:"since"`
 	// NodeWasReady is true if the Node was ready before the update, and must therefore be ready after it.
 	NodeWasReady bool `json:"nodeWasReady,omitempty"`
-	// Resumed is true if the attempt was repeated after an interrupted binary swap.
-	Resumed bool `json:"resumed,omitempty"`
 	// Failures counts the failed attempts for Target. Failure explains the last one.
 	Failures uint   `json:"failures,omitempty"`
 	Failure  string `json:"failure,omitempty"`
@@ -109,7 +112,7 @@ func (m *Machine) Runs(release k0sversion.Version) bool {
 // HasUpdates reports whether the in-place update of any Machine is pending or incomplete.
 func (s *State) HasUpdates() bool {
 	return slices.ContainsFunc(s.Machines, func(m Machine) bool {
-		return m.InPlace || m.Update.Record.Exists() || m.Update.Signal.Owned()
+		return m.InPlace || m.Update.Attempted || m.Update.Signal.Owned()
 	})
 }
 
@@ -129,18 +132,38 @@ func (o Objects) addUpdates(s *State, comparison desired.Comparison) {
 			continue
 		}
 		u := &m.Update
-		u.Record = parseUpdateRecord(m.Object.Annotations[contract.InPlaceUpdateAnnotation])
 		u.Node, u.Checksum = s.Updates.Nodes[m.Name], o.Checksums[u.Arch]
-		if u.Record.Exists() && !m.IsOutdated() {
-			m.Outdated = []string{"the in-place update to " + u.Record.Version.String() + " has not been reverted yet"}
-		}
-		if u.Record.Exists() {
-			u.IntermediateVersion = s.intermediateVersion(m)
-		}
+		s.addAttempt(m)
 		o.selectUpdateMethod(s, m, comparison)
-		u.Installed = (m.InPlace || u.Record.Exists()) && m.Runs(s.Updates.Release) && m.OutdatedError == nil &&
-			m.Parts.Config && o.hasSameSettings(m, comparison)
+		u.Installed = (m.InPlace || u.Attempted) && m.Runs(s.Updates.Release) && m.OutdatedError == nil &&
+			u.UnconfirmedBinary == "" && m.Parts.Config && o.hasSameSettings(m, comparison)
 	}
+}
+
+// addAttempt reads the annotations of an earlier attempt, which keep the Machine outdated.
+func (s *State) addAttempt(m *Machine) {
+	u := &m.Update
+	u.Record = parseUpdateRecord(m.Object.Annotations[contract.InPlaceUpdateAnnotation])
+	unconfirmed := m.Object.Annotations[contract.UnconfirmedBinaryAnnotation]
+	if u.Attempted = u.Record.Exists() || unconfirmed != ""; !u.Attempted {
+		return
+	}
+	if release, _ := k0sversion.Parse(unconfirmed); !m.Runs(release) {
+		u.UnconfirmedBinary = release.String()
+	}
+	u.IntermediateVersion = s.intermediateVersion(m)
+	if !m.IsOutdated() {
+		m.Outdated = []string{"an in-place update has not been reverted yet"}
+	}
+}
+
+// ForeignSignalMessage describes an unfinished signal that belongs to no recorded update, or returns "".
+func (m *Machine) ForeignSignalMessage() string {
+	if !m.MayRestart() || m.Update.Record.InProgress() {
+		return ""
+	}
+	return "Another autopilot Plan is updating Machine " + m.Name + " (stage " + string(m.Update.Signal.Stage) +
+		"), which therefore does not count toward quorum. If it does not finish, see " + docs.InPlaceRecovery
 }
 
 func (s *State) intermediateVersion(m *Machine) string {

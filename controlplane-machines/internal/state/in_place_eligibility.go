@@ -12,8 +12,8 @@ func (o Objects) selectUpdateMethod(s *State, m *Machine, comparison desired.Com
 	if !m.IsOutdated() || m.OutdatedError != nil || m.IsDeleting() || s.Strategy != InPlace {
 		return
 	}
-	m.NotInPlace = o.replacementReason(s, m, comparison)
-	m.InPlace = m.NotInPlace == ""
+	m.ReplacementReason = o.replacementReason(s, m, comparison)
+	m.InPlace = m.ReplacementReason == ""
 }
 
 // replacementReason returns the reason why a Machine cannot be updated in place, or "".

@@ -30,8 +30,19 @@ func TestBuild_SelectsUpdateMethod(t *testing.T) {
 		for _, config := range []string{"original", "updated before a crash"} {
 			m := machineOf(t, o, "m1")
 			assert.Equal(t, replacement == "", m.InPlace, "%s, config %s", edit, config)
-			assert.Contains(t, m.NotInPlace, replacement, edit)
+			assert.Contains(t, m.ReplacementReason, replacement, edit)
 			o.Configs[0] = desired.ConfigWithRelease(params(&o), o.Configs[0])
 		}
+	}
+}
+
+func TestBuild_ComparesBuildUnlessURLIsFixed(t *testing.T) {
+	t.Parallel()
+	for url, installed := range map[string]bool{"": false, "https://mirror/{version}": false, "https://mirror/k0s": true} {
+		o := healthyObjects(t, 1)
+		spec := &o.ControlPlane.Spec
+		spec.UpdateStrategy, spec.Version = controlplanev1.UpdateStrategyInPlace, "v1.36.3"
+		spec.K0sConfigSpec.DownloadURL = url
+		assert.Equal(t, installed, machineOf(t, o, "m1").Update.Installed, url)
 	}
 }

@@ -76,10 +76,10 @@ type Machine struct {
 	HasRemediateAnnotation bool
 	// Outdated describes the differences from the spec. It is empty if the Machine is up to date.
 	Outdated []string
-	// InPlace is true if the Machine is outdated and is updated in place. NotInPlace is the reason why an outdated Machine
+	// InPlace is true if the Machine is outdated and is updated in place. ReplacementReason is why an outdated Machine
 	// is replaced although the strategy is InPlace.
-	InPlace    bool
-	NotInPlace string
+	InPlace           bool
+	ReplacementReason string
 	// OutdatedError is set if the Machine could not be compared with the spec.
 	OutdatedError error
 	// Role is the role in the config. It is empty if there is no config.

@@ -57,8 +57,6 @@ func (d *Double) stepSignal(ctx context.Context, c *controller) error {
 	if err := d.ensure(ctx, object, func() {}); err != nil {
 		return err
 	}
-	// k0s ignores the annotations of the provider.
-	object.SetAnnotations(labels.Set{autopilot.SignalAnnotation: object.GetAnnotations()[autopilot.SignalAnnotation]})
 	signal := autopilot.ParseSignal(object)
 	if !signal.Stage.Active() || d.paused[Autopilot(signal.Stage)] {
 		return nil
