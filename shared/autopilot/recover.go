@@ -48,7 +48,7 @@ func Uncordon(ctx context.Context, applier *apply.Applier, node *corev1.Node) er
 	return applier.Edit(ctx, node, func() { node.Spec.Unschedulable = false })
 }
 
-// Resume repeats an interrupted update of a Plan from the download, and otherwise does nothing. It returns a conflict if
+// Resume repeats an interrupted update of a Plan from the download, and otherwise is a no-op. It returns a conflict if
 // object is stale. Call it only while k0s is running on the node and the version is still desired, so that it does not
 // overwrite a binary that an operator has restored.
 //

@@ -70,7 +70,8 @@ func TestMachinesInPlaceFailures(t *testing.T) {
 
 func (u failingUpgrade) foreignPlan(t *testing.T, cluster framework.Cluster) {
 	applyInWorkload(t, cluster, `{apiVersion: autopilot.k0sproject.io/v1beta2, kind: Plan, metadata: {name: autopilot},
-  spec: {id: foreign, timestamp: now, commands: [{k0supdate: {version: `+u.from.Version+`, platforms: {}, targets: {}}}]}}`)
+  spec: {id: foreign, timestamp: now,
+    commands: [{k0supdate: {version: `+u.from.Version+`, platforms: {}, targets: {}}}]}}`)
 	setBinary(t, cluster, u.to, u.mirror+"/missing")
 	waitForRollout(t, cluster, "another autopilot Plan exists")
 	assert.Equal(t, "foreign", inWorkload(t, cluster, "kubectl get plan autopilot -o jsonpath={.spec.id}"))
@@ -111,7 +112,8 @@ func (u failingUpgrade) blockedDrain(t *testing.T, cluster framework.Cluster) {
   spec: {minAvailable: 3, selector: {matchLabels: {app: guarded}}}}`)
 	for _, name := range cluster.ControllerNames(t) {
 		applyInWorkload(t, cluster, fmt.Sprintf(`{apiVersion: v1, kind: Pod, metadata: {name: %[1]s, labels: {app: guarded}},
-  spec: {nodeName: %[1]s, terminationGracePeriodSeconds: 1, containers: [{name: app, image: %q}]}}`, name, tour.HelloImage))
+  spec: {nodeName: %[1]s, terminationGracePeriodSeconds: 1,
+    containers: [{name: app, image: %q}]}}`, name, tour.HelloImage))
 	}
 	inWorkload(t, cluster, "kubectl wait pods --all --for=condition=Ready")
 	u.setBrokenBinary(t, cluster)
@@ -196,8 +198,8 @@ func (u failingUpgrade) workerPowerCut(t *testing.T, cluster framework.Cluster) 
 	verifyUpdated(t, cluster, u.to)
 }
 
-// cutPowerDuringSwap restarts a machine after k0s has replaced its binary, but before k0s has recorded that. An admission
-// policy extends that interval. It returns the name of the Machine.
+// cutPowerDuringSwap restarts a machine after k0s has replaced its binary, but before k0s has recorded that. An
+// admission policy extends that interval. It returns the name of the Machine.
 func (u failingUpgrade) cutPowerDuringSwap(t *testing.T, cluster framework.Cluster, start func()) (machine string) {
 	applyInWorkload(t, cluster, `{apiVersion: admissionregistration.k8s.io/v1, kind: ValidatingAdmissionPolicy,
   metadata: {name: delay-restart}, spec: {
