@@ -111,3 +111,22 @@ func content(t *testing.T, w bootstrapdata.Worker, path string) string {
 	require.Failf(t, "no such file", "%s", path)
 	return ""
 }
+
+func TestBuildWorker_PassesNodeNameToAutopilot(t *testing.T) {
+	t.Parallel()
+	for argument, want := range map[bootstrapv1.WorkerArg]string{
+		"--debug":                      officialWorker().MachineName,
+		"--env=AUTOPILOT_HOSTNAME=own": "own",
+		`--kubelet-extra-args="--hostname-override={{ v1.local_hostname }} --v=2"`: "{{ v1.local_hostname }}",
+	} {
+		w := officialWorker()
+		w.Spec.UseSystemHostname, w.Spec.Args = new(false), []bootstrapv1.WorkerArg{argument}
+		data, err := bootstrapdata.BuildWorker(w)
+		require.NoError(t, err)
+		var content []byte
+		for _, file := range data.Files {
+			content = append(content, file.Content...)
+		}
+		require.Contains(t, string(content), "\n--env=AUTOPILOT_HOSTNAME="+want+"\n")
+	}
+}

@@ -121,6 +121,7 @@ write_files:
     --env=CONTAINERD_HTTP_PROXY=http://proxy.example.com:3128
     --env=CONTAINERD_HTTPS_PROXY=http://proxy.example.com:3128
     --env=CONTAINERD_NO_PROXY=10.0.0.0/8,.example.com
+    --env=AUTOPILOT_HOSTNAME=workers-x7k2p
     --kubelet-extra-args=--hostname-override=workers-x7k2p
 - path: /etc/k0smotron/staging/7
   permissions: "0600"
@@ -141,7 +142,7 @@ write_files:
 - path: /etc/k0smotron/staging/manifest
   permissions: "0600"
   content: |
-    a4dedba5d2e13b0e /var/lib/k0s
+    4914279b13bba31d /var/lib/k0s
     1 generated packed 0700 - /etc/k0smotron/bootstrap.sh
     2 generated plain 0644 - /etc/systemd/system/k0smotron-bootstrap.service
     3 generated plain 0600 - /etc/k0smotron/image-bundles
