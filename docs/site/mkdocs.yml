@@ -103,6 +103,7 @@ nav:
   - upgrades/rollback.md
 - Workers and bootstrap:
   - bootstrap/workers.md
+  - bootstrap/in-place.md
   - bootstrap/machine-pools.md
   - bootstrap/join-tokens.md
   - bootstrap/labels-and-taints.md

@@ -19,7 +19,7 @@ import (
 //
 //   - Autopilot creates the target file of a download before it sends the request. Both target directories, that of the
 //     k0s binary and that of image bundles, are read-only.
-//   - Autopilot needs the status socket at its default path to accept a command, to restart k0s and to run an
+//   - Autopilot needs the status socket at its default path to accept an update, to restart k0s and to run an
 //     UpdateConfig of type cron.
 //   - An UpdateConfig of type periodic sends its first request after K0S_UPDATE_PERIOD.
 const (

@@ -71,12 +71,16 @@ func attackHostedPod(t *testing.T, cluster framework.Cluster) {
 	}
 	for _, attack := range []struct{ command, stage, failure string }{
 		{"k0supdate", "Downloading", "/usr/local/bin/.k0s.tmp"},
-		{"airgapupdate", "Downloading", "/var/lib/k0s/images/."},
+		{"airgapupdate", "", "/var/lib/k0s/images/."},
 		{"k0supdate", "ApplyingUpdate", "unable to find update file"},
 		{"k0supdate", "Restart", "unable to get k0s version"},
 	} {
-		signal := fmt.Sprintf(`{"planId":"tenant","created":"now","command":{"id":0,%q:{"url":%q,"version":"v9"}},`+
-			`"status":{"status":%q,"timestamp":%q}}`, attack.command, server.URL, attack.stage, time.Now().Format(time.RFC3339))
+		status := "null"
+		if attack.stage != "" {
+			status = fmt.Sprintf(`{"status":%q,"timestamp":%q}`, attack.stage, time.Now().Format(time.RFC3339))
+		}
+		signal := fmt.Sprintf(`{"planId":"a","created":"now","command":{"id":0,%q:{"url":%q,"version":"v9"}},"status":%s}`,
+			attack.command, server.URL, status)
 		annotate(fmt.Sprintf(`{%q:"v2",%q:%q}`, autopilot.SignalVersionAnnotation, autopilot.SignalAnnotation, signal))
 		waitForHostedLog(t, cluster, attack.failure)
 	}
