@@ -53,7 +53,8 @@ func (s *InstallSpec) SetReleaseInputs(from *InstallSpec) {
 }
 
 // CheckInPlace returns the reason why k0s autopilot cannot install the release that this spec selects, or nil if it
-// can. The error starts with the name of a field and never contains the URL.
+// can. The error starts with the name of a field and never contains the URL. A missing checksum is not such a reason,
+// so that an oversight does not replace Machines; see [InstallSpec.BinaryChecksum].
 func (s *InstallSpec) CheckInPlace() error {
 	source, err := url.Parse(s.BinaryURL("version", "arch"))
 	switch {
@@ -63,8 +64,6 @@ func (s *InstallSpec) CheckInPlace() error {
 		return errors.New("downloadURL is not an http or https URL, which k0s autopilot requires")
 	case source.User != nil || source.RawQuery != "":
 		return errors.New("downloadURL contains credentials or a query string, which every Node could read")
-	case s.DownloadURL != "" && len(s.DownloadOptions.Checksums) == 0:
-		return errors.New("downloadURL is set without downloadOptions.checksums")
 	case s.Proxy.appliesTo(source):
 		return errors.New("proxy applies to the download, but k0s autopilot does not use it")
 	case slices.ContainsFunc(s.ImageBundles, func(b ImageBundle) bool { return strings.Contains(b.URL, "{version}") }):

@@ -34,7 +34,7 @@ func TestCheckInPlace(t *testing.T) {
 		{mirror + "proxy: {httpsProxy: 'http://p', noProxy: [.example.com]}", ""},
 		{"imageBundles: [{url: 'https://m/apps.tar'}]", ""},
 		{mirror + "proxy: {httpsProxy: 'http://p', noProxy: [ample.com]}", "proxy"},
-		{mirrorURL, "checksums"},
+		{mirrorURL, ""},
 		{"preInstalledK0s: true", "preInstalledK0s"},
 		{pinnedChecksum + "downloadURL: 'oci://r/k0s@sha256:abc'", "http or https"},
 		{pinnedChecksum + "downloadURL: 'https://u:p@m/k0s'", "credentials"},

@@ -18,8 +18,8 @@ const controlPlaneGroup = "controlplane.cluster.x-k8s.io"
 
 // controlPlane contains the fields of a control plane that affect the updates of workers.
 type controlPlane struct {
-	// disabled explains why the cluster has not opted in. It is nil if the cluster has.
-	disabled error
+	// optInErr explains why the cluster has not opted in. It is nil if the cluster has.
+	optInErr error
 	// desired and running are spec.version and status.version, or zero.
 	desired, running k0sversion.Version
 }
@@ -32,7 +32,7 @@ func readControlPlane(ctx context.Context, live client.Reader, cluster *clusterv
 		"K0sControlPlane": "updateStrategy", "K0smotronControlPlane": "workerUpdateStrategy",
 	}[ref.Kind]
 	if optIn == "" || ref.APIGroup != controlPlaneGroup {
-		return controlPlane{disabled: errors.New("k0smotron does not manage the control plane")}, nil
+		return controlPlane{optInErr: errors.New("k0smotron does not manage the control plane")}, nil
 	}
 	object := &unstructured.Unstructured{}
 	object.SetAPIVersion(controlPlaneGroup + "/v1beta2")
@@ -48,7 +48,7 @@ func readControlPlane(ctx context.Context, live client.Reader, cluster *clusterv
 	result.desired, _ = k0sversion.Parse(field("spec", "version"))
 	result.running, _ = k0sversion.Parse(field("status", "version"))
 	if field("spec", optIn) != "InPlace" {
-		result.disabled = fmt.Errorf("spec.%s of the %s is not InPlace", optIn, ref.Kind)
+		result.optInErr = fmt.Errorf("spec.%s of the %s is not InPlace", optIn, ref.Kind)
 	}
 	return result, nil
 }

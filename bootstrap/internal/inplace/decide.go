@@ -4,6 +4,8 @@ package inplace
 
 import (
 	"cmp"
+	"crypto/sha256"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -43,11 +45,14 @@ type state struct {
 	record                        record
 	controlPlane                  controlPlane
 	target                        release
-	// ineligible explains why target cannot be installed in place.
-	ineligible error
-	// binary is valid unless unverified is set.
-	binary     autopilot.Binary
-	unverified error
+	// diverges and converges report whether the MachineDeployment specifies another release than the Machine, or the
+	// same one. Both are false if its release does not apply.
+	diverges, converges bool
+	// eligibilityErr explains why target cannot be installed in place.
+	eligibilityErr error
+	// binary is valid unless checksumErr is set.
+	binary      autopilot.Binary
+	checksumErr error
 
 	node   *corev1.Node
 	signal autopilot.Signal
@@ -93,10 +98,30 @@ func (s *state) overdue() bool {
 }
 
 // removable reports whether the attempt can be discarded. After the binary has been replaced, that requires a running
-// k0s that has stopped making progress.
+// k0s that has stopped making progress. In ApplyingUpdate, the binary on disk may differ from the running one.
 func (s *state) removable() bool {
 	_, stage := s.attempt()
-	return stage.Abortable() || s.nodeReady() && (stage == autopilot.Completed || s.overdue())
+	stalled := s.overdue() && stage != autopilot.ApplyingUpdate
+	return stage.Abortable() || s.nodeReady() && (stage == autopilot.Completed || stalled)
+}
+
+func (s *state) runsTargetKubernetes() bool {
+	return s.node.Status.NodeInfo.KubeletVersion == s.target.version.Kubelet()
+}
+
+// planBinary returns a binary that cannot be downloaded if there is no checksum. Such a Plan completes only if the
+// worker already runs the desired build, which the kubelet does not report. A revert therefore needs no checksum.
+func (s *state) planBinary() autopilot.Binary {
+	binary := s.binary
+	if s.checksumErr != nil {
+		binary.URL, binary.SHA256 = "http://k0s.invalid/", strings.Repeat("0", 2*sha256.Size)
+	}
+	return binary
+}
+
+// cordons reports whether autopilot has cordoned the Node in a stage.
+func cordons(stage autopilot.Stage) bool {
+	return stage == autopilot.Cordoning || stage.Active() && !stage.Abortable()
 }
 
 type action int
@@ -138,6 +163,11 @@ func decide(s *state) decision {
 		d.Phase = ""
 	}
 	switch {
+	case d.Phase == done:
+		if d.Diverged && s.converges {
+			d.Phase = ""
+		}
+		return d
 	case d.Phase != "":
 		return cleanUp(s, d)
 	case id == "":
@@ -148,13 +178,12 @@ func decide(s *state) decision {
 
 // cleanUp removes the Plan and the signal, and reverts the cordon of an aborted attempt.
 func cleanUp(s *state, d decision) decision {
-	drained := d.Stage == autopilot.Cordoning || d.Stage.Active() && !d.Stage.Abortable()
 	switch id, _ := s.attempt(); {
 	case id != "":
 		d.action = removeAttempt
 	case d.Phase == finishing:
 		d.Phase, d.event = done, eventCompleted
-	case drained && s.node.Spec.Unschedulable:
+	case cordons(d.Stage) && s.node.Spec.Unschedulable:
 		d.action = uncordon
 	default:
 		d.Phase, d.Stage = "", ""
@@ -168,7 +197,7 @@ func start(s *state, d decision) decision {
 		return d.with(deleteOrphanedPlan, eventOrphan,
 			"deleted the autopilot Plan for Node "+s.plan.Target.Name+", which is no longer being updated")
 	}
-	if message := cmp.Or(specBlocker(s), clusterBlocker(s)); message != "" {
+	if message := cmp.Or(specBlocker(s), checksumBlocker(s, d), clusterBlocker(s)); message != "" {
 		return d.with(wait, "", message)
 	}
 	if s.now.Before(d.RetryAt) {
@@ -181,19 +210,28 @@ func start(s *state, d decision) decision {
 func specBlocker(s *state) string {
 	plane := s.controlPlane
 	switch {
-	case plane.disabled != nil:
-		return plane.disabled.Error() + "; set it, or delete the Machine to replace it"
-	case s.ineligible != nil:
-		return s.ineligible.Error() + "; correct the MachineDeployment, or delete the Machine to replace it"
+	case plane.optInErr != nil:
+		return plane.optInErr.Error() + "; enable in-place updates, or delete the Machine to replace it"
+	case s.eligibilityErr != nil:
+		return s.eligibilityErr.Error() + "; correct the MachineDeployment, or delete the Machine to replace it"
 	case plane.running.IsZero() || !plane.running.SameKubernetes(plane.desired):
 		return "waiting for the control plane to run " + plane.desired.Kubernetes()
 	case plane.running.Minor() < s.target.version.Minor():
 		return fmt.Sprintf("the control plane runs %s, which is older than %s; upgrade the control plane, or revert the "+
 			"MachineDeployment", plane.running.Kubernetes(), s.target.version.Kubernetes())
-	case s.unverified != nil:
-		return s.unverified.Error()
 	}
 	return ""
+}
+
+// checksumBlocker allows one attempt without a checksum if the worker may already run the release; see planBinary.
+func checksumBlocker(s *state, d decision) string {
+	switch {
+	case errors.Is(s.checksumErr, autopilot.ErrLookupPending):
+		return s.checksumErr.Error()
+	case s.checksumErr == nil || s.runsTargetKubernetes() && d.FailedDownloads == 0:
+		return ""
+	}
+	return "a checksum is required in the MachineDeployment's template: " + s.checksumErr.Error()
 }
 
 func clusterBlocker(s *state) string {
@@ -231,12 +269,11 @@ func follow(s *state, d decision) decision {
 		d.RetryAt = s.now.Add(retryDelay << min(d.FailedDownloads, maxDoublings))
 		return d.with(wait, eventAborted, d.Failure)
 	}
-	running := desired && s.nodeReady()
 	switch {
-	case running && stage == autopilot.Completed && s.node.Status.NodeInfo.KubeletVersion == s.target.version.Kubelet():
-		d.Phase = finishing
+	case desired && s.nodeReady() && stage == autopilot.Completed && s.runsTargetKubernetes():
+		d.Phase, d.Diverged = finishing, s.diverges
 		return d.with(wait, "", "Node "+s.node.Name+" runs k0s "+s.target.version.Release())
-	case running && s.signal.Interrupted(s.now):
+	case (desired || stage == autopilot.ApplyingUpdate) && s.nodeReady() && s.signal.Interrupted(s.now):
 		return d.with(resume, eventResumed, "repeating the update, which was interrupted in stage "+string(stage))
 	case !s.overdue():
 		return d.with(wait, "", progressMessage(s, d, "stage "+string(stage)))
@@ -262,8 +299,8 @@ func attemptFailure(s *state, stage autopilot.Stage) string {
 		return "the download failed, stalled or had a different checksum; check downloadURL and downloadOptions.checksums " +
 			"of the MachineDeployment's template, and `journalctl -u k0sworker` on the machine"
 	case stage == autopilot.Downloading && s.overdue():
-		return fmt.Sprintf("the download took more than %s; use a faster mirror, or raise --download-timeout of the extension",
-			s.downloadTimeout)
+		return fmt.Sprintf("the download took more than %s; use a closer mirror, or raise both the kubelet's "+
+			"nodeStatusReportFrequency and --download-timeout of the extension", s.downloadTimeout)
 	case stage != autopilot.Pending:
 		return ""
 	case s.plan.Target == s.planTarget() && s.plan.Failed():
@@ -289,5 +326,6 @@ func overdueMessage(s *state, stage autopilot.Stage) string {
 			"k0s does not start, correct the MachineDeployment and delete the Machine", s.node.Name, stage) + seeGuide
 	}
 	return fmt.Sprintf("Node %s is ready but has not confirmed k0s %s (stage %s); correct the MachineDeployment if "+
-		"downloadURL serves another version or build", s.node.Name, s.signal.Version, stage) + seeGuide
+		"downloadURL is unreachable or serves another build, or delete the Machine",
+		s.node.Name, s.signal.Version, stage) + seeGuide
 }

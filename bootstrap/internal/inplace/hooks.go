@@ -10,7 +10,6 @@ import (
 	"fmt"
 	"net/http"
 
-	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/api/runtime/catalog"
@@ -131,13 +130,13 @@ func (h Hooks) check(ctx context.Context, request *hooksv1.CanUpdateMachineSetRe
 	if err != nil {
 		return err
 	}
-	if plane.disabled != nil {
-		return replace(plane.disabled)
+	if plane.optInErr != nil {
+		return replace(plane.optInErr)
 	}
 	return h.checkMachines(ctx, set, target)
 }
 
-// requestedRelease returns the desired release, or an error unless the release is the only change of the template.
+// requestedRelease returns the desired release, or an error if the template has other changes.
 func requestedRelease(request *hooksv1.CanUpdateMachineSetRequest) (release, error) {
 	from, to := request.Current.MachineSet.Spec.Template.Spec, request.Desired.MachineSet.Spec.Template.Spec
 	if !isBootstrapKind(from.Bootstrap.ConfigRef, templateKind) || !isBootstrapKind(to.Bootstrap.ConfigRef, templateKind) {
@@ -149,9 +148,6 @@ func requestedRelease(request *hooksv1.CanUpdateMachineSetRequest) (release, err
 		return release{}, fmt.Errorf("decoding the templates: %w", err)
 	}
 	before, after := current.Spec.Template.Spec, desired.Spec.Template.Spec
-	if from.Version == to.Version && equality.Semantic.DeepEqual(before, after) {
-		return release{}, errors.New("the k0s release has not changed")
-	}
 	target, err := newRelease(to.Version, after)
 	return target, cmp.Or(err, target.checkConfig(before))
 }
@@ -173,9 +169,9 @@ func (h Hooks) checkMachines(ctx context.Context, set *clusterv1.MachineSet, tar
 			return err
 		}
 		err := target.checkConfig(config.Spec)
-		if node != nil {
-			_, unverified := target.spec.BinaryChecksum(node.Architecture)
-			err = cmp.Or(err, target.checkStep(node.KubeletVersion), unverified)
+		// A Node's report can prevent a replacement after a revert, but cannot cause one.
+		if node != nil && target.checkStep(cmp.Or(machine.Spec.Version, config.Spec.Version)) != nil {
+			err = cmp.Or(err, target.checkStep(node.KubeletVersion))
 		}
 		if err != nil {
 			return replace(fmt.Errorf("%s: %w", machine.Name, err))

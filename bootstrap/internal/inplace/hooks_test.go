@@ -31,15 +31,18 @@ func TestCanUpdateMachineSet(t *testing.T) {
 	}{
 		"Minor":           {inPlace: true},
 		"Build":           {version: oldVersion, spec: "{k0sBuild: 1}", inPlace: true},
-		"RenamedTemplate": {version: oldVersion, spec: mirror("a")},
+		"RenamedTemplate": {version: oldVersion, spec: mirror("a"), inPlace: true},
 		"OtherProvider":   {templateKind: "KubeadmConfigTemplate"},
 		"OtherField":      {spec: "{args: [--debug]}"},
-		"NoChecksum":      {spec: "{downloadURL: 'http://m'}"},
-		"SkippedMinor":    {version: "v1.37.0"},
+		"NoChecksum":      {spec: "{downloadURL: 'http://m'}", inPlace: true},
+		"Preinstalled":    {spec: "{preInstalledK0s: true}"},
+		"Revert":          {version: oldVersion, inPlace: true},
+		"FalseNodeInfo":   {kind: "Machine", patch: "{status: {nodeInfo: {kubeletVersion: x, architecture: x}}}", inPlace: true},
+		"SkippedMinor":    {version: "v1.38.0"},
 		"NoOptIn":         {kind: "K0smotronControlPlane", patch: "{spec: {workerUpdateStrategy: Recreate}}"},
 		"OtherPlane":      {kind: "Cluster", patch: "{spec: {controlPlaneRef: {kind: Other}}}"},
 		"EditedTemplate":  {kind: "K0sWorkerConfig", patch: "{spec: {args: [--debug]}}"},
-		"MinorDowngrade":  {kind: "Machine", patch: "{status: {nodeInfo: {kubeletVersion: v1.37.0+k0s}}}"},
+		"MinorDowngrade":  {version: oldVersion, kind: "Machine", patch: "{status: {nodeInfo: {kubeletVersion: v1.36.3+k0s}}}"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()

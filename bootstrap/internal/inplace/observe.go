@@ -109,7 +109,7 @@ func (r *Reconciler) observeRelease(ctx context.Context, machine *clusterv1.Mach
 	}
 	kubelet := s.node.Status.NodeInfo.KubeletVersion
 	own, err := newRelease(machine.Spec.Version, config.Spec)
-	s.target, s.ineligible = own, cmp.Or(err, own.checkStep(kubelet))
+	s.target, s.eligibilityErr = own, cmp.Or(err, own.checkStep(kubelet))
 
 	name, deployment := machine.Labels[clusterv1.MachineDeploymentNameLabel], &clusterv1.MachineDeployment{}
 	if name == "" {
@@ -127,7 +127,8 @@ func (r *Reconciler) observeRelease(ctx context.Context, machine *clusterv1.Mach
 	}
 	latest, err := newRelease(spec.Version, template.Spec.Template.Spec)
 	if cmp.Or(err, latest.checkConfig(config.Spec), latest.checkStep(kubelet)) == nil {
-		s.target, s.ineligible = latest, nil
+		s.target, s.eligibilityErr = latest, nil
+		s.diverges, s.converges = latest.digest() != own.digest(), latest.digest() == own.digest()
 	}
 	return nil
 }
@@ -141,14 +142,14 @@ func (r *Reconciler) observePreflight(
 		return err
 	}
 	s.orphanedPlan = s.plan.Target.Role == autopilot.Workers && !slices.ContainsFunc(machines,
-		func(m clusterv1.Machine) bool { return isUpdating(&m) && m.Status.NodeRef.Name == s.plan.Target.Name })
-	if s.controlPlane, err = readControlPlane(ctx, r.Live, cluster); err != nil || s.ineligible != nil {
+		func(m clusterv1.Machine) bool { return isActive(&m) && m.Status.NodeRef.Name == s.plan.Target.Name })
+	if s.controlPlane, err = readControlPlane(ctx, r.Live, cluster); err != nil || s.eligibilityErr != nil {
 		return err
 	}
 	version, arch := s.target.version, autopilot.Arch(s.node)
 	s.binary = autopilot.Binary{Version: version, Arch: arch, URL: s.target.spec.BinaryURL(version.Release(), arch)}
-	if s.binary.SHA256, s.unverified = s.target.spec.BinaryChecksum(arch); s.binary.SHA256 == "" && s.unverified == nil {
-		s.binary.SHA256, s.unverified = r.Checksums.Lookup(ctx, version, arch)
+	if s.binary.SHA256, s.checksumErr = s.target.spec.BinaryChecksum(arch); s.binary.SHA256 == "" && s.checksumErr == nil {
+		s.binary.SHA256, s.checksumErr = r.Checksums.Lookup(ctx, version, arch)
 	}
 	s.updateConfig, err = autopilot.FindUpdateConfig(ctx, remote)
 	return err

@@ -87,14 +87,14 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, nil
 	}
 	err := get(ctx, r.Cache, machine.Namespace, machine.Spec.ClusterName, cluster)
-	switch {
+	switch progress := readRecord(machine); {
 	case err != nil || !contract.IsWatched(cluster, r.WatchFilter):
 		return ctrl.Result{}, err
 	case annotations.IsPaused(cluster, machine) || !machine.Status.NodeRef.IsDefined(): // A move discards the status.
 		return ctrl.Result{RequeueAfter: idleInterval}, nil
-	case !isUpdating(machine):
+	case !isActive(machine):
 		return ctrl.Result{}, r.forget(ctx, cluster, machine)
-	case readRecord(machine).Phase == done:
+	case progress.Phase == done && !progress.Diverged:
 		return ctrl.Result{RequeueAfter: idleInterval}, nil
 	}
 	d, err := r.step(ctx, cluster, machine)
@@ -102,7 +102,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{RequeueAfter: pollInterval}, nil
 	}
 	result := ctrl.Result{RequeueAfter: pollInterval}
-	if err != nil || d.Overdue {
+	if err != nil || d.Overdue || d.Phase == done {
 		result.RequeueAfter = idleInterval
 	}
 	if err != nil {
@@ -143,7 +143,7 @@ func execute(ctx context.Context, remote *apply.Applier, s *state, a action) err
 	id, _ := s.attempt()
 	switch a {
 	case createPlan:
-		plan, err := autopilot.NewPlan(s.idPrefix()+strconv.FormatInt(s.now.Unix(), 10), s.planTarget(), s.binary)
+		plan, err := autopilot.NewPlan(s.idPrefix()+strconv.FormatInt(s.now.Unix(), 10), s.planTarget(), s.planBinary())
 		if err != nil {
 			return err
 		}
@@ -190,6 +190,11 @@ func (r *Reconciler) store(ctx context.Context, machine *clusterv1.Machine, prog
 // forget removes the record. If the update is incomplete, typically because the Machine is being deleted, it first
 // removes the Plan, which would block the updates of other nodes.
 func (r *Reconciler) forget(ctx context.Context, cluster *clusterv1.Cluster, machine *clusterv1.Machine) error {
+	_, moving := machine.Annotations[clusterv1.UpdateInProgressAnnotation]
+	deleting := !machine.DeletionTimestamp.IsZero()
+	if moving && !deleting { // The next update takes over any attempt.
+		return nil
+	}
 	if readRecord(machine).Phase == done || !cluster.DeletionTimestamp.IsZero() {
 		return r.Applier.RemoveAnnotation(ctx, machine, recordAnnotation)
 	}
@@ -202,8 +207,13 @@ func (r *Reconciler) forget(ctx context.Context, cluster *clusterv1.Cluster, mac
 	if err != nil {
 		return err
 	}
-	if id, _ := s.attempt(); id != "" {
-		if err := execute(ctx, apply.New(remote, Name), s, removeAttempt); err != nil {
+	if id, stage := s.attempt(); id != "" {
+		applier := apply.New(remote, Name)
+		err := execute(ctx, applier, s, removeAttempt)
+		if err == nil && !deleting && cordons(stage) {
+			err = execute(ctx, applier, s, uncordon)
+		}
+		if err != nil {
 			return err
 		}
 		r.Recorder.Warning(ctx, machine, eventAborted, "removed the autopilot Plan because the Machine is no longer updating")

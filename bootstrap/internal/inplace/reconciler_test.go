@@ -17,6 +17,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
+const unmarked = `{metadata: {annotations: {` + clusterv1.UpdateInProgressAnnotation + `: null}}}`
+
 func TestReconcile_CompletesOnlyWithRunningVersion(t *testing.T) {
 	t.Parallel()
 	f := reach(t, autopilot.Completed)
@@ -105,11 +107,62 @@ func TestReconcile_RevertCancelsBlockedDrain(t *testing.T) {
 	t.Parallel()
 	f := reach(t, autopilot.Cordoning)
 	assert.Contains(t, f.after(6*time.Minute), "shop/db")
+	f.patch("K0sWorkerConfigTemplate", inTemplate(`{downloadOptions: null}`))
 	f.patch("MachineDeployment", inTemplate(`{version: `+oldVersion+`}`))
 	assert.Contains(t, f.after(0), "installing k0s "+oldVersion)
 	assert.False(t, f.node().Spec.Unschedulable)
 	f.signal(autopilot.Completed)
 	assert.Equal(t, "done", f.after(0))
+}
+
+func TestReconcile_OtherBuildRequiresChecksum(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.runKubelet(newVersion, corev1.ConditionTrue)
+	f.patch("K0sWorkerConfigTemplate", inTemplate(`{downloadOptions: null}`))
+	f.after(0)
+	f.signal(autopilot.FailedDownload)
+	f.after(0)
+	assert.Contains(t, f.after(time.Hour), "a checksum is required")
+	f.requireNoAttempt()
+}
+
+func TestReconcile_UpdatesWhenRevertIsUndone(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t)
+	f.patch("MachineDeployment", inTemplate(`{version: `+oldVersion+`}`))
+	f.after(0)
+	f.signal(autopilot.Completed)
+	require.Equal(t, "done", f.after(0))
+	f.patch("Machine", unmarked)
+	f.after(0)
+	f.requireNoAttempt()
+
+	f.patch("MachineDeployment", inTemplate(`{version: `+newVersion+`}`))
+	assert.Contains(t, f.after(0), "installing k0s "+newVersion)
+	f.signal(autopilot.Completed)
+	f.runKubelet(newVersion, corev1.ConditionTrue)
+	assert.Contains(t, f.after(0), "waiting for the k0smotron extension", "the record is removed")
+	f.requireNoAttempt()
+}
+
+func TestReconcile_UncordonsUnmarkedMachine(t *testing.T) {
+	t.Parallel()
+	f := reach(t, autopilot.Cordoning)
+	f.patch("Machine", unmarked)
+	f.after(0)
+	f.requireNoAttempt()
+	assert.False(t, f.node().Spec.Unschedulable)
+}
+
+func TestReconcile_RevertDoesNotForgetSwappedBinary(t *testing.T) {
+	t.Parallel()
+	f := reach(t, autopilot.ApplyingUpdate)
+	plan := f.plan()
+	f.patch("MachineDeployment", inTemplate(`{version: `+oldVersion+`}`))
+	f.after(time.Hour)
+	assert.Equal(t, plan, f.plan())
+	assert.Contains(t, f.node().Annotations[autopilot.SignalAnnotation], "Downloading")
 }
 
 func TestReconcile_DoesNotAbortAfterSwap(t *testing.T) {

@@ -39,6 +39,8 @@ type record struct {
 	// Release is the digest of the desired release.
 	Release string `json:"release,omitempty"`
 	Phase   phase  `json:"phase,omitempty"`
+	// Diverged is true if the update ended with a later release of the MachineDeployment instead of the Machine's own.
+	Diverged bool `json:"diverged,omitempty"`
 	// Stage is the last observed stage, and Since is when it was first observed.
 	Stage autopilot.Stage `json:"stage,omitempty"`
 	Since time.Time       `json:"since,omitzero"`
@@ -60,6 +62,13 @@ func readRecord(machine *clusterv1.Machine) record {
 		return record{Revision: revision}
 	}
 	return stored
+}
+
+// isActive also includes a diverged Machine. If the MachineDeployment returns to that Machine's release, Cluster API
+// considers the Machine up to date and does not request an update.
+func isActive(machine *clusterv1.Machine) bool {
+	progress := readRecord(machine)
+	return isUpdating(machine) || machine.DeletionTimestamp.IsZero() && (progress.Diverged || progress.Phase == finishing)
 }
 
 // isUpdating reports whether Cluster API is waiting for the update of a k0s worker.

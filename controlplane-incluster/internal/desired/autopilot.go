@@ -62,8 +62,11 @@ func checkAutopilot(original, patched corev1.PodSpec) error {
 			readOnly = readOnly && mount.ReadOnly
 		}
 	}
-	if readOnly && bundleMounts == 1 && slices.Contains(k0s.Args, flagStatusSocket) &&
-		slices.Contains(k0s.Env, corev1.EnvVar{Name: envUpdatePeriod, Value: hundredYears}) {
+	// The last flag or variable takes precedence, so there must be no other.
+	sockets := slices.DeleteFunc(slices.Clone(k0s.Args), func(a string) bool { return !strings.Contains(a, "--status-") })
+	periods := slices.DeleteFunc(slices.Clone(k0s.Env), func(v corev1.EnvVar) bool { return v.Name != envUpdatePeriod })
+	if readOnly && bundleMounts == 1 && slices.Equal(sockets, []string{flagStatusSocket}) &&
+		slices.Equal(periods, []corev1.EnvVar{{Name: envUpdatePeriod, Value: hundredYears}}) {
 		return nil
 	}
 	return errors.New("with spec.workerUpdateStrategy InPlace, spec.patches and spec.mounts must not change " +

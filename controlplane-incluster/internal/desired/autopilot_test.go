@@ -15,9 +15,10 @@ import (
 func TestAutopilot_RejectsPatchesThatRemoveConfinement(t *testing.T) {
 	t.Parallel()
 	for fields, rejected := range map[string]bool{
-		"env: [{name: A, value: b}]":                                        false,
-		"securityContext: {readOnlyRootFilesystem: false}":                  true,
-		"args: [--debug]":                                                   true,
+		"env: [{name: A, value: b}]":                                              false,
+		"securityContext: {readOnlyRootFilesystem: false}":                        true,
+		"args: [--status-socket=/run/k0s/hosted-status.sock, --status-socket=/a]": true,
+		"args: [--debug]": true,
 		"env: [{name: K0S_UPDATE_PERIOD, value: 1s}]":                       true,
 		"volumeMounts: [{name: tmp, mountPath: /usr/local/}]":               true,
 		"volumeMounts: [{mountPath: /var/lib/k0s/images, readOnly: false}]": true,

@@ -108,8 +108,8 @@ func (p *plan) autopilotBlocker() string {
 		return "UpdateConfig " + p.Updates.UpdateConfig + " lets k0s select versions on its own; delete it from the " +
 			"workload cluster"
 	case other.Target.Role == autopilot.Workers:
-		return "waiting for the in-place update of worker " + other.Target.Name + ". If that worker no longer exists, " +
-			"run in the workload cluster: kubectl delete plan autopilot"
+		return "waiting for the in-place update of worker " + other.Target.Name + "; see the Updating condition of its " +
+			"Machine. If that worker no longer exists, run in the workload cluster: kubectl delete plan autopilot"
 	case other.Exists:
 		return fmt.Sprintf("another autopilot Plan exists (ID %q, state %q). When it has finished, run in the workload "+
 			"cluster: kubectl delete plan autopilot", other.ID, other.State)

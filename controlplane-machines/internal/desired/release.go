@@ -41,9 +41,7 @@ func InPlaceUnsupported(spec bootstrapv1.K0sConfigSpec) string {
 	if disabled, _ := DisabledComponents(spec); slices.Contains(disabled, "autopilot") {
 		return "spec.k0sConfigSpec.args disables autopilot"
 	}
-	install := spec.InstallSpec
-	install.DownloadOptions.Checksums = make([]bootstrapv1.Checksum, 1)
-	if err := install.CheckInPlace(); err != nil {
+	if err := spec.CheckInPlace(); err != nil {
 		return "spec.k0sConfigSpec." + err.Error()
 	}
 	return ""
