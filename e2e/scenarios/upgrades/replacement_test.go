@@ -64,7 +64,7 @@ func TestMachinesMinorUpgrade(t *testing.T) {
 	cluster.Step(t, "RevertPartialUpgrade", func(t *testing.T, cluster framework.Cluster) {
 		cluster.SetControllerRelease(t, to)
 		lab.Kubectl(t, "wait", "k0scontrolplane", cluster.Name, "--timeout=10m",
-			"--for=jsonpath={.status.versions[1].version}="+to.Version)
+			`--for=jsonpath={.status.versions[?(@.version=="`+to.Version+`")].version}`)
 		assert.Equal(t, from.Version, statusVersion(t, "k0scontrolplane", cluster))
 		cluster.SetControllerRelease(t, from)
 		cluster.WaitForStable(t, 3, rolloutTimeout)
