@@ -239,6 +239,8 @@ linters:
       - {path: '/api/', linters: [gochecknoglobals, gochecknoinits]}
       # shared/apply implements the writes for all other packages.
       - {path: 'shared/apply/', linters: [forbidigo], text: shared/apply}
+      # The router forwards the writes of shared/apply.
+      - {path: 'remote/router\.go', linters: [forbidigo], text: shared/apply}
       # main creates the root context.
       - {path: 'main\.go', linters: [forbidigo], text: context}
       # The lab runs programs, prints and waits in real time; it is an API client, not a reconciler.

@@ -44,6 +44,11 @@ func New(c client.Client, fieldOwner string) *Applier {
 	return &Applier{client: c, fieldOwner: fieldOwner, upToDate: lru.New(cacheSize), lastWrites: lru.New(cacheSize)}
 }
 
+// WithClient returns a copy of the Applier that writes through c, with suffix appended to its field owner.
+func (a *Applier) WithClient(c client.Client, suffix string) *Applier {
+	return &Applier{client: c, fieldOwner: a.fieldOwner + suffix, upToDate: a.upToDate, lastWrites: a.lastWrites}
+}
+
 // Apply creates or updates the objects in order, with owner as their controller unless owner is nil. It skips nil
 // objects and adds no labels. On success, each object contains its live state, including server defaults, even if no
 // write was necessary. If an unrelated object has the same name, Apply leaves it unchanged and returns the error of

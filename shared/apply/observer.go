@@ -51,7 +51,8 @@ type lastWrite struct {
 
 // swapLastWrite stores the most recent write to object and returns the previous one, or the zero value.
 func (a *Applier) swapLastWrite(object client.Object, write lastWrite) lastWrite {
-	if object.GetUID() == "" {
+	const maxEntrySize = 256 // The values may come from an untrusted API server.
+	if object.GetUID() == "" || len(object.GetUID())+len(write.hash)+len(write.resourceVersion) > maxEntrySize {
 		return lastWrite{}
 	}
 	entry, _ := a.lastWrites.Get(object.GetUID())

@@ -24,7 +24,7 @@ const (
 	// it survives moves and restores.
 	IdentityAnnotation = "k0smotron.io/identity"
 	// ClusterUIDAnnotation on an initialized K0sControlPlane identifies its Cluster and, after a slash, the UID of the
-	// workload cluster's kube-system namespace.
+	// workload cluster's kube-system namespace. On the owner ConfigMap in a remote host, it is the UID of the Cluster.
 	ClusterUIDAnnotation = "k0smotron.io/cluster-uid"
 	// KeysAnnotation on a K0sControlPlane lists the fingerprints of the CA and ServiceAccount keys, as space-separated
 	// "<purpose>=<fingerprint>" pairs.
@@ -72,6 +72,10 @@ const (
 	RestoresAnnotation = "k0smotron.io/restores"
 	// VolumeStateAnnotation on an etcd PVC records the state of its data as "<state>" or "<state>:<snapshot>".
 	VolumeStateAnnotation = "k0smotron.io/volume-state"
+	// AdoptHostAnnotation on a hosted control plane makes its Cluster the owner of the objects on the remote host.
+	AdoptHostAnnotation = "k0smotron.io/adopt-host"
+	// AbandonHostAnnotation completes a deletion without cleaning up an unreachable remote host.
+	AbandonHostAnnotation = "k0smotron.io/abandon-host"
 	// MovedAwayAnnotation on an etcd PVC is the UID of the control plane that uploaded its data for a move.
 	MovedAwayAnnotation = "k0smotron.io/moved-away"
 	// DataFinalizer protects the PVCs, key pairs and identity of a hosted cluster from accidental deletion.

@@ -38,6 +38,8 @@ const (
 	EtcdVolumesMissing = BaseURL + "disaster-recovery/#etcd-volumes-missing"
 	// ReplacingControlPlane explains how a new control plane object takes over a cluster.
 	ReplacingControlPlane = BaseURL + "hosted/deletion/#replacing-the-control-plane-object"
+	// RemoteHost explains why a remote host cluster cannot be used.
+	RemoteHost = BaseURL + "hosted/remote-host/#troubleshooting"
 	// MovedAway explains how to handle a control plane that was recreated at the source of a move.
 	MovedAway = BaseURL + "hosted/move/#control-plane-recreated-in-the-source"
 	// HostedMove explains how to prepare a clusterctl move.

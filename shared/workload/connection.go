@@ -72,13 +72,8 @@ func (c *connection) createClients() error {
 	if c.live, err = d.Client(); err != nil {
 		return err
 	}
-	longRunning := *d.http
-	longRunning.Timeout = informerTimeout
-	c.informers, err = cache.New(d.config, cache.Options{
-		Scheme: d.scheme, Mapper: c.live.RESTMapper(), HTTPClient: &longRunning, NewInformer: c.newInformer,
-	})
-	if err != nil {
-		return fmt.Errorf("creating informers: %w", err)
+	if c.informers, err = d.Informers(cache.Options{Mapper: c.live.RESTMapper()}, c.stop, nil); err != nil {
+		return err
 	}
 	c.cached, err = client.New(d.config, client.Options{
 		Scheme: d.scheme, Mapper: c.live.RESTMapper(), HTTPClient: d.http,

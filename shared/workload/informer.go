@@ -15,6 +15,7 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"k8s.io/apimachinery/pkg/watch"
 	toolscache "k8s.io/client-go/tools/cache"
+	"sigs.k8s.io/controller-runtime/pkg/cache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/shared/limits"
@@ -29,26 +30,41 @@ const (
 	pageSize = 100
 )
 
-// newInformer returns an informer that stops the connection when its objects exceed maxInformerSize. Dropping objects
-// instead would make controllers act on an incomplete list.
-func (c *connection) newInformer(
-	source toolscache.ListerWatcher, kind runtime.Object, resync time.Duration, indexers toolscache.Indexers,
-) toolscache.SharedIndexInformer {
-	limited := &limitedSource{
-		source: toolscache.ToListerWatcherWithContext(source), stop: c.stop, sizes: map[client.ObjectKey]int{},
+// Informers returns a cache that is not started yet. It calls stop when the objects of one kind exceed 32 MiB, because
+// dropping objects would make controllers act on an incomplete list. account is optional. It receives every change of
+// the estimated size in bytes, and its error is also passed to stop.
+func (d *Direct) Informers(
+	options cache.Options, stop context.CancelCauseFunc, account func(bytes int) error,
+) (cache.Cache, error) {
+	longRunning := *d.http
+	longRunning.Timeout = informerTimeout
+	options.Scheme, options.HTTPClient = d.scheme, &longRunning
+	options.NewInformer = func(
+		source toolscache.ListerWatcher, kind runtime.Object, resync time.Duration, indexers toolscache.Indexers,
+	) toolscache.SharedIndexInformer {
+		limited := &limitedSource{
+			source: toolscache.ToListerWatcherWithContext(source), stop: stop, account: account, sizes: map[client.ObjectKey]int{},
+		}
+		return toolscache.NewSharedIndexInformer(
+			&toolscache.ListWatch{ListWithContextFunc: limited.list, WatchFuncWithContext: limited.watch}, kind, resync, indexers)
 	}
-	return toolscache.NewSharedIndexInformer(
-		&toolscache.ListWatch{ListWithContextFunc: limited.list, WatchFuncWithContext: limited.watch}, kind, resync, indexers)
+	informers, err := cache.New(d.config, options)
+	if err != nil {
+		return nil, fmt.Errorf("creating informers: %w", err)
+	}
+	return informers, nil
 }
 
 // limitedSource tracks the size of the objects that an informer receives.
 type limitedSource struct {
-	source toolscache.ListerWatcherWithContext
-	stop   context.CancelCauseFunc
+	source  toolscache.ListerWatcherWithContext
+	stop    context.CancelCauseFunc
+	account func(bytes int) error
 
 	mutex sync.Mutex
 	sizes map[client.ObjectKey]int
-	total int
+	// accounted is the value of total that was last passed to account.
+	total, accounted int
 }
 
 func (s *limitedSource) list(ctx context.Context, options metav1.ListOptions) (runtime.Object, error) {
@@ -128,8 +144,13 @@ func (s *limitedSource) record(event watch.Event) error {
 		s.sizes[key] = objectOverhead + limits.JSONSize(encoded)
 		s.total += s.sizes[key]
 	}
+	if s.account != nil {
+		err, s.accounted = s.account(s.total-s.accounted), s.total
+	}
 	if s.total > maxInformerSize {
 		err = fmt.Errorf("%w: cached %T objects need more than %d MiB", limits.ErrTooLarge, object, maxInformerSize>>20)
+	}
+	if err != nil {
 		s.stop(err)
 	}
 	return err

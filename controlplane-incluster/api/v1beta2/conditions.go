@@ -80,6 +80,10 @@ const (
 	CopiedReason = "Copied"
 	// IncompatibleSpecReason means that a recreated control plane changes an immutable setting of the existing cluster.
 	IncompatibleSpecReason = "IncompatibleSpec"
+	// HostUnreachableReason means that the manager has no connection to the cluster in spec.remoteHostCluster.
+	HostUnreachableReason = "HostUnreachable"
+	// HostMismatchReason means that the remote host has no objects of this Cluster, or that they have another owner.
+	HostMismatchReason = "HostMismatch"
 	// MovedAwayReason means that the existing data was moved to another management cluster and is not started here.
 	MovedAwayReason = "MovedAway"
 	// NearlyFullReason means that etcd is healthy but its database is close to the quota.

@@ -59,6 +59,7 @@ const (
 // +kubebuilder:validation:XValidation:rule=`(has(self.service) && has(self.service.type) ? self.service.type : "") != 'LoadBalancer' || (has(oldSelf.service) && has(oldSelf.service.type) ? oldSelf.service.type : "") != 'LoadBalancer' || (has(self.service) && has(self.service.loadBalancerClass) ? self.service.loadBalancerClass : "") == (has(oldSelf.service) && has(oldSelf.service.loadBalancerClass) ? oldSelf.service.loadBalancerClass : "")`,message="service.loadBalancerClass is immutable because Kubernetes does not allow changing it on a Service; create a new Cluster",fieldPath=".service"
 // +kubebuilder:validation:XValidation:rule="!has(self.backup) || !has(self.storage) || !has(self.storage.type) || self.storage.type == 'etcd'",message="backup requires storage.type etcd; back up an external datastore with its own tools",fieldPath=".backup"
 // +kubebuilder:validation:XValidation:rule="!has(self.persistence) || !has(self.storage) || !has(self.storage.kine) || !has(self.storage.kine.dataSourceURL) || !self.storage.kine.dataSourceURL.matches('^(sqlite|file:)')",message="persistence cannot store the SQLite database in storage.kine.dataSourceURL because k0s pods have no persistent volume; remove storage.type and storage.kine to use etcd, or use an external database",fieldPath=".persistence"
+// +kubebuilder:validation:XValidation:rule="has(self.remoteHostCluster) == has(oldSelf.remoteHostCluster)",message="remoteHostCluster cannot be added or removed, because the data would stay behind; restore a snapshot into a new Cluster instead",fieldPath=".remoteHostCluster"
 type ControlPlaneSettings struct {
 	// image is the k0s image repository, optionally with a tag. Without a tag, the tag is derived from version. A tag must
 	// be a k0s build of the same Kubernetes version, for example v1.36.3-k0s.2. Defaults to ghcr.io/k0sproject/k0s.
@@ -94,6 +95,10 @@ type ControlPlaneSettings struct {
 	// and port. The gateway must pass TLS through. It cannot be added or removed after initialization.
 	// +optional
 	Ingress IngressSpec `json:"ingress,omitempty,omitzero"`
+
+	// remoteHostCluster runs the pods in another cluster, in a namespace with the same name. It cannot be added or removed.
+	// +optional
+	RemoteHostCluster RemoteHostClusterSpec `json:"remoteHostCluster,omitempty,omitzero"`
 
 	// isolation separates the control plane from the rest of the management cluster. By default, NetworkPolicies restrict
 	// ingress to the ports of the Service, and egress is not restricted.

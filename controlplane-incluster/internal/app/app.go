@@ -21,6 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/events"
@@ -105,9 +106,8 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		return err
 	}
 	realClock := clock.RealClock{}
-	prober := controller.NewProber(workload.DirectOptions{
-		Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(providerName),
-	}, providerName)
+	direct := workload.DirectOptions{Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(providerName)}
+	prober := controller.NewProber(direct, providerName)
 	prober.Events = events.NewRecorder(mgr.GetClient(), providerName)
 	pods, err := corev1client.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
 	if err != nil {
@@ -133,6 +133,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Events:      events.NewRecorder(mgr.GetClient(), providerName),
 		SyncPeriod:  o.Manager.SyncPeriod,
 	}
+	reconciler.Management, reconciler.Hosts = mgr.GetClient(), remote.NewPool(direct, controller.WatchedOnHost())
 	reconciler.MetricsClientsFile, reconciler.RecordQuorum = o.MetricsClientsFile, prober.RecordQuorum
 	admission := webhook.ControlPlane{Namespace: os.Getenv(envPodNamespace), AllowUnsafePatches: o.AllowUnsafePatches, Preview: reconciler.Preview}
 	if err := admission.SetupWithManager(mgr); err != nil {

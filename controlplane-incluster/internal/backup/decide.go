@@ -151,6 +151,8 @@ func blocker(s *state.State) string {
 		return "the control plane has no spec.backup"
 	case len(s.Cluster.PauseCauses) > 0:
 		return "reconciliation is paused"
+	case s.HostStatus() != state.HostReady:
+		return "the host cluster is unavailable"
 	case !s.Initialized():
 		return "the control plane is not initialized"
 	case s.ScaledToZero() || s.IsMoveTarget():

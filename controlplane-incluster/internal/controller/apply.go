@@ -72,6 +72,7 @@ func (r *Reconciler) apply(
 		switch err := e.executeStep(ctx, step); {
 		case err == nil:
 		case step.Condition == plan.Required || errors.Is(err, apply.ErrExists):
+			p.Failed[plan.Required] = err
 			return err
 		case step.Independent:
 			p.Failed[step.Condition] = err
@@ -150,6 +151,8 @@ func (e *executor) executeAction(ctx context.Context) error {
 		return e.orphanChildren(ctx)
 	case plan.SetClusterOwner:
 		return e.setClusterOwner(ctx, action)
+	case plan.OnHost:
+		return e.executeOnHost(ctx, action.Action)
 	case plan.StopProbing:
 		e.Workloads.Forget(client.ObjectKeyFromObject(e.controlPlane))
 	case plan.ReconcileAgain:
@@ -167,11 +170,19 @@ func (e *executor) writable(object client.Object) client.Object {
 	return e.copies[object]
 }
 
+// prepareOwners returns the controller of a child object. In the management cluster, it adds the Cluster as a second owner.
+func (e *executor) prepareOwners(child client.Object) client.Object {
+	if e.host.has(child) {
+		return e.state.Host.Owner
+	}
+	child.SetOwnerReferences(clusterOwner(e.state.Cluster))
+	return e.controlPlane
+}
+
 func (e *executor) applyObject(ctx context.Context, action plan.Apply) error {
 	var owner client.Object
 	if !action.Unowned {
-		owner = e.controlPlane
-		action.Object.SetOwnerReferences(clusterOwner(e.state.Cluster))
+		owner = e.prepareOwners(action.Object)
 	}
 	err := e.checkChildKind(action.Object)
 	switch {
@@ -194,8 +205,7 @@ func (e *executor) create(ctx context.Context, action plan.Create) error {
 	}
 	var owner client.Object
 	if !action.Unowned {
-		owner = e.controlPlane
-		action.Object.SetOwnerReferences(clusterOwner(e.state.Cluster))
+		owner = e.prepareOwners(action.Object)
 	}
 	if err := e.writer.Create(ctx, owner, action.Object); !action.MayExist || !errors.Is(err, apply.ErrExists) {
 		return err
@@ -242,7 +252,7 @@ func (e *executor) changeMember(ctx context.Context, change plan.MemberChange) e
 	if err != nil {
 		return fmt.Errorf("parsing the etcd CA: %w", err)
 	}
-	err = e.Members.Change(ctx, etcdAccess(e.state, ca), e.state.Probe.Etcd.Members, change)
+	err = e.Members.Change(ctx, e.etcdAccess(e.state, ca), e.state.Probe.Etcd.Members, change)
 	e.Workloads.ProbeNow(client.ObjectKeyFromObject(e.controlPlane))
 	if e.changed = err == nil; !e.changed && !errors.Is(err, errEtcdNotReady) {
 		e.plan.EtcdStep.Message += "; " + conditions.Stable(err.Error())

@@ -25,6 +25,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -56,6 +57,9 @@ func (r BackupReconciler) SetupWithManager(mgr ctrl.Manager, options ctrlcontrol
 		&controlplanev1.K0smotronRestore{}, &corev1.Secret{}, &corev1.Pod{},
 	} {
 		b.Watches(kind, handler.EnqueueRequestsFromMapFunc(forBackups))
+	}
+	if hosts := r.base.Hosts; hosts != nil {
+		b.WatchesRawSource(hosts.Source(func(_, cluster client.ObjectKey) client.ObjectKey { return cluster }))
 	}
 	if err := b.Complete(reconciliation.RequeueOnConflict(r)); err != nil {
 		return fmt.Errorf("building controller %s: %w", BackupKind, err)
@@ -101,7 +105,21 @@ func (r BackupReconciler) Reconcile(ctx context.Context, request ctrl.Request) (
 	run := &backupReconcile{Reconciler: r.base, state: &state.Backups{
 		Now: r.base.Clock.Now(), Names: desired.Names{Namespace: request.Namespace, Cluster: request.Name},
 	}}
-	if relevant, err := run.observeBackups(ctx); err != nil || !relevant {
+	controlPlane, err := run.findControlPlane(ctx)
+	if err != nil || !contract.IsWatched(controlPlane, r.base.WatchFilter) {
+		return ctrl.Result{}, err
+	}
+	return r.base.limitWorkers(controlPlane, func() (ctrl.Result, error) { return reconcileBackups(ctx, run, controlPlane) })
+}
+
+func reconcileBackups(
+	ctx context.Context, run *backupReconcile, controlPlane *controlplanev1.K0smotronControlPlane,
+) (ctrl.Result, error) {
+	relevant, err := run.observeBackups(ctx, controlPlane)
+	if errors.Is(err, remote.ErrConnecting) {
+		return ctrl.Result{RequeueAfter: hostRetryInterval}, nil
+	}
+	if err != nil || !relevant {
 		return ctrl.Result{}, err
 	}
 	decision, err := backup.Decide(run.state)
@@ -137,6 +155,9 @@ func (r *backupReconcile) writer(cause string) *apply.Applier {
 
 // create makes the Cluster the owner, so that the object is moved and deleted with it.
 func (r *backupReconcile) create(ctx context.Context, object client.Object, cause string) error {
+	if r.host.has(object) {
+		return r.writer(cause).Create(ctx, r.state.Hosted.Host.Owner, object)
+	}
 	object.SetOwnerReferences(clusterOwner(&state.Cluster{Name: r.cluster.Name, UID: r.cluster.UID}))
 	return r.writer(cause).Create(ctx, nil, object)
 }

@@ -17,17 +17,16 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // observeBackups fills in the snapshot. It returns false if this manager has nothing to do for the Cluster.
-func (r *backupReconcile) observeBackups(ctx context.Context) (relevant bool, err error) {
+func (r *backupReconcile) observeBackups(
+	ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
+) (relevant bool, err error) {
 	b := r.state
-	controlPlane, err := r.findControlPlane(ctx)
-	if err != nil || !contract.IsWatched(controlPlane, r.WatchFilter) {
-		return false, err
-	}
 	if err := r.readObjects(ctx); err != nil {
 		return false, err
 	}
@@ -93,10 +92,14 @@ func (r *backupReconcile) readObjects(ctx context.Context) (err error) {
 
 func (r *backupReconcile) readHosted(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) error {
 	s := &state.State{
-		Now: r.state.Now, Provider: r.Provider, ControlPlane: controlPlane, Cluster: &state.Cluster{Name: r.cluster.Name},
+		Now: r.state.Now, Provider: r.Provider, ControlPlane: controlPlane,
+		Cluster: &state.Cluster{Name: r.cluster.Name, UID: r.cluster.UID},
+	}
+	if err := r.selectHost(ctx, s); err != nil || r.state.Inactive != "" {
+		return err
 	}
 	for _, read := range []func(context.Context, *state.State) error{
-		r.readCopy, r.readIdentity, r.readEtcd, r.readK0s, r.readLocation, r.readRun,
+		r.readIdentity, r.readEtcd, r.readK0s, r.readLocation, r.readRun,
 	} {
 		if err := read(ctx, s); err != nil {
 			return err
@@ -110,10 +113,26 @@ func (r *backupReconcile) readHosted(ctx context.Context, controlPlane *controlp
 	return nil
 }
 
+// selectHost switches to the connection that the control plane's reconciler maintains.
+func (r *backupReconcile) selectHost(ctx context.Context, s *state.State) (err error) {
+	if err := r.readCopy(ctx, s); err != nil {
+		return err
+	}
+	r.Reconciler, err = r.readHost(ctx, s, func([]byte) (*remote.Host, error) {
+		return r.Hosts.Get(client.ObjectKeyFromObject(s.ControlPlane))
+	})
+	if s.HostStatus() != state.HostReady {
+		r.state.Inactive = "the host cluster is unavailable"
+	}
+	return err
+}
+
 func (r *backupReconcile) readLocation(ctx context.Context, s *state.State) (err error) {
 	switch location := s.ControlPlane.Spec.Backup; {
 	case location.ClaimName != "":
 		r.state.Claim, err = find[corev1.PersistentVolumeClaim](ctx, named(s, location.ClaimName), r.Live)
+	case location.Bucket.SecretName != "" && r.host != nil: // Jobs use the copy.
+		r.state.Credentials, err = find[corev1.Secret](ctx, named(s, location.Bucket.SecretName), r.host.Live)
 	case location.Bucket.SecretName != "":
 		r.state.Credentials, err = find[corev1.Secret](ctx, named(s, location.Bucket.SecretName), r.Live)
 	}

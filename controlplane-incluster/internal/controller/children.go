@@ -37,7 +37,8 @@ import (
 //     owner reference, drift correction and Events.
 //  3. If the object is optional or a decision needs its status, read it into state.State in observe.go. Call
 //     Plan.Delete when it is no longer desired.
-//  4. If its kind is new, add the kind to childKinds and an RBAC marker below, and run make manifests.
+//  4. If its kind is new, add the kind to childKinds and an RBAC marker below, and run make manifests. Also add it
+//     to config/remote-host/role.yaml.
 //
 // +kubebuilder:rbac:groups="",resources=secrets;persistentvolumeclaims,verbs=get;list;watch;create;patch;delete
 // +kubebuilder:rbac:groups="",resources=services,verbs=get;list;watch;create;patch;delete
@@ -66,13 +67,15 @@ type childKind struct {
 	tracking tracking
 	// cacheByRole restricts the cache to objects with the role label.
 	cacheByRole bool
+	// management keeps the objects in the management cluster if the pods run on a remote host.
+	management bool
 }
 
 // childKinds is the inventory of child objects. It drives the cache, the watches and the handover to a successor, and
 // the controller creates no other kinds.
 func childKinds() []childKind {
 	return []childKind{
-		{object: &corev1.Secret{}, list: &corev1.SecretList{}, tracking: byOwner},
+		{object: &corev1.Secret{}, list: &corev1.SecretList{}, tracking: byOwner, management: true},
 		{object: &corev1.Service{}, list: &corev1.ServiceList{}, tracking: byOwner},
 		{object: &appsv1.Deployment{}, list: &appsv1.DeploymentList{}, tracking: byOwner},
 		{object: &appsv1.StatefulSet{}, list: &appsv1.StatefulSetList{}, tracking: byOwner},
@@ -80,7 +83,7 @@ func childKinds() []childKind {
 		{object: &networkingv1.NetworkPolicy{}, list: &networkingv1.NetworkPolicyList{}, tracking: byOwner},
 		{object: &networkingv1.Ingress{}, list: &networkingv1.IngressList{}, tracking: byOwner},
 		{object: desired.NewTLSRoute(), tracking: untracked},
-		{object: &coordinationv1.Lease{}, tracking: untracked},
+		{object: &coordinationv1.Lease{}, tracking: untracked, management: true},
 		{object: &batchv1.Job{}, tracking: untracked},
 		{object: &corev1.PersistentVolumeClaim{}, tracking: byClusterLabel, cacheByRole: true},
 		{object: &corev1.Pod{}, tracking: byClusterLabel, cacheByRole: true},
@@ -164,5 +167,6 @@ func findChild[T any, P interface {
 func isChild(s *state.State, object client.Object) bool {
 	owner, marks := metav1.GetControllerOfNoCopy(object), object.GetLabels()
 	labeled := marks[clusterv1.ClusterNameLabel] == s.Cluster.Name && marks[contract.RoleLabel] != ""
-	return metav1.IsControlledBy(object, s.ControlPlane) || labeled && (owner == nil || owner.Kind == kindName)
+	return metav1.IsControlledBy(object, s.ControlPlane) ||
+		labeled && (owner == nil || owner.Kind == kindName || s.Host != nil && s.Names().IsHostOwner(*owner))
 }

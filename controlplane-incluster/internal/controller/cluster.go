@@ -118,9 +118,12 @@ func clusterOwner(cluster *state.Cluster) []metav1.OwnerReference {
 }
 
 func (e *executor) setClusterOwner(ctx context.Context, action plan.SetClusterOwner) error {
-	cluster := &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{
+	var cluster client.Object = &clusterv1.Cluster{ObjectMeta: metav1.ObjectMeta{
 		Namespace: e.controlPlane.Namespace, Name: e.state.Cluster.Name, UID: e.state.Cluster.UID,
 	}}
+	if e.host.has(action.Object) {
+		cluster = e.state.Host.Owner
+	}
 	if action.Owned {
 		return e.writer.AddOwner(ctx, cluster, e.writable(action.Object))
 	}

@@ -4,6 +4,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -29,18 +30,26 @@ import (
 const finalizerPollInterval = 5 * time.Second
 
 // FinalizerReconciler removes [contract.DataFinalizer] from deleted Secrets and claims once their Cluster is gone. It
-// completes the deletion of a Cluster or namespace that has no control plane object. It never deletes an object, because
+// completes the deletion of a Cluster or namespace that has no control plane object. It acts only on deleted objects, because
 // a missing Cluster may not have been restored yet.
 type FinalizerReconciler struct{ base *Reconciler }
 
 // Finalizers returns the finalizer reconciler, which shares the clients of r.
 func (r *Reconciler) Finalizers() FinalizerReconciler { return FinalizerReconciler{base: r} }
 
-// SetupWithManager registers the controller and its watches.
+// SetupWithManager registers two controllers, so that unreachable remote hosts do not delay other deletions.
 func (r FinalizerReconciler) SetupWithManager(mgr ctrl.Manager) error {
-	b := ctrl.NewControllerManagedBy(mgr).Named("datafinalizer").
+	return errors.Join(r.register(mgr, "datafinalizer", mayBeProtected), r.register(mgr, "hostcleanup", isHostAccess))
+}
+
+func isHostAccess(object client.Object) bool {
+	return object.GetLabels()[contract.RoleLabel] == string(desired.RoleHost)
+}
+
+func (r FinalizerReconciler) register(mgr ctrl.Manager, name string, selects func(client.Object) bool) error {
+	b := ctrl.NewControllerManagedBy(mgr).Named(name).
 		WithEventFilter(predicate.ResourceVersionChangedPredicate{}).
-		WithEventFilter(predicate.NewPredicateFuncs(mayBeProtected))
+		WithEventFilter(predicate.NewPredicateFuncs(selects))
 	for _, kind := range protectedKinds() {
 		b.Watches(kind, &handler.EnqueueRequestForObject{})
 	}
@@ -96,6 +105,11 @@ func (r FinalizerReconciler) releaseWithoutCluster(ctx context.Context, object c
 		cluster, err := find[clusterv1.Cluster](ctx, key, reader)
 		if err != nil || cluster != nil && !ownedByEarlier(cluster, object) {
 			return err
+		}
+	}
+	if access, ok := object.(*corev1.Secret); ok && isHostAccess(access) {
+		if err := r.base.cleanUpHost(ctx, access); err != nil {
+			return fmt.Errorf("cleaning up the host cluster: %w", err)
 		}
 	}
 	if err := r.base.Applier.RemoveFinalizer(ctx, object, contract.DataFinalizer); err != nil {

@@ -44,10 +44,13 @@ type EtcdAccess struct {
 	// Addresses maps the host:port in each member's certificate to the pod's IP address and port.
 	Addresses map[string]string
 	CA        pki.CA
+	// Dial is nil if the pods are directly reachable.
+	Dial Dialer
 }
 
-func etcdAccess(s *state.State, ca pki.CA) EtcdAccess {
-	access, port := EtcdAccess{Addresses: map[string]string{}, CA: ca}, strconv.Itoa(etcd.ClientPort)
+func (r *Reconciler) etcdAccess(s *state.State, ca pki.CA) EtcdAccess {
+	access := EtcdAccess{Addresses: map[string]string{}, CA: ca, Dial: r.host.etcdDialer(s)}
+	port := strconv.Itoa(etcd.ClientPort)
 	for _, pod := range s.Etcd.Pods {
 		if state.PodReady(&pod) {
 			host := net.JoinHostPort(s.Names().EtcdMemberHost(pod.Name), port)
@@ -152,9 +155,12 @@ func (c EtcdClient) connect(access EtcdAccess) (*clientv3.Client, error) {
 	for _, host := range slices.Sorted(maps.Keys(access.Addresses)) {
 		endpoints = append(endpoints, "https://"+host)
 	}
+	if access.Dial == nil {
+		access.Dial = (&net.Dialer{}).DialContext
+	}
 	// Dial the pod's IP address, because DNS records for a new pod appear with a delay.
 	dial := grpc.WithContextDialer(func(ctx context.Context, host string) (net.Conn, error) {
-		return (&net.Dialer{}).DialContext(ctx, "tcp", access.Addresses[host])
+		return access.Dial(ctx, "tcp", access.Addresses[host])
 	})
 	pair, err := c.Issuer.Issue(access.CA, pki.EtcdClient())
 	if err != nil {

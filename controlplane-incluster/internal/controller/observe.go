@@ -5,6 +5,7 @@ package controller
 import (
 	"cmp"
 	"context"
+	"errors"
 	"fmt"
 	"net"
 	"reflect"
@@ -24,6 +25,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -33,30 +35,45 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// observe reads the snapshot for one reconcile. It stops early if the control plane must not be reconciled.
+// observe reads the snapshot for one reconcile, and returns it with the Reconciler that writes the child objects. It stops
+// early if the control plane must not be reconciled.
 func (r *Reconciler) observe(
 	ctx context.Context,
 	controlPlane *controlplanev1.K0smotronControlPlane,
-) (*state.State, error) {
+) (*state.State, *Reconciler, error) {
 	s := &state.State{Now: r.Clock.Now(), Provider: r.Provider, ControlPlane: controlPlane}
 	capi := &clusterAdapter{cached: r.Client, live: r.Live}
 	err := r.readOwner(ctx, s, capi)
 	if err != nil || s.Cluster == nil || len(s.Cluster.PauseCauses) > 0 || s.Cluster.Successor != "" && !s.Deleting() {
-		return s, err
+		return s, r, err
 	}
-	if err := r.readChildren(ctx, s, capi); err != nil {
-		return nil, err
+	key := client.ObjectKeyFromObject(controlPlane)
+	scoped, err := r.readHost(ctx, s, func(kubeconfig []byte) (*remote.Host, error) {
+		r.Hosts.Use(ctx, key, s.Cluster.Name, kubeconfig)
+		return r.Hosts.Get(key)
+	})
+	if err != nil {
+		return nil, nil, err
 	}
-	r.readIngress(ctx, s)
+	if s.Host != nil && s.Host.Kubeconfig == nil {
+		r.Hosts.Forget(key)
+	}
+	if s.HostStatus() != state.HostReady {
+		return s, scoped, errors.Join(capi.readWorkers(ctx, s), r.readIdentity(ctx, s), r.readCertificates(ctx, s))
+	}
+	if err := scoped.readChildren(ctx, s, capi); err != nil {
+		return nil, nil, err
+	}
+	scoped.readIngress(ctx, s)
 	if detectCopiedChildren(s); s.CopyOf != "" {
-		return s, nil
+		return s, scoped, nil
 	}
 	// Failures of the remaining reads must not block the reconcile.
 	capi.readInfrastructure(ctx, s)
-	r.diagnoseStuckPods(ctx, s)
+	scoped.diagnoseStuckPods(ctx, s)
 	r.readRestartTime(s)
-	r.readProbe(ctx, s)
-	return s, nil
+	scoped.readProbe(ctx, s)
+	return s, scoped, nil
 }
 
 // readOwner reads the Cluster, and the objects that are needed even if the control plane is not reconciled.
@@ -79,7 +96,7 @@ func (r *Reconciler) readChildren(ctx context.Context, s *state.State, capi *clu
 		capi.readWorkers, r.readIdentity, r.readCertificates, r.readService, r.readDatastore, r.readK0s,
 		r.readSettings, r.readNetworkPolicies,
 		r.readMonitoring,
-		r.readDatabaseOwner, r.readAllVolumes,
+		r.readDatabaseOwner, r.readAllVolumes, r.readHostCopies,
 	} {
 		if err := read(ctx, s); err != nil {
 			return err
@@ -191,7 +208,8 @@ func (r *Reconciler) readRevision(ctx context.Context, s *state.State) error {
 	var secret *corev1.Secret
 	if deployment := s.K0s.Deployment; deployment != nil {
 		name := desired.RevisionName(deployment.Spec.Template.Spec)
-		secret, err = find[corev1.Secret](ctx, named(s, name), r.Client, r.Live)
+		// The Deployment must not be able to select the revision of another cluster, with that cluster's keys.
+		secret, err = findChild[corev1.Secret](ctx, s, name, r.Client, r.Live)
 	} else if len(revisions.Items) > 0 {
 		secret = new(slices.MaxFunc(revisions.Items, func(a, b corev1.Secret) int {
 			return a.CreationTimestamp.Compare(b.CreationTimestamp.Time)
@@ -206,6 +224,7 @@ func (r *Reconciler) readRevision(ctx context.Context, s *state.State) error {
 // readProbe copies the latest probe result. It only contacts the workload cluster while a ClusterConfig is pending.
 func (r *Reconciler) readProbe(ctx context.Context, s *state.State) {
 	target := probeTarget(s)
+	target.DialEtcd = r.host.etcdDialer(s)
 	if len(target.Kubeconfig) > 0 {
 		s.Probe = r.Workloads.Latest(target)
 	} else if len(target.Etcd) > 0 || s.Initialized() {

@@ -181,7 +181,7 @@ func (r *Reconciler) readRecord(ctx context.Context, s *state.State) {
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	if s.Backup.Record, s.Backup.RecordErr = r.Members.Record(ctx, etcdAccess(s, ca)); s.Backup.RecordErr != nil {
+	if s.Backup.Record, s.Backup.RecordErr = r.Members.Record(ctx, r.etcdAccess(s, ca)); s.Backup.RecordErr != nil {
 		poll(s, etcdPollInterval)
 	}
 }

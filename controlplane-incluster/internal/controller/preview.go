@@ -3,11 +3,13 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 )
 
@@ -22,7 +24,18 @@ func (r *Reconciler) Preview(ctx context.Context, _, after *controlplanev1.K0smo
 	case s.Cluster == nil || s.Cluster.Successor != "" || s.CopyOf != "" || s.Deleting():
 		return nil, errors.New("the control plane does not manage a cluster; see its Available condition")
 	}
-	if err := r.readChildren(ctx, s, capi); err != nil {
+	var host *remote.Host
+	scoped, err := r.readHost(ctx, s, func(kubeconfig []byte) (_ *remote.Host, err error) {
+		host, err = r.Hosts.Connect(kubeconfig)
+		return host, err
+	})
+	if host != nil {
+		defer host.Close()
+	}
+	if err != nil || s.HostStatus() != state.HostReady {
+		return nil, cmp.Or(err, errHostUnavailable)
+	}
+	if err := scoped.readChildren(ctx, s, capi); err != nil {
 		return nil, err
 	}
 	if !s.Initialized() {

@@ -8,7 +8,6 @@ import (
 	"crypto/x509"
 	"errors"
 	"fmt"
-	"net/http"
 	"reflect"
 	"slices"
 	"strings"
@@ -74,6 +73,8 @@ type ProbeTarget struct {
 	Routes []string
 	// Etcd contains the host:port of the maintenance sidecar of each etcd pod.
 	Etcd []string
+	// DialEtcd is nil if the etcd pods are directly reachable.
+	DialEtcd Dialer
 	// Health selects the components to check.
 	Health health.Target
 }
@@ -103,7 +104,6 @@ type Prober struct {
 	Events *events.Recorder
 
 	options    workload.DirectOptions
-	pods       *http.Client
 	fieldOwner string
 	probeQueue workqueue.TypedDelayingInterface[client.ObjectKey]
 
@@ -141,10 +141,6 @@ func NewProber(options workload.DirectOptions, fieldOwner string) *Prober {
 	options.Mapper = kinds
 	return &Prober{
 		options: options, fieldOwner: fieldOwner, clusters: map[client.ObjectKey]*probedCluster{},
-		pods: &http.Client{
-			Transport:     &http.Transport{DisableKeepAlives: true, MaxResponseHeaderBytes: maxEtcdResponse},
-			CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
-		},
 		probeQueue: workqueue.NewTypedDelayingQueue[client.ObjectKey](),
 	}
 }
@@ -224,7 +220,7 @@ func (p *Prober) probe(ctx context.Context, key client.ObjectKey) time.Duration 
 
 	result := p.probeAPIServer(ctx, target, &monitor, &probed.policy)
 	result.Route = probeRoutes(ctx, target, result)
-	result.Etcd = probed.etcd.run(ctx, p.pods, target.Etcd)
+	result.Etcd = probed.etcd.run(ctx, podClient(target.DialEtcd), target.Etcd)
 
 	p.mutex.Lock()
 	defer p.mutex.Unlock()

@@ -18,6 +18,8 @@ const (
 	etcdProbeTimeout = 2 * time.Second
 	// etcdProbesToSkip is the number of probes that are skipped after no member has responded.
 	etcdProbesToSkip = 3
+	// maxProbedMembers limits the duration of a probe if many pods have the labels of etcd.
+	maxProbedMembers = 5
 )
 
 // etcdProbe reads the status of one etcd from its maintenance sidecars, which work independently of the manager.
@@ -37,6 +39,8 @@ func (p *etcdProbe) run(ctx context.Context, client *http.Client, addresses []st
 		p.skip--
 		return p.report
 	}
+	ctx, cancel := context.WithTimeout(ctx, maxProbedMembers*etcdProbeTimeout)
+	defer cancel()
 	responded := len(addresses) == 0
 	p.report.Members, p.report.Newest = nil, ""
 	newest := uint64(0)
@@ -63,6 +67,13 @@ func (p *etcdProbe) run(ctx context.Context, client *http.Client, addresses []st
 
 // maxEtcdResponse limits responses from etcd pods, whose images the user controls, in bytes.
 const maxEtcdResponse = 64 << 10
+
+func podClient(dial Dialer) *http.Client {
+	return &http.Client{
+		Transport:     &http.Transport{DialContext: dial, DisableKeepAlives: true, MaxResponseHeaderBytes: maxEtcdResponse},
+		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
+	}
+}
 
 func getReport(ctx context.Context, client *http.Client, url string) (etcd.Report, error) {
 	ctx, cancel := context.WithTimeout(ctx, etcdProbeTimeout)

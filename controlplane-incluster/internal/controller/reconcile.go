@@ -1,7 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
 // Package controller performs all I/O for K0smotronControlPlane, a k0s control plane that runs as pods in the
-// management cluster. Each reconcile has four phases:
+// management cluster or on a remote host. Each reconcile has four phases:
 //
 //	observe  read everything into a state.State    observe.go, cluster.go
 //	decide   compute a plan.Plan from the State    packages decide, datastore and backup
@@ -12,6 +12,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"time"
@@ -24,7 +25,9 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/report"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
@@ -66,6 +69,12 @@ type Reconciler struct {
 	// RecordQuorum receives the etcd member counts of each reconcile. It is optional.
 	RecordQuorum func(controlPlane client.ObjectKey, votes quorum.Votes)
 
+	// Hosts and Management, the client of Applier, are only needed for spec.remoteHostCluster.
+	Hosts      *remote.Pool
+	Management client.Client
+
+	// host is set in a Reconciler that onHost has returned.
+	host     *hostScope
 	restarts restartSchedule
 }
 
@@ -74,20 +83,31 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	controlPlane, err := find[controlplanev1.K0smotronControlPlane](ctx, request.NamespacedName, r.Client)
 	if controlPlane == nil && err == nil {
 		r.Workloads.Forget(request.NamespacedName) // The finalizer may have been removed by another client.
+		r.Hosts.Forget(request.NamespacedName)
 	}
 	// Check the filter here as well, because watches on children enqueue their control plane regardless of it.
 	if controlPlane == nil || !contract.IsWatched(controlPlane, r.WatchFilter) {
 		return ctrl.Result{}, err
 	}
+	return r.limitWorkers(controlPlane, func() (ctrl.Result, error) { return r.run(ctx, controlPlane) })
+}
+
+func (r *Reconciler) run(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) (ctrl.Result, error) {
 	result, err := reconciliation.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
-		s, err := r.observe(ctx, controlPlane.DeepCopy())
+		s, scoped, err := r.observe(ctx, controlPlane.DeepCopy())
+		if errors.Is(err, remote.ErrConnecting) {
+			return 0, errHostUnavailable
+		}
 		if err != nil {
 			report.ObservationFailed(controlPlane, err)
 			return 0, err
 		}
 		p := decide.Decide(s, r.Issuer)
-		if err = r.apply(ctx, controlPlane, s, p); !errors.Is(err, errReconcileAgain) {
+		if err = scoped.apply(ctx, controlPlane, s, p); !errors.Is(err, errReconcileAgain) {
 			report.Status(controlPlane, s, p)
+		}
+		if s.HostStatus() != state.HostReady {
+			return 0, cmp.Or(err, errHostUnavailable)
 		}
 		p.Requeue(s.PollAfter)
 		p.Requeue(wait.Jitter(r.SyncPeriod/2, 1))
@@ -95,6 +115,9 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	})
 	if errors.Is(err, errReconcileAgain) {
 		return ctrl.Result{RequeueAfter: time.Millisecond}, nil
+	}
+	if errors.Is(err, errHostUnavailable) {
+		return ctrl.Result{RequeueAfter: hostRetryInterval}, nil
 	}
 	return result, err
 }

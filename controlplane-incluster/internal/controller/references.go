@@ -7,6 +7,7 @@ import (
 	"fmt"
 	"maps"
 	"slices"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -168,14 +169,22 @@ func (r *Reconciler) forReference(kind string) handler.MapFunc {
 		}
 		var requests []reconcile.Request
 		for i := range all.Items {
-			spec := &all.Items[i].Spec
-			references := append(desired.References(spec.ControlPlaneSettings),
-				desired.Reference{Kind: desired.KindSecret, Name: spec.Storage.Kine.DataSourceSecretName},
-				desired.Reference{Kind: desired.KindSecret, Name: spec.Storage.External.SecretName})
-			if slices.Contains(references, desired.Reference{Kind: kind, Name: object.GetName()}) {
+			if mayReference(&all.Items[i].Spec, desired.Reference{Kind: kind, Name: object.GetName()}) {
 				requests = append(requests, requestFor(object.GetNamespace(), all.Items[i].Name)...)
 			}
 		}
 		return requests
 	}
+}
+
+// mayReference searches the text of patches, which is much cheaper than applying them.
+func mayReference(spec *controlplanev1.K0smotronControlPlaneSpec, reference desired.Reference) bool {
+	secrets := []string{
+		spec.Storage.Kine.DataSourceSecretName, spec.Storage.External.SecretName, spec.RemoteHostCluster.KubeconfigRef.Name,
+	}
+	inPatch := func(patch controlplanev1.Patch) bool { return strings.Contains(patch.Patch.Content, reference.Name) }
+	copied := spec.RemoteHostCluster.IsSet() &&
+		(slices.Contains(desired.HostReferences(*spec), reference) || slices.ContainsFunc(spec.Patches, inPatch))
+	return copied || slices.Contains(desired.References(spec.ControlPlaneSettings), reference) ||
+		reference.Kind == desired.KindSecret && slices.Contains(secrets, reference.Name)
 }

@@ -67,6 +67,9 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, probes source.Source, op
 		Watches(&controlplanev1.K0smotronRestore{}, handler.EnqueueRequestsFromMapFunc(r.forRestore)).
 		WatchesRawSource(probes).
 		WithOptions(options)
+	if r.Hosts != nil {
+		b.WatchesRawSource(r.Hosts.Source(func(controlPlane, _ client.ObjectKey) client.ObjectKey { return controlPlane }))
+	}
 	r.watchChildren(b)
 	r.watchClusterAPI(b)
 	if err := r.watchReferences(mgr, b); err != nil {

@@ -29,6 +29,8 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 	case s.Cluster == nil && s.Deleting(): // The Cluster may not have been restored yet, so its data is retained.
 		removeFinalizer(s, p)
 	case s.Cluster == nil || len(s.Cluster.PauseCauses) > 0:
+	case s.HostStatus() != state.HostReady:
+		planWithoutHost(s, p)
 	case s.Cluster.Successor != "" || s.Deleting() && !s.Cluster.Deleting:
 		planHandover(s, p)
 	case readyForDeletion(s):
@@ -45,6 +47,7 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 
 func planChildren(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	store := datastore.For(s)
+	planHostCopies(s, p)
 	planCertificates(s, p, issuer)
 	planService(s, p)
 	planIngress(s, p)

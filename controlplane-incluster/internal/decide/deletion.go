@@ -26,10 +26,10 @@ import (
 const blockMoveValue = "hosted-control-plane"
 
 // planProtection adds the finalizer, so that the control plane outlives its workers, and blocks clusterctl move until
-// the data is ready to be moved.
+// the data is ready to be moved. Data on a remote host stays where it is.
 func planProtection(s *state.State, p *plan.Plan) {
 	patch := plan.PatchMetadata{Object: s.ControlPlane, AddFinalizer: controlplanev1.ControlPlaneFinalizer}
-	if !s.ReadyToMove() {
+	if !s.ReadyToMove() && s.Host == nil {
 		patch.SetAnnotations = map[string]string{contract.BlockMoveAnnotation: blockMoveValue}
 		if !s.IsMoveTarget() {
 			// Forget the snapshot of a canceled move before the API server restarts, or the next move would use it.
@@ -70,6 +70,7 @@ func planDeletion(s *state.State, p *plan.Plan) {
 		p.Add(plan.Required, plan.SetClusterOwner{Object: volume.Claim})
 		p.ReleaseVolume(plan.Required, volume.Claim, cause)
 	}
+	deleteFromHost(s, p, cause)
 	removeFinalizer(s, p)
 }
 

@@ -120,7 +120,7 @@ func (k K0s) InputsHash() (string, error) {
 	// Exclude settings that do not affect the pods, or that affect them only through the other inputs.
 	settings.Service, settings.ExternalAddress, settings.Storage = controlplanev1.ServiceSpec{}, "", controlplanev1.StorageSpec{}
 	settings.KubeconfigSecretMetadata, settings.Backup = clusterv1.ObjectMeta{}, controlplanev1.BackupSpec{}
-	settings.Persistence, settings.Manifests = nil, nil
+	settings.Persistence, settings.Manifests, settings.RemoteHostCluster = nil, nil, controlplanev1.RemoteHostClusterSpec{}
 	settings.Ingress = controlplanev1.IngressSpec{NodeProxy: settings.Ingress.NodeProxy}
 	if !IsStrict(settings) {
 		settings.Isolation = controlplanev1.IsolationSpec{}

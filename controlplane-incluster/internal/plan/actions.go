@@ -84,6 +84,12 @@ type SetClusterOwner struct {
 	Owned  bool
 }
 
+// OnHost executes an action for a Secret or ConfigMap on the remote host. Other kinds are sent there without it.
+type OnHost struct{ Action Action }
+
+// CreateHostOwner creates the owner of the objects on the remote host, and their namespace. It requires [OnHost].
+type CreateHostOwner struct{ Owner *corev1.ConfigMap }
+
 // StopProbing stops the background probes of the control plane.
 type StopProbing struct{}
 
@@ -103,5 +109,7 @@ func (ProvisionInfrastructure) isAction() {}
 func (SetInfrastructureRef) isAction()    {}
 func (OrphanChildren) isAction()          {}
 func (SetClusterOwner) isAction()         {}
+func (OnHost) isAction()                  {}
+func (CreateHostOwner) isAction()         {}
 func (StopProbing) isAction()             {}
 func (ReconcileAgain) isAction()          {}

@@ -19,6 +19,7 @@ const (
 	RolloutCompleted          = "RolloutCompleted"
 	Scaled                    = "Scaled"
 	ChildrenOrphaned          = "ChildrenOrphaned"
+	HostAdopted               = "HostAdopted"
 	FinalizerRemoved          = "FinalizerRemoved"
 
 	EtcdMemberAdded           = "EtcdMemberAdded"

@@ -49,6 +49,10 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 		conditions.Set(target, controlplanev1.AvailableCondition, blocker)
 		return
 	}
+	if s.HostStatus() != state.HostReady {
+		setHostConditions(target, s, p)
+		return
+	}
 	in := input{s, p}
 	setFields(&target.Status, in)
 	setVersions(&target.Status, s)

@@ -23,7 +23,7 @@ func (s *State) IsMoveTarget() bool {
 
 // IsMoveSource reports whether the user has requested a move to another management cluster.
 func (s *State) IsMoveSource() bool {
-	return s.HasAnnotation(contract.MoveAnnotation) && !s.IsMoveTarget()
+	return s.HasAnnotation(contract.MoveAnnotation) && !s.IsMoveTarget() && !s.ControlPlane.Spec.RemoteHostCluster.IsSet()
 }
 
 // ReadyToMove reports whether the source of a move has taken and verified its final snapshot.

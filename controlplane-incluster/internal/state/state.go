@@ -46,6 +46,9 @@ type State struct {
 	Cluster          *Cluster
 	NoClusterMessage string
 
+	// Host is nil unless the pods run on a remote host.
+	Host *Host
+
 	// Identity is recorded at initialization, on the control plane and in IdentitySecret.
 	Identity       desired.Identity
 	IdentitySecret *corev1.Secret

@@ -60,6 +60,16 @@ var fieldCases = map[string]fieldCase{
 		spec: "kubeconfigSecretMetadata: {labels: {a: @}}", invalid: "a b", test: "TestKubeconfig_FollowsMetadata",
 	},
 
+	"remoteHostCluster.kubeconfigRef.name": {
+		spec: "remoteHostCluster: {kubeconfigRef: {name: @}}", invalid: "A", test: "TestRemoteHost_Lifecycle",
+	},
+	"remoteHostCluster.kubeconfigRef.namespace": {
+		spec: "remoteHostCluster: {kubeconfigRef: {name: a, namespace: @}}", invalid: "other", test: "TestRemoteHost_Lifecycle",
+	},
+	"remoteHostCluster.kubeconfigRef.key": {
+		spec: "remoteHostCluster: {kubeconfigRef: {name: a, key: @}}", invalid: "a/b", test: "TestRemoteHost_Lifecycle",
+	},
+
 	"workerUpdateStrategy": {
 		spec: "workerUpdateStrategy: @", invalid: "Rolling", first: "InPlace", second: "InPlace",
 		shown: "--status-socket=", objects: "k0s backup",

@@ -116,7 +116,7 @@ func (c ControlPlane) routeWarnings(ctx context.Context, controlPlane *controlpl
 	if !ptr.Deref(spec.Deploy, true) && len(spec.ClassName)+len(spec.Annotations)+len(spec.ParentRefs) > 0 {
 		return []string{"spec.ingress: className, annotations and parentRefs have no effect while deploy is false"}
 	}
-	if c.live != nil && desired.UsesTLSRoutes(spec) &&
+	if c.live != nil && desired.UsesTLSRoutes(spec) && !controlPlane.Spec.RemoteHostCluster.IsSet() &&
 		gateway.IsNotServed(c.live.Get(ctx, client.ObjectKeyFromObject(controlPlane), desired.NewTLSRoute())) {
 		return []string{desired.TLSRouteMissing}
 	}

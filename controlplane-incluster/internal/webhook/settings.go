@@ -58,7 +58,8 @@ func (c ControlPlane) checkSettings(
 		errs = validateManagedConfig(controlPlane)
 	}
 	errs = slices.Concat(errs, validateNames(spec), validateMetadata(spec), validateImages(spec), validateAddresses(spec),
-		validateFlags(spec), validateIsolation(spec.ControlPlaneSettings))
+		c.validateRemoteHost(ctx, controlPlane), validateFlags(spec), validateIsolation(spec.ControlPlaneSettings))
+	warnings = append(warnings, remoteHostWarnings(spec)...)
 	// The name of a control plane can be too long for a Cluster.
 	cluster := strings.TrimRight(controlPlane.Name[:min(len(controlPlane.Name), validation.LabelValueMaxLength)], "-.")
 	names := desired.Names{
@@ -91,6 +92,7 @@ func validateNames(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorLis
 		{"storage.etcd.persistence.storageClass", spec.Storage.Etcd.Persistence.StorageClass},
 		{"storage.kine.dataSourceSecretName", spec.Storage.Kine.DataSourceSecretName},
 		{"storage.external.secretName", spec.Storage.External.SecretName},
+		{"remoteHostCluster.kubeconfigRef.name", spec.RemoteHostCluster.KubeconfigRef.Name},
 		{"ingress.className", spec.Ingress.ClassName},
 		{"backup.claimName", spec.Backup.ClaimName},
 		{"backup.bucket.secretName", spec.Backup.Bucket.SecretName},

@@ -161,16 +161,19 @@ func (c ControlPlane) ValidateUpdate(
 
 // validateMovable rejects a move request if the control plane's data cannot be transferred.
 func validateMovable(before, after *controlplanev1.K0smotronControlPlane) field.ErrorList {
-	movesWithoutBucket := func(controlPlane *controlplanev1.K0smotronControlPlane) bool {
+	cannotPrepare := func(controlPlane *controlplanev1.K0smotronControlPlane) bool {
 		_, moving := controlPlane.Annotations[contract.MoveAnnotation]
-		return moving && controlPlane.Spec.Backup.Bucket.URL == ""
+		return moving && (controlPlane.Spec.Backup.Bucket.URL == "" || controlPlane.Spec.RemoteHostCluster.IsSet())
 	}
-	if movesWithoutBucket(before) || !movesWithoutBucket(after) {
+	if cannotPrepare(before) || !cannotPrepare(after) {
 		return nil
 	}
 	message := "moving a control plane requires a bucket that both management clusters can reach; set spec.backup.bucket"
 	if kind := after.Spec.Storage.Type; kind != "" && kind != controlplanev1.StorageTypeEtcd {
 		message = "a control plane with spec.storage.type " + string(kind) + " cannot be moved"
+	}
+	if after.Spec.RemoteHostCluster.IsSet() {
+		message = "a control plane with spec.remoteHostCluster keeps running during a move; run clusterctl move without it"
 	}
 	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation), message)}
 }

@@ -1957,6 +1957,40 @@ spec:
                         maxLength: 253
                         minLength: 1
                         type: string
+                      remoteHostCluster:
+                        description: remoteHostCluster runs the pods in another cluster,
+                          in a namespace with the same name. It cannot be added or
+                          removed.
+                        properties:
+                          kubeconfigRef:
+                            description: kubeconfigRef references the kubeconfig for
+                              the host cluster. It must have an inline CA and inline
+                              credentials.
+                            properties:
+                              key:
+                                description: key is the key of the kubeconfig in the
+                                  Secret. Defaults to value.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[-._a-zA-Z0-9]+$
+                                type: string
+                              name:
+                                description: name is the name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              namespace:
+                                description: namespace must be the namespace of the
+                                  control plane, which is the default.
+                                maxLength: 63
+                                minLength: 1
+                                type: string
+                            required:
+                            - name
+                            type: object
+                        required:
+                        - kubeconfigRef
+                        type: object
                       resources:
                         description: |-
                           resources are the requests and limits of the k0s container. Defaults to requests of 200m CPU and 512Mi memory.
@@ -2560,6 +2594,11 @@ spec:
                         and storage.kine to use etcd, or use an external database
                       rule: '!has(self.persistence) || !has(self.storage) || !has(self.storage.kine)
                         || !has(self.storage.kine.dataSourceURL) || !self.storage.kine.dataSourceURL.matches(''^(sqlite|file:)'')'
+                    - fieldPath: .remoteHostCluster
+                      message: remoteHostCluster cannot be added or removed, because
+                        the data would stay behind; restore a snapshot into a new
+                        Cluster instead
+                      rule: has(self.remoteHostCluster) == has(oldSelf.remoteHostCluster)
                 type: object
             required:
             - template

@@ -32,6 +32,8 @@ WithoutRestart:
     - manifests: [{name: b, configMap: {name: a}}]
     - patches: [{target: {kind: Service}, patch: {content: "metadata: {labels: {a: b}}"}}]
   - patches: # Rejected
+    # TestRemoteHost_Lifecycle previews a change of the reference.
+    - remoteHostCluster: {kubeconfigRef: {name: a, namespace: b, key: c}}
     - service: {apiPort: 7443}
     - service: {konnectivityPort: 7132}
     - service: {type: ClusterIP}

@@ -1,0 +1,205 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package controller
+
+import (
+	"cmp"
+	"context"
+	"errors"
+	"fmt"
+	"slices"
+
+	corev1 "k8s.io/api/core/v1"
+	"k8s.io/apimachinery/pkg/api/meta"
+	"k8s.io/apimachinery/pkg/runtime"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/kubeconfig"
+)
+
+// maxHostReferences limits the number of the user's objects that are copied to a host.
+const maxHostReferences = 128
+
+// readHost fills in s.Host for a remote control plane, and returns the Reconciler for its child objects. It returns
+// [remote.ErrConnecting] if it is too early to know whether the host is reachable.
+func (r *Reconciler) readHost(
+	ctx context.Context, s *state.State, connect func(kubeconfig []byte) (*remote.Host, error),
+) (*Reconciler, error) {
+	if !s.ControlPlane.Spec.RemoteHostCluster.IsSet() || s.CopyOf != "" {
+		return r, nil
+	}
+	h := &state.Host{}
+	s.Host = h
+	if err := r.readHostKubeconfig(ctx, s); err != nil || h.Err != nil {
+		return r, err
+	}
+	host, err := connect(h.Kubeconfig)
+	if errors.Is(err, remote.ErrConnecting) {
+		return r, err
+	}
+	if h.Err = err; err == nil {
+		h.Err = readHostOwner(ctx, s, host)
+	}
+	if h.Err != nil {
+		return r, nil //nolint:nilerr // The conditions report the error.
+	}
+	return r.onHost(host), nil
+}
+
+func (r *Reconciler) readHostKubeconfig(ctx context.Context, s *state.State) error {
+	h, ref := s.Host, s.ControlPlane.Spec.RemoteHostCluster.KubeconfigRef
+	secret, err := find[corev1.Secret](ctx, named(s, ref.Name), r.Live)
+	if err != nil {
+		return err
+	}
+	if h.Access, err = findChild[corev1.Secret](ctx, s, s.Names().Host(), r.Client, r.Live); err != nil {
+		return err
+	}
+	if secret == nil && h.Access != nil && (s.Deleting() || s.Cluster.Deleting) {
+		secret, ref.Key = h.Access, kubeconfig.SecretKey
+	}
+	h.Kubeconfig, h.Err = desired.HostKubeconfig(ref, secret)
+	return nil
+}
+
+// readHostOwner trusts the cache only to confirm that the Cluster still owns its objects.
+func readHostOwner(ctx context.Context, s *state.State, host *remote.Host) (err error) {
+	h, names := s.Host, s.Names()
+	readers := []client.Reader{host.Cached, host.Live}
+	if s.Deleting() {
+		readers = readers[1:]
+	}
+	for _, reader := range readers {
+		h.Owner, err = find[corev1.ConfigMap](ctx, named(s, names.Host()), reader)
+		if err != nil || h.ClusterUID() == string(s.Cluster.UID) {
+			return err
+		}
+	}
+	// The originals of these Secrets exist if the host is itself the management cluster of a Cluster with this name.
+	for _, name := range []string{names.Identity(), names.Host()} {
+		switch secret, err := find[corev1.Secret](ctx, named(s, name), host.Live); {
+		case err != nil:
+			return err
+		case secret == nil:
+		case desired.IsHostCopy(secret):
+			h.Storage = cmp.Or(h.Storage, string(secret.Data[desired.KeyStorage]))
+		default:
+			h.Conflict = "Secret " + name
+		}
+	}
+	return nil
+}
+
+// readHostCopies selects the objects to copy. It uses only data from the management cluster for that, because a host
+// could otherwise obtain any Secret in the namespace by adding it to a pod.
+func (r *Reconciler) readHostCopies(ctx context.Context, s *state.State) error {
+	h := s.Host
+	if h == nil {
+		return nil
+	}
+	var children []desired.Reference
+	for _, role := range desired.MountedRoles() {
+		secrets := &corev1.SecretList{}
+		if err := listByRole(ctx, r.Client, s, role, secrets); err != nil {
+			return err
+		}
+		for i := range secrets.Items {
+			children = append(children, desired.ReferenceTo(&secrets.Items[i]))
+			h.SourcesErr = cmp.Or(h.SourcesErr, r.addSource(ctx, s, &secrets.Items[i], true))
+		}
+	}
+	for _, reference := range podReferences(s) {
+		if !slices.Contains(children, reference) && !slices.Contains(h.Referenced, reference) {
+			h.Referenced = append(h.Referenced, reference)
+		}
+	}
+	if h.SourcesErr = cmp.Or(h.SourcesErr, r.readReferencedSources(ctx, s)); h.SourcesErr != nil {
+		poll(s, maxBackoff)
+	}
+	return errors.Join(r.listCopies(ctx, s, &corev1.SecretList{}), r.listCopies(ctx, s, &corev1.ConfigMapList{}))
+}
+
+func podReferences(s *state.State) []desired.Reference {
+	references := desired.HostReferences(s.ControlPlane.Spec)
+	for i := range s.K0s.RevisionSecrets {
+		if revision, err := desired.ReadRevision(&s.K0s.RevisionSecrets[i]); err == nil {
+			references = append(references, desired.PodReferences(revision.Template.Spec)...)
+		}
+	}
+	if etcd := s.Settings.Preview.Etcd; etcd != nil {
+		references = append(references, desired.PodReferences(etcd.Spec.Template.Spec)...)
+	}
+	return references
+}
+
+// readReferencedSources skips missing objects, which may be optional or exist only on the host.
+func (r *Reconciler) readReferencedSources(ctx context.Context, s *state.State) (first error) {
+	size := 0
+	for i, reference := range s.Host.Referenced {
+		source := newReferenced(reference)
+		err := r.Live.Get(ctx, named(s, reference.Name), source)
+		if size += source.Size(); size > maxContentSize || i >= maxHostReferences {
+			return fmt.Errorf("with %s, the pods reference more than %d objects or %d MiB; combine or remove some",
+				reference, maxHostReferences, maxContentSize>>20)
+		}
+		if err == nil {
+			err = r.addSource(ctx, s, source, false)
+		}
+		first = cmp.Or(first, client.IgnoreNotFound(err))
+	}
+	return first
+}
+
+type sizedObject interface {
+	client.Object
+	Size() int
+}
+
+func newReferenced(reference desired.Reference) sizedObject {
+	if reference.Kind == desired.KindSecret {
+		return &corev1.Secret{}
+	}
+	return &corev1.ConfigMap{}
+}
+
+// addSource never overwrites an object that the host's administrator has created. Pods use it in place of the user's
+// object, but it cannot replace a child Secret.
+func (r *Reconciler) addSource(ctx context.Context, s *state.State, source client.Object, child bool) error {
+	reference := desired.ReferenceTo(source)
+	if secret, ok := source.(*corev1.Secret); ok && secret.Type == corev1.SecretTypeServiceAccountToken {
+		return fmt.Errorf("%s contains a ServiceAccount token of the management cluster; use another Secret", reference)
+	}
+	existing := newReferenced(reference)
+	err := r.host.Cached.Get(ctx, named(s, reference.Name), existing)
+	if err != nil {
+		err = r.host.Live.Get(ctx, named(s, reference.Name), existing)
+	}
+	switch {
+	case client.IgnoreNotFound(err) != nil:
+		return fmt.Errorf("getting %s: %w", reference, err)
+	case err != nil || desired.IsHostCopy(existing):
+		s.Host.Sources = append(s.Host.Sources, source)
+	case child:
+		return conditions.NameInUse(reference.Kind, reference.Name)
+	}
+	return nil
+}
+
+func (r *Reconciler) listCopies(ctx context.Context, s *state.State, list client.ObjectList) error {
+	err := r.host.Cached.List(ctx, list, client.InNamespace(s.ControlPlane.Namespace),
+		client.MatchingLabels{contract.RoleLabel: string(desired.RoleHostCopy)}, client.UnsafeDisableDeepCopy)
+	if err != nil {
+		return fmt.Errorf("listing copies on the host cluster: %w", err)
+	}
+	return meta.EachListItem(list, func(item runtime.Object) error {
+		if copied, ok := item.(client.Object); ok && slices.ContainsFunc(copied.GetOwnerReferences(), s.Names().IsHostOwner) {
+			s.Host.Copies = append(s.Host.Copies, copied)
+		}
+		return nil
+	})
+}

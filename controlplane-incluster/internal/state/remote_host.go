@@ -1,0 +1,103 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package state
+
+import (
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/shared/contract"
+)
+
+// Host is the state of spec.remoteHostCluster.
+type Host struct {
+	// Kubeconfig is empty if it is missing or invalid.
+	Kubeconfig []byte
+	// Access is the Secret in the management cluster that [desired.HostAccess] builds.
+	Access *corev1.Secret
+	// Err is set if there is no connection. The remaining fields are then unknown.
+	Err error
+	// Owner is the ConfigMap on the host that [desired.HostOwner] builds.
+	Owner *corev1.ConfigMap
+	// Conflict names an object on the host that has one of the cluster's names but belongs to something else.
+	Conflict string
+	// Storage is the storage ID of the cluster on the host. It is only read if the Cluster does not own the objects.
+	Storage string
+
+	// Sources are the Secrets and ConfigMaps to copy to the host, and SourcesErr describes those that cannot be copied.
+	Sources    []client.Object
+	SourcesErr error
+	// Referenced are the user's objects that pods need, whether or not they exist.
+	Referenced []desired.Reference
+	// Copies are the cluster's copies on the host.
+	Copies []client.Object
+}
+
+// HostStatus describes the relationship between a Cluster and its host.
+type HostStatus int
+
+const (
+	// HostReady means that the pods run in the management cluster, or on a reachable host where the Cluster owns them.
+	HostReady HostStatus = iota
+	// HostUnreachable means that the state of the host is unknown.
+	HostUnreachable
+	// HostUnused means that the Cluster has not created anything on the host yet.
+	HostUnused
+	// HostEmpty means that the Cluster has used a host, but this host has no record of it.
+	HostEmpty
+	// HostInUse means that the cluster's names on the host belong to another Cluster or application.
+	HostInUse
+)
+
+// HostStatus returns the status of the host. Child objects are only read if it is [HostReady].
+func (s *State) HostStatus() HostStatus {
+	switch h := s.Host; {
+	case h == nil:
+		return HostReady
+	case h.Err != nil:
+		return HostUnreachable
+	case h.Conflict != "", h.Owner != nil && h.ClusterUID() != string(s.Cluster.UID):
+		return HostInUse
+	case h.Owner != nil:
+		return HostReady
+	case s.IsNew() && (h.Access == nil || len(h.Access.Data[desired.KeySecretUID]) == 0):
+		return HostUnused
+	default:
+		return HostEmpty
+	}
+}
+
+// ClusterUID returns the UID of the Cluster that owns the objects on the host, or "".
+func (h *Host) ClusterUID() string {
+	if h.Owner == nil {
+		return ""
+	}
+	return h.Owner.Annotations[contract.ClusterUIDAnnotation]
+}
+
+// HostAdoptionToken returns the value of [contract.AdoptHostAnnotation] that makes the Cluster use the host, or "" if the
+// host has the objects of a different cluster.
+func (s *State) HostAdoptionToken() string {
+	switch h := s.Host; {
+	case s.HostStatus() == HostEmpty:
+		return "empty"
+	case s.HostStatus() == HostInUse && h.Conflict == "" && s.Initialized() && h.Storage == s.Identity.Storage:
+		return h.ClusterUID()
+	default:
+		return ""
+	}
+}
+
+// DeletionSkipsHost reports whether the control plane is being deleted and has nothing to clean up on its host, or the
+// user has abandoned the host.
+func (s *State) DeletionSkipsHost() bool {
+	switch status := s.HostStatus(); {
+	case !s.Deleting() || status == HostReady:
+		return false
+	case status == HostUnused, status == HostInUse, s.HasAnnotation(contract.AbandonHostAnnotation):
+		return true
+	default: // The deletion removes the identity, then the owner on the host, and then the access Secret.
+		return s.IdentitySecret == nil && (status == HostEmpty || s.Host.Access == nil)
+	}
+}
