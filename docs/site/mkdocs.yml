@@ -77,6 +77,7 @@ nav:
     - hosted/storage.md
     - hosted/high-availability.md
     - hosted/density.md
+    - hosted/remote-host.md
     - hosted/backup.md
     - hosted/copies.md
     - hosted/certificates.md

@@ -25,6 +25,17 @@ import (
 // namespace because clusterctl moves all Clusters in a namespace.
 const secondaryName = "secondary"
 
+// disksStorageClass becomes the default, because Kubernetes uses the newer of two default StorageClasses.
+const disksStorageClass = `---
+{apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: kubernetes.io/no-provisioner, volumeBindingMode: WaitForFirstConsumer,
+  metadata: {name: disks, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}}`
+
+// withEphemeralStorage makes kubelets report ephemeral storage, which hosted control planes request.
+func withEphemeralStorage() Change {
+	return Patch("K0smotronControlPlane",
+		`[{op: add, path: /spec/k0sConfig/spec/workerProfiles/0/values/localStorageCapacityIsolation, value: true}]`)
+}
+
 // SecondaryLab is a second management cluster. Its nodes are lab machines, so tests can power them off.
 type SecondaryLab struct {
 	*Lab
@@ -39,10 +50,7 @@ type SecondaryLab struct {
 // unless KEEP is set.
 func (l *Lab) CreateSecondary(t *testing.T) SecondaryLab {
 	t.Helper()
-	manifests := l.manifests(t, "demo", secondaryName, Patch("MachineDeployment", `{spec: {replicas: 4}}`),
-		// Hosted control planes request ephemeral storage, which kubelets report only with this setting.
-		Patch("K0smotronControlPlane",
-			`[{op: add, path: /spec/k0sConfig/spec/workerProfiles/0/values/localStorageCapacityIsolation, value: true}]`))
+	manifests := l.manifests(t, "demo", secondaryName, Patch("MachineDeployment", `{spec: {replicas: 4}}`), withEphemeralStorage())
 	if !KeepClusters() {
 		t.Cleanup(func() { assert.NoError(t, l.deleteSecondary(context.WithoutCancel(t.Context()))) })
 	}
@@ -81,10 +89,7 @@ func (l *Lab) CreateSecondary(t *testing.T) SecondaryLab {
 		other.WaitForLeader(t, ControlPlaneManager)
 	}
 	other.Kubectl(t, append([]string{"uncordon"}, nodes[1:]...)...)
-	// If two StorageClasses are marked as the default, Kubernetes uses the newer one.
-	other.Apply(t, `---
-{apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: kubernetes.io/no-provisioner, volumeBindingMode: WaitForFirstConsumer,
-  metadata: {name: disks, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}}`)
+	other.Apply(t, disksStorageClass)
 	return SecondaryLab{Lab: other, ManagerNode: nodes[0], Nodes: nodes[1:]}
 }
 
@@ -108,16 +113,21 @@ func (l *Lab) importImages(t *testing.T, nodes []string) {
 	archives, err := l.ImageArchives(labArchive)
 	require.NoError(t, err)
 	for _, node := range nodes {
-		for _, archive := range archives {
-			destination := filepath.Join(machine.DefaultConfig(l.Paths).State, node, "k0s", "import.tar")
-			require.NoError(t, command.Run(t.Context(), "cp", archive, destination))
-			_, err := l.Exec(t, node, "ctr", "--address=/run/k0s/containerd.sock", "--namespace=k8s.io", "images", "import",
-				"/var/lib/k0s/import.tar")
-			require.NoError(t, err)
-		}
+		l.importArchives(t, node, archives)
 		archives = slices.DeleteFunc(archives, func(archive string) bool {
 			return archive != labArchive && !strings.Contains(archive, ControlPlaneManager)
 		})
+	}
+}
+
+func (l *Lab) importArchives(t *testing.T, node string, archives []string) {
+	t.Helper()
+	for _, archive := range archives {
+		destination := filepath.Join(machine.DefaultConfig(l.Paths).State, node, "k0s", "import.tar")
+		require.NoError(t, command.Run(t.Context(), "cp", archive, destination))
+		_, err := l.Exec(t, node, "ctr", "--address=/run/k0s/containerd.sock", "--namespace=k8s.io", "images", "import",
+			"/var/lib/k0s/import.tar")
+		require.NoError(t, err)
 	}
 }
 
