@@ -73,6 +73,7 @@ nav:
     - Overview: hosted/README.md
     - hosted/standalone.md
     - hosted/endpoint.md
+    - Ingress and Gateway API: hosted/gateway.md
     - Configuration: hosted/configuration.md
     - hosted/storage.md
     - hosted/high-availability.md
