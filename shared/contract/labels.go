@@ -14,8 +14,8 @@ const (
 	MachineNameLabel = "k0smotron.io/machine-name"
 	// JoinInfoLabel marks the Secret <cluster>-k0s-join for the bootstrap provider's watch. Its value is empty.
 	JoinInfoLabel = "k0smotron.io/join-info"
-	// IssuanceAnnotation records the token of a JoinTokenRequest as "<cluster>/<request>/<token ID>/<expiration>". It is
-	// set on the request and on its Secret, because either can be replaced or restored without the other. The names
+	// IssuanceAnnotation records the token of a JoinTokenRequest as "<namespace>/<cluster>/<request>/<ID>/<expiration>".
+	// It is set on the request and on its Secret, because either can be replaced or restored without the other. The names
 	// invalidate an annotation that was copied from another request.
 	IssuanceAnnotation = "k0smotron.io/issued-token"
 	// RoleLabel on a child object of a control plane names its component, such as "etcd" or "controller".

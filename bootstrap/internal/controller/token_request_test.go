@@ -99,6 +99,13 @@ func (f requestFixture) delete(object client.Object) {
 	require.NoError(f.t, env.Client.Delete(f.t.Context(), object))
 }
 
+// replace removes the controller's metadata from a request, like `kubectl replace`.
+func (f requestFixture) replace(object client.Object) {
+	replacement := newTokenRequest(f.namespace)
+	replacement.ResourceVersion, replacement.Spec = object.GetResourceVersion(), f.get().Spec
+	require.NoError(f.t, env.Client.Update(f.t.Context(), replacement))
+}
+
 // lose removes an object without running its finalizers.
 func (f requestFixture) lose(object client.Object) {
 	env.Change(f.t, object, func() { object.SetFinalizers(nil) })
@@ -155,7 +162,8 @@ func TestTokenRequest_ExpiryStartsWhenIssued(t *testing.T) {
 
 	f.clock.Step(90 * time.Second)
 	assert.Zero(t, f.expect("False Expired: the token expired at 2030-01-01T13:01:30Z"))
-	env.Change(t, object, func() { object.Annotations = nil })
+	f.delete(f.secret(name))
+	f.replace(f.get())
 	f.expect("False Expired")
 }
 
@@ -167,9 +175,11 @@ func TestTokenRequest_KeepsItsToken(t *testing.T) {
 			env.Change(f.t, secret, func() { secret.Data = nil })
 		},
 		"Replaced": func(f requestFixture, object client.Object, _ *corev1.Secret) {
-			replacement := newTokenRequest(f.namespace)
-			replacement.ResourceVersion = object.GetResourceVersion()
-			require.NoError(f.t, env.Client.Update(f.t.Context(), replacement))
+			f.replace(object)
+		},
+		"ReplacedWithoutSecret": func(f requestFixture, object client.Object, secret *corev1.Secret) {
+			f.delete(secret)
+			f.replace(object)
 		},
 		"RestoredBeforeClusterAndWithoutSecret": func(f requestFixture, object client.Object, secret *corev1.Secret) {
 			cluster := f.cluster()
@@ -254,6 +264,34 @@ func TestTokenRequest_MoveDoesNotRevoke(t *testing.T) {
 	assert.Len(t, f.tokens(), 1)
 }
 
+func TestTokenRequest_CopyDoesNotRevokeOriginalToken(t *testing.T) {
+	t.Parallel()
+	original, f := newRequestFixture(t), newRequestFixture(t)
+	copied := original.issue()
+	status := copied.Status
+	copied.Namespace, f.clusters.connected = f.namespace, original.workload
+	f.restore(copied)
+	env.ChangeStatus(t, copied, func() { copied.Status = status })
+	f.delete(copied)
+	f.expectGone()
+	original.expect("True Ready")
+}
+
+func TestTokenRequest_WaitsForDeletedClusterToBeRecreated(t *testing.T) {
+	t.Parallel()
+	f := newRequestFixture(t)
+	cluster := f.cluster()
+	env.Change(t, cluster, func() { cluster.Finalizers = []string{"example.com/hold"} })
+	f.delete(cluster)
+	f.create(newTokenRequest(f.namespace))
+	f.expect("False WaitingForCluster")
+	assert.Empty(t, f.tokens())
+
+	env.Change(t, cluster, func() { cluster.Finalizers = nil })
+	f.create(testenv.Cluster(f.namespace, testenv.Initialized("10.0.0.10", 6443)))
+	f.expect("True Ready")
+}
+
 func TestTokenRequest_LeavesUnrelatedSecret(t *testing.T) {
 	t.Parallel()
 	f := newRequestFixture(t)
@@ -275,7 +313,7 @@ func TestTokenRequest_CannotClaimAnotherToken(t *testing.T) {
 		require.NoError(t, f.workload.Create(t.Context(), victim))
 		before, object := f.tokens(), newTokenRequest(f.namespace)
 		object.Annotations = map[string]string{
-			contract.IssuanceAnnotation: "tiger/" + recordedName + "/victim/2031-01-01T00:00:00Z",
+			contract.IssuanceAnnotation: f.namespace + "/tiger/" + recordedName + "/victim/2031-01-01T00:00:00Z",
 		}
 		f.create(object)
 		f.expect(ready)

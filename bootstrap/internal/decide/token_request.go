@@ -71,6 +71,9 @@ func checkRequest(s *state.TokenRequest) error {
 	case s.Cluster.Value == nil:
 		return conditions.Waiting(contract.WaitingForCluster,
 			"waiting for Cluster "+name+" (cluster.x-k8s.io) to exist in this namespace", 0)
+	case !s.Cluster.Value.DeletionTimestamp.IsZero() && !s.Issued():
+		return conditions.Waiting(contract.WaitingForCluster,
+			"Cluster "+name+" is being deleted; create it again, or delete this JoinTokenRequest", 0)
 	case s.Secret.Value != nil && !s.HasSecret():
 		return conditions.Waiting(bootstrapv1.SecretNameConflictReason, "Secret "+s.Request.Name+
 			" exists but is not owned by this JoinTokenRequest; use another name for the request", conflictPollInterval)

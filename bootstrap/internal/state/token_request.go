@@ -47,7 +47,11 @@ type TokenRequest struct {
 func (s *TokenRequest) Issuance() Issuance {
 	issuance := s.issuanceOn(s.Request)
 	if issuance.ID == "" && s.HasSecret() {
-		return s.issuanceOn(s.Secret.Value)
+		issuance = s.issuanceOn(s.Secret.Value)
+	}
+	if issuance.ID == "" && !metav1.HasAnnotation(s.Request.ObjectMeta, contract.IssuanceAnnotation) {
+		// `kubectl replace` removes the annotation but keeps the status. The Secret of an expired token is not recreated.
+		return Issuance{ID: s.Request.Status.TokenID, Expires: s.Request.Status.ExpirationTime.Time}
 	}
 	return issuance
 }
@@ -62,7 +66,7 @@ func (s *TokenRequest) Annotation(issuance Issuance) string {
 }
 
 func (s *TokenRequest) annotationPrefix() string {
-	return s.Request.Spec.ClusterName + "/" + s.Request.Name + "/"
+	return s.Request.Namespace + "/" + s.Request.Spec.ClusterName + "/" + s.Request.Name + "/"
 }
 
 func (s *TokenRequest) issuanceOn(object metav1.Object) Issuance {
