@@ -7,6 +7,7 @@ import (
 	"context"
 	"errors"
 	"strings"
+	"sync"
 	"time"
 	"unicode"
 
@@ -20,8 +21,10 @@ const (
 	// timeout leaves time for validation within the ten seconds that the API server waits for a webhook.
 	timeout = 4 * time.Second
 	// maxConcurrent limits the memory that dry runs can use, because each one reads as much as a reconcile.
-	maxConcurrent = 2
+	maxConcurrent = 4
 )
+
+var errBusy = errors.New("too many previews are running; try again")
 
 // Func describes what a controller would do after an update. It must not write anything or modify its arguments.
 type Func[T client.Object] func(ctx context.Context, before, after T) ([]string, error)
@@ -32,7 +35,9 @@ func WithEffects[T client.Object](validator admission.Validator[T], effects Func
 	if effects == nil {
 		return validator
 	}
-	return previewer[T]{Validator: validator, effects: effects, slots: make(chan struct{}, maxConcurrent)}
+	return previewer[T]{
+		Validator: validator, effects: effects, slots: make(chan struct{}, maxConcurrent), active: &sync.Map{},
+	}
 }
 
 type previewer[T client.Object] struct {
@@ -40,6 +45,8 @@ type previewer[T client.Object] struct {
 
 	effects Func[T]
 	slots   chan struct{}
+	// active maps each namespace with a running preview to a channel that is closed when the preview ends.
+	active *sync.Map
 }
 
 // ValidateUpdate implements admission.Validator.
@@ -62,12 +69,28 @@ func (p previewer[T]) ValidateUpdate(ctx context.Context, before, after T) (admi
 func (p previewer[T]) run(ctx context.Context, before, after T) ([]string, error) {
 	ctx, cancel := context.WithTimeout(ctx, timeout)
 	defer cancel()
+	// One preview runs per namespace, so that a tenant cannot occupy all slots.
+	done := make(chan struct{})
+	defer close(done)
+	for {
+		other, busy := p.active.LoadOrStore(after.GetNamespace(), done)
+		if !busy {
+			break
+		}
+		ended, _ := other.(chan struct{})
+		select {
+		case <-ended:
+		case <-ctx.Done():
+			return nil, errBusy
+		}
+	}
+	defer p.active.Delete(after.GetNamespace())
 	select {
 	case p.slots <- struct{}{}:
 		defer func() { <-p.slots }()
 		return p.effects(ctx, before, after)
 	case <-ctx.Done():
-		return nil, errors.New("too many previews are running; try again")
+		return nil, errBusy
 	}
 }
 

@@ -6,6 +6,7 @@ import (
 	"context"
 	"errors"
 	"testing"
+	"testing/synctest"
 
 	"github.com/stretchr/testify/assert"
 	admissionv1 "k8s.io/api/admission/v1"
@@ -54,4 +55,28 @@ func TestWithEffects(t *testing.T) {
 		assert.Equal(t, tc.invalid, err, name)
 		assert.Equal(t, append(admission.Warnings{"deprecated"}, tc.want...), warnings, name)
 	}
+}
+
+func TestWithEffects_RunsOnePreviewPerNamespace(t *testing.T) {
+	t.Parallel()
+	synctest.Test(t, func(t *testing.T) {
+		started, release := make(chan string, 10), make(chan struct{})
+		previewer := preview.WithEffects(validator{}, func(_ context.Context, _, after *clusterv1.Cluster) ([]string, error) {
+			started <- after.Namespace
+			<-release
+			return nil, nil
+		})
+		ctx := admission.NewContextWithRequest(t.Context(),
+			admission.Request{AdmissionRequest: admissionv1.AdmissionRequest{DryRun: new(true)}})
+		for _, namespace := range []string{"a", "a", "a", "a", "b"} {
+			after := &clusterv1.Cluster{}
+			after.Namespace, after.Generation = namespace, 1
+			go func() { _, _ = previewer.ValidateUpdate(ctx, &clusterv1.Cluster{}, after) }()
+			synctest.Wait()
+		}
+		assert.Equal(t, []string{"a", "b"}, []string{<-started, <-started})
+		close(release)
+		synctest.Wait()
+		assert.Len(t, started, 3)
+	})
 }

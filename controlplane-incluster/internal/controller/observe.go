@@ -64,7 +64,6 @@ func (r *Reconciler) observe(
 	if err := scoped.readChildren(ctx, s, capi); err != nil {
 		return nil, nil, err
 	}
-	scoped.readIngress(ctx, s)
 	if detectCopiedChildren(s); s.CopyOf != "" {
 		return s, scoped, nil
 	}
@@ -102,6 +101,7 @@ func (r *Reconciler) readChildren(ctx context.Context, s *state.State, capi *clu
 			return err
 		}
 	}
+	r.readIngress(ctx, s)
 	return nil
 }
 

@@ -131,7 +131,7 @@ func podReferences(s *state.State) []desired.Reference {
 			references = append(references, desired.PodReferences(revision.Template.Spec)...)
 		}
 	}
-	if etcd := s.Settings.Preview.Etcd; etcd != nil {
+	if etcd := s.Settings.Draft.Etcd; etcd != nil {
 		references = append(references, desired.PodReferences(etcd.Spec.Template.Spec)...)
 	}
 	return references

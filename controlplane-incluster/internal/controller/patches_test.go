@@ -91,7 +91,7 @@ func addHostPID(revision *corev1.Secret) {
 	revision.Data[key] = bytes.Replace(revision.Data[key], []byte(`"spec":{`), []byte(`"spec":{"hostPID":true,`), 1)
 }
 
-func TestPatches_ReportsPatchThatOnlyAppliesToPreview(t *testing.T) {
+func TestPatches_ReportsPatchThatOnlyAppliesToDraft(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).available()
 	f.change(specYAML(t, `patches: [{target: {kind: Deployment, component: cluster}, patch: {type: json,

@@ -7,6 +7,7 @@ import (
 	"os"
 	"reflect"
 	"slices"
+	"strings"
 	"testing"
 	"time"
 
@@ -130,12 +131,18 @@ func (f previewFixture) observeEffects() (effects []string, messages string) {
 	}
 	from, to := *before.Replicas, *after.Replicas
 	add(from > 0 && to == 0, "stops the control plane; the API will be unavailable until it resumes")
-	add(from != to && to > 0, "scales the API server from %d to %d", from, to)
+	add(from != to && to > 0, "scales the API server replicas from %d to %d", from, to)
 	rolled := from > 0 && to > 0 && !reflect.DeepEqual(before.Template, after.Template)
 	overlap := after.Strategy.RollingUpdate != nil && after.Strategy.RollingUpdate.MaxUnavailable.IntVal < to
 	add(rolled && overlap, "restarts the API server without downtime")
 	add(rolled && !overlap, "restarts the API server; the API will be unavailable briefly")
-	add(len(setsBefore) != len(sets), "scales etcd from %d to %d", len(setsBefore), len(sets))
+	add(len(setsBefore) != len(sets), "scales the etcd members from %d to %d", len(setsBefore), len(sets))
+	if len(sets) > 0 {
+		_, previous := desired.EtcdImages(&setsBefore[0])
+		_, image := desired.EtcdImages(&sets[0])
+		add(strings.Contains(previous, "3.6.") && strings.Contains(image, "3.7."),
+			"upgrades etcd to %s; this cannot be reverted", image)
+	}
 	restarted := 0
 	for _, set := range sets {
 		if slices.ContainsFunc(setsBefore, func(old appsv1.StatefulSet) bool {

@@ -43,9 +43,9 @@ func (r *Reconciler) readSettings(ctx context.Context, s *state.State) (err erro
 	if settings.ManifestsSecret, err = findChild[corev1.Secret](ctx, s, s.Names().Manifests(), r.Client); err != nil {
 		return err
 	}
-	preview, invalid := desired.NewPreview(s.Names(), s.ControlPlane.Spec)
+	draft, invalid := desired.NewDraft(s.Names(), s.ControlPlane.Spec)
 	if invalid == nil && !s.Provider.AllowUnsafePatches {
-		invalid = preview.CheckRestrictions()
+		invalid = draft.CheckRestrictions()
 	}
 	references := desired.References(s.ControlPlane.Spec.ControlPlaneSettings)
 	for i := range copies.Items {
@@ -57,9 +57,9 @@ func (r *Reconciler) readSettings(ctx context.Context, s *state.State) (err erro
 		settings.Contents, settings.Err = r.readContents(ctx, s, references), invalid
 		return nil //nolint:nilerr // A condition reports the invalid spec.
 	}
-	settings.Contents = r.readContents(ctx, s, append(references, preview.PatchedSecrets...))
-	if settings.Err = preview.CheckSecrets(settings.Contents); settings.Err == nil {
-		settings.Preview = preview
+	settings.Contents = r.readContents(ctx, s, append(references, draft.PatchedSecrets...))
+	if settings.Err = draft.CheckSecrets(settings.Contents); settings.Err == nil {
+		settings.Draft = draft
 	}
 	return nil
 }

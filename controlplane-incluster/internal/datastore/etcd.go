@@ -52,8 +52,10 @@ func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
 	}
 	p.EtcdReplicas = spec.Members
 	spec.KeepTemplates = e.Settings.Err != nil
-	if _, err := spec.Image(); err != nil {
+	if image, err := spec.Image(); err != nil {
 		p.Block(controlplanev1.ConfigurationAppliedCondition, controlplanev1.InvalidConfigurationReason, err.Error())
+	} else if etcd.MinorsAhead(spec.CurrentImage, image) > 0 {
+		p.EtcdMinorUpgrade = image
 	}
 	p.Apply(condition, spec.Service(), spec.PeerService())
 	backup.PlanRestore(e.State, p, spec)

@@ -109,7 +109,7 @@ func (e managedEtcd) templateSource(m *state.Member) *appsv1.StatefulSet {
 func (e managedEtcd) applyStatefulSet(p *plan.Plan, m *state.Member, set *appsv1.StatefulSet) {
 	live, stopCause := m.StatefulSet, e.stopCause(m)
 	desired.ApplyStartMode(live, set)
-	desired.ApplyPatchedMetadata(&set.ObjectMeta, e.Settings.Preview.Etcd)
+	desired.ApplyPatchedMetadata(&set.ObjectMeta, e.Settings.Draft.Etcd)
 	if stopCause != "" {
 		set.Spec.Replicas = new(int32(0))
 	}

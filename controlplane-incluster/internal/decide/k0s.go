@@ -143,7 +143,7 @@ func render(s *state.State, k0s desired.K0s, config k0sconfig.Config) (result re
 	if result.revision, err = k0s.Revision(s.Provider, config); err != nil {
 		return rendering{}, err
 	}
-	// A JSON patch with list indexes can have another effect here than on the preview.
+	// A JSON patch with list indexes can have another effect here than on the draft.
 	if found := desired.Privileges(result.revision.Template); len(found) > 0 && !s.Provider.AllowUnsafePatches {
 		return rendering{}, fmt.Errorf("spec.patches must not set %v; %w", found, desired.ErrRestricted)
 	}
@@ -190,8 +190,8 @@ func planDeployment(s *state.State, p *plan.Plan, next rendering, credentials de
 		return err
 	}
 	p.Deployment.Annotations = map[string]string{contract.InputsHashAnnotation: next.inputs}
-	desired.ApplyPatchedMetadata(&p.Deployment.ObjectMeta, s.Settings.Preview.K0s)
-	desired.ApplyRolloutSettings(p.Deployment, cmp.Or(s.Settings.Preview.K0s, s.K0s.Deployment, p.Deployment))
+	desired.ApplyPatchedMetadata(&p.Deployment.ObjectMeta, s.Settings.Draft.K0s)
+	desired.ApplyRolloutSettings(p.Deployment, cmp.Or(s.Settings.Draft.K0s, s.K0s.Deployment, p.Deployment))
 	if next.settings != "" {
 		secret.Annotations = map[string]string{settingsHashAnnotation: next.settings}
 	}

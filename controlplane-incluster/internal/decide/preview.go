@@ -72,7 +72,8 @@ func specBlockers(s *state.State, p *plan.Plan) []string {
 	for _, condition := range slices.Sorted(maps.Keys(p.Blocked)) {
 		blocker := p.Blocked[condition]
 		unusable := condition == controlplanev1.EtcdClusterHealthyCondition && !datastore.For(s).Connection().Usable
-		if unusable || p.Deployment == nil || blocker.Reason == controlplanev1.InvalidConfigurationReason {
+		if unusable || p.Deployment == nil || blocker.Reason == controlplanev1.InvalidConfigurationReason ||
+			blocker.Reason == controlplanev1.HostNameConflictReason {
 			messages = append(messages, blocker.Message)
 		}
 	}
@@ -90,7 +91,7 @@ func describeScaling(s *state.State) []string {
 	case next == 0:
 		return []string{"stops the control plane; the API will be unavailable until it resumes"}
 	case next != current:
-		return []string{fmt.Sprintf("scales the API server from %d to %d", current, next)}
+		return []string{fmt.Sprintf("scales the API server replicas from %d to %d", current, next)}
 	default:
 		return nil
 	}
@@ -132,7 +133,10 @@ func describeEtcd(s *state.State, p *plan.Plan) []string {
 	var lines []string
 	current := len(s.MembersWhere(func(m *state.Member) bool { return m.Enabled() && !m.Leaving() }))
 	if p.EtcdReplicas > 0 && p.EtcdReplicas != current {
-		lines = append(lines, fmt.Sprintf("scales etcd from %d to %d", current, p.EtcdReplicas))
+		lines = append(lines, fmt.Sprintf("scales the etcd members from %d to %d", current, p.EtcdReplicas))
+	}
+	if p.EtcdOutdated > 0 && p.EtcdMinorUpgrade != "" {
+		lines = append(lines, "upgrades etcd to "+p.EtcdMinorUpgrade+"; this cannot be reverted")
 	}
 	switch {
 	case p.EtcdOutdated == 0:

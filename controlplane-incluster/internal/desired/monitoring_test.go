@@ -23,9 +23,9 @@ storage: {type: kine}
 controlPlaneFlags: [--disable-components=kube-controller-manager]
 k0sConfig: {spec: {konnectivity: {adminPort: 8200}, scheduler: {extraArgs: {secure-port: "8300"}}}}
 `), &spec))
-	preview, err := desired.NewPreview(desired.Names{Namespace: "zoo", Cluster: "tiger"}, spec)
+	draft, err := desired.NewDraft(desired.Names{Namespace: "zoo", Cluster: "tiger"}, spec)
 	require.NoError(t, err)
-	containers := preview.K0s.Spec.Template.Spec.Containers
+	containers := draft.K0s.Spec.Template.Spec.Containers
 	assert.Equal(t, []string{
 		"--forward=:9450=https://127.0.0.1:6443", "--forward=:9452=https://127.0.0.1:8300",
 		"--forward=:9453=http://127.0.0.1:8200", "--forward=:9454=http://127.0.0.1:2380",

@@ -54,7 +54,7 @@ func podTemplate(
 	template := corev1.PodTemplateSpec{
 		ObjectMeta: metav1.ObjectMeta{Labels: labels, Annotations: settings.PodMetadata.Annotations}, Spec: spec,
 	}
-	// NewPreview reports an error, which blocks the rollout.
+	// NewDraft reports an error, which blocks the rollout.
 	if patched, err := (&patcher{patches: settings.Patches}).workload(role, template); err == nil {
 		template = patched.Spec.Template
 	}

@@ -26,7 +26,7 @@ var podSecurity = sync.OnceValues(
 )
 
 // CheckRestrictions returns an error that wraps [ErrRestricted] if an object has restricted settings.
-func (p *Preview) CheckRestrictions() error {
+func (p *Draft) CheckRestrictions() error {
 	found := slices.Concat(Privileges(p.K0s.Spec.Template), Privileges(p.Etcd.Spec.Template))
 	if addresses := p.Service.Spec.ExternalIPs; len(addresses) > 0 {
 		found = append(found, fmt.Sprintf("externalIPs %v", addresses))
@@ -92,7 +92,7 @@ func PodSecrets(pod corev1.PodSpec) []string {
 }
 
 // CheckSecrets returns an error if one of PatchedSecrets is restricted or could not be read.
-func (p *Preview) CheckSecrets(contents Contents) error {
+func (p *Draft) CheckSecrets(contents Contents) error {
 	for _, reference := range p.PatchedSecrets {
 		if err := contents[reference].Err; err != nil {
 			return fmt.Errorf("spec.patches: %w", err)

@@ -50,6 +50,8 @@ type Plan struct {
 	EtcdStatefulSets       []*appsv1.StatefulSet
 	// EtcdReplicas is the desired number of etcd members, and EtcdOutdated the number of members that must restart.
 	EtcdReplicas, EtcdOutdated int
+	// EtcdMinorUpgrade is the desired etcd image if it has a higher minor version than the running one.
+	EtcdMinorUpgrade string
 	// EtcdStep is the next etcd membership change, or the reason for waiting.
 	EtcdStep etcd.Step
 	// DeferredUpdates names the components that keep a pod template from an earlier provider version.

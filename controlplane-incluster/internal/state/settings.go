@@ -15,8 +15,8 @@ import (
 type Settings struct {
 	// Err is set if the pod settings or patches are invalid or restricted. Existing pods then keep their templates.
 	Err error
-	// Preview is zero if Err is set.
-	Preview desired.Preview
+	// Draft is zero if Err is set.
+	Draft desired.Draft
 	// Contents are the referenced Secrets and ConfigMaps.
 	Contents desired.Contents
 	// MountCopies are the copies of mounts for all revisions.

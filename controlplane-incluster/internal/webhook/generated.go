@@ -24,13 +24,13 @@ const dryRunTimeout = 3 * time.Second
 // validateGenerated has the API server validate the generated objects, because Kubernetes does not publish its
 // validation as a library. If the API server is too slow, the spec is admitted and the controller reports any problem.
 func (c ControlPlane) validateGenerated(
-	ctx context.Context, names desired.Names, spec controlplanev1.K0smotronControlPlaneSpec, preview desired.Preview,
+	ctx context.Context, names desired.Names, spec controlplanev1.K0smotronControlPlaneSpec, draft desired.Draft,
 ) field.ErrorList {
-	problems := c.dryRun(ctx, preview)
+	problems := c.dryRun(ctx, draft)
 	withoutPatches := problems
 	if len(problems) > 0 && len(spec.Patches) > 0 {
 		spec.Patches = nil
-		if unpatched, err := desired.NewPreview(names, spec); err == nil {
+		if unpatched, err := desired.NewDraft(names, spec); err == nil {
 			withoutPatches = c.dryRun(ctx, unpatched)
 		}
 	}
@@ -60,7 +60,7 @@ type invalidField struct {
 	object string
 }
 
-func (c ControlPlane) dryRun(ctx context.Context, preview desired.Preview) []invalidField {
+func (c ControlPlane) dryRun(ctx context.Context, draft desired.Draft) []invalidField {
 	if c.server == nil {
 		return nil
 	}
@@ -80,9 +80,9 @@ func (c ControlPlane) dryRun(ctx context.Context, preview desired.Preview) []inv
 			}
 		}
 	}
-	validate(objectK0s, preview.K0s.DeepCopy())
-	validate(objectEtcd, preview.Etcd.DeepCopy())
-	validate(objectService, preview.Service.DeepCopy())
+	validate(objectK0s, draft.K0s.DeepCopy())
+	validate(objectEtcd, draft.Etcd.DeepCopy())
+	validate(objectService, draft.Service.DeepCopy())
 	return problems
 }
 

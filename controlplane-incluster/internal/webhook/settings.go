@@ -65,17 +65,17 @@ func (c ControlPlane) checkSettings(
 	names := desired.Names{
 		Namespace: controlPlane.Namespace, Cluster: cmp.Or(controlPlane.Labels[clusterv1.ClusterNameLabel], cluster),
 	}
-	preview, err := desired.NewPreview(names, spec)
+	draft, err := desired.NewDraft(names, spec)
 	if err == nil && !c.AllowUnsafePatches {
-		err = preview.CheckRestrictions()
+		err = draft.CheckRestrictions()
 	}
 	if err != nil {
 		return nil, append(errs, field.Invalid(specPath("patches"), field.OmitValueType{}, err.Error()))
 	}
 	if len(errs) == 0 {
-		errs = c.validateGenerated(ctx, names, spec, preview)
+		errs = c.validateGenerated(ctx, names, spec, draft)
 	}
-	return slices.Concat(warnings, preview.Warnings, strategyWarning(spec, preview.K0s.Spec.Strategy)), errs
+	return slices.Concat(warnings, draft.Warnings, strategyWarning(spec, draft.K0s.Spec.Strategy)), errs
 }
 
 func specPath(name string) *field.Path { return field.NewPath("spec", name) }

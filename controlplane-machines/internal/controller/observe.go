@@ -77,6 +77,8 @@ type observation struct {
 	k0s *k0snode.Objects
 	// checksums verify the binaries of pending in-place updates, by architecture.
 	checksums map[string]state.Checksum
+	// assumeReleases is set in a preview; see [state.Objects].
+	assumeReleases bool
 	// usedKubeconfig is the kubeconfig with which the k0s objects were read.
 	usedKubeconfig []byte
 	// history is the health history from the previous reconcile.

@@ -6,6 +6,7 @@ import (
 	"cmp"
 	"context"
 	"errors"
+	"reflect"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -14,7 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
-	"github.com/k0smotron/k0smotron/shared/k0sversion"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
 // Preview describes what the controller would do after an update. It writes nothing, does not contact the workload
@@ -34,27 +35,49 @@ func (r *Reconciler) Preview(ctx context.Context, before, after *controlplanev1.
 	if err := reader.readInputs(ctx, o); err != nil {
 		return nil, err
 	}
+	o.assumeReleases = true
 	o.buildState(r.JoinTimeout)
-	o.assumeConfiguredBinaries()
-	summary := decide.Preview(o.State, func(reason string) string { return desired.FieldOfReason(before, after, reason) })
+	o.findMissingChecksums()
+	summary := decide.Preview(o.State, func(m *state.Machine) []string { return o.outdatedFields(before, m) })
 	summary.PauseCauses, summary.RolloutAfter = o.Paused, after.Spec.Rollout.After.Time
 	return summary.Warnings(o.now), nil
 }
 
-// assumeConfiguredBinaries substitutes the configs and the Machines' status for the release and the architecture that
-// the controllers report in the workload cluster.
-func (o *observation) assumeConfiguredBinaries() {
+// outdatedFields returns the spec fields that make a Machine outdated after an update.
+func (o *observation) outdatedFields(before *controlplanev1.K0sControlPlane, m *state.Machine) []string {
+	// One hash covers both fields.
+	onlyKonnectivity := before.Spec.Konnectivity != o.ControlPlane.Spec.Konnectivity &&
+		reflect.DeepEqual(before.Spec.K0sConfigSpec, o.ControlPlane.Spec.K0sConfigSpec)
+	var fields []string
+	comparison := desired.Compare(o.Params, o.now, desired.SpecDigest{})
+	for _, difference := range comparison.Differences(m.Object, byName(o.infrastructure, m.Name)) {
+		if onlyKonnectivity && difference.Field == "k0sConfigSpec" {
+			difference.Field = "konnectivity"
+		}
+		fields = append(fields, difference.Field)
+	}
+	switch {
+	case len(fields) > 0:
+		return fields
+	case m.Update.Attempted:
+		return []string{"version"}
+	default:
+		return []string{"k0sConfigSpec"} // The Machine has no hash, and its config differs.
+	}
+}
+
+// findMissingChecksums takes the architectures from the Machines instead of the workload cluster.
+func (o *observation) findMissingChecksums() {
 	spec := &o.ControlPlane.Spec.K0sConfigSpec
 	for i := range o.State.Machines {
 		m := &o.State.Machines[i]
-		config := byName(o.configs, m.Name)
-		if !m.InPlace || config == nil {
+		if !m.InPlace {
 			continue
 		}
-		configured, _ := k0sversion.Parse(config.Spec.Version)
-		m.Update.Installed = !m.Update.Record.Exists() &&
-			configured.WithBuild(config.Spec.K0sBuild).Compare(o.State.Updates.Release) == 0
-		err := spec.CheckInPlace()
+		var err error
+		if len(spec.DownloadOptions.Checksums) == 0 {
+			_, err = spec.BinaryChecksum("") // The result is the same for every architecture.
+		}
 		if node := m.Object.Status.NodeInfo; node != nil && node.Architecture != "" {
 			_, err = spec.BinaryChecksum(node.Architecture)
 		}

@@ -3,6 +3,7 @@
 package controller_test
 
 import (
+	"cmp"
 	"fmt"
 	"reflect"
 	"regexp"
@@ -21,7 +22,9 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/webhook"
+	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/previews"
 )
@@ -127,4 +130,29 @@ func TestPreview_ReportsPauseAndLeavesNoTrace(t *testing.T) {
 	f.change(func(c *controlplanev1.K0sControlPlane) { c.Spec.Remediation.MaxRetry = new(int32(1)) })
 	effects, _ := f.observeEffects()
 	assert.Empty(t, effects)
+}
+
+func TestPreview_RevertOfStalledInPlaceUpgrade(t *testing.T) {
+	t.Parallel()
+	for stage, want := range map[autopilot.Stage]string{
+		autopilot.Downloading: "applied without a restart", autopilot.Restart: "replaces 1 Machine (version)",
+	} {
+		t.Run(string(stage), func(t *testing.T) {
+			t.Parallel()
+			original := func(c *controlplanev1.K0sControlPlane) { c.Spec.Version = "v1.35.7+k0s.0" }
+			f := newFixture(t, inPlace, replicas(3), upgradeFromMirror(double.Checksum), original).settled()
+			f.double.Pause(double.Autopilot(stage))
+			f.change(upgradeFromMirror(double.Checksum))
+			f.untilRolloutReports("stage " + string(stage))
+			proposed := f.controlPlane.DeepCopy()
+			original(proposed)
+			lines, err := f.reconciler.Preview(t.Context(), f.controlPlane, proposed)
+			require.NoError(t, err)
+			assert.Equal(t, want, lines[0])
+
+			f.change(original)
+			effects, _ := f.observeEffects()
+			assert.Equal(t, strings.TrimSuffix(want, " (version)"), cmp.Or(strings.Join(effects, ", "), "applied without a restart"))
+		})
+	}
 }

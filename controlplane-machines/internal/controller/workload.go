@@ -75,6 +75,7 @@ func (o *observation) buildState(joinTimeout time.Duration) state.History {
 		Workers:         o.workers,
 		ManagesEtcd:     o.managesEtcd(),
 		Workload:        o.k0s,
+		AssumeReleases:  o.assumeReleases,
 		Checksums:       o.checksums,
 
 		ComponentFailure: o.Components.Failure,

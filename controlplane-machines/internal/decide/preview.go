@@ -12,8 +12,8 @@ import (
 )
 
 // Preview describes all the actions that [Decide] takes until the Machines match the spec, provided that they are
-// healthy. fieldOf returns the spec field for an entry of [state.Machine.Outdated].
-func Preview(s *state.State, fieldOf func(reason string) string) preview.Summary {
+// healthy. fieldsOf returns the spec fields that make a Machine outdated.
+func Preview(s *state.State, fieldsOf func(*state.Machine) []string) preview.Summary {
 	p := planScaling(s)
 	summary := preview.Summary{Blockers: p.creationBlockers()}
 	if surplus := len(p.machines) - s.Replicas; surplus > 0 {
@@ -28,7 +28,7 @@ func Preview(s *state.State, fieldOf func(reason string) string) preview.Summary
 	if missing := s.Replicas - len(p.machines); missing > 0 {
 		summary.Actions = append(summary.Actions, "adds "+countMachines(missing))
 	}
-	summary.Actions = append(summary.Actions, p.describeReplacements(fieldOf)...)
+	summary.Actions = append(summary.Actions, p.describeReplacements(fieldsOf)...)
 	p.previewUpdates(&summary)
 	return summary
 }
@@ -50,15 +50,15 @@ func (p *plan) afterDeletion() *plan {
 	return planScaling(&next)
 }
 
-func (p *plan) describeReplacements(fieldOf func(reason string) string) []string {
+func (p *plan) describeReplacements(fieldsOf func(*state.Machine) []string) []string {
 	replaced := slices.DeleteFunc(slices.Clone(p.machines), isRetained)
 	if len(replaced) == 0 {
 		return nil
 	}
 	var fields []string
 	for _, m := range replaced {
-		for _, reason := range m.Outdated {
-			if field := fieldOf(reason); !slices.Contains(fields, field) {
+		for _, field := range fieldsOf(m) {
+			if !slices.Contains(fields, field) {
 				fields = append(fields, field)
 			}
 		}

@@ -39,6 +39,9 @@ func TestDecide_DeletesMachineOfFailedUpgradeFirst(t *testing.T) {
 		action := decide.Decide(&s)
 		assert.Equal(t, decide.Delete, action.Kind, name)
 		assert.Equal(t, tc.want, action.Machine, name)
+
+		marked(&s.Machines[0])
+		assert.Equal(t, tc.desired == previous, decide.Decide(&s).Machine == "cp-2", "%s: only a revert needs cp-1", name)
 	}
 }
 

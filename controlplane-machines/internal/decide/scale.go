@@ -73,10 +73,18 @@ func limitSurge(p *plan) *Action {
 	return nil
 }
 
-// preferAnnotated prefers Machines that the user has marked for deletion.
+// preferAnnotated prefers Machines that the user has marked for deletion, except for one that a revert depends on.
 func preferAnnotated(p *plan) *Action {
+	p.prefer(func(m *state.Machine) bool { return !p.isLastOfDesiredMinor(m) })
 	p.prefer(hasDeleteAnnotation)
 	return nil
+}
+
+// isLastOfDesiredMinor reports whether m is a voter that may be healthy and all other Machines have a newer minor
+// version. Without m, no Machine with the desired version could join.
+func (p *plan) isLastOfDesiredMinor(m *state.Machine) bool {
+	return mayBeHealthy(*m) && !p.HasNewerMinor(m) &&
+		!slices.ContainsFunc(p.machines, func(other *state.Machine) bool { return other != m && !p.HasNewerMinor(other) })
 }
 
 // preferOutdated prefers outdated Machines, and among them the ones that would block the rollout. After a

@@ -4,8 +4,7 @@ package desired
 
 import (
 	"fmt"
-	"reflect"
-	"strings"
+	"slices"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
@@ -13,7 +12,6 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -71,46 +69,27 @@ func (c Comparison) OutdatedReasons(
 		return nil, c.Digest.err
 	}
 	var reasons []string
-	if reason := versionReason(machine.Spec.Version, c.params.ControlPlane.Spec.Version); reason != "" {
-		reasons = append(reasons, reason)
-	}
-	if reason := templateReason(c.params, infrastructure); reason != "" {
-		reasons = append(reasons, reason)
-	}
-	recorded, found := machine.Annotations[contract.InputsHashAnnotation]
-	if found && recorded != c.Digest.hash {
-		reasons = append(reasons, "spec.k0sConfigSpec has changed")
-	}
-	if reason := c.ageReason(machine); reason != "" {
-		reasons = append(reasons, reason)
+	for _, difference := range c.Differences(machine, infrastructure) {
+		reasons = append(reasons, difference.Reason)
 	}
 	return reasons, nil
 }
 
-// Prefixes of the reasons why a Machine is out of date.
-const (
-	reasonVersion      = "version is "
-	reasonTemplate     = "infrastructure template is "
-	reasonRolloutAfter = "created before spec.rollout.after"
-	reasonExpiry       = "certificates expire on "
-)
+// Difference is a reason why a Machine is out of date, and the spec field that causes it.
+type Difference struct{ Field, Reason string }
 
-// FieldOfReason returns the spec field that causes a result of [Comparison.OutdatedReasons] after an update.
-func FieldOfReason(before, after *controlplanev1.K0sControlPlane, reason string) string {
-	for prefix, field := range map[string]string{
-		reasonVersion: "version", reasonTemplate: "infrastructureRef",
-		reasonRolloutAfter: "rollout.after", reasonExpiry: "rollout.before",
-	} {
-		if strings.HasPrefix(reason, prefix) {
-			return field
-		}
+// Differences returns the results of [Comparison.OutdatedReasons] with their fields. It requires a valid spec.
+func (c Comparison) Differences(machine *clusterv1.Machine, infrastructure *unstructured.Unstructured) []Difference {
+	config := Difference{Field: "k0sConfigSpec"}
+	if recorded, found := machine.Annotations[contract.InputsHashAnnotation]; found && recorded != c.Digest.hash {
+		config.Reason = "spec.k0sConfigSpec has changed"
 	}
-	// One hash covers both remaining fields.
-	if before.Spec.Konnectivity != after.Spec.Konnectivity &&
-		reflect.DeepEqual(before.Spec.K0sConfigSpec, after.Spec.K0sConfigSpec) {
-		return "konnectivity"
-	}
-	return "k0sConfigSpec"
+	return slices.DeleteFunc([]Difference{
+		{"version", versionReason(machine.Spec.Version, c.params.ControlPlane.Spec.Version)},
+		{"infrastructureRef", templateReason(c.params, infrastructure)},
+		config,
+		{"rollout", c.ageReason(machine)},
+	}, func(d Difference) bool { return d.Reason == "" })
 }
 
 // ageReason applies spec.rollout to an existing Machine. Certificate expiry never triggers a rollout before half of
@@ -123,9 +102,9 @@ func (c Comparison) ageReason(machine *clusterv1.Machine) string {
 	case created.IsZero():
 		return ""
 	case created.Before(after) && !now.Before(after):
-		return reasonRolloutAfter + " (" + after.UTC().Format(time.RFC3339) + ")"
+		return "created before spec.rollout.after (" + after.UTC().Format(time.RFC3339) + ")"
 	case before > 0 && end.Add(-min(before, c.Digest.CertificateValidity/2)).Before(now):
-		return reasonExpiry + end.UTC().Format(time.DateOnly)
+		return "certificates expire on " + end.UTC().Format(time.DateOnly)
 	default:
 		return ""
 	}
@@ -142,7 +121,7 @@ func versionReason(current, target string) string {
 	if errCurrent == nil && errTarget == nil && running.Compare(targetVersion) == 0 {
 		return ""
 	}
-	return reasonVersion + fmt.Sprintf("%s, desired %s", current, target)
+	return fmt.Sprintf("version is %s, desired %s", current, target)
 }
 
 func templateReason(p Params, infrastructure *unstructured.Unstructured) string {
@@ -155,5 +134,5 @@ func templateReason(p Params, infrastructure *unstructured.Unstructured) string 
 	if groupKind == target && name == ref.Name {
 		return ""
 	}
-	return reasonTemplate + fmt.Sprintf("%s %s, desired %s %s", groupKind, name, target, ref.Name)
+	return fmt.Sprintf("infrastructure template is %s %s, desired %s %s", groupKind, name, target, ref.Name)
 }

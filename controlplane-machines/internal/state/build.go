@@ -51,6 +51,8 @@ type Objects struct {
 	// Workload contains the k0s objects from the workload cluster. It is nil if the cluster is unreachable or was not
 	// queried.
 	Workload *k0snode.Objects
+	// AssumeReleases derives the running releases from the management cluster, for a preview without Workload.
+	AssumeReleases bool
 	// Checksums contains the checksum of the desired k0s binary by architecture, if an in-place update needs it.
 	Checksums map[string]Checksum
 }
@@ -88,6 +90,9 @@ func Build(o Objects, history History) (State, History) {
 	next := s.evaluateHealth(o.Workload, history)
 	if !s.HasClusterUID && s.MayBeInitialized() && !s.listsOwnMachine(s.Etcd.List) {
 		s.Etcd.List.AsOf = time.Time{}
+	}
+	if o.AssumeReleases {
+		o.assumeReleases(&s)
 	}
 	s.DesiredVersion, _ = k0sversion.Parse(o.ControlPlane.Spec.Version)
 	s.VersionSkew = s.versionSkew()

@@ -5,6 +5,7 @@ package state
 import (
 	"slices"
 
+	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -41,4 +42,21 @@ func (m *Machine) knownVersion() k0sversion.Version {
 // HasNewerMinor reports whether m has a higher minor version than spec.version, because an upgrade was reverted.
 func (s *State) HasNewerMinor(m *Machine) bool {
 	return !s.DesiredVersion.IsZero() && m.knownVersion().Minor() > s.DesiredVersion.Minor()
+}
+
+// assumeReleases sets the release that each member runs, or will run after an update that can no longer be canceled.
+func (o Objects) assumeReleases(s *State) {
+	for i := range s.Machines {
+		m := &s.Machines[i]
+		if !m.WasMember {
+			continue
+		}
+		m.Version = m.knownVersion()
+		if config := o.config(m.Name); config != nil {
+			m.Version = m.Version.WithBuild(config.Spec.K0sBuild)
+		}
+		if record := parseUpdateRecord(m.Object.Annotations[contract.InPlaceUpdateAnnotation]); !record.Stage.Abortable() {
+			m.Version = record.Version
+		}
+	}
 }

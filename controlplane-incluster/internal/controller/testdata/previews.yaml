@@ -112,6 +112,9 @@ Etcd:
   - preview: [*none]
     patches:
     - storage: {etcd: {persistence: {size: 50Gi}}} # The quota has reached its maximum.
+  - preview: ["upgrades etcd to example.org/etcd:v3.7.0; this cannot be reverted", *etcd]
+    patches:
+    - storage: {etcd: {image: "example.org/etcd:v3.7.0"}}
 
 Scaling:
   steps:
@@ -121,19 +124,19 @@ Scaling:
   - preview: [takes effect when the stopped control plane resumes]
     patches:
     - nodeSelector: {a: b}
-  - preview: [scales the API server from 0 to 1, *etcd]
+  - preview: [scales the API server replicas from 0 to 1, *etcd]
     patches:
     - replicas: 1
-  - preview: [scales the API server from 1 to 2, *k0s, scales etcd from 1 to 3]
+  - preview: [scales the API server replicas from 1 to 2, *k0s, scales the etcd members from 1 to 3]
     patches:
     - replicas: 2
-  - preview: [scales the API server from 2 to 3]
+  - preview: [scales the API server replicas from 2 to 3]
     patches:
     - replicas: 3
   - preview: [restarts the etcd members one at a time without downtime]
     patches:
     - storage: {etcd: {resources: {limits: {memory: 4Gi}}}}
-  - preview: [scales etcd from 3 to 1, *etcd]
+  - preview: [scales the etcd members from 3 to 1, *etcd]
     patches:
     - storage: {etcd: {replicas: 1, resources: null}}
 
@@ -160,3 +163,27 @@ ExternalEtcd:
     patches:
     - storage: {external: {endpoints: ["https://a:2379", "https://b:2379"]}}
     - storage: {external: {secretName: datastore-b}}
+
+Ingress:
+  start:
+    ingress: {apiHost: api.preview.example.org, konnectivityHost: konnectivity.preview.example.org}
+  steps:
+  - patches: # Rejected
+    - ingress: {apiHost: a.example.org}
+    - ingress: {konnectivityHost: b.example.org}
+    - ingress: {port: 8443}
+  - preview: [*k0s]
+    patches:
+    - ingress: {nodeProxy: {image: "example.org/proxy:1"}}
+    - ingress: {nodeProxy: {address: "192.0.2.41:443"}}
+  - preview: [*none]
+    patches:
+    - ingress: {className: a}
+    - ingress: {annotations: {a: b}}
+    - service: {apiPort: 7443}
+    - service: {konnectivityPort: 7132}
+    - service: {type: ClusterIP}
+    - ingress: {deploy: false}
+    - ingress:
+        className: null
+        parentRefs: [{group: gateway.networking.k8s.io, kind: Gateway, namespace: a, name: a, sectionName: a, port: 443}]

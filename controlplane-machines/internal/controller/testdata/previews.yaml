@@ -30,7 +30,7 @@ Settings:
     - k0sConfigSpec: {customUserDataRef: {a: b}}
     - k0sConfigSpec: {preStartCommands: [a]}
     - k0sConfigSpec: {postStartCommands: [a]}
-  - preview: [replaces 1 Machine (rollout.after)]
+  - preview: [replaces 1 Machine (rollout)]
     patches:
     - rollout: {after: $NOW}
   - preview: [replaces 1 Machine (konnectivity)]
@@ -129,6 +129,9 @@ InPlace:
   - preview: [removes 2 Machines, updates 1 Machine in place, restarts the only controller; the API will be unavailable briefly]
     patches:
     - {replicas: 1, k0sConfigSpec: {k0sBuild: 1}}
+  - preview: [updates 1 Machine in place, restarts the only controller; the API will be unavailable briefly]
+    patches:
+    - k0sConfigSpec: {k0sBuild: null}
   - preview:
     - replaces 1 Machine (version, k0sConfigSpec)
     - "cannot update in place: only version, k0sBuild, downloadURL and downloadOptions can change in place"

@@ -18,9 +18,9 @@ import (
 // maxPatchedSecrets limits the number of requests that patches cause in each reconcile.
 const maxPatchedSecrets = 32
 
-// Preview contains the patched objects of a spec, with placeholders for everything that the spec does not determine.
+// Draft contains the patched objects of a spec, with placeholders for everything that the spec does not determine.
 // It is only used for validation.
-type Preview struct {
+type Draft struct {
 	// K0s is the k0s Deployment, and Etcd is a Deployment with the pod template of etcd.
 	K0s, Etcd *appsv1.Deployment
 	Service   *corev1.Service
@@ -30,8 +30,8 @@ type Preview struct {
 	Warnings []string
 }
 
-// NewPreview renders a spec. It returns an error for a patch that cannot be applied.
-func NewPreview(names Names, spec controlplanev1.K0smotronControlPlaneSpec) (Preview, error) {
+// NewDraft renders a spec. It returns an error for a patch that cannot be applied.
+func NewDraft(names Names, spec controlplanev1.K0smotronControlPlaneSpec) (Draft, error) {
 	settings, p := spec.ControlPlaneSettings, &patcher{patches: spec.Patches}
 	settings.Patches = nil
 	p.warnAboutTargets()
@@ -47,20 +47,20 @@ func NewPreview(names Names, spec controlplanev1.K0smotronControlPlaneSpec) (Pre
 		Ports: k0sconfig.Ports{API: k0sconfig.DefaultAPIPort, Konnectivity: k0sconfig.DefaultKonnectivityPort},
 	})
 	etcd := Etcd{Names: names, Settings: EtcdSettings(settings), Pods: settings.PodSettings}.template(provider, 0)
-	var preview Preview
-	if preview.K0s, err = preview.add(p, names, RoleControlPlane, k0s); err != nil {
-		return preview, err
+	var draft Draft
+	if draft.K0s, err = draft.add(p, names, RoleControlPlane, k0s); err != nil {
+		return draft, err
 	}
-	if preview.Etcd, err = preview.add(p, names, RoleEtcd, etcd); err != nil {
-		return preview, err
+	if draft.Etcd, err = draft.add(p, names, RoleEtcd, etcd); err != nil {
+		return draft, err
 	}
-	preview.Service, err = p.service(Service(names, settings, Endpoint{}, nil))
-	preview.Warnings = p.warnings
-	return preview, err
+	draft.Service, err = p.service(Service(names, settings, Endpoint{}, nil))
+	draft.Warnings = p.warnings
+	return draft, err
 }
 
 // add returns a valid Deployment with the patched template, and records the Secrets that the patches add.
-func (p *Preview) add(
+func (p *Draft) add(
 	patches *patcher, names Names, role Role, template corev1.PodTemplateSpec,
 ) (*appsv1.Deployment, error) {
 	patched, err := patches.workload(role, template)
@@ -86,7 +86,7 @@ func (p *Preview) add(
 	return patched, checkImages(template.Spec, *pod)
 }
 
-// checkPatches detects JSON patches that apply to the placeholders of the preview, but not to the real pod template.
+// checkPatches detects JSON patches that apply to the placeholders of the draft, but not to the real pod template.
 func (k K0s) checkPatches(provider Provider, config k0sconfig.Config) error {
 	patches := k.Settings.Patches
 	if !slices.ContainsFunc(
@@ -115,8 +115,8 @@ func checkImages(original, patched corev1.PodSpec) error {
 	return nil
 }
 
-// CheckPatches returns the warnings and the error of [NewPreview] for settings without a version.
+// CheckPatches returns the warnings and the error of [NewDraft] for settings without a version.
 func CheckPatches(names Names, settings controlplanev1.ControlPlaneSettings) ([]string, error) {
-	preview, err := NewPreview(names, controlplanev1.K0smotronControlPlaneSpec{ControlPlaneSettings: settings})
-	return preview.Warnings, err
+	draft, err := NewDraft(names, controlplanev1.K0smotronControlPlaneSpec{ControlPlaneSettings: settings})
+	return draft.Warnings, err
 }
