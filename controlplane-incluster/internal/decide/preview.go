@@ -24,8 +24,8 @@ import (
 
 const briefOutage = "; the API will be unavailable briefly"
 
-// Preview describes the restarts and the scaling that the plan of [Decide] leads to. s needs no probe result. It returns
-// an error if the plan could not be computed.
+// Preview describes the restarts and the scaling that the plan of [Decide] leads to. s needs no probe result.
+// It returns an error if the plan could not be computed.
 func Preview(s *state.State, issuer pki.Issuer) (preview.Summary, error) {
 	p := Decide(s, issuer)
 	if expanded := afterExpansion(s, p); expanded != nil {

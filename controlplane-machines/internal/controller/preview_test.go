@@ -152,7 +152,8 @@ func TestPreview_RevertOfStalledInPlaceUpgrade(t *testing.T) {
 
 			f.change(original)
 			effects, _ := f.observeEffects()
-			assert.Equal(t, strings.TrimSuffix(want, " (version)"), cmp.Or(strings.Join(effects, ", "), "applied without a restart"))
+			assert.Equal(t, strings.TrimSuffix(want, " (version)"),
+				cmp.Or(strings.Join(effects, ", "), "applied without a restart"))
 		})
 	}
 }

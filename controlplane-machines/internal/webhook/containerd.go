@@ -17,7 +17,8 @@ import (
 // firstContainerdV3Minor is the first minor version of k0s that requires version 3 of containerd's configuration.
 const firstContainerdV3Minor = 36
 
-var containerdV2 = regexp.MustCompile(`(?m)^\s*(version\s*=\s*[12]\b|\[plugins\.["']io\.containerd\.grpc\.v1\.cri["'])`)
+var containerdV2 = regexp.MustCompile(
+	`(?m)^\s*(version\s*=\s*[12]\b|\[plugins\.["']io\.containerd\.grpc\.v1\.cri["'])`)
 
 // containerdWarnings reports inline drop-ins that make k0s exit after its etcd member has joined. They are not rejected,
 // because a machine image can have its own containerd configuration.

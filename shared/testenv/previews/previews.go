@@ -104,8 +104,8 @@ type Subject[T client.Object] struct {
 	Preview preview.Func[T]
 	// Now returns the time that replaces $NOW in a patch.
 	Now func() time.Time
-	// Converge runs the controller until nothing changes. It returns the effects that it has observed on the child objects,
-	// in the words of the preview, and the messages of all conditions.
+	// Converge runs the controller until nothing changes. It returns the effects that it has observed on the child
+	// objects, in the words of the preview, and the messages of all conditions.
 	Converge func() (effects []string, conditions string)
 }
 
