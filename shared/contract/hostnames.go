@@ -8,4 +8,7 @@ const (
 	HostOwnerLabel = "k0smotron.io/host-owner"
 	// HostNameAnnotation is the reserved host name.
 	HostNameAnnotation = "k0smotron.io/host-name"
+	// ExternalRoutesAnnotation marks a host name Lease for which the routes of other applications have not been checked,
+	// because spec.ingress.deploy was false.
+	ExternalRoutesAnnotation = "k0smotron.io/external-routes"
 )

@@ -35,7 +35,8 @@ type IngressSpec struct {
 	ClassName string `json:"className,omitempty"`
 
 	// annotations are added to the Ingress or the TLSRoutes. They override the TLS passthrough annotations for
-	// ingress-nginx and HAProxy, which an Ingress has by default.
+	// ingress-nginx and HAProxy, which an Ingress has by default. Only annotations for passthrough, the class, timeouts
+	// and source ranges are accepted, unless the manager runs with --allow-unsafe-patches.
 	// +optional
 	Annotations map[string]string `json:"annotations,omitempty"`
 

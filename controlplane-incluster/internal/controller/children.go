@@ -149,7 +149,7 @@ func (e *executor) orphanChildren(ctx context.Context) error {
 			return err
 		}
 	}
-	return nil
+	return e.orphanTLSRoutes(ctx)
 }
 
 // findChild is like find, but ignores an unrelated object with the same name. Applying the child reports the conflict.

@@ -4,6 +4,7 @@ package controller
 
 import (
 	"context"
+	"errors"
 	"fmt"
 	"slices"
 	"strings"
@@ -13,6 +14,7 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -30,7 +32,7 @@ func (r *Reconciler) readIngress(ctx context.Context, s *state.State) {
 	ingress, err := findChild[networkingv1.Ingress](ctx, s, s.Names().Route(desired.PortAPI), r.Client)
 	if ingress != nil {
 		s.Ingress.Routes = []client.Object{ingress}
-	} else if !s.ControlPlane.Spec.Ingress.IsSet() && !desired.HasTunnel(s.K0s.Deployment) {
+	} else if !s.ControlPlane.Spec.Ingress.IsSet() && !r.hadIngress(ctx, s) {
 		return
 	}
 	for _, read := range []func(context.Context, *state.State) error{r.readTLSRoutes, r.readLeases, r.readOtherRoutes} {
@@ -41,12 +43,28 @@ func (r *Reconciler) readIngress(ctx context.Context, s *state.State) {
 	s.Ingress.Err = err
 }
 
-// readTLSRoutes uses no watch, because the CRD can be installed and removed at any time. The prober detects a broken route.
-func (r *Reconciler) readTLSRoutes(ctx context.Context, s *state.State) error {
-	settled := s.ControlPlane.Generation == s.ControlPlane.Status.ObservedGeneration && len(s.Ingress.Routes) > 0
-	if settled && !desired.UsesTLSRoutes(s.ControlPlane.Spec.Ingress) {
+// hadIngress reports whether spec.ingress was removed. Leases are created before the routes and deleted after them. A
+// failed read is ignored, because it must not affect the control planes that never had a gateway.
+func (r *Reconciler) hadIngress(ctx context.Context, s *state.State) bool {
+	return desired.HasTunnel(s.K0s.Deployment) ||
+		!s.Initialized() && s.ControlPlane.Generation > 1 && r.readLeases(ctx, s) == nil && len(s.Ingress.Leases) > 0
+}
+
+// orphanTLSRoutes reads the routes again, because the snapshot of a replaced control plane has no children.
+func (e *executor) orphanTLSRoutes(ctx context.Context) error {
+	if !e.controlPlane.Spec.Ingress.IsSet() {
 		return nil
 	}
+	s := &state.State{ControlPlane: e.controlPlane, Cluster: e.state.Cluster}
+	err := e.readTLSRoutes(ctx, s)
+	for _, route := range s.Ingress.Routes {
+		err = errors.Join(err, client.IgnoreNotFound(e.writer.Disown(ctx, e.controlPlane, route)))
+	}
+	return err
+}
+
+// readTLSRoutes uses no watch, because the CRD can be installed and removed at any time. The prober detects a broken route.
+func (r *Reconciler) readTLSRoutes(ctx context.Context, s *state.State) error {
 	for _, port := range desired.RoutedPorts() {
 		route := desired.NewTLSRoute()
 		switch err := r.Live.Get(ctx, named(s, s.Names().Route(port)), route); {
@@ -77,7 +95,9 @@ func (r *Reconciler) readLeases(ctx context.Context, s *state.State) error {
 	if err := r.Live.List(ctx, leases, client.InNamespace(own.Namespace), client.MatchingLabels(own.Labels)); err != nil {
 		return fmt.Errorf("listing host name Leases: %w", err)
 	}
-	s.Ingress.Leases = leases.Items
+	s.Ingress.Leases = slices.DeleteFunc(leases.Items, func(lease coordinationv1.Lease) bool {
+		return !ptr.Equal(lease.Spec.HolderIdentity, own.Spec.HolderIdentity) // An administrator has reassigned it.
+	})
 	return nil
 }
 
@@ -86,9 +106,18 @@ func lacksLease(s *state.State) bool {
 }
 
 // readOtherRoutes protects the host names of other applications, and those of control planes whose Leases were deleted.
+// Each name is checked once, so a route that appears later cannot keep the holder from repairing its own.
 func (r *Reconciler) readOtherRoutes(ctx context.Context, s *state.State) (err error) {
+	if reason, _ := decide.IngressBlocker(s); reason != "" {
+		return nil
+	}
 	spec, selector := s.ControlPlane.Spec.Ingress, client.MatchingLabels{}
-	unrouted := spec.Hosts()
+	var unrouted []string
+	for _, reservation := range s.Ingress.Reservations {
+		if reservation.Holder != s.ClusterKey() || reservation.Lease.Annotations[contract.ExternalRoutesAnnotation] != "" {
+			unrouted = append(unrouted, reservation.Host)
+		}
+	}
 	for _, route := range s.Ingress.Routes {
 		unrouted = slices.DeleteFunc(unrouted, func(host string) bool { return slices.Contains(desired.RouteHosts(route), host) })
 	}

@@ -3,16 +3,20 @@
 package controller_test
 
 import (
+	"context"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
+	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
 	apiextensionsv1 "k8s.io/apiextensions-apiserver/pkg/apis/apiextensions/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 	"sigs.k8s.io/yaml"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -57,7 +61,7 @@ func (f *fixture) assertEndpointProblem(reason, text string) {
 func TestIngress_SwitchesRoutesWithoutRollout(t *testing.T) { // Not parallel: it installs a CRD.
 	f := newFixture(t, withIngress).available()
 	assert.Equal(t, "api."+f.namespace+":443", f.controlPlane.Spec.ControlPlaneEndpoint.String())
-	before, ingress := f.deployment().Generation, f.ingresses()[0]
+	before, ingress := f.deployment().Spec, f.ingresses()[0]
 	f.change(func(c *controlplanev1.K0smotronControlPlane) {
 		c.Spec.Ingress.ParentRefs = []controlplanev1.ParentReference{{Name: "shared"}}
 	})
@@ -76,12 +80,26 @@ func TestIngress_SwitchesRoutesWithoutRollout(t *testing.T) { // Not parallel: i
 	assert.Empty(t, f.ingresses())
 	route := get(f, f.names().Route(desired.PortKonnectivity), desired.NewTLSRoute())
 
+	spec := f.controlPlane.Spec.Ingress
+	f.remove(f.controlPlane)
+	f.assertOwnedByClusterOnly(get(f, route.GetName(), route))
+	f.controlPlane = newControlPlane(f.namespace, f.controlPlane.Name, withIngress)
+	env.Create(t, f.controlPlane)
+	f.reconcile()
+	f.assertDeleted(route)
+	assert.Len(t, f.ingresses(), 1)
+
+	leftover := desired.Routes(f.names(), spec, get(f, f.names().Service(), &corev1.Service{}))[0]
+	require.NoError(t, env.Client.Create(t.Context(), leftover))
+	f.reconcile()
+	f.assertDeleted(leftover)
+
 	f.change(func(c *controlplanev1.K0smotronControlPlane) {
 		c.Spec.Ingress.Deploy, c.Spec.Service.Type = new(false), controlplanev1.ServiceTypeClusterIP
 	})
 	f.reconcile()
-	f.assertDeleted(route)
-	assert.Equal(t, before, f.deployment().Generation)
+	assert.Empty(t, f.ingresses())
+	assert.Equal(t, before, f.deployment().Spec)
 	require.NoError(t, env.Client.Delete(t.Context(), crd))
 	require.Eventually(t, missing, time.Minute, 100*time.Millisecond)
 }
@@ -127,10 +145,7 @@ func TestIngress_ReleasesHostNames(t *testing.T) {
 func TestIngress_RejectsHostNameOfOtherApplication(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, withIngress)
-	env.Create(t, &networkingv1.Ingress{
-		ObjectMeta: metav1.ObjectMeta{Namespace: env.Namespace(t), Name: "shop"},
-		Spec:       networkingv1.IngressSpec{Rules: []networkingv1.IngressRule{{Host: "konnectivity." + f.namespace}}},
-	})
+	f.routeFromOtherNamespace()
 	f.assertEndpointProblem(controlplanev1.HostNameConflictReason, "an Ingress or TLSRoute in another namespace")
 	assert.Empty(t, f.ingresses())
 }
@@ -167,4 +182,103 @@ func TestIngress_InitializesOnlyWithBothRoutes(t *testing.T) {
 	}
 	assert.False(t, f.controlPlane.Initialized())
 	assert.Equal(t, "konnectivity."+f.namespace+":443", f.workload.target.Tunnel)
+}
+
+// routeFromOtherNamespace creates an Ingress of another application for the konnectivity host name.
+func (f *fixture) routeFromOtherNamespace() client.Object {
+	f.t.Helper()
+	route := &networkingv1.Ingress{
+		ObjectMeta: metav1.ObjectMeta{Namespace: env.Namespace(f.t), Name: "shop"},
+		Spec:       networkingv1.IngressSpec{Rules: []networkingv1.IngressRule{{Host: "konnectivity." + f.namespace}}},
+	}
+	require.NoError(f.t, env.Client.Create(f.t.Context(), route))
+	return route
+}
+
+func (f *fixture) hostLease() *coordinationv1.Lease {
+	f.t.Helper()
+	lease := desired.HostLease("", "api."+f.namespace, client.ObjectKey{})
+	env.Get(f.t, lease)
+	return lease
+}
+
+func TestIngress_ChecksOtherRoutesOnlyBeforeFirstRoute(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, withIngress, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Ingress.Deploy = new(false) })
+	other := f.routeFromOtherNamespace()
+	f.available().change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Ingress.Deploy = nil })
+	f.assertEndpointProblem(controlplanev1.HostNameConflictReason, "remove that route")
+	f.remove(other)
+	require.Len(t, f.ingresses(), 1)
+
+	f.routeFromOtherNamespace()
+	f.remove(&f.ingresses()[0])
+	assert.Len(t, f.ingresses(), 1)
+}
+
+func TestIngress_FollowsReassignedLease(t *testing.T) {
+	t.Parallel()
+	f, other := newFixture(t, withIngress).available(), newFixture(t)
+	lease := f.hostLease()
+	env.Change(t, lease, func() { lease.Spec.HolderIdentity = nil })
+	f.reconcile()
+	lease = f.hostLease()
+	require.NotNil(t, lease.Spec.HolderIdentity)
+
+	env.Change(t, lease, func() { lease.Spec.HolderIdentity = new(client.ObjectKeyFromObject(other.cluster).String()) })
+	f.reconciler.Live = interceptor.NewClient(env.Client, interceptor.Funcs{
+		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
+			assert.IsNotType(t, &networkingv1.IngressList{}, list, "a blocked control plane must not list routes")
+			return c.List(ctx, list, options...)
+		},
+	})
+	f.remove(&f.ingresses()[0])
+	f.assertEndpointProblem(controlplanev1.HostNameConflictReason, "must reassign the Lease")
+	f.deleteCluster()
+	f.reconcile()
+	f.assertDeleted(f.controlPlane)
+	assert.Equal(t, lease.UID, f.hostLease().UID)
+}
+
+func TestIngress_RetriesFailedRead(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, withIngress).available()
+	lease, live := f.hostLease(), f.reconciler.Live
+	f.reconciler.Live = interceptor.NewClient(env.Client, interceptor.Funcs{
+		Get: func(ctx context.Context, c client.WithWatch, key client.ObjectKey, into client.Object, _ ...client.GetOption) error {
+			if key.Name == lease.Name {
+				return assert.AnError
+			}
+			return c.Get(ctx, key, into)
+		},
+	})
+	reconcile := func() {
+		_, _ = f.reconcileOnce() // A deletion first removes the workloads.
+		_, err := f.reconcileOnce()
+		require.ErrorIs(t, err, assert.AnError)
+	}
+	reconcile()
+	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
+	require.NoError(t, env.Client.Delete(t.Context(), get(f, f.names().Service(), &corev1.Service{})))
+	reconcile()
+	get(f, f.names().Service(), &corev1.Service{})
+
+	f.deleteCluster()
+	reconcile()
+	f.reconciler.Live = live
+	f.reconcile()
+	f.assertDeleted(lease)
+}
+
+func TestIngress_ReleasesHostNamesWithoutDeployment(t *testing.T) {
+	t.Parallel()
+	f := newFixture(t, withIngress)
+	f.reconcile()
+	lease := f.hostLease()
+	for _, kind := range []client.Object{&appsv1.Deployment{}, &networkingv1.Ingress{}} {
+		require.NoError(t, env.Client.DeleteAllOf(t.Context(), kind, client.InNamespace(f.namespace)))
+	}
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Ingress = controlplanev1.IngressSpec{} })
+	f.reconcile()
+	f.assertDeleted(lease)
 }

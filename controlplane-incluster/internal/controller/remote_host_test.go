@@ -17,6 +17,7 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	rbacv1 "k8s.io/api/rbac/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
@@ -63,14 +64,17 @@ func TestRemoteHost_Lifecycle(t *testing.T) {
 	} {
 		t.Run(name, func(t *testing.T) { test(t, newRemoteFixture(t, hostEnv)) })
 	}
+	t.Run("RoutesOnHost", func(t *testing.T) { testRemoteIngress(t, newRemoteFixture(t, hostEnv, withIngress)) })
 }
 
-func newRemoteFixture(t *testing.T, hostEnv *testenv.Environment) remoteFixture {
+func newRemoteFixture(
+	t *testing.T, hostEnv *testenv.Environment, overrides ...func(*controlplanev1.K0smotronControlPlane),
+) remoteFixture {
 	t.Helper()
 	f := remoteFixture{host: hostEnv, down: &atomic.Bool{}}
-	f.fixture = newFixture(t, func(c *controlplanev1.K0smotronControlPlane) {
+	f.fixture = newFixture(t, append(overrides, func(c *controlplanev1.K0smotronControlPlane) {
 		c.Spec.RemoteHostCluster.KubeconfigRef.Name = "host"
-	})
+	})...)
 	user := f.meta("k0smotron-host")
 	hostEnv.Create(t, &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{Name: f.namespace}},
 		&rbacv1.Role{ObjectMeta: user, Rules: testenv.Role(t, "../../config/remote-host/role.yaml").Rules},
@@ -358,4 +362,17 @@ func testRemoteKubeconfig(t *testing.T, f remoteFixture) {
 	f.waitForReason(controlplanev1.AvailableReason)
 	require.True(t, f.onHost(f.names().Deployment(), after))
 	assert.Equal(t, before.Generation, after.Generation)
+}
+
+func testRemoteIngress(t *testing.T, f remoteFixture) {
+	t.Helper()
+	lease, route := f.hostLease(), &networkingv1.Ingress{}
+	assert.Empty(t, f.ingresses())
+	require.True(t, f.onHost(f.names().Route(desired.PortAPI), route))
+	require.Len(t, route.OwnerReferences, 1)
+	assert.True(t, f.names().IsHostOwner(route.OwnerReferences[0]))
+	f.startDeletion()
+	f.waitForDeletion()
+	assert.False(t, f.onHost(route.Name, route))
+	f.assertDeleted(lease)
 }

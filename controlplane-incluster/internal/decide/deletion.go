@@ -50,10 +50,9 @@ func readyForDeletion(s *state.State) bool {
 // The garbage collector deletes the other children with the Cluster.
 func planDeletion(s *state.State, p *plan.Plan) {
 	const cause = "the Cluster is being deleted"
-	if !s.HasFinalizer() || deleteWorkloads(s, p, cause) {
+	if !s.HasFinalizer() || deleteWorkloads(s, p, cause) || !releaseHosts(s, p, cause) {
 		return
 	}
-	releaseHosts(s, p, cause)
 	if s.IdentitySecret != nil {
 		p.DeleteProtected(plan.Required, s.IdentitySecret, cause)
 	}
@@ -124,10 +123,9 @@ func neverServed(s *state.State) bool {
 // can correct a wrong StorageClass or load balancer class. It reports whether another reconcile is required.
 func discardFailedStart(s *state.State, p *plan.Plan) bool {
 	const cause = "the control plane was deleted before it was initialized"
-	if deleteWorkloads(s, p, cause) {
+	if deleteWorkloads(s, p, cause) || !releaseHosts(s, p, cause) {
 		return true
 	}
-	releaseHosts(s, p, cause)
 	if s.Service != nil {
 		p.Delete(plan.Required, s.Service, cause)
 	}

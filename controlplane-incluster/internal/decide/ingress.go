@@ -7,17 +7,22 @@ import (
 	"slices"
 	"time"
 
+	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
 const endpointReady = controlplanev1.EndpointReadyCondition
+
+// ingressRead is a key in Plan.Failed that is not a condition, so the reconcile is retried and no step is skipped.
+const ingressRead = "IngressRead"
 
 // routePollInterval applies while a route does not work, because Leases, TLSRoutes and CRDs have no watch.
 const routePollInterval = 20 * time.Second
@@ -25,10 +30,13 @@ const routePollInterval = 20 * time.Second
 // planIngress reserves the host names and then routes them. While it is blocked, the existing routes are kept.
 func planIngress(s *state.State, p *plan.Plan) {
 	if s.Ingress.Err != nil {
-		p.Failed[endpointReady] = s.Ingress.Err
+		p.Failed[ingressRead] = s.Ingress.Err
+		if !s.Initialized() || !s.Probe.Routed() {
+			p.Blocked[endpointReady] = conditions.FromError(s.Ingress.Err)
+		}
 		return
 	}
-	reason, message := ingressBlocker(s)
+	reason, message := IngressBlocker(s)
 	if reason != "" || s.Probe.Route.Reason != "" {
 		p.Requeue(routePollInterval)
 	}
@@ -55,8 +63,8 @@ func planIngress(s *state.State, p *plan.Plan) {
 	}
 }
 
-// ingressBlocker returns the reason and message if the routes must not be changed.
-func ingressBlocker(s *state.State) (reason, message string) {
+// IngressBlocker returns the reason and message if the routes must not be changed.
+func IngressBlocker(s *state.State) (reason, message string) {
 	spec := s.ControlPlane.Spec.Ingress
 	if err := desired.CheckIngressChange(spec, s.Identity.Endpoint); err != nil {
 		return controlplanev1.InvalidConfigurationReason, err.Error() + "; revert the change"
@@ -67,13 +75,14 @@ func ingressBlocker(s *state.State) (reason, message string) {
 	for _, reservation := range s.Ingress.Reservations {
 		if holder := reservation.Holder; holder.Name != "" && holder != s.ClusterKey() {
 			return controlplanev1.HostNameConflictReason,
-				"spec.ingress: " + reservation.Conflict(s.ControlPlane.Namespace) + ", see " + docs.HostNames
+				"spec.ingress: " + reservation.Conflict(s.ControlPlane.Namespace, s.Initialized()) + ", see " + docs.HostNames
 		}
 	}
 	switch {
 	case s.Ingress.RoutedElsewhere != "":
 		return controlplanev1.HostNameConflictReason, "spec.ingress: host name " + s.Ingress.RoutedElsewhere +
-			" is already used by an Ingress or TLSRoute in another namespace; choose another name, see " + docs.HostNames
+			" is already used by an Ingress or TLSRoute in another namespace; remove that route or, for a new cluster, " +
+			"choose another name, see " + docs.HostNames
 	case s.Ingress.TLSRouteMissing && desired.UsesTLSRoutes(spec):
 		return controlplanev1.InvalidConfigurationReason, desired.TLSRouteMissing
 	}
@@ -82,22 +91,35 @@ func ingressBlocker(s *state.State) (reason, message string) {
 
 // reserveHost aborts the plan if another control plane creates the Lease first.
 func reserveHost(s *state.State, p *plan.Plan, reservation state.Reservation) {
+	deploy := ptr.Deref(s.ControlPlane.Spec.Ingress.Deploy, true)
 	if reservation.Holder == s.ClusterKey() {
+		if deploy {
+			p.Add(endpointReady, plan.PatchMetadata{Object: reservation.Lease, RemoveAnnotation: contract.ExternalRoutesAnnotation})
+		}
 		return
 	}
 	if reservation.Lease != nil {
 		p.Delete(endpointReady, reservation.Lease, "its Cluster no longer exists")
 	}
+	lease := desired.HostLease(s.Provider.Namespace, reservation.Host, s.ClusterKey())
+	if !deploy {
+		lease.Annotations[contract.ExternalRoutesAnnotation] = "true"
+	}
 	p.AddWithEvent(endpointReady, plan.Because("it reserves the host name "+reservation.Host),
-		plan.Create{Object: desired.HostLease(s.Provider.Namespace, reservation.Host, s.ClusterKey()), Unowned: true})
+		plan.Create{Object: lease, Unowned: true})
 }
 
-// releaseHosts deletes the routes and then the Leases.
-func releaseHosts(s *state.State, p *plan.Plan, cause string) {
+// releaseHosts deletes the routes and then the Leases. It returns false if they could not all be read.
+func releaseHosts(s *state.State, p *plan.Plan, cause string) bool {
 	for _, route := range s.Ingress.Routes {
 		p.Delete(plan.Required, route, cause)
+	}
+	if s.Ingress.Err != nil {
+		p.Failed[ingressRead] = s.Ingress.Err
+		return false
 	}
 	for i := range s.Ingress.Leases {
 		p.Delete(plan.Required, &s.Ingress.Leases[i], cause)
 	}
+	return true
 }

@@ -7,8 +7,9 @@ import (
 	"crypto/sha256"
 	"fmt"
 	"maps"
+	"path"
+	"regexp"
 	"slices"
-	"strings"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -141,13 +142,22 @@ func RouteHosts(route client.Object) (hosts []string) {
 	return hosts
 }
 
-// CheckRouteAnnotations returns [ErrRestricted] for the known annotations that inject configuration into a shared gateway
-// or add host names.
+// plainValue matches the annotation values that cannot inject directives into the configuration of a gateway.
+var plainValue = regexp.MustCompile(`^[\w .,:/-]*$`)
+
+// CheckRouteAnnotations returns [ErrRestricted] unless each annotation is known to affect only its own route. Others can
+// configure a shared gateway, reference other namespaces or publish DNS records. The prefix of a key is ignored, because
+// it is configurable in most ingress controllers.
 func CheckRouteAnnotations(spec controlplanev1.IngressSpec) error {
-	unsafe := []string{"snippet", "/config-", "alias", "redirect-from", "from-to-www", "external-dns.alpha.kubernetes.io/hostname"}
+	allowed := []string{
+		"ssl-passthrough", "tls-passthrough", "termination", "backend-protocol", "ssl-redirect", "force-ssl-redirect",
+		"ingress.class", "router.entrypoints", "allow-list", "deny-list", "allowlist-source-range", "denylist-source-range",
+		"whitelist-source-range", "proxy-connect-timeout", "proxy-read-timeout", "proxy-send-timeout", "timeout",
+		"timeout-server", "timeout-tunnel",
+	}
 	for _, key := range slices.Sorted(maps.Keys(spec.Annotations)) {
-		if slices.ContainsFunc(unsafe, func(part string) bool { return strings.Contains(key, part) }) {
-			return fmt.Errorf("the annotation %s can affect other users of the gateway; %w", key, ErrRestricted)
+		if !slices.Contains(allowed, path.Base(key)) || !plainValue.MatchString(spec.Annotations[key]) {
+			return fmt.Errorf("the annotation %s or its value is not known to be safe on a shared gateway; %w", key, ErrRestricted)
 		}
 	}
 	return nil

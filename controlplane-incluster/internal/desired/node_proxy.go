@@ -10,6 +10,7 @@ import (
 	"net/netip"
 	"slices"
 	"strconv"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
@@ -86,9 +87,16 @@ func (k K0s) endpointManifests(provider Provider, config k0sconfig.Config) []byt
 		return text
 	}
 	address, _ := k.nodeProxyAddress(config.NodeLocal) // K0s.Config has checked it.
-	return fmt.Appendf(text, nodeProxyManifest, address.Addr(), address.Port(),
-		cmp.Or(k.Settings.Ingress.NodeProxy.Image, provider.Image), address, k.Endpoint.KonnectivityAddress(),
-		base64.StdEncoding.EncodeToString(k.Pairs[pki.KubernetesCA].Cert))
+	family := corev1.IPv4Protocol
+	if address.Addr().Is6() {
+		family = corev1.IPv6Protocol
+	}
+	return append(text, strings.NewReplacer(
+		"$ADDRESS", address.String(), "$IP", address.Addr().String(), "$PORT", strconv.Itoa(int(address.Port())),
+		"$FAMILY", string(family), "$GATEWAY", strconv.Quote(k.Endpoint.KonnectivityAddress()),
+		"$IMAGE", strconv.Quote(cmp.Or(k.Settings.Ingress.NodeProxy.Image, provider.Image)),
+		"$CA", base64.StdEncoding.EncodeToString(k.Pairs[pki.KubernetesCA].Cert),
+	).Replace(nodeProxyManifest)...)
 }
 
 // withTunnel adds the tunnel sidecar behind a gateway. The sidecar takes over the name of the konnectivity port, so the

@@ -14,6 +14,7 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
+	"slices"
 	"strings"
 	"testing"
 	"time"
@@ -29,6 +30,8 @@ import (
 	"github.com/k0smotron/k0smotron/shared/listener"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
+
+const connectionLimit = 8
 
 // pod is a real tunnel in front of two servers that respond with their name, the protocol and the client's name.
 type pod struct {
@@ -63,6 +66,7 @@ func startPod(t *testing.T) pod {
 	}
 	tunnel := &sidecar.Tunnel{
 		API: named("api"), Konnectivity: named("konnectivity"), PKI: dir, Names: []string{"localhost", instance.PodSAN("1")},
+		MaxAPI: connectionLimit, MaxKonnectivity: connectionLimit,
 	}
 	incoming, address := listen(t)
 	go func() { assert.NoError(t, tunnel.Serve(t.Context(), incoming)) }()
@@ -142,4 +146,28 @@ func TestTunnel_KeepsTLSEndToEnd(t *testing.T) {
 	assert.Equal(t, "api HTTP/2.0 alice\n", get(nodeProxy(own.ca)))
 	assert.Equal(t, "konnectivity HTTP/2.0 alice\n", get(own.tunnel))
 	assert.Empty(t, get(nodeProxy(startPod(t).ca)), "the proxy must not connect pods to another cluster")
+}
+
+func TestTunnel_EvictsIdleClientsAtLimit(t *testing.T) {
+	t.Parallel()
+	own := startPod(t)
+	connect := func() net.Conn {
+		conn, err := tls.Dial("tcp", own.tunnel, own.config)
+		require.NoError(t, err)
+		t.Cleanup(func() { _ = conn.Close() })
+		return conn
+	}
+	request := func(conn net.Conn) error {
+		fmt.Fprint(conn, "GET / HTTP/1.1\r\nHost: a\r\n\r\n")
+		_, err := conn.Read(make([]byte, 1024))
+		return err
+	}
+	active, idle := connect(), make([]net.Conn, 3*connectionLimit)
+	require.NoError(t, request(active))
+	for i := range idle {
+		idle[i] = connect()
+	}
+	assert.NoError(t, request(connect()))
+	assert.NoError(t, request(active))
+	assert.LessOrEqual(t, len(slices.DeleteFunc(idle, func(conn net.Conn) bool { return request(conn) != nil })), connectionLimit)
 }

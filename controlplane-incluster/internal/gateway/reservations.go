@@ -34,7 +34,9 @@ func ReadReservation(ctx context.Context, live client.Reader, managerNamespace, 
 	if err == nil {
 		result.Lease = lease
 		namespace, name, _ := strings.Cut(ptr.Deref(lease.Spec.HolderIdentity, ""), "/")
-		err = live.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, cluster)
+		if namespace != "" && name != "" {
+			err = live.Get(ctx, client.ObjectKey{Namespace: namespace, Name: name}, cluster)
+		}
 	}
 	if client.IgnoreNotFound(err) != nil {
 		return result, fmt.Errorf("reading the reservation of host name %s: %w", host, err)

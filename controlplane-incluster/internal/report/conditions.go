@@ -134,7 +134,11 @@ func konnectivityReachable(in input) conditions.Result {
 	case health.AgentsConnected, health.AgentsWaiting:
 		return conditions.True(controlplanev1.HealthyReason, "")
 	case health.AgentsDisconnected:
-		return conditions.False(controlplanev1.NotHealthyReason, agents.Message(endpoint.KonnectivityAddress()))
+		message := agents.Message(endpoint.KonnectivityAddress())
+		if endpoint.BehindGateway() {
+			message += "; also check DaemonSet kube-system/k0smotron-node-proxy and EndpointSlice default/kubernetes"
+		}
+		return conditions.False(controlplanev1.NotHealthyReason, message)
 	case health.AgentsDisabled:
 		return conditions.True(controlplanev1.NotUsedReason, "")
 	default:

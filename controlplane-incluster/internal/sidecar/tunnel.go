@@ -15,6 +15,7 @@ import (
 	"time"
 
 	"github.com/spf13/pflag"
+	"k8s.io/klog/v2"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/shared/listener"
@@ -23,14 +24,16 @@ import (
 const (
 	// handshakeTimeout limits the setup of a connection through the gateway.
 	handshakeTimeout = 10 * time.Second
-	// maxHandshakes and maxForwarded keep the tunnel within its memory limit. Its clients are not authenticated.
-	maxHandshakes, maxForwarded = 512, 4096
+	// These limits keep the tunnel within its memory limit. Its clients are not authenticated.
+	maxHandshakes, maxAPIConnections, maxAgentConnections = 512, 3072, 1024
+	// evictionsPerLogLine keeps a flood of connections from filling the log.
+	evictionsPerLogLine = 1000
 	// maxHelloSize is the size of one TLS record.
 	maxHelloSize = 16<<10 + 5
 )
 
 func tunnelCommand(flags *pflag.FlagSet) func(context.Context) error {
-	tunnel := &Tunnel{}
+	tunnel := &Tunnel{MaxAPI: maxAPIConnections, MaxKonnectivity: maxAgentConnections}
 	listen := flags.String("listen", "", "Listen address for konnectivity agents and node proxies.")
 	flags.StringVar(&tunnel.API, "api", "", "Address of the API server in this pod.")
 	flags.StringVar(&tunnel.Konnectivity, "konnectivity", "", "Address of the konnectivity server in this pod.")
@@ -55,6 +58,8 @@ func tunnelCommand(flags *pflag.FlagSet) func(context.Context) error {
 type Tunnel struct {
 	// API and Konnectivity are the addresses of the two servers. Both authenticate their clients.
 	API, Konnectivity string
+	// MaxAPI and MaxKonnectivity limit the connections to each server. They must be positive.
+	MaxAPI, MaxKonnectivity int
 	// PKI is the directory with the cluster CA, which signs a certificate for Names.
 	PKI   string
 	Names []string
@@ -68,21 +73,23 @@ func (t *Tunnel) Serve(ctx context.Context, incoming *listener.Listener) error {
 	}
 	config.ClientAuth, config.NextProtos = tls.NoClientCert, []string{instance.TunnelProtocol}
 	context.AfterFunc(ctx, func() { _ = incoming.Close() })
-	slots := make(chan struct{}, maxForwarded)
+	pools := map[string]*connectionPool{t.API: {limit: t.MaxAPI}, t.Konnectivity: {limit: t.MaxKonnectivity}}
 	err = accept(incoming, func(conn net.Conn) {
-		defer func() { _ = conn.Close() }()
+		ctx, disconnect := context.WithCancel(ctx)
+		defer disconnect()
+		context.AfterFunc(ctx, func() { _ = conn.Close() })
 		stream, address := t.route(ctx, conn, config)
 		if stream == nil {
 			return
 		}
-		select {
-		case slots <- struct{}{}:
-			defer func() { <-slots }()
-		default:
-			return
+		stream, evictions := pools[address].add(stream, disconnect)
+		defer func() { _ = stream.Close() }()
+		incoming.Exempt(conn) // The pool limits it from now on.
+		if evictions%evictionsPerLogLine == 1 {
+			klog.FromContext(ctx).Info("Closing the least used connections at the limit", "server", address, "total", evictions)
 		}
-		incoming.Exempt(conn) // A flood of new connections must not close established ones.
 		if server, err := (&net.Dialer{Timeout: requestTimeout}).DialContext(ctx, "tcp", address); err == nil {
+			context.AfterFunc(ctx, func() { _ = server.Close() })
 			proxy(stream, server)
 		}
 	})

@@ -21,8 +21,8 @@ type Ingress struct {
 	Reservations []Reservation
 	// Leases are all of the Cluster's host name Leases. They are only read while one of them may be obsolete.
 	Leases []coordinationv1.Lease
-	// RoutedElsewhere is a host name in the spec for which another namespace has a route. It is only read while the
-	// control plane lacks a Lease or a route.
+	// RoutedElsewhere is a host name in the spec for which another namespace has a route. It is only read before the
+	// Cluster reserves the name or routes it for the first time.
 	RoutedElsewhere string
 }
 
@@ -36,13 +36,18 @@ type Reservation struct {
 	ControlPlane string
 }
 
-// Conflict describes the reservation to a user of namespace, without disclosing the names of other tenants.
-func (r Reservation) Conflict(namespace string) string {
+// Conflict describes the reservation to a user of namespace, without disclosing the names of other tenants. The host
+// names of an initialized cluster are immutable, so it gets different advice.
+func (r Reservation) Conflict(namespace string, initialized bool) string {
 	holder := "Cluster " + r.Holder.Name
 	if r.Holder.Namespace != namespace {
 		holder = "a Cluster in another namespace (Lease " + r.Lease.Name + ")"
 	}
-	return fmt.Sprintf("host name %s is already used by %s; choose another name", r.Host, holder)
+	advice := "choose another name"
+	if initialized {
+		advice = "if this is not a copy of that Cluster, an administrator must reassign the Lease"
+	}
+	return fmt.Sprintf("host name %s is already used by %s; %s", r.Host, holder, advice)
 }
 
 // RouteProblem explains why a host name does not reach the control plane through the gateway. It is zero if there is none.

@@ -87,7 +87,7 @@ var fieldCases = map[string]fieldCase{
 	},
 	"ingress.deploy":      {spec: routed + "deploy: @}", invalid: "[]", test: "TestIngress_SwitchesRoutesWithoutRollout"},
 	"ingress.className":   {spec: routed + "className: @}", invalid: "a, parentRefs: [{name: a}]", objects: "routes"},
-	"ingress.annotations": {spec: routed + "annotations: {@: a}}", invalid: "a/server-snippet", objects: "routes"},
+	"ingress.annotations": {spec: routed + "annotations: {timeout: @}}", invalid: "a, auth-url: a", objects: "routes"},
 	"ingress.parentRefs.group": {
 		spec: routed + "parentRefs: [{name: a, group: @}]}", invalid: "a",
 		first: "gateway.networking.k8s.io", second: "gateway.networking.k8s.io", objects: "routes",

@@ -88,12 +88,13 @@ func (c ControlPlane) validateIngressChange(
 }
 
 // checkReservations ignores failed reads, because the controller repeats the check. It only warns about a Cluster in the
-// same namespace, whose control plane may be about to be replaced, and about a copy, which the controller must see to
-// disconnect it from the original.
+// same namespace, whose control plane may be about to be replaced, and about an object with an identity. Rejecting it
+// would fail a move or a restore, or keep the controller from disconnecting a copy from the original.
 func (c ControlPlane) checkReservations(
 	ctx context.Context, before, after *controlplanev1.K0smotronControlPlane,
 ) (warnings admission.Warnings, errs field.ErrorList) {
 	cluster := client.ObjectKey{Namespace: after.Namespace, Name: cmp.Or(after.Labels[clusterv1.ClusterNameLabel], after.Name)}
+	initialized := after.Annotations[contract.IdentityAnnotation] != ""
 	for i, host := range after.Spec.Ingress.Hosts() {
 		if c.live == nil || slices.Contains(before.Spec.Ingress.Hosts(), host) {
 			continue
@@ -101,10 +102,10 @@ func (c ControlPlane) checkReservations(
 		reservation, err := gateway.ReadReservation(ctx, c.live, c.Namespace, host)
 		switch holder, local := reservation.Holder, reservation.Holder.Namespace == after.Namespace; {
 		case err != nil, holder.Name == "", holder == cluster, local && reservation.ControlPlane == after.Name:
-		case local, desired.CopyOf(cluster, after, nil) != "":
-			warnings = append(warnings, hostPath(i).String()+": "+reservation.Conflict(after.Namespace))
+		case local, initialized:
+			warnings = append(warnings, hostPath(i).String()+": "+reservation.Conflict(after.Namespace, initialized))
 		default:
-			errs = append(errs, field.Forbidden(hostPath(i), reservation.Conflict(after.Namespace)))
+			errs = append(errs, field.Forbidden(hostPath(i), reservation.Conflict(after.Namespace, false)))
 		}
 	}
 	return warnings, errs

@@ -25,6 +25,10 @@ func TestIngress_RejectsHostNameOfOtherNamespace(t *testing.T) {
 	assert.ErrorContains(t, env.Client.Create(t.Context(), object(t, "default", spec), client.DryRunAll),
 		"is already used by a Cluster in another namespace")
 	assert.NoError(t, env.Client.Create(t.Context(), object(t, owner.Namespace, spec), client.DryRunAll))
+	restored := object(t, "default", spec)
+	identity := desired.Identity{Cluster: contract.ClusterHash(client.ObjectKeyFromObject(restored))}
+	restored.SetAnnotations(map[string]string{contract.IdentityAnnotation: identity.String()})
+	assert.NoError(t, env.Client.Create(t.Context(), restored, client.DryRunAll))
 }
 
 func TestIngress_IsImmutableAfterInitialization(t *testing.T) {
@@ -47,4 +51,23 @@ func TestIngress_IsImmutableAfterInitialization(t *testing.T) {
 	assert.ErrorContains(t, update(controlplanev1.IngressSpec{}), "must keep")
 	endpoint.KonnectivityHost = ""
 	assert.ErrorContains(t, update(renamed), "cannot be added")
+}
+
+func TestIngress_UnknownAnnotationsRequireFlag(t *testing.T) {
+	t.Parallel()
+	for key, value := range map[string]string{
+		"nginx.ingress.kubernetes.io/auth-url":             "http://a",
+		"nginx.ingress.kubernetes.io/proxy-ssl-secret":     "other/name",
+		"traefik.ingress.kubernetes.io/router.middlewares": "other-name",
+		"external-dns.alpha.kubernetes.io/target":          "a",
+		"haproxy.org/timeout-server":                       "1s\nserver a",
+	} {
+		c := &controlplanev1.K0smotronControlPlane{}
+		c.Spec.Version = "v1.36.3"
+		c.Spec.Ingress = controlplanev1.IngressSpec{APIHost: "a", KonnectivityHost: "b", Annotations: map[string]string{key: value}}
+		_, err := webhook.ControlPlane{}.ValidateCreate(t.Context(), c)
+		assert.ErrorContains(t, err, key)
+		_, err = webhook.ControlPlane{AllowUnsafePatches: true}.ValidateCreate(t.Context(), c)
+		assert.NoError(t, err)
+	}
 }

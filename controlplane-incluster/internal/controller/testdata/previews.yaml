@@ -179,7 +179,7 @@ Ingress:
   - preview: [*none]
     patches:
     - ingress: {className: a}
-    - ingress: {annotations: {a: b}}
+    - ingress: {annotations: {timeout: 1h}}
     - service: {apiPort: 7443}
     - service: {konnectivityPort: 7132}
     - service: {type: ClusterIP}

@@ -7,5 +7,5 @@ controlPlane:
     ingress:
       apiHost: api.example.org
       konnectivityHost: konnectivity.example.org
-      annotations: {example.org/team: cats}
+      annotations: {example.org/timeout: 1h}
       parentRefs: [{namespace: gateway, name: shared, sectionName: tls}]

@@ -364,7 +364,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-3e9f5d977f
+          secretName: tiger-k0s-2f384ec827
 status: {}
 ---
 apiVersion: policy/v1
@@ -816,7 +816,7 @@ apiVersion: gateway.networking.k8s.io/v1
 kind: TLSRoute
 metadata:
   annotations:
-    example.org/team: cats
+    example.org/timeout: 1h
   labels:
     cluster.x-k8s.io/cluster-name: tiger
     k0smotron.io/role: route
@@ -841,7 +841,7 @@ apiVersion: gateway.networking.k8s.io/v1
 kind: TLSRoute
 metadata:
   annotations:
-    example.org/team: cats
+    example.org/timeout: 1h
   labels:
     cluster.x-k8s.io/cluster-name: tiger
     k0smotron.io/role: route
@@ -866,7 +866,7 @@ apiVersion: networking.k8s.io/v1
 kind: Ingress
 metadata:
   annotations:
-    example.org/team: cats
+    example.org/timeout: 1h
     haproxy-ingress.github.io/ssl-passthrough: "true"
     haproxy.org/ssl-passthrough: "true"
     nginx.ingress.kubernetes.io/ssl-passthrough: "true"

@@ -5,13 +5,27 @@ data: {apiServerHost: "api.example.org", apiServerPort: "443"}
 # SPDX-License-Identifier: Apache-2.0
 ---
 # The address is the same on every node, so the Service does not depend on the readiness of a node or a pod. k0s requires
-# this object for its worker profiles, and Kubernetes mirrors it to an EndpointSlice.
+# this object for its worker profiles.
 apiVersion: v1
 kind: Endpoints
-metadata: {namespace: default, name: kubernetes}
+metadata:
+  namespace: default
+  name: kubernetes
+  labels: {endpointslice.kubernetes.io/skip-mirror: "true"}
 subsets:
 - addresses: [{ip: "198.19.255.254"}]
   ports: [{name: https, port: 7443, protocol: TCP}]
+---
+# This name replaces the slice in a snapshot of a cluster that had no gateway.
+apiVersion: discovery.k8s.io/v1
+kind: EndpointSlice
+metadata:
+  namespace: default
+  name: kubernetes
+  labels: {kubernetes.io/service-name: kubernetes}
+addressType: IPv4
+endpoints: [{addresses: ["198.19.255.254"], conditions: {ready: true}}]
+ports: [{name: https, port: 7443, protocol: TCP}]
 ---
 apiVersion: apps/v1
 kind: DaemonSet
