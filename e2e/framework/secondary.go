@@ -30,10 +30,12 @@ const disksStorageClass = `---
 {apiVersion: storage.k8s.io/v1, kind: StorageClass, provisioner: kubernetes.io/no-provisioner, volumeBindingMode: WaitForFirstConsumer,
   metadata: {name: disks, annotations: {storageclass.kubernetes.io/is-default-class: "true"}}}`
 
-// withEphemeralStorage makes kubelets report ephemeral storage, which hosted control planes request.
+// withEphemeralStorage makes kubelets report ephemeral storage, which hosted control planes request. The eviction
+// thresholds are low because machines share the host's disk.
 func withEphemeralStorage() Change {
 	return Patch("K0smotronControlPlane",
-		`[{op: add, path: /spec/k0sConfig/spec/workerProfiles/0/values/localStorageCapacityIsolation, value: true}]`)
+		`[{op: replace, path: /spec/k0sConfig/spec/workerProfiles/0/values, value: {failCgroupV1: false,
+			imageGCHighThresholdPercent: 100, evictionHard: {nodefs.available: 1Gi, imagefs.available: 1Gi}}}]`)
 }
 
 // SecondaryLab is a second management cluster. Its nodes are lab machines, so tests can power them off.
