@@ -44,9 +44,9 @@ func New(c client.Client, fieldOwner string) *Applier {
 	return &Applier{client: c, fieldOwner: fieldOwner, upToDate: lru.New(cacheSize), lastWrites: lru.New(cacheSize)}
 }
 
-// WithClient returns a copy of the Applier that writes through c, with suffix appended to its field owner.
-func (a *Applier) WithClient(c client.Client, suffix string) *Applier {
-	return &Applier{client: c, fieldOwner: a.fieldOwner + suffix, upToDate: a.upToDate, lastWrites: a.lastWrites}
+// WithClient returns a copy of the Applier that writes through c.
+func (a *Applier) WithClient(c client.Client) *Applier {
+	return &Applier{client: c, fieldOwner: a.fieldOwner, upToDate: a.upToDate, lastWrites: a.lastWrites}
 }
 
 // Apply creates or updates the objects in order, with owner as their controller unless owner is nil. It skips nil

@@ -109,34 +109,7 @@ func (r BackupReconciler) Reconcile(ctx context.Context, request ctrl.Request) (
 	if err != nil || !contract.IsWatched(controlPlane, r.base.WatchFilter) {
 		return ctrl.Result{}, err
 	}
-	return r.base.limitWorkers(controlPlane, func() (ctrl.Result, error) { return reconcileBackups(ctx, run, controlPlane) })
-}
-
-func reconcileBackups(
-	ctx context.Context, run *backupReconcile, controlPlane *controlplanev1.K0smotronControlPlane,
-) (ctrl.Result, error) {
-	relevant, err := run.observeBackups(ctx, controlPlane)
-	if errors.Is(err, remote.ErrConnecting) {
-		return ctrl.Result{RequeueAfter: hostRetryInterval}, nil
-	}
-	if err != nil || !relevant {
-		return ctrl.Result{}, err
-	}
-	decision, err := backup.Decide(run.state)
-	if err != nil {
-		return ctrl.Result{}, err
-	}
-	if run.state.Hosted != nil {
-		if err := run.storeCatalog(ctx, decision.Catalog); err != nil {
-			return ctrl.Result{}, err
-		}
-		run.emit(ctx, decision.Events)
-		err = errors.Join(run.applyJob(ctx, decision), run.applyGenerated(ctx, decision.Catalog))
-	}
-	if err := errors.Join(err, run.reportObjects(ctx, decision.Catalog)); err != nil {
-		return ctrl.Result{}, err
-	}
-	return ctrl.Result{RequeueAfter: decision.RequeueAfter}, nil
+	return r.base.limitWorkers(ctx, controlPlane, run.reconcile)
 }
 
 // backupReconcile is one reconcile of the backup controller.
@@ -147,6 +120,33 @@ type backupReconcile struct {
 	cluster *clusterv1.Cluster
 	// stored is the catalog Secret after the latest write.
 	stored *corev1.Secret
+}
+
+func (r *backupReconcile) reconcile(
+	ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
+) (ctrl.Result, error) {
+	relevant, err := r.observeBackups(ctx, controlPlane)
+	if errors.Is(err, remote.ErrConnecting) {
+		return ctrl.Result{RequeueAfter: hostRetryInterval}, nil
+	}
+	if err != nil || !relevant {
+		return ctrl.Result{}, err
+	}
+	decision, err := backup.Decide(r.state)
+	if err != nil {
+		return ctrl.Result{}, err
+	}
+	if r.state.Hosted != nil {
+		if err := r.storeCatalog(ctx, decision.Catalog); err != nil {
+			return ctrl.Result{}, err
+		}
+		r.emit(ctx, decision.Events)
+		err = errors.Join(r.applyJob(ctx, decision), r.applyGenerated(ctx, decision.Catalog))
+	}
+	if err := errors.Join(err, r.reportObjects(ctx, decision.Catalog)); err != nil {
+		return ctrl.Result{}, err
+	}
+	return ctrl.Result{RequeueAfter: decision.RequeueAfter}, nil
 }
 
 func (r *backupReconcile) writer(cause string) *apply.Applier {

@@ -107,6 +107,17 @@ func (r FinalizerReconciler) releaseWithoutCluster(ctx context.Context, object c
 			return err
 		}
 	}
+	if _, isClaim := object.(*corev1.PersistentVolumeClaim); isClaim {
+		// This cluster can be the remote host of a Cluster in another management cluster.
+		ownerKey := client.ObjectKey{Namespace: key.Namespace, Name: desired.Names{Cluster: key.Name}.Host()}
+		if owner, err := find[corev1.ConfigMap](ctx, ownerKey, r.base.Live); err != nil || owner != nil {
+			return err
+		}
+	}
+	return r.release(ctx, object, key.Name)
+}
+
+func (r FinalizerReconciler) release(ctx context.Context, object client.Object, cluster string) error {
 	if access, ok := object.(*corev1.Secret); ok && isHostAccess(access) {
 		if err := r.base.cleanUpHost(ctx, access); err != nil {
 			return fmt.Errorf("cleaning up the host cluster: %w", err)
@@ -115,6 +126,6 @@ func (r FinalizerReconciler) releaseWithoutCluster(ctx context.Context, object c
 	if err := r.base.Applier.RemoveFinalizer(ctx, object, contract.DataFinalizer); err != nil {
 		return err
 	}
-	r.base.Events.Normal(ctx, object, plan.FinalizerRemoved, "Removed the finalizer: Cluster "+key.Name+" was deleted")
+	r.base.Events.Normal(ctx, object, plan.FinalizerRemoved, "Removed the finalizer: Cluster "+cluster+" was deleted")
 	return nil
 }

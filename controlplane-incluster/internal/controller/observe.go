@@ -5,7 +5,6 @@ package controller
 import (
 	"cmp"
 	"context"
-	"errors"
 	"fmt"
 	"net"
 	"reflect"
@@ -55,11 +54,8 @@ func (r *Reconciler) observe(
 	if err != nil {
 		return nil, nil, err
 	}
-	if s.Host != nil && s.Host.Kubeconfig == nil {
-		r.Hosts.Forget(key)
-	}
 	if s.HostStatus() != state.HostReady {
-		return s, scoped, errors.Join(capi.readWorkers(ctx, s), r.readIdentity(ctx, s), r.readCertificates(ctx, s))
+		return s, scoped, r.readWithoutHost(ctx, s, capi)
 	}
 	if err := scoped.readChildren(ctx, s, capi); err != nil {
 		return nil, nil, err
@@ -157,7 +153,8 @@ func (r *Reconciler) readService(ctx context.Context, s *state.State) (err error
 		return fmt.Errorf("watching nodes: %w", err)
 	}
 	nodes := &corev1.NodeList{}
-	if err := r.Client.List(ctx, nodes); err != nil {
+	// A remote host can have more Nodes than the response size limit allows. That must not block maintenance.
+	if err := r.Client.List(ctx, nodes); err != nil && (s.Host == nil || s.IsNew() && !s.Deleting()) {
 		return fmt.Errorf("listing nodes: %w", err)
 	}
 	s.Nodes = nodes.Items

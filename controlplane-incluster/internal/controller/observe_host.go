@@ -34,7 +34,7 @@ func (r *Reconciler) readHost(
 		return r, nil
 	}
 	h := &state.Host{}
-	s.Host = h
+	s.Host, s.Provider.Env = h, nil // The manager's proxy settings and their credentials are for its own network.
 	if err := r.readHostKubeconfig(ctx, s); err != nil || h.Err != nil {
 		return r, err
 	}
@@ -64,7 +64,22 @@ func (r *Reconciler) readHostKubeconfig(ctx context.Context, s *state.State) err
 		secret, ref.Key = h.Access, kubeconfig.SecretKey
 	}
 	h.Kubeconfig, h.Err = desired.HostKubeconfig(ref, secret)
+	if s.Deleting() && s.HasAnnotation(contract.AbandonHostAnnotation) {
+		h.Err = errors.New("the annotation " + contract.AbandonHostAnnotation + " is set")
+	}
 	return nil
+}
+
+// readWithoutHost reads the objects in the management cluster that an adoption or a deletion needs.
+func (r *Reconciler) readWithoutHost(ctx context.Context, s *state.State, capi *clusterAdapter) error {
+	if len(s.Host.Kubeconfig) == 0 {
+		r.Hosts.Forget(client.ObjectKeyFromObject(s.ControlPlane))
+	}
+	err := errors.Join(capi.readWorkers(ctx, s), r.readIdentity(ctx, s), r.readCertificates(ctx, s))
+	if err == nil && s.Deleting() && s.ControlPlane.Spec.Ingress.IsSet() {
+		err = r.readLeases(ctx, s)
+	}
+	return err
 }
 
 // readHostOwner trusts the cache only to confirm that the Cluster still owns its objects.
@@ -182,12 +197,23 @@ func (r *Reconciler) addSource(ctx context.Context, s *state.State, source clien
 	switch {
 	case client.IgnoreNotFound(err) != nil:
 		return fmt.Errorf("getting %s: %w", reference, err)
-	case err != nil || desired.IsHostCopy(existing):
-		s.Host.Sources = append(s.Host.Sources, source)
-	case child:
+	case err != nil || desired.IsHostCopy(existing) && r.hasLocalOwner(ctx, s, existing):
+		s.Host.Sources = append(s.Host.Sources, state.HostSource{Object: source, Owners: existing.GetOwnerReferences()})
+	case child || desired.IsHostCopy(existing):
 		return conditions.NameInUse(reference.Kind, reference.Name)
 	}
 	return nil
+}
+
+// hasLocalOwner is false for a copy that only the clusters of another management cluster use. An owner on the host has
+// the same name as its access Secret.
+func (r *Reconciler) hasLocalOwner(ctx context.Context, s *state.State, copied client.Object) bool {
+	for _, owner := range copied.GetOwnerReferences() {
+		if s.Names().IsHostOwner(owner) || r.Client.Get(ctx, named(s, owner.Name), &corev1.Secret{}) == nil {
+			return true
+		}
+	}
+	return len(copied.GetOwnerReferences()) == 0
 }
 
 func (r *Reconciler) listCopies(ctx context.Context, s *state.State, list client.ObjectList) error {

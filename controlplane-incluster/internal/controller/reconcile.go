@@ -89,7 +89,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	if controlPlane == nil || !contract.IsWatched(controlPlane, r.WatchFilter) {
 		return ctrl.Result{}, err
 	}
-	return r.limitWorkers(controlPlane, func() (ctrl.Result, error) { return r.run(ctx, controlPlane) })
+	return r.limitWorkers(ctx, controlPlane, r.run)
 }
 
 func (r *Reconciler) run(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) (ctrl.Result, error) {

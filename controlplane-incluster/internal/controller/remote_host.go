@@ -22,7 +22,6 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -112,32 +111,35 @@ func (r *Reconciler) onHost(host *remote.Host) *Reconciler {
 	}
 	scope := &hostScope{Host: host, router: route(r.Management, host.Cached)}
 	return &Reconciler{
-		Client: route(r.Client, host.Cached), Live: route(r.Live, host.Live), Applier: r.Applier.WithClient(scope.router, ""),
+		Client: route(r.Client, host.Cached), Live: route(r.Live, host.Live), Applier: r.Applier.WithClient(scope.router),
 		Logs: scope, Nodes: scope, host: scope,
 		Events: r.Events, Workloads: r.Workloads, Members: r.Members, Issuer: r.Issuer, Clock: r.Clock, Provider: r.Provider,
 		MetricsClientsFile: r.MetricsClientsFile, RecordQuorum: r.RecordQuorum,
 	}
 }
 
-// limitWorkers calls reconcile, unless the control plane is remote and its namespace already occupies too many workers.
+// limitWorkers calls reconcile. For a remote control plane, it sets a deadline, or requeues if too many workers are
+// occupied by remote hosts.
 func (r *Reconciler) limitWorkers(
-	controlPlane *controlplanev1.K0smotronControlPlane, reconcile func() (ctrl.Result, error),
+	ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane,
+	reconcile func(context.Context, *controlplanev1.K0smotronControlPlane) (ctrl.Result, error),
 ) (ctrl.Result, error) {
-	if controlPlane.Spec.RemoteHostCluster.IsSet() {
-		release := r.Hosts.Acquire(controlPlane.Namespace)
-		if release == nil {
-			return ctrl.Result{RequeueAfter: wait.Jitter(time.Second/2, 1)}, nil
-		}
-		defer release()
+	if !controlPlane.Spec.RemoteHostCluster.IsSet() {
+		return reconcile(ctx, controlPlane)
 	}
-	return reconcile()
+	release := r.Hosts.Acquire(controlPlane.Namespace)
+	if release == nil {
+		return ctrl.Result{RequeueAfter: wait.Jitter(time.Second/2, 1)}, nil
+	}
+	defer release()
+	ctx, cancel := context.WithTimeout(ctx, time.Minute)
+	defer cancel()
+	return reconcile(ctx, controlPlane)
 }
 
-// executeOnHost uses one field owner per cluster, so that every cluster keeps its owner reference on a shared copy.
 func (e *executor) executeOnHost(ctx context.Context, action plan.Action) error {
-	suffix := "-" + instance.Hash(e.state.Cluster.Name)[:10]
 	onHost := *e
-	onHost.writer = e.Applier.WithClient(e.host.Cached, suffix).WithObserver(e.onChange)
+	onHost.writer = e.Applier.WithClient(e.host.Cached).WithObserver(e.onChange)
 	onHost.action, onHost.kinds = action, []childKind{{object: &corev1.Secret{}}, {object: &corev1.ConfigMap{}}}
 	var err error
 	switch typed := action.(type) {
@@ -183,12 +185,15 @@ func (r *Reconciler) cleanUpHost(ctx context.Context, access *corev1.Secret) err
 	if owner == nil || owner.Annotations[contract.ClusterUIDAnnotation] != string(access.Data[desired.KeyClusterUID]) {
 		return err
 	}
-	writer := r.Applier.WithClient(host.Live, "").WithObserver(r.Events.Observer(access, "its Cluster was deleted"))
+	writer := r.Applier.WithClient(host.Live).WithObserver(r.Events.Observer(access, "its Cluster was deleted"))
 	selector := desired.Names{Cluster: access.Labels[clusterv1.ClusterNameLabel]}.Selector(desired.RoleEtcd)
 	claims := &corev1.PersistentVolumeClaimList{}
 	err = host.Live.List(ctx, claims, client.InNamespace(access.Namespace), client.MatchingLabels(selector))
-	for i := range claims.Items { // The last control plane has made owner the owner of the claims that must be deleted.
+	for i := range claims.Items {
 		err = cmp.Or(err, writer.RemoveFinalizer(ctx, &claims.Items[i], contract.DataFinalizer))
+		if err == nil && string(access.Data[desired.KeyDeleteVolumes]) == "true" {
+			err = writer.Delete(ctx, &claims.Items[i])
+		}
 	}
 	if err != nil {
 		return err

@@ -9,6 +9,7 @@ import (
 	"net/http/httptest"
 	"net/http/httputil"
 	"net/url"
+	"strings"
 	"sync/atomic"
 	"testing"
 	"time"
@@ -55,10 +56,11 @@ func TestRemoteHost_Lifecycle(t *testing.T) {
 		"SynchronizesReferences":        testRemoteReferences,
 		"IgnoresReferencesAddedByHost":  testRemoteSecretTheft,
 		"WaitsForUnreachableHost":       testRemoteOutage,
-		"AbandonsUnreachableHost":       testRemoteAbandon,
+		"AbandonsHost":                  testRemoteAbandon,
 		"RequiresAdoptionAfterRestore":  testRemoteAdoption,
 		"CopyDoesNotDeleteOriginal":     testRemoteCopyDeletion,
-		"DoesNotStartOnAnotherHost":     testRemoteEmptyHost,
+		"DoesNotStartOnAnotherHost":     testRemoteChangedHost,
+		"ProviderOnHostKeepsVolumes":    testRemoteProviderOnHost,
 		"CleansUpWithoutControlPlane":   testRemoteLateCleanup,
 		"ValidatesAndRotatesKubeconfig": testRemoteKubeconfig,
 	} {
@@ -234,6 +236,12 @@ func testRemoteReferences(t *testing.T, f remoteFixture) {
 	assert.Equal(t, []metav1.OwnerReference{other}, copied.OwnerReferences)
 	require.True(t, f.onHost("local", copied))
 	assert.Equal(t, "host", string(copied.Data["a"]))
+
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.ImagePullSecrets[0].Name = "pull" })
+	f.until("the copy of another management cluster is reported", func() bool {
+		return strings.Contains(conditions.Get(f.controlPlane, controlplanev1.ConfigurationAppliedCondition).Message,
+			"Secret pull already exists")
+	})
 }
 
 func testRemoteSecretTheft(t *testing.T, f remoteFixture) {
@@ -275,7 +283,6 @@ func testRemoteOutage(t *testing.T, f remoteFixture) {
 
 func testRemoteAbandon(t *testing.T, f remoteFixture) {
 	t.Helper()
-	f.down.Store(true)
 	f.startDeletion()
 	f.setAnnotation(contract.AbandonHostAnnotation, "")
 	f.waitForDeletion()
@@ -307,22 +314,44 @@ func testRemoteCopyDeletion(t *testing.T, f remoteFixture) {
 	f.assertOnHost(true)
 }
 
-func testRemoteEmptyHost(t *testing.T, f remoteFixture) {
+func testRemoteChangedHost(t *testing.T, f remoteFixture) {
 	t.Helper()
 	owner := &corev1.ConfigMap{ObjectMeta: f.meta(f.names().Host())}
-	f.host.Change(t, owner, func() { owner.Finalizers = nil })
-	require.NoError(t, f.host.Client.Delete(t.Context(), owner))
-	assert.Contains(t, f.waitForReason(controlplanev1.HostMismatchReason), contract.AdoptHostAnnotation+`="empty"`)
-	assert.False(t, f.onHost(owner.Name, owner))
-	f.setAnnotation(contract.AdoptHostAnnotation, "empty")
+	loseOwner := func() string {
+		f.host.Change(t, owner, func() { owner.Finalizers = nil })
+		require.NoError(t, f.host.Client.Delete(t.Context(), owner))
+		assert.Contains(t, f.waitForReason(controlplanev1.HostMismatchReason), owner.UID)
+		assert.False(t, f.onHost(owner.Name, &corev1.ConfigMap{}))
+		return string(owner.UID)
+	}
+	token := loseOwner()
+	f.setAnnotation(contract.AdoptHostAnnotation, token)
 	f.waitForReason(controlplanev1.AvailableReason)
+
+	f.setAnnotation(contract.AdoptHostAnnotation, token) // A reapplied annotation must not adopt the next host.
+	loseOwner()
+	f.host.Create(t, desired.HostOwner(f.names(), f.cluster.UID)) // An earlier host has outdated data.
+	f.reconcile()
+	f.condition(controlplanev1.AvailableCondition, metav1.ConditionUnknown)
+}
+
+func testRemoteProviderOnHost(t *testing.T, f remoteFixture) {
+	t.Helper()
+	claim := &corev1.PersistentVolumeClaim{ObjectMeta: f.meta(f.names().EtcdClaim(0))}
+	require.NoError(t, f.host.Client.Delete(t.Context(), claim))
+	onHost := newReconciler(f.host.Client, f.clock, f.workload).Finalizers()
+	_, err := onHost.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(claim)})
+	require.NoError(t, err)
+	f.host.Get(t, claim)
+	assert.Contains(t, claim.Finalizers, contract.DataFinalizer)
 }
 
 func testRemoteLateCleanup(t *testing.T, f remoteFixture) {
 	t.Helper()
+	f.down.Store(true)
 	require.NoError(t, env.Client.Delete(t.Context(), f.controlPlane))
 	f.waitForDeletion()
-	f.assertOnHost(true)
+	f.down.Store(false)
 
 	access := f.secret(string(desired.RoleHost))
 	for _, object := range []client.Object{f.kubeconfig, access, f.cluster} {
@@ -334,10 +363,8 @@ func testRemoteLateCleanup(t *testing.T, f remoteFixture) {
 	assert.False(t, f.has(f.host.Client, access.Name, &corev1.ConfigMap{}))
 	assert.False(t, f.has(env.Client, access.Name, access))
 	claim := &corev1.PersistentVolumeClaim{}
-	require.True(t, f.onHost(f.names().EtcdClaim(0), claim), "envtest has no garbage collector")
+	assert.False(t, f.onHost(f.names().EtcdClaim(0), claim))
 	assert.NotContains(t, claim.Finalizers, contract.DataFinalizer)
-	require.Len(t, claim.OwnerReferences, 1)
-	assert.True(t, f.names().IsHostOwner(claim.OwnerReferences[0]))
 }
 
 func testRemoteKubeconfig(t *testing.T, f remoteFixture) {

@@ -4,9 +4,9 @@ package decide
 
 import (
 	"slices"
+	"strconv"
 
 	corev1 "k8s.io/api/core/v1"
-	"k8s.io/apimachinery/pkg/types"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -34,7 +34,7 @@ func planWithoutHost(s *state.State, p *plan.Plan) {
 		planTakeover(s, p)
 	case s.HostStatus() == state.HostUnused && s.Host.Access == nil:
 		planProtection(s, p)
-		planHostAccess(s, p, "")
+		planHostAccess(s, p)
 		p.Add(plan.Required, plan.ReconcileAgain{})
 	case s.HostStatus() == state.HostUnused, token != "" && token == s.Annotation(contract.AdoptHostAnnotation):
 		planProtection(s, p)
@@ -52,13 +52,24 @@ func planHostOwner(s *state.State, p *plan.Plan) {
 		p.AddWithEvent(plan.Required, plan.Because("the host cluster needs it for this Cluster"),
 			plan.OnHost{Action: plan.CreateHostOwner{Owner: owner}})
 	}
+	planHostAccess(s, p)
 	p.Add(plan.Required, plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: contract.AdoptHostAnnotation},
 		plan.ReconcileAgain{})
 }
 
-func planHostAccess(s *state.State, p *plan.Plan, self types.UID) {
+// planHostAccess records the host if the Cluster owns the objects on it, and otherwise clears the record.
+func planHostAccess(s *state.State, p *plan.Plan) {
+	values := map[string]string{
+		desired.KeyClusterUID: string(s.Cluster.UID), desired.KeyDeleteVolumes: strconv.FormatBool(deletesVolumes(s)),
+	}
+	if s.Host.Access != nil {
+		values[desired.KeySecretUID] = string(s.Host.Access.UID)
+	}
+	if s.HostStatus() == state.HostReady {
+		values[desired.KeyOwnerUID] = string(s.Host.Owner.UID)
+	}
 	p.AddWithEvent(plan.Required, plan.Because("it is needed to clean up the host cluster"),
-		plan.Apply{Object: desired.HostAccess(s.Names(), s.Host.Kubeconfig, s.Cluster.UID, self)})
+		plan.Apply{Object: desired.HostAccess(s.Names(), s.Host.Kubeconfig, values)})
 }
 
 // planHostCopies synchronizes Secrets and ConfigMaps. A Secret that this plan writes is copied by the next reconcile.
@@ -67,11 +78,7 @@ func planHostCopies(s *state.State, p *plan.Plan) {
 	if s.Host == nil {
 		return
 	}
-	var self types.UID
-	if s.Host.Access != nil {
-		self = s.Host.Access.UID
-	}
-	planHostAccess(s, p, self)
+	planHostAccess(s, p)
 	if s.Host.SourcesErr != nil {
 		p.Block(condition, controlplanev1.InvalidConfigurationReason,
 			"Cannot copy a referenced object to the host cluster: "+s.Host.SourcesErr.Error())
@@ -83,8 +90,9 @@ func planHostCopies(s *state.State, p *plan.Plan) {
 	}
 	needed := slices.Concat(s.Host.Referenced, referencesInUse(s))
 	for _, source := range s.Host.Sources {
-		needed = append(needed, desired.ReferenceTo(source))
-		add("pods on the host cluster need a copy", plan.Apply{Object: desired.HostCopy(source, s.Host.Owner), Unowned: true})
+		needed = append(needed, desired.ReferenceTo(source.Object))
+		add("pods on the host cluster need a copy",
+			plan.Apply{Object: desired.HostCopy(source.Object, source.Owners, s.Host.Owner), Unowned: true})
 	}
 	for _, copied := range s.Host.Copies {
 		if s.Host.SourcesErr == nil && !slices.Contains(needed, desired.ReferenceTo(copied)) {

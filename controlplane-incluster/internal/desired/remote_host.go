@@ -31,9 +31,12 @@ const (
 const (
 	// KeyClusterUID is the UID of the Cluster.
 	KeyClusterUID = "cluster-uid"
-	// KeySecretUID is the UID of the Secret itself, which differs in a restored copy. It is set once the Cluster owns
-	// objects on the host.
+	// KeySecretUID is the UID of the Secret itself, which differs in a restored copy.
 	KeySecretUID = "secret-uid"
+	// KeyOwnerUID is the UID of the owner ConfigMap, which identifies the host. It is set once that ConfigMap exists.
+	KeyOwnerUID = "owner-uid"
+	// KeyDeleteVolumes is the value of spec.storage.etcd.autoDeletePVCs.
+	KeyDeleteVolumes = "delete-volumes"
 )
 
 // Host is the name of the objects with [RoleHost].
@@ -54,13 +57,13 @@ func HostOwner(names Names, cluster types.UID) *corev1.ConfigMap {
 
 // HostAccess returns the Secret with which the host is cleaned up if the control plane or the user's kubeconfig is
 // deleted before the Cluster.
-func HostAccess(names Names, content []byte, cluster, self types.UID) *corev1.Secret {
+func HostAccess(names Names, content []byte, values map[string]string) *corev1.Secret {
 	secret := &corev1.Secret{
 		ObjectMeta: names.meta(RoleHost, names.Host()), Type: clusterv1.ClusterSecretType,
-		Data: map[string][]byte{kubeconfig.SecretKey: content, KeyClusterUID: []byte(cluster)},
+		Data: map[string][]byte{kubeconfig.SecretKey: content},
 	}
-	if self != "" {
-		secret.Data[KeySecretUID] = []byte(self)
+	for key, value := range values {
+		secret.Data[key] = []byte(value)
 	}
 	secret.Finalizers = []string{contract.DataFinalizer}
 	return secret
@@ -140,12 +143,17 @@ func ReferenceTo(object client.Object) Reference {
 	return Reference{KindConfigMap, object.GetName()}
 }
 
-// HostCopy returns the copy of a Secret or ConfigMap. Clusters can share a copy, so owner is not its controller.
-func HostCopy(source client.Object, owner *corev1.ConfigMap) client.Object {
+// HostCopy returns the copy of a Secret or ConfigMap. Clusters can share a copy, so owner is added to the owners
+// that the existing copy has.
+func HostCopy(source client.Object, owners []metav1.OwnerReference, owner *corev1.ConfigMap) client.Object {
+	if !slices.ContainsFunc(owners, func(ref metav1.OwnerReference) bool { return ref.UID == owner.UID }) {
+		owners = append(slices.Clone(owners),
+			metav1.OwnerReference{APIVersion: "v1", Kind: KindConfigMap, Name: owner.Name, UID: owner.UID})
+	}
 	meta := metav1.ObjectMeta{
 		Namespace: source.GetNamespace(), Name: source.GetName(),
 		Labels:          map[string]string{contract.RoleLabel: string(RoleHostCopy)},
-		OwnerReferences: []metav1.OwnerReference{{APIVersion: "v1", Kind: KindConfigMap, Name: owner.Name, UID: owner.UID}},
+		OwnerReferences: owners,
 	}
 	switch typed := source.DeepCopyObject().(type) {
 	case *corev1.Secret:

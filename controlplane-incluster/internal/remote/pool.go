@@ -22,7 +22,7 @@ import (
 )
 
 // maxReconciles is the number of reconcile workers that the hosts of one namespace may occupy at a time.
-const maxReconciles = 4
+const maxReconciles = 3
 
 // ErrConnecting is returned until the first connection attempt has finished.
 var ErrConnecting = errors.New("connecting to the host cluster")
@@ -32,6 +32,8 @@ var ErrConnecting = errors.New("connecting to the host cluster")
 type Pool struct {
 	// ProbeInterval separates health probes and connection attempts.
 	ProbeInterval time.Duration
+	// MaxWorkers is the number of reconcile workers that all hosts together may occupy, or 0 for no limit.
+	MaxWorkers int
 
 	options workload.DirectOptions
 	watched []client.Object
@@ -125,11 +127,15 @@ func (p *Pool) forget(controlPlane client.ObjectKey) {
 }
 
 // Acquire reserves a reconcile worker for a namespace, so that its slow hosts cannot delay other namespaces. It returns
-// nil if the namespace has reached its limit.
+// nil if the namespace or the pool has reached its limit.
 func (p *Pool) Acquire(namespace string) (release func()) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
-	if p.reconciles[namespace] >= maxReconciles {
+	total := 0
+	for _, count := range p.reconciles {
+		total += count
+	}
+	if p.reconciles[namespace] >= maxReconciles || p.MaxWorkers > 0 && total >= p.MaxWorkers {
 		return nil
 	}
 	p.reconciles[namespace]++

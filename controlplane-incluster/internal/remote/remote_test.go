@@ -33,7 +33,8 @@ func serve(t *testing.T, handler http.HandlerFunc) *Host {
 	return h
 }
 
-func TestRouter_RejectsResponseOfAnotherKind(t *testing.T) {
+// If a response could change the kind, the host could direct the next write to any object in the management cluster.
+func TestRouter_IgnoresKindInResponse(t *testing.T) {
 	h := serve(t, func(w http.ResponseWriter, _ *http.Request) {
 		w.Header().Set("Content-Type", "application/json")
 		_, _ = io.WriteString(w, `{"apiVersion":"v1","kind":"Secret","metadata":{"namespace":"victim","name":"ca"}}`)
@@ -43,8 +44,10 @@ func TestRouter_RejectsResponseOfAnotherKind(t *testing.T) {
 	route.SetNamespace("a")
 	route.SetName("b")
 	require.NoError(t, router.Get(t.Context(), client.ObjectKeyFromObject(route), route))
-	assert.True(t, router.OnHost(route), "a read keeps the requested kind")
-	require.ErrorContains(t, router.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(route)), "unexpected kind")
+	require.NoError(t, router.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(route)))
+	require.NoError(t, router.Patch(t.Context(), route, client.Merge))
+	require.NoError(t, router.Create(t.Context(), route))
+	assert.Equal(t, "TLSRoute", route.GetKind())
 }
 
 func TestDialPod_SeparatesChannelsAndLimitsSize(t *testing.T) {
@@ -93,6 +96,8 @@ func TestPool_LimitsEachNamespace(t *testing.T) {
 	assert.NotNil(t, pool.Acquire("b"))
 	release()
 	assert.NotNil(t, pool.Acquire("a"))
+	pool.MaxWorkers = maxReconciles + 1
+	assert.Nil(t, pool.Acquire("c"))
 
 	cache := func(namespace string, kubeconfig byte) error {
 		c := &connection{key: connectionKey{namespace, [32]byte{kubeconfig}}}

@@ -32,21 +32,11 @@ func (r Router) OnHost(object runtime.Object) bool {
 	return slices.Contains(r.Kinds, strings.TrimSuffix(kind.Kind, "List"))
 }
 
-// write sends a write to the cluster that has the object.
-func (r Router) write(object runtime.Object, send func(client.Client) error) error {
-	if !r.OnHost(object) {
-		return send(r.Client)
+func (r Router) writer(object runtime.Object) client.Writer {
+	if r.OnHost(object) {
+		return r.Host
 	}
-	return r.verified(object, send(r.Host))
-}
-
-// verified rejects a response that changed the kind of an unstructured object. A later write of that object would
-// otherwise go to the management cluster, with a namespace and name that the host has chosen.
-func (r Router) verified(object runtime.Object, err error) error {
-	if err == nil && !r.OnHost(object) {
-		return fmt.Errorf("the host cluster returned the unexpected kind %.63q", object.GetObjectKind().GroupVersionKind().Kind)
-	}
-	return err
+	return r.Client
 }
 
 // Get implements client.Reader. Cluster-wide permissions on the host are optional, so a cluster-scoped object that
@@ -59,7 +49,7 @@ func (r Router) Get(ctx context.Context, key client.ObjectKey, into client.Objec
 	if key.Namespace == "" && apierrors.IsForbidden(err) {
 		return apierrors.NewNotFound(schema.GroupResource{}, key.Name)
 	}
-	return r.verified(into, err)
+	return err
 }
 
 // List implements client.Reader. A forbidden cluster-wide list on the host is empty.
@@ -71,7 +61,7 @@ func (r Router) List(ctx context.Context, into client.ObjectList, options ...cli
 	if (&client.ListOptions{}).ApplyOptions(options).Namespace == "" && apierrors.IsForbidden(err) {
 		return nil
 	}
-	return r.verified(into, err)
+	return err
 }
 
 // Apply implements client.Writer for unstructured apply configurations.
@@ -80,23 +70,20 @@ func (r Router) Apply(ctx context.Context, config runtime.ApplyConfiguration, op
 	if !ok {
 		return fmt.Errorf("cannot determine the kind of %T", config)
 	}
-	return r.write(object, func(c client.Client) error { return c.Apply(ctx, config, options...) })
+	return r.writer(object).Apply(ctx, config, options...)
 }
 
 // Create implements client.Writer.
 func (r Router) Create(ctx context.Context, object client.Object, options ...client.CreateOption) error {
-	return r.write(object, func(c client.Client) error { return c.Create(ctx, object, options...) })
+	return r.writer(object).Create(ctx, object, options...)
 }
 
 // Patch implements client.Writer.
 func (r Router) Patch(ctx context.Context, object client.Object, patch client.Patch, options ...client.PatchOption) error {
-	return r.write(object, func(c client.Client) error { return c.Patch(ctx, object, patch, options...) })
+	return r.writer(object).Patch(ctx, object, patch, options...)
 }
 
 // Delete implements client.Writer.
 func (r Router) Delete(ctx context.Context, object client.Object, options ...client.DeleteOption) error {
-	if r.OnHost(object) {
-		return r.Host.Delete(ctx, object, options...)
-	}
-	return r.Client.Delete(ctx, object, options...)
+	return r.writer(object).Delete(ctx, object, options...)
 }

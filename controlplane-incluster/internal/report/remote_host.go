@@ -47,9 +47,9 @@ func hostProblem(s *state.State, p *plan.Plan) (reason, message string) {
 	case status == state.HostUnreachable:
 		return controlplanev1.HostUnreachableReason, "Cannot connect to the host cluster: " + hostError(h.Err) +
 			". Pods on the host are left unchanged; check the network, the kubeconfig and its permissions" + see
-	case status == state.HostEmpty:
-		return controlplanev1.HostMismatchReason, "The host cluster has no record of this Cluster; check that the kubeconfig " +
-			"points to the original host. Only if the control plane no longer runs anywhere else, " + adopt + see
+	case status == state.HostChanged:
+		return controlplanev1.HostMismatchReason, "The host cluster is not the one that this Cluster last used; check " +
+			"the kubeconfig. Only if the control plane no longer runs anywhere else, " + adopt + see
 	case s.HostAdoptionToken() != "":
 		return controlplanev1.HostMismatchReason, "The objects on the host cluster belong to an earlier or another instance " +
 			"of this Cluster. After a move or a restore, make sure that no other management cluster runs it, then " + adopt + see

@@ -3,7 +3,10 @@
 package state
 
 import (
+	"cmp"
+
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
@@ -26,12 +29,18 @@ type Host struct {
 	Storage string
 
 	// Sources are the Secrets and ConfigMaps to copy to the host, and SourcesErr describes those that cannot be copied.
-	Sources    []client.Object
+	Sources    []HostSource
 	SourcesErr error
 	// Referenced are the user's objects that pods need, whether or not they exist.
 	Referenced []desired.Reference
 	// Copies are the cluster's copies on the host.
 	Copies []client.Object
+}
+
+// HostSource is an object to copy, with the owners of its existing copy.
+type HostSource struct {
+	Object client.Object
+	Owners []metav1.OwnerReference
 }
 
 // HostStatus describes the relationship between a Cluster and its host.
@@ -44,8 +53,8 @@ const (
 	HostUnreachable
 	// HostUnused means that the Cluster has not created anything on the host yet.
 	HostUnused
-	// HostEmpty means that the Cluster has used a host, but this host has no record of it.
-	HostEmpty
+	// HostChanged means that the Cluster last used another host, or that its owner ConfigMap was deleted.
+	HostChanged
 	// HostInUse means that the cluster's names on the host belong to another Cluster or application.
 	HostInUse
 )
@@ -59,13 +68,17 @@ func (s *State) HostStatus() HostStatus {
 		return HostUnreachable
 	case h.Conflict != "", h.Owner != nil && h.ClusterUID() != string(s.Cluster.UID):
 		return HostInUse
-	case h.Owner != nil:
+	case h.Owner != nil && (h.recordedOwner() == "" || h.recordedOwner() == string(h.Owner.UID)):
 		return HostReady
-	case s.IsNew() && (h.Access == nil || len(h.Access.Data[desired.KeySecretUID]) == 0):
+	case s.IsNew() && h.recordedOwner() == "":
 		return HostUnused
 	default:
-		return HostEmpty
+		return HostChanged
 	}
+}
+
+func (h *Host) recordedOwner() string {
+	return string(cmp.Or(h.Access, &corev1.Secret{}).Data[desired.KeyOwnerUID])
 }
 
 // ClusterUID returns the UID of the Cluster that owns the objects on the host, or "".
@@ -77,11 +90,11 @@ func (h *Host) ClusterUID() string {
 }
 
 // HostAdoptionToken returns the value of [contract.AdoptHostAnnotation] that makes the Cluster use the host, or "" if the
-// host has the objects of a different cluster.
+// host has the objects of a different cluster. The value changes with each adoption, so a reapplied annotation has no effect.
 func (s *State) HostAdoptionToken() string {
 	switch h := s.Host; {
-	case s.HostStatus() == HostEmpty:
-		return "empty"
+	case s.HostStatus() == HostChanged:
+		return cmp.Or(h.recordedOwner(), string(s.Cluster.UID))
 	case s.HostStatus() == HostInUse && h.Conflict == "" && s.Initialized() && h.Storage == s.Identity.Storage:
 		return h.ClusterUID()
 	default:
@@ -95,9 +108,9 @@ func (s *State) DeletionSkipsHost() bool {
 	switch status := s.HostStatus(); {
 	case !s.Deleting() || status == HostReady:
 		return false
-	case status == HostUnused, status == HostInUse, s.HasAnnotation(contract.AbandonHostAnnotation):
+	case !s.Cluster.Deleting, status == HostUnused, status == HostInUse, s.HasAnnotation(contract.AbandonHostAnnotation):
 		return true
 	default: // The deletion removes the identity, then the owner on the host, and then the access Secret.
-		return s.IdentitySecret == nil && (status == HostEmpty || s.Host.Access == nil)
+		return s.IdentitySecret == nil && (status == HostChanged || s.Host.Access == nil)
 	}
 }

@@ -173,7 +173,7 @@ func validateMovable(before, after *controlplanev1.K0smotronControlPlane) field.
 		message = "a control plane with spec.storage.type " + string(kind) + " cannot be moved"
 	}
 	if after.Spec.RemoteHostCluster.IsSet() {
-		message = "a control plane with spec.remoteHostCluster keeps running during a move; run clusterctl move without it"
+		message = "a control plane on a remote host keeps running during a move; run clusterctl move without this annotation"
 	}
 	return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation), message)}
 }
