@@ -6,6 +6,9 @@ image:
   repository: ghcr.io/k0smotron/k0smotron-bootstrap
   tag: v0.1.0
 imagePullSecrets: []
+inPlaceUpdates:
+  enabled: false
+  extraArgs: []
 namespace: k0smotron-bootstrap
 nodeSelector: {}
 podMonitor:

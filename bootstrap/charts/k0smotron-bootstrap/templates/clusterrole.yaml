@@ -77,3 +77,25 @@ rules:
   - get
   - list
   - watch
+- apiGroups:
+  - k0smotron.io
+  resources:
+  - jointokenrequests
+  verbs:
+  - delete
+  - get
+  - list
+  - patch
+  - watch
+- apiGroups:
+  - k0smotron.io
+  resources:
+  - jointokenrequests/finalizers
+  verbs:
+  - update
+- apiGroups:
+  - k0smotron.io
+  resources:
+  - jointokenrequests/status
+  verbs:
+  - patch

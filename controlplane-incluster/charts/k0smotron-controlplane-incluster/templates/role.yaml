@@ -15,9 +15,11 @@ rules:
   - leases
   verbs:
   - get
+  - list
   - create
   - update
   - patch
+  - delete
 - apiGroups:
   - ""
   resources:

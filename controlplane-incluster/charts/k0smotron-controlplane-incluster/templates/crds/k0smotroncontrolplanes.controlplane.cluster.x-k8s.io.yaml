@@ -1194,6 +1194,128 @@ spec:
                 minItems: 1
                 type: array
                 x-kubernetes-list-type: atomic
+              ingress:
+                description: |-
+                  ingress exposes the control plane through an Ingress or TLSRoutes, so that many control planes can share one address
+                  and port. The gateway must pass TLS through. It cannot be added or removed after initialization.
+                properties:
+                  annotations:
+                    additionalProperties:
+                      type: string
+                    description: |-
+                      annotations are added to the Ingress or the TLSRoutes. They override the TLS passthrough annotations for
+                      ingress-nginx and HAProxy, which an Ingress has by default.
+                    type: object
+                  apiHost:
+                    description: apiHost is the DNS name of the API server. It must
+                      resolve to the gateway. Immutable after initialization.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  className:
+                    description: className is the IngressClass of the Ingress. Defaults
+                      to the default class. It cannot be combined with parentRefs.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  deploy:
+                    description: |-
+                      deploy controls whether the provider creates the Ingress or the TLSRoutes. If it is false, you must route apiHost to
+                      the port "api" of the control plane's Service, and konnectivityHost to the port "konnectivity". Defaults to true.
+                    type: boolean
+                  konnectivityHost:
+                    description: |-
+                      konnectivityHost is the DNS name for konnectivity agents and node proxies. It must differ from apiHost and resolve
+                      to the gateway. Immutable after initialization.
+                    maxLength: 253
+                    minLength: 1
+                    type: string
+                  nodeProxy:
+                    description: nodeProxy configures the DaemonSet that serves the
+                      "kubernetes" Service on each worker. Changing it restarts k0s.
+                    minProperties: 1
+                    properties:
+                      address:
+                        description: |-
+                          address is the IP address and port of the proxy. The IP address is added to the loopback interface of every worker
+                          and must be otherwise unused. Defaults to 198.19.255.254:7443, or to [2001:2::fffe]:7443 if the primary address family
+                          is IPv6. Changing it interrupts the "kubernetes" Service until the proxies have restarted.
+                        maxLength: 47
+                        minLength: 1
+                        type: string
+                      image:
+                        description: image is a copy of the provider's image that
+                          workers can pull. Defaults to the image of the manager.
+                        maxLength: 512
+                        minLength: 1
+                        type: string
+                    type: object
+                  parentRefs:
+                    description: |-
+                      parentRefs are Gateways with a TLS listener in Passthrough mode. If set, the provider creates TLSRoutes instead of
+                      an Ingress. Requires Gateway API v1.5 or later.
+                    items:
+                      description: ParentReference identifies a Gateway, with the
+                        same fields as in the Gateway API.
+                      properties:
+                        group:
+                          description: group is the API group of the parent. Defaults
+                            to gateway.networking.k8s.io, the only supported value.
+                          enum:
+                          - gateway.networking.k8s.io
+                          type: string
+                        kind:
+                          description: kind is Gateway or ListenerSet. Defaults to
+                            Gateway.
+                          enum:
+                          - Gateway
+                          - ListenerSet
+                          type: string
+                        name:
+                          description: name is the name of the parent.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          type: string
+                        namespace:
+                          description: namespace is the namespace of the parent. Defaults
+                            to the namespace of the control plane.
+                          maxLength: 63
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                          type: string
+                        port:
+                          description: port selects listeners by port. Defaults to
+                            all ports.
+                          format: int32
+                          maximum: 65535
+                          minimum: 1
+                          type: integer
+                        sectionName:
+                          description: sectionName selects a listener by name. Defaults
+                            to all listeners that accept the routes.
+                          maxLength: 253
+                          minLength: 1
+                          pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                          type: string
+                      required:
+                      - name
+                      type: object
+                    maxItems: 8
+                    minItems: 1
+                    type: array
+                    x-kubernetes-list-type: atomic
+                  port:
+                    description: port is the port at which clients reach the gateway.
+                      Defaults to 443. Immutable after initialization.
+                    format: int32
+                    maximum: 65535
+                    minimum: 1
+                    type: integer
+                required:
+                - apiHost
+                - konnectivityHost
+                type: object
               isolation:
                 description: |-
                   isolation separates the control plane from the rest of the management cluster. By default, NetworkPolicies restrict
@@ -1850,6 +1972,38 @@ spec:
                 maxLength: 253
                 minLength: 1
                 type: string
+              remoteHostCluster:
+                description: remoteHostCluster runs the pods in another cluster, in
+                  a namespace with the same name. It cannot be added or removed.
+                properties:
+                  kubeconfigRef:
+                    description: kubeconfigRef references the kubeconfig for the host
+                      cluster. It must have an inline CA and inline credentials.
+                    properties:
+                      key:
+                        description: key is the key of the kubeconfig in the Secret.
+                          Defaults to value.
+                        maxLength: 253
+                        minLength: 1
+                        pattern: ^[-._a-zA-Z0-9]+$
+                        type: string
+                      name:
+                        description: name is the name of the Secret.
+                        maxLength: 253
+                        minLength: 1
+                        type: string
+                      namespace:
+                        description: namespace must be the namespace of the control
+                          plane, which is the default.
+                        maxLength: 63
+                        minLength: 1
+                        type: string
+                    required:
+                    - name
+                    type: object
+                required:
+                - kubeconfigRef
+                type: object
               replicas:
                 default: 1
                 description: |-
@@ -2050,7 +2204,7 @@ spec:
                   type:
                     description: |-
                       type is the type of the Service. Defaults to ClusterIP, which is reachable only from the management cluster's network.
-                      Once the endpoint is set, the type can be changed only if externalAddress is set.
+                      Once the endpoint is set, the type can be changed only if externalAddress or ingress is set.
                     enum:
                     - ClusterIP
                     - NodePort
@@ -2507,6 +2661,15 @@ spec:
                 - message: version must be vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N, for
                     example v1.36.3+k0s.2
                   rule: self.matches('^v?1[.][0-9]{1,3}[.][0-9]{1,3}([+-]k0s([.][0-9]{1,4})?)?$')
+              workerUpdateStrategy:
+                description: |-
+                  workerUpdateStrategy specifies how MachineDeployments change the k0s release of their workers. Recreate, the default,
+                  replaces the Machines. InPlace enables k0s autopilot for the workers, and requires the in-place update extension of
+                  the bootstrap provider. Changing it restarts the k0s pods. Existing workers apply it when k0s restarts on them.
+                enum:
+                - Recreate
+                - InPlace
+                type: string
             required:
             - version
             type: object
@@ -2542,7 +2705,7 @@ spec:
               message: service.type can only change while externalAddress is set,
                 because machines use the address of the Service; create a new Cluster
                 with an externalAddress and migrate the workloads
-              rule: 'has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint)
+              rule: 'has(self.externalAddress) || has(self.ingress) || !has(oldSelf.controlPlaneEndpoint)
                 || (has(self.service) && has(self.service.type) ? self.service.type
                 : ''ClusterIP'') == (has(oldSelf.service) && has(oldSelf.service.type)
                 ? oldSelf.service.type : ''ClusterIP'')'
@@ -2550,7 +2713,7 @@ spec:
               message: service.apiPort can only change while externalAddress is set,
                 because machines connect to this port of the Service; keep the current
                 port
-              rule: 'has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint)
+              rule: 'has(self.externalAddress) || has(self.ingress) || !has(oldSelf.controlPlaneEndpoint)
                 || (has(self.service) && has(self.service.apiPort) ? self.service.apiPort
                 : has(self.service) && has(self.service.type) && self.service.type
                 == ''LoadBalancer'' ? 30443 : 6443) == (has(oldSelf.service) && has(oldSelf.service.apiPort)
@@ -2563,7 +2726,7 @@ spec:
               message: service.konnectivityPort can only change while externalAddress
                 is set, because the konnectivity agents connect to this port of the
                 Service; keep the current port
-              rule: 'has(self.externalAddress) || !has(oldSelf.controlPlaneEndpoint)
+              rule: 'has(self.externalAddress) || has(self.ingress) || !has(oldSelf.controlPlaneEndpoint)
                 || (has(self.service) && has(self.service.konnectivityPort) ? self.service.konnectivityPort
                 : has(self.service) && has(self.service.type) && self.service.type
                 == ''LoadBalancer'' ? 30132 : 8132) == (has(oldSelf.service) && has(oldSelf.service.konnectivityPort)
@@ -2609,6 +2772,10 @@ spec:
                 storage.kine to use etcd, or use an external database
               rule: '!has(self.persistence) || !has(self.storage) || !has(self.storage.kine)
                 || !has(self.storage.kine.dataSourceURL) || !self.storage.kine.dataSourceURL.matches(''^(sqlite|file:)'')'
+            - fieldPath: .remoteHostCluster
+              message: remoteHostCluster cannot be added or removed, because the data
+                would stay behind; restore a snapshot into a new Cluster instead
+              rule: has(self.remoteHostCluster) == has(oldSelf.remoteHostCluster)
           status:
             description: status is the observed state.
             minProperties: 1
@@ -2762,6 +2929,10 @@ spec:
                     description: |-
                       controlPlaneInitialized is true once the API server has responded through the control plane endpoint. It is never
                       reset.
+                    type: boolean
+                  provisioned:
+                    description: provisioned is true once a control plane that is
+                      also the infrastructureRef of its Cluster is initialized.
                     type: boolean
                 type: object
               observedGeneration:

@@ -1176,6 +1176,132 @@ spec:
                         minItems: 1
                         type: array
                         x-kubernetes-list-type: atomic
+                      ingress:
+                        description: |-
+                          ingress exposes the control plane through an Ingress or TLSRoutes, so that many control planes can share one address
+                          and port. The gateway must pass TLS through. It cannot be added or removed after initialization.
+                        properties:
+                          annotations:
+                            additionalProperties:
+                              type: string
+                            description: |-
+                              annotations are added to the Ingress or the TLSRoutes. They override the TLS passthrough annotations for
+                              ingress-nginx and HAProxy, which an Ingress has by default.
+                            type: object
+                          apiHost:
+                            description: apiHost is the DNS name of the API server.
+                              It must resolve to the gateway. Immutable after initialization.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          className:
+                            description: className is the IngressClass of the Ingress.
+                              Defaults to the default class. It cannot be combined
+                              with parentRefs.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          deploy:
+                            description: |-
+                              deploy controls whether the provider creates the Ingress or the TLSRoutes. If it is false, you must route apiHost to
+                              the port "api" of the control plane's Service, and konnectivityHost to the port "konnectivity". Defaults to true.
+                            type: boolean
+                          konnectivityHost:
+                            description: |-
+                              konnectivityHost is the DNS name for konnectivity agents and node proxies. It must differ from apiHost and resolve
+                              to the gateway. Immutable after initialization.
+                            maxLength: 253
+                            minLength: 1
+                            type: string
+                          nodeProxy:
+                            description: nodeProxy configures the DaemonSet that serves
+                              the "kubernetes" Service on each worker. Changing it
+                              restarts k0s.
+                            minProperties: 1
+                            properties:
+                              address:
+                                description: |-
+                                  address is the IP address and port of the proxy. The IP address is added to the loopback interface of every worker
+                                  and must be otherwise unused. Defaults to 198.19.255.254:7443, or to [2001:2::fffe]:7443 if the primary address family
+                                  is IPv6. Changing it interrupts the "kubernetes" Service until the proxies have restarted.
+                                maxLength: 47
+                                minLength: 1
+                                type: string
+                              image:
+                                description: image is a copy of the provider's image
+                                  that workers can pull. Defaults to the image of
+                                  the manager.
+                                maxLength: 512
+                                minLength: 1
+                                type: string
+                            type: object
+                          parentRefs:
+                            description: |-
+                              parentRefs are Gateways with a TLS listener in Passthrough mode. If set, the provider creates TLSRoutes instead of
+                              an Ingress. Requires Gateway API v1.5 or later.
+                            items:
+                              description: ParentReference identifies a Gateway, with
+                                the same fields as in the Gateway API.
+                              properties:
+                                group:
+                                  description: group is the API group of the parent.
+                                    Defaults to gateway.networking.k8s.io, the only
+                                    supported value.
+                                  enum:
+                                  - gateway.networking.k8s.io
+                                  type: string
+                                kind:
+                                  description: kind is Gateway or ListenerSet. Defaults
+                                    to Gateway.
+                                  enum:
+                                  - Gateway
+                                  - ListenerSet
+                                  type: string
+                                name:
+                                  description: name is the name of the parent.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                                namespace:
+                                  description: namespace is the namespace of the parent.
+                                    Defaults to the namespace of the control plane.
+                                  maxLength: 63
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9]*[a-z0-9])?$
+                                  type: string
+                                port:
+                                  description: port selects listeners by port. Defaults
+                                    to all ports.
+                                  format: int32
+                                  maximum: 65535
+                                  minimum: 1
+                                  type: integer
+                                sectionName:
+                                  description: sectionName selects a listener by name.
+                                    Defaults to all listeners that accept the routes.
+                                  maxLength: 253
+                                  minLength: 1
+                                  pattern: ^[a-z0-9]([-a-z0-9.]*[a-z0-9])?$
+                                  type: string
+                              required:
+                              - name
+                              type: object
+                            maxItems: 8
+                            minItems: 1
+                            type: array
+                            x-kubernetes-list-type: atomic
+                          port:
+                            description: port is the port at which clients reach the
+                              gateway. Defaults to 443. Immutable after initialization.
+                            format: int32
+                            maximum: 65535
+                            minimum: 1
+                            type: integer
+                        required:
+                        - apiHost
+                        - konnectivityHost
+                        type: object
                       isolation:
                         description: |-
                           isolation separates the control plane from the rest of the management cluster. By default, NetworkPolicies restrict
@@ -1835,6 +1961,40 @@ spec:
                         maxLength: 253
                         minLength: 1
                         type: string
+                      remoteHostCluster:
+                        description: remoteHostCluster runs the pods in another cluster,
+                          in a namespace with the same name. It cannot be added or
+                          removed.
+                        properties:
+                          kubeconfigRef:
+                            description: kubeconfigRef references the kubeconfig for
+                              the host cluster. It must have an inline CA and inline
+                              credentials.
+                            properties:
+                              key:
+                                description: key is the key of the kubeconfig in the
+                                  Secret. Defaults to value.
+                                maxLength: 253
+                                minLength: 1
+                                pattern: ^[-._a-zA-Z0-9]+$
+                                type: string
+                              name:
+                                description: name is the name of the Secret.
+                                maxLength: 253
+                                minLength: 1
+                                type: string
+                              namespace:
+                                description: namespace must be the namespace of the
+                                  control plane, which is the default.
+                                maxLength: 63
+                                minLength: 1
+                                type: string
+                            required:
+                            - name
+                            type: object
+                        required:
+                        - kubeconfigRef
+                        type: object
                       resources:
                         description: |-
                           resources are the requests and limits of the k0s container. Defaults to requests of 200m CPU and 512Mi memory.
@@ -1932,7 +2092,7 @@ spec:
                           type:
                             description: |-
                               type is the type of the Service. Defaults to ClusterIP, which is reachable only from the management cluster's network.
-                              Once the endpoint is set, the type can be changed only if externalAddress is set.
+                              Once the endpoint is set, the type can be changed only if externalAddress or ingress is set.
                             enum:
                             - ClusterIP
                             - NodePort
@@ -2392,6 +2552,15 @@ spec:
                         maxLength: 64
                         minLength: 1
                         type: string
+                      workerUpdateStrategy:
+                        description: |-
+                          workerUpdateStrategy specifies how MachineDeployments change the k0s release of their workers. Recreate, the default,
+                          replaces the Machines. InPlace enables k0s autopilot for the workers, and requires the in-place update extension of
+                          the bootstrap provider. Changing it restarts the k0s pods. Existing workers apply it when k0s restarts on them.
+                        enum:
+                        - Recreate
+                        - InPlace
+                        type: string
                     type: object
                     x-kubernetes-validations:
                     - fieldPath: .storage
@@ -2429,6 +2598,11 @@ spec:
                         and storage.kine to use etcd, or use an external database
                       rule: '!has(self.persistence) || !has(self.storage) || !has(self.storage.kine)
                         || !has(self.storage.kine.dataSourceURL) || !self.storage.kine.dataSourceURL.matches(''^(sqlite|file:)'')'
+                    - fieldPath: .remoteHostCluster
+                      message: remoteHostCluster cannot be added or removed, because
+                        the data would stay behind; restore a snapshot into a new
+                        Cluster instead
+                      rule: has(self.remoteHostCluster) == has(oldSelf.remoteHostCluster)
                 type: object
             required:
             - template

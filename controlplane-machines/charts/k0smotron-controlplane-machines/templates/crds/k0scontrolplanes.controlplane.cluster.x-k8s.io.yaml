@@ -58,7 +58,7 @@ spec:
       jsonPath: .status.version
       name: Version
       type: string
-    - description: How Machines are replaced
+    - description: How Machines are updated
       jsonPath: .spec.updateStrategy
       name: Strategy
       priority: 10
@@ -107,10 +107,23 @@ spec:
           spec:
             description: spec is the desired state of the control plane.
             properties:
+              inPlaceUpdate:
+                description: inPlaceUpdate configures updateStrategy InPlace.
+                minProperties: 1
+                properties:
+                  stageTimeoutSeconds:
+                    description: |-
+                      stageTimeoutSeconds is the time limit for each stage of the update of one Machine, such as the download, the drain
+                      and the restart. A change also applies to an update in progress. Defaults to 900.
+                    format: int32
+                    maximum: 21600
+                    minimum: 30
+                    type: integer
+                type: object
               k0sConfigSpec:
                 description: |-
                   k0sConfigSpec specifies how k0s is installed and configured. Cluster-wide k0s settings are applied to the running
-                  cluster; any other change replaces the Machines one at a time. The storage type, pod and Service CIDRs, cluster
+                  cluster; any other change starts a rollout. The storage type, pod and Service CIDRs, cluster
                   domain, network provider and etcd's max-learners are immutable.
                 properties:
                   args:
@@ -1606,22 +1619,20 @@ spec:
               updateStrategy:
                 default: Recreate
                 description: |-
-                  updateStrategy specifies how Machines are replaced. Recreate creates a new Machine before deleting an old one.
-                  RecreateDeleteFirst deletes an old Machine first and requires at least 3 replicas. Defaults to Recreate.
+                  updateStrategy specifies how Machines are updated. Recreate creates a new Machine before deleting an old one.
+                  RecreateDeleteFirst deletes an old Machine first and requires at least 3 replicas. InPlace installs a new k0s
+                  release on the existing Machines, and handles other changes as Recreate does. Defaults to Recreate.
                 maxLength: 32
                 minLength: 1
                 type: string
                 x-kubernetes-validations:
-                - message: updateStrategy InPlace is not supported yet; use Recreate,
-                    which creates a new Machine before deleting an old one, or RecreateDeleteFirst,
-                    which needs no spare machine
-                  rule: self != 'InPlace'
-                - message: updateStrategy must be Recreate or RecreateDeleteFirst
+                - message: updateStrategy must be Recreate, RecreateDeleteFirst or
+                    InPlace
                   rule: self in ['InPlace', 'Recreate', 'RecreateDeleteFirst']
               version:
                 description: |-
                   version is the k0s version: vX.Y.Z, vX.Y.Z+k0s or vX.Y.Z+k0s.N. The build number defaults to +k0s.0. The minor
-                  version must equal the running minor version or be one higher. Changing the version replaces the Machines.
+                  version must equal the running minor version or be one higher. Changing the version starts a rollout.
                 maxLength: 64
                 minLength: 1
                 type: string

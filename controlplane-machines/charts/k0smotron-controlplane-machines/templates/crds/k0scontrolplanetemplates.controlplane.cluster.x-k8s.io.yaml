@@ -92,6 +92,19 @@ spec:
                   spec:
                     description: spec is the desired state of the K0sControlPlane.
                     properties:
+                      inPlaceUpdate:
+                        description: inPlaceUpdate configures updateStrategy InPlace.
+                        minProperties: 1
+                        properties:
+                          stageTimeoutSeconds:
+                            description: |-
+                              stageTimeoutSeconds is the time limit for each stage of the update of one Machine, such as the download, the drain
+                              and the restart. A change also applies to an update in progress. Defaults to 900.
+                            format: int32
+                            maximum: 21600
+                            minimum: 30
+                            type: integer
+                        type: object
                       k0sConfigSpec:
                         description: |-
                           k0sConfigSpec specifies how k0s is installed and configured. Cluster-wide k0s settings are applied to the running
@@ -1550,18 +1563,14 @@ spec:
                         type: object
                       updateStrategy:
                         description: |-
-                          updateStrategy specifies how Machines are replaced: Recreate or RecreateDeleteFirst. If unset, the K0sControlPlane
-                          defaults to Recreate.
+                          updateStrategy specifies how Machines are updated: Recreate, RecreateDeleteFirst or InPlace. If unset, the
+                          K0sControlPlane defaults to Recreate.
                         maxLength: 32
                         minLength: 1
                         type: string
                         x-kubernetes-validations:
-                        - message: updateStrategy InPlace is not supported yet; use
-                            Recreate, which creates a new Machine before deleting
-                            an old one, or RecreateDeleteFirst, which needs no spare
-                            machine
-                          rule: self != 'InPlace'
-                        - message: updateStrategy must be Recreate or RecreateDeleteFirst
+                        - message: updateStrategy must be Recreate, RecreateDeleteFirst
+                            or InPlace
                           rule: self in ['InPlace', 'Recreate', 'RecreateDeleteFirst']
                       version:
                         description: |-
