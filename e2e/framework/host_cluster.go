@@ -26,7 +26,9 @@ func (l *Lab) CreateHostCluster(t *testing.T, name string) SecondaryLab {
 	require.NoError(t, err)
 	image := l.Kubectl(t, "get", "deployments", "--namespace="+ControlPlaneManager,
 		"--output=jsonpath={.items[0].spec.template.spec.containers[0].image}")
-	archives, err := filepath.Glob(filepath.Join(l.Paths.Images(), "*"+strings.ReplaceAll(path.Base(image), ":", "_")+"-*.tar"))
+	archives, err := filepath.Glob(
+		filepath.Join(l.Paths.Images(), "*"+strings.ReplaceAll(path.Base(image), ":", "_")+"-*.tar"),
+	)
 	require.NoError(t, err)
 	require.Len(t, archives, 1, "archives of %s", image)
 	l.importArchives(t, node, append(archives, labArchive))

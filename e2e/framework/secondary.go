@@ -52,7 +52,13 @@ type SecondaryLab struct {
 // unless KEEP is set.
 func (l *Lab) CreateSecondary(t *testing.T) SecondaryLab {
 	t.Helper()
-	manifests := l.manifests(t, "demo", secondaryName, Patch("MachineDeployment", `{spec: {replicas: 4}}`), withEphemeralStorage())
+	manifests := l.manifests(
+		t,
+		"demo",
+		secondaryName,
+		Patch("MachineDeployment", `{spec: {replicas: 4}}`),
+		withEphemeralStorage(),
+	)
 	if !KeepClusters() {
 		t.Cleanup(func() { assert.NoError(t, l.deleteSecondary(context.WithoutCancel(t.Context()))) })
 	}

@@ -43,10 +43,22 @@ func (d *Direct) Informers(
 		source toolscache.ListerWatcher, kind runtime.Object, resync time.Duration, indexers toolscache.Indexers,
 	) toolscache.SharedIndexInformer {
 		limited := &limitedSource{
-			source: toolscache.ToListerWatcherWithContext(source), stop: stop, account: account, sizes: map[client.ObjectKey]int{},
+			source: toolscache.ToListerWatcherWithContext(
+				source,
+			),
+			stop:    stop,
+			account: account,
+			sizes:   map[client.ObjectKey]int{},
 		}
 		return toolscache.NewSharedIndexInformer(
-			&toolscache.ListWatch{ListWithContextFunc: limited.list, WatchFuncWithContext: limited.watch}, kind, resync, indexers)
+			&toolscache.ListWatch{
+				ListWithContextFunc:  limited.list,
+				WatchFuncWithContext: limited.watch,
+			},
+			kind,
+			resync,
+			indexers,
+		)
 	}
 	informers, err := cache.New(d.config, options)
 	if err != nil {

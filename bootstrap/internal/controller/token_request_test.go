@@ -134,7 +134,11 @@ func TestTokenRequest_IssuesAndRevokesToken(t *testing.T) {
 	require.Len(t, f.tokens(), 1)
 	assert.Equal(t, want, f.tokens()[0].Data)
 	assert.Equal(t, "True Available", conditionOf(issued, "JoinTokenSecretCreated"))
-	assert.ErrorIs(t, contract.CheckSource(t.Context(), env.Client, f.secret(name), "token"), contract.ErrClusterCredential)
+	assert.ErrorIs(
+		t,
+		contract.CheckSource(t.Context(), env.Client, f.secret(name), "token"),
+		contract.ErrClusterCredential,
+	)
 
 	f.delete(issued)
 	f.expectGone()

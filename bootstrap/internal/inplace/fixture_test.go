@@ -64,9 +64,16 @@ type fixture struct {
 
 func newFixture(t *testing.T) *fixture {
 	t.Helper()
-	f := &fixture{t: t, clock: testenv.Clock(), objects: map[string]*unstructured.Unstructured{}, hooks: http.NewServeMux()}
+	f := &fixture{
+		t:       t,
+		clock:   testenv.Clock(),
+		objects: map[string]*unstructured.Unstructured{},
+		hooks:   http.NewServeMux(),
+	}
 	f.management = fake.NewClientBuilder().WithScheme(scheme).Build()
-	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{Name: "a", Labels: map[string]string{corev1.LabelArchStable: "amd64"}}}
+	node := &corev1.Node{
+		ObjectMeta: metav1.ObjectMeta{Name: "a", Labels: map[string]string{corev1.LabelArchStable: "amd64"}},
+	}
 	f.remote = fake.NewClientBuilder().WithScheme(scheme).
 		WithObjects(node, &corev1.Pod{ObjectMeta: metav1.ObjectMeta{Namespace: "shop", Name: "db"}}).
 		WithIndex(&corev1.Pod{}, "spec.nodeName", func(client.Object) []string { return []string{"a"} }).Build()

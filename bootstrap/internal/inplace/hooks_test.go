@@ -15,7 +15,10 @@ import (
 func (f *fixture) canUpdate(version, kind, spec string) *hooksv1.CanUpdateMachineSetResponse {
 	objects := func(version, spec string) string {
 		return `{machineSet: {metadata: {namespace: ns, name: a}, spec: {clusterName: a, template: {spec: ` +
-			machineSpec(version, cmp.Or(kind, "K0sWorkerConfigTemplate")) + `}}}, bootstrapConfigTemplate: ` + inTemplate(spec) + `}`
+			machineSpec(
+				version,
+				cmp.Or(kind, "K0sWorkerConfigTemplate"),
+			) + `}}}, bootstrapConfigTemplate: ` + inTemplate(spec) + `}`
 	}
 	request := toJSON(f.t, `{current: `+objects(oldVersion, mirror("a"))+`, desired: `+objects(version, spec)+`}`)
 	response := &hooksv1.CanUpdateMachineSetResponse{}

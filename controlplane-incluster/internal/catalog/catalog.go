@@ -141,7 +141,11 @@ func (c Catalog) abbreviated() Catalog {
 	c.Entries = slices.Clone(c.Entries)
 	for i := len(c.Entries) - 1; i > 0; i-- {
 		e, previous := &c.Entries[i], c.Entries[i-1].Destination
-		if file, inDir := strings.CutPrefix(e.Snapshot, previous.Dir); inDir && e.Destination == previous && previous.short() {
+		if file, inDir := strings.CutPrefix(
+			e.Snapshot,
+			previous.Dir,
+		); inDir && e.Destination == previous &&
+			previous.short() {
 			e.Destination, e.Snapshot = Destination{}, file
 		}
 	}

@@ -24,12 +24,22 @@ func TestData_TracksMaximumRetention(t *testing.T) {
 	t.Parallel()
 	fields := crds.Fields(crds.Read(t, "../../config/crd/bases")["k0smotroncontrolplanes"])
 	retained := int(*fields["spec.backup.keep"].Maximum + *fields["spec.backup.keepDays"].Maximum)
-	c := catalog.Catalog{Destination: catalog.Destination{Location: strings.Repeat("l", 300), Dir: strings.Repeat("d", 200)}}
+	c := catalog.Catalog{
+		Destination: catalog.Destination{Location: strings.Repeat("l", 300), Dir: strings.Repeat("d", 200)},
+	}
 	for i := range retained + 600 {
 		taken := time.Unix(1_900_000_000+int64(i), 0)
 		entry := catalog.Entry{
-			Name: fmt.Sprintf("%079d", i), Generated: true, Destination: c.Destination, Time: metav1.NewTime(taken), Size: 8 << 30,
-			Snapshot: c.Destination.Dir + "/" + snapshots.Name(taken, 1<<30), Result: controlplanev1.SnapshotVerifiedReason,
+			Name: fmt.Sprintf(
+				"%079d",
+				i,
+			),
+			Generated:   true,
+			Destination: c.Destination,
+			Time:        metav1.NewTime(taken),
+			Size:        8 << 30,
+			Snapshot:    c.Destination.Dir + "/" + snapshots.Name(taken, 1<<30),
+			Result:      controlplanev1.SnapshotVerifiedReason,
 		}
 		switch {
 		case i < retained:
@@ -52,7 +62,13 @@ func TestData_TracksMaximumRetention(t *testing.T) {
 func TestRead_LimitsExpansion(t *testing.T) {
 	t.Parallel()
 	for dirBytes, entries := range map[int]int{500_000: 2000, 2000: 50_000} {
-		text := `{"entries":[{"destination":{"dir":"` + strings.Repeat("d", dirBytes) + `"}}` + strings.Repeat(",{}", entries) + "]}"
+		text := `{"entries":[{"destination":{"dir":"` + strings.Repeat(
+			"d",
+			dirBytes,
+		) + `"}}` + strings.Repeat(
+			",{}",
+			entries,
+		) + "]}"
 		size := 0
 		for _, entry := range catalog.Read(&corev1.Secret{Data: map[string][]byte{"catalog.json": []byte(text)}}).Entries {
 			size += len(entry.Snapshot)

@@ -373,7 +373,8 @@ func TestBackup_RetriesDeletionOfAbortedJob(t *testing.T) {
 				},
 			}), f.clock, f.workload)
 			for range 2 {
-				_, err := failing.Backups().Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.cluster)})
+				_, err := failing.Backups().
+					Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.cluster)})
 				require.ErrorContains(t, err, "injected")
 				require.Len(t, f.jobs(), 1, "no Job may start alongside the aborted one")
 			}

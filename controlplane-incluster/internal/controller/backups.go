@@ -207,7 +207,12 @@ func (r *backupReconcile) replaceCatalog(ctx context.Context, c catalog.Catalog)
 	if err := r.Applier.Annotate(ctx, controlPlane, contract.RestoresAnnotation, catalog.Encode(restores)); err != nil {
 		return err
 	}
-	if err := r.Applier.RemoveFinalizer(ctx, r.stored, contract.DataFinalizer); err != nil || len(r.stored.Finalizers) > 0 {
+	if err := r.Applier.RemoveFinalizer(
+		ctx,
+		r.stored,
+		contract.DataFinalizer,
+	); err != nil ||
+		len(r.stored.Finalizers) > 0 {
 		return err
 	}
 	return r.createCatalog(ctx, c)

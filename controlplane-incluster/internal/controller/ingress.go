@@ -119,7 +119,10 @@ func (r *Reconciler) readOtherRoutes(ctx context.Context, s *state.State) (err e
 		}
 	}
 	for _, route := range s.Ingress.Routes {
-		unrouted = slices.DeleteFunc(unrouted, func(host string) bool { return slices.Contains(desired.RouteHosts(route), host) })
+		unrouted = slices.DeleteFunc(
+			unrouted,
+			func(host string) bool { return slices.Contains(desired.RouteHosts(route), host) },
+		)
 	}
 	if !ptr.Deref(spec.Deploy, true) {
 		if !lacksLease(s) {

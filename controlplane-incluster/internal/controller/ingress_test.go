@@ -154,7 +154,9 @@ func TestIngress_DeletesCopiedRoutes(t *testing.T) {
 	t.Parallel()
 	original := newFixture(t, withIngress).available()
 	f := newFixture(t, original.sameHosts, func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations = map[string]string{contract.IdentityAnnotation: original.controlPlane.Annotations[contract.IdentityAnnotation]}
+		c.Annotations = map[string]string{
+			contract.IdentityAnnotation: original.controlPlane.Annotations[contract.IdentityAnnotation],
+		}
 	})
 	service := get(original, f.names().Service(), &corev1.Service{})
 	env.Create(t, desired.Routes(f.names(), f.controlPlane.Spec.Ingress, service)[0])

@@ -99,7 +99,10 @@ func newRemoteFixture(
 		proxy.ServeHTTP(w, r)
 	}))
 	t.Cleanup(server.Close)
-	f.kubeconfig = &corev1.Secret{ObjectMeta: f.meta("host"), Data: map[string][]byte{"value": host.Kubeconfig(server, "{}")}}
+	f.kubeconfig = &corev1.Secret{
+		ObjectMeta: f.meta("host"),
+		Data:       map[string][]byte{"value": host.Kubeconfig(server, "{}")},
+	}
 	env.Create(t, f.kubeconfig)
 
 	pool := remote.NewPool(workload.DirectOptions{Scheme: env.Scheme}, controller.WatchedOnHost())
@@ -129,7 +132,14 @@ func (f remoteFixture) until(what string, done func() bool) {
 		if err = errors.Join(err, pods.Sync(f.t.Context())); done() {
 			return
 		}
-		require.True(f.t, time.Now().Before(deadline), "waiting until %s: %v: %v", what, err, f.controlPlane.Status.Conditions)
+		require.True(
+			f.t,
+			time.Now().Before(deadline),
+			"waiting until %s: %v: %v",
+			what,
+			err,
+			f.controlPlane.Status.Conditions,
+		)
 	}
 }
 
@@ -222,7 +232,10 @@ func testRemoteReferences(t *testing.T, f remoteFixture) {
 		}}
 	})
 	copied := &corev1.Secret{}
-	f.until("the objects are copied", func() bool { return f.onHost("pull", copied) && f.onHost("patched", &corev1.ConfigMap{}) })
+	f.until(
+		"the objects are copied",
+		func() bool { return f.onHost("pull", copied) && f.onHost("patched", &corev1.ConfigMap{}) },
+	)
 	env.Change(t, pull, func() { pull.Data["a"] = []byte("second") })
 	f.until("the copy is updated", func() bool { return f.onHost("pull", copied) && string(copied.Data["a"]) == "second" })
 
@@ -272,7 +285,11 @@ func testRemoteOutage(t *testing.T, f remoteFixture) {
 	f.startDeletion()
 	require.NoError(t, env.Client.Delete(t.Context(), f.kubeconfig))
 	f.waitForReason(controlplanev1.HostUnreachableReason)
-	assert.Contains(t, f.condition(controlplanev1.DeletingCondition, metav1.ConditionTrue).Message, contract.AbandonHostAnnotation)
+	assert.Contains(
+		t,
+		f.condition(controlplanev1.DeletingCondition, metav1.ConditionTrue).Message,
+		contract.AbandonHostAnnotation,
+	)
 	assert.True(t, f.secret("ca").DeletionTimestamp.IsZero())
 	f.assertOnHost(true)
 	f.down.Store(false)
@@ -357,7 +374,8 @@ func testRemoteLateCleanup(t *testing.T, f remoteFixture) {
 	for _, object := range []client.Object{f.kubeconfig, access, f.cluster} {
 		f.assertOnHost(true)
 		require.NoError(t, env.Client.Delete(t.Context(), object))
-		_, err := f.reconciler.Finalizers().Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(access)})
+		_, err := f.reconciler.Finalizers().
+			Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(access)})
 		require.NoError(t, err)
 	}
 	assert.False(t, f.has(f.host.Client, access.Name, &corev1.ConfigMap{}))

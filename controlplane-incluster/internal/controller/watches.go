@@ -141,7 +141,8 @@ func (r *Reconciler) forNode(ctx context.Context, _ *corev1.Node) []reconcile.Re
 }
 
 func usesNodeAddress(controlPlane *controlplanev1.K0smotronControlPlane) bool {
-	return controlPlane.Spec.Service.Type == controlplanev1.ServiceTypeNodePort && controlPlane.Spec.ExternalAddress == "" &&
+	return controlPlane.Spec.Service.Type == controlplanev1.ServiceTypeNodePort &&
+		controlPlane.Spec.ExternalAddress == "" &&
 		!controlPlane.Spec.Ingress.IsSet()
 }
 

@@ -51,7 +51,10 @@ func planIngress(s *state.State, p *plan.Plan) {
 	routes := desired.Routes(s.Names(), spec, s.DesiredService())
 	p.Apply(endpointReady, routes...)
 	for _, live := range s.Ingress.Routes {
-		if !slices.ContainsFunc(routes, func(route client.Object) bool { return reflect.TypeOf(route) == reflect.TypeOf(live) }) {
+		if !slices.ContainsFunc(
+			routes,
+			func(route client.Object) bool { return reflect.TypeOf(route) == reflect.TypeOf(live) },
+		) {
 			p.Delete(endpointReady, live, "spec.ingress no longer requires it")
 		}
 	}
@@ -94,7 +97,10 @@ func reserveHost(s *state.State, p *plan.Plan, reservation state.Reservation) {
 	deploy := ptr.Deref(s.ControlPlane.Spec.Ingress.Deploy, true)
 	if reservation.Holder == s.ClusterKey() {
 		if deploy {
-			p.Add(endpointReady, plan.PatchMetadata{Object: reservation.Lease, RemoveAnnotation: contract.ExternalRoutesAnnotation})
+			p.Add(
+				endpointReady,
+				plan.PatchMetadata{Object: reservation.Lease, RemoveAnnotation: contract.ExternalRoutesAnnotation},
+			)
 		}
 		return
 	}

@@ -85,7 +85,10 @@ func planHostCopies(s *state.State, p *plan.Plan) {
 	}
 	add := func(cause string, action plan.Action) {
 		p.Steps = append(p.Steps, plan.Step{
-			Condition: condition, Independent: true, Event: plan.Because(cause), Actions: []plan.Action{plan.OnHost{Action: action}},
+			Condition:   condition,
+			Independent: true,
+			Event:       plan.Because(cause),
+			Actions:     []plan.Action{plan.OnHost{Action: action}},
 		})
 	}
 	needed := slices.Concat(s.Host.Referenced, referencesInUse(s))

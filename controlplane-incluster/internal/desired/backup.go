@@ -127,7 +127,8 @@ func (b Backup) template() corev1.PodTemplateSpec {
 	}
 	pod.InitContainers = append(pod.InitContainers, b.restoreContainer(), b.etcdContainer())
 	for _, container := range b.K0s.Spec.Containers { // Keep the user's sidecars, such as a KMS plugin.
-		if !slices.Contains([]string{ContainerK0s, containerHealth, containerMetrics}, container.Name) && !isTunnel(container) {
+		if !slices.Contains([]string{ContainerK0s, containerHealth, containerMetrics}, container.Name) &&
+			!isTunnel(container) {
 			pod.InitContainers = append(pod.InitContainers, asNativeSidecar(*container.DeepCopy()))
 		}
 	}

@@ -157,7 +157,11 @@ func CheckRouteAnnotations(spec controlplanev1.IngressSpec) error {
 	}
 	for _, key := range slices.Sorted(maps.Keys(spec.Annotations)) {
 		if !slices.Contains(allowed, path.Base(key)) || !plainValue.MatchString(spec.Annotations[key]) {
-			return fmt.Errorf("the annotation %s or its value is not known to be safe on a shared gateway; %w", key, ErrRestricted)
+			return fmt.Errorf(
+				"the annotation %s or its value is not known to be safe on a shared gateway; %w",
+				key,
+				ErrRestricted,
+			)
 		}
 	}
 	return nil
@@ -190,9 +194,11 @@ func CheckIngressChange(spec controlplanev1.IngressSpec, published Endpoint) err
 func HostLease(managerNamespace, host string, cluster types.NamespacedName) *coordinationv1.Lease {
 	return &coordinationv1.Lease{
 		ObjectMeta: metav1.ObjectMeta{
-			Namespace:   cmp.Or(managerNamespace, metav1.NamespaceSystem),
-			Name:        fmt.Sprintf("k0smotron-host-%.16x", sha256.Sum256([]byte(host))),
-			Labels:      map[string]string{contract.HostOwnerLabel: fmt.Sprintf("%.16x", sha256.Sum256([]byte(cluster.String())))},
+			Namespace: cmp.Or(managerNamespace, metav1.NamespaceSystem),
+			Name:      fmt.Sprintf("k0smotron-host-%.16x", sha256.Sum256([]byte(host))),
+			Labels: map[string]string{
+				contract.HostOwnerLabel: fmt.Sprintf("%.16x", sha256.Sum256([]byte(cluster.String()))),
+			},
 			Annotations: map[string]string{contract.HostNameAnnotation: host},
 		},
 		Spec: coordinationv1.LeaseSpec{HolderIdentity: new(cluster.String())},

@@ -89,7 +89,10 @@ func (r Route) trusts(chain []*x509.Certificate) bool {
 	_, err := chain[0].Verify(options)
 	invalid, isInvalid := errors.AsType[x509.CertificateInvalidError](err)
 	if isInvalid && invalid.Reason == x509.Expired { // Verify has not checked the issuer, so the pod's name must match.
-		return slices.ContainsFunc(r.Pods, func(uid string) bool { return slices.Contains(chain[0].DNSNames, instance.PodSAN(uid)) })
+		return slices.ContainsFunc(
+			r.Pods,
+			func(uid string) bool { return slices.Contains(chain[0].DNSNames, instance.PodSAN(uid)) },
+		)
 	}
 	return err == nil
 }

@@ -169,5 +169,9 @@ func TestTunnel_EvictsIdleClientsAtLimit(t *testing.T) {
 	}
 	assert.NoError(t, request(connect()))
 	assert.NoError(t, request(active))
-	assert.LessOrEqual(t, len(slices.DeleteFunc(idle, func(conn net.Conn) bool { return request(conn) != nil })), connectionLimit)
+	assert.LessOrEqual(
+		t,
+		len(slices.DeleteFunc(idle, func(conn net.Conn) bool { return request(conn) != nil })),
+		connectionLimit,
+	)
 }

@@ -28,7 +28,11 @@ import (
 const pageSize = 50
 
 // ReadReservation returns the reservation of a host name. live must not be a cache, which could lack the holder.
-func ReadReservation(ctx context.Context, live client.Reader, managerNamespace, host string) (state.Reservation, error) {
+func ReadReservation(
+	ctx context.Context,
+	live client.Reader,
+	managerNamespace, host string,
+) (state.Reservation, error) {
 	result, lease, cluster := state.Reservation{Host: host}, &coordinationv1.Lease{}, &clusterv1.Cluster{}
 	err := live.Get(ctx, client.ObjectKeyFromObject(desired.HostLease(managerNamespace, host, client.ObjectKey{})), lease)
 	if err == nil {

@@ -32,7 +32,11 @@ const (
 // maintain reconnects until ctx is canceled. Every attempt starts with an empty cache, so that no decision is based on
 // the state from before an outage.
 func (p *Pool) maintain(ctx context.Context, c *connection, kubeconfig []byte) {
-	wait.UntilWithContext(ctx, func(ctx context.Context) { p.publish(c, nil, p.serve(ctx, c, kubeconfig)) }, p.ProbeInterval)
+	wait.UntilWithContext(
+		ctx,
+		func(ctx context.Context) { p.publish(c, nil, p.serve(ctx, c, kubeconfig)) },
+		p.ProbeInterval,
+	)
 }
 
 func (p *Pool) publish(c *connection, host *Host, err error) {
@@ -155,7 +159,12 @@ func (c cachedClient) reader(object runtime.Object) client.Reader {
 }
 
 // Get implements client.Reader.
-func (c cachedClient) Get(ctx context.Context, key client.ObjectKey, into client.Object, opts ...client.GetOption) error {
+func (c cachedClient) Get(
+	ctx context.Context,
+	key client.ObjectKey,
+	into client.Object,
+	opts ...client.GetOption,
+) error {
 	return c.reader(into).Get(ctx, key, into, opts...)
 }
 

@@ -27,7 +27,10 @@ func serve(t *testing.T, handler http.HandlerFunc) *Host {
 	t.Cleanup(server.Close)
 	mapper := meta.NewDefaultRESTMapper(nil)
 	mapper.Add(desired.NewTLSRoute().GroupVersionKind(), meta.RESTScopeNamespace)
-	h, err := Connect(host.Kubeconfig(server, "{token: secret}"), workload.DirectOptions{Scheme: scheme.Scheme, Mapper: mapper})
+	h, err := Connect(
+		host.Kubeconfig(server, "{token: secret}"),
+		workload.DirectOptions{Scheme: scheme.Scheme, Mapper: mapper},
+	)
 	require.NoError(t, err)
 	t.Cleanup(h.Close)
 	return h

@@ -79,7 +79,12 @@ func (r Router) Create(ctx context.Context, object client.Object, options ...cli
 }
 
 // Patch implements client.Writer.
-func (r Router) Patch(ctx context.Context, object client.Object, patch client.Patch, options ...client.PatchOption) error {
+func (r Router) Patch(
+	ctx context.Context,
+	object client.Object,
+	patch client.Patch,
+	options ...client.PatchOption,
+) error {
 	return r.writer(object).Patch(ctx, object, patch, options...)
 }
 

@@ -37,7 +37,8 @@ func routeProblem(in input) conditions.Result {
 func missingRouteAdvice(in input) string {
 	spec := in.ControlPlane.Spec.Ingress
 	if !ptr.Deref(spec.Deploy, true) {
-		return "route apiHost to the port api and konnectivityHost to the port konnectivity of Service " + in.Names().Service()
+		return "route apiHost to the port api and konnectivityHost to the port konnectivity of Service " + in.Names().
+			Service()
 	}
 	if !desired.UsesTLSRoutes(spec) {
 		return "check spec.ingress.className, and that the ingress controller can reach Service " + in.Names().Service()

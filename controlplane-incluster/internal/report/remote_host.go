@@ -54,7 +54,10 @@ func hostProblem(s *state.State, p *plan.Plan) (reason, message string) {
 		return controlplanev1.HostMismatchReason, "The objects on the host cluster belong to an earlier or another instance " +
 			"of this Cluster. After a move or a restore, make sure that no other management cluster runs it, then " + adopt + see
 	case status == state.HostInUse:
-		return controlplanev1.HostMismatchReason, "On the host cluster, " + cmp.Or(h.Conflict, "ConfigMap "+s.Names().Host()) +
+		return controlplanev1.HostMismatchReason, "On the host cluster, " + cmp.Or(
+			h.Conflict,
+			"ConfigMap "+s.Names().Host(),
+		) +
 			" belongs to another cluster or application and is left unchanged; use another Cluster name or namespace" + see
 	default:
 		return controlplanev1.WaitingReason, "Nothing has been created on the host cluster yet"

@@ -64,7 +64,9 @@ var fieldCases = map[string]fieldCase{
 		spec: "remoteHostCluster: {kubeconfigRef: {name: @}}", invalid: "A", test: "TestRemoteHost_Lifecycle",
 	},
 	"remoteHostCluster.kubeconfigRef.namespace": {
-		spec: "remoteHostCluster: {kubeconfigRef: {name: a, namespace: @}}", invalid: "other", test: "TestRemoteHost_Lifecycle",
+		spec:    "remoteHostCluster: {kubeconfigRef: {name: a, namespace: @}}",
+		invalid: "other",
+		test:    "TestRemoteHost_Lifecycle",
 	},
 	"remoteHostCluster.kubeconfigRef.key": {
 		spec: "remoteHostCluster: {kubeconfigRef: {name: a, key: @}}", invalid: "a/b", test: "TestRemoteHost_Lifecycle",

@@ -93,7 +93,10 @@ func (c ControlPlane) validateIngressChange(
 func (c ControlPlane) checkReservations(
 	ctx context.Context, before, after *controlplanev1.K0smotronControlPlane,
 ) (warnings admission.Warnings, errs field.ErrorList) {
-	cluster := client.ObjectKey{Namespace: after.Namespace, Name: cmp.Or(after.Labels[clusterv1.ClusterNameLabel], after.Name)}
+	cluster := client.ObjectKey{
+		Namespace: after.Namespace,
+		Name:      cmp.Or(after.Labels[clusterv1.ClusterNameLabel], after.Name),
+	}
 	initialized := after.Annotations[contract.IdentityAnnotation] != ""
 	for i, host := range after.Spec.Ingress.Hosts() {
 		if c.live == nil || slices.Contains(before.Spec.Ingress.Hosts(), host) {

@@ -64,7 +64,11 @@ func TestIngress_UnknownAnnotationsRequireFlag(t *testing.T) {
 	} {
 		c := &controlplanev1.K0smotronControlPlane{}
 		c.Spec.Version = "v1.36.3"
-		c.Spec.Ingress = controlplanev1.IngressSpec{APIHost: "a", KonnectivityHost: "b", Annotations: map[string]string{key: value}}
+		c.Spec.Ingress = controlplanev1.IngressSpec{
+			APIHost:          "a",
+			KonnectivityHost: "b",
+			Annotations:      map[string]string{key: value},
+		}
 		_, err := webhook.ControlPlane{}.ValidateCreate(t.Context(), c)
 		assert.ErrorContains(t, err, key)
 		_, err = webhook.ControlPlane{AllowUnsafePatches: true}.ValidateCreate(t.Context(), c)

@@ -45,7 +45,13 @@ func (c ControlPlane) validateSettings(
 			return slices.ContainsFunc(existing, func(old *field.Error) bool { return old.Error() == err.Error() })
 		})
 	}
-	warnings, errs = append(warnings, ingressWarnings...), slices.Concat(errs, ingressErrs, validateServiceChange(before, after))
+	warnings, errs = append(
+		warnings,
+		ingressWarnings...), slices.Concat(
+		errs,
+		ingressErrs,
+		validateServiceChange(before, after),
+	)
 	return slices.Concat(warnings, changeWarnings(before, after), buildWarning(before.Spec, after.Spec)), errs
 }
 

@@ -21,7 +21,10 @@ func TestSimulation_InPlaceFaults(t *testing.T) {
 	t.Parallel()
 	harmless := []step{{"time", 0}, {"restart", 1}, {"revert", 0}, {"version", 2}, {"lose record", 0}, {"freeze", 1}}
 	disruptive := []step{
-		{"machine failure", 1}, {"kubectl delete machine", 0}, {"kubectl delete machine", 1}, {"health check", 0},
+		{"machine failure", 1},
+		{"kubectl delete machine", 0},
+		{"kubectl delete machine", 1},
+		{"health check", 0},
 		{"force delete", 1},
 	}
 	runs, sizes := 0, []int{3, 1, 5}

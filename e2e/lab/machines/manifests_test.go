@@ -71,6 +71,9 @@ func preparedLab(t *testing.T) layout.Paths {
 	p := layout.Paths{State: t.TempDir(), Run: t.TempDir()}
 	binary := filepath.Join(t.TempDir(), "k0s")
 	require.NoError(t, os.WriteFile(binary, []byte("k0s"), 0o600))
-	require.NoError(t, writeConfig(p, newAgentConfig(p, k0s.Binary{Version: k0s.Version, Path: binary}, "/rootfs", "/images.tar")))
+	require.NoError(
+		t,
+		writeConfig(p, newAgentConfig(p, k0s.Binary{Version: k0s.Version, Path: binary}, "/rootfs", "/images.tar")),
+	)
 	return p
 }

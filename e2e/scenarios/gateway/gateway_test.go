@@ -42,8 +42,13 @@ func TestGateway(t *testing.T) {
 	installGatewayAPI(t)
 	start(t, traefik)
 	amber := lab.Create(t, "amber", ingress("amber", byIngress), workers)
-	cedar := lab.Create(t, "cedar", ingress("cedar", byIngress), framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`),
-		framework.Patch(controlPlane, `{spec: {service: {type: NodePort}}}`))
+	cedar := lab.Create(
+		t,
+		"cedar",
+		ingress("cedar", byIngress),
+		framework.Patch("MachineDeployment", `{spec: {replicas: 0}}`),
+		framework.Patch(controlPlane, `{spec: {service: {type: NodePort}}}`),
+	)
 	cleanUp(t, func() { birch.Delete(t) }) // Draining its worker requires the gateway.
 	for _, cluster := range []framework.Cluster{amber, birch, cedar} {
 		cluster.WaitForCondition(t, condition(cluster, "Available", "True"), timeout)
@@ -75,7 +80,12 @@ func TestGateway(t *testing.T) {
 }
 
 func hosts(name string) string {
-	return fmt.Sprintf("apiHost: %[1]s%[2]s, konnectivityHost: %[1]s-konnectivity%[2]s, port: %[3]s", name, domain, gatewayPort)
+	return fmt.Sprintf(
+		"apiHost: %[1]s%[2]s, konnectivityHost: %[1]s-konnectivity%[2]s, port: %[3]s",
+		name,
+		domain,
+		gatewayPort,
+	)
 }
 
 func ingress(name, route string) framework.Change {

@@ -114,7 +114,15 @@ func serveDNS(t *testing.T, clusters ...string) {
 // providerImageURL serves the image that the node proxy runs, because the lab has no registry.
 func providerImageURL(t *testing.T) string {
 	dir := t.TempDir()
-	name := lab.Kubectl(t, "-n", framework.ControlPlaneManager, "get", "deployments", "-o", "jsonpath={..containers[0].image}")
+	name := lab.Kubectl(
+		t,
+		"-n",
+		framework.ControlPlaneManager,
+		"get",
+		"deployments",
+		"-o",
+		"jsonpath={..containers[0].image}",
+	)
 	require.NoError(t, command.Run(t.Context(), "ctr", "--address", lab.Paths.ContainerdSocket(), "--namespace=k8s.io",
 		"images", "export", filepath.Join(dir, "provider.tar"), name))
 	server := framework.NewUnstartedServer(t, http.FileServer(http.Dir(dir)))

@@ -65,7 +65,9 @@ func testWorker(t *testing.T, cluster framework.Cluster) {
 	waitForOutput(t, cluster, defaultUser, "logs", early.Name)
 	cluster.InstallWriteWebhook(t)
 	t.Log("\n" + waitForOutput(t, cluster, "198.19.255.254", "get", "endpointslices"))
-	t.Log("\n" + waitForOutput(t, cluster, "Running", "-n", "kube-system", "get", "pods", "-l", "k8s-app=k0smotron-node-proxy"))
+	t.Log(
+		"\n" + waitForOutput(t, cluster, "Running", "-n", "kube-system", "get", "pods", "-l", "k8s-app=k0smotron-node-proxy"),
+	)
 	assert.NotContains(t, waitForOutput(t, cluster, "node-proxy", "-n", "kube-system", "get", "pods", "-l",
 		"k8s-app=k0smotron-node-proxy", "-o", "jsonpath={.items[*].spec}"), "volume", "the proxy must not mount credentials")
 }
@@ -111,7 +113,11 @@ func podKubectl() string {
 
 func create(t *testing.T, cluster framework.Cluster, object client.Object) {
 	workload := cluster.Workload(t)
-	framework.Eventually(t, timeout, func() error { return client.IgnoreAlreadyExists(workload.Create(t.Context(), object)) })
+	framework.Eventually(
+		t,
+		timeout,
+		func() error { return client.IgnoreAlreadyExists(workload.Create(t.Context(), object)) },
+	)
 }
 
 func kubeconfig(t *testing.T, cluster framework.Cluster) []byte {
@@ -129,7 +135,11 @@ func waitForOutput(t *testing.T, cluster framework.Cluster, want string, args ..
 	file := filepath.Join(t.TempDir(), "kubeconfig")
 	require.NoError(t, os.WriteFile(file, kubeconfig(t, cluster), 0o600))
 	flags := []string{
-		"--kubeconfig", file, "--server=https://" + layout.MgmtIP + ":" + gatewayPort, "--tls-server-name", cluster.Name + domain,
+		"--kubeconfig",
+		file,
+		"--server=https://" + layout.MgmtIP + ":" + gatewayPort,
+		"--tls-server-name",
+		cluster.Name + domain,
 	}
 	framework.Eventually(t, timeout, func() (err error) {
 		output, err = command.Output(t.Context(), lab.Paths.Kubernetes("kubectl"), slices.Concat(flags, args)...)

@@ -49,7 +49,10 @@ func TestRemoteHost(t *testing.T) {
 			`, service: {type: NodePort, apiPort: 30443, konnectivityPort: 30132}, backup: {bucket: `+lab.StartBucket(t)+`}}}`))
 	cluster.WaitForCondition(t, available(cluster), remoteTimeout)
 	t.Logf("\n%s", host.Kubectl(t, "get", "pods"))
-	assert.Empty(t, lab.Kubectl(t, "get", "pods,services,pvc", "-o=name", "-l=cluster.x-k8s.io/cluster-name="+cluster.Name))
+	assert.Empty(
+		t,
+		lab.Kubectl(t, "get", "pods,services,pvc", "-o=name", "-l=cluster.x-k8s.io/cluster-name="+cluster.Name),
+	)
 
 	cluster.Step(t, "ExecPlugin", rejectsExecPlugin)
 	cluster.Step(t, "EtcdScaleUp", func(t *testing.T, cluster framework.Cluster) { host.scaleEtcd(t, cluster, 3) })
@@ -88,10 +91,26 @@ func (h remoteHost) grantAccess(t *testing.T) {
 	linked := filepath.Join(t.TempDir(), "kubeconfig")
 	require.NoError(t, os.WriteFile(linked,
 		[]byte(strings.Replace(string(admin), server, h.startLink(t, server)+"\n    tls-server-name: kubernetes", 1)), 0o600))
-	script := page.Commands(t, filepath.Join(lab.Paths.Repo, "docs", "hosted", "remote-host.md"), "Granting access to the host")
+	script := page.Commands(
+		t,
+		filepath.Join(lab.Paths.Repo, "docs", "hosted", "remote-host.md"),
+		"Granting access to the host",
+	)
 	script = strings.ReplaceAll(script, "https://raw.githubusercontent.com/k0smotron/k0smotron/main", lab.Paths.Repo)
-	require.NoError(t, command.Run(t.Context(), "env", "PATH="+filepath.Dir(lab.Paths.Kubernetes("kubectl"))+":"+os.Getenv("PATH"),
-		"KUBECONFIG="+lab.Paths.Kubeconfig(), "HOST_KUBECONFIG="+linked, "NAMESPACE="+framework.Namespace, "sh", "-ec", script))
+	require.NoError(
+		t,
+		command.Run(
+			t.Context(),
+			"env",
+			"PATH="+filepath.Dir(lab.Paths.Kubernetes("kubectl"))+":"+os.Getenv("PATH"),
+			"KUBECONFIG="+lab.Paths.Kubeconfig(),
+			"HOST_KUBECONFIG="+linked,
+			"NAMESPACE="+framework.Namespace,
+			"sh",
+			"-ec",
+			script,
+		),
+	)
 	h.Kubectl(t, "label", "namespace", framework.Namespace, "--overwrite", "pod-security.kubernetes.io/enforce=baseline")
 }
 

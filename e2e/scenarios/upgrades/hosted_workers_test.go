@@ -58,9 +58,18 @@ func TestHostedWorkersInPlace(t *testing.T) {
 		waitForWorkerMessage(t, cluster, "different checksum")
 		// The previous template may have had no checksums, and a ClusterClass gives it a new name.
 		workers := cluster.Name + "-workers"
-		cluster.Copy(t, "k0sworkerconfigtemplate", workers, workers+"-old", `{"spec":{"template":{"spec":{"downloadOptions":null}}}}`)
+		cluster.Copy(
+			t,
+			"k0sworkerconfigtemplate",
+			workers,
+			workers+"-old",
+			`{"spec":{"template":{"spec":{"downloadOptions":null}}}}`,
+		)
 		lab.Kubectl(t, "patch", "machinedeployment", workers, "--type=merge", "--patch", fmt.Sprintf(
-			`{"spec":{"template":{"spec":{"version":%q,"bootstrap":{"configRef":{"name":"%s-old"}}}}}}`, from.Kubernetes(), workers))
+			`{"spec":{"template":{"spec":{"version":%q,"bootstrap":{"configRef":{"name":"%s-old"}}}}}}`,
+			from.Kubernetes(),
+			workers,
+		))
 		waitForIdleWorkers(t, cluster, from)
 	})
 	cluster.Step(t, "Upgrade", func(t *testing.T, cluster framework.Cluster) {
