@@ -58,17 +58,17 @@ func (b *benchmark) memory(ctx context.Context, options memoryOptions) (err erro
 	if err := b.ensureMemoryCluster(ctx); err != nil {
 		return err
 	}
-	load, err := b.newLoad(ctx, options)
+	generator, err := b.newLoad(ctx, options)
 	if err != nil {
 		return err
 	}
-	if err := load.populate(ctx); err != nil {
+	if err := generator.populate(ctx); err != nil {
 		return err
 	}
 	fmt.Fprintf(b.out, "\n%d objects, %d requests; anonymous memory in MiB\n", options.objects, options.requests)
 	fmt.Fprintln(b.out, "profile  process          startup CPU s  CPU ms/request  idle memory  peak memory")
 	for _, profile := range options.profiles {
-		if err := b.measureProfile(ctx, profile, load); err != nil {
+		if err := b.measureProfile(ctx, profile, generator); err != nil {
 			return fmt.Errorf("profile %s: %w", profile, err)
 		}
 	}

@@ -28,7 +28,7 @@ const maxHostReferences = 128
 // readHost fills in s.Host for a remote control plane, and returns the Reconciler for its child objects. It returns
 // [remote.ErrConnecting] if it is too early to know whether the host is reachable.
 func (r *Reconciler) readHost(
-	ctx context.Context, s *state.State, connect func(kubeconfig []byte) (*remote.Host, error),
+	ctx context.Context, s *state.State, connect func(content []byte) (*remote.Host, error),
 ) (*Reconciler, error) {
 	if !s.ControlPlane.Spec.RemoteHostCluster.IsSet() || s.CopyOf != "" {
 		return r, nil

@@ -51,6 +51,11 @@ func (e managedEtcd) planStatefulSets(p *plan.Plan, spec desired.Etcd, members [
 		}
 		p.EtcdStatefulSets = append(p.EtcdStatefulSets, set)
 	}
+	return e.applyStatefulSets(p, spec, members)
+}
+
+// applyStatefulSets changes the pod template of at most one member.
+func (e managedEtcd) applyStatefulSets(p *plan.Plan, spec desired.Etcd, members []*state.Member) error {
 	updated := e.selectMemberToUpdate(p, spec, members)
 	for i, m := range members {
 		if source := e.templateSource(m); source != nil && m != updated {

@@ -58,7 +58,7 @@ func checkAutopilot(original, patched corev1.PodSpec) error {
 		if directory == bundlesDir {
 			bundleMounts++
 		}
-		if directory == bundlesDir || strings.HasPrefix(binaryDir+"/", directory+"/") {
+		if directory == bundlesDir || strings.HasPrefix(binaryDir+"/", directory+"/") { //nolint:gocritic // Matches parents.
 			readOnly = readOnly && mount.ReadOnly
 		}
 	}

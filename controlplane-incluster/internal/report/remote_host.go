@@ -3,7 +3,6 @@
 package report
 
 import (
-	"cmp"
 	"fmt"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -53,11 +52,11 @@ func hostProblem(s *state.State, p *plan.Plan) (reason, message string) {
 	case s.HostAdoptionToken() != "":
 		return controlplanev1.HostMismatchReason, "The objects on the host cluster belong to an earlier or another instance " +
 			"of this Cluster. After a move or a restore, make sure that no other management cluster runs it, then " + adopt + see
+	case h.Conflict != "":
+		return controlplanev1.HostMismatchReason, h.Conflict + " already exists on the host cluster and is left unchanged; " +
+			"check that the kubeconfig does not point to the management cluster, or use another Cluster name" + see
 	case status == state.HostInUse:
-		return controlplanev1.HostMismatchReason, "On the host cluster, " + cmp.Or(
-			h.Conflict,
-			"ConfigMap "+s.Names().Host(),
-		) +
+		return controlplanev1.HostMismatchReason, "On the host cluster, ConfigMap " + s.Names().Host() +
 			" belongs to another cluster or application and is left unchanged; use another Cluster name or namespace" + see
 	default:
 		return controlplanev1.WaitingReason, "Nothing has been created on the host cluster yet"

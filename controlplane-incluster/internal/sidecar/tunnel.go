@@ -75,10 +75,10 @@ func (t *Tunnel) Serve(ctx context.Context, incoming *listener.Listener) error {
 	context.AfterFunc(ctx, func() { _ = incoming.Close() })
 	pools := map[string]*connectionPool{t.API: {limit: t.MaxAPI}, t.Konnectivity: {limit: t.MaxKonnectivity}}
 	err = accept(incoming, func(conn net.Conn) {
-		ctx, disconnect := context.WithCancel(ctx)
+		connCtx, disconnect := context.WithCancel(ctx)
 		defer disconnect()
-		context.AfterFunc(ctx, func() { _ = conn.Close() })
-		stream, address := t.route(ctx, conn, config)
+		context.AfterFunc(connCtx, func() { _ = conn.Close() })
+		stream, address := t.route(connCtx, conn, config)
 		if stream == nil {
 			return
 		}
@@ -88,8 +88,8 @@ func (t *Tunnel) Serve(ctx context.Context, incoming *listener.Listener) error {
 		if evictions%evictionsPerLogLine == 1 {
 			klog.FromContext(ctx).Info("Closing the least used connections at the limit", "server", address, "total", evictions)
 		}
-		if server, err := (&net.Dialer{Timeout: requestTimeout}).DialContext(ctx, "tcp", address); err == nil {
-			context.AfterFunc(ctx, func() { _ = server.Close() })
+		if server, err := (&net.Dialer{Timeout: requestTimeout}).DialContext(connCtx, "tcp", address); err == nil {
+			context.AfterFunc(connCtx, func() { _ = server.Close() })
 			proxy(stream, server)
 		}
 	})

@@ -43,10 +43,10 @@ func (r Reservation) Conflict(namespace string, initialized bool) string {
 	if r.Holder.Namespace != namespace {
 		holder = "a Cluster in another namespace (Lease " + r.Lease.Name + ")"
 	}
-	advice := "choose another name"
-	if initialized {
-		advice = "if this is not a copy of that Cluster, an administrator must reassign the Lease"
-	}
+	advice := map[bool]string{
+		false: "choose another name",
+		true:  "if this is not a copy of that Cluster, an administrator must reassign the Lease",
+	}[initialized]
 	return fmt.Sprintf("host name %s is already used by %s; %s", r.Host, holder, advice)
 }
 

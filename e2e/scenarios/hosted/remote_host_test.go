@@ -62,6 +62,8 @@ func TestRemoteHost(t *testing.T) {
 		workload(t, cluster.Name, "create", "configmap", "before-backup")
 		snapshot := cluster.BackUp(t)
 		workload(t, cluster.Name, "delete", "configmap", "before-backup")
+		loseEtcdVolumeIn(t, host.Lab, cluster,
+			host.Kubectl(t, "get", "pods", "-l=k0smotron.io/role=etcd", "-o=jsonpath={.items[0].metadata.name}"))
 		cluster.WaitForCondition(t, cluster.RequestRestore(t, "restore", snapshot).With("True"), remoteTimeout)
 		admin := kubeconfig(t, cluster.Name)
 		framework.Eventually(t, remoteTimeout, func() error {

@@ -98,9 +98,14 @@ func backedUp(cluster framework.Cluster) framework.Condition {
 // loseEtcdVolume deletes the volume of the only etcd member, and waits until the control plane reports the loss.
 func loseEtcdVolume(t *testing.T, cluster framework.Cluster, member string) {
 	t.Helper()
+	loseEtcdVolumeIn(t, lab, cluster, member)
+}
+
+func loseEtcdVolumeIn(t *testing.T, host *framework.Lab, cluster framework.Cluster, member string) {
+	t.Helper()
 	claim := "persistentvolumeclaim/data-" + member
-	lab.Kubectl(t, "delete", claim, "--wait=false")
-	lab.Kubectl(t, "patch", claim, "--type=merge", "--patch", `{"metadata":{"finalizers":null}}`)
-	lab.Kubectl(t, "delete", "pod", member)
+	host.Kubectl(t, "delete", claim, "--wait=false")
+	host.Kubectl(t, "patch", claim, "--type=merge", "--patch", `{"metadata":{"finalizers":null}}`)
+	host.Kubectl(t, "delete", "pod", member)
 	cluster.WaitForMessage(t, etcdHealthy(cluster).With("False"), "the etcd volume is empty", 3*time.Minute)
 }
