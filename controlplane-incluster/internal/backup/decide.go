@@ -135,8 +135,8 @@ func (d *decider) locationProblem() string {
 		return "PersistentVolumeClaim " + claim + " does not exist; create it or change spec.backup.claimName"
 	case claim != "" && !d.Claim.DeletionTimestamp.IsZero():
 		return "PersistentVolumeClaim " + claim + " is being deleted; set spec.backup to another location"
-	case secret != "" && d.Credentials == nil:
-		return "Secret " + secret + " does not exist; create it with the credentials and the key of any existing snapshots"
+	case secret != "" && secretProblem(d.Hosted, secret, d.Credentials) != "":
+		return secretProblem(d.Hosted, secret, d.Credentials)
 	case secret != "" && len(d.Credentials.Data[desired.KeyEncryption]) == 0:
 		return "Secret " + secret + " has no " + desired.KeyEncryption + "; add the key of any existing snapshots, or a new one"
 	}

@@ -41,7 +41,7 @@ func planMove(s *state.State, p *plan.Plan, spec desired.Backup) {
 			return
 		}
 	}
-	if !deleteInterruptedJob(p, backedUp, job.Name, s.Backup.Pods) {
+	if !deleteInterruptedJob(p, backedUp, job.Name, s.Backup.Pods) && bucketSecretsProblem(s) == "" {
 		p.AddWithEvent(
 			backedUp,
 			plan.Because("taking the final snapshot for a move"),
@@ -105,6 +105,9 @@ func MoveCondition(s *state.State) conditions.Result {
 			"Stopped for a move, and all data is in the bucket; run clusterctl move. "+
 				"To cancel, remove the annotation "+contract.MoveAnnotation+", but only if clusterctl has not moved the cluster",
 		)
+	}
+	if problem := bucketSecretsProblem(s); problem != "" {
+		return conditions.False(controlplanev1.MovingReason, "Stopped for a move; cannot take the final snapshot: "+problem)
 	}
 	notReady := slices.DeleteFunc(slices.Clone(s.Etcd.Pods), func(pod corev1.Pod) bool { return state.PodReady(&pod) })
 	return conditions.False(controlplanev1.MovingReason,

@@ -152,7 +152,7 @@ func (r *Restore) planNextStep(s *state.State, p *plan.Plan, spec desired.Etcd) 
 			plan.PatchMetadata{Object: volume.Claim, SetAnnotations: volume.Annotations(next)},
 		)
 	case deleteInterruptedJob(p, etcdHealthy, r.JobName(s), s.Backup.RestorePods):
-	case job == nil && !othersRunning:
+	case job == nil && !othersRunning && bucketSecretsProblem(s) == "":
 		p.AddWithEvent(etcdHealthy, cause, plan.Create{Object: spec.RestoreJob(s.Provider, desired.Restore{
 			Ordinal: r.Target.Ordinal, Claim: volume.Claim.UID, From: r.From, Storage: s.Identity.Storage, Now: s.Now,
 			History: historyLocation(s),
@@ -204,6 +204,9 @@ func restorePods(s *state.State, m *state.Member) []corev1.Pod {
 // Condition reports the progress of the restore.
 func (r *Restore) Condition(s *state.State) conditions.Result {
 	pods, job := restorePods(s, r.Target), s.Backup.RestoreJob
+	if problem := bucketSecretsProblem(s); problem != "" {
+		return conditions.False(controlplanev1.RestoringReason, "Cannot restore snapshot "+r.From.Snapshot+": "+problem)
+	}
 	if jobFailed(job) {
 		cause := cmp.Or(state.PodProblems(pods), ": Job "+job.Name+" failed")
 		return conditions.False(controlplanev1.RestoringReason, "Cannot restore snapshot "+r.From.Snapshot+cause+

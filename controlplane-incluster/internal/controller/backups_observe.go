@@ -131,10 +131,8 @@ func (r *backupReconcile) readLocation(ctx context.Context, s *state.State) (err
 	switch location := s.ControlPlane.Spec.Backup; {
 	case location.ClaimName != "":
 		r.state.Claim, err = find[corev1.PersistentVolumeClaim](ctx, named(s, location.ClaimName), r.Live)
-	case location.Bucket.SecretName != "" && r.host != nil: // Jobs use the copy.
-		r.state.Credentials, err = find[corev1.Secret](ctx, named(s, location.Bucket.SecretName), r.host.Live)
 	case location.Bucket.SecretName != "":
-		r.state.Credentials, err = find[corev1.Secret](ctx, named(s, location.Bucket.SecretName), r.Live)
+		r.state.Credentials, err = r.findBucketSecret(ctx, s, location.Bucket.SecretName)
 	}
 	return err
 }

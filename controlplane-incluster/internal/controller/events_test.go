@@ -105,6 +105,7 @@ func TestEvents_EtcdMemberReplacement(t *testing.T) {
 func TestEvents_Restore(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, inBucket).available()
+	f.ensureEmptyBucketSecret()
 	f.volume(false)
 	f.runEtcd(0)
 	f.reconcile()

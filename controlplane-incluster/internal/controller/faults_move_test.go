@@ -125,7 +125,8 @@ func move(ctx context.Context, environment faults.Environment) error {
 	case !has(contract.MoveAnnotation) && !isUp(controlPlane):
 		return nil
 	case !has(contract.MoveAnnotation):
-		return annotate(ctx, source, controlPlane, contract.MoveAnnotation, "")
+		return errors.Join(client.IgnoreAlreadyExists(source.Create(ctx, bucketSecret(controlPlane.Namespace))),
+			annotate(ctx, source, controlPlane, contract.MoveAnnotation, ""))
 	case !has(contract.MovedDataAnnotation):
 		return nil
 	case !isPaused(ctx, source):

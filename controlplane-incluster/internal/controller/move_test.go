@@ -68,6 +68,7 @@ func (f *fixture) moveToTarget() *fixture {
 			Data:       secret.Data,
 		})
 	}
+	target.ensureEmptyBucketSecret()
 	return target
 }
 
@@ -128,6 +129,7 @@ func TestMove_BackDoesNotUseLeftoverVolumes(t *testing.T) {
 func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, inBucket).available()
+	f.ensureEmptyBucketSecret()
 	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
 	f.etcdPod(corev1.ConditionTrue)
 	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[contract.MoveAnnotation] = "" })
@@ -209,6 +211,7 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 func TestMove_TakesNewSnapshotForRecreatedDeployment(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, inBucket).available()
+	f.ensureEmptyBucketSecret()
 	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
 	f.etcdPod(corev1.ConditionTrue)
 	recreateDeployment := func() {
@@ -262,4 +265,9 @@ func TestMove_FailedRestoreCanBeRetried(t *testing.T) {
 			assert.NotContains(t, f.controlPlane.Annotations, contract.MovedDataAnnotation)
 		})
 	}
+}
+
+// ensureEmptyBucketSecret lets the Jobs of restores and moves start. Without a key, no Job checks the backup location.
+func (f *fixture) ensureEmptyBucketSecret() {
+	f.ensure(&corev1.Secret{ObjectMeta: bucketSecret(f.namespace).ObjectMeta})
 }

@@ -165,6 +165,12 @@ func (r *Reconciler) readRestore(ctx context.Context, s *state.State) (err error
 			return err
 		}
 	}
+	s.Backup.BucketSecrets = map[string]*corev1.Secret{}
+	for _, name := range backup.BucketSecretNames(s) {
+		if s.Backup.BucketSecrets[name], err = r.findBucketSecret(ctx, s, name); err != nil {
+			return err
+		}
+	}
 	switch restore := backup.RequestedRestore(s); {
 	case restore != nil && restore.Target != nil:
 		s.Backup.RestoreJob, err = find[batchv1.Job](ctx, named(s, restore.JobName(s)), r.Live)
@@ -172,6 +178,14 @@ func (r *Reconciler) readRestore(ctx context.Context, s *state.State) (err error
 		r.readRecord(ctx, s)
 	}
 	return err
+}
+
+// findBucketSecret returns the Secret that a Job would mount, or nil. On a remote host, that Secret is the copy.
+func (r *Reconciler) findBucketSecret(ctx context.Context, s *state.State, name string) (*corev1.Secret, error) {
+	if r.host != nil {
+		return find[corev1.Secret](ctx, named(s, name), r.host.Live)
+	}
+	return find[corev1.Secret](ctx, named(s, name), r.Live)
 }
 
 func (r *Reconciler) readRecord(ctx context.Context, s *state.State) {

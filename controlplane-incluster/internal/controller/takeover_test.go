@@ -188,6 +188,7 @@ func TestEndpoint_RestoredServiceGetsPublishedAddress(t *testing.T) {
 func TestEtcd_WithoutVolumesWaitsAndAcceptsRestore(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, inBucket).available()
+	f.ensureEmptyBucketSecret()
 	f.removePod(f.names().EtcdMember(0))
 	f.remove(f.etcdSet())
 	assert.Empty(t, f.etcdSets())

@@ -133,6 +133,8 @@ type Backup struct {
 	Restores      catalog.Restores
 	// Pods are the backup pods, oldest first. They are only read during a move.
 	Pods []corev1.Pod
+	// BucketSecrets are only read during a restore or a move. A Secret that does not exist is nil.
+	BucketSecrets map[string]*corev1.Secret
 
 	// RestoreRequests are the cluster's K0smotronRestores, oldest first.
 	RestoreRequests []controlplanev1.K0smotronRestore
