@@ -23,7 +23,7 @@ import (
 // planWithoutHost applies while the host is unreachable or the Cluster does not own the objects on it.
 func planWithoutHost(s *state.State, p *plan.Plan) {
 	token := s.HostAdoptionToken()
-	p.Add(plan.Required, plan.StopProbing{}) // Without the list of pods, a probe cannot tell them from a copy.
+	p.Add(plan.Required, plan.StopProbing{}) // A probe would mistake new pods for those of a copy.
 	switch skipped := s.DeletionSkipsHost(); {
 	case skipped && (!s.Cluster.Deleting || s.Cluster.Successor != ""):
 		planHandover(s, p)

@@ -297,7 +297,9 @@ func TestSchema_ValidatesTemplateWithoutDefaulting(t *testing.T) {
 				return
 			}
 			require.NoError(t, err)
-			assert.Equal(t, parse(t, spec), template.Object["spec"])
+			stored, err := yaml.Marshal(template.Object["spec"])
+			require.NoError(t, err)
+			assert.YAMLEq(t, spec, string(stored))
 		})
 	}
 }

@@ -1186,7 +1186,8 @@ spec:
                               type: string
                             description: |-
                               annotations are added to the Ingress or the TLSRoutes. They override the TLS passthrough annotations for
-                              ingress-nginx and HAProxy, which an Ingress has by default.
+                              ingress-nginx and HAProxy, which an Ingress has by default. Only annotations for passthrough, the class, timeouts
+                              and source ranges are accepted, unless the manager runs with --allow-unsafe-patches.
                             type: object
                           apiHost:
                             description: apiHost is the DNS name of the API server.
