@@ -224,7 +224,7 @@ func (sim *simulator) hasJoined(machine *clusterv1.Machine) bool {
 
 // checkToken verifies that the workload cluster contains the machine's token, if it has one, and no other token.
 func (sim *simulator) checkToken(run faults.Environment, machineName string) {
-	files, known := filesIn(sim.t, sim.userData(run.Namespace, machineName)), tokens(sim.t, run.Workload)
+	files, known := filesIn(sim.t, sim.userData(run.Namespace, machineName)), tokens(sim.t.Context(), sim.t, run.Workload)
 	if _, needed := files["/etc/k0s/join-token"]; !needed {
 		if len(known) != 0 {
 			sim.t.Errorf("%s: a token was created for a machine that needs none", run.Namespace)

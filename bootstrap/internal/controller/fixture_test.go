@@ -49,10 +49,10 @@ func newWorkload() client.WithWatch {
 }
 
 // tokens returns the bootstrap token Secrets in the workload cluster.
-func tokens(t testing.TB, cluster client.Reader) []corev1.Secret {
+func tokens(ctx context.Context, t testing.TB, cluster client.Reader) []corev1.Secret {
 	t.Helper()
 	list := &corev1.SecretList{}
-	require.NoError(t, cluster.List(t.Context(), list, client.InNamespace(jointoken.Namespace)))
+	require.NoError(t, cluster.List(ctx, list, client.InNamespace(jointoken.Namespace)))
 	return list.Items
 }
 

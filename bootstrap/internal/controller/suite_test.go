@@ -210,7 +210,7 @@ func (f *fixture) secret(secretName string) *corev1.Secret {
 	return secret
 }
 
-func (f *fixture) tokens() []corev1.Secret { return tokens(f.t, f.workload) }
+func (f *fixture) tokens() []corev1.Secret { return tokens(f.t.Context(), f.t, f.workload) }
 
 // files returns the file contents in the bootstrap data by path.
 func (f *fixture) files() map[string]string {

@@ -15,6 +15,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
+	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/builder"
@@ -192,13 +193,18 @@ func (r *TokenRequestReconciler) apply(ctx context.Context, s requestScope) erro
 // repairMetadata sets the metadata that a restore or `kubectl replace` removes. The owner references let clusterctl and
 // the garbage collector move and delete the request and its Secret with the Cluster.
 func (r *TokenRequestReconciler) repairMetadata(ctx context.Context, s requestScope) error {
-	if s.Cluster.Value == nil || !s.Cluster.Value.DeletionTimestamp.IsZero() || s.PausedBy() != "" || s.Deleting() {
+	moved := metav1.HasAnnotation(s.Request.ObjectMeta, contract.DeleteForMoveAnnotation)
+	if s.Cluster.Value == nil || !s.Cluster.Value.DeletionTimestamp.IsZero() || moved || s.Deleting() {
 		return nil
 	}
+	// A paused request also needs its finalizer, or deleting the request would leave the token valid.
 	if issuance := s.Issuance(); issuance.ID != "" {
 		if err := r.record(ctx, s, issuance); err != nil {
 			return err
 		}
+	}
+	if s.PausedBy() != "" {
+		return nil
 	}
 	if err := r.Applier.AddOwner(ctx, s.Cluster.Value, s.Request); err != nil || !s.HasSecret() {
 		return err
@@ -245,6 +251,13 @@ func (r *TokenRequestReconciler) publish(ctx context.Context, s requestScope) er
 	secret, err := desired.TokenSecret(s.TokenRequest, s.ActiveToken().Token)
 	if err != nil {
 		return err
+	}
+	if old := s.Secret.Value; s.HasSecret() && ptr.Deref(old.Immutable, false) &&
+		!slices.Equal(old.Data[k0smotronv1.TokenKey], secret.Data[k0smotronv1.TokenKey]) {
+		observer := r.Recorder.Observer(s.Request, "it is immutable and does not contain the join token")
+		if err := r.Applier.WithObserver(observer).Delete(ctx, old); err != nil {
+			return err
+		}
 	}
 	applier := r.Applier.WithObserver(r.Recorder.Observer(s.Request, "contains join token "+s.Issuance().ID))
 	if err := applier.Apply(ctx, s.Request, secret); err != nil {

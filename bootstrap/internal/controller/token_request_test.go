@@ -151,6 +151,23 @@ func TestTokenRequest_IssuesAndRevokesToken(t *testing.T) {
 	f.restore(issued)
 	f.expect("False Revoked")
 	assert.Empty(t, f.tokens(), "restoring a request must not undo the revocation")
+	f.replace(f.get())
+	f.expect("False Revoked")
+	assert.Empty(t, f.tokens(), "replacing a revoked request must not issue another token")
+}
+
+func TestTokenRequest_ReplacedWhilePausedIsRevoked(t *testing.T) {
+	t.Parallel()
+	f := newRequestFixture(t)
+	issued, cluster := f.issue(), f.cluster()
+	env.Change(t, cluster, func() { cluster.Spec.Paused = new(true) })
+	f.replace(issued)
+	f.expect("True Ready")
+	f.delete(issued)
+	f.expect("False RevocationPending")
+	env.Change(t, cluster, func() { cluster.Spec.Paused = nil })
+	f.expectGone()
+	assert.Empty(t, f.tokens())
 }
 
 func TestTokenRequest_ExpiryStartsWhenIssued(t *testing.T) {
@@ -177,6 +194,16 @@ func TestTokenRequest_KeepsItsToken(t *testing.T) {
 		"SecretDeleted": func(f requestFixture, _ client.Object, secret *corev1.Secret) { f.delete(secret) },
 		"SecretEdited": func(f requestFixture, _ client.Object, secret *corev1.Secret) {
 			env.Change(f.t, secret, func() { secret.Data = nil })
+		},
+		"SecretEditedAndImmutable": func(f requestFixture, _ client.Object, secret *corev1.Secret) {
+			env.Change(f.t, secret, func() { secret.Data["token"], secret.Immutable = []byte("x"), new(true) })
+		},
+		"SecretReplaced": func(f requestFixture, _ client.Object, secret *corev1.Secret) {
+			env.Change(f.t, secret, func() {
+				secret.Labels, secret.Annotations, secret.OwnerReferences, secret.Data = nil, nil, nil, nil
+			})
+			f.expect("delete the Secret")
+			f.delete(secret)
 		},
 		"Replaced": func(f requestFixture, object client.Object, _ *corev1.Secret) {
 			f.replace(object)
@@ -354,6 +381,21 @@ func TestTokenRequest_Admission(t *testing.T) {
 	assert.NoError(t, env.Client.Update(t.Context(), object), "the defaults can be made explicit")
 }
 
+func TestTokenRequest_RejectsReservedNames(t *testing.T) {
+	t.Parallel()
+	object := newTokenRequest(env.Namespace(t))
+	for _, object.Name = range []string{
+		contract.KubeconfigName("tiger"), contract.CAName("other"), contract.JoinInfoName("a"),
+		contract.RecoverySecretName("a"), "a-etcd", "a-proxy", "a-sa", "a-identity", "a-remote-host", "a-etcd-server",
+		"a-backup-catalog", "a-metrics-clients", "a-k0s-manifests", "a-k0s-0154b7f9de", "a-mount-0154b7f9de",
+	} {
+		assert.ErrorContains(t, env.Client.Create(t.Context(), object.DeepCopy()), "suffix is reserved", object.Name)
+	}
+	for _, object.Name = range []string{"tiger-join-token", "tiger-ca-workers", "africa"} {
+		assert.NoError(t, env.Client.Create(t.Context(), object.DeepCopy()))
+	}
+}
+
 func TestTokenRequest_IssuesOneTokenUnderFaults(t *testing.T) {
 	t.Parallel()
 	faults.Run(t, faults.Scenario{
@@ -371,8 +413,8 @@ func TestTokenRequest_IssuesOneTokenUnderFaults(t *testing.T) {
 				return err
 			}
 		},
-		Advance: func(_ context.Context, e faults.Environment) error {
-			assert.LessOrEqual(t, len(tokens(t, e.Workload)), 1)
+		Advance: func(ctx context.Context, e faults.Environment) error {
+			assert.LessOrEqual(t, len(tokens(ctx, t, e.Workload)), 1)
 			return nil
 		},
 		Normalize: func(object *unstructured.Unstructured) {

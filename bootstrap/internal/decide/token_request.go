@@ -74,6 +74,10 @@ func checkRequest(s *state.TokenRequest) error {
 	case !s.Cluster.Value.DeletionTimestamp.IsZero() && !s.Issued():
 		return conditions.Waiting(contract.WaitingForCluster,
 			"Cluster "+name+" is being deleted; create it again, or delete this JoinTokenRequest", 0)
+	case s.Secret.Value != nil && !s.HasSecret() && s.ActiveToken() != nil:
+		return conditions.Waiting(bootstrapv1.SecretNameConflictReason, "the token is still valid, but Secret "+
+			s.Request.Name+" was replaced and is no longer owned by this JoinTokenRequest; if its content is not needed, "+
+			"delete the Secret to have it re-created with the same token", conflictPollInterval)
 	case s.Secret.Value != nil && !s.HasSecret():
 		return conditions.Waiting(bootstrapv1.SecretNameConflictReason, "Secret "+s.Request.Name+
 			" exists but is not owned by this JoinTokenRequest; use another name for the request", conflictPollInterval)

@@ -57,6 +57,7 @@ spec:
         description: |-
           JoinTokenRequest issues one token with which machines that have no Machine object can join a cluster as workers.
           The token is stored under the key "token" in a Secret with the request's name. Deleting the request revokes it.
+          The name must not end like the name of a cluster's own Secret, for example in -kubeconfig or -ca.
         properties:
           apiVersion:
             description: |-
@@ -206,6 +207,13 @@ spec:
         required:
         - spec
         type: object
+        x-kubernetes-validations:
+        - message: metadata.name is also the name of the token Secret, and its suffix
+            is reserved for a cluster's own Secrets; use another name, such as <cluster>-join-token
+          rule: '!self.metadata.name.matches(''-(kubeconfig|ca|etcd|proxy|sa|identity|remote-host|etcd-server|backup-catalog|metrics-clients)$'')'
+        - message: metadata.name is also the name of the token Secret, and its suffix
+            is reserved for a cluster's own Secrets; use another name, such as <cluster>-join-token
+          rule: '!self.metadata.name.matches(''-(k0s-(join|manifests|recovery)|(k0s|mount)-[0-9a-f]{10})$'')'
     served: true
     storage: true
     subresources:
