@@ -58,7 +58,7 @@ linters:
     rules:
       # The Cluster API contract defines these fields as booleans.
       - linters: [kubeapilinter]
-        text: 'nobools: field \w+\.(DataSecretCreated|ControlPlaneInitialized|ExternalManagedControlPlane) '
+        text: 'nobools: field \w+\.(DataSecretCreated|ControlPlaneInitialized|Provisioned|ExternalManagedControlPlane) '
       # These fields are booleans for compatibility with upstream manifests.
       - linters: [kubeapilinter]
         text: 'nobools: field \w+\.(PreInstalledK0s|UseSystemHostname|Append|LockPassword|Enabled|Layout|Overwrite) '

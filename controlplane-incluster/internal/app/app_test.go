@@ -111,7 +111,8 @@ func TestProvider_DoesNotCacheKindsWithoutWatchPermission(t *testing.T) {
 	t.Parallel()
 	provider, err := app.Provider()
 	require.NoError(t, err)
-	var unwatched, uncached []string
+	var uncached []string
+	unwatched := []string{"leases"} // Granted by own_namespace_role.yaml.
 	for _, rule := range testenv.Role(t, "../../config/rbac/role.yaml").Rules {
 		if slices.Contains(rule.Verbs, "create") && slices.Contains(rule.Verbs, "get") &&
 			!slices.Contains(rule.Verbs, "watch") {

@@ -46,7 +46,7 @@ func TestDouble_StartsSingleController(t *testing.T) {
 			assert.Equal(t, k0snode.JoinedTrue, member.Joined)
 			assert.Equal(t, "10.0.0.11", member.PeerAddress)
 			assert.False(t, member.Leave)
-			assert.Equal(t, []k0snode.ControlNode{{Name: "m1", Version: newest}}, objects.ControlNodes)
+			assert.Equal(t, []k0snode.ControlNode{{Name: "m1", Arch: "amd64", Version: newest}}, objects.ControlNodes)
 			require.Len(t, objects.Leases, 1)
 			assert.Equal(t, member.Lease, objects.Leases[0].Name)
 			assert.Equal(t, member.Invocation, objects.Leases[0].Holder)
