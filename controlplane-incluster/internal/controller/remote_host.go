@@ -36,9 +36,6 @@ import (
 // hostRetryInterval applies while a host cannot be used. A new connection triggers a reconcile sooner.
 const hostRetryInterval = 30 * time.Second
 
-// deleteForMoveAnnotation is set by clusterctl on the objects that it has moved.
-const deleteForMoveAnnotation = "clusterctl.cluster.x-k8s.io/delete-for-move"
-
 // errHostUnavailable means that the status does not describe the current generation, because the host cannot be used.
 var errHostUnavailable = errors.New("the host cluster cannot be used")
 
@@ -169,7 +166,7 @@ func createHostOwner(ctx context.Context, writer *apply.Applier, owner *corev1.C
 // cleanUpHost deletes the objects of a Cluster that was deleted without a control plane. It ignores an access Secret
 // that was copied or moved, because the cluster is then still running.
 func (r *Reconciler) cleanUpHost(ctx context.Context, access *corev1.Secret) error {
-	skip := slices.ContainsFunc([]string{contract.AbandonHostAnnotation, deleteForMoveAnnotation},
+	skip := slices.ContainsFunc([]string{contract.AbandonHostAnnotation, contract.DeleteForMoveAnnotation},
 		func(key string) bool { return metav1.HasAnnotation(access.ObjectMeta, key) })
 	if skip || string(access.Data[desired.KeySecretUID]) != string(access.UID) {
 		return nil

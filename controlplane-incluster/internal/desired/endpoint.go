@@ -71,6 +71,8 @@ type EndpointInput struct {
 	Service *corev1.Service
 	// Nodes are the nodes of the management cluster; only needed for NodePort.
 	Nodes []corev1.Node
+	// NodesUnknown is set if the Nodes of a remote host could not be listed.
+	NodesUnknown bool
 }
 
 // EndpointDecision is the result of [DecideEndpoint].
@@ -154,7 +156,7 @@ func (in EndpointInput) mismatch() string {
 	switch {
 	case service == nil:
 		return "" // The Service is about to be recreated.
-	case published.Source == SourceNode && !slices.Contains(readyHosts(in.Nodes), published.Host):
+	case published.Source == SourceNode && !in.NodesUnknown && !slices.Contains(readyHosts(in.Nodes), published.Host):
 		return "no Ready node of the management cluster has the endpoint address " + published.Host + ", so machines " +
 			"cannot reach the control plane; assign the address to a node again. In new clusters, use a LoadBalancer or " +
 			"externalAddress to avoid depending on one node"

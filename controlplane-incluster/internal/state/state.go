@@ -214,6 +214,7 @@ func (s *State) Endpoint() desired.EndpointDecision {
 		Ingress:         s.ControlPlane.Spec.Ingress,
 		Service:         s.Service,
 		Nodes:           s.Nodes,
+		NodesUnknown:    s.Host != nil && len(s.Nodes) == 0,
 	})
 }
 
