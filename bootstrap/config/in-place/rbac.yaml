@@ -4,7 +4,7 @@ kind: ClusterRole
 metadata:
   name: manager
 rules:
-# The kubeconfig of a Cluster in which a worker is being updated.
+# The kubeconfig of a Cluster in which a worker is being updated, and whether a worker still has a join token.
 - apiGroups: [""]
   resources: [secrets]
   verbs: [get]

@@ -109,11 +109,12 @@ func (s *state) runsTargetKubernetes() bool {
 	return s.node.Status.NodeInfo.KubeletVersion == s.target.version.Kubelet()
 }
 
-// planBinary returns a binary that cannot be downloaded if there is no checksum. Such a Plan completes only if the
-// worker already runs the desired build, which the kubelet does not report. A revert therefore needs no checksum.
+// planBinary returns a binary that cannot be downloaded if the checksum or the build is unknown. Such a Plan completes
+// only if the worker already runs the desired build, which the kubelet does not report. A revert therefore needs no
+// checksum.
 func (s *state) planBinary() autopilot.Binary {
 	binary := s.binary
-	if s.checksumErr != nil {
+	if s.checksumErr != nil || s.target.buildUnknown() {
 		binary.URL, binary.SHA256 = "http://k0s.invalid/", strings.Repeat("0", 2*sha256.Size)
 	}
 	return binary
@@ -197,7 +198,7 @@ func start(s *state, d decision) decision {
 		return d.with(deleteOrphanedPlan, eventOrphan,
 			"deleted the autopilot Plan for Node "+s.plan.Target.Name+", which is no longer being updated")
 	}
-	if message := cmp.Or(specBlocker(s), checksumBlocker(s, d), clusterBlocker(s)); message != "" {
+	if message := cmp.Or(specBlocker(s), binaryBlocker(s, d), clusterBlocker(s)); message != "" {
 		return d.with(wait, "", message)
 	}
 	if s.now.Before(d.RetryAt) {
@@ -223,15 +224,20 @@ func specBlocker(s *state) string {
 	return ""
 }
 
-// checksumBlocker allows one attempt without a checksum if the worker may already run the release; see planBinary.
-func checksumBlocker(s *state, d decision) string {
+// binaryBlocker allows one attempt without a download if the worker may already run the release; see planBinary.
+func binaryBlocker(s *state, d decision) string {
 	switch {
 	case errors.Is(s.checksumErr, autopilot.ErrLookupPending):
 		return s.checksumErr.Error()
-	case s.checksumErr == nil || s.runsTargetKubernetes() && d.FailedDownloads == 0:
+	case s.runsTargetKubernetes() && d.FailedDownloads == 0:
 		return ""
+	case s.checksumErr != nil:
+		return "a checksum is required in the MachineDeployment's template: " + s.checksumErr.Error()
+	case s.target.buildUnknown():
+		return "a build number is required because downloadURL does not contain {version}; set k0sBuild in the " +
+			"MachineDeployment's template to N, where `k0s version` of that binary prints " + s.target.version.Kubelet() + ".N"
 	}
-	return "a checksum is required in the MachineDeployment's template: " + s.checksumErr.Error()
+	return ""
 }
 
 func clusterBlocker(s *state) string {

@@ -7,6 +7,7 @@ import (
 	"encoding/hex"
 	"errors"
 	"fmt"
+	"strings"
 
 	"k8s.io/apimachinery/pkg/api/equality"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -41,6 +42,13 @@ func newRelease(machineVersion string, spec bootstrapv1.K0sWorkerConfigSpec) (re
 func (r release) digest() string {
 	sum := sha256.Sum256(fmt.Appendln(nil, r.version.Release(), r.spec.DownloadURL, r.spec.DownloadOptions.Checksums))
 	return hex.EncodeToString(sum[:6])
+}
+
+// buildUnknown reports whether downloadURL may serve another build than the default. Autopilot completes an update only
+// if the Plan specifies the build that the new binary reports.
+func (r release) buildUnknown() bool {
+	_, specified := r.version.Build()
+	return !specified && r.spec.DownloadURL != "" && !strings.Contains(r.spec.DownloadURL, "{version}")
 }
 
 // checkConfig returns an error if current differs in a field that autopilot cannot apply.

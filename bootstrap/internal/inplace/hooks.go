@@ -9,7 +9,9 @@ import (
 	"errors"
 	"fmt"
 	"net/http"
+	"slices"
 
+	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/api/runtime/catalog"
@@ -19,6 +21,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
@@ -159,12 +162,12 @@ func (h Hooks) checkMachines(ctx context.Context, set *clusterv1.MachineSet, tar
 	if err != nil {
 		return err
 	}
+	machines = slices.DeleteFunc(machines, func(machine clusterv1.Machine) bool {
+		owner := metav1.GetControllerOf(&machine)
+		return owner == nil || owner.Name != set.Name || !machine.DeletionTimestamp.IsZero()
+	})
 	for _, machine := range machines {
-		owner, node := metav1.GetControllerOf(&machine), machine.Status.NodeInfo
-		if owner == nil || owner.Name != set.Name || !machine.DeletionTimestamp.IsZero() {
-			continue
-		}
-		config := &bootstrapv1.K0sWorkerConfig{}
+		config, node := &bootstrapv1.K0sWorkerConfig{}, machine.Status.NodeInfo
 		if err := get(ctx, h.Cache, set.Namespace, machine.Spec.Bootstrap.ConfigRef.Name, config); err != nil {
 			return err
 		}
@@ -177,7 +180,29 @@ func (h Hooks) checkMachines(ctx context.Context, set *clusterv1.MachineSet, tar
 			return replace(fmt.Errorf("%s: %w", machine.Name, err))
 		}
 	}
-	return nil
+	return h.checkJoined(ctx, machines)
+}
+
+// checkJoined requests a replacement if no Machine has ever joined, because Cluster API neither updates nor deletes a
+// Machine without a Node during an in-place rollout.
+//
+// A missing nodeRef is not sufficient, because a move or a restore discards the status. Two other facts are retained: a
+// Machine has a providerID before it has a Node, and the Secret with its join token is deleted after the join.
+func (h Hooks) checkJoined(ctx context.Context, machines []clusterv1.Machine) error {
+	hasNode := func(machine clusterv1.Machine) bool { return machine.Status.NodeRef.IsDefined() }
+	if len(machines) == 0 || slices.ContainsFunc(machines, hasNode) {
+		return nil
+	}
+	for _, machine := range machines {
+		if machine.Spec.ProviderID == "" {
+			continue
+		}
+		token := jointoken.RecordName(machine.Spec.Bootstrap.ConfigRef.Name)
+		if err := get(ctx, h.Live, machine.Namespace, token, &corev1.Secret{}); err != nil {
+			return client.IgnoreNotFound(err)
+		}
+	}
+	return replace(errors.New("no Machine of the MachineSet has joined the cluster"))
 }
 
 // acceptRelease patches the version and the whole template, which check has compared.

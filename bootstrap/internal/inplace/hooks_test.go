@@ -10,6 +10,9 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	hooksv1 "sigs.k8s.io/cluster-api/api/runtime/hooks/v1alpha1"
+
+	"github.com/k0smotron/k0smotron/shared/jointoken"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 func (f *fixture) canUpdate(version, kind, spec string) *hooksv1.CanUpdateMachineSetResponse {
@@ -81,4 +84,39 @@ func TestUpdateMachine_ForgedRequestHasNoEffect(t *testing.T) {
 	f.call("updatemachine/update", forged, &hooksv1.UpdateMachineResponse{})
 	f.after(0)
 	f.requireNoAttempt()
+}
+
+func TestCanUpdateMachineSet_ReplacesOnlyIfNoMachineHasJoined(t *testing.T) {
+	t.Parallel()
+	const provisioned = `{spec: {providerID: "test://a"}, status: null}`
+	for name, test := range map[string]struct {
+		patch                      string
+		token, joinedPeer, inPlace bool
+	}{
+		"NotProvisioned":     {patch: `{status: null}`},
+		"NotJoined":          {patch: provisioned, token: true},
+		"Moved":              {patch: provisioned, inPlace: true},
+		"TokenNotYetRevoked": {patch: `{}`, token: true, inPlace: true},
+		"Mixed":              {patch: provisioned, token: true, joinedPeer: true, inPlace: true},
+		"NotYetAdopted":      {patch: `{metadata: {ownerReferences: null}, status: null}`, inPlace: true},
+	} {
+		t.Run(name, func(t *testing.T) {
+			t.Parallel()
+			f := newFixture(t)
+			if test.joinedPeer {
+				peer := f.objects["Machine"].DeepCopy()
+				peer.SetName("b")
+				peer.SetResourceVersion("")
+				require.NoError(t, f.management.Create(t.Context(), peer))
+			}
+			if test.token {
+				token := testenv.Secret(key.Namespace, jointoken.RecordName(key.Name), nil)
+				require.NoError(t, f.management.Create(t.Context(), token))
+			}
+			f.patch("Machine", test.patch)
+			response := f.canUpdate(newVersion, "", mirror("b"))
+			require.Equal(t, hooksv1.ResponseStatusSuccess, response.Status)
+			assert.Equal(t, test.inPlace, response.BootstrapConfigTemplatePatch.IsDefined())
+		})
+	}
 }

@@ -3,6 +3,7 @@
 package inplace_test
 
 import (
+	"fmt"
 	"strings"
 	"testing"
 	"time"
@@ -11,6 +12,7 @@ import (
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -125,6 +127,38 @@ func TestReconcile_OtherBuildRequiresChecksum(t *testing.T) {
 	f.after(0)
 	assert.Contains(t, f.after(time.Hour), "a checksum is required")
 	f.requireNoAttempt()
+}
+
+func TestReconcile_FixedURLRequiresBuild(t *testing.T) {
+	t.Parallel()
+	for correction, want := range map[string]string{
+		`{k0sBuild: 2}`: ".2", `{k0sBuild: 0}`: ".0", `{version: ` + newVersion + `.1}`: ".1",
+	} {
+		f := newFixture(t)
+		f.patch("K0sWorkerConfigTemplate", inTemplate(`{downloadURL: "http://m/k0s"}`))
+		assert.Contains(t, f.after(0), "set k0sBuild")
+		f.requireNoAttempt()
+		f.patch("K0sWorkerConfigTemplate", inTemplate(correction))
+		assert.Contains(t, f.after(0), "installing k0s "+newVersion+want)
+	}
+}
+
+func TestReconcile_RevertToFixedURLDownloadsNothing(t *testing.T) {
+	t.Parallel()
+	for stage, want := range map[autopilot.Stage]string{
+		autopilot.Completed: "done", autopilot.FailedDownload: "set k0sBuild",
+	} {
+		f := newFixture(t)
+		f.patch("K0sWorkerConfigTemplate", inTemplate(`{downloadURL: "http://m/k0s"}`))
+		f.patch("MachineDeployment", inTemplate(`{version: `+oldVersion+`}`))
+		f.after(0)
+		plan := f.plan().Object()
+		require.NoError(t, f.remote.Get(t.Context(), client.ObjectKeyFromObject(plan), plan))
+		assert.Contains(t, fmt.Sprint(plan), "http://k0s.invalid/")
+		f.signal(stage)
+		assert.Contains(t, f.after(0), want)
+		f.requireNoAttempt()
+	}
 }
 
 func TestReconcile_UpdatesWhenRevertIsUndone(t *testing.T) {

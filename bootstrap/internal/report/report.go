@@ -129,6 +129,10 @@ func ready(in input) conditions.Result {
 		}
 		messages = append(messages, result.Message)
 	}
+	if len(messages) > 0 && in.MayBlockRollout() {
+		messages = append(messages, "the Machine is outdated and cannot be updated in place because it has not joined; "+
+			"if the rollout does not replace it, delete the Machine")
+	}
 	summary.Message = strings.Join(messages, "; ")
 	return summary
 }

@@ -3,6 +3,7 @@
 package state
 
 import (
+	"k8s.io/apimachinery/pkg/api/meta"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
@@ -35,6 +36,8 @@ type Owner struct {
 	Joined bool
 	// NodeName is empty until Cluster API has matched a Node to the Machine.
 	NodeName string
+	// Outdated is true if Cluster API reports that the Machine is waiting for a rollout.
+	Outdated bool
 }
 
 // PoolOwner returns the Owner for a MachinePool.
@@ -59,6 +62,7 @@ func MachineOwner(machine *clusterv1.Machine) Owner {
 		InfrastructureKind: machine.Spec.InfrastructureRef.Kind, ConfigRef: machine.Spec.Bootstrap.ConfigRef,
 		DataSecretName: ptr.Deref(machine.Spec.Bootstrap.DataSecretName, ""),
 		ProviderID:     machine.Spec.ProviderID, Joined: joined, NodeName: machine.Status.NodeRef.Name,
+		Outdated: meta.IsStatusConditionFalse(machine.Status.Conditions, clusterv1.MachineUpToDateCondition),
 	}
 }
 

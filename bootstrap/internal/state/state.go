@@ -115,6 +115,13 @@ func HasPausedAnnotation(object metav1.Object) bool {
 // JoinedOrDeleting reports whether the owner has joined or is being deleted, and so no longer needs data or a token.
 func (s *State) JoinedOrDeleting() bool { return s.Owner.Value.Joined || s.Owner.Value.IsDeleting() }
 
+// MayBlockRollout reports whether the owner is an outdated worker that has never joined. An in-place rollout skips such
+// a Machine. A provisioned Machine without a token may have joined and then lost its status in a move.
+func (s *State) MayBlockRollout() bool {
+	owner := s.Owner.Value
+	return s.Worker != nil && owner.Outdated && !owner.Joined && (owner.ProviderID == "" || s.Token.Value != nil)
+}
+
 // NeedsToken reports whether the machine joins with a token.
 func (s *State) NeedsToken() bool {
 	return s.Worker != nil || s.Controller != nil && bootstrapdata.NeedsToken(s.Controller.Role, s.ClusterConfig.Value)

@@ -87,6 +87,24 @@ func TestHostedWorkersInPlace(t *testing.T) {
 	assert.Equal(t, before, workerIdentities(t, cluster))
 }
 
+// A worker that cannot download k0s has no Node to update, so correcting its template replaces the Machine.
+func TestHostedWorkerNeverJoined(t *testing.T) {
+	framework.SkipIfCoreOnly(t)
+	lab.RequireRealK0s(t)
+	lab.Parallel(t, 4*time.Minute)
+	lab.InstallInPlaceExtension(t)
+	version, checksum := lab.UpgradeTarget(t)
+	cluster := lab.Create(t, "never-joined", framework.WithInPlaceWorkers(),
+		framework.WithRelease(framework.Release{Version: lab.K0s().Version, Checksum: strings.Repeat("a", 64)}),
+		framework.Patch("K0smotronControlPlane", `{spec: {workerUpdateStrategy: InPlace}}`))
+	waitForWorkerCondition(t, cluster, "BootstrapConfigReady", "checksum mismatch")
+
+	failed, corrected := cluster.List(t, "Machine")[0].GetName(), framework.Release{Version: version, Checksum: checksum}
+	cluster.SetWorkerRelease(t, corrected)
+	lab.Kubectl(t, "wait", "--for=delete", "machine", failed, "--timeout=5m")
+	waitForIdleWorkers(t, cluster, corrected)
+}
+
 // A cluster opts in after its worker has joined, and the update of that worker fails in several ways.
 func TestHostedWorkerFailures(t *testing.T) {
 	from, to := releases(t, 18*time.Minute)
@@ -146,12 +164,17 @@ func workerNodes(t *testing.T, cluster framework.Cluster) []corev1.Node {
 // waitForWorkerMessage waits for a text in the Updating condition of any Machine.
 func waitForWorkerMessage(t *testing.T, cluster framework.Cluster, text string) {
 	t.Helper()
+	waitForWorkerCondition(t, cluster, "Updating", text)
+}
+
+func waitForWorkerCondition(t *testing.T, cluster framework.Cluster, conditionType, text string) {
+	t.Helper()
 	framework.Eventually(t, rolloutTimeout, func() error {
 		var messages []string
 		for _, worker := range cluster.List(t, "Machine") {
-			updating, _ := progress.Condition(&worker, "Updating")
-			if messages = append(messages, updating.Message); strings.Contains(updating.Message, text) {
-				t.Log(worker.GetName(), updating.Message)
+			condition, _ := progress.Condition(&worker, conditionType)
+			if messages = append(messages, condition.Message); strings.Contains(condition.Message, text) {
+				t.Log(worker.GetName(), condition.Message)
 				return nil
 			}
 		}

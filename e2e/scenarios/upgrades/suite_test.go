@@ -2,7 +2,7 @@
 
 //go:build e2e
 
-// Package upgrades tests upgrades between two Kubernetes minor versions, by replacement and in place. The scenarios are
+// Package upgrades tests upgrades between two Kubernetes minor versions, by replacement and in place. Most scenarios are
 // skipped unless K0S_PREVIOUS_BINARY points to a k0s release of the previous minor version.
 package upgrades
 
