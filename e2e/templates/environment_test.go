@@ -30,7 +30,7 @@ const root = "../.."
 func startManagementCluster(t *testing.T, capi string) *testenv.Environment {
 	t.Helper()
 	core := moduleDirectory(t, "sigs.k8s.io/cluster-api")
-	environment, err := testenv.Start(testenv.Options{CRDPaths: infrastructureCRDs(t)})
+	environment, err := testenv.Start(testenv.Options{CRDPaths: infrastructureCRDs(t), AllCoreCRDs: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, environment.Stop()) })
 

@@ -21,6 +21,8 @@ import (
 	"k8s.io/apimachinery/pkg/util/wait"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
+
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
 const (
@@ -34,9 +36,15 @@ func Releases() []string { return []string{"1.12", "1.13"} }
 
 // EachRelease runs a test with the CRDs of each older Cluster API release, and then with those of the release in go.mod
 // ("current"). It deletes all Cluster API objects before each run, so no other test may use the environment
-// concurrently.
+// concurrently. Unless [exhaustive.Enabled] is true, it runs only "current" and deletes nothing.
 func (e *Environment) EachRelease(t *testing.T, test func(t *testing.T)) {
 	t.Helper()
+	RequireAPIServer(t)
+	if !exhaustive.Enabled() {
+		t.Run("older", func(t *testing.T) { t.Skip("older Cluster API releases are only tested with EXHAUSTIVE=1") })
+		t.Run("current", test)
+		return
+	}
 	current, err := CoreCRDs()
 	if err != nil {
 		t.Fatal(err)

@@ -37,6 +37,8 @@ import (
 type Options struct {
 	// CRDPaths lists the provider's CRD files or directories.
 	CRDPaths []string
+	// AllCoreCRDs installs every CRD of Cluster API. By default, only the kinds that the providers read are installed.
+	AllCoreCRDs bool
 	// AddToScheme registers the provider's kinds.
 	AddToScheme []func(*runtime.Scheme) error
 	// Webhooks lists webhook configuration files. Unless ServeWebhooks is set, the test must serve the webhooks as
@@ -62,10 +64,16 @@ type Environment struct {
 
 // Main implements TestMain. It starts one API server for the package, passes the environment to the callback, runs the
 // tests, stops the server and returns the exit code.
+//
+// With -short, no API server starts and the environment has only a Scheme. Its methods then skip the calling test. A
+// test that uses another field before it calls a method must call [RequireAPIServer] first.
 func Main(m *testing.M, options Options, use func(*Environment)) int {
 	flag.Parse()
-	if flag.Lookup("test.run").Value.String() == "^$" && flag.Lookup("test.fuzz").Value.String() != "" {
-		return m.Run() // Fuzz targets need no API server, and each fuzzing process would start its own.
+	// Fuzz targets need no API server, and each fuzzing process would start its own.
+	onlyFuzzing := flag.Lookup("test.run").Value.String() == "^$" && flag.Lookup("test.fuzz").Value.String() != ""
+	if testing.Short() || onlyFuzzing {
+		use(&Environment{Scheme: MustScheme(options.AddToScheme...)})
+		return m.Run()
 	}
 	environment, err := Start(options)
 	if err != nil {
@@ -90,23 +98,31 @@ func Main(m *testing.M, options Options, use func(*Environment)) int {
 	return code
 }
 
+// RequireAPIServer skips the test with -short.
+func RequireAPIServer(t testing.TB) {
+	t.Helper()
+	if testing.Short() {
+		t.Skip("requires an API server; run without -short")
+	}
+}
+
 // Start starts an API server. The caller must call Stop.
 func Start(options Options) (*Environment, error) {
 	if os.Getenv("KUBEBUILDER_ASSETS") == "" {
 		return nil, errors.New("KUBEBUILDER_ASSETS is not set: run `make test`, " +
-			"or set it to a directory with kube-apiserver, etcd and kubectl")
+			"set it to a directory with kube-apiserver, etcd and kubectl, or skip these tests with -short")
 	}
 	ctrl.SetLogger(klog.Background())
 	scheme, err := Scheme(options.AddToScheme...)
 	if err != nil {
 		return nil, err
 	}
-	core, err := CoreCRDs()
+	core, err := options.coreCRDPaths()
 	if err != nil {
 		return nil, err
 	}
 	server := &envtest.Environment{
-		CRDDirectoryPaths:     append([]string{core}, options.CRDPaths...),
+		CRDDirectoryPaths:     append(core, options.CRDPaths...),
 		CRDs:                  InfrastructureCRDs(),
 		ErrorIfCRDPathMissing: true,
 		Scheme:                scheme,
@@ -175,11 +191,25 @@ func CoreCRDs() (string, error) {
 	return filepath.Join(module, "core", "config", "crd", "bases"), nil
 }
 
+// coreCRDPaths returns the CRDs of Cluster API to install. Each CRD slows down the start of the API server.
+func (o Options) coreCRDPaths() ([]string, error) {
+	directory, err := CoreCRDs()
+	if err != nil || o.AllCoreCRDs {
+		return []string{directory}, err
+	}
+	var paths []string
+	for _, resource := range []string{"clusters", "machines", "machinesets", "machinedeployments", "machinepools"} {
+		paths = append(paths, filepath.Join(directory, "cluster.x-k8s.io_"+resource+".yaml"))
+	}
+	return paths, nil
+}
+
 var invalidNameCharacters = regexp.MustCompile(`[^a-z0-9]+`)
 
 // Namespace creates a namespace for one test. It is never deleted, because envtest has no namespace controller.
 func (e *Environment) Namespace(t testing.TB) string {
 	t.Helper()
+	RequireAPIServer(t)
 	prefix := invalidNameCharacters.ReplaceAllString(strings.ToLower(t.Name()), "-")
 	namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: truncate(prefix, 40) + "-"}}
 	if err := e.Client.Create(t.Context(), namespace); err != nil {
@@ -194,6 +224,7 @@ func (e *Environment) Kubeconfig() []byte { return e.server.KubeConfig }
 // LabelCRDs sets the provider label on a group's CRDs, as clusterctl does. A manager's ownership check requires it.
 func (e *Environment) LabelCRDs(t testing.TB, group, provider string) {
 	t.Helper()
+	RequireAPIServer(t)
 	crds := &apiextensionsv1.CustomResourceDefinitionList{}
 	if err := e.Client.List(t.Context(), crds); err != nil {
 		t.Fatalf("listing CRDs: %v", err)
@@ -208,6 +239,7 @@ func (e *Environment) LabelCRDs(t testing.TB, group, provider string) {
 // CachedClient returns a client that caches everything except Secrets, for tests that poll many objects.
 func (e *Environment) CachedClient(t testing.TB) client.Client {
 	t.Helper()
+	RequireAPIServer(t)
 	config := rest.CopyConfig(e.Config)
 	config.WarningHandler = rest.NoWarnings{}
 	c, err := cluster.New(config, func(o *cluster.Options) {
@@ -242,6 +274,7 @@ func Touch(t testing.TB, c client.Client, key client.ObjectKey) {
 // Create creates objects, including their status.
 func (e *Environment) Create(t testing.TB, objects ...client.Object) {
 	t.Helper()
+	RequireAPIServer(t)
 	if err := Create(t.Context(), e.Client, objects...); err != nil {
 		t.Fatal(err)
 	}
@@ -250,6 +283,7 @@ func (e *Environment) Create(t testing.TB, objects ...client.Object) {
 // Get refreshes an object from the API server.
 func (e *Environment) Get(t testing.TB, object client.Object) {
 	t.Helper()
+	RequireAPIServer(t)
 	if err := e.Client.Get(t.Context(), client.ObjectKeyFromObject(object), object); err != nil {
 		t.Fatalf("getting %T %s: %v", object, object.GetName(), err)
 	}

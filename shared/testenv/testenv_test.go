@@ -20,6 +20,7 @@ import (
 	"sigs.k8s.io/cluster-api/controllers/external"
 
 	"github.com/k0smotron/k0smotron/shared/testenv"
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
 var env *testenv.Environment
@@ -35,6 +36,7 @@ func TestStart_RequiresAssets(t *testing.T) {
 }
 
 func TestStart_RejectsMissingCRDPath(t *testing.T) {
+	testenv.RequireAPIServer(t)
 	_, err := testenv.Start(testenv.Options{CRDPaths: []string{"no/such/directory"}})
 	require.ErrorContains(t, err, "no/such/directory")
 }
@@ -86,6 +88,9 @@ func TestCreate_KindsWithoutStatus(t *testing.T) {
 }
 
 func TestEachRelease_ReplacesCRDsAndObjects(t *testing.T) {
+	if !exhaustive.Enabled() {
+		t.Skip("older Cluster API releases are only tested with EXHAUSTIVE=1")
+	}
 	env.Create(t, testenv.Cluster(env.Namespace(t)))
 	var generators []string
 	env.EachRelease(t, func(t *testing.T) {

@@ -31,6 +31,7 @@ type Manifest struct {
 // rejected with one error that lists all required changes.
 func (e *Environment) Upstream(t *testing.T, manifests map[string]Manifest) {
 	t.Helper()
+	RequireAPIServer(t)
 	files, err := filepath.Glob("testdata/upstream/*.yaml")
 	require.NoError(t, err)
 	assert.Len(t, files, len(manifests))

@@ -41,6 +41,7 @@ func New(
 	t testing.TB, environment *testenv.Environment, provider manager.Provider, arguments ...string,
 ) *Program {
 	t.Helper()
+	testenv.RequireAPIServer(t)
 	kubeconfig := filepath.Join(t.TempDir(), "kubeconfig")
 	require.NoError(t, os.WriteFile(kubeconfig, environment.Kubeconfig(), 0o600))
 	health, metrics := freeAddress(t), freeAddress(t)
