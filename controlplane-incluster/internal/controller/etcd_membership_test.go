@@ -14,6 +14,7 @@ import (
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
@@ -138,9 +139,12 @@ func TestEtcd_ScalesAndDeletesVolumesOfRemovedMembers(t *testing.T) {
 	assert.Equal(t, []etcd.Kind{etcd.Add, etcd.Add, etcd.Promote, etcd.Promote}, members.steps)
 	service := get(f, f.names().EtcdService(), &corev1.Service{})
 	assert.False(t, service.Spec.PublishNotReadyAddresses, "clients must only reach ready members")
+	budget := get(f, f.names().Etcd(), &policyv1.PodDisruptionBudget{})
+	assert.Equal(t, 2, budget.Spec.MinAvailable.IntValue())
 
 	replicas(1)
 	f.settleMembers(members, 1)
+	f.assertDeleted(budget)
 	claims := &corev1.PersistentVolumeClaimList{}
 	require.NoError(t, env.Client.List(t.Context(), claims, client.InNamespace(f.namespace)))
 	for _, claim := range claims.Items { // envtest never removes the pvc-protection finalizer.

@@ -96,10 +96,11 @@ func TestEvents_EtcdMemberReplacement(t *testing.T) {
 	env.ChangeStatus(t, pod, func() { pod.Status.Conditions[0].Status = corev1.ConditionFalse })
 	f.step(10 * time.Minute)
 	f.settleMembers(members, 3)
-	expect("EtcdMemberRemoved: .*has been down.*tiger-etcd-1-0", "Scaled: .*tiger-etcd-1 to 0",
+	expect("PodDisruptionBudgetUpdated: .*3 of 3", "EtcdMemberRemoved: .*has been down.*tiger-etcd-1-0",
+		"Scaled: .*tiger-etcd-1 to 0", "PodDisruptionBudgetUpdated: .*2 of 2",
 		"EtcdMemberAdded: .*tiger-etcd-3-0", "StatefulSetCreated: .*tiger-etcd-3",
 		"PersistentVolumeClaimDeleted: .*data-tiger-etcd-1-0: .*removed from etcd", "StatefulSetDeleted: .*tiger-etcd-1",
-		"EtcdMemberPromoted: .*tiger-etcd-3-0")
+		"PodDisruptionBudgetUpdated: .*2 of 3", "EtcdMemberPromoted: .*tiger-etcd-3-0")
 }
 
 func TestEvents_Restore(t *testing.T) {
@@ -120,7 +121,6 @@ func TestEvents_Restore(t *testing.T) {
 		"RestoreAccepted",
 		"PersistentVolumeClaimCreated: .*tiger/1.db",
 		"StatefulSetCreated",
-		"PodDisruptionBudgetCreated",
 		"EtcdMemberStopped",
 		"Scaled: .*tiger-etcd to 0",
 	)

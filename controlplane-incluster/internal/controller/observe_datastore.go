@@ -11,6 +11,7 @@ import (
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -86,6 +87,10 @@ func (r *Reconciler) readEtcd(ctx context.Context, s *state.State) error {
 	if s.ReinitializeBlocked() {
 		// Keep protecting the data. The annotation contains the storage ID that RecordedIdentity has cleared.
 		s.Identity.Storage = s.Annotation(contract.ReinitializeAnnotation)
+	}
+	s.Etcd.DisruptionBudget, err = findChild[policyv1.PodDisruptionBudget](ctx, s, s.Names().Etcd(), r.Client)
+	if err != nil {
+		return err
 	}
 	s.Etcd.ServerSecret, err = findChild[corev1.Secret](ctx, s, s.Names().EtcdServer(), r.Client)
 	return err

@@ -60,7 +60,6 @@ func TestWatches_RepairDrift(t *testing.T) {
 	f.bringUp()
 	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Replicas = new(int32(3)) })
 	f.waitForObject(f.names().Deployment(), &policyv1.PodDisruptionBudget{})
-	f.waitForObject(f.names().Etcd(), &policyv1.PodDisruptionBudget{})
 	cases := map[string]struct {
 		object   client.Object
 		modify   func(client.Object)
@@ -79,7 +78,7 @@ func TestWatches_RepairDrift(t *testing.T) {
 			},
 		},
 		"Budget": {
-			object:   &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: f.names().Etcd()}},
+			object:   &policyv1.PodDisruptionBudget{ObjectMeta: metav1.ObjectMeta{Name: f.names().Deployment()}},
 			modify:   func(o client.Object) { o.(*policyv1.PodDisruptionBudget).Spec.MaxUnavailable.IntVal = 0 },
 			repaired: func(o client.Object) bool { return o.(*policyv1.PodDisruptionBudget).Spec.MaxUnavailable.IntVal == 1 },
 		},

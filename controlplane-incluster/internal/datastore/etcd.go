@@ -65,9 +65,7 @@ func (e managedEtcd) Plan(p *plan.Plan, issuer pki.Issuer) {
 		p.Failed[condition] = err
 		return
 	}
-	if max(spec.Members, len(members)) > 1 {
-		p.Apply(condition, desired.PodDisruptionBudget(e.Names(), desired.RoleEtcd, e.Names().Etcd()))
-	}
+	e.planDisruptionBudget(p, members)
 	e.planMembershipStep(p, members)
 }
 

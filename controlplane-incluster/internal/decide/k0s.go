@@ -206,7 +206,7 @@ func planDeployment(s *state.State, p *plan.Plan, next rendering, credentials de
 	p.Apply(componentsHealthy, desired.PeerService(s.Names()))
 	p.AddWithEvent(componentsHealthy, deploymentEvent(s, p.Deployment, next.inputs), plan.Apply{Object: p.Deployment})
 	if s.K0sReplicas() > 1 {
-		p.Apply(componentsHealthy, desired.PodDisruptionBudget(s.Names(), desired.RoleControlPlane, p.Deployment.Name))
+		p.Apply(componentsHealthy, desired.K0sDisruptionBudget(s.Names()))
 	}
 	planCredentials(s, p, next, credentials)
 	planOldRevisions(s, p, secret.Name)

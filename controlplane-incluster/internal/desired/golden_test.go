@@ -110,7 +110,7 @@ func TestGolden(t *testing.T) {
 			require.NoError(t, err)
 			all := []client.Object{
 				desired.Service(in.names(), in.ControlPlane.Spec.ControlPlaneSettings, desired.Endpoint{}, nil),
-				deployment, desired.PodDisruptionBudget(in.names(), desired.RoleControlPlane, deployment.Name),
+				deployment, desired.K0sDisruptionBudget(in.names()),
 			}
 			if in.DataSource == "" {
 				spec := in.ControlPlane.Spec

@@ -12,10 +12,8 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
-	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
-	"k8s.io/apimachinery/pkg/util/intstr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -220,19 +218,6 @@ func RevisionName(spec corev1.PodSpec) string {
 		}
 	}
 	return ""
-}
-
-// PodDisruptionBudget returns a budget that allows evicting one healthy pod of a role at a time, and any unhealthy pod, so
-// that it never blocks a drain permanently. With a single pod the budget has no effect and is harmless.
-func PodDisruptionBudget(names Names, role Role, name string) *policyv1.PodDisruptionBudget {
-	return &policyv1.PodDisruptionBudget{
-		ObjectMeta: names.meta(role, name),
-		Spec: policyv1.PodDisruptionBudgetSpec{
-			MaxUnavailable:             new(intstr.FromInt32(1)),
-			Selector:                   &metav1.LabelSelector{MatchLabels: names.Selector(role)},
-			UnhealthyPodEvictionPolicy: new(policyv1.AlwaysAllow),
-		},
-	}
 }
 
 func (k K0s) template(provider Provider, config k0sconfig.Config) corev1.PodTemplateSpec {

@@ -9,6 +9,7 @@ import (
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	"k8s.io/utils/ptr"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
@@ -26,8 +27,9 @@ type Etcd struct {
 	Members []*Member
 	Pods    []corev1.Pod
 	// PodWarning explains why a StatefulSet cannot create its pod, for example because of a quota.
-	PodWarning   string
-	ServerSecret *corev1.Secret
+	PodWarning       string
+	ServerSecret     *corev1.Secret
+	DisruptionBudget *policyv1.PodDisruptionBudget
 	// UnrelatedClaim reports whether a claim of another application has the name that the first member would use.
 	UnrelatedClaim bool
 

@@ -1,0 +1,53 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package datastore
+
+import (
+	"fmt"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/quorum"
+)
+
+// planDisruptionBudget prevents evictions that would break quorum. The budget is written before p.EtcdStep, and is safe
+// whether or not that step succeeds. A single member has no budget, because it would block every drain of its Node.
+func (e managedEtcd) planDisruptionBudget(p *plan.Plan, members []*state.Member) {
+	var pods []string
+	leaving := 0
+	for _, m := range members {
+		if !e.mayVote(m, p.EtcdStep) {
+			continue
+		}
+		pods = append(pods, e.Names().EtcdMember(m.Ordinal))
+		if m.Leaving() || p.EtcdStep.Kind == etcd.Remove && p.EtcdStep.Ordinal == m.Ordinal {
+			leaving++
+		}
+	}
+	live := e.Etcd.DisruptionBudget
+	if len(pods) <= 1 {
+		if live != nil {
+			p.Delete(condition, live, "etcd has a single voting member")
+		}
+		return
+	}
+	// The pod of a removed member remains ready for a few seconds, so it is required in addition to a quorum of the others.
+	required := quorum.Votes{Voting: len(pods) - leaving}.Needed() + leaving
+	if !e.MembersListed() && live != nil && live.Spec.MinAvailable != nil {
+		// A member whose objects were deleted still votes, so only the member list can justify a lower number.
+		required = max(required, live.Spec.MinAvailable.IntValue())
+	}
+	p.AddWithEvent(condition, plan.Because(fmt.Sprintf("%d of %d etcd pods must remain available", required, len(pods))),
+		plan.Apply{Object: desired.EtcdDisruptionBudget(e.Names(), pods, required)})
+}
+
+// mayVote reports whether a member can be a voter before or after step. Including a learner only makes the budget
+// stricter, because the pod of a learner is never ready.
+func (e managedEtcd) mayVote(m *state.Member, step etcd.Step) bool {
+	if !e.MembersListed() {
+		return !m.Stopped() && m.Volume.State != state.VolumeRestoring
+	}
+	return m.Entry != nil && (!m.Entry.Learner || step.Kind == etcd.Promote && step.Ordinal == m.Ordinal)
+}
