@@ -304,22 +304,6 @@ func TestBackedUp_FollowsControlPlaneState(t *testing.T) {
 	f.expect(controlplanev1.InvalidConfigurationReason, "spec.backup.schedule")
 }
 
-func TestBackup_UsesServingRevisionAndOwnServiceAccount(t *testing.T) {
-	t.Parallel()
-	f := newBackupFixture(t, daily)
-	serving := f.revision().Name
-	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Spec.ControlPlaneFlags, c.Spec.Backup.ServiceAccount = []string{"--debug"}, "backups"
-	})
-	f.reconcile()
-	require.NotEqual(t, serving, f.revision().Name)
-	f.step(24 * time.Hour)
-	f.reconcileBackups()
-	pod := f.jobs()[0].Spec.Template.Spec
-	assert.Equal(t, serving, desired.RevisionName(pod))
-	assert.Equal(t, "backups", pod.ServiceAccountName)
-}
-
 func TestBackup_ReportsStuckJob(t *testing.T) {
 	t.Parallel()
 	f := newBackupFixture(t, daily)

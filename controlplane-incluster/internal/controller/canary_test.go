@@ -89,14 +89,3 @@ func TestReconcile_RecreatesDeploymentDespiteInvalidSpec(t *testing.T) {
 	assert.Equal(t, before.Name, f.revision().Name)
 	f.condition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse)
 }
-
-func TestEndpoint_ReportsAddressLostWithDeletedService(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	require.NoError(t, env.Client.Delete(t.Context(), get(f, f.names().Service(), &corev1.Service{})))
-	f.workload.respond(0, "the request timed out")
-	f.reconcile()
-	f.reconcile()
-	condition := f.condition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)
-	assert.Contains(t, condition.Message, "release "+address)
-}

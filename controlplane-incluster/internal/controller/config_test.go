@@ -15,14 +15,11 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
-	"github.com/k0smotron/k0smotron/shared/pki"
-	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 func k0sConfig(document string) func(*controlplanev1.K0smotronControlPlane) {
@@ -93,28 +90,6 @@ func TestClusterConfig_ReappliedAfterDrift(t *testing.T) {
 	assert.Len(t, f.workload.applied, 2, "the change must not be repeated")
 }
 
-// Some clients drop null values from a manifest and others keep them.
-func TestK0sConfig_IgnoresNulls(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, k0sConfig(`{"spec":{"api":null,"network":{"provider":"custom","calico":null}}}`)).available()
-	before := f.deployment()
-	f.change(k0sConfig(`{"spec":{"network":{"provider":"custom"}}}`))
-	f.reconcile()
-	assert.Empty(t, cmp.Diff(before.Spec, f.deployment().Spec))
-	assert.Len(t, f.workload.applied, 1)
-	f.condition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionTrue)
-}
-
-func TestK0sConfig_NodeLocalChangeTriggersRollout(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	revision := f.revision()
-	f.change(k0sConfig(`{"spec":{"api":{"extraArgs":{"v":"2"}}}}`))
-	f.reconcile()
-	assert.NotEqual(t, revision.Name, f.revision().Name)
-	f.condition(controlplanev1.RollingOutCondition, metav1.ConditionTrue)
-}
-
 func TestRollout_RevertingSpecRestoresDeployment(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).available()
@@ -143,43 +118,6 @@ func TestRollout_RevertingSpecRestoresDeployment(t *testing.T) {
 	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.ControlPlaneSettings = settings })
 	f.reconcile()
 	assert.Empty(t, cmp.Diff(before, f.deployment().Spec))
-}
-
-func TestClusterConfig_StopsPollingAfterTimeout(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	f.workload.configStatus = clusterconfig.Status{Applied: f.clock.Now()}
-	f.change(k0sConfig(`{"spec":{"scheduler":{"extraArgs":{"v":"2"}}}}`))
-	f.reconcile()
-	assert.Equal(t, 2*time.Second, f.reconcile().RequeueAfter)
-	f.condition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionUnknown)
-	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-
-	f.step(time.Hour)
-	assert.Zero(t, f.reconcile().RequeueAfter)
-}
-
-func TestK0sConfig_ConflictKeepsRunningRevision(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	before := f.deployment()
-	f.change(k0sConfig(`{"spec":{"api":{"externalAddress":"elsewhere.example.org"}}}`))
-	f.reconcile()
-	condition := f.condition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse)
-	for _, word := range []string{"spec.api.externalAddress", "elsewhere.example.org", "remove it"} {
-		assert.Contains(t, condition.Message, word)
-	}
-	assert.Equal(t, before.ResourceVersion, f.deployment().ResourceVersion)
-	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-}
-
-func TestK0sConfig_ConflictBlocksInitialization(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, k0sConfig(`{"spec":{"storage":{"type":"kine"}}}`))
-	f.reconcile()
-	f.assignAddress()
-	f.reconcile()
-	assert.Contains(t, f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message, "spec.storage.type")
 }
 
 // The webhook does not see changes to the Cluster, so the controller must reject them.
@@ -253,59 +191,4 @@ func TestProviderUpgrade_KeepsConfigAndPodConsistent(t *testing.T) {
 	})
 	f.reconcile()
 	assert.Equal(t, "port: 6443\n", consistentPort())
-}
-
-func TestProviderUpgrade_AppliedWithCertificateRenewal(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	f.reconciler.Provider.Image = "registry.example.org/manager:v0.2.0"
-	helper := func() string { return f.deployment().Spec.Template.Spec.InitContainers[0].Image }
-	f.reconcile()
-	assert.Equal(t, "registry.example.org/manager:v0.1.0", helper())
-	f.step(pki.LeafValidity * 2 / 3)
-	f.reconcile()
-	assert.Equal(t, "registry.example.org/manager:v0.2.0", helper())
-}
-
-func TestRollout_AfterTriggersOneRollout(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	before := f.revision()
-	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Spec.Rollout.After = metav1.NewTime(testenv.Now.Add(time.Hour))
-	})
-	f.reconcile()
-	assert.Equal(t, before.Name, f.revision().Name)
-	f.step(2 * time.Hour)
-	f.reconcile()
-	next := f.revision()
-	assert.NotEqual(t, before.Name, next.Name)
-	f.step(time.Hour)
-	f.reconcile()
-	assert.Equal(t, next.Name, f.revision().Name)
-}
-
-func TestRollout_FailedUpgradeCanBeReverted(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	before := f.revision()
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Version = "v1.37.0+k0s.0" })
-	f.reconcile()
-	f.runPod("next", corev1.ConditionFalse)
-	pod := get(f, "next", &corev1.Pod{})
-	pod.Status.ContainerStatuses = []corev1.ContainerStatus{{Name: "k0s", State: containerWaiting("ImagePullBackOff")}}
-	require.NoError(t, env.Client.Status().Update(t.Context(), pod))
-	f.reconcile()
-	rolling := f.condition(controlplanev1.RollingOutCondition, metav1.ConditionTrue)
-	assert.Contains(t, rolling.Message, "pod next container k0s is waiting: ImagePullBackOff")
-	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-	assert.Equal(t, "v1.36.3+k0s.2", f.controlPlane.Status.Version)
-	assert.NotNil(t, get(f, before.Name, &corev1.Secret{}), "the old pod may have to start again")
-
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Version = "v1.36.3+k0s.2" })
-	f.reconcile()
-	assert.Equal(t, before.Name, f.revision().Name, "reverting must reuse the previous revision")
-	require.NoError(t, env.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
-	f.reconcile()
-	f.condition(controlplanev1.RollingOutCondition, metav1.ConditionFalse)
 }

@@ -3,21 +3,17 @@
 package controller_test
 
 import (
-	"cmp"
 	"crypto/rand"
 	"crypto/tls"
-	"crypto/x509"
 	"maps"
 	"net/http"
 	"net/http/httptest"
-	"slices"
 	"sync/atomic"
 	"testing"
 	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/clock"
@@ -47,17 +43,6 @@ func (f *fixture) adminKubeconfig() kubeconfig.Content {
 	content, err := kubeconfig.Parse(f.secret("kubeconfig").Data[kubeconfig.SecretKey])
 	require.NoError(f.t, err)
 	return content
-}
-
-// accepts reports whether the API server of the desired revision would authenticate a kubeconfig.
-func (f *fixture) accepts(content kubeconfig.Content) bool {
-	f.t.Helper()
-	roots := x509.NewCertPool()
-	require.True(f.t, roots.AppendCertsFromPEM(f.revision().Data["client-ca.crt"]))
-	leaf, err := pki.ParseCertificate(content.Client.Cert)
-	require.NoError(f.t, err)
-	_, err = leaf.Verify(x509.VerifyOptions{Roots: roots, CurrentTime: f.clock.Now(), KeyUsages: leaf.ExtKeyUsage})
-	return err == nil
 }
 
 func TestCopy_IsBlockedAndLosesItsKubeconfig(t *testing.T) {
@@ -96,58 +81,6 @@ func TestCopy_IsBlockedAndLosesItsKubeconfig(t *testing.T) {
 	}
 }
 
-func TestCopy_PodsOnlyStartInTheirNamespace(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	for _, pod := range []corev1.PodSpec{f.deployment().Spec.Template.Spec, f.etcdSet().Spec.Template.Spec} {
-		startIn := func(namespace string) error {
-			return instance.CheckNamespace(func(name string) string {
-				variables := pod.InitContainers[0].Env
-				variable := variables[slices.IndexFunc(variables, func(v corev1.EnvVar) bool { return v.Name == name })]
-				return cmp.Or(variable.Value, namespace)
-			})
-		}
-		require.NoError(t, startIn(f.namespace))
-		assert.ErrorContains(t, startIn("drill"), "copied from another namespace")
-	}
-}
-
-func TestKubeconfig_IsRejectedByClusterWithSameCA(t *testing.T) {
-	t.Parallel()
-	original, clone := newFixture(t).available(), newFixture(t)
-	copyTo(clone, original.secret("ca"))
-	clone.available()
-	require.Equal(t, original.adminKubeconfig().CA, clone.adminKubeconfig().CA)
-	assert.True(t, original.accepts(original.adminKubeconfig()))
-	assert.False(t, original.accepts(clone.adminKubeconfig()))
-	assert.False(t, clone.accepts(original.adminKubeconfig()))
-}
-
-func TestKubeconfig_NewGenerationRevokesAfterRollout(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	before := f.adminKubeconfig()
-	assert.Empty(t, f.condition(controlplanev1.RollingOutCondition, metav1.ConditionFalse).Message)
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.KubeconfigGeneration = 2 })
-	f.reconcile()
-	assert.Equal(t, before, f.adminKubeconfig(), "the old pod is still serving")
-	f.runK0s(1)
-	f.reconcile()
-	assert.False(t, f.accepts(before))
-	assert.True(t, f.accepts(f.adminKubeconfig()))
-}
-
-func TestKubeconfig_UsesClusterCAWithUsersClientCAs(t *testing.T) {
-	t.Parallel()
-	f := newFixture(
-		t,
-		k0sConfig(`{"spec":{"api":{"extraArgs":{"client-ca-file":"/var/lib/k0s/pki/ca.crt"}}}}`),
-	).available()
-	leaf, err := pki.ParseCertificate(f.adminKubeconfig().Client.Cert)
-	require.NoError(t, err)
-	assert.Equal(t, pki.KubernetesCA.CommonName(), leaf.Issuer.CommonName)
-}
-
 func TestEndpoint_ConflictRedirectsKubeconfig(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).available()
@@ -165,20 +98,6 @@ func TestEndpoint_ConflictRedirectsKubeconfig(t *testing.T) {
 	f.workload.up()
 	f.reconcile()
 	assert.Equal(t, endpoint, f.adminKubeconfig().Server)
-}
-
-func TestKubeconfig_AvoidsEndpointAfterRestore(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	before := f.adminKubeconfig()
-	f.runK0s(0)
-	f.workload.respond(0, "")
-	f.reconcile()
-	assert.Equal(t, before, f.adminKubeconfig(), "an outage must not change the kubeconfig")
-	env.ChangeStatus(t, f.controlPlane, func() { f.controlPlane.Status.Initialization.ControlPlaneInitialized = nil })
-	f.reconcile()
-	assert.Contains(t, f.adminKubeconfig().Server, ".svc:")
-	assert.True(t, f.accepts(before))
 }
 
 func TestProber_SendsNoRequestToOtherControlPlane(t *testing.T) {

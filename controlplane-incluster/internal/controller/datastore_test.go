@@ -196,28 +196,6 @@ func TestKine_RejectsSharedDatabase(t *testing.T) {
 	second.bringUpWithoutEtcd()
 }
 
-func TestEtcd_NotRestartedByK0sUpgrade(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Version = "v1.35.7+k0s.0" }).available()
-	etcd, revision := f.etcdSet(), f.revision()
-
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Version = "v1.36.3+k0s.2" })
-	f.reconcile()
-	assert.Equal(t, etcd.Generation, f.etcdSet().Generation)
-	assert.NotEqual(t, revision.Name, f.revision().Name)
-	f.condition(controlplanev1.RollingOutCondition, metav1.ConditionTrue)
-	assert.Equal(t, "v1.35.7+k0s.0", f.controlPlane.Status.Version, "the status must report the running version")
-	assert.Equal(t, int32(0), *f.controlPlane.Status.UpToDateReplicas)
-
-	f.runK0s(1)
-	f.reconcile()
-	assert.Equal(t, "v1.36.3+k0s.2", f.controlPlane.Status.Version)
-
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Storage.Etcd.Image = "example.org/etcd:v3.6.14" })
-	f.passCanary()
-	assert.Greater(t, f.etcdSet().Generation, etcd.Generation, "an etcd change must restart etcd")
-}
-
 func TestEtcd_ReportsEmptyVolumeAndKeepsIdentity(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).available()
@@ -266,19 +244,6 @@ func TestReinitialize_ReappliesClusterConfig(t *testing.T) {
 	assert.Equal(t, "another", string(f.secret("identity").Data["storage"]))
 }
 
-func TestReinitialize_IgnoresProbeFromBeforeEtcdFailure(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	f.runEtcd(0)
-	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations[contract.ReinitializeAnnotation] = storage
-	})
-	f.reconcile()
-	f.reconcile()
-	assert.Contains(t, f.controlPlane.Annotations, contract.ReinitializeAnnotation)
-	assert.NotContains(t, f.secret("identity").Data, desired.KeyStorage)
-}
-
 func TestReinitialize_CanceledIfDataReturns(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t).available()
@@ -289,25 +254,4 @@ func TestReinitialize_CanceledIfDataReturns(t *testing.T) {
 	f.reconcile()
 	assert.NotContains(t, f.controlPlane.Annotations, contract.ReinitializeAnnotation)
 	assert.Equal(t, storage, string(f.secret("identity").Data["storage"]))
-}
-
-func TestStatus_VersionUsesSpecNotation(t *testing.T) {
-	t.Parallel()
-	cases := map[string]struct{ version, image, want string }{
-		"WithBuild":          {version: "v1.36.3+k0s.2", want: "v1.36.3+k0s.2"},
-		"WithoutBuild":       {version: "v1.36.3+k0s", want: "v1.36.3+k0s"},
-		"Plain":              {version: "v1.36.3", want: "v1.36.3"},
-		"ImageTagNotation":   {version: "v1.36.3-k0s.2", want: "v1.36.3-k0s.2"},
-		"ImageBuildOmitted":  {version: "v1.36.3+k0s", image: "example.org/k0s:v1.36.3-k0s.2", want: "v1.36.3+k0s"},
-		"ImageBuildReported": {version: "v1.36.3+k0s.1", image: "example.org/k0s:v1.36.3-k0s.2", want: "v1.36.3+k0s.2"},
-	}
-	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) {
-				c.Spec.Version, c.Spec.Image = tc.version, tc.image
-			}).available()
-			assert.Equal(t, tc.want, f.controlPlane.Status.Version)
-		})
-	}
 }

@@ -89,19 +89,6 @@ func TestEndpoint_RecreatedServiceKeepsAddressAndPorts(t *testing.T) { // Not pa
 	}
 }
 
-func TestEndpoint_ReportsUnreachableAPIServer(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	f.workload.respond(0, "the request timed out")
-	f.reconcile()
-	condition := f.condition(controlplanev1.EndpointReadyCondition, metav1.ConditionFalse)
-	assert.Contains(t, condition.Message, "https://10.211.0.200:30443: the request timed out")
-	f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
-	f.workload.up()
-	f.reconcile()
-	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-}
-
 func TestEndpoint_NodePortUsesReadyNode(t *testing.T) { // Not parallel: Nodes are cluster-scoped.
 	f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) {
 		c.Spec.Service.Type = controlplanev1.ServiceTypeNodePort

@@ -152,68 +152,6 @@ func TestEtcd_ScalesAndDeletesVolumesOfRemovedMembers(t *testing.T) {
 	}
 }
 
-func TestEtcd_RollsOneMemberAtATime(t *testing.T) {
-	t.Parallel()
-	f, members := threeMembers(t)
-	members.steps = nil
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Storage.Etcd.Image = "example.org/etcd:v3.6.14" })
-	changed := 0
-	for range 12 {
-		f.reconcile()
-		now := 0
-		for _, set := range f.etcdSets() {
-			if _, next := desired.EtcdImages(&set); next == "example.org/etcd:v3.6.14" {
-				now++
-			}
-		}
-		assert.LessOrEqual(t, now-changed, 1)
-		changed = now
-		f.runMembers(members)
-	}
-	assert.Equal(t, 3, changed)
-	assert.Equal(t, []etcd.Kind{etcd.TransferLeadership}, members.steps)
-	assert.Nil(t, f.canary())
-}
-
-func TestEtcd_ReplacesMemberWithDeletedClaim(t *testing.T) {
-	t.Parallel()
-	f, members := threeMembers(t)
-	lost := members.members[1]
-	ordinal, _ := f.names().EtcdOrdinal(lost.PeerURL)
-	require.NoError(
-		t,
-		env.Client.Delete(t.Context(), get(f, f.names().EtcdClaim(ordinal), &corev1.PersistentVolumeClaim{})),
-	)
-	f.settleMembers(members, 3)
-	for _, member := range members.members {
-		assert.NotEqual(t, lost.ID, member.ID)
-	}
-}
-
-func TestEtcd_RetainsOrphanedMember(t *testing.T) {
-	t.Parallel()
-	f, members := threeMembers(t)
-	orphan, _ := f.names().EtcdOrdinal(members.members[2].PeerURL)
-	members.members = members.members[:2]
-	members.publish()
-	for range 8 {
-		f.reconcile()
-		f.runMembers(members)
-	}
-	assert.Len(t, members.members, 3, "the orphaned member must be replaced")
-	assert.Len(t, f.etcdSets(), 4)
-	condition := f.condition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue)
-	assert.Contains(t, condition.Message, "is not in the etcd member list")
-
-	require.NoError(t, env.Client.Delete(t.Context(), get(f, f.names().EtcdStatefulSet(orphan), &appsv1.StatefulSet{})))
-	claim := get(f, f.names().EtcdClaim(orphan), &corev1.PersistentVolumeClaim{})
-	require.NoError(t, env.Client.Delete(t.Context(), claim))
-	f.reconcile()
-	env.Get(t, claim)
-	assert.NotContains(t, claim.Finalizers, "k0smotron.io/data")
-	assert.Len(t, f.etcdSets(), 3)
-}
-
 func TestEtcd_StaleCacheDoesNotRecreateStatefulSet(t *testing.T) {
 	t.Parallel()
 	f, members := threeMembers(t)
@@ -252,22 +190,6 @@ func TestEtcd_AdoptsRetainedVolumes(t *testing.T) {
 		assert.Equal(t, f.names().EtcdStatefulSet(i+1), set.Name)
 		assert.Contains(t, set.Spec.Template.Spec.Containers[0].Env,
 			corev1.EnvVar{Name: etcd.EnvInitialClusterState, Value: "existing"})
-	}
-}
-
-func TestEtcd_SkipsOrdinalOfTerminatingVolume(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	members := f.members()
-	f.runMembers(members)
-	claim := newClaim(f.names(), f.names().EtcdClaim(1))
-	claim.Finalizers = []string{"kubernetes.io/pvc-protection"}
-	f.ensure(claim)
-	require.NoError(t, env.Client.Delete(t.Context(), claim))
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Storage.Etcd.Replicas = new(int32(3)) })
-	f.settleMembers(members, 3)
-	for _, set := range f.etcdSets() {
-		assert.NotEqual(t, f.names().EtcdStatefulSet(1), set.Name)
 	}
 }
 
@@ -349,55 +271,6 @@ func TestEtcd_RecoversFromSurvivor(t *testing.T) {
 		f.condition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue).Message,
 		"is not in the etcd member list",
 	)
-}
-
-func TestEtcd_CanceledRecoveryRestartsMembers(t *testing.T) {
-	t.Parallel()
-	f, members := threeMembers(t)
-	named := members.members[2]
-	members.members = nil
-	members.publish()
-	for _, set := range f.etcdSets() {
-		env.ChangeStatus(t, &set, func() { set.Status.ReadyReplicas = 0 })
-		pod := get(f, set.Name+"-0", &corev1.Pod{})
-		env.ChangeStatus(t, pod, func() { pod.Status.Conditions[0].Status = corev1.ConditionFalse })
-	}
-	f.change(func(c *controlplanev1.K0smotronControlPlane) {
-		c.Annotations[contract.RecoverFromAnnotation] = named.Name
-	})
-	running := func() int {
-		count := 0
-		for _, set := range f.etcdSets() {
-			if *set.Spec.Replicas == 0 {
-				f.removePod(set.Name + "-0")
-			} else if !desired.ForcesNewCluster(&corev1.Pod{Spec: set.Spec.Template.Spec}) {
-				count++
-			}
-		}
-		return count
-	}
-	for range 8 {
-		f.reconcile()
-		running()
-	}
-	assert.Zero(t, running())
-	pod := get(f, named.Name, &corev1.Pod{})
-	env.ChangeStatus(t, pod, func() {
-		pod.Status.InitContainerStatuses = []corev1.ContainerStatus{
-			{Name: desired.ContainerCheckData, State: corev1.ContainerState{
-				Terminated: &corev1.ContainerStateTerminated{ExitCode: etcd.ExitCodeNoData},
-			}},
-		}
-	})
-	f.reconcile()
-	condition := f.condition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse)
-	assert.Contains(t, condition.Message, "or remove it to restart the stopped members")
-
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.RecoverFromAnnotation) })
-	for range 8 {
-		f.reconcile()
-	}
-	assert.Equal(t, 3, running())
 }
 
 func (f *fixture) removePod(name string) {

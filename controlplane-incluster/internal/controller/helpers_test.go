@@ -97,3 +97,7 @@ func failing(kind string) client.Client {
 		},
 	})
 }
+
+func containerWaiting(reason string) corev1.ContainerState {
+	return corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: reason}}
+}

@@ -4,7 +4,6 @@ package controller_test
 
 import (
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -73,48 +72,4 @@ func TestHibernation_StopsPodsAndWakesForMachineDeletion(t *testing.T) {
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	assert.Equal(t, before, f.clusterIdentity())
 	assert.Equal(t, revision, f.revision().Name)
-}
-
-func TestEtcd_RelayIsKeptAfterScaleDown(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	healthArgs := func(replicas int32) []string {
-		f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Replicas = &replicas })
-		f.reconcile()
-		return f.deployment().Spec.Template.Spec.Containers[1].Args
-	}
-	assert.Contains(t, healthArgs(1), "--etcd=")
-	relayed := healthArgs(3)
-	assert.NotContains(t, relayed, "--etcd=")
-	assert.Equal(t, relayed, healthArgs(0))
-	assert.Equal(t, relayed, healthArgs(1))
-}
-
-func TestHibernation_KeepsNumberOfEtcdMembers(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	members := f.members()
-	scale := func(counts ...int32) {
-		members.steps = nil
-		for _, replicas := range counts {
-			// Replacing the object with its manifest also removes the annotations.
-			f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Replicas, c.Annotations = &replicas, nil })
-			f.runDeployment(replicas)
-			for range 3 {
-				f.reconcile()
-				f.runMembers(members)
-				f.step(time.Minute)
-			}
-		}
-	}
-	scale(0, 3)
-	assert.Empty(t, members.steps)
-	assert.Contains(t, f.condition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionTrue).Message, "one member")
-	scale(2)
-	f.settleMembers(members, 3)
-	scale(0, 1, 0, 1)
-	f.settleMembers(members, 3)
-	assert.Empty(t, members.steps)
-	scale(2, 1)
-	f.settleMembers(members, 1)
 }

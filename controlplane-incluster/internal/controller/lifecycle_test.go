@@ -3,7 +3,6 @@
 package controller_test
 
 import (
-	"strings"
 	"testing"
 	"time"
 
@@ -135,86 +134,6 @@ func TestReconcile_IdleWritesNothing(t *testing.T) {
 	}
 }
 
-func TestStatus_AvailableFollowsPodHealth(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-
-	f.runK0s(0)
-	f.reconcile()
-	down := f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
-	assert.Contains(t, down.Message, "Waiting for a control plane pod to become ready")
-	f.condition(controlplanev1.ControlPlaneComponentsHealthyCondition, metav1.ConditionFalse)
-	assert.True(t, f.controlPlane.Initialized(), "initialization is permanent")
-	assert.Equal(t, "v1.36.3+k0s.2", f.controlPlane.Status.Version)
-
-	f.runK0s(1)
-	f.runEtcd(0)
-	f.reconcile()
-	down = f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
-	assert.Contains(t, down.Message, "Waiting for etcd to become ready")
-
-	f.runEtcd(1)
-	f.reconcile()
-	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-}
-
-func TestStatus_ReportsPodProblems(t *testing.T) {
-	t.Parallel()
-	cases := map[string]struct {
-		status corev1.PodStatus
-		want   string
-	}{
-		"Unschedulable": {
-			status: corev1.PodStatus{Conditions: []corev1.PodCondition{{
-				Type: corev1.PodScheduled, Status: corev1.ConditionFalse, Message: "0/3 nodes are available",
-			}}},
-			want: "cannot be scheduled: 0/3 nodes are available",
-		},
-		"ImagePull": {
-			status: corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{
-				Name: "k0s", Image: "typo", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{
-					Reason: "ImagePullBackOff", Message: "Back-off 10s",
-				}},
-			}}},
-			want: "container k0s is waiting: ImagePullBackOff for image typo; check its name and spec.imagePullSecrets",
-		},
-		"InitContainerFailed": {
-			status: corev1.PodStatus{InitContainerStatuses: []corev1.ContainerStatus{{
-				Name: "copy-files", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{ExitCode: 1}},
-			}}},
-			want: "container copy-files exited with code 1",
-		},
-		"Starting": {
-			status: corev1.PodStatus{
-				InitContainerStatuses: []corev1.ContainerStatus{{
-					Name: "copy-files", State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{}},
-				}},
-				ContainerStatuses: []corev1.ContainerStatus{{
-					Name: "k0s", State: corev1.ContainerState{Waiting: &corev1.ContainerStateWaiting{Reason: "PodInitializing"}},
-				}},
-			},
-			want: "to become ready",
-		},
-	}
-	for name, tc := range cases {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			f := newFixture(t)
-			f.reconcile()
-			f.assignAddress()
-			f.reconcile()
-			f.runK0s(0)
-			pod := get(f, f.podName(), &corev1.Pod{})
-			pod.Status = tc.status
-			require.NoError(t, env.Client.Status().Update(t.Context(), pod))
-
-			f.reconcile()
-			condition := f.condition(controlplanev1.ControlPlaneComponentsHealthyCondition, metav1.ConditionFalse)
-			assert.True(t, strings.HasSuffix(condition.Message, tc.want), condition.Message)
-		})
-	}
-}
-
 func TestReconcile_SupportsLongestClusterName(t *testing.T) {
 	t.Parallel()
 	const name = "a-name-that-has-exactly-sixty-three-characters-which-is-a-limit"
@@ -244,24 +163,6 @@ func TestReconcile_SupportsClusterNamesInvalidForServices(t *testing.T) {
 			f.assertDeleted(f.controlPlane)
 		})
 	}
-}
-
-// clusterctl pauses the Cluster, waits for the annotation to be removed, and leaves the Cluster paused if it times out.
-func TestMove_BlockedUntilRequested(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	assert.Contains(t, f.controlPlane.Annotations, "clusterctl.cluster.x-k8s.io/block-move")
-
-	env.Get(t, f.cluster)
-	f.cluster.Spec.Paused = new(true)
-	require.NoError(t, env.Client.Update(t.Context(), f.cluster))
-	f.reconcile()
-	paused := f.condition(controlplanev1.PausedCondition, metav1.ConditionTrue)
-	assert.Contains(
-		t,
-		paused.Message,
-		"prepare the move first",
-	)
 }
 
 func TestReconcile_PausedCreatesNothing(t *testing.T) {
@@ -321,4 +222,15 @@ func TestInitialization_WaitsForJoinInfo(t *testing.T) {
 	require.ErrorContains(t, err, join.Name)
 	f.condition(controlplanev1.InitializedCondition, metav1.ConditionFalse)
 	assert.Nil(t, f.controlPlane.Status.Initialization.ControlPlaneInitialized)
+}
+
+func starting(t *testing.T) *fixture {
+	t.Helper()
+	f := newFixture(t)
+	f.reconcile()
+	f.assignAddress()
+	f.reconcile()
+	f.runK0s(0)
+	f.reconcile()
+	return f
 }

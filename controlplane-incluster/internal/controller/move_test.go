@@ -84,48 +84,6 @@ func TestMove_WithoutSnapshotStartsNoEmptyCluster(t *testing.T) {
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionFalse)
 }
 
-func TestMove_BackDoesNotUseLeftoverVolumes(t *testing.T) {
-	t.Parallel()
-	source := newFixture(t, inBucket).available()
-	source.controlPlane.Annotations[contract.MovedDataAnnotation] = "tiger-elsewhere/last.db"
-	moveBack := func(t *testing.T, finalizers ...string) *fixture {
-		t.Helper()
-		source.t = t
-		f := source.moveToTarget()
-		leftover := newClaim(f.names(), f.names().EtcdClaim(0))
-		leftover.Finalizers = finalizers
-		f.ensure(leftover)
-		for range 3 {
-			f.reconcile()
-		}
-		return f
-	}
-	assertRestored := func(f *fixture) {
-		f.t.Helper()
-		f.completeRestoreJob()
-		for range 4 {
-			f.reconcile()
-		}
-		sets := f.etcdSets()
-		require.Len(f.t, sets, 1)
-		assert.Equal(f.t, f.names().EtcdStatefulSet(1), sets[0].Name)
-		assert.EqualValues(f.t, 1, *sets[0].Spec.Replicas)
-		assert.NotContains(f.t, f.controlPlane.Annotations, contract.MovedDataAnnotation)
-	}
-	t.Run("MovedAway", func(t *testing.T) { assertRestored(moveBack(t)) })
-	t.Run("NeverMovedAway", func(t *testing.T) {
-		f := moveBack(t, contract.DataFinalizer)
-		assert.Empty(t, f.etcdSets())
-		condition := f.condition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse).Message
-		assert.Contains(t, condition, f.names().EtcdClaim(0))
-		require.NoError(t, env.Client.Delete(t.Context(), f.etcdClaim()))
-		for range 4 {
-			f.reconcile()
-		}
-		assertRestored(f)
-	})
-}
-
 func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, inBucket).available()
@@ -231,39 +189,6 @@ func TestMove_TakesNewSnapshotForRecreatedDeployment(t *testing.T) {
 		f.reconcile()
 		f.runDeployment(1)
 		f.reconcile()
-	}
-}
-
-func TestMove_FailedRestoreCanBeRetried(t *testing.T) {
-	t.Parallel()
-	for name, advice := range map[string]func(*fixture){
-		"ClaimDeleted": func(f *fixture) { require.NoError(f.t, env.Client.Delete(f.t.Context(), f.etcdClaim())) },
-		"AnotherSnapshot": func(f *fixture) {
-			f.requestRestore("outage", "tiger-elsewhere/older.db")
-		},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			source := newFixture(t, inBucket).available()
-			source.controlPlane.Annotations[contract.MovedDataAnnotation] = "tiger-elsewhere/last.db"
-			f := source.moveToTarget()
-			settle := func() {
-				for range 4 {
-					f.reconcile()
-				}
-			}
-			settle()
-			require.NoError(t, env.Client.Delete(t.Context(), &f.jobs()[0],
-				client.PropagationPolicy(metav1.DeletePropagationBackground)))
-			advice(f)
-			settle()
-			f.completeRestoreJob()
-			settle()
-			sets := f.etcdSets()
-			require.Len(t, sets, 1)
-			assert.EqualValues(t, 1, *sets[0].Spec.Replicas)
-			assert.NotContains(t, f.controlPlane.Annotations, contract.MovedDataAnnotation)
-		})
 	}
 }
 

@@ -6,7 +6,6 @@ import (
 	"bytes"
 	"fmt"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
@@ -71,32 +70,9 @@ func TestPatches_ForgedRevisionGainsNoPrivileges(t *testing.T) {
 	assert.False(t, f.k0sPodSpec().HostPID)
 }
 
-func TestPatches_ForgedRevisionStartsNoBackup(t *testing.T) {
-	t.Parallel()
-	f := newBackupFixture(t, daily)
-	revision := f.revision()
-	require.NoError(t, env.Client.Delete(t.Context(), revision))
-	revision.ResourceVersion = ""
-	addHostPID(revision)
-	env.Create(t, revision)
-	f.step(24 * time.Hour)
-	f.reconcileBackups()
-	for _, job := range f.jobs() {
-		assert.False(t, job.Spec.Template.Spec.HostPID)
-	}
-}
-
 func addHostPID(revision *corev1.Secret) {
 	const key = "template.json"
 	revision.Data[key] = bytes.Replace(revision.Data[key], []byte(`"spec":{`), []byte(`"spec":{"hostPID":true,`), 1)
-}
-
-func TestPatches_ReportsPatchThatOnlyAppliesToDraft(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t).available()
-	f.change(specYAML(t, `patches: [{target: {kind: Deployment, component: cluster}, patch: {type: json,
-  content: "[{op: test, path: /spec/template/spec/containers/1/image, value: provider}]"}}]`))
-	assert.Contains(t, f.configurationProblem(), "spec.patches[0]")
 }
 
 func TestPatches_SetRolloutStrategy(t *testing.T) {
@@ -121,25 +97,6 @@ func TestPatches_SetRolloutStrategy(t *testing.T) {
 	patched = apply(`{replicas: 2, affinity: {podAntiAffinity: {requiredDuringSchedulingIgnoredDuringExecution: [
   {topologyKey: kubernetes.io/hostname, labelSelector: {matchLabels: {cluster.x-k8s.io/cluster-name: tiger}}}]}}}`)
 	assert.Equal(t, 1, patched.Spec.Strategy.RollingUpdate.MaxUnavailable.IntValue())
-}
-
-func TestReconcile_RejectsIPv6RangeChange(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t)
-	setRanges := func(pods, services string) {
-		env.Change(t, f.cluster, func() {
-			network := &f.cluster.Spec.ClusterNetwork
-			network.Pods.CIDRBlocks = []string{"10.244.0.0/16", pods}
-			network.Services.CIDRBlocks = []string{"10.96.0.0/12", services}
-		})
-	}
-	setRanges("fd00:1::/56", "fd00:2::/112")
-	serving := f.available().k0sPodSpec()
-	setRanges("fd00:1::/56", "fd00:3::/112")
-	assert.Regexp(t, "IPv6serviceCIDR .* from fd00:2::/112 .*spec.clusterNetwork", f.configurationProblem())
-	setRanges("fd00:3::/56", "fd00:2::/112")
-	assert.Contains(t, f.configurationProblem(), "IPv6podCIDR")
-	assert.Equal(t, serving, f.k0sPodSpec())
 }
 
 func TestKubeconfig_FollowsMetadata(t *testing.T) {

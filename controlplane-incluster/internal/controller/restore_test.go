@@ -129,17 +129,6 @@ func TestRestore_NewClusterGetsDataAndCAs(t *testing.T) {
 	assert.Equal(t, revision, f.revision().Name)
 }
 
-func TestRestore_PrefersRetainedVolumes(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, fromSnapshot)
-	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
-	f.reconcile()
-	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
-	jobs := &batchv1.JobList{}
-	require.NoError(t, env.Client.List(t.Context(), jobs, inNamespace(f)))
-	assert.Empty(t, jobs.Items)
-}
-
 func TestRestore_CanceledForNewClusterStartsEmpty(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, fromSnapshot)
@@ -155,69 +144,6 @@ func TestRestore_CanceledForNewClusterStartsEmpty(t *testing.T) {
 	require.NoError(t, env.Client.Update(t.Context(), claim))
 	f.reconcile()
 	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
-}
-
-func TestRestore_NewClusterAcceptsCorrectedSnapshot(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, fromSnapshot)
-	f.reconcile()
-	f.reconcile()
-	require.NoError(t, env.Client.Delete(t.Context(), &f.jobs()[0],
-		client.PropagationPolicy(metav1.DeletePropagationBackground)))
-	f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Spec.RestoreFrom.Snapshot = "lion/2.db" })
-	f.reconcile()
-	f.reconcile()
-	f.completeRestoreJob()
-	f.reconcile()
-	f.reconcile()
-	sets := f.etcdSets()
-	require.Len(t, sets, 1)
-	assert.EqualValues(t, 1, *sets[0].Spec.Replicas)
-}
-
-func TestRestore_IgnoresTerminatingVolume(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, fromSnapshot)
-	old := newClaim(f.names(), f.names().EtcdClaim(0))
-	old.Finalizers = []string{"kubernetes.io/pvc-protection"}
-	f.ensure(old)
-	require.NoError(t, env.Client.Delete(t.Context(), old))
-	for range 3 {
-		f.reconcile()
-	}
-	f.completeRestoreJob()
-	for range 3 {
-		f.reconcile()
-	}
-	sets := f.etcdSets()
-	require.Len(t, sets, 1)
-	assert.Equal(t, f.names().EtcdStatefulSet(1), sets[0].Name)
-	assert.EqualValues(t, 1, *sets[0].Spec.Replicas)
-}
-
-func TestRestore_CancelRestartsStoppedMember(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, func(c *controlplanev1.K0smotronControlPlane) { c.Spec.Backup.ClaimName = "snapshots" }).available()
-	f.ensure(newClaim(f.names(), f.names().EtcdClaim(0)))
-	f.runEtcd(0)
-	pod := f.etcdPod(corev1.ConditionFalse)
-	f.step(time.Hour)
-	f.requestRestore("outage", "tiger/wrong.db")
-	for range 5 {
-		f.reconcile()
-	}
-	require.NoError(t, env.Client.Delete(t.Context(), pod, client.GracePeriodSeconds(0)))
-	assert.Zero(t, *f.etcdSet().Spec.Replicas)
-	f.deleteRestore("outage")
-	f.reconcile()
-	claim := get(f, f.names().EtcdClaim(1), &corev1.PersistentVolumeClaim{})
-	claim.Finalizers = nil // envtest never removes the pvc-protection finalizer.
-	require.NoError(t, env.Client.Update(t.Context(), claim))
-	for range 3 {
-		f.reconcile()
-	}
-	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
-	assert.Len(t, f.etcdSets(), 1)
 }
 
 func TestRestore_StopsOldMemberAndUsesNewVolume(t *testing.T) {

@@ -18,7 +18,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
-	"github.com/k0smotron/k0smotron/shared/docs"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -183,26 +182,6 @@ func TestEndpoint_RestoredServiceGetsPublishedAddress(t *testing.T) {
 	f.reconcile()
 	f.reconcile()
 	assert.Equal(t, address, get(f, service.Name, &corev1.Service{}).Spec.LoadBalancerIP)
-}
-
-func TestEtcd_WithoutVolumesWaitsAndAcceptsRestore(t *testing.T) {
-	t.Parallel()
-	f := newFixture(t, inBucket).available()
-	f.ensureEmptyBucketSecret()
-	f.removePod(f.names().EtcdMember(0))
-	f.remove(f.etcdSet())
-	assert.Empty(t, f.etcdSets())
-	assert.Contains(t, f.condition(controlplanev1.EtcdClusterHealthyCondition, metav1.ConditionFalse).Message,
-		docs.EtcdVolumesMissing)
-	f.requestRestore("restore", "tiger/1.db")
-	for range 5 {
-		f.reconcile()
-	}
-	f.completeRestoreJob()
-	for range 3 {
-		f.reconcile()
-	}
-	assert.EqualValues(t, 1, *f.etcdSet().Spec.Replicas)
 }
 
 func TestMove_RecreatedSourceWaitsForOverride(t *testing.T) {

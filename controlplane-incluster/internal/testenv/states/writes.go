@@ -43,7 +43,9 @@ func (s *Snapshot) Advance() Result {
 func (s *Snapshot) execute(action plan.Action) {
 	switch a := action.(type) {
 	case plan.Apply:
-		s.store(a.Object, s.applied(a.Object))
+		if a.Live == nil || s.find(nameOf(a.Live)) != nil {
+			s.store(a.Object, s.applied(a.Object))
+		}
 	case plan.Create:
 		s.store(a.Object, a.Object)
 	case plan.Delete:
@@ -65,11 +67,7 @@ func (s *Snapshot) execute(action plan.Action) {
 func (s *Snapshot) describe(action plan.Action) string {
 	switch a := action.(type) {
 	case plan.Apply:
-		if live := s.find(nameOf(a.Object)); live == nil {
-			return "create " + nameOf(a.Object)
-		} else if !equality.Semantic.DeepEqual(live, s.applied(a.Object)) {
-			return "update " + nameOf(a.Object)
-		}
+		return s.describeApply(a.Object)
 	case plan.Create:
 		return "create " + nameOf(a.Object)
 	case plan.Delete:
@@ -86,6 +84,20 @@ func (s *Snapshot) describe(action plan.Action) string {
 		return reflect.TypeOf(action).Name()
 	}
 	return ""
+}
+
+func (s *Snapshot) describeApply(object client.Object) string {
+	live, next := s.find(nameOf(object)), s.applied(object)
+	switch {
+	case live == nil:
+		return "create " + nameOf(object)
+	case equality.Semantic.DeepEqual(live, next):
+		return ""
+	}
+	if next.SetAnnotations(live.GetAnnotations()); equality.Semantic.DeepEqual(live, next) {
+		return "annotate " + nameOf(object)
+	}
+	return "update " + nameOf(object)
 }
 
 // applied returns a copy of object with the status and the additional annotations of the live object.

@@ -1,0 +1,59 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package backup_test
+
+import (
+	"bytes"
+	"testing"
+	"time"
+
+	"github.com/stretchr/testify/assert"
+	"github.com/stretchr/testify/require"
+	batchv1 "k8s.io/api/batch/v1"
+	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
+)
+
+// scheduledJob returns the Job that starts when a daily schedule is first due.
+func scheduledJob(t *testing.T, s *states.Snapshot) *batchv1.Job {
+	t.Helper()
+	s.SetSpec("backup: {claimName: snapshots, schedule: '@daily'}")
+	since := metav1.NewTime(s.Now.Add(-24 * time.Hour))
+	stored := catalog.Catalog{Schedule: catalog.Schedule{Cron: "@daily", Since: since, Last: since}}
+	decision, err := backup.Decide(&state.Backups{
+		Now: s.Now, Names: s.Names(), Hosted: s.State, Claim: &corev1.PersistentVolumeClaim{},
+		CatalogSecret: &corev1.Secret{Data: stored.Data()},
+	})
+	require.NoError(t, err)
+	require.NotNil(t, decision.CreateJob)
+	return decision.CreateJob
+}
+
+func TestDecide_UsesServingRevisionAndOwnServiceAccount(t *testing.T) {
+	t.Parallel()
+	s := states.Available(t, "")
+	serving := s.K0s.RevisionSecrets[0].Name
+	s.SetSpec("{controlPlaneFlags: [--debug], backup: {serviceAccount: backups}}")
+	require.NotEqual(t, serving, desired.RevisionName(s.Advance().Deployment.Spec.Template.Spec))
+	pod := scheduledJob(t, s).Spec.Template.Spec
+	assert.Equal(t, serving, desired.RevisionName(pod))
+	assert.Equal(t, "backups", pod.ServiceAccountName)
+}
+
+func TestDecide_ForgedRevisionStartsNoBackup(t *testing.T) {
+	t.Parallel()
+	const key = "template.json"
+	s := states.Available(t, "")
+	data := s.K0s.RevisionSecrets[0].Data
+	data[key] = bytes.Replace(data[key], []byte(`"spec":{`), []byte(`"spec":{"hostPID":true,`), 1)
+	pod := scheduledJob(t, s).Spec.Template.Spec
+	assert.False(t, pod.HostPID)
+	assert.Equal(t, snapshots.CommandList, pod.Containers[0].Name, "only the check of the location may run")
+}
