@@ -55,7 +55,7 @@ func TestFields_AreAllCovered(t *testing.T) {
 	assert.ElementsMatch(t, fieldPaths("", reflect.TypeFor[controlplanev1.K0smotronControlPlaneSpec]()),
 		slices.Collect(maps.Keys(fieldCases)), "every spec field needs an entry in fieldCases")
 	assert.Equal(t, slices.Sorted(maps.Keys(k0ssamples.Sections(t))), slices.Sorted(maps.Keys(configSamples)))
-	files, err := filepath.Glob("../controller/*_test.go")
+	files, err := filepath.Glob("../*/*_test.go")
 	require.NoError(t, err)
 	var tests []byte
 	for _, file := range files {
@@ -125,6 +125,7 @@ func (tc fieldCase) checkEffect(t *testing.T) {
 // admit sends baseSpec with a merge patch through admission.
 func admit(t *testing.T, patch string) (controlplanev1.K0smotronControlPlaneSpec, error) {
 	t.Helper()
+	testenv.RequireAPIServer(t)
 	merged, err := yaml.YAMLToJSON([]byte("{" + patch + "}"))
 	require.NoError(t, err)
 	merged, err = jsonpatch.MergePatch([]byte(baseSpec), merged)
