@@ -60,7 +60,7 @@ func TestAdopt(t *testing.T) {
 		},
 	} {
 		t.Run(name, func(t *testing.T) {
-			applier, writes := countingApplier()
+			applier, writes := countingApplier(t)
 			secret := testenv.Secret(cluster.Namespace, "", map[string]string{"k": "v"})
 			secret.GenerateName, secret.OwnerReferences = "adopted-", test.before
 			env.Create(t, secret)
@@ -84,7 +84,7 @@ func TestAdopt(t *testing.T) {
 
 func TestDisown_KeepsOtherOwners(t *testing.T) {
 	cluster := newCluster(t)
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	another := metav1.OwnerReference{APIVersion: "v1", Kind: "Secret", Name: "another", UID: "2"}
 	secret := testenv.Secret(cluster.Namespace, "", map[string]string{"k": "v"})
 	secret.GenerateName, secret.OwnerReferences = "disowned-", []metav1.OwnerReference{another}
@@ -117,7 +117,7 @@ func TestAddOwner(t *testing.T) {
 		"AlreadyOwner": {before: []metav1.OwnerReference{another, clusterRef}, want: []metav1.OwnerReference{another, clusterRef}},
 	} {
 		t.Run(name, func(t *testing.T) {
-			applier, writes := countingApplier()
+			applier, writes := countingApplier(t)
 			secret := testenv.Secret(cluster.Namespace, "", nil)
 			secret.GenerateName, secret.OwnerReferences = "owned-", test.before
 			env.Create(t, secret)
@@ -135,7 +135,7 @@ func TestAddOwner(t *testing.T) {
 
 // Another controller may have adopted the object since it was read.
 func TestAdopt_ConflictsWithNewerObject(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	cluster := newCluster(t)
 	secret := testenv.Secret(cluster.Namespace, "stale", nil)
 	env.Create(t, secret)
@@ -147,7 +147,7 @@ func TestAdopt_ConflictsWithNewerObject(t *testing.T) {
 }
 
 func TestAdopt_RejectsUnknownOwnerKind(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	type unknown struct{ corev1.Secret }
 	require.ErrorContains(t, applier.Adopt(t.Context(), &unknown{}, testenv.Secret("ns", "s", nil)), "adopting Secret s")
 }

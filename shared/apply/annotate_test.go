@@ -15,7 +15,7 @@ import (
 const note = "k0smotron.io/note"
 
 func TestAnnotate_WritesOnlyChanges(t *testing.T) {
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	cluster := newCluster(t)
 	conditions.Set(cluster, "NotYet", conditions.False("Written", "kept in memory for the report"))
 
@@ -37,7 +37,7 @@ func TestAnnotate_WritesOnlyChanges(t *testing.T) {
 }
 
 func TestAnnotate_ConflictsWithNewerObject(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	cluster := newCluster(t)
 	stale := cluster.DeepCopy()
 	require.NoError(t, applier.Annotate(t.Context(), cluster, note, "a"))
@@ -47,7 +47,7 @@ func TestAnnotate_ConflictsWithNewerObject(t *testing.T) {
 }
 
 func TestAnnotate_DeletedObject(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	cluster := newCluster(t)
 	require.NoError(t, applier.Annotate(t.Context(), cluster, note, "a"))
 	gone := cluster.DeepCopy()

@@ -24,7 +24,7 @@ func labels(live *corev1.Secret, value string) *corev1.Secret {
 }
 
 func TestApplyExisting(t *testing.T) {
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	secret := testenv.Secret(newCluster(t).Namespace, "existing", map[string]string{"k": "v"})
 	env.Create(t, secret)
 	assert.False(t, applier.HasApplied(secret))
@@ -40,7 +40,7 @@ func TestApplyExisting(t *testing.T) {
 }
 
 func TestApplyExisting_FailsIfDeletedOrRecreated(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	secret := testenv.Secret(newCluster(t).Namespace, "deleted", nil)
 	env.Create(t, secret)
 	require.NoError(t, applier.ApplyExisting(t.Context(), secret, labels(secret, "a")))

@@ -138,7 +138,7 @@ func TestApply_SkipsUnchangedObjects(t *testing.T) {
 	parent := owner(t, ns)
 	for name, object := range kinds(ns) {
 		t.Run(name, func(t *testing.T) {
-			applier, writes := countingApplier()
+			applier, writes := countingApplier(t)
 			again := object.DeepCopyObject().(client.Object)
 
 			require.NoError(t, applier.Apply(t.Context(), parent, object))
@@ -156,7 +156,7 @@ func TestApply_SkipsUnchangedObjects(t *testing.T) {
 }
 
 func TestApply_ReturnsAllocatedFields(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	first := service(env.Namespace(t))
 	second := service(first.Namespace)
 
@@ -213,7 +213,7 @@ func TestApply_RevertsDrift(t *testing.T) {
 		t.Run(name, func(t *testing.T) {
 			ns := env.Namespace(t)
 			parent := owner(t, ns)
-			applier, writes := countingApplier()
+			applier, writes := countingApplier(t)
 			applied := statefulSet(ns)
 			require.NoError(t, applier.Apply(t.Context(), parent, applied))
 			before := applied.DeepCopy()
@@ -234,7 +234,7 @@ func TestApply_RevertsDrift(t *testing.T) {
 
 func TestApply_KeepsFieldsOfOtherOwners(t *testing.T) {
 	ns := env.Namespace(t)
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	applied := statefulSet(ns)
 	require.NoError(t, applier.Apply(t.Context(), nil, applied))
 	applied.Labels["team"] = "other"
@@ -254,7 +254,7 @@ func TestApply_KeepsFieldsOfOtherOwners(t *testing.T) {
 
 func TestApply_RemovesOmittedFields(t *testing.T) {
 	ns := env.Namespace(t)
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	config := &corev1.ConfigMap{ObjectMeta: meta(ns, "c"), Data: map[string]string{"keep": "1", "drop": "2"}}
 	require.NoError(t, applier.Apply(t.Context(), nil, config))
 
@@ -266,21 +266,21 @@ func TestApply_RemovesOmittedFields(t *testing.T) {
 }
 
 func TestApply_SkipsNil(t *testing.T) {
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	var typed *corev1.Service
 	require.NoError(t, applier.Apply(t.Context(), nil, typed, nil))
 	assert.Zero(t, writes.Load())
 }
 
 func TestApply_RejectsUnknownKind(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	err := applier.Apply(t.Context(), nil, &unstructured.Unstructured{Object: map[string]any{}})
 	assert.ErrorContains(t, err, "applying")
 }
 
 func TestApply_RejectsOtherController(t *testing.T) {
 	ns := env.Namespace(t)
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	config := &corev1.ConfigMap{ObjectMeta: meta(ns, "c")}
 	config.OwnerReferences = []metav1.OwnerReference{{
 		APIVersion: "v1", Kind: "ConfigMap", Name: "other", UID: "1", Controller: new(true),
@@ -292,7 +292,7 @@ func TestApply_RejectsOtherController(t *testing.T) {
 
 func TestApply_DoesNotLeakSecretDataIntoAnnotations(t *testing.T) {
 	ns := env.Namespace(t)
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	secret := &corev1.Secret{ObjectMeta: meta(ns, "s"), StringData: map[string]string{"token": "hunter2hunter2"}}
 	require.NoError(t, applier.Apply(t.Context(), nil, secret))
 

@@ -15,7 +15,7 @@ import (
 func TestApply_ComparisonCacheDetectsEveryChange(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	writtenOnce := func(description string, owner, desired client.Object) {
 		t.Helper()
 		writes.Store(0)
@@ -46,7 +46,7 @@ func TestApply_ComparisonCacheDetectsEveryChange(t *testing.T) {
 func TestApply_RevertsExtraServiceSelector(t *testing.T) {
 	t.Parallel()
 	namespace := env.Namespace(t)
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	live := service(namespace)
 	require.NoError(t, applier.Apply(t.Context(), nil, live))
 	env.Change(t, live, func() { live.Spec.Selector["another"] = "label" })

@@ -32,7 +32,7 @@ func condition(kind string, status metav1.ConditionStatus, after time.Duration) 
 }
 
 func TestApplyConditions_KeepsConditionsOfOtherOwners(t *testing.T) {
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	machine := newMachine(t)
 
 	require.NoError(t, applier.ApplyConditions(t.Context(), machine, condition("A", metav1.ConditionTrue, 0),
@@ -49,7 +49,7 @@ func TestApplyConditions_KeepsConditionsOfOtherOwners(t *testing.T) {
 }
 
 func TestApplyConditions_KeepsLastTransitionTime(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	machine := newMachine(t)
 	require.NoError(t, applier.ApplyConditions(t.Context(), machine, condition("A", metav1.ConditionTrue, 0)))
 	env.Get(t, machine)
@@ -67,7 +67,7 @@ func TestApplyConditions_KeepsLastTransitionTime(t *testing.T) {
 }
 
 func TestApplyConditions_RemovesOmittedConditions(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	machine := newMachine(t)
 	require.NoError(t, applier.ApplyConditions(t.Context(), machine, condition("A", metav1.ConditionTrue, 0),
 		condition("B", metav1.ConditionTrue, 0)))
@@ -79,7 +79,7 @@ func TestApplyConditions_RemovesOmittedConditions(t *testing.T) {
 }
 
 func TestApplyConditions_IgnoresDeletedObject(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	machine := newMachine(t)
 	gone := machine.DeepCopy()
 	require.NoError(t, env.Client.Delete(t.Context(), machine))

@@ -31,7 +31,7 @@ func exists(t *testing.T, object client.Object) bool {
 func TestCreate_NeverOverwrites(t *testing.T) {
 	ns := env.Namespace(t)
 	parent := owner(t, ns)
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	ca := &corev1.Secret{ObjectMeta: meta(ns, "ca"), Data: map[string][]byte{"tls.crt": []byte("first")}}
 	require.NoError(t, applier.Create(t.Context(), parent, ca))
 	assert.NotEmpty(t, ca.UID)
@@ -47,7 +47,7 @@ func TestCreate_NeverOverwrites(t *testing.T) {
 }
 
 func TestCreate_ReturnsOtherErrors(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	err := applier.Create(t.Context(), nil, configMap("no-such-namespace", "c"))
 	require.Error(t, err)
 	require.NotErrorIs(t, err, apply.ErrExists)
@@ -56,7 +56,7 @@ func TestCreate_ReturnsOtherErrors(t *testing.T) {
 
 func TestDelete(t *testing.T) {
 	ns := env.Namespace(t)
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	config := configMap(ns, "c")
 	env.Create(t, config)
 

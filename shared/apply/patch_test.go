@@ -24,7 +24,7 @@ func newCluster(t *testing.T) *clusterv1.Cluster {
 }
 
 func TestPatchStatus_WritesOnlyChanges(t *testing.T) {
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	cluster := newCluster(t)
 	before := cluster.DeepCopy()
 	conditions.Set(cluster, "Available", conditions.True("Available", ""))
@@ -47,7 +47,7 @@ func TestPatchStatus_WritesOnlyChanges(t *testing.T) {
 }
 
 func TestPatchStatus_RemovesFields(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	cluster := newCluster(t)
 	before := cluster.DeepCopy()
 	cluster.Status.Phase = "Provisioned"
@@ -65,7 +65,7 @@ func TestPatchStatus_RemovesFields(t *testing.T) {
 }
 
 func TestPatch_ConflictsWithNewerObject(t *testing.T) {
-	applier, _ := countingApplier()
+	applier, _ := countingApplier(t)
 	cluster := newCluster(t)
 	stale := cluster.DeepCopy()
 	cluster.Labels = map[string]string{"newer": "yes"}
@@ -81,7 +81,7 @@ func TestPatch_ConflictsWithNewerObject(t *testing.T) {
 }
 
 func TestPatchSpec_SetsEndpoint(t *testing.T) {
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	cluster := newCluster(t)
 	conditions.Set(cluster, "NotYet", conditions.False("Written", "kept in memory for the report"))
 	before := cluster.DeepCopy()
@@ -106,7 +106,7 @@ func TestPatchSpec_SetsEndpoint(t *testing.T) {
 }
 
 func TestPatchSpec_SetsNodeProviderID(t *testing.T) {
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	node := &corev1.Node{ObjectMeta: metav1.ObjectMeta{GenerateName: "node-"}}
 	env.Create(t, node)
 	before := node.DeepCopy()
@@ -121,7 +121,7 @@ func TestPatchSpec_SetsNodeProviderID(t *testing.T) {
 }
 
 func TestPatchSpec_RejectsDifferentObjects(t *testing.T) {
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	one, two := testenv.Cluster("a"), testenv.Cluster("b")
 	require.ErrorContains(t, applier.PatchSpec(t.Context(), one, two), "are different objects")
 	assert.Zero(t, writes.Load())
@@ -129,7 +129,7 @@ func TestPatchSpec_RejectsDifferentObjects(t *testing.T) {
 
 func TestFinalizers(t *testing.T) {
 	const finalizer = "k0smotron.io/test"
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	cluster := newCluster(t)
 	cluster.Finalizers = []string{"example.com/other"}
 	require.NoError(t, env.Client.Update(t.Context(), cluster))
@@ -160,7 +160,7 @@ func TestFinalizers(t *testing.T) {
 }
 
 func TestEdit_IsAtomic(t *testing.T) {
-	applier, writes := countingApplier()
+	applier, writes := countingApplier(t)
 	cluster := newCluster(t)
 	stale := cluster.DeepCopy()
 	edit := func(c *clusterv1.Cluster) error {

@@ -25,7 +25,9 @@ func TestMain(m *testing.M) {
 }
 
 // countingApplier returns an Applier and a counter of its write requests.
-func countingApplier() (*apply.Applier, *atomic.Int32) {
+func countingApplier(t *testing.T) (*apply.Applier, *atomic.Int32) {
+	t.Helper()
+	testenv.RequireAPIServer(t)
 	writes := &atomic.Int32{}
 	c := interceptor.NewClient(env.Client, interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, o client.Object, opts ...client.CreateOption) error {

@@ -33,6 +33,7 @@ func access() clusterconfig.Access {
 
 func TestAccess_AppliesConfigAndReadsStatus(t *testing.T) {
 	t.Parallel()
+	testenv.RequireAPIServer(t)
 	ctx := t.Context()
 	served, err := access().Apply(ctx, testenv.ClusterConfig(map[string]any{"a": "1"}))
 	require.NoError(t, err)

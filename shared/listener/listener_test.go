@@ -10,10 +10,12 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/k0smotron/k0smotron/shared/listener"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 func TestListener_ClosesOldestConnectionsOfBusiestClient(t *testing.T) {
 	t.Parallel()
+	testenv.RequireLoopbackAliases(t, "127.0.0.2")
 	limited, err := listener.Listen(t.Context(), "127.0.0.1:0", 4)
 	require.NoError(t, err)
 	defer limited.Close()

@@ -56,6 +56,7 @@ func run(
 	t *testing.T, p manager.Provider, options *manager.Options, setup func(context.Context, ctrl.Manager) error,
 ) {
 	t.Helper()
+	testenv.RequireAPIServer(t)
 	done := make(chan error, 1)
 	ctx, cancel := context.WithCancel(t.Context())
 	go func() { done <- manager.Run(ctx, env.Config, p, options, setup) }()
@@ -96,6 +97,7 @@ func eventuallyStatus(t *testing.T, url string, want int) {
 
 func installCRD(t *testing.T, owner string) {
 	t.Helper()
+	testenv.RequireAPIServer(t)
 	definition := crd(owner, "v1beta2")
 	require.NoError(t, env.Client.Create(t.Context(), definition))
 	t.Cleanup(func() {

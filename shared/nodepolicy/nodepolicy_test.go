@@ -30,6 +30,7 @@ func TestMain(m *testing.M) {
 }
 
 func TestObjects_RestrictNodes(t *testing.T) {
+	testenv.RequireAPIServer(t)
 	ctx := t.Context()
 	require.NoError(t, apply.New(env.Client, "test").Apply(ctx, nil, nodepolicy.Objects()...))
 	readOnly := interceptor.NewClient(env.Client, interceptor.Funcs{

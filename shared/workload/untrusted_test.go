@@ -62,6 +62,7 @@ func TestDirect_SendsInlineToken(t *testing.T) {
 
 func TestDirect_RejectsHostileResponses(t *testing.T) {
 	t.Parallel()
+	testenv.RequireAPIServer(t)
 	const list = `{"kind":"EventList","apiVersion":"v1","items":[`
 	large, tooLarge := list+`{"message":"`+strings.Repeat("x", 17<<20)+`"}]}`, limits.ErrTooLarge.Error()
 	for name, tc := range map[string]struct {

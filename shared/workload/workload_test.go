@@ -51,6 +51,7 @@ func nodeWatcher(w *fakeController) clustercache.Watcher {
 
 func TestDirectClient(t *testing.T) {
 	t.Parallel()
+	testenv.RequireAPIServer(t)
 	direct, err := workload.NewDirect(env.Kubeconfig(), workload.DirectOptions{Scheme: env.Scheme})
 	require.NoError(t, err)
 	result := direct.Probe(t.Context(), "/readyz")

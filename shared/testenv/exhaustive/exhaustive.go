@@ -10,10 +10,10 @@ import (
 // Enabled reports whether the environment contains EXHAUSTIVE=1.
 func Enabled() bool { return os.Getenv("EXHAUSTIVE") == "1" }
 
-// Simulations returns the number of random runs per simulator.
-func Simulations() uint64 {
+// Simulations returns the number of random runs for a simulator that runs normal times in `make test`.
+func Simulations(normal uint64) uint64 {
 	if Enabled() {
 		return 100_000
 	}
-	return 5_000
+	return normal
 }

@@ -101,6 +101,9 @@ const (
 // fixed sample of the faults unless [exhaustive.Enabled] is true.
 func Run(t *testing.T, scenario Scenario) {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("fault injection is slow; run without -short")
+	}
 	baseline := scenario.run(t, plan{})
 	if baseline.problem != "" {
 		t.Fatalf("baseline: %s", baseline.problem)

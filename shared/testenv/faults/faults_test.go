@@ -96,6 +96,9 @@ func failingFaults(t *testing.T, s Scenario) []string {
 
 func TestRun_DetectsCommonControllerBugs(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("fault injection is slow; run without -short")
+	}
 	cases := map[string]struct {
 		reason    string
 		reconcile func(ctx context.Context, clients Clients) error
