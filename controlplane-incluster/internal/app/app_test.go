@@ -109,6 +109,7 @@ func read(t *testing.T, path string, into any) {
 // A cached read would block forever if the informer is not allowed to watch.
 func TestProvider_DoesNotCacheKindsWithoutWatchPermission(t *testing.T) {
 	t.Parallel()
+	testenv.RequireAPIServer(t)
 	provider, err := app.Provider()
 	require.NoError(t, err)
 	var uncached []string

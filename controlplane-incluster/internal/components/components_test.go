@@ -74,6 +74,9 @@ func unpack(t *testing.T, binary []byte, root string) error {
 
 func TestUnpack_WritesLinkTargetsThatK0sReuses(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("builds seven programs; run without -short")
+	}
 	files := fstest.MapFS{
 		"konnectivity-server": build(t, "sigs.k8s.io/apiserver-network-proxy", "cmd/server", "cmd/server/main.go"),
 		"kine":                build(t, "github.com/k3s-io/kine", ".", "."),

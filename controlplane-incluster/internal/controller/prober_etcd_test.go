@@ -21,9 +21,11 @@ import (
 // A full database may be the reason why the API server is down.
 func TestProber_ProbesEtcdWithoutAPIServer(t *testing.T) {
 	t.Parallel()
-	alarm := atomic.Value{}
+	var alarm atomic.Value
+	var probes atomic.Int32
 	alarm.Store(`{"alarm":"NOSPACE","full":90}`)
 	sidecar := httptest.NewServer(http.HandlerFunc(func(f http.ResponseWriter, _ *http.Request) {
+		probes.Add(1)
 		_, _ = f.Write([]byte(alarm.Load().(string)))
 	}))
 	t.Cleanup(sidecar.Close)
@@ -31,9 +33,16 @@ func TestProber_ProbesEtcdWithoutAPIServer(t *testing.T) {
 	target := controller.ProbeTarget{
 		ControlPlane: client.ObjectKey{Namespace: "zoo", Name: "tiger"}, Etcd: []string{sidecar.Listener.Addr().String()},
 	}
+	probeUntil := func(done func() bool) {
+		t.Helper()
+		require.Eventually(t, func() bool {
+			prober.ProbeNow(target.ControlPlane)
+			return done()
+		}, watchTimeout, 10*time.Millisecond)
+	}
 	waitForEnqueue := func() {
 		t.Helper()
-		require.Eventually(t, func() bool { return queue.Len() > 0 }, 20*time.Second, 10*time.Millisecond)
+		require.Eventually(t, func() bool { return queue.Len() > 0 }, watchTimeout, 10*time.Millisecond)
 		request, _ := queue.Get()
 		queue.Done(request)
 		assert.Equal(t, target.ControlPlane, request.NamespacedName)
@@ -48,9 +57,12 @@ func TestProber_ProbesEtcdWithoutAPIServer(t *testing.T) {
 	)
 
 	alarm.Store(`no report`)
-	time.Sleep(2 * time.Second)
+	before := probes.Load()
+	require.Eventually(t, func() bool { return probes.Load() > before }, watchTimeout, 10*time.Millisecond)
+	probeUntil(func() bool { return probes.Load() > before+1 }) // The result of the previous probe is then stored.
 	assert.Equal(t, etcd.AlarmNoSpace, prober.Latest(target).Etcd.Alarm)
 	alarm.Store(`{}`)
+	probeUntil(func() bool { return queue.Len() > 0 })
 	waitForEnqueue()
 	assert.Equal(t, state.Probe{Pending: true}, prober.Latest(target))
 }

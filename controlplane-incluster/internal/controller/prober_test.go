@@ -104,6 +104,7 @@ func TestProber_LatestDoesNotBlock(t *testing.T) {
 
 func TestProber_DiscardsResultWhenNoPodIsReady(t *testing.T) {
 	t.Parallel()
+	testenv.RequireAPIServer(t)
 	prober, _ := startProber(t)
 	hibernated := controller.ProbeTarget{ControlPlane: client.ObjectKey{Namespace: "zoo", Name: "bear"}}
 	running := controller.ProbeTarget{ControlPlane: hibernated.ControlPlane, Kubeconfig: env.Kubeconfig()}

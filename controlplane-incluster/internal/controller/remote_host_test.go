@@ -48,6 +48,7 @@ type remoteFixture struct {
 
 func TestRemoteHost_Lifecycle(t *testing.T) {
 	t.Parallel()
+	testenv.RequireAPIServer(t)
 	hostEnv, err := testenv.Start(testenv.Options{})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, hostEnv.Stop()) })

@@ -3,6 +3,7 @@
 package controller_test
 
 import (
+	"cmp"
 	"flag"
 	"maps"
 	"math/rand/v2"
@@ -29,16 +30,23 @@ import (
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
 )
 
-var secondActorRuns = flag.Int("second-actor-runs", 20, "Number of simulation runs in TestSecondActor.")
+var secondActorRuns = flag.Int("second-actor-runs", 0, "Overrides the number of simulation runs in TestSecondActor.")
 
 // TestSecondActor runs the reconciler while another client deletes, recreates, renames and restores objects one at a
 // time. After every step, the CAs must be unchanged, and at most one site may serve, with every acknowledged write.
 func TestSecondActor(t *testing.T) {
 	t.Parallel()
-	for seed := range *secondActorRuns {
+	runs := 6 // Each of the three endings runs twice.
+	if exhaustive.Enabled() {
+		runs = 60
+	} else if testing.Short() {
+		runs = 1
+	}
+	for seed := range cmp.Or(*secondActorRuns, runs) {
 		t.Run(strconv.Itoa(seed), func(t *testing.T) {
 			t.Parallel()
 			a := &secondActor{t: t, random: rand.New(rand.NewPCG(uint64(seed), 0))}

@@ -35,7 +35,7 @@ func TestSimulation(t *testing.T) {
 		require.Empty(t, sim.violation)
 		return
 	}
-	count := envUint(t, "SIMULATION_RUNS", exhaustive.Simulations())
+	count := envUint(t, "SIMULATION_RUNS", exhaustive.Simulations(5_000))
 	if testing.Short() {
 		count = min(count, 1_000)
 	}

@@ -7,7 +7,6 @@ import (
 	"net"
 	"net/http"
 	"net/http/httptest"
-	"path/filepath"
 	"strconv"
 	"sync/atomic"
 	"testing"
@@ -29,7 +28,7 @@ type konnectivity struct {
 
 func newKonnectivity(t *testing.T, name string) *konnectivity {
 	t.Helper()
-	k := &konnectivity{socket: filepath.Join(t.TempDir(), "server.sock")}
+	k := &konnectivity{socket: testenv.SocketPath(t)}
 	listener, err := net.Listen("unix", k.socket)
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = listener.Close() })
@@ -56,10 +55,11 @@ func newKonnectivity(t *testing.T, name string) *konnectivity {
 
 func TestEgress_PrefersLocalAgentThenPeersThenWaits(t *testing.T) {
 	t.Parallel()
+	testenv.RequireLoopbackAliases(t, "127.0.0.2", "127.0.0.3")
 	_, dir := newCA(t)
 	port := freePort(t, "127.0.0.2")
 	start := func(server *konnectivity, host, peer string) string {
-		socket := filepath.Join(t.TempDir(), "egress.sock")
+		socket := testenv.SocketPath(t)
 		egress := sidecar.Egress{
 			Socket: server.socket, AgentsURL: server.url, Host: host, Peers: peer, Port: port, PKI: dir,
 		}

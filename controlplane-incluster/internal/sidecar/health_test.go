@@ -23,6 +23,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 // apiServer is a fake API server with fixed status codes and a fixed kube-system UID.
@@ -126,12 +127,12 @@ func TestHealthCommand_ExitsOnStorageMismatch(t *testing.T) {
 	require.NoError(t, err)
 	address := listener.Addr().String()
 	require.NoError(t, listener.Close())
-	done := make(chan error, 1)
+	done, socket := make(chan error, 1), testenv.SocketPath(t)
 	go func() {
 		done <- sidecar.Run(t.Context(), []string{
 			"health", "--listen=" + address, "--api-port=" + strconv.Itoa(port), "--pki=" + dir, "--storage=" + filepath.Join(dir, "storage"),
 			"--allowed-egress=[]",
-			"--egress=" + filepath.Join(dir, "egress.sock"), "--peers=127.0.0.1", "--manifests=" + dir, "--etcd=",
+			"--egress=" + socket, "--peers=127.0.0.1", "--manifests=" + dir, "--etcd=",
 			"--database=", "--database-owner=",
 			"--manifest-sources=" + dir,
 		})

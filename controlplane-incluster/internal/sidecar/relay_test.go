@@ -21,6 +21,9 @@ import (
 // attempt on, DNS times out. Only the e2e tests cover a node failure during an established connection.
 func TestRelay_RetriesUntilAMemberResponds(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("waits for network timeouts; run without -short")
+	}
 	listen := func() net.Listener {
 		listener, err := (&net.ListenConfig{}).Listen(t.Context(), "tcp", "127.0.0.1:0")
 		require.NoError(t, err)

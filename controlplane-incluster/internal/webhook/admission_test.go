@@ -33,6 +33,7 @@ func object(t *testing.T, namespace, spec string) *unstructured.Unstructured {
 
 func create(t *testing.T, spec string) (*unstructured.Unstructured, error) {
 	t.Helper()
+	testenv.RequireAPIServer(t)
 	o := object(t, metav1.NamespaceDefault, spec)
 	return o, env.Client.Create(t.Context(), o)
 }
@@ -279,6 +280,7 @@ func TestCreate_AddsVersionPrefix(t *testing.T) {
 
 func TestTemplate_ValidatesSettings(t *testing.T) {
 	t.Parallel()
+	testenv.RequireAPIServer(t)
 	cases := map[string]struct {
 		spec string
 		want string

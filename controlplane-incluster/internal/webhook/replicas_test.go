@@ -37,6 +37,7 @@ func serverSideApply(
 	options ...client.ApplyOption,
 ) *unstructured.Unstructured {
 	t.Helper()
+	testenv.RequireAPIServer(t)
 	written := object.DeepCopy()
 	options = append(options, client.FieldOwner("capi-topology"), client.ForceOwnership)
 	require.NoError(t, env.Client.Apply(t.Context(), client.ApplyConfigurationFromUnstructured(written), options...))

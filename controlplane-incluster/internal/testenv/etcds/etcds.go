@@ -48,6 +48,9 @@ type Member struct {
 // New returns a member that is not started. It shares the certificates of peer, or gets new ones if peer is nil.
 func New(t *testing.T, name string, peer *Member) *Member {
 	t.Helper()
+	if testing.Short() {
+		t.Skip("requires etcd; run without -short")
+	}
 	m := &Member{Name: name, t: t, Data: t.TempDir(), ports: FreePorts(t, 4), stop: func() {}}
 	m.Endpoint, m.PeerURL = "https://127.0.0.1:"+m.ports[0], "https://"+host+":"+m.ports[1]
 	if peer != nil {
