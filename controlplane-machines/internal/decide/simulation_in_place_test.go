@@ -31,6 +31,9 @@ func TestSimulation_InPlaceFaults(t *testing.T) {
 	if testing.Short() || raceDetector {
 		sizes = sizes[:1]
 	}
+	if testing.Short() {
+		harmless, disruptive = harmless[:1], nil
+	}
 	for i, fault := range updateFaults {
 		for _, members := range sizes {
 			for _, event := range slices.Concat(harmless, disruptive) {

@@ -44,8 +44,10 @@ func TestSimulation(t *testing.T) {
 		require.Empty(t, sc.run(decide.Checks(), nil).violation)
 		return
 	}
-	count := envUint(t, "SIMULATION_RUNS", exhaustive.Simulations())
-	if testing.Short() || raceDetector {
+	count := envUint(t, "SIMULATION_RUNS", exhaustive.Simulations(1_000))
+	if testing.Short() {
+		count = min(count, 50)
+	} else if raceDetector {
 		count = min(count, 1_000)
 	}
 	seen, failed := runScenarios(decide.Checks(), count)
@@ -54,6 +56,9 @@ func TestSimulation(t *testing.T) {
 		sc := newScenario(failed).minimize(func(sc scenario) bool { return sc.run(decide.Checks(), nil).violation != "" })
 		t.Fatalf("seed %d fails (reproduce with SIMULATION_SEED=%d). Minimized trace:\n%s", failed, failed,
 			sc.trace(decide.Checks()))
+	}
+	if testing.Short() {
+		return // The sample is too small to cover every situation.
 	}
 	assert.GreaterOrEqual(t, 2*float64(seen[combinedFaults]), float64(count), combinedFaults)
 	for _, name := range requiredCoverage() {
@@ -82,7 +87,7 @@ func TestSimulation_DetectsDefects(t *testing.T) {
 	}
 	for _, name := range slices.Sorted(maps.Keys(chains)) {
 		t.Run(name, func(t *testing.T) {
-			_, failed := runScenarios(chains[name], envUint(t, "SIMULATION_RUNS", exhaustive.Simulations()))
+			_, failed := runScenarios(chains[name], envUint(t, "SIMULATION_RUNS", exhaustive.Simulations(1_000)))
 			require.NotZero(t, failed, "the defect was not detected")
 			t.Logf("seed %d fails: %s", failed, newScenario(failed).run(chains[name], nil).violation)
 		})

@@ -15,23 +15,28 @@ import (
 // TestEtcdMembersScript verifies that a request is handled once, and that the removal precedes the listing.
 func TestEtcdMembersScript(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("requires a POSIX shell; run without -short")
+	}
 	dir := t.TempDir()
 	program := func(name, text string) string {
 		path := filepath.Join(dir, name)
-		require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\ncd "+dir+"\n"+text), 0o700))
+		require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\ncd \"$FAKES\" || exit\n"+text), 0o700))
 		return path
 	}
-	// The script exits when the fake sleep fails.
 	program("curl", `case "$*" in *10.0.0.2:2380/version) exit 7 ;; esac`)
-	program("sleep", `echo >>slept; [ "$(wc -l <slept)" -le 3 ]`)
 	k0s := program("k0s", `echo "$@" >>calls
 case "$*" in
 "kubectl get"*) echo "2030-01-01T12:00:00Z|$(cat completed 2>/dev/null)|10.0.0.9" ;;
 "kubectl annotate"*) echo 2030-01-01T12:00:00Z >completed ;;
 "etcd member-list"*) echo '{"members":{"m1":"https://10.0.0.1:2380","m2":"https://10.0.0.2:2380"}}' ;;
 esac`)
-	command := exec.CommandContext(t.Context(), "sh", "controller/etcd-members.sh", k0s, "/data")
-	command.Env = append(os.Environ(), "PATH="+dir+":"+os.Getenv("PATH"))
+	// These fakes are functions, because BusyBox prefers its applets to PATH. The script exits when sleep fails.
+	const script = `sleep() { slept=${slept-}x; [ "$slept" != xxxx ]; }
+timeout() { shift; "$@"; }
+. ./controller/etcd-members.sh`
+	command := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", k0s, "/data")
+	command.Env = append(os.Environ(), "FAKES="+dir, "PATH="+dir+":"+os.Getenv("PATH"))
 	out, err := command.CombinedOutput()
 	require.NoError(t, err, "%s", out)
 	calls, err := os.ReadFile(filepath.Join(dir, "calls"))

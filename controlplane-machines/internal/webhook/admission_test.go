@@ -43,6 +43,7 @@ func create(t *testing.T, spec string) (*unstructured.Unstructured, error) {
 
 func createKind(t *testing.T, kind string, fields map[string]any) (*unstructured.Unstructured, error) {
 	t.Helper()
+	testenv.RequireAPIServer(t)
 	o := &unstructured.Unstructured{Object: map[string]any{"spec": fields}}
 	o.SetGroupVersionKind(controlplanev1.GroupVersion.WithKind(kind))
 	o.SetNamespace("default")

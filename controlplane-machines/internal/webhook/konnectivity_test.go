@@ -16,11 +16,13 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/webhook"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 // serverSideApply applies a control plane like Flux and the ClusterClass controller do, and returns the stored object.
 func serverSideApply(t *testing.T, name, spec string) *controlplanev1.K0sControlPlane {
 	t.Helper()
+	testenv.RequireAPIServer(t)
 	var fields map[string]any
 	require.NoError(t, yaml.Unmarshal([]byte(minimal+spec), &fields))
 	o := &unstructured.Unstructured{Object: map[string]any{"spec": fields}}

@@ -33,6 +33,7 @@ package double
 import (
 	"context"
 	"errors"
+	"flag"
 	"fmt"
 	"os"
 	"slices"
@@ -221,8 +222,12 @@ func (s *Server) Stop() error {
 }
 
 // Main implements TestMain. It starts a management and a workload cluster, passes them to use, runs the tests and
-// returns the exit code.
+// returns the exit code. With -short it starts neither, like [testenv.Main], and the Server is nil.
 func Main(m *testing.M, options testenv.Options, use func(*testenv.Environment, *Server)) int {
+	flag.Parse()
+	if testing.Short() {
+		return testenv.Main(m, options, func(e *testenv.Environment) { use(e, nil) })
+	}
 	code, err := runBoth(m, options, use)
 	if err != nil {
 		fmt.Fprintln(os.Stderr, err)
