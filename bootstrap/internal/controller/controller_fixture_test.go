@@ -118,30 +118,20 @@ func newControllerConfig(
 	return config
 }
 
-// startDeletion deletes a Machine that the control plane provider's lifecycle hook keeps running.
-func (f *fixture) startDeletion(machineName string) {
-	f.t.Helper()
-	machine := f.machine(machineName)
-	machine.Finalizers = append(machine.Finalizers, clusterv1.MachineFinalizer)
-	machine.Annotations = map[string]string{contract.LeaveHookAnnotation: ""}
-	require.NoError(f.t, env.Client.Update(f.t.Context(), machine))
-	require.NoError(f.t, env.Client.Delete(f.t.Context(), machine))
-}
-
 // initialize marks the Cluster's control plane as initialized.
 func (f *fixture) initialize() {
 	f.t.Helper()
 	cluster := &clusterv1.Cluster{}
-	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(testenv.ClusterName), cluster))
+	require.NoError(f.t, f.management.Get(f.t.Context(), f.key(testenv.ClusterName), cluster))
 	cluster.Status.Initialization.ControlPlaneInitialized = new(true)
-	require.NoError(f.t, env.Client.Status().Update(f.t.Context(), cluster))
+	require.NoError(f.t, f.management.Status().Update(f.t.Context(), cluster))
 }
 
 // lock returns the init lock, or nil if it does not exist.
 func (f *fixture) lock() *corev1.ConfigMap {
 	f.t.Helper()
 	lock := &corev1.ConfigMap{}
-	err := env.Client.Get(f.t.Context(), f.key(lockName), lock)
+	err := f.management.Get(f.t.Context(), f.key(lockName), lock)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}

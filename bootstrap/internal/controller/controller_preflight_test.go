@@ -12,12 +12,11 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
-	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
+// These failures originate in reads; package decide tests the others.
 // Each case checks the reported condition, and that no token, lock or bootstrap data is created.
 func TestController_ReportsPreflightFailures(t *testing.T) {
 	t.Parallel()
@@ -41,22 +40,6 @@ func TestController_ReportsPreflightFailures(t *testing.T) {
 		"NoCluster": {
 			func(f *fixture) { f.createController(name) }, dataCondition, "False WaitingForCluster: waiting for Cluster tiger to exist",
 		},
-		"NoInfrastructure": {
-			func(f *fixture) {
-				f.create(testenv.Cluster(f.namespace))
-				f.createController(name)
-			}, dataCondition,
-			"False WaitingForInfrastructure: waiting for the infrastructure of Cluster tiger to be provisioned",
-		},
-		"NoEndpoint": {
-			func(f *fixture) {
-				f.create(testenv.Cluster(f.namespace, provisioned, func(cluster *clusterv1.Cluster) {
-					cluster.Spec.ControlPlaneEndpoint = clusterv1.APIEndpoint{}
-				}))
-				f.createController(name)
-			}, joinableCondition,
-			"False WaitingForInfrastructure: waiting for spec.controlPlaneEndpoint of Cluster tiger",
-		},
 		"NoCertificates": {
 			func(f *fixture) {
 				f.create(testenv.Cluster(f.namespace, provisioned))
@@ -67,7 +50,7 @@ func TestController_ReportsPreflightFailures(t *testing.T) {
 		"OneCertificateMissing": {
 			func(f *fixture) {
 				f.setUpFirst()
-				require.NoError(f.t, env.Client.Delete(f.t.Context(), f.secret("tiger-sa")))
+				require.NoError(f.t, f.management.Delete(f.t.Context(), f.secret("tiger-sa")))
 			}, certificatesCondition,
 			"False WaitingForControlPlane: waiting for Secret tiger-sa",
 		},
@@ -76,23 +59,9 @@ func TestController_ReportsPreflightFailures(t *testing.T) {
 				f.setUpFirst()
 				ca := f.secret("tiger-etcd")
 				ca.Data[pki.CertKey] = []byte("nonsense")
-				require.NoError(f.t, env.Client.Update(f.t.Context(), ca))
+				require.NoError(f.t, f.management.Update(f.t.Context(), ca))
 			}, certificatesCondition,
 			"False CertificatesInvalid: secret tiger-etcd: key tls.crt",
-		},
-		"VersionMismatch": {
-			func(f *fixture) {
-				f.setUpFirst(func(config *bootstrapv1.K0sControllerConfig) { config.Spec.Version = "v1.35.7+k0s.0" })
-			}, dataCondition,
-			"False VersionInvalid: spec.version is v1.35.7+k0s.0, but spec.version of the Machine is v1.36.3",
-		},
-		"BadConfig": {
-			func(f *fixture) { f.setUpFirst(k0s(`{"spec":{"storage":{"etcd":{"extraArgs":{"name":"mine"}}}}}`)) }, dataCondition,
-			`False SpecInvalid: spec.k0s: spec.storage.etcd.extraArgs.name: "mine" contradicts "tiger-x7k2p"`,
-		},
-		"SQLite": {
-			func(f *fixture) { f.setUpFirst(k0s(`{"spec":{"storage":{"type":"kine"}}}`)) }, dataCondition,
-			"False SpecInvalid: spec.k0s: spec.storage.kine.dataSource: is not set, so kine uses SQLite",
 		},
 		"NoSource": {
 			func(f *fixture) {
@@ -104,59 +73,12 @@ func TestController_ReportsPreflightFailures(t *testing.T) {
 			}, dataCondition,
 			"False FileSourceMissing: spec.files[/a].contentFrom: ConfigMap settings does not exist",
 		},
-		"ControlPlaneNotInitialized": {
-			func(f *fixture) { f.setUpFirst(joiningRole) }, joinableCondition,
-			"False WaitingForControlPlane: waiting for the control plane of Cluster tiger to be initialized",
-		},
-		"NoOtherController": {
-			func(f *fixture) {
-				f.setUpJoining()
-				require.NoError(f.t, env.Client.Delete(f.t.Context(), f.machine("tiger-a")))
-			}, joinableCondition,
-			"False WaitingForHealthyController: waiting for a healthy controller that this machine can join: the Cluster has no other control plane Machines",
-		},
-		"NoHealthyController": {
-			func(f *fixture) {
-				f.setUpJoining()
-				f.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
-					conditions.Set(machine, contract.EtcdMemberHealthyCondition, conditions.Unknown("Test", ""))
-					conditions.Set(machine, contract.APIServerHealthyCondition, conditions.False("Test", ""))
-				})
-				f.create(member(f.namespace, "tiger-b"))
-			}, joinableCondition,
-			"False WaitingForHealthyController: waiting for a healthy controller that this machine can join: " +
-				"Machine tiger-a has APIServerHealthy=False, EtcdMemberHealthy=Unknown; " +
-				"Machine tiger-b has APIServerHealthy=Unknown, K0sControllerHealthy=Unknown, EtcdMemberHealthy=Unknown",
-		},
 		"NotConnected": {
 			func(f *fixture) {
 				f.clusters.connected = nil
 				f.setUpJoining()
 			}, joinableCondition,
 			"False WorkloadClusterNotConnected: waiting for the connection to workload cluster tiger",
-		},
-		"SecretNameConflict": {
-			func(f *fixture) {
-				f.create(testenv.Secret(f.namespace, name, nil))
-				f.setUpFirst()
-			}, dataCondition,
-			"False SecretNameConflict: Secret " + name + " exists but is not owned by this config",
-		},
-		"Initialized": {
-			func(f *fixture) {
-				f.setUpFirst()
-				f.initialize()
-			}, joinableCondition,
-			"False AlreadyInitialized: the control plane of Cluster tiger is already initialized",
-		},
-		"FirstControllerDataDeleted": {
-			func(f *fixture) {
-				f.setUpFirst()
-				machine := f.machine(name)
-				machine.Spec.Bootstrap.DataSecretName = new(name)
-				require.NoError(f.t, env.Client.Update(f.t.Context(), machine))
-			}, dataCondition,
-			"False DataSecretMissing: Secret " + name + " was deleted and is not recreated",
 		},
 	} {
 		t.Run(testName, func(t *testing.T) {
@@ -173,28 +95,14 @@ func TestController_ReportsPreflightFailures(t *testing.T) {
 			assert.Contains(t, f.condition(bootstrapv1.ReadyCondition), "False", "Ready must reflect the failed check")
 			assert.Empty(t, f.controllerConfig(name).Status.DataSecretName)
 			assert.Empty(t, f.tokens(), "no token may be created before all checks pass")
-			if testName != "SecretNameConflict" {
-				assert.Nil(t, f.lock(), "the lock must not be acquired before all checks pass")
-				assert.Nil(t, f.secret(name))
-			}
+			assert.Nil(t, f.lock(), "the lock must not be acquired before all checks pass")
+			assert.Nil(t, f.secret(name))
 
 			before := f.versions()
 			_, _ = f.reconcile(name)
 			assert.Equal(t, before, f.versions(), "a blocked config must cause no writes")
 		})
 	}
-}
-
-// The k0s configuration depends on the version, even if k0s is preinstalled.
-func TestController_RequiresVersion(t *testing.T) {
-	t.Parallel()
-	f := newControllerFixture(t)
-	f.setUpFirst(func(config *bootstrapv1.K0sControllerConfig) { config.Spec.PreInstalledK0s = new(true) })
-	machine := f.machine(name)
-	machine.Spec.Version = ""
-	require.NoError(t, env.Client.Update(t.Context(), machine))
-	f.settle()
-	assert.Contains(t, f.condition(dataCondition), "False VersionInvalid: no k0s version is specified; set spec.version")
 }
 
 func TestController_HonorsPause(t *testing.T) {
@@ -209,7 +117,7 @@ func TestController_HonorsPause(t *testing.T) {
 
 	config := f.controllerConfig(name)
 	config.Annotations = nil
-	require.NoError(t, env.Client.Update(t.Context(), config))
+	require.NoError(t, f.management.Update(t.Context(), config))
 	f.settle()
 	assert.True(t, f.isReady())
 }
@@ -231,7 +139,7 @@ func TestController_IgnoresDeletedConfig(t *testing.T) {
 	require.NoError(t, err)
 
 	f.setUpFirst(func(config *bootstrapv1.K0sControllerConfig) { config.Finalizers = []string{"test.example.com/hold"} })
-	require.NoError(t, env.Client.Delete(t.Context(), f.controllerConfig(name)))
+	require.NoError(t, f.management.Delete(t.Context(), f.controllerConfig(name)))
 	f.settle()
 	assert.Nil(t, f.secret(name))
 	assert.Nil(t, f.lock())
@@ -251,7 +159,7 @@ func TestController_ConditionsReturnToFalse(t *testing.T) {
 
 	f.clusters.connected = f.workload
 	ca := f.secret("tiger-ca")
-	require.NoError(t, env.Client.Delete(t.Context(), ca))
+	require.NoError(t, f.management.Delete(t.Context(), ca))
 	f.settle()
 	assert.Contains(t, f.condition(certificatesCondition), "False WaitingForControlPlane")
 

@@ -27,7 +27,7 @@ func (f *fixture) eventMatcher() func(patterns ...string) {
 		f.t.Helper()
 		f.settle()
 		f.settle()
-		recorded := testenv.Events(f.t, env.Client, f.config())[seen:]
+		recorded := testenv.Events(f.t, f.management, f.config())[seen:]
 		require.Len(f.t, recorded, len(patterns))
 		require.Len(f.t, f.logs[seen:], len(patterns))
 		for i, pattern := range patterns {
@@ -55,7 +55,7 @@ func TestEvents_MachineLifecycle(t *testing.T) {
 		expect("JoinTokenExtended: .*" + token.ID)
 
 		f.setDataSecretName()
-		require.NoError(t, env.Client.Delete(t.Context(), f.secret(name)))
+		require.NoError(t, f.management.Delete(t.Context(), f.secret(name)))
 		require.NoError(t, f.workload.Delete(t.Context(), &f.tokens()[0]))
 		expect("JoinTokenActivated", "DataSecretCreated: Recreated")
 
@@ -70,7 +70,7 @@ func TestEvents_MachineLifecycle(t *testing.T) {
 func TestEvents_InitLock(t *testing.T) {
 	t.Parallel()
 	f := newControllerFixture(t)
-	staleLockScenario(t, f.namespace)
+	staleLockScenario(t, f.management, f.namespace)
 	f.eventMatcher()("StaleInitLockDeleted: .*Machine gone", "InitLockAcquired", "DataSecretCreated")
 }
 
@@ -86,24 +86,24 @@ func TestEvents_MachinePoolLifecycle(t *testing.T) {
 	expect("JoinTokenRotating", "JoinTokenGenerated", "JoinTokenActivated", "DataSecretUpdated: .* was rotated")
 
 	pool.Spec.Template.Spec.Version, pool.Finalizers = "v1.36.4", []string{"test.example.com/hold"}
-	require.NoError(t, env.Client.Update(t.Context(), pool))
+	require.NoError(t, f.management.Update(t.Context(), pool))
 	expect("DataSecretUpdated: .* configuration changed")
 
-	require.NoError(t, env.Client.Delete(t.Context(), pool))
+	require.NoError(t, f.management.Delete(t.Context(), pool))
 	expect("JoinTokenRevoked: .* is being deleted")
 }
 
 func TestEvents_NoneForConflicts(t *testing.T) {
 	t.Parallel()
 	f := newControllerFixture(t)
-	staleLockScenario(t, f.namespace)
+	staleLockScenario(t, f.management, f.namespace)
 	conflict := apierrors.NewConflict(corev1.Resource("configmaps"), lockName, errors.New("modified"))
-	f.useClients(interceptor.NewClient(env.Client, interceptor.Funcs{
+	f.useClients(interceptor.NewClient(f.management, interceptor.Funcs{
 		Patch: func(context.Context, client.WithWatch, client.Object, client.Patch, ...client.PatchOption) error {
 			return conflict
 		},
 		Delete: func(context.Context, client.WithWatch, client.Object, ...client.DeleteOption) error { return conflict },
-	}), env.Client)
+	}), f.management)
 	f.eventMatcher()()
 	assert.Positive(t, f.settle(), "the conflict must be retried")
 }

@@ -13,6 +13,7 @@ import (
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
+	"k8s.io/apimachinery/pkg/util/rand"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
@@ -60,7 +61,7 @@ func TestInitLock_IsExclusiveUnderFaults(t *testing.T) {
 // simulator simulates Cluster API and the machines for all runs of a scenario.
 type simulator struct {
 	t       *testing.T
-	setUp   func(tb testing.TB, namespace string)
+	setUp   func(tb testing.TB, c client.Client, namespace string)
 	kind    state.Kind
 	configs []string
 	// join marks a Machine as joined once it has bootstrap data. If it is nil, the Machine never joins.
@@ -77,13 +78,12 @@ func (sim *simulator) scenario() faults.Scenario {
 	return faults.Scenario{
 		NewEnvironment: func(tb testing.TB) faults.Environment {
 			tb.Helper()
-			namespace := &corev1.Namespace{ObjectMeta: metav1.ObjectMeta{GenerateName: "faults-"}}
-			create(tb, namespace)
-			sim.setUp(tb, namespace.Name)
+			c, namespace := newManagement(), "faults-"+rand.String(8)
+			sim.setUp(tb, c, namespace)
 			sim.mutex.Lock()
 			defer sim.mutex.Unlock()
-			sim.namespaces = append(sim.namespaces, namespace.Name)
-			return faults.Environment{Management: env.Client, Namespace: namespace.Name, Workload: newWorkload()}
+			sim.namespaces = append(sim.namespaces, namespace)
+			return faults.Environment{Management: c, Namespace: namespace, Workload: newWorkload()}
 		},
 		Start:     sim.start,
 		Advance:   sim.advance,
@@ -96,25 +96,25 @@ func (sim *simulator) scenario() faults.Scenario {
 	}
 }
 
-func workerScenario(tb testing.TB, namespace string) {
+func workerScenario(tb testing.TB, c client.Client, namespace string) {
 	tb.Helper()
-	create(tb, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)), joinInfo(tb, namespace))
+	create(tb, c, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)), joinInfo(tb, namespace))
 	machine := workerMachine(namespace)
-	create(tb, machine)
-	create(tb, testenv.OwnedBy(newWorkerConfig(namespace), machine, machineKind))
+	create(tb, c, machine)
+	create(tb, c, testenv.OwnedBy(newWorkerConfig(namespace), machine, machineKind))
 }
 
-func firstScenario(tb testing.TB, namespace string) {
+func firstScenario(tb testing.TB, c client.Client, namespace string) {
 	tb.Helper()
-	create(tb, testenv.Cluster(namespace, provisioned))
-	create(tb, certificates(tb, namespace)...)
-	createController(tb, namespace, name)
+	create(tb, c, testenv.Cluster(namespace, provisioned))
+	create(tb, c, certificates(tb, namespace)...)
+	createController(tb, c, namespace, name)
 }
 
-func staleLockScenario(tb testing.TB, namespace string) {
+func staleLockScenario(tb testing.TB, c client.Client, namespace string) {
 	tb.Helper()
-	firstScenario(tb, namespace)
-	create(tb, &corev1.ConfigMap{
+	firstScenario(tb, c, namespace)
+	create(tb, c, &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: namespace, Name: lockName, Labels: map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName},
 		},
@@ -122,31 +122,31 @@ func staleLockScenario(tb testing.TB, namespace string) {
 	})
 }
 
-func twoFirstsScenario(tb testing.TB, namespace string) {
+func twoFirstsScenario(tb testing.TB, c client.Client, namespace string) {
 	tb.Helper()
-	firstScenario(tb, namespace)
-	createController(tb, namespace, other)
+	firstScenario(tb, c, namespace)
+	createController(tb, c, namespace, other)
 }
 
-func joiningScenario(tb testing.TB, namespace string) {
+func joiningScenario(tb testing.TB, c client.Client, namespace string) {
 	tb.Helper()
-	create(tb, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)), member(namespace, "tiger-a", healthy))
-	create(tb, certificates(tb, namespace)...)
-	createController(tb, namespace, name, joiningRole)
+	create(tb, c, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)), member(namespace, "tiger-a", healthy))
+	create(tb, c, certificates(tb, namespace)...)
+	createController(tb, c, namespace, name, joiningRole)
 }
 
 func createController(
-	tb testing.TB, namespace, machineName string, overrides ...func(*bootstrapv1.K0sControllerConfig),
+	tb testing.TB, c client.Client, namespace, machineName string, overrides ...func(*bootstrapv1.K0sControllerConfig),
 ) {
 	tb.Helper()
 	machine := member(namespace, machineName, testenv.BootstrappedBy("K0sControllerConfig", machineName))
-	create(tb, machine)
-	create(tb, testenv.OwnedBy(newControllerConfig(namespace, machineName, overrides...), machine, machineKind))
+	create(tb, c, machine)
+	create(tb, c, testenv.OwnedBy(newControllerConfig(namespace, machineName, overrides...), machine, machineKind))
 }
 
-func create(tb testing.TB, objects ...client.Object) {
+func create(tb testing.TB, c client.Client, objects ...client.Object) {
 	tb.Helper()
-	if err := testenv.Create(tb.Context(), env.Client, objects...); err != nil {
+	if err := testenv.Create(tb.Context(), c, objects...); err != nil {
 		tb.Fatal(err)
 	}
 }

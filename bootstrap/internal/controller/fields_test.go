@@ -13,6 +13,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/yaml"
 
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/testenv/crds"
 )
 
@@ -64,7 +65,7 @@ func (f *fixture) setField(field, value string) string {
 
 func TestFields_CanBeSetChangedAndRemovedInPool(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpPool()
 	f.settle()
 	crd := crds.Read(t, "../../config/crd/bases")["k0sworkerconfigs"]
@@ -86,7 +87,7 @@ func TestFields_CanBeSetChangedAndRemovedInPool(t *testing.T) {
 
 func TestFields_ChangeForMachineIsReported(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpWorker()
 	f.settle()
 	f.setField("nodeLabels", "{a: b}")

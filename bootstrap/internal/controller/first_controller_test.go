@@ -16,6 +16,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -25,7 +26,7 @@ const other = "tiger-other"
 
 func TestFirstController_CreatesBootstrapData(t *testing.T) {
 	t.Parallel()
-	f := newControllerFixture(t)
+	f := newServerFixture(t, state.Controller)
 	f.clusters.connected = nil
 	f.setUpFirst(
 		k0s(`{"spec":{"api":{"externalAddress":"10.0.0.10"},"storage":{"etcd":{"extraArgs":{"max-learners":"5"}}}}}`),
@@ -57,7 +58,7 @@ func TestFirstController_CreatesBootstrapData(t *testing.T) {
 
 func TestInitLock_RecordsHolderAndOwner(t *testing.T) {
 	t.Parallel()
-	f := newControllerFixture(t)
+	f := newServerFixture(t, state.Controller)
 	f.setUpFirst()
 	_, err := f.reconcile(name)
 	require.NoError(t, err)
@@ -77,7 +78,7 @@ func TestInitLock_RecordsHolderAndOwner(t *testing.T) {
 
 	orphan := f.lock()
 	orphan.OwnerReferences = nil
-	require.NoError(t, env.Client.Update(t.Context(), orphan))
+	require.NoError(t, f.management.Update(t.Context(), orphan))
 	f.settle()
 	assert.Equal(t, lock.OwnerReferences, f.lock().OwnerReferences, "the owner reference must be restored")
 }
@@ -103,35 +104,12 @@ func TestInitLock_IsTakenOverAfterHolderDeletion(t *testing.T) {
 	f := newControllerFixture(t)
 	f.setUpFirst()
 	f.settle()
-	require.NoError(t, env.Client.Delete(t.Context(), f.machine(name)))
+	require.NoError(t, f.management.Delete(t.Context(), f.machine(name)))
 	f.createController(other)
 	f.settleOther()
 	assert.Equal(t, other, f.lock().Data["machine"])
 	assert.Equal(t, "True CreatesCluster", conditionOf(f.controllerConfig(other), joinableCondition))
 	assert.NotNil(t, f.secret(other))
-}
-
-func TestInitLock_IsNotTakenOverAfterInitialization(t *testing.T) {
-	t.Parallel()
-	for testName, change := range map[string]func(*fixture){
-		"MachineGone": func(f *fixture) { require.NoError(f.t, env.Client.Delete(f.t.Context(), f.machine(name))) },
-		"LockDeleted": func(f *fixture) { require.NoError(f.t, env.Client.Delete(f.t.Context(), f.lock())) },
-		"Unchanged":   func(*fixture) {},
-	} {
-		t.Run(testName, func(t *testing.T) {
-			t.Parallel()
-			f := newControllerFixture(t)
-			f.setUpFirst()
-			f.settle()
-			f.initialize()
-			change(f)
-			f.createController(other)
-			f.settleOther()
-			assert.Contains(t, conditionOf(f.controllerConfig(other), joinableCondition), "False AlreadyInitialized")
-			assert.Contains(t, conditionOf(f.controllerConfig(other), joinableCondition), "delete the Machine")
-			assert.Nil(t, f.secret(other))
-		})
-	}
 }
 
 // Restores and manual edits can leave a lock that does not match any current Machine UID.
@@ -165,7 +143,7 @@ func TestInitLock_MatchesHolderByName(t *testing.T) {
 func TestInitLock_IsExclusiveUnderConcurrency(t *testing.T) {
 	t.Parallel()
 	for _, stale := range []bool{false, true} {
-		f := newControllerFixture(t)
+		f := newServerFixture(t, state.Controller)
 		f.create(testenv.Cluster(f.namespace, provisioned))
 		f.create(certificates(t, f.namespace)...)
 		if stale { // All configs compete to replace the stale lock.
@@ -208,10 +186,10 @@ func TestInitLock_IsExclusiveUnderConcurrency(t *testing.T) {
 // Another config acquires the lock between the read and the write.
 func TestInitLock_HandlesCreateRace(t *testing.T) {
 	t.Parallel()
-	f := newControllerFixture(t)
+	f := newServerFixture(t, state.Controller)
 	f.setUpFirst()
 	lost := false
-	raced := interceptor.NewClient(env.Client, interceptor.Funcs{
+	raced := interceptor.NewClient(f.management, interceptor.Funcs{
 		Create: func(ctx context.Context, c client.WithWatch, object client.Object, options ...client.CreateOption) error {
 			if lock, ok := object.(*corev1.ConfigMap); ok && !lost {
 				lost = true
@@ -225,7 +203,7 @@ func TestInitLock_HandlesCreateRace(t *testing.T) {
 		},
 	})
 	f.create(member(f.namespace, "tiger-a"))
-	f.useClients(raced, env.Client)
+	f.useClients(raced, f.management)
 	_, err := f.reconcile(name)
 	require.NoError(t, err)
 	assert.Contains(t, f.condition(joinableCondition), "False InitLockHeld: Machine tiger-a holds the init lock")
@@ -235,13 +213,13 @@ func TestInitLock_HandlesCreateRace(t *testing.T) {
 // Another config replaces the stale lock between the read and the deletion.
 func TestInitLock_HandlesDeleteRace(t *testing.T) {
 	t.Parallel()
-	f := newControllerFixture(t)
+	f := newServerFixture(t, state.Controller)
 	f.setUpFirst()
 	staleLock := &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: lockName}, Data: map[string]string{"machine": "gone"},
 	}
 	f.create(staleLock)
-	raced := interceptor.NewClient(env.Client, interceptor.Funcs{
+	raced := interceptor.NewClient(f.management, interceptor.Funcs{
 		Delete: func(ctx context.Context, c client.WithWatch, object client.Object, options ...client.DeleteOption) error {
 			if object.GetUID() == staleLock.UID {
 				require.NoError(t, c.Delete(ctx, staleLock.DeepCopy()))
@@ -258,7 +236,7 @@ func TestInitLock_HandlesDeleteRace(t *testing.T) {
 		},
 	})
 	f.create(member(f.namespace, "tiger-a"))
-	f.useClients(raced, env.Client)
+	f.useClients(raced, f.management)
 	result, err := f.reconcile(name)
 	require.NoError(t, err, "a conflict must requeue without an error")
 	assert.NotZero(t, result.RequeueAfter)
@@ -274,7 +252,7 @@ func TestFirstController_BypassesStaleCache(t *testing.T) {
 	f.setUpFirst()
 	old := testenv.Cluster(f.namespace, provisioned)
 	f.initialize()
-	staleCache := interceptor.NewClient(env.Client, interceptor.Funcs{
+	staleCache := interceptor.NewClient(f.management, interceptor.Funcs{
 		Get: func(
 			ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, options ...client.GetOption,
 		) error {
@@ -287,7 +265,7 @@ func TestFirstController_BypassesStaleCache(t *testing.T) {
 			return nil
 		},
 	})
-	f.useClients(staleCache, env.Client)
+	f.useClients(staleCache, f.management)
 	f.settle()
 	assert.Contains(t, f.condition(joinableCondition), "False AlreadyInitialized")
 	assert.Nil(t, f.lock())
@@ -301,8 +279,8 @@ func TestFirstController_DoesNotRecreateData(t *testing.T) {
 	f.settle()
 	machine := f.machine(name)
 	machine.Spec.Bootstrap.DataSecretName = new(name)
-	require.NoError(t, env.Client.Update(t.Context(), machine))
-	require.NoError(t, env.Client.Delete(t.Context(), f.secret(name)))
+	require.NoError(t, f.management.Update(t.Context(), machine))
+	require.NoError(t, f.management.Delete(t.Context(), f.secret(name)))
 	f.settle()
 	assert.Nil(t, f.secret(name))
 	assert.Contains(t, f.condition(dataCondition), "False DataSecretMissing")

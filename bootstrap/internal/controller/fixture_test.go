@@ -6,18 +6,28 @@ import (
 	"context"
 	"strings"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
+	certificatesv1 "k8s.io/api/certificates/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime"
+	utilruntime "k8s.io/apimachinery/pkg/util/runtime"
+	"k8s.io/apimachinery/pkg/util/uuid"
+	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/cluster-api/controllers/clustercache"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
+	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
+	k0smotronv1 "github.com/k0smotron/k0smotron/bootstrap/api/k0smotron/v1beta2"
+	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
+	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/cloudconfig"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
@@ -43,9 +53,32 @@ func (c *clusters) Live(ctx context.Context, key client.ObjectKey) (client.Clien
 // Watch does nothing, because the tests call Reconcile directly.
 func (*clusters) Watch(context.Context, client.ObjectKey, clustercache.Watcher) error { return nil }
 
+// fakeScheme returns only the required groups, because each write of a fake client takes time for every known kind.
+// Fake clients modify their scheme, so they cannot share one.
+func fakeScheme() *runtime.Scheme {
+	scheme, groups := runtime.NewScheme(), runtime.NewSchemeBuilder(corev1.AddToScheme, certificatesv1.AddToScheme,
+		clusterv1.AddToScheme, bootstrapv1.AddToScheme, k0smotronv1.AddToScheme)
+	utilruntime.Must(groups.AddToScheme(scheme))
+	return scheme
+}
+
+// newManagement returns an empty fake management cluster. It assigns UIDs, on which ownership and the init lock depend.
+func newManagement() client.WithWatch {
+	return fake.NewClientBuilder().WithScheme(fakeScheme()).WithReturnManagedFields().WithStatusSubresource(
+		&clusterv1.Cluster{}, &clusterv1.Machine{}, &bootstrapv1.K0sWorkerConfig{}, &bootstrapv1.K0sControllerConfig{},
+		&k0smotronv1.JoinTokenRequest{},
+	).WithInterceptorFuncs(interceptor.Funcs{
+		Create: func(ctx context.Context, c client.WithWatch, object client.Object, options ...client.CreateOption) error {
+			object.SetUID(uuid.NewUUID())
+			object.SetCreationTimestamp(metav1.NewTime(testenv.Now.Add(-time.Hour)))
+			return c.Create(ctx, object, options...)
+		},
+	}).Build()
+}
+
 // newWorkload returns an empty fake workload cluster.
 func newWorkload() client.WithWatch {
-	return fake.NewClientBuilder().WithReturnManagedFields().Build()
+	return fake.NewClientBuilder().WithScheme(fakeScheme()).WithReturnManagedFields().Build()
 }
 
 // tokens returns the bootstrap token Secrets in the workload cluster.

@@ -102,7 +102,6 @@ func TestReconcile_ReportsJoinTimeout(t *testing.T) {
 			f := newFixture(t, test.kind)
 			test.setUp(f)
 			f.settle()
-			// The API server does not use the fake clock, so derive the timeout from the age of the Secret.
 			f.reconciler.JoinTimeout = f.clock.Since(f.secret(name).CreationTimestamp.Time) + time.Second
 			assert.Equal(t, time.Second, f.settle(), "requeue at the deadline")
 			assert.True(t, f.isReady())

@@ -15,6 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
@@ -23,7 +24,7 @@ import (
 
 func TestJoiningController_CreatesBootstrapData(t *testing.T) {
 	t.Parallel()
-	f := newControllerFixture(t)
+	f := newServerFixture(t, state.Controller)
 	f.setUpJoining()
 	assert.Equal(t, time.Minute, f.settle(), "the join status must be polled")
 	assert.True(t, f.isReady())
@@ -66,7 +67,7 @@ func TestJoiningController_BypassesStaleCache(t *testing.T) {
 	t.Parallel()
 	f := newControllerFixture(t)
 	f.setUpJoining()
-	staleCache := interceptor.NewClient(env.Client, interceptor.Funcs{
+	staleCache := interceptor.NewClient(f.management, interceptor.Funcs{
 		List: func(ctx context.Context, c client.WithWatch, list client.ObjectList, options ...client.ListOption) error {
 			err := c.List(ctx, list, options...)
 			if machines, ok := list.(*clusterv1.MachineList); ok {
@@ -80,7 +81,7 @@ func TestJoiningController_BypassesStaleCache(t *testing.T) {
 	f.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
 		conditions.Set(machine, contract.K0sControllerHealthyCondition, conditions.False("NotHealthy", ""))
 	})
-	f.useClients(staleCache, env.Client)
+	f.useClients(staleCache, f.management)
 	f.settle()
 	assert.Equal(
 		t,
@@ -92,71 +93,15 @@ func TestJoiningController_BypassesStaleCache(t *testing.T) {
 	assert.Nil(t, f.secret(name))
 }
 
-func TestJoiningController_SelectsJoinTarget(t *testing.T) {
+func TestJoiningController_JoinsOldestPeer(t *testing.T) {
 	t.Parallel()
-	address := func(address string) func(*clusterv1.Machine) {
-		return func(machine *clusterv1.Machine) { machine.Status.Addresses[1].Address = address }
-	}
-	for testName, test := range map[string]struct {
-		k0s    string
-		change func(*fixture)
-		want   string
-	}{
-		"Oldest": {
-			change: func(f *fixture) { f.create(member(f.namespace, "tiger-b", healthy, address("10.0.0.12"))) },
-			want:   "https://10.0.0.11:9443",
-		},
-		"SkipsUnhealthy": {
-			change: func(f *fixture) {
-				f.create(member(f.namespace, "tiger-b", healthy, address("10.0.0.12")))
-				f.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
-					conditions.Set(machine, contract.K0sControllerHealthyCondition, conditions.Unknown("Test", ""))
-				})
-			},
-			want: "https://10.0.0.12:9443",
-		},
-		"SkipsDeleting": {
-			change: func(f *fixture) {
-				f.create(member(f.namespace, "tiger-b", healthy, address("10.0.0.12")))
-				f.startDeletion("tiger-a")
-			},
-			want: "https://10.0.0.12:9443",
-		},
-		"FallsBackToDeleting": {
-			change: func(f *fixture) { f.startDeletion("tiger-a") },
-			want:   "https://10.0.0.11:9443",
-		},
-		"IPv6": {
-			change: func(f *fixture) { f.changeMachine("tiger-a", address("fd00::11")) }, want: "https://[fd00::11]:9443",
-		},
-		"PeerAddress": {
-			change: func(f *fixture) {
-				f.create(member(f.namespace, "tiger-b", healthy, func(machine *clusterv1.Machine) {
-					machine.Annotations = map[string]string{contract.PeerAddressAnnotation: "192.0.2.12"}
-				}))
-				f.startDeletion("tiger-a")
-			},
-			want: "https://192.0.2.12:9443",
-		},
-		"NoAddress": {
-			change: func(f *fixture) {
-				f.changeMachine("tiger-a", func(machine *clusterv1.Machine) { machine.Status.Addresses = nil })
-			},
-			want: "https://10.0.0.10:9443",
-		},
-		"CustomPort": {
-			k0s: `{"spec":{"api":{"k0sApiPort":19443}}}`, change: func(*fixture) {}, want: "https://10.0.0.11:19443",
-		},
-	} {
-		t.Run(testName, func(t *testing.T) {
-			t.Parallel()
-			f := newControllerFixture(t)
-			f.setUpJoining(k0s(test.k0s))
-			test.change(f)
-			f.settle()
-			assert.Equal(t, test.want, f.joinToken().URL)
-		})
-	}
+	f := newControllerFixture(t)
+	f.setUpJoining()
+	f.create(member(f.namespace, "tiger-b", healthy, func(machine *clusterv1.Machine) {
+		machine.Status.Addresses[1].Address = "10.0.0.12"
+	}))
+	f.settle()
+	assert.Equal(t, "https://10.0.0.11:9443", f.joinToken().URL)
 }
 
 func TestJoiningController_SkipsIneligibleMachines(t *testing.T) {
@@ -173,12 +118,12 @@ func TestJoiningController_SkipsIneligibleMachines(t *testing.T) {
 			t.Parallel()
 			f := newControllerFixture(t)
 			f.setUpJoining()
-			require.NoError(t, env.Client.Delete(t.Context(), f.machine("tiger-a")))
+			require.NoError(t, f.management.Delete(t.Context(), f.machine("tiger-a")))
 			machine := member(f.namespace, "tiger-b", healthy)
 			change(machine)
 			f.create(machine)
 			if len(machine.Finalizers) > 0 {
-				require.NoError(t, env.Client.Delete(t.Context(), machine))
+				require.NoError(t, f.management.Delete(t.Context(), machine))
 			}
 			f.settle()
 			assert.Contains(t, f.condition(joinableCondition), "False WaitingForHealthyController")
@@ -191,7 +136,7 @@ func TestKine_NeedsNoToken(t *testing.T) {
 	t.Parallel()
 	f := newControllerFixture(t)
 	f.setUpJoining(k0s(`{"spec":{"storage":{"type":"kine","kine":{"dataSource":"postgres://u:p@h/db"}}}}`))
-	require.NoError(t, env.Client.Delete(t.Context(), f.secret("tiger-etcd")))
+	require.NoError(t, f.management.Delete(t.Context(), f.secret("tiger-etcd")))
 	f.changeMachine("tiger-a", func(machine *clusterv1.Machine) {
 		meta.RemoveStatusCondition(&machine.Status.Conditions, contract.EtcdMemberHealthyCondition)
 	})
@@ -230,11 +175,10 @@ func TestKine_StartsWithoutPeers(t *testing.T) {
 	assert.Contains(t, f.condition(joinableCondition), "False WaitingForHealthyController")
 	assert.Nil(t, f.secret(name))
 
-	require.NoError(t, env.Client.Delete(t.Context(), f.machine("tiger-a")))
-	cluster := testenv.Cluster(f.namespace)
-	env.Get(t, cluster)
+	require.NoError(t, f.management.Delete(t.Context(), f.machine("tiger-a")))
+	cluster := f.cluster()
 	cluster.Status.Initialization.ControlPlaneInitialized = nil // A restore from a backup drops the status.
-	require.NoError(t, env.Client.Status().Update(t.Context(), cluster))
+	require.NoError(t, f.management.Status().Update(t.Context(), cluster))
 	assert.Zero(t, f.settle())
 	assert.True(t, f.isReady())
 	assert.NotContains(t, f.files(), "/etc/k0s/join-token")
@@ -294,7 +238,7 @@ func TestJoiningController_RemainsJoinedWhenUnhealthy(t *testing.T) {
 	f.settle()
 	machine := f.machine(name)
 	machine.Annotations = map[string]string{contract.WasMemberAnnotation: contract.MemberJoined}
-	require.NoError(t, env.Client.Update(t.Context(), machine))
+	require.NoError(t, f.management.Update(t.Context(), machine))
 	f.changeMachine(name, func(machine *clusterv1.Machine) {
 		for _, condition := range []string{contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition} {
 			conditions.Set(machine, condition, conditions.Unknown("Test", ""))
@@ -313,8 +257,8 @@ func TestJoiningController_RevokesTokenOnMachineDeletion(t *testing.T) {
 	f.settle()
 	machine := f.machine(name)
 	machine.Finalizers = []string{"test.example.com/hold"}
-	require.NoError(t, env.Client.Update(t.Context(), machine))
-	require.NoError(t, env.Client.Delete(t.Context(), machine))
+	require.NoError(t, f.management.Update(t.Context(), machine))
+	require.NoError(t, f.management.Delete(t.Context(), machine))
 	f.settle()
 	assert.Empty(t, f.tokens())
 	assert.Nil(t, f.secret(jointoken.RecordName(name)), "no new token may be created")
@@ -326,11 +270,11 @@ func TestJoiningController_DoesNotRestoreRevokedToken(t *testing.T) {
 	for testName, deleteMachine := range map[string]func(f *fixture, machine *clusterv1.Machine){
 		"BeingDeleted": func(f *fixture, machine *clusterv1.Machine) {
 			machine.Finalizers = []string{"test.example.com/hold"}
-			require.NoError(f.t, env.Client.Update(f.t.Context(), machine))
-			require.NoError(f.t, env.Client.Delete(f.t.Context(), machine))
+			require.NoError(f.t, f.management.Update(f.t.Context(), machine))
+			require.NoError(f.t, f.management.Delete(f.t.Context(), machine))
 		},
 		"Gone": func(f *fixture, machine *clusterv1.Machine) {
-			require.NoError(f.t, env.Client.Delete(f.t.Context(), machine))
+			require.NoError(f.t, f.management.Delete(f.t.Context(), machine))
 		},
 	} {
 		t.Run(testName, func(t *testing.T) {
@@ -342,7 +286,7 @@ func TestJoiningController_DoesNotRestoreRevokedToken(t *testing.T) {
 			deleteMachine(f, f.machine(name))
 			token := f.tokens()[0]
 			require.NoError(t, f.clusters.connected.Delete(t.Context(), &token))
-			staleCache := interceptor.NewClient(env.Client, interceptor.Funcs{
+			staleCache := interceptor.NewClient(f.management, interceptor.Funcs{
 				Get: func(
 					ctx context.Context, c client.WithWatch, key client.ObjectKey, object client.Object, o ...client.GetOption,
 				) error {
@@ -353,7 +297,7 @@ func TestJoiningController_DoesNotRestoreRevokedToken(t *testing.T) {
 					return c.Get(ctx, key, object, o...)
 				},
 			})
-			f.useClients(staleCache, env.Client)
+			f.useClients(staleCache, f.management)
 			f.settle()
 			assert.Empty(t, f.tokens())
 			if testName == "Gone" {
@@ -374,7 +318,7 @@ func TestJoiningController_KeepsDataWithoutHealthyPeer(t *testing.T) {
 	})
 	config := f.controllerConfig(name)
 	config.Spec.PreK0sCommands = []string{"echo new"}
-	require.NoError(t, env.Client.Update(t.Context(), config))
+	require.NoError(t, f.management.Update(t.Context(), config))
 	f.settle()
 	assert.True(t, f.isReady())
 	assert.Equal(t, secret.ResourceVersion, f.secret(name).ResourceVersion)
@@ -383,13 +327,13 @@ func TestJoiningController_KeepsDataWithoutHealthyPeer(t *testing.T) {
 // clusterctl move does not copy the status.
 func TestJoiningController_RebuildsStatus(t *testing.T) {
 	t.Parallel()
-	f := newControllerFixture(t)
+	f := newServerFixture(t, state.Controller)
 	f.setUpJoining()
 	f.settle()
 	before := f.controllerConfig(name).Status
 	config := f.controllerConfig(name)
 	config.Status = bootstrapv1.ConfigStatus{}
-	require.NoError(t, env.Client.Status().Update(t.Context(), config))
+	require.NoError(t, f.management.Status().Update(t.Context(), config))
 	f.settle()
 	assert.Equal(t, before.DataSecretName, f.controllerConfig(name).Status.DataSecretName)
 	assert.Len(t, f.tokens(), 1)

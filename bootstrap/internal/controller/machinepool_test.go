@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -39,16 +40,16 @@ func (f *fixture) setUpPool() *clusterv1.MachinePool {
 func (f *fixture) addFileFromSecret(secret string) {
 	f.t.Helper()
 	config := &bootstrapv1.K0sWorkerConfig{}
-	require.NoError(f.t, env.Client.Get(f.t.Context(), client.ObjectKey{Namespace: f.namespace, Name: name}, config))
+	require.NoError(f.t, f.management.Get(f.t.Context(), client.ObjectKey{Namespace: f.namespace, Name: name}, config))
 	config.Spec.Files = []bootstrapv1.File{{
 		Path: "/etc/source", ContentFrom: bootstrapv1.FileSource{SecretRef: bootstrapv1.KeyReference{Name: secret, Key: "k"}},
 	}}
-	require.NoError(f.t, env.Client.Update(f.t.Context(), config))
+	require.NoError(f.t, f.management.Update(f.t.Context(), config))
 }
 
 func TestMachinePool_CreatesSharedData(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpPool()
 	assert.Equal(t, 24*time.Hour, f.settle())
 	assert.True(t, f.isReady())
@@ -71,7 +72,7 @@ func TestMachinePool_CreatesSharedData(t *testing.T) {
 // The token in the data must always be valid for at least another day, and rotation must not revoke the previous token.
 func TestMachinePool_RotatesTokenDaily(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpPool()
 	f.settle()
 	for range 3 {
@@ -91,7 +92,7 @@ func TestMachinePool_RotatesTokenDaily(t *testing.T) {
 
 func TestMachinePool_UpdatesDataOnSpecChange(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	pool := f.setUpPool()
 	f.create(&corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: "source"}, StringData: map[string]string{"k": "hello"},
@@ -100,7 +101,7 @@ func TestMachinePool_UpdatesDataOnSpecChange(t *testing.T) {
 	f.settle()
 	before := f.joinToken().Token
 	pool.Spec.Template.Spec.Version = "v1.36.4+k0s.0"
-	require.NoError(t, env.Client.Update(t.Context(), pool))
+	require.NoError(t, f.management.Update(t.Context(), pool))
 	f.settle()
 	assert.Contains(t, f.files()["/etc/k0smotron/parameters"], "v1.36.4%2Bk0s.0")
 	assert.Equal(t, "hello", f.files()["/etc/source"])
@@ -153,8 +154,8 @@ func TestMachinePool_RevokesTokenOnDeletion(t *testing.T) {
 	pool := f.setUpPool()
 	f.settle()
 	pool.Finalizers = []string{"test.example.com/hold"}
-	require.NoError(t, env.Client.Update(t.Context(), pool))
-	require.NoError(t, env.Client.Delete(t.Context(), pool))
+	require.NoError(t, f.management.Update(t.Context(), pool))
+	require.NoError(t, f.management.Delete(t.Context(), pool))
 	f.settle()
 	assert.Empty(t, f.tokens())
 	assert.Nil(t, f.secret(jointoken.RecordName(name)))

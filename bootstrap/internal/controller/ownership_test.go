@@ -12,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -20,7 +21,8 @@ import (
 // unrelatedSecret returns a Secret without labels that has the key "k".
 func (f *fixture) unrelatedSecret(secretName string) *corev1.Secret {
 	return &corev1.Secret{
-		ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: secretName}, StringData: map[string]string{"k": "v"},
+		ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: secretName},
+		Data:       map[string][]byte{"k": []byte("v")},
 	}
 }
 
@@ -29,16 +31,16 @@ func (f *fixture) unrelatedSecret(secretName string) *corev1.Secret {
 func (f *fixture) backUpAndDelete() map[rune]func() {
 	f.t.Helper()
 	config := f.workerConfig()
-	require.NoError(f.t, env.Client.Delete(f.t.Context(), config))
+	require.NoError(f.t, f.management.Delete(f.t.Context(), config))
 	steps := map[rune]func(){'c': func() {
 		f.create(newWorkerConfig(f.namespace))
 		f.settle()
 		adopted := f.workerConfig()
 		adopted.OwnerReferences = config.OwnerReferences // Cluster API restores this reference.
-		require.NoError(f.t, env.Client.Update(f.t.Context(), adopted))
+		require.NoError(f.t, f.management.Update(f.t.Context(), adopted))
 	}}
 	for key, secret := range map[rune]*corev1.Secret{'d': f.secret(name), 't': f.secret(jointoken.RecordName(name))} {
-		require.NoError(f.t, env.Client.Delete(f.t.Context(), secret))
+		require.NoError(f.t, f.management.Delete(f.t.Context(), secret))
 		secret.UID, secret.ResourceVersion, secret.OwnerReferences, secret.ManagedFields = "", "", nil, nil
 		steps[key] = func() {
 			if f.secret(secret.Name) == nil {
@@ -58,7 +60,7 @@ func TestRestore_KeepsTokenValidInAnyOrder(t *testing.T) {
 		for _, order := range []string{"cdt", "ctd", "dct", "dtc", "tcd", "tdc"} {
 			t.Run(owner+"/"+order, func(t *testing.T) {
 				t.Parallel()
-				f := newWorkerFixture(t)
+				f := newServerFixture(t, state.Worker)
 				setUp(f)
 				f.settle()
 				restore := f.backUpAndDelete()
@@ -85,17 +87,17 @@ func TestRestore_KeepsTokenValidInAnyOrder(t *testing.T) {
 func TestOwnership_NeverOverwritesUnrelatedSecret(t *testing.T) {
 	t.Parallel()
 	for _, secretName := range []string{name, jointoken.RecordName(name)} {
-		f := newWorkerFixture(t)
+		f := newServerFixture(t, state.Worker)
 		unrelated, pool := f.unrelatedSecret(secretName), f.setUpPool()
 		pool.Spec.Template.Spec.Bootstrap.DataSecretName = new(name)
-		require.NoError(t, env.Client.Update(t.Context(), pool))
+		require.NoError(t, f.management.Update(t.Context(), pool))
 		f.create(unrelated)
 
 		assert.Positive(t, f.settle(), "the Secret is not watched")
 		assert.Contains(t, f.condition(bootstrapv1.ReadyCondition), "False SecretNameConflict: Secret "+secretName)
 		assert.Equal(t, unrelated.ResourceVersion, f.secret(secretName).ResourceVersion)
 
-		require.NoError(t, env.Client.Delete(t.Context(), unrelated))
+		require.NoError(t, f.management.Delete(t.Context(), unrelated))
 		f.settle()
 		assert.True(t, f.isReady())
 	}
@@ -103,7 +105,7 @@ func TestOwnership_NeverOverwritesUnrelatedSecret(t *testing.T) {
 
 func TestOwnership_DoesNotAdoptUnrelatedConfigMap(t *testing.T) {
 	t.Parallel()
-	f := newControllerFixture(t)
+	f := newServerFixture(t, state.Controller)
 	unrelated := &corev1.ConfigMap{}
 	unrelated.Namespace, unrelated.Name = f.namespace, contract.InitLockName(testenv.ClusterName)
 	f.create(unrelated)
@@ -118,7 +120,7 @@ func TestOwnership_ForgedOwnerGetsNoToken(t *testing.T) {
 	f := newWorkerFixture(t)
 	pool := f.setUpPool()
 	pool.Spec.Template.Spec.Bootstrap.ConfigRef.Name = "other"
-	require.NoError(t, env.Client.Update(t.Context(), pool))
+	require.NoError(t, f.management.Update(t.Context(), pool))
 	f.settle()
 	assert.Contains(t, f.condition(bootstrapv1.ReadyCondition), "False UnsupportedOwner")
 	assert.Empty(t, f.tokens())
@@ -137,7 +139,7 @@ func TestFileSource_RejectsClusterCredentials(t *testing.T) {
 		assert.Contains(t, f.condition(bootstrapv1.ReadyCondition), "credentials of a Cluster", source)
 		assert.NotContains(t, f.files(), "/etc/source")
 	}
-	require.NoError(t, contract.CheckSource(t.Context(), env.Client, f.secret("tiger-ca"), corev1.TLSCertKey))
+	require.NoError(t, contract.CheckSource(t.Context(), f.management, f.secret("tiger-ca"), corev1.TLSCertKey))
 	f.addFileFromSecret("registry-ca")
 	f.settle()
 	assert.Equal(t, "v", f.files()["/etc/source"])

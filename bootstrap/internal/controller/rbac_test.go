@@ -8,6 +8,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -16,8 +17,8 @@ func TestRBAC_IsSufficient(t *testing.T) {
 	t.Parallel()
 	role := testenv.Role(t, "../../config/rbac/role.yaml")
 	testenv.CheckPermissions(t, role)
+	first := newServerFixture(t, state.Controller)
 	manager := env.WithRole(t, role).Client
-	first := newControllerFixture(t)
 	first.useClients(manager, manager)
 	first.setUpFirst()
 	first.settle()
@@ -32,7 +33,7 @@ func TestRBAC_IsSufficient(t *testing.T) {
 	first.settleOther()
 	assert.Equal(t, other, first.lock().Data["machine"])
 
-	joining := newControllerFixture(t)
+	joining := newServerFixture(t, state.Controller)
 	joining.useClients(manager, manager)
 	joining.setUpJoining()
 	joining.settle()

@@ -12,6 +12,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
@@ -19,13 +20,13 @@ import (
 // owner reference still has the old UID.
 func restored(t *testing.T) *fixture {
 	t.Helper()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpWorker()
 	f.settle()
 	f.changeMachine(name, hasNode)
 	f.settle()
 	before := f.workerConfig()
-	require.NoError(t, env.Client.Delete(t.Context(), before))
+	require.NoError(t, f.management.Delete(t.Context(), before))
 	after := newWorkerConfig(f.namespace)
 	after.OwnerReferences = before.OwnerReferences
 	f.create(after)
@@ -53,14 +54,14 @@ func TestRestore_AdoptsDataSecret(t *testing.T) {
 // Cluster API expects owner references to use the current API version.
 func TestRestore_UpdatesOwnerAPIVersion(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpWorker()
 	f.settle()
 	secret := f.secret(name)
 	want := secret.OwnerReferences
 	secret.OwnerReferences = slices.Clone(want)
 	secret.OwnerReferences[0].APIVersion = "bootstrap.cluster.x-k8s.io/v1alpha1"
-	require.NoError(t, env.Client.Update(t.Context(), secret))
+	require.NoError(t, f.management.Update(t.Context(), secret))
 	f.settle()
 	assert.Equal(t, want, f.secret(name).OwnerReferences)
 	assert.True(t, f.isReady())
@@ -85,7 +86,7 @@ func TestRestore_RejectsSecretOwnedByOtherKind(t *testing.T) {
 	secret.OwnerReferences = []metav1.OwnerReference{{
 		APIVersion: bootstrapv1.GroupVersion.String(), Kind: "KubeadmConfig", Name: name, UID: "1", Controller: new(true),
 	}}
-	require.NoError(t, env.Client.Update(t.Context(), secret))
+	require.NoError(t, f.management.Update(t.Context(), secret))
 	f.settle()
 	assert.Contains(t, f.condition(bootstrapv1.DataSecretAvailableCondition), "False SecretNameConflict")
 	assert.Equal(t, "KubeadmConfig/"+name, controllerOf(f.secret(name)))
@@ -95,7 +96,7 @@ func TestRestore_JoinedMachineNeedsNoSecret(t *testing.T) {
 	t.Parallel()
 	f := restored(t)
 	f.setDataSecretName()
-	require.NoError(t, env.Client.Delete(t.Context(), f.secret(name)))
+	require.NoError(t, f.management.Delete(t.Context(), f.secret(name)))
 	f.settle()
 	assert.Equal(t, name, f.workerConfig().Status.DataSecretName, "the name must be taken from the Machine")
 	assert.True(t, *f.workerConfig().Status.Initialization.DataSecretCreated)
@@ -115,7 +116,7 @@ func TestWorker_HonorsWatchFilter(t *testing.T) {
 
 	config := f.workerConfig()
 	config.Labels[clusterv1.WatchLabel] = "mine"
-	require.NoError(t, env.Client.Update(t.Context(), config))
+	require.NoError(t, f.management.Update(t.Context(), config))
 	f.settle()
 	assert.True(t, f.isReady())
 }

@@ -54,6 +54,7 @@ type fixture struct {
 	t          *testing.T
 	kind       state.Kind
 	namespace  string
+	management client.WithWatch
 	clock      *clocktesting.FakeClock
 	clusters   *clusters
 	workload   client.WithWatch
@@ -72,11 +73,25 @@ func newControllerFixture(t *testing.T) *fixture {
 	return newFixture(t, state.Controller)
 }
 
+// newFixture returns a fixture with a fake management cluster.
 func newFixture(t *testing.T, kind state.Kind) *fixture {
 	t.Helper()
-	f := &fixture{t: t, kind: kind, namespace: env.Namespace(t), clock: testenv.Clock(), workload: newWorkload()}
+	return newFixtureOn(t, kind, newManagement(), "test")
+}
+
+// newServerFixture returns a fixture on the API server, for tests of admission, apply, preconditions and RBAC.
+func newServerFixture(t *testing.T, kind state.Kind) *fixture {
+	t.Helper()
+	return newFixtureOn(t, kind, env.Client, env.Namespace(t))
+}
+
+func newFixtureOn(t *testing.T, kind state.Kind, management client.WithWatch, namespace string) *fixture {
+	t.Helper()
+	f := &fixture{
+		t: t, kind: kind, management: management, namespace: namespace, clock: testenv.Clock(), workload: newWorkload(),
+	}
 	f.clusters = &clusters{connected: f.workload}
-	f.useClients(env.Client, env.Client)
+	f.useClients(f.management, f.management)
 	return f
 }
 
@@ -101,7 +116,7 @@ func newReconciler(
 
 func (f *fixture) create(objects ...client.Object) {
 	f.t.Helper()
-	env.Create(f.t, objects...)
+	create(f.t, f.management, objects...)
 }
 
 func (f *fixture) reconcile(configName string) (ctrl.Result, error) {
@@ -140,21 +155,21 @@ func (f *fixture) config() state.Config {
 		return f.controllerConfig(name)
 	}
 	object := &bootstrapv1.K0sWorkerConfig{}
-	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(name), object))
+	require.NoError(f.t, f.management.Get(f.t.Context(), f.key(name), object))
 	return object
 }
 
 func (f *fixture) workerConfig() *bootstrapv1.K0sWorkerConfig {
 	f.t.Helper()
 	object := &bootstrapv1.K0sWorkerConfig{}
-	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(name), object))
+	require.NoError(f.t, f.management.Get(f.t.Context(), f.key(name), object))
 	return object
 }
 
 func (f *fixture) controllerConfig(configName string) *bootstrapv1.K0sControllerConfig {
 	f.t.Helper()
 	object := &bootstrapv1.K0sControllerConfig{}
-	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(configName), object))
+	require.NoError(f.t, f.management.Get(f.t.Context(), f.key(configName), object))
 	return object
 }
 
@@ -171,7 +186,7 @@ func (f *fixture) isReady() bool {
 func (f *fixture) machine(machineName string) *clusterv1.Machine {
 	f.t.Helper()
 	machine := &clusterv1.Machine{}
-	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(machineName), machine))
+	require.NoError(f.t, f.management.Get(f.t.Context(), f.key(machineName), machine))
 	return machine
 }
 
@@ -180,7 +195,7 @@ func (f *fixture) setDataSecretName() {
 	f.t.Helper()
 	machine := f.machine(name)
 	machine.Spec.Bootstrap.DataSecretName = new(name)
-	require.NoError(f.t, env.Client.Update(f.t.Context(), machine))
+	require.NoError(f.t, f.management.Update(f.t.Context(), machine))
 }
 
 // changeMachine updates the status of a Machine.
@@ -188,13 +203,13 @@ func (f *fixture) changeMachine(machineName string, change func(*clusterv1.Machi
 	f.t.Helper()
 	machine := f.machine(machineName)
 	change(machine)
-	require.NoError(f.t, env.Client.Status().Update(f.t.Context(), machine))
+	require.NoError(f.t, f.management.Status().Update(f.t.Context(), machine))
 }
 
 func (f *fixture) cluster() *clusterv1.Cluster {
 	f.t.Helper()
 	cluster := &clusterv1.Cluster{}
-	require.NoError(f.t, env.Client.Get(f.t.Context(), f.key(testenv.ClusterName), cluster))
+	require.NoError(f.t, f.management.Get(f.t.Context(), f.key(testenv.ClusterName), cluster))
 	return cluster
 }
 
@@ -202,7 +217,7 @@ func (f *fixture) cluster() *clusterv1.Cluster {
 func (f *fixture) secret(secretName string) *corev1.Secret {
 	f.t.Helper()
 	secret := &corev1.Secret{}
-	err := env.Client.Get(f.t.Context(), f.key(secretName), secret)
+	err := f.management.Get(f.t.Context(), f.key(secretName), secret)
 	if apierrors.IsNotFound(err) {
 		return nil
 	}
@@ -234,7 +249,7 @@ func (f *fixture) versions() map[string]string {
 		"worker": &bootstrapv1.K0sWorkerConfigList{}, "controller": &bootstrapv1.K0sControllerConfigList{},
 		"secret": &corev1.SecretList{}, "lock": &corev1.ConfigMapList{}, "event": &corev1.EventList{},
 	} {
-		require.NoError(f.t, env.Client.List(f.t.Context(), list, client.InNamespace(f.namespace)))
+		require.NoError(f.t, f.management.List(f.t.Context(), list, client.InNamespace(f.namespace)))
 		eachItem(f.t, list, func(object client.Object) {
 			versions[kind+"/"+object.GetName()] = object.GetResourceVersion()
 		})

@@ -21,6 +21,7 @@ import (
 
 	k0smotronv1 "github.com/k0smotron/k0smotron/bootstrap/api/k0smotron/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/controller"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
@@ -38,7 +39,7 @@ type requestFixture struct {
 
 func newRequestFixture(t *testing.T) requestFixture {
 	t.Helper()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	manager := env.WithRole(t, testenv.Role(t, "../../config/rbac/role.yaml")).Client
 	requests := newRequestReconciler(manager, manager, f.clusters)
 	requests.Clock, requests.Recorder = f.clock, events.NewRecorder(manager, fieldOwner)
@@ -401,10 +402,10 @@ func TestTokenRequest_IssuesOneTokenUnderFaults(t *testing.T) {
 	faults.Run(t, faults.Scenario{
 		NewEnvironment: func(tb testing.TB) faults.Environment {
 			tb.Helper()
-			namespace := env.Namespace(tb)
-			env.Create(tb, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)),
+			c, namespace := newManagement(), "faults"
+			create(tb, c, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)),
 				joinInfo(tb, namespace), newTokenRequest(namespace))
-			return faults.Environment{Management: env.Client, Namespace: namespace, Workload: newWorkload()}
+			return faults.Environment{Management: c, Namespace: namespace, Workload: newWorkload()}
 		},
 		Start: func(_ testing.TB, c faults.Clients) faults.Reconcile {
 			reconciler := newRequestReconciler(c.Management, c.ManagementLive, &clusters{connected: c.Workload})

@@ -8,15 +8,15 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	corev1 "k8s.io/api/core/v1"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
+// These failures originate in reads; package decide tests the others.
 // Each case checks the reported condition, and that no token or bootstrap data is created.
 func TestWorker_ReportsPreflightFailures(t *testing.T) {
 	t.Parallel()
@@ -33,36 +33,12 @@ func TestWorker_ReportsPreflightFailures(t *testing.T) {
 			func(f *fixture) { f.createWorker() }, dataCondition,
 			"False WaitingForCluster: waiting for Cluster tiger to exist",
 		},
-		"NoInfrastructure": {
-			func(f *fixture) {
-				f.create(testenv.Cluster(f.namespace))
-				f.createWorker()
-			}, dataCondition,
-			"False WaitingForInfrastructure: waiting for the infrastructure of Cluster tiger to be provisioned",
-		},
-		"NoControlPlane": {
-			func(f *fixture) {
-				f.create(testenv.Cluster(f.namespace, func(cluster *clusterv1.Cluster) {
-					cluster.Status.Initialization.InfrastructureProvisioned = new(true)
-				}))
-				f.createWorker()
-			}, joinableCondition,
-			"False WaitingForControlPlane: waiting for the control plane of Cluster tiger to be initialized",
-		},
 		"NoCA": {
 			func(f *fixture) {
 				f.create(testenv.Cluster(f.namespace, testenv.Initialized("10.0.0.10", 6443)))
 				f.createWorker()
 			}, certificatesCondition,
 			"False WaitingForControlPlane: waiting for secret tiger-ca to exist",
-		},
-		"BadCA": {
-			func(f *fixture) {
-				f.create(testenv.Cluster(f.namespace, testenv.Initialized("10.0.0.10", 6443)),
-					testenv.Secret(f.namespace, "tiger-ca", map[string]string{"tls.crt": "nonsense"}))
-				f.createWorker()
-			}, certificatesCondition,
-			"False InvalidJoinInfo: the control plane CA is not a PEM certificate",
 		},
 		"NewerJoinInfoVersion": {
 			func(f *fixture) {
@@ -73,13 +49,6 @@ func TestWorker_ReportsPreflightFailures(t *testing.T) {
 				f.createWorker()
 			}, certificatesCondition,
 			`False InvalidJoinInfo: secret tiger-k0s-join has schema version "2", but this provider supports "1"; upgrade the bootstrap provider`,
-		},
-		"VersionMismatch": {
-			func(f *fixture) {
-				f.setUpWorker(func(config *bootstrapv1.K0sWorkerConfig) { config.Spec.Version = "v1.35.7+k0s.0" })
-			}, dataCondition,
-			"False VersionInvalid: spec.version is v1.35.7+k0s.0, but spec.version of the Machine is v1.36.3; " +
-				"remove spec.version or set it to a build of v1.36.3",
 		},
 		"NoSource": {
 			func(f *fixture) {
@@ -109,32 +78,6 @@ func TestWorker_ReportsPreflightFailures(t *testing.T) {
 				f.setUpWorker()
 			}, joinableCondition,
 			"False WorkloadClusterNotConnected: waiting for the connection to workload cluster tiger",
-		},
-		"SecretNameConflict": {
-			func(f *fixture) {
-				f.create(testenv.Secret(f.namespace, name, nil))
-				f.setUpWorker()
-			}, dataCondition,
-			"False SecretNameConflict: Secret " + name + " exists but is not owned by this config; use another name for the config of Machine " +
-				name + ", or delete the Secret if it is unused",
-		},
-		"TooLarge": {
-			func(f *fixture) {
-				half := incompressible(500 << 10)
-				f.create(&corev1.ConfigMap{
-					ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: "large"}, Data: map[string]string{"k": half},
-				})
-				f.setUpWorker(func(config *bootstrapv1.K0sWorkerConfig) {
-					config.Spec.Files = []bootstrapv1.File{{Path: "/a", Content: &half}}
-					for _, path := range []string{"/b", "/c"} {
-						config.Spec.Files = append(config.Spec.Files, bootstrapv1.File{Path: path, ContentFrom: bootstrapv1.FileSource{
-							ConfigMapRef: bootstrapv1.KeyReference{Name: "large", Key: "k"},
-						}})
-					}
-				})
-			}, dataCondition,
-			" KiB and exceeds the Secret limit of 1023 KiB; reduce spec.files or download large files in preK0sCommands " +
-				"(the largest file is /a, 500 KiB)",
 		},
 	} {
 		t.Run(testName, func(t *testing.T) {
@@ -204,14 +147,14 @@ func TestWorker_HonorsPause(t *testing.T) {
 
 	cluster := f.cluster()
 	cluster.Spec.Paused = new(false)
-	require.NoError(t, env.Client.Update(t.Context(), cluster))
+	require.NoError(t, f.management.Update(t.Context(), cluster))
 	f.settle()
 	assert.Equal(t, "False NotPaused", f.condition(bootstrapv1.PausedCondition))
 	assert.True(t, f.isReady())
 
 	config := f.workerConfig()
 	config.Annotations = map[string]string{clusterv1.PausedAnnotation: ""}
-	require.NoError(t, env.Client.Update(t.Context(), config))
+	require.NoError(t, f.management.Update(t.Context(), config))
 	f.settle()
 	assert.Contains(t, f.condition(bootstrapv1.PausedCondition), "True Paused")
 	assert.True(t, f.isReady(), "pausing must not change the other conditions")
@@ -219,7 +162,7 @@ func TestWorker_HonorsPause(t *testing.T) {
 
 func TestWorker_ConditionsReturnToFalse(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpWorker()
 	f.settle()
 	require.True(t, f.isReady())
@@ -231,7 +174,7 @@ func TestWorker_ConditionsReturnToFalse(t *testing.T) {
 	assert.Equal(t, "True Available", f.condition(bootstrapv1.DataSecretAvailableCondition))
 	assert.Equal(t, name, f.workerConfig().Status.DataSecretName, "the Machine's bootstrap data must be retained")
 
-	require.NoError(t, env.Client.Delete(t.Context(), f.secret(name)))
+	require.NoError(t, f.management.Delete(t.Context(), f.secret(name)))
 	f.settle()
 	assert.Equal(
 		t,
@@ -249,7 +192,7 @@ func TestWorker_DoesNotReplaceDeletedTokenRecord(t *testing.T) {
 	f := newWorkerFixture(t)
 	f.setUpWorker()
 	f.settle()
-	require.NoError(t, env.Client.Delete(t.Context(), f.secret(jointoken.RecordName(name))))
+	require.NoError(t, f.management.Delete(t.Context(), f.secret(jointoken.RecordName(name))))
 	f.settle()
 	assert.Nil(t, f.secret(jointoken.RecordName(name)), "the machine could not use a new token")
 	assert.Contains(t, f.condition(bootstrapv1.ControlPlaneJoinableCondition), "False JoinTokenMissing")

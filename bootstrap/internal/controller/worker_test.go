@@ -13,13 +13,14 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
+	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
 func TestWorker_CreatesBootstrapData(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpWorker(func(config *bootstrapv1.K0sWorkerConfig) {
 		config.Spec.SecretMetadata = bootstrapv1.SecretMetadata{
 			Labels:      map[string]bootstrapv1.LabelValue{"team": "blue"},
@@ -83,7 +84,7 @@ func TestWorker_RecordsTokenBeforeUse(t *testing.T) {
 
 func TestReconcile_WritesNothingAtRest(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpWorker()
 	result := f.settle()
 	assert.Equal(t, time.Minute, result, "the join status must be polled")
@@ -105,7 +106,7 @@ func TestReconcile_WritesNothingAtRest(t *testing.T) {
 
 func TestWorker_ExtendsTokenUntilJoin(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpWorker()
 	f.settle()
 	data := f.secret(name)
@@ -157,8 +158,8 @@ func TestWorker_RevokesTokenOnMachineDeletion(t *testing.T) {
 	f.settle()
 	machine := f.machine(name)
 	machine.Finalizers = []string{"test.example.com/hold"}
-	require.NoError(t, env.Client.Update(t.Context(), machine))
-	require.NoError(t, env.Client.Delete(t.Context(), machine))
+	require.NoError(t, f.management.Update(t.Context(), machine))
+	require.NoError(t, f.management.Delete(t.Context(), machine))
 
 	f.settle()
 	assert.Empty(t, f.tokens())
@@ -187,7 +188,7 @@ func TestWorker_RetriesRevocationUntilExpiry(t *testing.T) {
 
 func TestWorker_DoesNotUpdateBootstrapData(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpWorker()
 	f.settle()
 	before := f.secret(name)
@@ -195,7 +196,7 @@ func TestWorker_DoesNotUpdateBootstrapData(t *testing.T) {
 	config := f.workerConfig()
 	config.Spec.PreK0sCommands = []string{"echo new"}
 	config.Spec.Version = "v1.35.7" // The version is no longer validated against the Machine.
-	require.NoError(t, env.Client.Update(t.Context(), config))
+	require.NoError(t, f.management.Update(t.Context(), config))
 	f.settle()
 	assert.Equal(t, before.ResourceVersion, f.secret(name).ResourceVersion)
 	assert.True(t, f.isReady())
@@ -205,14 +206,14 @@ func TestWorker_DoesNotUpdateBootstrapData(t *testing.T) {
 // clusterctl move does not copy the status.
 func TestWorker_RebuildsStatus(t *testing.T) {
 	t.Parallel()
-	f := newWorkerFixture(t)
+	f := newServerFixture(t, state.Worker)
 	f.setUpWorker()
 	f.settle()
 	before, data := f.workerConfig().Status, f.secret(name)
 
 	config := f.workerConfig()
 	config.Status = bootstrapv1.ConfigStatus{}
-	require.NoError(t, env.Client.Status().Update(t.Context(), config))
+	require.NoError(t, f.management.Status().Update(t.Context(), config))
 	f.settle()
 	after := f.workerConfig().Status
 	assert.Equal(t, before.DataSecretName, after.DataSecretName)
@@ -227,7 +228,7 @@ func TestWorker_RecreatesDataSecretWithSameToken(t *testing.T) {
 	f.setUpWorker()
 	f.settle()
 	token := f.joinToken().Token
-	require.NoError(t, env.Client.Delete(t.Context(), f.secret(name)))
+	require.NoError(t, f.management.Delete(t.Context(), f.secret(name)))
 	f.settle()
 	assert.Equal(t, token, f.joinToken().Token)
 	assert.Len(t, f.tokens(), 1)
@@ -237,7 +238,7 @@ func TestWorker_IgnoresDeletedConfig(t *testing.T) {
 	t.Parallel()
 	f := newWorkerFixture(t)
 	f.setUpWorker(func(config *bootstrapv1.K0sWorkerConfig) { config.Finalizers = []string{"test.example.com/hold"} })
-	require.NoError(t, env.Client.Delete(t.Context(), f.workerConfig()))
+	require.NoError(t, f.management.Delete(t.Context(), f.workerConfig()))
 	f.settle()
 	assert.Nil(t, f.secret(name))
 	assert.Nil(t, f.secret(jointoken.RecordName(name)))
