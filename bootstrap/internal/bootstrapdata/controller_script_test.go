@@ -13,11 +13,12 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
+	"github.com/k0smotron/k0smotron/shared/testenv/sandbox"
 )
 
 func TestScript_BootstrapsController(t *testing.T) {
 	t.Parallel()
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		for cluster, c := range map[string]bootstrapdata.Controller{
 			"created": firstController(), "joined": joiningController(),
 		} {
@@ -111,7 +112,7 @@ func TestScript_DoesNotStartControllerAfterDataLoss(t *testing.T) {
 func TestScript_DoesNotCreateSecondCluster(t *testing.T) {
 	t.Parallel()
 	const respondsOnThirdAttempt = `[ "$(grep -c '^1$' "$ROOT/sleeps")" = 2 ]`
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		m := newController(t, shell, firstController())
 		m.write(t, "sleeps", "")
 		m.write(t, "endpoint", respondsOnThirdAttempt)

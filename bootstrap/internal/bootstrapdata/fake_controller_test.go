@@ -69,7 +69,7 @@ func (m *machine) reboot(t *testing.T) error {
 func (m *machine) autostart(t *testing.T) {
 	t.Helper()
 	if m.exists(controllerUnit) {
-		_ = m.run(t, m.path("/fake-bin/systemctl"), "start", "k0scontroller.service")
+		_ = m.run(t, m.commands.Bin+"/systemctl", "start", "k0scontroller.service")
 	}
 }
 

@@ -6,13 +6,12 @@ import (
 	"crypto/sha256"
 	"encoding/hex"
 	"io/fs"
+	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
-	"runtime"
+	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -21,9 +20,11 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
+	"github.com/k0smotron/k0smotron/shared/testenv/sandbox"
 )
 
 const (
+	defaultArch  = "amd64"
 	sentinel     = "/run/cluster-api/bootstrap-success.complete"
 	marker       = "/var/lib/k0smotron/bootstrap.done"
 	officialSums = "https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.0/sha256sums.txt"
@@ -31,14 +32,14 @@ const (
 
 // machine simulates a machine in a temporary directory. The programs that the script calls are replaced by wrappers.
 type machine struct {
-	root        string
-	shell       string
-	arch        string
-	served      map[string]string
-	onlyTool    string
-	missingTool string
-	cutAt       int
-	cutWhen     string
+	root string
+	// commands are available to the script. Wrappers and the user's commands also use the real programs in tools.
+	commands, tools *sandbox.Sandbox
+	// env contains additional environment variables.
+	env     []string
+	served  map[string]string
+	cutAt   int
+	cutWhen string
 }
 
 // fakeK0s implements the k0s behavior that the script relies on.
@@ -65,15 +66,14 @@ echo "k0s installed" >>"$EVENTS"
 `
 
 // wrapper replaces every program that changes state or waits. It counts calls and can simulate a power cut.
-const wrapper = `#!/bin/sh
-CALLER_PATH=$PATH
+const wrapper = `CALLER_PATH=$PATH
 PATH=$REAL_PATH
 name=${0##*/}
 moment() {
   [ "$n $CUT_WHEN" != "$CUT_AT $1" ] || kill -9 0
   # Record a hash of the disk and of /run. Logs do not affect behavior.
   [ ! -e "$ROOT/states" ] ||
-    echo "$n-$1 $(cd "$ROOT" && tar -c --exclude=var/log etc usr var run 2>/dev/null | sha256sum)" >>"$ROOT/states"
+    echo "$n-$1 $(cd "$ROOT" && tar -cf - --exclude=var/log etc usr var run 2>/dev/null | sha256sum)" >>"$ROOT/states"
 }
 read -r n <"$ROOT/count"; n=$((n + 1)); echo "$n" >"$ROOT/count"
 echo "$name $*" >>"$ROOT/calls"
@@ -92,13 +92,14 @@ var fakes = map[string]string{
 	"mkdir":     `mkdir "$@"`,
 	"sha256sum": `sha256sum "$@"`,
 	"sync":      ":",
-	"sh":        `PATH=$REAL_PATH:$CALLER_PATH $SHELL_UNDER_TEST "$@"`,
+	"sh":        `PATH=$REAL_PATH:$CALLER_PATH "$REAL_PATH/sh" "$@"`,
 	"sleep": `echo "$1" >>"$ROOT/sleeps"
 read -r remaining <"$ROOT/max-sleeps"; echo $((remaining - 1)) >"$ROOT/max-sleeps"
 [ "$remaining" -gt 1 ] || kill -9 0
 . "$ROOT/join"`,
 	"curl": `. "$ROOT/curl"`,
-	"wget": `out=$5 url=$6
+	"wget": `while [ $# -gt 2 ]; do shift; done
+out=$1 url=$2
 . "$ROOT/fetch"`,
 	"systemctl": `case "$*" in
 "start k0sworker.service")
@@ -167,13 +168,19 @@ func newMachine(t *testing.T, shell string, w bootstrapdata.Worker) *machine {
 // emptyMachine returns a machine before cloud-init has run.
 func emptyMachine(t *testing.T, shell string) *machine {
 	t.Helper()
-	m := &machine{root: t.TempDir(), shell: shell, arch: runtime.GOARCH, served: map[string]string{
-		"/k0s-v1.36.3%2Bk0s.0-" + runtime.GOARCH: fakeK0s,
-		officialBinary(runtime.GOARCH):           fakeK0s,
+	m := &machine{root: t.TempDir(), served: map[string]string{
+		"/k0s-v1.36.3%2Bk0s.0-" + defaultArch: fakeK0s,
+		officialBinary(defaultArch):           fakeK0s,
 		officialSums: strings.Repeat("0", 64) + " *k0s-v1.36.3+k0s.0-arm\n" +
-			checksum(fakeK0s) + " *k0s-v1.36.3+k0s.0-" + runtime.GOARCH + "\n",
+			checksum(fakeK0s) + " *k0s-v1.36.3+k0s.0-" + defaultArch + "\n",
 	}}
+	m.commands = sandbox.New(t, shell, "base64", "cat", "cut", "grep", "gunzip", "gzip", "sed", "tail", "tr")
+	m.tools = sandbox.New(t, shell, "cat", "chmod", "cp", "cut", "mkdir", "mv", "rm", "sha256sum", "tar")
+	m.commands.Fake("update-ca-certificates", `echo 'trust store updated' >>"$EVENTS"`)
+	m.commands.Fake("date", "echo 2026-01-01T00:00:00Z")
+	m.commands.Fake("uname", "echo x86_64")
 	for program, text := range fakes {
+		m.commands.Fake(program, wrapper)
 		m.put(t, "fakes/"+program, text, 0o600)
 	}
 	for file, text := range map[string]string{
@@ -210,19 +217,6 @@ func (m *machine) writeFiles(t *testing.T, data bootstrapdata.Data) {
 // boot runs bootstrap.sh. It returns an error if the script fails or the power is cut.
 func (m *machine) boot(t *testing.T) error {
 	t.Helper()
-	bin := m.path("/fake-bin")
-	require.NoError(t, os.RemoveAll(bin))
-	for program := range fakes {
-		if program != m.otherTool() && program != m.missingTool {
-			m.put(t, "fake-bin/"+program, wrapper, 0o700)
-		}
-	}
-	for _, program := range []string{"cat", "cut", "grep", "sed", "tail", "tr", "base64", "gunzip"} {
-		m.put(t, "fake-bin/"+program, "#!/bin/sh\nPATH=$REAL_PATH exec "+program+" \"$@\"\n", 0o700)
-	}
-	m.put(t, "fake-bin/update-ca-certificates", "#!/bin/sh\necho 'trust store updated' >>\"$EVENTS\"\n", 0o700)
-	m.put(t, "fake-bin/date", "#!/bin/sh\necho 2026-01-01T00:00:00Z\n", 0o700)
-	m.put(t, "fake-bin/uname", "#!/bin/sh\nPATH=$REAL_PATH uname -m\n", 0o700)
 	for url, content := range m.served {
 		m.put(t, "served/"+checksum(url), content, 0o600)
 	}
@@ -233,24 +227,11 @@ func (m *machine) boot(t *testing.T) error {
 // run runs a script with the machine's shell.
 func (m *machine) run(t *testing.T, script ...string) error {
 	t.Helper()
-	bin := m.path("/fake-bin")
-	shell, err := exec.LookPath(m.shell)
-	require.NoError(t, err)
-	command := []string{shell}
-	if m.shell == "busybox" {
-		command = append(command, "sh")
-	}
-	cmd := exec.CommandContext(t.Context(), shell, append(command[1:], script...)...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Setpgid: true}
-	cmd.Env = []string{
-		"PATH=" + bin, "REAL_PATH=" + os.Getenv("PATH"), "ROOT=" + m.root, "EVENTS=" + m.path("/events"),
-		"SHELL_UNDER_TEST=" + strings.Join(command, " "), "CUT_AT=" + strconv.Itoa(m.cutAt), "CUT_WHEN=" + m.cutWhen,
-	}
-	return cmd.Run()
-}
-
-func (m *machine) otherTool() string {
-	return map[string]string{"curl": "wget", "wget": "curl"}[m.onlyTool]
+	_, err := m.commands.Run(append([]string{
+		"REAL_PATH=" + m.tools.Bin, "ROOT=" + m.root, "EVENTS=" + m.path("/events"),
+		"CUT_AT=" + strconv.Itoa(m.cutAt), "CUT_WHEN=" + m.cutWhen,
+	}, m.env...), script...)
+	return err
 }
 
 // powerCut clears /run, as a reboot does.
@@ -290,11 +271,7 @@ func (m *machine) files(t *testing.T) []string {
 
 func (m *machine) put(t *testing.T, path, content string, mode fs.FileMode) {
 	t.Helper()
-	require.NoError(t, os.MkdirAll(filepath.Dir(m.path(path)), 0o700))
-	// Prevent a concurrent fork from inheriting the descriptor, which causes "text file busy".
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	require.NoError(t, os.WriteFile(m.path(path), []byte(content), mode))
+	sandbox.WriteFile(t, m.path(path), content, mode)
 }
 
 func (m *machine) write(t *testing.T, path, content string) {
@@ -342,6 +319,7 @@ func (m *machine) states(t *testing.T) map[string]string {
 		moment, state, _ := strings.Cut(line, " ")
 		states[moment] = state
 	}
+	require.Greater(t, len(unique(slices.Collect(maps.Values(states)))), 10, "the hashes must reflect the disk")
 	return states
 }
 
@@ -363,7 +341,7 @@ func checksum(text string) string {
 func fullWorker() bootstrapdata.Worker {
 	w := officialWorker()
 	w.Spec.DownloadURL = "/k0s-{version}-{arch}"
-	w.Spec.DownloadOptions.Checksums = []bootstrapv1.Checksum{{Arch: runtime.GOARCH, SHA256: checksum(fakeK0s)}}
+	w.Spec.DownloadOptions.Checksums = []bootstrapv1.Checksum{{Arch: defaultArch, SHA256: checksum(fakeK0s)}}
 	return w
 }
 

@@ -4,7 +4,6 @@ package bootstrapdata
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -14,11 +13,16 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
+	"github.com/k0smotron/k0smotron/shared/testenv/sandbox"
 )
 
 // inTestNetwork runs a script with ip(8) in a new network namespace that has several interfaces.
-func inTestNetwork(script string) (string, error) {
-	output, err := exec.Command("unshare", "--map-root-user", "--net", "sh", "-ec", `
+func inTestNetwork(t *testing.T, script string) (string, error) {
+	t.Helper()
+	commands := sandbox.New(t, "sh", "head", "ip", "sed", "tr")
+	return sandbox.Run(t, []string{"PATH=" + commands.Bin},
+		sandbox.Program(t, "unshare"), "--map-root-user", "--net", "/bin/sh", "-ec", `
+		ip -brief address >/dev/null # BusyBox lacks this option.
 		ip link add eth0 type veth peer name eth1
 		ip address add 192.0.2.7/24 dev eth0
 		ip address add fd00::7/64 dev eth1 nodad
@@ -26,14 +30,13 @@ func inTestNetwork(script string) (string, error) {
 		ip address add 10.0.0.100/24 dev eth1
 		ip link add ipv6only type veth peer name unused
 		ip address add fd01::7/64 dev ipv6only nodad
-		sh "$0"`, script).CombinedOutput()
-	return string(output), err
+		sh "$0"`, script)
 }
 
 func TestNodeAddress_IsResolvedOnTheMachine(t *testing.T) {
 	t.Parallel()
-	if output, err := inTestNetwork(os.DevNull); err != nil {
-		t.Skipf("cannot create a network namespace: %v: %s", err, output)
+	if output, err := inTestNetwork(t, os.DevNull); err != nil {
+		t.Skipf("needs iproute2 and user namespaces: %s", strings.TrimSpace(output))
 	}
 	version, err := k0sversion.Parse("v1.36.3")
 	require.NoError(t, err)
@@ -58,7 +61,7 @@ func TestNodeAddress_IsResolvedOnTheMachine(t *testing.T) {
 			require.NoError(t, os.WriteFile(root+file.Path, []byte(content), 0o600))
 		}
 
-		output, err := inTestNetwork(root + configDir + "/pre-k0s/node-address.sh")
+		output, err := inTestNetwork(t, root+configDir+"/pre-k0s/node-address.sh")
 		if want == "" {
 			require.Error(t, err)
 			assert.Regexp(t, "no address matches "+selector.Interface+selector.CIDR+"; available: .*192.0.2.7", output)

@@ -7,7 +7,6 @@ import (
 	"encoding/pem"
 	"fmt"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -21,25 +20,19 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
+	"github.com/k0smotron/k0smotron/shared/testenv/sandbox"
 )
 
 func TestScript_PassesShellcheck(t *testing.T) {
 	t.Parallel()
-	shellcheck, err := exec.LookPath("shellcheck")
-	if err != nil {
-		if os.Getenv("CI") != "" {
-			t.Fatal("shellcheck is not installed, but CI needs it: apt-get install shellcheck")
-		}
-		t.Skip("NOT CHECKED: shellcheck is not installed (apt-get install shellcheck)")
-	}
-	out, err := exec.CommandContext(t.Context(), shellcheck, "--shell=sh", "--enable=all",
-		"--exclude=SC2250,SC2310,SC2311,SC2312", "machine/bootstrap.sh").CombinedOutput()
-	assert.NoError(t, err, string(out))
+	out, err := sandbox.Run(t, nil, sandbox.Validator(t, "shellcheck"), "--norc", "--shell=sh", "--enable=all",
+		"--exclude=SC2250,SC2310,SC2311,SC2312", "machine/bootstrap.sh")
+	assert.NoError(t, err, out)
 }
 
 func TestScript_BootstrapsWorker(t *testing.T) {
 	t.Parallel()
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		t.Run(shell, func(t *testing.T) {
 			t.Parallel()
 			m := newMachine(t, shell, fullWorker())
@@ -61,7 +54,7 @@ func TestScript_DoesNotExpandArguments(t *testing.T) {
 		`--env=A=$(id) ` + "`id`" + ` "x" 'y' \ * ~ ; & |`,
 		"--env=B=  two  ",
 	}
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		m := newMachine(t, shell, w)
 		require.NoError(t, m.boot(t), m.log(t))
 		assert.Equal(t, strings.Join([]string{
@@ -87,7 +80,7 @@ func TestScript_OnlyWritesSentinelAfterReboot(t *testing.T) {
 
 func TestScript_RetriesDownloads(t *testing.T) {
 	t.Parallel()
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		m := newMachine(t, shell, fullWorker())
 		m.write(t, "failures", "2")
 		require.NoError(t, m.boot(t), m.log(t))
@@ -102,12 +95,12 @@ func TestScript_RejectsWrongChecksum(t *testing.T) {
 	for name, setUp := range map[string]func(*testing.T, *machine){
 		"FromConfig": func(t *testing.T, m *machine) {
 			t.Helper()
-			m.served["/k0s-v1.36.3%2Bk0s.0-"+m.arch] = "#!/bin/sh\necho evil\n"
+			m.served["/k0s-v1.36.3%2Bk0s.0-"+defaultArch] = "#!/bin/sh\necho evil\n"
 		},
 		"Published": func(t *testing.T, m *machine) {
 			t.Helper()
 			m.install(t, officialWorker())
-			m.served[officialBinary(m.arch)] = "#!/bin/sh\necho evil\n"
+			m.served[officialBinary(defaultArch)] = "#!/bin/sh\necho evil\n"
 		},
 		"PublishedForOtherArchitecture": func(t *testing.T, m *machine) {
 			t.Helper()
@@ -139,9 +132,9 @@ func TestScript_RejectsWrongChecksum(t *testing.T) {
 
 func TestScript_VerifiesOfficialRelease(t *testing.T) {
 	t.Parallel()
-	for _, tool := range []string{"curl", "wget"} {
+	for _, missing := range []string{"curl", "wget"} {
 		m := newMachine(t, "sh", officialWorker())
-		m.onlyTool = tool
+		m.commands.Remove(missing)
 		require.NoError(t, m.boot(t), m.log(t))
 		m.assertJoined(t)
 	}
@@ -155,7 +148,7 @@ func TestScript_ResumesAtFailedCommand(t *testing.T) {
 		"test -e \"$ROOT/fixed\"",
 		"echo pre 3 >>\"$EVENTS\"",
 	}
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		m := newMachine(t, shell, w)
 		require.Error(t, m.boot(t), "%s: set -e must apply within steps", shell)
 		assert.Equal(t, []string{"pre 1"}, m.events(t))
@@ -175,7 +168,7 @@ func TestScript_RunsRebootingCommandOnce(t *testing.T) {
 	w.Spec.PreK0sCommands = []string{
 		"echo reboots >>\"$EVENTS\"; kill -TERM \"$(cut -d ' ' -f 5 /proc/self/stat)\"", "echo pre 2 >>\"$EVENTS\"",
 	}
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		m := newMachine(t, shell, w)
 		require.NoError(t, m.boot(t), m.log(t))
 		assert.Equal(t, []string{"reboots"}, m.events(t), shell)
@@ -189,9 +182,9 @@ func TestScript_RetriesInvalidBinary(t *testing.T) {
 	t.Parallel()
 	w := fullWorker()
 	w.Spec.DownloadOptions.Checksums = nil
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		m := newMachine(t, shell, w)
-		url := "/k0s-v1.36.3%2Bk0s.0-" + m.arch
+		url := "/k0s-v1.36.3%2Bk0s.0-" + defaultArch
 		for _, page := range []string{"<html>Please log in</html>\n", ""} {
 			m.served[url] = page
 			m.write(t, "max-sleeps", "3")
@@ -256,7 +249,7 @@ func TestScript_DownloadsImageBundles(t *testing.T) {
 		{URL: "https://mirror/{version}-{arch}", SHA256: checksum("images")}, {URL: "https://mirror/others"},
 	}
 	m := newMachine(t, "sh", w)
-	m.served["https://mirror/v1.36.3%2Bk0s.0-"+m.arch], m.served["https://mirror/others"] = "images", "others"
+	m.served["https://mirror/v1.36.3%2Bk0s.0-"+defaultArch], m.served["https://mirror/others"] = "images", "others"
 	require.NoError(t, m.boot(t), m.log(t))
 	m.assertJoined(t)
 	assert.Equal(t, "images", m.read(t, "var/lib/k0s/images/k0smotron-1.tar"))
@@ -266,7 +259,7 @@ func TestScript_DownloadsImageBundles(t *testing.T) {
 // Public registries serve blobs either directly or with an anonymous token.
 func TestScript_DownloadsOCIBlobs(t *testing.T) {
 	t.Parallel()
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		for _, challenge := range []string{
 			"", "HTTP/2 401\r\nwww-authenticate: Bearer realm=\"https://auth/token\",service=\"reg\",scope=\"pull\"\r\n",
 		} {
@@ -311,7 +304,7 @@ func TestScript_UsesProxy(t *testing.T) {
 func TestScript_ReportsFailureBeforeJoin(t *testing.T) {
 	t.Parallel()
 	const caCert = "-----BEGIN CERTIFICATE-----\nZXhhbXBsZQ==\n-----END CERTIFICATE-----\n"
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		w := fullWorker()
 		w.Spec.PreK0sCommands = []string{"echo \"it's \\\"broken\\\"\" >&2; exit 3"}
 		join, err := jointoken.Join{
@@ -351,7 +344,7 @@ func TestScript_ReportsFailureBeforeJoin(t *testing.T) {
 func TestScript_ReportsFailureOnNodeAfterJoin(t *testing.T) {
 	t.Parallel()
 	controller := firstController("--enable-worker")
-	for _, shell := range shells() {
+	for _, shell := range sandbox.Shells() {
 		for role, newNode := range map[string]func([]string) *machine{
 			"worker": func(commands []string) *machine {
 				w := fullWorker()
@@ -385,7 +378,7 @@ func TestScript_ReportsFailureOnNodeAfterJoin(t *testing.T) {
 func TestScript_ReportsMissingSystemd(t *testing.T) {
 	t.Parallel()
 	m := newMachine(t, "sh", fullWorker())
-	m.missingTool = "systemctl"
+	m.commands.Remove("systemctl")
 	require.NoError(t, os.MkdirAll(m.path("/dev"), 0o700))
 	require.Error(t, m.boot(t))
 	assert.Contains(t, m.read(t, "dev/console"), "k0smotron: start: error: systemd is not installed")
@@ -449,14 +442,4 @@ func unique(events []string) []string {
 		seen[event] = true
 	}
 	return list
-}
-
-func shells() []string {
-	available := []string{"sh"}
-	for _, shell := range []string{"dash", "bash", "busybox"} {
-		if _, err := exec.LookPath(shell); err == nil {
-			available = append(available, shell)
-		}
-	}
-	return available
 }

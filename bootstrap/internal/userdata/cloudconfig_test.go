@@ -6,7 +6,6 @@ import (
 	"encoding/base64"
 	"maps"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"regexp"
 	"slices"
@@ -21,6 +20,7 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/userdata"
 	"github.com/k0smotron/k0smotron/shared/testenv/cloudconfig"
+	"github.com/k0smotron/k0smotron/shared/testenv/sandbox"
 )
 
 func filesOf(t testing.TB, userData []byte) map[string]cloudconfig.File {
@@ -94,8 +94,8 @@ func FuzzEncode(f *testing.F) {
 // cloud-init parses user data with PyYAML, which differs from the Go parser.
 func TestEncode_ParsesIdenticallyInPyYAML(t *testing.T) {
 	t.Parallel()
-	python, err := exec.LookPath("python3")
-	if err != nil || exec.CommandContext(t.Context(), python, "-c", "import yaml").Run() != nil {
+	python := sandbox.Program(t, "python3")
+	if _, err := sandbox.Run(t, nil, python, "-c", "import yaml"); err != nil {
 		t.Skip("python3 with PyYAML is not installed")
 	}
 	data := bootstrapdata.Data{}
@@ -109,12 +109,12 @@ func TestEncode_ParsesIdenticallyInPyYAML(t *testing.T) {
 
 	const script = `
 import base64, sys, yaml
-for f in yaml.safe_load(open(sys.argv[1]))["write_files"]:
+for f in yaml.safe_load(open(sys.argv[1], "rb"))["write_files"]:
     print(base64.b64encode(f["content"].encode()).decode())
 `
-	out, err := exec.CommandContext(t.Context(), python, "-c", script, file).CombinedOutput()
-	require.NoError(t, err, string(out))
-	lines := strings.Split(strings.TrimSuffix(string(out), "\n"), "\n")
+	out, err := sandbox.Run(t, nil, python, "-c", script, file)
+	require.NoError(t, err, out)
+	lines := strings.Split(strings.TrimSuffix(out, "\n"), "\n")
 	staged := requirePortable(t, userData).WriteFiles
 	require.Len(t, lines, len(staged))
 	for i, line := range lines {
@@ -219,10 +219,16 @@ func TestEncode_RejectsCustomFileThatReplacesGeneratedFile(t *testing.T) {
 // readByCloudInit returns the effective cloud-config that cloud-init computes for each input.
 func readByCloudInit(t *testing.T, all map[string]bootstrapdata.Data) map[string]map[string]any {
 	t.Helper()
-	launcher, err := os.ReadFile(program(t, "cloud-init"))
+	launcher, err := os.ReadFile(sandbox.Validator(t, "cloud-init"))
 	require.NoError(t, err)
-	python := strings.TrimPrefix(strings.SplitN(string(launcher), "\n", 2)[0], "#!")
-	names, directory, arguments := slices.Sorted(maps.Keys(all)), t.TempDir(), []string{"-B", "testdata/merged.py"}
+	// The interpreter line may have arguments, as in "#!/usr/bin/env python3".
+	python, _, _ := strings.Cut(strings.TrimPrefix(string(launcher), "#!"), "\n")
+	if !strings.Contains(python, "python") {
+		t.Skip("cloud-init is a wrapper, so its Python interpreter is unknown")
+	}
+	names, directory := slices.Sorted(maps.Keys(all)), t.TempDir()
+	resultFile := filepath.Join(directory, "results.json")
+	arguments := append(strings.Fields(python), "-B", "testdata/merged.py", resultFile)
 	for _, name := range names {
 		userData, err := userdata.Encode(all[name])
 		require.NoError(t, err)
@@ -236,11 +242,10 @@ func readByCloudInit(t *testing.T, all map[string]bootstrapdata.Data) map[string
 		require.NoError(t, os.WriteFile(file+".rewritten", rewritten, 0o600))
 		arguments = append(arguments, file, file+".rewritten")
 	}
-	read := exec.CommandContext(t.Context(), python, arguments...)
-	var stderr strings.Builder
-	read.Stderr = &stderr
-	out, err := read.Output()
-	require.NoError(t, err, stderr.String())
+	log, err := sandbox.Run(t, nil, arguments...)
+	require.NoError(t, err, log)
+	out, err := os.ReadFile(resultFile)
+	require.NoError(t, err)
 	var results []map[string]any
 	require.NoError(t, yaml.Unmarshal(out, &results))
 	require.Len(t, results, 2*len(names))
@@ -262,18 +267,4 @@ func contentsOf(t *testing.T, merged map[string]any) map[string]string {
 		contents[file.Path] = file.Content
 	}
 	return contents
-}
-
-// program returns the path of an installed program. If the program is missing, the test fails in CI and is skipped elsewhere.
-func program(t *testing.T, name string) string {
-	t.Helper()
-	path, err := exec.LookPath(name)
-	if err == nil {
-		return path
-	}
-	if os.Getenv("CI") != "" {
-		t.Fatalf("%s is not installed, but CI needs it: see prepare in .ci/run", name)
-	}
-	t.Skipf("NOT CHECKED: %s is not installed", name)
-	return ""
 }

@@ -4,7 +4,6 @@ package userdata_test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"strings"
 	"testing"
@@ -17,6 +16,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/userdata"
+	"github.com/k0smotron/k0smotron/shared/testenv/sandbox"
 )
 
 // ignitionCases returns the golden cases that use Ignition.
@@ -58,23 +58,23 @@ func TestIgnition_DoesNotWriteUnderUsr(t *testing.T) {
 // The test applies the config to a temporary directory with the real Ignition binary.
 func TestIgnition_InstallsFiles(t *testing.T) {
 	t.Parallel()
-	program(t, "ignition-validate") // The ignition binary is in the same package, but not in PATH.
+	h := newHost(t)
 	if os.Geteuid() != 0 {
-		t.Skip("NOT CHECKED: only root can apply a config")
+		t.Skip("needs root to apply an Ignition config")
 	}
+	ignition := sandbox.Validator(t, "/usr/lib/dracut/modules.d/30ignition/ignition")
 	data := ignitionCases(t)["ignition"]
 	data = withFiles(data, unusualFiles()...)
-	h := newHost(t)
 	root := h.root
 	config := filepath.Join(t.TempDir(), "config.ign")
 	userData, err := userdata.Encode(data)
 	require.NoError(t, err)
 	require.NoError(t, os.WriteFile(config, userData, 0o600))
 	apply := filepath.Join(t.TempDir(), "ignition-apply") // The binary selects its mode from its name.
-	require.NoError(t, os.Symlink("/usr/lib/dracut/modules.d/30ignition/ignition", apply))
+	require.NoError(t, os.Symlink(ignition, apply))
 	require.NoError(t, os.MkdirAll(filepath.Join(root, "etc"), 0o700))
-	out, err := exec.CommandContext(t.Context(), apply, "--root", root, config).CombinedOutput()
-	require.NoError(t, err, string(out))
+	out, err := sandbox.Run(t, nil, apply, "--root", root, config)
+	require.NoError(t, err, out)
 
 	assert.FileExists(t, root+"/srv/yaml", "Ignition writes ordinary files itself")
 	h.start()

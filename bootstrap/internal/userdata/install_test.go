@@ -3,15 +3,14 @@
 package userdata_test
 
 import (
+	"errors"
 	"fmt"
 	"io/fs"
 	"math/rand/v2"
 	"os"
 	"os/exec"
 	"path/filepath"
-	"runtime"
 	"strings"
-	"syscall"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -19,6 +18,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/bootstrap/internal/bootstrapdata"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/userdata"
+	"github.com/k0smotron/k0smotron/shared/testenv/sandbox"
 )
 
 const (
@@ -31,20 +31,22 @@ const (
 
 // host is a directory in which the real installer runs. systemd and the clock are simulated.
 type host struct {
-	t    *testing.T
-	root string
+	t        *testing.T
+	root     string
+	commands *sandbox.Sandbox
 }
 
 func newHost(t *testing.T) host {
 	t.Helper()
-	h := host{t, t.TempDir()}
+	h := host{t, t.TempDir(), sandbox.New(t, "sh", "base64", "cat", "chmod", "chown", "cp", "cut", "grep", "gunzip",
+		"gzip", "mkdir", "mv", "rm", "sed", "sha256sum", "tee")}
 	for name, text := range map[string]string{
 		"systemctl": `echo "$*" >>"$ROOT/calls"; [ "$1" != is-active ] || [ -e "$ROOT/active/$3" ]`,
-		"sleep":     `echo $(($(date) + 50)) >"$ROOT/now"; [ ! -e "$ROOT/on-sleep" ] || . "$ROOT/on-sleep"`,
+		"sleep":     `echo $(($(cat "$ROOT/now") + 50)) >"$ROOT/now"; [ ! -e "$ROOT/on-sleep" ] || . "$ROOT/on-sleep"`,
 		"date":      `cat "$ROOT/now"`,
 		"sync":      "",
 	} {
-		h.write("/bin/"+name, "#!/bin/sh\n"+text+"\n")
+		h.commands.Fake(name, text)
 	}
 	h.write("/now", "0\n")
 	return h
@@ -52,11 +54,7 @@ func newHost(t *testing.T) host {
 
 func (h host) write(path, content string) {
 	h.t.Helper()
-	require.NoError(h.t, os.MkdirAll(filepath.Dir(h.root+path), 0o755))
-	// Prevent a concurrent fork from inheriting the descriptor, which causes "text file busy".
-	syscall.ForkLock.RLock()
-	defer syscall.ForkLock.RUnlock()
-	require.NoError(h.t, os.WriteFile(h.root+path, []byte(content), 0o700))
+	sandbox.WriteFile(h.t, h.root+path, content, 0o700)
 }
 
 func (h host) read(path string) string {
@@ -87,10 +85,12 @@ func (h host) upload(data bootstrapdata.Data) {
 }
 
 func (h host) run(script string, arguments ...string) (status int, output string) {
-	cmd := exec.CommandContext(h.t.Context(), "sh", append([]string{h.root + script}, arguments...)...)
-	cmd.Env = []string{"ROOT=" + h.root, "PATH=" + h.root + "/bin:" + os.Getenv("PATH")}
-	out, _ := cmd.CombinedOutput()
-	return cmd.ProcessState.ExitCode(), string(out)
+	output, err := h.commands.Run([]string{"ROOT=" + h.root}, append([]string{h.root + script}, arguments...)...)
+	if exit, ok := errors.AsType[*exec.ExitError](err); ok {
+		return exit.ExitCode(), output
+	}
+	require.NoError(h.t, err)
+	return 0, output
 }
 
 func (h host) start() {
@@ -145,9 +145,9 @@ func unusualFiles() []bootstrapdata.File {
 
 func TestInstaller_PassesShellcheck(t *testing.T) {
 	t.Parallel()
-	out, err := exec.CommandContext(t.Context(), program(t, "shellcheck"), "--shell=sh", "--enable=all",
-		"--exclude=SC2250,SC2310,SC2311,SC2312", "install.sh").CombinedOutput()
-	assert.NoError(t, err, string(out))
+	out, err := sandbox.Run(t, nil, sandbox.Validator(t, "shellcheck"), "--norc", "--shell=sh", "--enable=all",
+		"--exclude=SC2250,SC2310,SC2311,SC2312", "install.sh")
+	assert.NoError(t, err, out)
 }
 
 func TestInstaller_InstallsFiles(t *testing.T) {
@@ -208,7 +208,7 @@ func TestInstaller_DefersUnknownOwners(t *testing.T) {
 	assert.NotZero(t, status)
 	assert.Contains(t, output, "created-later")
 
-	h.write("/bin/chown", "#!/bin/sh\necho \"$1,$2\"\n")
+	h.commands.Fake("chown", `echo "$1,$2"`)
 	status, output = h.run(installer, "owners")
 	require.Zero(t, status, output)
 	assert.Equal(t, "created-later,"+h.root+"/srv/a b\n", output)
@@ -299,13 +299,10 @@ func TestInstaller_WaitsForResult(t *testing.T) {
 
 func TestInstaller_DoesNotBlockCloudInit(t *testing.T) {
 	t.Parallel()
-	if runtime.GOOS != "linux" {
-		t.Skip("requires /proc")
-	}
 	const runcmd = "/var/lib/cloud/instance/scripts/runcmd"
 	h := newHost(t)
 	h.upload(build(t, "minimal"))
-	h.write(runcmd, "#!/bin/sh\nsh "+h.root+installer+"\n")
+	h.write(runcmd, "#!/bin/sh\nsh "+sandbox.Quote(h.root+installer)+"\nexit\n")
 	status, output := h.run(runcmd)
 	require.Zero(t, status, output)
 	assert.Contains(t, h.read("/calls"), "start --no-block")

@@ -4,40 +4,30 @@ package desired_test
 
 import (
 	"os"
-	"os/exec"
 	"path/filepath"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+
+	"github.com/k0smotron/k0smotron/shared/testenv/sandbox"
 )
 
 // TestEtcdMembersScript verifies that a request is handled once, and that the removal precedes the listing.
 func TestEtcdMembersScript(t *testing.T) {
 	t.Parallel()
-	if testing.Short() {
-		t.Skip("requires a POSIX shell; run without -short")
-	}
-	dir := t.TempDir()
-	program := func(name, text string) string {
-		path := filepath.Join(dir, name)
-		require.NoError(t, os.WriteFile(path, []byte("#!/bin/sh\ncd \"$FAKES\" || exit\n"+text), 0o700))
-		return path
-	}
+	dir, commands := t.TempDir(), sandbox.New(t, "sh", "cat", "grep", "sed", "timeout", "wc")
+	program := func(name, text string) { commands.Fake(name, "cd "+sandbox.Quote(dir)+" || exit\n"+text) }
+	// The script exits when the fake sleep fails.
 	program("curl", `case "$*" in *10.0.0.2:2380/version) exit 7 ;; esac`)
-	k0s := program("k0s", `echo "$@" >>calls
+	program("sleep", `echo >>slept; [ "$(wc -l <slept)" -le 3 ]`)
+	program("k0s", `echo "$@" >>calls
 case "$*" in
 "kubectl get"*) echo "2030-01-01T12:00:00Z|$(cat completed 2>/dev/null)|10.0.0.9" ;;
 "kubectl annotate"*) echo 2030-01-01T12:00:00Z >completed ;;
 "etcd member-list"*) echo '{"members":{"m1":"https://10.0.0.1:2380","m2":"https://10.0.0.2:2380"}}' ;;
 esac`)
-	// These fakes are functions, because BusyBox prefers its applets to PATH. The script exits when sleep fails.
-	const script = `sleep() { slept=${slept-}x; [ "$slept" != xxxx ]; }
-timeout() { shift; "$@"; }
-. ./controller/etcd-members.sh`
-	command := exec.CommandContext(t.Context(), "sh", "-c", script, "sh", k0s, "/data")
-	command.Env = append(os.Environ(), "FAKES="+dir, "PATH="+dir+":"+os.Getenv("PATH"))
-	out, err := command.CombinedOutput()
+	out, err := commands.Run(nil, "controller/etcd-members.sh", "k0s", "/data")
 	require.NoError(t, err, "%s", out)
 	calls, err := os.ReadFile(filepath.Join(dir, "calls"))
 	require.NoError(t, err)

@@ -1,7 +1,9 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Prints a JSON list with the effective cloud-config of each user data file. It uses cloud-init's own code to merge
-# parts, render instance data and validate the schema.
+# Usage: merged.py OUTPUT USER_DATA...
+#
+# Writes a JSON list with the effective cloud-config of each user data file. It uses cloud-init's own code to merge
+# parts, render instance data and validate the schema. Strict validation also rejects deprecated keys.
 import copy
 import json
 import os
@@ -43,8 +45,9 @@ def merged(name, root):
     })
     for handler in (config, script, template):
         handlers.call_end(handler, None, PER_ALWAYS)
-    result = util.load_yaml(util.load_file(os.path.join(root, "cloud_config")))
-    # cloud-init 22.4 supports and documents numeric partitions, but its schema rejects them.
+    with open(os.path.join(root, "cloud_config"), encoding="utf-8") as text:
+        result = util.load_yaml(text.read())
+    # cloud-init supports and documents numeric partitions, but its schema rejects them (22.4 and 25.1).
     checked = copy.deepcopy(result)
     for filesystem in checked.get("fs_setup", []):
         if isinstance(filesystem.get("partition"), int):
@@ -54,7 +57,8 @@ def merged(name, root):
 
 
 results = []
-for argument in sys.argv[1:]:
+for argument in sys.argv[2:]:
     with tempfile.TemporaryDirectory() as directory:
         results.append(merged(argument, directory))
-json.dump(results, sys.stdout)
+with open(sys.argv[1], "w", encoding="utf-8") as output:
+    json.dump(results, output)
