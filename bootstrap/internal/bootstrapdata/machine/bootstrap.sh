@@ -222,8 +222,8 @@ challenge_field() {
   printf '%s' "$challenge" | sed -n "s/.*$1=\"\([^\"]*\)\".*/\1/p"
 }
 
-# get downloads the URL $1 to the file $2.
-get() {
+# transfer downloads the URL $1 to the file $2.
+transfer() {
   case $1 in oci://*)
     get_blob "$1" "$2"
     return
@@ -233,11 +233,20 @@ get() {
   if command -v curl >/dev/null 2>&1; then
     curl_file --output "$2" "$1"
   elif command -v wget >/dev/null 2>&1; then
-    wget -q -T 60 -O "$2" "$1"
+    wget -nv -t 3 -T 60 -O "$2" "$1"
   else
-    log "neither curl nor wget is installed"
+    echo "neither curl nor wget is installed"
     return 1
   fi
+}
+
+# get runs transfer and logs the cause of a failure on one line, because report_failure sends only the last line. It
+# reduces URLs to their host, because they may contain credentials, and omits the tools' generic advice on certificates.
+get() {
+  cause=$(transfer "$1" "$2" 2>&1) && return
+  log "$(printf 'cannot download from %s : %s' "$1" "$cause" | sed '/^More details/,$d; /insecurely/d
+    s,[a-z]*://\([^/ ]*@\)*\([^/? ]*\)[^ ]*,\2,g; 1s/ :/:/' | tr -s '\n' ' ')"
+  return 1
 }
 
 # find_checksum sets sha256 from the published checksums. It checks errors explicitly because set -e has no effect in a
