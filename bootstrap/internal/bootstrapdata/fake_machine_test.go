@@ -98,7 +98,8 @@ read -r remaining <"$ROOT/max-sleeps"; echo $((remaining - 1)) >"$ROOT/max-sleep
 [ "$remaining" -gt 1 ] || kill -9 0
 . "$ROOT/join"`,
 	"curl": `. "$ROOT/curl"`,
-	"wget": `while [ $# -gt 2 ]; do shift; done
+	"wget": `[ "$1" != --help ] || return 0
+while [ $# -gt 2 ]; do shift; done
 out=$1 url=$2
 . "$ROOT/fetch"`,
 	"systemctl": `case "$*" in

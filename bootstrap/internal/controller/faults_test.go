@@ -130,7 +130,8 @@ func twoFirstsScenario(tb testing.TB, c client.Client, namespace string) {
 
 func joiningScenario(tb testing.TB, c client.Client, namespace string) {
 	tb.Helper()
-	create(tb, c, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)), member(namespace, "tiger-a", healthy))
+	create(tb, c, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)),
+		member(namespace, "tiger-a", healthy))
 	create(tb, c, certificates(tb, namespace)...)
 	createController(tb, c, namespace, name, joiningRole)
 }

@@ -21,22 +21,22 @@ func TestNext_SelectsAction(t *testing.T) {
 		given given
 		want  decide.Action
 	}{
-		"Paused":               {given{worker, func(s *snapshot) { testenv.Paused(s.Cluster.Value) }}, decide.None},
-		"NewWorker":            {given{worker}, decide.GenerateToken},
-		"TokenRecorded":        {given{worker, hasToken}, decide.WriteData},
-		"DefaultProfile":       {given{worker, hasToken, profile("", "default-1.36")}, decide.WriteData},
-		"OtherProfile":         {given{worker, hasToken, profile("gpu", "default-1.36", "gpu-1.36")}, decide.WriteData},
-		"UpgradedControlPlane": {given{worker, hasToken, profile("", "default-1.36", "default-1.37")}, decide.WriteData},
-		"LargeFileOnAWS":       {given{worker, hasToken, files(50<<10, "/a"), infrastructure("AWSMachine")}, decide.WriteData},
-		"Booting":              {given{worker, hasToken, hasData}, decide.RefreshToken},
-		"Joined":               {given{worker, hasToken, hasData, joined}, decide.RevokeToken},
-		"Deleting":             {given{worker, hasToken, hasData, deleting}, decide.RevokeToken},
-		"Revoked":              {given{worker, hasData, joined}, decide.None},
-		"ExpiredWhileOffline":  {given{worker, hasToken, hasData, joined, disconnected, hourLater}, decide.None},
-		"NoLock":               {given{first, disconnected}, decide.AcquireInitLock},
-		"StaleLock":            {given{first, lockedBy("gone", "1")}, decide.DeleteStaleInitLock},
-		"OwnLock":              {given{first, lockedBy(name, "machine")}, decide.WriteData},
-		"JoiningController":    {given{joining}, decide.GenerateToken},
+		"Paused":            {given{worker, func(s *snapshot) { testenv.Paused(s.Cluster.Value) }}, decide.None},
+		"NewWorker":         {given{worker}, decide.GenerateToken},
+		"TokenRecorded":     {given{worker, hasToken}, decide.WriteData},
+		"DefaultProfile":    {given{worker, hasToken, profile("", "default-1.36")}, decide.WriteData},
+		"OtherProfile":      {given{worker, hasToken, profile("gpu", "default-1.36", "gpu-1.36")}, decide.WriteData},
+		"NewerControlPlane": {given{worker, hasToken, profile("", "default-1.36", "default-1.37")}, decide.WriteData},
+		"LargeFileOnAWS":    {given{worker, hasToken, files(50<<10, "/a"), infrastructure("AWSMachine")}, decide.WriteData},
+		"Booting":           {given{worker, hasToken, hasData}, decide.RefreshToken},
+		"Joined":            {given{worker, hasToken, hasData, joined}, decide.RevokeToken},
+		"Deleting":          {given{worker, hasToken, hasData, deleting}, decide.RevokeToken},
+		"Revoked":           {given{worker, hasData, joined}, decide.None},
+		"ExpiredOffline":    {given{worker, hasToken, hasData, joined, disconnected, hourLater}, decide.None},
+		"NoLock":            {given{first, disconnected}, decide.AcquireInitLock},
+		"StaleLock":         {given{first, lockedBy("gone", "1")}, decide.DeleteStaleInitLock},
+		"OwnLock":           {given{first, lockedBy(name, "machine")}, decide.WriteData},
+		"JoiningController": {given{joining}, decide.GenerateToken},
 	} {
 		t.Run(testName, func(t *testing.T) {
 			t.Parallel()

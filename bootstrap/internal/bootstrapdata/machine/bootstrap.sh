@@ -233,7 +233,10 @@ transfer() {
   if command -v curl >/dev/null 2>&1; then
     curl_file --output "$2" "$1"
   elif command -v wget >/dev/null 2>&1; then
-    wget -nv -t 3 -T 60 -O "$2" "$1"
+    set -- -nv -t 3 -O "$2" "$1"
+    # BusyBox crashes on -T if it was built without that option, as in Debian 12.
+    case $(wget --help 2>&1) in *-T*) set -- -T 60 "$@" ;; *) ;; esac
+    wget "$@"
   else
     echo "neither curl nor wget is installed"
     return 1
