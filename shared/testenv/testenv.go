@@ -31,6 +31,8 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/cluster"
 	"sigs.k8s.io/controller-runtime/pkg/envtest"
+
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
 // Options configures the provider-specific parts of an environment.
@@ -39,6 +41,9 @@ type Options struct {
 	CRDPaths []string
 	// AllCoreCRDs installs every CRD of Cluster API. By default, only the kinds that the providers read are installed.
 	AllCoreCRDs bool
+	// ReuseResponses speeds up tests that reconcile without a cache: a repeated read reaches the API server only after a
+	// write. All writes must use Environment.Config or a copy of it. The option has no effect with EXHAUSTIVE=1.
+	ReuseResponses bool
 	// AddToScheme registers the provider's kinds.
 	AddToScheme []func(*runtime.Scheme) error
 	// Webhooks lists webhook configuration files. Unless ServeWebhooks is set, the test must serve the webhooks as
@@ -138,6 +143,9 @@ func Start(options Options) (*Environment, error) {
 		return nil, errors.Join(fmt.Errorf("starting the API server: %w", err), server.Stop())
 	}
 	config.QPS, config.Burst = -1, 0
+	if options.ReuseResponses && !exhaustive.Enabled() {
+		config.Wrap(reuseResponses())
+	}
 	c, err := client.NewWithWatch(config, client.Options{Scheme: scheme})
 	if err != nil {
 		return nil, errors.Join(fmt.Errorf("creating client: %w", err), server.Stop())

@@ -52,8 +52,9 @@ var env *testenv.Environment
 
 func TestMain(m *testing.M) {
 	os.Exit(testenv.Main(m, testenv.Options{
-		CRDPaths:    []string{"../../config/crd/bases"},
-		AddToScheme: []func(*runtime.Scheme) error{controlplanev1.AddToScheme},
+		CRDPaths:       []string{"../../config/crd/bases"},
+		AddToScheme:    []func(*runtime.Scheme) error{controlplanev1.AddToScheme},
+		ReuseResponses: true,
 	}, func(e *testenv.Environment) { env = e }))
 }
 

@@ -54,8 +54,9 @@ var env *testenv.Environment
 
 func TestMain(m *testing.M) {
 	os.Exit(testenv.Main(m, testenv.Options{
-		CRDPaths:    []string{"../../config/crd/bases", "../../testdata/bootstrap-crds"},
-		AddToScheme: []func(*runtime.Scheme) error{controlplanev1.AddToScheme, bootstrapv1.AddToScheme},
+		CRDPaths:       []string{"../../config/crd/bases", "../../testdata/bootstrap-crds"},
+		AddToScheme:    []func(*runtime.Scheme) error{controlplanev1.AddToScheme, bootstrapv1.AddToScheme},
+		ReuseResponses: true,
 	}, func(e *testenv.Environment) { env = e }))
 }
 

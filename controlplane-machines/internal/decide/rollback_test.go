@@ -51,6 +51,9 @@ const nextMinor = 100
 // The revert comes at every point of an upgrade at which a remaining controller runs the old minor version.
 func TestSimulation_RevertsMinorUpgrade(t *testing.T) {
 	t.Parallel()
+	if testing.Short() {
+		t.Skip("simulates a revert at every point of four upgrades; run without -short")
+	}
 	for _, p := range []profile{
 		{members: 1, replicas: 1, strategy: controlplanev1.UpdateStrategyRecreate},
 		{members: 3, replicas: 3, strategy: controlplanev1.UpdateStrategyRecreate},

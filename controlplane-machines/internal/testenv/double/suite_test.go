@@ -38,8 +38,9 @@ var (
 
 func TestMain(m *testing.M) {
 	os.Exit(double.Main(m, testenv.Options{
-		CRDPaths:    []string{"../../../testdata/bootstrap-crds"},
-		AddToScheme: []func(*runtime.Scheme) error{bootstrapv1.AddToScheme},
+		CRDPaths:       []string{"../../../testdata/bootstrap-crds"},
+		AddToScheme:    []func(*runtime.Scheme) error{bootstrapv1.AddToScheme},
+		ReuseResponses: true,
 	}, func(e *testenv.Environment, s *double.Server) { env, server = e, s }))
 }
 
