@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:debug x509usefallbackroots=1
+
 // Command bootstrap is the manager of the bootstrap provider.
 package main
 
@@ -10,10 +12,15 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/k0smotron/k0smotron/bootstrap/internal/app"
+	"github.com/k0smotron/k0smotron/shared/manager"
 )
 
 func main() {
-	if err := app.Main(ctrl.SetupSignalHandler(), os.Args[1:]); err != nil {
+	err := manager.InstallRootCAs()
+	if err == nil {
+		err = app.Main(ctrl.SetupSignalHandler(), os.Args[1:])
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "Error:", err)
 		os.Exit(1)
 	}

@@ -1,5 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
+//go:debug x509usefallbackroots=1
+
 // Command controlplane-incluster is the manager of the hosted control plane provider. It also provides the subcommands of
 // package pod, which run in init containers and Jobs.
 package main
@@ -12,10 +14,15 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/app"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
+	"github.com/k0smotron/k0smotron/shared/manager"
 )
 
 func main() {
-	if err := app.Main(ctrl.SetupSignalHandler(), os.Args[1:]); err != nil {
+	err := manager.InstallRootCAs()
+	if err == nil {
+		err = app.Main(ctrl.SetupSignalHandler(), os.Args[1:])
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "Error:", err)
 		os.Exit(pod.ExitCode(err))
 	}

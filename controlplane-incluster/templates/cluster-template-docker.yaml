@@ -53,6 +53,12 @@ spec:
     spec:
       network:
         provider: kuberouter # Docker's bridge network forwards pod addresses, so no overlay is needed.
+      workerProfiles:
+      - name: default
+        values:
+          # As in kind, ignore disk usage, because all nodes share the host's disk.
+          evictionHard: {memory.available: 100Mi}
+          imageGCHighThresholdPercent: 100
 ---
 apiVersion: cluster.x-k8s.io/v1beta2
 kind: MachineDeployment

@@ -4,11 +4,13 @@ package autopilot
 
 import (
 	"context"
+	"crypto/tls"
 	"errors"
 	"fmt"
 	"io"
 	"net/http"
 	"net/url"
+	"regexp"
 	"strings"
 	"sync"
 	"time"
@@ -18,6 +20,7 @@ import (
 	ctrl "sigs.k8s.io/controller-runtime"
 
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
+	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
 const (
@@ -49,7 +52,9 @@ type Checksums struct {
 
 // release is the result of a download. sums is empty after a failure.
 type release struct {
-	sums    map[string]string
+	sums map[string]string
+	// problem explains why a checksum is missing from sums.
+	problem string
 	retryAt time.Time
 }
 
@@ -62,7 +67,7 @@ func NewChecksums(transport http.RoundTripper, c clock.PassiveClock) *Checksums 
 }
 
 // Lookup returns the SHA-256 checksum of an official binary. It never blocks: it downloads in the background and
-// returns [ErrLookupPending] meanwhile. Other errors name the fix, and are cached for two minutes.
+// returns [ErrLookupPending] meanwhile. Other errors name the cause and the fix, and are cached for two minutes.
 func (c *Checksums) Lookup(ctx context.Context, version k0sversion.Version, arch string) (string, error) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
@@ -77,8 +82,8 @@ func (c *Checksums) Lookup(ctx context.Context, version k0sversion.Version, arch
 	case !found:
 		return "", ErrLookupPending
 	case entry.sums[arch] == "":
-		return "", fmt.Errorf("cannot read the checksum for %s from %s; check the version, or set downloadOptions.checksums",
-			arch, ChecksumsURL(version))
+		return "", fmt.Errorf("cannot read the checksum for %s from %s: %s, or set downloadOptions.checksums",
+			arch, ChecksumsURL(version), entry.problem)
 	}
 	return entry.sums[arch], nil
 }
@@ -91,7 +96,34 @@ func (c *Checksums) refresh(ctx context.Context, version k0sversion.Version) {
 	c.mutex.Lock()
 	defer c.mutex.Unlock()
 	delete(c.running, version.Release())
-	c.releases.Add(version.Release(), release{parseChecksums(list, version), c.clock.Now().Add(retryInterval)})
+	c.releases.Add(version.Release(), release{
+		sums: parseChecksums(list, version), problem: explain(err), retryAt: c.clock.Now().Add(retryInterval),
+	})
+}
+
+// errNotFound means that GitHub has no such release.
+var errNotFound = errors.New("404 Not Found")
+
+// sourceAddress matches the local address in a network error. Its port changes with every attempt.
+var sourceAddress = regexp.MustCompile(`\S+:\d+->`)
+
+// explain returns the cause and the fix for a download that did not provide a checksum. The text is stable across
+// attempts, because it becomes part of a condition.
+func explain(err error) string {
+	if err == nil {
+		return "the file does not list this binary; check the version"
+	}
+	if request, ok := errors.AsType[*url.Error](err); ok {
+		err = request.Err // After a redirect, the URL contains a signature.
+	}
+	cause := limits.Line(sourceAddress.ReplaceAllString(err.Error(), ""))
+	switch {
+	case errors.Is(err, errNotFound):
+		return cause + "; check the version"
+	case errors.As(err, new(*tls.CertificateVerificationError)):
+		return cause + "; if a proxy intercepts TLS, add its CA to the manager's ConfigMap k0smotron-ca-bundle"
+	}
+	return cause + "; check the manager's internet access and proxy settings"
 }
 
 func (c *Checksums) download(ctx context.Context, source string) (string, error) {
@@ -104,6 +136,9 @@ func (c *Checksums) download(ctx context.Context, source string) (string, error)
 		return "", fmt.Errorf("sending the request: %w", err)
 	}
 	defer response.Body.Close()
+	if response.StatusCode == http.StatusNotFound {
+		return "", errNotFound
+	}
 	if response.StatusCode != http.StatusOK {
 		return "", errors.New(response.Status)
 	}

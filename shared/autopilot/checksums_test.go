@@ -3,7 +3,10 @@
 package autopilot_test
 
 import (
+	"crypto/tls"
+	"crypto/x509"
 	"io"
+	"net"
 	"net/http"
 	"strings"
 	"testing"
@@ -21,11 +24,15 @@ import (
 type releaseServer struct {
 	status   int
 	body     string
+	err      error
 	requests []string
 }
 
 func (s *releaseServer) RoundTrip(request *http.Request) (*http.Response, error) {
 	s.requests = append(s.requests, request.URL.String())
+	if s.err != nil {
+		return nil, s.err
+	}
 	if s.status == 0 {
 		<-request.Context().Done()
 		return nil, request.Context().Err()
@@ -62,6 +69,29 @@ func TestLookup_CachesAndRetries(t *testing.T) {
 			require.ErrorContains(t, err, "checksum for arm")
 			const source = "https://github.com/k0sproject/k0s/releases/download/v1.36.3%2Bk0s.2/sha256sums.txt"
 			assert.Equal(t, []string{source, source}, server.requests)
+		})
+	}
+}
+
+func TestLookup_ReportsCause(t *testing.T) {
+	address := &net.TCPAddr{IP: net.IPv4(192, 0, 2, 1), Port: 443}
+	for want, server := range map[string]*releaseServer{
+		"txt: 404 Not Found; check the version":   {status: http.StatusNotFound},
+		"txt: the file does not list this binary": {status: http.StatusOK},
+		"unknown authority; if a proxy intercepts TLS": {
+			err: &tls.CertificateVerificationError{Err: x509.UnknownAuthorityError{}},
+		},
+		"txt: read tcp 192.0.2.1:443: EOF; check the manager's internet access": {
+			err: &net.OpError{Op: "read", Net: "tcp", Source: address, Addr: address, Err: io.EOF},
+		},
+	} {
+		synctest.Test(t, func(t *testing.T) {
+			checksums := autopilot.NewChecksums(server, clock.RealClock{})
+			_, err := checksums.Lookup(t.Context(), binary(t).Version, "amd64")
+			require.ErrorIs(t, err, autopilot.ErrLookupPending)
+			synctest.Wait()
+			_, err = checksums.Lookup(t.Context(), binary(t).Version, "amd64")
+			require.ErrorContains(t, err, want)
 		})
 	}
 }

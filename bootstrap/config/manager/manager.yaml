@@ -33,6 +33,10 @@ spec:
         - --insecure-diagnostics=${K0SMOTRON_INSECURE_DIAGNOSTICS:=false}
         - --bootstrap-token-ttl=${K0SMOTRON_BOOTSTRAP_TOKEN_TTL:=15m}
         - --join-timeout=${K0SMOTRON_JOIN_TIMEOUT:=15m}
+        envFrom:
+        - secretRef:
+            name: k0smotron-proxy
+            optional: true
         ports:
         - name: healthz
           containerPort: 9440
@@ -62,6 +66,15 @@ spec:
           capabilities:
             drop:
             - ALL
+        volumeMounts:
+        - name: ca-bundle
+          mountPath: /etc/k0smotron/ca-bundle
+          readOnly: true
+      volumes:
+      - name: ca-bundle
+        configMap:
+          name: k0smotron-ca-bundle
+          optional: true
       tolerations:
       - effect: NoSchedule
         key: node-role.kubernetes.io/control-plane

@@ -41,6 +41,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        envFrom:
+        - secretRef:
+            name: k0smotron-proxy
+            optional: true
         ports:
         - name: webhook-server
           containerPort: 9443
@@ -74,6 +78,9 @@ spec:
             drop:
             - ALL
         volumeMounts:
+        - name: ca-bundle
+          mountPath: /etc/k0smotron/ca-bundle
+          readOnly: true
         - name: cert
           mountPath: /tmp/k8s-webhook-server/serving-certs
           readOnly: true
@@ -84,6 +91,10 @@ spec:
       - effect: NoSchedule
         key: node-role.kubernetes.io/control-plane
       volumes:
+      - name: ca-bundle
+        configMap:
+          name: k0smotron-ca-bundle
+          optional: true
       - name: cert
         secret:
           secretName: k0smotron-controlplane-incluster-webhook-service-cert

@@ -37,6 +37,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.namespace
+        envFrom:
+        - secretRef:
+            name: k0smotron-proxy
+            optional: true
         ports:
         - name: webhook-server
           containerPort: 9443
@@ -70,6 +74,9 @@ spec:
             drop:
             - ALL
         volumeMounts:
+        - name: ca-bundle
+          mountPath: /etc/k0smotron/ca-bundle
+          readOnly: true
         - name: cert
           mountPath: /tmp/k8s-webhook-server/serving-certs
           readOnly: true
@@ -77,6 +84,10 @@ spec:
       - effect: NoSchedule
         key: node-role.kubernetes.io/control-plane
       volumes:
+      - name: ca-bundle
+        configMap:
+          name: k0smotron-ca-bundle
+          optional: true
       - name: cert
         secret:
           secretName: k0smotron-controlplane-machines-webhook-service-cert

@@ -34,6 +34,10 @@ spec:
         {{- end }}
         command:
         - /manager
+        envFrom:
+        - secretRef:
+            name: k0smotron-proxy
+            optional: true
         image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
         livenessProbe:
           httpGet:
@@ -62,6 +66,10 @@ spec:
             - ALL
           privileged: false
           readOnlyRootFilesystem: true
+        volumeMounts:
+        - mountPath: /etc/k0smotron/ca-bundle
+          name: ca-bundle
+          readOnly: true
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -83,3 +91,8 @@ spec:
       {{- with .Values.topologySpreadConstraints }}
       topologySpreadConstraints: {{- toYaml . | nindent 8 }}
       {{- end }}
+      volumes:
+      - configMap:
+          name: k0smotron-ca-bundle
+          optional: true
+        name: ca-bundle

@@ -33,6 +33,10 @@ spec:
         {{- end }}
         command:
         - /manager
+        envFrom:
+        - secretRef:
+            name: k0smotron-proxy
+            optional: true
         image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
         livenessProbe:
           httpGet:
@@ -65,6 +69,9 @@ spec:
         - mountPath: /tmp/k8s-webhook-server/serving-certs
           name: cert
           readOnly: true
+        - mountPath: /etc/k0smotron/ca-bundle
+          name: ca-bundle
+          readOnly: true
       {{- with .Values.imagePullSecrets }}
       imagePullSecrets: {{- toYaml . | nindent 8 }}
       {{- end }}
@@ -90,6 +97,10 @@ spec:
       - name: cert
         secret:
           secretName: k0smotron-bootstrap-in-place-cert
+      - configMap:
+          name: k0smotron-ca-bundle
+          optional: true
+        name: ca-bundle
 ---
 apiVersion: rbac.authorization.k8s.io/v1
 kind: ClusterRole

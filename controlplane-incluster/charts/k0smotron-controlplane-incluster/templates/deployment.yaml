@@ -42,6 +42,10 @@ spec:
           valueFrom:
             fieldRef:
               fieldPath: metadata.name
+        envFrom:
+        - secretRef:
+            name: k0smotron-proxy
+            optional: true
         image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
         livenessProbe:
           httpGet:
@@ -74,6 +78,9 @@ spec:
           privileged: false
           readOnlyRootFilesystem: true
         volumeMounts:
+        - mountPath: /etc/k0smotron/ca-bundle
+          name: ca-bundle
+          readOnly: true
         - mountPath: /tmp/k8s-webhook-server/serving-certs
           name: cert
           readOnly: true
@@ -102,6 +109,10 @@ spec:
       topologySpreadConstraints: {{- toYaml . | nindent 8 }}
       {{- end }}
       volumes:
+      - configMap:
+          name: k0smotron-ca-bundle
+          optional: true
+        name: ca-bundle
       - name: cert
         secret:
           secretName: k0smotron-controlplane-incluster-webhook-service-cert
