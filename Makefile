@@ -18,11 +18,31 @@ E2E_PARALLEL     ?= 3
 # Results are cached by their inputs. Set NO_TEST_CACHE=1 to rerun passing tests, for example to find flakes.
 LAB_TEST  := env $$(../.github/tools/inputs) go test -p 1 -v $(if $(NO_TEST_CACHE),-count=1) $(if $(CORE),-short)
 
+HOME_ERROR := $(shell .github/tools/check-home)
+$(if $(HOME_ERROR),$(error $(HOME_ERROR)))
+
 # Tests, linters and releases use the same build flags so that they share the build cache. The race detector requires cgo.
 GOFLAGS     := $(filter-out -trimpath,$(shell go env GOFLAGS 2>/dev/null)) -trimpath
 CGO_ENABLED := $(if $(RACE),1,0)
 
 export PREFIX MODULES OUT GOFLAGS CGO_ENABLED
+
+##@ Demo
+
+.PHONY: demo
+demo: ## Create a management cluster and a k0s cluster, with kind or else in the lab. DEMO=kind or DEMO=lab selects one.
+	@exec .github/tools/demo up
+
+.PHONY: demo-clean
+demo-clean: ## Remove the demo. Keeps the caches, and the packages that the lab installed.
+	@exec .github/tools/demo clean
+
+redeploy-%: ## Rebuild a provider and redeploy it to the demo, for example redeploy-bootstrap.
+	@exec .github/tools/demo redeploy $*
+
+.PHONY: tools
+tools: ## Download the pinned kind, kubectl and clusterctl, and print their directories in the format of PATH.
+	@set -o pipefail; .github/tools/build binaries kind kubernetes:kubectl capi:clusterctl | paste -s -d : -
 
 ##@ Development
 
@@ -33,18 +53,23 @@ help: ## Show this help.
 	  /^[a-z0-9%-]+:.*## / {printf "  make %-16s %s\n", $$1, $$2}' $(MAKEFILE_LIST)
 	@printf '\nFor a single module: make <target>-<module>, where <target> is test, lint, format, fuzz, bench or tidy.\nModules: $(MODULES)\n'
 
+.PHONY: test-unit
+test-unit: ## Run the providers' tests that need only Go.
+	@.github/tools/test --unit shared $(PROVIDERS)
+
 .PHONY: test
-test: test-tools $(addprefix test-,$(MODULES)) ## Run the unit, golden file and envtest tests. Does not require root.
+test: test-tools ## Also run the tests that need an API server (envtest) or other programs. Does not require root.
+	@.github/tools/test $(MODULES)
 
 .PHONY: test-exhaustive
 test-exhaustive: ## Run the same tests with 100,000 simulations per simulator and every injected fault.
 	@EXHAUSTIVE=1 $(MAKE) --no-print-directory test
 
 test-tools:
-	@$(STEP) "test the gates" .github/tools/test-module
+	@$(STEP) "test the gates" env GOWORK=off go test -C .github/tools/gates -timeout 3m ./...
 
 test-%:
-	@$(STEP) "test $*" .github/tools/test-module $*
+	@.github/tools/test $*
 
 .PHONY: test-templates
 test-templates: ## Validate the cluster templates against the infrastructure providers' CRDs (downloads them).
@@ -58,6 +83,10 @@ lint-tools:
 
 lint-%:
 	@$(STEP) "lint $*" .github/tools/lint-module $*
+
+.PHONY: vet-darwin
+vet-darwin: ## Check that all modules and their tests compile for macOS.
+	@$(STEP) "vet for macOS" env GOOS=darwin go vet -tags e2e,k0scontract,templates $(MODULES:%=./%/...)
 
 .PHONY: fuzz
 fuzz: $(addprefix fuzz-,$(MODULES)) ## Run every fuzz target for FUZZTIME (default 10s).
@@ -97,7 +126,7 @@ monitoring: ## Generate the alerts, scrape configuration, dashboards and metrics
 .PHONY: tidy
 tidy: ## Sync dependency versions across the workspace and tidy every module.
 	@$(STEP) "work sync" go work sync
-	@for module in $(MODULES); do $(MAKE) --no-print-directory tidy-$$module; done
+	@for module in $(MODULES); do $(MAKE) --no-print-directory tidy-$$module || exit; done
 
 tidy-%:
 	@$(STEP) "tidy $*" sh -c 'cd $* && GOWORK=off go mod tidy'
@@ -116,7 +145,7 @@ verify: ## Check that generated files are up to date and run the repository chec
 
 .PHONY: docs
 docs: ## Build the documentation site into dist/site; fails on broken links and anchors.
-	@$(STEP) "docs" .github/tools/mkdocs build --site-dir "$(abspath $(OUT))/site"
+	@$(STEP) "docs" .github/tools/mkdocs build --site-dir "$$(mkdir -p "$(OUT)" && cd "$(OUT)" && pwd)/site"
 
 .PHONY: docs-serve
 docs-serve: ## Serve a live preview of the documentation site on port 8000.
@@ -154,14 +183,6 @@ lab-check:
 .PHONY: programs
 programs: ## Download or build the lab's binaries, such as Kubernetes and etcd, unless they are cached.
 	@$(STEP) "programs" .github/tools/build binaries kubernetes etcd konnectivity coredns capi certmanager >/dev/null
-
-.PHONY: demo
-demo: lab-check ## Create a management cluster, the providers and a k0s cluster with a joined node.
-	@echo "Compiling the demo. The first run also downloads or builds Kubernetes, which can take 30 minutes."
-	@$(RUN) demo
-
-.PHONY: demo-clean
-demo-clean: lab-down ## Remove the demo. Keeps the cache and the installed packages, and lists those packages.
 
 .PHONY: lab-up
 lab-up: lab-check ## Create or update the management cluster and the providers, without a workload cluster.

@@ -17,22 +17,20 @@ jobs:
         module: [shared, bootstrap, controlplane-incluster, controlplane-machines, e2e]
     steps:
     - uses: actions/checkout@v5
-    - uses: actions/setup-go@v6
-      with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
-    - uses: actions/cache@v4
-      with:
-        path: ~/.cache/k0smotron
-        key: test-${{ hashFiles('.github/tools/*/go.sum', 'e2e/lab/binaries/*/go.sum') }}
+    - uses: ./.github/actions/setup
     - run: make test-${{ matrix.module }}
   lint:
     runs-on: ubuntu-24.04
     timeout-minutes: 45
     steps:
     - uses: actions/checkout@v5
-    - uses: actions/setup-go@v6
-      with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
-    - uses: actions/cache@v4
-      with:
-        path: ~/.cache/k0smotron
-        key: lint-${{ hashFiles('.github/tools/*/go.sum') }}
-    - run: make test-tools lint verify
+    - uses: ./.github/actions/setup
+    - run: make test-tools lint vet-darwin verify
+  macos:
+    runs-on: macos-15
+    timeout-minutes: 60
+    steps:
+    - uses: actions/checkout@v5
+    - uses: ./.github/actions/setup
+    - name: Test with the system's Bash and tools
+      run: PATH=/bin:/usr/bin:$PATH make test dist-local

@@ -19,12 +19,7 @@ jobs:
       K0S_PREVIOUS: v1.35.7+k0s.0
     steps:
     - uses: actions/checkout@v5
-    - uses: actions/setup-go@v6
-      with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
-    - uses: actions/cache@v4
-      with:
-        path: /root/.cache/k0smotron
-        key: lab-${{ hashFiles('.github/tools/*/go.sum', 'e2e/lab/binaries/*/go.sum') }}
+    - uses: ./.github/actions/setup
     - name: Download the k0s releases for the upgrade tests
       working-directory: /tmp
       run: |
@@ -44,9 +39,9 @@ jobs:
         curl -fsSL "$release/traefik_v3.7.1_checksums.txt" | grep " $archive$" | sha256sum --check
         sudo tar -xzf "$archive" -C /usr/local/bin traefik
     - if: github.event_name != 'pull_request'
-      run: sudo env PATH="$PATH" HOME=/root make demo demo-clean
+      run: .ci/sudo-make demo demo-clean
     - run: >
-        sudo env PATH="$PATH" HOME=/root K0S_NEXT_BINARY="$K0S_NEXT_BINARY" K0S_PREVIOUS_BINARY="$K0S_PREVIOUS_BINARY"
-        make e2e ${{ github.event_name == 'pull_request' && 'CORE=1' || 'NO_TEST_CACHE=1 LONG=1 K0SMOTRON_JOIN_TIMEOUT=15m' }}
+        .ci/sudo-make e2e K0S_NEXT_BINARY="$K0S_NEXT_BINARY" K0S_PREVIOUS_BINARY="$K0S_PREVIOUS_BINARY"
+        ${{ github.event_name == 'pull_request' && 'CORE=1' || 'NO_TEST_CACHE=1 LONG=1 K0SMOTRON_JOIN_TIMEOUT=15m' }}
     - if: always()
-      run: sudo env PATH="$PATH" HOME=/root make demo-clean
+      run: .ci/sudo-make demo-clean

@@ -12,12 +12,7 @@ jobs:
     timeout-minutes: 90
     steps:
     - uses: actions/checkout@v5
-    - uses: actions/setup-go@v6
-      with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
-    - uses: actions/cache@v4
-      with:
-        path: ~/.cache/k0smotron
-        key: test-${{ hashFiles('.github/tools/*/go.sum', 'e2e/lab/binaries/*/go.sum') }}
+    - uses: ./.github/actions/setup
     - run: make test-exhaustive
   templates:
     runs-on: ubuntu-24.04
@@ -26,12 +21,7 @@ jobs:
       K0S_VERSION: v1.36.3+k0s.2
     steps:
     - uses: actions/checkout@v5
-    - uses: actions/setup-go@v6
-      with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
-    - uses: actions/cache@v4
-      with:
-        path: ~/.cache/k0smotron
-        key: templates-${{ hashFiles('e2e/lab/binaries/*/go.sum') }}
+    - uses: ./.github/actions/setup
     - name: Download k0s
       working-directory: ${{ runner.temp }}
       env:
@@ -48,8 +38,7 @@ jobs:
     timeout-minutes: 240
     steps:
     - uses: actions/checkout@v5
-    - uses: actions/setup-go@v6
-      with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
-    - run: sudo env PATH="$PATH" HOME=/root make conformance
+    - uses: ./.github/actions/setup
+    - run: .ci/sudo-make conformance
     - if: always()
-      run: sudo env PATH="$PATH" HOME=/root make lab-down
+      run: .ci/sudo-make lab-down

@@ -1,6 +1,6 @@
 # SPDX-License-Identifier: Apache-2.0
 #
-# Runs the commands of docs/quick-start.md without root, with kind and the official images of k0s and Cluster API.
+# Runs the demo and the commands of docs/quick-start.md without root, with kind and the official images of k0s and Cluster API.
 name: quick-start
 on:
   pull_request:
@@ -20,12 +20,10 @@ jobs:
     timeout-minutes: 60
     steps:
     - uses: actions/checkout@v5
-    - uses: actions/setup-go@v6
-      with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
-    - name: Install kind, kubectl and clusterctl
-      run: |
-        go install sigs.k8s.io/kind@v0.33.0
-        .github/tools/build binaries kubernetes:kubectl capi:clusterctl >>"$GITHUB_PATH"
+    - uses: ./.github/actions/setup
+    - run: make demo redeploy-bootstrap demo-clean
+      env:
+        GITHUB_TOKEN: ${{ github.token }}
     - name: Run the quick start
       env:
         GITHUB_TOKEN: ${{ github.token }} # Raises the rate limit for clusterctl's downloads.
@@ -35,6 +33,7 @@ jobs:
     - name: Show the state after a failure
       if: failure()
       run: |
+        export KUBECONFIG=$PWD/management.kubeconfig:$HOME/.cache/k0smotron/demo/kubeconfig
         docker ps --all
         kubectl get pods --all-namespaces
         kubectl describe clusters,machines,k0smotroncontrolplanes,k0scontrolplanes,k0sworkerconfigs,k0scontrollerconfigs

@@ -18,7 +18,7 @@ jobs:
       with: {fetch-depth: 0, persist-credentials: false} # release-check needs the tags of the sibling modules.
     - uses: actions/setup-go@v6
       with: {go-version: "1.26", check-latest: true, cache: false}
-    - run: sudo apt-get update && sudo apt-get install -y --no-install-recommends shellcheck qemu-user-static
+    - run: sudo apt-get update && sudo apt-get install -y --no-remove --no-install-recommends shellcheck qemu-user-static
     - if: github.event_name == 'push'
       run: make release-check verify TAG="$GITHUB_REF_NAME"
     - run: make test-release

@@ -47,6 +47,7 @@ markdown_extensions:
 nav:
 - Getting started:
   - Overview: README.md
+  - demo.md
   - quick-start.md
   - concepts.md
   - install.md
@@ -67,6 +68,7 @@ nav:
   - providers/vsphere.md
   - clusterclass.md
   - restricted-clusters.md
+  - network-access.md
 - Control planes:
   - GitOps: gitops.md
   - Hosted:

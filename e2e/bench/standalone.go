@@ -14,11 +14,11 @@ import (
 	"slices"
 	"strconv"
 	"strings"
-	"syscall"
 	"time"
 
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
+	"github.com/k0smotron/k0smotron/e2e/lab/kernel"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 	"github.com/k0smotron/k0smotron/e2e/lab/network"
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
@@ -157,7 +157,7 @@ func isolated(ctx context.Context, netns, dir string, args []string) *exec.Cmd {
 		arguments = command.InNetns(netns, arguments...)
 	}
 	cmd := exec.CommandContext(ctx, arguments[0], arguments[1:]...)
-	cmd.SysProcAttr = &syscall.SysProcAttr{Cloneflags: syscall.CLONE_NEWPID, Unshareflags: syscall.CLONE_NEWNS}
+	cmd.SysProcAttr = kernel.Isolated()
 	return cmd
 }
 

@@ -13,6 +13,7 @@ import (
 	"slices"
 
 	"github.com/k0smotron/k0smotron/e2e/image"
+	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
 // nonroot is the user of every manager. It is numeric so that the kubelet can enforce runAsNonRoot. The Deployments
@@ -26,7 +27,7 @@ const versionVariable = "github.com/k0smotron/k0smotron/shared/manager.version"
 func Architectures() []string { return []string{"amd64", "arm64"} }
 
 // BuildImage compiles the provider's binaries for linux/arch and returns an image that contains only those binaries.
-// The image has no public CA bundle: a manager is given the CA of every API server that it connects to.
+// The image needs no CA bundle, because the binaries embed the public root certificates.
 func BuildImage(ctx context.Context, root string, p Provider, version, arch string) (image.Image, error) {
 	binaries, err := buildBinaries(ctx, filepath.Join(root, p.Directory), version, arch)
 	if err != nil {
@@ -83,14 +84,14 @@ func buildBinaries(ctx context.Context, module, version, arch string) ([]image.F
 
 // binaryCache returns a stable output directory per checkout, so that go build skips linking unchanged binaries.
 func binaryCache(module, version, arch string) (string, error) {
-	cache, err := os.UserCacheDir()
+	cache, err := layout.CacheDir()
 	if err != nil {
-		return "", fmt.Errorf("finding the cache directory: %w", err)
+		return "", err
 	}
 	absolute, err := filepath.Abs(module)
 	if err != nil {
 		return "", fmt.Errorf("resolving %s: %w", module, err)
 	}
 	name := fmt.Sprintf("%s-%s-%s-%.4x", filepath.Base(module), version, arch, sha256.Sum256([]byte(absolute)))
-	return filepath.Join(cache, "k0smotron", "bin", "programs", name), nil
+	return filepath.Join(cache, "bin", "programs", name), nil
 }

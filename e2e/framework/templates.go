@@ -5,6 +5,7 @@ package framework
 import (
 	"fmt"
 	"os"
+	"regexp"
 	"strings"
 
 	"github.com/k0smotron/k0smotron/e2e/dist"
@@ -13,8 +14,9 @@ import (
 
 const (
 	offlineDownload = `downloadURL: "http://` + machines.DownloadAddress + `/k0s-{version}-{arch}"`
-	// The machines share the host's disk, so the default eviction thresholds would depend on how full that disk is.
-	offlineConfig = `{spec: {network: {provider: custom}, workerProfiles: [{name: default, values: {
+	offlineConfig   = `{spec: {network: {provider: custom}}}`
+	// withProfile is for templates without a worker profile. The machines share the host's disk.
+	withProfile = `{spec: {network: {provider: custom}, workerProfiles: [{name: default, values: {
 		failCgroupV1: false, evictionHard: {memory.available: 100Mi}, imageGCHighThresholdPercent: 100}}]}}`
 )
 
@@ -27,6 +29,8 @@ var offlineSpecs = map[string]string{
 		args: [--ignore-pre-flight-checks, --disable-components=metrics-server]}}`,
 }
 
+var workerProfile = regexp.MustCompile(`(?m)^( *)evictionHard:`)
+
 // OfflineTemplate concatenates clusterctl cluster templates and replaces the settings that require internet access or
 // cgroup v2. Template variables are preserved.
 func OfflineTemplate(files ...string) (string, error) {
@@ -38,7 +42,8 @@ func OfflineTemplate(files ...string) (string, error) {
 		}
 		documents = fmt.Appendf(documents, "---\n%s", content)
 	}
-	objects, err := dist.Parse(documents)
+	// A merge patch would replace the template's worker profile instead of extending it.
+	objects, err := dist.Parse(workerProfile.ReplaceAll(documents, []byte("${1}failCgroupV1: false\n$0")))
 	if err != nil {
 		return "", err
 	}
@@ -47,6 +52,9 @@ func OfflineTemplate(files ...string) (string, error) {
 		spec, found := offlineSpecs[kind]
 		if !found {
 			continue
+		}
+		if !workerProfile.Match(documents) {
+			spec = strings.ReplaceAll(spec, offlineConfig, withProfile)
 		}
 		if isTemplate {
 			spec = "{template: {spec: " + spec + "}}"

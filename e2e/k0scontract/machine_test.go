@@ -20,13 +20,13 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/utils/clock"
 	"sigs.k8s.io/yaml"
 
+	"github.com/k0smotron/k0smotron/e2e/lab/kernel"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -327,7 +327,7 @@ func (n *node) listen(t *testing.T, target string) net.Listener {
 		namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", n.pid))
 		if err == nil {
 			defer namespace.Close()
-			err = unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET)
+			err = kernel.EnterNetns(namespace)
 		}
 		if err != nil {
 			done <- result{err: err}

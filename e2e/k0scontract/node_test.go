@@ -22,9 +22,9 @@ import (
 	"time"
 
 	"github.com/stretchr/testify/require"
-	"golang.org/x/sys/unix"
 
 	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
+	"github.com/k0smotron/k0smotron/e2e/lab/kernel"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
@@ -249,7 +249,7 @@ func (n *node) dial(ctx context.Context, network, address string) (net.Conn, err
 		namespace, err := os.Open(fmt.Sprintf("/proc/%d/ns/net", n.pid))
 		if err == nil {
 			defer namespace.Close()
-			err = unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET)
+			err = kernel.EnterNetns(namespace)
 		}
 		if err != nil {
 			done <- result{err: fmt.Errorf("entering the node's network: %w", err)}

@@ -30,6 +30,7 @@ func gates() []gate {
 		{"test inputs", checkInputs},
 		{"terminology", checkTerminology},
 		{"shell scripts", checkShell},
+		{"portability to macOS", checkPortability},
 	}
 }
 

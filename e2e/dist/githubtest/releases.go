@@ -3,13 +3,18 @@
 package githubtest
 
 import (
+	"bytes"
+	"crypto/sha256"
 	"encoding/json"
 	"fmt"
 	"io"
 	"net/http"
+	"net/url"
+	"runtime"
 	"slices"
 	"strconv"
 	"sync"
+	"time"
 
 	"github.com/google/go-github/v82/github"
 )
@@ -33,6 +38,7 @@ func newReleaseStore() *releaseStore {
 	s.mux.HandleFunc("POST "+api, s.create)
 	s.mux.HandleFunc("GET "+api+"/assets/{id}", s.download)
 	s.mux.HandleFunc("GET github.com/{owner}/{repo}/releases/download/{tag}/{name}", s.download)
+	s.mux.HandleFunc("GET "+AssetHost+"/github-production-release-asset/{id}", s.serveAsset)
 	s.mux.HandleFunc("GET proxy.golang.org/github.com/{owner}/{repo}/@v/list", s.listTags)
 	s.handleRelease("GET "+api+"/tags/{tag}", get)
 	s.handleRelease("PATCH "+api+"/{id}", update)
@@ -115,18 +121,52 @@ func (s *releaseStore) upload(w http.ResponseWriter, r *http.Request, release *g
 		w.WriteHeader(http.StatusUnprocessableEntity)
 		return
 	}
+	respond(w, s.addAsset(release, name, content))
+}
+
+func (s *releaseStore) addAsset(release *github.RepositoryRelease, name string, content []byte) *github.ReleaseAsset {
 	s.lastID++
 	s.contents[s.lastID] = content
-	asset := &github.ReleaseAsset{ID: new(s.lastID), Name: &name}
+	digest := fmt.Sprintf("sha256:%x", sha256.Sum256(content))
+	asset := &github.ReleaseAsset{ID: new(s.lastID), Name: &name, Digest: &digest}
 	release.Assets = append(release.Assets, asset)
-	respond(w, asset)
+	return asset
+}
+
+// AddRelease publishes a release in a repository (owner/name). assets maps file names to their contents.
+func (s Server) AddRelease(repo, tag string, assets map[string][]byte) {
+	s.store.mutex.Lock()
+	defer s.store.mutex.Unlock()
+	s.store.lastID++
+	release := &github.RepositoryRelease{ID: new(s.store.lastID), TagName: &tag}
+	for name, content := range assets {
+		s.store.addAsset(release, name, content)
+	}
+	s.store.releases[repo] = append(s.store.releases[repo], release)
+}
+
+// AddK0sRelease publishes a k0s binary for the host's architecture, with the asset names of an official release.
+func (s Server) AddK0sRelease(version string, binary []byte) {
+	name := "k0s-" + version + "-" + runtime.GOARCH
+	sums := fmt.Appendf(nil, "%x *%s.exe\n%x *%[2]s\n", sha256.Sum256(nil), name, sha256.Sum256(binary))
+	s.AddRelease("k0sproject/k0s", version, map[string][]byte{name: binary, "sha256sums.txt": sums})
+}
+
+// serveAsset serves the target of a download redirect. As on GitHub, only a header contains the file name.
+func (s *releaseStore) serveAsset(w http.ResponseWriter, r *http.Request) {
+	id, _ := strconv.ParseInt(r.PathValue("id"), 10, 64)
+	w.Header().Set("Content-Type", "application/octet-stream")
+	w.Header().Set("Content-Disposition", r.URL.Query().Get("response-content-disposition"))
+	http.ServeContent(w, r, "", time.Time{}, bytes.NewReader(s.contents[id]))
 }
 
 func (s *releaseStore) download(w http.ResponseWriter, r *http.Request) {
 	for _, release := range s.visible(r) {
 		for _, asset := range release.Assets {
 			if hasID(r, asset.GetID()) || hasTag(r, release) && asset.GetName() == r.PathValue("name") {
-				_, _ = w.Write(s.contents[asset.GetID()])
+				target := fmt.Sprintf("https://%s/github-production-release-asset/%d?response-content-disposition=%s",
+					AssetHost, asset.GetID(), url.QueryEscape("attachment; filename="+asset.GetName()))
+				http.Redirect(w, r, target, http.StatusFound)
 				return
 			}
 		}

@@ -13,6 +13,7 @@ import (
 	"syscall"
 
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
+	"github.com/k0smotron/k0smotron/e2e/lab/kernel"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
@@ -167,7 +168,7 @@ func UnmountBelow(dir string) (int, error) {
 // unmount unmounts the targets in reverse order.
 func unmount(targets []string) error {
 	for _, target := range slices.Backward(targets) {
-		if err := syscall.Unmount(target, syscall.MNT_DETACH); err != nil && !errors.Is(err, syscall.EINVAL) {
+		if err := kernel.Detach(target); err != nil && !errors.Is(err, syscall.EINVAL) {
 			return fmt.Errorf("unmounting %s: %w", target, err)
 		}
 	}

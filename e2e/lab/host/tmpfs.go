@@ -8,7 +8,8 @@ import (
 	"os"
 	"path/filepath"
 	"slices"
-	"syscall"
+
+	"github.com/k0smotron/k0smotron/e2e/lab/kernel"
 )
 
 // EnsureTmpfs mounts a tmpfs on dir unless dir is already a mount point.
@@ -20,7 +21,7 @@ func EnsureTmpfs(dir string) error {
 	if err := os.MkdirAll(dir, 0o755); err != nil {
 		return fmt.Errorf("creating the tmpfs mount point: %w", err)
 	}
-	if err := syscall.Mount("k0slab", dir, "tmpfs", 0, "mode=0755,size=2g"); err != nil {
+	if err := kernel.MountTmpfs(dir, "mode=0755,size=2g"); err != nil {
 		return fmt.Errorf("mounting tmpfs on %s: %w", dir, err)
 	}
 	return nil

@@ -35,13 +35,7 @@ func Payload(p layout.Paths, rootfs string) map[string]string {
 // payload (see pkg/assets/stage.go in k0s). The result is cached in dir. The stand-in, and a binary that already has a
 // payload, are returned unchanged.
 func Embed(binary Binary, payload map[string]string, dir string) (Binary, error) {
-	if binary.StandIn {
-		return binary, nil
-	}
-	if archive, err := zip.OpenReader(binary.Path); err == nil {
-		return binary, archive.Close()
-	}
-	if hasTrailingData(binary.Path) {
+	if binary.StandIn || binary.HasComponents() {
 		return binary, nil
 	}
 	if !strings.HasPrefix(binary.Version, layout.KubernetesVersion+"+") {
@@ -61,6 +55,16 @@ func Embed(binary Binary, payload map[string]string, dir string) (Binary, error)
 		return Binary{}, fmt.Errorf("packaging %s: %w", binary.Path, err)
 	}
 	return Binary{Path: packaged, Version: binary.Version, Origin: binary.Origin + ", with embedded components"}, nil
+}
+
+// HasComponents reports whether the binary embeds Kubernetes and its other components, as official releases do.
+func (b Binary) HasComponents() bool {
+	archive, err := zip.OpenReader(b.Path)
+	if err != nil {
+		return hasTrailingData(b.Path)
+	}
+	defer archive.Close()
+	return true
 }
 
 // hasTrailingData reports whether an ELF executable is followed by a payload. Before 1.36, k0s appends its components

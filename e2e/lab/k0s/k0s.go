@@ -14,6 +14,7 @@ import (
 	"path/filepath"
 	"strings"
 
+	"github.com/k0smotron/k0smotron/e2e/fetch"
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
@@ -31,6 +32,9 @@ const NextBinaryEnvVar = "K0S_NEXT_BINARY"
 // minor upgrade scenarios start from it.
 const PreviousBinaryEnvVar = "K0S_PREVIOUS_BINARY"
 
+// standInEnvVar selects the stand-in without trying the download.
+const standInEnvVar = "K0S_STAND_IN"
+
 // Binary is a k0s executable.
 type Binary struct {
 	// Path is the executable on this host.
@@ -43,19 +47,24 @@ type Binary struct {
 	StandIn bool
 }
 
-// Find returns the k0s binary to use, downloading it or building the stand-in if necessary.
+// Find returns the k0s binary to use, downloading it if necessary. It selects the stand-in only on request or if the host
+// is offline. Any other download failure, including a timeout, is an error.
 func Find(ctx context.Context, p layout.Paths) (Binary, error) {
 	if binary, found, err := FromEnv(ctx, BinaryEnvVar); found || err != nil {
 		return binary, err
 	}
-	binary, err := downloadRelease(ctx, release(layout.Arch()), filepath.Join(p.Cache, "k0s-official"))
-	if err == nil {
-		return binary, nil
+	if os.Getenv(standInEnvVar) != "" {
+		return buildStandIn(ctx, p, standInEnvVar+" is set")
 	}
-	if !errors.Is(err, errUnreachable) {
-		return Binary{}, err
+	binary, err := downloadRelease(ctx, filepath.Join(p.Cache, "k0s-official"))
+	if fetch.IsOffline(err) {
+		return buildStandIn(ctx, p, fmt.Sprintf("%s is not set and the host is offline: %v", BinaryEnvVar, errors.Unwrap(err)))
 	}
-	return buildStandIn(ctx, p)
+	if err != nil {
+		return Binary{}, fmt.Errorf("downloading k0s: %w; retry, set %s to the path of a k0s binary, "+
+			"or set %s=1 to use a stand-in for k0s", err, BinaryEnvVar, standInEnvVar)
+	}
+	return binary, nil
 }
 
 // FromEnv returns the binary whose path is in an environment variable. found is false if the variable is not set.
@@ -88,7 +97,7 @@ func versionOf(ctx context.Context, path string) (string, error) {
 	return strings.TrimSpace(version), err
 }
 
-func buildStandIn(ctx context.Context, p layout.Paths) (Binary, error) {
+func buildStandIn(ctx context.Context, p layout.Paths, reason string) (Binary, error) {
 	path := filepath.Join(p.Cache, "bin", "lab", "k0sstandin")
 	err := command.Run(ctx, "env", "CGO_ENABLED=0", "go", "build", "-C", filepath.Join(p.Repo, "e2e"),
 		"-trimpath", "-buildvcs=false", "-ldflags=-s -w", "-o", path, "./lab/k0sstandin")
@@ -97,6 +106,6 @@ func buildStandIn(ctx context.Context, p layout.Paths) (Binary, error) {
 	}
 	return Binary{
 		Path: path, Version: Version, StandIn: true,
-		Origin: "a stand-in for k0s (github.com is unreachable and " + BinaryEnvVar + " is not set)",
+		Origin: "a stand-in for k0s (" + reason + ")",
 	}, nil
 }

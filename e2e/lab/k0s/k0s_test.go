@@ -9,12 +9,12 @@ import (
 	"net/http/httptest"
 	"os"
 	"path/filepath"
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
+	"github.com/k0smotron/k0smotron/e2e/dist/githubtest"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 )
 
@@ -35,44 +35,32 @@ func TestReplaceVersions_KeepsFormats(t *testing.T) {
 		ReplaceVersions("v1.36.3+k0s v1.36.3+k0s.2 k0s:v1.36.3-k0s.2 etcd:v3.6.14", "v1.35.7+k0s.0"))
 }
 
-func TestDownloadRelease_VerifiesChecksum(t *testing.T) {
-	content := "a binary"
-	sum := sha256.Sum256([]byte(content))
-	validSum := hex.EncodeToString(sum[:])
-	for name, test := range map[string]struct{ published, wantErr string }{
-		"ChecksumMatches":  {published: validSum},
-		"ChecksumMismatch": {published: strings.Repeat("0", 64), wantErr: "expected 000"},
-	} {
-		t.Run(name, func(t *testing.T) {
-			t.Parallel()
-			mux := http.NewServeMux()
-			mux.HandleFunc("/sha256sums.txt", func(w http.ResponseWriter, _ *http.Request) {
-				_, _ = w.Write([]byte("ffff *another\n" + test.published + " *k0s-" + Version + "-amd64\n"))
-			})
-			mux.HandleFunc("/k0s-"+Version+"-amd64", func(w http.ResponseWriter, _ *http.Request) {
-				_, _ = w.Write([]byte(content))
-			})
-			server := httptest.NewServer(mux)
-			t.Cleanup(server.Close)
-			dir := t.TempDir()
-			a := artifact{base: server.URL, name: "k0s-" + Version + "-amd64"}
-
-			binary, err := downloadRelease(t.Context(), a, dir)
-			if test.wantErr != "" {
-				require.ErrorContains(t, err, test.wantErr)
-				assert.NoFileExists(t, filepath.Join(dir, a.name))
-				return
-			}
-			require.NoError(t, err)
-			got, err := os.ReadFile(binary.Path)
-			require.NoError(t, err)
-			assert.Equal(t, content, string(got))
-
-			server.Close()
-			_, err = downloadRelease(t.Context(), a, dir)
-			require.NoError(t, err, "a cached binary must not be downloaded again")
-		})
+func TestFind_DownloadsOfficialRelease(t *testing.T) {
+	server := githubtest.Start(t)
+	original := http.DefaultTransport
+	http.DefaultTransport = server.Transport
+	t.Cleanup(func() { http.DefaultTransport = original })
+	for _, variable := range []string{BinaryEnvVar, standInEnvVar, "DOWNLOAD_MIRROR"} {
+		t.Setenv(variable, "")
 	}
+	paths := layout.Paths{Cache: t.TempDir()}
+
+	_, err := Find(t.Context(), paths)
+	require.ErrorContains(t, err, "404 Not Found; retry, set K0S_BINARY", "an HTTP error must not select the stand-in")
+
+	server.AddK0sRelease(Version, []byte("k0s"))
+	binary, err := Find(t.Context(), paths)
+	require.NoError(t, err)
+	content, err := os.ReadFile(binary.Path)
+	require.NoError(t, err)
+	assert.Equal(t, "k0s", string(content))
+
+	http.DefaultTransport = original
+	t.Setenv("DOWNLOAD_MIRROR", "http://127.0.0.1:1")
+	_, err = Find(t.Context(), paths)
+	require.NoError(t, err, "a cached binary must not be downloaded again")
+	_, err = Find(t.Context(), layout.Paths{Cache: t.TempDir()})
+	require.ErrorContains(t, err, "connection refused")
 }
 
 func TestFind_UsesMirror(t *testing.T) {
@@ -87,20 +75,13 @@ func TestFind_UsesMirror(t *testing.T) {
 	mirror := httptest.NewServer(mux)
 	defer mirror.Close()
 	t.Setenv(BinaryEnvVar, "")
+	t.Setenv(standInEnvVar, "")
 	t.Setenv("DOWNLOAD_MIRROR", mirror.URL+"/")
 
 	binary, err := Find(t.Context(), layout.Paths{Cache: t.TempDir()})
 	require.NoError(t, err)
 	assert.FileExists(t, binary.Path)
 	assert.Equal(t, "the official release "+Version, binary.Origin)
-}
-
-func TestDownloadRelease_ReportsUnreachableServer(t *testing.T) {
-	t.Parallel()
-	server := httptest.NewServer(http.NotFoundHandler())
-	server.Close()
-	_, err := downloadRelease(t.Context(), artifact{base: server.URL, name: "k0s"}, t.TempDir())
-	require.ErrorIs(t, err, errUnreachable)
 }
 
 func TestImageNames_MatchManifests(t *testing.T) {

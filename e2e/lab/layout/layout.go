@@ -66,6 +66,7 @@ const (
 	EtcdVersion        = "v3.6.14"
 	CoreDNSVersion     = "v1.15.0"
 	CertManagerVersion = "v1.21.2"
+	KindVersion        = "v0.33.0"
 	ClusterAPIVersion  = "v1.14.2"
 )
 
@@ -83,16 +84,28 @@ type Paths struct {
 	SecondKubeconfig string
 }
 
+// CacheDir returns ${XDG_CACHE_HOME:-$HOME/.cache}/k0smotron. Unlike os.UserCacheDir, it matches the scripts on macOS.
+func CacheDir() (string, error) {
+	if dir := os.Getenv("XDG_CACHE_HOME"); dir != "" {
+		return filepath.Abs(filepath.Join(dir, "k0smotron"))
+	}
+	home, err := os.UserHomeDir()
+	if err != nil {
+		return "", fmt.Errorf("finding the cache directory: %w", err)
+	}
+	return filepath.Join(home, ".cache", "k0smotron"), nil
+}
+
 // Default returns the standard paths. repo is the root of the source tree.
 func Default(repo string) (Paths, error) {
-	cache, err := os.UserCacheDir()
+	cache, err := CacheDir()
 	if err != nil {
-		return Paths{}, fmt.Errorf("finding the cache directory: %w", err)
+		return Paths{}, err
 	}
 	return Paths{
 		State: "/var/lib/k0smotron-lab",
 		Run:   "/run/k0smotron-lab",
-		Cache: filepath.Join(cache, "k0smotron"),
+		Cache: cache,
 		Repo:  repo,
 	}, nil
 }

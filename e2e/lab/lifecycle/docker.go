@@ -6,8 +6,12 @@ import (
 	"context"
 	"errors"
 	"path/filepath"
+	"slices"
 
+	"github.com/k0smotron/k0smotron/e2e/image"
+	"github.com/k0smotron/k0smotron/e2e/lab/addons"
 	"github.com/k0smotron/k0smotron/e2e/lab/docker"
+	"github.com/k0smotron/k0smotron/e2e/lab/images"
 	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 	"github.com/k0smotron/k0smotron/e2e/lab/machines"
@@ -26,8 +30,8 @@ func (l *Lab) AddDocker(ctx context.Context) error {
 	return l.withLock(ctx, func(ctx context.Context) error {
 		return l.Printer.Run(ctx,
 			step.Step{Name: "starting Docker", Run: l.startDocker},
-			step.Step{Name: "building node and load balancer images", Run: l.buildDockerImages},
 			step.Step{Name: "building providers", Run: l.buildProviders},
+			step.Step{Name: "building node and load balancer images", Run: l.buildDockerImages},
 			step.Step{Name: "importing providers", Run: l.importProviders},
 			step.Step{Name: "installing the Docker provider", Run: l.installProviders},
 			step.Step{Name: "waiting for the Docker provider's webhook", Run: l.waitForDockerWebhook},
@@ -39,7 +43,7 @@ func (l *Lab) startDocker(ctx context.Context) (string, error) {
 	if _, err := l.InstallPackages(ctx, []string{docker.Package}); err != nil {
 		return "", err
 	}
-	if err := l.buildFamilies(ctx, "capd"); err != nil {
+	if err := l.buildFamilies(ctx, "capd", "kind", "kubernetes:kubeadm"); err != nil {
 		return "", err
 	}
 	if err := docker.Start(ctx, l.Paths); err != nil {
@@ -53,7 +57,47 @@ func (l *Lab) buildDockerImages(ctx context.Context) (string, error) {
 	if err != nil {
 		return "", err
 	}
-	return docker.NodeImage + " " + docker.LoadBalancerImage, docker.BuildImages(ctx, l.Paths, config.Machine)
+	kind, err := l.kindInputs(ctx)
+	if err != nil {
+		return "", err
+	}
+	return docker.NodeImage + " " + docker.LoadBalancerImage, docker.BuildImages(ctx, l.Paths, config.Machine, kind)
+}
+
+// kindInputs collects the third-party images of a management cluster. The demo loads the k0smotron images itself.
+func (l *Lab) kindInputs(ctx context.Context) (kind docker.Kind, err error) {
+	if kind.Module, err = ModuleDir(ctx, l.Paths, "kind", "sigs.k8s.io/kind"); err != nil {
+		return kind, err
+	}
+	provisioner := l.addon("lab-controller")
+	if kind.Storage, err = provisioner.Render(l.Paths); err != nil {
+		return kind, err
+	}
+	for _, img := range []image.Image{
+		provisioner.Image, l.addon("cert-manager").Image, k0s.EtcdImage(l.Paths), k0s.Image(l.Paths, l.k0s),
+	} {
+		archive, err := images.Build(l.Paths, img)
+		if err != nil {
+			return kind, err
+		}
+		kind.Archives = append(kind.Archives, archive)
+	}
+	for _, provider := range l.providers {
+		if provider.Version == layout.ClusterAPIVersion {
+			kind.Archives = append(kind.Archives, provider.Archive)
+		}
+	}
+	return kind, nil
+}
+
+func (l *Lab) addon(name string) addons.Addon {
+	all := l.addons()
+	return all[slices.IndexFunc(all, func(addon addons.Addon) bool { return addon.Name == name })]
+}
+
+// CertManagerManifest returns the lab's equivalent of cert-manager's released manifest.
+func (l *Lab) CertManagerManifest(ctx context.Context) (string, error) {
+	return l.renderAddons(ctx, l.addon("cert-manager"))
 }
 
 // waitForDockerWebhook waits until the API server can call the webhook, which is slightly later than its pod is Ready.

@@ -9,6 +9,8 @@ import (
 	"net"
 	"syscall"
 	"time"
+
+	"github.com/k0smotron/k0smotron/e2e/lab/kernel"
 )
 
 // withLock waits for the lab's lock and runs work while holding it. Without the lock, an abandoned `lab up` could start
@@ -61,8 +63,8 @@ func lockHolder(ctx context.Context, name string) string {
 	}
 	pid := unknown
 	err = raw.Control(func(fd uintptr) {
-		if peer, err := syscall.GetsockoptUcred(int(fd), syscall.SOL_SOCKET, syscall.SO_PEERCRED); err == nil {
-			pid = fmt.Sprint(peer.Pid)
+		if peer, err := kernel.PeerPID(fd); err == nil {
+			pid = fmt.Sprint(peer)
 		}
 	})
 	if err != nil {

@@ -20,33 +20,26 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/rootfs"
 )
 
-// prepareMachines selects the k0s binaries and builds the root file system and images for machines.
+// prepareMachines packages the k0s binaries and builds the root file system and images for machines.
 func (l *Lab) prepareMachines(ctx context.Context) (string, error) {
 	root, err := l.packageK0s(ctx)
 	if err != nil {
 		return "", err
 	}
-	return l.k0s.Origin, machines.Prepare(ctx, l.Paths, root, l.allK0s())
+	return "Debian " + rootfs.Suite(), machines.Prepare(ctx, l.Paths, root, l.allK0s())
 }
 
 // Attach is the alternative to Up for a lab that is running and must not be changed. It only selects the k0s binaries.
 func (l *Lab) Attach(ctx context.Context) error {
+	if _, err := l.selectK0s(ctx); err != nil {
+		return err
+	}
 	_, err := l.packageK0s(ctx)
 	return err
 }
 
-// packageK0s selects the k0s binaries and embeds their components. It returns the root file system for machines.
-func (l *Lab) packageK0s(ctx context.Context) (string, error) {
-	binary, err := k0s.Find(ctx, l.Paths)
-	if err != nil {
-		return "", err
-	}
-	root, err := rootfs.Ensure(ctx, l.Paths.Cache, l.Out)
-	if err != nil {
-		return "", err
-	}
-	payload, dir := k0s.Payload(l.Paths, root), filepath.Join(l.Paths.Cache, "k0s-packaged")
-	if l.k0s, err = k0s.Embed(binary, payload, dir); err != nil {
+func (l *Lab) selectK0s(ctx context.Context) (origin string, err error) {
+	if l.k0s, err = k0s.Find(ctx, l.Paths); err != nil {
 		return "", err
 	}
 	l.otherK0s = map[string]k0s.Binary{}
@@ -55,11 +48,26 @@ func (l *Lab) packageK0s(ctx context.Context) (string, error) {
 		switch {
 		case err != nil:
 			return "", err
-		case !found:
-			continue
-		case other.Version == binary.Version:
+		case other.Version == l.k0s.Version:
 			return "", fmt.Errorf("%s is the lab's default version; use a different version", other.Origin)
+		case found:
+			l.otherK0s[variable] = other
 		}
+	}
+	return l.k0s.Origin, nil
+}
+
+// packageK0s embeds the components in the selected k0s binaries. It returns the root file system for machines.
+func (l *Lab) packageK0s(ctx context.Context) (string, error) {
+	root, err := rootfs.Ensure(ctx, l.Paths.Cache, l.Out)
+	if err != nil {
+		return "", err
+	}
+	payload, dir := k0s.Payload(l.Paths, root), filepath.Join(l.Paths.Cache, "k0s-packaged")
+	if l.k0s, err = k0s.Embed(l.k0s, payload, dir); err != nil {
+		return "", err
+	}
+	for variable, other := range l.otherK0s {
 		if l.otherK0s[variable], err = k0s.Embed(other, payload, dir); err != nil {
 			return "", err
 		}

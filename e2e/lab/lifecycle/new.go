@@ -3,11 +3,13 @@
 package lifecycle
 
 import (
+	"cmp"
 	"errors"
 	"fmt"
 	"io"
 	"os"
 	"path/filepath"
+	"strings"
 
 	"k8s.io/utils/clock"
 
@@ -25,7 +27,7 @@ func New(out io.Writer) (*Lab, error) {
 	if err != nil {
 		return nil, err
 	}
-	if err := avoidHomeDirWrites(paths); err != nil {
+	if err := errors.Join(avoidHomeDirWrites(paths), bypassProxy()); err != nil {
 		return nil, err
 	}
 	realTime := clock.RealClock{}
@@ -38,6 +40,15 @@ func avoidHomeDirWrites(p layout.Paths) error {
 		os.Setenv("KUBECACHEDIR", filepath.Join(p.Cache, "kubectl")),
 		os.Setenv("CLUSTERCTL_DISABLE_VERSIONCHECK", "true"),
 	)
+}
+
+// bypassProxy keeps connections within the lab away from the user's HTTP proxy.
+func bypassProxy() error {
+	hosts := strings.Trim(strings.Join([]string{
+		cmp.Or(os.Getenv("NO_PROXY"), os.Getenv("no_proxy")),
+		layout.Subnet, layout.PodCIDR, layout.ServiceCIDR, layout.DockerSubnet, layout.NodeName, ".svc",
+	}, ","), ",")
+	return errors.Join(os.Setenv("NO_PROXY", hosts), os.Setenv("no_proxy", hosts))
 }
 
 // sourceTree returns the working directory or its closest ancestor that contains go.work.

@@ -4,12 +4,12 @@
 package lifecycle
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
 	"io"
 	"os"
-	"os/exec"
 	"path/filepath"
 	"slices"
 	"strings"
@@ -23,11 +23,13 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/images"
 	"github.com/k0smotron/k0smotron/e2e/lab/k0s"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
+	"github.com/k0smotron/k0smotron/e2e/lab/lifecycle/footprint"
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 	"github.com/k0smotron/k0smotron/e2e/lab/network"
 	"github.com/k0smotron/k0smotron/e2e/lab/process"
 	"github.com/k0smotron/k0smotron/e2e/lab/repository"
 	"github.com/k0smotron/k0smotron/e2e/lab/step"
+	"github.com/k0smotron/k0smotron/e2e/pinned"
 )
 
 // Lab manages the lab on this host.
@@ -38,7 +40,7 @@ type Lab struct {
 	// Out receives progress output from long-running steps.
 	Out io.Writer
 
-	// k0s is set by prepareMachines, and providers by buildProviders.
+	// k0s is set by selectK0s, and providers by buildProviders.
 	k0s       k0s.Binary
 	providers []repository.Provider
 	// otherK0s contains the releases for upgrade scenarios, by environment variable.
@@ -57,6 +59,7 @@ func (l *Lab) Up(ctx context.Context) error { return l.withLock(ctx, l.up) }
 func (l *Lab) up(ctx context.Context) error {
 	err := l.Printer.Run(ctx,
 		step.Step{Name: "running preflight checks", Run: l.preflight},
+		step.Step{Name: "selecting k0s", Run: l.selectK0s},
 		step.Step{Name: "installing packages", Run: l.installPackages},
 		step.Step{Name: "building binaries", Run: l.buildPrograms},
 		step.Step{Name: "setting up the network", Run: l.setUpNetwork},
@@ -89,7 +92,7 @@ func (l *Lab) up(ctx context.Context) error {
 	)
 }
 
-func (l *Lab) preflight(context.Context) (string, error) {
+func (l *Lab) preflight(ctx context.Context) (string, error) {
 	hostInfo, err := host.Gather(l.Paths)
 	if err != nil {
 		return "", err
@@ -97,10 +100,39 @@ func (l *Lab) preflight(context.Context) (string, error) {
 	if err := host.Check(hostInfo); err != nil {
 		return "", err
 	}
+	if len(hostInfo.StateEntries) == 0 {
+		if err := l.listChanges(ctx); err != nil {
+			return "", err
+		}
+	}
 	return l.Paths.State, host.ClaimStateDir(l.Paths)
 }
 
+// listChanges prints how a new lab changes the host.
+func (l *Lab) listChanges(ctx context.Context) error {
+	packages, err := host.MissingPackages(ctx, host.Packages())
+	if err != nil {
+		return err
+	}
+	fmt.Fprintf(l.Out, `The lab changes this host until you run "make demo-clean":
+  - It adds the bridge %s (%s), iptables rules for it, network namespaces, cgroups and mounts.
+  - It enables IP forwarding, and its kubelet sets %s.
+  - It starts processes, which store their files in %s and %s.
+These changes remain afterward:
+  - New packages, with their dependencies: %s
+  - The cache in %s, and kernel modules such as br_netfilter until the next reboot.
+`, layout.Bridge, layout.Subnet, strings.Join(footprint.KubeletSysctls(), ", "), l.Paths.State, l.Paths.Run,
+		cmp.Or(strings.Join(packages, " "), "none"), l.Paths.Cache)
+	return nil
+}
+
 func (l *Lab) buildPrograms(ctx context.Context) (string, error) {
+	// The components that k0s runs must report a version with the suffix +k0s, which official binaries lack.
+	builder := l.builder()
+	builder.FromSource = slices.ContainsFunc(l.allK0s(), func(binary k0s.Binary) bool { return !binary.HasComponents() })
+	if _, err := builder.Binaries(ctx, "kubernetes:kube-apiserver,kubelet"); err != nil {
+		return "", err
+	}
 	if err := l.buildFamilies(ctx, families()...); err != nil {
 		return "", err
 	}
@@ -109,13 +141,16 @@ func (l *Lab) buildPrograms(ctx context.Context) (string, error) {
 
 // buildFamilies builds the pinned modules of e2e/lab/binaries that are not cached yet.
 func (l *Lab) buildFamilies(ctx context.Context, names ...string) error {
-	script := filepath.Join(l.Paths.Repo, ".github", "tools", "build")
-	build := exec.CommandContext(ctx, script, append([]string{"binaries"}, names...)...)
-	build.Stderr = l.Out // The first build takes up to half an hour, so show its progress.
-	if err := build.Run(); err != nil {
-		return fmt.Errorf("running %s: %w", build, err)
+	for _, name := range names {
+		if _, err := l.builder().Binaries(ctx, name); err != nil {
+			return err
+		}
 	}
 	return nil
+}
+
+func (l *Lab) builder() pinned.Builder {
+	return pinned.Builder{Repo: l.Paths.Repo, Cache: l.Paths.Cache, Progress: l.Out}
 }
 
 // buildLabBinaries builds packages of the e2e module. It relies on the Go build cache to skip unchanged packages.
@@ -213,6 +248,15 @@ func (l *Lab) addons() []addons.Addon {
 }
 
 func (l *Lab) applyAddons(ctx context.Context) (string, error) {
+	manifests, err := l.renderAddons(ctx, l.addons()...)
+	if err != nil {
+		return "", err
+	}
+	return "", mgmt.Apply(ctx, l.Paths, manifests)
+}
+
+// renderAddons returns cert-manager's CRDs and the objects of the add-ons.
+func (l *Lab) renderAddons(ctx context.Context, selected ...addons.Addon) (string, error) {
 	module, err := ModuleDir(ctx, l.Paths, "certmanager", "github.com/cert-manager/cert-manager")
 	if err != nil {
 		return "", err
@@ -222,14 +266,14 @@ func (l *Lab) applyAddons(ctx context.Context) (string, error) {
 		return "", err
 	}
 	documents := []string{crds}
-	for _, addon := range l.addons() {
+	for _, addon := range selected {
 		rendered, err := addon.Render(l.Paths)
 		if err != nil {
 			return "", err
 		}
 		documents = append(documents, rendered)
 	}
-	return "", mgmt.Apply(ctx, l.Paths, strings.Join(documents, "\n---\n"))
+	return strings.Join(documents, "\n---\n"), nil
 }
 
 func (l *Lab) waitAddons(ctx context.Context) (string, error) {

@@ -31,11 +31,23 @@ if [ -n "$HIERARCHIES" ]; then
         mkdir -p "/sys/fs/cgroup/$dir"
         mount -t "$type" -o "$options" cgroup "/sys/fs/cgroup/$dir"
     done
-    set -- --bind=/sys/fs/cgroup "$@"
+    # Recent versions of systemd-nspawn fail if the cgroup of PID 1 is outside their cgroup namespace.
+    mount --bind "/proc/$$/cgroup" /proc/1/cgroup
+    # In systemd's own hierarchies, the machine's root is the cgroup "payload", which systemd-nspawn moves it to.
+    for dir in /sys/fs/cgroup/systemd /sys/fs/cgroup/unified; do
+        [ -d "$dir" ] || continue
+        mkdir -p "$dir/payload"
+        set -- "--bind=$dir/payload:$dir" "$@"
+    done
+    # systemd 256 and later boot with cgroup v1 only on request.
+    set -- --bind=/sys/fs/cgroup "$@" SYSTEMD_CGROUP_ENABLE_LEGACY_FORCE=1
 fi
 
 # Use a private /run/systemd, because systemd-nspawn leaves lock files there when it is killed.
 mkdir -p /run/systemd
 mount -t tmpfs -o mode=755 tmpfs /run/systemd
 
-exec systemd-nspawn --directory "$ROOT" "$@"
+# Run the image's systemd-nspawn with the image's libraries, so that the host's version of systemd is irrelevant.
+libraries=$LOWER/usr/lib/$(uname -m)-linux-gnu
+exec "$libraries"/ld-linux-*.so.* --library-path "$libraries:$libraries/systemd" \
+    "$LOWER/usr/bin/systemd-nspawn" --directory "$ROOT" "$@"

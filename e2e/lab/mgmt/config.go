@@ -6,7 +6,10 @@ import (
 	"bytes"
 	"embed"
 	"fmt"
+	"net"
+	"os"
 	"path/filepath"
+	"regexp"
 	"text/template"
 
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
@@ -70,6 +73,8 @@ func WriteConfig(p layout.Paths) error {
 	if err != nil {
 		return err
 	}
+	// With systemd-resolved, only the second file contains the upstream servers.
+	rendered["resolv.conf"] = podResolvConf("/etc/resolv.conf", "/run/systemd/resolve/resolv.conf")
 	for name, content := range rendered {
 		if err := layout.Write(filepath.Join(p.Config(), name), content, 0o644); err != nil {
 			return err
@@ -77,3 +82,23 @@ func WriteConfig(p layout.Paths) error {
 	}
 	return nil
 }
+
+// podResolvConf returns the IPv4 name servers of the first file that lists any. It omits loopback addresses, with which
+// CoreDNS would forward queries to itself. CoreDNS requires a server, so the fallback is the host's bridge address.
+func podResolvConf(files ...string) []byte {
+	for _, file := range files {
+		var servers []byte
+		content, _ := os.ReadFile(file) // A missing file lists no servers.
+		for _, match := range nameserverLine.FindAllSubmatch(content, -1) {
+			if ip := net.ParseIP(string(match[1])).To4(); ip != nil && !ip.IsLoopback() && !ip.IsUnspecified() {
+				servers = fmt.Appendf(servers, "nameserver %s\n", ip)
+			}
+		}
+		if len(servers) > 0 {
+			return servers
+		}
+	}
+	return []byte("nameserver " + layout.HostIP + "\n")
+}
+
+var nameserverLine = regexp.MustCompile(`(?m)^nameserver\s+(\S+)`)

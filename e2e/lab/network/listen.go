@@ -11,7 +11,7 @@ import (
 	"path/filepath"
 	"runtime"
 
-	"golang.org/x/sys/unix"
+	"github.com/k0smotron/k0smotron/e2e/lab/kernel"
 )
 
 // ListenIn opens a TCP listener in a network namespace. The listener can be used from any namespace.
@@ -38,7 +38,7 @@ func enterAndListen(ctx context.Context, netns string, addr netip.AddrPort) (net
 		return nil, fmt.Errorf("entering a network namespace: %w", err)
 	}
 	defer namespace.Close()
-	if err := unix.Setns(int(namespace.Fd()), unix.CLONE_NEWNET); err != nil {
+	if err := kernel.EnterNetns(namespace); err != nil {
 		return nil, fmt.Errorf("entering network namespace %s: %w", netns, err)
 	}
 	listener, err := (&net.ListenConfig{}).Listen(ctx, "tcp", addr.String())

@@ -7,6 +7,7 @@
 package rootfs
 
 import (
+	"cmp"
 	"context"
 	"crypto/sha256"
 	"embed"
@@ -21,13 +22,13 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 )
 
-// suite is the Debian release.
-const suite = "bookworm"
+// Suite returns the code name of the Debian release: LAB_DEBIAN_SUITE, or bookworm (Debian 12) by default.
+func Suite() string { return cmp.Or(os.Getenv("LAB_DEBIAN_SUITE"), "bookworm") }
 
 // packages are installed on top of a minimal Debian. python3-cffi-backend is listed because cloud-init depends on it
 // through a virtual package, which debootstrap does not resolve.
 var packages = []string{
-	"systemd", "systemd-sysv", "dbus", "cloud-init", "python3-cffi-backend",
+	"systemd", "systemd-sysv", "systemd-container", "dbus", "cloud-init", "python3-cffi-backend",
 	"iproute2", "iptables", "conntrack", "kmod", "mount", "netbase", "procps", "ca-certificates", "curl",
 	"containerd", "runc", "containernetworking-plugins", "haproxy", "keepalived",
 }
@@ -42,7 +43,7 @@ var (
 // Name returns the name of the cache directory, which includes a hash of all inputs.
 func Name() (string, error) {
 	hash := sha256.New()
-	fmt.Fprintln(hash, suite, strings.Join(packages, ","), setup)
+	fmt.Fprintln(hash, Suite(), strings.Join(packages, ","), setup)
 	err := fs.WalkDir(files, ".", func(path string, entry fs.DirEntry, err error) error {
 		if err != nil || entry.IsDir() {
 			return err
@@ -92,10 +93,10 @@ func build(ctx context.Context, root string, progress io.Writer) error {
 	fmt.Fprintf(
 		progress,
 		"machine image: installing Debian %s with %d packages and their dependencies\n",
-		suite,
+		Suite(),
 		len(packages),
 	)
-	err := command.Run(ctx, "debootstrap", "--variant=minbase", "--include="+strings.Join(packages, ","), suite, root)
+	err := command.Run(ctx, "debootstrap", "--variant=minbase", "--include="+strings.Join(packages, ","), Suite(), root)
 	if err != nil {
 		return err
 	}

@@ -5,8 +5,10 @@
 set -eu
 
 # k0s starts containerd itself. The timers would use CPU on idle machines.
-systemctl disable containerd.service haproxy.service keepalived.service e2scrub_reap.service systemd-pstore.service \
-    apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer
+for unit in containerd.service haproxy.service keepalived.service e2scrub_reap.service systemd-pstore.service \
+    apt-daily.timer apt-daily-upgrade.timer dpkg-db-backup.timer e2scrub_all.timer fstrim.timer; do
+    [ ! -e "/lib/systemd/system/$unit" ] || systemctl disable "$unit"
+done
 systemctl mask console-getty.service getty@tty1.service
 
 # Link the container runtime into a directory where k0s finds it.

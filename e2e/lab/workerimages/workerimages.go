@@ -59,11 +59,11 @@ func DefaultPrograms(paths layout.Paths) Programs {
 // iptables from rootfs, the machines' root file system. Each image is also tagged with those of names that are in its
 // repository, so that all k0s versions in the lab find their default images.
 func Ensure(ctx context.Context, dir, rootfs string, programs Programs, names []string) (string, error) {
-	iptables, err := iptablesFiles(ctx, rootfs)
+	specs, err := Images(ctx, rootfs, programs)
 	if err != nil {
-		return "", fmt.Errorf("collecting iptables for kube-proxy: %w", err)
+		return "", err
 	}
-	all := withTags(imageSpecs(programs, iptables), names)
+	all := withTags(specs, names)
 	name, err := archiveName(all)
 	if err != nil {
 		return "", fmt.Errorf("building worker images: %w", err)
@@ -76,6 +76,15 @@ func Ensure(ctx context.Context, dir, rootfs string, programs Programs, names []
 		return "", fmt.Errorf("creating the image directory: %w", err)
 	}
 	return archive, image.Write(archive, all...)
+}
+
+// Images returns the definitions of the images in the archive that [Ensure] builds.
+func Images(ctx context.Context, rootfs string, programs Programs) ([]image.Image, error) {
+	iptables, err := iptablesFiles(ctx, rootfs)
+	if err != nil {
+		return nil, fmt.Errorf("collecting iptables for kube-proxy: %w", err)
+	}
+	return imageSpecs(programs, iptables), nil
 }
 
 func withTags(specs []image.Image, names []string) []image.Image {

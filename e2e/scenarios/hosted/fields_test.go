@@ -51,7 +51,8 @@ func TestEveryField(t *testing.T) {
 		framework.Patch("MachineDeployment",
 			`{spec: {template: {spec: {bootstrap: {configRef: {name: fields-every}}}}}}`),
 		framework.Patch("K0smotronControlPlane", `[{op: add, path: /spec/k0sConfig/spec/workerProfiles/-, value: {
-			name: fields, values: {failCgroupV1: false, localStorageCapacityIsolation: false, maxPods: 42}}}]`),
+			name: fields, values: {failCgroupV1: false, localStorageCapacityIsolation: false, maxPods: 42,
+			evictionHard: {memory.available: 100Mi}, imageGCHighThresholdPercent: 100}}}]`),
 	)
 	cluster.WaitForAvailable(t, 8*time.Minute)
 

@@ -30,6 +30,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/framework"
 	"github.com/k0smotron/k0smotron/e2e/lab/command"
 	"github.com/k0smotron/k0smotron/e2e/lab/host"
+	"github.com/k0smotron/k0smotron/e2e/lab/kernel"
 	"github.com/k0smotron/k0smotron/e2e/lab/layout"
 	"github.com/k0smotron/k0smotron/e2e/monitoring"
 )
@@ -88,7 +89,7 @@ func startPrometheus(t *testing.T) prometheus {
 	args := command.InNetns(layout.MgmtNetns, "prometheus", "--config.file=prometheus.yaml", "--storage.tsdb.path=data",
 		"--web.listen-address="+address, "--log.level=error")
 	server := exec.CommandContext(t.Context(), args[0], args[1:]...)
-	server.Dir, server.Stderr, server.SysProcAttr = dir, os.Stderr, &syscall.SysProcAttr{Pdeathsig: syscall.SIGKILL}
+	server.Dir, server.Stderr, server.SysProcAttr = dir, os.Stderr, kernel.Supervised(syscall.SIGKILL)
 	require.NoError(t, server.Start())
 	t.Cleanup(func() { _ = server.Wait() })
 	t.Logf("Prometheus is at http://%s", address)

@@ -55,6 +55,8 @@ spec:
             values:
               failCgroupV1: false
               localStorageCapacityIsolation: false
+              evictionHard: {memory.available: 100Mi}
+              imageGCHighThresholdPercent: 100
       controlPlaneFlags:
       - --disable-components=metrics-server
 ---

@@ -34,6 +34,8 @@ spec:
           # The lab supports cgroup v1 hosts, and its machines share the host's disk.
           failCgroupV1: false
           localStorageCapacityIsolation: false
+          evictionHard: {memory.available: 100Mi}
+          imageGCHighThresholdPercent: 100
   controlPlaneFlags:
   # The metrics-server image is unavailable offline.
   - --disable-components=metrics-server

@@ -29,7 +29,8 @@ spec:
           spec:
             network: {provider: custom}
             telemetry: {enabled: false}
-            workerProfiles: [{name: default, values: {failCgroupV1: false, localStorageCapacityIsolation: false}}]
+            workerProfiles: [{name: default, values: {failCgroupV1: false, localStorageCapacityIsolation: false,
+              evictionHard: {memory.available: 100Mi}, imageGCHighThresholdPercent: 100}}]
 ---
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
 kind: LabClusterTemplate

@@ -41,6 +41,8 @@ spec:
             # The lab supports cgroup v1 hosts, and its machines share the host's disk.
             failCgroupV1: false
             localStorageCapacityIsolation: false
+            evictionHard: {memory.available: 100Mi}
+            imageGCHighThresholdPercent: 100
 ---
 apiVersion: infrastructure.cluster.x-k8s.io/v1beta2
 kind: LabMachineTemplate

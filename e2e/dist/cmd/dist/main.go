@@ -4,6 +4,7 @@
 //
 //	dist [-root .] [-out dist] all     the complete release; requires syft in PATH
 //	dist [-root .] [-out dist] local   the host's architecture only, without SBOMs and checksums
+//	dist [-root .] [-out dist] update <provider directory>   like local, but for one provider in existing output
 //	dist [-root .] chart               the charts in the provider directories
 package main
 
@@ -17,6 +18,7 @@ import (
 	"os/signal"
 	"path/filepath"
 	"runtime"
+	"slices"
 	"syscall"
 	"time"
 
@@ -36,9 +38,10 @@ func main() {
 
 // job contains the source and output locations of a build.
 type job struct {
-	root     string
-	layout   dist.Layout
-	progress io.Writer
+	root      string
+	layout    dist.Layout
+	progress  io.Writer
+	providers []dist.Provider
 }
 
 func run(ctx context.Context, arguments []string, progress io.Writer) error {
@@ -49,7 +52,7 @@ func run(ctx context.Context, arguments []string, progress io.Writer) error {
 	if err := flags.Parse(arguments); err != nil {
 		return err
 	}
-	j := job{root: *root, layout: dist.Layout{Out: *out}, progress: progress}
+	j := job{root: *root, layout: dist.Layout{Out: *out}, progress: progress, providers: dist.Providers()}
 	switch flags.Arg(0) {
 	case "all":
 		steps := []buildStep{j.repository, j.chartArchive}
@@ -59,10 +62,16 @@ func run(ctx context.Context, arguments []string, progress io.Writer) error {
 		return j.replaceOutput(ctx, append(steps, j.checksums)...)
 	case "local":
 		return j.replaceOutput(ctx, j.repository, j.chartArchive, j.image(runtime.GOARCH))
+	case "update":
+		j.providers = slices.DeleteFunc(j.providers, func(p dist.Provider) bool { return p.Directory != flags.Arg(1) })
+		if len(j.providers) == 0 {
+			return fmt.Errorf("%q is not the directory of a provider", flags.Arg(1))
+		}
+		return j.each(ctx, j.repository, j.chartArchive, j.image(runtime.GOARCH))
 	case "chart":
 		return j.each(ctx, j.chart)
 	default:
-		return errors.New("the command must be all, local or chart")
+		return errors.New("the command must be all, local, update or chart")
 	}
 }
 
@@ -80,7 +89,7 @@ func (j job) replaceOutput(ctx context.Context, steps ...buildStep) error {
 type buildStep func(ctx context.Context, p dist.Provider, manifests dist.Manifests) (string, error)
 
 func (j job) each(ctx context.Context, steps ...buildStep) error {
-	for _, p := range dist.Providers() {
+	for _, p := range j.providers {
 		manifests, err := dist.Render(j.root, p)
 		if err != nil {
 			return err

@@ -39,8 +39,8 @@ func TestRun_RejectsInvalidInput(t *testing.T) {
 		arguments []string
 		want      string
 	}{
-		"NoCommand":           {nil, "must be all, local or chart"},
-		"UnknownCommand":      {[]string{"publish"}, "must be all, local or chart"},
+		"NoCommand":           {nil, "must be all, local, update or chart"},
+		"UnknownCommand":      {[]string{"publish"}, "must be all, local, update or chart"},
 		"UnknownFlag":         {[]string{"-no"}, "flag provided but not defined"},
 		"ChartWithoutSources": {[]string{"-root", t.TempDir(), "chart"}, "rendering"},
 		"AllWithoutSources":   {[]string{"-root", t.TempDir(), "-out", t.TempDir(), "all"}, "rendering"},

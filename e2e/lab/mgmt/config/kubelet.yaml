@@ -12,6 +12,7 @@ tlsCertFile: {{.PKI}}/kubelet-server.crt
 tlsPrivateKeyFile: {{.PKI}}/kubelet-server.key
 clusterDNS: [{{.DNSServiceIP}}]
 clusterDomain: {{.ClusterDomain}}
+resolvConf: {{.Config}}/resolv.conf
 containerRuntimeEndpoint: unix://{{.ContainerdSocket}}
 cgroupDriver: cgroupfs
 cgroupRoot: {{.CgroupRoot}}

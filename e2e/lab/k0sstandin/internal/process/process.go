@@ -16,6 +16,8 @@ import (
 	"sync"
 	"syscall"
 	"time"
+
+	"github.com/k0smotron/k0smotron/e2e/lab/kernel"
 )
 
 const (
@@ -125,7 +127,7 @@ func (p *Process) exec(ctx context.Context) (*exec.Cmd, error) {
 	command := exec.CommandContext(context.WithoutCancel(ctx), p.Path, p.Args...)
 	command.Dir = p.Dir
 	command.Stdout, command.Stderr = p.Output, p.Output
-	command.SysProcAttr = &syscall.SysProcAttr{Setpgid: true, Pdeathsig: syscall.SIGTERM}
+	command.SysProcAttr = kernel.Supervised(syscall.SIGTERM)
 	if os.Geteuid() == 0 {
 		command.SysProcAttr.Credential = &syscall.Credential{Uid: uint32(p.UID)}
 	}
