@@ -134,6 +134,9 @@ func TestProbe(t *testing.T) {
 			reason: "the server does not respond",
 			server: func(t *testing.T) *apiServer {
 				t.Helper()
+				if testing.Short() {
+					t.Skip("waits for network timeouts; run without -short")
+				}
 				release := make(chan struct{})
 				t.Cleanup(func() { close(release) })
 				return serve(t, now, localhost, func(_ http.ResponseWriter, r *http.Request) {

@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 )
 
 // disruption is a change or failure that affects a running control plane.
@@ -57,7 +58,11 @@ func disruptions() []disruption {
 
 func TestReconcile_ConvergesAfterRandomDisruptions(t *testing.T) {
 	t.Parallel()
-	for seed := range uint64(6) {
+	runs := uint64(3)
+	if exhaustive.Enabled() {
+		runs = 12
+	}
+	for seed := range runs {
 		t.Run(fmt.Sprintf("Seed%d", seed), func(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t).available()

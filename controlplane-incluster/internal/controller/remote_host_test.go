@@ -49,7 +49,7 @@ type remoteFixture struct {
 func TestRemoteHost_Lifecycle(t *testing.T) {
 	t.Parallel()
 	testenv.RequireAPIServer(t)
-	hostEnv, err := testenv.Start(testenv.Options{})
+	hostEnv, err := testenv.Start(testenv.Options{ReuseResponses: true})
 	require.NoError(t, err)
 	t.Cleanup(func() { assert.NoError(t, hostEnv.Stop()) })
 	for name, test := range map[string]func(*testing.T, remoteFixture){

@@ -98,7 +98,7 @@ const (
 )
 
 // Run runs the baseline and then one subtest per fault, named by mode and call. It injects a
-// fixed sample of the faults unless [exhaustive.Enabled] is true.
+// fixed sample of the faults unless [exhaustive.Enabled] is true, and skips the test with -short.
 func Run(t *testing.T, scenario Scenario) {
 	t.Helper()
 	if testing.Short() {
