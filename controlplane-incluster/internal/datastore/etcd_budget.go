@@ -26,10 +26,17 @@ func (e managedEtcd) planDisruptionBudget(p *plan.Plan, members []*state.Member)
 			leaving++
 		}
 	}
+	// A rejected write must block only the steps that rely on the new budget, and never the recovery of quorum.
+	independent := p.EtcdStep.Kind != etcd.Promote && p.EtcdStep.Kind != etcd.Remove
+	add := func(cause string, action plan.Action) {
+		p.Steps = append(p.Steps, plan.Step{
+			Condition: condition, Independent: independent, Event: plan.Because(cause), Actions: []plan.Action{action},
+		})
+	}
 	live := e.Etcd.DisruptionBudget
 	if len(pods) <= 1 {
 		if live != nil {
-			p.Delete(condition, live, "etcd has a single voting member")
+			add("etcd has a single voting member", plan.Delete{Object: live})
 		}
 		return
 	}
@@ -39,7 +46,7 @@ func (e managedEtcd) planDisruptionBudget(p *plan.Plan, members []*state.Member)
 		// A member whose objects were deleted still votes, so only the member list can justify a lower number.
 		required = max(required, live.Spec.MinAvailable.IntValue())
 	}
-	p.AddWithEvent(condition, plan.Because(fmt.Sprintf("%d of %d etcd pods must remain available", required, len(pods))),
+	add(fmt.Sprintf("%d of %d etcd pods must remain available", required, len(pods)),
 		plan.Apply{Object: desired.EtcdDisruptionBudget(e.Names(), pods, required)})
 }
 

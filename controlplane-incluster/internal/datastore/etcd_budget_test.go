@@ -11,9 +11,12 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	appsv1 "k8s.io/api/apps/v1"
+	policyv1 "k8s.io/api/policy/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -95,7 +98,9 @@ func TestDisruptionBudget_KeepsQuorumDuringMembershipChanges(t *testing.T) {
 			}
 			for range 20 {
 				before := s.MembersWhere(isVoter)
-				writes := strings.Join(s.Advance().Writes, ", ")
+				result := s.Advance()
+				assertBlocksOnlyVoterChanges(t, result.Plan)
+				writes := strings.Join(result.Writes, ", ")
 				assert.NotRegexp(t, "member .*PodDisruptionBudget", writes, "the budget must be written first")
 				assertSafe(before) // The membership change may have failed.
 				assertSafe(s.MembersWhere(isVoter))
@@ -105,5 +110,18 @@ func TestDisruptionBudget_KeepsQuorumDuringMembershipChanges(t *testing.T) {
 			assert.Len(t, s.MembersWhere(isVoter), tc.to)
 			assert.Equal(t, tc.to > 1, s.Etcd.DisruptionBudget != nil)
 		})
+	}
+}
+
+// assertBlocksOnlyVoterChanges checks which etcd steps are skipped if the budget cannot be written.
+func assertBlocksOnlyVoterChanges(t *testing.T, p *plan.Plan) {
+	t.Helper()
+	for _, step := range p.Steps {
+		for _, action := range step.Actions {
+			write, _ := action.(plan.Apply)
+			if budget, ok := write.Object.(*policyv1.PodDisruptionBudget); ok && budget.Spec.MinAvailable != nil {
+				assert.Equal(t, p.EtcdStep.Kind == etcd.Promote || p.EtcdStep.Kind == etcd.Remove, !step.Independent)
+			}
+		}
 	}
 }
