@@ -21,6 +21,7 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
+	"github.com/k0smotron/k0smotron/shared/testenv/exhaustive"
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
 )
 
@@ -78,7 +79,7 @@ func (sim *simulator) scenario() faults.Scenario {
 	return faults.Scenario{
 		NewEnvironment: func(tb testing.TB) faults.Environment {
 			tb.Helper()
-			c, namespace := newManagement(), "faults-"+rand.String(8)
+			c, namespace := managementForFaults(tb)
 			sim.setUp(tb, c, namespace)
 			sim.mutex.Lock()
 			defer sim.mutex.Unlock()
@@ -94,6 +95,17 @@ func (sim *simulator) scenario() faults.Scenario {
 		},
 		WorkloadKinds: []client.ObjectList{&corev1.SecretList{}},
 	}
+}
+
+// managementForFaults returns a client and a new namespace. The exhaustive tests use an API server, because the fake
+// client neither checks UID preconditions nor validates objects.
+func managementForFaults(tb testing.TB) (client.WithWatch, string) {
+	tb.Helper()
+	if !exhaustive.Enabled() {
+		return newManagement(), "faults-" + rand.String(8)
+	}
+	namespace := env.Namespace(tb)
+	return env.Client, namespace
 }
 
 func workerScenario(tb testing.TB, c client.Client, namespace string) {

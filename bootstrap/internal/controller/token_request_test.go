@@ -402,7 +402,7 @@ func TestTokenRequest_IssuesOneTokenUnderFaults(t *testing.T) {
 	faults.Run(t, faults.Scenario{
 		NewEnvironment: func(tb testing.TB) faults.Environment {
 			tb.Helper()
-			c, namespace := newManagement(), "faults"
+			c, namespace := managementForFaults(tb)
 			create(tb, c, testenv.Cluster(namespace, testenv.Initialized("10.0.0.10", 6443)),
 				joinInfo(tb, namespace), newTokenRequest(namespace))
 			return faults.Environment{Management: c, Namespace: namespace, Workload: newWorkload()}
