@@ -1,6 +1,3 @@
-# SPDX-License-Identifier: Apache-2.0
-#
-# Providers for Cluster API's Tilt setup. See docs/development.md#tilt.
 - name: k0smotron-bootstrap
   config:
     context: bootstrap
@@ -22,3 +19,7 @@
     label: k0smotron-controlplane-machines
     version: v0.1.99
     live_reload_deps: [main.go, go.mod, go.sum, api, internal, ../shared, ../bootstrap/api]
+
+# Providers for Cluster API's Tilt setup; see docs/development.md#tilt. Its tilt-prepare command recognizes a list only if the
+# file starts with the first item, so this comment must remain at the end.
+# SPDX-License-Identifier: Apache-2.0

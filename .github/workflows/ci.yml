@@ -19,6 +19,9 @@ jobs:
     - uses: actions/checkout@v5
     - uses: ./.github/actions/setup
     - run: make test-${{ matrix.module }}
+    - name: Run the Ignition tests, which need root
+      if: matrix.module == 'bootstrap'
+      run: CGO_ENABLED=0 go test -trimpath -exec 'sudo env CI=true' -run TestIgnition ./bootstrap/internal/userdata
   lint:
     runs-on: ubuntu-24.04
     timeout-minutes: 45

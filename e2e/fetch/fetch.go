@@ -124,6 +124,9 @@ func get(ctx context.Context, transport http.RoundTripper, source string) ([]byt
 	if err != nil {
 		return nil, err
 	}
+	if token := os.Getenv("GITHUB_TOKEN"); token != "" && strings.HasPrefix(source, "https://api.github.com/") {
+		request.Header.Set("Authorization", "Bearer "+token) // Raises the rate limit.
+	}
 	response, err := (&http.Client{Transport: transport}).Do(request)
 	if err != nil {
 		return nil, err

@@ -5,7 +5,7 @@ runs:
   using: composite
   steps:
   - uses: actions/setup-go@v6
-    with: {go-version-file: go.work, cache-dependency-path: "**/go.sum"}
+    with: {go-version: "1.26", check-latest: true, cache-dependency-path: "**/go.sum"}
   - uses: actions/cache@v4
     with:
       path: |
@@ -14,7 +14,7 @@ runs:
       key: ${{ github.job }}-${{ runner.os }}-${{ runner.arch }}-${{ hashFiles('.github/tools/*/go.sum', 'e2e/lab/binaries/*/go.sum') }}
   - run: .ci/setup >>"$GITHUB_PATH"
     shell: bash
-  - name: Raise the inotify limits for nodes in containers
+  - name: Raise the inotify limits for nodes in containers, and allow user namespaces for the script tests
     if: runner.os == 'Linux'
-    run: sudo sysctl fs.inotify.max_user_watches=524288 fs.inotify.max_user_instances=512
+    run: sudo sysctl fs.inotify.max_user_watches=524288 fs.inotify.max_user_instances=512 kernel.apparmor_restrict_unprivileged_userns=0
     shell: bash
