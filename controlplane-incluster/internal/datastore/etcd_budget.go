@@ -4,6 +4,9 @@ package datastore
 
 import (
 	"fmt"
+	"slices"
+
+	policyv1 "k8s.io/api/policy/v1"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
@@ -46,8 +49,19 @@ func (e managedEtcd) planDisruptionBudget(p *plan.Plan, members []*state.Member)
 		// A member whose objects were deleted still votes, so only the member list can justify a lower number.
 		required = max(required, live.Spec.MinAvailable.IntValue())
 	}
-	add(fmt.Sprintf("%d of %d etcd pods must remain available", required, len(pods)),
-		plan.Apply{Object: desired.EtcdDisruptionBudget(e.Names(), pods, required)})
+	budget := desired.EtcdDisruptionBudget(e.Names(), pods, required)
+	if e.hasUnreadyVoter(members, p.EtcdStep) {
+		// Quorum can depend on a pod that is not ready yet, for example just after its promotion.
+		budget.Spec.UnhealthyPodEvictionPolicy = new(policyv1.IfHealthyBudget)
+	}
+	add(fmt.Sprintf("%d of %d etcd pods must remain available", required, len(pods)), plan.Apply{Object: budget})
+}
+
+// hasUnreadyVoter reports whether the pod of a voter is not ready while another one is. If no pod is ready, etcd is
+// already down, and blocking drains would not help.
+func (e managedEtcd) hasUnreadyVoter(members []*state.Member, step etcd.Step) bool {
+	return slices.ContainsFunc(members, (*state.Member).Ready) &&
+		slices.ContainsFunc(members, func(m *state.Member) bool { return e.mayVote(m, step) && !m.Ready() })
 }
 
 // mayVote reports whether a member can be a voter before or after step. Including a learner only makes the budget

@@ -93,6 +93,10 @@ func TestDisruptionBudget_KeepsQuorumDuringMembershipChanges(t *testing.T) {
 				require.NotNil(t, s.Etcd.DisruptionBudget)
 				ready, allowed := budgeted(t, s)
 				healthy := slices.DeleteFunc(slices.Clone(voters), func(m *state.Member) bool { return !m.Ready() })
+				if len(healthy) < len(voters) {
+					require.Equal(t, policyv1.IfHealthyBudget, *s.Etcd.DisruptionBudget.Spec.UnhealthyPodEvictionPolicy,
+						"a voter must be protected before its pod is ready")
+				}
 				require.Subset(t, ready, healthy, "the budget must select every voter")
 				require.LessOrEqual(t, allowed, max(0, len(healthy)-len(voters)/2-1))
 			}

@@ -30,7 +30,7 @@ func EtcdDisruptionBudget(names Names, pods []string, minAvailable int) *policyv
 	return budget
 }
 
-// disruptionBudget always allows evicting an unhealthy pod, which could otherwise block a drain permanently.
+// disruptionBudget allows evicting an unhealthy pod, which could otherwise block a drain permanently.
 func disruptionBudget(names Names, role Role, name string) *policyv1.PodDisruptionBudget {
 	return &policyv1.PodDisruptionBudget{
 		ObjectMeta: names.meta(role, name),
