@@ -35,7 +35,7 @@ func runScript(t *testing.T, docker string, args ...string) string {
 		require.NoError(t, layout.Write(filepath.Join(root, file), []byte("#!/bin/sh\n"+script+"\n"), 0o755))
 	}
 	// PATH contains nothing else, so the script cannot reach the host's Docker.
-	for _, name := range []string{"awk", "dirname", "mkdir", "sed", "sleep"} {
+	for _, name := range []string{"awk", "cat", "dirname", "mkdir", "sed", "sleep"} {
 		program, err := exec.LookPath(name)
 		require.NoError(t, err)
 		require.NoError(t, os.Symlink(program, filepath.Join(root, "bin", name)))
@@ -50,6 +50,7 @@ func TestScript_UsesKindWithItsOwnKubeconfig(t *testing.T) {
 	output := runScript(t, "", "up")
 	assert.Contains(t, output, "make -s tools with ~/.cache/k0smotron/demo/kubeconfig")
 	assert.Contains(t, output, "The demo did not finish")
+	assert.Contains(t, output, `export KUBECONFIG="~/.cache/k0smotron/demo/kubeconfig"`)
 	assert.NotContains(t, output, "Build the providers")
 }
 

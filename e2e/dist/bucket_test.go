@@ -44,7 +44,7 @@ func TestBucketProgram_ReachesDefaultEndpoints(t *testing.T) {
 	secret := t.TempDir()
 	for name, content := range map[string]string{
 		"SSL_CERT_FILE": filepath.Join(secret, "ca.crt"), "ca.crt": string(server.CA),
-		"HTTPS_PROXY": server.ListenProxy(t, "127.0.0.1"),
+		"HTTPS_PROXY":       server.ListenProxy(t, "127.0.0.1"),
 		"AWS_ACCESS_KEY_ID": "id", "AWS_SECRET_ACCESS_KEY": "secret",
 		"AZURE_STORAGE_ACCOUNT": "account", "AZURE_STORAGE_KEY": "c2VjcmV0",
 		"GOOGLE_APPLICATION_CREDENTIALS": filepath.Join(secret, "key.json"), "key.json": string(account),
@@ -53,7 +53,17 @@ func TestBucketProgram_ReachesDefaultEndpoints(t *testing.T) {
 	}
 	for _, url := range []string{"s3://backups?region=eu-west-1", "gs://backups", "azblob://backups"} {
 		report := filepath.Join(t.TempDir(), "report")
-		list := exec.Command(program, "list-snapshots", "--url", url, "--credentials", secret, "--report", report, "--timeout=30s")
+		list := exec.Command(
+			program,
+			"list-snapshots",
+			"--url",
+			url,
+			"--credentials",
+			secret,
+			"--report",
+			report,
+			"--timeout=30s",
+		)
 		// GCE_METADATA_HOST keeps Google's SDK from probing the network.
 		list.Env = []string{"ENCRYPTION_KEY=" + identity.String(), "GCE_METADATA_HOST=127.0.0.1:1"}
 		output, err := list.CombinedOutput()

@@ -26,7 +26,7 @@ func RequireLoopbackAliases(t testing.TB, addresses ...string) {
 // SocketPath returns a temporary path for a Unix socket. A path in t.TempDir can exceed the limit of about 100 bytes.
 func SocketPath(t testing.TB) string {
 	t.Helper()
-	directory, err := os.MkdirTemp("/tmp", "socket")
+	directory, err := os.MkdirTemp("/tmp", "socket") //nolint:usetesting // The path of t.TempDir is too long.
 	require.NoError(t, err)
 	t.Cleanup(func() { _ = os.RemoveAll(directory) })
 	return filepath.Join(directory, "test.sock")

@@ -51,8 +51,19 @@ type Server struct {
 // Start runs an empty server until the test finishes. Its certificate is also valid for extraHosts.
 func Start(t *testing.T, extraHosts ...string) Server {
 	t.Helper()
-	chain, key, err := cert.GenerateSelfSignedCertKey("github.com", nil,
-		append(extraHosts, "*.github.com", "*.githubusercontent.com", "dl.k8s.io", "cdn.dl.k8s.io", "ghcr.io", "proxy.golang.org"))
+	chain, key, err := cert.GenerateSelfSignedCertKey(
+		"github.com",
+		nil,
+		append(
+			extraHosts,
+			"*.github.com",
+			"*.githubusercontent.com",
+			"dl.k8s.io",
+			"cdn.dl.k8s.io",
+			"ghcr.io",
+			"proxy.golang.org",
+		),
+	)
 	require.NoError(t, err)
 	certificate, err := tls.X509KeyPair(chain, key)
 	require.NoError(t, err)

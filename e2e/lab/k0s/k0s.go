@@ -58,7 +58,11 @@ func Find(ctx context.Context, p layout.Paths) (Binary, error) {
 	}
 	binary, err := downloadRelease(ctx, filepath.Join(p.Cache, "k0s-official"))
 	if fetch.IsOffline(err) {
-		return buildStandIn(ctx, p, fmt.Sprintf("%s is not set and the host is offline: %v", BinaryEnvVar, errors.Unwrap(err)))
+		return buildStandIn(
+			ctx,
+			p,
+			fmt.Sprintf("%s is not set and the host is offline: %v", BinaryEnvVar, errors.Unwrap(err)),
+		)
 	}
 	if err != nil {
 		return Binary{}, fmt.Errorf("downloading k0s: %w; retry, set %s to the path of a k0s binary, "+

@@ -69,7 +69,11 @@ func TestQuickStart(t *testing.T) {
 	step("Redeploy", func(t *testing.T) {
 		user.run(t, `echo 'package main; func init() { println("changed code") }' >bootstrap/changed.go
 			make redeploy-bootstrap`)
-		assert.Contains(t, user.run(t, shell+"retry kubectl logs -n k0smotron-bootstrap -l control-plane --tail=-1"), "changed code")
+		assert.Contains(
+			t,
+			user.run(t, shell+"retry kubectl logs -n k0smotron-bootstrap -l control-plane --tail=-1"),
+			"changed code",
+		)
 	})
 	step("Machines", func(t *testing.T) {
 		output := user.run(t, shell+page.Commands(t, guide, "Create a cluster with the control plane on Machines"))

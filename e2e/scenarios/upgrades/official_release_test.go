@@ -54,6 +54,7 @@ func TestInPlaceFromOfficialRelease(t *testing.T) {
 	cluster := lab.CreateOnMachines(t, "official", framework.WithInPlaceWorkers(),
 		framework.Patch("K0sControlPlane", `{spec: {updateStrategy: InPlace, k0sConfigSpec: `+defaults+`}}`),
 		framework.Patch("K0sWorkerConfigTemplate", `{spec: {template: {spec: `+defaults+`}}}`))
+	cluster.WaitForStable(t, 1, rolloutTimeout)
 	cluster.WaitForRelease(t, framework.Release{Version: lab.K0s().Version}, 2, rolloutTimeout)
 	before := uidsByMachine(t, cluster)
 
@@ -88,7 +89,12 @@ func configureManager(t *testing.T, manager string, create ...string) {
 		lab.Kubectl(t, "--namespace", manager, "rollout", "restart", "deployment")
 		lab.Kubectl(t, "--namespace", manager, "rollout", "status", "deployment", "--timeout=3m")
 	}
-	lab.Apply(t, lab.Kubectl(t, append([]string{"--namespace", manager, "create"}, append(create, "--dry-run=client", "-oyaml")...)...))
+	lab.Apply(
+		t,
+		lab.Kubectl(
+			t,
+			append([]string{"--namespace", manager, "create"}, append(create, "--dry-run=client", "-oyaml")...)...),
+	)
 	t.Cleanup(func() {
 		lab.Kubectl(t, "--namespace", manager, "delete", "--ignore-not-found",
 			"configmap/k0smotron-ca-bundle", "secret/k0smotron-proxy")

@@ -224,7 +224,7 @@ func (s *Server) Stop() error {
 // Main implements TestMain. It starts a management and a workload cluster, passes them to use, runs the tests and
 // returns the exit code. With -short it starts neither, like [testenv.Main], and the Server is nil.
 func Main(m *testing.M, options testenv.Options, use func(*testenv.Environment, *Server)) int {
-	flag.Parse()
+	flag.Parse() //nolint:revive // This function implements TestMain.
 	if testing.Short() {
 		return testenv.Main(m, options, func(e *testenv.Environment) { use(e, nil) })
 	}
