@@ -179,7 +179,7 @@ func TestDownload_OCIBlobThroughProxy(t *testing.T) {
 // The test runs the guide's commands up to the download.
 func TestDownload_ManualJoinGuide(t *testing.T) {
 	t.Parallel()
-	guide, err := os.ReadFile("../../../docs/bootstrap/join-tokens.md")
+	guide, err := os.ReadFile("testdata/join-tokens.md")
 	require.NoError(t, err)
 	commands := regexp.MustCompile(`(?m)^version=(?s:.*?)^curl .*`).Find(guide)
 	g := startGitHub(t, "127.0.0.1:0")
