@@ -142,6 +142,10 @@ nav:
   - conformance.md
 - Contributing:
   - architecture.md
+  - Design records:
+    - design/etcd-statefulsets.md
+    - design/backup-verification.md
+    - design/node-proxy.md
   - development.md
   - scenarios.md
   - release.md
