@@ -100,7 +100,8 @@ func TestEvents_EtcdMemberReplacement(t *testing.T) {
 		"Scaled: .*tiger-etcd-1 to 0", "PodDisruptionBudgetUpdated: .*2 of 2",
 		"EtcdMemberAdded: .*tiger-etcd-3-0", "StatefulSetCreated: .*tiger-etcd-3",
 		"PersistentVolumeClaimDeleted: .*data-tiger-etcd-1-0: .*removed from etcd", "StatefulSetDeleted: .*tiger-etcd-1",
-		"PodDisruptionBudgetUpdated: .*2 of 3", "EtcdMemberPromoted: .*tiger-etcd-3-0")
+		"PodDisruptionBudgetUpdated: .*2 of 3.*not ready$", "EtcdMemberPromoted: .*tiger-etcd-3-0",
+		"PodDisruptionBudgetUpdated: .*2 of 3 etcd pods must remain available$")
 }
 
 func TestEvents_Restore(t *testing.T) {

@@ -50,11 +50,13 @@ func (e managedEtcd) planDisruptionBudget(p *plan.Plan, members []*state.Member)
 		required = max(required, live.Spec.MinAvailable.IntValue())
 	}
 	budget := desired.EtcdDisruptionBudget(e.Names(), pods, required)
+	cause := fmt.Sprintf("%d of %d etcd pods must remain available", required, len(pods))
 	if e.hasUnreadyVoter(members, p.EtcdStep) {
 		// Quorum can depend on a pod that is not ready yet, for example just after its promotion.
 		budget.Spec.UnhealthyPodEvictionPolicy = new(policyv1.IfHealthyBudget)
+		cause += ", and the budget also protects pods that are not ready"
 	}
-	add(fmt.Sprintf("%d of %d etcd pods must remain available", required, len(pods)), plan.Apply{Object: budget})
+	add(cause, plan.Apply{Object: budget})
 }
 
 // hasUnreadyVoter reports whether the pod of a voter is not ready while another one is. If no pod is ready, etcd is
