@@ -26,7 +26,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 	"github.com/k0smotron/k0smotron/shared/listener"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )

@@ -12,7 +12,7 @@ import (
 	"path/filepath"
 	"time"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )

@@ -20,7 +20,7 @@ import (
 	"go.uber.org/zap"
 	"k8s.io/utils/clock"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )

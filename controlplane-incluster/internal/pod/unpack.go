@@ -8,7 +8,7 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/components"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/components"
 )
 
 // unpackCommand runs in k0s-image/Dockerfile. Users keep copies of that file, so the flags must remain compatible.

@@ -20,7 +20,7 @@ import (
 	"k8s.io/client-go/metadata"
 	"k8s.io/utils/clock"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"

@@ -14,7 +14,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/manifests"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 )
 
 func TestManifestSync_NeverPublishesPartialContent(t *testing.T) {

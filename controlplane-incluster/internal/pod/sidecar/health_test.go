@@ -21,7 +21,7 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/utils/clock"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )

@@ -17,7 +17,7 @@ import (
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/components"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/components"
 )
 
 // bare stands for the k0s executable. It contains a gzip header that starts no stream.

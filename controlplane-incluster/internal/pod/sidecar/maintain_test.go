@@ -16,7 +16,7 @@ import (
 	clientv3 "go.etcd.io/etcd/client/v3"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/etcds"
 )
 

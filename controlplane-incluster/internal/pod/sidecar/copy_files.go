@@ -14,8 +14,8 @@ import (
 
 	"github.com/spf13/pflag"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/components"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/components"
 )
 
 // These modes match the modes that k0s uses for its own files.

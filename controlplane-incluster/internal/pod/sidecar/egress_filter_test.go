@@ -16,7 +16,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
 )
 
 func egressFilter(t *testing.T, rules ...controlplanev1.EgressRule) sidecar.EgressFilter {
