@@ -10,11 +10,16 @@ import (
 
 	ctrl "sigs.k8s.io/controller-runtime"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/bucket"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
+	"github.com/k0smotron/k0smotron/shared/backup/bucket"
 )
 
 func main() {
-	if err := bucket.Run(ctrl.SetupSignalHandler(), os.Args[1:]); err != nil {
+	err := instance.CheckNamespace(os.Getenv)
+	if err == nil {
+		err = bucket.Run(ctrl.SetupSignalHandler(), os.Args[1:])
+	}
+	if err != nil {
 		fmt.Fprintln(os.Stderr, "Error:", err)
 		os.Exit(1)
 	}

@@ -13,17 +13,15 @@ import (
 	"time"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 const (
 	// requestTimeout limits one etcd request.
 	requestTimeout = 4 * time.Second
-	// partSuffix marks a partially written file.
-	partSuffix = ".part"
-	modeDir    = 0o755
-	modeFile   = 0o600
+	modeDir        = 0o755
+	modeFile       = 0o600
 )
 
 func commands() sidecar.Commands {

@@ -21,7 +21,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -78,7 +78,7 @@ func (s *Snapshotter) Take(ctx context.Context) (snapshots.Info, error) {
 		return snapshots.Info{}, err
 	}
 	dir := filepath.Join(s.Volume, s.Dir)
-	if err := errors.Join(os.MkdirAll(dir, modeDir), removeUnverified(dir, s.Clock.Now())); err != nil {
+	if err := errors.Join(os.MkdirAll(dir, modeDir), snapshots.RemoveUnverified(dir, s.Clock.Now())); err != nil {
 		return snapshots.Info{}, fmt.Errorf("preparing the snapshot directory: %w", err)
 	}
 	info.Name = filepath.Join(s.Dir, snapshots.Name(s.Clock.Now(), info.Revision))
@@ -114,7 +114,7 @@ func copyAtomically(from, to string) (int64, error) {
 		return 0, err
 	}
 	defer func() { _ = source.Close() }()
-	part := to + partSuffix
+	part := to + snapshots.PartSuffix
 	//nolint:gosec // The path comes from the pod template.
 	file, err := os.OpenFile(part, os.O_WRONLY|os.O_CREATE|os.O_TRUNC, modeFile)
 	if err != nil {

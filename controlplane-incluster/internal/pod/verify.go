@@ -21,7 +21,7 @@ import (
 	"k8s.io/utils/clock"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -88,7 +88,7 @@ func (v *Verifier) Check(ctx context.Context) error {
 			return err
 		}
 	}
-	return snapshots.MarkVerified(ctx, volumeStore(v.Volume), info.Name, v.Retention)
+	return snapshots.MarkVerified(ctx, snapshots.Volume(v.Volume), info.Name, v.Retention)
 }
 
 // waitForAPIServer waits until the API server is ready and serves this cluster's data.

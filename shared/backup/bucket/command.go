@@ -18,8 +18,7 @@ import (
 	_ "gocloud.dev/blob/s3blob"                // s3://
 	_ "golang.org/x/crypto/x509roots/fallback" // The image has no CAs.
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 )
 
 // commandTimeout limits a subcommand, because some cloud SDKs retry forever.
@@ -58,9 +57,6 @@ func Run(ctx context.Context, args []string) error {
 	}
 	var o options
 	if err := o.parse(args[0], args[1:]); err != nil {
-		return err
-	}
-	if err := instance.CheckNamespace(os.Getenv); err != nil {
 		return err
 	}
 	if err := exportCredentials(o.credentials); err != nil {

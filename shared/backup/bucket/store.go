@@ -21,7 +21,7 @@ import (
 	"gocloud.dev/gcerrors"
 	"k8s.io/klog/v2"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/snapshots"
+	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 )
 
 // suffix is the conventional extension of age-encrypted files.
