@@ -154,6 +154,7 @@ linters:
             - "**/internal/bootstrapdata/**"
             - "**/internal/userdata/**"
             - "**/internal/state/**"
+            - "**/internal/stored/**"
             - "**/internal/decide/**"
             - "**/internal/report/**"
             - "**/internal/plan/**"

@@ -49,7 +49,7 @@ func TestDecide_UsesServingRevisionAndOwnServiceAccount(t *testing.T) {
 
 func TestDecide_ForgedRevisionStartsNoBackup(t *testing.T) {
 	t.Parallel()
-	const key = "template.json"
+	const key = "revision.json"
 	s := states.Available(t, "")
 	data := s.K0s.RevisionSecrets[0].Data
 	data[key] = bytes.Replace(data[key], []byte(`"spec":{`), []byte(`"spec":{"hostPID":true,`), 1)

@@ -18,6 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -42,7 +43,7 @@ func TestActiveRestore_ContinuesOnceMembersAreStopped(t *testing.T) {
 	t.Parallel()
 	s, ready, stopped := restoring(), &corev1.Pod{}, &appsv1.StatefulSet{}
 	ready.Status.Conditions = []corev1.PodCondition{{Type: corev1.PodReady, Status: corev1.ConditionTrue}}
-	stopped.Annotations = map[string]string{contract.EtcdStartAnnotation: contract.EtcdStopped}
+	stored.Membership.Set(stopped, stored.MembershipRecord{Start: stored.Stopped})
 	for ordinal := range 3 {
 		s.Etcd.Members = append(
 			s.Etcd.Members,

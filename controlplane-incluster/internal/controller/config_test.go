@@ -18,8 +18,8 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 func k0sConfig(document string) func(*controlplanev1.K0smotronControlPlane) {
@@ -175,8 +175,7 @@ func TestProviderUpgrade_KeepsConfigAndPodConsistent(t *testing.T) {
 	require.NoError(t, env.Client.Create(t.Context(), secret))
 	deployment, err := desired.Deployment(f.names(), 1, secret)
 	require.NoError(t, err)
-	inputs := f.deployment().Annotations[contract.InputsHashAnnotation]
-	deployment.Annotations = map[string]string{contract.InputsHashAnnotation: inputs}
+	stored.Rollout.Set(deployment, stored.Rollout.Get(f.deployment()))
 	require.NoError(t, f.reconciler.Applier.Apply(t.Context(), f.controlPlane, deployment))
 	consistentPort := func() string {
 		t.Helper()

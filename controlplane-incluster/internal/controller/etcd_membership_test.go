@@ -305,7 +305,7 @@ func TestEtcd_StaleCacheDoesNotStartSecondCluster(t *testing.T) {
 		},
 	})
 	old := newClaim(f.names(), f.names().EtcdClaim(0))
-	old.Annotations = map[string]string{"k0smotron.io/volume-state": "Abandoned"}
+	old.Annotations = map[string]string{"k0smotron.io/volume": `{"v":1,"state":"Abandoned"}`}
 	env.Create(t, old)
 	f.reconcile()
 	env.Change(t, old, func() { old.Finalizers = nil })

@@ -266,9 +266,13 @@ var revisionName = regexp.MustCompile(`-k0s-[0-9a-f]{10}$`)
 // snapshotDirName matches the hash in the path of a snapshot, which depends on the CA.
 var snapshotDirName = regexp.MustCompile(`/[0-9a-f]{10}/`)
 
+// inputsHash matches the hash in a rollout record, which depends on the keys.
+var inputsHash = regexp.MustCompile(`"inputsHash":"[^"]*"`)
+
 func maskHashes(value any) any {
 	switch v := value.(type) {
 	case string:
+		v = inputsHash.ReplaceAllString(v, "<random>")
 		return revisionName.ReplaceAllString(snapshotDirName.ReplaceAllString(v, "/<random>/"), "-k0s-<random>")
 	case []any:
 		for i := range v {
@@ -278,7 +282,7 @@ func maskHashes(value any) any {
 		for key, field := range v {
 			v[key] = maskHashes(field)
 			switch key {
-			case contract.InputsHashAnnotation, contract.IdentityAnnotation, contract.AppliedConfigAnnotation:
+			case contract.IdentityAnnotation, contract.AppliedConfigAnnotation:
 				v[key] = "<random>"
 			}
 		}

@@ -98,7 +98,7 @@ func (r *Reconciler) readChildren(ctx context.Context, s *state.State, capi *clu
 		}
 	}
 	r.readIngress(ctx, s)
-	return nil
+	return s.CheckRecords()
 }
 
 func (r *Reconciler) readIdentity(ctx context.Context, s *state.State) (err error) {

@@ -71,7 +71,7 @@ func TestPatches_ForgedRevisionGainsNoPrivileges(t *testing.T) {
 }
 
 func addHostPID(revision *corev1.Secret) {
-	const key = "template.json"
+	const key = "revision.json"
 	revision.Data[key] = bytes.Replace(revision.Data[key], []byte(`"spec":{`), []byte(`"spec":{"hostPID":true,`), 1)
 }
 

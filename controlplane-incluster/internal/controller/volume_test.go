@@ -15,6 +15,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 )
 
 const gibibyte = 1 << 30
@@ -150,7 +151,7 @@ func TestEtcd_UpgradesOneMinorVersionAtATime(t *testing.T) {
 	f.runEtcd(1)
 	f.reconcile()
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-	require.Equal(t, "example.org/etcd:v3.7.1", f.etcdSet().Annotations["k0smotron.io/served-image"])
+	require.Equal(t, "example.org/etcd:v3.7.1", stored.Rollout.Get(f.etcdSet()).ServedImage)
 }
 
 func TestVolume_DeletedClaimIsRetainedUntilReinitialize(t *testing.T) {

@@ -3,6 +3,7 @@
 package datastore
 
 import (
+	"bytes"
 	"fmt"
 	"maps"
 	"slices"
@@ -15,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -155,7 +157,7 @@ func (e managedEtcd) currentImage() string {
 // forceRollout reports whether spec.rollout.after applies to etcd. The canary records the request, because RolloutDue
 // becomes false as soon as k0s has its new revision.
 func (e managedEtcd) forceRollout() bool {
-	recorded := e.Etcd.Canary != nil && desired.CanaryForcesRollout(e.Etcd.Canary)
+	recorded := e.Etcd.Canary != nil && stored.Rollout.Get(e.Etcd.Canary).Forced
 	return e.RolloutDue() || (recorded || e.partiallyForced()) && !e.ControlPlane.Spec.Rollout.After.IsZero()
 }
 
@@ -164,8 +166,7 @@ func (e managedEtcd) forceRollout() bool {
 func (e managedEtcd) partiallyForced() bool {
 	members := e.MembersWhere((*state.Member).Enabled)
 	return slices.ContainsFunc(members, func(m *state.Member) bool {
-		own, first := m.StatefulSet.Annotations, members[0].StatefulSet.Annotations
-		return own[contract.InputsHashAnnotation] == first[contract.InputsHashAnnotation] &&
-			own[contract.RenderingAnnotation] != first[contract.RenderingAnnotation]
+		own, first := stored.Rollout.Get(m.StatefulSet), stored.Rollout.Get(members[0].StatefulSet)
+		return own.InputsHash == first.InputsHash && !bytes.Equal(own.Template, first.Template)
 	})
 }

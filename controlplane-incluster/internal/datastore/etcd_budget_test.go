@@ -18,8 +18,8 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 func members(count int) string { return fmt.Sprintf("storage: {etcd: {replicas: %d}}", count) }
@@ -56,7 +56,7 @@ func TestDisruptionBudget_AllowedEvictions(t *testing.T) {
 		"LearnerCannotStart":      {3, 1, func(s *states.Snapshot) { s.SetSpec(members(5)); s.Advance() }},
 		"RemovalPlanned":          {3, 0, func(s *states.Snapshot) { s.SetSpec(members(1)) }},
 		"RemovalRecorded": {3, 0, func(s *states.Snapshot) {
-			s.Member(1).StatefulSet.Annotations[contract.LeavingAnnotation] = "true"
+			stored.Membership.Set(s.Member(1).StatefulSet, stored.MembershipRecord{Leaving: true})
 		}},
 		"NoMemberList":              {3, 1, unlisted},
 		"NoMemberListAndNoBudget":   {3, 1, func(s *states.Snapshot) { unlisted(s); s.Etcd.DisruptionBudget = nil }},

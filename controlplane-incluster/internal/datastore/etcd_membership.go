@@ -9,6 +9,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -61,21 +62,19 @@ func (e managedEtcd) planMembershipStep(p *plan.Plan, members []*state.Member) {
 	case etcd.Remove:
 		// Record the intent first. The volume of an unlisted member without this mark is never deleted.
 		if m.StatefulSet != nil {
-			p.Add(condition, plan.PatchMetadata{
-				Object: m.StatefulSet, SetAnnotations: map[string]string{contract.LeavingAnnotation: "true"},
-			})
+			p.Add(condition, recordMembership(m, stored.MembershipRecord{Start: m.Membership().Start, Leaving: true}))
 		}
 		change(plan.EtcdMemberRemoved, "%s (pod %s)", step.Message, name)
 	case etcd.CancelRemoval:
-		p.Add(condition, plan.PatchMetadata{Object: m.StatefulSet, RemoveAnnotation: contract.LeavingAnnotation})
+		p.Add(condition, recordMembership(m, stored.MembershipRecord{Start: m.Membership().Start}))
 	case etcd.DeleteResources:
 		e.deleteRemovedMember(p, m)
 	case etcd.Stop:
 		p.AddWithEvent(condition, plan.Event{Reason: plan.EtcdMemberStopped, Message: step.Message, Warning: true},
-			transition(m, state.VolumeStopped, contract.EtcdStopped)...)
+			transition(m, state.VolumeStopped, stored.Stopped)...)
 	case etcd.ForceNewCluster:
 		p.AddWithEvent(condition, plan.Event{Reason: plan.EtcdNewClusterForced, Message: step.Message, Warning: true},
-			transition(m, state.VolumeSurvivor, contract.EtcdForceNewCluster)...)
+			transition(m, state.VolumeSurvivor, stored.ForceNewCluster)...)
 	case etcd.StartNormally:
 		e.finishRecovery(p, m)
 	case etcd.None, etcd.Wait, etcd.Roll: // planStatefulSets performs Roll.
@@ -97,7 +96,7 @@ func (e managedEtcd) finishRecovery(p *plan.Plan, m *state.Member) {
 			message := "etcd has recovered without " + e.Names().EtcdMember(other.Ordinal) +
 				"; the member remains stopped and its volume is retained"
 			p.AddWithEvent(condition, plan.Event{Reason: plan.EtcdMemberAbandoned, Message: message, Warning: true},
-				transition(other, state.VolumeAbandoned, contract.EtcdAbandoned)...)
+				transition(other, state.VolumeAbandoned, stored.Abandoned)...)
 		}
 	}
 	p.AddWithEvent(condition, plan.Event{Reason: plan.EtcdMemberResumed, Message: p.EtcdStep.Message},
@@ -111,20 +110,25 @@ func (e managedEtcd) finishRecovery(p *plan.Plan, m *state.Member) {
 
 // transition records the state of a member's volume, and then the matching start mode on its StatefulSet. It does not
 // change a volume in the state Restoring, which only a completed restore may do.
-func transition(m *state.Member, next state.VolumeState, startMode string) []plan.Action {
+func transition(m *state.Member, next state.VolumeState, start stored.StartMode) []plan.Action {
 	var actions []plan.Action
 	if v := m.Volume; v.State != next && v.State != state.VolumeMissing && v.State != state.VolumeRestoring {
 		actions = append(actions, plan.PatchMetadata{Object: v.Claim, SetAnnotations: v.Annotations(next)})
 	}
-	switch {
-	case m.StatefulSet == nil:
+	if m.StatefulSet == nil {
 		return actions
-	case startMode == "":
-		return append(actions, plan.PatchMetadata{Object: m.StatefulSet, RemoveAnnotation: contract.EtcdStartAnnotation})
 	}
-	return append(actions, plan.PatchMetadata{
-		Object: m.StatefulSet, SetAnnotations: map[string]string{contract.EtcdStartAnnotation: startMode},
-	})
+	return append(actions, recordMembership(m, stored.MembershipRecord{Start: start, Leaving: m.Leaving()}))
+}
+
+// recordMembership replaces the record of a member. The write fails if the StatefulSet changed after it was observed.
+func recordMembership(m *state.Member, next stored.MembershipRecord) plan.PatchMetadata {
+	if next == (stored.MembershipRecord{}) {
+		return plan.PatchMetadata{Object: m.StatefulSet, RemoveAnnotation: stored.Membership.Key}
+	}
+	return plan.PatchMetadata{
+		Object: m.StatefulSet, SetAnnotations: map[string]string{stored.Membership.Key: stored.Membership.Encode(next)},
+	}
 }
 
 // memberAt returns the member with an ordinal, or a new member without any objects.

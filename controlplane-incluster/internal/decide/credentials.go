@@ -13,10 +13,8 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 )
-
-// settingsHashAnnotation records [desired.K0s.HashWithoutCredentials] on a revision Secret.
-const settingsHashAnnotation = "k0smotron.io/settings-hash"
 
 // planCredentials copies the current content of the user's Secrets to all revisions that may still start a pod. After
 // a failed or blocked rollout, such a pod would otherwise use a revoked password or lack an encryption key.
@@ -50,7 +48,7 @@ func planCredentials(s *state.State, p *plan.Plan, fromSpec rendering, credentia
 // with that content although one can run. The content may then be invalid, so the previous revision must not get it.
 func testingCredentials(s *state.State, p *plan.Plan, fromSpec rendering) bool {
 	otherChanges := fromSpec.settings == "" || slices.ContainsFunc(s.K0s.RevisionSecrets, func(secret corev1.Secret) bool {
-		return secret.Annotations[settingsHashAnnotation] != fromSpec.settings
+		return stored.Inputs.Get(&secret).SettingsHash != fromSpec.settings
 	})
 	updated, _ := s.K0s.PodsByRevision(p.Deployment)
 	unschedulable := slices.ContainsFunc(updated, func(pod corev1.Pod) bool {

@@ -17,7 +17,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -98,7 +98,7 @@ func runningInputs(s *state.State) string {
 	if s.K0s.Deployment == nil {
 		return ""
 	}
-	return s.K0s.Deployment.Annotations[contract.InputsHashAnnotation]
+	return stored.Rollout.Get(s.K0s.Deployment).InputsHash
 }
 
 // desiredRevision renders the spec, sets p.Config, and returns the revision with the hash of its inputs. The revision
@@ -189,11 +189,11 @@ func planDeployment(s *state.State, p *plan.Plan, next rendering, credentials de
 	if p.Deployment, err = desired.Deployment(s.Names(), s.K0sReplicas(), secret); err != nil {
 		return err
 	}
-	p.Deployment.Annotations = map[string]string{contract.InputsHashAnnotation: next.inputs}
+	stored.Rollout.Set(p.Deployment, stored.RolloutRecord{InputsHash: next.inputs})
 	desired.ApplyPatchedMetadata(&p.Deployment.ObjectMeta, s.Settings.Draft.K0s)
 	desired.ApplyRolloutSettings(p.Deployment, cmp.Or(s.Settings.Draft.K0s, s.K0s.Deployment, p.Deployment))
 	if next.settings != "" {
-		secret.Annotations = map[string]string{settingsHashAnnotation: next.settings}
+		stored.Inputs.Set(secret, stored.InputsRecord{SettingsHash: next.settings})
 	}
 	for _, path := range slices.Sorted(maps.Keys(next.mounts)) {
 		p.AddWithEvent(

@@ -13,6 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -54,11 +55,11 @@ func planKubeconfig(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 func servingGeneration(s *state.State, p *plan.Plan) string {
 	for _, pod := range slices.Backward(s.K0s.Pods) {
 		if state.PodReady(&pod) {
-			return pod.Annotations[contract.KubeconfigGenerationAnnotation]
+			return stored.Inputs.Get(&pod).KubeconfigGeneration
 		}
 	}
 	if deployment := cmp.Or(p.Deployment, s.K0s.Deployment); deployment != nil {
-		return deployment.Spec.Template.Annotations[contract.KubeconfigGenerationAnnotation]
+		return stored.Inputs.Get(&deployment.Spec.Template).KubeconfigGeneration
 	}
 	generation, _ := desired.KubeconfigGeneration(s.ControlPlane.Spec) // Reported by planK0s.
 	return generation

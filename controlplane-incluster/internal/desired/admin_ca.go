@@ -9,11 +9,9 @@ import (
 	"strconv"
 	"strings"
 
-	"k8s.io/apimachinery/pkg/labels"
-
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -76,8 +74,7 @@ func (k K0s) WithAdminCA(spec controlplanev1.K0smotronControlPlaneSpec) (K0s, er
 func (k K0s) trustAdminCA(revision *Revision) *Revision {
 	if k.KubeconfigGeneration != "" {
 		revision.Files[fileClientCA] = slices.Concat(bytes.TrimSpace(k.Pairs[pki.KubernetesCA].Cert), []byte("\n"), k.AdminCA)
-		revision.Template.Annotations = labels.Merge(revision.Template.Annotations,
-			map[string]string{contract.KubeconfigGenerationAnnotation: k.KubeconfigGeneration})
+		stored.Inputs.Set(&revision.Template, stored.InputsRecord{KubeconfigGeneration: k.KubeconfigGeneration})
 	}
 	return revision
 }

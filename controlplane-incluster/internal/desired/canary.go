@@ -3,19 +3,16 @@
 package desired
 
 import (
+	"bytes"
 	"maps"
 	"slices"
-	"strconv"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 )
-
-// forceRolloutAnnotation records [Etcd.ForceRollout] on the canary.
-const forceRolloutAnnotation = "k0smotron.io/force-rollout"
 
 // Canary returns a Deployment that tests the pod template of set with an empty volume and no clients. It detects
 // missing images, invalid flags, and templates that cannot be scheduled on a node with access to volume.
@@ -30,10 +27,7 @@ func (e Etcd) Canary(set *appsv1.StatefulSet, volume *corev1.PersistentVolume) *
 		requireNodes(&template.Spec, volume.Spec.NodeAffinity.Required)
 	}
 	meta := e.Names.meta(RoleEtcdCanary, e.Names.EtcdCanary())
-	meta.Annotations = map[string]string{
-		contract.RenderingAnnotation: set.Annotations[contract.RenderingAnnotation],
-		forceRolloutAnnotation:       strconv.FormatBool(e.ForceRollout),
-	}
+	stored.Rollout.Set(&meta, stored.RolloutRecord{Template: stored.Rollout.Get(set).Template, Forced: e.ForceRollout})
 	return &appsv1.Deployment{
 		ObjectMeta: meta,
 		Spec: appsv1.DeploymentSpec{
@@ -70,12 +64,6 @@ func requireNodes(pod *corev1.PodSpec, selector *corev1.NodeSelector) {
 	pod.Affinity.NodeAffinity.RequiredDuringSchedulingIgnoredDuringExecution = both
 }
 
-// CanaryForcesRollout reports whether a canary was created for spec.rollout.after. The canary records this because the
-// k0s pods may finish their rollout before the canary is ready.
-func CanaryForcesRollout(canary *appsv1.Deployment) bool {
-	return canary.Annotations[forceRolloutAnnotation] == "true"
-}
-
 // CanaryReady reports whether canary is ready with the pod template of set. canary may be nil.
 func CanaryReady(canary *appsv1.Deployment, set *appsv1.StatefulSet) bool {
 	return canary != nil && sameRendering(canary, set) && canary.Status.ObservedGeneration == canary.Generation &&
@@ -83,5 +71,5 @@ func CanaryReady(canary *appsv1.Deployment, set *appsv1.StatefulSet) bool {
 }
 
 func sameRendering(a, b metav1.Object) bool {
-	return a.GetAnnotations()[contract.RenderingAnnotation] == b.GetAnnotations()[contract.RenderingAnnotation]
+	return bytes.Equal(stored.Rollout.Get(a).Template, stored.Rollout.Get(b).Template)
 }

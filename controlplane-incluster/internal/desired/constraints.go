@@ -4,7 +4,6 @@ package desired
 
 import (
 	"cmp"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -18,10 +17,11 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
-// keyConstraints is the key in the identity Secret for the [Constraints].
-const keyConstraints = "constraints.json"
+// ConstraintsRecord is the format of the [Constraints] in the identity Secret.
+var ConstraintsRecord = record.Format[Constraints]{Key: "constraints.json", Version: 1}
 
 // Constraints are the settings that an update cannot change freely. They are recorded with the identity, so that
 // deleting and recreating the control plane cannot change them either. The zero value allows every spec.
@@ -72,18 +72,16 @@ func ConstraintsOf(controlPlane *controlplanev1.K0smotronControlPlane) Constrain
 
 // RecordedConstraints returns the constraints in an identity Secret, or the zero value if secret is nil or has none.
 func RecordedConstraints(secret *corev1.Secret) Constraints {
-	var recorded Constraints
-	if secret == nil || json.Unmarshal(secret.Data[keyConstraints], &recorded) != nil {
+	if secret == nil {
 		return Constraints{}
 	}
+	recorded, _ := ConstraintsRecord.Decode(string(secret.Data[ConstraintsRecord.Key])) // CheckRecords reports the error.
 	return recorded
 }
 
 // Record stores the constraints in an identity Secret.
 func (c Constraints) Record(secret *corev1.Secret) {
-	if text, err := json.Marshal(c); err == nil { // Encoding strings and numbers cannot fail.
-		secret.Data[keyConstraints] = text
-	}
+	secret.Data[ConstraintsRecord.Key] = []byte(ConstraintsRecord.Encode(c))
 }
 
 // Check returns an error that lists the fields in which controlPlane conflicts with c or with the published endpoint.

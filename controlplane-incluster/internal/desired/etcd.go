@@ -6,7 +6,6 @@ import (
 	"cmp"
 	"encoding/json"
 	"fmt"
-	"maps"
 	"slices"
 	"time"
 
@@ -17,7 +16,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -31,15 +30,6 @@ const (
 
 const (
 	volumeCertificates = "certificates"
-
-	// knownGoodAnnotation is the hash of the last pod template with which a member was ready.
-	knownGoodAnnotation = "k0smotron.io/etcd-known-good-template"
-
-	// initialClusterAnnotation records the member list at the time a member joined.
-	initialClusterAnnotation = "k0smotron.io/etcd-initial-cluster"
-
-	// caExpiryAnnotation restarts the etcd pods when the etcd CA certificate is renewed.
-	caExpiryAnnotation = "k0smotron.io/etcd-ca-expiry"
 
 	// singleMemberCluster is the initial member list of the first member of a cluster.
 	singleMemberCluster = "$(" + etcd.EnvName + ")=$(" + etcd.EnvPeerURL + ")"
@@ -94,7 +84,7 @@ func EtcdImages(set *appsv1.StatefulSet) (current, next string) {
 	if set.Status.ReadyReplicas > 0 && !EtcdRollingOut(set) {
 		return next, next
 	}
-	return set.Annotations[contract.ServedImageAnnotation], next
+	return stored.Rollout.Get(set).ServedImage, next
 }
 
 func etcdImage(template corev1.PodTemplateSpec) string {
@@ -172,20 +162,18 @@ func (e Etcd) StatefulSet(provider Provider, member EtcdMember) (*appsv1.Statefu
 		return nil, false, fmt.Errorf("encoding the etcd pod template: %w", err)
 	}
 	meta := e.Names.meta(RoleEtcd, e.Names.EtcdStatefulSet(member.Ordinal))
-	meta.Annotations = map[string]string{
-		contract.InputsHashAnnotation: inputs, contract.RenderingAnnotation: string(rendering),
-		contract.ServedImageAnnotation: cmp.Or(e.CurrentImage, etcdImage(template)),
+	var recorded stored.RolloutRecord
+	if live != nil {
+		recorded = stored.Rollout.Get(live)
 	}
-	if live != nil && member.InitialCluster == "" && !e.Reinitialize {
+	if member.InitialCluster == "" && !e.Reinitialize {
 		// etcd ignores the list once it has data. Keep the old value to avoid a restart.
-		member.InitialCluster = live.Annotations[initialClusterAnnotation]
+		member.InitialCluster = recorded.InitialCluster
 	}
-	if member.InitialCluster != "" {
-		meta.Annotations[initialClusterAnnotation] = member.InitialCluster
-	}
-	if knownGoodHash := e.knownGoodHash(live); knownGoodHash != "" {
-		meta.Annotations[knownGoodAnnotation] = knownGoodHash
-	}
+	stored.Rollout.Set(&meta, stored.RolloutRecord{
+		InputsHash: inputs, Template: rendering, ServedImage: cmp.Or(e.CurrentImage, etcdImage(template)),
+		InitialCluster: member.InitialCluster, KnownGood: e.knownGoodHash(live),
+	})
 	set := &appsv1.StatefulSet{
 		ObjectMeta: meta,
 		Spec: appsv1.StatefulSetSpec{
@@ -203,7 +191,7 @@ func (e Etcd) StatefulSet(provider Provider, member EtcdMember) (*appsv1.Statefu
 	if live != nil && e.KeepTemplates {
 		return set, false, e.KeepTemplate(live, set)
 	}
-	same := live != nil && live.Annotations[contract.InputsHashAnnotation] == inputs && !e.ForceRollout
+	same := recorded.InputsHash == inputs && !e.ForceRollout
 	if !same || SameTemplate(live, set) {
 		return set, false, nil
 	}
@@ -216,20 +204,15 @@ func (e Etcd) knownGoodHash(live *appsv1.StatefulSet) string {
 	case live == nil || e.Members <= 1:
 		return ""
 	case live.Status.ReadyReplicas > 0 && !EtcdRollingOut(live):
-		return shortHash([]byte(live.Annotations[contract.RenderingAnnotation]))
+		return shortHash(stored.Rollout.Get(live).Template)
 	default:
-		return live.Annotations[knownGoodAnnotation]
+		return stored.Rollout.Get(live).KnownGood
 	}
 }
 
 // HasRunTemplateOf reports whether member was last ready with the pod template of other.
 func HasRunTemplateOf(member, other *appsv1.StatefulSet) bool {
-	return member.Annotations[knownGoodAnnotation] == shortHash([]byte(other.Annotations[contract.RenderingAnnotation]))
-}
-
-// IsLeaving reports whether the member of a StatefulSet is marked for removal from etcd.
-func IsLeaving(set *appsv1.StatefulSet) bool {
-	return set.Annotations[contract.LeavingAnnotation] != ""
+	return stored.Rollout.Get(member).KnownGood == shortHash(stored.Rollout.Get(other).Template)
 }
 
 // ApplyStartMode adjusts set to the start mode that a quorum recovery has recorded on live: stopped, forcing a new
@@ -238,10 +221,10 @@ func ApplyStartMode(live, set *appsv1.StatefulSet) {
 	if live == nil {
 		return
 	}
-	switch live.Annotations[contract.EtcdStartAnnotation] {
-	case contract.EtcdStopped, contract.EtcdAbandoned:
+	switch stored.Membership.Get(live).Start {
+	case stored.Stopped, stored.Abandoned:
 		set.Spec.Replicas = new(int32(0))
-	case contract.EtcdForceNewCluster:
+	case stored.ForceNewCluster:
 		// A former learner has no write-ahead log at this point and bootstraps a new cluster from its database.
 		set.Spec.Template = withInitialCluster(set.Spec.Template, singleMemberCluster, "new")
 		for _, containers := range [][]corev1.Container{set.Spec.Template.Spec.InitContainers, set.Spec.Template.Spec.Containers} {
@@ -289,20 +272,20 @@ func withInitialCluster(template corev1.PodTemplateSpec, members, state string) 
 
 // SameTemplate reports whether set has the pod template that is recorded on live, or none is recorded.
 func SameTemplate(live, set *appsv1.StatefulSet) bool {
-	return live.Annotations[contract.RenderingAnnotation] == "" || sameRendering(live, set)
+	return sameRendering(live, set) || stored.Rollout.Get(live).Template == nil
 }
 
 // KeepTemplate copies the recorded pod template from live to set. live may belong to another member.
 func (e Etcd) KeepTemplate(live, set *appsv1.StatefulSet) error {
 	template := corev1.PodTemplateSpec{}
-	for _, record := range []string{contract.InputsHashAnnotation, contract.RenderingAnnotation} {
-		set.Annotations[record] = live.Annotations[record]
-	}
-	if err := json.Unmarshal([]byte(set.Annotations[contract.RenderingAnnotation]), &template); err != nil {
+	kept, next := stored.Rollout.Get(live), stored.Rollout.Get(set)
+	if err := json.Unmarshal(kept.Template, &template); err != nil {
 		return fmt.Errorf("decoding the etcd pod template: %w", err)
 	}
-	set.Spec.Template = withExistingCluster(template, set.Annotations[initialClusterAnnotation])
-	set.Annotations[contract.ServedImageAnnotation] = cmp.Or(e.CurrentImage, etcdImage(set.Spec.Template))
+	set.Spec.Template = withExistingCluster(template, next.InitialCluster)
+	next.InputsHash, next.Template = kept.InputsHash, kept.Template
+	next.ServedImage = cmp.Or(e.CurrentImage, etcdImage(template))
+	stored.Rollout.Set(set, next)
 	return nil
 }
 
@@ -321,8 +304,7 @@ func (e Etcd) template(provider Provider, quota int64) corev1.PodTemplateSpec {
 		},
 	})
 	template := podTemplate(e.Names, RoleEtcd, e.Pods, pod)
-	template.Annotations = maps.Clone(template.Annotations)
-	metav1.SetMetaDataAnnotation(&template.ObjectMeta, caExpiryAnnotation, e.caExpiry())
+	stored.Inputs.Set(&template, stored.InputsRecord{CAExpiry: e.caExpiry()})
 	return template
 }
 

@@ -13,14 +13,12 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
 // RoleMount is a Secret with a copy of the content of a mount.
 const RoleMount Role = "mount"
-
-// sourceSecretAnnotation is the name of the Secret from which a mount was copied.
-const sourceSecretAnnotation = "k0smotron.io/source-secret" //nolint:gosec // This is not a credential.
 
 // MountCopies returns the Secrets that the pods mount instead of the sources of spec.mounts, by mount path. Their names
 // depend on their content, so an edit results in a new revision and does not affect the previous one. It returns an
@@ -54,15 +52,15 @@ func mountCopy(names Names, name string, source Reference, data map[string][]byt
 		secret.Data[key] = append([]byte{}, value...) // An empty file must not be encoded as null.
 	}
 	if source.Kind == KindSecret {
-		secret.Annotations = map[string]string{sourceSecretAnnotation: source.Name}
+		stored.Inputs.Set(secret, stored.InputsRecord{Secret: source.Name})
 	}
 	return secret
 }
 
 // SourceSecret returns the Secret from which a mount was copied. It returns false for the copy of a ConfigMap.
 func SourceSecret(copied *corev1.Secret) (Reference, bool) {
-	name, found := copied.Annotations[sourceSecretAnnotation]
-	return Reference{KindSecret, name}, found
+	name := stored.Inputs.Get(copied).Secret
+	return Reference{KindSecret, name}, name != ""
 }
 
 // RefreshedMountCopy returns the copy of a Secret with the current values of its source, or nil if no value has changed.

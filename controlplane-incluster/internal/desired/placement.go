@@ -10,6 +10,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
@@ -124,7 +125,7 @@ func (e Etcd) inheritPodSettings(job *corev1.PodTemplateSpec, provider Provider)
 		serving.Annotations,
 		job.Annotations,
 	)
-	delete(job.Annotations, caExpiryAnnotation)
+	delete(job.Annotations, stored.Inputs.Key)
 	pod, from := &job.Spec, serving.Spec.DeepCopy()
 	pod.Affinity = placement{Role(job.Labels[contract.RoleLabel]), serving.Labels}.affinity(from.Affinity)
 	pod.NodeSelector, pod.Tolerations, pod.TopologySpreadConstraints = from.NodeSelector, from.Tolerations, nil

@@ -11,8 +11,10 @@ import (
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -27,13 +29,8 @@ const (
 	fileEgress         = "egress.conf"
 )
 
-// Keys in a revision Secret that are not mounted.
-const (
-	keyTemplate = "template.json"
-	keyIssued   = "issued"
-	// keyEtcdCAKey is stored only to restore the etcd CA Secret if that is deleted.
-	keyEtcdCAKey = "etcd-ca.key"
-)
+// keyEtcdCAKey is not mounted. It is stored only to restore the etcd CA Secret if that is deleted.
+const keyEtcdCAKey = "etcd-ca.key"
 
 // Revision is the pod template of k0s together with all files that the pod mounts. It is stored in a Secret
 // whose name contains a content hash. A restarted pod therefore gets exactly the same files, and a spec change cannot
@@ -50,17 +47,15 @@ type Revision struct {
 	rawTemplate []byte
 }
 
-// ReadRevision decodes a revision Secret. It returns an error if the template or the timestamp is malformed.
+// ReadRevision decodes a revision Secret. It returns an error if its record is missing or unreadable.
 func ReadRevision(secret *corev1.Secret) (*Revision, error) {
-	revision := &Revision{Files: maps.Clone(secret.Data), rawTemplate: secret.Data[keyTemplate]}
-	delete(revision.Files, keyTemplate)
-	delete(revision.Files, keyIssued)
-	issued, err := time.Parse(time.RFC3339, string(secret.Data[keyIssued]))
+	recorded, err := stored.Revision.Decode(string(secret.Data[stored.Revision.Key]))
 	if err != nil {
 		return nil, fmt.Errorf("reading Secret %s: %w", secret.Name, err)
 	}
-	revision.Issued = issued
-	if err := json.Unmarshal(secret.Data[keyTemplate], &revision.Template); err != nil {
+	revision := &Revision{Issued: recorded.Issued.UTC(), Files: maps.Clone(secret.Data), rawTemplate: recorded.Template}
+	delete(revision.Files, stored.Revision.Key)
+	if err := json.Unmarshal(recorded.Template, &revision.Template); err != nil {
 		return nil, fmt.Errorf("reading Secret %s: %w", secret.Name, err)
 	}
 	return revision, nil
@@ -76,7 +71,8 @@ func (r *Revision) Secret(names Names) (*corev1.Secret, error) {
 		}
 	}
 	data := maps.Clone(r.Files)
-	data[keyTemplate], data[keyIssued] = template, []byte(r.Issued.UTC().Format(time.RFC3339))
+	recorded := stored.RevisionRecord{Issued: metav1.NewTime(r.Issued), Template: template}
+	data[stored.Revision.Key] = []byte(stored.Revision.Encode(recorded))
 	name := names.secret(RoleRevision) + "-" + contentHash(data)
 	return &corev1.Secret{
 		ObjectMeta: names.meta(RoleRevision, name), Type: clusterv1.ClusterSecretType, Data: data,

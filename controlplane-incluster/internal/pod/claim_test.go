@@ -35,7 +35,11 @@ func TestPrefixClaim_RejectsPrefixOfAnotherCluster(t *testing.T) {
 	require.NoError(t, acquire("one", "/zoo/tiger"), "the claim must be idempotent")
 	require.NoError(t, acquire("two", "/zoo/tig"), "a shorter name is a different prefix")
 	require.ErrorContains(t, acquire("two", "/zoo/tiger"), "/zoo/tiger/ already contains data")
-	_, err := member.Client.Put(t.Context(), "/old/namespaces/kube-system", "..uid-of-old..")
+	owner, err := member.Client.Get(t.Context(), "/zoo/tiger/k0smotron.io/owner")
+	require.NoError(t, err)
+	require.Len(t, owner.Kvs, 1, "existing databases contain this key")
+	assert.Equal(t, "one", string(owner.Kvs[0].Value))
+	_, err = member.Client.Put(t.Context(), "/old/namespaces/kube-system", "..uid-of-old..")
 	require.NoError(t, err)
 	require.ErrorContains(t, acquire("two", "/old"), "/old/ already contains data")
 

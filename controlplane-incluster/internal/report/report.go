@@ -6,6 +6,7 @@ package report
 
 import (
 	"cmp"
+	"errors"
 	"slices"
 	"strings"
 
@@ -21,6 +22,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
 // input is the argument of every condition function.
@@ -83,7 +85,11 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 
 // ObservationFailed reports on target that no snapshot could be read.
 func ObservationFailed(target *controlplanev1.K0smotronControlPlane, err error) {
-	conditions.Set(target, controlplanev1.AvailableCondition, conditions.FromError(err))
+	result := conditions.FromError(err)
+	if errors.Is(err, record.ErrUnreadable) {
+		result = conditions.Unknown(record.UnreadableReason, "The control plane is left unchanged: "+err.Error())
+	}
+	conditions.Set(target, controlplanev1.AvailableCondition, result)
 }
 
 // rule gives precedence to a failed write, then to a move or hibernation, and then to a blocker in the plan.

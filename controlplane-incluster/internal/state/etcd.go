@@ -14,6 +14,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/quorum"
 )
@@ -53,27 +54,27 @@ type Member struct {
 // Ready reports whether the member's pod is ready.
 func (m *Member) Ready() bool { return m.Pod != nil && PodReady(m.Pod) }
 
-// StartMode returns the value of [contract.EtcdStartAnnotation] on the StatefulSet. It is empty outside of a recovery.
-func (m *Member) StartMode() string {
+// Membership returns the record on the member's StatefulSet, or the zero value.
+func (m *Member) Membership() stored.MembershipRecord {
 	if m.StatefulSet == nil {
-		return ""
+		return stored.MembershipRecord{}
 	}
-	return m.StatefulSet.Annotations[contract.EtcdStartAnnotation]
+	return stored.Membership.Get(m.StatefulSet)
 }
 
 // StoppedForRecovery reports whether the member is stopped for a quorum recovery that has not completed.
-func (m *Member) StoppedForRecovery() bool { return m.StartMode() == contract.EtcdStopped }
+func (m *Member) StoppedForRecovery() bool { return m.Membership().Start == stored.Stopped }
 
 // Stopped reports whether a current or past quorum recovery prevents the member from running.
 func (m *Member) Stopped() bool {
-	return m.StoppedForRecovery() || m.StartMode() == contract.EtcdAbandoned
+	return m.StoppedForRecovery() || m.Membership().Start == stored.Abandoned
 }
 
 // Enabled reports whether the member has a StatefulSet and is not stopped.
 func (m *Member) Enabled() bool { return m.StatefulSet != nil && !m.Stopped() }
 
 // Leaving reports whether the member is marked for removal.
-func (m *Member) Leaving() bool { return m.StatefulSet != nil && desired.IsLeaving(m.StatefulSet) }
+func (m *Member) Leaving() bool { return m.Membership().Leaving }
 
 // LostReason explains why the member cannot recover by itself. It returns "" if the member may still recover.
 func (m *Member) LostReason() string {
@@ -212,10 +213,10 @@ func (s *State) memberState(m *Member) etcd.MemberState {
 		Survivor:  s.IsSurvivor(m),
 		// A terminating pod may still be running on a partitioned Node.
 		Stopped:   m.Stopped() && m.Pod == nil,
-		Abandoned: m.StartMode() == contract.EtcdAbandoned,
+		Abandoned: m.Membership().Start == stored.Abandoned,
 		// A restored snapshot is a single-member cluster without the need to force it.
 		ForceNewCluster: restoring && !s.IsNew() || m.Volume.State == VolumeSurvivor ||
-			m.StartMode() == contract.EtcdForceNewCluster || m.Pod != nil && desired.ForcesNewCluster(m.Pod),
+			m.Membership().Start == stored.ForceNewCluster || m.Pod != nil && desired.ForcesNewCluster(m.Pod),
 	}
 	if m.EvictionTimeLeft(s.Now) == 0 {
 		member.LostReason = m.LostReason()

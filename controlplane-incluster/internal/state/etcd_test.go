@@ -15,7 +15,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 func newState(members ...*state.Member) *state.State {
@@ -41,7 +40,7 @@ func TestVolumeOf_ReadsRecordedState(t *testing.T) {
 	assert.True(t, state.VolumeOf(claim).HasData())
 	assert.Equal(t, snapshot, state.VolumeOf(claim).RestoredFrom())
 
-	claim.Annotations[contract.VolumeStateAnnotation] = "Unknown"
+	claim.Annotations = state.Volume{}.Annotations("Unknown")
 	assert.Equal(t, state.VolumeAbandoned, state.VolumeOf(claim).State)
 }
 

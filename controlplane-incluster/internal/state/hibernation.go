@@ -4,10 +4,11 @@ package state
 
 import (
 	"cmp"
-	"fmt"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
+
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 )
 
 // With spec.replicas 0, a control plane hibernates:
@@ -20,25 +21,22 @@ import (
 //
 // Volumes, Services and Secrets are retained. Preparing a clusterctl move stops the control plane in the same way.
 
-// The identity Secret records [State.RetainedEtcdSize], together with the value of spec.replicas to which it applies.
-const keyEtcdSize, etcdSizeFormat = "etcd-size", "members=%d replicas=%d"
-
 // RetainedEtcdSize returns the number of etcd members from before a hibernation, or 0 if the spec determines the number.
 // It applies to whichever value of spec.replicas wakes the control plane, until that value changes again.
 func (s *State) RetainedEtcdSize() int {
 	if !s.Initialized() || s.ControlPlane.Spec.Storage.Etcd.Replicas != nil {
 		return 0
 	}
-	var members, replicas int
-	recorded := cmp.Or(s.IdentitySecret, &corev1.Secret{}).Data[keyEtcdSize]
-	_, _ = fmt.Sscanf(string(recorded), etcdSizeFormat, &members, &replicas) // Both remain 0 without a record.
+	text := cmp.Or(s.IdentitySecret, &corev1.Secret{}).Data[stored.EtcdSize.Key]
+	recorded, _ := stored.EtcdSize.Decode(string(text)) // CheckRecords reports the error.
+	members := recorded.Members
 	switch {
 	case s.SpecReplicas() == 0:
 		// Members can be missing during a restore or a move, so the recorded number never decreases.
 		members = max(members, len(s.MembersWhere(func(m *Member) bool {
 			return m.Enabled() && m.Volume.State != VolumeRestoring
 		})))
-	case replicas != 0 && replicas != int(s.SpecReplicas()):
+	case recorded.Replicas != 0 && recorded.Replicas != s.SpecReplicas():
 		return 0
 	}
 	if members > 1 {

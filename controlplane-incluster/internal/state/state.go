@@ -6,7 +6,6 @@ package state
 
 import (
 	"cmp"
-	"fmt"
 	"slices"
 	"time"
 
@@ -24,6 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -230,7 +230,8 @@ func (s *State) DesiredIdentitySecret() *corev1.Secret {
 		secret.Data[instance.KeyAdoptDatabase] = []byte(token)
 	}
 	if members := s.RetainedEtcdSize(); members > 0 {
-		secret.Data[keyEtcdSize] = fmt.Appendf(nil, etcdSizeFormat, members, s.SpecReplicas())
+		size := stored.EtcdSizeRecord{Members: members, Replicas: s.SpecReplicas()}
+		secret.Data[stored.EtcdSize.Key] = []byte(stored.EtcdSize.Encode(size))
 	}
 	return secret
 }

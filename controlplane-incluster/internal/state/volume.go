@@ -5,16 +5,16 @@ package state
 import (
 	"cmp"
 	"slices"
-	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/types"
 
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // VolumeState describes the data in an etcd volume. It is recorded on the PersistentVolumeClaim, in
-// [contract.VolumeStateAnnotation], so that it survives the deletion of the member's StatefulSet.
+// [stored.Volume], so that it survives the deletion of the member's StatefulSet.
 //
 //	Missing   → Active      the StatefulSet controller creates the claim
 //	Missing   → Restoring   a restore creates the claim
@@ -63,24 +63,23 @@ func VolumeOf(claim *corev1.PersistentVolumeClaim) Volume {
 	if claim == nil {
 		return Volume{}
 	}
-	recorded, snapshot, _ := strings.Cut(claim.Annotations[contract.VolumeStateAnnotation], ":")
-	current := cmp.Or(VolumeState(recorded), VolumeActive)
-	if !slices.Contains([]VolumeState{VolumeActive, VolumeRestoring, VolumeSurvivor, VolumeStopped}, current) {
+	recorded, err := stored.Volume.Read(claim)
+	current := cmp.Or(VolumeState(recorded.State), VolumeActive)
+	if err != nil ||
+		!slices.Contains([]VolumeState{VolumeActive, VolumeRestoring, VolumeSurvivor, VolumeStopped}, current) {
 		current = VolumeAbandoned
 	}
 	return Volume{
-		Claim: claim, State: current, Snapshot: snapshot, MovedBy: types.UID(claim.Annotations[contract.MovedAwayAnnotation]),
+		Claim: claim, State: current, Snapshot: recorded.Snapshot,
+		MovedBy:   types.UID(claim.Annotations[contract.MovedAwayAnnotation]),
 		Protected: slices.Contains(claim.Finalizers, contract.DataFinalizer), Deleting: !claim.DeletionTimestamp.IsZero(),
 	}
 }
 
 // Annotations returns the annotation that records a transition to the state next.
 func (v Volume) Annotations(next VolumeState) map[string]string {
-	value := string(next)
-	if v.Snapshot != "" {
-		value += ":" + v.Snapshot
-	}
-	return map[string]string{contract.VolumeStateAnnotation: value}
+	recorded := stored.VolumeRecord{State: string(next), Snapshot: v.Snapshot}
+	return map[string]string{stored.Volume.Key: stored.Volume.Encode(recorded)}
 }
 
 // HasData reports whether the volume may contain data and is not being deleted.

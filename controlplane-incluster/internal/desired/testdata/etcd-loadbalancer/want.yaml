@@ -50,7 +50,7 @@ spec:
   template:
     metadata:
       annotations:
-        k0smotron.io/kubeconfig-generation: "1"
+        k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: controlplane
@@ -323,7 +323,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-94b2f84f8c
+          secretName: tiger-k0s-172a6a64fe
 status: {}
 ---
 apiVersion: policy/v1
@@ -411,7 +411,7 @@ spec:
   template:
     metadata:
       annotations:
-        k0smotron.io/etcd-ca-expiry: "0001-01-01T00:00:00Z"
+        k0smotron.io/inputs: '{"v":1,"caExpiry":"0001-01-01T00:00:00Z"}'
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: etcd
@@ -677,7 +677,7 @@ spec:
   template:
     metadata:
       annotations:
-        k0smotron.io/kubeconfig-generation: "1"
+        k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
         k0smotron.io/snapshots: s3://backups?region=eu-central-1
       labels:
         cluster.x-k8s.io/cluster-name: tiger
@@ -1121,7 +1121,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-94b2f84f8c
+          secretName: tiger-k0s-172a6a64fe
       - name: certificates
         secret:
           defaultMode: 288

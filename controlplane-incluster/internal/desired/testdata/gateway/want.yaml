@@ -47,7 +47,7 @@ spec:
   template:
     metadata:
       annotations:
-        k0smotron.io/kubeconfig-generation: "1"
+        k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: controlplane
@@ -364,7 +364,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-2f384ec827
+          secretName: tiger-k0s-91f88abf24
 status: {}
 ---
 apiVersion: policy/v1
@@ -452,7 +452,7 @@ spec:
   template:
     metadata:
       annotations:
-        k0smotron.io/etcd-ca-expiry: "0001-01-01T00:00:00Z"
+        k0smotron.io/inputs: '{"v":1,"caExpiry":"0001-01-01T00:00:00Z"}'
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: etcd

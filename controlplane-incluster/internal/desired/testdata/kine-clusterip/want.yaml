@@ -47,7 +47,7 @@ spec:
   template:
     metadata:
       annotations:
-        k0smotron.io/kubeconfig-generation: "1"
+        k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: controlplane
@@ -319,7 +319,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-6e499e6827
+          secretName: tiger-k0s-1dd866cb5d
 status: {}
 ---
 apiVersion: policy/v1

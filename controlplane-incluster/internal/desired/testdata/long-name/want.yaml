@@ -48,7 +48,7 @@ spec:
     metadata:
       annotations:
         example.org/exempt: "true"
-        k0smotron.io/kubeconfig-generation: "1"
+        k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         k0smotron.io/role: controlplane
@@ -348,7 +348,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d639f39248
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-c7ca95a69c
 status: {}
 ---
 apiVersion: policy/v1
@@ -437,7 +437,7 @@ spec:
     metadata:
       annotations:
         example.org/exempt: "true"
-        k0smotron.io/etcd-ca-expiry: "0001-01-01T00:00:00Z"
+        k0smotron.io/inputs: '{"v":1,"caExpiry":"0001-01-01T00:00:00Z"}'
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         k0smotron.io/role: etcd
@@ -714,7 +714,7 @@ spec:
     metadata:
       annotations:
         example.org/exempt: "true"
-        k0smotron.io/kubeconfig-generation: "1"
+        k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
         k0smotron.io/snapshots: snapshots
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
@@ -1098,7 +1098,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-d639f39248
+          secretName: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit-k0s-c7ca95a69c
       - name: certificates
         secret:
           defaultMode: 288

@@ -47,7 +47,7 @@ spec:
   template:
     metadata:
       annotations:
-        k0smotron.io/kubeconfig-generation: "1"
+        k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: controlplane
@@ -322,7 +322,7 @@ spec:
             path: pki/sa.key
           - key: sa.pub
             path: pki/sa.pub
-          secretName: tiger-k0s-d719be2028
+          secretName: tiger-k0s-98d57542a9
 status: {}
 ---
 apiVersion: policy/v1
@@ -410,7 +410,7 @@ spec:
   template:
     metadata:
       annotations:
-        k0smotron.io/etcd-ca-expiry: "0001-01-01T00:00:00Z"
+        k0smotron.io/inputs: '{"v":1,"caExpiry":"0001-01-01T00:00:00Z"}'
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: etcd
