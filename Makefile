@@ -213,6 +213,10 @@ conformance: lab-check ## Run Cluster API's e2e specs on its Docker provider; FO
 	@$(STEP) "conformance" go test -C e2e -v -count=1 -tags e2e -timeout 3h ./conformance \
 	  -ginkgo.v -ginkgo.no-color -ginkgo.timeout=3h -ginkgo.focus='$(FOCUS)'
 
+.PHONY: soak
+soak: lab-check ## Check linearizability under faults; accepts SOAK_DURATION=30m, SOAK_SEED=<n> and FOCUS=<regexp>.
+	@$(STEP) "soak" go test -C e2e -v -count=1 -tags e2e -timeout 0 -run '$(FOCUS)' ./scenarios/soak
+
 .PHONY: k0s-contract
 k0s-contract: lab-check programs ## Verify that the lab's k0s behaves as the providers' golden files assume.
 	@$(STEP) "k0s contract" sh -c 'cd e2e && $(LAB_TEST) -tags k0scontract -timeout 20m ./k0scontract'

@@ -42,3 +42,21 @@ jobs:
     - run: .ci/sudo-make conformance
     - if: always()
       run: .ci/sudo-make lab-down
+  soak:
+    runs-on: ubuntu-24.04
+    timeout-minutes: 180
+    strategy:
+      fail-fast: false
+      matrix:
+        kind: [Hosted, Machines]
+    steps:
+    - uses: actions/checkout@v5
+    - uses: ./.github/actions/setup
+    - run: .ci/sudo-make soak FOCUS=${{ matrix.kind }}
+    - if: failure()
+      uses: actions/upload-artifact@v4
+      with:
+        name: soak-${{ matrix.kind }}
+        path: dist/soak
+    - if: always()
+      run: .ci/sudo-make lab-down

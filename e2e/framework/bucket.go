@@ -33,6 +33,8 @@ const (
 	s3Program = "s3"
 	// s3Address is the address at which pods reach the server.
 	s3Address = layout.HostIP + ":8484"
+	// secondaryS3Program and secondaryS3Address identify the server of the second management cluster.
+	secondaryS3Program, secondaryS3Address = "secondary-s3", layout.HostIP + ":8494"
 	// s3Bucket names both the bucket and its credentials Secret.
 	s3Bucket = "snapshots"
 )
@@ -41,22 +43,33 @@ const (
 // JSON. The server and its data are removed when the test ends, unless KEEP is set.
 func (l *Lab) StartBucket(t *testing.T) string {
 	t.Helper()
+	return l.startBucket(t, s3Program, s3Address)
+}
+
+// StartBucket is like [Lab.StartBucket], but uses a separate server.
+func (s SecondaryLab) StartBucket(t *testing.T) string {
+	t.Helper()
+	return s.startBucket(t, secondaryS3Program, secondaryS3Address)
+}
+
+func (l *Lab) startBucket(t *testing.T, program, address string) string {
+	t.Helper()
 	const name = s3Bucket
 	ctx := context.WithoutCancel(t.Context())
 	if !KeepClusters() {
-		require.NoError(t, l.removeProgram(ctx, s3Program))
-		t.Cleanup(func() { require.NoError(t, l.removeProgram(ctx, s3Program)) })
+		require.NoError(t, l.removeProgram(ctx, program))
+		t.Cleanup(func() { require.NoError(t, l.removeProgram(ctx, program)) })
 	}
 	dir, err := command.Output(ctx, filepath.Join(l.Paths.Repo, ".github", "tools", "build"), "binaries", s3Program)
 	require.NoError(t, err)
-	data, secret := filepath.Join(l.Paths.State, s3Program), rand.String(20)
+	data, secret := filepath.Join(l.Paths.State, program), rand.String(20)
 	require.NoError(t, os.MkdirAll(filepath.Join(data, name), 0o700))
-	require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: s3Program, Args: []string{
+	require.NoError(t, mgmt.Start(ctx, l.Paths, process.Spec{Name: program, Args: []string{
 		filepath.Join(
 			strings.TrimSpace(dir),
 			"versitygw",
 		),
-		"--port=" + s3Address,
+		"--port=" + address,
 		"--access=lab",
 		"--secret=" + secret,
 		"posix",
@@ -67,8 +80,8 @@ func (l *Lab) StartBucket(t *testing.T) string {
 	l.Kubectl(t, "delete", "secret", name, "--ignore-not-found")
 	l.Kubectl(t, "create", "secret", "generic", name, "--from-literal=encryption-key="+key.String(),
 		"--from-literal=AWS_ACCESS_KEY_ID=lab", "--from-literal=AWS_SECRET_ACCESS_KEY="+secret)
-	Eventually(t, time.Minute, func() error { return command.Run(ctx, "curl", "--silent", "http://"+s3Address) })
-	return `{"url":"s3://` + name + `?region=us-east-1&use_path_style=true&endpoint=http://` + s3Address + `","secretName":"` + name + `"}`
+	Eventually(t, time.Minute, func() error { return command.Run(ctx, "curl", "--silent", "http://"+address) })
+	return `{"url":"s3://` + name + `?region=us-east-1&use_path_style=true&endpoint=http://` + address + `","secretName":"` + name + `"}`
 }
 
 // BucketFile returns the host path of an encrypted snapshot in the bucket.

@@ -139,7 +139,9 @@ func (l *Lab) reset(ctx context.Context) error {
 		return err
 	}
 	// No remaining cluster uses these servers.
-	return errors.Join(l.removeProgram(ctx, etcdProgram), l.removeProgram(ctx, s3Program))
+	return errors.Join(
+		l.removeProgram(ctx, etcdProgram), l.removeProgram(ctx, s3Program), l.removeProgram(ctx, secondaryS3Program),
+	)
 }
 
 // DeleteLeftovers deletes all clusters created by scenarios and waits until they are gone. It unpauses them first, because

@@ -17,6 +17,8 @@ import (
 
 	"github.com/stretchr/testify/require"
 	"golang.org/x/sync/errgroup"
+	corev1 "k8s.io/api/core/v1"
+	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/e2e/lab/mgmt"
 )
@@ -59,7 +61,7 @@ func (l *Lab) installedManagers(ctx context.Context) ([]string, error) {
 func (l *Lab) KillManager(t *testing.T, manager string) {
 	t.Helper()
 	Eventually(t, managerTimeout, func() error {
-		processes, err := processesOf(manager)
+		processes, err := l.processesOf(t.Context(), manager)
 		if err != nil {
 			return err
 		}
@@ -104,7 +106,12 @@ func (l *Lab) StopManager(t *testing.T, manager string) (start func()) {
 	return start
 }
 
-func processesOf(namespace string) ([]int, error) {
+// processesOf returns the processes of the pods in a namespace. It skips the pods of other clusters on the same host.
+func (l *Lab) processesOf(ctx context.Context, namespace string) ([]int, error) {
+	root := &corev1.ConfigMap{}
+	if err := l.Client.Get(ctx, client.ObjectKey{Namespace: namespace, Name: "kube-root-ca.crt"}, root); err != nil {
+		return nil, err
+	}
 	files, err := filepath.Glob("/proc/[0-9]*/" + namespaceFile)
 	if err != nil {
 		return nil, err
@@ -114,6 +121,9 @@ func processesOf(namespace string) ([]int, error) {
 		content, err := os.ReadFile(file)
 		if err != nil || strings.TrimSpace(string(content)) != namespace {
 			continue // Another pod, or a process that has just exited.
+		}
+		if ca, _ := os.ReadFile(filepath.Join(filepath.Dir(file), "ca.crt")); string(ca) != root.Data["ca.crt"] {
+			continue
 		}
 		pid, err := strconv.Atoi(strings.Split(file, "/")[2])
 		if err != nil {

@@ -35,7 +35,26 @@ func (l *Lab) buildProviders(ctx context.Context) (string, error) {
 		return "", err
 	}
 	l.providers = slices.Concat([]repository.Provider{core}, k0smotron, []repository.Provider{infrastructure}, capd)
-	return labels(l.providers), repository.WriteConfig(l.Paths, l.providers)
+	return labels(l.providers), errors.Join(repository.WriteConfig(l.Paths, l.providers), l.saveProviders())
+}
+
+func (l *Lab) providersFile() string { return filepath.Join(l.Paths.State, "providers.json") }
+
+// saveProviders records the built providers for processes that attach to the lab.
+func (l *Lab) saveProviders() error {
+	text, err := json.Marshal(l.providers)
+	if err != nil {
+		return fmt.Errorf("encoding the providers: %w", err)
+	}
+	return layout.Write(l.providersFile(), text, 0o644)
+}
+
+func (l *Lab) loadProviders() error {
+	text, err := os.ReadFile(l.providersFile())
+	if err != nil {
+		return fmt.Errorf("reading the providers (run `make lab-up`): %w", err)
+	}
+	return json.Unmarshal(text, &l.providers)
 }
 
 func labels(providers []repository.Provider) string {

@@ -16,6 +16,9 @@ import (
 // ImageArchives returns the image archives that the nodes of a second management cluster need. It writes the k0s, etcd
 // and add-on images to file, which is the first archive returned.
 func (l *Lab) ImageArchives(file string) ([]string, error) {
+	if err := l.loadProviders(); err != nil {
+		return nil, err
+	}
 	all := []image.Image{k0s.Image(l.Paths, l.k0s), k0s.EtcdImage(l.Paths)}
 	for _, addon := range l.addons() {
 		if addon.Image.Name != all[len(all)-1].Name {
