@@ -20,7 +20,9 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/apply"
@@ -107,8 +109,8 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	}
 	realClock := clock.RealClock{}
 	direct := workload.DirectOptions{Scheme: mgr.GetScheme(), UserAgent: manager.UserAgent(providerName)}
-	prober := controller.NewProber(direct, providerName)
-	prober.Events = events.NewRecorder(mgr.GetClient(), providerName)
+	probes := prober.New(direct, providerName)
+	probes.Events = events.NewRecorder(mgr.GetClient(), providerName)
 	pods, err := corev1client.NewForConfigAndClient(mgr.GetConfig(), mgr.GetHTTPClient())
 	if err != nil {
 		return fmt.Errorf("connecting to the management cluster: %w", err)
@@ -118,8 +120,8 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Live:      mgr.GetAPIReader(),
 		Applier:   apply.New(mgr.GetClient(), providerName),
 		Logs:      controller.PodLogs{Client: pods},
-		Workloads: prober,
-		Members:   controller.EtcdClient{Issuer: pki.Issuer{Clock: realClock, Random: rand.Reader}},
+		Workloads: probes,
+		Members:   etcdclient.Client{Issuer: pki.Issuer{Clock: realClock, Random: rand.Reader}},
 		Issuer:    pki.Issuer{Clock: realClock, Random: rand.Reader},
 		Clock:     realClock,
 		Provider: desired.Provider{
@@ -135,7 +137,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	}
 	reconciler.Management, reconciler.Hosts = mgr.GetClient(), remote.NewPool(direct, controller.WatchedOnHost())
 	reconciler.Hosts.MaxWorkers = max(1, o.Manager.Concurrency(controller.Kind).MaxConcurrentReconciles*2/3)
-	reconciler.MetricsClientsFile, reconciler.RecordQuorum = o.MetricsClientsFile, prober.RecordQuorum
+	reconciler.MetricsClientsFile, reconciler.RecordQuorum = o.MetricsClientsFile, probes.RecordQuorum
 	admission := webhook.ControlPlane{
 		Namespace:          os.Getenv(envPodNamespace),
 		AllowUnsafePatches: o.AllowUnsafePatches,
@@ -144,7 +146,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err := admission.SetupWithManager(mgr); err != nil {
 		return err
 	}
-	source := newMetricsSource(mgr.GetCache(), o.Manager.WatchFilter, prober.EtcdStatus)
+	source := newMetricsSource(mgr.GetCache(), o.Manager.WatchFilter, probes.EtcdStatus)
 	if err := metrics.Setup(mgr, manager.Version(), source); err != nil {
 		return err
 	}
@@ -154,7 +156,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err := reconciler.Finalizers().SetupWithManager(mgr); err != nil {
 		return err
 	}
-	return reconciler.SetupWithManager(mgr, prober, o.Manager.Concurrency(controller.Kind))
+	return reconciler.SetupWithManager(mgr, probes, o.Manager.Concurrency(controller.Kind))
 }
 
 func (o *Options) env() []corev1.EnvVar {

@@ -28,6 +28,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/host"
 	"github.com/k0smotron/k0smotron/shared/apply"
@@ -54,17 +55,17 @@ func TestMain(m *testing.M) {
 // healthyCluster is a fake workload cluster that passes every probe.
 type healthyCluster struct{}
 
-func (healthyCluster) Latest(controller.ProbeTarget) state.Probe {
+func (healthyCluster) Latest(prober.Target) state.Probe {
 	return state.Probe{ProbeResult: workload.ProbeResult{StatusCode: http.StatusOK}, Storage: "uid"}
 }
 
-func (healthyCluster) ApplyConfig(context.Context, controller.ProbeTarget, *unstructured.Unstructured) (string, error) {
+func (healthyCluster) ApplyConfig(context.Context, prober.Target, *unstructured.Unstructured) (string, error) {
 	return "applied", nil
 }
 
 func (healthyCluster) ProbeNow(client.ObjectKey) {}
 
-func (healthyCluster) ConfigStatus(context.Context, controller.ProbeTarget) (clusterconfig.Status, error) {
+func (healthyCluster) ConfigStatus(context.Context, prober.Target) (clusterconfig.Status, error) {
 	return clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}, nil
 }
 

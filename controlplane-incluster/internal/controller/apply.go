@@ -20,7 +20,9 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -254,7 +256,7 @@ func (e *executor) changeMember(ctx context.Context, change plan.MemberChange) e
 	}
 	err = e.Members.Change(ctx, e.etcdAccess(e.state, ca), e.state.Probe.Etcd.Members, change)
 	e.Workloads.ProbeNow(client.ObjectKeyFromObject(e.controlPlane))
-	if e.changed = err == nil; !e.changed && !errors.Is(err, errEtcdNotReady) {
+	if e.changed = err == nil; !e.changed && !errors.Is(err, etcdclient.ErrNotReady) {
 		e.plan.EtcdStep.Message += "; " + conditions.Stable(err.Error())
 	}
 	return nil
@@ -282,7 +284,7 @@ func (e *executor) initialize(ctx context.Context, identity desired.Identity) er
 func (e *executor) applyClusterConfig(ctx context.Context, action plan.ApplyClusterConfig) error {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
-	hash, err := e.Workloads.ApplyConfig(ctx, probeTarget(e.state), &unstructured.Unstructured{Object: action.Config})
+	hash, err := e.Workloads.ApplyConfig(ctx, prober.TargetOf(e.state), &unstructured.Unstructured{Object: action.Config})
 	fingerprint := action.FingerprintPrefix + hash
 	if err != nil || hash == "" || fingerprint == e.state.Annotation(contract.AppliedConfigAnnotation) {
 		return err

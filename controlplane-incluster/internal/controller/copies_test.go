@@ -3,28 +3,17 @@
 package controller_test
 
 import (
-	"crypto/rand"
-	"crypto/tls"
 	"maps"
-	"net/http"
-	"net/http/httptest"
-	"sync/atomic"
 	"testing"
-	"time"
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/utils/clock"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
-	"github.com/k0smotron/k0smotron/shared/pki"
-	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
@@ -98,37 +87,6 @@ func TestEndpoint_ConflictRedirectsKubeconfig(t *testing.T) {
 	f.workload.up()
 	f.reconcile()
 	assert.Equal(t, endpoint, f.adminKubeconfig().Server)
-}
-
-func TestProber_SendsNoRequestToOtherControlPlane(t *testing.T) {
-	t.Parallel()
-	issuer := pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}
-	ca, err := pki.ParseCA(newPair(t, pki.KubernetesCA, time.Now()))
-	require.NoError(t, err)
-	pair, err := issuer.Issue(ca, pki.EtcdServer("127.0.0.1", instance.PodSAN("original")))
-	require.NoError(t, err)
-	serving, err := tls.X509KeyPair(pair.Cert, pair.Key)
-	require.NoError(t, err)
-	var received atomic.Int32
-	server := httptest.NewUnstartedServer(http.HandlerFunc(func(w http.ResponseWriter, _ *http.Request) {
-		received.Add(1)
-		_, _ = w.Write([]byte("{}"))
-	}))
-	server.TLS = &tls.Config{Certificates: []tls.Certificate{serving}}
-	server.StartTLS()
-	t.Cleanup(server.Close)
-	config, err := kubeconfig.Build(issuer, ca, kubeconfig.Admin{Cluster: "tiger", Server: "https://tiger-api.invalid"})
-	require.NoError(t, err)
-
-	prober, _ := startProber(t)
-	target := controller.ProbeTarget{Kubeconfig: config, Server: server.URL, Pods: []string{"copy"}}
-	require.Eventually(t, func() bool { return prober.Latest(target).Conflict() }, watchTimeout, 10*time.Millisecond)
-	_, err = prober.ApplyConfig(t.Context(), target, testenv.ClusterConfig(nil))
-	require.ErrorContains(t, err, workload.OtherControlPlane)
-	assert.Zero(t, received.Load())
-
-	target.Pods = []string{"original"}
-	require.Eventually(t, func() bool { return prober.Latest(target).OK() }, watchTimeout, 10*time.Millisecond)
 }
 
 func TestKine_RejectsChangeToDatabaseOfOtherCluster(t *testing.T) {

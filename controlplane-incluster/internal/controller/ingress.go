@@ -7,7 +7,6 @@ import (
 	"errors"
 	"fmt"
 	"slices"
-	"strings"
 
 	coordinationv1 "k8s.io/api/coordination/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -19,7 +18,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
-	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 )
 
 // The permissions for Leases are in config/rbac/own_namespace_role.yaml.
@@ -134,22 +132,4 @@ func (r *Reconciler) readOtherRoutes(ctx context.Context, s *state.State) (err e
 		s.Ingress.RoutedElsewhere, err = gateway.RoutedElsewhere(ctx, r.Live, s.ControlPlane.Namespace, unrouted, selector)
 	}
 	return err
-}
-
-// probeRoutes diagnoses the API server's host name if it did not respond, and otherwise the konnectivity host name.
-func probeRoutes(ctx context.Context, target ProbeTarget, api state.Probe) state.RouteProblem {
-	if target.Tunnel == "" {
-		return state.RouteProblem{}
-	}
-	content, err := kubeconfig.Parse(target.Kubeconfig)
-	if err != nil {
-		return state.RouteProblem{}
-	}
-	route := gateway.Route{Address: target.Tunnel, Tunnel: api.Reached(), CA: content.CA, Pods: target.Pods}
-	if !route.Tunnel {
-		route.Address = strings.TrimPrefix(target.Server, "https://")
-	}
-	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
-	defer cancel()
-	return route.Diagnose(ctx)
 }

@@ -7,11 +7,8 @@ import (
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/client-go/util/cert"
-	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
-	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
 func (r *Reconciler) readMonitoring(ctx context.Context, s *state.State) (err error) {
@@ -29,23 +26,4 @@ func readCertificateFile(path string) ([]byte, error) {
 		return nil, err
 	}
 	return cert.EncodeCertificates(certificates...)
-}
-
-// RecordQuorum stores the etcd members that a reconcile has counted, for [Prober.EtcdStatus].
-func (p *Prober) RecordQuorum(controlPlane client.ObjectKey, votes quorum.Votes) {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	if probed, found := p.clusters[controlPlane]; found {
-		probed.votes = votes
-	}
-}
-
-// EtcdStatus returns the last known members and database usage of a managed etcd. Unknown values are zero.
-func (p *Prober) EtcdStatus(controlPlane client.ObjectKey) (quorum.Votes, etcd.Usage) {
-	p.mutex.Lock()
-	defer p.mutex.Unlock()
-	if probed, found := p.clusters[controlPlane]; found {
-		return probed.votes, probed.usage
-	}
-	return quorum.Votes{}, etcd.Usage{}
 }

@@ -6,10 +6,8 @@ import (
 	"cmp"
 	"context"
 	"fmt"
-	"net"
 	"reflect"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -23,13 +21,11 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
-	"github.com/k0smotron/k0smotron/shared/health"
-	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -220,7 +216,7 @@ func (r *Reconciler) readRevision(ctx context.Context, s *state.State) error {
 
 // readProbe copies the latest probe result. It only contacts the workload cluster while a ClusterConfig is pending.
 func (r *Reconciler) readProbe(ctx context.Context, s *state.State) {
-	target := probeTarget(s)
+	target := prober.TargetOf(s)
 	target.DialEtcd = r.host.etcdDialer(s)
 	if len(target.Kubeconfig) > 0 {
 		s.Probe = r.Workloads.Latest(target)
@@ -241,44 +237,6 @@ func (r *Reconciler) readProbe(ctx context.Context, s *state.State) {
 	defer cancel()
 	if status, err := r.Workloads.ConfigStatus(ctx, target); err == nil {
 		s.ConfigStatus = status
-	}
-}
-
-func probeTarget(s *state.State) ProbeTarget {
-	target := ProbeTarget{
-		ControlPlane: client.ObjectKeyFromObject(s.ControlPlane),
-		UID:          s.ControlPlane.UID, Initialized: s.Initialized(),
-		Health: healthTarget(s.ControlPlane.Spec.ControlPlaneSettings),
-	}
-	if endpoint := s.Endpoint().Endpoint; endpoint.Host != "" {
-		target.Server = endpoint.URL()
-		if endpoint.BehindGateway() {
-			target.Tunnel = endpoint.KonnectivityAddress()
-		}
-	}
-	for _, pod := range s.Etcd.Pods {
-		if pod.Status.PodIP != "" && pod.DeletionTimestamp.IsZero() {
-			target.Etcd = append(target.Etcd, net.JoinHostPort(pod.Status.PodIP, strconv.Itoa(etcd.MaintenancePort)))
-		}
-	}
-	slices.Sort(target.Etcd)
-	for _, pod := range s.K0s.Pods {
-		target.Pods = append(target.Pods, string(pod.UID))
-		if state.PodReady(&pod) {
-			target.Routes = append(target.Routes, pod.Name)
-		}
-	}
-	if len(target.Routes) > 0 && s.CopiedKubeconfig == nil {
-		target.Kubeconfig, target.Routes = s.Kubeconfig, append(target.Routes, desired.LoadBalancerHosts(s.Service)...)
-	}
-	return target
-}
-
-func healthTarget(settings controlplanev1.ControlPlaneSettings) health.Target {
-	document, _ := k0sconfig.Parse(settings.K0sConfig.Raw) // ConfigurationApplied reports the error.
-	disabled := desired.DisabledComponents(settings)
-	return health.Target{
-		Components: health.LeaderElected(document, disabled), Konnectivity: !slices.Contains(disabled, "konnectivity-server"),
 	}
 }
 

@@ -6,7 +6,9 @@ import (
 	"context"
 	"errors"
 	"fmt"
+	"net"
 	"slices"
+	"strconv"
 
 	appsv1 "k8s.io/api/apps/v1"
 	batchv1 "k8s.io/api/batch/v1"
@@ -19,6 +21,8 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -201,7 +205,7 @@ func (r *Reconciler) readRecord(ctx context.Context, s *state.State) {
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	if s.Backup.Record, s.Backup.RecordErr = r.Members.Record(ctx, r.etcdAccess(s, ca)); s.Backup.RecordErr != nil {
-		poll(s, etcdPollInterval)
+		poll(s, etcdclient.PollInterval)
 	}
 }
 
@@ -234,4 +238,16 @@ func (r *Reconciler) readBackups(ctx context.Context, s *state.State) (err error
 		s.Backup.Pods, err = listPods(ctx, r.Client, s, desired.RoleBackup)
 	}
 	return err
+}
+
+func (r *Reconciler) etcdAccess(s *state.State, ca pki.CA) etcdclient.Access {
+	access := etcdclient.Access{Addresses: map[string]string{}, CA: ca, Dial: r.host.etcdDialer(s)}
+	port := strconv.Itoa(etcd.ClientPort)
+	for _, pod := range s.Etcd.Pods {
+		if state.PodReady(&pod) {
+			host := net.JoinHostPort(s.Names().EtcdMemberHost(pod.Name), port)
+			access.Addresses[host] = net.JoinHostPort(pod.Status.PodIP, port)
+		}
+	}
+	return access
 }

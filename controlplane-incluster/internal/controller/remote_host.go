@@ -22,6 +22,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -80,11 +81,8 @@ func (*hostScope) WatchNodes() error { return nil }
 // has reports whether an object belongs to the remote host. h may be nil.
 func (h *hostScope) has(object client.Object) bool { return h != nil && h.router.OnHost(object) }
 
-// Dialer connects to the IP address and port of a pod.
-type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
-
 // etcdDialer returns a Dialer that forwards through the host's API server, or nil if h is nil.
-func (h *hostScope) etcdDialer(s *state.State) Dialer {
+func (h *hostScope) etcdDialer(s *state.State) etcdclient.Dialer {
 	if h == nil {
 		return nil
 	}

@@ -32,7 +32,9 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
@@ -144,10 +146,10 @@ type fakeWorkload struct {
 	probeReads   int
 	statusReads  int
 	forgotten    []client.ObjectKey
-	target       controller.ProbeTarget
+	target       prober.Target
 }
 
-func (f *fakeWorkload) Latest(target controller.ProbeTarget) state.Probe {
+func (f *fakeWorkload) Latest(target prober.Target) state.Probe {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	f.probeReads++
@@ -156,7 +158,7 @@ func (f *fakeWorkload) Latest(target controller.ProbeTarget) state.Probe {
 }
 
 func (f *fakeWorkload) ApplyConfig(
-	_ context.Context, target controller.ProbeTarget, config *unstructured.Unstructured,
+	_ context.Context, target prober.Target, config *unstructured.Unstructured,
 ) (string, error) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
@@ -169,7 +171,7 @@ func (f *fakeWorkload) ApplyConfig(
 	return f.result.ConfigHash, nil
 }
 
-func (f *fakeWorkload) ConfigStatus(context.Context, controller.ProbeTarget) (clusterconfig.Status, error) {
+func (f *fakeWorkload) ConfigStatus(context.Context, prober.Target) (clusterconfig.Status, error) {
 	f.mutex.Lock()
 	defer f.mutex.Unlock()
 	f.statusReads++
@@ -197,7 +199,7 @@ type fakeMembers struct {
 
 // Change implements EtcdMembers.
 func (f *fakeMembers) Change(
-	_ context.Context, _ controller.EtcdAccess, _ []etcd.Member, step plan.MemberChange,
+	_ context.Context, _ etcdclient.Access, _ []etcd.Member, step plan.MemberChange,
 ) error {
 	if f.changeErr != nil {
 		return f.changeErr
@@ -223,7 +225,7 @@ func (f *fakeMembers) Change(
 }
 
 // Record implements EtcdMembers.
-func (f *fakeMembers) Record(context.Context, controller.EtcdAccess) (*snapshots.Record, error) {
+func (f *fakeMembers) Record(context.Context, etcdclient.Access) (*snapshots.Record, error) {
 	return f.record, f.recordErr
 }
 

@@ -74,7 +74,7 @@ func (b Backup) Job(id string) *batchv1.Job {
 }
 
 func backupJob(names Names, id string, timeout time.Duration, template corev1.PodTemplateSpec) *batchv1.Job {
-	return &batchv1.Job{ObjectMeta: names.meta(RoleBackup, names.BackupJob(id)), Spec: batchv1.JobSpec{
+	return &batchv1.Job{ObjectMeta: names.Meta(RoleBackup, names.BackupJob(id)), Spec: batchv1.JobSpec{
 		BackoffLimit: new(int32(1)), ActiveDeadlineSeconds: new(int64(timeout.Seconds())), Template: template,
 		TTLSecondsAfterFinished: new(int32(3600)),
 	}}

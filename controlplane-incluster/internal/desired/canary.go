@@ -26,7 +26,7 @@ func (e Etcd) Canary(set *appsv1.StatefulSet, volume *corev1.PersistentVolume) *
 	if volume != nil && volume.Spec.NodeAffinity != nil && volume.Spec.NodeAffinity.Required != nil {
 		requireNodes(&template.Spec, volume.Spec.NodeAffinity.Required)
 	}
-	meta := e.Names.meta(RoleEtcdCanary, e.Names.EtcdCanary())
+	meta := e.Names.Meta(RoleEtcdCanary, e.Names.EtcdCanary())
 	stored.Rollout.Set(&meta, stored.RolloutRecord{Template: stored.Rollout.Get(set).Template, Forced: e.ForceRollout})
 	return &appsv1.Deployment{
 		ObjectMeta: meta,

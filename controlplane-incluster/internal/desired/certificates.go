@@ -44,6 +44,6 @@ func EtcdCertificates(names Names) []EtcdCertificate {
 func EtcdServerSecret(names Names, ca pki.CA, data map[string][]byte) *corev1.Secret {
 	data[etcd.FileCA] = ca.PEM
 	return &corev1.Secret{
-		ObjectMeta: names.meta(RoleEtcdServer, names.EtcdServer()), Type: clusterv1.ClusterSecretType, Data: data,
+		ObjectMeta: names.Meta(RoleEtcdServer, names.EtcdServer()), Type: clusterv1.ClusterSecretType, Data: data,
 	}
 }

@@ -33,7 +33,7 @@ func EtcdDisruptionBudget(names Names, pods []string, minAvailable int) *policyv
 // disruptionBudget allows evicting an unhealthy pod, which could otherwise block a drain permanently.
 func disruptionBudget(names Names, role Role, name string) *policyv1.PodDisruptionBudget {
 	return &policyv1.PodDisruptionBudget{
-		ObjectMeta: names.meta(role, name),
+		ObjectMeta: names.Meta(role, name),
 		Spec: policyv1.PodDisruptionBudgetSpec{
 			Selector:                   &metav1.LabelSelector{MatchLabels: names.Selector(role)},
 			UnhealthyPodEvictionPolicy: new(policyv1.AlwaysAllow),

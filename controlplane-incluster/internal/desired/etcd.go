@@ -106,7 +106,7 @@ func EtcdRollingOut(set *appsv1.StatefulSet) bool {
 // is not ready, because there is no alternative and its readiness may be stale.
 func (e Etcd) Service() *corev1.Service {
 	return &corev1.Service{
-		ObjectMeta: e.Names.meta(RoleEtcd, e.Names.EtcdService()),
+		ObjectMeta: e.Names.Meta(RoleEtcd, e.Names.EtcdService()),
 		Spec: corev1.ServiceSpec{
 			Type:                     corev1.ServiceTypeClusterIP,
 			Selector:                 e.Names.Selector(RoleEtcd),
@@ -119,7 +119,7 @@ func (e Etcd) Service() *corev1.Service {
 // PeerService returns the headless Service for the members' DNS names, which must resolve before the pods are ready.
 func (e Etcd) PeerService() *corev1.Service {
 	return &corev1.Service{
-		ObjectMeta: e.Names.meta(RoleEtcdPeers, e.Names.EtcdPeers()),
+		ObjectMeta: e.Names.Meta(RoleEtcdPeers, e.Names.EtcdPeers()),
 		Spec: corev1.ServiceSpec{
 			ClusterIP:                corev1.ClusterIPNone,
 			Selector:                 e.Names.Selector(RoleEtcd),
@@ -161,7 +161,7 @@ func (e Etcd) StatefulSet(provider Provider, member EtcdMember) (*appsv1.Statefu
 	if err != nil {
 		return nil, false, fmt.Errorf("encoding the etcd pod template: %w", err)
 	}
-	meta := e.Names.meta(RoleEtcd, e.Names.EtcdStatefulSet(member.Ordinal))
+	meta := e.Names.Meta(RoleEtcd, e.Names.EtcdStatefulSet(member.Ordinal))
 	var recorded stored.RolloutRecord
 	if live != nil {
 		recorded = stored.Rollout.Get(live)

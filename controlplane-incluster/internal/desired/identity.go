@@ -73,7 +73,7 @@ func (i Identity) String() string {
 // IdentitySecret returns the Secret from which pods read the cluster's identity.
 func IdentitySecret(names Names, identity Identity, owner types.UID) *corev1.Secret {
 	secret := &corev1.Secret{
-		ObjectMeta: names.meta(RoleIdentity, names.Identity()), Type: clusterv1.ClusterSecretType,
+		ObjectMeta: names.Meta(RoleIdentity, names.Identity()), Type: clusterv1.ClusterSecretType,
 		Data: map[string][]byte{KeyOwner: []byte(owner)},
 	}
 	secret.Finalizers = []string{contract.DataFinalizer}

@@ -85,7 +85,7 @@ func routeLabels(names Names) map[string]string {
 }
 
 func ingress(names Names, spec controlplanev1.IngressSpec, service *corev1.Service) *networkingv1.Ingress {
-	object := &networkingv1.Ingress{ObjectMeta: names.meta(RoleRoute, names.Route(PortAPI))}
+	object := &networkingv1.Ingress{ObjectMeta: names.Meta(RoleRoute, names.Route(PortAPI))}
 	object.Labels, object.Annotations = routeLabels(names), map[string]string{}
 	for _, controller := range []string{"nginx.ingress.kubernetes.io", "haproxy.org", "haproxy-ingress.github.io"} {
 		object.Annotations[controller+"/ssl-passthrough"] = "true"

@@ -194,7 +194,7 @@ func Deployment(names Names, replicas int32, secret *corev1.Secret) (*appsv1.Dep
 		}},
 	})
 	return &appsv1.Deployment{
-		ObjectMeta: names.meta(RoleControlPlane, names.Deployment()),
+		ObjectMeta: names.Meta(RoleControlPlane, names.Deployment()),
 		Spec: appsv1.DeploymentSpec{
 			Replicas:             &replicas,
 			RevisionHistoryLimit: new(int32(1)),

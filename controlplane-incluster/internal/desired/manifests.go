@@ -60,7 +60,7 @@ func ManifestsSecret(
 	}
 	data[manifests.IndexKey] = []byte(strings.Join(slices.Sorted(maps.Keys(data)), "\n") + "\n")
 	return &corev1.Secret{
-		ObjectMeta: names.meta(RoleManifests, names.Manifests()), Type: clusterv1.ClusterSecretType, Data: data,
+		ObjectMeta: names.Meta(RoleManifests, names.Manifests()), Type: clusterv1.ClusterSecretType, Data: data,
 	}, nil
 }
 

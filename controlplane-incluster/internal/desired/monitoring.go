@@ -55,7 +55,7 @@ func (n Names) MetricsClients() string { return n.secret(RoleMetrics) }
 // MetricsClientsSecret returns the Secret for PEM certificates. Running pods pick up changes to it.
 func MetricsClientsSecret(names Names, certificates []byte) *corev1.Secret {
 	return &corev1.Secret{
-		ObjectMeta: names.meta(RoleMetrics, names.MetricsClients()), Type: clusterv1.ClusterSecretType,
+		ObjectMeta: names.Meta(RoleMetrics, names.MetricsClients()), Type: clusterv1.ClusterSecretType,
 		Data: map[string][]byte{keyMetricsClients: certificates},
 	}
 }

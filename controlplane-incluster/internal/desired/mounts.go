@@ -46,7 +46,7 @@ func (k K0s) MountCopies(contents Contents) (map[string]*corev1.Secret, error) {
 
 func mountCopy(names Names, name string, source Reference, data map[string][]byte) *corev1.Secret {
 	secret := &corev1.Secret{
-		ObjectMeta: names.meta(RoleMount, name), Type: clusterv1.ClusterSecretType, Data: map[string][]byte{},
+		ObjectMeta: names.Meta(RoleMount, name), Type: clusterv1.ClusterSecretType, Data: map[string][]byte{},
 	}
 	for key, value := range data {
 		secret.Data[key] = append([]byte{}, value...) // An empty file must not be encoded as null.

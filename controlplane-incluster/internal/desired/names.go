@@ -167,7 +167,8 @@ func (n Names) Selector(role Role) map[string]string {
 	return selector
 }
 
-func (n Names) meta(role Role, name string) metav1.ObjectMeta {
+// Meta returns the metadata of a child object.
+func (n Names) Meta(role Role, name string) metav1.ObjectMeta {
 	return metav1.ObjectMeta{Namespace: n.Namespace, Name: name, Labels: n.Selector(role)}
 }
 

@@ -53,7 +53,7 @@ func networkPolicy(
 	selector.MatchExpressions = append(selector.MatchExpressions,
 		metav1.LabelSelectorRequirement{Key: contract.RoleLabel, Operator: operator, Values: roles})
 	return &networkingv1.NetworkPolicy{
-		ObjectMeta: names.meta(RoleIsolation, names.Cluster+"-"+string(RoleIsolation)+"-"+suffix),
+		ObjectMeta: names.Meta(RoleIsolation, names.Cluster+"-"+string(RoleIsolation)+"-"+suffix),
 		Spec: networkingv1.NetworkPolicySpec{
 			PodSelector: *selector,
 			PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress},

@@ -49,7 +49,7 @@ func (n Names) IsHostOwner(owner metav1.OwnerReference) bool {
 
 // HostOwner returns the ConfigMap that takes the place of the Cluster as the owner of the objects on a remote host.
 func HostOwner(names Names, cluster types.UID) *corev1.ConfigMap {
-	owner := &corev1.ConfigMap{ObjectMeta: names.meta(RoleHost, names.Host())}
+	owner := &corev1.ConfigMap{ObjectMeta: names.Meta(RoleHost, names.Host())}
 	owner.Annotations = map[string]string{contract.ClusterUIDAnnotation: string(cluster)}
 	owner.Finalizers = []string{contract.DataFinalizer}
 	return owner
@@ -59,7 +59,7 @@ func HostOwner(names Names, cluster types.UID) *corev1.ConfigMap {
 // deleted before the Cluster.
 func HostAccess(names Names, content []byte, values map[string]string) *corev1.Secret {
 	secret := &corev1.Secret{
-		ObjectMeta: names.meta(RoleHost, names.Host()), Type: clusterv1.ClusterSecretType,
+		ObjectMeta: names.Meta(RoleHost, names.Host()), Type: clusterv1.ClusterSecretType,
 		Data: map[string][]byte{kubeconfig.SecretKey: content},
 	}
 	for key, value := range values {

@@ -81,7 +81,7 @@ func (e Etcd) RestoreJob(provider Provider, r Restore) *batchv1.Job {
 	// The pod determines where the volume is created, so it must be placed like the member.
 	e.inheritPodSettings(&template, provider)
 	return &batchv1.Job{
-		ObjectMeta: e.Names.meta(RoleRestore, e.Names.Restore(r.Claim, r.From)),
+		ObjectMeta: e.Names.Meta(RoleRestore, e.Names.Restore(r.Claim, r.From)),
 		Spec: batchv1.JobSpec{
 			BackoffLimit: new(int32(2)), Template: template,
 			TTLSecondsAfterFinished: new(int32(600)), // A failed Job is recreated after it expires.

@@ -75,7 +75,7 @@ func (r *Revision) Secret(names Names) (*corev1.Secret, error) {
 	data[stored.Revision.Key] = []byte(stored.Revision.Encode(recorded))
 	name := names.secret(RoleRevision) + "-" + contentHash(data)
 	return &corev1.Secret{
-		ObjectMeta: names.meta(RoleRevision, name), Type: clusterv1.ClusterSecretType, Data: data,
+		ObjectMeta: names.Meta(RoleRevision, name), Type: clusterv1.ClusterSecretType, Data: data,
 		Immutable: new(len(data[keyEtcdCAKey]) > 0),
 	}, nil
 }

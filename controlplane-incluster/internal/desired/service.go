@@ -38,7 +38,7 @@ func Service(
 		settings.KonnectivityPort = cmp.Or(settings.KonnectivityPort, loadBalancerKonnectivityPort)
 	}
 	service := &corev1.Service{
-		ObjectMeta: names.meta(RoleAPI, names.Service()),
+		ObjectMeta: names.Meta(RoleAPI, names.Service()),
 		Spec: corev1.ServiceSpec{
 			Type:     corev1.ServiceType(cmp.Or(settings.Type, controlplanev1.ServiceTypeClusterIP)),
 			Selector: names.Selector(RoleControlPlane),
@@ -99,7 +99,7 @@ func keepNodePorts(service *corev1.Service, address string, published Endpoint, 
 // PeerService returns the headless Service through which k0s pods discover each other, including unready pods.
 func PeerService(names Names) *corev1.Service {
 	return &corev1.Service{
-		ObjectMeta: names.meta(RolePeers, names.Peers()),
+		ObjectMeta: names.Meta(RolePeers, names.Peers()),
 		Spec: corev1.ServiceSpec{
 			ClusterIP:                corev1.ClusterIPNone,
 			Selector:                 names.Selector(RoleControlPlane),

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package controller
+package prober
 
 import (
 	"testing"
@@ -9,8 +9,7 @@ import (
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/client-go/kubernetes/scheme"
 
-	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/health"
 	"github.com/k0smotron/k0smotron/shared/limits"
 	"github.com/k0smotron/k0smotron/shared/nodepolicy"
@@ -21,7 +20,7 @@ import (
 // FuzzProber covers the probes of the API server and etcd, and package clusterconfig, which both control plane providers use.
 func FuzzProber(f *testing.F) {
 	server := fuzzing.NewServer(f)
-	prober := NewProber(workload.DirectOptions{Scheme: scheme.Scheme}, "owner")
+	prober := New(workload.DirectOptions{Scheme: scheme.Scheme}, "owner")
 	server.Fuzz(f, `
 readyz: ok
 kube-system: {metadata: {uid: a}}
@@ -44,7 +43,7 @@ events:
 etcd: {alarm: NOSPACE, full: 80, index: 1, members: [{id: 1, name: a, peerURL: "https://tiger-etcd-1-0.a", learner: true}]}
 `, func(t *testing.T, in fuzzing.Input) {
 		t.Helper()
-		target := ProbeTarget{Kubeconfig: server.Kubeconfig}
+		target := Target{Kubeconfig: server.Kubeconfig}
 		probe := prober.probeAPIServer(t.Context(), target, &health.Monitor{}, &nodepolicy.Installer{})
 		status, _ := prober.ConfigStatus(t.Context(), target)
 		for _, text := range []string{probe.Storage, status.Message} {
@@ -56,16 +55,18 @@ etcd: {alarm: NOSPACE, full: 80, index: 1, members: [{id: 1, name: a, peerURL: "
 		config.SetName("k0s")
 		_, err := prober.ApplyConfig(t.Context(), target, config)
 
-		s := &state.State{ControlPlane: &controlplanev1.K0smotronControlPlane{}, Cluster: &state.Cluster{Name: "tiger"}}
+		var ordinals []int
 		report, _ := getReport(t.Context(), server.Client(), server.URL+"/etcd")
 		for _, member := range report.Members {
-			memberFor(s, member.PeerURL)
+			if ordinal, ok := (desired.Names{Cluster: "tiger"}).EtcdOrdinal(member.PeerURL); ok {
+				ordinals = append(ordinals, ordinal)
+			}
 		}
 		if in.IsSeed {
 			require.NoError(t, err)
 			require.Equal(t, []string{"a", "a"}, []string{probe.Storage, status.Message})
 			require.NotEmpty(t, probe.ConfigHash)
-			require.Len(t, s.Etcd.Members, 1)
+			require.Equal(t, []int{1}, ordinals)
 		}
 	})
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package controller_test
+package etcdclient_test
 
 import (
 	"crypto/rand"
@@ -14,8 +14,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"k8s.io/utils/clock"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/etcds"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -24,7 +24,7 @@ import (
 func TestEtcdClient_ChangesMembersWithoutLosingData(t *testing.T) {
 	t.Parallel()
 	const quota = 32 << 20
-	client := controller.EtcdClient{Issuer: pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}}
+	client := etcdclient.Client{Issuer: pki.Issuer{Clock: clock.RealClock{}, Random: rand.Reader}}
 	members := []*etcds.Member{etcds.New(t, "m0", nil)}
 	members[0].Start(quota, "")
 	_, err := members[0].Client.Put(t.Context(), "key", "value")
@@ -37,8 +37,8 @@ func TestEtcdClient_ChangesMembersWithoutLosingData(t *testing.T) {
 		require.NoError(t, err)
 		return etcd.MembersOf(listed.Members, status.Leader)
 	}
-	access := func() controller.EtcdAccess {
-		all := controller.EtcdAccess{CA: members[0].CA, Addresses: map[string]string{}}
+	access := func() etcdclient.Access {
+		all := etcdclient.Access{CA: members[0].CA, Addresses: map[string]string{}}
 		for _, member := range members { // The host name is never resolved.
 			_, port, err := net.SplitHostPort(strings.TrimPrefix(member.Endpoint, "https://"))
 			require.NoError(t, err)

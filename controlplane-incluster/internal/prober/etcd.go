@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package controller
+package prober
 
 import (
 	"context"
@@ -9,8 +9,12 @@ import (
 	"slices"
 	"time"
 
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/shared/limits"
+	"github.com/k0smotron/k0smotron/shared/quorum"
 )
 
 const (
@@ -65,12 +69,9 @@ func (p *etcdProbe) run(ctx context.Context, client *http.Client, addresses []st
 	return p.report
 }
 
-// maxEtcdResponse limits responses from etcd pods, whose images the user controls, in bytes.
-const maxEtcdResponse = 64 << 10
-
-func podClient(dial Dialer) *http.Client {
+func podClient(dial etcdclient.Dialer) *http.Client {
 	return &http.Client{
-		Transport:     &http.Transport{DialContext: dial, DisableKeepAlives: true, MaxResponseHeaderBytes: maxEtcdResponse},
+		Transport:     &http.Transport{DialContext: dial, DisableKeepAlives: true, MaxResponseHeaderBytes: etcdclient.MaxResponse},
 		CheckRedirect: func(*http.Request, []*http.Request) error { return http.ErrUseLastResponse },
 	}
 }
@@ -88,5 +89,24 @@ func getReport(ctx context.Context, client *http.Client, url string) (etcd.Repor
 	}
 	defer func() { _ = response.Body.Close() }()
 	report := etcd.Report{}
-	return report, json.NewDecoder(limits.JSONReader(response.Body, maxEtcdResponse)).Decode(&report)
+	return report, json.NewDecoder(limits.JSONReader(response.Body, etcdclient.MaxResponse)).Decode(&report)
+}
+
+// RecordQuorum stores the etcd members that a reconcile has counted, for [Prober.EtcdStatus].
+func (p *Prober) RecordQuorum(controlPlane client.ObjectKey, votes quorum.Votes) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if probed, found := p.clusters[controlPlane]; found {
+		probed.votes = votes
+	}
+}
+
+// EtcdStatus returns the last known members and database usage of a managed etcd. Unknown values are zero.
+func (p *Prober) EtcdStatus(controlPlane client.ObjectKey) (quorum.Votes, etcd.Usage) {
+	p.mutex.Lock()
+	defer p.mutex.Unlock()
+	if probed, found := p.clusters[controlPlane]; found {
+		return probed.votes, probed.usage
+	}
+	return quorum.Votes{}, etcd.Usage{}
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package gateway_test
+package prober_test
 
 import (
 	"context"
@@ -24,9 +24,9 @@ import (
 	"k8s.io/utils/clock"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/pod/sidecar"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/shared/listener"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -113,7 +113,7 @@ func TestRoute_Diagnose(t *testing.T) {
 		"Down":           {"127.0.0.1:1", "1", false, controlplanev1.EndpointUnreachableReason},
 	} {
 		ctx, cancel := context.WithTimeout(t.Context(), time.Minute)
-		route := gateway.Route{Address: tc.address, Tunnel: tc.tunnel, CA: own.ca, Pods: []string{tc.pod}}
+		route := prober.Route{Address: tc.address, Tunnel: tc.tunnel, CA: own.ca, Pods: []string{tc.pod}}
 		assert.Equal(t, tc.want, route.Diagnose(ctx).Reason, name)
 		cancel()
 	}

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package controller
+// Package prober checks the API servers, gateway routes and etcd members of all control planes in the background. It also
+// applies their ClusterConfigs.
+package prober
 
 import (
 	"cmp"
@@ -20,15 +22,14 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
-	"k8s.io/apimachinery/pkg/types"
 	"k8s.io/client-go/util/workqueue"
 	"k8s.io/utils/clock"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
 
-	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
@@ -41,52 +42,9 @@ import (
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
 
-// WorkloadClusters provides access to the API servers of hosted control planes.
-type WorkloadClusters interface {
-	// Latest returns the most recent probe result without blocking, and uses target for future probes.
-	Latest(target ProbeTarget) state.Probe
-	// ApplyConfig applies the ClusterConfig and returns the new ConfigHash. It returns "" if k0s does not serve the
-	// kind yet.
-	ApplyConfig(ctx context.Context, target ProbeTarget, config *unstructured.Unstructured) (string, error)
-	// ConfigStatus returns the status that k0s reports for the last applied ClusterConfig.
-	ConfigStatus(ctx context.Context, target ProbeTarget) (clusterconfig.Status, error)
-	// ProbeNow schedules an immediate probe.
-	ProbeNow(controlPlane client.ObjectKey)
-	// Forget stops probing a control plane.
-	Forget(controlPlane client.ObjectKey)
-}
-
-// ProbeTarget describes how to probe one control plane.
-type ProbeTarget struct {
-	ControlPlane client.ObjectKey
-	UID          types.UID
-	Initialized  bool
-	// Server is the URL of the control plane endpoint. It takes precedence over the server in Kubeconfig.
-	Server string
-	// Tunnel is the konnectivity host name and port of a control plane behind a gateway, and empty otherwise.
-	Tunnel string
-	// Pods are the UIDs of the k0s pods. No request is sent to an API server in any other pod.
-	Pods []string
-	// Kubeconfig is the admin kubeconfig for the control plane endpoint. It is empty while no pod is ready.
-	Kubeconfig []byte
-	// Routes are the ready pods and the load balancer addresses. A change triggers an immediate probe.
-	Routes []string
-	// Etcd contains the host:port of the maintenance sidecar of each etcd pod.
-	Etcd []string
-	// DialEtcd is nil if the etcd pods are directly reachable.
-	DialEtcd Dialer
-	// Health selects the components to check.
-	Health health.Target
-}
-
-// object returns the control plane as the subject of an Event.
-func (t ProbeTarget) object() client.Object {
-	return &controlplanev1.K0smotronControlPlane{ObjectMeta: metav1.ObjectMeta{
-		Namespace: t.ControlPlane.Namespace, Name: t.ControlPlane.Name, UID: t.UID,
-	}}
-}
-
 const (
+	// requestTimeout limits each request to a workload cluster.
+	requestTimeout = 3 * time.Second
 	// probeWorkers is the number of concurrent probes. An unreachable cluster occupies one for requestTimeout.
 	probeWorkers = 32
 	// probeInterval applies to a healthy cluster.
@@ -113,7 +71,7 @@ type Prober struct {
 }
 
 type probedCluster struct {
-	target   ProbeTarget
+	target   Target
 	result   state.Probe
 	failures int
 	etcd     etcdProbe
@@ -131,8 +89,8 @@ func (c *probedCluster) expectRestart() {
 	c.monitor.Interrupt()
 }
 
-// NewProber returns a Prober that writes to workload clusters as fieldOwner.
-func NewProber(options workload.DirectOptions, fieldOwner string) *Prober {
+// New returns a Prober that writes to workload clusters as fieldOwner.
+func New(options workload.DirectOptions, fieldOwner string) *Prober {
 	kinds := meta.NewDefaultRESTMapper(nil)
 	kinds.Add(configVersion().WithKind("ClusterConfig"), meta.RESTScopeNamespace)
 	kinds.Add(corev1.SchemeGroupVersion.WithKind("Event"), meta.RESTScopeNamespace)
@@ -173,8 +131,8 @@ func (p *Prober) work(ctx context.Context) {
 	}
 }
 
-// Latest implements [WorkloadClusters].
-func (p *Prober) Latest(target ProbeTarget) state.Probe {
+// Latest returns the most recent result without blocking, and uses target for future probes.
+func (p *Prober) Latest(target Target) state.Probe {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	probed, found := p.clusters[target.ControlPlane]
@@ -240,7 +198,7 @@ func (p *Prober) probe(ctx context.Context, key client.ObjectKey) time.Duration 
 	}
 	switch {
 	case result.Etcd.HasLearner():
-		return etcdPollInterval
+		return etcdclient.PollInterval
 	case result.Routed() && monitor.NeedsRecheck():
 		return health.RecheckInterval
 	case result.Routed():
@@ -268,7 +226,7 @@ func (c *probedCluster) update(result state.Probe) bool {
 
 // probeAPIServer uses a new connection, because an established one can keep working after the endpoint has changed.
 func (p *Prober) probeAPIServer(
-	ctx context.Context, target ProbeTarget, monitor *health.Monitor, policy *nodepolicy.Installer,
+	ctx context.Context, target Target, monitor *health.Monitor, policy *nodepolicy.Installer,
 ) state.Probe {
 	if len(target.Kubeconfig) == 0 {
 		return state.Probe{}
@@ -303,7 +261,7 @@ func (p *Prober) probeAPIServer(
 
 // checkComponents updates monitor, and lets k0s finish starting if one of the cluster's webhooks blocks it.
 func (p *Prober) checkComponents(
-	ctx context.Context, target ProbeTarget, cluster client.Client, monitor *health.Monitor,
+	ctx context.Context, target Target, cluster client.Client, monitor *health.Monitor,
 ) error {
 	now := clock.RealClock{}.Now()
 	checkCtx, cancelCheck := context.WithTimeout(ctx, requestTimeout)
@@ -318,20 +276,20 @@ func (p *Prober) checkComponents(
 	return errors.Join(checkErr, err)
 }
 
-// ProbeNow implements [WorkloadClusters].
+// ProbeNow schedules an immediate probe.
 func (p *Prober) ProbeNow(controlPlane client.ObjectKey) { p.probeQueue.Add(controlPlane) }
 
-// Forget implements [WorkloadClusters].
+// Forget stops probing a control plane.
 func (p *Prober) Forget(controlPlane client.ObjectKey) {
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	delete(p.clusters, controlPlane)
 }
 
-// ApplyConfig implements [WorkloadClusters]. Previously applied fields that config omits are removed.
+// ApplyConfig applies the ClusterConfig and returns its hash. Previously applied fields that config omits are removed.
 func (p *Prober) ApplyConfig(
 	ctx context.Context,
-	target ProbeTarget,
+	target Target,
 	config *unstructured.Unstructured,
 ) (string, error) {
 	direct, cluster, err := p.connect(target)
@@ -375,8 +333,8 @@ func hashManagedFields(owned []metav1.ManagedFieldsEntry) string {
 	return strings.TrimPrefix(hash, "1-")                // Keeps the annotation short enough for kubectl describe.
 }
 
-// ConfigStatus implements [WorkloadClusters].
-func (p *Prober) ConfigStatus(ctx context.Context, target ProbeTarget) (clusterconfig.Status, error) {
+// ConfigStatus returns the status that k0s reports for the last applied ClusterConfig.
+func (p *Prober) ConfigStatus(ctx context.Context, target Target) (clusterconfig.Status, error) {
 	direct, cluster, err := p.connect(target)
 	if err != nil {
 		return clusterconfig.Status{}, err
@@ -386,7 +344,7 @@ func (p *Prober) ConfigStatus(ctx context.Context, target ProbeTarget) (clusterc
 }
 
 // connect returns a connection that only reaches the pods of the target. The caller must close it.
-func (p *Prober) connect(target ProbeTarget) (*workload.Direct, clusterconfig.Access, error) {
+func (p *Prober) connect(target Target) (*workload.Direct, clusterconfig.Access, error) {
 	options := p.options
 	options.Server = target.Server
 	options.AcceptServer = func(serving *x509.Certificate) bool { return !instance.ServedByOtherPod(serving, target.Pods) }

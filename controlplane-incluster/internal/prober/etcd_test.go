@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package controller_test
+package prober_test
 
 import (
 	"net/http"
@@ -13,8 +13,8 @@ import (
 	"github.com/stretchr/testify/require"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 )
 
@@ -22,21 +22,21 @@ import (
 func TestProber_ProbesEtcdWithoutAPIServer(t *testing.T) {
 	t.Parallel()
 	var alarm atomic.Value
-	var probes atomic.Int32
+	var requests atomic.Int32
 	alarm.Store(`{"alarm":"NOSPACE","full":90}`)
 	sidecar := httptest.NewServer(http.HandlerFunc(func(f http.ResponseWriter, _ *http.Request) {
-		probes.Add(1)
+		requests.Add(1)
 		_, _ = f.Write([]byte(alarm.Load().(string)))
 	}))
 	t.Cleanup(sidecar.Close)
-	prober, queue := startProber(t)
-	target := controller.ProbeTarget{
+	probes, queue := startProber(t)
+	target := prober.Target{
 		ControlPlane: client.ObjectKey{Namespace: "zoo", Name: "tiger"}, Etcd: []string{sidecar.Listener.Addr().String()},
 	}
 	probeUntil := func(done func() bool) {
 		t.Helper()
 		require.Eventually(t, func() bool {
-			prober.ProbeNow(target.ControlPlane)
+			probes.ProbeNow(target.ControlPlane)
 			return done()
 		}, watchTimeout, 10*time.Millisecond)
 	}
@@ -48,21 +48,21 @@ func TestProber_ProbesEtcdWithoutAPIServer(t *testing.T) {
 		assert.Equal(t, target.ControlPlane, request.NamespacedName)
 	}
 
-	assert.Equal(t, state.Probe{Pending: true}, prober.Latest(target))
+	assert.Equal(t, state.Probe{Pending: true}, probes.Latest(target))
 	waitForEnqueue()
 	assert.Equal(
 		t,
 		state.Probe{Pending: true, Etcd: etcd.Report{Alarm: etcd.AlarmNoSpace, FullPercent: 90}},
-		prober.Latest(target),
+		probes.Latest(target),
 	)
 
 	alarm.Store(`no report`)
-	before := probes.Load()
-	require.Eventually(t, func() bool { return probes.Load() > before }, watchTimeout, 10*time.Millisecond)
-	probeUntil(func() bool { return probes.Load() > before+1 }) // The result of the previous probe is then stored.
-	assert.Equal(t, etcd.AlarmNoSpace, prober.Latest(target).Etcd.Alarm)
+	before := requests.Load()
+	require.Eventually(t, func() bool { return requests.Load() > before }, watchTimeout, 10*time.Millisecond)
+	probeUntil(func() bool { return requests.Load() > before+1 }) // The result of the previous probe is then stored.
+	assert.Equal(t, etcd.AlarmNoSpace, probes.Latest(target).Etcd.Alarm)
 	alarm.Store(`{}`)
 	probeUntil(func() bool { return queue.Len() > 0 })
 	waitForEnqueue()
-	assert.Equal(t, state.Probe{Pending: true}, prober.Latest(target))
+	assert.Equal(t, state.Probe{Pending: true}, probes.Latest(target))
 }

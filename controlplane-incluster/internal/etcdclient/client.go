@@ -1,6 +1,7 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package controller
+// Package etcdclient connects the manager to a managed etcd, to change its members and to read the cluster record.
+package etcdclient
 
 import (
 	"context"
@@ -12,7 +13,6 @@ import (
 	"maps"
 	"net"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -23,24 +23,24 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// etcdPollInterval applies while etcd has a learner or its record cannot be read.
-const etcdPollInterval = 2 * time.Second
+// requestTimeout limits a membership change.
+const requestTimeout = 3 * time.Second
 
-// EtcdMembers provides access to a managed etcd.
-type EtcdMembers interface {
-	// Change performs one membership change. It fails without any change if etcd's member list differs from members.
-	Change(ctx context.Context, access EtcdAccess, members []etcd.Member, step plan.MemberChange) error
-	// Record reads the cluster identity that a backup stored in etcd. Without one, it only detects the key prefix.
-	Record(ctx context.Context, access EtcdAccess) (*snapshots.Record, error)
-}
+// Dialer connects to the IP address and port of a pod.
+type Dialer func(ctx context.Context, network, address string) (net.Conn, error)
 
-// EtcdAccess describes how to connect to an etcd.
-type EtcdAccess struct {
+// MaxResponse limits responses from etcd pods, whose images the user controls, in bytes.
+const MaxResponse = 64 << 10
+
+// PollInterval applies while etcd has a learner or its record cannot be read.
+const PollInterval = 2 * time.Second
+
+// Access describes how to connect to an etcd.
+type Access struct {
 	// Addresses maps the host:port in each member's certificate to the pod's IP address and port.
 	Addresses map[string]string
 	CA        pki.CA
@@ -48,30 +48,18 @@ type EtcdAccess struct {
 	Dial Dialer
 }
 
-func (r *Reconciler) etcdAccess(s *state.State, ca pki.CA) EtcdAccess {
-	access := EtcdAccess{Addresses: map[string]string{}, CA: ca, Dial: r.host.etcdDialer(s)}
-	port := strconv.Itoa(etcd.ClientPort)
-	for _, pod := range s.Etcd.Pods {
-		if state.PodReady(&pod) {
-			host := net.JoinHostPort(s.Names().EtcdMemberHost(pod.Name), port)
-			access.Addresses[host] = net.JoinHostPort(pod.Status.PodIP, port)
-		}
-	}
-	return access
-}
+// ErrNotReady means that a request should be retried, for example because a learner has not caught up.
+var ErrNotReady = errors.New("etcd is not ready for this request")
 
-// errEtcdNotReady means that a request should be retried, for example because a learner has not caught up.
-var errEtcdNotReady = errors.New("etcd is not ready for this request")
-
-// EtcdClient implements [EtcdMembers]. It issues a new client certificate for each call.
-type EtcdClient struct {
+// Client issues a new client certificate for each call.
+type Client struct {
 	Issuer pki.Issuer
 }
 
-// Change implements [EtcdMembers].
-func (c EtcdClient) Change(
+// Change performs one membership change. It returns [ErrNotReady] if etcd's member list differs from members.
+func (c Client) Change(
 	ctx context.Context,
-	access EtcdAccess,
+	access Access,
 	members []etcd.Member,
 	step plan.MemberChange,
 ) error {
@@ -88,7 +76,7 @@ func (c EtcdClient) Change(
 	}
 	current := etcd.MembersOf(list.Members, 0)
 	if !etcd.SameMembers(current, members) {
-		return errEtcdNotReady
+		return ErrNotReady
 	}
 	switch step.Kind {
 	case etcd.Add:
@@ -106,7 +94,7 @@ func (c EtcdClient) Change(
 		rpctypes.ErrMemberLearnerNotReady, rpctypes.ErrUnhealthy, rpctypes.ErrMemberNotEnoughStarted, rpctypes.ErrTooManyLearners,
 	} {
 		if err != nil && errors.Is(rpctypes.Error(err), retryable) {
-			return errEtcdNotReady
+			return ErrNotReady
 		}
 	}
 	if err != nil {
@@ -115,8 +103,8 @@ func (c EtcdClient) Change(
 	return nil
 }
 
-// Record implements [EtcdMembers].
-func (c EtcdClient) Record(ctx context.Context, access EtcdAccess) (*snapshots.Record, error) {
+// Record reads the cluster identity that a backup stored in etcd. Without one, it only detects the key prefix.
+func (c Client) Record(ctx context.Context, access Access) (*snapshots.Record, error) {
 	connection, err := c.connect(access)
 	if err != nil {
 		return nil, err
@@ -147,9 +135,9 @@ func (c EtcdClient) Record(ctx context.Context, access EtcdAccess) (*snapshots.R
 	return record, nil
 }
 
-func (c EtcdClient) connect(access EtcdAccess) (*clientv3.Client, error) {
+func (c Client) connect(access Access) (*clientv3.Client, error) {
 	if len(access.Addresses) == 0 {
-		return nil, errEtcdNotReady
+		return nil, ErrNotReady
 	}
 	endpoints := make([]string, 0, len(access.Addresses))
 	for _, host := range slices.Sorted(maps.Keys(access.Addresses)) {
@@ -174,8 +162,8 @@ func (c EtcdClient) connect(access EtcdAccess) (*clientv3.Client, error) {
 	authorities.AddCert(access.CA.Certificate)
 	connection, err := clientv3.New(clientv3.Config{
 		Endpoints: endpoints, Logger: zap.NewNop(),
-		DialOptions:        []grpc.DialOption{dial, grpc.WithMaxHeaderListSize(maxEtcdResponse)},
-		MaxCallSendMsgSize: maxEtcdResponse, MaxCallRecvMsgSize: maxEtcdResponse,
+		DialOptions:        []grpc.DialOption{dial, grpc.WithMaxHeaderListSize(MaxResponse)},
+		MaxCallSendMsgSize: MaxResponse, MaxCallRecvMsgSize: MaxResponse,
 		TLS: &tls.Config{MinVersion: tls.VersionTLS13, Certificates: []tls.Certificate{certificate}, RootCAs: authorities},
 	})
 	if err != nil {
@@ -201,5 +189,5 @@ func transferLeadership(ctx context.Context, connection *clientv3.Client, member
 		}
 		return err
 	}
-	return errEtcdNotReady
+	return ErrNotReady
 }

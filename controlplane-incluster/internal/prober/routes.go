@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package gateway
+package prober
 
 import (
 	"context"
@@ -12,11 +12,31 @@ import (
 	"net"
 	"net/http"
 	"slices"
+	"strings"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 )
+
+// probeRoutes diagnoses the API server's host name if it did not respond, and otherwise the konnectivity host name.
+func probeRoutes(ctx context.Context, target Target, api state.Probe) state.RouteProblem {
+	if target.Tunnel == "" {
+		return state.RouteProblem{}
+	}
+	content, err := kubeconfig.Parse(target.Kubeconfig)
+	if err != nil {
+		return state.RouteProblem{}
+	}
+	route := Route{Address: target.Tunnel, Tunnel: api.Reached(), CA: content.CA, Pods: target.Pods}
+	if !route.Tunnel {
+		route.Address = strings.TrimPrefix(target.Server, "https://")
+	}
+	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
+	defer cancel()
+	return route.Diagnose(ctx)
+}
 
 // maxStatusLine limits how much of a gateway's response is read, in bytes.
 const maxStatusLine = 64
