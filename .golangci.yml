@@ -158,6 +158,7 @@ linters:
             - "**/internal/decide/**"
             - "**/internal/report/**"
             - "**/internal/plan/**"
+            - "**/internal/patches/*.go"
             - "**/internal/datastore/**"
             - "**/internal/backup/**"
             - "**/internal/catalog/**"

@@ -23,6 +23,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 )
 
@@ -114,7 +115,7 @@ func (r *Reconciler) readContent(
 		return nil, err
 	}
 	if secret.Type == corev1.SecretTypeServiceAccountToken && !s.Provider.AllowUnsafePatches {
-		return nil, fmt.Errorf("%s contains a ServiceAccount token; %w", reference, desired.ErrRestricted)
+		return nil, fmt.Errorf("%s contains a ServiceAccount token; %w", reference, patches.ErrRestricted)
 	}
 	maps.Copy(data, secret.Data)
 	return data, nil

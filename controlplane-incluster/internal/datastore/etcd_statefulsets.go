@@ -13,6 +13,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -114,7 +115,7 @@ func (e managedEtcd) templateSource(m *state.Member) *appsv1.StatefulSet {
 func (e managedEtcd) applyStatefulSet(p *plan.Plan, m *state.Member, set *appsv1.StatefulSet) {
 	live, stopCause := m.StatefulSet, e.stopCause(m)
 	desired.ApplyStartMode(live, set)
-	desired.ApplyPatchedMetadata(&set.ObjectMeta, e.Settings.Draft.Etcd)
+	patches.ApplyMetadata(&set.ObjectMeta, e.Settings.Draft.Etcd)
 	if stopCause != "" {
 		set.Spec.Replicas = new(int32(0))
 	}

@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
@@ -144,8 +145,8 @@ func render(s *state.State, k0s desired.K0s, config k0sconfig.Config) (result re
 		return rendering{}, err
 	}
 	// A JSON patch with list indexes can have another effect here than on the draft.
-	if found := desired.Privileges(result.revision.Template); len(found) > 0 && !s.Provider.AllowUnsafePatches {
-		return rendering{}, fmt.Errorf("spec.patches must not set %v; %w", found, desired.ErrRestricted)
+	if found := patches.Privileges(result.revision.Template); len(found) > 0 && !s.Provider.AllowUnsafePatches {
+		return rendering{}, fmt.Errorf("spec.patches must not set %v; %w", found, patches.ErrRestricted)
 	}
 	return result, nil
 }
@@ -190,7 +191,7 @@ func planDeployment(s *state.State, p *plan.Plan, next rendering, credentials de
 		return err
 	}
 	stored.Rollout.Set(p.Deployment, stored.RolloutRecord{InputsHash: next.inputs})
-	desired.ApplyPatchedMetadata(&p.Deployment.ObjectMeta, s.Settings.Draft.K0s)
+	patches.ApplyMetadata(&p.Deployment.ObjectMeta, s.Settings.Draft.K0s)
 	desired.ApplyRolloutSettings(p.Deployment, cmp.Or(s.Settings.Draft.K0s, s.K0s.Deployment, p.Deployment))
 	if next.settings != "" {
 		stored.Inputs.Set(secret, stored.InputsRecord{SettingsHash: next.settings})

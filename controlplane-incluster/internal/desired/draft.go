@@ -6,12 +6,14 @@ import (
 	"errors"
 	"fmt"
 	"slices"
+	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -32,9 +34,8 @@ type Draft struct {
 
 // NewDraft renders a spec. It returns an error for a patch that cannot be applied.
 func NewDraft(names Names, spec controlplanev1.K0smotronControlPlaneSpec) (Draft, error) {
-	settings, p := spec.ControlPlaneSettings, &patcher{patches: spec.Patches}
+	settings, p := spec.ControlPlaneSettings, patches.New(spec.Patches)
 	settings.Patches = nil
-	p.warnAboutTargets()
 	release, err := ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
 	if err != nil {
 		release.Image = k0sImage // A template has no version, and an invalid one is reported separately.
@@ -54,16 +55,16 @@ func NewDraft(names Names, spec controlplanev1.K0smotronControlPlaneSpec) (Draft
 	if draft.Etcd, err = draft.add(p, names, RoleEtcd, etcd); err != nil {
 		return draft, err
 	}
-	draft.Service, err = p.service(Service(names, settings, Endpoint{}, nil))
-	draft.Warnings = p.warnings
+	draft.Service, err = p.Service(Service(names, settings, Endpoint{}, nil))
+	draft.Warnings = p.Warnings
 	return draft, err
 }
 
 // add returns a valid Deployment with the patched template, and records the Secrets that the patches add.
 func (p *Draft) add(
-	patches *patcher, names Names, role Role, template corev1.PodTemplateSpec,
+	patcher *patches.Patcher, names Names, role Role, template corev1.PodTemplateSpec,
 ) (*appsv1.Deployment, error) {
-	patched, err := patches.workload(role, template)
+	patched, err := patchWorkload(patcher, role, template)
 	if err != nil {
 		return nil, err
 	}
@@ -88,16 +89,15 @@ func (p *Draft) add(
 
 // checkPatches detects JSON patches that apply to the placeholders of the draft, but not to the real pod template.
 func (k K0s) checkPatches(provider Provider, config k0sconfig.Config) error {
-	patches := k.Settings.Patches
 	if !slices.ContainsFunc(
-		patches,
+		k.Settings.Patches,
 		func(p controlplanev1.Patch) bool { return p.Patch.Type == controlplanev1.PatchTypeJSON },
 	) {
 		return nil
 	}
 	unpatched := k
 	unpatched.Settings.Patches = nil
-	_, err := (&patcher{patches: patches}).workload(RoleControlPlane, unpatched.template(provider, config))
+	_, err := patchWorkload(patches.New(k.Settings.Patches), RoleControlPlane, unpatched.template(provider, config))
 	return err
 }
 
@@ -119,4 +119,38 @@ func checkImages(original, patched corev1.PodSpec) error {
 func CheckPatches(names Names, settings controlplanev1.ControlPlaneSettings) ([]string, error) {
 	draft, err := NewDraft(names, controlplanev1.K0smotronControlPlaneSpec{ControlPlaneSettings: settings})
 	return draft.Warnings, err
+}
+
+// CheckRestrictions returns an error that wraps [patches.ErrRestricted] if an object has restricted settings.
+func (p *Draft) CheckRestrictions() error {
+	found := slices.Concat(patches.Privileges(p.K0s.Spec.Template), patches.Privileges(p.Etcd.Spec.Template))
+	if addresses := p.Service.Spec.ExternalIPs; len(addresses) > 0 {
+		found = append(found, fmt.Sprintf("externalIPs %v", addresses))
+	}
+	if len(found) == 0 {
+		return nil
+	}
+	slices.Sort(found)
+	return fmt.Errorf("spec.patches and spec.podMetadata must not set %s; %w",
+		strings.Join(slices.Compact(found), ", "), patches.ErrRestricted)
+}
+
+// CheckSecrets returns an error if one of PatchedSecrets is restricted or could not be read.
+func (p *Draft) CheckSecrets(contents Contents) error {
+	for _, reference := range p.PatchedSecrets {
+		if err := contents[reference].Err; err != nil {
+			return fmt.Errorf("spec.patches: %w", err)
+		}
+	}
+	return nil
+}
+
+// patchWorkload returns a Deployment with the patched template and rollout settings.
+func patchWorkload(p *patches.Patcher, role Role, template corev1.PodTemplateSpec) (*appsv1.Deployment, error) {
+	pods := map[Role]patches.Pods{RoleControlPlane: patches.K0sPods, RoleEtcd: patches.EtcdPods}[role]
+	patched, err := p.Workload(pods, appsv1.DeploymentSpec{Template: template, Strategy: rollingUpdate(0)})
+	if err != nil {
+		return nil, err
+	}
+	return patched, checkAutopilot(template.Spec, patched.Spec.Template.Spec)
 }

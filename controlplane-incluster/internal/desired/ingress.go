@@ -23,6 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -145,7 +146,7 @@ func RouteHosts(route client.Object) (hosts []string) {
 // plainValue matches the annotation values that cannot inject directives into the configuration of a gateway.
 var plainValue = regexp.MustCompile(`^[\w .,:/-]*$`)
 
-// CheckRouteAnnotations returns [ErrRestricted] unless each annotation is known to affect only its own route. Others can
+// CheckRouteAnnotations returns [patches.ErrRestricted] unless each annotation is known to affect only its own route. Others can
 // configure a shared gateway, reference other namespaces or publish DNS records. The prefix of a key is ignored, because
 // it is configurable in most ingress controllers.
 func CheckRouteAnnotations(spec controlplanev1.IngressSpec) error {
@@ -160,7 +161,7 @@ func CheckRouteAnnotations(spec controlplanev1.IngressSpec) error {
 			return fmt.Errorf(
 				"the annotation %s or its value is not known to be safe on a shared gateway; %w",
 				key,
-				ErrRestricted,
+				patches.ErrRestricted,
 			)
 		}
 	}

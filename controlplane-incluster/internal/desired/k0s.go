@@ -107,7 +107,7 @@ type Provider struct {
 	Namespace string
 	// Env is added to every k0s container, for example to configure an HTTP proxy.
 	Env []corev1.EnvVar
-	// AllowUnsafePatches permits the settings that [ErrRestricted] describes.
+	// AllowUnsafePatches permits the settings that [patches.ErrRestricted] describes.
 	AllowUnsafePatches bool
 }
 

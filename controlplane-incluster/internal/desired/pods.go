@@ -13,6 +13,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 )
 
 // componentGroup is the only group of the components that k0s starts. In the official image each component has its own user,
@@ -55,7 +56,7 @@ func podTemplate(
 		ObjectMeta: metav1.ObjectMeta{Labels: labels, Annotations: settings.PodMetadata.Annotations}, Spec: spec,
 	}
 	// NewDraft reports an error, which blocks the rollout.
-	if patched, err := (&patcher{patches: settings.Patches}).workload(role, template); err == nil {
+	if patched, err := patchWorkload(patches.New(settings.Patches), role, template); err == nil {
 		template = patched.Spec.Template
 	}
 	for i := range template.Spec.Containers { // After the patches, which can change resources and variables.

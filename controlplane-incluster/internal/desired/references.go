@@ -4,6 +4,7 @@ package desired
 
 import (
 	"fmt"
+	"slices"
 
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/utils/ptr"
@@ -87,4 +88,27 @@ func (p projection) selectFrom(contents Contents) (map[string][]byte, error) {
 		}
 	}
 	return selected, nil
+}
+
+// PodSecrets returns the names of the Secrets that a pod can read through volumes and environment variables.
+func PodSecrets(pod corev1.PodSpec) []string {
+	var names []string
+	for _, volume := range pod.Volumes {
+		names = append(names, ptr.Deref(volume.Secret, corev1.SecretVolumeSource{}).SecretName)
+		for _, source := range ptr.Deref(volume.Projected, corev1.ProjectedVolumeSource{}).Sources {
+			names = append(names, ptr.Deref(source.Secret, corev1.SecretProjection{}).Name)
+		}
+	}
+	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
+		for _, source := range container.EnvFrom {
+			names = append(names, ptr.Deref(source.SecretRef, corev1.SecretEnvSource{}).Name)
+		}
+		for _, variable := range container.Env {
+			if from := variable.ValueFrom; from != nil && from.SecretKeyRef != nil {
+				names = append(names, from.SecretKeyRef.Name)
+			}
+		}
+	}
+	slices.Sort(names)
+	return slices.DeleteFunc(slices.Compact(names), func(name string) bool { return name == "" })
 }

@@ -112,7 +112,7 @@ func podConfigMaps(pod corev1.PodSpec) []string {
 			names = append(names, ptr.Deref(source.ConfigMap, corev1.ConfigMapProjection{}).Name)
 		}
 	}
-	for _, container := range allContainers(pod) {
+	for _, container := range slices.Concat(pod.InitContainers, pod.Containers) {
 		for _, source := range container.EnvFrom {
 			names = append(names, ptr.Deref(source.ConfigMapRef, corev1.ConfigMapEnvSource{}).Name)
 		}

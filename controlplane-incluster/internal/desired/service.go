@@ -11,6 +11,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -70,7 +71,7 @@ func Service(
 	default:
 		service.Spec.ClusterIP = requestedAddress(published, live, func(s *corev1.Service) string { return s.Spec.ClusterIP })
 	}
-	patched, err := (&patcher{patches: spec.Patches}).service(service)
+	patched, err := patches.New(spec.Patches).Service(service)
 	if err != nil {
 		return service // CheckPatches reports the error.
 	}

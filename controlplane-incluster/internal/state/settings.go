@@ -9,6 +9,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 )
 
 // Settings is the state of spec.patches, spec.mounts and spec.manifests.
@@ -27,9 +28,9 @@ type Settings struct {
 // AllowsTemplate reports whether pods may be created from the template in a revision Secret, which any user who can write
 // Secrets could have replaced. Privileges that the Deployment already has are tolerated.
 func (s *State) AllowsTemplate(template corev1.PodTemplateSpec) bool {
-	privileges, live := desired.Privileges(template), s.K0s.Deployment
+	privileges, live := patches.Privileges(template), s.K0s.Deployment
 	return s.Provider.AllowUnsafePatches || len(privileges) == 0 ||
-		live != nil && slices.Equal(privileges, desired.Privileges(live.Spec.Template))
+		live != nil && slices.Equal(privileges, patches.Privileges(live.Spec.Template))
 }
 
 // PodSettings returns the pod settings of the spec. While they are rejected, it omits those that can grant privileges.

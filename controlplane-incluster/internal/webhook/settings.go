@@ -24,6 +24,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 )
 
 // validateSettings validates the typed fields and the objects that are generated from them. It omits the errors that
@@ -134,7 +135,7 @@ func sourceName(
 func validateMetadata(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorList {
 	check := func(name string, metadata clusterv1.ObjectMeta) field.ErrorList {
 		errs := metadata.Validate(specPath(name))
-		if err := desired.CheckReservedKeys("the metadata", metadata.Labels, metadata.Annotations); err != nil {
+		if err := patches.CheckReservedKeys("the metadata", metadata.Labels, metadata.Annotations); err != nil {
 			errs = append(errs, field.Forbidden(specPath(name), err.Error()))
 		}
 		return errs

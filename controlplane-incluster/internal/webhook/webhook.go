@@ -57,7 +57,7 @@ func (c ControlPlane) SetupWithManager(mgr ctrl.Manager) error {
 
 // ControlPlane defaults and validates K0smotronControlPlanes.
 type ControlPlane struct {
-	// AllowUnsafePatches admits the settings that [desired.ErrRestricted] describes.
+	// AllowUnsafePatches admits the settings that [patches.ErrRestricted] describes.
 	AllowUnsafePatches bool
 	// Preview describes the effects of an update in a dry run. It is optional.
 	Preview preview.Func[*controlplanev1.K0smotronControlPlane]

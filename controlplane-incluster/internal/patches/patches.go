@@ -1,9 +1,10 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package desired
+// Package patches applies spec.patches to pod templates and to the Service, and rejects patches that would break a
+// control plane or gain privileges. It performs no I/O.
+package patches
 
 import (
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -12,6 +13,7 @@ import (
 	jsonpatch "github.com/evanphx/json-patch/v5"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/json"
 	"k8s.io/apimachinery/pkg/util/strategicpatch"
 	"sigs.k8s.io/yaml"
 
@@ -28,22 +30,40 @@ const (
 	maxTotalPatchSize = 96 << 10
 )
 
-// patcher applies spec.patches in order and collects warnings.
-type patcher struct {
-	patches  []controlplanev1.Patch
-	warnings []string
+// Pods selects the patches that apply to a workload.
+type Pods int
+
+// The pods of a control plane. OtherPods get only the patches without target.component.
+const (
+	OtherPods Pods = iota
+	K0sPods
+	EtcdPods
+)
+
+// Patcher applies spec.patches in order and collects warnings.
+type Patcher struct {
+	patches []controlplanev1.Patch
+	// Warnings describe the parts of patches that have no effect.
+	Warnings []string
 }
 
-func (p *patcher) warn(index int, format string, args ...any) {
+// New returns a Patcher with warnings about the patches that match no object.
+func New(patches []controlplanev1.Patch) *Patcher {
+	p := &Patcher{patches: patches}
+	p.warnAboutTargets()
+	return p
+}
+
+func (p *Patcher) warn(index int, format string, args ...any) {
 	warning := fmt.Sprintf("spec.patches[%d] ", index) + fmt.Sprintf(format, args...)
-	if !slices.Contains(p.warnings, warning) {
-		p.warnings = append(p.warnings, warning)
+	if !slices.Contains(p.Warnings, warning) {
+		p.Warnings = append(p.Warnings, warning)
 	}
 }
 
-func (p *patcher) warnAboutTargets() {
+func (p *Patcher) warnAboutTargets() {
 	for i, patch := range p.patches {
-		if target := patch.Target; !targetsPods(target, RoleControlPlane) && !targetsPods(target, RoleEtcd) &&
+		if target := patch.Target; !targetsPods(target, K0sPods) && !targetsPods(target, EtcdPods) &&
 			!targetsService(target) {
 			p.warn(i, "has no effect: no %s with component %q can be patched; remove the patch, and use "+
 				"spec.k0sConfig or spec.kubeconfigSecretMetadata to change the configuration or the kubeconfig Secret", target.Kind, target.Component)
@@ -51,7 +71,8 @@ func (p *patcher) warnAboutTargets() {
 	}
 }
 
-func (p *patcher) service(original *corev1.Service) (*corev1.Service, error) {
+// Service applies the patches for the API server Service.
+func (p *Patcher) Service(original *corev1.Service) (*corev1.Service, error) {
 	service := *original
 	for i, patch := range p.patches {
 		if !targetsService(patch.Target) {
@@ -166,7 +187,7 @@ func hasLongList(value any) bool {
 	return len(list) > maxListLength || slices.ContainsFunc(list, hasLongList)
 }
 
-func (p *patcher) checkTotalSize() error {
+func (p *Patcher) checkTotalSize() error {
 	size := 0
 	for _, patch := range p.patches {
 		size += len(patch.Patch.Content)
@@ -177,21 +198,21 @@ func (p *patcher) checkTotalSize() error {
 	return nil
 }
 
-func targetsPods(target controlplanev1.PatchTarget, role Role) bool {
+func targetsPods(target controlplanev1.PatchTarget, pods Pods) bool {
 	isWorkload := target.Kind == controlplanev1.PatchDeployment || target.Kind == controlplanev1.PatchStatefulSet
-	return isWorkload && isFor(target.Component, role)
+	return isWorkload && isFor(target.Component, pods)
 }
 
 func targetsService(target controlplanev1.PatchTarget) bool {
-	return target.Kind == controlplanev1.PatchService && isFor(target.Component, RoleControlPlane)
+	return target.Kind == controlplanev1.PatchService && isFor(target.Component, K0sPods)
 }
 
-func isFor(component controlplanev1.PatchComponent, role Role) bool {
+func isFor(component controlplanev1.PatchComponent, pods Pods) bool {
 	switch component {
 	case controlplanev1.PatchComponentCluster, controlplanev1.PatchComponentControlPlane:
-		return role == RoleControlPlane
+		return pods == K0sPods
 	case controlplanev1.PatchComponentEtcd:
-		return role == RoleEtcd
+		return pods == EtcdPods
 	default:
 		return component == ""
 	}

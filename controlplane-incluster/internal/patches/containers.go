@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package desired
+package patches
 
 import (
 	"fmt"
@@ -12,11 +12,15 @@ import (
 	"k8s.io/apimachinery/pkg/util/json"
 )
 
-// upstreamK0sContainer is the name of the k0s container in k0sproject's k0smotron.
-const upstreamK0sContainer = "controller"
+const (
+	k0sContainer  = "k0s"
+	etcdContainer = "etcd"
+	// upstreamK0sContainer is the name of the k0s container in k0sproject's k0smotron.
+	upstreamK0sContainer = "controller"
+)
 
 // translateContainers rewrites the container names of k0sproject's k0smotron in the JSON content of a patch.
-func (p *patcher) translateContainers(index int, role Role, pod corev1.PodSpec, content []byte) ([]byte, error) {
+func (p *Patcher) translateContainers(index int, pods Pods, pod corev1.PodSpec, content []byte) ([]byte, error) {
 	var document any
 	if err := json.Unmarshal(content, &document); err != nil {
 		return nil, err
@@ -25,7 +29,7 @@ func (p *patcher) translateContainers(index int, role Role, pod corev1.PodSpec, 
 	for _, entry := range operations {
 		operation, _ := entry.(map[string]any)
 		if operation["path"] == "/spec/template/spec/containers/0/name" && operation["value"] == upstreamK0sContainer {
-			operation["value"] = ContainerK0s
+			operation["value"] = k0sContainer
 		}
 	}
 	object, _ := document.(map[string]any)
@@ -36,7 +40,7 @@ func (p *patcher) translateContainers(index int, role Role, pod corev1.PodSpec, 
 		if len(entries) == 0 {
 			continue
 		}
-		entries = slices.DeleteFunc(entries, func(entry any) bool { return !p.translateContainer(index, role, pod, entry) })
+		entries = slices.DeleteFunc(entries, func(entry any) bool { return !p.translateContainer(index, pods, pod, entry) })
 		if spec[field] = entries; len(entries) == 0 {
 			delete(spec, field)
 		}
@@ -45,16 +49,16 @@ func (p *patcher) translateContainers(index int, role Role, pod corev1.PodSpec, 
 }
 
 // translateContainer renames one container of a patch and reports whether the container applies to the pod.
-func (p *patcher) translateContainer(index int, role Role, pod corev1.PodSpec, entry any) bool {
+func (p *Patcher) translateContainer(index int, pods Pods, pod corev1.PodSpec, entry any) bool {
 	container, _ := entry.(map[string]any)
 	name, _ := container["name"].(string)
 	if slices.Contains(containerNames(pod), name) {
 		return true
 	}
 	switch name {
-	case upstreamK0sContainer, ContainerK0s, ContainerEtcd:
-		if name == upstreamK0sContainer && role == RoleControlPlane {
-			container["name"] = ContainerK0s
+	case upstreamK0sContainer, k0sContainer, etcdContainer:
+		if name == upstreamK0sContainer && pods == K0sPods {
+			container["name"] = k0sContainer
 			return true
 		}
 		// A patch without a component also applies to the other pod, which has this container.

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package desired
+package patches
 
 import (
 	"errors"
@@ -10,39 +10,27 @@ import (
 	"strings"
 
 	appsv1 "k8s.io/api/apps/v1"
-	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/equality"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
-	"k8s.io/apimachinery/pkg/util/intstr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 )
 
-// rollingUpdate returns a strategy that starts one additional pod and stops up to unavailable pods before it is ready.
-func rollingUpdate(unavailable int32) appsv1.DeploymentStrategy {
-	return appsv1.DeploymentStrategy{
-		Type: appsv1.RollingUpdateDeploymentStrategyType,
-		RollingUpdate: &appsv1.RollingUpdateDeployment{
-			MaxSurge: new(intstr.FromInt32(1)), MaxUnavailable: new(intstr.FromInt32(unavailable)),
-		},
-	}
-}
-
-// workload applies the patches of a role. The result contains only the fields that can be patched: labels, annotations,
+// Workload applies the patches for pods. The result contains only the fields that can be patched: labels, annotations,
 // the pod template and, for k0s, the rollout settings. The provider's own containers and labels cannot be removed.
-func (p *patcher) workload(role Role, original corev1.PodTemplateSpec) (*appsv1.Deployment, error) {
+func (p *Patcher) Workload(pods Pods, spec appsv1.DeploymentSpec) (*appsv1.Deployment, error) {
 	if err := p.checkTotalSize(); err != nil {
 		return nil, err
 	}
-	workload := &appsv1.Deployment{Spec: appsv1.DeploymentSpec{Template: original, Strategy: rollingUpdate(0)}}
+	workload, original := &appsv1.Deployment{Spec: spec}, spec.Template
 	// JSON patches can only add keys to maps that exist.
 	workload.Labels, workload.Annotations = map[string]string{placeholderKey: ""}, map[string]string{placeholderKey: ""}
 	for i, patch := range p.patches {
-		if !targetsPods(patch.Target, role) {
+		if !targetsPods(patch.Target, pods) {
 			continue
 		}
-		if err := p.patchWorkload(i, role, workload); err != nil {
+		if err := p.patchWorkload(i, pods, workload); err != nil {
 			return nil, patchError(i, patch, err)
 		}
 	}
@@ -54,16 +42,15 @@ func (p *patcher) workload(role Role, original corev1.PodTemplateSpec) (*appsv1.
 	template := &workload.Spec.Template
 	template.Labels = labels.Merge(template.Labels, providerLabels(original.Labels))
 	return workload, errors.Join(checkContainers(original.Spec, template.Spec), checkMounts(original.Spec, template.Spec),
-		checkAutopilot(original.Spec, template.Spec),
 		CheckReservedKeys("spec.patches", workload.Labels, workload.Annotations))
 }
 
-// patchWorkload accepts both kinds for both roles, because k0sproject's k0smotron runs k0s in a StatefulSet.
-func (p *patcher) patchWorkload(index int, role Role, workload *appsv1.Deployment) error {
+// patchWorkload accepts both kinds for all pods, because k0sproject's k0smotron runs k0s in a StatefulSet.
+func (p *Patcher) patchWorkload(index int, pods Pods, workload *appsv1.Deployment) error {
 	patch := p.patches[index]
 	content, err := patchContent(patch)
 	if err == nil {
-		content, err = p.translateContainers(index, role, workload.Spec.Template.Spec, content)
+		content, err = p.translateContainers(index, pods, workload.Spec.Template.Spec, content)
 	}
 	if err != nil {
 		return err
@@ -94,7 +81,7 @@ func patchDeployment(patch controlplanev1.Patch, content []byte, workload *appsv
 	workload.Labels, workload.Annotations = patched.Labels, patched.Annotations
 	workload.Spec.Template = patched.Spec.Template
 	if patch.Target.Component != controlplanev1.PatchComponentEtcd {
-		copyRolloutSettings(workload, &patched)
+		CopyRolloutSettings(workload, &patched)
 	}
 	patched.TypeMeta, patched.Name = metav1.TypeMeta{}, "" // Patches for Kustomize identify their target.
 	if !equality.Semantic.DeepEqual(&patched, workload) {
@@ -104,23 +91,14 @@ func patchDeployment(patch controlplanev1.Patch, content []byte, workload *appsv
 	return nil
 }
 
-func copyRolloutSettings(to, from *appsv1.Deployment) {
+// CopyRolloutSettings copies the rollout settings that can be patched.
+func CopyRolloutSettings(to, from *appsv1.Deployment) {
 	to.Spec.Strategy, to.Spec.MinReadySeconds = *from.Spec.Strategy.DeepCopy(), from.Spec.MinReadySeconds
 	to.Spec.ProgressDeadlineSeconds = from.Spec.ProgressDeadlineSeconds
 }
 
-// ApplyRolloutSettings copies the rollout settings of patched to the k0s Deployment. If each of several replicas needs
-// its own node, there may be no node for an additional pod, so the default strategy then stops one pod first.
-func ApplyRolloutSettings(deployment, patched *appsv1.Deployment) {
-	copyRolloutSettings(deployment, patched)
-	if spec := &deployment.Spec; equality.Semantic.DeepEqual(spec.Strategy, rollingUpdate(0)) && *spec.Replicas > 1 &&
-		repelsOwnPods(spec.Template) {
-		spec.Strategy = rollingUpdate(1)
-	}
-}
-
-// ApplyPatchedMetadata adds the labels and annotations of patched, which may be nil, to a workload.
-func ApplyPatchedMetadata(workload *metav1.ObjectMeta, patched *appsv1.Deployment) {
+// ApplyMetadata adds the labels and annotations of patched, which may be nil, to a workload.
+func ApplyMetadata(workload *metav1.ObjectMeta, patched *appsv1.Deployment) {
 	if patched != nil {
 		workload.Labels = labels.Merge(patched.Labels, workload.Labels)
 		workload.Annotations = labels.Merge(patched.Annotations, workload.Annotations)
