@@ -23,7 +23,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/manager"
@@ -82,7 +82,7 @@ func childKinds() []childKind {
 		{object: &policyv1.PodDisruptionBudget{}, list: &policyv1.PodDisruptionBudgetList{}, tracking: byOwner},
 		{object: &networkingv1.NetworkPolicy{}, list: &networkingv1.NetworkPolicyList{}, tracking: byOwner},
 		{object: &networkingv1.Ingress{}, list: &networkingv1.IngressList{}, tracking: byOwner},
-		{object: desired.NewTLSRoute(), tracking: untracked},
+		{object: gateway.NewTLSRoute(), tracking: untracked},
 		{object: &coordinationv1.Lease{}, tracking: untracked, management: true},
 		{object: &batchv1.Job{}, tracking: untracked},
 		{object: &corev1.PersistentVolumeClaim{}, tracking: byClusterLabel, cacheByRole: true},

@@ -15,6 +15,7 @@ package decide
 import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -36,7 +37,7 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 	case readyForDeletion(s):
 		planDeletion(s, p)
 	case s.CopyOf != "": // A copy would use the endpoint and the datastore of the original.
-		releaseHosts(s, p, "it was copied and would take traffic from the original")
+		gateway.ReleaseHosts(s, p, "it was copied and would take traffic from the original")
 	default:
 		if planProtection(s, p); planTakeover(s, p) {
 			planChildren(s, p, issuer)
@@ -50,7 +51,7 @@ func planChildren(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	planHostCopies(s, p)
 	planCertificates(s, p, issuer)
 	planService(s, p)
-	planIngress(s, p)
+	gateway.Plan(s, p)
 	planNetworkPolicies(s, p)
 	// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
 	planIdentitySecret(s, p)

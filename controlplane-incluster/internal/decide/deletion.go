@@ -10,6 +10,7 @@ import (
 	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -50,7 +51,7 @@ func readyForDeletion(s *state.State) bool {
 // The garbage collector deletes the other children with the Cluster.
 func planDeletion(s *state.State, p *plan.Plan) {
 	const cause = "the Cluster is being deleted"
-	if !s.HasFinalizer() || deleteWorkloads(s, p, cause) || !releaseHosts(s, p, cause) {
+	if !s.HasFinalizer() || deleteWorkloads(s, p, cause) || !gateway.ReleaseHosts(s, p, cause) {
 		return
 	}
 	if s.IdentitySecret != nil {
@@ -123,7 +124,7 @@ func neverServed(s *state.State) bool {
 // can correct a wrong StorageClass or load balancer class. It reports whether another reconcile is required.
 func discardFailedStart(s *state.State, p *plan.Plan) bool {
 	const cause = "the control plane was deleted before it was initialized"
-	if deleteWorkloads(s, p, cause) || !releaseHosts(s, p, cause) {
+	if deleteWorkloads(s, p, cause) || !gateway.ReleaseHosts(s, p, cause) {
 		return true
 	}
 	if s.Service != nil {

@@ -17,6 +17,8 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 )
 
+const defaultIngressPort = 443
+
 // Source is the origin of an endpoint's address.
 type Source string
 
@@ -275,6 +277,28 @@ func NodeReady(node *corev1.Node) bool {
 
 // InternalURL returns the URL of the API server through the DNS name of its Service in the management cluster.
 func InternalURL(names Names, service *corev1.Service) string {
-	endpoint := Endpoint{Host: names.host(service.Name), Port: portNamed(service, PortAPI).Port}
+	endpoint := Endpoint{Host: names.host(service.Name), Port: PortNamed(service, PortAPI).Port}
 	return endpoint.URL()
+}
+
+func ingressEndpoint(spec controlplanev1.IngressSpec) Endpoint {
+	port := IngressPort(spec)
+	return Endpoint{
+		Host: spec.APIHost, Port: port, KonnectivityHost: spec.KonnectivityHost, KonnectivityPort: port, Source: SourceUser,
+	}
+}
+
+// IngressPort returns spec.ingress.port or its default.
+func IngressPort(spec controlplanev1.IngressSpec) int32 { return cmp.Or(spec.Port, defaultIngressPort) }
+
+// CheckIngressChange returns an error if spec does not match the published endpoint, which is zero for a new cluster.
+func CheckIngressChange(spec controlplanev1.IngressSpec, published Endpoint) error {
+	switch {
+	case published.BehindGateway() && published != ingressEndpoint(spec):
+		return fmt.Errorf("spec.ingress must keep apiHost %s, konnectivityHost %s and port %d, because machines use them",
+			published.Host, published.KonnectivityHost, published.Port)
+	case !published.BehindGateway() && published.Host != "" && spec.IsSet():
+		return fmt.Errorf("spec.ingress cannot be added, because machines connect directly to %s", published.URL())
+	}
+	return nil
 }

@@ -18,6 +18,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -148,9 +149,9 @@ func TestGolden(t *testing.T) {
 			require.NoError(t, err)
 			path := filepath.Join("testdata", dir.Name())
 			if ingress := in.ControlPlane.Spec.Ingress; ingress.IsSet() {
-				all = append(all, desired.Routes(in.names(), ingress, in.service())...)
+				all = append(all, gateway.Routes(in.names(), ingress, in.service())...)
 				ingress.ParentRefs = nil
-				all = append(all, desired.Routes(in.names(), ingress, in.service())...)
+				all = append(all, gateway.Routes(in.names(), ingress, in.service())...)
 				testenv.Golden(t, filepath.Join(path, "workload.yaml"), secret.Data["endpoint.yaml"])
 			}
 			testenv.GoldenObjects(t, testenv.MustScheme(controlplanev1.AddToScheme), filepath.Join(path, "want.yaml"), all...)

@@ -191,3 +191,9 @@ func shortHash(content []byte) string {
 	sum := sha256.Sum256(content)
 	return hex.EncodeToString(sum[:])[:hashLength]
 }
+
+// RoleRoute is the Ingress or the TLSRoutes.
+const RoleRoute Role = "route"
+
+// Route is the name of the TLSRoute for a port of the Service. The Ingress has the name for [PortAPI].
+func (n Names) Route(port string) string { return n.name(Role(port), contract.NameLimit) }

@@ -140,3 +140,13 @@ func ServiceAddresses(service *corev1.Service) []string {
 func servicePort(name string, port int32) corev1.ServicePort {
 	return corev1.ServicePort{Name: name, Port: port, Protocol: corev1.ProtocolTCP, TargetPort: intstr.FromString(name)}
 }
+
+// PortNamed returns a port of a Service, or the zero value.
+func PortNamed(service *corev1.Service, name string) corev1.ServicePort {
+	for _, port := range service.Spec.Ports {
+		if port.Name == name {
+			return port
+		}
+	}
+	return corev1.ServicePort{}
+}

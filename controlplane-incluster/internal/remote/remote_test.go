@@ -15,7 +15,7 @@ import (
 	"k8s.io/client-go/kubernetes/scheme"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/host"
 	"github.com/k0smotron/k0smotron/shared/limits"
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -26,7 +26,7 @@ func serve(t *testing.T, handler http.HandlerFunc) *Host {
 	server := httptest.NewTLSServer(handler)
 	t.Cleanup(server.Close)
 	mapper := meta.NewDefaultRESTMapper(nil)
-	mapper.Add(desired.NewTLSRoute().GroupVersionKind(), meta.RESTScopeNamespace)
+	mapper.Add(gateway.NewTLSRoute().GroupVersionKind(), meta.RESTScopeNamespace)
 	h, err := Connect(
 		host.Kubeconfig(server, "{token: secret}"),
 		workload.DirectOptions{Scheme: scheme.Scheme, Mapper: mapper},
@@ -43,7 +43,7 @@ func TestRouter_IgnoresKindInResponse(t *testing.T) {
 		_, _ = io.WriteString(w, `{"apiVersion":"v1","kind":"Secret","metadata":{"namespace":"victim","name":"ca"}}`)
 	})
 	router := Router{Client: h.Live, Host: h.Live, Kinds: []string{"TLSRoute"}}
-	route := desired.NewTLSRoute()
+	route := gateway.NewTLSRoute()
 	route.SetNamespace("a")
 	route.SetName("b")
 	require.NoError(t, router.Get(t.Context(), client.ObjectKeyFromObject(route), route))

@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -71,7 +72,7 @@ func endpointReady(in input) conditions.Result {
 			"control plane its own address, see "+docs.EndpointConflict)
 	}
 	if probe.Route.Reason != "" && in.K0s.Ready() && !probe.Pending {
-		return routeProblem(in)
+		return gateway.RouteProblem(in.State)
 	}
 	if in.Initialized() && in.K0s.Ready() && probe.Message != "" && !probe.OK() && !probe.Pending {
 		return conditions.False(controlplanev1.EndpointUnreachableReason,

@@ -30,8 +30,8 @@ const (
 	bucketIn  = `{claimName: null, bucket: {url: "s3://a", secretName: "@"}}`
 	urlIn     = `{claimName: null, bucket: {url: "s3://@", secretName: a}}`
 	allowing  = "isolation: {mode: Strict, allowedEgress: "
-	gateway   = "externalAddress: null, ingress: "
-	routed    = gateway + "{apiHost: a, konnectivityHost: b, "
+	ingress   = "externalAddress: null, ingress: "
+	routed    = ingress + "{apiHost: a, konnectivityHost: b, "
 	noBackups = "backup: null, restoreFrom: null, "
 )
 
@@ -78,10 +78,10 @@ var fieldCases = map[string]fieldCase{
 	},
 
 	"ingress.apiHost": {
-		spec: gateway + "{apiHost: @, konnectivityHost: b}", invalid: "192.0.2.1", objects: "routes k0s.yaml",
+		spec: ingress + "{apiHost: @, konnectivityHost: b}", invalid: "192.0.2.1", objects: "routes k0s.yaml",
 	},
 	"ingress.konnectivityHost": {
-		spec: gateway + "{apiHost: a, konnectivityHost: @}", invalid: "a", objects: "routes k0s k0s.yaml ClusterConfig proxy",
+		spec: ingress + "{apiHost: a, konnectivityHost: @}", invalid: "a", objects: "routes k0s k0s.yaml ClusterConfig proxy",
 	},
 	"ingress.port": {
 		spec: routed + "port: @}", invalid: "70000", first: "18141", second: "18142",

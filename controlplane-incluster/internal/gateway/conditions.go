@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package report
+package gateway
 
 import (
 	"cmp"
@@ -12,19 +12,19 @@ import (
 	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/docs"
 	"github.com/k0smotron/k0smotron/shared/limits"
 )
 
-// routeProblem explains why a host name does not reach the control plane.
-func routeProblem(in input) conditions.Result {
-	problem := in.Probe.Route
+// RouteProblem explains why a host name does not reach the control plane.
+func RouteProblem(s *state.State) conditions.Result {
+	problem := s.Probe.Route
 	finding, advice := "is not reachable at", "check the DNS record, spec.ingress.port and the gateway"
 	switch problem.Reason {
 	case controlplanev1.RouteMissingReason:
-		finding, advice = "has no route for", missingRouteAdvice(in)
+		finding, advice = "has no route for", missingRouteAdvice(s)
 	case controlplanev1.RouteToOtherClusterReason:
 		finding, advice = "routes to another cluster at", "check the DNS record and look for another route with this host name"
 	case controlplanev1.TLSTerminatedReason:
@@ -34,17 +34,17 @@ func routeProblem(in input) conditions.Result {
 		finding, problem.Address, problem.Detail, advice, docs.GatewayTroubleshooting))
 }
 
-func missingRouteAdvice(in input) string {
-	spec := in.ControlPlane.Spec.Ingress
+func missingRouteAdvice(s *state.State) string {
+	spec := s.ControlPlane.Spec.Ingress
 	if !ptr.Deref(spec.Deploy, true) {
-		return "route apiHost to the port api and konnectivityHost to the port konnectivity of Service " + in.Names().
+		return "route apiHost to the port api and konnectivityHost to the port konnectivity of Service " + s.Names().
 			Service()
 	}
-	if !desired.UsesTLSRoutes(spec) {
-		return "check spec.ingress.className, and that the ingress controller can reach Service " + in.Names().Service()
+	if !UsesTLSRoutes(spec) {
+		return "check spec.ingress.className, and that the ingress controller can reach Service " + s.Names().Service()
 	}
 	var rejection string
-	for _, route := range in.Ingress.Routes {
+	for _, route := range s.Ingress.Routes {
 		if tlsRoute, ok := route.(*unstructured.Unstructured); ok {
 			rejection = cmp.Or(rejection, routeRejection(tlsRoute))
 		}

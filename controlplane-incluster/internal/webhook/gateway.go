@@ -6,11 +6,8 @@ import (
 	"cmp"
 	"context"
 	"encoding/json"
-	"fmt"
-	"net"
 	"slices"
 
-	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
 	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -20,12 +17,9 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway/lookup"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
-
-func hostPath(index int) *field.Path {
-	return specPath("ingress").Child([]string{"apiHost", "konnectivityHost"}[index])
-}
 
 // validateIngress validates spec.ingress and the fields that depend on it.
 func (c ControlPlane) validateIngress(controlPlane *controlplanev1.K0smotronControlPlane) field.ErrorList {
@@ -33,42 +27,11 @@ func (c ControlPlane) validateIngress(controlPlane *controlplanev1.K0smotronCont
 	if !spec.IsSet() {
 		return nil
 	}
-	errs := validateHosts(controlPlane.Spec)
-	if spec.ClassName != "" && len(spec.ParentRefs) > 0 {
-		errs = append(errs, field.Forbidden(path.Child("className"),
-			"className selects an Ingress and parentRefs select TLSRoutes; remove one of them"))
-	}
-	if err := desired.CheckRouteAnnotations(spec); err != nil && !c.AllowUnsafePatches {
-		errs = append(errs, field.Forbidden(path.Child("annotations"), err.Error()))
-	}
+	errs := gateway.Validate(controlPlane.Spec, c.AllowUnsafePatches)
 	if config, configErrs := effectiveConfig(controlPlane); len(configErrs) == 0 {
 		if err := (desired.K0s{Settings: controlPlane.Spec.ControlPlaneSettings}).CheckNodeProxy(config); err != nil {
 			errs = append(errs, field.Invalid(path, field.OmitValueType{}, err.Error()))
 		}
-	}
-	return errs
-}
-
-func validateHosts(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorList {
-	var errs field.ErrorList
-	for i, host := range spec.Ingress.Hosts() {
-		if len(validation.IsDNS1123Subdomain(host)) > 0 || net.ParseIP(host) != nil {
-			errs = append(errs, field.Invalid(hostPath(i), host, "must be a lowercase DNS name such as api.example.org; "+
-				"a gateway cannot route by IP address, and the port belongs in spec.ingress.port"))
-		}
-	}
-	endpoint := clusterv1.APIEndpoint{Host: spec.Ingress.APIHost, Port: desired.IngressPort(spec.Ingress)}
-	if spec.Ingress.KonnectivityHost == endpoint.Host {
-		errs = append(errs, field.Invalid(hostPath(1), endpoint.Host,
-			"must differ from apiHost, because the gateway selects the server by host name"))
-	}
-	mismatch := fmt.Sprintf("must match %s from spec.ingress; remove the field", endpoint)
-	if address := spec.ExternalAddress; address != "" && address != endpoint.Host && address != endpoint.String() {
-		errs = append(errs, field.Invalid(specPath("externalAddress"), address, mismatch))
-	}
-	if set := spec.ControlPlaneEndpoint; set.IsValid() && set != endpoint {
-		errs = append(errs, field.Invalid(specPath("ingress"), endpoint.String(),
-			"apiHost and port must match spec.controlPlaneEndpoint, which is "+set.String()))
 	}
 	return errs
 }
@@ -102,13 +65,13 @@ func (c ControlPlane) checkReservations(
 		if c.live == nil || slices.Contains(before.Spec.Ingress.Hosts(), host) {
 			continue
 		}
-		reservation, err := gateway.ReadReservation(ctx, c.live, c.Namespace, host)
+		reservation, err := lookup.ReadReservation(ctx, c.live, c.Namespace, host)
 		switch holder, local := reservation.Holder, reservation.Holder.Namespace == after.Namespace; {
 		case err != nil, holder.Name == "", holder == cluster, local && reservation.ControlPlane == after.Name:
 		case local, initialized:
-			warnings = append(warnings, hostPath(i).String()+": "+reservation.Conflict(after.Namespace, initialized))
+			warnings = append(warnings, gateway.HostPath(i).String()+": "+reservation.Conflict(after.Namespace, initialized))
 		default:
-			errs = append(errs, field.Forbidden(hostPath(i), reservation.Conflict(after.Namespace, false)))
+			errs = append(errs, field.Forbidden(gateway.HostPath(i), reservation.Conflict(after.Namespace, false)))
 		}
 	}
 	return warnings, errs
@@ -120,9 +83,9 @@ func (c ControlPlane) routeWarnings(ctx context.Context, controlPlane *controlpl
 	if !ptr.Deref(spec.Deploy, true) && len(spec.ClassName)+len(spec.Annotations)+len(spec.ParentRefs) > 0 {
 		return []string{"spec.ingress: className, annotations and parentRefs have no effect while deploy is false"}
 	}
-	if c.live != nil && desired.UsesTLSRoutes(spec) && !controlPlane.Spec.RemoteHostCluster.IsSet() &&
-		gateway.IsNotServed(c.live.Get(ctx, client.ObjectKeyFromObject(controlPlane), desired.NewTLSRoute())) {
-		return []string{desired.TLSRouteMissing}
+	if c.live != nil && gateway.UsesTLSRoutes(spec) && !controlPlane.Spec.RemoteHostCluster.IsSet() &&
+		lookup.IsNotServed(c.live.Get(ctx, client.ObjectKeyFromObject(controlPlane), gateway.NewTLSRoute())) {
+		return []string{gateway.TLSRouteMissing}
 	}
 	return nil
 }

@@ -22,6 +22,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway/lookup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
@@ -72,13 +73,13 @@ func TestIngress_SwitchesRoutesWithoutRollout(t *testing.T) { // Not parallel: i
 	require.NoError(t, yaml.Unmarshal([]byte(tlsRouteCRD), crd))
 	require.NoError(t, env.Client.Create(t.Context(), crd))
 	missing := func() bool {
-		return gateway.IsNotServed(env.Client.Get(t.Context(), client.ObjectKeyFromObject(&ingress), desired.NewTLSRoute()))
+		return lookup.IsNotServed(env.Client.Get(t.Context(), client.ObjectKeyFromObject(&ingress), gateway.NewTLSRoute()))
 	}
 	require.Eventually(t, func() bool { return !missing() }, time.Minute, 100*time.Millisecond)
 	f.reconcile()
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	assert.Empty(t, f.ingresses())
-	route := get(f, f.names().Route(desired.PortKonnectivity), desired.NewTLSRoute())
+	route := get(f, f.names().Route(desired.PortKonnectivity), gateway.NewTLSRoute())
 
 	spec := f.controlPlane.Spec.Ingress
 	f.remove(f.controlPlane)
@@ -89,7 +90,7 @@ func TestIngress_SwitchesRoutesWithoutRollout(t *testing.T) { // Not parallel: i
 	f.assertDeleted(route)
 	assert.Len(t, f.ingresses(), 1)
 
-	leftover := desired.Routes(f.names(), spec, get(f, f.names().Service(), &corev1.Service{}))[0]
+	leftover := gateway.Routes(f.names(), spec, get(f, f.names().Service(), &corev1.Service{}))[0]
 	require.NoError(t, env.Client.Create(t.Context(), leftover))
 	f.reconcile()
 	f.assertDeleted(leftover)
@@ -132,7 +133,7 @@ func TestIngress_ReleasesHostNames(t *testing.T) {
 			t.Parallel()
 			f := newFixture(t, withIngress)
 			f.reconcile()
-			lease := desired.HostLease("", f.controlPlane.Spec.Ingress.APIHost, client.ObjectKey{})
+			lease := gateway.HostLease("", f.controlPlane.Spec.Ingress.APIHost, client.ObjectKey{})
 			env.Get(t, lease)
 			release(f)
 			f.reconcile()
@@ -159,7 +160,7 @@ func TestIngress_DeletesCopiedRoutes(t *testing.T) {
 		}
 	})
 	service := get(original, f.names().Service(), &corev1.Service{})
-	env.Create(t, desired.Routes(f.names(), f.controlPlane.Spec.Ingress, service)[0])
+	env.Create(t, gateway.Routes(f.names(), f.controlPlane.Spec.Ingress, service)[0])
 	original.reconcile()
 	original.condition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
 	f.reconcile()
@@ -199,7 +200,7 @@ func (f *fixture) routeFromOtherNamespace() client.Object {
 
 func (f *fixture) hostLease() *coordinationv1.Lease {
 	f.t.Helper()
-	lease := desired.HostLease("", "api."+f.namespace, client.ObjectKey{})
+	lease := gateway.HostLease("", "api."+f.namespace, client.ObjectKey{})
 	env.Get(f.t, lease)
 	return lease
 }

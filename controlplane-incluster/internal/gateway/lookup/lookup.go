@@ -1,8 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-// Package gateway inspects a gateway that control planes share: which Cluster has a host name, and where the name is
-// routed. It performs no writes.
-package gateway
+// Package lookup reads which Cluster has reserved a host name and where the name is routed, for the controller and the
+// webhook.
+package lookup
 
 import (
 	"context"
@@ -20,7 +20,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 )
 
@@ -34,7 +34,7 @@ func ReadReservation(
 	managerNamespace, host string,
 ) (state.Reservation, error) {
 	result, lease, cluster := state.Reservation{Host: host}, &coordinationv1.Lease{}, &clusterv1.Cluster{}
-	err := live.Get(ctx, client.ObjectKeyFromObject(desired.HostLease(managerNamespace, host, client.ObjectKey{})), lease)
+	err := live.Get(ctx, client.ObjectKeyFromObject(gateway.HostLease(managerNamespace, host, client.ObjectKey{})), lease)
 	if err == nil {
 		result.Lease = lease
 		namespace, name, _ := strings.Cut(ptr.Deref(lease.Spec.HolderIdentity, ""), "/")
@@ -55,10 +55,10 @@ func RoutedElsewhere(
 	ctx context.Context, live client.Reader, namespace string, hosts []string, selector client.MatchingLabels,
 ) (found string, err error) {
 	tlsRoutes := &unstructured.UnstructuredList{}
-	tlsRoutes.SetGroupVersionKind(desired.NewTLSRoute().GroupVersionKind())
+	tlsRoutes.SetGroupVersionKind(gateway.NewTLSRoute().GroupVersionKind())
 	for _, list := range []client.ObjectList{&networkingv1.IngressList{}, tlsRoutes} {
 		err := forEach(ctx, live, list, selector, func(route client.Object) {
-			for _, host := range desired.RouteHosts(route) {
+			for _, host := range gateway.RouteHosts(route) {
 				if route.GetNamespace() != namespace && slices.Contains(hosts, host) {
 					found = host
 				}

@@ -1,13 +1,14 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package decide
+// Package gateway implements spec.ingress: routes through a shared gateway, the reservation of host names, validation
+// and condition messages. It performs no I/O. The node proxy is part of the k0s revision; see desired/node_proxy.go.
+package gateway
 
 import (
 	"reflect"
 	"slices"
 	"time"
 
-	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
@@ -15,7 +16,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
@@ -27,8 +27,8 @@ const ingressRead = "IngressRead"
 // routePollInterval applies while a route does not work, because Leases, TLSRoutes and CRDs have no watch.
 const routePollInterval = 20 * time.Second
 
-// planIngress reserves the host names and then routes them. While it is blocked, the existing routes are kept.
-func planIngress(s *state.State, p *plan.Plan) {
+// Plan reserves the host names and then routes them. While it is blocked, the existing routes are kept.
+func Plan(s *state.State, p *plan.Plan) {
 	if s.Ingress.Err != nil {
 		p.Failed[ingressRead] = s.Ingress.Err
 		if !s.Initialized() || !s.Probe.Routed() {
@@ -36,7 +36,7 @@ func planIngress(s *state.State, p *plan.Plan) {
 		}
 		return
 	}
-	reason, message := IngressBlocker(s)
+	reason, message := blocker(s)
 	if reason != "" || s.Probe.Route.Reason != "" {
 		p.Requeue(routePollInterval)
 	}
@@ -48,7 +48,7 @@ func planIngress(s *state.State, p *plan.Plan) {
 		reserveHost(s, p, reservation)
 	}
 	spec := s.ControlPlane.Spec.Ingress
-	routes := desired.Routes(s.Names(), spec, s.DesiredService())
+	routes := Routes(s.Names(), spec, s.DesiredService())
 	p.Apply(endpointReady, routes...)
 	for _, live := range s.Ingress.Routes {
 		if !slices.ContainsFunc(
@@ -60,19 +60,19 @@ func planIngress(s *state.State, p *plan.Plan) {
 	}
 	for i := range s.Ingress.Leases {
 		lease := &s.Ingress.Leases[i]
-		if host := lease.Annotations[contract.HostNameAnnotation]; !slices.Contains(spec.Hosts(), host) {
-			p.Delete(endpointReady, lease, "spec.ingress no longer contains "+host)
+		if !slices.ContainsFunc(spec.Hosts(), func(host string) bool { return leaseName(host) == lease.Name }) {
+			p.Delete(endpointReady, lease, "spec.ingress no longer contains its host name")
 		}
 	}
 }
 
-// IngressBlocker returns the reason and message if the routes must not be changed.
-func IngressBlocker(s *state.State) (reason, message string) {
+// blocker returns the reason and message if the routes must not be changed.
+func blocker(s *state.State) (reason, message string) {
 	spec := s.ControlPlane.Spec.Ingress
 	if err := desired.CheckIngressChange(spec, s.Identity.Endpoint); err != nil {
 		return controlplanev1.InvalidConfigurationReason, err.Error() + "; revert the change"
 	}
-	if err := desired.CheckRouteAnnotations(spec); err != nil && !s.Provider.AllowUnsafePatches {
+	if err := checkAnnotations(spec); err != nil && !s.Provider.AllowUnsafePatches {
 		return controlplanev1.InvalidConfigurationReason, "spec.ingress.annotations: " + err.Error()
 	}
 	for _, reservation := range s.Ingress.Reservations {
@@ -86,46 +86,8 @@ func IngressBlocker(s *state.State) (reason, message string) {
 		return controlplanev1.HostNameConflictReason, "spec.ingress: host name " + s.Ingress.RoutedElsewhere +
 			" is already used by an Ingress or TLSRoute in another namespace; remove that route or, for a new cluster, " +
 			"choose another name, see " + docs.HostNames
-	case s.Ingress.TLSRouteMissing && desired.UsesTLSRoutes(spec):
-		return controlplanev1.InvalidConfigurationReason, desired.TLSRouteMissing
+	case s.Ingress.TLSRouteMissing && UsesTLSRoutes(spec):
+		return controlplanev1.InvalidConfigurationReason, TLSRouteMissing
 	}
 	return "", ""
-}
-
-// reserveHost aborts the plan if another control plane creates the Lease first.
-func reserveHost(s *state.State, p *plan.Plan, reservation state.Reservation) {
-	deploy := ptr.Deref(s.ControlPlane.Spec.Ingress.Deploy, true)
-	if reservation.Holder == s.ClusterKey() {
-		if deploy {
-			p.Add(
-				endpointReady,
-				plan.PatchMetadata{Object: reservation.Lease, RemoveAnnotation: contract.ExternalRoutesAnnotation},
-			)
-		}
-		return
-	}
-	if reservation.Lease != nil {
-		p.Delete(endpointReady, reservation.Lease, "its Cluster no longer exists")
-	}
-	lease := desired.HostLease(s.Provider.Namespace, reservation.Host, s.ClusterKey())
-	if !deploy {
-		lease.Annotations[contract.ExternalRoutesAnnotation] = "true"
-	}
-	p.AddWithEvent(endpointReady, plan.Because("it reserves the host name "+reservation.Host),
-		plan.Create{Object: lease, Unowned: true})
-}
-
-// releaseHosts deletes the routes and then the Leases. It returns false if they could not all be read.
-func releaseHosts(s *state.State, p *plan.Plan, cause string) bool {
-	for _, route := range s.Ingress.Routes {
-		p.Delete(plan.Required, route, cause)
-	}
-	if s.Ingress.Err != nil {
-		p.Failed[ingressRead] = s.Ingress.Err
-		return false
-	}
-	for i := range s.Ingress.Leases {
-		p.Delete(plan.Required, &s.Ingress.Leases[i], cause)
-	}
-	return true
 }

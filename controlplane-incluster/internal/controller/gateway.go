@@ -13,11 +13,10 @@ import (
 	"k8s.io/utils/ptr"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway/lookup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // The permissions for Leases are in config/rbac/own_namespace_role.yaml.
@@ -63,10 +62,10 @@ func (e *executor) orphanTLSRoutes(ctx context.Context) error {
 
 // readTLSRoutes uses no watch, because the CRD can be installed and removed at any time. The prober detects a broken route.
 func (r *Reconciler) readTLSRoutes(ctx context.Context, s *state.State) error {
-	for _, port := range desired.RoutedPorts() {
-		route := desired.NewTLSRoute()
+	for _, port := range gateway.RoutedPorts() {
+		route := gateway.NewTLSRoute()
 		switch err := r.Live.Get(ctx, named(s, s.Names().Route(port)), route); {
-		case gateway.IsNotServed(err):
+		case lookup.IsNotServed(err):
 			s.Ingress.TLSRouteMissing = true
 			return nil
 		case client.IgnoreNotFound(err) != nil:
@@ -80,16 +79,16 @@ func (r *Reconciler) readTLSRoutes(ctx context.Context, s *state.State) error {
 
 func (r *Reconciler) readLeases(ctx context.Context, s *state.State) error {
 	for _, host := range slices.Sorted(slices.Values(s.ControlPlane.Spec.Ingress.Hosts())) {
-		reservation, err := gateway.ReadReservation(ctx, r.Live, s.Provider.Namespace, host)
+		reservation, err := lookup.ReadReservation(ctx, r.Live, s.Provider.Namespace, host)
 		if err != nil {
 			return err
 		}
 		s.Ingress.Reservations = append(s.Ingress.Reservations, reservation)
 	}
-	if s.Initialized() && !s.Deleting() && !lacksLease(s) {
+	if s.Initialized() && !s.Deleting() && !gateway.LacksLease(s) {
 		return nil
 	}
-	own, leases := desired.HostLease(s.Provider.Namespace, "", s.ClusterKey()), &coordinationv1.LeaseList{}
+	own, leases := gateway.HostLease(s.Provider.Namespace, "", s.ClusterKey()), &coordinationv1.LeaseList{}
 	if err := r.Live.List(ctx, leases, client.InNamespace(own.Namespace), client.MatchingLabels(own.Labels)); err != nil {
 		return fmt.Errorf("listing host name Leases: %w", err)
 	}
@@ -99,37 +98,10 @@ func (r *Reconciler) readLeases(ctx context.Context, s *state.State) error {
 	return nil
 }
 
-func lacksLease(s *state.State) bool {
-	return slices.ContainsFunc(s.Ingress.Reservations, func(r state.Reservation) bool { return r.Holder.Name == "" })
-}
-
 // readOtherRoutes protects the host names of other applications, and those of control planes whose Leases were deleted.
-// Each name is checked once, so a route that appears later cannot keep the holder from repairing its own.
 func (r *Reconciler) readOtherRoutes(ctx context.Context, s *state.State) (err error) {
-	if reason, _ := decide.IngressBlocker(s); reason != "" {
-		return nil
-	}
-	spec, selector := s.ControlPlane.Spec.Ingress, client.MatchingLabels{}
-	var unrouted []string
-	for _, reservation := range s.Ingress.Reservations {
-		if reservation.Holder != s.ClusterKey() || reservation.Lease.Annotations[contract.ExternalRoutesAnnotation] != "" {
-			unrouted = append(unrouted, reservation.Host)
-		}
-	}
-	for _, route := range s.Ingress.Routes {
-		unrouted = slices.DeleteFunc(
-			unrouted,
-			func(host string) bool { return slices.Contains(desired.RouteHosts(route), host) },
-		)
-	}
-	if !ptr.Deref(spec.Deploy, true) {
-		if !lacksLease(s) {
-			return nil
-		}
-		selector[contract.RoleLabel] = string(desired.RoleRoute) // The user's routes can be in any namespace.
-	}
-	if len(unrouted) > 0 {
-		s.Ingress.RoutedElsewhere, err = gateway.RoutedElsewhere(ctx, r.Live, s.ControlPlane.Namespace, unrouted, selector)
+	if unrouted, selector := gateway.UncheckedHosts(s); len(unrouted) > 0 {
+		s.Ingress.RoutedElsewhere, err = lookup.RoutedElsewhere(ctx, r.Live, s.ControlPlane.Namespace, unrouted, selector)
 	}
 	return err
 }

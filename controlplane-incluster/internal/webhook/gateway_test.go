@@ -11,6 +11,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -20,7 +21,7 @@ func TestIngress_RejectsHostNameOfOtherNamespace(t *testing.T) {
 	t.Parallel()
 	owner := testenv.Cluster(env.Namespace(t))
 	env.Create(t, owner)
-	env.Create(t, desired.HostLease("", owner.Namespace, client.ObjectKeyFromObject(owner)))
+	env.Create(t, gateway.HostLease("", owner.Namespace, client.ObjectKeyFromObject(owner)))
 	spec := `{"version": "v1.36.3", "ingress": {"apiHost": "a", "konnectivityHost": "` + owner.Namespace + `"}}`
 	assert.ErrorContains(t, env.Client.Create(t.Context(), object(t, "default", spec), client.DryRunAll),
 		"is already used by a Cluster in another namespace")
