@@ -16,6 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/isolation"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -52,7 +53,7 @@ func planChildren(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	planCertificates(s, p, issuer)
 	planService(s, p)
 	gateway.Plan(s, p)
-	planNetworkPolicies(s, p)
+	isolation.Plan(s, p)
 	// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
 	planIdentitySecret(s, p)
 	planMonitoring(s, p)

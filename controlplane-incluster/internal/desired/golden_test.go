@@ -19,6 +19,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/isolation"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -142,7 +143,7 @@ func TestGolden(t *testing.T) {
 					)
 				}
 			}
-			for _, policy := range desired.NetworkPolicies(in.names(), in.ControlPlane.Spec.Isolation, in.service(), provider) {
+			for _, policy := range isolation.NetworkPolicies(in.names(), in.ControlPlane.Spec.Isolation, in.service(), provider) {
 				all = append(all, policy)
 			}
 			clusterWide, err := config.ClusterWideYAML()

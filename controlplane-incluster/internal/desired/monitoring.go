@@ -11,7 +11,6 @@ import (
 	"strings"
 
 	corev1 "k8s.io/api/core/v1"
-	networkingv1 "k8s.io/api/networking/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
@@ -49,6 +48,15 @@ func metricsPortNames() []string {
 	}
 }
 
+// MetricsPorts returns the ports of the metrics sidecar.
+func MetricsPorts() []int32 {
+	ports := make([]int32, 0, len(metricsPortNames()))
+	for port := int32(firstMetricsPort); len(ports) < cap(ports); port++ {
+		ports = append(ports, port)
+	}
+	return ports
+}
+
 // MetricsClients is the name of the Secret with the certificates of the metrics clients.
 func (n Names) MetricsClients() string { return n.secret(RoleMetrics) }
 
@@ -58,20 +66,6 @@ func MetricsClientsSecret(names Names, certificates []byte) *corev1.Secret {
 		ObjectMeta: names.Meta(RoleMetrics, names.MetricsClients()), Type: clusterv1.ClusterSecretType,
 		Data: map[string][]byte{keyMetricsClients: certificates},
 	}
-}
-
-// AllowMetrics opens the authenticated metrics ports to any source if monitoring is enabled.
-func AllowMetrics(policy *networkingv1.NetworkPolicy, spec *controlplanev1.MonitoringSpec) {
-	if !spec.IsEnabled() {
-		return
-	}
-	var rule networkingv1.NetworkPolicyIngressRule
-	for i, name := range metricsPortNames() {
-		rule.Ports = append(
-			rule.Ports,
-			policyPorts(corev1.ProtocolTCP, containerPort(name, firstMetricsPort+i).ContainerPort)...)
-	}
-	policy.Spec.Ingress = append(policy.Spec.Ingress, rule)
 }
 
 // effectiveMonitoring omits the fields that have no effect, so that changing them restarts nothing.

@@ -197,3 +197,6 @@ const RoleRoute Role = "route"
 
 // Route is the name of the TLSRoute for a port of the Service. The Ingress has the name for [PortAPI].
 func (n Names) Route(port string) string { return n.name(Role(port), contract.NameLimit) }
+
+// RoleIsolation is the NetworkPolicies.
+const RoleIsolation Role = "isolation"

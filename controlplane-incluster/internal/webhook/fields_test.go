@@ -26,6 +26,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/isolation"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0ssamples"
@@ -193,7 +194,7 @@ func generate(t *testing.T, names desired.Names, spec controlplanev1.K0smotronCo
 	documents["k0s"], documents["canary"], documents["Service"] = deployment, canary, service
 	documents["routes"] = gateway.Routes(names, spec.Ingress, service)
 	_, documents["proxy"], _ = strings.Cut(string(secret.Data["endpoint.yaml"]), "---")
-	documents["policies"] = desired.NetworkPolicies(names, spec.Isolation, service, provider)
+	documents["policies"] = isolation.NetworkPolicies(names, spec.Isolation, service, provider)
 
 	texts := map[string]string{}
 	for name, document := range documents {

@@ -24,6 +24,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/isolation"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 )
 
@@ -65,7 +66,7 @@ func (c ControlPlane) checkSettings(
 		errs = validateManagedConfig(controlPlane)
 	}
 	errs = slices.Concat(errs, validateNames(spec), validateMetadata(spec), validateImages(spec), validateAddresses(spec),
-		c.validateRemoteHost(ctx, controlPlane), validateFlags(spec), validateIsolation(spec.ControlPlaneSettings))
+		c.validateRemoteHost(ctx, controlPlane), validateFlags(spec), isolation.Validate(spec.ControlPlaneSettings))
 	warnings = append(warnings, remoteHostWarnings(spec)...)
 	// The name of a control plane can be too long for a Cluster.
 	cluster := strings.TrimRight(controlPlane.Name[:min(len(controlPlane.Name), validation.LabelValueMaxLength)], "-.")

@@ -1,6 +1,8 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package desired
+// Package isolation implements spec.isolation: the NetworkPolicies and the validation of the allow list. It performs no
+// I/O. The effects of Strict mode inside the pods are part of the k0s revision; see desired/strict_mode.go.
+package isolation
 
 import (
 	"cmp"
@@ -11,12 +13,35 @@ import (
 	"k8s.io/apimachinery/pkg/util/intstr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
-// RoleIsolation is the NetworkPolicies.
-const RoleIsolation Role = "isolation"
+// Plan must precede the steps that create pods, so that new pods start with their policy in place.
+// A rejected policy keeps k0s from starting in Strict mode. It never blocks the maintenance of running pods.
+func Plan(s *state.State, p *plan.Plan) {
+	const condition = controlplanev1.ConfigurationAppliedCondition
+	policies := NetworkPolicies(s.Names(), s.ControlPlane.Spec.Isolation, s.DesiredService(), s.Provider)
+	for _, policy := range policies {
+		if s.ControlPlane.Spec.Monitoring.IsEnabled() { // The ports are authenticated, so any source may connect.
+			policy.Spec.Ingress = append(policy.Spec.Ingress,
+				networkingv1.NetworkPolicyIngressRule{Ports: policyPorts(corev1.ProtocolTCP, desired.MetricsPorts()...)})
+		}
+		step := plan.Step{Condition: condition, Independent: true, Actions: []plan.Action{plan.Apply{Object: policy}}}
+		if s.ControlPlane.Spec.Isolation.Mode == controlplanev1.IsolationStrict && s.K0s.Deployment == nil {
+			step.Condition, step.Independent = controlplanev1.ControlPlaneComponentsHealthyCondition, false
+		}
+		p.Steps = append(p.Steps, step)
+	}
+	if len(policies) == 0 {
+		for i := range s.NetworkPolicies {
+			p.Delete(condition, &s.NetworkPolicies[i], "spec.isolation.mode is None")
+		}
+	}
+}
 
 const dnsPort = 53
 
@@ -24,14 +49,14 @@ const dnsPort = 53
 // exactly one policy, so creating or deleting the policies in any order never blocks required traffic. service is the
 // API server Service, whose target ports are public.
 func NetworkPolicies(
-	names Names, spec controlplanev1.IsolationSpec, service *corev1.Service, provider Provider,
+	names desired.Names, spec controlplanev1.IsolationSpec, service *corev1.Service, provider desired.Provider,
 ) []*networkingv1.NetworkPolicy {
 	if spec.Mode == controlplanev1.IsolationNone {
 		return nil
 	}
-	k0s := networkPolicy(names, "k0s", metav1.LabelSelectorOpIn, string(RoleControlPlane))
+	k0s := networkPolicy(names, "k0s", metav1.LabelSelectorOpIn, string(desired.RoleControlPlane))
 	k0s.Spec.Ingress = append(k0s.Spec.Ingress, publicIngress(service))
-	members := networkPolicy(names, "etcd", metav1.LabelSelectorOpIn, string(RoleEtcd))
+	members := networkPolicy(names, "etcd", metav1.LabelSelectorOpIn, string(desired.RoleEtcd))
 	members.Spec.Ingress = append(members.Spec.Ingress, managerIngress(provider.Namespace))
 	if spec.Mode == controlplanev1.IsolationStrict {
 		for _, policy := range []*networkingv1.NetworkPolicy{k0s, members} {
@@ -41,19 +66,19 @@ func NetworkPolicies(
 	}
 	// Backup pods keep their egress, so that the allow list does not have to expose the bucket and the cloud's metadata
 	// service to k0s. In Strict mode their API server cannot call webhooks, because they have no health sidecar.
-	jobs := networkPolicy(names, "jobs", metav1.LabelSelectorOpNotIn, string(RoleControlPlane), string(RoleEtcd))
+	jobs := networkPolicy(names, "jobs", metav1.LabelSelectorOpNotIn, string(desired.RoleControlPlane), string(desired.RoleEtcd))
 	return []*networkingv1.NetworkPolicy{k0s, members, jobs}
 }
 
 // networkPolicy returns a policy that allows ingress only from the control plane's own pods.
 func networkPolicy(
-	names Names, suffix string, operator metav1.LabelSelectorOperator, roles ...string,
+	names desired.Names, suffix string, operator metav1.LabelSelectorOperator, roles ...string,
 ) *networkingv1.NetworkPolicy {
 	selector := ownPods(names)
 	selector.MatchExpressions = append(selector.MatchExpressions,
 		metav1.LabelSelectorRequirement{Key: contract.RoleLabel, Operator: operator, Values: roles})
 	return &networkingv1.NetworkPolicy{
-		ObjectMeta: names.Meta(RoleIsolation, names.Cluster+"-"+string(RoleIsolation)+"-"+suffix),
+		ObjectMeta: names.Meta(desired.RoleIsolation, names.Cluster+"-"+string(desired.RoleIsolation)+"-"+suffix),
 		Spec: networkingv1.NetworkPolicySpec{
 			PodSelector: *selector,
 			PolicyTypes: []networkingv1.PolicyType{networkingv1.PolicyTypeIngress},
@@ -65,7 +90,7 @@ func networkPolicy(
 }
 
 // ownPods requires the role label, because the pods of KubeVirt machines also have the cluster name label.
-func ownPods(names Names) *metav1.LabelSelector {
+func ownPods(names desired.Names) *metav1.LabelSelector {
 	return &metav1.LabelSelector{
 		MatchLabels: contract.ClusterLabels(names.Cluster),
 		MatchExpressions: []metav1.LabelSelectorRequirement{
@@ -101,7 +126,7 @@ func managerIngress(namespace string) networkingv1.NetworkPolicyIngressRule {
 	return rule
 }
 
-func egressRules(names Names, allowed []controlplanev1.EgressRule) []networkingv1.NetworkPolicyEgressRule {
+func egressRules(names desired.Names, allowed []controlplanev1.EgressRule) []networkingv1.NetworkPolicyEgressRule {
 	rules := make([]networkingv1.NetworkPolicyEgressRule, 2, 2+len(allowed))
 	rules[0].To = []networkingv1.NetworkPolicyPeer{{PodSelector: ownPods(names)}}
 	// DNS has no destination, because a selector cannot match a node-local cache or a cloud resolver.

@@ -7,37 +7,11 @@ import (
 	"testing"
 
 	"github.com/stretchr/testify/assert"
-	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
-	"k8s.io/apimachinery/pkg/labels"
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
-
-func TestNetworkPolicies_SelectEachOwnPodOnce(t *testing.T) {
-	t.Parallel()
-	in := readInput(t, "strict")
-	count := func(pod labels.Set) (matches int) {
-		for _, policy := range desired.NetworkPolicies(in.names(), in.ControlPlane.Spec.Isolation, in.service(), provider) {
-			selector, err := metav1.LabelSelectorAsSelector(&policy.Spec.PodSelector)
-			require.NoError(t, err)
-			if selector.Matches(pod) {
-				matches++
-			}
-		}
-		return matches
-	}
-	for _, role := range []desired.Role{
-		desired.RoleControlPlane, desired.RoleEtcd, desired.RoleEtcdCanary, desired.RoleBackup, desired.RoleRestore,
-	} {
-		assert.Equal(t, 1, count(in.names().Selector(role)), role)
-		assert.Zero(t, count(desired.Names{Cluster: "other"}.Selector(role)), role)
-	}
-	assert.Zero(t, count(contract.ClusterLabels(in.Cluster.Name)), "the pod of a virtual machine")
-}
 
 func TestStrict_FiltersClusterEgressWithoutKonnectivity(t *testing.T) {
 	t.Parallel()

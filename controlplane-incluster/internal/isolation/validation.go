@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package webhook
+package isolation
 
 import (
 	"net/netip"
@@ -11,9 +11,9 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 )
 
-// validateIsolation applies the rules of a NetworkPolicy's ipBlock, and rejects an allow list that cannot work.
-func validateIsolation(settings controlplanev1.ControlPlaneSettings) field.ErrorList {
-	path, rules := specPath("isolation").Child("allowedEgress"), settings.Isolation.AllowedEgress
+// Validate applies the rules of a NetworkPolicy's ipBlock, and rejects an allow list that cannot work.
+func Validate(settings controlplanev1.ControlPlaneSettings) field.ErrorList {
+	path, rules := field.NewPath("spec", "isolation", "allowedEgress"), settings.Isolation.AllowedEgress
 	external := settings.Storage.Type != "" && settings.Storage.Type != controlplanev1.StorageTypeEtcd
 	if desired.IsStrict(settings) && external && len(rules) == 0 {
 		return field.ErrorList{
