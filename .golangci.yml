@@ -158,6 +158,7 @@ linters:
             - "**/internal/decide/**"
             - "**/internal/report/**"
             - "**/internal/plan/**"
+            - "**/internal/remotehost/*.go"
             - "**/internal/isolation/*.go"
             - "**/internal/gateway/*.go"
             - "**/internal/patches/*.go"
@@ -176,7 +177,7 @@ linters:
             - {pkg: github.com/go-logr/logr, desc: return results for the controller to log}
             - {pkg: go.etcd.io/etcd/client, desc: pure packages perform no I/O}
         hosted-decisions-do-not-write:
-          files: ["**/controlplane-incluster/internal/{state,plan,isolation,gateway,decide,datastore,backup,report}/**"]
+          files: ["**/controlplane-incluster/internal/{state,plan,remotehost,isolation,gateway,decide,datastore,backup,report}/**"]
           deny:
             - {pkg: github.com/k0smotron/k0smotron/shared/apply, desc: add an action to the plan}
             - {pkg: github.com/k0smotron/k0smotron/shared/events, desc: add an Event to the plan}

@@ -14,8 +14,10 @@ import (
 	"k8s.io/apimachinery/pkg/runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -63,9 +65,11 @@ func (r *Reconciler) readHostKubeconfig(ctx context.Context, s *state.State) err
 	if secret == nil && h.Access != nil && (s.Deleting() || s.Cluster.Deleting) {
 		secret, ref.Key = h.Access, kubeconfig.SecretKey
 	}
-	h.Kubeconfig, h.Err = desired.HostKubeconfig(ref, secret)
-	if s.Deleting() && s.HasAnnotation(contract.AbandonHostAnnotation) {
-		h.Err = errors.New("the annotation " + contract.AbandonHostAnnotation + " is set")
+	if h.Record, h.Err = remotehost.ReadRecord(h.Access); h.Err == nil {
+		h.Kubeconfig, h.Err = remotehost.Kubeconfig(ref, secret)
+	}
+	if s.Deleting() && s.HasAnnotation(controlplanev1.AbandonHostAnnotation) {
+		h.Err = errors.New("the annotation " + controlplanev1.AbandonHostAnnotation + " is set")
 	}
 	return nil
 }
@@ -101,7 +105,7 @@ func readHostOwner(ctx context.Context, s *state.State, host *remote.Host) (err 
 		case err != nil:
 			return err
 		case secret == nil:
-		case desired.IsHostCopy(secret):
+		case remotehost.IsCopy(secret):
 			h.Storage = cmp.Or(h.Storage, string(secret.Data[desired.KeyStorage]))
 		default:
 			h.Conflict = "Secret " + name
@@ -118,17 +122,17 @@ func (r *Reconciler) readHostCopies(ctx context.Context, s *state.State) error {
 		return nil
 	}
 	var children []desired.Reference
-	for _, role := range desired.MountedRoles() {
+	for _, role := range remotehost.MountedRoles() {
 		secrets := &corev1.SecretList{}
 		if err := listByRole(ctx, r.Client, s, role, secrets); err != nil {
 			return err
 		}
 		for i := range secrets.Items {
-			children = append(children, desired.ReferenceTo(&secrets.Items[i]))
+			children = append(children, remotehost.ReferenceTo(&secrets.Items[i]))
 			h.SourcesErr = cmp.Or(h.SourcesErr, r.addSource(ctx, s, &secrets.Items[i], true))
 		}
 	}
-	for _, reference := range podReferences(s) {
+	for _, reference := range remotehost.References(s) {
 		if !slices.Contains(children, reference) && !slices.Contains(h.Referenced, reference) {
 			h.Referenced = append(h.Referenced, reference)
 		}
@@ -137,19 +141,6 @@ func (r *Reconciler) readHostCopies(ctx context.Context, s *state.State) error {
 		poll(s, maxBackoff)
 	}
 	return errors.Join(r.listCopies(ctx, s, &corev1.SecretList{}), r.listCopies(ctx, s, &corev1.ConfigMapList{}))
-}
-
-func podReferences(s *state.State) []desired.Reference {
-	references := desired.HostReferences(s.ControlPlane.Spec)
-	for i := range s.K0s.RevisionSecrets {
-		if revision, err := desired.ReadRevision(&s.K0s.RevisionSecrets[i]); err == nil {
-			references = append(references, desired.PodReferences(revision.Template.Spec)...)
-		}
-	}
-	if etcd := s.Settings.Draft.Etcd; etcd != nil {
-		references = append(references, desired.PodReferences(etcd.Spec.Template.Spec)...)
-	}
-	return references
 }
 
 // readReferencedSources skips missing objects, which may be optional or exist only on the host.
@@ -185,7 +176,7 @@ func newReferenced(reference desired.Reference) sizedObject {
 // addSource never overwrites an object that the host's administrator has created. Pods use it in place of the user's
 // object, but it cannot replace a child Secret.
 func (r *Reconciler) addSource(ctx context.Context, s *state.State, source client.Object, child bool) error {
-	reference := desired.ReferenceTo(source)
+	reference := remotehost.ReferenceTo(source)
 	if secret, ok := source.(*corev1.Secret); ok && secret.Type == corev1.SecretTypeServiceAccountToken {
 		return fmt.Errorf("%s contains a ServiceAccount token of the management cluster; use another Secret", reference)
 	}
@@ -197,9 +188,9 @@ func (r *Reconciler) addSource(ctx context.Context, s *state.State, source clien
 	switch {
 	case client.IgnoreNotFound(err) != nil:
 		return fmt.Errorf("getting %s: %w", reference, err)
-	case err != nil || desired.IsHostCopy(existing) && r.hasLocalOwner(ctx, s, existing):
+	case err != nil || remotehost.IsCopy(existing) && r.hasLocalOwner(ctx, s, existing):
 		s.Host.Sources = append(s.Host.Sources, state.HostSource{Object: source, Owners: existing.GetOwnerReferences()})
-	case child || desired.IsHostCopy(existing):
+	case child || remotehost.IsCopy(existing):
 		return conditions.NameInUse(reference.Kind, reference.Name)
 	}
 	return nil

@@ -24,6 +24,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 )
 
@@ -185,7 +186,7 @@ func mayReference(spec *controlplanev1.K0smotronControlPlaneSpec, reference desi
 	}
 	inPatch := func(patch controlplanev1.Patch) bool { return strings.Contains(patch.Patch.Content, reference.Name) }
 	copied := spec.RemoteHostCluster.IsSet() &&
-		(slices.Contains(desired.HostReferences(*spec), reference) || slices.ContainsFunc(spec.Patches, inPatch))
+		(slices.Contains(remotehost.SpecReferences(*spec), reference) || slices.ContainsFunc(spec.Patches, inPatch))
 	return copied || slices.Contains(desired.References(spec.ControlPlaneSettings), reference) ||
 		reference.Kind == desired.KindSecret && slices.Contains(secrets, reference.Name)
 }

@@ -25,6 +25,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -164,10 +165,14 @@ func createHostOwner(ctx context.Context, writer *apply.Applier, owner *corev1.C
 // cleanUpHost deletes the objects of a Cluster that was deleted without a control plane. It ignores an access Secret
 // that was copied or moved, because the cluster is then still running.
 func (r *Reconciler) cleanUpHost(ctx context.Context, access *corev1.Secret) error {
-	skip := slices.ContainsFunc([]string{contract.AbandonHostAnnotation, contract.DeleteForMoveAnnotation},
+	skip := slices.ContainsFunc([]string{controlplanev1.AbandonHostAnnotation, contract.DeleteForMoveAnnotation},
 		func(key string) bool { return metav1.HasAnnotation(access.ObjectMeta, key) })
-	if skip || string(access.Data[desired.KeySecretUID]) != string(access.UID) {
+	if skip {
 		return nil
+	}
+	recorded, err := remotehost.ReadRecord(access)
+	if err != nil || recorded.SecretUID != string(access.UID) {
+		return err
 	}
 	ctx, cancel := context.WithTimeout(ctx, workload.DefaultTimeout)
 	defer cancel()
@@ -177,7 +182,7 @@ func (r *Reconciler) cleanUpHost(ctx context.Context, access *corev1.Secret) err
 	}
 	defer host.Close()
 	owner, err := find[corev1.ConfigMap](ctx, client.ObjectKeyFromObject(access), host.Live)
-	if owner == nil || owner.Annotations[contract.ClusterUIDAnnotation] != string(access.Data[desired.KeyClusterUID]) {
+	if owner == nil || owner.Annotations[state.HostClusterAnnotation] != recorded.ClusterUID {
 		return err
 	}
 	writer := r.Applier.WithClient(host.Live).WithObserver(r.Events.Observer(access, "its Cluster was deleted"))
@@ -186,7 +191,7 @@ func (r *Reconciler) cleanUpHost(ctx context.Context, access *corev1.Secret) err
 	err = host.Live.List(ctx, claims, client.InNamespace(access.Namespace), client.MatchingLabels(selector))
 	for i := range claims.Items {
 		err = cmp.Or(err, writer.RemoveFinalizer(ctx, &claims.Items[i], contract.DataFinalizer))
-		if err == nil && string(access.Data[desired.KeyDeleteVolumes]) == "true" {
+		if err == nil && recorded.DeleteVolumes {
 			err = writer.Delete(ctx, &claims.Items[i])
 		}
 	}

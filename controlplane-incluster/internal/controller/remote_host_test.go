@@ -30,9 +30,12 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/controller"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/host"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/shared/record"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/workload"
 )
@@ -57,6 +60,7 @@ func TestRemoteHost_Lifecycle(t *testing.T) {
 		"SynchronizesReferences":        testRemoteReferences,
 		"IgnoresReferencesAddedByHost":  testRemoteSecretTheft,
 		"WaitsForUnreachableHost":       testRemoteOutage,
+		"KeepsNewerRecord":              testRemoteNewerRecord,
 		"AbandonsHost":                  testRemoteAbandon,
 		"RequiresAdoptionAfterRestore":  testRemoteAdoption,
 		"CopyDoesNotDeleteOriginal":     testRemoteCopyDeletion,
@@ -192,7 +196,7 @@ func (f remoteFixture) setAnnotation(key, value string) {
 func (f remoteFixture) assignToOtherCluster() string {
 	f.t.Helper()
 	owner := &corev1.ConfigMap{ObjectMeta: f.meta(f.names().Host())}
-	f.host.Change(f.t, owner, func() { owner.Annotations[contract.ClusterUIDAnnotation] = "other" })
+	f.host.Change(f.t, owner, func() { owner.Annotations[state.HostClusterAnnotation] = "other" })
 	return f.waitForReason(controlplanev1.HostMismatchReason)
 }
 
@@ -289,7 +293,7 @@ func testRemoteOutage(t *testing.T, f remoteFixture) {
 	assert.Contains(
 		t,
 		f.condition(controlplanev1.DeletingCondition, metav1.ConditionTrue).Message,
-		contract.AbandonHostAnnotation,
+		controlplanev1.AbandonHostAnnotation,
 	)
 	assert.True(t, f.secret("ca").DeletionTimestamp.IsZero())
 	f.assertOnHost(true)
@@ -299,10 +303,21 @@ func testRemoteOutage(t *testing.T, f remoteFixture) {
 	assert.False(t, f.has(env.Client, f.names().Host(), &corev1.Secret{}))
 }
 
+func testRemoteNewerRecord(t *testing.T, f remoteFixture) {
+	t.Helper()
+	access := &corev1.Secret{ObjectMeta: f.meta(f.names().Host())}
+	env.Change(t, access, func() { access.Data["host.json"] = []byte(`{"v":2}`) })
+	assert.Contains(t, f.waitForReason(record.UnreadableReason), "upgrade the provider")
+	f.startDeletion()
+	f.reconcile()
+	assert.Equal(t, access.Data, f.secret(string(desired.RoleHost)).Data)
+	f.assertOnHost(true)
+}
+
 func testRemoteAbandon(t *testing.T, f remoteFixture) {
 	t.Helper()
 	f.startDeletion()
-	f.setAnnotation(contract.AbandonHostAnnotation, "")
+	f.setAnnotation(controlplanev1.AbandonHostAnnotation, "")
 	f.waitForDeletion()
 	f.assertOnHost(true)
 	assert.False(t, f.has(env.Client, f.names().Host(), &corev1.Secret{}))
@@ -310,13 +325,13 @@ func testRemoteAbandon(t *testing.T, f remoteFixture) {
 
 func testRemoteAdoption(t *testing.T, f remoteFixture) {
 	t.Helper()
-	assert.Contains(t, f.assignToOtherCluster(), contract.AdoptHostAnnotation+`="other"`)
-	f.setAnnotation(contract.AdoptHostAnnotation, "outdated")
+	assert.Contains(t, f.assignToOtherCluster(), controlplanev1.AdoptHostAnnotation+`="other"`)
+	f.setAnnotation(controlplanev1.AdoptHostAnnotation, "outdated")
 	f.reconcile()
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionUnknown)
-	f.setAnnotation(contract.AdoptHostAnnotation, "other")
+	f.setAnnotation(controlplanev1.AdoptHostAnnotation, "other")
 	f.waitForReason(controlplanev1.AvailableReason)
-	assert.NotContains(t, f.controlPlane.Annotations, contract.AdoptHostAnnotation)
+	assert.NotContains(t, f.controlPlane.Annotations, controlplanev1.AdoptHostAnnotation)
 }
 
 func testRemoteCopyDeletion(t *testing.T, f remoteFixture) {
@@ -324,7 +339,7 @@ func testRemoteCopyDeletion(t *testing.T, f remoteFixture) {
 	f.assignToOtherCluster()
 	identity := &corev1.Secret{ObjectMeta: f.meta(f.names().Identity())}
 	f.host.Change(t, identity, func() { identity.Data[desired.KeyStorage] = []byte("other data") })
-	f.setAnnotation(contract.AdoptHostAnnotation, "other")
+	f.setAnnotation(controlplanev1.AdoptHostAnnotation, "other")
 	f.reconcile()
 	assert.Contains(t, f.waitForReason(controlplanev1.HostMismatchReason), "belongs to another cluster")
 	f.startDeletion()
@@ -343,12 +358,12 @@ func testRemoteChangedHost(t *testing.T, f remoteFixture) {
 		return string(owner.UID)
 	}
 	token := loseOwner()
-	f.setAnnotation(contract.AdoptHostAnnotation, token)
+	f.setAnnotation(controlplanev1.AdoptHostAnnotation, token)
 	f.waitForReason(controlplanev1.AvailableReason)
 
-	f.setAnnotation(contract.AdoptHostAnnotation, token) // A reapplied annotation must not adopt the next host.
+	f.setAnnotation(controlplanev1.AdoptHostAnnotation, token) // A reapplied annotation must not adopt the next host.
 	loseOwner()
-	f.host.Create(t, desired.HostOwner(f.names(), f.cluster.UID)) // An earlier host has outdated data.
+	f.host.Create(t, remotehost.Owner(f.names(), f.cluster.UID)) // An earlier host has outdated data.
 	f.reconcile()
 	f.condition(controlplanev1.AvailableCondition, metav1.ConditionUnknown)
 }

@@ -18,6 +18,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/isolation"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -49,7 +50,7 @@ func Decide(s *state.State, issuer pki.Issuer) *plan.Plan {
 
 func planChildren(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	store := datastore.For(s)
-	planHostCopies(s, p)
+	remotehost.PlanCopies(s, p)
 	planCertificates(s, p, issuer)
 	planService(s, p)
 	gateway.Plan(s, p)

@@ -12,6 +12,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -70,7 +71,7 @@ func planDeletion(s *state.State, p *plan.Plan) {
 		p.Add(plan.Required, plan.SetClusterOwner{Object: volume.Claim})
 		p.ReleaseVolume(plan.Required, volume.Claim, cause)
 	}
-	deleteFromHost(s, p, cause)
+	remotehost.PlanDeletion(s, p, cause)
 	removeFinalizer(s, p)
 }
 

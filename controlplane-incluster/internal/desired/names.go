@@ -200,3 +200,19 @@ func (n Names) Route(port string) string { return n.name(Role(port), contract.Na
 
 // RoleIsolation is the NetworkPolicies.
 const RoleIsolation Role = "isolation"
+
+const (
+	// RoleHost is the ConfigMap that owns a cluster's objects on a remote host, and the Secret in the management cluster
+	// that keeps access to them.
+	RoleHost Role = "remote-host"
+	// RoleHostCopy is the copy of a Secret or ConfigMap on a remote host.
+	RoleHostCopy Role = "copy"
+)
+
+// Host is the name of the objects with [RoleHost].
+func (n Names) Host() string { return n.secret(RoleHost) }
+
+// IsHostOwner reports whether a reference points to the cluster's owner ConfigMap.
+func (n Names) IsHostOwner(owner metav1.OwnerReference) bool {
+	return owner.Kind == KindConfigMap && owner.Name == n.Host()
+}

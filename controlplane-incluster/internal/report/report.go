@@ -19,6 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -52,7 +53,8 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 		return
 	}
 	if s.HostStatus() != state.HostReady {
-		setHostConditions(target, s, p)
+		remotehost.SetConditions(target, s, p, deleting(input{State: s}))
+		conditions.Set(target, controlplanev1.BackedUpCondition, backup.BackedUp(s))
 		return
 	}
 	in := input{s, p}

@@ -9,19 +9,20 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // Host is the state of spec.remoteHostCluster.
 type Host struct {
 	// Kubeconfig is empty if it is missing or invalid.
 	Kubeconfig []byte
-	// Access is the Secret in the management cluster that [desired.HostAccess] builds.
+	// Access is the Secret in the management cluster that keeps the kubeconfig and Record.
 	Access *corev1.Secret
+	Record HostRecord
 	// Err is set if there is no connection. The remaining fields are then unknown.
 	Err error
-	// Owner is the ConfigMap on the host that [desired.HostOwner] builds.
+	// Owner is the ConfigMap on the host that owns the cluster's objects there.
 	Owner *corev1.ConfigMap
 	// Conflict names an object on the host that has one of the cluster's names but belongs to something else.
 	Conflict string
@@ -35,6 +36,20 @@ type Host struct {
 	Referenced []desired.Reference
 	// Copies are the cluster's copies on the host.
 	Copies []client.Object
+}
+
+// HostClusterAnnotation on the owner ConfigMap is the UID of the Cluster. Any other value blocks all changes on the host.
+const HostClusterAnnotation = "k0smotron.io/cluster-uid"
+
+// HostRecord identifies the host of a Cluster, and describes how to clean it up.
+type HostRecord struct {
+	ClusterUID string `json:"clusterUID"`
+	// SecretUID is the UID of the access Secret itself, which differs in a restored copy.
+	SecretUID string `json:"secretUID,omitempty"`
+	// OwnerUID is the UID of the owner ConfigMap, which identifies the host. It is set once that ConfigMap exists.
+	OwnerUID string `json:"ownerUID,omitempty"`
+	// DeleteVolumes is the value of spec.storage.etcd.autoDeletePVCs.
+	DeleteVolumes bool `json:"deleteVolumes"`
 }
 
 // HostSource is an object to copy, with the owners of its existing copy.
@@ -68,17 +83,13 @@ func (s *State) HostStatus() HostStatus {
 		return HostUnreachable
 	case h.Conflict != "", h.Owner != nil && h.ClusterUID() != string(s.Cluster.UID):
 		return HostInUse
-	case h.Owner != nil && (h.recordedOwner() == "" || h.recordedOwner() == string(h.Owner.UID)):
+	case h.Owner != nil && (h.Record.OwnerUID == "" || h.Record.OwnerUID == string(h.Owner.UID)):
 		return HostReady
-	case s.IsNew() && h.recordedOwner() == "":
+	case s.IsNew() && h.Record.OwnerUID == "":
 		return HostUnused
 	default:
 		return HostChanged
 	}
-}
-
-func (h *Host) recordedOwner() string {
-	return string(cmp.Or(h.Access, &corev1.Secret{}).Data[desired.KeyOwnerUID])
 }
 
 // ClusterUID returns the UID of the Cluster that owns the objects on the host, or "".
@@ -86,15 +97,15 @@ func (h *Host) ClusterUID() string {
 	if h.Owner == nil {
 		return ""
 	}
-	return h.Owner.Annotations[contract.ClusterUIDAnnotation]
+	return h.Owner.Annotations[HostClusterAnnotation]
 }
 
-// HostAdoptionToken returns the value of [contract.AdoptHostAnnotation] that makes the Cluster use the host, or "" if the
+// HostAdoptionToken returns the value of [controlplanev1.AdoptHostAnnotation] that makes the Cluster use the host, or "" if the
 // host has the objects of a different cluster. The value changes with each adoption, so a reapplied annotation has no effect.
 func (s *State) HostAdoptionToken() string {
 	switch h := s.Host; {
 	case s.HostStatus() == HostChanged:
-		return cmp.Or(h.recordedOwner(), string(s.Cluster.UID))
+		return cmp.Or(h.Record.OwnerUID, string(s.Cluster.UID))
 	case s.HostStatus() == HostInUse && h.Conflict == "" && s.Initialized() && h.Storage == s.Identity.Storage:
 		return h.ClusterUID()
 	default:
@@ -108,7 +119,7 @@ func (s *State) DeletionSkipsHost() bool {
 	switch status := s.HostStatus(); {
 	case !s.Deleting() || status == HostReady:
 		return false
-	case !s.Cluster.Deleting, status == HostUnused, status == HostInUse, s.HasAnnotation(contract.AbandonHostAnnotation):
+	case !s.Cluster.Deleting, status == HostUnused, status == HostInUse, s.HasAnnotation(controlplanev1.AbandonHostAnnotation):
 		return true
 	default: // The deletion removes the identity, then the owner on the host, and then the access Secret.
 		return s.IdentitySecret == nil && (status == HostChanged || s.Host.Access == nil)

@@ -10,7 +10,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
 )
 
 // validateRemoteHost ignores a kubeconfig that cannot be read, because it may be created later. The controller checks it again.
@@ -26,22 +26,8 @@ func (c ControlPlane) validateRemoteHost(
 	if ref.Name == "" || c.live == nil || c.live.Get(ctx, key, secret) != nil || len(secret.Data) == 0 {
 		return nil
 	}
-	if _, err := desired.HostKubeconfig(ref, secret); err != nil {
+	if _, err := remotehost.Kubeconfig(ref, secret); err != nil {
 		return field.ErrorList{field.Invalid(path.Child("name"), ref.Name, err.Error())}
 	}
 	return nil
-}
-
-func remoteHostWarnings(spec controlplanev1.K0smotronControlPlaneSpec) []string {
-	hasAddress := spec.ExternalAddress != "" || spec.Ingress.IsSet() || spec.ControlPlaneEndpoint.IsValid()
-	switch {
-	case !spec.RemoteHostCluster.IsSet() || hasAddress || spec.Service.Type == controlplanev1.ServiceTypeLoadBalancer:
-		return nil
-	case spec.Service.Type == controlplanev1.ServiceTypeNodePort:
-		return []string{"spec.service.type NodePort requires permission to list the Nodes of the host cluster, " +
-			"unless spec.externalAddress is set"}
-	default:
-		return []string{"spec.service.type: the management cluster usually cannot reach a ClusterIP of the host cluster; " +
-			"use LoadBalancer, NodePort or spec.ingress"}
-	}
 }

@@ -26,6 +26,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/isolation"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
 )
 
 // validateSettings validates the typed fields and the objects that are generated from them. It omits the errors that
@@ -67,7 +68,7 @@ func (c ControlPlane) checkSettings(
 	}
 	errs = slices.Concat(errs, validateNames(spec), validateMetadata(spec), validateImages(spec), validateAddresses(spec),
 		c.validateRemoteHost(ctx, controlPlane), validateFlags(spec), isolation.Validate(spec.ControlPlaneSettings))
-	warnings = append(warnings, remoteHostWarnings(spec)...)
+	warnings = append(warnings, remotehost.Warnings(spec)...)
 	// The name of a control plane can be too long for a Cluster.
 	cluster := strings.TrimRight(controlPlane.Name[:min(len(controlPlane.Name), validation.LabelValueMaxLength)], "-.")
 	names := desired.Names{

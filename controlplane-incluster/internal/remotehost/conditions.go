@@ -1,23 +1,25 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package report
+package remotehost
 
 import (
+	"errors"
 	"fmt"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
 	"github.com/k0smotron/k0smotron/shared/limits"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
-// setHostConditions reports a host that cannot be used. The pods may still be running, so their conditions are Unknown
-// and the other status fields keep their values.
-func setHostConditions(target *controlplanev1.K0smotronControlPlane, s *state.State, p *plan.Plan) {
+// SetConditions reports a host that cannot be used. The pods may still be running, so their conditions are Unknown
+// and the other status fields keep their values. deleting applies unless the deletion waits for the host.
+func SetConditions(
+	target *controlplanev1.K0smotronControlPlane, s *state.State, p *plan.Plan, deleting conditions.Result,
+) {
 	reason, message := hostProblem(s, p)
 	for _, conditionType := range []string{
 		controlplanev1.AvailableCondition, controlplanev1.EndpointReadyCondition,
@@ -26,21 +28,23 @@ func setHostConditions(target *controlplanev1.K0smotronControlPlane, s *state.St
 	} {
 		conditions.Set(target, conditionType, conditions.Unknown(reason, message))
 	}
-	conditions.Set(target, controlplanev1.BackedUpCondition, backup.BackedUp(s))
-	result := deleting(input{State: s})
 	if s.Deleting() && !s.DeletionSkipsHost() {
-		result = conditions.True(reason, "Waiting for the host cluster; see the Available condition. If the host is "+
-			"permanently gone, set the annotation "+contract.AbandonHostAnnotation+", which leaves all objects on it")
+		conditions.Set(target, controlplanev1.DeletingCondition, conditions.True(reason,
+			"Waiting for the host cluster; see the Available condition. If the host is "+
+				"permanently gone, set the annotation "+controlplanev1.AbandonHostAnnotation+", which leaves all objects on it"))
+	} else {
+		conditions.Set(target, controlplanev1.DeletingCondition, deleting)
 	}
-	conditions.Set(target, controlplanev1.DeletingCondition, result)
 }
 
 func hostProblem(s *state.State, p *plan.Plan) (reason, message string) {
 	const see = ". See " + docs.RemoteHost
-	adopt := fmt.Sprintf("set the annotation %s=%.40q", contract.AdoptHostAnnotation, s.HostAdoptionToken())
+	adopt := fmt.Sprintf("set the annotation %s=%.40q", controlplanev1.AdoptHostAnnotation, s.HostAdoptionToken())
 	switch h, status := s.Host, s.HostStatus(); {
 	case p.Failed[plan.Required] != nil:
 		return controlplanev1.WaitingReason, "Cannot use the host cluster: " + hostError(p.Failed[plan.Required]) + see
+	case errors.Is(h.Err, record.ErrUnreadable):
+		return record.UnreadableReason, "Secret " + s.Names().Host() + ": " + h.Err.Error()
 	case len(h.Kubeconfig) == 0:
 		return controlplanev1.InvalidConfigurationReason, "spec.remoteHostCluster.kubeconfigRef: " + hostError(h.Err)
 	case status == state.HostUnreachable:
