@@ -158,6 +158,7 @@ linters:
             - "**/internal/decide/**"
             - "**/internal/report/**"
             - "**/internal/plan/**"
+            - "**/internal/endpoint/*.go"
             - "**/internal/remotehost/*.go"
             - "**/internal/isolation/*.go"
             - "**/internal/gateway/*.go"

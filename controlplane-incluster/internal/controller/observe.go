@@ -21,6 +21,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -134,7 +135,7 @@ func (r *Reconciler) readService(ctx context.Context, s *state.State) (err error
 		return err
 	}
 	// Adding a load balancer port is too rare to justify caching Nodes.
-	if len(desired.AddedLoadBalancerPorts(s.DesiredService(), s.Service)) > 0 {
+	if len(endpoint.AddedLoadBalancerPorts(s.DesiredService(), s.Service)) > 0 {
 		nodes := &metav1.PartialObjectMetadataList{}
 		nodes.SetGroupVersionKind(corev1.SchemeGroupVersion.WithKind("NodeList"))
 		if err := r.Live.List(ctx, nodes, client.HasLabels{"node-role.kubernetes.io/control-plane"}); err != nil {

@@ -24,7 +24,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
 
@@ -148,5 +148,5 @@ func usesNodeAddress(controlPlane *controlplanev1.K0smotronControlPlane) bool {
 
 func affectsEndpoint(e event.TypedUpdateEvent[*corev1.Node]) bool {
 	return !slices.Equal(e.ObjectOld.Status.Addresses, e.ObjectNew.Status.Addresses) ||
-		desired.NodeReady(e.ObjectOld) != desired.NodeReady(e.ObjectNew)
+		endpoint.NodeReady(e.ObjectOld) != endpoint.NodeReady(e.ObjectNew)
 }

@@ -10,6 +10,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
@@ -25,7 +26,7 @@ func planService(s *state.State, p *plan.Plan) {
 	}
 	// Without its patches, an internal load balancer could become public.
 	patchesFail := s.Settings.Err != nil && !errors.Is(s.Settings.Err, patches.ErrRestricted)
-	if err := desired.CheckServiceLB(desired.AddedLoadBalancerPorts(service, s.Service), s.ControlPlaneNodes); err != nil {
+	if err := endpoint.CheckServiceLB(endpoint.AddedLoadBalancerPorts(service, s.Service), s.ControlPlaneNodes); err != nil {
 		p.Block(condition, controlplanev1.InvalidConfigurationReason, err.Error())
 	} else if !patchesFail || s.Service == nil {
 		applyService(s, p, service)

@@ -138,7 +138,7 @@ func endpointConflicts(spec controlplanev1.K0smotronControlPlaneSpec, published 
 	if set := spec.ControlPlaneEndpoint; set.IsValid() && set != endpoint {
 		problems = append(problems, fmt.Sprintf("spec.controlPlaneEndpoint is %q but must be %q", set, endpoint))
 	}
-	if host, port := splitAddress(
+	if host, port := SplitAddress(
 		spec.ExternalAddress,
 	); host != "" &&
 		(host != endpoint.Host || port != 0 && port != endpoint.Port) {

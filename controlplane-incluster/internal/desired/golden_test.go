@@ -18,6 +18,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/isolation"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
@@ -63,7 +64,7 @@ func (in input) k0s(t *testing.T) desired.K0s {
 	spec := in.ControlPlane.Spec
 	release, err := desired.ReleaseOf(spec.Version, spec.Image, spec.K0sBuild)
 	require.NoError(t, err)
-	decision := desired.DecideEndpoint(desired.EndpointInput{
+	decision := endpoint.Select(endpoint.Input{
 		Spec: spec.ControlPlaneEndpoint, ExternalAddress: spec.ExternalAddress, Ingress: spec.Ingress, Service: in.service(),
 	})
 	require.Empty(t, decision.WaitingFor)

@@ -84,3 +84,5 @@ func TestNames_DoNotCollideBetweenClusters(t *testing.T) {
 		}
 	}
 }
+
+var tiger = desired.Names{Namespace: namespace, Cluster: "tiger"}

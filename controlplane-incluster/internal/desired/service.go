@@ -85,7 +85,7 @@ const firstNodePort = 30000
 // Ports in the spec take precedence. If address includes a port, the published API port is not the node port.
 func keepNodePorts(service *corev1.Service, address string, published Endpoint, live *corev1.Service) {
 	known := []int32{published.Port, published.KonnectivityPort}
-	if _, port := splitAddress(address); port != 0 {
+	if _, port := SplitAddress(address); port != 0 {
 		known[0] = 0
 	}
 	for i := range service.Spec.Ports {

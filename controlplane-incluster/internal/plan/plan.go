@@ -13,7 +13,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -40,7 +40,7 @@ type Plan struct {
 	Pairs map[pki.Purpose]pki.Pair
 	// CertificatesExpiry is the earliest expiry of all certificates in use.
 	CertificatesExpiry time.Time
-	Endpoint           desired.EndpointDecision
+	Endpoint           endpoint.Decision
 	// Config is the desired k0s configuration, or nil if it cannot be computed.
 	Config *k0sconfig.Config
 	// ConfigReconciled reports whether k0s has reconciled the cluster-wide part of Config.

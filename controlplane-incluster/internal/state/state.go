@@ -21,6 +21,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
@@ -206,8 +207,8 @@ func (s *State) DesiredService() *corev1.Service {
 }
 
 // Endpoint selects the control plane endpoint.
-func (s *State) Endpoint() desired.EndpointDecision {
-	return desired.DecideEndpoint(desired.EndpointInput{
+func (s *State) Endpoint() endpoint.Decision {
+	return endpoint.Select(endpoint.Input{
 		Published:       s.Identity.Endpoint,
 		Spec:            s.ControlPlane.Spec.ControlPlaneEndpoint,
 		ExternalAddress: s.ControlPlane.Spec.ExternalAddress,

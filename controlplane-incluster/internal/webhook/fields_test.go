@@ -25,6 +25,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/isolation"
 	"github.com/k0smotron/k0smotron/shared/apply"
@@ -157,8 +158,8 @@ func generate(t *testing.T, names desired.Names, spec controlplanev1.K0smotronCo
 		Settings: spec.ControlPlaneSettings,
 		Release:  release,
 		Prefix:   "/a",
-		Endpoint: desired.DecideEndpoint(
-			desired.EndpointInput{ExternalAddress: spec.ExternalAddress, Ingress: spec.Ingress, Service: service},
+		Endpoint: endpoint.Select(
+			endpoint.Input{ExternalAddress: spec.ExternalAddress, Ingress: spec.Ingress, Service: service},
 		).Endpoint,
 	}
 	if spec.Storage.Type == controlplanev1.StorageTypeKine {

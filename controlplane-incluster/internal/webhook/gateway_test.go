@@ -36,7 +36,7 @@ func TestIngress_IsImmutableAfterInitialization(t *testing.T) {
 	t.Parallel()
 	before := &controlplanev1.K0smotronControlPlane{}
 	before.Spec.Version, before.Spec.Ingress = "v1.36.3", controlplanev1.IngressSpec{APIHost: "a", KonnectivityHost: "b"}
-	endpoint := desired.DecideEndpoint(desired.EndpointInput{Ingress: before.Spec.Ingress}).Endpoint
+	endpoint := desired.IngressEndpoint(before.Spec.Ingress)
 	update := func(ingress controlplanev1.IngressSpec) error {
 		before.Annotations = map[string]string{contract.IdentityAnnotation: desired.Identity{Endpoint: endpoint}.String()}
 		after := before.DeepCopy()

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package desired_test
+package endpoint_test
 
 import (
 	"testing"
@@ -9,7 +9,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 )
 
 func TestCheckServiceLB(t *testing.T) {
@@ -35,7 +35,7 @@ func TestCheckServiceLB(t *testing.T) {
 	} {
 		servers := make([]metav1.PartialObjectMetadata, 1)
 		servers[0].Annotations = map[string]string{"k3s.io/node-args": tc.args}
-		err := desired.CheckServiceLB(desired.AddedLoadBalancerPorts(service(tc.service), nil), servers)
+		err := endpoint.CheckServiceLB(endpoint.AddedLoadBalancerPorts(service(tc.service), nil), servers)
 		assert.Equal(t, tc.rejected, err != nil, "%s: %v", name, err)
 	}
 }

@@ -1,6 +1,6 @@
 // SPDX-License-Identifier: Apache-2.0
 
-package desired_test
+package endpoint_test
 
 import (
 	"fmt"
@@ -15,9 +15,10 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 )
 
-var tiger = desired.Names{Namespace: namespace, Cluster: "tiger"}
+var tiger = desired.Names{Namespace: "zoo", Cluster: "tiger"}
 
 // The user's load balancer forwards to the old node ports, so a recreated Service must request them.
 func TestService_RestoresPublishedNodePorts(t *testing.T) {
@@ -84,7 +85,7 @@ func node(name, ip string, ready corev1.ConditionStatus) corev1.Node {
 	}
 }
 
-func TestDecideEndpoint(t *testing.T) {
+func TestSelect(t *testing.T) {
 	t.Parallel()
 	nodePort := service(controlplanev1.ServiceSpec{Type: "NodePort"}, 31234, 31567)
 	nodes := []corev1.Node{
@@ -95,64 +96,64 @@ func TestDecideEndpoint(t *testing.T) {
 	}
 	balancer := published("1.2.3.4", 443, desired.SourceService)
 	cases := map[string]struct {
-		in         desired.EndpointInput
+		in         endpoint.Input
 		want       desired.Endpoint
 		waitingFor string
 		problem    string
 		note       string
 	}{
 		"LoadBalancerIP": {
-			in: desired.EndpointInput{Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.4"})}, want: balancer,
+			in: endpoint.Input{Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.4"})}, want: balancer,
 		},
 		"LoadBalancerHostname": {
-			in: desired.EndpointInput{Service: loadBalancer(
+			in: endpoint.Input{Service: loadBalancer(
 				corev1.LoadBalancerIngress{}, corev1.LoadBalancerIngress{Hostname: "lb.example.org", IP: "1.2.3.4"})},
 			want: published("lb.example.org", 443, desired.SourceService),
 		},
 		"LoadBalancerPending": {
-			in:         desired.EndpointInput{Service: loadBalancer()},
+			in:         endpoint.Input{Service: loadBalancer()},
 			waitingFor: "an address for LoadBalancer Service tiger-api",
 		},
 		"NoService": {waitingFor: "the Service"},
 		"NodePortNotAllocated": {
-			in:         desired.EndpointInput{Service: service(controlplanev1.ServiceSpec{Type: "NodePort"}), Nodes: nodes},
+			in:         endpoint.Input{Service: service(controlplanev1.ServiceSpec{Type: "NodePort"}), Nodes: nodes},
 			waitingFor: "allocate node ports",
 		},
 		"ReadyNode": {
-			in:   desired.EndpointInput{Service: nodePort, Nodes: nodes},
+			in:   endpoint.Input{Service: nodePort, Nodes: nodes},
 			want: desired.Endpoint{Host: "10.0.0.2", Port: 31234, KonnectivityPort: 31567, Source: desired.SourceNode},
 		},
-		"NoNode": {in: desired.EndpointInput{Service: nodePort, Nodes: nodes[:1]}, waitingFor: "a Ready node"},
+		"NoNode": {in: endpoint.Input{Service: nodePort, Nodes: nodes[:1]}, waitingFor: "a Ready node"},
 		"ClusterIP": {
-			in:   desired.EndpointInput{Service: service(controlplanev1.ServiceSpec{})},
+			in:   endpoint.Input{Service: service(controlplanev1.ServiceSpec{})},
 			want: published("10.96.0.7", 6443, desired.SourceService),
 			note: "network of the management cluster",
 		},
 		"ExternalHost": {
-			in:   desired.EndpointInput{Service: nodePort, ExternalAddress: "a.example.org"},
+			in:   endpoint.Input{Service: nodePort, ExternalAddress: "a.example.org"},
 			want: desired.Endpoint{Host: "a.example.org", Port: 31234, KonnectivityPort: 31567, Source: desired.SourceUser},
 		},
 		"ExternalHostAndPort": {
-			in:   desired.EndpointInput{Service: loadBalancer(), ExternalAddress: "[2001:db8::1]:6444"},
+			in:   endpoint.Input{Service: loadBalancer(), ExternalAddress: "[2001:db8::1]:6444"},
 			want: published("2001:db8::1", 6444, desired.SourceUser),
 		},
 		"SpecEndpointTakesPrecedence": {
-			in: desired.EndpointInput{
+			in: endpoint.Input{
 				Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.4"}), ExternalAddress: "a.example.org",
 				Spec: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6444},
 			},
 			want: published("a.example.org", 6444, desired.SourceUser),
 		},
 		"PublishedAddressUnchanged": {
-			in:   desired.EndpointInput{Published: balancer, Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.4"})},
+			in:   endpoint.Input{Published: balancer, Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.4"})},
 			want: balancer,
 		},
 		"PublishedAddressChanged": {
-			in:   desired.EndpointInput{Published: balancer, Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.5"})},
+			in:   endpoint.Input{Published: balancer, Service: loadBalancer(corev1.LoadBalancerIngress{IP: "1.2.3.5"})},
 			want: balancer, problem: "machines use the address 1.2.3.4, but Service tiger-api has 1.2.3.5",
 		},
 		"PublishedNameChanged": {
-			in: desired.EndpointInput{
+			in: endpoint.Input{
 				Published: published("a.example.org", 443, desired.SourceService),
 				Service:   loadBalancer(corev1.LoadBalancerIngress{Hostname: "b.example.org"}),
 			},
@@ -160,23 +161,23 @@ func TestDecideEndpoint(t *testing.T) {
 			problem: "map the old name to the new address",
 		},
 		"PublishedPortChanged": {
-			in: desired.EndpointInput{
+			in: endpoint.Input{
 				Published: published("10.96.0.7", 443, desired.SourceService), Service: service(controlplanev1.ServiceSpec{}),
 			},
 			want:    published("10.96.0.7", 443, desired.SourceService),
 			problem: "set service.apiPort back to 443",
 		},
 		"PublishedUserPortsAreKept": {
-			in: desired.EndpointInput{
+			in: endpoint.Input{
 				Published: published("a.example.org", 6443, desired.SourceUser), Service: nodePort,
 				Spec: clusterv1.APIEndpoint{Host: "a.example.org", Port: 6443}, ExternalAddress: "a.example.org",
 			},
 			want: published("a.example.org", 6443, desired.SourceUser),
 			note: "agents use port 8132 of a.example.org, but Service tiger-api listens on 31567",
 		},
-		"PublishedServiceIsGone": {in: desired.EndpointInput{Published: balancer}, want: balancer},
+		"PublishedServiceIsGone": {in: endpoint.Input{Published: balancer}, want: balancer},
 		"PublishedNodeNotReady": {
-			in: desired.EndpointInput{
+			in: endpoint.Input{
 				Service: nodePort, Nodes: nodes, Published: published("10.0.0.1", 31234, desired.SourceNode),
 			},
 			want:    published("10.0.0.1", 31234, desired.SourceNode),
@@ -186,7 +187,7 @@ func TestDecideEndpoint(t *testing.T) {
 	for name, tc := range cases {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
-			decision := desired.DecideEndpoint(tc.in)
+			decision := endpoint.Select(tc.in)
 			for _, text := range []struct{ got, want string }{
 				{decision.WaitingFor, tc.waitingFor}, {decision.Problem, tc.problem}, {decision.Note, tc.note},
 			} {
@@ -200,7 +201,7 @@ func TestDecideEndpoint(t *testing.T) {
 	}
 }
 
-func TestDecideEndpoint_SpreadsAcrossNodesStably(t *testing.T) {
+func TestSelect_SpreadsAcrossNodesStably(t *testing.T) {
 	t.Parallel()
 	nodes := []corev1.Node{
 		node("a", "10.0.0.1", corev1.ConditionTrue), node("b", "10.0.0.2", corev1.ConditionTrue),
@@ -210,10 +211,10 @@ func TestDecideEndpoint_SpreadsAcrossNodesStably(t *testing.T) {
 	for i := range 60 {
 		s := service(controlplanev1.ServiceSpec{Type: "NodePort"}, 31234, 31567)
 		s.Name = fmt.Sprintf("cluster-%d-api", i)
-		host := desired.DecideEndpoint(desired.EndpointInput{Service: s, Nodes: nodes}).Endpoint.Host
+		host := endpoint.Select(endpoint.Input{Service: s, Nodes: nodes}).Endpoint.Host
 		used[host]++
 		slices.Reverse(nodes)
-		assert.Equal(t, host, desired.DecideEndpoint(desired.EndpointInput{Service: s, Nodes: nodes}).Endpoint.Host)
+		assert.Equal(t, host, endpoint.Select(endpoint.Input{Service: s, Nodes: nodes}).Endpoint.Host)
 	}
 	assert.Len(t, used, 3)
 }
