@@ -121,6 +121,7 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 		Applier:   apply.New(mgr.GetClient(), providerName),
 		Logs:      controller.PodLogs{Client: pods},
 		Workloads: probes,
+		Restarts:  &controller.RestartSchedule{},
 		Members:   etcdclient.Client{Issuer: pki.Issuer{Clock: realClock, Random: rand.Reader}},
 		Issuer:    pki.Issuer{Clock: realClock, Random: rand.Reader},
 		Clock:     realClock,

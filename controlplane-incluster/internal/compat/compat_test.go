@@ -118,6 +118,7 @@ func newFixture(t *testing.T) *fixture {
 		Live:      env.Client,
 		Applier:   apply.New(env.Client, fieldOwner),
 		Workloads: healthyCluster{},
+		Restarts:  &controller.RestartSchedule{},
 		Nodes:     noNodeEvents{},
 		Issuer:    pki.Issuer{Clock: clock, Random: rand.Reader},
 		Clock:     clock,

@@ -102,7 +102,7 @@ func (r *Reconciler) forRestore(ctx context.Context, object client.Object) []rec
 
 // Reconcile advances the backups of one Cluster.
 func (r BackupReconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	run := &backupReconcile{Reconciler: r.base, state: &state.Backups{
+	run := &backupReconcile{scope: r.base.newScope(), state: &state.Backups{
 		Now: r.base.Clock.Now(), Names: desired.Names{Namespace: request.Namespace, Cluster: request.Name},
 	}}
 	controlPlane, err := run.findControlPlane(ctx)
@@ -114,7 +114,7 @@ func (r BackupReconciler) Reconcile(ctx context.Context, request ctrl.Request) (
 
 // backupReconcile is one reconcile of the backup controller.
 type backupReconcile struct {
-	*Reconciler
+	*scope
 
 	state   *state.Backups
 	cluster *clusterv1.Cluster

@@ -118,7 +118,7 @@ func (r *backupReconcile) selectHost(ctx context.Context, s *state.State) (err e
 	if err := r.readCopy(ctx, s); err != nil {
 		return err
 	}
-	r.Reconciler, err = r.readHost(ctx, s, func([]byte) (*remote.Host, error) {
+	err = r.readHost(ctx, s, func([]byte) (*remote.Host, error) {
 		return r.Hosts.Get(client.ObjectKeyFromObject(s.ControlPlane))
 	})
 	if s.HostStatus() != state.HostReady {

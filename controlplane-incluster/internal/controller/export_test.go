@@ -22,7 +22,7 @@ func (r *Reconciler) DryRun(
 	c client.Client,
 	controlPlane *controlplanev1.K0smotronControlPlane,
 ) (before, after string, err error) {
-	s, _, err := r.observe(ctx, controlPlane.DeepCopy())
+	s, err := r.newScope().observe(ctx, controlPlane.DeepCopy())
 	if err != nil {
 		return "", "", err
 	}

@@ -31,41 +31,40 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// observe reads the snapshot for one reconcile, and returns it with the Reconciler that writes the child objects. It stops
-// early if the control plane must not be reconciled.
-func (r *Reconciler) observe(
+// observe reads the snapshot for one reconcile. It stops early if the control plane must not be reconciled.
+func (r *scope) observe(
 	ctx context.Context,
 	controlPlane *controlplanev1.K0smotronControlPlane,
-) (*state.State, *Reconciler, error) {
+) (*state.State, error) {
 	s := &state.State{Now: r.Clock.Now(), Provider: r.Provider, ControlPlane: controlPlane}
 	capi := &clusterAdapter{cached: r.Client, live: r.Live}
 	err := r.readOwner(ctx, s, capi)
 	if err != nil || s.Cluster == nil || len(s.Cluster.PauseCauses) > 0 || s.Cluster.Successor != "" && !s.Deleting() {
-		return s, r, err
+		return s, err
 	}
 	key := client.ObjectKeyFromObject(controlPlane)
-	scoped, err := r.readHost(ctx, s, func(kubeconfig []byte) (*remote.Host, error) {
+	err = r.readHost(ctx, s, func(kubeconfig []byte) (*remote.Host, error) {
 		r.Hosts.Use(ctx, key, s.Cluster.Name, kubeconfig)
 		return r.Hosts.Get(key)
 	})
 	if err != nil {
-		return nil, nil, err
+		return nil, err
 	}
 	if s.HostStatus() != state.HostReady {
-		return s, scoped, r.readWithoutHost(ctx, s, capi)
+		return s, r.readWithoutHost(ctx, s, capi)
 	}
-	if err := scoped.readChildren(ctx, s, capi); err != nil {
-		return nil, nil, err
+	if err := r.readChildren(ctx, s, capi); err != nil {
+		return nil, err
 	}
 	if detectCopiedChildren(s); s.CopyOf != "" {
-		return s, scoped, nil
+		return s, nil
 	}
 	// Failures of the remaining reads must not block the reconcile.
 	capi.readInfrastructure(ctx, s)
-	scoped.diagnoseStuckPods(ctx, s)
+	r.diagnoseStuckPods(ctx, s)
 	r.readRestartTime(s)
-	scoped.readProbe(ctx, s)
-	return s, scoped, nil
+	r.readProbe(ctx, s)
+	return s, nil
 }
 
 // readOwner reads the Cluster, and the objects that are needed even if the control plane is not reconciled.

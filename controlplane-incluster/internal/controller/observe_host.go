@@ -27,30 +27,30 @@ import (
 // maxHostReferences limits the number of the user's objects that are copied to a host.
 const maxHostReferences = 128
 
-// readHost fills in s.Host for a remote control plane, and returns the Reconciler for its child objects. It returns
+// readHost fills in s.Host for a remote control plane, and redirects the scope to its host. It returns
 // [remote.ErrConnecting] if it is too early to know whether the host is reachable.
-func (r *Reconciler) readHost(
+func (r *scope) readHost(
 	ctx context.Context, s *state.State, connect func(content []byte) (*remote.Host, error),
-) (*Reconciler, error) {
+) error {
 	if !s.ControlPlane.Spec.RemoteHostCluster.IsSet() || s.CopyOf != "" {
-		return r, nil
+		return nil
 	}
 	h := &state.Host{}
 	s.Host, s.Provider.Env = h, nil // The manager's proxy settings and their credentials are for its own network.
 	if err := r.readHostKubeconfig(ctx, s); err != nil || h.Err != nil {
-		return r, err
+		return err
 	}
 	host, err := connect(h.Kubeconfig)
 	if errors.Is(err, remote.ErrConnecting) {
-		return r, err
+		return err
 	}
 	if h.Err = err; err == nil {
 		h.Err = readHostOwner(ctx, s, host)
 	}
-	if h.Err != nil {
-		return r, nil //nolint:nilerr // The conditions report the error.
+	if h.Err == nil { // Otherwise the conditions report the error.
+		r.useHost(host)
 	}
-	return r.onHost(host), nil
+	return nil
 }
 
 func (r *Reconciler) readHostKubeconfig(ctx context.Context, s *state.State) error {

@@ -16,6 +16,10 @@ import (
 // Preview describes what the controller would do after an update. It writes nothing, uses no probe results, and also
 // works in a manager that is not the leader.
 func (r *Reconciler) Preview(ctx context.Context, _, after *controlplanev1.K0smotronControlPlane) ([]string, error) {
+	return r.newScope().preview(ctx, after)
+}
+
+func (r *scope) preview(ctx context.Context, after *controlplanev1.K0smotronControlPlane) ([]string, error) {
 	s := &state.State{Now: r.Clock.Now(), Provider: r.Provider, ControlPlane: after.DeepCopy()}
 	capi := &clusterAdapter{cached: r.Client, live: r.Live}
 	switch err := r.readOwner(ctx, s, capi); {
@@ -25,7 +29,7 @@ func (r *Reconciler) Preview(ctx context.Context, _, after *controlplanev1.K0smo
 		return nil, errors.New("the control plane does not manage a cluster; see its Available condition")
 	}
 	var host *remote.Host
-	scoped, err := r.readHost(ctx, s, func(kubeconfig []byte) (_ *remote.Host, err error) {
+	err := r.readHost(ctx, s, func(kubeconfig []byte) (_ *remote.Host, err error) {
 		host, err = r.Hosts.Connect(kubeconfig)
 		return host, err
 	})
@@ -35,7 +39,7 @@ func (r *Reconciler) Preview(ctx context.Context, _, after *controlplanev1.K0smo
 	if err != nil || s.HostStatus() != state.HostReady {
 		return nil, cmp.Or(err, errHostUnavailable)
 	}
-	if err := scoped.readChildren(ctx, s, capi); err != nil {
+	if err := r.readChildren(ctx, s, capi); err != nil {
 		return nil, err
 	}
 	if !s.Initialized() {

@@ -39,7 +39,8 @@ import (
 // requestTimeout limits each request to a workload cluster or its etcd.
 const requestTimeout = 3 * time.Second
 
-// Reconciler reconciles K0smotronControlPlanes. Events, WatchFilter and SyncPeriod are optional.
+// Reconciler reconciles K0smotronControlPlanes. Events, WatchFilter and SyncPeriod are optional. Each reconcile
+// works on a [scope], so state that outlives it must be behind a pointer.
 type Reconciler struct {
 	// Client reads from the cache.
 	Client client.Reader
@@ -51,6 +52,7 @@ type Reconciler struct {
 	Logs      LogReader
 	Workloads WorkloadClusters
 	Members   EtcdMembers
+	Restarts  *RestartSchedule
 	// Nodes is set by SetupWithManager.
 	Nodes  NodeWatcher
 	Issuer pki.Issuer
@@ -73,9 +75,8 @@ type Reconciler struct {
 	Hosts      *remote.Pool
 	Management client.Client
 
-	// host is set in a Reconciler that onHost has returned.
-	host     *hostScope
-	restarts restartSchedule
+	// host is set by [scope.useHost].
+	host *hostClients
 }
 
 // Reconcile moves one control plane toward its spec and updates its status.
@@ -89,12 +90,12 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 	if controlPlane == nil || !contract.IsWatched(controlPlane, r.WatchFilter) {
 		return ctrl.Result{}, err
 	}
-	return r.limitWorkers(ctx, controlPlane, r.run)
+	return r.limitWorkers(ctx, controlPlane, r.newScope().run)
 }
 
-func (r *Reconciler) run(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) (ctrl.Result, error) {
+func (r *scope) run(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) (ctrl.Result, error) {
 	result, err := reconciliation.Run(ctx, r.Applier, controlPlane, func(ctx context.Context) (time.Duration, error) {
-		s, scoped, err := r.observe(ctx, controlPlane.DeepCopy())
+		s, err := r.observe(ctx, controlPlane.DeepCopy())
 		if errors.Is(err, remote.ErrConnecting) {
 			return 0, errHostUnavailable
 		}
@@ -103,7 +104,7 @@ func (r *Reconciler) run(ctx context.Context, controlPlane *controlplanev1.K0smo
 			return 0, err
 		}
 		p := decide.Decide(s, r.Issuer)
-		if err = scoped.apply(ctx, controlPlane, s, p); !errors.Is(err, errReconcileAgain) {
+		if err = r.apply(ctx, controlPlane, s, p); !errors.Is(err, errReconcileAgain) {
 			report.Status(controlPlane, s, p)
 		}
 		if s.HostStatus() != state.HostReady {

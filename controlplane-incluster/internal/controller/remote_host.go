@@ -64,26 +64,26 @@ func hostKinds() []string {
 	return kinds
 }
 
-// hostScope is the part of a Reconciler that is specific to one control plane on a remote host.
-type hostScope struct {
+// hostClients provides access to the remote host of one control plane.
+type hostClients struct {
 	*remote.Host
 
 	router remote.Router
 }
 
 // Tail implements [LogReader].
-func (h *hostScope) Tail(ctx context.Context, pod client.ObjectKey, container string) (string, error) {
+func (h *hostClients) Tail(ctx context.Context, pod client.ObjectKey, container string) (string, error) {
 	return h.Log(ctx, pod, container, tailLines)
 }
 
 // WatchNodes implements [NodeWatcher]. The Nodes of a host are read without a cache.
-func (*hostScope) WatchNodes() error { return nil }
+func (*hostClients) WatchNodes() error { return nil }
 
 // has reports whether an object belongs to the remote host. h may be nil.
-func (h *hostScope) has(object client.Object) bool { return h != nil && h.router.OnHost(object) }
+func (h *hostClients) has(object client.Object) bool { return h != nil && h.router.OnHost(object) }
 
 // etcdDialer returns a Dialer that forwards through the host's API server, or nil if h is nil.
-func (h *hostScope) etcdDialer(s *state.State) etcdclient.Dialer {
+func (h *hostClients) etcdDialer(s *state.State) etcdclient.Dialer {
 	if h == nil {
 		return nil
 	}
@@ -100,18 +100,20 @@ func (h *hostScope) etcdDialer(s *state.State) etcdclient.Dialer {
 	}
 }
 
-// onHost returns a Reconciler whose clients use the host for the kinds in hostKinds.
-func (r *Reconciler) onHost(host *remote.Host) *Reconciler {
+// scope is a complete copy of the Reconciler for one reconcile or preview, which uses no other Reconciler. Only a scope
+// can be redirected to a remote host.
+type scope struct{ Reconciler }
+
+func (r *Reconciler) newScope() *scope { return &scope{*r} }
+
+// useHost sends all further requests for the kinds in hostKinds to the host.
+func (r *scope) useHost(host *remote.Host) {
 	route := func(management client.Reader, target client.Client) remote.Router {
 		return remote.Router{Client: r.Management, Reader: management, Host: target, Kinds: hostKinds()}
 	}
-	scope := &hostScope{Host: host, router: route(r.Management, host.Cached)}
-	return &Reconciler{
-		Client: route(r.Client, host.Cached), Live: route(r.Live, host.Live), Applier: r.Applier.WithClient(scope.router),
-		Logs: scope, Nodes: scope, host: scope,
-		Events: r.Events, Workloads: r.Workloads, Members: r.Members, Issuer: r.Issuer, Clock: r.Clock, Provider: r.Provider,
-		MetricsClientsFile: r.MetricsClientsFile, RecordQuorum: r.RecordQuorum,
-	}
+	r.host = &hostClients{Host: host, router: route(r.Management, host.Cached)}
+	r.Client, r.Live = route(r.Client, host.Cached), route(r.Live, host.Live)
+	r.Applier, r.Logs, r.Nodes = r.Applier.WithClient(r.host.router), r.host, r.host
 }
 
 // limitWorkers calls reconcile. For a remote control plane, it sets a deadline, or requeues if too many workers are

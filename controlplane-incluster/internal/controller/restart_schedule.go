@@ -19,16 +19,16 @@ const (
 	restartSlotTTL = 5 * time.Minute
 )
 
-// restartSchedule staggers restarts when many are due at the same time, for example after a long manager outage or with a
+// RestartSchedule staggers restarts when many are due at the same time, for example after a long manager outage or with a
 // shared spec.rollout.after. Slots depend only on time, so a stuck rollout delays no other. The zero value is usable.
-type restartSchedule struct {
+type RestartSchedule struct {
 	mutex sync.Mutex
 	next  time.Time
 	slots map[types.UID]time.Time
 }
 
 // reserve returns the start of the control plane's slot, and assigns the next free slot if it has none.
-func (r *restartSchedule) reserve(uid types.UID, now time.Time) time.Time {
+func (r *RestartSchedule) reserve(uid types.UID, now time.Time) time.Time {
 	r.mutex.Lock()
 	defer r.mutex.Unlock()
 	maps.DeleteFunc(r.slots, func(_ types.UID, start time.Time) bool { return now.Sub(start) > restartSlotTTL })
@@ -50,7 +50,7 @@ func (r *Reconciler) readRestartTime(s *state.State) {
 	if !s.RestartDue() || !s.K0s.Ready() {
 		return
 	}
-	if start := r.restarts.reserve(s.ControlPlane.UID, s.Now); start.After(s.Now) {
+	if start := r.Restarts.reserve(s.ControlPlane.UID, s.Now); start.After(s.Now) {
 		s.K0s.RestartAt = start
 		poll(s, start.Sub(s.Now))
 	}

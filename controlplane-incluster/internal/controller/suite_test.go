@@ -123,6 +123,7 @@ func newReconciler(
 		Applier:   apply.New(c, fieldOwner),
 		Logs:      podLog(""),
 		Workloads: clusters,
+		Restarts:  &controller.RestartSchedule{},
 		Members:   &fakeMembers{},
 		Nodes:     noNodeEvents{},
 		Issuer:    pki.Issuer{Clock: clock, Random: rand.Reader},
