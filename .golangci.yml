@@ -157,6 +157,7 @@ linters:
             - "**/internal/stored/**"
             - "**/internal/decide/**"
             - "**/internal/report/**"
+            - "**/internal/records/**"
             - "**/internal/plan/**"
             - "**/internal/endpoint/*.go"
             - "**/internal/remotehost/*.go"
@@ -241,6 +242,8 @@ linters:
       # Test helper packages read and write golden files and parse test flags.
       - {path: 'testenv/', linters: [forbidigo, gochecknoglobals, gosec]}
       - {path: 'shared/testenv/', linters: [revive], text: deep-exit}
+      # Record formats are never modified.
+      - {linters: [gochecknoglobals], source: 'record\.Format\['}
       # Scheme builders are package variables filled by init, as in every Kubernetes API.
       - {path: '/api/', linters: [gochecknoglobals, gochecknoinits]}
       # shared/apply implements the writes for all other packages.

@@ -58,7 +58,7 @@ func (a *Applier) Apply(ctx context.Context, owner client.Object, objects ...cli
 		if isNil(object) {
 			continue
 		}
-		if err := a.applyOne(ctx, owner, object, ""); err != nil {
+		if err := a.applyOne(ctx, owner, object, "", ""); err != nil {
 			return err
 		}
 	}
@@ -74,7 +74,13 @@ func (a *Applier) ApplyExisting(ctx context.Context, live, object client.Object)
 // ApplyExistingOwned is like ApplyExisting and also makes owner the controller. It does not recreate a deleted object
 // that is still in the cache.
 func (a *Applier) ApplyExistingOwned(ctx context.Context, owner, live, object client.Object) error {
-	return a.applyOne(ctx, owner, object, live.GetUID())
+	return a.applyOne(ctx, owner, object, live.GetUID(), "")
+}
+
+// ApplyIfCurrent is like ApplyExisting, but also returns a conflict if live is stale. Use it if object repeats values of
+// live that are changed by patches, which a stale apply would revert.
+func (a *Applier) ApplyIfCurrent(ctx context.Context, live, object client.Object) error {
+	return a.applyOne(ctx, nil, object, live.GetUID(), live.GetResourceVersion())
 }
 
 // HasApplied reports whether this field owner has ever applied the object.
@@ -83,8 +89,8 @@ func (a *Applier) HasApplied(live client.Object) bool {
 	return has
 }
 
-// applyOne applies one object. A non-empty uid is a precondition for the write.
-func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid types.UID) error {
+// applyOne applies one object. A non-empty uid or resource version is a precondition for the write.
+func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid types.UID, version string) error {
 	live, err := a.read(ctx, a.client, object)
 	if err != nil {
 		return err
@@ -100,6 +106,7 @@ func (a *Applier) applyOne(ctx context.Context, owner, object client.Object, uid
 	if err := a.checkOwnership(ctx, want, live); err != nil {
 		return err
 	}
+	want.SetResourceVersion(version)
 	err = a.client.Apply(ctx, client.ApplyConfigurationFromUnstructured(want),
 		client.FieldOwner(a.fieldOwner), client.ForceOwnership)
 	if err != nil {

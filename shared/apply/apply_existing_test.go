@@ -59,3 +59,12 @@ func TestApplyExisting_FailsIfDeletedOrRecreated(t *testing.T) {
 	env.Get(t, another)
 	assert.NotContains(t, another.Labels, "applied")
 }
+
+func TestApplyIfCurrent_FailsIfStale(t *testing.T) {
+	applier, _ := countingApplier(t)
+	secret := testenv.Secret(newCluster(t).Namespace, "stale", nil)
+	env.Create(t, secret)
+	require.NoError(t, applier.ApplyIfCurrent(t.Context(), secret, labels(secret, "a")))
+	err := applier.ApplyIfCurrent(t.Context(), secret, labels(secret, "b"))
+	assert.True(t, apierrors.IsConflict(err), "%v", err)
+}

@@ -5,6 +5,7 @@ package autopilot
 import (
 	"context"
 	"encoding/json"
+	"errors"
 	"fmt"
 	"time"
 
@@ -13,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
 // Object returns an empty ControlNode or Node with the target's name.
@@ -36,7 +38,7 @@ func Clear(ctx context.Context, applier *apply.Applier, object client.Object, pl
 	}
 	return applier.Edit(ctx, object, func() {
 		annotations := object.GetAnnotations()
-		for _, key := range []string{SignalAnnotation, SignalVersionAnnotation, resumedAnnotation} {
+		for _, key := range []string{SignalAnnotation, SignalVersionAnnotation, Resumed.Key} {
 			delete(annotations, key)
 		}
 		object.SetAnnotations(annotations)
@@ -60,6 +62,9 @@ func Resume(ctx context.Context, applier *apply.Applier, object client.Object, p
 	if signal.PlanID != planID || !signal.Interrupted(now) {
 		return nil
 	}
+	if err := Resumed.Check(object); errors.Is(err, record.ErrNewer) {
+		return err
+	}
 	data.Status = signalStatus{Stage: Downloading, Timestamp: now.UTC().Format(time.RFC3339)}
 	encoded, err := json.Marshal(data)
 	if err != nil {
@@ -67,7 +72,7 @@ func Resume(ctx context.Context, applier *apply.Applier, object client.Object, p
 	}
 	return applier.Edit(ctx, object, func() {
 		object.SetAnnotations(labels.Merge(object.GetAnnotations(), labels.Set{
-			SignalAnnotation: string(encoded), resumedAnnotation: string(signal.Stage) + "/" + planID,
+			SignalAnnotation: string(encoded), Resumed.Key: Resumed.Encode(Progress{ID: planID, Stage: signal.Stage}),
 		}))
 	})
 }

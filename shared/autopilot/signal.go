@@ -4,6 +4,7 @@ package autopilot
 
 import (
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
 	"time"
@@ -11,6 +12,7 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	"github.com/k0smotron/k0smotron/shared/limits"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
 // Annotations of a ControlNode or Node.
@@ -19,9 +21,10 @@ const (
 	SignalAnnotation = "k0sproject.io/autopilot-signal-data"
 	// SignalVersionAnnotation contains the version of the signal format.
 	SignalVersionAnnotation = "k0sproject.io/autopilot-signal-version"
-	// resumedAnnotation is "<stage>/<Plan ID>" after [Resume] has repeated an update that was interrupted in that stage.
-	resumedAnnotation = "k0smotron.io/update-resumed"
 )
+
+// Resumed on a ControlNode or Node is the attempt and the stage that [Resume] has repeated. It is written with the signal.
+var Resumed = record.Format[Progress]{Key: ProgressAnnotation, Version: 1}
 
 // resumeAfter is how long a running node may remain in a stage that normally takes seconds.
 const resumeAfter = time.Minute
@@ -64,6 +67,9 @@ func (s Stage) Failed() bool { return s == FailedDownload || s == Failed }
 func (s Stage) Abortable() bool {
 	return s == "" || s == Pending || s == Downloading || s == Cordoning || s.Failed()
 }
+
+// Cordons reports whether autopilot keeps the Node cordoned in this stage.
+func (s Stage) Cordons() bool { return s == Cordoning || s.Active() && !s.Abortable() }
 
 // Signal is the most recent autopilot command for a node. The zero value means that there is none.
 type Signal struct {
@@ -117,9 +123,7 @@ func parseSignal(annotations map[string]string) (Signal, signalData) {
 		return Signal{Stage: Unknown}, data
 	}
 	stage := data.Status.Stage
-	if !slices.Contains([]Stage{
-		Pending, Downloading, Cordoning, ApplyingUpdate, Restart, UnCordoning, Completed, FailedDownload, Failed,
-	}, stage) {
+	if !slices.Contains(stages(), stage) {
 		stage = Unknown
 	}
 	signal := Signal{PlanID: limits.Line(data.PlanID), Version: limits.Line(command.Update.Version), Stage: stage}
@@ -135,9 +139,12 @@ func parseSignal(annotations map[string]string) (Signal, signalData) {
 
 // resumedStage returns the stage in which the update of a Plan was last resumed, or "".
 func resumedStage(annotations map[string]string, planID string) Stage {
-	name, id, _ := strings.Cut(annotations[resumedAnnotation], "/")
-	if stage := Stage(name); id == planID && (stage == ApplyingUpdate || stage == Restart) {
-		return stage
+	resumed, err := Resumed.Decode(annotations[Resumed.Key])
+	if errors.Is(err, record.ErrNewer) {
+		return Restart // Assume that the binary was replaced.
+	}
+	if resumed.ID == planID && (resumed.Stage == ApplyingUpdate || resumed.Stage == Restart) {
+		return resumed.Stage
 	}
 	return ""
 }

@@ -14,6 +14,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/apimachinery/pkg/util/resourceversion"
@@ -43,10 +44,6 @@ const (
 	// OutcomeRejected means that k0s failed to reconcile the configuration.
 	OutcomeRejected Outcome = "Rejected"
 )
-
-// MarkReconciled returns the annotation value for a configuration that k0s has accepted. An annotation is necessary
-// because k0s's Event expires after an hour and conditions do not survive clusterctl move.
-func MarkReconciled(fingerprint string) string { return fingerprint + ":reconciled" }
 
 // Status describes how k0s handled the last applied configuration.
 type Status struct {
@@ -82,6 +79,22 @@ func (a Access) Apply(ctx context.Context, config *unstructured.Unstructured) (b
 		return false, fmt.Errorf("applying the cluster-wide configuration: %w", err)
 	}
 	return true, nil
+}
+
+// LiveHash identifies the fields that FieldOwner has applied. It changes when another client changes or deletes them.
+func (a Access) LiveHash(ctx context.Context, group schema.GroupVersion) (string, error) {
+	live := &metav1.PartialObjectMetadata{}
+	live.SetGroupVersionKind(group.WithKind(configKind))
+	key := client.ObjectKey{Namespace: configNamespace, Name: configName}
+	if err := a.Client.Get(ctx, key, live); client.IgnoreNotFound(err) != nil {
+		return "", fmt.Errorf("getting ClusterConfig %s: %w", key, err)
+	}
+	// The entry loses every field that another client changes, and its timestamp is that of the last apply.
+	index := slices.IndexFunc(live.ManagedFields, matchEntry(a.FieldOwner, metav1.ManagedFieldsOperationApply))
+	if index < 0 {
+		return NeverApplied, nil
+	}
+	return hash(live.ManagedFields[index])
 }
 
 // Status returns the status that k0s reports for the last applied configuration.

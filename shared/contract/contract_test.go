@@ -23,9 +23,6 @@ const ns = "default"
 
 func reader(objects ...client.Object) client.Client {
 	builder := fake.NewClientBuilder().WithScheme(testenv.MustScheme()).WithObjects(objects...)
-	for _, crd := range testenv.InfrastructureCRDs() {
-		builder = builder.WithObjects(crd)
-	}
 	return builder.Build()
 }
 
@@ -67,33 +64,6 @@ func TestOwnerMachine(t *testing.T) {
 	_, err = contract.OwnerMachine(t.Context(), reader(machine),
 		testenv.OwnedBy(testenv.Secret(ns, "config", nil), machine, foreign))
 	requireWait(t, err, contract.WaitingForMachine, "configRef")
-}
-
-func TestOwnerCluster(t *testing.T) {
-	t.Parallel()
-	cluster := testenv.Cluster(ns)
-	_, err := contract.OwnerCluster(t.Context(), reader(), testenv.Secret(ns, "cp", nil))
-	requireWait(t, err, contract.WaitingForCluster, "controlPlaneRef")
-
-	owned := testenv.OwnedBy(testenv.Secret(ns, "cp", nil), cluster, clusterv1.GroupVersion.WithKind("Cluster"))
-	got, err := contract.OwnerCluster(t.Context(), reader(cluster), owned)
-	require.NoError(t, err)
-	assert.Equal(t, testenv.ClusterName, got.Name)
-}
-
-func TestLabeledCluster(t *testing.T) {
-	t.Parallel()
-	secret := testenv.Secret(ns, "s", nil)
-	got, err := contract.LabeledCluster(t.Context(), reader(testenv.Cluster(ns)), secret)
-	require.NoError(t, err)
-	assert.Equal(t, testenv.ClusterName, got.Name)
-
-	_, err = contract.LabeledCluster(t.Context(), reader(), secret)
-	requireWait(t, err, contract.WaitingForCluster, "Cluster tiger")
-
-	secret.Labels = nil
-	_, err = contract.LabeledCluster(t.Context(), reader(), secret)
-	requireWait(t, err, contract.WaitingForCluster, clusterv1.ClusterNameLabel)
 }
 
 func TestGetCluster_ReturnsUnexpectedErrors(t *testing.T) {
@@ -160,27 +130,11 @@ func TestClusterInitialization(t *testing.T) {
 	assert.True(t, contract.InfrastructureProvisioned(ready))
 }
 
-func TestInfraMachine(t *testing.T) {
+func TestProviderID(t *testing.T) {
 	t.Parallel()
-	machine := testenv.Machine(ns, "worker-1")
-	_, err := contract.InfraMachine(t.Context(), reader(), machine)
-	requireWait(t, err, contract.WaitingForInfrastructure, "TestMachine worker-1")
-
-	live := testenv.InfraMachine(ns, "worker-1", "test:///1")
-	infra, err := contract.InfraMachine(t.Context(), reader(live), machine)
-	require.NoError(t, err)
-	id, err := contract.ProviderID(infra)
+	id, err := contract.ProviderID(testenv.InfraMachine(ns, "worker-1", "test:///1"))
 	require.NoError(t, err)
 	assert.Equal(t, "test:///1", id)
-	provisioned, err := contract.Provisioned(infra)
-	require.NoError(t, err)
-	assert.True(t, provisioned)
-
-	machine.Spec.InfrastructureRef.Kind = "Unknown"
-	_, err = contract.InfraMachine(t.Context(), reader(), machine)
-	require.ErrorContains(t, err, "getting infrastructure of Machine worker-1")
-	var wait *conditions.WaitError
-	assert.NotErrorAs(t, err, &wait, "a kind that is not installed is an error, not a wait")
 }
 
 func TestContractFields_Unset(t *testing.T) {
@@ -189,9 +143,6 @@ func TestContractFields_Unset(t *testing.T) {
 	id, err := contract.ProviderID(infra)
 	require.NoError(t, err)
 	assert.Empty(t, id)
-	provisioned, err := contract.Provisioned(infra)
-	require.NoError(t, err)
-	assert.False(t, provisioned)
 	addresses, err := contract.Addresses(infra)
 	require.NoError(t, err)
 	assert.Empty(t, addresses)
@@ -206,8 +157,6 @@ func TestContractFields_WrongType(t *testing.T) {
 	}
 	_, err := contract.ProviderID(infra)
 	require.ErrorContains(t, err, "spec.providerID of TestMachine worker-1")
-	_, err = contract.Provisioned(infra)
-	require.ErrorContains(t, err, "status.initialization.provisioned of TestMachine worker-1")
 	_, err = contract.Addresses(infra)
 	require.ErrorContains(t, err, "status.addresses of TestMachine worker-1")
 	infra.Object["status"] = map[string]any{"addresses": []any{"10.0.0.1"}}

@@ -3,7 +3,6 @@
 package contract_test
 
 import (
-	"strings"
 	"testing"
 
 	"github.com/stretchr/testify/assert"
@@ -87,9 +86,8 @@ func TestIsControlPlaneMachine(t *testing.T) {
 
 func TestControllerMachineNames(t *testing.T) {
 	t.Parallel()
-	long := strings.Repeat("a", 63)
-	assert.Equal(t, long+"-k0s-init", contract.InitLockName(long), "the name should not be truncated")
-	assert.Equal(t, "k0smotron.io/etcd-member", contract.WasMemberAnnotation)
-	assert.Equal(t, "k0smotron.io/join-token-revoked", contract.JoinRevokedAnnotation)
+	machine := testenv.Machine(ns, "tiger-a")
+	machine.Annotations = map[string]string{"k0smotron.io/controller": `{"v":9,"membership":"left","peerAddress":"::1","new":1}`}
+	assert.Equal(t, contract.Member{Membership: contract.MemberLeft, PeerAddress: "::1"}, contract.MemberOf(machine))
 	assert.Equal(t, "pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave", contract.LeaveHookAnnotation)
 }

@@ -14,6 +14,10 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 )
 
+// IssuanceAnnotation contains the bootstrap provider's record of a join token or of bootstrap data. For other providers,
+// it marks a Secret as a credential.
+const IssuanceAnnotation = "k0smotron.io/issuance"
+
 // ErrClusterCredential is returned by [CheckSource].
 var ErrClusterCredential = errors.New("the Secret contains credentials of a Cluster and cannot be used in user data; " +
 	"if the machine needs the value, copy it to a separate Secret")

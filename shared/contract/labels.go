@@ -14,10 +14,6 @@ const (
 	MachineNameLabel = "k0smotron.io/machine-name"
 	// JoinInfoLabel marks the Secret <cluster>-k0s-join for the bootstrap provider's watch. Its value is empty.
 	JoinInfoLabel = "k0smotron.io/join-info"
-	// IssuanceAnnotation records the token of a JoinTokenRequest as "<namespace>/<cluster>/<request>/<ID>/<expiration>".
-	// It is set on the request and on its Secret, because either can be replaced or restored without the other. The names
-	// invalidate an annotation that was copied from another request.
-	IssuanceAnnotation = "k0smotron.io/issued-token"
 	// RoleLabel on a child object of a control plane names its component, such as "etcd" or "controller".
 	RoleLabel = "k0smotron.io/role"
 	// IdentityAnnotation on an initialized hosted control plane records the cluster's identity as JSON. Unlike the status,
@@ -46,11 +42,6 @@ const (
 	RecoverFromAnnotation = "k0smotron.io/etcd-recover-from"
 	// EtcdStartAnnotation on a StatefulSet controls how its etcd member starts during and after a quorum recovery.
 	EtcdStartAnnotation = "k0smotron.io/etcd-start"
-	// InputsHashAnnotation on a hosted workload is the hash of the inputs of its pod template. While the hash is
-	// unchanged, a provider upgrade does not restart the pods.
-	InputsHashAnnotation = "k0smotron.io/inputs-hash"
-	// ContentHashesAnnotation on a control plane Machine identifies the Secret and ConfigMap content that it received.
-	ContentHashesAnnotation = "k0smotron.io/content-hashes"
 	// RenderingAnnotation contains the rendered pod template of a workload that does not store it in a Secret.
 	RenderingAnnotation = "k0smotron.io/rendering"
 	// ServedImageAnnotation on an etcd StatefulSet is the image that ran before the pending image change.
@@ -80,9 +71,6 @@ const (
 	MovedAwayAnnotation = "k0smotron.io/moved-away"
 	// DataFinalizer protects the PVCs, key pairs and identity of a hosted cluster from accidental deletion.
 	DataFinalizer = "k0smotron.io/data"
-	// AppliedConfigAnnotation on a control plane is the fingerprint of the last applied cluster-wide configuration. It
-	// gets the suffix ":reconciled" when k0s has accepted that configuration.
-	AppliedConfigAnnotation = "k0smotron.io/applied-cluster-config"
 	// BlockMoveAnnotation prevents clusterctl from moving the object's Cluster.
 	BlockMoveAnnotation = "clusterctl.cluster.x-k8s.io/block-move"
 	// DeleteForMoveAnnotation is set by clusterctl, in place of all other annotations, before it deletes a moved object.

@@ -29,7 +29,7 @@ const (
 
 // OwnerMachine returns the Machine that owns obj, or a *conditions.WaitError if there is none yet.
 func OwnerMachine(ctx context.Context, c client.Reader, obj client.Object) (*clusterv1.Machine, error) {
-	ref := ownerOf(obj, "Machine")
+	ref := machineOwner(obj)
 	if ref == nil {
 		return nil, conditions.Waiting(WaitingForMachine,
 			"waiting for a Machine to own this object: refer to it from Machine spec.bootstrap.configRef", 0)
@@ -41,27 +41,6 @@ func OwnerMachine(ctx context.Context, c client.Reader, obj client.Object) (*clu
 	return machine, nil
 }
 
-// OwnerCluster returns the Cluster that owns obj, or a *conditions.WaitError if there is none yet. The Cluster does not
-// have to be the controller.
-func OwnerCluster(ctx context.Context, c client.Reader, obj client.Object) (*clusterv1.Cluster, error) {
-	ref := ownerOf(obj, clusterv1.ClusterKind)
-	if ref == nil {
-		return nil, conditions.Waiting(WaitingForCluster,
-			"waiting for a Cluster to own this object: refer to it from Cluster spec.controlPlaneRef", 0)
-	}
-	return GetCluster(ctx, c, client.ObjectKey{Namespace: obj.GetNamespace(), Name: ref.Name})
-}
-
-// LabeledCluster returns the Cluster named by the label cluster.x-k8s.io/cluster-name on obj. It returns a
-// *conditions.WaitError if the label or the Cluster is missing.
-func LabeledCluster(ctx context.Context, c client.Reader, obj client.Object) (*clusterv1.Cluster, error) {
-	name := obj.GetLabels()[clusterv1.ClusterNameLabel]
-	if name == "" {
-		return nil, conditions.Waiting(WaitingForCluster, "waiting for label "+clusterv1.ClusterNameLabel, 0)
-	}
-	return GetCluster(ctx, c, client.ObjectKey{Namespace: obj.GetNamespace(), Name: name})
-}
-
 // GetCluster returns the Cluster, or a *conditions.WaitError if it does not exist.
 func GetCluster(ctx context.Context, c client.Reader, key client.ObjectKey) (*clusterv1.Cluster, error) {
 	cluster := &clusterv1.Cluster{}
@@ -71,11 +50,11 @@ func GetCluster(ctx context.Context, c client.Reader, key client.ObjectKey) (*cl
 	return cluster, nil
 }
 
-// ownerOf returns the owner reference to a core Cluster API kind in any API version, or nil.
-func ownerOf(obj client.Object, kind string) *metav1.OwnerReference {
+// machineOwner returns the owner reference to a Machine in any API version, or nil.
+func machineOwner(obj client.Object) *metav1.OwnerReference {
 	for _, ref := range obj.GetOwnerReferences() {
 		gv, err := schema.ParseGroupVersion(ref.APIVersion)
-		if err == nil && gv.Group == clusterv1.GroupVersion.Group && ref.Kind == kind {
+		if err == nil && gv.Group == clusterv1.GroupVersion.Group && ref.Kind == "Machine" {
 			return &ref
 		}
 	}

@@ -7,6 +7,7 @@ import (
 	"errors"
 	"io"
 	"math/rand/v2"
+	"strings"
 	"testing"
 	"time"
 
@@ -313,4 +314,15 @@ func TestStore_ReportsTokenChanges(t *testing.T) {
 		require.NoError(t, f.store.Revoke(t.Context(), f.workload, f.config, record))
 	}
 	assert.Equal(t, []apply.Operation{apply.Created, apply.Updated, apply.Deleted}, got)
+}
+
+// Both the bootstrap provider and the provider for control planes on Machines read this Secret.
+func TestRecord_Golden(t *testing.T) {
+	t.Parallel()
+	f := newFixture()
+	f.store.Random = strings.NewReader(strings.Repeat("\x01", 256))
+	f.record(t)
+	secret := &corev1.Secret{}
+	require.NoError(t, f.management.Get(t.Context(), client.ObjectKey{Namespace: ns, Name: "worker-1-token"}, secret))
+	testenv.GoldenObjects(t, testenv.MustScheme(), "testdata/record.yaml", secret)
 }

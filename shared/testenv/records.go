@@ -10,8 +10,6 @@ import (
 	"strings"
 	"testing"
 
-	"k8s.io/apimachinery/pkg/api/equality"
-
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -38,7 +36,7 @@ func GoldenRecord[T any](t testing.TB, format record.Format[T], sample T) {
 		if err != nil {
 			t.Errorf("%s: %v", file, err)
 		}
-		if version == format.Version && (string(stored) != encoded || !equality.Semantic.DeepEqual(decoded, sample)) {
+		if version == format.Version && (string(stored) != encoded || format.Encode(decoded)+"\n" != encoded) {
 			t.Errorf("the format of %s changed; raise its version, or edit %s if older managers can ignore the change\nstored:  %sencoded: %s",
 				format.Key, file, stored, encoded)
 		}

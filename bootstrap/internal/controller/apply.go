@@ -17,7 +17,6 @@ import (
 	"github.com/k0smotron/k0smotron/bootstrap/internal/desired"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
@@ -65,7 +64,7 @@ func (r *Reconciler) apply(ctx context.Context, s scope) error {
 // restoreOwnerReferences repairs the owner references that a restore from a backup loses. clusterctl move and garbage
 // collection depend on them.
 func (r *Reconciler) restoreOwnerReferences(ctx context.Context, s scope) error {
-	if lock := s.InitLock.Value; lock != nil && lock.Data[contract.InitLockMachineKey] != "" {
+	if lock := s.InitLock.Value; lock != nil && lock.Data[state.InitLockMachineKey] != "" {
 		// The lock works without an owner, so a failure must not block the action. Conflicts are expected, because all
 		// controller configs of the cluster repair the same lock.
 		if err := r.Applier.AddOwner(
@@ -103,7 +102,7 @@ func (r *Reconciler) acquireInitLock(ctx context.Context, s scope) error {
 func (r *Reconciler) deleteStaleInitLock(ctx context.Context, s scope) error {
 	lock := s.InitLock.Value
 	message := fmt.Sprintf("Deleted the init lock (ConfigMap %s): its holder, Machine %s, was deleted before the "+
-		"control plane was initialized", lock.Name, lock.Data[contract.InitLockMachineKey])
+		"control plane was initialized", lock.Name, lock.Data[state.InitLockMachineKey])
 	return r.Applier.WithObserver(func(ctx context.Context, _ apply.Change) {
 		r.Recorder.Warning(ctx, s.Config, eventStaleInitLockDeleted, message, "configMap", lock.Name)
 	}).Delete(ctx, lock)

@@ -130,7 +130,7 @@ func staleLockScenario(tb testing.TB, c client.Client, namespace string) {
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: namespace, Name: lockName, Labels: map[string]string{clusterv1.ClusterNameLabel: testenv.ClusterName},
 		},
-		Data: map[string]string{contract.InitLockMachineKey: "gone", contract.InitLockMachineUIDKey: "1"},
+		Data: map[string]string{state.InitLockMachineKey: "gone", state.InitLockMachineUIDKey: "1"},
 	})
 }
 
@@ -288,9 +288,9 @@ func (sim *simulator) recordBoot(namespace, machineName, userData string) {
 func normalize(object *unstructured.Unstructured) {
 	hideRandom(object)
 	data, _, _ := unstructured.NestedMap(object.Object, "data")
-	if _, held := data[contract.InitLockMachineUIDKey]; held && object.GetKind() == "ConfigMap" {
-		data[contract.InitLockMachineUIDKey] = "random"
-		data[contract.InitLockMachineKey] = "either"
+	if _, held := data[state.InitLockMachineUIDKey]; held && object.GetKind() == "ConfigMap" {
+		data[state.InitLockMachineUIDKey] = "random"
+		data[state.InitLockMachineKey] = "either"
 		_ = unstructured.SetNestedMap(object.Object, data, "data")
 	}
 }

@@ -17,7 +17,6 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/bootstrap/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -195,7 +194,7 @@ func TestInitLock_HandlesCreateRace(t *testing.T) {
 				lost = true
 				competing := lock.DeepCopy()
 				competing.Data = map[string]string{
-					contract.InitLockMachineKey: "tiger-a", contract.InitLockMachineUIDKey: "1",
+					state.InitLockMachineKey: "tiger-a", state.InitLockMachineUIDKey: "1",
 				}
 				require.NoError(t, c.Create(ctx, competing))
 			}

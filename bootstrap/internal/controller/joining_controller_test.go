@@ -237,7 +237,7 @@ func TestJoiningController_RemainsJoinedWhenUnhealthy(t *testing.T) {
 	f.changeMachine(name, healthy)
 	f.settle()
 	machine := f.machine(name)
-	machine.Annotations = map[string]string{contract.WasMemberAnnotation: contract.MemberJoined}
+	machine.Annotations = map[string]string{contract.ControllerAnnotation: `{"v":1,"membership":"joined"}`}
 	require.NoError(t, f.management.Update(t.Context(), machine))
 	f.changeMachine(name, func(machine *clusterv1.Machine) {
 		for _, condition := range []string{contract.EtcdMemberHealthyCondition, contract.K0sControllerHealthyCondition} {

@@ -118,10 +118,10 @@ func (r *Reconciler) getToken(
 }
 
 func observeInitLock(ctx context.Context, reader client.Reader, s *state.State) {
-	key := client.ObjectKey{Namespace: s.Config.GetNamespace(), Name: contract.InitLockName(s.Owner.Value.ClusterName)}
+	key := client.ObjectKey{Namespace: s.Config.GetNamespace(), Name: state.InitLockName(s.Owner.Value.ClusterName)}
 	s.InitLock = state.Observe(getIfExists(ctx, reader, key, &corev1.ConfigMap{}))
-	if lock := s.InitLock.Value; lock != nil && lock.Data[contract.InitLockMachineKey] != "" {
-		key.Name = lock.Data[contract.InitLockMachineKey]
+	if lock := s.InitLock.Value; lock != nil && lock.Data[state.InitLockMachineKey] != "" {
+		key.Name = lock.Data[state.InitLockMachineKey]
 		s.InitLockHolder = state.Observe(getIfExists(ctx, reader, key, &clusterv1.Machine{}))
 	}
 }

@@ -107,7 +107,7 @@ func TestOwnership_DoesNotAdoptUnrelatedConfigMap(t *testing.T) {
 	t.Parallel()
 	f := newServerFixture(t, state.Controller)
 	unrelated := &corev1.ConfigMap{}
-	unrelated.Namespace, unrelated.Name = f.namespace, contract.InitLockName(testenv.ClusterName)
+	unrelated.Namespace, unrelated.Name = f.namespace, state.InitLockName(testenv.ClusterName)
 	f.create(unrelated)
 	f.setUpFirst()
 	f.settle()

@@ -194,7 +194,8 @@ func (r *TokenRequestReconciler) apply(ctx context.Context, s requestScope) erro
 // the garbage collector move and delete the request and its Secret with the Cluster.
 func (r *TokenRequestReconciler) repairMetadata(ctx context.Context, s requestScope) error {
 	moved := metav1.HasAnnotation(s.Request.ObjectMeta, contract.DeleteForMoveAnnotation)
-	if s.Cluster.Value == nil || !s.Cluster.Value.DeletionTimestamp.IsZero() || moved || s.Deleting() {
+	if s.Cluster.Value == nil || !s.Cluster.Value.DeletionTimestamp.IsZero() || moved || s.Deleting() ||
+		s.CheckRecords() != nil {
 		return nil
 	}
 	// A paused request also needs its finalizer, or deleting the request would leave the token valid.

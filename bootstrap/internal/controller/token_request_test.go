@@ -345,7 +345,9 @@ func TestTokenRequest_CannotClaimAnotherToken(t *testing.T) {
 		require.NoError(t, f.workload.Create(t.Context(), victim))
 		before, object := f.tokens(), newTokenRequest(f.namespace)
 		object.Annotations = map[string]string{
-			contract.IssuanceAnnotation: f.namespace + "/tiger/" + recordedName + "/victim/2031-01-01T00:00:00Z",
+			contract.IssuanceAnnotation: state.IssuanceRecord.Encode(state.Issuance{
+				Request: f.namespace + "/tiger/" + recordedName, ID: "victim", Expires: testenv.Now.AddDate(5, 0, 0),
+			}),
 		}
 		f.create(object)
 		f.expect(ready)
@@ -354,6 +356,16 @@ func TestTokenRequest_CannotClaimAnotherToken(t *testing.T) {
 		f.expectGone()
 		assert.Equal(t, before, f.tokens())
 	}
+}
+
+func TestTokenRequest_ReportsNewerRecord(t *testing.T) {
+	t.Parallel()
+	f := newRequestFixture(t)
+	object := newTokenRequest(f.namespace)
+	object.Annotations = map[string]string{contract.IssuanceAnnotation: `{"v":2}`}
+	f.create(object)
+	f.expect("False UnreadableRecord")
+	assert.Empty(t, f.tokens())
 }
 
 func TestTokenRequest_Admission(t *testing.T) {

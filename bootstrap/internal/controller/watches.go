@@ -175,7 +175,7 @@ func dependenciesOf(object client.Object) []string {
 	}
 	return append(
 		values,
-		dependencyKey("ConfigMap", contract.InitLockName(cluster)),
+		dependencyKey("ConfigMap", state.InitLockName(cluster)),
 		dependencyKey(controlPlaneMachines, cluster),
 	)
 }

@@ -119,6 +119,8 @@ func Next(s *state.State) Decision {
 		d := revokeToken(s)
 		d.Blockers = append(d.Blockers, checkJoinStatus(s)...)
 		return d
+	case s.CheckRecords() != nil:
+		return Decision{Blockers: []Blocker{{dataCondition, s.CheckRecords()}}}
 	case dataUpToDate(s) && !rotationDue(s):
 		return maintainToken(s)
 	}

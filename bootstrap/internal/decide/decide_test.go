@@ -52,7 +52,7 @@ func TestJoinURL_SelectsJoinTarget(t *testing.T) {
 	deleting, annotated, noAddress := a, b, a
 	deleting.DeletionTimestamp = &metav1.Time{Time: testenv.Now}
 	deleting.Annotations = map[string]string{contract.LeaveHookAnnotation: ""}
-	annotated.Annotations = map[string]string{contract.PeerAddressAnnotation: "192.0.2.12"}
+	annotated.Annotations = map[string]string{contract.ControllerAnnotation: `{"v":1,"peerAddress":"192.0.2.12"}`}
 	noAddress.Status.Addresses = nil
 	for testName, test := range map[string]struct {
 		given given
@@ -74,4 +74,14 @@ func TestJoinURL_SelectsJoinTarget(t *testing.T) {
 			assert.Equal(t, test.want, s.JoinURL())
 		})
 	}
+}
+
+func TestNext_ReportsNewerRecord(t *testing.T) {
+	t.Parallel()
+	newer := func(s *snapshot) {
+		s.Secret.Value.Annotations = map[string]string{contract.IssuanceAnnotation: `{"v":2}`}
+	}
+	d, config := given{worker, hasToken, hasData, newer}.evaluate(t)
+	assert.Equal(t, decide.None, d.Action)
+	assert.Contains(t, describe(config, "Ready"), "False UnreadableRecord")
 }

@@ -163,13 +163,13 @@ func k0s(document string) func(*snapshot) {
 func lockedBy(machineName, uid string) func(*snapshot) {
 	return func(s *snapshot) {
 		s.InitLock.Value = &corev1.ConfigMap{
-			Data: map[string]string{contract.InitLockMachineKey: machineName, contract.InitLockMachineUIDKey: uid},
+			Data: map[string]string{state.InitLockMachineKey: machineName, state.InitLockMachineUIDKey: uid},
 		}
 	}
 }
 
 func holderExists(s *snapshot) {
-	s.InitLockHolder.Value = testenv.Machine("test", s.InitLock.Value.Data[contract.InitLockMachineKey])
+	s.InitLockHolder.Value = testenv.Machine("test", s.InitLock.Value.Data[state.InitLockMachineKey])
 }
 
 // profile selects a worker profile and publishes ConfigMaps, given as "<profile>-<minor version>".

@@ -171,7 +171,7 @@ func checkInitLock(s *state.State) error {
 		return s.InitLock.Err
 	case lock == nil || s.HoldsInitLock():
 		return nil
-	case lock.Data[contract.InitLockMachineKey] == "":
+	case lock.Data[state.InitLockMachineKey] == "":
 		return conditions.Waiting(bootstrapv1.InitLockHeldReason, fmt.Sprintf(
 			"the init lock (ConfigMap %s) has no holder; delete the ConfigMap if no controller has ever run and no "+
 				"application uses it", lock.Name), conflictPollInterval)

@@ -41,7 +41,7 @@ const (
 
 // NextForRequest returns the next step for a JoinTokenRequest, or the reason why its token is not usable.
 func NextForRequest(s *state.TokenRequest) (RequestAction, error) {
-	switch err := cmp.Or(s.Cluster.Err, s.Secret.Err); {
+	switch err := cmp.Or(s.Cluster.Err, s.Secret.Err, s.CheckRecords()); {
 	case err != nil:
 		return KeepRequest, err
 	case s.Deleting():

@@ -28,10 +28,11 @@ func DataSecret(s *state.State, userData []byte) *corev1.Secret {
 	for key, value := range s.Install.SecretMetadata.Annotations {
 		annotations[key] = string(value)
 	}
-	annotations[state.SpecHashAnnotation] = s.SpecHash()
+	issuance := state.Issuance{SpecHash: s.SpecHash()}
 	if s.Token.Value != nil {
-		annotations[state.TokenIDAnnotation] = s.Token.Value.Token.ID
+		issuance.ID = s.Token.Value.Token.ID
 	}
+	annotations[state.IssuanceRecord.Key] = state.IssuanceRecord.Encode(issuance)
 	maps.Copy(labels, contract.ClusterLabels(s.Cluster.Value.Name))
 	return &corev1.Secret{
 		ObjectMeta: metav1.ObjectMeta{
@@ -49,15 +50,15 @@ func InitLock(s *state.State) *corev1.ConfigMap {
 	return &corev1.ConfigMap{
 		ObjectMeta: metav1.ObjectMeta{
 			Namespace: cluster.Namespace,
-			Name:      contract.InitLockName(cluster.Name),
+			Name:      state.InitLockName(cluster.Name),
 			Labels:    contract.ClusterLabels(cluster.Name),
 			OwnerReferences: []metav1.OwnerReference{{
 				APIVersion: clusterv1.GroupVersion.String(), Kind: clusterv1.ClusterKind, Name: cluster.Name, UID: cluster.UID,
 			}},
 		},
 		Data: map[string]string{
-			contract.InitLockMachineKey:    s.Owner.Value.GetName(),
-			contract.InitLockMachineUIDKey: string(s.Owner.Value.GetUID()),
+			state.InitLockMachineKey:    s.Owner.Value.GetName(),
+			state.InitLockMachineUIDKey: string(s.Owner.Value.GetUID()),
 		},
 	}
 }

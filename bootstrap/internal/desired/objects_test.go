@@ -33,3 +33,18 @@ func TestDataSecret_Golden(t *testing.T) {
 		"the spec must not be modified",
 	)
 }
+
+func TestIssuance_Golden(t *testing.T) {
+	t.Parallel()
+	testenv.GoldenRecord(t, state.IssuanceRecord,
+		state.Issuance{ID: "abc123", Request: "default/tiger/edge", Expires: testenv.Now, SpecHash: "1-0a1b"})
+}
+
+func TestInitLock_Golden(t *testing.T) {
+	t.Parallel()
+	machine := testenv.Machine("default", "tiger-a")
+	machine.UID = "machine-uid"
+	s := &state.State{}
+	s.Owner.Value, s.Cluster.Value = state.MachineOwner(machine), testenv.Cluster("default")
+	testenv.GoldenObjects(t, testenv.MustScheme(), "testdata/init-lock.yaml", InitLock(s))
+}

@@ -21,9 +21,6 @@ const (
 	responseTimeout = 2 * time.Minute
 	// stageTimeout applies to the drain, unless the Machine has its own timeout, and to each later stage.
 	stageTimeout = 5 * time.Minute
-	// retryDelay doubles with every failed download, up to 32 minutes.
-	retryDelay   = 30 * time.Second
-	maxDoublings = 6
 
 	seeGuide = "; see " + docs.WorkerUpdateFailed
 )
@@ -42,7 +39,7 @@ const (
 type state struct {
 	now                           time.Time
 	downloadTimeout, drainTimeout time.Duration
-	record                        record
+	record                        updateRecord
 	controlPlane                  controlPlane
 	target                        release
 	// diverges and converges report whether the MachineDeployment specifies another release than the Machine, or the
@@ -72,7 +69,7 @@ func (s *state) planTarget() autopilot.Target {
 func (s *state) attempt() (string, autopilot.Stage) {
 	switch {
 	case s.signal.Owned():
-		return s.signal.PlanID, s.signal.Stage
+		return s.signal.PlanID, s.record.Advance(s.signal.PlanID, s.signal.Stage, s.now).Stage
 	case s.plan.Target == s.planTarget():
 		return s.plan.ID, autopilot.Pending
 	}
@@ -90,11 +87,11 @@ func (s *state) nodeReady() bool {
 
 // overdue reports whether the current stage has missed its deadline.
 func (s *state) overdue() bool {
-	_, stage := s.attempt()
+	id, stage := s.attempt()
 	timeout := map[autopilot.Stage]time.Duration{
 		autopilot.Pending: responseTimeout, autopilot.Downloading: s.downloadTimeout, autopilot.Cordoning: s.drainTimeout,
 	}[stage]
-	return stage == s.record.Stage && s.now.Sub(s.record.Since) > cmp.Or(timeout, stageTimeout)
+	return s.record.Advance(id, stage, s.now).IsOverdue(cmp.Or(timeout, stageTimeout), s.now)
 }
 
 // removable reports whether the attempt can be discarded. After the binary has been replaced, that requires a running
@@ -120,11 +117,6 @@ func (s *state) planBinary() autopilot.Binary {
 	return binary
 }
 
-// cordons reports whether autopilot has cordoned the Node in a stage.
-func cordons(stage autopilot.Stage) bool {
-	return stage == autopilot.Cordoning || stage.Active() && !stage.Abortable()
-}
-
 type action int
 
 const (
@@ -138,7 +130,7 @@ const (
 
 // decision is an action and the record that is stored once the action has succeeded.
 type decision struct {
-	record
+	updateRecord
 
 	action action
 	// event is the reason of an Event with the record's message, or "".
@@ -152,13 +144,13 @@ func (d decision) with(a action, event, message string) decision {
 
 // decide returns the next step of an update.
 func decide(s *state) decision {
-	d := decision{record: s.record}
+	d := decision{updateRecord: s.record}
 	id, stage := s.attempt()
-	if d.Release != s.target.digest() {
-		d.Release, d.Failure, d.FailedDownloads, d.RetryAt = s.target.digest(), "", 0, time.Time{}
+	if target := s.target.digest(); d.Target != target {
+		d.Progress, d.DownloadFailed = d.WithTarget(target), false
 	}
-	if id != "" && stage != d.Stage {
-		d.Stage, d.Since, d.Overdue = stage, s.now, false
+	if id != "" && d.IsBehind(id, stage) {
+		d.Progress, d.Overdue = d.Advance(id, stage, s.now), false
 	}
 	if d.Phase == aborting && !s.removable() { // k0s has replaced the binary in the meantime.
 		d.Phase = ""
@@ -184,16 +176,16 @@ func cleanUp(s *state, d decision) decision {
 		d.action = removeAttempt
 	case d.Phase == finishing:
 		d.Phase, d.event = done, eventCompleted
-	case cordons(d.Stage) && s.node.Spec.Unschedulable:
+	case d.Stage.Cordons() && s.node.Spec.Unschedulable:
 		d.action = uncordon
 	default:
-		d.Phase, d.Stage = "", ""
+		d.Phase, d.Progress = "", d.End()
 	}
 	return d
 }
 
 func start(s *state, d decision) decision {
-	d.Stage = ""
+	d.Progress = d.End()
 	if s.orphanedPlan {
 		return d.with(deleteOrphanedPlan, eventOrphan,
 			"deleted the autopilot Plan for Node "+s.plan.Target.Name+", which is no longer being updated")
@@ -229,7 +221,7 @@ func binaryBlocker(s *state, d decision) string {
 	switch {
 	case errors.Is(s.checksumErr, autopilot.ErrLookupPending):
 		return s.checksumErr.Error()
-	case s.runsTargetKubernetes() && d.FailedDownloads == 0:
+	case s.runsTargetKubernetes() && !d.DownloadFailed:
 		return ""
 	case s.checksumErr != nil:
 		return "a checksum is required in the MachineDeployment's template: " + s.checksumErr.Error()
@@ -268,11 +260,8 @@ func follow(s *state, d decision) decision {
 		return d.with(wait, eventAborted, "discarding the current attempt because the desired release has changed")
 	}
 	if failure := attemptFailure(s, stage); failure != "" {
-		if stage != autopilot.Pending {
-			d.FailedDownloads++
-		}
-		d.Phase, d.Failure = aborting, failure+". The worker is unchanged, and the update is retried"+seeGuide
-		d.RetryAt = s.now.Add(retryDelay << min(d.FailedDownloads, maxDoublings))
+		d.Phase, d.DownloadFailed = aborting, d.DownloadFailed || stage != autopilot.Pending
+		d.Progress = d.Fail(failure+". The worker is unchanged, and the update is retried"+seeGuide, s.now)
 		return d.with(wait, eventAborted, d.Failure)
 	}
 	switch {

@@ -4,7 +4,6 @@ package inplace
 
 import (
 	"context"
-	"encoding/json"
 	"fmt"
 	"strconv"
 	"time"
@@ -64,7 +63,10 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 		machine, ok := object.(*clusterv1.Machine)
 		return ok && isUpdating(machine)
 	}
-	filter := predicate.NewPredicateFuncs(func(o client.Object) bool { return updating(o) || hasRecord(o) })
+	filter := predicate.NewPredicateFuncs(func(o client.Object) bool {
+		machine, ok := o.(*clusterv1.Machine)
+		return ok && (isUpdating(machine) || hasRecord(machine))
+	})
 	filter.UpdateFunc = func(e event.UpdateEvent) bool { return updating(e.ObjectOld) != updating(e.ObjectNew) }
 	err := ctrl.NewControllerManagedBy(mgr).Named("inplace").For(&clusterv1.Machine{}, builder.WithPredicates(filter)).
 		WithOptions(options).Complete(reconciliation.RequeueOnConflict(r))
@@ -73,8 +75,6 @@ func (r *Reconciler) SetupWithManager(mgr ctrl.Manager, options controller.Optio
 	}
 	return nil
 }
-
-func hasRecord(machine client.Object) bool { return machine.GetAnnotations()[recordAnnotation] != "" }
 
 // Reconcile performs one step of a Machine's update.
 func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
@@ -92,6 +92,8 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		return ctrl.Result{}, err
 	case annotations.IsPaused(cluster, machine) || !machine.Status.NodeRef.IsDefined(): // A move discards the status.
 		return ctrl.Result{RequeueAfter: idleInterval}, nil
+	case updateFormat.Check(machine) != nil: // The UpdateMachine hook reports the error.
+		return ctrl.Result{RequeueAfter: idleInterval}, nil
 	case !isActive(machine):
 		return ctrl.Result{}, r.forget(ctx, cluster, machine)
 	case progress.Phase == done && !progress.Diverged:
@@ -106,7 +108,7 @@ func (r *Reconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.
 		result.RequeueAfter = idleInterval
 	}
 	if err != nil {
-		d = decision{record: readRecord(machine)}.with(wait, "", "retrying after an error: "+err.Error()+seeGuide)
+		d = decision{updateRecord: readRecord(machine)}.with(wait, "", "retrying after an error: "+err.Error()+seeGuide)
 	}
 	if err := r.report(ctx, machine, d); err != nil {
 		return ctrl.Result{}, err
@@ -129,7 +131,7 @@ func (r *Reconciler) step(
 	d := decide(s)
 	if d.action != wait { // The record must exist before a Plan does, and must contain the stage of a removed signal.
 		intent := s.record
-		intent.Stage, intent.Since = d.Stage, d.Since
+		intent.ID, intent.Stage, intent.Since = d.ID, d.Stage, d.Since
 		if err := r.store(ctx, machine, intent); err != nil {
 			return d, err
 		}
@@ -167,7 +169,7 @@ func execute(ctx context.Context, remote *apply.Applier, s *state, a action) err
 }
 
 func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, d decision) error {
-	err := r.store(ctx, machine, d.record)
+	err := r.store(ctx, machine, d.updateRecord)
 	switch {
 	case d.event == "" || err != nil && d.action == wait: // The next reconcile repeats the decision.
 	case d.event == eventStarted || d.event == eventCompleted:
@@ -178,13 +180,9 @@ func (r *Reconciler) report(ctx context.Context, machine *clusterv1.Machine, d d
 	return err
 }
 
-func (r *Reconciler) store(ctx context.Context, machine *clusterv1.Machine, progress record) error {
+func (r *Reconciler) store(ctx context.Context, machine *clusterv1.Machine, progress updateRecord) error {
 	progress.Message = limits.Line(progress.Message)
-	encoded, err := json.Marshal(progress)
-	if err != nil {
-		return fmt.Errorf("encoding the progress of the update: %w", err)
-	}
-	return r.Applier.Annotate(ctx, machine, recordAnnotation, string(encoded))
+	return r.Applier.Annotate(ctx, machine, updateFormat.Key, updateFormat.Encode(progress))
 }
 
 // forget removes the record. If the update is incomplete, typically because the Machine is being deleted, it first
@@ -196,7 +194,7 @@ func (r *Reconciler) forget(ctx context.Context, cluster *clusterv1.Cluster, mac
 		return nil
 	}
 	if readRecord(machine).Phase == done || !cluster.DeletionTimestamp.IsZero() {
-		return r.Applier.RemoveAnnotation(ctx, machine, recordAnnotation)
+		return r.Applier.RemoveAnnotation(ctx, machine, updateFormat.Key)
 	}
 	remote, disconnect, err := r.Connect(ctx, cluster)
 	if err != nil {
@@ -210,7 +208,7 @@ func (r *Reconciler) forget(ctx context.Context, cluster *clusterv1.Cluster, mac
 	if id, stage := s.attempt(); id != "" {
 		applier := apply.New(remote, Name)
 		err := execute(ctx, applier, s, removeAttempt)
-		if err == nil && !deleting && cordons(stage) {
+		if err == nil && !deleting && stage.Cordons() {
 			err = execute(ctx, applier, s, uncordon)
 		}
 		if err != nil {
@@ -218,5 +216,5 @@ func (r *Reconciler) forget(ctx context.Context, cluster *clusterv1.Cluster, mac
 		}
 		r.Recorder.Warning(ctx, machine, eventAborted, "removed the autopilot Plan because the Machine is no longer updating")
 	}
-	return r.Applier.RemoveAnnotation(ctx, machine, recordAnnotation)
+	return r.Applier.RemoveAnnotation(ctx, machine, updateFormat.Key)
 }

@@ -219,7 +219,7 @@ func TestReconcile_DoesNotAbortAfterSwap(t *testing.T) {
 func TestReconcile_ResumesInterruptedSwapWithoutRecord(t *testing.T) {
 	t.Parallel()
 	f := reach(t, autopilot.ApplyingUpdate)
-	f.patch("Machine", `{metadata: {annotations: {k0smotron.io/worker-update: null}}}`)
+	f.patch("Machine", `{metadata: {annotations: {k0smotron.io/in-place-update: null}}}`)
 	f.after(2 * time.Minute)
 	assert.Contains(t, f.node().Annotations[autopilot.SignalAnnotation], "Downloading")
 }
@@ -230,6 +230,32 @@ func TestReconcile_RemovesPlanOfDeletedMachine(t *testing.T) {
 	require.NoError(t, f.management.Delete(t.Context(), f.objects["Machine"]))
 	f.after(0)
 	f.requireNoAttempt()
+}
+
+func TestReconcile_IgnoresSignalThatMovesBackward(t *testing.T) {
+	t.Parallel()
+	f := reach(t, autopilot.Restart)
+	f.after(0)
+	plan := f.plan()
+	f.signal(autopilot.FailedDownload)
+	assert.Contains(t, f.after(6*time.Minute), "has not confirmed")
+	assert.Equal(t, plan, f.plan())
+}
+
+func TestReconcile_LeavesOtherRecordsUnchanged(t *testing.T) {
+	t.Parallel()
+	for kind, test := range map[string]struct{ stored, want string }{
+		"K0sWorkerConfig":     {`{"v":2}`, "upgrade the provider"},
+		"K0sControllerConfig": {`{"v":1,"id":"k0smotron-1"}`, "waiting for"},
+	} {
+		f, machine := newFixture(t), &clusterv1.Machine{}
+		f.patch("Machine", fmt.Sprintf(`{metadata: {annotations: {%s: %q}}, spec: {bootstrap: {configRef: {kind: %s}}}}`,
+			autopilot.ProgressAnnotation, test.stored, kind))
+		assert.Contains(t, f.after(0), test.want)
+		f.requireNoAttempt()
+		require.NoError(t, f.management.Get(t.Context(), key, machine))
+		assert.Equal(t, test.stored, machine.Annotations[autopilot.ProgressAnnotation])
+	}
 }
 
 func TestRBAC_IsMinimal(t *testing.T) {

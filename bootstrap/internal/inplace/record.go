@@ -8,19 +8,18 @@
 package inplace
 
 import (
-	"encoding/json"
 	"slices"
 	"strings"
-	"time"
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	runtimev1 "sigs.k8s.io/cluster-api/api/runtime/v1beta2"
 
 	"github.com/k0smotron/k0smotron/shared/autopilot"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
-// recordAnnotation contains the record of a Machine as JSON.
-const recordAnnotation = "k0smotron.io/worker-update"
+// updateFormat stores the record on the Machine.
+var updateFormat = record.Format[updateRecord]{Key: autopilot.ProgressAnnotation, Version: 1}
 
 // phase is empty until the outcome of an attempt is known.
 type phase string
@@ -32,43 +31,47 @@ const (
 	done      phase = "Done"
 )
 
-// record is the progress of an update. If it is lost, the update continues with new deadlines.
-type record struct {
+// updateRecord is the progress of an update. If it is lost, the update continues with new deadlines.
+type updateRecord struct {
+	autopilot.Progress
+
 	// Revision identifies the update, so that the result of a previous update is never reported again.
 	Revision string `json:"revision"`
-	// Release is the digest of the desired release.
-	Release string `json:"release,omitempty"`
-	Phase   phase  `json:"phase,omitempty"`
+	Phase    phase  `json:"phase,omitempty"`
 	// Diverged is true if the update ended with a later release of the MachineDeployment instead of the Machine's own.
 	Diverged bool `json:"diverged,omitempty"`
-	// Stage is the last observed stage, and Since is when it was first observed.
-	Stage autopilot.Stage `json:"stage,omitempty"`
-	Since time.Time       `json:"since,omitzero"`
 	// Overdue is true once the missed deadline of Stage has been reported in an Event.
 	Overdue bool `json:"overdue,omitempty"`
-	// Failure describes the last failed attempt to install Release.
-	Failure         string    `json:"failure,omitempty"`
-	FailedDownloads uint      `json:"failedDownloads,omitempty"`
-	RetryAt         time.Time `json:"retryAt,omitzero"`
+	// DownloadFailed is true if an attempt for the target has failed after autopilot responded.
+	DownloadFailed bool `json:"downloadFailed,omitempty"`
 	// Message appears in the Updating condition of the Machine.
 	Message string `json:"message,omitempty"`
 }
 
 // readRecord returns the record of the Machine's current update, which may be empty.
-func readRecord(machine *clusterv1.Machine) record {
+func readRecord(machine *clusterv1.Machine) updateRecord {
 	revision := machine.Labels[clusterv1.MachineDeploymentUniqueLabel] + "/" + machine.Spec.Version
-	var stored record
-	if json.Unmarshal([]byte(machine.Annotations[recordAnnotation]), &stored) != nil || stored.Revision != revision {
-		return record{Revision: revision}
+	stored, err := updateFormat.Read(machine)
+	switch {
+	case err != nil:
+		return updateRecord{Message: err.Error()}
+	case stored.Revision != revision:
+		return updateRecord{Revision: revision}
 	}
 	return stored
 }
 
+// hasRecord excludes controllers, whose records belong to the control plane provider.
+func hasRecord(machine *clusterv1.Machine) bool {
+	return machine.Annotations[updateFormat.Key] != "" && isBootstrapKind(machine.Spec.Bootstrap.ConfigRef, configKind)
+}
+
 // isActive also includes a diverged Machine. If the MachineDeployment returns to that Machine's release, Cluster API
-// considers the Machine up to date and does not request an update.
+// considers the Machine up to date and does not request an update. An unreadable record may also own a Plan.
 func isActive(machine *clusterv1.Machine) bool {
 	progress := readRecord(machine)
-	return isUpdating(machine) || machine.DeletionTimestamp.IsZero() && (progress.Diverged || progress.Phase == finishing)
+	return isUpdating(machine) || machine.DeletionTimestamp.IsZero() &&
+		(progress.Diverged || progress.Phase == finishing || updateFormat.Check(machine) != nil)
 }
 
 // isUpdating reports whether Cluster API is waiting for the update of a k0s worker.

@@ -55,7 +55,7 @@ func MachineOwner(machine *clusterv1.Machine) Owner {
 	joined := machine.Status.NodeRef.IsDefined()
 	if contract.IsControlPlaneMachine(machine) {
 		// A controller may have no Node. Its conditions show current membership, and the annotation past membership.
-		joined = joined || contract.HasJoined(machine) || machine.Annotations[contract.WasMemberAnnotation] != ""
+		joined = joined || contract.HasJoined(machine) || contract.MemberOf(machine).Membership != ""
 	}
 	return Owner{
 		Object: machine, Kind: "Machine", ClusterName: machine.Spec.ClusterName, Version: machine.Spec.Version,

@@ -23,12 +23,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
-// TokenIDAnnotation on a bootstrap data Secret is the ID of the join token in the data.
-const TokenIDAnnotation = "k0smotron.io/join-token-id" //nolint:gosec // An annotation key, not a credential.
-
-// SpecHashAnnotation on a bootstrap data Secret is the [State.SpecHash] from which the Secret was created.
-const SpecHashAnnotation = "k0smotron.io/spec-hash"
-
 // Observation is the result of a read. Both fields are zero if the read was skipped.
 type Observation[T any] struct {
 	Value T
@@ -130,7 +124,7 @@ func (s *State) NeedsToken() bool {
 // HoldsInitLock reports whether the config's Machine holds the init lock.
 func (s *State) HoldsInitLock() bool {
 	lock := s.InitLock.Value
-	return lock != nil && lock.Data[contract.InitLockMachineUIDKey] == string(s.Owner.Value.GetUID())
+	return lock != nil && lock.Data[InitLockMachineUIDKey] == string(s.Owner.Value.GetUID())
 }
 
 // HasData reports whether the Secret exists and belongs to the config. After a restore from a backup, the Secret has no
@@ -155,7 +149,7 @@ func (s *State) HasData() bool {
 
 // hasUsableToken reports whether bootstrap data contains the recorded token, or a MachinePool's token, which can be replaced.
 func (s *State) hasUsableToken(secret *corev1.Secret) bool {
-	id := secret.Annotations[TokenIDAnnotation]
+	id := IssuanceRecord.Get(secret).ID
 	return id != "" && s.Owner.Value.IsPool() || s.Token.Value != nil && s.Token.Value.Token.ID == id
 }
 
@@ -167,7 +161,7 @@ func (s *State) SpecHash() string {
 
 // SpecChanged reports whether the spec has changed since the bootstrap data was written.
 func (s *State) SpecChanged() bool {
-	return s.HasData() && !slices.Contains([]string{"", s.SpecHash()}, s.Secret.Value.Annotations[SpecHashAnnotation])
+	return s.HasData() && !slices.Contains([]string{"", s.SpecHash()}, IssuanceRecord.Get(s.Secret.Value).SpecHash)
 }
 
 // TokenRole returns the role with which the machine joins.
@@ -188,7 +182,7 @@ func (s *State) OwnerUsesConfig() bool {
 // PoolDataHasToken reports whether the owner is a MachinePool whose bootstrap data contains the recorded token.
 func (s *State) PoolDataHasToken() bool {
 	return s.Owner.Value.IsPool() && s.HasData() && s.Token.Value != nil &&
-		s.Secret.Value.Annotations[TokenIDAnnotation] == s.Token.Value.Token.ID
+		IssuanceRecord.Get(s.Secret.Value).ID == s.Token.Value.Token.ID
 }
 
 // DataSecretDeleted reports whether the owner references a bootstrap data Secret that no longer exists.

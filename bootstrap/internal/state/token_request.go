@@ -16,16 +16,7 @@ import (
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 )
 
-var issuancePattern = regexp.MustCompile(`^([a-z0-9]{6})/(.*)$`)
-
-// Issuance identifies the only token that a JoinTokenRequest issues.
-type Issuance struct {
-	// ID is recorded before the token is created.
-	ID string
-	// Expires is zero until the token has been created. Afterward, the token is never created again, so that neither a
-	// reconcile nor a restored request can undo a revocation.
-	Expires time.Time
-}
+var tokenIDPattern = regexp.MustCompile(`^[a-z0-9]{6}$`)
 
 // TokenRequest is the snapshot of a JoinTokenRequest and its related objects.
 type TokenRequest struct {
@@ -58,25 +49,20 @@ func (s *TokenRequest) Issuance() Issuance {
 
 // Annotation returns the value of contract.IssuanceAnnotation for a token.
 func (s *TokenRequest) Annotation(issuance Issuance) string {
-	value := s.annotationPrefix() + issuance.ID + "/"
-	if issuance.Expires.IsZero() {
-		return value
-	}
-	return value + issuance.Expires.UTC().Format(time.RFC3339)
+	issuance.Request, issuance.Expires = s.requestKey(), issuance.Expires.UTC()
+	return IssuanceRecord.Encode(issuance)
 }
 
-func (s *TokenRequest) annotationPrefix() string {
-	return s.Request.Namespace + "/" + s.Request.Spec.ClusterName + "/" + s.Request.Name + "/"
+func (s *TokenRequest) requestKey() string {
+	return s.Request.Namespace + "/" + s.Request.Spec.ClusterName + "/" + s.Request.Name
 }
 
 func (s *TokenRequest) issuanceOn(object metav1.Object) Issuance {
-	value, own := strings.CutPrefix(object.GetAnnotations()[contract.IssuanceAnnotation], s.annotationPrefix())
-	fields := issuancePattern.FindStringSubmatch(value)
-	if !own || fields == nil {
+	issuance := IssuanceRecord.Get(object)
+	if issuance.Request != s.requestKey() || !tokenIDPattern.MatchString(issuance.ID) {
 		return Issuance{}
 	}
-	expires, _ := time.Parse(time.RFC3339, fields[2]) // The field is empty until the token has been created.
-	return Issuance{ID: fields[1], Expires: expires}
+	return issuance
 }
 
 // HasSecret reports whether the Secret exists and belongs to the request. A restored Secret may have no owner.

@@ -25,6 +25,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/prober"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -285,10 +286,10 @@ func (e *executor) applyClusterConfig(ctx context.Context, action plan.ApplyClus
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)
 	defer cancel()
 	hash, err := e.Workloads.ApplyConfig(ctx, prober.TargetOf(e.state), &unstructured.Unstructured{Object: action.Config})
-	fingerprint := action.FingerprintPrefix + hash
-	if err != nil || hash == "" || fingerprint == e.state.Annotation(contract.AppliedConfigAnnotation) {
+	fingerprint := clusterconfig.Record.Encode(clusterconfig.Applied{Desired: action.Hash, Live: hash})
+	if err != nil || hash == "" || fingerprint == e.state.Annotation(clusterconfig.Record.Key) {
 		return err
 	}
 	e.changed, e.reconcileAgain = true, true
-	return e.writer.Annotate(ctx, e.controlPlane, contract.AppliedConfigAnnotation, fingerprint)
+	return e.writer.Annotate(ctx, e.controlPlane, clusterconfig.Record.Key, fingerprint)
 }

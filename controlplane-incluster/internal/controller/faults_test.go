@@ -25,6 +25,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -282,7 +283,7 @@ func maskHashes(value any) any {
 		for key, field := range v {
 			v[key] = maskHashes(field)
 			switch key {
-			case contract.IdentityAnnotation, contract.AppliedConfigAnnotation:
+			case contract.IdentityAnnotation, clusterconfig.Record.Key:
 				v[key] = "<random>"
 			}
 		}

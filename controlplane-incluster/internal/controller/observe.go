@@ -8,7 +8,6 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"time"
 
 	appsv1 "k8s.io/api/apps/v1"
@@ -229,8 +228,7 @@ func (r *Reconciler) readProbe(ctx context.Context, s *state.State) {
 	if r.RecordQuorum != nil {
 		r.RecordQuorum(target.ControlPlane, s.Quorum())
 	}
-	applied := s.Annotation(contract.AppliedConfigAnnotation)
-	if applied == "" || strings.HasSuffix(applied, clusterconfig.MarkReconciled("")) || !s.Probe.OK() {
+	if !clusterconfig.Record.Get(s.ControlPlane).AwaitsStatus() || !s.Probe.OK() {
 		return
 	}
 	ctx, cancel := context.WithTimeout(ctx, requestTimeout)

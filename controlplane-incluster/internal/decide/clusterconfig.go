@@ -3,29 +3,14 @@
 package decide
 
 import (
-	"cmp"
-	"fmt"
-	"strings"
-	"time"
-
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
-	"github.com/k0smotron/k0smotron/shared/contract"
-	"github.com/k0smotron/k0smotron/shared/k0sconfig"
-)
-
-const (
-	configPollInterval = 2 * time.Second
-	// configPollTimeout limits the polling. k0s normally reconciles a ClusterConfig within seconds.
-	configPollTimeout = 2 * time.Minute
 )
 
 // planClusterConfig applies the cluster-wide k0s configuration when the spec or the live ClusterConfig has changed.
-// [contract.AppliedConfigAnnotation] records "<desired hash>/<live hash>" after the apply, and gets a suffix once k0s
-// has reconciled the configuration, so that an idle control plane needs no further requests.
 func planClusterConfig(s *state.State, p *plan.Plan) {
 	const condition = controlplanev1.ConfigurationAppliedCondition
 	if p.Config == nil {
@@ -35,36 +20,36 @@ func planClusterConfig(s *state.State, p *plan.Plan) {
 		planStaticConfig(s, p)
 		return
 	}
-	// The hash includes the storage, because a reinitialized cluster has lost its ClusterConfig.
-	hash, err := k0sconfig.Hash("1", []any{p.Config.ClusterWide, s.Identity.Storage})
+	hash, err := clusterconfig.DesiredHash(p.Config.ClusterWide, s.Identity.Storage)
 	if err != nil {
-		p.Failed[condition] = fmt.Errorf("hashing the cluster-wide configuration: %w", err)
+		p.Failed[condition] = err
 		return
 	}
-	// While the live hash is unknown, for example after a manager restart, assume that it has not changed.
-	recorded := s.Annotation(contract.AppliedConfigAnnotation)
-	_, recordedLive, _ := strings.Cut(strings.TrimSuffix(recorded, clusterconfig.MarkReconciled("")), "/")
-	fingerprint := hash + "/" + cmp.Or(s.Probe.ConfigHash, recordedLive)
-	p.ConfigReconciled = recorded == clusterconfig.MarkReconciled(fingerprint)
-
-	switch status := s.ConfigStatus; {
-	case p.ConfigReconciled || !s.Probe.OK() || !s.Initialized():
-	case !s.ControlPlane.Initialized():
-	// Machines are waiting for this status field. Publish it before making a request that may be slow.
-	case recorded != fingerprint:
+	applied := clusterconfig.Record.Get(s.ControlPlane)
+	step := clusterconfig.Next(clusterconfig.Observation{
+		Applied: applied, Desired: hash, Live: s.Probe.ConfigHash, Status: s.ConfigStatus, Now: s.Now,
+	})
+	p.ConfigReconciled = step == clusterconfig.Done
+	// Machines are waiting for the initialization status. Publish it before making a request that may be slow.
+	if !s.Probe.OK() || !s.Initialized() || !s.ControlPlane.Initialized() {
+		return
+	}
+	switch step {
+	case clusterconfig.Update, clusterconfig.Repair:
 		cause := "the desired configuration is new or has changed"
-		if strings.HasPrefix(recorded, hash+"/") {
+		if step == clusterconfig.Repair {
 			cause = "it was modified or deleted in the workload cluster"
 		}
 		p.AddWithEvent(condition, plan.Eventf(plan.ClusterConfigApplied, "Applied the k0s ClusterConfig: %s", cause),
-			plan.ApplyClusterConfig{Config: p.Config.ClusterWide, FingerprintPrefix: hash + "/"})
-		p.Requeue(configPollInterval)
-	case status.Outcome == clusterconfig.OutcomeReconciled:
+			plan.ApplyClusterConfig{Config: p.Config.ClusterWide, Hash: hash})
+		p.Requeue(clusterconfig.PollInterval)
+	case clusterconfig.Confirm:
+		applied.Reconciled = true
 		p.Add(condition, plan.PatchMetadata{Object: s.ControlPlane, SetAnnotations: map[string]string{
-			contract.AppliedConfigAnnotation: clusterconfig.MarkReconciled(fingerprint),
+			clusterconfig.Record.Key: clusterconfig.Record.Encode(applied),
 		}}, plan.ReconcileAgain{})
-	case status == clusterconfig.Status{}, // Reading the status failed.
-		status.Outcome == clusterconfig.OutcomeUnknown && s.Now.Sub(status.Applied) < configPollTimeout:
-		p.Requeue(configPollInterval)
+	case clusterconfig.Poll:
+		p.Requeue(clusterconfig.PollInterval)
+	case clusterconfig.Done, clusterconfig.Wait:
 	}
 }

@@ -59,11 +59,10 @@ type MemberChange struct {
 // Initialize records the identity of the cluster and publishes its endpoint. It is skipped if any step has failed.
 type Initialize struct{ Identity desired.Identity }
 
-// ApplyClusterConfig applies the ClusterConfig in the workload cluster and records its fingerprint, which starts with
-// FingerprintPrefix, in [contract.AppliedConfigAnnotation].
+// ApplyClusterConfig applies the ClusterConfig in the workload cluster and stores Hash in [clusterconfig.Record].
 type ApplyClusterConfig struct {
-	Config            map[string]any
-	FingerprintPrefix string
+	Config map[string]any
+	Hash   string
 }
 
 // ProvisionInfrastructure sets the endpoint of an InfraCluster and marks it as provisioned.

@@ -12,14 +12,11 @@ import (
 	"fmt"
 	"reflect"
 	"slices"
-	"strings"
 	"sync"
 	"time"
 
 	corev1 "k8s.io/api/core/v1"
-	apierrors "k8s.io/apimachinery/pkg/api/errors"
 	"k8s.io/apimachinery/pkg/api/meta"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"k8s.io/client-go/util/workqueue"
@@ -36,7 +33,6 @@ import (
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/health"
-	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/nodepolicy"
 	"github.com/k0smotron/k0smotron/shared/quorum"
 	"github.com/k0smotron/k0smotron/shared/workload"
@@ -245,7 +241,7 @@ func (p *Prober) probeAPIServer(
 	if !result.OK() {
 		return result
 	}
-	result.ConfigHash = p.readConfigHash(probeCtx, cluster)
+	result.ConfigHash, _ = cluster.LiveHash(probeCtx, configVersion()) // An empty hash means unknown.
 	if target.Initialized {
 		applier := apply.New(cluster.Client, p.fieldOwner).
 			WithObserver(p.Events.Observer(target.object(), nodepolicy.EventCause))
@@ -300,37 +296,17 @@ func (p *Prober) ApplyConfig(
 	if done, err := cluster.Apply(ctx, config); err != nil || !done {
 		return "", err
 	}
-	applied := p.readConfigHash(ctx, cluster)
+	applied, _ := cluster.LiveHash(ctx, configVersion()) // An empty hash means unknown.
 	p.mutex.Lock()
 	defer p.mutex.Unlock()
 	if probed, found := p.clusters[target.ControlPlane]; found && applied != "" {
-		if probed.result.ConfigHash != hashManagedFields(nil) {
+		if probed.result.ConfigHash != clusterconfig.NeverApplied {
 			probed.expectRestart()
 			p.probeQueue.Add(target.ControlPlane)
 		}
 		probed.result.ConfigHash = applied
 	}
 	return applied, nil
-}
-
-// readConfigHash hashes this provider's managedFields entry of the ClusterConfig. It returns "" on an error.
-func (p *Prober) readConfigHash(ctx context.Context, cluster clusterconfig.Access) string {
-	live := &metav1.PartialObjectMetadata{}
-	live.SetGroupVersionKind(configVersion().WithKind("ClusterConfig"))
-	err := cluster.Client.Get(ctx, client.ObjectKey{Namespace: metav1.NamespaceSystem, Name: "k0s"}, live)
-	if err != nil && !apierrors.IsNotFound(err) {
-		return ""
-	}
-	// The entry loses every field that another client changes, and its timestamp is that of the last apply.
-	owned := slices.DeleteFunc(live.ManagedFields, func(entry metav1.ManagedFieldsEntry) bool {
-		return entry.Manager != p.fieldOwner || entry.Operation != metav1.ManagedFieldsOperationApply
-	})
-	return hashManagedFields(owned)
-}
-
-func hashManagedFields(owned []metav1.ManagedFieldsEntry) string {
-	hash, _ := k0sconfig.Hash("1", slices.Concat(owned)) // Concat converts an empty slice to nil.
-	return strings.TrimPrefix(hash, "1-")                // Keeps the annotation short enough for kubectl describe.
 }
 
 // ConfigStatus returns the status that k0s reports for the last applied ClusterConfig.

@@ -13,6 +13,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/record"
 )
 
@@ -20,6 +21,7 @@ import (
 // based on such a snapshot, because an unreadable record looks like a missing one and would be overwritten.
 func (s *State) CheckRecords() error {
 	errs := []error{
+		clusterconfig.Record.Check(s.ControlPlane),
 		checkSecretRecord(desired.ConstraintsRecord, s.IdentitySecret),
 		checkSecretRecord(stored.EtcdSize, s.IdentitySecret),
 	}

@@ -11,6 +11,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -70,7 +71,7 @@ func etcdVotes(machines []clusterv1.Machine) map[client.ObjectKey]quorum.Votes {
 		votes := byCluster[key]
 		if member.Status == metav1.ConditionTrue {
 			votes.Healthy++
-		} else if machine.Annotations[contract.WasMemberAnnotation] == "" {
+		} else if records.Machine.Get(machine).Membership == "" {
 			continue
 		}
 		votes.Voting++

@@ -12,6 +12,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/fake"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/metrics"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -37,7 +38,7 @@ func TestMetrics_CountVotingMembers(t *testing.T) {
 			{Type: contract.EtcdMemberHealthyCondition, Status: status, Reason: reason},
 		}
 		if reason != "NotVoting" {
-			machine.Annotations = map[string]string{contract.WasMemberAnnotation: "true"}
+			records.EditMachine(machine, func(c *records.Controller) { c.Membership = contract.MemberJoined })
 		}
 		cache.WithObjects(machine)
 	}

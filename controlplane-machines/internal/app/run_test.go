@@ -20,7 +20,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/app"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 	"github.com/k0smotron/k0smotron/shared/testenv/program"
 )
@@ -55,7 +55,7 @@ func TestRun(t *testing.T) { // Not parallel: it sets an environment variable.
 	assert.NotEmpty(t, manager.Metrics(t))
 
 	controlPlane := createCluster(t, env.Namespace(t), clusterv1.APIEndpoint{Host: "127.0.0.1", Port: 1}, 1)
-	assert.Contains(t, controlPlane.Annotations, contract.KonnectivityDefaultAnnotation, "the webhook was called")
+	assert.Contains(t, controlPlane.Annotations, records.KonnectivityDefaultAnnotation, "the webhook was called")
 	waitForBootstrapCondition(t, controlPlane, metav1.ConditionFalse)
 
 	_, err = envtest.InstallCRDs(env.Config, envtest.CRDInstallOptions{

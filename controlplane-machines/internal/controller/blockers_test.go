@@ -20,6 +20,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/jointoken"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -272,7 +273,7 @@ func TestReconcile_NewClusterWaitsForTemplate(t *testing.T) {
 		f.requireCondition(controlplanev1.ConfigurationAppliedCondition, metav1.ConditionFalse).Message,
 		missing.message,
 	)
-	assert.NotContains(t, f.controlPlane.Annotations, contract.NextMachineAnnotation)
+	assert.Empty(t, records.ControlPlane.Get(f.controlPlane).NextMachine)
 	missing.fix(f)
 	f.settled()
 }

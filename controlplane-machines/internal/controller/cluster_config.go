@@ -3,37 +3,30 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"time"
 
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
-	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/nodepolicy"
 )
 
-const (
-	// configPollInterval is the interval between checks of k0s's configuration status.
-	configPollInterval = 2 * time.Second
-	// configPollTimeout limits the fast polling. k0s normally responds within seconds; after that, the regular interval is
-	// sufficient.
-	configPollTimeout = 2 * time.Minute
-	// driftCheckInterval is how often changes to the ClusterConfig in the workload cluster are reverted.
-	driftCheckInterval = time.Minute
-)
+// driftCheckInterval is how often changes to the ClusterConfig in the workload cluster are reverted.
+const driftCheckInterval = time.Minute
 
 // lastConfigStatus returns k0s's last status for the current configuration. It remains valid while the cluster is
 // unreachable.
 func (o *observation) lastConfigStatus(before controlPlaneMemory) clusterconfig.Status {
-	applied := o.ControlPlane.Annotations[contract.AppliedConfigAnnotation]
+	applied := clusterconfig.Record.Get(o.ControlPlane)
+	current := applied.Desired == o.fingerprint
 	switch {
-	case applied == clusterconfig.MarkReconciled(o.fingerprint):
+	case current && applied.Reconciled:
 		return clusterconfig.Status{Outcome: clusterconfig.OutcomeReconciled}
-	case applied == o.fingerprint && before.fingerprint == applied && before.configStatus.Outcome != clusterconfig.OutcomeUnknown:
+	case current && before.fingerprint == o.fingerprint && before.configStatus.Outcome != clusterconfig.OutcomeUnknown:
 		return before.configStatus
 	case o.k0s == nil:
 		return clusterconfig.Status{Message: "Waiting for the workload cluster to become reachable"}
@@ -51,53 +44,54 @@ func (r *Reconciler) reconcileClusterConfig(ctx context.Context, o *observation)
 	ctx, cancel := context.WithTimeout(ctx, workloadclient.Timeout)
 	defer cancel()
 	memory := r.memories.get(o.ControlPlane)
-	if err := r.syncClusterConfig(ctx, o, &memory); err != nil {
+	checkDrift := o.now.Sub(memory.configCheckedAt) >= driftCheckInterval
+	if err := r.syncClusterConfig(ctx, o, checkDrift); err != nil {
 		o.ConfigStatus = clusterconfig.Status{
 			Message: "Cannot apply or verify the cluster-wide configuration: " + conditions.Stable(err.Error()),
 		}
-	}
-	if memory.fingerprint != o.fingerprint {
-		memory.fingerprint, memory.configAppliedAt = o.fingerprint, o.now
-	}
-	memory.configStatus = o.ConfigStatus
-	r.memories.set(o.ControlPlane, memory)
-	if o.ConfigStatus.Outcome == clusterconfig.OutcomeUnknown && o.now.Sub(memory.configAppliedAt) <= configPollTimeout {
-		o.requeueAfter(configPollInterval)
-	}
-}
-
-func (r *Reconciler) syncClusterConfig(ctx context.Context, o *observation, memory *controlPlaneMemory) error {
-	record := o.ControlPlane.Annotations[contract.AppliedConfigAnnotation]
-	changed := record != o.fingerprint && record != clusterconfig.MarkReconciled(o.fingerprint)
-	emit := r.Events.Observer(o.ControlPlane, "applied the cluster-wide part of spec.k0sConfigSpec.k0s")
-	access := clusterconfig.Access{
-		Client: o.connection.Live, FieldOwner: r.FieldOwner,
-		Observer: func(ctx context.Context, change apply.Change) {
-			changed, memory.configAppliedAt = true, o.now
-			emit(ctx, change)
-		},
-	}
-	config := &unstructured.Unstructured{Object: o.configuration.ClusterWide}
-	if changed || o.now.Sub(memory.configCheckedAt) >= driftCheckInterval {
-		if done, err := access.Apply(ctx, config); err != nil || !done {
-			o.ConfigStatus = clusterconfig.Status{}
-			return err
-		}
+	} else if checkDrift {
 		memory.configCheckedAt = o.now
 	}
-	switch {
-	case changed:
-		o.ConfigStatus, record = clusterconfig.Status{}, o.fingerprint
-	case record == o.fingerprint:
-		var err error
-		if o.ConfigStatus, err = access.Status(ctx, config.GroupVersionKind().GroupVersion()); err != nil {
+	memory.fingerprint, memory.configStatus = o.fingerprint, o.ConfigStatus
+	r.memories.set(o.ControlPlane, memory)
+}
+
+func (r *Reconciler) syncClusterConfig(ctx context.Context, o *observation, checkDrift bool) error {
+	access := clusterconfig.Access{
+		Client: o.connection.Live, FieldOwner: r.FieldOwner,
+		Observer: r.Events.Observer(o.ControlPlane, "applied the cluster-wide part of spec.k0sConfigSpec.k0s"),
+	}
+	config := &unstructured.Unstructured{Object: o.configuration.ClusterWide}
+	group, applied := config.GroupVersionKind().GroupVersion(), clusterconfig.Record.Get(o.ControlPlane)
+	observed := clusterconfig.Observation{Applied: applied, Desired: o.fingerprint, Now: o.now}
+	var liveErr, statusErr error
+	if checkDrift {
+		observed.Live, liveErr = access.LiveHash(ctx, group)
+	}
+	if applied.AwaitsStatus() {
+		observed.Status, statusErr = access.Status(ctx, group)
+		o.ConfigStatus = observed.Status
+	}
+	switch step := clusterconfig.Next(observed); step {
+	case clusterconfig.Update, clusterconfig.Repair:
+		o.ConfigStatus = clusterconfig.Status{}
+		if served, err := access.Apply(ctx, config); err != nil || !served {
 			return err
 		}
-		if o.ConfigStatus.Outcome == clusterconfig.OutcomeReconciled {
-			record = clusterconfig.MarkReconciled(o.fingerprint)
+		o.requeueAfter(clusterconfig.PollInterval)
+		applied = clusterconfig.Applied{Desired: o.fingerprint}
+		if applied.Live, liveErr = access.LiveHash(ctx, group); liveErr != nil {
+			return liveErr
 		}
+	case clusterconfig.Confirm:
+		applied.Reconciled = true
+	default:
+		if step == clusterconfig.Poll && statusErr == nil {
+			o.requeueAfter(clusterconfig.PollInterval)
+		}
+		return cmp.Or(liveErr, statusErr)
 	}
-	return r.Applier.Annotate(ctx, o.ControlPlane, contract.AppliedConfigAnnotation, record)
+	return r.Applier.Annotate(ctx, o.ControlPlane, clusterconfig.Record.Key, clusterconfig.Record.Encode(applied))
 }
 
 // reconcileNodePolicy applies the admission policy that limits what a worker's credentials can do.

@@ -14,6 +14,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -81,7 +82,7 @@ func (r *Reconciler) readSource(ctx context.Context, o *observation, source desi
 }
 
 func lacksContentRecord(machine *clusterv1.Machine) bool {
-	return hasBootstrapData(machine) && machine.Annotations[contract.ContentHashesAnnotation] == ""
+	return hasBootstrapData(machine) && records.Machine.Get(machine).ContentHashes == ""
 }
 
 // recordContent records the referenced content on a Machine as soon as the Machine has bootstrap data.
@@ -90,5 +91,5 @@ func (r *Reconciler) recordContent(ctx context.Context, o *observation, m *state
 		!lacksContentRecord(m.Object) {
 		return nil
 	}
-	return r.Applier.Annotate(ctx, m.Object, contract.ContentHashesAnnotation, o.Content.Record(o.Pairs))
+	return r.recordOnMachine(ctx, m.Object, func(c *records.Controller) { c.ContentHashes = o.Content.Record(o.Pairs) })
 }

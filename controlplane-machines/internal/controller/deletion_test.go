@@ -17,6 +17,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
@@ -120,8 +121,8 @@ func TestReconcile_RevokesRecreatedTokenAgain(t *testing.T) {
 		require.NoError(t, err)
 		return !valid
 	}
-	revoked := func() string {
-		return get(f, joiner, &clusterv1.Machine{}).Annotations[contract.JoinRevokedAnnotation]
+	revoked := func() time.Time {
+		return records.Machine.Get(get(f, joiner, &clusterv1.Machine{})).TokenRevokedAt
 	}
 
 	require.NoError(t, tokens.Ensure(t.Context(), f.workload, record))
@@ -319,7 +320,7 @@ func TestReconcile_DeletionBeforeFirstMachine(t *testing.T) {
 func (f *fixture) createPartialMachine() {
 	f.t.Helper()
 	f.reconcile()
-	name := f.controlPlane.Annotations[contract.NextMachineAnnotation]
+	name := records.ControlPlane.Get(f.controlPlane).NextMachine
 	infra := testenv.InfraMachine(f.namespace, name, "")
 	infra.SetLabels(map[string]string{
 		clusterv1.ClusterNameLabel: f.cluster.Name, clusterv1.MachineControlPlaneNameLabel: f.controlPlane.Name,
@@ -339,7 +340,7 @@ func TestReconcile_CompletesPartialMachine(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.createPartialMachine()
-	name := f.controlPlane.Annotations[contract.NextMachineAnnotation]
+	name := records.ControlPlane.Get(f.controlPlane).NextMachine
 	f.reconcile()
 	assert.Equal(t, []string{name}, f.names())
 	f.settled()
@@ -350,7 +351,7 @@ func TestReconcile_DeletesOutdatedPartialMachine(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.createPartialMachine()
-	name := f.controlPlane.Annotations[contract.NextMachineAnnotation]
+	name := records.ControlPlane.Get(f.controlPlane).NextMachine
 	env.Create(t, testenv.InfraMachineTemplate(f.namespace, "large", map[string]any{"size": "l"}))
 	f.change(otherTemplate)
 	f.settled()
@@ -364,7 +365,7 @@ func TestReconcile_DoesNotAdoptForeignConfig(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.reconcile()
-	name := f.controlPlane.Annotations[contract.NextMachineAnnotation]
+	name := records.ControlPlane.Get(f.controlPlane).NextMachine
 	require.NotEmpty(t, name)
 	foreign := &bootstrapv1.K0sControllerConfig{
 		ObjectMeta: metav1.ObjectMeta{Namespace: f.namespace, Name: name},

@@ -15,7 +15,6 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
 )
 
@@ -95,7 +94,7 @@ const conflictGracePeriod = 2 * time.Minute
 func (o *observation) checkEndpointConflict(readErr error, last time.Time) time.Time {
 	if readErr == nil || state.RecordedClusterUID(o.ControlPlane, o.Cluster) != "" ||
 		len(o.machines) > 0 && !state.IsRestored(o.Cluster, o.machines...) ||
-		metav1.HasAnnotation(o.ControlPlane.ObjectMeta, contract.IgnoreEndpointConflictAnnotation) {
+		metav1.HasAnnotation(o.ControlPlane.ObjectMeta, controlplanev1.IgnoreEndpointConflictAnnotation) {
 		return time.Time{}
 	}
 	if _, untrusted := errors.AsType[*tls.CertificateVerificationError](readErr); untrusted {
@@ -107,7 +106,7 @@ func (o *observation) checkEndpointConflict(readErr error, last time.Time) time.
 			Message: "A server that the cluster's CA does not verify responds at " + o.serverURL() + ", so a new Machine " +
 				"could start a second cluster there. If that server is this cluster, pause the Cluster and see " +
 				docs.MachinesMissing + ". If it is not an API server, annotate the K0sControlPlane with " +
-				contract.IgnoreEndpointConflictAnnotation,
+				controlplanev1.IgnoreEndpointConflictAnnotation,
 		}
 	}
 	return last

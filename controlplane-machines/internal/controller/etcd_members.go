@@ -16,6 +16,7 @@ import (
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/apply"
@@ -97,7 +98,7 @@ func (r *Reconciler) revokeToken(ctx context.Context, o *observation, machine *c
 	if err != nil {
 		return err
 	}
-	return r.Applier.Annotate(ctx, machine, contract.JoinRevokedAnnotation, o.now.UTC().Format(time.RFC3339))
+	return r.recordOnMachine(ctx, machine, func(c *records.Controller) { c.TokenRevokedAt = records.Timestamp(o.now) })
 }
 
 // releaseMachine removes the pre-terminate hook. For a Machine that never joined, it first checks the token again,
@@ -109,7 +110,7 @@ func (r *Reconciler) releaseMachine(ctx context.Context, o *observation, machine
 			return err
 		}
 		if valid {
-			return r.Applier.RemoveAnnotation(ctx, machine, contract.JoinRevokedAnnotation)
+			return r.recordOnMachine(ctx, machine, func(c *records.Controller) { c.TokenRevokedAt = time.Time{} })
 		}
 	}
 	if err := r.Applier.RemoveAnnotation(ctx, machine, contract.LeaveHookAnnotation); err != nil {

@@ -9,6 +9,7 @@ import (
 	"strings"
 	"sync"
 	"testing"
+	"time"
 
 	"github.com/stretchr/testify/require"
 	corev1 "k8s.io/api/core/v1"
@@ -24,6 +25,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -154,9 +156,13 @@ func normalize(object *unstructured.Unstructured) {
 		}
 		_ = unstructured.SetNestedMap(object.Object, data, "data")
 	}
+	if recorded := records.Machine.Get(object); !recorded.CreatedAt.IsZero() {
+		recorded.CreatedAt = time.Time{}
+		records.Machine.Set(object, recorded)
+	}
 	annotations := object.GetAnnotations()
 	for key := range annotations {
-		random := key == contract.CreatedAtAnnotation || key == contract.KeysAnnotation
+		random := key == contract.KeysAnnotation
 		if random || strings.HasPrefix(key, "applied.k0smotron.io/") {
 			annotations[key] = "<masked>"
 		}

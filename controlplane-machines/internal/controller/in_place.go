@@ -6,21 +6,20 @@ import (
 	"cmp"
 	"context"
 	"errors"
-	"time"
 
 	corev1 "k8s.io/api/core/v1"
 	apierrors "k8s.io/apimachinery/pkg/api/errors"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/runtime/schema"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // readAutopilot reads the Plan, and the other inputs of in-place updates if one is pending. With the strategy InPlace,
@@ -94,19 +93,15 @@ func (r *Reconciler) executeUpdateStep(ctx context.Context, o *observation) erro
 
 // recordUpdate stores the record of the action on the Machine.
 func (r *Reconciler) recordUpdate(ctx context.Context, o *observation, m *state.Machine) error {
-	record, err := o.Action.Update.Marshal()
-	if err != nil {
-		return err
-	}
 	return r.Applier.Edit(ctx, m.Object, func() {
-		metav1.SetMetaDataAnnotation(&m.Object.ObjectMeta, contract.InPlaceUpdateAnnotation, record)
+		records.InPlace.Set(m.Object, o.Action.Update)
 		m.Object.Spec.Version = cmp.Or(m.Update.IntermediateVersion, m.Object.Spec.Version)
-		delete(m.Object.Annotations, contract.UnconfirmedBinaryAnnotation)
+		delete(m.Object.Annotations, controlplanev1.UnconfirmedBinaryAnnotation)
 		if release := o.Action.UnconfirmedBinary; release != "" {
-			m.Object.Annotations[contract.UnconfirmedBinaryAnnotation] = release
+			m.Object.Annotations[controlplanev1.UnconfirmedBinaryAnnotation] = release
 		}
 		if started := o.Action.Update.Started; o.Action.Reason == decide.ReasonUpdated && !started.IsZero() {
-			metav1.SetMetaDataAnnotation(&m.Object.ObjectMeta, contract.UpdatedAtAnnotation, started.Format(time.RFC3339))
+			records.EditMachine(m.Object, func(c *records.Controller) { c.UpdatedAt = started })
 		}
 	})
 }
@@ -189,9 +184,5 @@ func (r *Reconciler) recordRelease(ctx context.Context, o *observation, m *state
 	if err := r.Applier.PatchSpec(ctx, config, desired.ConfigWithRelease(o.Params, config)); err != nil {
 		return err
 	}
-	if err := r.Applier.Edit(ctx, m.Object, func() { desired.SetRelease(o.Params, m.Object, hash) }); err != nil {
-		return err
-	}
-	r.Applier.WaitForCache(ctx, m.Object) // Maintenance reapplies the version and the hash that it reads from the cache.
-	return nil
+	return r.Applier.Edit(ctx, m.Object, func() { desired.SetRelease(o.Params, m.Object, hash) })
 }

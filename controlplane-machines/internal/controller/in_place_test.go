@@ -18,9 +18,9 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv/k0scluster"
 )
 
@@ -77,7 +77,7 @@ func (f *fixture) finishInPlace() {
 		assert.Equal(f.t, spec.Version, machine.Spec.Version)
 		assert.Equal(f.t, spec.Version, config.Spec.Version)
 		assert.Equal(f.t, spec.K0sConfigSpec.DownloadURL, config.Spec.DownloadURL)
-		assert.NotContains(f.t, machine.Annotations, contract.InPlaceUpdateAnnotation)
+		assert.NotContains(f.t, machine.Annotations, records.InPlace.Key)
 	}
 }
 
@@ -130,8 +130,8 @@ func TestInPlace_RecoversFromHungStage(t *testing.T) {
 
 			f.double.Resume(double.Autopilot(stage))
 			machine := &f.machines()[0]
-			f.untilRolloutReports("kubectl annotate machine " + machine.Name + " " + contract.InPlaceUpdateAnnotation + "-")
-			env.Change(t, machine, func() { delete(machine.Annotations, contract.InPlaceUpdateAnnotation) })
+			f.untilRolloutReports("kubectl annotate machine " + machine.Name + " " + records.InPlace.Key + "-")
+			env.Change(t, machine, func() { delete(machine.Annotations, records.InPlace.Key) })
 			f.finishInPlace()
 		})
 	}
@@ -162,7 +162,7 @@ func TestInPlace_BlocksRevertAfterInterruptedSwap(t *testing.T) {
 	f.change(func(c *controlplanev1.K0sControlPlane) { c.Spec.Version = release })
 	f.untilRolloutReports("may have left k0s " + inPlaceRelease)
 	machine := &f.machines()[0]
-	env.Change(t, machine, func() { delete(machine.Annotations, contract.UnconfirmedBinaryAnnotation) })
+	env.Change(t, machine, func() { delete(machine.Annotations, controlplanev1.UnconfirmedBinaryAnnotation) })
 	f.finishInPlace()
 }
 

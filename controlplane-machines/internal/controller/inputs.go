@@ -30,6 +30,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
+	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
@@ -111,8 +112,8 @@ func (o *observation) readConfiguration() {
 	}
 	fingerprint := ""
 	if err == nil {
-		inputs := []any{configuration.ClusterWide, state.RecordedClusterUID(o.ControlPlane, o.Cluster)}
-		fingerprint, err = k0sconfig.Hash("1", inputs)
+		uid := state.RecordedClusterUID(o.ControlPlane, o.Cluster)
+		fingerprint, err = clusterconfig.DesiredHash(configuration.ClusterWide, string(uid))
 	}
 	if err != nil {
 		o.Configuration = report.Problem{

@@ -17,6 +17,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -28,7 +29,7 @@ func TestReconcile_SingleReplicaLifecycle(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.reconcile()
-	name := f.controlPlane.Annotations[contract.NextMachineAnnotation]
+	name := records.ControlPlane.Get(f.controlPlane).NextMachine
 	require.NotEmpty(t, name, "a name is recorded first")
 	assert.Empty(t, f.names())
 
@@ -44,7 +45,7 @@ func TestReconcile_SingleReplicaLifecycle(t *testing.T) {
 	f.settled()
 	f.requireCondition(controlplanev1.InitializedCondition, metav1.ConditionTrue)
 	f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionTrue)
-	assert.NotContains(t, f.controlPlane.Annotations, contract.NextMachineAnnotation, "the reservation is cleared")
+	assert.Empty(t, records.ControlPlane.Get(f.controlPlane).NextMachine, "the reservation is cleared")
 	assert.True(t, contract.IsHealthyMember(get(f, name, &clusterv1.Machine{})))
 	assert.Equal(t, []string{name}, f.double.Voters())
 	f.checkSecrets()
@@ -280,7 +281,7 @@ func TestReconcile_StopsAtForeignMachines(t *testing.T) {
 	f.reconcile()
 	assert.Contains(t, f.requireCondition(controlplanev1.AvailableCondition, metav1.ConditionFalse).Message, "foreign")
 	assert.Len(t, f.names(), 1)
-	assert.NotContains(t, f.controlPlane.Annotations, contract.NextMachineAnnotation)
+	assert.Empty(t, records.ControlPlane.Get(f.controlPlane).NextMachine)
 }
 
 func TestReconcile_WritesNothingWhilePaused(t *testing.T) {

@@ -3,6 +3,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -20,6 +21,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/report"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
@@ -63,10 +65,10 @@ func (r *Reconciler) recordMembership(ctx context.Context, o *observation, m *st
 	case m.Membership == state.Left:
 		record = contract.MemberLeft
 	}
-	if record == "" || record == m.Object.Annotations[contract.WasMemberAnnotation] {
+	if record == "" || record == records.Machine.Get(m.Object).Membership {
 		return false, nil
 	}
-	err := r.Applier.Annotate(ctx, m.Object, contract.WasMemberAnnotation, record)
+	err := r.recordOnMachine(ctx, m.Object, func(c *records.Controller) { c.Membership = record })
 	if err == nil && record == contract.MemberJoined {
 		r.Events.Normal(ctx, o.ControlPlane, eventControllerJoined, "Machine "+m.Name+" joined the control plane",
 			"machine", m.Name)
@@ -81,11 +83,10 @@ func (r *Reconciler) recordPeerAddress(ctx context.Context, o *observation, m *s
 		m.Address == contract.JoinAddress(m.Object) {
 		return nil
 	}
-	return r.Applier.Annotate(ctx, m.Object, contract.PeerAddressAnnotation, m.Address)
+	return r.recordOnMachine(ctx, m.Object, func(c *records.Controller) { c.PeerAddress = m.Address })
 }
 
-// syncMachine updates the conditions and in-place fields of one Machine. If the API server rejects the in-place
-// update, the error is reported and blocks new Machines.
+// syncMachine updates the conditions and in-place fields of one Machine.
 func (r *Reconciler) syncMachine(ctx context.Context, o *observation, m *state.Machine) error {
 	// Record the address first: the bootstrap provider uses it as soon as the conditions report a healthy member.
 	if err := r.recordPeerAddress(ctx, o, m); err != nil {
@@ -98,11 +99,16 @@ func (r *Reconciler) syncMachine(ctx context.Context, o *observation, m *state.M
 	for _, condition := range reported {
 		o.triggeredReconcile = meta.SetStatusCondition(&before, condition) || o.triggeredReconcile
 	}
-	err := r.Applier.ApplyConditions(ctx, m.Object, reported...)
-	if err != nil || o.deleting() || o.maintenanceCurrent {
-		return err
+	// The template comes first, because writing the conditions makes m.Object stale.
+	return cmp.Or(r.syncTemplate(ctx, o, m), r.Applier.ApplyConditions(ctx, m.Object, reported...))
+}
+
+// syncTemplate updates the in-place fields. If the API server rejects them, the error is reported and blocks new Machines.
+func (r *Reconciler) syncTemplate(ctx context.Context, o *observation, m *state.Machine) error {
+	if o.deleting() || o.maintenanceCurrent {
+		return nil
 	}
-	err = r.applyMachineTemplate(ctx, o, m.Object)
+	err := r.applyMachineTemplate(ctx, o, m.Object)
 	if apierrors.IsInvalid(err) || apierrors.IsBadRequest(err) || apierrors.IsForbidden(err) {
 		o.rejections = []string{"spec.machineTemplate was rejected: " + conditions.Stable(err.Error())}
 		o.requeueAfter(failureRetryInterval)
@@ -112,7 +118,7 @@ func (r *Reconciler) syncMachine(ctx context.Context, o *observation, m *state.M
 }
 
 func (r *Reconciler) applyMachineTemplate(ctx context.Context, o *observation, machine *clusterv1.Machine) error {
-	if err := r.Applier.ApplyExisting(ctx, machine, desired.MachineInPlace(o.Params, machine)); err != nil {
+	if err := r.Applier.ApplyIfCurrent(ctx, machine, desired.MachineInPlace(o.Params, machine)); err != nil {
 		return err
 	}
 	if config := byName(o.configs, machine.Name); config != nil && config.DeletionTimestamp.IsZero() {
@@ -158,7 +164,7 @@ func (r *Reconciler) reserveName(ctx context.Context, o *observation) error {
 	if taken {
 		return fmt.Errorf("generated Machine name %s is already in use; retrying with another name", name)
 	}
-	return r.Applier.Annotate(ctx, o.ControlPlane, contract.NextMachineAnnotation, name)
+	return r.recordNextMachine(ctx, o, name)
 }
 
 // alphabet contains the characters of the random suffix. It has no vowels, to avoid forming words.
@@ -178,11 +184,11 @@ func randomSuffix(random io.Reader) (string, error) {
 // clearReservedName removes the reservation once its Machine exists. It runs before any deletion, so that a name is
 // never reused.
 func (r *Reconciler) clearReservedName(ctx context.Context, o *observation) (bool, error) {
-	recorded := o.ControlPlane.Annotations[contract.NextMachineAnnotation]
+	recorded := records.ControlPlane.Get(o.ControlPlane).NextMachine
 	if recorded == "" || byName(o.machines, recorded) == nil {
 		return false, nil
 	}
-	return true, r.Applier.RemoveAnnotation(ctx, o.ControlPlane, contract.NextMachineAnnotation)
+	return true, r.recordNextMachine(ctx, o, "")
 }
 
 // createMachine creates the infrastructure machine and the config if they are missing, and then the Machine. Providers
@@ -294,8 +300,8 @@ func (r *Reconciler) deleteMachine(ctx context.Context, o *observation) error {
 	if err := r.recordRemediation(ctx, o); err != nil {
 		return err
 	}
-	if o.ControlPlane.Annotations[contract.NextMachineAnnotation] == name {
-		if err := r.Applier.RemoveAnnotation(ctx, o.ControlPlane, contract.NextMachineAnnotation); err != nil {
+	if records.ControlPlane.Get(o.ControlPlane).NextMachine == name {
+		if err := r.recordNextMachine(ctx, o, ""); err != nil {
 			return err
 		}
 	}
@@ -312,16 +318,4 @@ func (r *Reconciler) deleteMachine(ctx context.Context, o *observation) error {
 		return applier.Delete(ctx, infrastructure)
 	}
 	return nil
-}
-
-// recordRemediation stores the remediation on the control plane, so that retries can be counted.
-func (r *Reconciler) recordRemediation(ctx context.Context, o *observation) error {
-	if o.Action.Remediation.Machine == "" {
-		return nil
-	}
-	record, err := o.Action.Remediation.Marshal()
-	if err != nil {
-		return err
-	}
-	return r.Applier.Annotate(ctx, o.ControlPlane, contract.LastRemediationAnnotation, record)
 }

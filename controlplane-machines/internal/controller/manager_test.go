@@ -32,9 +32,9 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/shared/apply"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -179,5 +179,5 @@ func (f *fixture) assertNoIdleRequests(counter *requests) {
 	assert.Empty(f.t, counter.take())
 	assert.Equal(f.t, before, f.versions())
 	env.Get(f.t, f.controlPlane)
-	assert.NotContains(f.t, f.controlPlane.Annotations, contract.NextMachineAnnotation)
+	assert.Empty(f.t, records.ControlPlane.Get(f.controlPlane).NextMachine)
 }

@@ -35,9 +35,8 @@ type controlPlaneMemory struct {
 	// written.
 	statusSkipsLeft int
 	// configStatus is k0s's status for the configuration that fingerprint identifies.
-	configStatus    clusterconfig.Status
-	fingerprint     string
-	configAppliedAt time.Time
+	configStatus clusterconfig.Status
+	fingerprint  string
 }
 
 type memoryStore struct {

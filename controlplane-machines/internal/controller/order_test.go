@@ -15,7 +15,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 )
 
 func TestReconcile_AddsFinalizerFirst(t *testing.T) {
@@ -39,14 +39,14 @@ func TestReconcile_StopsAfterRecordingMembership(t *testing.T) {
 	f := newFixture(t, replicas(3))
 	var members []string
 	for i := 0; i < 120 && len(members) < 3; i++ {
-		before, name := f.machines(), f.controlPlane.Annotations[contract.NextMachineAnnotation]
+		before, name := f.machines(), records.ControlPlane.Get(f.controlPlane).NextMachine
 		f.reconcile()
 		for _, old := range before {
 			current := get(f, old.Name, &clusterv1.Machine{})
-			if old.Annotations[contract.WasMemberAnnotation] != current.Annotations[contract.WasMemberAnnotation] {
+			if records.Machine.Get(&old).Membership != records.Machine.Get(current).Membership {
 				members = append(members, old.Name)
 				assert.Equal(t, old.Status, current.Status)
-				assert.Equal(t, name, f.controlPlane.Annotations[contract.NextMachineAnnotation])
+				assert.Equal(t, name, records.ControlPlane.Get(f.controlPlane).NextMachine)
 				assert.Len(t, f.machines(), len(before))
 			}
 		}
@@ -60,14 +60,14 @@ func TestReconcile_LimitsSkippedStatusUpdates(t *testing.T) {
 	f := newFixture(t).settled()
 	f.change(replicas(3))
 	f.reconcile()
-	require.Contains(t, f.controlPlane.Annotations, contract.NextMachineAnnotation)
+	require.Contains(t, f.controlPlane.Annotations, records.ControlPlane.Key)
 	f.requireCondition(controlplanev1.ScalingUpCondition, metav1.ConditionTrue)
 
 	f.controlPlane.Status.Replicas = new(int32(9))
 	f.updateStatus(f.controlPlane)
 	reported := make([]int32, 4)
 	for i := range reported {
-		f.change(func(c *controlplanev1.K0sControlPlane) { delete(c.Annotations, contract.NextMachineAnnotation) })
+		f.change(func(c *controlplanev1.K0sControlPlane) { delete(c.Annotations, records.ControlPlane.Key) })
 		result := f.reconcile()
 		if reported[i] = *f.controlPlane.Status.Replicas; reported[i] == 9 {
 			assert.Equal(t, time.Second, result.RequeueAfter, "a skipped update requeues in case no watch event follows")

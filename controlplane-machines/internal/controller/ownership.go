@@ -45,6 +45,7 @@ func (r *Reconciler) readOwnership(ctx context.Context, o *observation) error {
 	authority := decide.Authorize(o.ownership)
 	o.mode, o.Ownership = authority.Mode, report.Problem{Reason: authority.Reason, Message: authority.Message}
 	o.Paused = contract.PauseCauses(o.Cluster, o.ControlPlane)
+	o.checkRecords()
 	return nil
 }
 

@@ -16,6 +16,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -171,7 +172,7 @@ func TestReconcile_DoesNotOverwriteMachineWithReservedName(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t)
 	f.reconcile()
-	worker := testenv.Machine(f.namespace, f.controlPlane.Annotations[contract.NextMachineAnnotation])
+	worker := testenv.Machine(f.namespace, records.ControlPlane.Get(f.controlPlane).NextMachine)
 	env.Create(t, worker)
 	f.steps(2)
 	assert.Len(t, f.names(), 1)

@@ -168,7 +168,9 @@ func TestReconcile_ServerWithAnotherCABlocksInitialization(t *testing.T) {
 		assert.Empty(t, f.names())
 		assert.Equal(t, controlplanev1.EndpointConflictReason, f.condition(controlplanev1.EndpointReadyCondition).Reason)
 	}
-	f.change(func(c *controlplanev1.K0sControlPlane) { c.Annotations[contract.IgnoreEndpointConflictAnnotation] = "" })
+	f.change(func(c *controlplanev1.K0sControlPlane) {
+		c.Annotations[controlplanev1.IgnoreEndpointConflictAnnotation] = ""
+	})
 	f.steps(3)
 	assert.Len(t, f.names(), 1)
 }

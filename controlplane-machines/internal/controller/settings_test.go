@@ -16,6 +16,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/testenv/double"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -153,5 +154,5 @@ func TestReconcile_IgnoresForgedLeave(t *testing.T) {
 		f.step()
 	}
 	assert.Nil(t, get(f, victim.Name, victim).DeletionTimestamp)
-	assert.Equal(t, contract.MemberJoined, victim.Annotations[contract.WasMemberAnnotation])
+	assert.Equal(t, contract.MemberJoined, records.Machine.Get(victim).Membership)
 }

@@ -19,6 +19,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/workloadclient"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -109,7 +110,7 @@ func (a alwaysReachable) Reach(ctx context.Context, _ workloadclient.Access, rea
 func TestReconcile_DoesNotReinitializeRunningCluster(t *testing.T) {
 	t.Parallel()
 	f := newFixture(t, func(c *controlplanev1.K0sControlPlane) {
-		c.Annotations = map[string]string{contract.NextMachineAnnotation: "tiger-next"}
+		records.SetNextMachine(c, "tiger-next")
 	})
 	f.reconciler.Workloads = alwaysReachable{fakeWorkloads{f}}
 	for range 5 {

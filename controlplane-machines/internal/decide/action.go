@@ -5,6 +5,7 @@ package decide
 import (
 	"time"
 
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
@@ -73,9 +74,9 @@ type Action struct {
 	// Address is the peer address of the member that QueryEtcd removes.
 	Address string
 	// Remediation is recorded before an unhealthy Machine is deleted. It is zero for other deletions.
-	Remediation state.RemediationRecord
+	Remediation records.Remediation
 	// Update is the record of an in-place update. UnconfirmedBinary is stored with it.
-	Update            state.UpdateRecord
+	Update            records.Update
 	UnconfirmedBinary string
 	// Uncordon makes EndUpdate and RemoveSignal uncordon the Node.
 	Uncordon bool

@@ -8,6 +8,7 @@ import (
 	"strings"
 	"time"
 
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/docs"
@@ -77,15 +78,11 @@ func hasNewStage(m *state.Machine) bool {
 	if !u.Record.InProgress() {
 		return u.Signal.Owned() && m.InPlace
 	}
-	order := []autopilot.Stage{
-		autopilot.Pending, autopilot.Downloading, autopilot.Cordoning, autopilot.FailedDownload, autopilot.Failed,
-		autopilot.Unknown, autopilot.ApplyingUpdate, autopilot.Restart, autopilot.UnCordoning, autopilot.Completed,
-	}
-	return u.Signal.PlanID == u.Record.ID && slices.Index(order, u.Signal.Stage) > slices.Index(order, u.Record.Stage)
+	return u.Signal.PlanID == u.Record.ID && u.Record.IsBehind(u.Signal.PlanID, u.Signal.Stage)
 }
 
 // recordAction returns an action that stores a record on the Machine.
-func recordAction(kind Kind, m *state.Machine, reason, message string, record state.UpdateRecord) *Action {
+func recordAction(kind Kind, m *state.Machine, reason, message string, record records.Update) *Action {
 	action := memberAction(kind, m, reason, message)
 	action.Update = record
 	switch record.Stage {
@@ -103,19 +100,19 @@ func recordAction(kind Kind, m *state.Machine, reason, message string, record st
 func (p *plan) recordStage(m *state.Machine) *Action {
 	record, signal := m.Update.Record, m.Update.Signal
 	if record.ID != signal.PlanID {
-		record = state.UpdateRecord{ID: signal.PlanID}
+		record = records.Update{}
 		record.Version, _ = k0sversion.Parse(signal.Version)
 	}
-	record.Stage, record.Since = signal.Stage, p.Now.UTC()
+	record.Progress = record.Advance(signal.PlanID, signal.Stage, p.Now)
 	return recordAction(RecordStage, m, ReasonUpdating, p.progressMessage(m, record), record)
 }
 
 func (p *plan) advanceBeforeSwap(m *state.Machine) *Action {
 	if cause := p.cancellationCause(m); cause != "" {
-		return p.cancelUpdate(m, cause)
+		return cancelUpdate(m, cause)
 	}
 	if !p.isUpdateDesired(m) {
-		return p.cancelUpdate(m, "it no longer matches the spec")
+		return cancelUpdate(m, "it no longer matches the spec")
 	}
 	if cause := p.failureCause(m); cause != "" {
 		return p.failUpdate(m, cause)
@@ -179,10 +176,10 @@ func (p *plan) advanceAfterSwap(m *state.Machine) *Action {
 		if cause == "" && p.isUpdateDesired(m) && p.awaitsNode(m) {
 			return nil
 		}
-		return p.endUpdate(m, ReasonUpdated, "Updated Machine "+m.Name+" in place to k0s "+m.Version.Release())
+		return endUpdate(m, ReasonUpdated, "Updated Machine "+m.Name+" in place to k0s "+m.Version.Release())
 	case record.Stage == autopilot.ApplyingUpdate && cause != "": // k0s stops only after it has updated the signal.
-		return p.cancelUpdate(m, cause)
-	case p.Now.Sub(record.Since) < swapGracePeriod:
+		return cancelUpdate(m, cause)
+	case !record.IsOverdue(swapGracePeriod, p.Now):
 		return nil
 	case record.Stage == autopilot.ApplyingUpdate:
 		return p.failUpdate(m, "the binary swap was interrupted; for the cause, "+k0sLogAdvice)
@@ -206,10 +203,10 @@ func (p *plan) awaitsNode(m *state.Machine) bool {
 }
 
 // endUpdate uncordons the Node only if this update can have cordoned it.
-func (p *plan) endUpdate(m *state.Machine, reason, message string) *Action {
+func endUpdate(m *state.Machine, reason, message string) *Action {
 	record := m.Update.Record
-	cordoned := record.Stage == autopilot.Cordoning || !record.Stage.Abortable()
-	record.Stage, record.Since = "", p.Now.UTC()
+	cordoned := record.Stage.Cordons() || record.Stage == autopilot.Completed
+	record.Progress = record.End()
 	action := recordAction(EndUpdate, m, reason, message, record)
 	action.Uncordon = cordoned && mayUncordon(m)
 	return action
@@ -221,14 +218,13 @@ func mayUncordon(m *state.Machine) bool {
 	return u.Node.Name != "" && !m.IsDeleting() && (u.Signal.Owned() || !u.Signal.Stage.Active())
 }
 
-func (p *plan) cancelUpdate(m *state.Machine, cause string) *Action {
-	return p.endUpdate(m, ReasonUpdateCanceled, "Canceling the in-place update of Machine "+m.Name+" because "+cause)
+func cancelUpdate(m *state.Machine, cause string) *Action {
+	return endUpdate(m, ReasonUpdateCanceled, "Canceling the in-place update of Machine "+m.Name+" because "+cause)
 }
 
 func (p *plan) failUpdate(m *state.Machine, cause string) *Action {
-	action := p.endUpdate(m, ReasonUpdateFailed, failureMessage(m, cause))
-	action.Update.Failures++
-	action.Update.Failure = cause
+	action := endUpdate(m, ReasonUpdateFailed, failureMessage(m, cause))
+	action.Update.Progress = action.Update.Fail(cause, p.Now)
 	return action
 }
 
@@ -237,7 +233,7 @@ func failureMessage(m *state.Machine, cause string) string {
 }
 
 func (p *plan) isStageOverdue(m *state.Machine) bool {
-	return p.Now.Sub(m.Update.Record.Since) >= p.Updates.StageTimeout
+	return m.Update.Record.IsOverdue(p.Updates.StageTimeout, p.Now)
 }
 
 // isRemediationDeferred reports whether an update explains a failing MachineHealthCheck.
@@ -264,9 +260,9 @@ func waitForUpdate(p *plan) *Action {
 	return nil
 }
 
-func (p *plan) progressMessage(m *state.Machine, record state.UpdateRecord) string {
+func (p *plan) progressMessage(m *state.Machine, record records.Update) string {
 	message := "Updating Machine " + m.Name + " in place to k0s " + record.Version.Release() + ": stage " +
-		string(record.Stage) + ", deadline " + record.Since.Add(p.Updates.StageTimeout).Format(time.RFC3339)
+		string(record.Stage) + ", deadline " + record.Deadline(p.Updates.StageTimeout).Format(time.RFC3339)
 	if record.Failure != "" {
 		message += ". The previous attempt failed: " + record.Failure
 	}

@@ -9,16 +9,11 @@ import (
 	"strconv"
 	"time"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
-)
-
-// The delay after a failed in-place update doubles from minUpdateRetryDelay to maxUpdateRetryDelay.
-const (
-	minUpdateRetryDelay = time.Minute
-	maxUpdateRetryDelay = 30 * time.Minute
 )
 
 // updateChecks verify that an in-place update can start. They follow all other checks, so every Machine is a healthy
@@ -48,13 +43,10 @@ func (p *plan) machineToUpdate() *state.Machine {
 // startUpdate returns the action that records a new attempt and creates its Plan.
 func (p *plan) startUpdate() Action {
 	m := p.machineToUpdate()
-	record := state.UpdateRecord{
-		ID:      autopilot.IDPrefix + strconv.FormatInt(p.Now.UnixMilli(), 10),
-		Version: p.Updates.Release, Target: p.Updates.Target,
-		Started: p.Now.UTC(), Stage: autopilot.Pending, Since: p.Now.UTC(), NodeWasReady: m.Update.Node.Ready,
-	}
-	if last := m.Update.Record; last.Target == record.Target {
-		record.Failures, record.Failure = last.Failures, last.Failure
+	id := autopilot.IDPrefix + strconv.FormatInt(p.Now.UnixMilli(), 10)
+	record := records.Update{
+		Progress: m.Update.Record.WithTarget(p.Updates.Target).Advance(id, autopilot.Pending, p.Now),
+		Version:  p.Updates.Release, Started: records.Timestamp(p.Now), NodeWasReady: m.Update.Node.Ready,
 	}
 	return *recordAction(StartUpdate, m, ReasonUpdating, p.describeIntent(), record)
 }
@@ -70,7 +62,7 @@ func delayUpdateRetry(p *plan) *Action {
 		return nil
 	}
 	action := &Action{Kind: Wait, Reason: ReasonUpdateFailed, Message: failureMessage(m, record.Failure)}
-	switch retry := record.Since.Add(min(minUpdateRetryDelay<<min(record.Failures-1, 10), maxUpdateRetryDelay)); {
+	switch retry := record.RetryAt; {
 	case record.Halted:
 		action.Message += ". The update is not retried automatically"
 	case retry.After(p.Now):
@@ -80,7 +72,7 @@ func delayUpdateRetry(p *plan) *Action {
 		return nil
 	}
 	action.Message += ". To retry now, run: kubectl annotate machine " + m.Name + " " +
-		contract.InPlaceUpdateAnnotation + "-" + namespaceFlag(m)
+		records.InPlace.Key + "-" + namespaceFlag(m)
 	return action
 }
 
@@ -129,7 +121,7 @@ func (p *plan) machineBlocker(m *state.Machine) string {
 	case u.UnconfirmedBinary != "" && m.Runs(p.Updates.Release): // Autopilot does not reinstall the running release.
 		return "an interrupted update may have left k0s " + u.UnconfirmedBinary + " on the disk, which would start at the " +
 			"next reboot. Complete that upgrade, or restore the binary as described in " + docs.InPlaceRecovery +
-			" and then run: kubectl annotate machine " + m.Name + " " + contract.UnconfirmedBinaryAnnotation + "-" +
+			" and then run: kubectl annotate machine " + m.Name + " " + controlplanev1.UnconfirmedBinaryAnnotation + "-" +
 			namespaceFlag(m)
 	case !m.Parts.Config:
 		return "its K0sControllerConfig is missing. Restore it, or run: " + deleteCommand(m)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -30,8 +31,9 @@ func TestDecide_InPlace(t *testing.T) {
 	restarted := func(ago time.Duration, do ...func(*state.Machine)) change {
 		return machine("cp-1", append(do, func(m *state.Machine) {
 			m.Version, m.Update.Node.Ready = target, true
-			m.Update.Record = state.UpdateRecord{
-				ID: "id", Version: target, Stage: autopilot.Restart, Since: now.Add(-ago), NodeWasReady: true,
+			m.Update.Record = records.Update{
+				Progress: autopilot.Progress{ID: "id", Stage: autopilot.Restart, Since: now.Add(-ago)},
+				Version:  target, NodeWasReady: true,
 			}
 		})...)
 	}

@@ -8,6 +8,7 @@ import (
 	"slices"
 	"time"
 
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
@@ -37,7 +38,7 @@ func remediate(p *plan) *Action {
 	if m.HealthCheckFailure != "" {
 		action.Reason = ReasonUnhealthy
 	}
-	action.Remediation = state.RemediationRecord{Machine: m.Name, Time: p.Now, Retries: p.retries(m)}
+	action.Remediation = records.Remediation{Machine: m.Name, Time: p.Now, Retries: p.retries(m)}
 	return action
 }
 

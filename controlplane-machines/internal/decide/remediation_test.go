@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 )
 
@@ -23,7 +24,7 @@ func defaultLimits(s *state.State) {
 // remediated records a previous remediation.
 func remediated(name string, ago time.Duration, retries int32) change {
 	return func(s *state.State) {
-		s.Remediation.Last = state.RemediationRecord{Machine: name, Time: now.Add(-ago), Retries: retries}
+		s.Remediation.Last = records.Remediation{Machine: name, Time: now.Add(-ago), Retries: retries}
 	}
 }
 
@@ -170,7 +171,7 @@ func TestDecide_RecordsRetryCount(t *testing.T) {
 			got := decide.Decide(&test.snapshot)
 			assert.Empty(
 				t,
-				cmp.Diff(state.RemediationRecord{Machine: got.Machine, Time: now, Retries: test.want}, got.Remediation),
+				cmp.Diff(records.Remediation{Machine: got.Machine, Time: now, Retries: test.want}, got.Remediation),
 				got.Message,
 			)
 		})

@@ -11,8 +11,8 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -91,6 +91,6 @@ func TestSimulation_RevertsMinorUpgrade(t *testing.T) {
 func (sim *simulator) keepsMinor(prefix string) bool {
 	return sim.anyNode(func(n *node) bool {
 		return n.isActive() && strings.HasPrefix(n.k0s.running, prefix) &&
-			n.machine.Annotations[contract.InPlaceUpdateAnnotation] == ""
+			n.machine.Annotations[records.InPlace.Key] == ""
 	})
 }

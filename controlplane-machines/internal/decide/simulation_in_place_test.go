@@ -12,8 +12,8 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // TestSimulation_InPlaceFaults combines every fault of every stage with a second event before and after the deadline.
@@ -101,7 +101,7 @@ func (sim *simulator) updateStep(s step) {
 		sim.log("autopilot fault: %s", sim.updateFault)
 	case "lose record":
 		sim.onOneNode(s, (*node).hasUpdateRecord, func(n *node) {
-			n.removeAnnotation(contract.InPlaceUpdateAnnotation)
+			n.removeAnnotation(records.InPlace.Key)
 			n.k0s.diverged = true
 		})
 	case "foreign Plan":
@@ -129,16 +129,16 @@ func (sim *simulator) runManager(ticks int) {
 func (sim *simulator) followUpdateAdvice(message string) {
 	for _, n := range sim.nodes {
 		switch {
-		case strings.Contains(message, n.name+" "+contract.UnconfirmedBinaryAnnotation+"-"):
+		case strings.Contains(message, n.name+" "+controlplanev1.UnconfirmedBinaryAnnotation+"-"):
 			sim.recordStep("manual repair", "user: restores the binary of %s", n.name)
 			n.k0s.onDisk = n.k0s.running
-			n.removeAnnotation(contract.UnconfirmedBinaryAnnotation)
+			n.removeAnnotation(controlplanev1.UnconfirmedBinaryAnnotation)
 		case n.k0s.diverged && n.k0s.signal.Stage.Active() && n.isHealthy(): // MachinesReady reports the signal.
 			sim.changed("user: removes the signal of %s", n.name)
 			n.k0s.signal, n.k0s.onDisk = autopilot.Signal{}, n.k0s.running
 		case strings.Contains(message, "kubectl annotate machine "+n.name+" "):
 			sim.recordStep("manual retry", "user: removes the record of %s", n.name)
-			n.removeAnnotation(contract.InPlaceUpdateAnnotation)
+			n.removeAnnotation(records.InPlace.Key)
 		case strings.HasSuffix(message, "kubectl uncordon "+n.name):
 			sim.changed("user: uncordons %s", n.name)
 			n.k0s.cordoned = false

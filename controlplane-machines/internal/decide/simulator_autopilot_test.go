@@ -9,12 +9,13 @@ import (
 
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -255,13 +256,9 @@ func recordUpdate(n *node, action decide.Action, writes *writer) {
 	if action.Kind == decide.RemoveSignal {
 		return
 	}
-	text, err := action.Update.Marshal()
-	if err != nil {
-		panic(err)
-	}
 	writes.write(func() {
-		n.annotate(contract.InPlaceUpdateAnnotation, text)
-		n.annotate(contract.UnconfirmedBinaryAnnotation, action.UnconfirmedBinary)
+		n.annotate(records.InPlace.Key, records.InPlace.Encode(action.Update))
+		n.annotate(controlplanev1.UnconfirmedBinaryAnnotation, action.UnconfirmedBinary)
 	}, "records the update of %s", n.name)
 }
 
@@ -304,8 +301,8 @@ func (sim *simulator) recordRelease(n *node, writes *writer) {
 }
 
 func (n *node) hasUpdateRecord() bool {
-	return n.machine != nil && (n.machine.Annotations[contract.InPlaceUpdateAnnotation] != "" ||
-		n.machine.Annotations[contract.UnconfirmedBinaryAnnotation] != "")
+	return n.machine != nil && (n.machine.Annotations[records.InPlace.Key] != "" ||
+		n.machine.Annotations[controlplanev1.UnconfirmedBinaryAnnotation] != "")
 }
 
 func (n *node) removeAnnotation(key string) {

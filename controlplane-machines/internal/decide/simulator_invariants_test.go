@@ -7,8 +7,8 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // checkCreate verifies a creation against the true state of the simulation.
@@ -70,7 +70,7 @@ func (sim *simulator) checkDelete(n *node) {
 		}
 		return
 	case !sim.initialized || n.votedSince == never || sim.now-n.votedSince <= detectionDelay || n.peer == nil && !sim.externalStorage,
-		n.member == nil && (!n.serving || n.machine.Annotations[contract.WasMemberAnnotation] == ""):
+		n.member == nil && (!n.serving || records.Machine.Get(n.machine).Membership == ""):
 		return // The node is not a voter, or the manager cannot know that it is.
 	case n.failsHealthCheck():
 		return // The deletion checks protect remediated Machines.
@@ -132,7 +132,7 @@ func (sim *simulator) checkRelease(n *node) {
 	case !sim.cluster.DeletionTimestamp.IsZero():
 	case at(sim.now).Before(drained):
 		sim.violate("%s is released before it is drained", n.name)
-	case sim.externalStorage && n.isHealthy() && n.machine.Annotations[contract.WasMemberAnnotation] != "" &&
+	case sim.externalStorage && n.isHealthy() && records.Machine.Get(n.machine).Membership != "" &&
 		!sim.anyNode(func(o *node) bool { return o != n && o.machine != nil && o.votedSince != never }):
 		sim.violate("%s is released before another controller is running", n.name)
 	}
@@ -156,7 +156,7 @@ func (sim *simulator) checkFinalState() {
 	case sim.externalStorage && sim.anyNode((*node).deleting):
 		sim.violate("stuck: the deletion of a Machine without data is blocked")
 	case !deleted && !sim.reachable() && (sim.initialized || sim.anyNode(func(n *node) bool {
-		return n.machine != nil && n.machine.Annotations[contract.WasMemberAnnotation] != ""
+		return n.machine != nil && records.Machine.Get(n.machine).Membership != ""
 	})):
 		sim.cover("quorum permanently lost")
 		return // The injected failures destroyed quorum.

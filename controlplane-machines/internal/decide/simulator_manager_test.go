@@ -5,7 +5,6 @@ package decide_test
 import (
 	"reflect"
 	"slices"
-	"time"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
@@ -13,6 +12,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
@@ -210,11 +210,12 @@ func (sim *simulator) recordState(s *state.State, workload *k0snode.Objects, wri
 		record := map[state.Membership]string{
 			state.Voting: contract.MemberJoined, state.Left: contract.MemberLeft,
 		}[m.Membership]
-		if s.Reachable && record != "" && n.machine.Annotations[contract.WasMemberAnnotation] != record {
-			writes.write(func() { n.annotate(contract.WasMemberAnnotation, record) }, "records that %s has %s", m.Name, record)
+		if s.Reachable && record != "" && contract.MemberOf(n.machine).Membership != record {
+			writes.write(func() { n.record(func(c *records.Controller) { c.Membership = record }) },
+				"records that %s has %s", m.Name, record)
 			changed = true
 		}
-		if sim.cp.Annotations[contract.NextMachineAnnotation] == m.Name {
+		if records.ControlPlane.Get(sim.cp).NextMachine == m.Name {
 			writes.write(func() { sim.recordName("") }, "clears the name %s", m.Name)
 			changed = true
 		}
@@ -240,7 +241,9 @@ func (sim *simulator) recordState(s *state.State, workload *k0snode.Objects, wri
 	return true
 }
 
-func (sim *simulator) recordName(name string) { sim.record(contract.NextMachineAnnotation, name) }
+func (sim *simulator) recordName(name string) {
+	sim.edit(func(cp *controlplanev1.K0sControlPlane) { records.SetNextMachine(cp, name) })
+}
 
 // record writes an annotation of the control plane, or removes it.
 func (sim *simulator) record(key, value string) {
@@ -252,12 +255,12 @@ func (sim *simulator) record(key, value string) {
 	})
 }
 
-func (sim *simulator) recordRemediation(remediation state.RemediationRecord) {
-	record, err := remediation.Marshal()
-	if err != nil {
-		panic(err)
-	}
-	sim.record(contract.LastRemediationAnnotation, record)
+func (sim *simulator) recordRemediation(remediation records.Remediation) {
+	sim.edit(func(cp *controlplanev1.K0sControlPlane) { records.SetRemediation(cp, remediation) })
+}
+
+func (n *node) record(edit func(*records.Controller)) {
+	n.change(func(m *clusterv1.Machine) { records.EditMachine(m, edit) })
 }
 
 // execute performs an action.
@@ -303,7 +306,7 @@ func (sim *simulator) execute(action decide.Action, writes *writer) {
 	case decide.RevokeToken:
 		writes.write(func() { n.revoked = true }, "revokes the token of %s", n.name)
 		writes.write(func() {
-			n.annotate(contract.JoinRevokedAnnotation, at(sim.now).Format(time.RFC3339))
+			n.record(func(c *records.Controller) { c.TokenRevokedAt = at(sim.now) })
 		}, "records that the token of %s is revoked", n.name)
 	case decide.QueryEtcd:
 		writes.write(func() {
@@ -336,7 +339,7 @@ func (sim *simulator) create(action decide.Action, writes *writer) {
 }
 
 func (sim *simulator) delete(n *node, writes *writer) {
-	if sim.cp.Annotations[contract.NextMachineAnnotation] == n.name {
+	if records.ControlPlane.Get(sim.cp).NextMachine == n.name {
 		writes.write(func() { sim.recordName("") }, "clears the name %s", n.name)
 	}
 	if n.machine == nil {

@@ -19,6 +19,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -169,7 +170,7 @@ func (sim *simulator) addEstablishedNode() {
 	n.behavior = behavior{}
 	sim.bootstrapped(n)
 	sim.provisioned(n)
-	n.annotate(contract.WasMemberAnnotation, contract.MemberJoined)
+	n.record(func(c *records.Controller) { c.Membership = contract.MemberJoined })
 	sim.etcd.addEstablished(n)
 	sim.edit(func(cp *controlplanev1.K0sControlPlane) {
 		cp.Status.Initialization.ControlPlaneInitialized = new(true)

@@ -12,7 +12,7 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
 
@@ -48,7 +48,7 @@ func Sources(spec bootstrapv1.K0sConfigSpec) []Source {
 // Content contains the SHA-256 checksum of each source.
 type Content map[Source][sha256.Size]byte
 
-// Record returns the value of a Machine's content annotation.
+// Record returns the value of [records.Controller.ContentHashes].
 func (c Content) Record(pairs map[pki.Purpose]pki.Pair) string {
 	hashes := make([]string, 0, len(c))
 	for source := range c {
@@ -63,7 +63,7 @@ func (c Content) Record(pairs map[pki.Purpose]pki.Pair) string {
 func (c Content) ChangedSince(machine *clusterv1.Machine, pairs map[pki.Purpose]pki.Pair) []string {
 	var changed []string
 	for source := range c {
-		record := machine.Annotations[contract.ContentHashesAnnotation]
+		record := records.Machine.Get(machine).ContentHashes
 		if record != "" && pairs != nil && !strings.Contains(record, c.hash(source, pairs)) {
 			changed = append(changed, source.String())
 		}

@@ -9,7 +9,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 )
 
 const (
@@ -20,7 +20,7 @@ const (
 // KonnectivityDefault returns the default that was recorded when the control plane was created. Without a record it is k0s's
 // own default, Enabled.
 func KonnectivityDefault(controlPlane *controlplanev1.K0sControlPlane) controlplanev1.KonnectivityMode {
-	if controlPlane.Annotations[contract.KonnectivityDefaultAnnotation] == string(controlplanev1.KonnectivityDisabled) {
+	if controlPlane.Annotations[records.KonnectivityDefaultAnnotation] == string(controlplanev1.KonnectivityDisabled) {
 		return controlplanev1.KonnectivityDisabled
 	}
 	return controlplanev1.KonnectivityEnabled

@@ -7,7 +7,6 @@ import (
 	"fmt"
 	"maps"
 	"regexp"
-	"strconv"
 	"strings"
 	"time"
 
@@ -20,6 +19,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -33,37 +33,6 @@ type MachineOptions struct {
 	CreatedAt time.Time
 	// Replacements is the number of consecutive remediations that led to this Machine.
 	Replacements int32
-}
-
-// annotations returns the annotations that store the options on the Machine.
-func (o MachineOptions) annotations() map[string]string {
-	records := map[string]string{}
-	if !o.CreatedAt.IsZero() {
-		records[contract.CreatedAtAnnotation] = o.CreatedAt.UTC().Format(time.RFC3339)
-	}
-	if o.Replacements > 0 {
-		records[contract.ReplacementsAnnotation] = strconv.Itoa(int(o.Replacements))
-	}
-	return records
-}
-
-// CreationTime returns the original creation time of a Machine, which survives a move. It is zero if the Machine does
-// not exist yet.
-func CreationTime(machine *clusterv1.Machine) time.Time {
-	created, err := time.Parse(time.RFC3339, machine.Annotations[contract.CreatedAtAnnotation])
-	if err != nil || machine.CreationTimestamp.Time.Before(created) {
-		return machine.CreationTimestamp.Time
-	}
-	return created
-}
-
-// StartTime returns the earliest time at which k0s can have issued the current certificates of a Machine: the start of
-// its last in-place update, or else its creation.
-func StartTime(machine *clusterv1.Machine) time.Time {
-	if updated, err := time.Parse(time.RFC3339, machine.Annotations[contract.UpdatedAtAnnotation]); err == nil {
-		return updated
-	}
-	return CreationTime(machine)
 }
 
 // Machine returns a new Machine. inputsHash is the result of [InputsHash].
@@ -81,15 +50,19 @@ func Machine(p Params, options MachineOptions, inputsHash string) *clusterv1.Mac
 		},
 		FailureDomain: options.FailureDomain,
 	}
-	p.setInPlaceFields(machine, mergeMaps(options.annotations(), map[string]string{
-		contract.LeaveHookAnnotation: "", contract.InputsHashAnnotation: inputsHash,
-		contract.OriginAnnotation: Origin(p.Cluster),
-	}))
+	p.setInPlaceFields(machine, map[string]string{
+		contract.LeaveHookAnnotation: "",
+		contract.OriginAnnotation:    Origin(p.Cluster),
+	})
+	records.Machine.Set(machine, records.Controller{
+		CreatedAt: records.Timestamp(options.CreatedAt), Replacements: options.Replacements, InputsHash: inputsHash,
+	})
 	return machine
 }
 
 // MachineInPlace returns the apply configuration for an existing Machine, with the in-place fields taken from the
 // current spec. It does not add annotations to a deleted Machine, because removing a hook signals that it has finished.
+// The result repeats the version and the record of live, so the apply must fail if live is stale.
 func MachineInPlace(p Params, live *clusterv1.Machine) *clusterv1.Machine {
 	machine := &clusterv1.Machine{ObjectMeta: p.meta(live.Name)}
 	machine.Spec = clusterv1.MachineSpec{
@@ -101,7 +74,7 @@ func MachineInPlace(p Params, live *clusterv1.Machine) *clusterv1.Machine {
 	}
 	kept := map[string]string{contract.LeaveHookAnnotation: ""}
 	for _, record := range []string{
-		contract.InputsHashAnnotation, contract.CreatedAtAnnotation, contract.ReplacementsAnnotation,
+		records.Machine.Key,
 		contract.OriginAnnotation,
 	} {
 		if value, recorded := live.Annotations[record]; recorded {

@@ -14,6 +14,7 @@ import (
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -35,7 +36,7 @@ func TestMachineInPlace_UpdatesOnlyInPlaceFields(t *testing.T) {
 
 	template := &p.ControlPlane.Spec.MachineTemplate
 	template.ObjectMeta.Labels = map[string]string{"team": "cats", clusterv1.ClusterNameLabel: "other"}
-	template.ObjectMeta.Annotations = map[string]string{"note": "hello", contract.InputsHashAnnotation: "other"}
+	template.ObjectMeta.Annotations = map[string]string{"note": "hello", records.Machine.Key: "other"}
 	template.Spec.Deletion.NodeDrainTimeoutSeconds = new(int32(5))
 	template.Spec.ReadinessGates = []clusterv1.MachineReadinessGate{{ConditionType: "A"}}
 	template.Spec.Taints = []clusterv1.MachineTaint{{Key: "a", Effect: "NoSchedule", Propagation: "Always"}}
@@ -48,7 +49,7 @@ func TestMachineInPlace_UpdatesOnlyInPlaceFields(t *testing.T) {
 		"identifying labels cannot be overridden",
 	)
 	assert.Equal(t, "hello", changed.Annotations["note"])
-	assert.Equal(t, "1-hash", changed.Annotations[contract.InputsHashAnnotation])
+	assert.Equal(t, "1-hash", records.Machine.Get(changed).InputsHash)
 	assert.Equal(t, int32(5), *changed.Spec.Deletion.NodeDrainTimeoutSeconds)
 	assert.Equal(t, template.Spec.ReadinessGates, changed.Spec.ReadinessGates)
 	assert.Equal(t, template.Spec.Taints, changed.Spec.Taints)
@@ -77,7 +78,7 @@ func TestOutdatedReasons_IgnoresMissingHash(t *testing.T) {
 	p := params(version, "")
 	live := testenv.Machine(namespace, "m1")
 	live.Spec.Version = version
-	assert.NotContains(t, desired.MachineInPlace(p, live).Annotations, contract.InputsHashAnnotation)
+	assert.NotContains(t, desired.MachineInPlace(p, live).Annotations, records.Machine.Key)
 	reasons, err := desired.Compare(p, now, desired.SpecDigest{}).OutdatedReasons(live, nil)
 	require.NoError(t, err)
 	assert.Empty(t, reasons)

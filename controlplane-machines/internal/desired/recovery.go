@@ -6,6 +6,7 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -15,12 +16,13 @@ import (
 func RecordAnnotations() []string {
 	return []string{
 		contract.OriginAnnotation, contract.KeysAnnotation, contract.ClusterUIDAnnotation, contract.EndpointAnnotation,
-		contract.DatabaseAnnotation, contract.LastRemediationAnnotation,
+		contract.DatabaseAnnotation,
 	}
 }
 
 // CopyRecords sets the [RecordAnnotations] of one object on another.
 func CopyRecords(from, to *metav1.ObjectMeta) {
+	records.CopyRemediation(from, to)
 	for _, key := range RecordAnnotations() {
 		if value, found := from.Annotations[key]; found {
 			metav1.SetMetaDataAnnotation(to, key, value)

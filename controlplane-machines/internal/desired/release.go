@@ -9,13 +9,12 @@ import (
 	"slices"
 	"strings"
 
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/apis/meta/v1/unstructured"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -49,13 +48,13 @@ func InPlaceUnsupported(spec bootstrapv1.K0sConfigSpec) string {
 
 // RequiresNewMachine reports whether the infrastructure template or spec.rollout makes a Machine outdated.
 func (c Comparison) RequiresNewMachine(machine *clusterv1.Machine, infrastructure *unstructured.Unstructured) bool {
-	return templateReason(c.params, infrastructure) != "" || c.ageReason(machine) != ""
+	return templateReason(c.params, infrastructure) != "" || c.ageReason(machine, records.Machine.Get(machine)) != ""
 }
 
 // HasSameSettings reports whether the hash on a Machine matches spec.k0sConfigSpec, apart from the fields that select
 // the k0s binary. The Machine's values of those fields are taken from its config.
 func (c Comparison) HasSameSettings(machine *clusterv1.Machine, config *bootstrapv1.K0sControllerConfig) bool {
-	recorded := machine.Annotations[contract.InputsHashAnnotation]
+	recorded := records.Machine.Get(machine).InputsHash
 	if recorded == c.Digest.hash {
 		return true
 	}
@@ -76,9 +75,9 @@ func ConfigWithRelease(p Params, config *bootstrapv1.K0sControllerConfig) *boots
 // SetRelease records on a Machine that it runs the desired release. inputsHash is the result of [InputsHash].
 func SetRelease(p Params, machine *clusterv1.Machine, inputsHash string) {
 	machine.Spec.Version = p.ControlPlane.Spec.Version
-	metav1.SetMetaDataAnnotation(&machine.ObjectMeta, contract.InputsHashAnnotation, inputsHash)
-	delete(machine.Annotations, contract.InPlaceUpdateAnnotation)
-	delete(machine.Annotations, contract.UnconfirmedBinaryAnnotation)
+	records.EditMachine(machine, func(c *records.Controller) { c.InputsHash = inputsHash })
+	delete(machine.Annotations, records.InPlace.Key)
+	delete(machine.Annotations, controlplanev1.UnconfirmedBinaryAnnotation)
 }
 
 // binaryFingerprint identifies the release, the URL and the checksums that the spec selects.

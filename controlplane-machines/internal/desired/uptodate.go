@@ -12,7 +12,7 @@ import (
 	"k8s.io/apimachinery/pkg/types"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
@@ -59,7 +59,7 @@ func Compare(p Params, now time.Time, known SpecDigest) Comparison {
 //   - the node-local part of spec.k0sConfigSpec, and spec.konnectivity (see [InputsHash])
 //   - spec.rollout.after and spec.rollout.before
 //
-// If the Machine has no hash annotation, package state compares its K0sControllerConfig with the spec instead. An
+// If the Machine has no recorded hash, package state compares its K0sControllerConfig with the spec instead. An
 // error means that the spec cannot be parsed.
 func (c Comparison) OutdatedReasons(
 	machine *clusterv1.Machine,
@@ -81,23 +81,24 @@ type Difference struct{ Field, Reason string }
 // Differences returns the results of [Comparison.OutdatedReasons] with their fields. It requires a valid spec.
 func (c Comparison) Differences(machine *clusterv1.Machine, infrastructure *unstructured.Unstructured) []Difference {
 	config := Difference{Field: "k0sConfigSpec"}
-	if recorded, found := machine.Annotations[contract.InputsHashAnnotation]; found && recorded != c.Digest.hash {
+	recorded := records.Machine.Get(machine)
+	if recorded.InputsHash != "" && recorded.InputsHash != c.Digest.hash {
 		config.Reason = "spec.k0sConfigSpec has changed"
 	}
 	return slices.DeleteFunc([]Difference{
 		{"version", versionReason(machine.Spec.Version, c.params.ControlPlane.Spec.Version)},
 		{"infrastructureRef", templateReason(c.params, infrastructure)},
 		config,
-		{"rollout", c.ageReason(machine)},
+		{"rollout", c.ageReason(machine, recorded)},
 	}, func(d Difference) bool { return d.Reason == "" })
 }
 
 // ageReason applies spec.rollout to an existing Machine. Certificate expiry never triggers a rollout before half of
 // the validity has passed; otherwise short-lived certificates would cause an endless rollout.
-func (c Comparison) ageReason(machine *clusterv1.Machine) string {
-	rollout, created := c.params.ControlPlane.Spec.Rollout, CreationTime(machine)
+func (c Comparison) ageReason(machine *clusterv1.Machine, recorded records.Controller) string {
+	rollout, created := c.params.ControlPlane.Spec.Rollout, recorded.CreationTime(machine)
 	after, before := rollout.After.Time, time.Duration(rollout.Before.CertificatesExpiryDays)*24*time.Hour
-	end, now := StartTime(machine).Add(c.Digest.CertificateValidity), c.now
+	end, now := recorded.StartTime(machine).Add(c.Digest.CertificateValidity), c.now
 	switch {
 	case created.IsZero():
 		return ""

@@ -11,7 +11,7 @@ import (
 	"time"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -96,7 +96,7 @@ func (in Input) leafExpiries() []certificateExpiry {
 	var all []certificateExpiry
 	for _, m := range in.machines() {
 		validity := cmp.Or(in.CertificateValidities[m.Name], in.State.CertificateValidity)
-		all = append(all, certificateExpiry{m.Name, desired.StartTime(m.Object).Add(validity)})
+		all = append(all, certificateExpiry{m.Name, records.Machine.Get(m.Object).StartTime(m.Object).Add(validity)})
 	}
 	return all
 }

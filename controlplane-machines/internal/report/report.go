@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/decide"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -87,11 +88,21 @@ func (in Input) SetStatus() {
 	}
 	in.setReplicaCounts()
 	in.setVersions()
-	in.ControlPlane.Status.LastRemediation, _ = state.LastRemediation(in.ControlPlane)
+	in.ControlPlane.Status.LastRemediation = in.lastRemediation()
 	if end := in.earliestExpiry(); !end.IsZero() {
 		in.ControlPlane.Status.CertificatesExpiryDate = metav1.NewTime(end)
 	}
 	conditions.Evaluate(in.ControlPlane, in, rules()...)
+}
+
+func (in Input) lastRemediation() controlplanev1.LastRemediationStatus {
+	last := records.ControlPlane.Get(in.ControlPlane).LastRemediation
+	if last.Machine == "" {
+		return controlplanev1.LastRemediationStatus{}
+	}
+	return controlplanev1.LastRemediationStatus{
+		Machine: last.Machine, Time: metav1.NewTime(last.Time), RetryCount: &last.Retries,
+	}
 }
 
 // machines returns the existing Machines, including those that are being deleted.

@@ -4,10 +4,7 @@ package state
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"slices"
-	"strconv"
 	"strings"
 	"time"
 
@@ -19,6 +16,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -75,7 +73,7 @@ func Build(o Objects, history History) (State, History) {
 		HasEndpoint:     o.Cluster.Spec.ControlPlaneEndpoint.IsValid(),
 		FailureDomains:  o.failureDomains(),
 		Remediation:     o.remediation(),
-		NextMachine:     o.ControlPlane.Annotations[contract.NextMachineAnnotation],
+		NextMachine:     records.ControlPlane.Get(o.ControlPlane).NextMachine,
 		Machines:        o.machines(partial, comparison),
 		Unclaimed:       unclaimed,
 		Restored:        IsRestored(o.Cluster, o.ControlPlane) || IsRestored(o.Cluster, o.Machines...),
@@ -113,38 +111,14 @@ func (o Objects) remediation() Remediation {
 		return time.Duration(*value) * time.Second
 	}
 	r := Remediation{
+		Last:     records.ControlPlane.Get(o.ControlPlane).LastRemediation,
 		MaxRetry: -1, RetryPeriod: seconds(spec.RetryPeriodSeconds, -1),
 		MinHealthyPeriod: seconds(spec.MinHealthyPeriodSeconds, defaultMinHealthyPeriod),
 	}
 	if spec.MaxRetry != nil {
 		r.MaxRetry = *spec.MaxRetry
 	}
-	if last, found := LastRemediation(o.ControlPlane); found {
-		r.Last = RemediationRecord{Machine: last.Machine, Time: last.Time.UTC(), Retries: *last.RetryCount}
-	}
 	return r
-}
-
-// LastRemediation returns the remediation that is recorded on the control plane. It returns false if the annotation is
-// missing or malformed.
-func LastRemediation(controlPlane *controlplanev1.K0sControlPlane) (controlplanev1.LastRemediationStatus, bool) {
-	var last controlplanev1.LastRemediationStatus
-	err := json.Unmarshal([]byte(controlPlane.Annotations[contract.LastRemediationAnnotation]), &last)
-	if err != nil || last.Machine == "" || last.RetryCount == nil {
-		return controlplanev1.LastRemediationStatus{}, false
-	}
-	return last, true
-}
-
-// Marshal returns the annotation value that [LastRemediation] reads.
-func (r RemediationRecord) Marshal() (string, error) {
-	record, err := json.Marshal(controlplanev1.LastRemediationStatus{
-		Machine: r.Machine, Time: metav1.NewTime(r.Time), RetryCount: new(r.Retries),
-	})
-	if err != nil {
-		return "", fmt.Errorf("recording the replacement of Machine %s: %w", r.Machine, err)
-	}
-	return string(record), nil
 }
 
 // failureDomains returns the sorted names of the failure domains that are suitable for control planes.
@@ -178,22 +152,23 @@ func (o Objects) params() desired.Params {
 func (o Objects) machine(machine *clusterv1.Machine, comparison desired.Comparison) Machine {
 	_, marked := machine.Annotations[clusterv1.DeleteMachineAnnotation]
 	_, remediate := machine.Annotations[clusterv1.RemediateMachineAnnotation]
-	record := machine.Annotations[contract.WasMemberAnnotation]
+	recorded := records.Machine.Get(machine)
 	result := Machine{
 		Name:                   machine.Name,
 		Object:                 machine,
 		Parts:                  Parts{Machine: true},
-		Created:                desired.CreationTime(machine),
+		Created:                recorded.CreationTime(machine),
 		DeletingSince:          timeOf(machine.DeletionTimestamp),
 		FailureDomain:          machine.Spec.FailureDomain,
 		HasDeleteAnnotation:    marked,
 		HasRemediateAnnotation: remediate,
 		Bootstrap:              o.bootstrapData(machine),
 		Address:                o.address(machine),
-		WasMember:              record == contract.MemberJoined,
-		HasLeft:                record == contract.MemberLeft,
+		WasMember:              recorded.Membership == contract.MemberJoined,
+		HasLeft:                recorded.Membership == contract.MemberLeft,
 		ReportedHealth:         reportedHealth(machine),
-		Leave:                  leaveProgress(machine),
+		Leave:                  leaveProgress(machine, recorded.TokenRevokedAt),
+		Replacements:           recorded.Replacements,
 	}
 	o.addParts(&result)
 	result.HasNode = machine.Status.NodeRef.IsDefined()
@@ -210,12 +185,8 @@ func (o Objects) machine(machine *clusterv1.Machine, comparison desired.Comparis
 			clusterv1.MachineHealthCheckSucceededCondition,
 		).LastTransitionTime.Time
 	}
-	if count, err := strconv.ParseInt(machine.Annotations[contract.ReplacementsAnnotation], 10, 32); err == nil {
-		result.Replacements = int32(count)
-	}
 	result.Outdated, result.OutdatedError = comparison.OutdatedReasons(machine, o.infrastructure(machine.Name))
-	_, recorded := machine.Annotations[contract.InputsHashAnnotation]
-	if config := o.config(machine.Name); !recorded && config != nil && !o.configMatchesSpec(config) {
+	if config := o.config(machine.Name); recorded.InputsHash == "" && config != nil && !o.configMatchesSpec(config) {
 		result.Outdated = append(result.Outdated, configOutdated)
 	}
 	return result
@@ -247,11 +218,7 @@ func reportedHealth(machine *clusterv1.Machine) Health {
 	}
 }
 
-func leaveProgress(machine *clusterv1.Machine) LeaveProgress {
-	revoked, err := time.Parse(time.RFC3339, machine.Annotations[contract.JoinRevokedAnnotation])
-	if err != nil {
-		revoked = time.Time{} // The token is then revoked again, which is harmless.
-	}
+func leaveProgress(machine *clusterv1.Machine, revoked time.Time) LeaveProgress {
 	_, hooked := machine.Annotations[contract.LeaveHookAnnotation]
 	leave := LeaveProgress{HasHook: hooked, TokenRevoked: revoked}
 	// Cluster API sets this reason after draining the Node, and keeps it until the hooks are removed.

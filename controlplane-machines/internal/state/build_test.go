@@ -13,6 +13,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
@@ -27,7 +28,7 @@ func TestBuild_MachineFields(t *testing.T) {
 	o := healthyObjects(t, 3, func(_ *testing.T, o *state.Objects) {
 		last(o).Spec.FailureDomain = "a"
 		last(o).Annotations[clusterv1.DeleteMachineAnnotation] = ""
-		last(o).Annotations[contract.JoinRevokedAnnotation] = testenv.Now.Format(time.RFC3339)
+		records.EditMachine(last(o), func(c *records.Controller) { c.TokenRevokedAt = testenv.Now })
 		last(o).Annotations[clusterv1.PreTerminateDeleteHookAnnotationPrefix+"/other"] = ""
 		last(o).DeletionTimestamp = stamped(o.Now.Add(-time.Second))
 		last(o).Status.Conditions = append(last(o).Status.Conditions, metav1.Condition{
@@ -127,21 +128,17 @@ func TestBuild_StateFields(t *testing.T) {
 				c.Spec.Remediation = controlplanev1.RemediationSpec{
 					MaxRetry: new(int32(2)), RetryPeriodSeconds: new(int32(60)), MinHealthyPeriodSeconds: new(int32(0)),
 				}
-				record, err := state.RemediationRecord{Machine: "m0", Time: testenv.Now, Retries: 1}.Marshal()
-				if err != nil {
-					panic(err)
-				}
-				c.Annotations[contract.LastRemediationAnnotation] = record
+				records.SetRemediation(c, records.Remediation{Machine: "m0", Time: testenv.Now, Retries: 1})
 			}),
 			want: func(s *state.State) {
 				s.Remediation = state.Remediation{
-					Last: state.RemediationRecord{Machine: "m0", Time: testenv.Now, Retries: 1}, MaxRetry: 2, RetryPeriod: time.Minute,
+					Last: records.Remediation{Machine: "m0", Time: testenv.Now, Retries: 1}, MaxRetry: 2, RetryPeriod: time.Minute,
 				}
 			},
 		},
 		"NextMachine": {
 			change: withControlPlane(
-				func(c *controlplanev1.K0sControlPlane) { c.Annotations[contract.NextMachineAnnotation] = "m4" },
+				func(c *controlplanev1.K0sControlPlane) { records.SetNextMachine(c, "m4") },
 			),
 			want: func(s *state.State) { s.NextMachine = "m4" },
 		},
@@ -350,7 +347,7 @@ func TestBuild_IgnoresForeignMemberList(t *testing.T) {
 		o.Cluster.Status.Initialization.ControlPlaneInitialized = nil
 		o.ControlPlane.Status.Initialization.ControlPlaneInitialized = nil
 		if !initialized {
-			delete(o.Machines[0].Annotations, contract.WasMemberAnnotation)
+			records.EditMachine(o.Machines[0], func(c *records.Controller) { c.Membership = "" })
 		}
 		o.Workload = &k0snode.Objects{List: k0snode.MemberList{AsOf: o.Now, Peers: []k0snode.Peer{{Name: "foreign"}}}}
 		return !build(o).Etcd.List.AsOf.IsZero()
@@ -463,7 +460,7 @@ func TestBuild_ReadsMembershipAnnotation(t *testing.T) {
 	t.Parallel()
 	for value, want := range map[string]bool{contract.MemberJoined: true, contract.MemberLeft: false, "": false} {
 		o := healthyObjects(t, 1)
-		o.Machines[0].Annotations[contract.WasMemberAnnotation] = value
+		records.EditMachine(o.Machines[0], func(c *records.Controller) { c.Membership = value })
 		assert.Equal(t, want, machineOf(t, o, "m1").WasMember, value)
 	}
 }

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/require"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -160,7 +161,7 @@ func TestBuild_AggregatesHealthWithExternalStorage(t *testing.T) {
 		"OneStopped": {func(o *state.Objects) { stop(o, 0) }, state.HealthUnknown},
 		"AllStopped": {func(o *state.Objects) { stop(o, 0); stop(o, 1); stop(o, 2) }, state.Unhealthy},
 		"Joiner": {func(o *state.Objects) {
-			delete(last(o).Annotations, contract.WasMemberAnnotation)
+			records.EditMachine(last(o), func(c *records.Controller) { c.Membership = "" })
 			unregister(o)
 		}, state.HealthUnknown},
 	}

@@ -15,6 +15,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
@@ -71,7 +72,7 @@ func addMachine(t *testing.T, o *state.Objects, name string) {
 	require.NoError(t, err)
 	machine := desired.Machine(params(o), desired.MachineOptions{Name: name}, hash)
 	machine.CreationTimestamp = metav1.NewTime(o.Now.Add(-2 * time.Hour).Add(time.Duration(len(o.Machines)) * time.Minute))
-	machine.Annotations[contract.WasMemberAnnotation] = contract.MemberJoined
+	records.EditMachine(machine, func(c *records.Controller) { c.Membership = contract.MemberJoined })
 	machine.Spec.Bootstrap.DataSecretName = new(name)
 	machine.Status.Initialization.InfrastructureProvisioned = new(true)
 	machine.Status.Addresses = clusterv1.MachineAddresses{
@@ -148,7 +149,7 @@ func stamped(at time.Time) *metav1.Time { return new(metav1.NewTime(at)) }
 // withoutBootstrapData resets the newest Machine to before its bootstrap data existed.
 func withoutBootstrapData(_ *testing.T, o *state.Objects) {
 	machine := last(o)
-	delete(machine.Annotations, contract.WasMemberAnnotation)
+	records.EditMachine(machine, func(c *records.Controller) { c.Membership = "" })
 	machine.Spec.Bootstrap.DataSecretName = nil
 	machine.Status = clusterv1.MachineStatus{}
 	unregister(o)

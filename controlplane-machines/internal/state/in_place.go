@@ -4,16 +4,14 @@ package state
 
 import (
 	"cmp"
-	"encoding/json"
-	"fmt"
 	"slices"
-	"strings"
 	"time"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/autopilot"
-	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
@@ -35,7 +33,7 @@ type Updates struct {
 // Update is the state of the in-place update of one Machine.
 type Update struct {
 	// Record is the stored progress. It is zero if there is none.
-	Record UpdateRecord
+	Record records.Update
 	// Signal is the last autopilot command for the controller, which may come from any Plan.
 	Signal autopilot.Signal
 	// Arch is the architecture of the controller. It is empty without a ControlNode.
@@ -57,43 +55,6 @@ type Update struct {
 
 // Checksum is the SHA-256 checksum of a binary, or the reason why it is unavailable.
 type Checksum struct{ SHA256, Problem string }
-
-// UpdateRecord is the content of [contract.InPlaceUpdateAnnotation]. It is written before the Plan is created, and
-// remains until the Machine runs the desired release, because until then spec.version of the Machine may be wrong.
-type UpdateRecord struct {
-	// ID is the ID of the last Plan.
-	ID string `json:"id"`
-	// Version is the release that the Plan installs. Target is the [Updates.Target] for which it was created.
-	Version k0sversion.Version `json:"version"`
-	Target  string             `json:"target,omitempty"`
-	// Started is when the attempt started. It is zero if the record was reconstructed from a signal.
-	Started time.Time `json:"started,omitzero"`
-	// Stage is the last observed stage. It is empty after the attempt has ended. Since is when Stage last changed.
-	Stage autopilot.Stage `json:"stage,omitempty"`
-	Since time.Time       `json:"since"`
-	// NodeWasReady is true if the Node was ready before the update, and must therefore be ready after it.
-	NodeWasReady bool `json:"nodeWasReady,omitempty"`
-	// Failures counts the failed attempts for Target. Failure explains the last one.
-	Failures uint   `json:"failures,omitempty"`
-	Failure  string `json:"failure,omitempty"`
-	// Halted disables automatic retries for Target.
-	Halted bool `json:"halted,omitempty"`
-}
-
-// Exists reports whether the Machine has a record.
-func (r UpdateRecord) Exists() bool { return r.ID != "" }
-
-// InProgress reports whether an attempt has started and not ended.
-func (r UpdateRecord) InProgress() bool { return r.Stage != "" }
-
-// Marshal returns the annotation value.
-func (r UpdateRecord) Marshal() (string, error) {
-	record, err := json.Marshal(r)
-	if err != nil {
-		return "", fmt.Errorf("recording in-place update %s: %w", r.ID, err)
-	}
-	return string(record), nil
-}
 
 // MayRestart reports whether autopilot may restart the controller at any time.
 func (m *Machine) MayRestart() bool {
@@ -143,9 +104,9 @@ func (o Objects) addUpdates(s *State, comparison desired.Comparison) {
 // addAttempt reads the annotations of an earlier attempt, which keep the Machine outdated.
 func (s *State) addAttempt(m *Machine) {
 	u := &m.Update
-	u.Record = parseUpdateRecord(m.Object.Annotations[contract.InPlaceUpdateAnnotation])
-	unconfirmed := m.Object.Annotations[contract.UnconfirmedBinaryAnnotation]
-	if u.Attempted = u.Record.Exists() || unconfirmed != ""; !u.Attempted {
+	u.Record = records.InPlace.Get(m.Object)
+	unconfirmed := m.Object.Annotations[controlplanev1.UnconfirmedBinaryAnnotation]
+	if u.Attempted = u.Record.ID != "" || unconfirmed != ""; !u.Attempted {
 		return
 	}
 	if release, _ := k0sversion.Parse(unconfirmed); !m.Runs(release) {
@@ -172,17 +133,4 @@ func (s *State) intermediateVersion(m *Machine) string {
 		return ""
 	}
 	return k0sversion.Reported(recorded, m.Version)
-}
-
-// parseUpdateRecord treats a malformed record as lost.
-func parseUpdateRecord(text string) UpdateRecord {
-	if text == "" {
-		return UpdateRecord{}
-	}
-	var record UpdateRecord
-	if json.Unmarshal([]byte(text), &record) != nil || !strings.HasPrefix(record.ID, autopilot.IDPrefix) {
-		return UpdateRecord{}
-	}
-	record.Started, record.Since = record.Started.UTC(), record.Since.UTC()
-	return record
 }

@@ -26,6 +26,7 @@ import (
 	"time"
 
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/k0snode"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/quorum"
 )
@@ -115,21 +116,13 @@ const DefaultJoinTimeout = 15 * time.Minute
 
 // Remediation contains the last remediation and the retry limits.
 type Remediation struct {
-	Last RemediationRecord
+	Last records.Remediation
 	// MaxRetry is the maximum number of consecutive retries. A negative value means unlimited.
 	MaxRetry int32
 	// RetryPeriod is the delay before each retry. A negative value selects exponential backoff.
 	RetryPeriod time.Duration
 	// MinHealthyPeriod is how long a replacement must be healthy to reset the retry count.
 	MinHealthyPeriod time.Duration
-}
-
-// RemediationRecord describes the replacement of an unhealthy Machine. The zero value means that there was none.
-type RemediationRecord struct {
-	Machine string
-	Time    time.Time
-	// Retries is the number of consecutive remediations before this one.
-	Retries int32
 }
 
 // Deletion is the deletion of the control plane itself.

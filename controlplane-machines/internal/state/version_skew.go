@@ -5,7 +5,7 @@ package state
 import (
 	"slices"
 
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 )
 
@@ -55,7 +55,7 @@ func (o Objects) assumeReleases(s *State) {
 		if config := o.config(m.Name); config != nil {
 			m.Version = m.Version.WithBuild(config.Spec.K0sBuild)
 		}
-		if record := parseUpdateRecord(m.Object.Annotations[contract.InPlaceUpdateAnnotation]); !record.Stage.Abortable() {
+		if record := records.InPlace.Get(m.Object); !record.Stage.Abortable() {
 			m.Version = record.Version
 		}
 	}

@@ -11,7 +11,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 )
 
@@ -22,12 +22,12 @@ func recordKonnectivityDefault(controlPlane, old *controlplanev1.K0sControlPlane
 	switch {
 	case old != nil:
 		mode = desired.KonnectivityDefault(old)
-	case metav1.HasAnnotation(controlPlane.ObjectMeta, contract.KonnectivityDefaultAnnotation): // Moved or restored.
+	case metav1.HasAnnotation(controlPlane.ObjectMeta, records.KonnectivityDefaultAnnotation): // Moved or restored.
 		mode = desired.KonnectivityDefault(controlPlane)
 	case desired.WithWorkerDefault(&controlPlane.Spec.K0sConfigSpec).RunsWorker():
 		mode = controlplanev1.KonnectivityDisabled
 	}
-	metav1.SetMetaDataAnnotation(&controlPlane.ObjectMeta, contract.KonnectivityDefaultAnnotation, string(mode))
+	metav1.SetMetaDataAnnotation(&controlPlane.ObjectMeta, records.KonnectivityDefaultAnnotation, string(mode))
 }
 
 // validateKonnectivity rejects a spec that both enables and disables konnectivity.

@@ -26,7 +26,7 @@ import (
 	bootstrapv1 "github.com/k0smotron/k0smotron/bootstrap/api/v1beta2"
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-machines/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-machines/internal/desired"
-	"github.com/k0smotron/k0smotron/shared/contract"
+	"github.com/k0smotron/k0smotron/controlplane-machines/internal/records"
 	"github.com/k0smotron/k0smotron/shared/k0sconfig"
 	"github.com/k0smotron/k0smotron/shared/k0sversion"
 	"github.com/k0smotron/k0smotron/shared/manager"
@@ -81,7 +81,7 @@ func (ControlPlane) Default(ctx context.Context, controlPlane *controlplanev1.K0
 	}
 	old := oldObject(ctx)
 	// Every stored object has this annotation, and a manifest does not.
-	if old != nil && !metav1.HasAnnotation(controlPlane.ObjectMeta, contract.KonnectivityDefaultAnnotation) {
+	if old != nil && !metav1.HasAnnotation(controlPlane.ObjectMeta, records.KonnectivityDefaultAnnotation) {
 		keepManagedMetadata(controlPlane, old)
 	}
 	recordKonnectivityDefault(controlPlane, old)

@@ -6,7 +6,7 @@ data:
 kind: Secret
 metadata:
   annotations:
-    k0smotron.io/spec-hash: 1-5500a28654410bf1205ce23f3b091bfec412e72ab2ac2ff1a29755dcfd65eda7
+    k0smotron.io/issuance: '{"v":1,"specHash":"1-5500a28654410bf1205ce23f3b091bfec412e72ab2ac2ff1a29755dcfd65eda7"}'
     note: hello
   labels:
     cluster.x-k8s.io/cluster-name: tiger

@@ -23,6 +23,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/kubeconfig"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -59,7 +60,8 @@ func (s *Snapshot) execute(action plan.Action) {
 		endpoint.Host, endpoint.Port = a.Identity.Endpoint.Host, a.Identity.Endpoint.Port
 		s.ControlPlane.Annotations[contract.IdentityAnnotation] = a.Identity.String()
 	case plan.ApplyClusterConfig:
-		s.ControlPlane.Annotations[contract.AppliedConfigAnnotation] = a.FingerprintPrefix + s.Probe.ConfigHash
+		s.ControlPlane.Annotations[clusterconfig.Record.Key] = clusterconfig.Record.Encode(
+			clusterconfig.Applied{Desired: a.Hash, Live: s.Probe.ConfigHash})
 	}
 }
 

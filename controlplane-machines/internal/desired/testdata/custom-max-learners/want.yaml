@@ -148,7 +148,7 @@ apiVersion: cluster.x-k8s.io/v1beta2
 kind: Machine
 metadata:
   annotations:
-    k0smotron.io/inputs-hash: 1-aa12679041bfa0968f9e180ad9abfc4579445818f58c8e9d07323419ac78b305
+    k0smotron.io/controller: '{"v":1,"inputsHash":"1-aa12679041bfa0968f9e180ad9abfc4579445818f58c8e9d07323419ac78b305"}'
     k0smotron.io/origin: zoo/tiger/
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:

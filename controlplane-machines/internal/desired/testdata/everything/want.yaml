@@ -180,7 +180,7 @@ kind: Machine
 metadata:
   annotations:
     example.org/note: hello
-    k0smotron.io/inputs-hash: 1-a8d23704491d7e98c1d0eda460e085e1bd568ba9cb7a89c45ad5d546c063e6b1
+    k0smotron.io/controller: '{"v":1,"inputsHash":"1-a8d23704491d7e98c1d0eda460e085e1bd568ba9cb7a89c45ad5d546c063e6b1"}'
     k0smotron.io/origin: zoo/tiger/
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:

@@ -149,7 +149,7 @@ apiVersion: cluster.x-k8s.io/v1beta2
 kind: Machine
 metadata:
   annotations:
-    k0smotron.io/inputs-hash: 1-1501d4944f56ceb5bda63444d9ac94095ee6d6118539fa95eeca0de1fcbf7d64
+    k0smotron.io/controller: '{"v":1,"inputsHash":"1-1501d4944f56ceb5bda63444d9ac94095ee6d6118539fa95eeca0de1fcbf7d64"}'
     k0smotron.io/origin: zoo/tiger/
     pre-terminate.delete.hook.machine.cluster.x-k8s.io/k0smotron-leave: ""
   labels:
