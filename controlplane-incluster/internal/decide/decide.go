@@ -13,6 +13,8 @@
 package decide
 
 import (
+	"slices"
+
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/gateway"
@@ -54,13 +56,14 @@ func planChildren(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	planCertificates(s, p, issuer)
 	planService(s, p)
 	gateway.Plan(s, p)
-	isolation.Plan(s, p)
+	beforePods := len(p.Steps)
 	// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
 	planIdentitySecret(s, p)
 	planMonitoring(s, p)
 	store.Plan(p, issuer)
 	planManifests(s, p)
 	planK0s(s, p, store, issuer)
+	p.Steps = slices.Insert(p.Steps, beforePods, isolation.Steps(s, p.Deployment)...)
 	planKubeconfig(s, p, issuer)
 	planInfrastructure(s, p)
 	backup.Plan(s, p)

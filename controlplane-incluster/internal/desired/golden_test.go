@@ -144,7 +144,8 @@ func TestGolden(t *testing.T) {
 					)
 				}
 			}
-			for _, policy := range isolation.NetworkPolicies(in.names(), in.ControlPlane.Spec.Isolation, in.service(), provider) {
+			for _, policy := range isolation.NetworkPolicies(in.names(), in.ControlPlane.Spec.Isolation, in.service(), provider,
+				deployment.Spec.Template.Spec) {
 				all = append(all, policy)
 			}
 			clusterWide, err := config.ClusterWideYAML()

@@ -72,7 +72,7 @@ func blocker(s *state.State) (reason, message string) {
 	if err := desired.CheckIngressChange(spec, s.Identity.Endpoint); err != nil {
 		return controlplanev1.InvalidConfigurationReason, err.Error() + "; revert the change"
 	}
-	if err := checkAnnotations(spec); err != nil && !s.Provider.AllowUnsafePatches {
+	if err := checkAnnotations(spec, s.Provider.AllowUnsafePatches); err != nil {
 		return controlplanev1.InvalidConfigurationReason, "spec.ingress.annotations: " + err.Error()
 	}
 	for _, reservation := range s.Ingress.Reservations {

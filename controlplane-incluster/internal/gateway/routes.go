@@ -5,6 +5,7 @@ package gateway
 import (
 	"cmp"
 	"maps"
+	"strings"
 
 	corev1 "k8s.io/api/core/v1"
 	networkingv1 "k8s.io/api/networking/v1"
@@ -68,10 +69,14 @@ func ingress(names desired.Names, spec controlplanev1.IngressSpec, service *core
 	if spec.ClassName != "" {
 		object.Spec.IngressClassName = &spec.ClassName
 	}
+	path, pathType := "/", networkingv1.PathTypePrefix
+	if strings.EqualFold(spec.Annotations["route.openshift.io/termination"], "passthrough") {
+		path, pathType = "", networkingv1.PathTypeImplementationSpecific // A passthrough Route must not have a path.
+	}
 	for i, port := range RoutedPorts() {
 		rule := networkingv1.IngressRule{Host: spec.Hosts()[i]}
 		rule.HTTP = &networkingv1.HTTPIngressRuleValue{Paths: []networkingv1.HTTPIngressPath{{
-			Path: "/", PathType: new(networkingv1.PathTypePrefix),
+			Path: path, PathType: new(pathType),
 			Backend: networkingv1.IngressBackend{Service: &networkingv1.IngressServiceBackend{
 				Name: service.Name, Port: networkingv1.ServiceBackendPort{Number: desired.PortNamed(service, port).Port},
 			}},

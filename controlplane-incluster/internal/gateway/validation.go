@@ -4,11 +4,7 @@ package gateway
 
 import (
 	"fmt"
-	"maps"
 	"net"
-	"path"
-	"regexp"
-	"slices"
 
 	"k8s.io/apimachinery/pkg/util/validation"
 	"k8s.io/apimachinery/pkg/util/validation/field"
@@ -16,7 +12,6 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/patches"
 )
 
 // Validate returns the admission errors for spec.ingress, which must be set.
@@ -26,7 +21,7 @@ func Validate(all controlplanev1.K0smotronControlPlaneSpec, allowUnsafe bool) fi
 		errs = append(errs, field.Forbidden(path.Child("className"),
 			"className selects an Ingress and parentRefs select TLSRoutes; remove one of them"))
 	}
-	if err := checkAnnotations(spec); err != nil && !allowUnsafe {
+	if err := checkAnnotations(spec, allowUnsafe); err != nil {
 		errs = append(errs, field.Forbidden(path.Child("annotations"), err.Error()))
 	}
 	return errs
@@ -59,29 +54,4 @@ func validateHosts(spec controlplanev1.K0smotronControlPlaneSpec) field.ErrorLis
 			"apiHost and port must match spec.controlPlaneEndpoint, which is "+set.String()))
 	}
 	return errs
-}
-
-// plainValue matches the annotation values that cannot inject directives into the configuration of a gateway.
-var plainValue = regexp.MustCompile(`^[\w .,:/-]*$`)
-
-// checkAnnotations returns [patches.ErrRestricted] unless each annotation is known to affect only its own route. Others can
-// configure a shared gateway, reference other namespaces or publish DNS records. The prefix of a key is ignored, because
-// it is configurable in most ingress controllers.
-func checkAnnotations(spec controlplanev1.IngressSpec) error {
-	allowed := []string{
-		"ssl-passthrough", "tls-passthrough", "termination", "backend-protocol", "ssl-redirect", "force-ssl-redirect",
-		"ingress.class", "router.entrypoints", "allow-list", "deny-list", "allowlist-source-range", "denylist-source-range",
-		"whitelist-source-range", "proxy-connect-timeout", "proxy-read-timeout", "proxy-send-timeout", "timeout",
-		"timeout-server", "timeout-tunnel",
-	}
-	for _, key := range slices.Sorted(maps.Keys(spec.Annotations)) {
-		if !slices.Contains(allowed, path.Base(key)) || !plainValue.MatchString(spec.Annotations[key]) {
-			return fmt.Errorf(
-				"the annotation %s or its value is not known to be safe on a shared gateway; %w",
-				key,
-				patches.ErrRestricted,
-			)
-		}
-	}
-	return nil
 }

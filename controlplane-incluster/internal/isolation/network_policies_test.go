@@ -7,13 +7,17 @@ import (
 
 	"github.com/stretchr/testify/assert"
 	"github.com/stretchr/testify/require"
+	appsv1 "k8s.io/api/apps/v1"
 	corev1 "k8s.io/api/core/v1"
+	networkingv1 "k8s.io/api/networking/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/apimachinery/pkg/labels"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/isolation"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -38,4 +42,32 @@ func TestNetworkPolicies_SelectEachOwnPodOnce(t *testing.T) {
 		assert.Zero(t, count(desired.Names{Cluster: "other"}.Selector(role)), role)
 	}
 	assert.Zero(t, count(contract.ClusterLabels(names.Cluster)), "the pod of a virtual machine")
+}
+
+func TestSteps_OpenOnlyPortNumbersInUse(t *testing.T) {
+	t.Parallel()
+	pod := func(api int32) corev1.PodSpec {
+		return corev1.PodSpec{Containers: []corev1.Container{
+			{Ports: []corev1.ContainerPort{{Name: desired.PortAPI, ContainerPort: api}, {Name: "health", ContainerPort: 1}}},
+			{Ports: []corev1.ContainerPort{{Name: desired.PortKonnectivity, ContainerPort: 9446}}},
+			{Name: "injected", Ports: []corev1.ContainerPort{{Name: desired.PortAPI, ContainerPort: 2}}},
+		}}
+	}
+	s := &state.State{ControlPlane: &controlplanev1.K0smotronControlPlane{}, Cluster: &state.Cluster{Name: "tiger"}}
+	public := func(next *appsv1.Deployment) (ports []string) {
+		policy := isolation.Steps(s, next)[0].Actions[0].(plan.Apply).Object.(*networkingv1.NetworkPolicy)
+		for _, rule := range policy.Spec.Ingress {
+			require.Positive(t, len(rule.From)+len(rule.Ports), "the rule allows everything")
+			for _, port := range rule.Ports {
+				ports = append(ports, port.Port.String())
+			}
+		}
+		return ports
+	}
+	assert.Empty(t, public(nil))
+	next := &appsv1.Deployment{}
+	next.Spec.Template.Spec, s.K0s.Pods = pod(7443), []corev1.Pod{{Spec: pod(6443)}}
+	assert.Equal(t, []string{"6443", "7443", "9446"}, public(next))
+	s.K0s.Pods[0].Spec = pod(7443)
+	assert.Equal(t, []string{"7443", "9446"}, public(next))
 }

@@ -9,7 +9,6 @@ import (
 	"slices"
 
 	"k8s.io/apimachinery/pkg/util/validation/field"
-	"k8s.io/utils/ptr"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/webhook/admission"
@@ -47,7 +46,7 @@ func (c ControlPlane) validateIngressChange(
 			err.Error()+"; revert the change, or create a new Cluster and migrate the workloads")}
 	}
 	warnings, errs := c.checkReservations(ctx, before, after)
-	return append(warnings, c.routeWarnings(ctx, after)...), errs
+	return slices.Concat(warnings, gateway.Warnings(after.Spec.Ingress), c.routeWarnings(ctx, after)), errs
 }
 
 // checkReservations ignores failed reads, because the controller repeats the check. It only warns about a Cluster in the
@@ -80,9 +79,6 @@ func (c ControlPlane) checkReservations(
 // routeWarnings does not reject a missing CRD, because GitOps and backup tools may install it later.
 func (c ControlPlane) routeWarnings(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) []string {
 	spec := controlPlane.Spec.Ingress
-	if !ptr.Deref(spec.Deploy, true) && len(spec.ClassName)+len(spec.Annotations)+len(spec.ParentRefs) > 0 {
-		return []string{"spec.ingress: className, annotations and parentRefs have no effect while deploy is false"}
-	}
 	if c.live != nil && gateway.UsesTLSRoutes(spec) && !controlPlane.Spec.RemoteHostCluster.IsSet() &&
 		lookup.IsNotServed(c.live.Get(ctx, client.ObjectKeyFromObject(controlPlane), gateway.NewTLSRoute())) {
 		return []string{gateway.TLSRouteMissing}

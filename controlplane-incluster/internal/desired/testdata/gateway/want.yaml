@@ -722,9 +722,9 @@ spec:
         matchLabels:
           cluster.x-k8s.io/cluster-name: tiger
   - ports:
-    - port: api
+    - port: 6443
       protocol: TCP
-    - port: konnectivity
+    - port: 9446
       protocol: TCP
   podSelector:
     matchExpressions:

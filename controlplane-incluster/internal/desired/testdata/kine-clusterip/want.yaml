@@ -361,9 +361,9 @@ spec:
         matchLabels:
           cluster.x-k8s.io/cluster-name: tiger
   - ports:
-    - port: api
+    - port: 6443
       protocol: TCP
-    - port: konnectivity
+    - port: 8132
       protocol: TCP
   podSelector:
     matchExpressions:

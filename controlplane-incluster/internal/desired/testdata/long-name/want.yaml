@@ -1405,9 +1405,9 @@ spec:
         matchLabels:
           cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
   - ports:
-    - port: api
+    - port: 6443
       protocol: TCP
-    - port: konnectivity
+    - port: 8132
       protocol: TCP
   podSelector:
     matchExpressions:

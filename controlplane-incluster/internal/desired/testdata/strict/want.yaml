@@ -689,6 +689,15 @@ spec:
     - port: 53
       protocol: TCP
   - ports:
+    - port: 5353
+      protocol: UDP
+    - port: 5353
+      protocol: TCP
+    to:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: openshift-dns
+  - ports:
     - port: 443
       protocol: TCP
     to:
@@ -709,9 +718,9 @@ spec:
         matchLabels:
           cluster.x-k8s.io/cluster-name: tiger
   - ports:
-    - port: api
+    - port: 6443
       protocol: TCP
-    - port: konnectivity
+    - port: 8132
       protocol: TCP
   podSelector:
     matchExpressions:
@@ -749,6 +758,15 @@ spec:
       protocol: UDP
     - port: 53
       protocol: TCP
+  - ports:
+    - port: 5353
+      protocol: UDP
+    - port: 5353
+      protocol: TCP
+    to:
+    - namespaceSelector:
+        matchLabels:
+          kubernetes.io/metadata.name: openshift-dns
   - ports:
     - port: 443
       protocol: TCP
