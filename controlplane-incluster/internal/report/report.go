@@ -82,7 +82,7 @@ func Status(target *controlplanev1.K0smotronControlPlane, s *state.State, p *pla
 		rule(controlplanev1.ScalingDownCondition, scalingDown),
 		rule(controlplanev1.DeletingCondition, deleting),
 	)
-	conditions.Set(target, controlplanev1.AvailableCondition, available(target))
+	conditions.Set(target, controlplanev1.AvailableCondition, available(target, in))
 }
 
 // ObservationFailed reports on target that no snapshot could be read.
@@ -118,21 +118,6 @@ func rule(conditionType string, evaluate func(input) conditions.Result) conditio
 		}
 		return evaluate(in)
 	}}
-}
-
-// available summarizes the other conditions. ConfigurationApplied only counts before initialization, because a change
-// that is rejected later leaves the previous revision serving.
-func available(target *controlplanev1.K0smotronControlPlane) conditions.Result {
-	if !target.DeletionTimestamp.IsZero() {
-		return conditions.False(controlplanev1.NotAvailableReason, "The control plane is being deleted")
-	}
-	required := []string{controlplanev1.CertificatesAvailableCondition, controlplanev1.EndpointReadyCondition}
-	if !target.Initialized() {
-		required = append(required, controlplanev1.ConfigurationAppliedCondition)
-	}
-	required = append(required, controlplanev1.EtcdClusterHealthyCondition,
-		controlplanev1.ControlPlaneComponentsHealthyCondition, controlplanev1.InitializedCondition)
-	return conditions.Summary(target, controlplanev1.AvailableReason, required...)
 }
 
 func (in input) upToDatePods() int {
