@@ -18,18 +18,21 @@ import (
 //   - too few controllers are healthy (checkQuorum).
 //
 // It is Unknown if any of these cannot be determined, or if the workload cluster is unreachable. See also
-// availableWithoutState.
+// availableWithoutState. The message omits findings that only follow from another.
 func (in Input) available() conditions.Result {
 	if in.State.Deletion.Requested {
 		return conditions.False(controlplanev1.NotAvailableReason, "The control plane is being deleted")
 	}
 	var found findings
 	for _, conditionType := range in.requiredConditions() {
-		found.addCondition(in.ControlPlane, conditionType)
+		if conditionType != controlplanev1.InitializedCondition || len(found.failures) == 0 || in.Action.AwaitsRestore() {
+			found.addCondition(in.ControlPlane, conditionType)
+		}
 	}
-	in.checkQuorum(&found)
-	if in.ProbeFailure != "" && !in.State.Reachable { // Do not wait for the grace period of the controller health.
-		found.unknown = append(found.unknown, in.unreachableMessage("check the load balancer and whether etcd has quorum"))
+	if in.ControlPlane.Initialized() || len(found.failures) == 0 {
+		in.checkControllers(&found)
+	} else {
+		found.unknown = nil // These conditions, like the quorum, need a running controller.
 	}
 	return found.summarize(controlplanev1.AvailableReason, controlplanev1.NotAvailableReason,
 		controlplanev1.HealthUnknownReason)
@@ -53,6 +56,18 @@ func (in Input) requiredConditions() []string {
 		controlplanev1.ConfigurationAppliedCondition, controlplanev1.CertificatesAvailableCondition,
 		controlplanev1.InitializedCondition,
 	}
+}
+
+// checkControllers reports a failed probe without waiting for the grace period of the controller health. That failure
+// also explains why the health is unknown.
+func (in Input) checkControllers(found *findings) {
+	var controllers findings
+	in.checkQuorum(&controllers)
+	if in.ProbeFailure != "" && !in.State.Reachable {
+		controllers.unknown = []string{in.unreachableMessage("check the load balancer and whether etcd has quorum")}
+	}
+	found.failures = append(found.failures, controllers.failures...)
+	found.unknown = append(found.unknown, controllers.unknown...)
 }
 
 // checkQuorum requires a healthy majority of the etcd voters, or one healthy controller with external storage. If too

@@ -2,9 +2,7 @@ availableReplicas: 0
 certificatesExpiryDate: "2031-01-01T11:00:00Z"
 conditions:
 - lastTransitionTime: null
-  message: |-
-    * Initialized: Waiting for a healthy controller
-    * ConfigurationApplied: Waiting for the cluster to be initialized
+  message: '* Initialized: Waiting for a healthy controller'
   observedGeneration: 4
   reason: NotAvailable
   status: "False"

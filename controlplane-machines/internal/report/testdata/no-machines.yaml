@@ -1,10 +1,7 @@
 availableReplicas: 0
 conditions:
 - lastTransitionTime: null
-  message: |-
-    * Initialized: Waiting for a healthy controller
-    * 0 of 0 controllers are known to be healthy, 1 required
-    * ConfigurationApplied: Waiting for the cluster to be initialized
+  message: '* Initialized: Waiting for a healthy controller'
   observedGeneration: 4
   reason: NotAvailable
   status: "False"
