@@ -5,8 +5,11 @@ package k0sconfig
 import (
 	"cmp"
 	"encoding/json"
+	"errors"
 	"slices"
 	"strings"
+
+	"k8s.io/apimachinery/pkg/util/validation/field"
 )
 
 // Problem describes one invalid setting.
@@ -56,4 +59,23 @@ func formatValue(value any) string {
 		return ""
 	}
 	return string(text)
+}
+
+// FieldErrors converts an error of this package into admission errors for the document at root. err may be nil.
+func FieldErrors(err error, root *field.Path) field.ErrorList {
+	problems, isList := errors.AsType[ConfigErrors](err)
+	if err != nil && !isList {
+		return field.ErrorList{field.Invalid(root, field.OmitValueType{}, err.Error())}
+	}
+	list := make(field.ErrorList, 0, len(problems))
+	for _, problem := range problems {
+		var value any = problem.Value
+		if problem.Value == "" {
+			value = field.OmitValueType{}
+		} else if json.Valid([]byte(problem.Value)) {
+			value = json.RawMessage(problem.Value) // A string would be quoted again.
+		}
+		list = append(list, field.Invalid(root.Child(problem.Path), value, problem.Message+"; "+problem.Fix))
+	}
+	return list
 }

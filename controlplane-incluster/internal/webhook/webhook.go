@@ -6,7 +6,6 @@ package webhook
 
 import (
 	"context"
-	"errors"
 	"fmt"
 	"reflect"
 	"slices"
@@ -250,7 +249,7 @@ func effectiveConfig(controlPlane *controlplanev1.K0smotronControlPlane) (k0scon
 	}
 	user, err := k0sconfig.Parse(controlPlane.Spec.K0sConfig.Raw)
 	if err != nil {
-		return k0sconfig.Config{}, append(errs, field.Invalid(configPath(), "(document)", err.Error()))
+		return k0sconfig.Config{}, append(errs, field.Invalid(configPath(), field.OmitValueType{}, err.Error()))
 	}
 	config, err := k0sconfig.Effective(user, k0sconfig.Inputs{Version: release.Version})
 	if err != nil {
@@ -264,20 +263,7 @@ func effectiveConfig(controlPlane *controlplanev1.K0smotronControlPlane) (k0scon
 }
 
 // fieldErrors converts k0s configuration errors to field errors under spec.k0sConfig.
-func fieldErrors(err error) field.ErrorList {
-	var errs k0sconfig.ConfigErrors
-	if !errors.As(err, &errs) {
-		if err != nil {
-			return field.ErrorList{field.Invalid(configPath(), "(document)", err.Error())}
-		}
-		return nil
-	}
-	list := make(field.ErrorList, 0, len(errs))
-	for _, problem := range errs {
-		list = append(list, field.Invalid(configPath().Child(problem.Path), problem.Value, problem.Message+"; "+problem.Fix))
-	}
-	return list
-}
+func fieldErrors(err error) field.ErrorList { return k0sconfig.FieldErrors(err, configPath()) }
 
 func validateNetworkChange(before *controlplanev1.K0smotronControlPlane, requested k0sconfig.Config) field.ErrorList {
 	previous, errs := effectiveConfig(before)

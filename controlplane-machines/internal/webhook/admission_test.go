@@ -68,7 +68,7 @@ func TestAdmission_DefaultsAndValidates(t *testing.T) {
 	require.ErrorContains(
 		t,
 		err,
-		dataSource+`: Invalid value: "\"sqlite://…\"": is a local file: the cluster's data would`,
+		dataSource+`: Invalid value: "sqlite://…": is a local file: the cluster's data would`,
 	)
 
 	require.NoError(

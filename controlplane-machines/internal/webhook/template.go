@@ -69,5 +69,5 @@ func validateTemplateStorage(before, after bootstrapv1.K0sConfigSpec) field.Erro
 	if err == nil {
 		err = k0sconfig.CheckForMachines(user, after.KineDataSourceSecret.Name != "")
 	}
-	return toFieldErrors(err, field.NewPath("spec", "template", "spec", "k0sConfigSpec", "k0s"))
+	return k0sconfig.FieldErrors(err, field.NewPath("spec", "template", "spec", "k0sConfigSpec", "k0s"))
 }

@@ -224,28 +224,12 @@ func parseSpec(controlPlane *controlplanev1.K0sControlPlane) (parsedSpec, field.
 	}
 	user, err := k0sconfig.Parse(controlPlane.Spec.K0sConfigSpec.K0s.Raw)
 	if err != nil {
-		return parsedSpec{version: version}, toFieldErrors(err, documentPath())
+		return parsedSpec{version: version}, k0sconfig.FieldErrors(err, documentPath())
 	}
 	_, err = k0sconfig.Effective(user, k0sconfig.Inputs{Version: version})
 	storage := k0sconfig.CheckForMachines(user, controlPlane.Spec.K0sConfigSpec.KineDataSourceSecret.Name != "")
 	return parsedSpec{version: version, document: user},
-		append(toFieldErrors(err, documentPath()), toFieldErrors(storage, documentPath())...)
-}
-
-// toFieldErrors converts errors in the k0s configuration at path into field errors.
-func toFieldErrors(err error, path *field.Path) field.ErrorList {
-	var errs k0sconfig.ConfigErrors
-	if !errors.As(err, &errs) {
-		if err != nil {
-			return field.ErrorList{field.Invalid(path, "(document)", err.Error())}
-		}
-		return nil
-	}
-	list := make(field.ErrorList, 0, len(errs))
-	for _, problem := range errs {
-		list = append(list, field.Invalid(path.Child(problem.Path), problem.Value, problem.Message+"; "+problem.Fix))
-	}
-	return list
+		append(k0sconfig.FieldErrors(err, documentPath()), k0sconfig.FieldErrors(storage, documentPath())...)
 }
 
 // metadata is a set of labels and annotations for child objects, with its field path.
