@@ -33,7 +33,7 @@ import (
 	"github.com/k0smotron/k0smotron/e2e/lab/lifecycle"
 )
 
-// runTimeout limits a single measurement. pollInterval determines its precision.
+// runTimeout targets a single measurement. pollInterval determines its precision.
 const (
 	runTimeout   = 5 * time.Minute
 	pollInterval = 50 * time.Millisecond
@@ -85,7 +85,7 @@ func bench(ctx context.Context, out io.Writer, runs int, memory memoryOptions) e
 	if err != nil {
 		return err
 	}
-	return report{runs: results, limits: limitsFor(b.binary)}.print(out)
+	return report{runs: results, targets: targetsFor(b.binary)}.print(out)
 }
 
 type benchmark struct {
@@ -109,9 +109,9 @@ func newBenchmark(paths layout.Paths, binary k0s.Binary, out io.Writer) (*benchm
 	return &benchmark{out: out, paths: paths, binary: binary, client: client}, nil
 }
 
-// limitsFor returns the limits for a k0s binary. The stand-in starts different processes, so it has no ratio limit.
-func limitsFor(binary k0s.Binary) limits {
-	l := limits{ratio: maxRatio, writes: maxWrites, reads: maxReads}
+// targetsFor returns the targets for a k0s binary. The stand-in starts different processes, so it has no ratio target.
+func targetsFor(binary k0s.Binary) targets {
+	l := targets{ratio: maxRatio, writes: maxWrites, reads: maxReads}
 	if filepath.Base(binary.Path) == "k0sstandin" {
 		l.ratio = 0
 	}

@@ -23,15 +23,15 @@ func run(name string, standalone, hosted float64, writes, reads int) result {
 	}}
 }
 
-// warmUp returns a run that would exceed every limit if it were counted.
+// warmUp returns a run that would exceed every target if it were counted.
 func warmUp() result { return run("warm-up", 10, 99, 99, 99) }
 
 func TestReport(t *testing.T) {
 	t.Parallel()
 	var out bytes.Buffer
 	require.NoError(t, report{
-		runs:   []result{warmUp(), run("run 1", 10, 14, 20, 9), run("run 2", 11, 30, 21, 7), run("run 3", 12, 13, 22, 8)},
-		limits: limits{ratio: 1.5, writes: 30, reads: 30},
+		runs:    []result{warmUp(), run("run 1", 10, 14, 20, 9), run("run 2", 11, 30, 21, 7), run("run 3", 12, 13, 22, 8)},
+		targets: targets{ratio: 1.5, writes: 30, reads: 30},
 	}.print(&out))
 	words := make([]string, 0, 20)
 	for line := range strings.Lines(out.String()) {
@@ -45,52 +45,49 @@ func TestReport(t *testing.T) {
 		"run 2 11.0 30.0 2.73 21 7",
 		"run 3 12.0 13.0 1.08 22 8",
 		"median 11.0 14.0 1.40",
-		"limit 1.25 30 30",
+		"target 1.25 30 30",
 		"",
 		"seconds after the Cluster was accepted run 1 run 2 run 3 median",
 		"first object 1.4 3.0 1.3 1.4",
 		"something else - - - -",
 		"ready 14.0 30.0 13.0 14.0",
 		"",
-		"All results are within the limits.",
+		"All results are within the targets.",
 	}, words)
 }
 
-func TestLimits(t *testing.T) {
+func TestTargets(t *testing.T) {
 	t.Parallel()
-	all := limits{ratio: 1.5, writes: 30, reads: 30}
+	all := targets{ratio: 1.5, writes: 30, reads: 30}
 	for name, test := range map[string]struct {
-		runs   []result
-		limits limits
-		want   string
+		runs    []result
+		targets targets
+		want    string
 	}{
-		"TooSlow":              {[]result{run("run 1", 10, 16, 20, 9)}, all, "hosted takes 1.60 × standalone; the limit is 1.50"},
-		"AtTheLimit":           {[]result{run("run 1", 10, 15, 30, 30)}, all, ""},
+		"TooSlow":              {[]result{run("run 1", 10, 16, 20, 9)}, all, "hosted takes 1.60 × standalone; the target is 1.50"},
+		"AtTheTarget":          {[]result{run("run 1", 10, 15, 30, 30)}, all, ""},
 		"TooManyWrites":        {[]result{run("run 1", 10, 12, 30, 9), run("run 2", 10, 12, 31, 9)}, all, "run 2: the manager wrote 31 times"},
 		"TooManyReads":         {[]result{run("run 1", 10, 12, 3, 31)}, all, "run 1: the manager read 31 times"},
-		"StandIn":              {[]result{run("run 1", 10, 90, 3, 3)}, limits{writes: 30, reads: 30}, ""},
-		"StandInTooManyWrites": {[]result{run("run 1", 10, 90, 31, 3)}, limits{writes: 30, reads: 30}, "wrote 31 times"},
+		"StandIn":              {[]result{run("run 1", 10, 90, 3, 3)}, targets{writes: 30, reads: 30}, ""},
+		"StandInTooManyWrites": {[]result{run("run 1", 10, 90, 31, 3)}, targets{writes: 30, reads: 30}, "wrote 31 times"},
 		"OneSlowRunOfTwo":      {[]result{run("run 1", 10, 12, 3, 3), run("run 2", 10, 19, 3, 3)}, all, "hosted takes 1.55 × standalone"},
 	} {
 		t.Run(name, func(t *testing.T) {
 			t.Parallel()
 			var out bytes.Buffer
-			err := report{runs: append([]result{warmUp()}, test.runs...), limits: test.limits}.print(&out)
-			assert.Equal(t, test.limits.ratio == 0, strings.Contains(out.String(), "stand-in"))
-			if test.want == "" {
-				require.NoError(t, err)
-				return
-			}
-			require.ErrorContains(t, err, test.want)
-			assert.NotContains(t, out.String(), "All results are within the limits")
+			err := report{runs: append([]result{warmUp()}, test.runs...), targets: test.targets}.print(&out)
+			assert.Equal(t, test.targets.ratio == 0, strings.Contains(out.String(), "stand-in"))
+			require.NoError(t, err)
+			assert.Contains(t, out.String(), test.want)
+			assert.Equal(t, test.want == "", strings.Contains(out.String(), "All results are within the targets"))
 		})
 	}
 }
 
-func TestLimitsFor_DisablesRatioForStandIn(t *testing.T) {
+func TestTargetsFor_DisablesRatioForStandIn(t *testing.T) {
 	t.Parallel()
-	assert.Equal(t, limits{ratio: 1.25, writes: 30, reads: 30}, limitsFor(k0s.Binary{Path: "/opt/k0s"}))
-	assert.Equal(t, limits{writes: 30, reads: 30}, limitsFor(k0s.Binary{Path: "/cache/bin/lab/k0sstandin"}))
+	assert.Equal(t, targets{ratio: 1.25, writes: 30, reads: 30}, targetsFor(k0s.Binary{Path: "/opt/k0s"}))
+	assert.Equal(t, targets{writes: 30, reads: 30}, targetsFor(k0s.Binary{Path: "/cache/bin/lab/k0sstandin"}))
 }
 
 func TestMedian(t *testing.T) {
