@@ -35,6 +35,9 @@ spec:
   k0sBuild: ${K0S_BUILD:=0}
   service:
     type: ${SERVICE_TYPE:=LoadBalancer}
+  controlPlaneFlags:
+  # Use metrics-server for a cluster without Nodes. The default changes nothing, because update-prober never runs.
+  - --disable-components=${DISABLE_COMPONENTS:=update-prober}
   k0sConfig:
     apiVersion: k0s.k0sproject.io/v1beta1
     kind: ClusterConfig
@@ -42,6 +45,7 @@ spec:
       network:
         provider: calico
 ---
+# Ready becomes False when the token expires. With Flux, see docs/gitops.md.
 apiVersion: k0smotron.io/v1beta2
 kind: JoinTokenRequest
 metadata:
