@@ -8,3 +8,4 @@ resources:
 - ../crd
 - ../rbac
 - ../manager
+- disruption_budget.yaml

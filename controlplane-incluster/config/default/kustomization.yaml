@@ -8,6 +8,7 @@ resources:
 - ../crd
 - ../rbac
 - ../manager
+- disruption_budget.yaml
 - ../webhook
 - ../certmanager
 patches:

@@ -17,7 +17,7 @@ spec:
         control-plane: controller-manager
     spec:
       serviceAccountName: manager
-      terminationGracePeriodSeconds: 10
+      terminationGracePeriodSeconds: 20
       securityContext:
         runAsNonRoot: true
         seccompProfile:
@@ -55,6 +55,11 @@ spec:
         - name: metrics
           containerPort: 8443
           protocol: TCP
+        # Keep serving webhooks until the API servers have stopped using this pod.
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 5
         livenessProbe:
           httpGet:
             path: /healthz

@@ -39,6 +39,10 @@ spec:
             name: k0smotron-proxy
             optional: true
         image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 5
         livenessProbe:
           httpGet:
             path: /healthz
@@ -84,7 +88,7 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: k0smotron-bootstrap-manager
-      terminationGracePeriodSeconds: 10
+      terminationGracePeriodSeconds: 20
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}

@@ -38,6 +38,10 @@ spec:
             name: k0smotron-proxy
             optional: true
         image: {{ .Values.image.repository }}:{{ .Values.image.tag }}
+        lifecycle:
+          preStop:
+            sleep:
+              seconds: 5
         livenessProbe:
           httpGet:
             path: /healthz
@@ -86,7 +90,7 @@ spec:
         seccompProfile:
           type: RuntimeDefault
       serviceAccountName: k0smotron-bootstrap-in-place-manager
-      terminationGracePeriodSeconds: 10
+      terminationGracePeriodSeconds: 20
       {{- with .Values.tolerations }}
       tolerations: {{- toYaml . | nindent 8 }}
       {{- end }}
