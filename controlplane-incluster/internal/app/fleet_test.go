@@ -45,7 +45,7 @@ const (
 )
 
 // BenchmarkFleet brings up 500 hosted control planes and then leaves them idle. Another 20 have an unresponsive endpoint
-// and must not slow down the others. The benchmark fails if a limit is exceeded, so run it on an otherwise idle machine.
+// and must not slow down the others. Run it on an otherwise idle machine.
 //
 // It runs the manager binary with its defaults and webhooks, without leader election, against envtest. Package host
 // simulates the pods, and an in-memory k0s cluster serves each endpoint. createInterval leaves two cores about half

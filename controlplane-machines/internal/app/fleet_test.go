@@ -21,7 +21,7 @@ const (
 	round = 30 * time.Second
 )
 
-// BenchmarkFleet creates 100 Clusters with 3 controllers each, leaves them idle, and fails if a limit is exceeded. Run
+// BenchmarkFleet creates 100 Clusters with 3 controllers each, leaves them idle, and reports the resource use. Run
 // it on an idle host, because load on the API server inflates reconcile times.
 //
 // It runs the released manager with default flags, webhooks and the workload cache, but without leader election. The

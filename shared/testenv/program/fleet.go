@@ -76,8 +76,7 @@ func (p *Program) Measure(b *testing.B, fleet Fleet, limits Limits) {
 		{"idle-writes", p.idleWrites(b, fleet, limits), 0},
 		{"rss-MiB", p.memory(b), limits.Memory},
 	}
-	report(b, measurements)
-	if b.Failed() {
+	if report(b, measurements) || b.Failed() {
 		b.Logf("reconciles by duration:\n%s\nwrites by all clients:\n%s", reconciles, serverNow.written(server))
 	}
 }

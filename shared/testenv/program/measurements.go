@@ -24,17 +24,19 @@ func (m measurement) String() string {
 	return fmt.Sprintf("%s: %.2f, at most %.0f", m.name, m.value, m.limit)
 }
 
-// report reports the measurements and fails the benchmark if one exceeds its limit. It also logs them on failure,
-// because Go omits the metrics of a failed benchmark.
-func report(b *testing.B, measurements []measurement) {
+// report reports the measurements and returns whether one exceeds its limit. Only a limit of zero fails the benchmark,
+// because the other figures depend on the machine. Go omits the metrics of a failed benchmark, so they are also logged.
+func report(b *testing.B, measurements []measurement) (exceeded bool) {
 	b.Helper()
 	for _, m := range measurements {
 		b.ReportMetric(m.value, m.name)
-		if m.value > m.limit {
-			b.Errorf("%s is above its limit", m.name)
+		exceeded = exceeded || m.value > m.limit
+		if m.limit == 0 && m.value > 0 {
+			b.Errorf("%s must be zero", m.name)
 		}
 	}
-	if b.Failed() {
+	if exceeded || b.Failed() {
 		b.Log(measurements)
 	}
+	return exceeded
 }
