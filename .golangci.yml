@@ -166,7 +166,7 @@ linters:
             - "**/internal/patches/*.go"
             - "**/internal/datastore/**"
             - "**/internal/backup/**"
-            - "**/internal/catalog/**"
+            - "**/shared/backup/{catalog,queue,schedule}/**"
             - "**/internal/etcd/**"
             - "**/shared/k0sconfig/**"
             - "**/shared/k0sversion/**"

@@ -49,18 +49,8 @@ const (
 	// LeavingAnnotation marks the StatefulSet of an etcd member that is being removed. The member's resources are deleted
 	// after it has left etcd.
 	LeavingAnnotation = "k0smotron.io/etcd-leaving"
-	// ResultAnnotation on a K0smotronBackup or K0smotronRestore records its result, so that a restored or moved object
-	// does not run again.
-	ResultAnnotation = "k0smotron.io/result"
 	// MoveAnnotation is set by the user to prepare a hosted control plane for a move to another management cluster.
 	MoveAnnotation = "k0smotron.io/move"
-	// MovedDataAnnotation names the final snapshot of a hosted control plane that is ready to be moved, followed by "@" and
-	// the UID of that control plane.
-	MovedDataAnnotation = "k0smotron.io/moved-data"
-	// SnapshotsAnnotation on a backup pod is the location that stores the snapshot.
-	SnapshotsAnnotation = "k0smotron.io/snapshots"
-	// RestoresAnnotation on the backup catalog of a hosted cluster lists the restores that were requested for it.
-	RestoresAnnotation = "k0smotron.io/restores"
 	// VolumeStateAnnotation on an etcd PVC records the state of its data as "<state>" or "<state>:<snapshot>".
 	VolumeStateAnnotation = "k0smotron.io/volume-state"
 	// AdoptHostAnnotation on a hosted control plane makes its Cluster the owner of the objects on the remote host.

@@ -61,7 +61,8 @@ type BackupSpec struct {
 	SnapshotLocation `json:",inline"`
 
 	// schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
-	// taken only when requested with a K0smotronBackup.
+	// taken only when requested with a K0smotronBackup. Each cluster adds a fixed offset of less than an hour and less
+	// than the interval; see status.backup.nextScheduleTime.
 	// +optional
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=128
@@ -142,6 +143,11 @@ type BackupStatus struct {
 	// +kubebuilder:validation:MinLength=1
 	// +kubebuilder:validation:MaxLength=1024
 	Location string `json:"location,omitempty"`
+
+	// nextScheduleTime is when the next scheduled backup or its retry is due, including the cluster's offset. It is in the
+	// past while that backup is waiting or running.
+	// +optional
+	NextScheduleTime metav1.Time `json:"nextScheduleTime,omitempty,omitzero"`
 
 	// unverifiedSince is the time when the first backup after the last verified snapshot was due. It is omitted if no
 	// backup is outstanding.

@@ -48,7 +48,8 @@ type K0smotronBackupStatus struct {
 // +kubebuilder:printcolumn:name="Verified",type="string",JSONPath=".status.conditions[?(@.type=='Verified')].status",description="Status of the Verified condition"
 // +kubebuilder:printcolumn:name="Reason",type="string",JSONPath=".status.conditions[?(@.type=='Verified')].reason",description="Reason of the Verified condition"
 // +kubebuilder:printcolumn:name="Size",type="string",JSONPath=".status.snapshot.size",description="Size of the snapshot"
-// +kubebuilder:printcolumn:name="Age",type="date",JSONPath=".status.snapshot.time",description="Time since the snapshot was taken"
+// +kubebuilder:printcolumn:name="Taken",type="date",JSONPath=".status.snapshot.time",description="Time since the snapshot was taken"
+// +kubebuilder:printcolumn:name="Age",type="date",JSONPath=".metadata.creationTimestamp",description="Time since creation"
 // +kubebuilder:printcolumn:name="Snapshot",type="string",JSONPath=".status.snapshot.name",description="Path of the snapshot"
 // +kubebuilder:printcolumn:name="Location",type="string",JSONPath=".status.location",description="Volume or bucket",priority=10
 // +kubebuilder:printcolumn:name="Message",type="string",JSONPath=".status.conditions[?(@.type=='Verified')].message",description="Message of the Verified condition",priority=10

@@ -26,6 +26,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/webhook"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/backup/queue"
 	"github.com/k0smotron/k0smotron/shared/events"
 	"github.com/k0smotron/k0smotron/shared/manager"
 	"github.com/k0smotron/k0smotron/shared/metrics"
@@ -48,6 +49,8 @@ type Options struct {
 	AllowUnsafePatches bool
 	// MetricsClientsFile contains the certificates of the clients that may read component metrics.
 	MetricsClientsFile string
+	// MaxBackups limits the backup and check Jobs that run at the same time.
+	MaxBackups int
 }
 
 // Main runs the manager or a subcommand until ctx is canceled.
@@ -74,6 +77,8 @@ func (o *Options) addFlags(flags *pflag.FlagSet) {
 			"Anyone who can edit a control plane can then take over the management cluster.")
 	flags.StringVar(&o.MetricsClientsFile, "component-metrics-clients", "/etc/k0smotron/metrics-client/tls.crt",
 		"PEM file with the certificates of the clients that may scrape control planes with spec.monitoring.")
+	flags.IntVar(&o.MaxBackups, queue.LimitFlag, queue.DefaultLimit,
+		"Maximum number of backup and check Jobs that run at the same time. One namespace can use half, rounded up.")
 	flags.StringVar(&o.Image, "pod-image", "",
 		"Image for the helper containers in control plane pods. Defaults to the image of the manager's pod.")
 }
@@ -103,6 +108,9 @@ func Provider() (manager.Provider, error) {
 }
 
 func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
+	if o.MaxBackups < 1 {
+		return fmt.Errorf("--%s=%d: must be at least 1", queue.LimitFlag, o.MaxBackups)
+	}
 	image, err := o.image(ctx, mgr.GetAPIReader())
 	if err != nil {
 		return err
@@ -151,7 +159,8 @@ func (o *Options) setup(ctx context.Context, mgr ctrl.Manager) error {
 	if err := metrics.Setup(mgr, manager.Version(), source); err != nil {
 		return err
 	}
-	if err := reconciler.Backups().SetupWithManager(mgr, o.Manager.Concurrency(controller.BackupKind)); err != nil {
+	backups := reconciler.Backups(queue.New(o.MaxBackups))
+	if err := backups.SetupWithManager(mgr, o.Manager.Concurrency(controller.BackupKind)); err != nil {
 		return err
 	}
 	if err := reconciler.Finalizers().SetupWithManager(mgr); err != nil {

@@ -4,7 +4,6 @@ package backup
 
 import (
 	"cmp"
-	"encoding/json"
 	"slices"
 
 	corev1 "k8s.io/api/core/v1"
@@ -12,12 +11,10 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // attempt is the result of one backup pod.
 type attempt struct {
-	job string
 	// snapshot has no name until the snapshot is stored in the backup location.
 	snapshot snapshots.Info
 	verified bool
@@ -25,11 +22,11 @@ type attempt struct {
 	failure string
 }
 
-// attempts returns the attempts for the current backup location, oldest first.
+// attempts returns the attempts to take the final snapshot of a move, oldest first.
 func attempts(s *state.State) []attempt {
 	var all []attempt
 	for _, pod := range s.Backup.Pods {
-		if pod.Annotations[contract.SnapshotsAnnotation] == s.ControlPlane.Spec.Backup.Name() {
+		if s.K0s.Deployment != nil && jobOf(&pod).Name == s.Names().BackupJob(moveJobID(s)) {
 			all = append(all, attemptOf(&pod))
 		}
 	}
@@ -48,12 +45,15 @@ func attemptOf(pod *corev1.Pod) attempt {
 		return succeeded[name] == nil && slices.ContainsFunc(slices.Concat(pod.Spec.InitContainers, pod.Spec.Containers),
 			func(c corev1.Container) bool { return c.Name == name })
 	}
-	result, info := attempt{job: jobOf(pod).Name}, snapshots.Info{}
-	if exit := succeeded[desired.ContainerSnapshot]; exit != nil && !unfinished(desired.ContainerUpload) &&
-		json.Unmarshal([]byte(exit.Message), &info) == nil {
-		result.snapshot = info
+	result := attempt{}
+	if exit := succeeded[desired.ContainerSnapshot]; exit != nil && !unfinished(desired.ContainerUpload) {
+		var err error
+		if result.snapshot, err = snapshots.InfoFormat().Decode(exit.Message); err != nil {
+			return attempt{failure: err.Error()}
+		}
 	}
-	result.verified = succeeded[desired.ContainerVerify] != nil && !unfinished(desired.ContainerMarkVerified)
+	result.verified = result.snapshot.Name != "" &&
+		succeeded[desired.ContainerVerify] != nil && !unfinished(desired.ContainerMarkVerified)
 	// Sidecars are killed after another container fails, so their exit codes must not hide that failure.
 	steps := pod.DeepCopy()
 	steps.Status.InitContainerStatuses = slices.DeleteFunc(steps.Status.InitContainerStatuses,

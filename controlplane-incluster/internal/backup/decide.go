@@ -14,16 +14,16 @@ import (
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
+	"github.com/k0smotron/k0smotron/shared/backup/queue"
+	"github.com/k0smotron/k0smotron/shared/backup/schedule"
 )
 
 const (
 	defaultCheckSeconds = 3600
-	// checkRetryInterval applies after a failed check.
-	checkRetryInterval = 5 * time.Minute
 	// The claim, the credentials and Jobs are not watched.
 	locationPollInterval, jobPollInterval = time.Minute, 10 * time.Second
 )
@@ -34,6 +34,10 @@ type Decision struct {
 	// CreateJob and DeleteJob may be nil. Cause appears in their Events.
 	CreateJob, DeleteJob *batchv1.Job
 	Cause                string
+	// Queued is true if the cluster is waiting in the queue. Otherwise, the caller updates the queue with Slot after
+	// its writes.
+	Queued bool
+	Slot   queue.Job
 	// Events describe the changes to Catalog.
 	Events []plan.Event
 	// RequeueAfter is 0 if only a watch needs to trigger the next reconcile.
@@ -45,17 +49,29 @@ type decider struct {
 	Decision
 
 	settings controlplanev1.BackupSpec
+	slots    *queue.Queue
 }
 
-// Decide advances the cluster's running Job or starts the next one: a scheduled backup, a requested backup, or a check
-// of the destination, in that order. It returns an error if the running k0s revision is malformed.
-func Decide(b *state.Backups) (Decision, error) {
-	d := &decider{Backups: b, Decision: Decision{Catalog: catalog.Read(b.CatalogSecret)}}
-	d.importResults()
-	if b.Hosted == nil {
-		return d.Decision, nil
+// Decide advances the cluster's running Job or starts the next one: a requested backup, a scheduled backup, or a check
+// of the destination, in that order. Its only side effect is to acquire or wait for a slot. It returns an error if the
+// running k0s revision is malformed.
+func Decide(b *state.Backups, slots *queue.Queue) (_ Decision, err error) {
+	d := &decider{Backups: b, Decision: Decision{Catalog: b.Stored}, slots: slots}
+	d.Catalog.Entries, d.Catalog.Waiting = slices.Clone(b.Stored.Entries), ""
+	for i := range b.Objects {
+		d.Catalog.Import(&b.Objects[i])
 	}
-	d.settings = b.Hosted.ControlPlane.Spec.Backup
+	if b.Hosted != nil {
+		err = d.advance()
+	}
+	if d.Slot = d.heldSlot(); d.Slot.Deadline.After(d.Now) {
+		d.requeue(jobPollInterval)
+	}
+	return d.Decision, err
+}
+
+func (d *decider) advance() error {
+	d.settings = d.Hosted.ControlPlane.Spec.Backup
 	// The result belongs to the destination with which the Job started, so collect it before the spec is considered.
 	finished := d.Catalog.Run.ID != "" && d.collectResult()
 	d.followSpec()
@@ -65,63 +81,38 @@ func Decide(b *state.Backups) (Decision, error) {
 		d.DeleteJob, d.Cause = d.Job, "its run was aborted"
 		d.requeue(jobPollInterval)
 	case d.Catalog.Run.ID == "":
-		d.Catalog.Aborted = ""
+		d.Catalog.Aborted = catalog.Run{}
 		d.startNext()
 	case d.abortCause() != "":
 		d.abortRun(d.abortCause())
+	case d.Job == nil && !d.admit(d.Catalog.Run):
+		d.Catalog.Run = catalog.Run{}
 	}
 	if d.settings.Name() != "" {
 		d.requeue(locationPollInterval)
 	}
 	if d.Catalog.Run.ID == "" {
-		return d.Decision, nil
+		return nil
 	}
 	d.requeue(jobPollInterval)
-	err := d.ensureJob()
-	return d.Decision, err
+	return d.ensureJob()
 }
 
 func (d *decider) requeue(after time.Duration) {
 	d.RequeueAfter = state.Sooner(d.RequeueAfter, max(0, after))
 }
 
-// importResults adds the results of requested backups that were restored or moved without the catalog.
-func (d *decider) importResults() {
-	for i := range d.Objects {
-		entry, recorded := catalog.EntryOf(&d.Objects[i])
-		if _, known := d.Catalog.Find(entry.Name); recorded && !known && !entry.Generated {
-			d.put(entry)
-		}
-	}
-}
-
-// put adds or replaces an entry.
-func (d *decider) put(entry catalog.Entry) {
-	d.drop(func(e catalog.Entry) bool { return e.Name == entry.Name })
-	d.Catalog.Entries = append(d.Catalog.Entries, entry)
-	slices.SortStableFunc(d.Catalog.Entries, func(a, b catalog.Entry) int { return a.Time.Compare(b.Time.Time) })
-}
-
-func (d *decider) drop(match func(catalog.Entry) bool) {
-	d.Catalog.Entries = slices.DeleteFunc(d.Catalog.Entries, match)
-}
-
 // followSpec records the current destination and schedule.
 func (d *decider) followSpec() {
-	c, now := &d.Catalog, metav1.NewTime(d.Now)
-	c.Destination = catalog.Destination{Location: d.settings.Name(), Dir: d.Names.Snapshots(d.Hosted.Identity)}
-	d.drop(func(e catalog.Entry) bool {
-		return e.Generated && e.Destination != c.Destination && !hasObject(d.Backups, e.Name)
-	})
-	if c.Schedule.Cron != d.settings.Schedule {
-		c.Schedule = catalog.Schedule{Cron: d.settings.Schedule, Since: now, Last: now}
+	if d.Catalog.Schedule.Cron != d.settings.Schedule {
+		d.Catalog.Schedule = schedule.New(d.settings.Schedule, d.ClusterKey(), d.Now)
 	}
+	destination := catalog.Destination{Location: d.settings.Name(), Dir: d.Names.Snapshots(d.Hosted.Identity)}
+	check := catalog.Check{Problem: locationProblem(d.Backups)}
 	// The UID triggers a check after a move or a restore, when the catalog may be outdated.
-	fingerprint := hash(c.Destination, d.settings.SnapshotLocation, d.Hosted.ControlPlane.UID, d.locationProblem(),
+	check.Fingerprint = hash(destination, d.settings.SnapshotLocation, d.Hosted.ControlPlane.UID, check.Problem,
 		cmp.Or(d.Claim, &corev1.PersistentVolumeClaim{}).UID, cmp.Or(d.Credentials, &corev1.Secret{}).Data)
-	if fingerprint != c.Check.Fingerprint {
-		c.Check = catalog.Check{Fingerprint: fingerprint, Problem: d.locationProblem()}
-	}
+	d.Catalog.SetDestination(destination, check, func(name string) bool { return hasObject(d.Backups, name) })
 }
 
 func hash(values ...any) string {
@@ -129,15 +120,16 @@ func hash(values ...any) string {
 }
 
 // locationProblem explains why no Job could access the backup location, or returns "".
-func (d *decider) locationProblem() string {
-	switch claim, secret := d.settings.ClaimName, d.settings.Bucket.SecretName; {
-	case claim != "" && d.Claim == nil:
+func locationProblem(b *state.Backups) string {
+	settings := b.Hosted.ControlPlane.Spec.Backup
+	switch claim, secret := settings.ClaimName, settings.Bucket.SecretName; {
+	case claim != "" && b.Claim == nil:
 		return "PersistentVolumeClaim " + claim + " does not exist; create it or change spec.backup.claimName"
-	case claim != "" && !d.Claim.DeletionTimestamp.IsZero():
+	case claim != "" && !b.Claim.DeletionTimestamp.IsZero():
 		return "PersistentVolumeClaim " + claim + " is being deleted; set spec.backup to another location"
-	case secret != "" && secretProblem(d.Hosted, secret, d.Credentials) != "":
-		return secretProblem(d.Hosted, secret, d.Credentials)
-	case secret != "" && len(d.Credentials.Data[desired.KeyEncryption]) == 0:
+	case secret != "" && secretProblem(b.Hosted, secret, b.Credentials) != "":
+		return secretProblem(b.Hosted, secret, b.Credentials)
+	case secret != "" && len(b.Credentials.Data[desired.KeyEncryption]) == 0:
 		return "Secret " + secret + " has no " + desired.KeyEncryption + "; add the key of any existing snapshots, or a new one"
 	}
 	return ""
@@ -155,8 +147,14 @@ func blocker(s *state.State) string {
 		return "the host cluster is unavailable"
 	case !s.Initialized():
 		return "the control plane is not initialized"
-	case s.ScaledToZero() || s.IsMoveTarget():
-		return "the control plane is hibernated or being moved"
+	case s.IsMoveSource():
+		return "the control plane is stopped for a move"
+	case s.IsMoveTarget():
+		return "the control plane was moved here, and its data is not restored yet"
+	case s.ScaledToZero():
+		return "the control plane is hibernated (spec.replicas is 0)"
+	case s.AnyMember(isRestoring):
+		return "a snapshot is being restored"
 	case !s.AnyMember(isServing):
 		return "no etcd member is ready"
 	case servingRevision(s).Name == "":
@@ -167,42 +165,44 @@ func blocker(s *state.State) string {
 	return ""
 }
 
+func isRestoring(m *state.Member) bool {
+	return m.Volume.State == state.VolumeRestoring && !m.Volume.Deleting
+}
+
 func isServing(m *state.Member) bool { return m.Enabled() && m.Ready() }
 
-// nextBackup returns the backup that can start now, or the zero value. Missed scheduled times result in one backup.
+// nextBackup returns the backup that can start now, or the zero value.
 func (d *decider) nextBackup() catalog.Run {
 	if blocker(d.Hosted) != "" {
 		return catalog.Run{}
 	}
-	if due := nextScheduled(d.settings.Schedule, d.Catalog.Schedule.Last); !due.IsZero() && !d.Now.Before(due) {
-		return catalog.Run{Backup: d.generatedName(d.Now), Scheduled: true}
-	}
 	for i := range d.Objects {
-		if _, done := d.Catalog.Find(d.Objects[i].Name); !done && !isGenerated(&d.Objects[i]) {
-			return catalog.Run{Backup: d.Objects[i].Name}
+		if object := &d.Objects[i]; d.Catalog.Pending(object) && !isGenerated(object) {
+			return catalog.Run{Backup: object.Name}
 		}
+	}
+	if due := d.Catalog.Schedule.Due(); !due.IsZero() && !d.Now.Before(due) {
+		return catalog.Run{Backup: catalog.GeneratedName(d.Names.Cluster, d.Now), Scheduled: true}
 	}
 	return catalog.Run{}
 }
 
-func (d *decider) generatedName(taken time.Time) string {
-	return d.Names.Cluster + taken.UTC().Format("-20060102-150405")
-}
-
 func (d *decider) startNext() {
 	c := &d.Catalog
-	d.requeue(nextScheduled(d.settings.Schedule, c.Schedule.Last).Sub(d.Now))
-	if d.settings.Name() == "" || d.locationProblem() != "" || !d.Hosted.Initialized() || d.Hosted.IsMoveSource() {
+	d.requeue(c.Schedule.Due().Sub(d.Now))
+	if d.settings.Name() == "" || locationProblem(d.Backups) != "" || !d.Hosted.Initialized() || d.Hosted.IsMoveSource() {
 		return
 	}
-	interval := checkInterval(d.settings)
-	if c.Check.Problem != "" {
-		interval = min(interval, checkRetryInterval)
+	run, timeout := d.nextBackup(), desired.BackupTimeout
+	if run.Backup == "" {
+		if timeout = desired.CheckTimeout; !c.CheckDue(checkInterval(d.settings), d.Now) {
+			return
+		}
 	}
-	if run := d.nextBackup(); run.Backup != "" || d.Now.Sub(c.Check.Time.Time) >= interval {
-		c.Runs++
-		run.ID, run.Started, run.Inputs = fmt.Sprint(d.Now.Unix(), "-", c.Runs), metav1.NewTime(d.Now), d.inputs(run)
-		c.Run = run
+	run.ID, run.Inputs, run.Claim = fmt.Sprint(d.Now.Unix(), "-", c.Runs+1), d.inputs(run), d.exclusiveClaim()
+	run.Started, run.Deadline = metav1.NewTime(d.Now), metav1.NewTime(d.Now.Add(timeout))
+	if d.admit(run) {
+		c.Run, c.Runs = run, c.Runs+1
 	}
 }
 
@@ -249,9 +249,11 @@ func (d *decider) abortCause() string {
 		return "the backup settings or the control plane changed"
 	case slices.ContainsFunc(d.Pods, interrupted):
 		return "a node restart interrupted its pod"
+	case d.competingRestore() != "":
+		return d.competingRestore()
 	case run.Backup == "" && d.nextBackup().Backup != "":
 		return "a backup takes precedence over the check"
-	case run.Backup != "" && (d.Job == nil || d.Hosted.ScaledToZero()):
+	case run.Backup != "" && (d.Job == nil || d.Hosted.ScaledToZero() || d.Hosted.AnyMember(isRestoring)):
 		return blocker(d.Hosted)
 	}
 	return ""
@@ -259,7 +261,7 @@ func (d *decider) abortCause() string {
 
 // abortRun records the Job, because an unfinished Job has no TTL and could prune snapshots with outdated settings.
 func (d *decider) abortRun(cause string) {
-	d.Catalog.Aborted = d.Catalog.Run.ID
+	d.Catalog.Aborted = d.Catalog.Run
 	d.endRun(cause)
 }
 

@@ -13,11 +13,15 @@ import (
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 
+	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
+	"github.com/k0smotron/k0smotron/shared/backup/queue"
+	"github.com/k0smotron/k0smotron/shared/backup/schedule"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 )
 
@@ -25,12 +29,10 @@ import (
 func scheduledJob(t *testing.T, s *states.Snapshot) *batchv1.Job {
 	t.Helper()
 	s.SetSpec("backup: {claimName: snapshots, schedule: '@daily'}")
-	since := metav1.NewTime(s.Now.Add(-24 * time.Hour))
-	stored := catalog.Catalog{Schedule: catalog.Schedule{Cron: "@daily", Since: since, Last: since}}
 	decision, err := backup.Decide(&state.Backups{
 		Now: s.Now, Names: s.Names(), Hosted: s.State, Claim: &corev1.PersistentVolumeClaim{},
-		CatalogSecret: &corev1.Secret{Data: stored.Data()},
-	})
+		Stored: catalog.Catalog{Schedule: schedule.New("@daily", s.ClusterKey(), s.Now.Add(-24*time.Hour))},
+	}, queue.New(1))
 	require.NoError(t, err)
 	require.NotNil(t, decision.CreateJob)
 	return decision.CreateJob
@@ -56,4 +58,23 @@ func TestDecide_ForgedRevisionStartsNoBackup(t *testing.T) {
 	pod := scheduledJob(t, s).Spec.Template.Spec
 	assert.False(t, pod.HostPID)
 	assert.Equal(t, snapshots.CommandList, pod.Containers[0].Name, "only the check of the location may run")
+}
+
+func TestReportBackup_NamesCauseOfWait(t *testing.T) {
+	t.Parallel()
+	for cause, change := range map[string]func(*states.Snapshot){
+		"hibernated":         func(s *states.Snapshot) { s.SetSpec("replicas: 0") },
+		"stopped for a move": func(s *states.Snapshot) { s.ControlPlane.Annotations[controlplanev1.MoveAnnotation] = "" },
+		"was moved here": func(s *states.Snapshot) {
+			stored.MovedData.Set(s.ControlPlane, stored.MovedDataRecord{Snapshot: "1.db"})
+		},
+		"being restored": func(s *states.Snapshot) { s.Member(1).Volume.State = state.VolumeRestoring },
+		"PersistentVolumeClaim snapshots does not exist": func(*states.Snapshot) {},
+	} {
+		s := states.Available(t, "backup: {claimName: snapshots}")
+		change(s)
+		object := &controlplanev1.K0smotronBackup{ObjectMeta: metav1.ObjectMeta{Name: "first"}}
+		backup.ReportBackup(object, &state.Backups{Hosted: s.State}, catalog.Catalog{})
+		assert.Contains(t, object.Status.Conditions[0].Message, cause)
+	}
 }

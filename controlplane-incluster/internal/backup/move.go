@@ -15,6 +15,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -32,11 +33,10 @@ func planMove(s *state.State, p *plan.Plan, spec desired.Backup) {
 		return
 	}
 	p.Requeue(time.Minute) // Jobs are not watched.
-	// The UID and generation ensure that a repeated move does not reuse the snapshot of a canceled one.
-	job := spec.Job(fmt.Sprint(deployment.UID, "move", deployment.Generation))
+	job := spec.Job(moveJobID(s))
 	job.Spec.TTLSecondsAfterFinished = new(int32(300)) // A failed Job is recreated after it expires.
 	for _, a := range slices.Backward(attempts(s)) {
-		if a.job == job.Name && a.verified {
+		if a.verified {
 			unblockMove(s, p, a.snapshot.Name)
 			return
 		}
@@ -48,6 +48,12 @@ func planMove(s *state.State, p *plan.Plan, spec desired.Backup) {
 			plan.Create{Object: job, MayExist: true},
 		)
 	}
+}
+
+// moveJobID ensures that a move does not use the snapshot of a canceled move or a previous location. It requires the
+// Deployment.
+func moveJobID(s *state.State) string {
+	return fmt.Sprint(s.K0s.Deployment.UID, "move", s.K0s.Deployment.Generation, s.ControlPlane.Spec.Backup.Name())
 }
 
 func unblockMove(s *state.State, p *plan.Plan, snapshot string) {
@@ -62,11 +68,12 @@ func unblockMove(s *state.State, p *plan.Plan, snapshot string) {
 			})
 		}
 	}
+	moved := stored.MovedDataRecord{Snapshot: snapshot, Source: s.ControlPlane.UID}
 	// This must be the last write, because clusterctl may pause the Cluster immediately afterward.
 	p.AddWithEvent(backedUp, plan.Eventf(plan.ReadyToMove, "Unblocked clusterctl move: snapshot %s is verified", snapshot),
 		plan.PatchMetadata{
 			Object: s.ControlPlane, RemoveAnnotation: contract.BlockMoveAnnotation,
-			SetAnnotations: map[string]string{contract.MovedDataAnnotation: snapshot + "@" + string(s.ControlPlane.UID)},
+			SetAnnotations: map[string]string{stored.MovedData.Key: stored.MovedData.Encode(moved)},
 		}, plan.ReconcileAgain{})
 }
 
@@ -86,7 +93,7 @@ func conflictingClaims(s *state.State) []string {
 // moveTargetBlocker explains why the target of a move cannot restore the final snapshot.
 func moveTargetBlocker(s *state.State) string {
 	if !snapshots.ValidPath(s.MoveSnapshot()) {
-		return "The annotation " + contract.MovedDataAnnotation + " must be a relative path without '..' or '$'; revert it"
+		return "The annotation " + stored.MovedData.Key + " must name a relative path without '..' or '$'; revert it"
 	}
 	claims := strings.Join(conflictingClaims(s), ", ")
 	if claims == "" {
@@ -94,7 +101,7 @@ func moveTargetBlocker(s *state.State) string {
 	}
 	return "The control plane was moved here with snapshot " + s.MoveSnapshot() + ", but PersistentVolumeClaim " + claims +
 		" also contains data of this cluster. If the snapshot is newer, delete the claim. If the claim is newer, remove " +
-		"the annotations " + contract.MoveAnnotation + " and " + contract.MovedDataAnnotation
+		"the annotations " + contract.MoveAnnotation + " and " + stored.MovedData.Key
 }
 
 // MoveCondition reports the progress of a move at its source.

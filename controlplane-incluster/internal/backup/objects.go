@@ -10,9 +10,9 @@ import (
 	"k8s.io/apimachinery/pkg/api/resource"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
@@ -49,36 +49,32 @@ func GeneratedObjects(b *state.Backups, c catalog.Catalog) (missing, obsolete []
 	return missing, obsolete
 }
 
-// ReportBackup sets the status of target. It returns the value for [contract.ResultAnnotation], or "".
+// ReportBackup sets the status of target. It returns the value for [catalog.ResultAnnotation], or "".
 func ReportBackup(target *controlplanev1.K0smotronBackup, b *state.Backups, c catalog.Catalog) string {
+	if err := cmp.Or(b.CatalogErr, catalog.ResultsFormat().Check(target)); err != nil {
+		conditions.Set(target, controlplanev1.VerifiedCondition, unreadable(err))
+		return ""
+	}
 	entry, finished := c.Find(target.Name)
 	target.Status.Location, target.Status.Snapshot = entry.Destination.Location, snapshotStatus(entry)
-	result := entryResult(entry)
-	switch {
-	case c.Run.Backup == target.Name:
-		result = conditions.Unknown(controlplanev1.RunningReason, "Taking and verifying the snapshot"+suffix(c.Run.Problem))
-	case !finished && b.Hosted == nil:
-		result = conditions.Unknown(controlplanev1.WaitingReason, "Waiting to start: "+b.Inactive)
-	case !finished:
-		result = conditions.Unknown(controlplanev1.WaitingReason,
-			"Waiting to start: "+cmp.Or(blocker(b.Hosted), c.Check.Problem, "another Job of this cluster is running"))
-	case !entry.Verified():
-	case entry.Destination != c.Destination:
-		result = conditions.Unknown(controlplanev1.NotTrackedReason,
-			"The snapshot was verified, but it is no longer checked or pruned because the cluster does not use its directory")
-	case c.Check.Problem != "":
-		result = conditions.Unknown(controlplanev1.LocationUnavailableReason, "Cannot check the snapshot: "+c.Check.Problem)
+	report := catalog.Report{Catalog: c, Kind: backupKind, Blocker: b.Inactive}
+	if b.Hosted != nil && !finished {
+		report.Blocker = cmp.Or(blocker(b.Hosted), locationProblem(b))
 	}
-	conditions.Set(target, controlplanev1.VerifiedCondition, result)
+	conditions.Set(target, controlplanev1.VerifiedCondition, report.Verified(target.Name))
 	if !finished || entry.Generated {
 		return ""
 	}
-	return catalog.Encode(entry)
+	return catalog.ResultsFormat().Encode(catalog.Results{Backup: entry})
 }
 
-// ReportRestore sets the status of target. It returns the value for [contract.ResultAnnotation], or "".
+// ReportRestore sets the status of target. It returns the value for [catalog.ResultAnnotation], or "".
 func ReportRestore(target *controlplanev1.K0smotronRestore, b *state.Backups) string {
-	record, known := catalog.ReadRestores(b.CatalogSecret).Find(target)
+	if err := catalog.ResultsFormat().Check(target); err != nil {
+		conditions.Set(target, controlplanev1.RestoredCondition, unreadable(err))
+		return ""
+	}
+	record, known := b.Restores.Find(target, target.Spec.Snapshot)
 	result := conditions.True(controlplanev1.RestoredReason, "")
 	switch {
 	case !known:
@@ -97,25 +93,7 @@ func ReportRestore(target *controlplanev1.K0smotronRestore, b *state.Backups) st
 			". If etcd has lost its data, create a K0smotronRestore with another name")
 	}
 	conditions.Set(target, controlplanev1.RestoredCondition, result)
-	return catalog.Encode(record)
-}
-
-func entryResult(e catalog.Entry) conditions.Result {
-	switch snapshot := "Snapshot " + e.Snapshot; e.Result {
-	case controlplanev1.SnapshotVerifiedReason:
-		return conditions.True(e.Result, "")
-	case controlplanev1.ExpiredReason:
-		return conditions.False(e.Result, snapshot+" was deleted according to spec.backup.keep and keepDays")
-	case controlplanev1.SnapshotMissingReason:
-		return conditions.False(e.Result, snapshot+" no longer exists in "+e.Destination.Location+
-			"; create a new K0smotronBackup, and check for lifecycle rules or tools that delete snapshots")
-	case controlplanev1.SnapshotUnreadableReason:
-		return conditions.False(e.Result, snapshot+" is damaged or is encrypted with another key; add any previous key to "+
-			desired.KeyEncryption+" on a separate line, or create a new K0smotronBackup")
-	case controlplanev1.SnapshotNotVerifiedReason:
-		return conditions.False(e.Result, snapshot+" was taken but could not be verified: "+e.Failure)
-	}
-	return conditions.False(controlplanev1.NoSnapshotReason, "Cannot take a snapshot: "+e.Failure)
+	return catalog.ResultsFormat().Encode(catalog.Results{Restores: catalog.Restores{record}})
 }
 
 // snapshotStatus rounds the size up to MiB, for readable kubectl output.

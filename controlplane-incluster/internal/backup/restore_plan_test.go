@@ -13,6 +13,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/testenv/states"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/docs"
@@ -44,7 +45,6 @@ func assertOnlyMember(t *testing.T, s *states.Snapshot) *state.Member {
 }
 
 func requestRestore(s *states.Snapshot, snapshot string) {
-	s.Backup.CatalogSecret = &corev1.Secret{}
 	s.Backup.RestoreRequests = []controlplanev1.K0smotronRestore{{
 		ObjectMeta: metav1.ObjectMeta{Name: "outage", CreationTimestamp: metav1.NewTime(s.Now)},
 		Spec:       controlplanev1.K0smotronRestoreSpec{Snapshot: snapshot},
@@ -151,10 +151,10 @@ func TestMove_TargetStartsOnlyFromSnapshot(t *testing.T) {
 			t.Parallel()
 			s := withoutVolumes(t)
 			s.ControlPlane.Annotations[contract.MoveAnnotation] = ""
-			s.ControlPlane.Annotations[contract.MovedDataAnnotation] = last + "@source"
+			stored.MovedData.Set(s.ControlPlane, stored.MovedDataRecord{Snapshot: last, Source: "source"})
 			tc.change(s)
 			assert.Equal(t, tc.ordinal, completeRestore(t, s, tc.snapshot).Ordinal)
-			assert.NotContains(t, s.ControlPlane.Annotations, contract.MovedDataAnnotation)
+			assert.NotContains(t, s.ControlPlane.Annotations, stored.MovedData.Key)
 		})
 	}
 }

@@ -6,15 +6,18 @@ import (
 	"slices"
 	"time"
 
+	"sigs.k8s.io/controller-runtime/pkg/client"
+
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // A K0smotronRestore is evaluated once, when it is first observed. It is accepted only during an outage, and it finishes
-// when that outage ends for any reason. The catalog retains the result, so the request cannot apply to a later outage.
+// when that outage ends for any reason. The identity Secret retains the result, so it cannot apply to a later outage.
 
 const (
 	// requestTTL limits the time until a restore starts. After a longer delay, such as a pause of the Cluster, the request
@@ -27,21 +30,22 @@ const (
 
 // planRequests records at most one canceled, new or imported request, and reports whether it did.
 func planRequests(s *state.State, p *plan.Plan, current *Restore) bool {
-	if s.Backup.CatalogSecret == nil || current != nil && current.complete(s) {
+	if s.IdentitySecret == nil || current != nil && current.complete(s) {
 		return false
 	}
 	records := s.Backup.Restores
 	if cause := cancelCause(s, current); cause != "" {
-		recordRestore(s, p, records, skipped(records.Active(), cause))
+		recordRestore(s, p, records, records.Active().Skipped(cause))
 		return true
 	}
 	for i := range s.Backup.RestoreRequests {
 		object := &s.Backup.RestoreRequests[i]
-		switch record, known := records.Find(object); {
+		switch record, known := records.Find(object, object.Spec.Snapshot); {
+		case catalog.ResultsFormat().Check(object) != nil: // Reported on the object.
 		case !known:
 			evaluateRequest(s, p, object)
 			return true
-		case records.HasRoom() && !slices.Contains(records, record): // The object was restored without the catalog.
+		case records.HasRoom() && !slices.Contains(records, record): // The object was restored without the Secret.
 			recordRestore(s, p, records, record)
 			return true
 		}
@@ -74,9 +78,9 @@ func evaluateRequest(s *state.State, p *plan.Plan, object *controlplanev1.K0smot
 		Name: object.Name, Snapshot: object.Spec.Snapshot, UID: object.UID, Result: controlplanev1.RestoringReason,
 	}
 	if cause := skipCause(s, object); cause != "" {
-		record = skipped(record, cause)
+		record = record.Skipped(cause)
 	} else if previous := records.Active(); previous.Active() {
-		records = records.With(skipped(previous, "K0smotronRestore "+object.Name+" replaced it"))
+		records = records.With(previous.Skipped("K0smotronRestore " + object.Name + " replaced it"))
 	}
 	recordRestore(s, p, records, record)
 }
@@ -103,22 +107,17 @@ func finishRequest(s *state.State, p *plan.Plan, cause string) {
 	if s.IsMoveTarget() {
 		// The move annotation is removed first, because on its own it would request another move.
 		p.Add(etcdHealthy, plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: contract.MoveAnnotation},
-			plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: contract.MovedDataAnnotation})
+			plan.PatchMetadata{Object: s.ControlPlane, RemoveAnnotation: stored.MovedData.Key})
 	}
 	record := s.Backup.Restores.Active()
-	if !record.Active() {
+	if !record.Active() || s.IdentitySecret == nil {
 		return
 	}
 	record.Result = controlplanev1.RestoredReason
 	if cause != "" {
-		record = skipped(record, cause)
+		record = record.Skipped(cause)
 	}
 	recordRestore(s, p, s.Backup.Restores, record)
-}
-
-func skipped(record catalog.Restore, cause string) catalog.Restore {
-	record.Result, record.Cause = controlplanev1.SkippedReason, cause
-	return record
 }
 
 func recordRestore(s *state.State, p *plan.Plan, records catalog.Restores, record catalog.Restore) {
@@ -129,8 +128,24 @@ func recordRestore(s *state.State, p *plan.Plan, records catalog.Restores, recor
 	case controlplanev1.SkippedReason:
 		event = plan.Eventf(plan.RestoreSkipped, "Skipped K0smotronRestore %s: %s", record.Name, record.Cause)
 	}
-	p.AddWithEvent(etcdHealthy, event, plan.PatchMetadata{
-		Object:         s.Backup.CatalogSecret,
-		SetAnnotations: map[string]string{contract.RestoresAnnotation: catalog.Encode(records.With(record))},
-	})
+	p.AddWithEvent(etcdHealthy, event, storeRestores(s.IdentitySecret, records.With(record)))
+}
+
+// KeepRestores copies the recorded restores between the identity Secret and the control plane, so that either can be
+// replaced. It must precede the step that releases a deleted identity Secret.
+func KeepRestores(s *state.State, p *plan.Plan) {
+	if s.IdentitySecret == nil || len(s.Backup.Restores) == 0 {
+		return
+	}
+	condition := backedUp
+	if !s.IdentitySecret.DeletionTimestamp.IsZero() {
+		condition = plan.Required
+	}
+	p.Add(condition, storeRestores(s.ControlPlane, s.Backup.Restores), storeRestores(s.IdentitySecret, s.Backup.Restores))
+}
+
+func storeRestores(object client.Object, records catalog.Restores) plan.PatchMetadata {
+	return plan.PatchMetadata{Object: object, SetAnnotations: map[string]string{
+		catalog.ResultAnnotation: catalog.ResultsFormat().Encode(catalog.Results{Restores: records}),
+	}}
 }

@@ -14,11 +14,11 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
@@ -93,7 +93,8 @@ func TestRequestedRestore_RejectsUnsafeMovedData(t *testing.T) {
 	t.Parallel()
 	for snapshot, valid := range map[string]bool{"a/1.db": true, "$(ENCRYPTION_KEY)": false, "../1.db": false, "/1.db": false} {
 		s := restoring()
-		s.Backup.Restores, s.ControlPlane.Annotations[contract.MovedDataAnnotation] = nil, snapshot+"@source"
+		s.Backup.Restores = nil
+		stored.MovedData.Set(s.ControlPlane, stored.MovedDataRecord{Snapshot: snapshot, Source: "source"})
 		assert.Equal(t, valid, backup.RequestedRestore(s) != nil, snapshot)
 	}
 }

@@ -15,14 +15,19 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/runtime"
 	ctrl "sigs.k8s.io/controller-runtime"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
+	"github.com/k0smotron/k0smotron/shared/backup/queue"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/conditions"
+	"github.com/k0smotron/k0smotron/shared/record"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -71,24 +76,34 @@ func listingPod(job *batchv1.Job, stored []string) *corev1.Pod {
 	pod.Status = corev1.PodStatus{ContainerStatuses: []corev1.ContainerStatus{{
 		Name: snapshots.CommandList,
 		State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
-			Message: "[" + strings.Join(listed, ",") + "]",
+			Message: `{"v":1,"snapshots":[` + strings.Join(listed, ",") + "]}",
 		}},
 	}}}
 	return pod
 }
 
+// emptyQueue returns a queue that does not load the Jobs of other tests.
+func emptyQueue(t *testing.T) *queue.Queue {
+	t.Helper()
+	slots := queue.New(1)
+	require.NoError(t, slots.Load(func() ([]queue.Job, error) { return nil, nil }))
+	return slots
+}
+
 func (f *fixture) reconcileBackups() {
 	f.t.Helper()
+	f.reconcileBackupsWith(emptyQueue(f.t))
+}
+
+func (f *fixture) reconcileBackupsWith(slots *queue.Queue) {
+	f.t.Helper()
 	request := ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.cluster)}
-	_, err := f.reconciler.Backups().Reconcile(f.t.Context(), request)
+	_, err := f.reconciler.Backups(slots).Reconcile(f.t.Context(), request)
 	require.NoError(f.t, err)
 }
 
-// loseCatalog removes the catalog despite its finalizer, like a management cluster restore that omits it.
 func (f *fixture) loseCatalog() {
-	secret := f.secret("backup-catalog")
-	env.Change(f.t, secret, func() { secret.Finalizers = nil })
-	require.NoError(f.t, env.Client.Delete(f.t.Context(), secret))
+	require.NoError(f.t, env.Client.Delete(f.t.Context(), f.secret("backup-catalog")))
 }
 
 // backupFixture simulates the Jobs and the backup location.
@@ -357,7 +372,7 @@ func TestBackup_RetriesDeletionOfAbortedJob(t *testing.T) {
 				},
 			}), f.clock, f.workload)
 			for range 2 {
-				_, err := failing.Backups().
+				_, err := failing.Backups(emptyQueue(t)).
 					Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.cluster)})
 				require.ErrorContains(t, err, "injected")
 				require.Len(t, f.jobs(), 1, "no Job may start alongside the aborted one")
@@ -370,46 +385,77 @@ func TestBackup_RetriesDeletionOfAbortedJob(t *testing.T) {
 	}
 }
 
-func TestBackup_DeletedCatalogKeepsRestores(t *testing.T) {
+func TestRestore_RecordsSurviveDeletedSecrets(t *testing.T) {
 	t.Parallel()
 	f := newBackupFixture(t, inBucket)
 	f.requestRestore("old", "tiger/1.db")
 	require.Equal(t, controlplanev1.SkippedReason, f.restoreReason("old"))
 	f.deleteRestore("old")
-	secret := f.secret("backup-catalog")
-	release := func() error {
-		key := client.ObjectKeyFromObject(secret)
-		_, err := f.reconciler.Finalizers().Reconcile(t.Context(), ctrl.Request{NamespacedName: key})
-		require.NoError(t, err)
-		return env.Client.Get(t.Context(), key, secret)
-	}
-	env.Change(t, secret, func() { secret.Finalizers = nil })
-	f.reconcileBackups()
-	f.discard(secret)
-	require.NoError(t, release())
+	f.loseCatalog()
+	identity := f.secret("identity")
+	f.discard(identity)
 	failing := newReconciler(interceptor.NewClient(env.Client, interceptor.Funcs{
-		Create: func(context.Context, client.WithWatch, client.Object, ...client.CreateOption) error {
+		Apply: func(context.Context, client.WithWatch, runtime.ApplyConfiguration, ...client.ApplyOption) error {
 			return errors.New("injected")
 		},
 	}), f.clock, f.workload)
-	_, err := failing.Backups().Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.cluster)})
-	require.ErrorContains(t, err, "injected", "the replacement must be interrupted while no catalog exists")
+	_, err := failing.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.controlPlane)})
+	require.ErrorContains(t, err, "injected")
+	require.ErrorContains(t, env.Client.Get(t.Context(), client.ObjectKeyFromObject(identity), identity), "not found",
+		"the replacement must be interrupted while no identity Secret exists")
+	f.reconcile()
+	f.reconcile()
+	f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, catalog.ResultAnnotation) })
 
-	env.Create(t, newBackup(f.namespace, "second"))
-	f.runJobs()
-	assert.Equal(t, controlplanev1.SnapshotVerifiedReason, f.reasons()["second"])
 	f.runEtcd(0)
 	f.requestRestore("old", "tiger/1.db")
 	assert.Equal(t, controlplanev1.SkippedReason, f.restoreReason("old"))
 	f.requestRestore("new", "tiger/1.db")
 	assert.Equal(t, controlplanev1.RestoringReason, f.restoreReason("new"))
+	f.loseCatalog()
+	f.discard(f.secret("identity"))
+	for range 2 {
+		assert.Equal(t, controlplanev1.RestoringReason, f.restoreReason("new"), "a running restore must continue")
+	}
+}
 
-	assert.NotContains(t, f.controlPlane.Annotations, "k0smotron.io/restores")
-	f.discard(secret)
+func TestBackup_DeletesJobOfLostCatalog(t *testing.T) {
+	t.Parallel()
+	f := newBackupFixture(t, daily)
+	env.Create(t, newBackup(f.namespace, "second"))
 	f.reconcileBackups()
-	assert.NotNil(t, f.secret("backup-catalog").DeletionTimestamp, "a running restore needs the catalog")
-	f.discard(f.cluster)
-	assert.ErrorContains(t, release(), "not found")
+	env.Create(t, verifiedPod(&f.jobs()[0], ""))
+	f.loseCatalog()
+	f.reconcileBackups()
+	assert.Empty(t, f.jobs())
+}
+
+func TestBackup_LeavesNewerRecordsUnchanged(t *testing.T) {
+	t.Parallel()
+	const newer = `{"v":2}`
+	f := newBackupFixture(t, daily)
+	request, restore := newBackup(f.namespace, "newer"), newRestore(f.namespace, "newer", "tiger/1.db")
+	for _, object := range []client.Object{request, restore} {
+		object.SetAnnotations(map[string]string{catalog.ResultAnnotation: newer})
+		env.Create(t, object)
+	}
+	assert.Equal(t, record.UnreadableReason, f.restoreReason("newer"))
+	assert.Equal(t, record.UnreadableReason, f.reasons()["newer"])
+	assert.Equal(t, newer, get(f.fixture, "newer", request).Annotations[catalog.ResultAnnotation])
+	assert.NotContains(t, f.secret("identity").Annotations, catalog.ResultAnnotation)
+
+	secret := f.secret("backup-catalog")
+	env.Change(t, secret, func() { secret.Data[catalog.Format().Key] = []byte(newer) })
+	f.expect(record.UnreadableReason, "upgrade the provider")
+	assert.Equal(t, secret.ResourceVersion, f.secret("backup-catalog").ResourceVersion)
+	assert.Empty(t, f.jobs())
+
+	for _, key := range []string{stored.MovedData.Key, catalog.ResultAnnotation} {
+		f.change(func(c *controlplanev1.K0smotronControlPlane) { c.Annotations[key] = newer })
+		_, err := f.reconciler.Reconcile(t.Context(), ctrl.Request{NamespacedName: client.ObjectKeyFromObject(f.controlPlane)})
+		require.ErrorIs(t, err, record.ErrNewer)
+		require.ErrorContains(t, err, key)
+	}
 }
 
 func TestBackup_DoesNothingInCopiedNamespace(t *testing.T) {

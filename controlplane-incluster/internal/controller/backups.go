@@ -19,15 +19,17 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/handler"
 	"sigs.k8s.io/controller-runtime/pkg/predicate"
 	"sigs.k8s.io/controller-runtime/pkg/reconcile"
+	"sigs.k8s.io/controller-runtime/pkg/source"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
 	"github.com/k0smotron/k0smotron/shared/apply"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
+	"github.com/k0smotron/k0smotron/shared/backup/queue"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/reconciliation"
 )
@@ -42,10 +44,15 @@ const BackupKind = "k0smotronbackup"
 
 // BackupReconciler runs the backups of hosted clusters and reports the status of K0smotronBackups and K0smotronRestores.
 // Its requests name a Cluster, so a cluster's backups run one at a time and do not depend on one control plane object.
-type BackupReconciler struct{ base *Reconciler }
+type BackupReconciler struct {
+	base  *Reconciler
+	slots *queue.Queue
+}
 
-// Backups returns the backup reconciler, which shares the clients and settings of r.
-func (r *Reconciler) Backups() BackupReconciler { return BackupReconciler{base: r} }
+// Backups returns the backup reconciler, which shares the clients and settings of r. slots limits its Jobs.
+func (r *Reconciler) Backups(slots *queue.Queue) BackupReconciler {
+	return BackupReconciler{base: r, slots: slots}
+}
 
 // SetupWithManager registers the controller and its watches.
 func (r BackupReconciler) SetupWithManager(mgr ctrl.Manager, options ctrlcontroller.Options) error {
@@ -58,6 +65,10 @@ func (r BackupReconciler) SetupWithManager(mgr ctrl.Manager, options ctrlcontrol
 	} {
 		b.Watches(kind, handler.EnqueueRequestsFromMapFunc(forBackups))
 	}
+	b.WatchesRawSource(source.Func(func(_ context.Context, q workqueue.TypedRateLimitingInterface[ctrl.Request]) error {
+		r.slots.OnOffer(func(cluster client.ObjectKey) { q.Add(ctrl.Request{NamespacedName: cluster}) })
+		return nil
+	}))
 	if hosts := r.base.Hosts; hosts != nil {
 		b.WatchesRawSource(hosts.Source(func(_, cluster client.ObjectKey) client.ObjectKey { return cluster }))
 	}
@@ -102,12 +113,19 @@ func (r *Reconciler) forRestore(ctx context.Context, object client.Object) []rec
 
 // Reconcile advances the backups of one Cluster.
 func (r BackupReconciler) Reconcile(ctx context.Context, request ctrl.Request) (ctrl.Result, error) {
-	run := &backupReconcile{scope: r.base.newScope(), state: &state.Backups{
+	if err := r.slots.Load(func() ([]queue.Job, error) { return r.startedJobs(ctx) }); err != nil {
+		return ctrl.Result{}, err
+	}
+	run := &backupReconcile{slots: r.slots, scope: r.base.newScope(), state: &state.Backups{
 		Now: r.base.Clock.Now(), Names: desired.Names{Namespace: request.Namespace, Cluster: request.Name},
 	}}
 	controlPlane, err := run.findControlPlane(ctx)
-	if err != nil || !contract.IsWatched(controlPlane, r.base.WatchFilter) {
+	if err != nil {
 		return ctrl.Result{}, err
+	}
+	if !contract.IsWatched(controlPlane, r.base.WatchFilter) {
+		run.releaseSlot()
+		return ctrl.Result{}, nil
 	}
 	return r.base.limitWorkers(ctx, controlPlane, run.reconcile)
 }
@@ -118,6 +136,7 @@ type backupReconcile struct {
 
 	state   *state.Backups
 	cluster *clusterv1.Cluster
+	slots   *queue.Queue
 	// stored is the catalog Secret after the latest write.
 	stored *corev1.Secret
 }
@@ -129,24 +148,42 @@ func (r *backupReconcile) reconcile(
 	if errors.Is(err, remote.ErrConnecting) {
 		return ctrl.Result{RequeueAfter: hostRetryInterval}, nil
 	}
-	if err != nil || !relevant {
-		return ctrl.Result{}, err
-	}
-	decision, err := backup.Decide(r.state)
 	if err != nil {
 		return ctrl.Result{}, err
 	}
-	if r.state.Hosted != nil {
-		if err := r.storeCatalog(ctx, decision.Catalog); err != nil {
-			return ctrl.Result{}, err
-		}
-		r.emit(ctx, decision.Events)
-		err = errors.Join(r.applyJob(ctx, decision), r.applyGenerated(ctx, decision.Catalog))
+	if !relevant {
+		r.releaseSlot()
+		return ctrl.Result{}, nil
 	}
-	if err := errors.Join(err, r.reportObjects(ctx, decision.Catalog)); err != nil {
+	decision, err := backup.Decide(r.state, r.slots)
+	if err == nil && r.state.Hosted != nil {
+		err = r.storeCatalog(ctx, decision.Catalog)
+	}
+	if err != nil {
+		if r.state.Job == nil {
+			r.releaseSlot() // The next reconcile acquires a slot again before it creates the Job.
+		}
+		return ctrl.Result{}, err
+	}
+	if err := r.applyDecision(ctx, decision); err != nil {
 		return ctrl.Result{}, err
 	}
 	return ctrl.Result{RequeueAfter: decision.RequeueAfter}, nil
+}
+
+func (r *backupReconcile) applyDecision(ctx context.Context, decision backup.Decision) (err error) {
+	if r.state.Hosted != nil {
+		r.emit(ctx, decision.Events)
+		err = errors.Join(r.applyJob(ctx, decision), r.applyGenerated(ctx, decision.Catalog))
+	}
+	if !decision.Queued {
+		r.slots.Update(decision.Slot, r.state.Now)
+	}
+	return errors.Join(err, r.reportObjects(ctx, decision.Catalog))
+}
+
+func (r *backupReconcile) releaseSlot() {
+	r.slots.Update(queue.Job{Cluster: r.state.ClusterKey()}, r.state.Now)
 }
 
 func (r *backupReconcile) writer(cause string) *apply.Applier {
@@ -164,7 +201,7 @@ func (r *backupReconcile) create(ctx context.Context, object client.Object, caus
 
 // storeCatalog fails if the Secret has changed since it was read, so no Job starts on the basis of a stale catalog.
 func (r *backupReconcile) storeCatalog(ctx context.Context, c catalog.Catalog) error {
-	before, controlPlane := cmp.Or(r.stored, r.state.CatalogSecret), r.state.Hosted.ControlPlane
+	before := cmp.Or(r.stored, r.state.CatalogSecret)
 	if before == nil {
 		return r.createCatalog(ctx, c)
 	}
@@ -173,49 +210,15 @@ func (r *backupReconcile) storeCatalog(ctx context.Context, c catalog.Catalog) e
 	if err := r.Applier.PatchData(ctx, before, r.stored); err != nil {
 		return err
 	}
-	if !r.stored.DeletionTimestamp.IsZero() {
-		return r.replaceCatalog(ctx, c)
-	}
-	if err := r.Applier.EnsureFinalizer(ctx, r.stored, contract.DataFinalizer); err != nil {
-		return err
-	}
-	if err := r.Applier.AddOwner(ctx, r.cluster, r.stored); err != nil {
-		return err
-	}
-	return r.Applier.RemoveAnnotation(ctx, controlPlane, contract.RestoresAnnotation)
+	return r.Applier.AddOwner(ctx, r.cluster, r.stored)
 }
 
 func (r *backupReconcile) createCatalog(ctx context.Context, c catalog.Catalog) error {
 	names := r.state.Names
 	r.stored = &corev1.Secret{Type: clusterv1.ClusterSecretType, Data: c.Data(), ObjectMeta: metav1.ObjectMeta{
 		Namespace: names.Namespace, Name: names.BackupCatalog(), Labels: names.Selector(desired.RoleBackup),
-		Finalizers: []string{contract.DataFinalizer},
 	}}
-	if restores := r.state.Hosted.Annotation(contract.RestoresAnnotation); restores != "" {
-		r.stored.Annotations = map[string]string{contract.RestoresAnnotation: restores}
-	}
-	return r.create(ctx, r.stored, "it records the cluster's backups and restores")
-}
-
-// replaceCatalog completes the deletion of the catalog and creates it again. The record of the restores cannot be
-// rebuilt, so the control plane has a copy in between.
-func (r *backupReconcile) replaceCatalog(ctx context.Context, c catalog.Catalog) error {
-	controlPlane, restores := r.state.Hosted.ControlPlane, catalog.ReadRestores(r.stored)
-	if restores.Active().Active() || !controlPlane.DeletionTimestamp.IsZero() || ownedByEarlier(r.cluster, r.stored) {
-		return nil
-	}
-	if err := r.Applier.Annotate(ctx, controlPlane, contract.RestoresAnnotation, catalog.Encode(restores)); err != nil {
-		return err
-	}
-	if err := r.Applier.RemoveFinalizer(
-		ctx,
-		r.stored,
-		contract.DataFinalizer,
-	); err != nil ||
-		len(r.stored.Finalizers) > 0 {
-		return err
-	}
-	return r.createCatalog(ctx, c)
+	return r.create(ctx, r.stored, "it tracks the cluster's backups")
 }
 
 func (r *backupReconcile) emit(ctx context.Context, all []plan.Event) {
@@ -272,7 +275,7 @@ func (r *backupReconcile) reportObjects(ctx context.Context, c catalog.Catalog) 
 func (r *backupReconcile) reportObject(ctx context.Context, before, after client.Object, result string) (err error) {
 	if r.state.Hosted != nil {
 		if err = r.Applier.AddOwner(ctx, r.cluster, after); err == nil && result != "" {
-			err = r.Applier.Annotate(ctx, after, contract.ResultAnnotation, result)
+			err = r.Applier.Annotate(ctx, after, catalog.ResultAnnotation, result)
 		}
 	}
 	if err == nil {

@@ -11,16 +11,45 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/labels"
+	"k8s.io/apimachinery/pkg/util/validation"
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remote"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
+	"github.com/k0smotron/k0smotron/shared/backup/queue"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
+
+// startedJobs returns the Jobs that a previous manager has recorded. It bypasses the cache, which may lack that
+// manager's last writes.
+func (r BackupReconciler) startedJobs(ctx context.Context) (started []queue.Job, _ error) {
+	all := &controlplanev1.K0smotronControlPlaneList{}
+	if err := r.base.Client.List(ctx, all, client.InNamespace(r.base.Namespace), client.UnsafeDisableDeepCopy); err != nil {
+		return nil, fmt.Errorf("listing control planes: %w", err)
+	}
+	for i := range all.Items {
+		controlPlane := &all.Items[i]
+		key := client.ObjectKey{Namespace: controlPlane.Namespace, Name: ownerClusterName(controlPlane)}
+		// An invalid owner reference must not make the request fail, which would stop the backups of all clusters.
+		if controlPlane.Spec.Backup.Name() == "" || !contract.IsWatched(controlPlane, r.base.WatchFilter) ||
+			len(validation.IsDNS1123Subdomain(key.Name)) > 0 {
+			continue
+		}
+		secret, err := findCatalog(ctx, r.base.Live, desired.Names{Namespace: key.Namespace, Cluster: key.Name})
+		if err != nil {
+			return nil, err
+		}
+		if c, err := catalog.Read(secret); err == nil && c.Unfinished().ID != "" {
+			started = append(started, c.Slot(key, c.Unfinished()))
+		}
+	}
+	return started, nil
+}
 
 // observeBackups fills in the snapshot. It returns false if this manager has nothing to do for the Cluster.
 func (r *backupReconcile) observeBackups(
@@ -37,12 +66,15 @@ func (r *backupReconcile) observeBackups(
 	if b.CatalogSecret, err = findCatalog(ctx, r.Live, b.Names); err != nil {
 		return false, err
 	}
-	if b.CatalogSecret == nil && controlPlane.Name != "" { // The cache may lack the copy that replaceCatalog has written.
-		if err := r.Live.Get(ctx, client.ObjectKeyFromObject(controlPlane), controlPlane); err != nil {
-			return false, client.IgnoreNotFound(err)
+	b.Stored, b.CatalogErr = catalog.Read(b.CatalogSecret)
+	if len(b.RestoreRequests) > 0 {
+		if _, b.Restores, err = liveRestores(ctx, r.Live, b.Names, controlPlane); err != nil {
+			return false, err
 		}
 	}
 	switch {
+	case b.CatalogErr != nil:
+		b.Inactive = b.CatalogErr.Error()
 	case r.cluster == nil || !r.cluster.DeletionTimestamp.IsZero():
 		b.Inactive = "Cluster " + b.Names.Cluster + " does not exist or is being deleted"
 	case controlPlane.Name == "":
@@ -52,7 +84,20 @@ func (r *backupReconcile) observeBackups(
 	default:
 		err = r.readHosted(ctx, controlPlane)
 	}
+	if err == nil && b.Hosted == nil {
+		err = r.readUnattendedJob(ctx, controlPlane)
+	}
 	return true, err
+}
+
+// readUnattendedJob reads the Job of a cluster that is not reconciled, so that its slot is released when it finishes.
+func (r *backupReconcile) readUnattendedJob(ctx context.Context, controlPlane *controlplanev1.K0smotronControlPlane) (err error) {
+	b := r.state
+	b.JobUnknown = controlPlane.Spec.RemoteHostCluster.IsSet()
+	if id := b.Stored.Unfinished().ID; id != "" && !b.JobUnknown {
+		b.Job, err = find[batchv1.Job](ctx, client.ObjectKey{Namespace: b.Names.Namespace, Name: b.Names.BackupJob(id)}, r.Live)
+	}
+	return err
 }
 
 // findControlPlane reads the Cluster and returns its hosted control plane, or an empty object if there is none.
@@ -99,7 +144,7 @@ func (r *backupReconcile) readHosted(ctx context.Context, controlPlane *controlp
 		return err
 	}
 	for _, read := range []func(context.Context, *state.State) error{
-		r.readIdentity, r.readEtcd, r.readK0s, r.readLocation, r.readRun,
+		r.readIdentity, r.readEtcd, r.readK0s, r.readLocation, r.readRestorePods, r.readRun,
 	} {
 		if err := read(ctx, s); err != nil {
 			return err
@@ -107,6 +152,8 @@ func (r *backupReconcile) readHosted(ctx context.Context, controlPlane *controlp
 	}
 	if detectCopiedChildren(s); s.CopyOf != "" {
 		r.state.Inactive = "the control plane is a copy of another cluster's control plane"
+	} else if err := s.CheckRecords(); err != nil {
+		r.state.Inactive = err.Error()
 	} else {
 		r.state.Hosted = s
 	}
@@ -138,10 +185,10 @@ func (r *backupReconcile) readLocation(ctx context.Context, s *state.State) (err
 }
 
 func (r *backupReconcile) readRun(ctx context.Context, s *state.State) (err error) {
-	b, c := r.state, catalog.Read(r.state.CatalogSecret)
-	id := cmp.Or(c.Run.ID, c.Aborted)
+	b, c := r.state, r.state.Stored
+	id := c.Unfinished().ID
 	if id == "" {
-		return nil
+		return r.readOrphanedJob(ctx, s)
 	}
 	if b.Job, err = find[batchv1.Job](ctx, named(s, b.Names.BackupJob(id)), r.Live); b.Job == nil {
 		return err
@@ -167,6 +214,54 @@ func (r *backupReconcile) readRun(ctx context.Context, s *state.State) (err erro
 		b.JobWarning = r.warning(ctx, b.Job)
 	}
 	return err
+}
+
+// readOrphanedJob finds the Job of a run that was lost with the catalog.
+func (r *backupReconcile) readOrphanedJob(ctx context.Context, s *state.State) error {
+	if r.state.Stored.Runs > 0 || s.IsMoveSource() {
+		return nil
+	}
+	pods, err := listPods(ctx, r.Client, s, desired.RoleBackup)
+	for _, pod := range pods {
+		if name := pod.Labels[batchv1.JobNameLabel]; name != "" && err == nil && r.state.Job == nil {
+			r.state.Job, err = find[batchv1.Job](ctx, named(s, name), r.Live)
+		}
+	}
+	if job := r.state.Job; job != nil && !labels.Set(s.Names().Selector(desired.RoleBackup)).AsSelector().Matches(labels.Set(job.Labels)) {
+		r.state.Job = nil
+	}
+	return err
+}
+
+func (r *backupReconcile) readRestorePods(ctx context.Context, s *state.State) error {
+	if r.state.Claim == nil {
+		return nil
+	}
+	pods := &corev1.PodList{}
+	err := r.Client.List(ctx, pods, client.InNamespace(s.ControlPlane.Namespace),
+		client.MatchingLabels{contract.RoleLabel: string(desired.RoleRestore)})
+	if err != nil {
+		return fmt.Errorf("listing restore pods: %w", err)
+	}
+	slices.SortFunc(pods.Items, func(a, b corev1.Pod) int { return byAge(&a, &b) })
+	r.state.RestorePods = pods.Items
+	return nil
+}
+
+// liveRestores reads the identity Secret, which may be nil, and the recorded restores from the API server.
+func liveRestores(
+	ctx context.Context, live client.Reader, names desired.Names, controlPlane *controlplanev1.K0smotronControlPlane,
+) (*corev1.Secret, catalog.Restores, error) {
+	secret, err := find[corev1.Secret](ctx, client.ObjectKey{Namespace: names.Namespace, Name: names.Identity()}, live)
+	var current *controlplanev1.K0smotronControlPlane
+	if err == nil && controlPlane.Name != "" && (secret == nil || secret.Annotations[catalog.ResultAnnotation] == "") {
+		current, err = find[controlplanev1.K0smotronControlPlane](ctx, client.ObjectKeyFromObject(controlPlane), live)
+	}
+	if err != nil {
+		return nil, nil, err
+	}
+	restores, err := state.RecordedRestores(secret, cmp.Or(current, controlPlane))
+	return secret, restores, err
 }
 
 // findCatalog ignores an unrelated Secret with the catalog's name, so that it is never overwritten.

@@ -66,7 +66,7 @@ func protectedKinds() []client.Object {
 // mayBeProtected uses the name and labels, because predicates receive packed objects without finalizers.
 func mayBeProtected(object client.Object) bool {
 	role := desired.Role(object.GetLabels()[contract.RoleLabel])
-	return role == desired.RoleEtcd || role == desired.RoleIdentity || role == desired.RoleBackup || hasPairName(object)
+	return role == desired.RoleEtcd || role == desired.RoleIdentity || hasPairName(object)
 }
 
 func hasPairName(object client.Object) bool {

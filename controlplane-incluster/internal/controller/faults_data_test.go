@@ -211,7 +211,7 @@ func verifiedPod(job *batchv1.Job, snapshot string) *corev1.Pod {
 	for _, name := range []string{desired.ContainerSnapshot, desired.ContainerUpload, desired.ContainerVerify, desired.ContainerMarkVerified} {
 		pod.Status.InitContainerStatuses = append(pod.Status.InitContainerStatuses, corev1.ContainerStatus{
 			Name: name, State: corev1.ContainerState{Terminated: &corev1.ContainerStateTerminated{
-				Message: `{"name":"` + snapshot + `","size":1}`, FinishedAt: metav1.NewTime(testenv.Now),
+				Message: `{"v":1,"name":"` + snapshot + `","size":1}`, FinishedAt: metav1.NewTime(testenv.Now),
 			}},
 		})
 	}

@@ -22,6 +22,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv/faults"
 )
@@ -127,7 +128,7 @@ func move(ctx context.Context, environment faults.Environment) error {
 	case !has(contract.MoveAnnotation):
 		return errors.Join(client.IgnoreAlreadyExists(source.Create(ctx, bucketSecret(controlPlane.Namespace))),
 			annotate(ctx, source, controlPlane, contract.MoveAnnotation, ""))
-	case !has(contract.MovedDataAnnotation):
+	case !has(stored.MovedData.Key):
 		return nil
 	case !isPaused(ctx, source):
 		return pause(ctx, source, true)

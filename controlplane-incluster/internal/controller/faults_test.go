@@ -24,6 +24,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/shared/backup/queue"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/conditions"
@@ -194,11 +195,12 @@ func (sim *simulator) manager(site string, management client.Client, live client
 	cluster.up()
 	reconciler := newReconciler(management, testenv.Clock(), cluster)
 	reconciler.Live, reconciler.Members = live, &fakeMembers{workload: cluster, record: sim.record}
+	slots := queue.New(1)
 	return func(ctx context.Context) error {
 		cluster.result.Etcd.Members = sim.data.members[site]
 		_, err := reconciler.Reconcile(ctx, ctrl.Request{NamespacedName: controlPlaneKey})
 		if err == nil && sim.backups {
-			_, err = reconciler.Backups().Reconcile(ctx, ctrl.Request{NamespacedName: controlPlaneKey})
+			_, err = reconciler.Backups(slots).Reconcile(ctx, ctrl.Request{NamespacedName: controlPlaneKey})
 		}
 		return err
 	}

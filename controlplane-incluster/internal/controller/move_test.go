@@ -17,6 +17,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client/interceptor"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -49,7 +50,7 @@ func (f *fixture) moveToTarget() *fixture {
 	target := newFixture(f.t, inBucket, func(c *controlplanev1.K0smotronControlPlane) {
 		c.Annotations = map[string]string{}
 		for _, name := range []string{
-			contract.IdentityAnnotation, contract.MoveAnnotation, contract.MovedDataAnnotation,
+			contract.IdentityAnnotation, contract.MoveAnnotation, stored.MovedData.Key,
 		} {
 			c.Annotations[name] = f.controlPlane.Annotations[name]
 		}
@@ -77,7 +78,7 @@ func TestMove_WithoutSnapshotStartsNoEmptyCluster(t *testing.T) {
 	f := newFixture(t).available().moveToTarget()
 	f.change(func(c *controlplanev1.K0smotronControlPlane) {
 		delete(c.Annotations, contract.MoveAnnotation)
-		delete(c.Annotations, contract.MovedDataAnnotation)
+		delete(c.Annotations, stored.MovedData.Key)
 	})
 	f.reconcile()
 	assert.Equal(t, storage, string(f.secret("identity").Data["storage"]))
@@ -114,7 +115,7 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	for range 3 {
 		f.reconcile()
 	}
-	assert.Equal(t, last+"@"+string(f.controlPlane.UID), f.controlPlane.Annotations[contract.MovedDataAnnotation])
+	assert.Equal(t, stored.MovedDataRecord{Snapshot: last, Source: f.controlPlane.UID}, stored.MovedData.Get(f.controlPlane))
 	assert.False(t, f.moveBlocked())
 	assert.Zero(t, *f.etcdSet().Spec.Replicas)
 	assert.NotContains(t, f.etcdClaim().Finalizers, contract.DataFinalizer, "the source volume must be released")
@@ -131,14 +132,14 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	}
 	assert.EqualValues(t, 1, *target.etcdSet().Spec.Replicas)
 	assert.NotContains(t, target.controlPlane.Annotations, contract.MoveAnnotation)
-	assert.NotContains(t, target.controlPlane.Annotations, contract.MovedDataAnnotation)
+	assert.NotContains(t, target.controlPlane.Annotations, stored.MovedData.Key)
 	assert.EqualValues(t, 1, *target.deployment().Spec.Replicas)
 
 	// Canceling the move restarts the control plane at the source.
 	stopped := f.deployment()
 	f.change(func(c *controlplanev1.K0smotronControlPlane) { delete(c.Annotations, contract.MoveAnnotation) })
 	f.reconcile()
-	assert.NotContains(t, f.controlPlane.Annotations, contract.MovedDataAnnotation, "the snapshot must not be reused")
+	assert.NotContains(t, f.controlPlane.Annotations, stored.MovedData.Key, "the snapshot must not be reused")
 	assert.True(t, f.moveBlocked())
 	assert.Contains(t, f.etcdClaim().Finalizers, contract.DataFinalizer)
 	assert.NotContains(t, f.etcdClaim().Annotations, contract.MovedAwayAnnotation)
@@ -161,7 +162,7 @@ func TestMove_TransfersFinalSnapshot(t *testing.T) {
 	f.runDeployment(0)
 	f.reconcile()
 	assert.True(t, f.moveBlocked())
-	assert.NotContains(t, f.controlPlane.Annotations, contract.MovedDataAnnotation)
+	assert.NotContains(t, f.controlPlane.Annotations, stored.MovedData.Key)
 	assert.Len(t, f.jobs(), 2)
 }
 

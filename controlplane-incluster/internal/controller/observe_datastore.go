@@ -3,6 +3,7 @@
 package controller
 
 import (
+	"cmp"
 	"context"
 	"errors"
 	"fmt"
@@ -18,12 +19,12 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcdclient"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -209,28 +210,34 @@ func (r *Reconciler) readRecord(ctx context.Context, s *state.State) {
 	}
 }
 
-// readCatalog reads the record of backups and restores. A paused control plane also needs it, to report missed backups.
-func (r *Reconciler) readCatalog(ctx context.Context, s *state.State) (err error) {
+// readCatalog reads the record of backups. A paused control plane also needs it, to report missed backups.
+func (r *Reconciler) readCatalog(ctx context.Context, s *state.State) error {
+	secret, err := findCatalog(ctx, r.Client, s.Names())
+	s.Backup.Catalog, s.Backup.CatalogErr = catalog.Read(secret)
+	return err
+}
+
+// readRestoreRequests reads the K0smotronRestores and their records. A stale record could repeat or cancel a restore,
+// so the cache is only used while every request is finished and both copies of the record agree.
+func (r *Reconciler) readRestoreRequests(ctx context.Context, s *state.State) (err error) {
 	b := &s.Backup
-	read := func(reader client.Reader) (err error) {
-		b.CatalogSecret, err = findCatalog(ctx, reader, s.Names())
-		b.Catalog, b.Restores = catalog.Read(b.CatalogSecret), catalog.ReadRestores(b.CatalogSecret)
-		return err
-	}
-	if err = read(r.Client); err != nil || b.CatalogSecret == nil {
-		return err
-	}
 	if b.RestoreRequests, err = listRestores(ctx, r.Client, s.Names()); err != nil {
 		return err
 	}
-	isNew := func(request controlplanev1.K0smotronRestore) bool {
-		_, known := b.Restores.Find(&request)
-		return !known
+	if b.Restores, err = state.RecordedRestores(s.IdentitySecret, s.ControlPlane); err != nil || s.IdentitySecret == nil {
+		return err
 	}
-	if b.Restores.Active().Active() || slices.ContainsFunc(b.RestoreRequests, isNew) {
-		return read(r.Live) // A stale record could repeat or cancel a restore.
+	unfinished := func(request controlplanev1.K0smotronRestore) bool {
+		restore, _ := b.Restores.Find(&request, request.Spec.Snapshot)
+		return !slices.Contains(b.Restores, restore)
 	}
-	return nil
+	if b.Restores.Active().Active() || slices.ContainsFunc(b.RestoreRequests, unfinished) ||
+		s.IdentitySecret.Annotations[catalog.ResultAnnotation] != s.Annotation(catalog.ResultAnnotation) {
+		var live *corev1.Secret
+		live, b.Restores, err = liveRestores(ctx, r.Live, s.Names(), s.ControlPlane)
+		s.IdentitySecret = cmp.Or(live, s.IdentitySecret)
+	}
+	return err
 }
 
 func (r *Reconciler) readBackups(ctx context.Context, s *state.State) (err error) {

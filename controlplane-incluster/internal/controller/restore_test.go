@@ -19,6 +19,7 @@ import (
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/pki"
@@ -272,10 +273,11 @@ func TestRestore_NeverAppliesToLaterOutage(t *testing.T) {
 	f.requestRestore("unobserved", "tiger/1.db")
 
 	f.step(time.Hour)
-	for _, loseCatalog := range []bool{false, true} {
-		if loseCatalog {
-			f.loseCatalog()
-			f.reconcileBackups()
+	for _, loseRecords := range []bool{false, true} {
+		if loseRecords {
+			for _, object := range []client.Object{f.secret("identity"), f.controlPlane} {
+				env.Change(t, object, func() { delete(object.GetAnnotations(), catalog.ResultAnnotation) })
+			}
 		}
 		for _, name := range []string{"unobserved", "delayed", "healthy", "canceled", "replaced", "recovered"} {
 			assert.Equal(t, controlplanev1.SkippedReason, f.restoreReason(name), name)
@@ -295,6 +297,7 @@ func TestRestore_GeneratesNewCAs(t *testing.T) {
 	record := recordOf(t, "lion")
 	f.reconciler.Members = &fakeMembers{workload: f.workload, record: record}
 	f.requestRestore("from-git", "tiger/old.db")
+	f.reconcile() // Creates the identity Secret, which records the result.
 	assert.Equal(t, controlplanev1.SkippedReason, f.restoreReason("from-git"))
 	f.assignAddress()
 	f.reconcile()

@@ -57,6 +57,7 @@ func planChildren(s *state.State, p *plan.Plan, issuer pki.Issuer) {
 	planService(s, p)
 	gateway.Plan(s, p)
 	beforePods := len(p.Steps)
+	backup.KeepRestores(s, p)
 	// The identity comes before the datastore, whose pods read it to verify that they have the cluster's data.
 	planIdentitySecret(s, p)
 	planMonitoring(s, p)

@@ -14,6 +14,7 @@ import (
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/plan"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/remotehost"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/state"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/pki"
 )
@@ -35,7 +36,7 @@ func planProtection(s *state.State, p *plan.Plan) {
 		patch.SetAnnotations = map[string]string{contract.BlockMoveAnnotation: blockMoveValue}
 		if !s.IsMoveTarget() {
 			// Forget the snapshot of a canceled move before the API server restarts, or the next move would use it.
-			patch.RemoveAnnotation = contract.MovedDataAnnotation
+			patch.RemoveAnnotation = stored.MovedData.Key
 		}
 	}
 	p.Add(plan.Required, patch)

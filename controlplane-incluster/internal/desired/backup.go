@@ -13,13 +13,11 @@ import (
 	batchv1 "k8s.io/api/batch/v1"
 	corev1 "k8s.io/api/core/v1"
 	"k8s.io/apimachinery/pkg/api/resource"
-	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
 	"k8s.io/utils/ptr"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
-	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // Container names in backup pods.
@@ -100,7 +98,6 @@ func (b Backup) CheckJob(id string, settings controlplanev1.PodSettings) *batchv
 func (b Backup) template() corev1.PodTemplateSpec {
 	template := *b.K0s.DeepCopy()
 	template.Labels = b.Names.Selector(RoleBackup)
-	metav1.SetMetaDataAnnotation(&template.ObjectMeta, contract.SnapshotsAnnotation, b.Settings.Name())
 	pod := &template.Spec
 	pod.ServiceAccountName, pod.DeprecatedServiceAccount = cmp.Or(b.Settings.ServiceAccount, "default"), ""
 	pod.RestartPolicy, pod.TerminationGracePeriodSeconds = corev1.RestartPolicyNever, new(int64(1))

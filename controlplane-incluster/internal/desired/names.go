@@ -97,7 +97,7 @@ func (n Names) Backup() string { return n.name(RoleBackup, deploymentNameLimit) 
 // BackupJob is the name of the backup or check Job that id identifies.
 func (n Names) BackupJob(id string) string { return n.Backup() + "-" + shortHash([]byte(id)) }
 
-// BackupCatalog is the name of the Secret that records the cluster's backups and restores.
+// BackupCatalog is the name of the Secret that tracks the cluster's backups.
 func (n Names) BackupCatalog() string { return n.Cluster + "-backup-catalog" }
 
 // AllSnapshots is the directory for the snapshots of every Cluster that has had this namespace and name.

@@ -7,7 +7,6 @@ import (
 	"context"
 	"crypto/tls"
 	"crypto/x509"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
@@ -116,7 +115,7 @@ func (c Client) Record(ctx context.Context, access Access) (*snapshots.Record, e
 	}
 	record := &snapshots.Record{}
 	for _, kv := range stored.Kvs {
-		if err := json.Unmarshal(kv.Value, record); err != nil {
+		if *record, err = snapshots.RecordFormat().Decode(string(kv.Value)); err != nil {
 			return nil, fmt.Errorf("reading the cluster record from etcd: %w", err)
 		}
 	}

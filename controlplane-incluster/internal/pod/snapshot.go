@@ -3,9 +3,7 @@
 package pod
 
 import (
-	"bytes"
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"io"
@@ -49,7 +47,7 @@ func snapshotCommand(flags *pflag.FlagSet) func(context.Context) error {
 		if err != nil {
 			return err
 		}
-		return snapshots.WriteJSON(*report, info)
+		return info.Report(*report)
 	}
 }
 
@@ -156,13 +154,13 @@ func (s *Snapshotter) record(ctx context.Context, client clientv3.KV) error {
 			return err
 		}
 	}
-	text, err := json.Marshal(record)
-	if err != nil {
-		return fmt.Errorf("encoding the cluster record: %w", err)
-	}
+	text := snapshots.RecordFormat().Encode(record)
 	stored, err := client.Get(ctx, snapshots.RecordKey)
-	if err == nil && (len(stored.Kvs) == 0 || !bytes.Equal(stored.Kvs[0].Value, text)) {
-		_, err = client.Put(ctx, snapshots.RecordKey, string(text))
+	if err == nil && len(stored.Kvs) > 0 {
+		_, err = snapshots.RecordFormat().Decode(string(stored.Kvs[0].Value)) // A newer record must not be overwritten.
+	}
+	if err == nil && (len(stored.Kvs) == 0 || string(stored.Kvs[0].Value) != text) {
+		_, err = client.Put(ctx, snapshots.RecordKey, text)
 	}
 	if err != nil {
 		return fmt.Errorf("storing the cluster record in etcd: %w", err)

@@ -3,22 +3,20 @@
 package state
 
 import (
-	"strings"
-
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 )
 
 // MoveSnapshot returns the name of the final snapshot taken for a clusterctl move, or "".
 func (s *State) MoveSnapshot() string {
-	snapshot, _, _ := strings.Cut(s.Annotation(contract.MovedDataAnnotation), "@")
-	return snapshot
+	return stored.MovedData.Get(s.ControlPlane).Snapshot
 }
 
 // IsMoveTarget reports whether the control plane was moved to this management cluster and its data is not restored
 // yet. The final snapshot was then taken by a control plane with a different UID.
 func (s *State) IsMoveTarget() bool {
-	snapshot, source, _ := strings.Cut(s.Annotation(contract.MovedDataAnnotation), "@")
-	return snapshot != "" && source != string(s.ControlPlane.UID)
+	moved := stored.MovedData.Get(s.ControlPlane)
+	return moved.Snapshot != "" && moved.Source != s.ControlPlane.UID
 }
 
 // IsMoveSource reports whether the user has requested a move to another management cluster.

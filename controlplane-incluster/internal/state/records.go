@@ -22,6 +22,7 @@ import (
 func (s *State) CheckRecords() error {
 	errs := []error{
 		clusterconfig.Record.Check(s.ControlPlane),
+		stored.MovedData.Check(s.ControlPlane),
 		checkSecretRecord(desired.ConstraintsRecord, s.IdentitySecret),
 		checkSecretRecord(stored.EtcdSize, s.IdentitySecret),
 	}

@@ -19,12 +19,12 @@ import (
 	clusterv1 "sigs.k8s.io/cluster-api/api/core/v1beta2"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/endpoint"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/instance"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
+	"github.com/k0smotron/k0smotron/shared/backup/catalog"
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
 	"github.com/k0smotron/k0smotron/shared/clusterconfig"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -128,10 +128,11 @@ type K0s struct {
 
 // Backup is the state of the backup and restore Jobs.
 type Backup struct {
-	// CatalogSecret stores Catalog and Restores.
-	CatalogSecret *corev1.Secret
-	Catalog       catalog.Catalog
-	Restores      catalog.Restores
+	// CatalogErr is set if a newer release wrote the Catalog.
+	Catalog    catalog.Catalog
+	CatalogErr error
+	// Restores is the result of [RecordedRestores].
+	Restores catalog.Restores
 	// Pods are the backup pods, oldest first. They are only read during a move.
 	Pods []corev1.Pod
 	// BucketSecrets are only read during a restore or a move. A Secret that does not exist is nil.

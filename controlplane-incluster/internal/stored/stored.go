@@ -11,6 +11,7 @@ import (
 	"encoding/json"
 
 	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
 
 	"github.com/k0smotron/k0smotron/shared/record"
 )
@@ -21,6 +22,7 @@ var (
 	Inputs     = record.Format[InputsRecord]{Key: "k0smotron.io/inputs", Version: 1}
 	Membership = record.Format[MembershipRecord]{Key: "k0smotron.io/membership", Version: 1}
 	Volume     = record.Format[VolumeRecord]{Key: "k0smotron.io/volume", Version: 1}
+	MovedData  = record.Format[MovedDataRecord]{Key: "k0smotron.io/moved-data", Version: 1}
 	Revision   = record.Format[RevisionRecord]{Key: "revision.json", Version: 1}
 	EtcdSize   = record.Format[EtcdSizeRecord]{Key: "etcd-size.json", Version: 1}
 )
@@ -89,4 +91,11 @@ type EtcdSizeRecord struct {
 	Members int `json:"members"`
 	// Replicas is the value of spec.replicas to which Members applies.
 	Replicas int32 `json:"replicas"`
+}
+
+// MovedDataRecord is set on a control plane that is ready for clusterctl move, and removed once the target has restored it.
+type MovedDataRecord struct {
+	// Snapshot is the final snapshot. Source is the control plane that took it.
+	Snapshot string    `json:"snapshot"`
+	Source   types.UID `json:"source"`
 }

@@ -29,6 +29,7 @@ func TestFormats(t *testing.T) {
 		SettingsHash: "1-ab", Secret: "audit", KubeconfigGeneration: "2", CAExpiry: "2036-01-01T00:00:00Z",
 	})
 	testenv.GoldenRecord(t, stored.Membership, stored.MembershipRecord{Start: stored.Stopped, Leaving: true})
+	testenv.GoldenRecord(t, stored.MovedData, stored.MovedDataRecord{Snapshot: "tiger/a.db", Source: "uid"})
 	testenv.GoldenRecord(t, stored.Volume, stored.VolumeRecord{State: "Restoring", Snapshot: "tiger/a.db"})
 	testenv.GoldenRecord(t, stored.Revision, stored.RevisionRecord{Issued: metav1.NewTime(testenv.Now), Template: template})
 	testenv.GoldenRecord(t, stored.EtcdSize, stored.EtcdSizeRecord{Members: 3, Replicas: 1})

@@ -8,7 +8,7 @@ import (
 	"k8s.io/apimachinery/pkg/util/validation/field"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/backup"
+	"github.com/k0smotron/k0smotron/shared/backup/schedule"
 )
 
 // validateBackup validates the backup schedule and the ServiceAccounts that access snapshots.
@@ -16,7 +16,7 @@ func validateBackup(before, after *controlplanev1.K0smotronControlPlane) field.E
 	var errs field.ErrorList
 	settings, path := after.Spec.Backup, field.NewPath("spec", "backup")
 	if settings.Schedule != "" && settings.Schedule != before.Spec.Backup.Schedule {
-		if _, err := backup.ParseSchedule(settings.Schedule); err != nil {
+		if err := schedule.Validate(settings.Schedule); err != nil {
 			errs = append(errs, field.Invalid(path.Child("schedule"), settings.Schedule, err.Error()))
 		}
 	}

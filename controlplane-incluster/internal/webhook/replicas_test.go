@@ -18,6 +18,7 @@ import (
 	"sigs.k8s.io/controller-runtime/pkg/client"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/contract"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
@@ -131,7 +132,7 @@ func TestUpdate_RejectsUnsafeRequestsByCondition(t *testing.T) {
 		},
 		"BucketChangeDuringMove": {
 			state:       stopped(controlplanev1.MovingReason),
-			annotations: map[string]string{contract.MoveAnnotation: "", contract.MovedDataAnnotation: "tiger/last.db"},
+			annotations: map[string]string{contract.MoveAnnotation: "", stored.MovedData.Key: "tiger/last.db"},
 			request:     func(c plane) { c.Spec.Backup.Bucket.URL = "s3://other" }, wantError: "set it again after the change",
 		},
 	} {

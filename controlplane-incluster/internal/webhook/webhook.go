@@ -20,6 +20,7 @@ import (
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
+	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/stored"
 	"github.com/k0smotron/k0smotron/shared/apply"
 	"github.com/k0smotron/k0smotron/shared/conditions"
 	"github.com/k0smotron/k0smotron/shared/contract"
@@ -186,7 +187,7 @@ func validateMoveUpdate(before, after *controlplanev1.K0smotronControlPlane) fie
 		return field.ErrorList{field.Forbidden(field.NewPath("metadata", "annotations").Key(contract.MoveAnnotation),
 			"cannot start a move while RollingOut is True, because the old pods could not be restarted; wait for the "+
 				"rollout to finish, or revert the change that triggered it")}
-	case moving && before.Annotations[contract.MovedDataAnnotation] != "" &&
+	case moving && before.Annotations[stored.MovedData.Key] != "" &&
 		hasReason(before, controlplanev1.AvailableCondition, controlplanev1.MovingReason) &&
 		before.Spec.Backup.Name() != after.Spec.Backup.Name():
 		return field.ErrorList{

@@ -79,7 +79,7 @@ func finalizers(controlPlane string) map[string]func(types.NamespacedName) []str
 			"LabMachine": always(infrav1.MachineFinalizer),
 			"Secret": func(secret types.NamespacedName) []string {
 				if slices.Contains(
-					[]string{"ca", "etcd", "proxy", "sa", "identity", "catalog"},
+					[]string{"ca", "etcd", "proxy", "sa", "identity"},
 					secret.Name[strings.LastIndex(secret.Name, "-")+1:],
 				) {
 					return []string{"k0smotron.io/data"}

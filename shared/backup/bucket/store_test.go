@@ -4,7 +4,8 @@ package bucket_test
 
 import (
 	"bytes"
-	"encoding/json"
+	"fmt"
+	"io/fs"
 	"os"
 	"path/filepath"
 	"testing"
@@ -140,10 +141,34 @@ func TestWriteListing_ReportsUnreadableSnapshotsWithinSizeLimit(t *testing.T) {
 		text, err := os.ReadFile(report)
 		require.NoError(t, err)
 		assert.Less(t, len(text)+8*snapshots.MaxListed, 4096, "the largest sizes have eight more digits")
-		var listing []snapshots.Listed
-		require.NoError(t, json.Unmarshal(text, &listing))
+		decoded, err := snapshots.ListingFormat().Decode(string(text))
+		require.NoError(t, err)
+		listing := decoded.Snapshots
 		require.Len(t, listing, snapshots.MaxListed)
 		assert.Equal(t, testenv.Now.Add(time.Hour), snapshots.Time(listing[0].File))
 		assert.Equal(t, unreadable, listing[0].Unreadable)
 	}
+}
+
+// Existing snapshots must remain restorable, so the golden file must never change.
+func TestStoredLayout(t *testing.T) {
+	t.Parallel()
+	objects, name := memblob.OpenBucket(nil), nameAt(0)
+	store, dir := newStore(t, objects, newKey(t)), writeSnapshot(t, name, "etcd snapshot")
+	require.NoError(t, store.Upload(t.Context(), dir, name))
+	for _, target := range []snapshots.Store{snapshots.Volume(dir), store} {
+		require.NoError(t, snapshots.MarkVerified(t.Context(), target, name, snapshots.Retention{Latest: 1}))
+	}
+	var layout []byte
+	for i, files := range []fs.FS{os.DirFS(dir), objects} {
+		names, err := fs.Glob(files, "*/*")
+		require.NoError(t, err)
+		for _, file := range names {
+			content, err := fs.ReadFile(files, file)
+			require.NoError(t, err)
+			header, _, _ := bytes.Cut(content, []byte("\n"))
+			layout = fmt.Appendf(layout, "%s: %s %q\n", []string{"volume", "bucket"}[i], file, header)
+		}
+	}
+	testenv.Golden(t, "testdata/layout.txt", layout)
 }

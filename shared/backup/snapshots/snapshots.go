@@ -4,7 +4,6 @@
 package snapshots
 
 import (
-	"encoding/json"
 	"fmt"
 	"os"
 	"path"
@@ -15,6 +14,7 @@ import (
 	"time"
 
 	"github.com/k0smotron/k0smotron/shared/pki"
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
 // VerifiedSuffix is the suffix of the empty marker file for a verified snapshot.
@@ -36,12 +36,16 @@ const (
 	suffix = ".db"
 	// timeLayout sorts chronologically.
 	timeLayout = "20060102T150405Z"
-	// fileInfo passes the Info between the containers of a backup pod.
-	fileInfo = "snapshot.json"
 )
 
 // RecordKey is the etcd key of the cluster's [Record]. It is outside the API server's prefix.
 const RecordKey = "k0smotron.io/cluster"
+
+// RecordFormat returns the format of the value of [RecordKey].
+func RecordFormat() record.Format[Record] { return record.Format[Record]{Key: RecordKey, Version: 1} }
+
+// InfoFormat returns the format in which a backup pod passes the [Info] to its later containers and to the manager.
+func InfoFormat() record.Format[Info] { return record.Format[Info]{Key: "snapshot.json", Version: 1} }
 
 // Record is the identity and key material of a cluster. It is stored in etcd so that a snapshot is sufficient for a restore.
 type Record struct {
@@ -65,14 +69,17 @@ type Info struct {
 }
 
 // Write saves the Info in dir for the later containers of the pod.
-func (t Info) Write(dir string) error { return WriteJSON(filepath.Join(dir, fileInfo), t) }
+func (t Info) Write(dir string) error { return t.Report(filepath.Join(dir, InfoFormat().Key)) }
+
+// Report saves the Info in a file, such as the container's termination message.
+func (t Info) Report(file string) error { return writeRecord(file, InfoFormat().Encode(t)) }
 
 // ReadInfo reads the file that [Info.Write] created in dir.
 func ReadInfo(dir string) (Info, error) {
 	taken := Info{}
-	text, err := os.ReadFile(filepath.Join(dir, fileInfo)) //nolint:gosec // The path comes from the pod template.
+	text, err := os.ReadFile(filepath.Join(dir, InfoFormat().Key)) //nolint:gosec // The path comes from the pod template.
 	if err == nil {
-		err = json.Unmarshal(text, &taken)
+		taken, err = InfoFormat().Decode(string(text))
 	}
 	if err != nil {
 		return Info{}, fmt.Errorf("reading snapshot metadata: %w", err)

@@ -10,6 +10,7 @@ import (
 	"github.com/stretchr/testify/assert"
 
 	"github.com/k0smotron/k0smotron/shared/backup/snapshots"
+	"github.com/k0smotron/k0smotron/shared/pki"
 	"github.com/k0smotron/k0smotron/shared/testenv"
 )
 
@@ -56,4 +57,15 @@ func TestRetention_BurstKeepsHistory(t *testing.T) {
 		}
 	}
 	assert.Equal(t, []string{name(7, 0), name(14, 0), name(21, 0), name(21, 18), name(21, 19)}, stored)
+}
+
+func TestFormats(t *testing.T) {
+	t.Parallel()
+	testenv.GoldenRecord(t, snapshots.RecordFormat(), snapshots.Record{
+		Storage: "uid", Prefix: "/tiger", Pairs: map[pki.Purpose]pki.Pair{pki.KubernetesCA: {Cert: []byte("a"), Key: []byte("b")}},
+	})
+	testenv.GoldenRecord(t, snapshots.InfoFormat(), snapshots.Info{Name: "tiger/1.db", Size: 1, Revision: 2, Keys: 3})
+	testenv.GoldenRecord(t, snapshots.ListingFormat(),
+		snapshots.Listing{Snapshots: []snapshots.Listed{{File: "1.db", Size: 1, Unreadable: true}}})
+	assert.Equal(t, "k0smotron.io/cluster", snapshots.RecordFormat().Key)
 }

@@ -4,13 +4,14 @@ package snapshots
 
 import (
 	"context"
-	"encoding/json"
 	"errors"
 	"fmt"
 	"maps"
 	"os"
 	"path"
 	"slices"
+
+	"github.com/k0smotron/k0smotron/shared/record"
 )
 
 // Subcommands that exist for both volumes and buckets.
@@ -34,6 +35,16 @@ type Store interface {
 	Remove(ctx context.Context, names []string) error
 	// Readable reports whether a snapshot can be opened with the available keys and permissions.
 	Readable(ctx context.Context, name string) (bool, error)
+}
+
+// Listing is the termination message of a check. Snapshots are sorted oldest first.
+type Listing struct {
+	Snapshots []Listed `json:"snapshots"`
+}
+
+// ListingFormat returns the format of a [Listing].
+func ListingFormat() record.Format[Listing] {
+	return record.Format[Listing]{Key: "listing", Version: 1}
 }
 
 // Listed is a verified snapshot that exists in a store.
@@ -61,7 +72,7 @@ func MarkVerified(ctx context.Context, store Store, name string, retention Reten
 	return store.Remove(ctx, retention.Expired(verifiedAmong(files), name))
 }
 
-// WriteListing writes the newest [MaxListed] verified snapshots in dir to the file report, as JSON and oldest first.
+// WriteListing writes the newest [MaxListed] verified snapshots in dir to the file report, as a [Listing].
 func WriteListing(ctx context.Context, store Store, dir, report string) error {
 	files, err := store.List(ctx, dir)
 	if err != nil {
@@ -75,7 +86,7 @@ func WriteListing(ctx context.Context, store Store, dir, report string) error {
 		}
 		listing = append(listing, Listed{File: path.Base(name), Size: files[name], Unreadable: !readable})
 	}
-	return WriteJSON(report, listing)
+	return writeRecord(report, ListingFormat().Encode(Listing{Snapshots: listing}))
 }
 
 // CheckLatest returns an error that names the newest verified snapshot below dir if it is newer than snapshot.
@@ -95,13 +106,8 @@ func CheckLatest(ctx context.Context, store Store, dir, snapshot string) error {
 		latest)
 }
 
-// WriteJSON writes content to a file that only the current user can read.
-func WriteJSON(file string, content any) error {
-	text, err := json.Marshal(content)
-	if err == nil {
-		err = os.WriteFile(file, text, 0o600)
-	}
-	if err != nil {
+func writeRecord(file, text string) error {
+	if err := os.WriteFile(file, []byte(text), 0o600); err != nil {
 		return fmt.Errorf("writing %s: %w", file, err)
 	}
 	return nil

@@ -40,6 +40,10 @@ spec:
       type: string
     - description: Time since the snapshot was taken
       jsonPath: .status.snapshot.time
+      name: Taken
+      type: date
+    - description: Time since creation
+      jsonPath: .metadata.creationTimestamp
       name: Age
       type: date
     - description: Path of the snapshot

@@ -1081,7 +1081,8 @@ spec:
                   schedule:
                     description: |-
                       schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
-                      taken only when requested with a K0smotronBackup.
+                      taken only when requested with a K0smotronBackup. Each cluster adds a fixed offset of less than an hour and less
+                      than the interval; see status.backup.nextScheduleTime.
                     maxLength: 128
                     minLength: 1
                     type: string
@@ -2838,6 +2839,12 @@ spec:
                       or the URL of the bucket that stores the snapshots.
                     maxLength: 1024
                     minLength: 1
+                    type: string
+                  nextScheduleTime:
+                    description: |-
+                      nextScheduleTime is when the next scheduled backup or its retry is due, including the cluster's offset. It is in the
+                      past while that backup is waiting or running.
+                    format: date-time
                     type: string
                   unverifiedSince:
                     description: |-

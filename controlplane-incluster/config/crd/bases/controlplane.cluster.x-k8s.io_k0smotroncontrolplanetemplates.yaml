@@ -1077,7 +1077,8 @@ spec:
                           schedule:
                             description: |-
                               schedule is the backup schedule in cron format and UTC, for example "0 3 * * *" or "@daily". If omitted, snapshots are
-                              taken only when requested with a K0smotronBackup.
+                              taken only when requested with a K0smotronBackup. Each cluster adds a fixed offset of less than an hour and less
+                              than the interval; see status.backup.nextScheduleTime.
                             maxLength: 128
                             minLength: 1
                             type: string

@@ -22,7 +22,6 @@ import (
 	"sigs.k8s.io/yaml"
 
 	controlplanev1 "github.com/k0smotron/k0smotron/controlplane-incluster/api/v1beta2"
-	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/catalog"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/datastore"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/desired"
 	"github.com/k0smotron/k0smotron/controlplane-incluster/internal/etcd"
@@ -223,8 +222,8 @@ func (s *Snapshot) derive() {
 		s.K0s.Revision, err = desired.ReadRevision(s.Secret(desired.RevisionName(deployment.Spec.Template.Spec)))
 		require.NoError(s.t, err)
 	}
-	s.Backup.Catalog = catalog.Read(s.Backup.CatalogSecret)
-	s.Backup.Restores = catalog.ReadRestores(s.Backup.CatalogSecret)
+	s.Backup.Restores, err = state.RecordedRestores(s.IdentitySecret, s.ControlPlane)
+	require.NoError(s.t, err)
 	s.Etcd.Pods, s.Probe.Etcd.Members = nil, nil
 	for _, m := range s.Etcd.Members {
 		m.Volume = state.VolumeOf(m.Volume.Claim)

@@ -678,7 +678,6 @@ spec:
     metadata:
       annotations:
         k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
-        k0smotron.io/snapshots: s3://backups?region=eu-central-1
       labels:
         cluster.x-k8s.io/cluster-name: tiger
         k0smotron.io/role: backup

@@ -715,7 +715,6 @@ spec:
       annotations:
         example.org/exempt: "true"
         k0smotron.io/inputs: '{"v":1,"kubeconfigGeneration":"1"}'
-        k0smotron.io/snapshots: snapshots
       labels:
         cluster.x-k8s.io/cluster-name: a-name-that-has-exactly-sixty-three-characters-which-is-a-limit
         k0smotron.io/role: backup

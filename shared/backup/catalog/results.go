@@ -1,0 +1,101 @@
+// SPDX-License-Identifier: Apache-2.0
+
+package catalog
+
+import (
+	"slices"
+
+	metav1 "k8s.io/apimachinery/pkg/apis/meta/v1"
+	"k8s.io/apimachinery/pkg/types"
+
+	"github.com/k0smotron/k0smotron/shared/record"
+)
+
+// ResultAnnotation contains the [Results] of an object.
+const ResultAnnotation = "k0smotron.io/result"
+
+// maxRestores keeps the annotation within its size limit.
+const maxRestores = 100
+
+// Results prevents finished requests from running again. A backup or restore object carries its own result, which
+// survives a move or a management cluster restore. The cluster's identity Secret carries the results of all restores,
+// which cannot be rebuilt from the store.
+type Results struct {
+	Backup   Entry    `json:"backup,omitzero"`
+	Restores Restores `json:"restores,omitempty"`
+}
+
+// ResultsFormat returns the format of [ResultAnnotation].
+func ResultsFormat() record.Format[Results] {
+	return record.Format[Results]{Key: ResultAnnotation, Version: 1}
+}
+
+// Import adds the result on a backup object unless it is known, or was copied from another object.
+func (c *Catalog) Import(object metav1.Object) {
+	entry := ResultsFormat().Get(object).Backup
+	if _, known := c.Find(entry.Name); entry.Name == object.GetName() && !known && !entry.Generated {
+		c.put(entry)
+	}
+}
+
+// Pending reports whether a backup object has no result. An unreadable result counts as one.
+func (c *Catalog) Pending(object metav1.Object) bool {
+	_, finished := c.Find(object.GetName())
+	return !finished && ResultsFormat().Check(object) == nil
+}
+
+// Restore records a restore request. Its name and snapshot identify it, so a recreated object is the same request.
+type Restore struct {
+	Name     string `json:"name"`
+	Snapshot string `json:"snapshot"`
+	// UID is the object that was accepted. A recreated object does not continue the restore.
+	UID types.UID `json:"uid,omitempty"`
+	// Result is a reason of the Restored condition. Cause explains why the restore was skipped.
+	Result string `json:"result"`
+	Cause  string `json:"cause,omitempty"`
+}
+
+// Active reports whether the request was accepted and has not finished.
+func (r Restore) Active() bool { return r.Result == RestoringReason }
+
+// Skipped returns the record of a request that must never run.
+func (r Restore) Skipped(cause string) Restore {
+	r.Result, r.Cause = SkippedReason, cause
+	return r
+}
+
+// Restores lists the restore requests of a cluster. Only the control plane controller writes it, because it is the only
+// controller that changes etcd members.
+type Restores []Restore
+
+// Active returns the request in progress, or the zero value.
+func (r Restores) Active() Restore {
+	if i := slices.IndexFunc(r, Restore.Active); i >= 0 {
+		return r[i]
+	}
+	return Restore{}
+}
+
+// Find returns the record for an object, from the list or else from the object itself, and whether one exists.
+func (r Restores) Find(object metav1.Object, snapshot string) (Restore, bool) {
+	all := slices.Concat(r, ResultsFormat().Get(object).Restores)
+	i := slices.IndexFunc(all, func(other Restore) bool { return other.Name == object.GetName() && other.Snapshot == snapshot })
+	switch {
+	case i < 0:
+		return Restore{}, false
+	case i >= len(r) && all[i].Active():
+		return all[i].Skipped("the record of its progress was lost"), true
+	}
+	return all[i], true
+}
+
+// With returns a copy in which restore is the newest entry.
+func (r Restores) With(restore Restore) Restores {
+	others := slices.DeleteFunc(slices.Clone(r), func(other Restore) bool {
+		return other.Name == restore.Name && other.Snapshot == restore.Snapshot
+	})
+	return append(others[max(0, len(others)+1-maxRestores):], restore)
+}
+
+// HasRoom reports whether another record can be added without dropping the oldest one.
+func (r Restores) HasRoom() bool { return len(r) < maxRestores }
